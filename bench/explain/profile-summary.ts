@@ -5,7 +5,9 @@ import {
   type Layer,
   type Profile,
   type ProfiledFunction,
+  RELIABLE_SAMPLES_MIN,
 } from "../../reports/model/explanation.ts";
+import { formatCount } from "../../reports/text/format.ts";
 import { getPackageDir } from "../system/package-info.ts";
 import {
   type Folders,
@@ -25,8 +27,11 @@ import {
 import { divideThreadTime } from "./sample-times.ts";
 
 const SAMPLE_COUNT_MIN = 100;
+/** The margin is wide, because a longer run is much faster once V8 has compiled its code. */
+const SAMPLE_COUNT_ADVISED = 8 * RELIABLE_SAMPLES_MIN;
 const FRAME_COUNT_MAX = 1500;
 const NATIVE_SHARE_NOTED = 0.2;
+const TOO_SHORT = "The run is too short for a profile:";
 
 /** One call stack. In the list of a thread, a stack follows its parent. */
 interface Stack {
@@ -54,6 +59,7 @@ interface SummaryOptions {
 interface ProfileSummary {
   readonly profile?: Profile;
   readonly notes: string[];
+  readonly operationsNeeded?: number;
   /** The .cpuprofile document of each thread that has samples. */
   readonly files: readonly { readonly thread: string; readonly text: string }[];
 }
@@ -83,9 +89,11 @@ export function summarizeProfiles(
   if (sampled.length === 0 && notes.length > 0) return { notes, files: [] };
   // Each thread is sampled separately, so the sum would grow with the number of idle threads.
   const sampleCount = Math.max(0, ...sampled.map(({ profile }) => profile.samples.length));
-  if (sampleCount < SAMPLE_COUNT_MIN || operations <= 0) {
-    return { notes: [...notes, describeShortRun(sampleCount, operations)], files: [] };
-  }
+  if (operations <= 0)
+    return { notes: [...notes, `${TOO_SHORT} it completed no operations.`], files: [] };
+  const { note, ...advice } = checkLength(sampled[0]?.profile.samples.length ?? 0, operations);
+  if (note !== undefined) notes.push(note);
+  if (sampleCount < SAMPLE_COUNT_MIN) return { notes, files: [], ...advice };
   const threads = processes.flatMap((each, index) => buildThreads(each, index === 0, folders));
   const profile = { ...mergeThreads(threads, operations), hasInlining };
   const cpuNs = sum(LAYERS.map((layer) => (layer === "waiting" ? 0 : profile.layerNs[layer])));
@@ -99,18 +107,21 @@ export function summarizeProfiles(
   const files = sampled
     .filter((each) => each.profile.samples.length > 0)
     .map((each) => ({ thread: each.thread, text: formatFile(each.profile, folders) }));
-  return { profile, notes, files };
+  return { profile, notes, files, ...advice };
 }
 
-function describeShortRun(sampleCount: number, operations: number): string {
-  const reason =
-    operations <= 0
-      ? "it completed no operations"
-      : `it has ${sampleCount} of the ${SAMPLE_COUNT_MIN} samples that are needed`;
-  return (
-    `The run is too short for a profile: ${reason}. Raise its duration or its number of ` +
-    "operations, so that it measures for at least a second."
-  );
+function checkLength(
+  sampleCount: number,
+  operations: number,
+): { note?: string; operationsNeeded?: number } {
+  if (sampleCount >= RELIABLE_SAMPLES_MIN) return {};
+  const estimate = (operations * SAMPLE_COUNT_ADVISED) / Math.max(1, sampleCount);
+  const step = 10 ** Math.max(0, Math.floor(Math.log10(estimate)) - 1);
+  const operationsNeeded = Math.ceil(estimate / step) * step;
+  const note =
+    `${TOO_SHORT} it has ${sampleCount} of the ${RELIABLE_SAMPLES_MIN} samples that are ` +
+    `needed. Let it measure about ${formatCount(operationsNeeded)} operations.`;
+  return { note, operationsNeeded };
 }
 
 function formatFile(profile: CpuProfile, folders: Folders): string {

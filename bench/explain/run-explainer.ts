@@ -94,7 +94,7 @@ export class RunExplainer implements MeasurementObserver {
     const slow = await this.#slowOperations.stop(hasSampledSyncs);
     const nodes = await this.#options.nodes?.stop();
     const profiles = [own, ...(nodes?.profiles ?? [])];
-    const { profile, notes, files } = summarizeProfiles(profiles, {
+    const { profile, notes, files, operationsNeeded } = summarizeProfiles(profiles, {
       operations,
       hasInlining,
       workloadFiles,
@@ -104,6 +104,7 @@ export class RunExplainer implements MeasurementObserver {
       operations,
       elapsedNs,
       ...(profile && { profile }),
+      ...(operationsNeeded && { operationsNeeded }),
       counters: computeCounters(this.#stats, operations),
       ...(slow.tail && { tail: slow.tail }),
       ...(nodes && { quorumWaits: nodes.quorumWaits }),

@@ -9,6 +9,9 @@ export const LAYERS = ["harness", "engine", "cluster", "gc", "native", "waiting"
 /** `core` is time spent runnable but not running, and `queue` is time before the send. */
 export const CAUSES = ["core", "gc", "sync", "stall", "queue", "unexplained"] as const;
 
+/** With fewer samples of the main thread, the sampling error may hide a fifth of an operation. */
+export const RELIABLE_SAMPLES_MIN = 500;
+
 const functionSchema = z.object({
   /** Names in parentheses, such as `(garbage collector)`, are not functions of a program. */
   name: z.string(),
@@ -112,6 +115,8 @@ export const explanationSchema = z.object({
   elapsedNs: z.number().nonnegative(),
   /** Absent if there is no profile; `notes` then says why. */
   profile: profileSchema.optional(),
+  /** Present if the run was too short to profile: about how many operations would be enough. */
+  operationsNeeded: z.int().positive().optional(),
   /** The engine's counters per operation. A counter that the engine lacks is absent. */
   counters: z.record(z.string(), z.number()),
   /** Absent if latencies were not recorded; `notes` then says why. */

@@ -10,6 +10,7 @@ import {
 import type { Result, Row } from "../model/result.ts";
 import { formatCount, formatNanoseconds, formatPercent } from "../text/format.ts";
 import { describeQuorumWaits } from "../text/quorum-wait-text.ts";
+import { describeShortProfiles, describeSlowdowns } from "../text/slowdown-text.ts";
 import { CAUSE_NAMES, describeTail } from "../text/tail-text.ts";
 import type { Spike, SpikeSpec } from "./explanation-spec.ts";
 import {
@@ -66,7 +67,14 @@ export function renderExplanationSection(
   if (entries.length === 0) return undefined;
   const benchmarks = Map.groupBy(entries, ({ explanation }) => explanation.benchmark);
   const isOpen = entries.length <= OPEN_PANELS_MAX;
-  const markup = html`<section id="explanations"><h2>Where the time goes</h2>
+  const lead = results.flatMap((result, i) => {
+    if (result.explanations === undefined) return [];
+    const texts = [...describeSlowdowns(result), ...describeShortProfiles(result)];
+    return texts.map(
+      (text) => html`<p class="detail">${isSingle ? "" : `${labels[i]}: `}${text}</p>`,
+    );
+  });
+  const markup = html`<section id="explanations"><h2>Where the time goes</h2>${lead}
 <p class="conditions">These are extra runs under a profiler, not measurements. Profiling slows a run
 down, so their times differ from those elsewhere in this report.</p>
 ${[...benchmarks].map(([benchmark, same]) => renderLayerBars(benchmark, same))}

@@ -1,9 +1,11 @@
 // Formats the findings of `--explain` for a terminal.
 
 import { type Explanation, LAYERS, type Layer, type Profile } from "../model/explanation.ts";
+import type { Result } from "../model/result.ts";
 import { alignCells, formatNanoseconds } from "./format.ts";
 import { toSingleLine } from "./plain-text.ts";
 import { describeQuorumWaits } from "./quorum-wait-text.ts";
+import { describeShortProfiles, describeSlowdowns } from "./slowdown-text.ts";
 import { formatTable, type TextLine, withStyle } from "./table.ts";
 import { describeTail, formatShare } from "./tail-text.ts";
 
@@ -18,14 +20,17 @@ const LAYER_TITLES: Readonly<Record<Layer, string>> = {
   waiting: "waiting",
 };
 
-export function formatExplanations(
-  explanations: readonly Explanation[],
-  width: number,
-): TextLine[] {
+export function formatExplanations(result: Result, width: number): TextLine[] {
+  const { explanations = [] } = result;
   if (explanations.length === 0) return [];
+  const lead = [
+    ...describeSlowdowns(result).map(toSingleLine),
+    ...describeShortProfiles(result).map((text) => withStyle("yellow", toSingleLine(text))),
+  ];
   return [
     "",
     withStyle("bold", "Where the time goes (one extra, profiled run each; not measurements)"),
+    ...lead.flatMap((line) => [line, ""]),
     ...formatLayers(explanations, width),
     ...explanations.flatMap((explanation) => [
       "",

@@ -157,7 +157,7 @@ async function conclude<Details>(
   const verdict = await measuring.print(outcome);
   const { result, details, reportFile, canResume } = outcome;
   const isJson = finished.command.opts().json === true;
-  const explained = formatExplanations(result.explanations ?? [], getOutputWidth(context));
+  const explained = formatExplanations(result, getOutputWidth(context));
   if (isJson)
     for (const line of toPlainText(explained).split("\n").filter(Boolean)) context.warn(line);
   else printLines(context, explained);

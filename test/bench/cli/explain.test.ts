@@ -94,6 +94,7 @@ test("the profiled run of ycsb leaves the user's store alone, and is too short h
   expect(fingerprintFolder(dir)).toEqual(before);
   const { exit, out } = await cli("ycsb", "run", ...store, ...counts, "--explain");
   expect({ exit, out }).toEqual({ exit: 0, out: expect.stringContaining("too short") });
+  expect(out).toMatch(/Warning: .+ Use -p operationcount=\d+/);
 });
 
 test("the report links a profile that names the user's function and holds no key", async () => {

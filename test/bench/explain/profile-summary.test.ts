@@ -94,7 +94,19 @@ describe("summarizeProfiles", () => {
 
   it("reports a run that is too short", () => {
     const notes = [expect.stringContaining("too short")];
-    expect(summarize(40, [createThread(40, [[[GET], 99]])])).toEqual({ notes, files: [] });
+    expect(summarize(40, [createThread(40, [[[GET], 99]])])).toEqual({
+      notes,
+      files: [],
+      operationsNeeded: 41e6,
+    });
+  });
+
+  it("keeps a profile with few samples, but says how many operations would be enough", () => {
+    const short = summarize(200, [createThread(200, [[[GET], 400]])]);
+    expect(short).toMatchObject({ profile: {}, operationsNeeded: 10e6 });
+    expect(short.notes).toEqual([expect.stringMatching(/too short.+10,000,000 operations/)]);
+    const enough = summarize(250, [createThread(250, [[[GET], 500]])]);
+    expect([enough.notes, enough.operationsNeeded]).toEqual([[], undefined]);
   });
 });
 
