@@ -6,6 +6,7 @@
 
 import assert from "node:assert";
 import type { ScanChunk, ScanOptions } from "./engine.ts";
+import { allocateForCaller } from "./storage/garbage.ts";
 import { copyBytes } from "./storage/record.ts";
 
 /**
@@ -116,7 +117,7 @@ export class FlatChunk implements ScanChunk {
   #reserve(extraBytes: number): void {
     const needed = this.#used + extraBytes;
     if (needed > this.#bytes.length) {
-      const larger = new Uint8Array(Math.max(needed, this.#bytes.length * 2));
+      const larger = new Uint8Array(allocateForCaller(Math.max(needed, this.#bytes.length * 2)));
       larger.set(this.#bytes.subarray(0, this.#used));
       this.#bytes = larger;
       this.#arrayBuffer = larger.buffer;

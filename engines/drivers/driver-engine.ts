@@ -21,7 +21,8 @@ import type {
 import { EngineError } from "../errors.ts";
 import { GatheringEngine } from "../native/gathering-engine.ts";
 import { CHUNK_BYTES, CHUNK_RECORDS, type NativeFolder } from "../native/native-engine.ts";
-import { createRecordBuffer, type RecordBuffer } from "../storage/record.ts";
+import { countChunkGarbage } from "../storage/garbage.ts";
+import { createRecordBuffer, ReadPool, type RecordBuffer } from "../storage/record.ts";
 import type { DriverDescription } from "./description.ts";
 import { ABSENT, type DriverFunctions, getThreadBuffer, readError } from "./library.ts";
 
@@ -47,8 +48,7 @@ export class DriverEngine extends GatheringEngine implements Engine {
   readonly #get: DriverFunctions["get"];
   readonly #put: DriverFunctions["put"];
   readonly #buffer = getThreadBuffer();
-  /** The start of the buffer, as long as the last value. Most values have the same length. */
-  #lastValue: Uint8Array = EMPTY;
+  readonly #pool = new ReadPool();
   readonly #readers: Reader[] = [];
 
   constructor(session: DriverSession, options: EngineOptions, folder: NativeFolder) {
@@ -125,12 +125,7 @@ export class DriverEngine extends GatheringEngine implements Engine {
     this.#buffer.set(key);
     const length = this.#get(this.#handle, key.length, state);
     if (length === ABSENT) return undefined;
-    if (length !== this.#lastValue.length) {
-      this.#lastValue = new Uint8Array(this.#buffer.buffer, 0, this.check(length, "get"));
-    }
-    const value = Buffer.allocUnsafe(length);
-    value.set(this.#lastValue);
-    return value;
+    return this.#pool.copy(this.#buffer, 0, this.check(length, "get"));
   }
 
   protected commitPut(key: Uint8Array, value: Uint8Array): void {
@@ -283,6 +278,7 @@ class DriverCursor implements Cursor, ScanChunk, Reader {
     this.#chunk ??= spareChunks.pop() ?? createRecordBuffer(SPARE_CHUNK_BYTES);
     if (length > this.#chunk.bytes.length) this.#chunk = createRecordBuffer(length);
     this.#chunk.bytes.set(bytes.subarray(0, length));
+    countChunkGarbage(this.count);
     this.#engine.countRead(length - this.#chunk.words[0]!);
     return this;
   }

@@ -7,6 +7,7 @@ import assert from "node:assert";
 import type { ScanChunk } from "../engine.ts";
 import { corruption, ioError } from "../errors.ts";
 import type { EntryArena } from "../storage/entry-arena.ts";
+import { allocateForCaller } from "../storage/garbage.ts";
 import type { BatchReader } from "../storage/index-cursor.ts";
 import type { LogWriter } from "../storage/log-writer.ts";
 import {
@@ -18,6 +19,7 @@ import {
   recordBytes,
   valueLengthAt,
   verifyRecord,
+  viewRecordBuffer,
 } from "../storage/record.ts";
 import type { VersionedIndex } from "../storage/versioned-index.ts";
 import type { TailCache } from "./hot-tail.ts";
@@ -234,7 +236,8 @@ export class RunReader {
   #reserve(length: number): number {
     const at = this.#usedBytes;
     if (at + length > this.buffer.bytes.length) {
-      const larger = createRecordBuffer(Math.max(at + length, this.buffer.bytes.length * 2));
+      const sizeBytes = Math.max(at + length, this.buffer.bytes.length * 2);
+      const larger = viewRecordBuffer(allocateForCaller((sizeBytes + 3) & ~3));
       larger.bytes.set(this.buffer.bytes.subarray(0, at));
       this.buffer = larger;
     }

@@ -23,6 +23,7 @@
 //  I2. The page memory exceeds the budget by at most one page, and only during an eviction.
 
 import assert from "node:assert";
+import { allocateForCaller } from "../storage/garbage.ts";
 import { PREFETCH_KEYS_MAX } from "../storage/key-index.ts";
 import { hashKey } from "../storage/record.ts";
 import {
@@ -357,11 +358,12 @@ export class ValuePool {
   copy(words: Uint32Array, start: number, lengthBytes: number): Uint8Array {
     const count = (lengthBytes + 3) >>> 2;
     if (lengthBytes > POOLED_BYTES_MAX) {
-      const own = words.slice(start, start + count);
+      const own = new Uint32Array(allocateForCaller(4 * count));
+      own.set(words.subarray(start, start + count));
       return new Uint8Array(own.buffer, 0, lengthBytes);
     }
     if (this.#next + count > this.#words.length) {
-      this.#words = new Uint32Array(POOL_BYTES / 4);
+      this.#words = new Uint32Array(allocateForCaller(POOL_BYTES));
       this.#buffer = this.#words.buffer;
       this.#next = 0;
     }

@@ -264,8 +264,7 @@ export class ColdReader {
     const valueAt = RECORD_HEADER_BYTES + entries.keyLength(id);
     const { fileId, tail, tailStart } = this.#writer;
     if (stored.id === fileId && offset >= tailStart) {
-      const start = offset - tailStart + valueAt;
-      return tail.bytes.slice(start, start + length);
+      return this.#pool.copy(tail.bytes, offset - tailStart + valueAt, length);
     }
     const bytes = recordBytes(entries.keyLength(id), length);
     const at = this.#pool.take(bytes);

@@ -21,7 +21,9 @@ export function loadFfi() {
 export function loadCLibrary<const Symbols extends FunctionDefinitions>(symbols: Symbols) {
   const ffi = loadFfi();
   try {
-    return ffi && { ...ffi.dlopen(null, symbols).functions, toArrayBuffer: ffi.toArrayBuffer };
+    if (ffi === undefined) return undefined;
+    const { toArrayBuffer, getRawPointer } = ffi;
+    return { ...ffi.dlopen(null, symbols).functions, toArrayBuffer, getRawPointer };
   } catch {
     return undefined;
   }
@@ -29,10 +31,15 @@ export function loadCLibrary<const Symbols extends FunctionDefinitions>(symbols:
 
 /** The calling conventions are those of 64-bit Linux. */
 const SYMBOLS = {
+  madvise: { return: "int32", arguments: ["pointer", "uint64", "int32"] },
   malloc_trim: { return: "int32", arguments: ["uint64"] },
   sync_file_range: { return: "int32", arguments: ["int32", "int64", "int64", "uint32"] },
 } as const;
 const SYNC_FILE_RANGE_WRITE = 2;
+const MADV_DONTNEED = 4;
+/** A multiple of every page size. */
+const PAGE_BYTES = 64n * 1024n;
+const DISCARDED_BYTES_MIN = 1024 * 1024;
 
 let glibc: ReturnType<typeof loadCLibrary<typeof SYMBOLS>> | null = null;
 
@@ -59,4 +66,17 @@ export function startWriteback(fd: number, position: number, length: number): vo
  */
 export function trimCHeap(): void {
   getGlibc()?.malloc_trim(0n);
+}
+
+/**
+ * Returns the pages of a buffer to the system, after which they read as zeros (madvise(2)). A shared
+ * buffer cannot be detached, and is freed only when every thread has collected its garbage.
+ */
+export function discardPages(bytes: Uint8Array): void {
+  const library = bytes.length < DISCARDED_BYTES_MIN ? undefined : getGlibc();
+  if (library === undefined) return;
+  const address = library.getRawPointer(bytes);
+  const start = ((address + PAGE_BYTES - 1n) / PAGE_BYTES) * PAGE_BYTES;
+  const end = ((address + BigInt(bytes.length)) / PAGE_BYTES) * PAGE_BYTES;
+  library.madvise(start, end - start, MADV_DONTNEED);
 }

@@ -21,6 +21,7 @@ import { checkBytes } from "../check-bytes.ts";
 import { type Capabilities, KEY_BYTES_MAX } from "../engine.ts";
 import { EngineError } from "../errors.ts";
 import type { File } from "./filesystem.ts";
+import { allocateForCaller } from "./garbage.ts";
 import { hash32, RunningHash32 } from "./xxhash.ts";
 
 export const RECORD_HEADER_BYTES = 20;
@@ -313,7 +314,7 @@ export class ReadPool {
     if (this.#next + length > this.#buffer.bytes.length) {
       // The buffer need not be zeroed, because every byte is overwritten before it is returned.
       const sizeBytes = Math.max(POOL_BYTES, (length + 3) & ~3);
-      this.#buffer = viewRecordBuffer(Buffer.allocUnsafeSlow(sizeBytes).buffer);
+      this.#buffer = viewRecordBuffer(allocateForCaller(sizeBytes));
       this.#next = 0;
     }
     const at = this.#next;
@@ -341,9 +342,7 @@ export class ReadPool {
     valueAt: number,
     valueLength: number,
   ): Uint8Array {
-    if (length > COPY_BYTES_MAX) {
-      return from.bytes.slice(fromAt + valueAt, fromAt + valueAt + valueLength);
-    }
+    if (length > COPY_BYTES_MAX) return this.copy(from.bytes, fromAt + valueAt, valueLength);
     const at = this.take(length);
     const { words, memory } = this.#buffer;
     const source = fromAt >>> 2;
