@@ -31,7 +31,8 @@ const MAP_FAILED = 0xffff_ffff_ffff_ffffn;
 /** A multiple of every page size. */
 const PAGE_BYTES = 64 * 1024;
 const WINDOW_BYTES_MIN = 4 * PAGE_BYTES;
-const WINDOW_BYTES_MAX = 16 * PAGE_BYTES;
+/** Moving the window takes half a millisecond, and little more for a larger one. */
+const WINDOW_BYTES_MAX = 64 * PAGE_BYTES;
 /** For longer writes, write(2) is faster than copying into the mapping. */
 const WRITE_BYTES_MAX = 4096;
 
@@ -88,7 +89,7 @@ function openDevNull(): number | null {
 
 /**
  * Adds all of this thread's mapped writes to the kernel's `wchar` counter. Without this call, the
- * counter lags by up to one window (at most 1 MiB) per log.
+ * counter lags by up to one window (at most 4 MiB) per log.
  */
 export function countMappedWrites(): void {
   for (const tail of mappedTails) tail.countWrites();

@@ -39,7 +39,7 @@ function countMappings(dir: string): number {
 }
 
 /** Larger than the largest mapping window plus a few maximum-size writes. */
-const FILE_BYTES_MAX = 3 * 1024 * 1024;
+const FILE_BYTES_MAX = 6 * 1024 * 1024;
 const WRITE_BYTES_MAX = 10_000;
 
 class CheckedFile {
