@@ -20,6 +20,7 @@ const LONG_NS = 1e9;
 const SHORT_UNTIL_NS = 2e9;
 /** A heartbeat that is early by up to this much still ends an interval. */
 const SLACK_NS = 1e7;
+const SCRATCH_SUM = new Histogram();
 
 /** Whether an interval is over. All arguments are readings of the same clock. */
 export function isIntervalOver(rowStartNs: number, startNs: number, nowNs: number): boolean {
@@ -68,13 +69,10 @@ export interface IntervalPart extends Interval {
 export function encodeInterval(raw: RawInterval, isPart: boolean): IntervalPart {
   const { series, ...interval } = raw;
   if (series.length === 0) return interval;
-  const services = new HistogramMap();
-  const responses = new HistogramMap();
-  for (const { name, service, response } of series) {
-    services.add(name, service);
-    if (response !== undefined) responses.add(name, response);
-  }
-  const all = computeOverallLatencies(raw);
+  // Copies of the histograms would be megabytes of garbage, and count as the store's memory.
+  const services = HistogramMap.view(series, ({ service }) => service);
+  const responses = HistogramMap.view(series, ({ response }) => response);
+  const all = computeOverallLatencies(raw, isPart ? undefined : SCRATCH_SUM);
   return {
     ...interval,
     ...(all === undefined ? {} : { latencyNs: all.summary() }),
@@ -102,14 +100,30 @@ export function encodeByName(services: HistogramMap, responses: HistogramMap): P
 }
 
 /** Returns the overall latencies (response times in open loop), or undefined if there are none. */
-export function computeOverallLatencies({ series }: RawInterval): Histogram | undefined {
+export function computeOverallLatencies(
+  { series }: RawInterval,
+  scratch?: Histogram,
+): Histogram | undefined {
   const counted = series.filter(({ counts: isInOverall }) => isInOverall);
   const all = counted.map(({ response, service }) => response ?? service);
-  return all.length === 0 ? undefined : sumHistograms(all);
+  return all.length === 0 ? undefined : sumHistograms(all, scratch);
 }
 
 export class HistogramMap {
   readonly #byName = new Map<string, Histogram>();
+
+  /** Returns the sums by name, which may be the given histograms. Nothing may be added to it. */
+  static view(
+    series: readonly IntervalSeries[],
+    select: (series: IntervalSeries) => Histogram | undefined,
+  ): HistogramMap {
+    const map = new HistogramMap();
+    for (const [name, same] of Map.groupBy(series, ({ name }) => name)) {
+      const histograms = same.flatMap((each) => select(each) ?? []);
+      if (histograms.length > 0) map.#byName.set(name, sumHistograms(histograms));
+    }
+    return map;
+  }
 
   get size(): number {
     return this.#byName.size;
@@ -140,10 +154,15 @@ export class HistogramMap {
   }
 }
 
-/** Returns the sum of the histograms. A single histogram is returned as is, not copied. */
-export function sumHistograms(histograms: readonly Histogram[]): Histogram {
+/**
+ * Returns the sum of the histograms. A single histogram is returned as is, not copied.
+ *
+ * @param scratch is overwritten with the sum, instead of allocating one
+ */
+export function sumHistograms(histograms: readonly Histogram[], scratch?: Histogram): Histogram {
   if (histograms.length === 1) return histograms[0]!;
-  const sum = new Histogram();
+  const sum = scratch ?? new Histogram();
+  sum.reset();
   for (const histogram of histograms) sum.add(histogram);
   return sum;
 }
