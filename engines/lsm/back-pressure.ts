@@ -36,6 +36,7 @@ const LEVEL0_PACE = 1 / 4;
  */
 const PACED_SPARE_USAGE = { from: 0.35, to: 0.6 };
 const PACE_MIN = 1 / 32;
+const SPARE_BATCH_BYTES_MAX = 2 * 1024 * 1024;
 
 interface WaitingWrite {
   readonly batch: WriteBatch;
@@ -48,6 +49,8 @@ export class BackPressure {
   readonly #nextEventId: () => number;
   readonly #slowTables: number;
   readonly #waiting: WaitingWrite[] = [];
+  /** A load in large batches would otherwise leave a buffer of garbage behind with each stall. */
+  #spareBatch: WriteBatch | undefined;
   #mode: "free" | "paced" | "stopped" = "free";
   /** Whether writes can proceed immediately. This is the only check on the fast path. */
   isFree = true;
@@ -105,7 +108,8 @@ export class BackPressure {
 
   /** Queues a stalled write. `fill` must copy the write's arguments into the batch. */
   wait(fill: (batch: WriteBatch) => void): Promise<void> {
-    const batch = new WriteBatch();
+    const batch = this.#spareBatch ?? new WriteBatch();
+    this.#spareBatch = undefined;
     fill(batch);
     this.isFree = false;
     if (this.#waiting.length === 0) {
@@ -131,6 +135,8 @@ export class BackPressure {
         reject(error);
       }
       this.#waiting.shift();
+      batch.clear();
+      if (batch.buffer.bytes.length <= SPARE_BATCH_BYTES_MAX) this.#spareBatch = batch;
     }
     this.#endWait();
   }

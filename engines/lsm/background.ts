@@ -152,6 +152,8 @@ function hasSpaceForThread(): boolean {
  * takes a few percent of this time.
  */
 const IDLE_MS = 10_000;
+/** On two cores the second thread rarely gets a job, so it gives up its memory sooner. */
+const SECOND_IDLE_MS = 100;
 
 /** Above this load, the store's thread needs a core of its own. Stalled writes lower its load. */
 const BUSY_LOAD = 0.95;
@@ -182,6 +184,7 @@ export class WorkerBackground implements Background {
   #jobCount = 0;
   #isClosed = false;
   #cancelIdleTimer = (): void => {};
+  #cancelSecondTimer = (): void => {};
   isBehind = false;
   onIdle = (): void => {};
 
@@ -198,6 +201,7 @@ export class WorkerBackground implements Background {
     this.#cancelIdleTimer();
     this.#jobCount++;
     return thread.run(job, onProgress).finally(() => {
+      this.#stopSecondSoon();
       if (--this.#jobCount > 0 || this.#isClosed) return;
       this.#cancelIdleTimer = startBackgroundTimer(IDLE_MS, () => {
         void this.stopIdleThreads();
@@ -224,7 +228,17 @@ export class WorkerBackground implements Background {
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#cancelIdleTimer();
+    this.#cancelSecondTimer();
     await Promise.all([this.#inline, ...this.#threads].map((runner) => runner.close()));
+  }
+
+  #stopSecondSoon(): void {
+    const second = this.#threads[1];
+    if (this.#hasThreeCores || this.#isClosed || isAddressSpaceScarce || !second.isStarted) return;
+    this.#cancelSecondTimer();
+    this.#cancelSecondTimer = startBackgroundTimer(SECOND_IDLE_MS, () => {
+      if (!this.isBehind) void second.stopIfIdle();
+    });
   }
 
   #runInline(job: Job, onProgress: (bytes: number) => void): Promise<JobResult> {
@@ -259,6 +273,10 @@ class JobThread {
   constructor(pace: Int32Array, fallback: Background["run"]) {
     this.#fallback = fallback;
     this.#pace = pace;
+  }
+
+  get isStarted(): boolean {
+    return this.#worker !== undefined;
   }
 
   get jobCount(): number {

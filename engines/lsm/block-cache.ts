@@ -2,48 +2,50 @@
 // limit in bytes. Eviction uses the CLOCK algorithm with one reference bit, which is clear for new
 // items, so items used once are evicted before items used twice.
 //
-// A full cache admits only a sample of the blocks that were missed, and copies each into the buffer
-// of a block that it evicts. A buffer per miss would cost more than reading the block, and V8 frees
-// long-lived buffers only after 64 MiB of them have accumulated (shared-memory.ts).
+// Blocks are not items of their own, but lie in segments (block-segment.ts). To make room for a
+// block, the clock hand evicts the unused blocks of the next segment, which is then filled again.
+//
+// A full cache admits a block only on its second miss, if it would still be cached had it been
+// admitted on the first (as in 2Q, Johnson and Shasha, 1994). So blocks that are read once evict
+// nothing.
 //
 // Invariants:
 //  I1. `usedBytes` is the sum of the charges of all items in the CLOCK ring. It is at most the
 //      capacity, unless a single item is larger than the capacity.
 //  I2. An item is in the ring exactly as long as its owner refers to it.
-//  I3. The bytes of a cached block are valid only until the next call of `offerBlock`.
+//  I3. The bytes of a cached block are valid only until the next change of the cache.
 
 import assert from "node:assert";
+import { trimCHeap } from "../storage/c-library.ts";
+import { BlockSegment, type CachedBlocks, computeEntryBytes } from "./block-segment.ts";
 import type { SharedBlocks } from "./shared-blocks.ts";
 
 /** The memory that a cached item takes besides its content: its objects in V8 and in C++. */
 const OVERHEAD_BYTES = 384;
-/**
- * A full cache admits one in this many missed blocks. A block that is read often is still admitted
- * soon, and is less likely to be evicted for one that is read once.
- */
-const MISSES_PER_ADMISSION = 16;
+const SEGMENT_BYTES_MAX = 256 * 1024;
+/** A cache that shrinks loses entire segments, so a small cache has small ones. */
+const SEGMENTS_MIN = 32;
+/** After shrinking by this much, the cache returns the memory to the system. */
+const TRIMMED_BYTES_MIN = 1024 * 1024;
 
-/** The owner of cached items: a table. */
+/** The owner of a cached item. */
 export interface CacheOwner {
   /** Drops the reference to an item that is no longer cached. */
-  evict(slot: number): void;
+  evict(): void;
 }
 
 export class CachedItem<T> {
   readonly content: T;
   readonly owner: CacheOwner;
-  /** The number by which the owner identifies the item. */
-  readonly slot: number;
   readonly chargeBytes: number;
   /** The reference bit: set by each use of the item, and cleared by the clock hand. */
   wasUsed = false;
   /** The index in the cache's ring; -1 when the item is not cached. */
   ringIndex = -1;
 
-  constructor(content: T, owner: CacheOwner, slot: number, contentBytes: number) {
+  constructor(content: T, owner: CacheOwner, contentBytes: number) {
     this.content = content;
     this.owner = owner;
-    this.slot = slot;
     this.chargeBytes = contentBytes + OVERHEAD_BYTES;
   }
 }
@@ -54,7 +56,11 @@ export class BlockCache {
   readonly #free: number[] = [];
   #clockHand = 0;
   #usedBytes = 0;
-  #randomState = 1;
+  readonly #segmentItems = new Map<BlockSegment, CachedItem<BlockSegment>>();
+  /** The segment that takes new blocks. */
+  #open: BlockSegment | undefined;
+  /** Counts the misses of a full cache. It starts far from 0, which stands for no miss. */
+  #missTime = 2 ** 30;
   hits = 0;
   misses = 0;
   /** If other threads also read the store, blocks are kept in this shared cache instead. */
@@ -73,7 +79,9 @@ export class BlockCache {
   /** Evicts items that no longer fit. */
   resize(capacityBytes: number): void {
     this.#capacityBytes = capacityBytes;
-    while (this.#usedBytes > capacityBytes) this.#evictOne();
+    const excessBytes = this.#usedBytes - capacityBytes;
+    while (this.#usedBytes > capacityBytes) this.#evict(this.#findVictim());
+    if (excessBytes >= TRIMMED_BYTES_MIN) trimCHeap();
   }
 
   get usedBytes(): number {
@@ -83,35 +91,38 @@ export class BlockCache {
   /** Adds the item, and evicts others until it fits. */
   add(item: CachedItem<unknown>): void {
     while (this.#usedBytes + item.chargeBytes > this.#capacityBytes && this.#usedBytes > 0) {
-      this.#evictOne();
+      this.#evict(this.#findVictim());
     }
     item.ringIndex = this.#free.pop() ?? this.#ring.length;
     this.#ring[item.ringIndex] = item;
     this.#usedBytes += item.chargeBytes;
   }
 
-  /** Caches a copy of a block that was missed. Returns undefined if the block is not admitted. */
-  offerBlock(
-    block: Uint8Array,
-    owner: CacheOwner,
-    slot: number,
-  ): CachedItem<Uint8Array> | undefined {
-    const { length } = block;
-    const bufferBytes = roundUpToSizeClass(length);
-    const usedBytesMax = this.#capacityBytes - bufferBytes - OVERHEAD_BYTES;
-    const isFull = this.#usedBytes > usedBytesMax;
-    if (isFull && (usedBytesMax < 0 || !this.#sampleMiss())) return undefined;
-    let buffer: ArrayBufferLike | undefined;
-    while (this.#usedBytes > usedBytesMax) {
-      const { content, chargeBytes } = this.#evictOne();
-      const isSameSize = chargeBytes === bufferBytes + OVERHEAD_BYTES;
-      if (isSameSize && content instanceof Uint8Array) buffer = content.buffer;
+  /** Caches a copy of a block that was missed, if it is admitted. */
+  offerBlock(block: Uint8Array, owner: CachedBlocks, number: number): void {
+    const entryBytes = computeEntryBytes(block.length);
+    const wantedBytes = Math.min(SEGMENT_BYTES_MAX, this.#capacityBytes / SEGMENTS_MIN);
+    const segmentBytes = Math.max(entryBytes, wantedBytes & ~3);
+    const usedBytesMax = this.#capacityBytes - segmentBytes - OVERHEAD_BYTES;
+    if (usedBytesMax < 0) return;
+    if (this.#usedBytes > usedBytesMax) {
+      this.#missTime = (this.#missTime + 1) | 0;
+      const missesSince = (this.#missTime - owner.places[number]!) >>> 0;
+      owner.places[number] = this.#missTime;
+      if (missesSince * entryBytes > this.#capacityBytes) return;
     }
-    const copy = new Uint8Array(buffer ?? new ArrayBuffer(bufferBytes), 0, length);
-    copy.set(block);
-    const item = new CachedItem(copy, owner, slot, bufferBytes);
-    this.add(item);
-    return item;
+    if (this.#open === undefined || this.#open.freeBytes < entryBytes)
+      this.#open = this.#makeRoom(entryBytes, usedBytesMax) ?? this.#addSegment(segmentBytes);
+    this.#open.add(owner, number, block);
+  }
+
+  /** Removes the blocks of a table, which must not use `owner` again. */
+  removeBlocks({ segments }: CachedBlocks): void {
+    for (const segment of segments) {
+      if (segment === undefined || --segment.liveCount > 0) continue;
+      this.#evict(this.#segmentItems.get(segment)!);
+    }
+    segments.length = 0;
   }
 
   /** Removes an item at the request of its owner, without calling `evict`. */
@@ -127,36 +138,46 @@ export class BlockCache {
     assert(this.#usedBytes >= 0, "I1: the used bytes of the cache must not be negative");
   }
 
-  /**
-   * Samples with a linear congruential generator (constants from Numerical Recipes). A fixed
-   * interval could skip a block forever if the reads have the same period.
-   */
-  #sampleMiss(): boolean {
-    this.#randomState = (Math.imul(this.#randomState, 1_664_525) + 1_013_904_223) | 0;
-    return this.#randomState >>> 0 < 2 ** 32 / MISSES_PER_ADMISSION;
+  /** Evicts until a segment has room, and returns it; or until `usedBytesMax` is reached. */
+  #makeRoom(entryBytes: number, usedBytesMax: number): BlockSegment | undefined {
+    while (this.#usedBytes > usedBytesMax) {
+      const item = this.#findVictim();
+      const { content } = item;
+      if (content instanceof BlockSegment) {
+        content.evictBlocks("unused");
+        if (content.freeBytes >= entryBytes) return content;
+        if (content.liveCount > 0) continue;
+      }
+      this.#evict(item);
+    }
+    return undefined;
   }
 
-  #evictOne(): CachedItem<unknown> {
+  #addSegment(sizeBytes: number): BlockSegment {
+    const segment = new BlockSegment(sizeBytes);
+    const evict = (): void => {
+      if (this.#open === segment) this.#open = undefined;
+      this.#segmentItems.delete(segment);
+      segment.free();
+    };
+    const item = new CachedItem(segment, { evict }, sizeBytes);
+    this.#segmentItems.set(segment, item);
+    this.add(item);
+    return segment;
+  }
+
+  #findVictim(): CachedItem<unknown> {
     for (;;) {
       if (this.#clockHand >= this.#ring.length) this.#clockHand = 0;
       const item = this.#ring[this.#clockHand++];
       if (item === undefined) continue;
-      if (item.wasUsed) {
-        item.wasUsed = false;
-        continue;
-      }
-      this.remove(item);
-      item.owner.evict(item.slot);
-      return item;
+      if (!item.wasUsed) return item;
+      item.wasUsed = false;
     }
   }
-}
 
-/**
- * Rounds up to one of 16 sizes per power of two. The blocks of a table have similar lengths, so
- * most of them can then use each other's buffers.
- */
-function roundUpToSizeClass(length: number): number {
-  const step = 1 << Math.max(0, 27 - Math.clz32(length));
-  return Math.ceil(length / step) * step;
+  #evict(item: CachedItem<unknown>): void {
+    this.remove(item);
+    item.owner.evict();
+  }
 }

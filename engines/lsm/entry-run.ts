@@ -11,8 +11,8 @@ import type { LogImage } from "./memtable.ts";
 /** More entries than any block has. */
 const ENTRIES_MAX = 2 ** 30;
 const POOLED_RUNS_MAX = 32;
-/** A run whose buffers have grown beyond this size is not pooled. */
-const POOLED_BYTES_MAX = 128 * 1024;
+/** A run whose buffers have grown beyond this size is not pooled. A scan's read-ahead fits. */
+const POOLED_BYTES_MAX = 288 * 1024;
 const NO_BYTES = new Uint8Array(0);
 
 export class EntryRun {

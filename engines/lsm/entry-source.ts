@@ -14,6 +14,7 @@ import { BlockSeeker, EntryKind } from "./block.ts";
 import { EntryRun } from "./entry-run.ts";
 import type { Memtable } from "./memtable.ts";
 import type { Table } from "./table.ts";
+import { isStoredPlain } from "./table-file.ts";
 import type { TableIndex } from "./table-index.ts";
 
 /** The key where a scan begins. */
@@ -306,7 +307,7 @@ const SEEKER = new BlockSeeker();
 /** A scan first decodes only about this many entries, and the rest of the block if it continues. */
 const FIRST_ENTRIES = 2;
 
-interface FeederOptions {
+export interface FeederOptions {
   readonly reverse: boolean;
   readonly start: Bound | undefined;
   /** The maximum number of bytes per read. */
@@ -315,15 +316,17 @@ interface FeederOptions {
   readonly onRead: (bytes: number) => void;
   /** Reads all blocks from the file, bypassing the cache. Default: false. */
   readonly ignoresCache?: boolean;
+  /** For a short scan, about how many bytes it will read from these tables. Default: unknown. */
+  readonly expectedBytes?: number | undefined;
 }
 
 // Fills runs with the blocks of tables, forwards or backwards, with read-ahead.
 //
 // Steps of `fill`:
-//  1. If the block is cached, use it without marking it as recently used. Only the first block of a
-//     scan is marked, or added to the cache, so that repeated short scans hit the cache.
-//  2. Otherwise read neighbouring blocks with one call. The first read is one block, and the size
-//     then doubles up to `aheadBytesMax`, so that short scans stay cheap.
+//  1. If the block is cached, use it. A short scan uses the cache as gets do. Another scan marks or
+//     adds only its first block, so that it does not evict what other reads need.
+//  2. Otherwise read neighbouring blocks with one call. The first read has the expected size, or
+//     one block, and the size then doubles up to `aheadBytesMax`.
 
 export class TableFeeder implements Feeder {
   readonly #tables: readonly Table[];
@@ -335,6 +338,10 @@ export class TableFeeder implements Feeder {
   #aheadFrom = 0;
   #aheadTo = 0;
   #aheadBytes = 0;
+  /** What remains of `FeederOptions.expectedBytes`. */
+  #expectedBytes: number;
+  /** Whether the last block lies in the run's `storedBlocks`, because it is not compressed. */
+  #isInRun = false;
   #isFirst = true;
   /** Whether the last block came from a table image (table-image.ts), which stores full keys. */
   #hasFullKeys = false;
@@ -345,6 +352,7 @@ export class TableFeeder implements Feeder {
   constructor(tables: readonly Table[], options: FeederOptions) {
     this.#tables = tables;
     this.#options = options;
+    this.#expectedBytes = options.expectedBytes ?? 0;
     this.#tableIndex = this.#findFirstTable();
   }
 
@@ -362,13 +370,14 @@ export class TableFeeder implements Feeder {
     const { reverse, start, ignoresCache = false, onRead } = this.#options;
     const isFirst = this.#isFirst;
     this.#isFirst = false;
+    this.#isInRun = false;
     const borrowed =
       isFirst && !ignoresCache
         ? table.readFirstScanBlock(this.#blockIndex, onRead)
         : this.#readBlock(table, this.#blockIndex, run);
     this.#hasFullKeys = table.image !== undefined && !ignoresCache;
-    // Only the blocks of an image stay valid while other sources read (I4 in table.ts).
-    const block = this.#hasFullKeys ? borrowed : run.copyBlock(borrowed);
+    // Other blocks do not stay valid while other sources read (I4 in table.ts).
+    const block = this.#hasFullKeys || this.#isInRun ? borrowed : run.copyBlock(borrowed);
     if (isFirst && !reverse && start !== undefined) {
       const from = SEEKER.findRestartBefore(block, start.key);
       this.#remainderOffset = this.#unpack(run, block, from, FIRST_ENTRIES);
@@ -429,25 +438,34 @@ export class TableFeeder implements Feeder {
   }
 
   #readBlock(table: Table, number: number, run: EntryRun): Uint8Array {
-    const cached = table.peekCachedBlock(number);
-    if (cached !== undefined && this.#options.ignoresCache !== true) return cached;
-    if (this.#options.ignoresCache !== true) table.countRead();
+    const { ignoresCache = false, expectedBytes } = this.#options;
+    const isShort = expectedBytes !== undefined;
     const { offsets } = this.#index!;
-    if (number < this.#aheadFrom || number >= this.#aheadTo) this.#readAhead(table, number, run);
     const offset = offsets[number]!;
+    const storedLength = offsets[number + 1]! - offset;
+    this.#expectedBytes -= storedLength;
+    const cached = ignoresCache ? undefined : table.peekCachedBlock(number, isShort);
+    if (cached !== undefined) return cached;
+    if (number < this.#aheadFrom || number >= this.#aheadTo) this.#readAhead(table, number, run);
     const at = offset - offsets[this.#aheadFrom]!;
-    return table.reader.decode(run.storedBlocks, at, offset, offsets[number + 1]! - offset);
+    const block = table.reader.decode(run.storedBlocks, at, offset, storedLength);
+    this.#isInRun = isStoredPlain(run.storedBlocks, at + storedLength);
+    if (isShort) table.offerBlock(number, block);
+    else if (!ignoresCache) table.countRead();
+    return block;
   }
 
   #readAhead(table: Table, number: number, run: EntryRun): void {
     const { offsets, blockCount } = this.#index!;
     const { reverse, aheadBytesMax, onRead } = this.#options;
+    const expectedBytes = this.#expectedBytes + offsets[number + 1]! - offsets[number]!;
+    const wantedBytes = Math.min(aheadBytesMax, Math.max(this.#aheadBytes, expectedBytes));
     let from = number;
     let to = number + 1;
     if (reverse) {
-      while (from > 0 && offsets[to]! - offsets[from - 1]! <= this.#aheadBytes) from--;
+      while (from > 0 && offsets[to]! - offsets[from - 1]! <= wantedBytes) from--;
     } else {
-      while (to < blockCount && offsets[to + 1]! - offsets[from]! <= this.#aheadBytes) to++;
+      while (to < blockCount && offsets[to + 1]! - offsets[from]! <= wantedBytes) to++;
     }
     this.#aheadBytes = Math.min(aheadBytesMax, Math.max(AHEAD_BYTES_MIN, this.#aheadBytes * 2));
     const length = offsets[to]! - offsets[from]!;

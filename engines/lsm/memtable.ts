@@ -13,6 +13,7 @@
 
 import assert from "node:assert";
 import type { Snapshot } from "../engine.ts";
+import { discardPages } from "../storage/c-library.ts";
 import type { File } from "../storage/filesystem.ts";
 import { IdTable } from "../storage/id-table.ts";
 import { compareRanges, type KeySource } from "../storage/keys.ts";
@@ -350,7 +351,10 @@ export class LogImage implements KeySource {
   }
 
   static allocate(sizeBytes: number): LogImage {
-    return new LogImage(createSharedRecordBuffer(sizeBytes));
+    const buffer = createSharedRecordBuffer(sizeBytes);
+    // If the C allocator reuses memory, it has written zeros to all pages (see `residentBytes`).
+    discardPages(buffer.bytes);
+    return new LogImage(buffer);
   }
 
   /** Wraps memory that another thread has filled, without copying it. */

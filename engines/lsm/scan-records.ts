@@ -12,6 +12,7 @@
 
 import assert from "node:assert";
 import type { ScanChunk } from "../engine.ts";
+import { allocateForCaller } from "../storage/garbage.ts";
 import { copyBytes } from "../storage/record.ts";
 import type { EntryRun } from "./entry-run.ts";
 
@@ -19,14 +20,30 @@ import type { EntryRun } from "./entry-run.ts";
 const INDIVIDUAL_COPIES_MAX = 3;
 /** Larger blocks are never copied in full, because a scan may need only a small part of them. */
 const COPIED_BLOCK_BYTES_MAX = 16 * 1024;
-/** The space for the parts of a copied block that lie outside the scan, at both of its ends. */
-const SOURCE_SLACK_BYTES = 6 * 1024;
-/** The size of the first grown buffer, if the scan gave no estimate. */
-const GROWN_BYTES_DEFAULT = 32 * 1024;
-const OFFSETS_GROWTH = 16;
 const WORDS_PER_RECORD = 4;
-/** The initial capacity in records: V8 allocates a typed array this small on its own heap. */
-const INITIAL_RECORD_CAPACITY = 4;
+/** These hold a full chunk, and the parts of copied blocks that lie outside it. */
+const INITIAL_BYTES = 128 * 1024;
+const INITIAL_RECORDS = 512;
+
+interface ChunkMemory {
+  readonly bytes: Uint8Array<ArrayBuffer>;
+  /** Caches `bytes.buffer`, because that getter is slower than creating a view. */
+  readonly memory: ArrayBuffer;
+  readonly offsets: Uint32Array<ArrayBuffer>;
+}
+
+/** The memory of ended scans. Allocating it would take longer than a short scan. */
+const spares: ChunkMemory[] = [];
+const SPARES_MAX = 4;
+const SPARE_BYTES_MAX = 2 * INITIAL_BYTES;
+const NO_MEMORY = createChunkMemory(0, 0);
+
+function createChunkMemory(sizeBytes: number, recordCount: number): ChunkMemory {
+  // Records only expose bytes that have been written, so the buffer need not be zeroed.
+  const memory = allocateForCaller(sizeBytes);
+  const offsets = new Uint32Array(WORDS_PER_RECORD * recordCount);
+  return { bytes: new Uint8Array(memory), memory, offsets };
+}
 
 export class ScanRecords implements ScanChunk {
   count = 0;
@@ -34,26 +51,29 @@ export class ScanRecords implements ScanChunk {
   byteLength = 0;
   /** The key at which the previous chunk ended; undefined during the first chunk. */
   lastKey: Uint8Array | undefined;
-  // Small at first, so that a seek that reads one record allocates little.
-  #bytes = new Uint8Array(256);
-  /** Caches `#bytes.buffer`, because that getter is slower than creating a view. */
-  #memory = this.#bytes.buffer;
+  #bytes = NO_MEMORY.bytes;
+  #memory = NO_MEMORY.memory;
   #usedBytes = 0;
   /** Four 32-bit words per record: key offset, key length, value offset and value length. */
-  #offsets = new Uint32Array(INITIAL_RECORD_CAPACITY * WORDS_PER_RECORD);
+  #offsets = NO_MEMORY.offsets;
   #currentStart = 0;
   /** The length of the current key, or -1 if there is no current key. */
   #currentLength = -1;
   /** Incremented by `clear`, which invalidates the block copies made for earlier chunks. */
   #generation = 1;
-  #grownBytesMin = GROWN_BYTES_DEFAULT;
 
-  /**
-   * Sizes the buffer for records of `sizeBytes` in total. V8 collects the entire heap for every 64
-   * MiB of buffers that it allocates, so a short scan should allocate one, of about the right size.
-   */
-  expect(sizeBytes: number, sourceCount: number): void {
-    this.#grownBytesMin = Math.ceil(1.125 * sizeBytes) + sourceCount * SOURCE_SLACK_BYTES;
+  /** Passes the memory on to later scans. The chunk must not be filled again. */
+  release(): void {
+    const [bytes, memory, offsets] = [this.#bytes, this.#memory, this.#offsets];
+    const isReusable = bytes.length > 0 && bytes.length <= SPARE_BYTES_MAX;
+    if (isReusable && spares.length < SPARES_MAX) spares.push({ bytes, memory, offsets });
+    this.#bytes = NO_MEMORY.bytes;
+  }
+
+  #use({ bytes, memory, offsets }: ChunkMemory): void {
+    this.#bytes = bytes;
+    this.#memory = memory;
+    this.#offsets = offsets;
   }
 
   /** Saves the last key of a chunk, so that the next chunk can resume after it. */
@@ -67,6 +87,8 @@ export class ScanRecords implements ScanChunk {
 
   /** Removes all records, and restores the last key, whose bytes the caller may have modified. */
   clear(): void {
+    if (this.#bytes.length === 0)
+      this.#use(spares.pop() ?? createChunkMemory(INITIAL_BYTES, INITIAL_RECORDS));
     this.#usedBytes = 0;
     if (this.lastKey !== undefined) this.#copy(this.lastKey, 0, this.lastKey.length);
     this.#currentStart = 0;
@@ -226,7 +248,7 @@ export class ScanRecords implements ScanChunk {
   }
 
   #growOffsets(): void {
-    const larger = new Uint32Array(this.#offsets.length * OFFSETS_GROWTH);
+    const larger = new Uint32Array(2 * this.#offsets.length);
     larger.set(this.#offsets);
     this.#offsets = larger;
   }
@@ -241,9 +263,8 @@ export class ScanRecords implements ScanChunk {
   }
 
   #growBytes(needed: number): void {
-    const size = Math.max(needed, 2 * this.#bytes.length, this.#grownBytesMin);
-    // Records only expose bytes that have been written, so the buffer need not be zeroed.
-    const larger = new Uint8Array(Buffer.allocUnsafeSlow(size).buffer);
+    const size = Math.max(needed, 2 * this.#bytes.length);
+    const larger = new Uint8Array(allocateForCaller(size));
     larger.set(this.#bytes.subarray(0, this.#usedBytes));
     this.#bytes = larger;
     this.#memory = larger.buffer;

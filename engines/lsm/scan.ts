@@ -16,6 +16,7 @@
 import assert from "node:assert";
 import type { Cursor, ScanChunk, ScanOptions } from "../engine.ts";
 import { toScanBounds } from "../scan.ts";
+import { countChunkGarbage } from "../storage/garbage.ts";
 import { compareRanges } from "../storage/keys.ts";
 import { EntryKind } from "./block.ts";
 import { DELETES_SKIPPED_MAX } from "./compaction-plan.ts";
@@ -23,6 +24,7 @@ import type { RunPool } from "./entry-run.ts";
 import {
   type Bound,
   EntrySource,
+  type FeederOptions,
   MemtableFeeder,
   MergedSources,
   TableFeeder,
@@ -65,7 +67,7 @@ export function scanTree(tree: Tree, options: ScanOptions, deps: ScanDeps): Curs
       isSingleVersion: sequence >= version.singleVersionSequence,
       openSources: (reverse, start) => [
         ...createMemtableSources(memtables, sequence, reverse, start, runs),
-        ...createTableSources(version, reverse, start, onRead, runs),
+        ...createTableSources(version, { reverse, start, onRead }, runs, options.limit),
       ],
       generation: () => memtables.reduce((sum, { rollbacks }) => sum + rollbacks, 0),
       runs,
@@ -87,6 +89,7 @@ export function scanTree(tree: Tree, options: ScanOptions, deps: ScanDeps): Curs
 }
 
 const READ_AHEAD_BYTES_MAX = 256 * 1024;
+const SHORT_SCAN_RECORDS_MAX = 256;
 
 function createMemtableSources(
   memtables: readonly Memtable[],
@@ -103,22 +106,25 @@ function createMemtableSources(
     });
 }
 
-/** Creates the sources for all tables: one per table of level 0, then one per deeper level. */
+/**
+ * Creates the sources for all tables: one per table of level 0, then one per deeper level.
+ *
+ * @param limit the most records that the scan returns, or -1
+ */
 export function createTableSources(
-  version: TreeVersion,
-  reverse: boolean,
-  start: Bound | undefined,
-  onRead: (bytes: number) => void,
+  { sortedRuns, entryCount }: TreeVersion,
+  { reverse, start, onRead, ignoresCache = false }: Omit<FeederOptions, "aheadBytesMax">,
   runs: RunPool,
-  ignoresCache = false,
+  limit = -1,
 ): EntrySource[] {
-  const options = { reverse, start, onRead, aheadBytesMax: READ_AHEAD_BYTES_MAX, ignoresCache };
-  const [level0 = [], ...deeper] = version.levels;
-  return [...level0.map((table) => [table]), ...deeper]
-    .filter((tables) => tables.length > 0)
-    .map(
-      (tables) => new EntrySource(new TableFeeder(tables, options), reverse, start, runs.take()),
-    );
+  const aheadBytesMax = READ_AHEAD_BYTES_MAX;
+  const isShort = limit >= 0 && limit <= SHORT_SCAN_RECORDS_MAX;
+  return sortedRuns.map(({ tables, sizeBytes }) => {
+    // With keys that are spread evenly, each sorted run supplies its share of the records.
+    const expectedBytes = isShort ? Math.ceil((limit * sizeBytes) / entryCount) : undefined;
+    const options = { reverse, start, onRead, aheadBytesMax, ignoresCache, expectedBytes };
+    return new EntrySource(new TableFeeder(tables, options), reverse, start, runs.take());
+  });
 }
 
 const CHUNK_BYTES = 64 * 1024;
@@ -152,6 +158,7 @@ class LsmCursor implements Cursor {
   readonly #keysOnly: boolean;
   readonly #start: Bound | undefined;
   readonly #stop: Bound | undefined;
+  /** Its memory goes to other scans once this one has ended, and its last chunk is invalid. */
   readonly #chunk = new ScanRecords();
   #remaining: number;
   #merged: MergedSources | SingleVersionMerger | undefined;
@@ -177,7 +184,10 @@ class LsmCursor implements Cursor {
   }
 
   next(): ScanChunk | undefined {
-    if (this.#done) return undefined;
+    if (this.#done) {
+      this.close();
+      return undefined;
+    }
     this.#deps.assertOpen();
     // I3: an error ends the scan.
     if (this.#failure !== undefined) throw this.#failure;
@@ -188,11 +198,19 @@ class LsmCursor implements Cursor {
       this.#failure = error;
       throw error;
     }
-    if (this.#remaining === 0) this.close();
-    return this.#chunk.count > 0 ? this.#chunk : undefined;
+    if (this.#remaining === 0) this.#end();
+    countChunkGarbage(this.#chunk.count);
+    if (this.#chunk.count > 0) return this.#chunk;
+    if (this.#done) this.close();
+    return undefined;
   }
 
   close(): void {
+    this.#end();
+    this.#chunk.release();
+  }
+
+  #end(): void {
     if (this.#done) return;
     this.#done = true;
     this.#recycle();
@@ -233,12 +251,7 @@ class LsmCursor implements Cursor {
     const chunk = this.#chunk;
     const countMax = Math.min(this.#remaining, CHUNK_RECORDS);
     const isUnboundedWithValues = this.#stop === undefined && !this.#keysOnly;
-    const first = merged.top;
     if (chunk.lastKey !== undefined) merged.recomputeHeads();
-    else if (first?.kind === EntryKind.value && isUnboundedWithValues) {
-      const recordBytes = first.keyLength + first.valueLength;
-      chunk.expect(Math.min(countMax * recordBytes, CHUNK_BYTES), merged.count);
-    }
     while (chunk.count < countMax && chunk.byteLength < CHUNK_BYTES) {
       const { top } = merged;
       if (top === undefined || this.#isPastEnd(top)) {

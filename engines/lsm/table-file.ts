@@ -80,6 +80,11 @@ function getScratchBuffer(length: number): Uint8Array {
   return larger;
 }
 
+/** Whether `BlockReader.decode` returns a view of the stored block that ends at `end`. */
+export function isStoredPlain(buffer: Uint8Array, end: number): boolean {
+  return buffer[end - TRAILER_BYTES] === TYPE_PLAIN;
+}
+
 /** Reads, verifies and decompresses the blocks of a table file. */
 export class BlockReader {
   readonly #file: File;

@@ -9,7 +9,7 @@
 // A table with an in-memory image (table-image.ts) replaces these steps with one hash lookup.
 //
 // Invariants:
-//  I1. `#blocks[i]` and `#indexAndFilter` are set exactly as long as the cache holds them.
+//  I1. `#indexAndFilter` is set exactly as long as the cache holds it.
 //  I2. The file stays open as long as the table is referenced.
 //  I3. Images are not in the block cache. They have a separate budget (cache-budget.ts), and an
 //      image is dropped only with its table or together with all other images.
@@ -23,14 +23,12 @@ import type { File, FileSystem } from "../storage/filesystem.ts";
 import { compareKeys } from "../storage/keys.ts";
 import { BlockSeeker, LookupResult } from "./block.ts";
 import { BlockCache, CachedItem, type CacheOwner } from "./block-cache.ts";
+import { CachedBlocks } from "./block-segment.ts";
 import { type Filter, openFilter } from "./filter.ts";
 import { releaseShared } from "./shared-memory.ts";
 import { BlockReader, getTablePath, readTableMetadata, type TableMetadata } from "./table-file.ts";
 import { TableImage, type TableImageBuffers } from "./table-image.ts";
 import { TableIndex } from "./table-index.ts";
-
-/** The cache slot of the index and filter; a block's slot is its block number. */
-const INDEX_SLOT = -1;
 
 /**
  * A table is worth an image once reads have loaded this fraction of its blocks, and at least
@@ -64,7 +62,8 @@ export class Table implements CacheOwner {
   readonly reader: BlockReader;
   readonly #cache: BlockCache;
   readonly #counters: TableCounters;
-  readonly #blocks: (CachedItem<Uint8Array> | undefined)[] = [];
+  /** Created by the first miss. */
+  #blocks: CachedBlocks | undefined;
   #indexAndFilter: CachedItem<IndexAndFilter> | undefined;
   #image: TableImage | undefined;
   /**
@@ -87,7 +86,6 @@ export class Table implements CacheOwner {
     this.#cache = cache;
     this.#counters = counters;
     this.reader = new BlockReader(file, metadata.id);
-    this.#blocks = new Array(metadata.blockCount).fill(undefined);
   }
 
   /** Opens a table for a background job, which reads it once without caching. */
@@ -165,8 +163,9 @@ export class Table implements CacheOwner {
         : this.reader.read(metadata.filterOffset, metadata.filterLength);
     this.#counters.getBytesRead += metadata.indexLength + metadata.filterLength;
     const loaded = { index, filter: openFilter(metadata, filterBytes) };
-    const sizeBytes = index.memoryBytes + filterBytes.length + 8 * metadata.blockCount;
-    this.#indexAndFilter = new CachedItem(loaded, this, INDEX_SLOT, sizeBytes);
+    const placesBytes = CachedBlocks.BYTES_PER_BLOCK * metadata.blockCount;
+    const sizeBytes = index.memoryBytes + filterBytes.length + placesBytes;
+    this.#indexAndFilter = new CachedItem(loaded, this, sizeBytes);
     this.#cache.add(this.#indexAndFilter);
     return loaded;
   }
@@ -216,15 +215,14 @@ export class Table implements CacheOwner {
     releaseShared(memoryBytes);
   }
 
-  /** Returns the block (I4) if it is cached, without marking it as used; for scans. */
-  peekCachedBlock(number: number): Uint8Array | undefined {
+  /** Returns the block (I4) if it is cached, and marks it as used if `isUse`; for scans. */
+  peekCachedBlock(number: number, isUse: boolean): Uint8Array | undefined {
     if (this.#image !== undefined) return this.#image.block(number);
-    return this.#blocks[number]?.content ?? this.#cache.shared?.find(this.metadata.id, number);
+    return this.#blocks?.find(number, isUse) ?? this.#cache.shared?.find(this.metadata.id, number);
   }
 
-  evict(slot: number): void {
-    if (slot === INDEX_SLOT) this.#indexAndFilter = undefined;
-    else this.#blocks[slot] = undefined;
+  evict(): void {
+    this.#indexAndFilter = undefined;
   }
 
   /** Removes the table's data from the cache, and closes the file. */
@@ -243,10 +241,8 @@ export class Table implements CacheOwner {
   }
 
   #forgetBlocks(): void {
-    for (const [number, item] of this.#blocks.entries()) {
-      if (item !== undefined) this.#cache.remove(item);
-      this.#blocks[number] = undefined;
-    }
+    if (this.#blocks !== undefined) this.#cache.removeBlocks(this.#blocks);
+    this.#blocks = undefined;
   }
 
   /** Returns the first block of a scan (I4), and caches it as a get would. */
@@ -265,33 +261,30 @@ export class Table implements CacheOwner {
   };
 
   #getCachedBlock(number: number): Uint8Array | undefined {
-    if (this.#image !== undefined) {
-      this.#cache.hits++;
-      return this.#image.block(number);
-    }
-    const cached = this.#blocks[number];
-    if (cached !== undefined) {
-      cached.wasUsed = true;
-      this.#cache.hits++;
-      return cached.content;
-    }
-    const copy = this.#cache.shared?.find(this.metadata.id, number);
-    if (copy !== undefined) this.#cache.hits++;
-    return copy;
+    const block = this.peekCachedBlock(number, true);
+    if (block !== undefined) this.#cache.hits++;
+    return block;
   }
 
   #load(index: TableIndex, number: number, onRead: (bytes: number) => void): Uint8Array {
-    const { shared } = this.#cache;
     this.#cache.misses++;
     const offset = index.offsets[number]!;
     const storedLength = index.offsets[number + 1]! - offset;
     const block = this.reader.borrow(offset, storedLength);
     onRead(storedLength);
-    if (shared?.add(this.metadata.id, number, block) === true) return block;
-    const item = this.#cache.offerBlock(block, this, number);
-    if (item !== undefined) this.#blocks[number] = item;
-    this.countRead();
+    this.offerBlock(number, block);
     return block;
+  }
+
+  /** Offers a block that was read from the file to the cache. */
+  offerBlock(number: number, block: Uint8Array): void {
+    const cache = this.#cache;
+    if (cache.shared?.add(this.metadata.id, number, block) === true) return;
+    if (cache.capacityBytes > 0) {
+      this.#blocks ??= new CachedBlocks(this.metadata.blockCount);
+      cache.offerBlock(block, this.#blocks, number);
+    }
+    this.countRead();
   }
 
   /** Counts a block that a read needed and did not find in the cache. */

@@ -8,6 +8,7 @@ import assert from "node:assert";
 import path from "node:path";
 import type { EngineOptions } from "../engine.ts";
 import { EngineError, ignoreIoErrors, ioError } from "../errors.ts";
+import { discardPages } from "../storage/c-library.ts";
 import { openCached } from "../storage/file-cache.ts";
 import type { File } from "../storage/filesystem.ts";
 import { raiseFormat } from "../storage/folder.ts";
@@ -160,14 +161,17 @@ export class TreeFiles {
     const id = this.nextId();
     const file = createLogFile(fileSystem, path.join(dir, formatLogName(id)), id, durability);
     const spare = this.#spare;
+    if (spare?.image.capacityBytes !== sizeBytes) {
+      this.dropSpare();
+      return new Memtable({ id, file }, LogImage.allocate(sizeBytes));
+    }
     this.#spare = undefined;
-    return spare?.image.capacityBytes === sizeBytes
-      ? new Memtable({ id, file }, spare.image, spare.slots.fill(0))
-      : new Memtable({ id, file }, LogImage.allocate(sizeBytes));
+    return new Memtable({ id, file }, spare.image, spare.slots.fill(0));
   }
 
   /** Keeps the buffers of a flushed memtable, which nothing may read any more, for the next one. */
   recycle({ image, slots }: Memtable): void {
+    this.dropSpare();
     this.#spare = { image, slots };
   }
 
@@ -177,6 +181,7 @@ export class TreeFiles {
   }
 
   dropSpare(): void {
+    if (this.#spare !== undefined) discardPages(this.#spare.image.buffer.bytes);
     this.#spare = undefined;
   }
 

@@ -15,6 +15,8 @@
 import assert from "node:assert";
 import type { EngineOptions } from "../engine.ts";
 import { ignoreIoErrors } from "../errors.ts";
+import { discardPages, trimCHeap } from "../storage/c-library.ts";
+import { requestGarbageCollection } from "../storage/garbage.ts";
 import { LOG_HEADER_BYTES } from "../storage/log-file.ts";
 import { LogWriter } from "../storage/log-writer.ts";
 import { ReadPool } from "../storage/record.ts";
@@ -27,7 +29,7 @@ import type { LogImage, Memtable } from "./memtable.ts";
 import type { TreeUpdate } from "./reader.ts";
 import { type RecoveredStore, recoverStore } from "./recovery.ts";
 import type { LsmSettings } from "./settings.ts";
-import { releaseShared, requestGarbageCollection } from "./shared-memory.ts";
+import { releaseShared } from "./shared-memory.ts";
 import { createTableCounters, type Table, TableSeeker } from "./table.ts";
 import type { TableMetadata } from "./table-file.ts";
 import { sumImageBufferBytes, type TableImageBuffers } from "./table-image.ts";
@@ -36,6 +38,8 @@ import { type LeveledTable, TreeVersion } from "./version.ts";
 
 /** The fill fraction of the memtable at which the worker thread for the first flush is started. */
 const NEARLY_FULL_FRACTION = 0.75;
+/** Trimming the heap takes milliseconds, which is too long for a store with smaller memtables. */
+const RELEASED_BYTES_MIN = 4 * 1024 * 1024;
 
 export class Tree {
   readonly cache: BlockCache;
@@ -311,7 +315,18 @@ export class Tree {
     } finally {
       for (const { log } of [...this.#sealed, this.#active]) log.file.closeSync();
       this.files.closeTables();
+      this.#releaseMemory();
     }
+  }
+
+  /** Frees the memory at once, because a store that is opened next would otherwise add its own. */
+  #releaseMemory(): void {
+    if (this.memtableBytes < RELEASED_BYTES_MIN) return;
+    this.files.dropSpare();
+    // Other threads may not have noticed yet that the store is closed.
+    if (this.#sendUpdate === undefined)
+      for (const { image } of [...this.#sealed, this.#active]) discardPages(image.buffer.bytes);
+    trimCHeap();
   }
 
   /** The size of all files of the store on disk, in bytes. */

@@ -140,7 +140,8 @@ export class OfflineTableVerifier {
   /** Visits each key that has a value, once, in order. */
   forEachLiveKey(visit: (bytes: Uint8Array, start: number, length: number) => void): void {
     const version = TreeVersion.empty(() => {}).applyEdit(new Set(), this.#tables);
-    const sources = createTableSources(version, false, undefined, () => {}, new RunPool(), true);
+    const options = { reverse: false, start: undefined, onRead: () => {}, ignoresCache: true };
+    const sources = createTableSources(version, options, new RunPool());
     const merged = new MergedSources(sources, false);
     const last = new LastKey();
     for (let top = merged.top; top !== undefined; merged.advance(), top = merged.top) {

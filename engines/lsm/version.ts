@@ -27,12 +27,19 @@ export interface LeveledTable {
   readonly table: Table;
 }
 
+interface SortedRun {
+  readonly tables: readonly Table[];
+  readonly sizeBytes: number;
+}
+
 export class TreeVersion {
   readonly levels: Levels;
   #references = 0;
   readonly #onObsolete: (table: Table) => void;
   #valueFiles: ReadonlyMap<number, ValueFileUsage> | undefined;
   #singleVersionSequence: number | undefined;
+  #sortedRuns: readonly SortedRun[] | undefined;
+  #entryCount: number | undefined;
 
   /** `onObsolete` is called for a table once neither the current nor any held version lists it. */
   constructor(levels: Levels, onObsolete: (table: Table) => void) {
@@ -90,6 +97,22 @@ export class TreeVersion {
 
   tables(): Table[] {
     return this.levels.flat();
+  }
+
+  /** Each table of level 0, and then each deeper level that has tables. */
+  get sortedRuns(): readonly SortedRun[] {
+    this.#sortedRuns ??= [...this.levels[0]!.map((table) => [table]), ...this.levels.slice(1)]
+      .filter((tables) => tables.length > 0)
+      .map((tables) => {
+        const sizeBytes = tables.reduce((sum, { metadata }) => sum + metadata.sizeBytes, 0);
+        return { tables, sizeBytes };
+      });
+    return this.#sortedRuns;
+  }
+
+  get entryCount(): number {
+    this.#entryCount ??= this.tables().reduce((sum, { metadata }) => sum + metadata.entryCount, 0);
+    return this.#entryCount;
   }
 
   /**

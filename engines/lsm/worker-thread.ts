@@ -8,11 +8,13 @@ import assert from "node:assert";
 import { getHeapStatistics } from "node:v8";
 import { parentPort, workerData } from "node:worker_threads";
 import { ioError } from "../errors.ts";
+import { trimCHeap } from "../storage/c-library.ts";
 import type { File } from "../storage/filesystem.ts";
+import { requestGarbageCollection } from "../storage/garbage.ts";
 import { nodeFileSystem, systemClock, yieldToEventLoop } from "../storage/machine.ts";
 import { runJob } from "./compaction.ts";
 import { type JobReport, type JobRequest, type JobSteps, Pace, toPlainError } from "./job.ts";
-import { releaseShared, requestGarbageCollection } from "./shared-memory.ts";
+import { releaseShared } from "./shared-memory.ts";
 import { sumImageBufferBytes } from "./table-image.ts";
 
 const port = parentPort;
@@ -28,7 +30,7 @@ const YIELD_BYTES = 256 * 1024;
 const SLEEP_TO_WORK_RATIO = 4;
 const SLEEP_MS_MAX = 200;
 
-const GARBAGE_BYTES_MAX = 4 * 1024 * 1024;
+const GARBAGE_BYTES_MAX = 2 * 1024 * 1024;
 
 /** Limits concurrent syncs, which each keep a file open. By default libuv runs only 4 anyway. */
 const SYNCS_MAX = 4;
@@ -92,6 +94,8 @@ function limitGarbage(): void {
   if (bufferBytes - liveBufferBytes < GARBAGE_BYTES_MAX) return;
   liveBufferBytes = bufferBytes;
   requestGarbageCollection();
+  // This trims the arenas of all threads. It takes milliseconds, which no request should wait for.
+  trimCHeap();
 }
 
 function takeFlush(): JobRequest | undefined {

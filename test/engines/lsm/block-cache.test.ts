@@ -3,15 +3,16 @@
 // real tables.
 
 import { describe, expect, it } from "vitest";
-import { BlockCache, CachedItem, type CacheOwner } from "../../../engines/lsm/block-cache.ts";
+import { BlockCache, CachedItem } from "../../../engines/lsm/block-cache.ts";
+import { CachedBlocks } from "../../../engines/lsm/block-segment.ts";
 import { TableSeeker } from "../../../engines/lsm/table.ts";
 import { hashKey } from "../../../engines/storage/record.ts";
 import { MemoryFileSystem } from "../support/memory-filesystem.ts";
 import { bytes, createXorshift } from "../support/stores.ts";
 import { openTable, put, writeTable } from "./entries.ts";
 
-/** Tracks its cached items, as a table does. */
-class Owner implements CacheOwner {
+/** Tracks cached items by a slot number. */
+class Owner {
   readonly items = new Map<number, CachedItem<number>>();
   /** The evicted slots, in order. */
   evicted: number[] = [];
@@ -29,11 +30,11 @@ class Owner implements CacheOwner {
   }
 }
 
-const OVERHEAD_BYTES = new CachedItem(0, new Owner(), 0, 0).chargeBytes;
+const OVERHEAD_BYTES = new CachedItem(0, { evict: () => {} }, 0).chargeBytes;
 const ITEM_CHARGE_BYTES = 1000 + OVERHEAD_BYTES;
 
 function add(cache: BlockCache, owner: Owner, slot: number, sizeBytes: number): void {
-  const item = new CachedItem(slot, owner, slot, sizeBytes);
+  const item = new CachedItem(slot, { evict: () => owner.evict(slot) }, sizeBytes);
   cache.add(item);
   owner.items.set(slot, item);
 }
@@ -51,7 +52,7 @@ describe("the block cache", () => {
           if (random(5) > 0) item.wasUsed = true;
           else {
             cache.remove(item);
-            owner.items.delete(item.slot);
+            owner.items.delete(item.content);
           }
         } else {
           const slot = random(60);
@@ -91,58 +92,96 @@ describe("the block cache", () => {
 });
 
 describe("a full block cache", () => {
-  const BLOCKS = 50;
-  const MISSES_PER_ADMISSION = 16;
-  const createBlock = (slot: number) => new Uint8Array(1030 + (slot % 50)).fill(slot);
+  const BLOCKS = 320;
+  const createBlock = (number: number) => new Uint8Array(1030 + (number % 50)).fill(number);
+  const createCache = () => new BlockCache(BLOCKS * 1250);
 
   /** Returns a function that reads a block through the cache, and returns whether it was a hit. */
-  function createReader(buffers = new Set<ArrayBufferLike>()): (slot: number) => boolean {
-    const cache = new BlockCache(BLOCKS * (1088 + OVERHEAD_BYTES));
-    const items = new Map<number, CachedItem<Uint8Array>>();
-    const owner = { evict: (slot: number) => void items.delete(slot) };
-    return (slot) => {
-      const cached = items.get(slot);
-      if (cached !== undefined) {
-        cached.wasUsed = true;
-        if (Buffer.compare(cached.content, createBlock(slot)) !== 0) expect.fail(`block ${slot}`);
-        return true;
-      }
-      const item = cache.offerBlock(createBlock(slot), owner, slot);
-      if (item !== undefined) items.set(slot, item);
-      if (item !== undefined) buffers.add(item.content.buffer);
-      return false;
+  function createReader(
+    cache = createCache(),
+    blocks = new CachedBlocks(10_000),
+  ): (number: number) => boolean {
+    return (number) => {
+      const cached = blocks.find(number, true);
+      if (cached === undefined) cache.offerBlock(createBlock(number), blocks, number);
+      else if (Buffer.compare(cached, createBlock(number)) !== 0) expect.fail(`block ${number}`);
+      return cached !== undefined;
     };
   }
 
-  it("allocates no more buffers for blocks of similar lengths", () => {
-    const buffers = new Set<ArrayBufferLike>();
-    const read = createReader(buffers);
+  const listMemory = (blocks: CachedBlocks) => {
+    return new Set(blocks.segments.flatMap((_, i) => blocks.find(i, false)?.buffer ?? []));
+  };
+  const listNumbers = (from: number, length: number) => Array.from({ length }, (_, i) => from + i);
+
+  it("allocates no more memory", () => {
+    const blocks = new CachedBlocks(5 * BLOCKS);
+    const read = createReader(createCache(), blocks);
+    listNumbers(0, 2 * BLOCKS).forEach(read);
+    const before = listMemory(blocks);
     const random = createXorshift(3);
-    for (let step = 0; step < 20_000; step++) read(random(250));
-    expect(buffers.size).toBe(BLOCKS);
+    for (let step = 0; step < 20_000; step++) read(random(5 * BLOCKS));
+    expect([...listMemory(blocks)].filter((memory) => !before.has(memory))).toEqual([]);
   });
 
-  it("keeps most of its blocks while many others are read once", () => {
+  it("frees its memory at once when it shrinks, and when a table is removed", () => {
+    const [cache, blocks] = [createCache(), new CachedBlocks(BLOCKS)];
+    listNumbers(0, BLOCKS).forEach(createReader(cache, blocks));
+    const memory = [...listMemory(blocks)];
+    const sumBytes = () => memory.reduce((sum, { byteLength }) => sum + byteLength, 0);
+    cache.resize(100_000);
+    expect(sumBytes()).toBeGreaterThan(50_000);
+    expect(sumBytes()).toBeLessThanOrEqual(100_000);
+    cache.removeBlocks(blocks);
+    expect([sumBytes(), cache.usedBytes]).toEqual([0, 0]);
+  });
+
+  it("returns the right bytes while tables come and go, and its size changes", () => {
+    const [cache, random] = [createCache(), createXorshift(5)];
+    const tables = [0, 1, 2].map(() => new CachedBlocks(BLOCKS));
+    let hits = 0;
+    for (let step = 0; step < 30_000; step++) {
+      const table = random(3);
+      if (random(1000) === 0) cache.resize(random(BLOCKS * 1250));
+      if (random(1000) === 0) {
+        cache.removeBlocks(tables[table]!);
+        tables[table] = new CachedBlocks(BLOCKS);
+      }
+      if (createReader(cache, tables[table])(random(1 + random(BLOCKS)))) hits++;
+      if (cache.usedBytes > cache.capacityBytes) expect.fail(`step ${step}: over the capacity`);
+    }
+    expect(hits).toBeGreaterThan(3000);
+  });
+
+  it("keeps its blocks while many others are read once", () => {
     const read = createReader();
-    const slots = Array.from({ length: BLOCKS }, (_, slot) => slot);
-    slots.forEach(read);
-    for (let slot = BLOCKS; slot < BLOCKS + 10 * MISSES_PER_ADMISSION; slot++) read(slot);
-    // About ten are evicted.
-    expect(slots.toReversed().filter(read).length).toBeGreaterThan(BLOCKS - 20);
+    listNumbers(0, 10 * BLOCKS).forEach(read);
+    expect(listNumbers(0, BLOCKS).every(read)).toBe(true);
+  });
+
+  it("keeps the blocks that are used while it admits others", () => {
+    const read = createReader();
+    const hot = listNumbers(0, BLOCKS).filter((number) => number % 5 === 0);
+    listNumbers(0, 2 * BLOCKS).forEach(read);
+    for (let cold = 1000; cold < 3000; cold += 50) {
+      expect(hot.every(read)).toBe(true);
+      for (const number of listNumbers(cold, 50)) [number, number].forEach(read);
+    }
+    expect(read(1)).toBe(false);
   });
 
   it.each([0, 1])("admits a hot block that alternates with cold ones (phase %i)", (phase) => {
     const read = createReader();
     let cold = 1000;
-    while (cold < 1000 + BLOCKS + phase) read(cold++);
+    while (cold < 1000 + 2 * BLOCKS + phase) read(cold++);
     for (let round = 0; round < 200; round++) [7, cold++].forEach(read);
     expect(read(7)).toBe(true);
   });
 
   it("admits a new working set, even one that is read in a loop", () => {
     const read = createReader();
-    for (let slot = 0; slot < BLOCKS; slot++) read(slot);
-    const slots = Array.from({ length: 2 * MISSES_PER_ADMISSION }, (_, i) => 100 + i);
+    for (let slot = 0; slot < 2 * BLOCKS; slot++) read(slot);
+    const slots = listNumbers(1000, BLOCKS / 2);
     for (let round = 0; round < 200; round++) slots.forEach(read);
     expect(slots.every(read)).toBe(true);
   });
@@ -176,7 +215,7 @@ describe("tables that share a block cache", () => {
       }
       const { filterLength } = tables[0]!.metadata;
       const mapBytes = filterLength + tables[0]!.loadIndexAndFilter().index.memoryBytes;
-      const oneTableBytes = mapBytes + 8 * 300;
+      const oneTableBytes = mapBytes + CachedBlocks.BYTES_PER_BLOCK * 300;
       expect(peakBytes).toBeLessThanOrEqual(
         Math.max(capacityBytes, oneTableBytes + OVERHEAD_BYTES),
       );
