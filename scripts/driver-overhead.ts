@@ -1,4 +1,4 @@
-// Prints the table of docs/results/engines.md that compares drivers with their native loops:
+// Prints the table of docs/results/costs.md that compares drivers with their native loops:
 // `npm run -s drivers:overhead -- pebble fjall ./mine.so`.
 
 import { measureInChild } from "../bench/run/driver-overheads.ts";

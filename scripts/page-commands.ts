@@ -9,7 +9,7 @@ export interface PageCommand {
   readonly args: readonly string[];
 }
 
-/** The pages whose commands `results:publish` runs, relative to the root of the repository. */
+/** The pages whose commands `results:publish` can run, relative to the repository. */
 export const RESULT_PAGES = fs
   .globSync("docs/results/*.md", { cwd: new URL("..", import.meta.url) })
   .sort();
@@ -28,42 +28,7 @@ export function findPageCommands(page: string): PageCommand[] {
       const args = [...text.matchAll(/"([^"]*)"|\S+/g)].map(([all, quoted]) => quoted ?? all);
       // The fault suite writes faults.json, which cannot be published.
       if (text.includes("--suite faults")) return [];
-      return BENCHMARK_COMMANDS.includes(args[0] ?? "") ? [{ heading, args }] : [];
+      if (!BENCHMARK_COMMANDS.includes(args[0] ?? "")) return [];
+      return [{ heading, args: args.filter((arg) => arg !== "--json") }];
     });
-}
-
-/** The optional programs and the data folder of this machine. */
-export interface Programs {
-  /**
-   * The folder of the "rivals": third-party benchmark programs with db_bench's interface
-   * (docs/guides/rivals.md). Undefined if they are not built.
-   */
-  readonly rivals: string | undefined;
-  readonly hasDbBench: boolean;
-  /** The folder for stores that one command creates and the next one reuses. */
-  readonly dataDir: string;
-}
-
-/**
- * Adapts the arguments to this machine, and lists the programs omitted because they are missing.
- */
-export function adaptToMachine(
-  original: readonly string[],
-  { rivals, hasDbBench, dataDir }: Programs,
-) {
-  const args: string[] = [];
-  const missing = new Set<string>();
-  for (let i = 0; i < original.length; i++) {
-    const arg = original[i]!;
-    if (arg === "--rival") {
-      const command = original[++i]!;
-      if (rivals === undefined) missing.add("the rival programs");
-      else args.push(arg, command.replace(/^\S*\//, `${rivals}/`));
-    } else if (arg.startsWith("--db-bench") && !hasDbBench) {
-      missing.add("db_bench");
-      if (arg !== "--db-bench") i++;
-    } else if (original[i - 1] === "--dir") args.push(dataDir);
-    else if (arg !== "--json") args.push(arg);
-  }
-  return { args, missing: [...missing] };
 }

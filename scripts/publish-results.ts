@@ -1,73 +1,182 @@
-// Runs the commands listed in docs/results/ to measure their tables, and publishes each result to
-// results/site/: `npm run -s results:publish -- [--by NAME] [--list] [FILTER...]`.
+// Measures the experiments in docs/results/experiments/, writes their tables into the pages, and
+// publishes each result to results/site/:
+// `npm run -s results:publish -- [--by NAME] [--list] [FILTER...]`.
 //
-// Filters select the tables whose heading contains one of them; measuring all tables takes several
-// hours. RINGBENCH_RIVALS is the folder of the third-party benchmark programs
-// (docs/guides/rivals.md). Tables that other scripts measure have no result to publish.
+// It works on the pages and the results of the working directory. The same command resumes after an
+// interruption. docs/guides/publishing.md describes the filters.
 
 import { spawnSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
+import { captureEnvironment } from "../bench/doctor/environment.ts";
+import { readExperiment } from "../bench/spec/experiment-input.ts";
+import { canLimitMemory } from "../bench/system/memory-group.ts";
+import { getSourceHash, hashSource } from "../bench/system/source-hash.ts";
+import { Exit } from "../bench/system/usage.ts";
+import { loadEngine } from "../engines/registry.ts";
+import type { Result } from "../reports/model/result.ts";
 import { formatCommand } from "../reports/text/format.ts";
-import { adaptToMachine, findPageCommands, RESULT_PAGES } from "./page-commands.ts";
+import { findPageCommands, type PageCommand, RESULT_PAGES } from "./page-commands.ts";
+import { findResultFolder, type MeasuringConditions } from "./result-folders.ts";
+import { fillRegions, getEngineName, listRegions } from "./result-markdown.ts";
+import {
+  EXPERIMENTS,
+  EXPERIMENTS_DIR,
+  type ExperimentName,
+  RESULT_TABLES,
+  TABLE_PAGES,
+} from "./result-tables.ts";
 
 const MAIN = fileURLToPath(new URL("../bench/cli/main.ts", import.meta.url));
-const ROOT = fileURLToPath(new URL("..", import.meta.url));
+const SOURCE_ROOT = fileURLToPath(new URL("..", import.meta.url));
 const SITE = "results/site";
+const MEASURED = "results/measured";
 const OWN_ENGINES = ["hashlog", "lsm", "memory"];
+/** An experiment file cannot set flags of Node. */
+const NODE_FLAGS: Partial<Record<ExperimentName, string>> = {
+  "unmapped-log": "--no-experimental-ffi",
+};
 
-function runRingbench(args: readonly string[]): number {
-  return spawnSync(process.execPath, [MAIN, ...args], { stdio: "inherit" }).status ?? 1;
+const readText = (file: string) => fs.readFileSync(file, "utf8");
+const getFile = (name: ExperimentName) => `${EXPERIMENTS_DIR}/${name}.yaml`;
+
+function refuse(message: string): never {
+  console.error(`results:publish: ${message}`);
+  process.exit(Exit.usage);
 }
 
-function publish(out: string, author: string): number {
+/** Exits if the command was interrupted, so that no further command starts. */
+function runRingbench(args: readonly string[], nodeFlags?: string): number {
+  const NODE_OPTIONS = `${process.env.NODE_OPTIONS ?? ""} ${nodeFlags}`;
+  const env = { ...process.env, ...(nodeFlags && { NODE_OPTIONS }) };
+  const { status, signal } = spawnSync(process.execPath, [MAIN, ...args], {
+    stdio: "inherit",
+    env,
+  });
+  if (status !== Exit.interrupted && signal !== "SIGINT") return status ?? 1;
+  console.error("results:publish: interrupted; repeat this command to continue");
+  process.exit(Exit.interrupted);
+}
+
+function publish(out: string, author: string): boolean {
   const file = path.join(out, "result.json");
-  if (!fs.existsSync(file)) return 1;
-  const rows: { engine: string }[] = JSON.parse(fs.readFileSync(file, "utf8")).rows;
-  const ownEngines = OWN_ENGINES.filter((name) =>
-    rows.some(({ engine }) => engine.split(" ")[0] === name),
-  );
+  if (!fs.existsSync(file)) return false;
+  const { rows }: Result = JSON.parse(readText(file));
+  const ownEngines = OWN_ENGINES.filter((name) => rows.map(getEngineName).includes(name));
   // --maker-of discloses that the publisher develops these engines.
   const makerArgs = ownEngines.length === 0 ? [] : ["--maker-of", ownEngines.join(",")];
-  return runRingbench(["publish", out, "--to", SITE, "--by", author, ...makerArgs]);
+  return runRingbench(["publish", out, "--to", SITE, "--by", author, ...makerArgs]) === 0;
 }
 
-const { values, positionals } = parseArgs({
+function listHeadings(name: ExperimentName): string[] {
+  const regions = listRegions(readText(TABLE_PAGES[0]!)).filter((region) => {
+    return RESULT_TABLES[region.name]?.lines.some(({ experiment }) => experiment === name);
+  });
+  return [...new Set(regions.map(({ heading }) => heading))];
+}
+
+/** Refuses a broken file or a missing driver, which `ringbench run` would skip with a warning. */
+async function captureConditions(): Promise<MeasuringConditions> {
+  const versions: Record<string, string> = {};
+  try {
+    for (const name of EXPERIMENTS) {
+      const { parts } = await readExperiment(getFile(name), {});
+      for (const { name: engine } of parts.flatMap(({ settings }) => settings.engine))
+        versions[engine] ??= (await loadEngine(engine)).version();
+    }
+  } catch (error) {
+    refuse((error as Error).message);
+  }
+  fs.mkdirSync(MEASURED, { recursive: true });
+  const natives = Object.entries(versions).filter(([name]) => !OWN_ENGINES.includes(name));
+  const software = [getSourceHash(), natives.sort(), process.env.NODE_OPTIONS ?? ""];
+  return { environment: captureEnvironment(MEASURED), software };
+}
+
+function findFolder(name: ExperimentName, conditions: MeasuringConditions) {
+  return findResultFolder(MEASURED, name, readText(getFile(name)), conditions);
+}
+
+/** Rewrites every table, so that a page never has tables of different conditions. */
+function writePages(conditions: MeasuringConditions): void {
+  const results = new Map<ExperimentName, Result>();
+  for (const name of EXPERIMENTS) {
+    const { result } = findFolder(name, conditions);
+    if (result !== undefined) results.set(name, result);
+  }
+  if (results.size > 0) {
+    for (const page of TABLE_PAGES)
+      fs.writeFileSync(page, fillRegions(readText(page), page, results));
+  }
+  const missing = EXPERIMENTS.filter((name) => !results.has(name));
+  if (missing.length > 0) console.log(`not measured: ${missing.join(", ")}`);
+}
+
+/** Returns whether the experiment succeeded, or needs what this machine cannot do. */
+function measure(name: ExperimentName, conditions: MeasuringConditions, author: string): boolean {
+  const { out, result, hasOthers } = findFolder(name, conditions);
+  let exitCode = 0;
+  if (result?.rows.every(({ failure }) => failure === undefined)) {
+    console.log(`    already measured in ${out}`);
+  } else {
+    if (hasOthers) console.log("    not using results of other code, settings or machines");
+    exitCode = runRingbench(["run", getFile(name), "--out", out], NODE_FLAGS[name]);
+    if (getSourceHash() !== hashSource(SOURCE_ROOT)) {
+      fs.rmSync(out, { recursive: true, force: true });
+      refuse(`the sources changed while ${name} was measured; repeat this command`);
+    }
+    if (exitCode === Exit.usage && name === "memory-limit" && !canLimitMemory()) return true;
+  }
+  if (findFolder(name, conditions).result === undefined) return false;
+  // A site would rank these rows with those that had no flags.
+  return (name in NODE_FLAGS || publish(out, author)) && exitCode === 0;
+}
+
+function runPageCommand({ args }: PageCommand, author: string): boolean {
+  fs.mkdirSync(MEASURED, { recursive: true });
+  const out = fs.mkdtempSync(path.join(MEASURED, "command-"));
+  runRingbench([...args, "--out", out]);
+  return publish(out, author);
+}
+
+const { values, positionals: filters } = parseArgs({
   options: { by: { type: "string", default: "ringbench" }, list: { type: "boolean" } },
   allowPositionals: true,
 });
-const pages = RESULT_PAGES.map((page) => fs.readFileSync(path.join(ROOT, page), "utf8"));
-const commands = pages.flatMap(findPageCommands).filter(({ heading }) => {
-  return positionals.length === 0 || positionals.some((filter) => heading.includes(filter));
-});
-if (commands.length === 0) {
-  console.error(
-    `no table heading contains ${positionals.join(" or ")}; use --list to see the headings`,
-  );
-  process.exit(64);
-}
-fs.mkdirSync("results", { recursive: true });
-const outputRoot = fs.mkdtempSync(path.join("results", "measured-"));
-const programs = {
-  rivals: process.env.RINGBENCH_RIVALS,
-  hasDbBench: spawnSync("db_bench", ["--version"]).error === undefined,
-  dataDir: path.join(outputRoot, "data"),
+const isSelected = (...texts: string[]) => {
+  return filters.some((filter) => texts.some((text) => text.includes(filter)));
 };
+const experiments = EXPERIMENTS.filter((name) => {
+  return filters.length === 0 || isSelected(`${name}.yaml`, ...listHeadings(name));
+});
+// The commands of the other pages write no tables, so they run only on request.
+const commands = RESULT_PAGES.filter((page) => fs.existsSync(page))
+  .flatMap((page) => findPageCommands(readText(page)))
+  .filter(({ heading }) => (filters.length === 0 ? values.list : isSelected(heading)));
+if (experiments.length + commands.length === 0)
+  refuse(`no heading or file name contains ${filters.join(" or ")}; use --list to see them`);
+
+const conditions = values.list || experiments.length === 0 ? undefined : await captureConditions();
+// The pages are written last, even after Ctrl-C, since a result records uncommitted changes.
+if (conditions) process.once("exit", () => writePages(conditions));
+const failed: string[] = [];
 // On Ctrl-C, the running command receives the signal too and exits with code 130.
 process.on("SIGINT", () => {});
-for (const [i, { heading, args: originalArgs }] of commands.entries()) {
-  const { args, missing } = adaptToMachine(originalArgs, programs);
-  const without = missing.length === 0 ? "" : ` (without ${missing.join(" and ")})`;
-  console.log(`[${i + 1}/${commands.length}] ${heading}${without}\n    ${formatCommand(args)}`);
-  if (values.list) continue;
-  const out = path.join(outputRoot, String(i + 1));
-  const exitCode = runRingbench([...args, "--out", out]);
-  if (exitCode === 130) {
-    process.exitCode = exitCode;
-    break;
-  }
-  if (publish(out, values.by) !== 0) process.exitCode = 1;
+for (const [i, name] of experiments.entries()) {
+  const flags = name in NODE_FLAGS ? `NODE_OPTIONS=${NODE_FLAGS[name]} ` : "";
+  console.log(`[${i + 1}/${experiments.length}] ${listHeadings(name).join(" ")}`);
+  console.log(`    ${flags}ringbench run ${getFile(name)}`);
+  if (conditions && !measure(name, conditions, values.by)) failed.push(name);
 }
-fs.rmSync(values.list ? outputRoot : programs.dataDir, { recursive: true, force: true });
+for (const command of commands) {
+  console.log(
+    `[on request] ${command.heading}\n    ${formatCommand(["ringbench", ...command.args])}`,
+  );
+  if (!values.list && !runPageCommand(command, values.by)) failed.push(command.heading);
+}
+if (failed.length > 0) {
+  console.error(`results:publish: failed: ${failed.join(", ")}; repeat this command to retry`);
+  process.exitCode = 1;
+}

@@ -10,7 +10,7 @@ const SOURCES = /^(?:(?:bench|cluster|engines|reports|workloads)\/.*\.ts|package
  * Returns the properties that must be equal for rows to belong to one result. The keys appear in
  * messages, and both keys and values are hashed into `measuredOn`.
  */
-function describeEnvironment(environment: Environment): Record<string, string | number> {
+export function describeEnvironment(environment: Environment): Record<string, string | number> {
   const { cpuModel, cores, memoryBytes, platform, kernel, node, ringbench } = environment;
   const { fileSystem = "unknown", governor = "unknown", hugePages = "unknown" } = environment;
   const { gitCommit = "none", gitChanges = {} } = environment;

@@ -1,0 +1,13 @@
+title: YCSB A, C and E, with small values and uniform keys
+repeat: 3
+engine: [lsm, rocksdb-native, pebble, fjall, "null"]
+cache: 32MiB
+workload:
+  name: [workloada, workloadc, workloade]
+  sequence: true
+  records: 400k
+  operations: 200k
+  time: 2s
+  value: 100
+  properties: {requestdistribution: uniform}
+load: {clients: 1}

@@ -1,0 +1,12 @@
+title: Ten million keys, overwritten at a fixed rate
+repeat: 3
+cache: 64MiB
+load: {clients: 1, rate: 70k}
+parts:
+  stores:
+    engine: [lsm, rocksdb-native]
+    workload: &overwrite {name: overwrite, records: 10M, operations: 2500k, value: 100}
+  # A short run shows the memory of the harness.
+  harness:
+    engine: "null"
+    workload: {<<: *overwrite, operations: 100k}

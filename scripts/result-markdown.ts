@@ -1,0 +1,148 @@
+// Writes results into the marked regions of a page. A region lies between the lines
+// `<!-- results: NAME -->` and `<!-- end -->`; NAME is `machine` or a table of result-tables.ts.
+
+import path from "node:path";
+import { formatInterval } from "../reports/analysis/comparison-text.ts";
+import {
+  formatMetric,
+  type Metric,
+  PEAK_MEMORY,
+  readMedian,
+  readSamples,
+} from "../reports/analysis/metrics.ts";
+import { compareEnvironments } from "../reports/analysis/provenance.ts";
+import { rank } from "../reports/analysis/ranking.ts";
+import { findProblem } from "../reports/analysis/validity.ts";
+import { RANKING_RUNS_MIN } from "../reports/analysis/verdict.ts";
+import type { Result, Row } from "../reports/model/result.ts";
+import { ABSENT, formatBytes, formatCount, formatDigits } from "../reports/text/format.ts";
+import {
+  EXPERIMENTS_DIR,
+  type ExperimentName,
+  RESULT_TABLES,
+  type ResultLine,
+  type ResultTable,
+} from "./result-tables.ts";
+
+export type ExperimentResults = ReadonlyMap<ExperimentName, Result>;
+
+const REGION = /^<!-- results: (\S+) -->\n[\s\S]*?^<!-- end -->$/gm;
+const NOT_MEASURED = "not measured";
+const MARKS = { better: " ▲", worse: " ▼", equivalent: " =", inconclusive: "" };
+
+/** Lists the regions of a page, each with the heading above it. */
+export function listRegions(page: string): { name: string; heading: string }[] {
+  return [...page.matchAll(REGION)].map(({ 1: name, index }) => {
+    const heading = [...page.slice(0, index).matchAll(/^#+ (.*)/gm)].at(-1)?.[1] ?? "";
+    return { name: name!, heading };
+  });
+}
+
+/** @param file the path of the page in the repository, to which links are relative */
+export function fillRegions(page: string, file: string, results: ExperimentResults): string {
+  const dir = path.posix.relative(path.posix.dirname(file), EXPERIMENTS_DIR);
+  return page.replaceAll(REGION, (_, name: string) => {
+    const text =
+      name === "machine"
+        ? describeMachine([...results.values()])
+        : formatResultTable(RESULT_TABLES[name]!, results, dir);
+    return `<!-- results: ${name} -->\n\n${text}\n\n<!-- end -->`;
+  });
+}
+
+/** Returns the name of a row's engine, without its settings. */
+export function getEngineName({ engine }: Row): string {
+  return engine.split(" ")[0]!;
+}
+
+function listDistinct(texts: readonly string[], separator: string): string {
+  return [...new Set(texts)].join(separator);
+}
+
+function describeMachine(results: readonly Result[]): string {
+  if (results.length === 0) return "Nothing has been measured yet.";
+  const { environment } = results[0]!;
+  const { cpuModel, cores, memoryBytes, fileSystem, kernel, node, gitCommit } = environment;
+  const days = results.flatMap((each) => [each.startedAt, each.finishedAt]).sort();
+  const period = listDistinct([days[0]!.slice(0, 10), days.at(-1)!.slice(0, 10)], " to ");
+  const machine = [cpuModel, `${cores} cores`, formatBytes(memoryBytes), fileSystem, kernel];
+  const isChanged = compareEnvironments(environment, { ...environment, gitChanges: {} }).length > 0;
+  const commit = `${gitCommit?.slice(0, 8) ?? environment.ringbench}${isChanged ? " (modified)" : ""}`;
+  const drivers = results
+    .flatMap(({ rows }) => rows.filter(({ driverOverhead }) => driverOverhead))
+    .map((row) => `${getEngineName(row)} ${/\d[\d.]*/.exec(row.engineVersion)?.[0] ?? ""}`);
+  const versions = listDistinct([`Node ${node}`, `ringbench ${commit}`, ...drivers], ", ");
+  return `Measured ${period} on ${machine.filter(Boolean).join(", ")}, with ${versions}.`;
+}
+
+function formatResultTable(table: ResultTable, results: ExperimentResults, dir: string): string {
+  const { columns, lines, getColumn = getEngineName } = table;
+  const link = (text: string, name: string) => `[${text}](${dir}/${name}.yaml)`;
+  const isMixed = new Set(lines.map(({ experiment }) => experiment)).size > 1;
+  const shown: Row[] = [];
+  const body = lines.map((line) => {
+    const label = isMixed ? link(line.label, line.experiment) : line.label;
+    const result = results.get(line.experiment);
+    if (result === undefined) return [label, ...columns.map((_, i) => (i ? "" : NOT_MEASURED))];
+    const rows = result.rows.filter((row) => {
+      return row.benchmark === line.benchmark && (line.where?.(row) ?? true);
+    });
+    const entries = columns.map((column) => rows.filter((row) => getColumn(row) === column));
+    shown.push(...entries.flat());
+    return [label, ...formatCells(entries, chooseMetric(line, rows))];
+  });
+  const head = ["", ...columns.map((column) => (table.getColumn ? column : `\`${column}\``))];
+  const [first, ...rest] = [head, ...body].map((cells) => `| ${cells.join(" | ")} |`);
+  const text = [first, `|---|${"---:|".repeat(columns.length)}`, ...rest].join("\n");
+  if (isMixed) return text;
+  const { experiment } = lines[0]!;
+  return `${text}\n\nFrom ${link(`${experiment}.yaml`, experiment)}${describeConditions(shown)}.`;
+}
+
+function describeConditions(all: readonly Row[]): string {
+  const rows = all.filter(({ failure }) => failure === undefined);
+  if (rows.length === 0) return "";
+  const list = (format: (row: Row) => string) => listDistinct(rows.map(format), " and ");
+  const [records, values, caches] = [
+    list((row) => formatCount(row.records)),
+    list((row) => formatBytes(row.valueBytes)),
+    list((row) => formatBytes(row.cacheBytes)),
+  ];
+  const runs = Math.max(...rows.map(({ run }) => run));
+  return `: ${records} records with values of ${values}, cache ${caches}, runs: ${runs}`;
+}
+
+/** Subtracts the memory of the harness, which `null` shows in the same repeat. */
+function chooseMetric({ metric }: ResultLine, rows: readonly Row[]): Metric {
+  if (metric !== PEAK_MEMORY) return metric;
+  const harnessRows = rows.filter((row) => row.engine === "null" && !findProblem([row], metric));
+  const harness = readSamples(harnessRows, metric);
+  const read = (row: Row) => {
+    const [peak, base] = [metric.read(row), harness.get(row.run)];
+    return peak === undefined || base === undefined ? undefined : Math.max(0, peak - base);
+  };
+  return { ...metric, read };
+}
+
+/** Returns each entry's median, and the comparison of the first entry with it. */
+function formatCells(entries: readonly (readonly Row[])[], metric: Metric): string[] {
+  const samples = new Map(
+    entries
+      .filter((rows) => findProblem(rows, metric) === undefined)
+      .map((rows) => [rows, readSamples(rows, metric)] as const)
+      .filter(([, values]) => values.size >= RANKING_RUNS_MIN),
+  );
+  const ranking = rank(samples, { better: metric.better ?? "higher" });
+  const reference = entries[0]!;
+  return entries.map((rows) => {
+    const successful = rows.filter(({ failure }) => failure === undefined);
+    const median = readMedian(successful, metric);
+    const value = median === undefined ? ABSENT : formatMetric(metric.unit, median);
+    const problem = findProblem(rows, metric);
+    if (problem !== undefined) return `${value} (${problem.kind})`;
+    if (rows === reference || !samples.has(rows) || !samples.has(reference)) return value;
+    const comparison = ranking.compare(reference, rows);
+    const ratio = `${formatDigits(comparison.ratio)} (${formatInterval(comparison)})`;
+    return `${value}<br>${ratio}${MARKS[comparison.verdict]}`;
+  });
+}

@@ -1,0 +1,109 @@
+import fs from "node:fs";
+import { expect, test } from "vitest";
+import { readExperiment } from "../../bench/spec/experiment-input.ts";
+import type { Row } from "../../reports/model/result.ts";
+import { fillRegions, listRegions } from "../../scripts/result-markdown.ts";
+import {
+  EXPERIMENTS,
+  EXPERIMENTS_DIR,
+  RESULT_TABLES,
+  TABLE_PAGES,
+} from "../../scripts/result-tables.ts";
+import { makeResult, makeRow } from "../reports/fixture.ts";
+
+const MIB = 2 ** 20;
+const PAGE = "docs/results/engines.md";
+
+function makeRuns(engine: string, rates: number[], memoryMiB = 100, over: Partial<Row> = {}) {
+  return rates.map((opsPerSec, i) => {
+    const row = makeRow({ engine, opsPerSec, run: i + 1, operations: ["READ"], intervals: 2 });
+    const costs = { ...row.costs!, peakAnonymousBytes: memoryMiB * MIB };
+    return { ...row, costs, factors: { part: "equal-cache" }, ...over };
+  });
+}
+
+function fill(name: string, rows: readonly Row[], file = PAGE): string {
+  const page = `Before.\n<!-- results: ${name} -->\nold\n<!-- end -->\nAfter.\n`;
+  const filled = fillRegions(page, file, new Map([["ycsb", makeResult(rows)]]));
+  return filled.replaceAll(/[^\S\n]/g, " ");
+}
+
+function readCells(page: string, label = "A"): string[] {
+  const line = page.split("\n").find((each) => each.startsWith(`| ${label} |`))!;
+  return line.slice(2, -2).split(" | ").slice(1);
+}
+
+const LSM = makeRuns("lsm", [200, 200, 200], 180);
+
+test("a cell has the median and the ratio, and a mark only if the comparison decides", () => {
+  const page = fill("ycsb-throughput", [
+    ...LSM,
+    ...makeRuns("rocksdb-native", [100, 101, 99]),
+    ...makeRuns("pebble", [900, 1000, 1100]),
+    ...makeRuns("fjall", [150, 190, 240]),
+  ]);
+  const [own, slower, faster, noisy] = readCells(page);
+  expect(own).toBe("200/s");
+  expect(slower).toMatch(/^100\/s<br>2\.00 \(1\.\d\d to 2\.\d\d\) ▲$/);
+  expect(faster).toMatch(/^1\.00 k\/s<br>0\.20 \(.*\) ▼$/);
+  expect(noisy).toMatch(/^190\/s<br>1\.05 \(0\.\d\d to \d\.\d\d\)$/);
+  expect(page).toMatch(/^Before\.\n.*\[ycsb\.yaml\]\(experiments\/ycsb\.yaml\).*\nAfter\.\n$/s);
+  expect(page).not.toContain("old");
+});
+
+test("memory is shown above that of null, and less of it is better", () => {
+  const rows = [...LSM, ...makeRuns("rocksdb-native", [1, 1, 1], 120)];
+  const cells = readCells(fill("ycsb-memory", [...rows, ...makeRuns("null", [1, 1, 1], 60)]));
+  expect(cells).toEqual(["120 MiB", "60.0 MiB<br>2.00 (2.00 to 2.00) ▼", "–", "–"]);
+  expect(readCells(fill("ycsb-memory", rows))).toEqual(["–", "–", "–", "–"]);
+});
+
+test("unusable runs and too few runs are not compared", () => {
+  const rows = [
+    ...LSM,
+    ...makeRuns("rocksdb-native", [100, 100, 100], 100, { errors: 5 }),
+    ...makeRuns("pebble", [100, 100]),
+    ...makeRuns("fjall", [0], 100, { failure: "crashed" }),
+  ];
+  const expected = ["200/s", "100/s (errors)", "100/s", "– (failed)"];
+  expect(readCells(fill("ycsb-throughput", rows))).toEqual(expected);
+});
+
+test("the runs with equal cache and with equal memory stay in their own tables", () => {
+  const rows = [
+    ...LSM,
+    ...makeRuns("rocksdb-native", [100, 100, 100]),
+    ...makeRuns("rocksdb-native", [160, 160, 160], 100, { factors: { part: "equal-memory" } }),
+  ];
+  expect(readCells(fill("ycsb-throughput", rows))[1]).toContain("2.00 (");
+  expect(readCells(fill("ycsb-equal-memory", rows))[1]).toContain("1.25 (");
+});
+
+test("a line without a result says so, and links to its experiment", () => {
+  const page = fill("wins-and-losses", LSM, "README.md");
+  expect(page).toContain("| [random puts](docs/results/experiments/cached.yaml) | not measured |");
+});
+
+test("one line names the date, the machine and the versions", () => {
+  const driverOverhead = { operationNs: 1 } as NonNullable<Row["driverOverhead"]>;
+  const page = fill("machine", makeRuns("pebble", [1], 1, { driverOverhead }));
+  expect(page).toMatch(/Measured 2026-01-31 on .* cores, .*, with Node .*, pebble 1\.2\.3\.\n/);
+});
+
+test("the pages have one region for each table, and the tables use every experiment file", () => {
+  const regions = TABLE_PAGES.flatMap((page) => listRegions(fs.readFileSync(page, "utf8")));
+  const expected = [...Object.keys(RESULT_TABLES), ...TABLE_PAGES.map(() => "machine")];
+  expect(regions.map(({ name }) => name).sort()).toEqual(expected.sort());
+  const lines = Object.values(RESULT_TABLES).flatMap((table) => table.lines);
+  expect(new Set(lines.map(({ experiment }) => experiment))).toEqual(new Set(EXPERIMENTS));
+  const files = EXPERIMENTS.map((name) => `${name}.yaml`);
+  expect(fs.readdirSync(EXPERIMENTS_DIR).sort()).toEqual(files.sort());
+});
+
+test.each(EXPERIMENTS)("%s.yaml has the workloads that its tables show", async (name) => {
+  const { parts } = await readExperiment(`${EXPERIMENTS_DIR}/${name}.yaml`, {});
+  const workloads = parts.flatMap(({ settings }) => settings.workload.flatMap((w) => w.name));
+  const lines = Object.values(RESULT_TABLES).flatMap((table) => table.lines);
+  for (const { benchmark } of lines.filter(({ experiment }) => experiment === name))
+    expect(workloads).toContain(benchmark.split("#")[0]);
+});
