@@ -102,7 +102,7 @@ export const RESULT_TABLES: Readonly<Record<string, ResultTable>> = {
   "ycsb-memory": { columns: TREES, lines: listWorkloads(ycsb, "ABCDEF", PEAK_MEMORY) },
   "ycsb-latency": { columns: TREES, lines: listWorkloads(ycsb, "AE", P999, ", p99.9") },
   "ycsb-equal-memory": {
-    columns: TREES,
+    columns: ["lsm", "rocksdb-native", "fjall"],
     lines: [
       ...listWorkloads(equalMemory, "ABCDEF", RATE),
       ...listWorkloads(equalMemory, "ACE", PEAK_MEMORY, ", memory"),

@@ -7,7 +7,7 @@ workload:
   sequence: true
   records: 400k
   operations: 200k
-  time: 2s
+  time: 1500ms
   value: 100
   properties: {requestdistribution: uniform}
 load: {clients: 1}

@@ -10,13 +10,14 @@ parts:
       name: [workloada, workloadb, workloadc, workloadf, workloadd]
       sequence: true
       records: &records 200k
-      operations: 150k
+      operations: 100k
   equal-cache-scans:
     engine: *all
     cache: *cache
     workload: &scans {name: workloade, records: *records, operations: 30k}
   equal-memory:
-    engine: &native [rocksdb-native, pebble, fjall]
+    # Pebble is left out, because its loads and compactions take several minutes.
+    engine: &native [rocksdb-native, fjall]
     # With this cache, the native LSM trees take about as much memory as lsm does above.
     cache: &larger 110MiB
     workload: *points
