@@ -32,7 +32,8 @@ export function findResultFolder(
 ): ResultFolder {
   // The commit is no part of the key, so that committing the pages keeps the results.
   const { gitCommit = "none", gitChanges: _, ...machine } = environment;
-  const own = `${name}-${hashJsonValue([describeEnvironment(machine), software, text]).slice(0, 10)}`;
+  const key = hashJsonValue([describeEnvironment(machine), software, text]).slice(0, 10);
+  const own = `${name}-${key}`;
   const hasOthers = fs.globSync(`${name}-??????????`, { cwd: root }).some((dir) => dir !== own);
   for (const file of fs.globSync(`${own}/*/result.json`, { cwd: root })) {
     const result: Result = JSON.parse(fs.readFileSync(path.join(root, file), "utf8"));

@@ -67,11 +67,11 @@ function describeMachine(results: readonly Result[]): string {
   const period = listDistinct([days[0]!.slice(0, 10), days.at(-1)!.slice(0, 10)], " to ");
   const machine = [cpuModel, `${cores} cores`, formatBytes(memoryBytes), fileSystem, kernel];
   const isChanged = compareEnvironments(environment, { ...environment, gitChanges: {} }).length > 0;
-  const commit = `${gitCommit?.slice(0, 8) ?? environment.ringbench}${isChanged ? " (modified)" : ""}`;
+  const code = (gitCommit?.slice(0, 8) ?? environment.ringbench) + (isChanged ? " (modified)" : "");
   const drivers = results
     .flatMap(({ rows }) => rows.filter(({ driverOverhead }) => driverOverhead))
     .map((row) => `${getEngineName(row)} ${/\d[\d.]*/.exec(row.engineVersion)?.[0] ?? ""}`);
-  const versions = listDistinct([`Node ${node}`, `ringbench ${commit}`, ...drivers], ", ");
+  const versions = listDistinct([`Node ${node}`, `ringbench ${code}`, ...drivers], ", ");
   return `Measured ${period} on ${machine.filter(Boolean).join(", ")}, with ${versions}.`;
 }
 

@@ -1,7 +1,7 @@
 title: Gets, scans, puts and batches, with all data in the cache
 repeat: 3
 cache: 1GiB
-load: {clients: 1}
+load: { clients: 1 }
 parts:
   single:
     engine: [lsm, rocksdb-native, pebble, fjall, lmdb-native, hashlog, memory, "null"]
@@ -14,4 +14,4 @@ parts:
   # Single puts of redb would take most of the experiment's time.
   batches:
     engine: redb
-    workload: {name: fillbatch, records: *records, value: 100}
+    workload: { name: fillbatch, records: *records, value: 100 }

@@ -9,5 +9,5 @@ workload:
   operations: 200k
   time: 1500ms
   value: 100
-  properties: {requestdistribution: uniform}
-load: {clients: 1}
+  properties: { requestdistribution: uniform }
+load: { clients: 1 }

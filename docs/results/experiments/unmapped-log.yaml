@@ -4,5 +4,5 @@ title: Random puts without the memory-mapped log
 repeat: 3
 engine: [lsm, hashlog, memory]
 cache: 1GiB
-workload: {name: fillrandom, records: 200k, value: 100}
-load: {clients: 1}
+workload: { name: fillrandom, records: 200k, value: 100 }
+load: { clients: 1 }

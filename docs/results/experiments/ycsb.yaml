@@ -1,6 +1,6 @@
 title: YCSB A to F, with data three times the cache
 repeat: 3
-load: {clients: 1}
+load: { clients: 1 }
 parts:
   equal-cache:
     engine: &all [lsm, rocksdb-native, pebble, fjall, "null"]
@@ -14,7 +14,7 @@ parts:
   equal-cache-scans:
     engine: *all
     cache: *cache
-    workload: &scans {name: workloade, records: *records, operations: 30k}
+    workload: &scans { name: workloade, records: *records, operations: 30k }
   equal-memory:
     # Pebble is left out, because its loads and compactions take several minutes.
     engine: &native [rocksdb-native, fjall]
