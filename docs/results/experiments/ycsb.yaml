@@ -10,7 +10,7 @@ parts:
       name: [workloada, workloadb, workloadc, workloadf, workloadd]
       sequence: true
       records: &records 200k
-      operations: 100k
+      operations: 300k
   equal-cache-scans:
     engine: *all
     cache: *cache
@@ -19,7 +19,7 @@ parts:
     # Pebble is left out, because its loads and compactions take several minutes.
     engine: &native [rocksdb-native, fjall]
     # With this cache, the native LSM trees take about as much memory as lsm does above.
-    cache: &larger 110MiB
+    cache: &larger 120MiB
     workload: *points
   equal-memory-scans:
     engine: *native
