@@ -21,8 +21,8 @@ import type {
 import { EngineError } from "../errors.ts";
 import { GatheringEngine } from "../native/gathering-engine.ts";
 import { CHUNK_BYTES, CHUNK_RECORDS, type NativeFolder } from "../native/native-engine.ts";
-import { countChunkGarbage } from "../storage/garbage.ts";
-import { createRecordBuffer, ReadPool, type RecordBuffer } from "../storage/record.ts";
+import { countChunkGarbage, countGarbage } from "../storage/garbage.ts";
+import { createRecordBuffer, type RecordBuffer } from "../storage/record.ts";
 import type { DriverDescription } from "./description.ts";
 import { ABSENT, type DriverFunctions, getThreadBuffer, readError } from "./library.ts";
 
@@ -48,7 +48,8 @@ export class DriverEngine extends GatheringEngine implements Engine {
   readonly #get: DriverFunctions["get"];
   readonly #put: DriverFunctions["put"];
   readonly #buffer = getThreadBuffer();
-  readonly #pool = new ReadPool();
+  /** The start of the buffer, as long as the last value. Most values have the same length. */
+  #lastValue: Uint8Array = EMPTY;
   readonly #readers: Reader[] = [];
 
   constructor(session: DriverSession, options: EngineOptions, folder: NativeFolder) {
@@ -125,7 +126,13 @@ export class DriverEngine extends GatheringEngine implements Engine {
     this.#buffer.set(key);
     const length = this.#get(this.#handle, key.length, state);
     if (length === ABSENT) return undefined;
-    return this.#pool.copy(this.#buffer, 0, this.check(length, "get"));
+    if (length !== this.#lastValue.length) {
+      this.#lastValue = new Uint8Array(this.#buffer.buffer, 0, this.check(length, "get"));
+    }
+    countGarbage(length);
+    const value = Buffer.allocUnsafe(length);
+    value.set(this.#lastValue);
+    return value;
   }
 
   protected commitPut(key: Uint8Array, value: Uint8Array): void {

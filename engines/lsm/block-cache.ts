@@ -23,7 +23,7 @@ import type { SharedBlocks } from "./shared-blocks.ts";
 /** The memory that a cached item takes besides its content: its objects in V8 and in C++. */
 const OVERHEAD_BYTES = 384;
 const SEGMENT_BYTES_MAX = 256 * 1024;
-/** A cache that shrinks loses entire segments, so a small cache has small ones. */
+/** The cache grows and shrinks by entire segments, so a small cache has small ones. */
 const SEGMENTS_MIN = 32;
 /** After shrinking by this much, the cache returns the memory to the system. */
 const TRIMMED_BYTES_MIN = 1024 * 1024;
@@ -80,7 +80,7 @@ export class BlockCache {
   resize(capacityBytes: number): void {
     this.#capacityBytes = capacityBytes;
     const excessBytes = this.#usedBytes - capacityBytes;
-    while (this.#usedBytes > capacityBytes) this.#evict(this.#findVictim());
+    this.#shrinkTo(capacityBytes);
     if (excessBytes >= TRIMMED_BYTES_MIN) trimCHeap();
   }
 
@@ -90,9 +90,7 @@ export class BlockCache {
 
   /** Adds the item, and evicts others until it fits. */
   add(item: CachedItem<unknown>): void {
-    while (this.#usedBytes + item.chargeBytes > this.#capacityBytes && this.#usedBytes > 0) {
-      this.#evict(this.#findVictim());
-    }
+    this.#shrinkTo(Math.max(0, this.#capacityBytes - item.chargeBytes));
     item.ringIndex = this.#free.pop() ?? this.#ring.length;
     this.#ring[item.ringIndex] = item;
     this.#usedBytes += item.chargeBytes;
@@ -136,6 +134,22 @@ export class BlockCache {
     item.ringIndex = -1;
     this.#usedBytes -= item.chargeBytes;
     assert(this.#usedBytes >= 0, "I1: the used bytes of the cache must not be negative");
+  }
+
+  /** Gathers the used blocks of segments in fewer segments, and evicts what is unused. */
+  #shrinkTo(usedBytesMax: number): void {
+    while (this.#usedBytes > usedBytesMax) {
+      const item = this.#findVictim();
+      const { content } = item;
+      if (content instanceof BlockSegment) {
+        content.evictBlocks("unused");
+        if (content.liveCount > 0 && !(this.#open && content.tryMoveTo(this.#open))) {
+          if (content.freeBytes > (this.#open?.freeBytes ?? 0)) this.#open = content;
+          continue;
+        }
+      }
+      this.#evict(item);
+    }
   }
 
   /** Evicts until a segment has room, and returns it; or until `usedBytesMax` is reached. */

@@ -99,6 +99,18 @@ export class BlockSegment {
     owners.length = this.liveCount;
   }
 
+  /** Moves the blocks to `other` if they fit. Call it right after `evictBlocks`. */
+  tryMoveTo(other: BlockSegment): boolean {
+    if (other === this || other.freeBytes < this.#end) return false;
+    let offset = 0;
+    for (const owner of this.#owners) {
+      const block = this.read(offset, false);
+      other.add(owner, this.#words[(offset >> 2) + Header.number]!, block);
+      offset += computeEntryBytes(block.length);
+    }
+    return true;
+  }
+
   /** Frees the memory now. V8 would wait for its next full collection (shared-memory.ts). */
   free(): void {
     this.evictBlocks("all");

@@ -21,9 +21,11 @@ const INDIVIDUAL_COPIES_MAX = 3;
 /** Larger blocks are never copied in full, because a scan may need only a small part of them. */
 const COPIED_BLOCK_BYTES_MAX = 16 * 1024;
 const WORDS_PER_RECORD = 4;
-/** These hold a full chunk, and the parts of copied blocks that lie outside it. */
-const INITIAL_BYTES = 128 * 1024;
-const INITIAL_RECORDS = 512;
+/** New memory is small at first, so that a cursor with a few records takes little. */
+const INITIAL_BYTES = 256;
+const INITIAL_RECORDS = 4;
+const GROWN_BYTES_MIN = 32 * 1024;
+const OFFSETS_GROWTH = 16;
 
 interface ChunkMemory {
   readonly bytes: Uint8Array<ArrayBuffer>;
@@ -32,17 +34,15 @@ interface ChunkMemory {
   readonly offsets: Uint32Array<ArrayBuffer>;
 }
 
-/** The memory of ended scans. Allocating it would take longer than a short scan. */
+/** The memory of drained cursors. Allocating it would take longer than a short scan. */
 const spares: ChunkMemory[] = [];
 const SPARES_MAX = 4;
-const SPARE_BYTES_MAX = 2 * INITIAL_BYTES;
+const SPARE_BYTES_MAX = 256 * 1024;
 const NO_MEMORY = createChunkMemory(0, 0);
 
 function createChunkMemory(sizeBytes: number, recordCount: number): ChunkMemory {
-  // Records only expose bytes that have been written, so the buffer need not be zeroed.
-  const memory = allocateForCaller(sizeBytes);
-  const offsets = new Uint32Array(WORDS_PER_RECORD * recordCount);
-  return { bytes: new Uint8Array(memory), memory, offsets };
+  const bytes = new Uint8Array(sizeBytes);
+  return { bytes, memory: bytes.buffer, offsets: new Uint32Array(WORDS_PER_RECORD * recordCount) };
 }
 
 export class ScanRecords implements ScanChunk {
@@ -248,7 +248,7 @@ export class ScanRecords implements ScanChunk {
   }
 
   #growOffsets(): void {
-    const larger = new Uint32Array(2 * this.#offsets.length);
+    const larger = new Uint32Array(this.#offsets.length * OFFSETS_GROWTH);
     larger.set(this.#offsets);
     this.#offsets = larger;
   }
@@ -263,7 +263,8 @@ export class ScanRecords implements ScanChunk {
   }
 
   #growBytes(needed: number): void {
-    const size = Math.max(needed, 2 * this.#bytes.length);
+    const size = Math.max(needed, 2 * this.#bytes.length, GROWN_BYTES_MIN);
+    // Records only expose bytes that have been written, so the buffer need not be zeroed.
     const larger = new Uint8Array(allocateForCaller(size));
     larger.set(this.#bytes.subarray(0, this.#usedBytes));
     this.#bytes = larger;

@@ -158,7 +158,6 @@ class LsmCursor implements Cursor {
   readonly #keysOnly: boolean;
   readonly #start: Bound | undefined;
   readonly #stop: Bound | undefined;
-  /** Its memory goes to other scans once this one has ended, and its last chunk is invalid. */
   readonly #chunk = new ScanRecords();
   #remaining: number;
   #merged: MergedSources | SingleVersionMerger | undefined;
@@ -184,10 +183,15 @@ class LsmCursor implements Cursor {
   }
 
   next(): ScanChunk | undefined {
-    if (this.#done) {
-      this.close();
-      return undefined;
-    }
+    const chunk = this.#done ? undefined : this.#readChunk();
+    if (chunk !== undefined) countChunkGarbage(chunk.count);
+    // `close` does not pass the memory on, because programs return a value from a `try` block whose
+    // `finally` closes the cursor.
+    else if (this.#done) this.#chunk.release();
+    return chunk;
+  }
+
+  #readChunk(): ScanChunk | undefined {
     this.#deps.assertOpen();
     // I3: an error ends the scan.
     if (this.#failure !== undefined) throw this.#failure;
@@ -198,19 +202,11 @@ class LsmCursor implements Cursor {
       this.#failure = error;
       throw error;
     }
-    if (this.#remaining === 0) this.#end();
-    countChunkGarbage(this.#chunk.count);
-    if (this.#chunk.count > 0) return this.#chunk;
-    if (this.#done) this.close();
-    return undefined;
+    if (this.#remaining === 0) this.close();
+    return this.#chunk.count > 0 ? this.#chunk : undefined;
   }
 
   close(): void {
-    this.#end();
-    this.#chunk.release();
-  }
-
-  #end(): void {
     if (this.#done) return;
     this.#done = true;
     this.#recycle();

@@ -8,6 +8,7 @@
 
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
+import { getEnvironmentData, setEnvironmentData } from "node:worker_threads";
 
 /** V8's `kExternalAllocationSoftLimit`. */
 export const GC_TRIGGER_BYTES = 64 * 1024 * 1024;
@@ -24,6 +25,13 @@ const RECORD_WEIGHT_BYTES = 48;
 /** V8's `gc` function (src/extensions/gc-extension.h). */
 type Collect = (options: { type: "minor" }) => void;
 
+/** V8 aborts the process if a frozen flag is set. Workers may not inherit `execArgv`. */
+const FROZEN_KEY = "ringbench: frozen flags";
+const areFlagsFrozen =
+  getEnvironmentData(FROZEN_KEY) === true ||
+  process.execArgv.some((flag) => /^--freeze[-_]flags/.test(flag));
+if (areFlagsFrozen) setEnvironmentData(FROZEN_KEY, true);
+
 let collect: Collect | undefined;
 let garbageBytes = 0;
 let youngCollections = 0;
@@ -39,7 +47,8 @@ export function countChunkGarbage(recordCount: number): void {
   countGarbage(CHUNK_WEIGHT_BYTES + RECORD_WEIGHT_BYTES * recordCount);
 }
 
-function countGarbage(sizeBytes: number): void {
+/** Call it before allocating a buffer of this size for a caller. */
+export function countGarbage(sizeBytes: number): void {
   garbageBytes += sizeBytes;
   if (garbageBytes <= GARBAGE_BYTES_MAX) return;
   garbageBytes = sizeBytes;
@@ -69,6 +78,7 @@ function loadCollector(): Collect | undefined {
   const find = () => runInNewContext("globalThis.gc") as Collect | undefined;
   const exposed = find();
   if (exposed !== undefined) return exposed;
+  if (areFlagsFrozen) return () => {};
   setFlagsFromString("--expose-gc");
   try {
     return find();

@@ -136,6 +136,15 @@ describe("a full block cache", () => {
     expect([sumBytes(), cache.usedBytes]).toEqual([0, 0]);
   });
 
+  it("keeps the blocks that are used when it shrinks", () => {
+    const cache = createCache();
+    const read = createReader(cache);
+    const hot = listNumbers(0, BLOCKS / 2).filter((number) => number % 2 === 0);
+    [...listNumbers(0, BLOCKS), ...hot].forEach(read);
+    cache.resize(cache.capacityBytes / 2);
+    expect(hot.every(read)).toBe(true);
+  });
+
   it("returns the right bytes while tables come and go, and its size changes", () => {
     const [cache, random] = [createCache(), createXorshift(5)];
     const tables = [0, 1, 2].map(() => new CachedBlocks(BLOCKS));

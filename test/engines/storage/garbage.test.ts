@@ -3,7 +3,9 @@
 
 import { execFileSync } from "node:child_process";
 import { expect, test } from "vitest";
-import { inTempDir } from "../support/stores.ts";
+import { openTinyLsm } from "../lsm/tiny-levels.ts";
+import { MemoryFileSystem } from "../support/memory-filesystem.ts";
+import { bytes, inTempDir } from "../support/stores.ts";
 
 const toUrl = (file: string) => new URL(`../../../engines/${file}`, import.meta.url).href;
 
@@ -34,6 +36,27 @@ const createProgram = (engine: string, dir: string) => `
   const isIntact = kept.every((byte) => byte === 7);
   console.log(JSON.stringify({ garbageBytes, isIntact, gc: runInNewContext("typeof gc") }));
 `;
+
+test("engines read although V8's flags cannot be changed", () => {
+  return inTempDir(async (dir) => {
+    const program = createProgram("lsm", `${dir}/store`);
+    const args = ["--freeze-flags-after-init", "--input-type=module", "--eval", program];
+    expect(JSON.parse(execFileSync(process.execPath, args).toString()).isIntact).toBe(true);
+  });
+});
+
+test("a value of lsm outlasts the `close` of its cursor", async () => {
+  const engine = await openTinyLsm(new MemoryFileSystem(), {});
+  for (const key of ["a", "b", "c"]) await engine.put(bytes(key), bytes(key));
+  const values: Uint8Array[] = [];
+  for (const key of ["a", "b"]) {
+    const cursor = engine.scan({ gte: bytes(key), limit: 2 });
+    values.push((await cursor.next())!.value(0));
+    await cursor.close();
+  }
+  await engine.close();
+  expect(Buffer.concat(values).toString()).toBe("ab");
+});
 
 test.each(["lsm", "hashlog", "memory"])("%s reads 150 MB and leaves little garbage", (engine) => {
   return inTempDir(async (dir) => {
