@@ -124,13 +124,18 @@ function chooseMetric({ metric }: ResultLine, rows: readonly Row[]): Metric {
   return { ...metric, read };
 }
 
+/** Less memory above `null` is within the noise of `null`, which would widen every interval. */
+const COMPARED_BYTES_MIN = 10 * 2 ** 20;
+
 /** Returns each entry's median, and the comparison of the first entry with it. */
 function formatCells(entries: readonly (readonly Row[])[], metric: Metric): string[] {
+  const isMemory = metric.name === PEAK_MEMORY.name;
   const samples = new Map(
     entries
       .filter((rows) => findProblem(rows, metric) === undefined)
       .map((rows) => [rows, readSamples(rows, metric)] as const)
-      .filter(([, values]) => values.size >= RANKING_RUNS_MIN),
+      .filter(([, values]) => values.size >= RANKING_RUNS_MIN)
+      .filter(([, values]) => !isMemory || Math.min(...values.values()) >= COMPARED_BYTES_MIN),
   );
   const ranking = rank(samples, { better: metric.better ?? "higher" });
   const reference = entries[0]!;

@@ -7,6 +7,7 @@ import {
   DISK_BYTES,
   findMetric,
   type Metric,
+  OPS_PER_SEC,
   P99,
   PEAK_MEMORY,
 } from "../reports/analysis/metrics.ts";
@@ -71,7 +72,9 @@ const equalMemory = defineLines("ycsb", (row) => {
 });
 const scans = defineLines("short-scans");
 const small = defineLines("small-values");
-const tenMillion = defineLines("ten-million");
+const isFullSpeed = (row: Row) => row.factors?.part === "full-speed";
+const tenMillion = defineLines("ten-million", (row) => !isFullSpeed(row));
+const fullSpeed = defineLines("ten-million", isFullSpeed);
 const limited = defineLines("memory-limit");
 const cached = defineLines("cached");
 const unmapped = defineLines("unmapped-log");
@@ -130,11 +133,17 @@ export const RESULT_TABLES: Readonly<Record<string, ResultTable>> = {
       tenMillion("size on disk", "overwrite", DISK_BYTES),
     ],
   },
+  "full-speed": {
+    columns: ["lsm", "rocksdb-native"],
+    lines: [fullSpeed("overwrites", "overwrite"), fullSpeed("p99.9", "overwrite", P999)],
+  },
   "memory-limit": {
     columns: ["lsm", "rocksdb-native", "fjall", "hashlog"],
     lines: [
       limited("sequential puts", "fillseq"),
+      limited("the same, without the compactions", "fillseq", OPS_PER_SEC),
       limited("gets", "readrandom"),
+      limited("memory during the gets", "readrandom", PEAK_MEMORY),
       limited("size on disk", "readrandom", DISK_BYTES),
     ],
   },

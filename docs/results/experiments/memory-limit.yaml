@@ -8,5 +8,5 @@ parts:
     engine: [lsm, rocksdb-native, fjall]
     workload: { name: fillseq, records: 1M, value: 1000 }
   gets:
-    engine: [lsm, rocksdb-native, hashlog]
+    engine: [lsm, rocksdb-native, hashlog, "null"]
     workload: { name: readrandom, records: 1M, operations: 30k, value: 1000 }
