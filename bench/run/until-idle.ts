@@ -19,6 +19,11 @@ import type { Timer } from "../measure/timer.ts";
  * consecutive checks.
  */
 const IDLE_CPU_FRACTION = 0.1;
+/**
+ * The limit for an engine that reports a debt of 0. Each poll of Pebble's statistics wakes Go's
+ * runtime, which then uses over a tenth of a core and writes a few bytes.
+ */
+const POLLED_CPU_FRACTION = 0.4;
 const IDLE_CHECK_NS = 2e7;
 const IDLE_CHECKS = 4;
 /**
@@ -66,6 +71,7 @@ interface Sample {
   readonly cpuNs: number;
   readonly written: number | undefined;
   readonly debtBytes: number;
+  readonly reportsNoDebt: boolean;
 }
 
 /**
@@ -82,12 +88,11 @@ export async function waitUntilIdle(
   process: ProcessCounters,
   options: IdleOptions,
 ): Promise<IdleOutcome> {
-  const takeSample = (): Sample => ({
-    ns: process.clock.now(),
-    cpuNs: process.cpuNs(),
-    written: process.writtenBytes(),
-    debtBytes: options.debtBytes() ?? 0,
-  });
+  const takeSample = (): Sample => {
+    const [ns, cpuNs, written] = [process.clock.now(), process.cpuNs(), process.writtenBytes()];
+    const debtBytes = options.debtBytes();
+    return { ns, cpuNs, written, debtBytes: debtBytes ?? 0, reportsNoDebt: debtBytes === 0 };
+  };
   const start = takeSample();
   let progress = new ProgressTracker(start);
   let lowest = start;
@@ -96,8 +101,7 @@ export async function waitUntilIdle(
   for (let idle = 0; ; ) {
     await new Promise<void>((resolve) => process.timer.after(IDLE_CHECK_NS, resolve));
     const now = takeSample();
-    const isIdle =
-      computeCpuFraction(before, now) < IDLE_CPU_FRACTION && now.written === before.written;
+    const isIdle = hasBeenIdle(before, now);
     idle = isIdle ? idle + 1 : 0;
     if (!isIdle) busyNs = now.ns;
     before = now;
@@ -121,8 +125,11 @@ export async function waitUntilIdle(
   return { workNs: busyNs - start.ns, leftBytes: before.debtBytes };
 }
 
-function computeCpuFraction(from: Sample, to: Sample): number {
-  return (to.cpuNs - from.cpuNs) / (to.ns - from.ns);
+function hasBeenIdle(from: Sample, to: Sample): boolean {
+  const cpuFraction = (to.cpuNs - from.cpuNs) / (to.ns - from.ns);
+  if (!to.reportsNoDebt) return cpuFraction < IDLE_CPU_FRACTION && to.written === from.written;
+  const writtenBytes = (to.written ?? 0) - (from.written ?? 0);
+  return cpuFraction < POLLED_CPU_FRACTION && writtenBytes < WRITTEN_BYTES_MIN;
 }
 
 /** Tracks whether an engine is making progress on its compaction debt. */

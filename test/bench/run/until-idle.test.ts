@@ -63,6 +63,15 @@ describe("with an engine that reports its compaction debt, the wait", () => {
     expect(reportedDebts).toHaveLength(29);
   });
 
+  test("ends without debt although polling costs some CPU time and bytes", async () => {
+    const { waited, worked } = await simulateWait({
+      debtBytes: () => 0,
+      cpuSeconds: (seconds) => 0.15 * seconds,
+      writtenBytes: (seconds) => 400 * seconds,
+    });
+    expect([worked, waited < 1]).toEqual([0, true]);
+  });
+
   test("continues through pauses of less than ten seconds", async () => {
     const debtBytes = (seconds: number) => Math.max(0, 40 - 10 * Math.floor(seconds / 9)) * MB;
     expect(await simulateWait({ debtBytes })).toMatchObject({
