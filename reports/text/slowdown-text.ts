@@ -29,7 +29,7 @@ const ACTIVITY_NAMES: Readonly<Record<Activity, string>> = {
   sync: "syncing files",
   native: "opaque native code",
   idle: "waiting for other threads, processes or I/O",
-  engine: "the engine",
+  engine: "the engine and its native code",
   gc: "garbage collection",
   harness: "the harness",
   cluster: "the cluster's code",
@@ -39,19 +39,27 @@ const ACTIVITY_NAMES: Readonly<Record<Activity, string>> = {
 
 /** Profiles explain a measured difference only if their own is within this factor of it. */
 const AGREEMENT_FACTOR = 2;
+/** These benchmarks read each record once, so only more records make them longer. */
+const FULL_SCAN = /^read(?:seq|reverse)\b/;
 
 /** Returns one warning that names all runs that were too short to profile, if there are any. */
-export function describeShortProfiles({ explanations = [], command, choices }: Result): string[] {
+export function describeShortProfiles(result: Result): string[] {
+  const { explanations = [], command, choices, rows } = result;
   const short = explanations.filter(({ operationsNeeded }) => operationsNeeded !== undefined);
   if (short.length === 0) return [];
-  const count = Math.max(...short.map(({ operationsNeeded }) => operationsNeeded!));
-  const flag = command[1] === "ycsb" ? `-p operationcount=${count}` : `--operations ${count}`;
-  const setting =
-    command[1] === "run" ? `"operations: ${count}" in the experiment's workload` : flag;
+  const settings = [...Map.groupBy(short, ({ benchmark }) => FULL_SCAN.test(benchmark))].map(
+    ([isScan, same]) => {
+      const count = Math.max(...same.map(({ operationsNeeded }) => operationsNeeded!));
+      const name = isScan ? "records" : "operations";
+      if (command[1] === "run") return `"${name}: ${count}" in the experiment's workload`;
+      return command[1] === "ycsb" ? `-p operationcount=${count}` : `--${name} ${count}`;
+    },
+  );
+  const isLimited = short.some(({ row = -1 }) => rows[row]?.cutShortOf !== undefined);
   // `choose` and `start` have no such flag, and always profile for a second.
   const fix = choices
     ? "Repeat the command on an idle machine"
-    : `Use ${setting}, without a time limit`;
+    : `Use ${settings.join(" and ")}${isLimited ? ", without a time limit" : ""}`;
   const names = formatFirstNames(short.map(({ label }) => label));
   return [`Warning: these runs were too short to profile: ${names}. ${fix}.`];
 }
@@ -128,7 +136,7 @@ function describeParts(
   measuredNs: number,
 ): string {
   const { extraNs, parts, isOpaque, lacksCores } = compareProfiles(...profiles);
-  const caveat = lacksCores ? "; waits for a core distort these profiles" : "";
+  const caveat = lacksCores ? "; the cores were busy, which distorts the profiles" : "";
   if (extraNs < measuredNs / AGREEMENT_FACTOR || extraNs > measuredNs * AGREEMENT_FACTOR)
     return `the profiled runs did not reproduce that difference${caveat}`;
   const opaque = joinWithConjunction(names.filter((_, i) => isOpaque[i]));
@@ -137,8 +145,7 @@ function describeParts(
       .filter((part) => Math.sign(part.extraNs) === sign)
       .map(({ activity, extraNs: partNs, owner }) => {
         const text = `${formatNanoseconds(sign * partNs)} ${word} in ${ACTIVITY_NAMES[activity]}`;
-        if (activity === "engine")
-          return `${text} (the native code of ${opaque} is opaque to the profiler)`;
+        if (activity === "engine") return `${text} (the profiler cannot look into ${opaque})`;
         const location = [owner?.file, owner?.line].filter(Boolean).join(":");
         return owner ? `${text} (above all ${owner.name}, ${location})` : text;
       });
@@ -148,5 +155,6 @@ function describeParts(
   const detail = more
     ? `with ${more}${less && `, but ${less}`}`
     : "but each increase is within the sampling error";
-  return `the profiled runs differ by ${formatNanoseconds(extraNs)}, ${detail}${caveat}`;
+  const difference = formatNanoseconds(extraNs);
+  return `the profiles of the main thread differ by ${difference}, ${detail}${caveat}`;
 }

@@ -79,8 +79,9 @@ const PLANTED: Store = { micros: { ...BASE, read: 39, gc: 8, loop: 11 } };
 
 test("names the planted delays with their sizes, and not the noise", () => {
   expect(describe(measure(PLANTED))).toBe(
-    "workloada: slow takes 38.0 µs more per operation than fast; the profiled runs differ by " +
-      "38.0 µs, with 29.0 µs more in reading files and 8.00 µs more in garbage collection.",
+    "workloada: slow takes 38.0 µs more per operation than fast; the profiles of the main " +
+      "thread differ by 38.0 µs, with 29.0 µs more in reading files and " +
+      "8.00 µs more in garbage collection.",
   );
 });
 
@@ -127,10 +128,10 @@ test.each([20, 51, 500])("profiles do not explain a run that took %i µs", (us) 
 test("native code is opaque, so the file calls of the other engine are no difference", () => {
   const native = (addon: number) => ({ micros: { loop: 10, addon } });
   expect(describe(measure(native(80)))).toContain(
-    "with 40.0 µs more in the engine (the native code of slow is opaque to the profiler).",
+    "with 40.0 µs more in the engine and its native code (the profiler cannot look into slow).",
   );
   expect(describe(measure({ micros: BASE }, native(20)))).toContain(
-    "with 20.0 µs more in the engine (the native code of fast is opaque to the profiler).",
+    "with 20.0 µs more in the engine and its native code (the profiler cannot look into fast).",
   );
 });
 
@@ -143,7 +144,7 @@ test("names the wait for compactions after the run", () => {
 
 test("says that a lack of cores distorts the parts", () => {
   const text = describe(measure({ micros: { ...PLANTED.micros, core: 20 } }));
-  expect(text).toContain("waits for a core distort");
+  expect(text).toContain("the cores were busy");
 });
 
 test.each<[string, Store, Store?]>([
@@ -178,6 +179,8 @@ test("one warning names the short runs, and the operations that suffice for all"
     describeShortProfiles({ ...result, command: ["ringbench", name] });
   expect(advise("ycsb")[0]).toContain("-p operationcount=12000");
   expect(advise("run")[0]).toContain('"operations: 12000"');
+  result.explanations![0]!.benchmark = "readseq";
+  expect(advise("engines")[0]).toMatch(/Use --records 5000 and --operations 12000\.$/);
 });
 
 test("the terminal and the report lead with the sentence", () => {
