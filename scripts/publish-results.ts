@@ -1,6 +1,5 @@
 // Measures the experiments in docs/results/experiments/, writes their tables into the pages, and
-// publishes each result to results/site/:
-// `npm run -s results:publish -- [--by NAME] [--list] [FILTER...]`.
+// publishes each result to results/site/.
 //
 // It works on the pages and the results of the working directory. The same command resumes after an
 // interruption. docs/guides/publishing.md describes the filters.
@@ -31,6 +30,10 @@ import {
 
 const MAIN = fileURLToPath(new URL("../bench/cli/main.ts", import.meta.url));
 const SOURCE_ROOT = fileURLToPath(new URL("..", import.meta.url));
+const USAGE = `usage: npm run -s results:publish -- [--by NAME] [--list] [FILTER...]
+  --by NAME  the publisher's name on the site (default: ringbench)
+  --list     show the experiments, and measure nothing
+  FILTER     a part of a heading or of a file name (default: all experiments)`;
 const SITE = "results/site";
 const MEASURED = "results/measured";
 const OWN_ENGINES = ["hashlog", "lsm", "memory"];
@@ -80,15 +83,14 @@ function listHeadings(name: ExperimentName): string[] {
 /** Refuses a broken file or a missing driver, which `ringbench run` would skip with a warning. */
 async function captureConditions(): Promise<MeasuringConditions> {
   const versions: Record<string, string> = {};
-  try {
-    for (const name of EXPERIMENTS) {
-      const { parts } = await readExperiment(getFile(name), {});
-      for (const { name: engine } of parts.flatMap(({ settings }) => settings.engine))
-        versions[engine] ??= (await loadEngine(engine)).version();
-    }
-  } catch (error) {
-    refuse((error as Error).message);
+  const problems = new Set<string>();
+  const addProblem = (error: Error) => void problems.add(error.message);
+  for (const name of EXPERIMENTS) {
+    const { parts = [] } = (await readExperiment(getFile(name), {}).catch(addProblem)) ?? {};
+    for (const { name: engine } of parts.flatMap(({ settings }) => settings.engine))
+      versions[engine] ??= (await loadEngine(engine).catch(addProblem))?.version() ?? "";
   }
+  if (problems.size > 0) refuse([...problems].join("\n"));
   fs.mkdirSync(MEASURED, { recursive: true });
   const natives = Object.entries(versions).filter(([name]) => !OWN_ENGINES.includes(name));
   const software = [getSourceHash(), natives.sort(), process.env.NODE_OPTIONS ?? ""];
@@ -106,10 +108,12 @@ function writePages(conditions: MeasuringConditions): void {
     const { result } = findFolder(name, conditions);
     if (result !== undefined) results.set(name, result);
   }
-  if (results.size > 0) {
-    for (const page of TABLE_PAGES)
-      fs.writeFileSync(page, fillRegions(readText(page), page, results));
+  if (results.size === 0) {
+    console.log("no experiment is complete, so the pages still have their earlier tables");
+    return;
   }
+  for (const page of TABLE_PAGES)
+    fs.writeFileSync(page, fillRegions(readText(page), page, results));
   const missing = EXPERIMENTS.filter((name) => !results.has(name));
   if (missing.length > 0) console.log(`not measured: ${missing.join(", ")}`);
 }
@@ -121,7 +125,8 @@ function measure(name: ExperimentName, conditions: MeasuringConditions, author: 
   if (result?.rows.every(({ failure }) => failure === undefined)) {
     console.log(`    already measured in ${out}`);
   } else {
-    if (hasOthers) console.log("    not using results of other code, settings or machines");
+    if (hasOthers && !fs.existsSync(out))
+      console.log("    not using results of other code, settings or machines");
     exitCode = runRingbench(["run", getFile(name), "--out", out], NODE_FLAGS[name]);
     if (getSourceHash() !== hashSource(SOURCE_ROOT)) {
       fs.rmSync(out, { recursive: true, force: true });
@@ -141,15 +146,30 @@ function runPageCommand({ args }: PageCommand, author: string): boolean {
   return publish(out, author);
 }
 
-const { values, positionals: filters } = parseArgs({
-  options: { by: { type: "string", default: "ringbench" }, list: { type: "boolean" } },
-  allowPositionals: true,
-});
+function parseFlags() {
+  const by = { type: "string", default: "ringbench" } as const;
+  const options = { by, list: { type: "boolean" }, help: { type: "boolean" } } as const;
+  try {
+    return parseArgs({ options, allowPositionals: true });
+  } catch (error) {
+    return refuse(`${(error as Error).message}\n${USAGE}`);
+  }
+}
+
+const { values, positionals: filters } = parseFlags();
+if (values.help) {
+  console.log(USAGE);
+  process.exit();
+}
 const isSelected = (...texts: string[]) => {
   return filters.some((filter) => texts.some((text) => text.includes(filter)));
 };
 const experiments = EXPERIMENTS.filter((name) => {
-  return filters.length === 0 || isSelected(`${name}.yaml`, ...listHeadings(name));
+  return (
+    filters.length === 0 ||
+    filters.includes(getFile(name)) ||
+    isSelected(`${name}.yaml`, ...listHeadings(name))
+  );
 });
 // The commands of the other pages write no tables, so they run only on request.
 const commands = RESULT_PAGES.filter((page) => fs.existsSync(page))

@@ -4,18 +4,26 @@
 import path from "node:path";
 import { formatInterval } from "../reports/analysis/comparison-text.ts";
 import {
+  CHOICE_OPS_PER_SEC,
   formatMetric,
   type Metric,
   PEAK_MEMORY,
   readMedian,
   readSamples,
+  SETTLED_OPS_PER_SEC,
 } from "../reports/analysis/metrics.ts";
 import { compareEnvironments } from "../reports/analysis/provenance.ts";
 import { rank } from "../reports/analysis/ranking.ts";
 import { findProblem } from "../reports/analysis/validity.ts";
 import { RANKING_RUNS_MIN } from "../reports/analysis/verdict.ts";
 import type { Result, Row } from "../reports/model/result.ts";
-import { ABSENT, formatBytes, formatCount, formatDigits } from "../reports/text/format.ts";
+import {
+  ABSENT,
+  formatBytes,
+  formatCount,
+  formatDigits,
+  formatNanoseconds,
+} from "../reports/text/format.ts";
 import {
   EXPERIMENTS_DIR,
   type ExperimentName,
@@ -109,7 +117,10 @@ function describeConditions(all: readonly Row[]): string {
     list((row) => formatBytes(row.cacheBytes)),
   ];
   const runs = Math.max(...rows.map(({ run }) => run));
-  return `: ${records} records with values of ${values}, cache ${caches}, runs: ${runs}`;
+  const times = rows.map(({ elapsedNs }) => elapsedNs);
+  const lengths = [Math.min(...times), Math.max(...times)].map((ns) => formatNanoseconds(ns));
+  const data = `${records} records with values of ${values}, cache ${caches}`;
+  return `: ${data}; ${runs} runs each, of ${listDistinct(lengths, " to ")}`;
 }
 
 /** Subtracts the memory of the harness, which `null` shows in the same repeat. */
@@ -130,9 +141,15 @@ const COMPARED_BYTES_MIN = 10 * 2 ** 20;
 /** Returns each entry's median, and the comparison of the first entry with it. */
 function formatCells(entries: readonly (readonly Row[])[], metric: Metric): string[] {
   const isMemory = metric.name === PEAK_MEMORY.name;
+  const isSettled = (row: Row) => SETTLED_OPS_PER_SEC.read(row) !== undefined;
+  const countsCompactions = metric === CHOICE_OPS_PER_SEC && entries.flat().some(isSettled);
+  const nameProblem = (rows: readonly Row[]) => {
+    const isUnsettled = countsCompactions && !rows.every(isSettled);
+    return findProblem(rows, metric)?.kind ?? (isUnsettled ? "without compactions" : undefined);
+  };
   const samples = new Map(
     entries
-      .filter((rows) => findProblem(rows, metric) === undefined)
+      .filter((rows) => nameProblem(rows) === undefined)
       .map((rows) => [rows, readSamples(rows, metric)] as const)
       .filter(([, values]) => values.size >= RANKING_RUNS_MIN)
       .filter(([, values]) => !isMemory || Math.min(...values.values()) >= COMPARED_BYTES_MIN),
@@ -143,8 +160,8 @@ function formatCells(entries: readonly (readonly Row[])[], metric: Metric): stri
     const successful = rows.filter(({ failure }) => failure === undefined);
     const median = readMedian(successful, metric);
     const value = median === undefined ? ABSENT : formatMetric(metric.unit, median);
-    const problem = findProblem(rows, metric);
-    if (problem !== undefined) return `${value} (${problem.kind})`;
+    const problem = nameProblem(rows);
+    if (problem !== undefined) return `${value} (${problem})`;
     if (rows === reference || !samples.has(rows) || !samples.has(reference)) return value;
     const comparison = ranking.compare(reference, rows);
     const ratio = `${formatDigits(comparison.ratio)} (${formatInterval(comparison)})`;

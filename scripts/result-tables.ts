@@ -111,10 +111,10 @@ export const RESULT_TABLES: Readonly<Record<string, ResultTable>> = {
       ...listWorkloads(equalMemory, "ACE", PEAK_MEMORY, ", memory"),
     ],
   },
-  "short-scans-trees": { columns: TREES, lines: [scans("E", "workloade")] },
+  "short-scans-trees": { columns: TREES, lines: [scans("short scans", "workloade")] },
   "short-scans-others": {
     columns: ["lsm", "lmdb-native", "redb", "hashlog", "memory"],
-    lines: [scans("E", "workloade")],
+    lines: [scans("short scans", "workloade")],
   },
   "small-values": {
     columns: TREES,

@@ -16,7 +16,7 @@ parts:
     cache: *cache
     workload: &scans { name: workloade, records: *records, operations: 30k }
   equal-memory:
-    # Pebble is left out, because its loads and compactions take several minutes.
+    # Pebble is left out, because its puts take the longest, mostly in its driver.
     engine: &native [rocksdb-native, fjall]
     # With this cache, the native LSM trees take about as much memory as lsm does above.
     cache: &larger 120MiB
