@@ -2,7 +2,7 @@
 // limit in bytes. Eviction uses the CLOCK algorithm with one reference bit, which is clear for new
 // items, so items used once are evicted before items used twice.
 //
-// Blocks are not items of their own, but lie in segments (block-segment.ts). To make room for a
+// Blocks are not items of their own, but lie in segments (block-segment.ts). To make space for a
 // block, the clock hand evicts the unused blocks of the next segment, which is then filled again.
 //
 // A full cache admits a block only on its second miss, if it would still be cached had it been
@@ -110,7 +110,7 @@ export class BlockCache {
       if (missesSince * entryBytes > this.#capacityBytes) return;
     }
     if (this.#open === undefined || this.#open.freeBytes < entryBytes)
-      this.#open = this.#makeRoom(entryBytes, usedBytesMax) ?? this.#addSegment(segmentBytes);
+      this.#open = this.#findFreeSpace(entryBytes, usedBytesMax) ?? this.#addSegment(segmentBytes);
     this.#open.add(owner, number, block);
   }
 
@@ -152,8 +152,8 @@ export class BlockCache {
     }
   }
 
-  /** Evicts until a segment has room, and returns it; or until `usedBytesMax` is reached. */
-  #makeRoom(entryBytes: number, usedBytesMax: number): BlockSegment | undefined {
+  /** Evicts until a segment has space, and returns it; or until `usedBytesMax` is reached. */
+  #findFreeSpace(entryBytes: number, usedBytesMax: number): BlockSegment | undefined {
     while (this.#usedBytes > usedBytesMax) {
       const item = this.#findVictim();
       const { content } = item;

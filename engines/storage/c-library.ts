@@ -69,8 +69,8 @@ export function trimCHeap(): void {
 }
 
 /**
- * Returns the pages of a buffer to the system, after which they read as zeros (madvise(2)). A shared
- * buffer cannot be detached, and is freed only when every thread has collected its garbage.
+ * Returns the pages of a buffer to the system, after which they read as zeros (madvise(2)). A
+ * shared buffer cannot be detached, and is freed only when every thread has collected its garbage.
  */
 export function discardPages(bytes: Uint8Array): void {
   const library = bytes.length < DISCARDED_BYTES_MIN ? undefined : getGlibc();

@@ -16,8 +16,8 @@ const GARBAGE_BYTES_MAX = 4 * 1024 * 1024;
 /** The buffer that is in use during a collection stays until the next full one. */
 const YOUNG_COLLECTIONS_PER_FULL = 128;
 /**
- * The objects of a chunk and a record count for a quarter of their size, because the young generation
- * of an idle program is already that much larger than the limit.
+ * The objects of a chunk and a record count for a quarter of their size, because the young
+ * generation of an idle program is already that much larger than the limit.
  */
 const CHUNK_WEIGHT_BYTES = 512;
 const RECORD_WEIGHT_BYTES = 48;
@@ -58,8 +58,8 @@ export function countGarbage(sizeBytes: number): void {
 }
 
 /**
- * Makes V8 start an incremental collection of this thread's entire heap, by allocating a buffer that
- * exceeds its limit. The pages are never touched, so they take no physical memory.
+ * Makes V8 start an incremental collection of this thread's entire heap, by allocating a buffer
+ * that exceeds its limit. The pages are never touched, so they take no physical memory.
  */
 export function requestGarbageCollection(): void {
   try {

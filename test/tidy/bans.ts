@@ -386,6 +386,7 @@ export const BANS: readonly Ban[] = [
     members: [],
     instead: "take the executor of background work as a parameter",
     exemptions: [
+      { path: "engines/storage/garbage.ts", reason: "tells workers that the flags are frozen" },
       {
         path: "engines/lsm/background.ts",
         reason: "runs flushes and compactions off the thread that serves requests",
