@@ -16,11 +16,11 @@ const GARBAGE_BYTES_MAX = 4 * 1024 * 1024;
 /** The buffer that is in use during a collection stays until the next full one. */
 const YOUNG_COLLECTIONS_PER_FULL = 128;
 /**
- * The objects of a chunk and a record count for a quarter of their size, because the young
- * generation of an idle program is already that much larger than the limit.
+ * The objects of a chunk and a record count for a third of their size. They then fill no more of
+ * the young generation than loading a program does.
  */
-const CHUNK_WEIGHT_BYTES = 512;
-const RECORD_WEIGHT_BYTES = 48;
+const CHUNK_WEIGHT_BYTES = 1024;
+const RECORD_WEIGHT_BYTES = 96;
 
 /** V8's `gc` function (src/extensions/gc-extension.h). */
 type Collect = (options: { type: "minor" }) => void;
