@@ -147,6 +147,7 @@ export class DriverEngine extends GatheringEngine implements Engine {
   }
 
   protected commitBatch(given: Batch): void {
+    countChunkGarbage(given.count);
     const { buffer, offsets, count } = WriteBatch.of(given);
     const { batch } = this.session.functions;
     this.check(batch(this.#handle, buffer.bytes, offsets, count, this.#sync), "batch");

@@ -153,7 +153,7 @@ function hasSpaceForThread(): boolean {
  */
 const IDLE_MS = 10_000;
 /** On two cores the second thread rarely gets a job, so it gives up its memory sooner. */
-const SECOND_IDLE_MS = 100;
+const SECOND_IDLE_MS = 10;
 
 /** Above this load, the store's thread needs a core of its own. Stalled writes lower its load. */
 const BUSY_LOAD = 0.95;

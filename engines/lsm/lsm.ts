@@ -40,6 +40,7 @@ import { createReadOnlyError, EngineError, ioError } from "../errors.ts";
 import { copyFiles, writeCheckpoint } from "../storage/checkpoint.ts";
 import type { FolderLock } from "../storage/filesystem.ts";
 import { claimFolder } from "../storage/folder.ts";
+import { countChunkGarbage } from "../storage/garbage.ts";
 import { PREFETCH_KEYS_MAX } from "../storage/key-index.ts";
 import { nodeFileSystem } from "../storage/machine.ts";
 import {
@@ -219,6 +220,7 @@ class Lsm implements Engine {
   batch(given: Batch): MaybePromise<void> {
     this.#assertOpen();
     const batch = WriteBatch.of(given);
+    countChunkGarbage(batch.count);
     if (batch.count === 0) return this.#tree.writer.commit();
     if (this.#tryAdmit(batch.recordBytes())) return this.#write(batch);
     return this.#wait((copy) => {

@@ -42,7 +42,7 @@ export function allocateForCaller(sizeBytes: number): ArrayBuffer {
   return Buffer.allocUnsafeSlow(sizeBytes).buffer;
 }
 
-/** Counts the views of a scan's chunk, which would otherwise fill a young generation of 64 MiB. */
+/** Counts the views of a chunk or batch, which would fill a young generation of 64 MiB. */
 export function countChunkGarbage(recordCount: number): void {
   countGarbage(CHUNK_WEIGHT_BYTES + RECORD_WEIGHT_BYTES * recordCount);
 }
@@ -63,7 +63,8 @@ export function countGarbage(sizeBytes: number): void {
  */
 export function requestGarbageCollection(): void {
   try {
-    void new ArrayBuffer(GC_TRIGGER_BYTES + 1024 * 1024);
+    // A zeroed buffer would be touched if the C allocator took it from its free memory.
+    Buffer.allocUnsafeSlow(GC_TRIGGER_BYTES + 1024 * 1024);
   } catch (error) {
     // Under `ulimit -v` the allocation can fail. The request is only a hint.
     if (!(error instanceof RangeError)) throw error;
