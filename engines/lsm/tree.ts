@@ -327,6 +327,7 @@ export class Tree {
     if (this.#sendUpdate === undefined)
       for (const { image } of [...this.#sealed, this.#active]) discardPages(image.buffer.bytes);
     trimCHeap();
+    requestGarbageCollection();
   }
 
   /** The size of all files of the store on disk, in bytes. */
