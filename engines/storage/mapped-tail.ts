@@ -71,6 +71,8 @@ export function findMappingObstacle(path: string): "platform" | "ffi" | "file sy
 // process. The device accepts any length without reading the data (`write_null` in Linux's
 // drivers/char/mem.c).
 
+const UNCOUNTED_BYTES_MAX = 1024 * 1024;
+
 /** This thread's tails that currently have a mapping. */
 const mappedTails = new Set<MappedTail>();
 
@@ -89,7 +91,7 @@ function openDevNull(): number | null {
 
 /**
  * Adds all of this thread's mapped writes to the kernel's `wchar` counter. Without this call, the
- * counter lags by up to one window (at most 4 MiB) per log.
+ * counter lags by up to `UNCOUNTED_BYTES_MAX` per log.
  */
 export function countMappedWrites(): void {
   for (const tail of mappedTails) tail.countWrites();
@@ -140,6 +142,7 @@ export class MappedTail {
     const last = (position - this.#start + length) >> 2;
     for (let i = last - (length >> 2); i < last; i++) words[i] = source[i + shift]!;
     if (position + length > this.#end) this.#end = position + length;
+    if (this.#end - this.#countedTo >= UNCOUNTED_BYTES_MAX) this.countWrites();
     return true;
   }
 

@@ -59,9 +59,9 @@ test.each(["memory", "hashlog", "lsm"])(
 );
 
 const BYTES = 4 * 1024 * 1024;
-const WINDOW_BYTES_MAX = 1024 * 1024;
+const UNCOUNTED_BYTES_MAX = 1024 * 1024;
 
-procTest("a second process counts all bytes but the last mapped window (needs /proc)", async () => {
+procTest("a second process counts all bytes but the last mebibyte (needs /proc)", async () => {
   await inTempDir(async (dir) => {
     const machine = fileURLToPath(new URL("../../../engines/storage/machine.ts", import.meta.url));
     const program = `
@@ -79,7 +79,7 @@ procTest("a second process counts all bytes but the last mapped window (needs /p
         createProcessCounters(child.pid!).files.readFileSync("/proc/self/io"),
       );
       const counted = Number(/^wchar: (\d+)/m.exec(text.toString())![1]);
-      expect(counted).toBeGreaterThanOrEqual(BYTES - WINDOW_BYTES_MAX);
+      expect(counted).toBeGreaterThanOrEqual(BYTES - UNCOUNTED_BYTES_MAX);
       expect(counted).toBeLessThan(BYTES + 50_000);
     } finally {
       child.kill("SIGKILL");
