@@ -338,7 +338,7 @@ export class TableFeeder implements Feeder {
   #aheadFrom = 0;
   #aheadTo = 0;
   #aheadBytes = 0;
-  /** What remains of `FeederOptions.expectedBytes`. */
+  /** A short scan is expected to read this many more bytes. The number may become negative. */
   #expectedBytes: number;
   /** Whether the last block lies in the run's `storedBlocks`, because it is not compressed. */
   #isInRun = false;
