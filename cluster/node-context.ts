@@ -36,6 +36,8 @@ export class NodeContext implements NodeContextParts {
   dc = "";
   /** The members that the current ring change has declared permanently lost. */
   gone: readonly NodeId[] = [];
+  /** The number of read repairs, by repaired node (activity.ts). */
+  readonly readRepairs = new Map<NodeId, number>();
   #dcByNode: ReadonlyMap<NodeId, string> = new Map();
 
   constructor(ownership: Ownership, parts: NodeContextParts) {
@@ -58,6 +60,11 @@ export class NodeContext implements NodeContextParts {
     this.gone = change?.gone ?? [];
     this.dc = this.#dcByNode.get(this.runtime.nodeId) ?? ring.nodes[0]!.dc;
   }
+
+  /** Counts a read repair of a node, by default of this one. */
+  readonly countReadRepair = (node = this.runtime.nodeId): void => {
+    this.readRepairs.set(node, (this.readRepairs.get(node) ?? 0) + 1);
+  };
 
   /** Returns the distinct data centres of these nodes, ignoring nodes that are not in the ring. */
   listDataCentres(nodes: readonly NodeId[]): readonly string[] {

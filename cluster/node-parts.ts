@@ -50,6 +50,8 @@ export interface NodeParts {
   readonly pending?: (vnode: number) => readonly NodeId[];
   /** Limits the hints for each other node, by size and time. */
   readonly hints?: Partial<HintLimits>;
+  /** Whether the node stores hints for replicas that miss a write. Default: true. */
+  readonly storesHints?: boolean;
   readonly hintObserver?: HintObserver;
   /** Undefined disables anti-entropy, the background comparison of replicas. */
   readonly antiEntropy?: AntiEntropySettings;

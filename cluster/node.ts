@@ -17,6 +17,7 @@
 
 import assert from "node:assert";
 import path from "node:path";
+import type { NodeActivity } from "./activity.ts";
 import { ClusterError } from "./errors.ts";
 import type { Liveness } from "./membership/events.ts";
 import { Presence } from "./membership/presence.ts";
@@ -35,11 +36,17 @@ import { PLAN_KEYSPACE } from "./ownership/plan-register.ts";
 import { Planning } from "./ownership/planning.ts";
 import type { ChangeStatus } from "./ownership/ring-changes.ts";
 import { listKeyspacePeers, type RepairPeer } from "./repair/repair-peers.ts";
+import {
+  checkReplicas,
+  type ReplicaCheck,
+  type ReplicaCheckOptions,
+} from "./repair/replica-check.ts";
 import { ZERO_HINT_COUNTERS } from "./replication/backlog.ts";
 import { ClientResponder } from "./replication/coordinator.ts";
 import { type HintLimits, resolveHintLimits } from "./replication/hint-store.ts";
 import { createNodeLimits, type NodeLimits, RequestTable } from "./replication/request-table.ts";
-import type { NodeId, NodeProbes, NodeTimers, Runtime } from "./runtime.ts";
+import type { NodeId, NodeProbes, Runtime } from "./runtime.ts";
+import { ScopedTimers } from "./scoped-timers.ts";
 import { type Receivers, Serving } from "./serving.ts";
 import { PROBE_ATTEMPT } from "./transport/peer-monitor.ts";
 import { VersioningError } from "./versioning/errors.ts";
@@ -274,6 +281,19 @@ export class ClusterNode {
     };
   }
 
+  /** Returns the counters of background work, or undefined until the stores are open. */
+  getActivity(): NodeActivity | undefined {
+    return this.#serving?.getActivity(this.#router.clientRequestCount);
+  }
+
+  /**
+   * Finds out whether this node has all the versions that the other replicas have, and repairs
+   * nothing. @throws ClusterError CLUSTER_SETTINGS if the keyspace has no anti-entropy
+   */
+  checkReplicas(options: ReplicaCheckOptions): Promise<ReplicaCheck> {
+    return checkReplicas(this.#runtime, this.#serving!.hosting, options);
+  }
+
   /** Returns this node's versions of a key, or undefined if it has none. Used by test checkers. */
   async held(keyspace: string, key: Uint8Array, isDurable = false) {
     // There is no replica while its store is being replaced.
@@ -391,7 +411,8 @@ class MessageRouter {
   readonly #parts: MessageRouterParts;
   #opened: OpenComponents | undefined;
   #malformed = 0;
-  #requestCount = 0;
+  #replicaRequestCount = 0;
+  #clientRequestCount = 0;
 
   constructor(parts: MessageRouterParts) {
     this.#parts = parts;
@@ -413,7 +434,11 @@ class MessageRouter {
 
   /** The number of client requests, and of replica requests from other nodes. */
   get requestCount(): number {
-    return this.#requestCount;
+    return this.#clientRequestCount + this.#replicaRequestCount;
+  }
+
+  get clientRequestCount(): number {
+    return this.#clientRequestCount;
   }
 
   /**
@@ -429,7 +454,7 @@ class MessageRouter {
       );
       return;
     }
-    this.#requestCount++;
+    this.#clientRequestCount++;
     opened.coordinator.receive(done, message);
   }
 
@@ -460,23 +485,23 @@ class MessageRouter {
       case Kind.compareAndSet:
       case Kind.getMany:
       case Kind.scan:
-        if (message.attempt !== PROBE_ATTEMPT) this.#requestCount++;
+        if (message.attempt !== PROBE_ATTEMPT) this.#clientRequestCount++;
         opened.coordinator.receive(from, message, waitedMs);
         return;
       case Kind.read:
-        this.#requestCount++;
+        this.#replicaRequestCount++;
         opened.replicas.read(from, message);
         return;
       case Kind.coordinate:
-        this.#requestCount++;
+        this.#replicaRequestCount++;
         opened.replicas.coordinate(from, message);
         return;
       case Kind.merge:
-        this.#requestCount++;
+        this.#replicaRequestCount++;
         opened.replicas.merge(from, message);
         return;
       case Kind.scanPart:
-        this.#requestCount++;
+        this.#replicaRequestCount++;
         opened.replicas.scanPart(from, message);
         return;
       case Kind.readAnswer:
@@ -532,39 +557,5 @@ class MessageRouter {
           new ClusterError("CLUSTER_CLOSED", STARTING_MESSAGE),
         );
     }
-  }
-}
-
-/**
- * The timers of one node. They stop with the node, even if its process continues.
- *
- * Invariants:
- *  I1. After `stop`, no callback is called and no timer remains.
- */
-class ScopedTimers implements NodeTimers {
-  readonly #timers: NodeTimers;
-  readonly #cancels = new Set<() => void>();
-  #isStopped = false;
-
-  constructor(timers: NodeTimers) {
-    this.#timers = timers;
-  }
-
-  after(delayMs: number, callback: () => void): () => void {
-    if (this.#isStopped) return () => {};
-    const cancelTimer = this.#timers.after(delayMs, () => {
-      this.#cancels.delete(cancel);
-      callback();
-    });
-    const cancel = (): void => {
-      if (this.#cancels.delete(cancel)) cancelTimer();
-    };
-    this.#cancels.add(cancel);
-    return cancel;
-  }
-
-  stop(): void {
-    this.#isStopped = true;
-    for (const cancel of [...this.#cancels]) cancel();
   }
 }

@@ -6,6 +6,7 @@
 
 import path from "node:path";
 import type { MaybePromise } from "../engines/engine.ts";
+import type { NodeActivity } from "./activity.ts";
 import { Hosting } from "./hosting.ts";
 import { NodeContext } from "./node-context.ts";
 import type { NodeEvent, NodeParts } from "./node-parts.ts";
@@ -55,6 +56,9 @@ export class Serving {
   readonly hosting: Hosting;
   readonly #parts: ServingParts;
   readonly #budget: ByteBudget;
+  readonly #started: { readonly wallMs: number; readonly atMs: number };
+  /** The time at which the failure detector last changed its view of each node. */
+  readonly #changedAtMs = new Map<NodeId, number>();
   #ownership: Ownership;
   #running: Running | undefined;
 
@@ -67,6 +71,9 @@ export class Serving {
     const bytesPerSecond = upkeepBytesPerSecond ?? MAINTENANCE_BYTES_PER_SECOND;
     const budget = new ByteBudget(runtime, { bytesPerSecond });
     this.#budget = budget;
+    const { clock } = runtime;
+    this.#started = { wallMs: Math.floor(clock.wallMs()), atMs: clock.nowMs() };
+    parts.liveness.onChange((node) => this.#changedAtMs.set(node, clock.nowMs()));
     this.#ownership = ownership;
     this.hosting = new Hosting({
       runtime,
@@ -150,6 +157,36 @@ export class Serving {
     return this.#running?.self.hints.sumCounters() ?? ZERO_HINT_COUNTERS;
   }
 
+  /** Returns undefined until the stores are open. */
+  getActivity(clientRequests: number): NodeActivity | undefined {
+    if (this.#running === undefined) return undefined;
+    const { runtime, liveness, requests, node } = this.#parts;
+    const { self, maintenance } = this.#running;
+    const { repairs } = this.hosting;
+    const members = [...new Set([...requests.members, ...self.hints.targets])].map((id) => {
+      const { pending: pendingHints, delivered: deliveredHints } = self.hints.getCounters(id);
+      return {
+        id,
+        isUp: id === runtime.nodeId || liveness.isUp(id),
+        unchangedMs: runtime.clock.nowMs() - (this.#changedAtMs.get(id) ?? this.#started.atMs),
+        pendingHints,
+        deliveredHints,
+        readRepairs: self.readRepairs.get(id) ?? 0,
+      };
+    });
+    return {
+      startedMs: this.#started.wallMs,
+      clientRequests,
+      members,
+      storesHints: node.storesHints !== false,
+      schedulesAntiEntropy:
+        node.antiEntropy !== undefined && node.antiEntropy.isAutomatic !== false,
+      antiEntropyRepairs: repairs?.repairedKeys ?? 0,
+      dueComparisons: repairs?.countDueComparisons() ?? 0,
+      ...maintenance.transferProgress,
+    };
+  }
+
   stop(): void {
     this.#running?.maintenance.stop();
     this.hosting.stop();
@@ -214,6 +251,10 @@ class Maintenance {
     liveness.onChange((node, isUp) => {
       if (isUp) expediteRepair(node);
     });
+  }
+
+  get transferProgress(): Transfers["progress"] {
+    return this.#transfers.progress;
   }
 
   /** Starts maintenance. Call it once all keyspaces are being served. */

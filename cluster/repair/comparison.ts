@@ -119,6 +119,27 @@ async function copyDifferences(
   return changed === 0 ? "equal" : "repaired";
 }
 
+/**
+ * Finds the keys that the peer has with other versions than this node, and copies nothing. Calls
+ * `onKeys` for about `batchKeys` keys at a time. Throws ComparisonEndedError and EngineError.
+ */
+export async function visitDifferingKeys(
+  remote: RemoteReplica,
+  batchKeys: number,
+  onKeys: (keys: readonly Uint8Array[]) => Promise<void>,
+): Promise<void> {
+  remote.getLocalTree();
+  await findSuspects(remote, await findDifferingSpans(remote), async (offsets) => {
+    for (let first = 0; first < offsets.length; ) {
+      const requested = offsets.slice(first, first + batchKeys);
+      const { differences, end } = await findDifferingKeys(remote, requested);
+      await onKeys(listPeerKeys(differences));
+      while (first < offsets.length && offsets[first]! < end) first++;
+    }
+    return true;
+  });
+}
+
 function isPlanted({ local }: RemoteReplica, bug: string): boolean {
   return local.runtime.probes.isPlanted(bug);
 }
@@ -287,14 +308,26 @@ async function fetchVersions(
   remote: RemoteReplica,
   differences: readonly Difference[],
 ): Promise<void> {
-  const wanted = differences.filter(({ peerHash }) => peerHash !== NO_HASH).map(({ key }) => key);
+  for await (const versions of readPeerVersions(remote, listPeerKeys(differences))) {
+    countFetched(remote, versions, await mergeAll(remote.local, versions));
+  }
+}
+
+function listPeerKeys(differences: readonly Difference[]): Uint8Array[] {
+  return differences.filter(({ peerHash }) => peerHash !== NO_HASH).map(({ key }) => key);
+}
+
+/** Yields the peer's versions of the keys, in batches. Unreadable keys count as failed. */
+export async function* readPeerVersions(
+  remote: RemoteReplica,
+  wanted: readonly Uint8Array[],
+): AsyncGenerator<KeyVersions[], void, undefined> {
   for (let first = 0; first < wanted.length; ) {
     const keys = takeKeyBatch(wanted, first);
     const { found } = await remote.request("fetch", { keys });
     if (found.length === 0 || found.length > keys.length) throw new ComparisonEndedError("failed");
     const entries = found.map((it, i) => ({ key: keys[i]!, found: it }));
-    const versions = collectVersions(remote, entries);
-    countFetched(remote, versions, await mergeAll(remote.local, versions));
+    yield collectVersions(remote, entries);
     first += found.length;
   }
 }

@@ -37,6 +37,8 @@ interface TransfersParts {
  *  I1. `isReady` is true for an epoch only after every partition was pulled in that epoch.
  */
 export class Transfers {
+  /** The partitions that the current step `transfer` has to copy, and those that it has copied. */
+  progress = { incomingPartitions: 0, copiedPartitions: 0 };
   readonly #parts: TransfersParts;
   #epoch = 0;
   #isDone = false;
@@ -51,6 +53,7 @@ export class Transfers {
   adopt(ownership: Ownership): void {
     this.stop();
     this.#epoch = ownership.epoch;
+    this.progress = { incomingPartitions: 0, copiedPartitions: 0 };
     this.#isDone = ownership.step !== "transfer";
     if (!this.#isDone) this.#parts.watch(this.#pullAll(ownership));
   }
@@ -70,6 +73,9 @@ export class Transfers {
     const isCancelled = (): boolean => this.#epoch !== epoch;
     const keyspaces = this.#parts.keyspaces();
     if (keyspaces === undefined) return;
+    const { progress } = this;
+    for (const each of keyspaces)
+      progress.incomingPartitions += each.listPendingPartitions().length;
     for (const keyspace of keyspaces) {
       await forEachConcurrently(keyspace.listPendingPartitions(), async (partition) => {
         const sources = keyspace.listPrimaries(partition);
@@ -77,6 +83,7 @@ export class Transfers {
           if (runtime.probes.isPlanted("transfer-not-resumed")) return new Promise(() => {});
           await this.#pauses.pause(RETRY_MS);
         }
+        progress.copiedPartitions++;
       });
       if (isCancelled()) return;
     }

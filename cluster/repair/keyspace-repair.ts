@@ -43,6 +43,8 @@ export interface KeyspaceRepairParts {
   /** Supervises a background task: if the task rejects, the node stops. */
   readonly watch: (work: Promise<unknown>) => void;
   readonly onEvent: (event: AntiEntropyEvent) => void;
+  /** Called for each key that a comparison has changed on this node. */
+  readonly onKeyRepaired?: () => void;
 }
 
 /** A partition of which this node is a full replica. */
@@ -116,6 +118,7 @@ export class KeyspaceRepair {
       send,
       watch,
       witness,
+      onKeyRepaired: this.#parts.onKeyRepaired,
       // Both sides of a comparison must have the same ring epoch and replication rule.
       getPlanId: () => ({ epoch: epoch(), rule }),
       getCompleteness: () => completeness.getReportedState(),

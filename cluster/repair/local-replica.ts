@@ -17,7 +17,7 @@ export interface VersionStore {
   /**
    * Merges versions into the store and updates the index. Throws EngineError and VersioningError.
    */
-  merge(key: Uint8Array, versions: Uint8Array): MaybePromise<void>;
+  merge(key: Uint8Array, versions: Uint8Array, onChange?: () => void): MaybePromise<void>;
 }
 
 export interface LocalReplica {
@@ -29,6 +29,8 @@ export interface LocalReplica {
   readonly getPlanId: () => PlanId;
   /** Returns whether the replica has all its data. If omitted, the replica counts as complete. */
   readonly getCompleteness?: () => CompletenessState;
+  /** Called for each key that a comparison has changed in this replica. */
+  readonly onKeyRepaired?: (() => void) | undefined;
   /** Called when a request shows that its sender is `founding` a new cluster (rebuild.ts). */
   readonly onFounder?: (node: NodeId) => void;
   /**
@@ -51,7 +53,7 @@ export function hashReplicationRule(rule: ReplicationRule): number {
 
 /** Merges all entries concurrently, so that they can share an fsync. Returns how many failed. */
 export async function mergeAll(
-  { runtime, store }: Pick<LocalReplica, "runtime" | "store">,
+  { runtime, store, onKeyRepaired }: Pick<LocalReplica, "runtime" | "store" | "onKeyRepaired">,
   entries: readonly KeyVersions[],
 ): Promise<number> {
   let failed = 0;
@@ -63,7 +65,7 @@ export async function mergeAll(
   const pendingMerges: Promise<void>[] = [];
   for (const { key, versions } of entries) {
     try {
-      const merged = store.merge(key, versions);
+      const merged = store.merge(key, versions, onKeyRepaired);
       if (merged !== undefined) pendingMerges.push(merged.catch(countFailure));
     } catch (error) {
       countFailure(error);

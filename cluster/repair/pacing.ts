@@ -164,7 +164,7 @@ export class InterruptiblePauses {
   }
 }
 
-/** The maximum number of items that `forEachConcurrently` processes at a time. */
+/** The default number of items that `forEachConcurrently` processes at a time. */
 const CONCURRENCY = 8;
 
 /**
@@ -174,6 +174,7 @@ const CONCURRENCY = 8;
 export async function forEachConcurrently<T>(
   items: Iterable<T>,
   work: (item: T) => Promise<void>,
+  concurrency = CONCURRENCY,
 ): Promise<void> {
   // All workers take their next item from the same iterator.
   const iterator = items[Symbol.iterator]();
@@ -181,6 +182,6 @@ export async function forEachConcurrently<T>(
     for (let next = iterator.next(); next.done !== true; next = iterator.next())
       await work(next.value);
   };
-  const results = await Promise.allSettled(Array.from({ length: CONCURRENCY }, runWorker));
+  const results = await Promise.allSettled(Array.from({ length: concurrency }, runWorker));
   for (const result of results) if (result.status === "rejected") throw result.reason;
 }

@@ -4,7 +4,8 @@
 // The files in this folder:
 //
 //   divergent replicas  schedule.ts decides which partitions are compared and when; comparison.ts
-//                       sends the requests, and responder.ts responds to them
+//                       sends the requests, and responder.ts responds to them; replica-check.ts
+//                       compares without repairing
 //   data structures     a hash tree per partition (hash-trees.ts) over a key index (key-index.ts);
 //                       version-index.ts keeps both in sync with the data
 //   failed stores       store-keeper.ts reopens or replaces a store, rebuild.ts copies the missing
@@ -23,6 +24,8 @@ import type { ScrubSettings } from "./scrub.ts";
 export interface AntiEntropySettings {
   /** The time between two comparisons of a partition with the same node. Default: 600,000. */
   readonly intervalMs?: number;
+  /** Whether comparisons start by themselves, and not only on request. Default: true. */
+  readonly isAutomatic?: boolean;
   /** How long a difference must persist before it is repaired. Default: 2000. */
   readonly confirmMs?: number;
   /**
@@ -44,6 +47,8 @@ export interface AntiEntropySettings {
 const GRACE_MS = 600_000;
 
 export class Repairs {
+  /** The number of keys that comparisons have changed on this node. */
+  repairedKeys = 0;
   readonly #runtime: Runtime;
   readonly #settings: AntiEntropySettings;
   readonly #budget: ByteBudget;
@@ -71,6 +76,7 @@ export class Repairs {
       budget: this.#budget,
       confirmMs,
       graceMs: this.graceMs,
+      onKeyRepaired: () => this.repairedKeys++,
     });
     this.#keyspaces.set(options.keyspace.name, repair);
     return repair;
@@ -114,6 +120,10 @@ export class Repairs {
   /** Schedules immediate comparisons with a node that has been down. */
   expedite(node: NodeId): void {
     this.#schedule?.expedite(node);
+  }
+
+  countDueComparisons(): number {
+    return this.#schedule?.countDuePairs() ?? 0;
   }
 
   /** Handles a message from another node. Throws ClusterError CLUSTER_MESSAGE. */

@@ -113,6 +113,12 @@ export class Schedule {
     this.#startDuePairs();
   }
 
+  /** Counts the comparisons that are running, or wait for their turn with a node that is up. */
+  countDuePairs(): number {
+    const nowMs = this.#getTimeAfter(0);
+    return this.#pairs.filter(({ dueMs, peer }) => dueMs <= nowMs && this.#deps.isUp(peer)).length;
+  }
+
   #getTimeAfter(delayMs: number): number {
     return this.#deps.runtime.clock.nowMs() + delayMs;
   }

@@ -107,6 +107,10 @@ export class HintStore {
     return [...this.#backlogs].filter(([, { size }]) => size > 0).map(([target]) => target);
   }
 
+  getCounters(target: NodeId): HintCounters {
+    return this.#backlogs.get(target)?.counters ?? ZERO_HINT_COUNTERS;
+  }
+
   sumCounters(): HintCounters {
     let sum = ZERO_HINT_COUNTERS;
     for (const { counters } of this.#backlogs.values()) sum = addHintCounters(sum, counters);

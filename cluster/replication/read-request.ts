@@ -131,7 +131,10 @@ export class ReadRequest implements OpenRequest {
   onResponse(from: NodeId, message: ReplicaResponse): void {
     const index = this.#responses.indexOf(from);
     if (index < 0) return;
-    if (message.kind === Kind.mergeAnswer) this.#onRepaired(index, message.status);
+    if (message.kind === Kind.mergeAnswer) {
+      if (message.status === Status.ok) this.#node.countReadRepair(from);
+      this.#onRepaired(index, message.status);
+    }
     if (message.kind !== Kind.readAnswer) return;
     if (message.status !== Status.ok) this.#onFailure(index, message.status);
     else if (message.isDigest) this.#onDigest(index, message.digest);
@@ -448,7 +451,7 @@ function repairReplica(
   runtime.probes.mark("a read repaired a replica");
   const standsInFor = undefined;
   if (node === runtime.nodeId) {
-    mergeLocal(self, local, { key, versions, standsInFor }, done);
+    mergeLocal(self, local, { key, versions, standsInFor, isReadRepair: true }, done);
     return;
   }
   const { name: keyspace } = local.keyspace;

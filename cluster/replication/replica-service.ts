@@ -140,7 +140,9 @@ export class ReplicaService {
       respond(local);
       return;
     }
-    mergeLocal(this.#node, local, { key, versions, standsInFor }, (status) => {
+    // Only a read repair in the background needs no response.
+    const isReadRepair = number === 0;
+    mergeLocal(this.#node, local, { key, versions, standsInFor, isReadRepair }, (status) => {
       this.#limit.leave(bytes);
       // The planted bug acknowledges a merge that failed.
       respond(this.#node.runtime.probes.isPlanted("failure-is-done") ? Status.ok : status);

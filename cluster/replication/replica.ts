@@ -99,6 +99,7 @@ interface LocalWrite extends KeyToWrite {
 
 interface LocalMerge extends KeyToWrite {
   readonly versions: Uint8Array;
+  readonly isReadRepair?: boolean;
 }
 
 /**
@@ -147,7 +148,7 @@ export function coordinateLocal(
 export function mergeLocal(
   self: NodeContext,
   local: LocalKeyspace,
-  { key, versions, standsInFor }: LocalMerge,
+  { key, versions, standsInFor, isReadRepair }: LocalMerge,
   done: (status: Status) => void,
 ): void {
   const onError = (error: unknown): void => done(errorToStatus(error));
@@ -162,7 +163,8 @@ export function mergeLocal(
     return;
   }
   try {
-    const merged = local.replica.merge(key, versions);
+    const onChange = isReadRepair === true ? self.countReadRepair : undefined;
+    const merged = local.replica.merge(key, versions, onChange);
     if (merged === undefined) finished();
     else merged.then(finished, onError);
   } catch (error) {
@@ -309,14 +311,18 @@ export class Replica {
     );
   }
 
-  /** Merges versions from other nodes. Resolves when they are durable. Throws like `coordinate`. */
-  merge(key: Uint8Array, received: Uint8Array): MaybePromise<void> {
+  /**
+   * Merges versions from other nodes. Resolves when they are durable. Throws like `coordinate`.
+   * @param onChange called if the replica lacked any of the versions
+   */
+  merge(key: Uint8Array, received: Uint8Array, onChange?: () => void): MaybePromise<void> {
     const { versions, policy, clock, probes } = this.#deps;
     if (probes.isPlanted("tombstones-dropped") && isDeleted(policy, received)) return undefined;
     return this.#change(key, (stored) => {
       const result = versions.apply(stored, received, clock.wallMs());
       // Counts the merges which show that this node has lost versions that it had created.
       if (result.hadLostEvents) probes.mark("a replica had forgotten its own events");
+      if (result.isChanged) onChange?.();
       if (!result.isChanged && !probes.isPlanted("merge-overwrites")) return undefined;
       return probes.isPlanted("merge-overwrites") ? Buffer.concat([ZERO, received]) : result.record;
     });

@@ -200,6 +200,7 @@ export class NodeProcess {
       "Admin",
       createAdminHandlers({
         ...admin,
+        timers: runtime.timers,
         drain: this.#parts.onDrain,
         snapshot: (name) => this.#snapshot(name),
       }),

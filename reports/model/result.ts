@@ -26,6 +26,7 @@ import { explanationSchema } from "./explanation.ts";
 import { latencySchema, loopSchema } from "./loop.ts";
 import { protocolSchema } from "./protocol.ts";
 import { quorumAdviceSchema } from "./quorum-advice.ts";
+import { recoverySchema } from "./recovery.ts";
 import { traceIdentitySchema } from "./trace.ts";
 import { treeModelSchema } from "./tree-model.ts";
 
@@ -246,6 +247,8 @@ const rowSchema = z.object({
   /** The workload properties that an experiment sets, keyed by their YCSB names. */
   properties: z.record(z.string(), z.string()).optional(),
   faults: z.array(faultSchema).optional(),
+  /** Present for faults on nodes that ringbench has started or simulated. */
+  recovery: recoverySchema.optional(),
   staleness: stalenessSchema.optional(),
   /**
    * The fraction of time during which the store responded, from 0 to 1. In closed loop it is a

@@ -531,6 +531,7 @@ const REQUIRED_ROLES: Readonly<Record<string, Role>> = {
   "Admin/DeclareGone": "admin",
   "Admin/Locate": "admin",
   "Admin/Repair": "admin",
+  "Admin/CheckReplicas": "admin",
   "Admin/Snapshot": "admin",
   "Admin/Drain": "admin",
 };

@@ -11,10 +11,12 @@ import {
   status,
 } from "@grpc/grpc-js";
 import { CLUSTER_ERROR_CODES, ClusterError, type ClusterErrorCode } from "../../errors.ts";
+import type { ReplicaCheck } from "../../repair/replica-check.ts";
 import { CLUSTER_KEY } from "./access.ts";
 import type {
   ChangeProto,
   ChangeResponse,
+  ReplicaCheckProto,
   StartedRepair,
   StatusResponse,
 } from "./admin-service.ts";
@@ -76,6 +78,11 @@ export class AdminClient {
     return this.#call("Repair", {});
   }
 
+  /** The call has no time limit. It rejects when the signal is aborted. */
+  checkReplicas(request: ReplicaCheckProto, signal: AbortSignal): Promise<ReplicaCheck> {
+    return this.#call("CheckReplicas", request, Number.POSITIVE_INFINITY, signal);
+  }
+
   snapshot(name: string): Promise<object> {
     return this.#call("Snapshot", { name });
   }
@@ -87,12 +94,18 @@ export class AdminClient {
   /**
    * Rejects with the node's ClusterError, or with CLUSTER_UNAVAILABLE if the node does not respond.
    */
-  #call<Response>(name: string, request: object, timeoutMs = TIMEOUT_MS): Promise<Response> {
+  #call<Response>(
+    name: string,
+    request: object,
+    timeoutMs = TIMEOUT_MS,
+    signal?: AbortSignal,
+  ): Promise<Response> {
     const method = SERVICE[name] as MethodDefinition<object, Response>;
     const { path, requestSerialize, responseDeserialize } = method;
     const deadline = this.#wallMs() + timeoutMs;
     return new Promise((resolve, reject) => {
-      this.#client.makeUnaryRequest(
+      const cancel = (): void => call.cancel();
+      const call = this.#client.makeUnaryRequest(
         path,
         requestSerialize,
         responseDeserialize,
@@ -100,10 +113,13 @@ export class AdminClient {
         this.#metadata,
         { deadline },
         (error, response) => {
+          signal?.removeEventListener("abort", cancel);
           if (error === null) resolve(response!);
           else reject(this.#toClusterError(error));
         },
       );
+      if (signal?.aborted) cancel();
+      else signal?.addEventListener("abort", cancel);
     });
   }
 

@@ -2,17 +2,23 @@
 
 import path from "node:path";
 import type { ServerUnaryCall, sendUnaryData } from "@grpc/grpc-js";
+import type { NodeActivity } from "../../activity.ts";
 import { CATCHING_UP_REASON } from "../../consensus/sweep.ts";
 import type { ClusterNode } from "../../node.ts";
 import type { ChangeRequest } from "../../ownership/change-plan.ts";
 import type { RepairPeer } from "../../repair/repair-peers.ts";
+import type { ReplicaCheck, ReplicaCheckOptions } from "../../repair/replica-check.ts";
 import { encodeRing, type RingNode } from "../../ring/ring.ts";
-import type { NodeId } from "../../runtime.ts";
+import type { NodeId, NodeTimers } from "../../runtime.ts";
 import type { NodeAddress } from "./definition.ts";
 import { toGrpcStatus } from "./status.ts";
 
+/** A check that does not wait stops counting after this time. */
+const CHECK_MAX_MS = 10_000;
+
 export interface AdminParts {
   readonly node: ClusterNode;
+  readonly timers: NodeTimers;
   readonly nodeId: NodeId;
   readonly cluster: string;
   readonly addresses: () => readonly NodeAddress[];
@@ -87,7 +93,11 @@ export interface StatusResponse {
   /** The nodes of the ring to which this node has no connection. */
   readonly unreached: readonly string[];
   readonly compactionFailures: readonly string[];
+  /** It is null if the node is of an earlier release. */
+  readonly activity: NodeActivity | null;
 }
+
+export type ReplicaCheckProto = Omit<ReplicaCheckOptions, "signal">;
 
 export function createAdminHandlers(parts: AdminParts) {
   const { node, drain, snapshot } = parts;
@@ -107,6 +117,7 @@ export function createAdminHandlers(parts: AdminParts) {
       node.repair();
       return { node: parts.nodeId, peers };
     }),
+    checkReplicas: unary((request: ReplicaCheckProto, call) => checkReplicas(parts, request, call)),
     locate: unary(async () => ({ dir: path.resolve(node.dir) })),
     snapshot: unary(async ({ name }: { readonly name: string }) => {
       await snapshot(name);
@@ -119,17 +130,35 @@ export function createAdminHandlers(parts: AdminParts) {
   };
 }
 
-function unary<Request, Response>(run: (request: Request) => Promise<Response>) {
+type Cancellable = Pick<ServerUnaryCall<unknown, unknown>, "once">;
+
+function unary<Request, Response>(run: (request: Request, call: Cancellable) => Promise<Response>) {
   return (call: ServerUnaryCall<Request, Response>, done: sendUnaryData<Response>): void => {
-    run(call.request).then(
+    run(call.request, call).then(
       (response) => done(null, response),
       (error: unknown) => done(toGrpcStatus(error)),
     );
   };
 }
 
+async function checkReplicas(
+  { node, timers }: AdminParts,
+  request: ReplicaCheckProto,
+  call: Cancellable,
+): Promise<ReplicaCheck> {
+  const controller = new AbortController();
+  const abort = (): void => controller.abort();
+  call.once("cancelled", abort);
+  const cancelLimit = request.waits ? undefined : timers.after(CHECK_MAX_MS, abort);
+  try {
+    return await node.checkReplicas({ ...request, signal: controller.signal });
+  } finally {
+    cancelLimit?.();
+  }
+}
+
 export async function getNodeStatus(
-  parts: Omit<AdminParts, "drain" | "snapshot">,
+  parts: Omit<AdminParts, "drain" | "snapshot" | "timers">,
 ): Promise<StatusResponse> {
   const { node, nodeId, cluster, addresses, reaches } = parts;
   const { epoch, step, waitsFor } = await node.changeStatus();
@@ -161,6 +190,7 @@ export async function getNodeStatus(
     pendingHints: hints.pending,
     unreached: otherNodes.filter((id) => !reaches(id)),
     compactionFailures: parts.compactionFailures(),
+    activity: node.getActivity() ?? null,
   };
 }
 
