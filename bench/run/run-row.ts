@@ -79,6 +79,7 @@ export function buildRunRow(
   for (const fault of reportedFaults.filter(({ atMs }) => atMs > durationMs)) {
     notes.push(`the run ended before this fault was injected: ${formatRowFault(fault)}`);
   }
+  const recovery = context.target.getRecovery?.();
   const row = makeRow(
     {
       module,
@@ -110,6 +111,7 @@ export function buildRunRow(
     ...mergeConditions(run),
     ...getDataBytes(storeState),
     ...(faults.length === 0 ? {} : { faults: reportedFaults }),
+    ...(recovery && { recovery }),
     ...(row.operations === 0 ? {} : { availability: computeAvailability(outcome) }),
     ...(staleness === undefined ? {} : { staleness }),
   } as Row;

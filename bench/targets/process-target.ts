@@ -10,7 +10,6 @@ import { NodeMeters } from "../costs/node-meters.ts";
 import { NodeProcessObserver } from "../explain/node-process-observer.ts";
 import { DEFAULT_CENTRE } from "../measure/centres.ts";
 import { createProcessCounters } from "../measure/process-costs.ts";
-import type { Timer } from "../measure/timer.ts";
 import type { RunFault } from "../plan/planned-run.ts";
 import { StalenessOracle } from "../staleness/oracle.ts";
 import { ClusterStoreClient } from "../stores/cluster-client.ts";
@@ -29,6 +28,8 @@ import { createRemoteClusterModule } from "../stores/remote-cluster.ts";
 import { MemoryGroups } from "../system/memory-group.ts";
 import { createCheckedCluster } from "./cluster-target.ts";
 import { type LoadSources, startLoadSources } from "./load-sources.ts";
+import { ObservedProcesses } from "./observed-processes.ts";
+import { RecoveryRecorder, recordsRecovery } from "./recovery-recorder.ts";
 import { describeClusterForRows } from "./row-names.ts";
 import {
   keepStoreOpen,
@@ -40,6 +41,8 @@ import { ScheduledFaults } from "./scheduled-faults.ts";
 import { TemporaryCluster } from "./temporary-cluster.ts";
 import { createWarmupKeyspace, warmUpNodes } from "./warm-nodes.ts";
 
+const KEYSPACE = "data";
+
 async function startNodes({ run, clock, timer, dataDir }: RunTargetOptions) {
   const cluster = run.cluster!;
   const { nodes, wanMs, slow, slowAll } = cluster;
@@ -49,7 +52,10 @@ async function startNodes({ run, clock, timer, dataDir }: RunTargetOptions) {
     nodes,
     wanMs,
     cacheBytes: Math.floor(run.cacheBytes / sumCentreCounts(nodes)),
-    keyspaces: [createMeasuredKeyspace("data", cluster, run.durability), createWarmupKeyspace(run)],
+    keyspaces: [
+      createMeasuredKeyspace(KEYSPACE, cluster, run.durability),
+      createWarmupKeyspace(run),
+    ],
   };
   const dir = dataDir.emptyDir("run");
   const hasPartitions = run.faults.some(({ kind }) => kind === "partition");
@@ -64,7 +70,7 @@ async function startNodes({ run, clock, timer, dataDir }: RunTargetOptions) {
 }
 
 export async function createProcessesTarget(options: RunTargetOptions): Promise<RunTarget> {
-  const { run, timer, watch } = options;
+  const { run, watch } = options;
   const cluster = run.cluster!;
   const { binding } = await loadEngine(run.engine);
   const { started, groups, profiling, meters } = await startNodes(options);
@@ -72,9 +78,9 @@ export async function createProcessesTarget(options: RunTargetOptions): Promise<
   // when its process exits.
   if (run.faults.length === 0)
     watch.processes = started.processIds.map((id) => createProcessCounters(id));
-  const faults = new ProcessFaults(started, timer);
+  const faults = new ProcessFaults(started, options);
   const end = async () => {
-    await faults.end();
+    await faults.close();
     await started.close();
   };
   try {
@@ -101,18 +107,19 @@ export async function createProcessesTarget(options: RunTargetOptions): Promise<
       // Loading is not measured, and ends with a wait for the replicas, so the two can overlap.
       fill: async (load) => void (await Promise.all([target.fill(load), warmUp()])),
       open: async (durability) => {
-        await warmUp();
+        await Promise.all([warmUp(), faults.prepare()]);
         await meters?.reset((id) => getNodeSlowness(cluster, id));
         return target.open(durability);
       },
       ...(profiling && { observeNodes: () => profiling.observer.start() }),
       injectFaults: (planned) => faults.begin(planned),
+      getRecovery: () => faults.recorder.recovery,
       checkMemory: () => {
         const reason = groups.describeOomKill();
         if (reason !== undefined) throw new ClusterError("CLUSTER_CLOSED", reason);
       },
       recover: async () => {
-        await faults.end();
+        await Promise.all([faults.end(), faults.recorder.end()]);
         // A paused node replies only after it has been restored.
         await Promise.all([meters?.reset(() => 1), started.restoreAll()]);
         const [first] = faults.failures;
@@ -231,11 +238,33 @@ async function createConnectedTarget(
 
 /** Injects scheduled faults into a cluster of processes during the measurement. */
 class ProcessFaults extends ScheduledFaults {
+  readonly recorder: RecoveryRecorder;
   readonly #cluster: TemporaryCluster;
+  readonly #observed: ObservedProcesses;
+  readonly #isRecorded: boolean;
 
-  constructor(cluster: TemporaryCluster, timer: Timer) {
+  constructor(cluster: TemporaryCluster, { run, clock, timer }: RunTargetOptions) {
     super(timer);
     this.#cluster = cluster;
+    const isLinearizable = run.cluster!.conflicts === "linearizable";
+    this.#observed = new ObservedProcesses(cluster, isLinearizable ? undefined : KEYSPACE);
+    this.#isRecorded = recordsRecovery(run);
+    this.recorder = new RecoveryRecorder(this.#observed, clock, timer);
+  }
+
+  async prepare(): Promise<void> {
+    if (this.#isRecorded) await this.#observed.connect();
+  }
+
+  override begin(faults: readonly RunFault[]): void {
+    if (this.#isRecorded) this.recorder.begin();
+    super.begin(faults);
+  }
+
+  async close(): Promise<void> {
+    this.recorder.stop();
+    await this.end();
+    this.#observed.close();
   }
 
   /** `of` names the affected nodes or data centres, and `forMs` is the fault's duration. */
@@ -247,9 +276,10 @@ class ProcessFaults extends ScheduledFaults {
       for (const name of of) await (kind === "join" ? cluster.join() : cluster.leave(name));
       return;
     }
+    const endOutage = this.recorder.beginOutage(kind, nodes);
     if (kind === "partition") {
       await cluster.partition(nodes);
-      if (forMs !== undefined) this.schedule(forMs, () => cluster.heal(nodes));
+      if (forMs !== undefined) this.schedule(forMs, () => cluster.heal(nodes).then(endOutage));
       return;
     }
     if (kind === "pause") {
@@ -257,6 +287,7 @@ class ProcessFaults extends ScheduledFaults {
       if (forMs !== undefined) {
         this.schedule(forMs, async () => {
           for (const node of nodes) cluster.resumeNode(node);
+          endOutage();
         });
       }
       return;
@@ -266,6 +297,7 @@ class ProcessFaults extends ScheduledFaults {
     if (kind === "disk-loss") for (const node of nodes) cluster.removeData(node);
     const start = async () => {
       await Promise.all(nodes.map((node) => cluster.startNode(node)));
+      endOutage();
     };
     if (forMs !== undefined) this.schedule(forMs, start);
     // A killed node stays down, unless the fault has a duration.

@@ -5,6 +5,7 @@
 import { ClusterError } from "../../cluster/errors.ts";
 import type { Durability } from "../../engines/engine.ts";
 import type { Clock } from "../../engines/storage/machine.ts";
+import type { Recovery } from "../../reports/model/recovery.ts";
 import type { Linearizable, StorePromise } from "../../reports/model/result.ts";
 import { MIX } from "../../workloads/patterns/mix.ts";
 import type { Agents } from "../agents/agents.ts";
@@ -135,6 +136,8 @@ export interface RunTarget {
    * ones. Absent if nodes never go down. Rejects when a fault could not be injected.
    */
   recover?(): Promise<void>;
+  /** Returns the cluster's reaction to the faults, after `recover`. Absent if it is not observed. */
+  getRecovery?(): Recovery | undefined;
   /** Throws if the operating system killed a store process for exceeding its memory limit. */
   checkMemory?(): void;
   /**

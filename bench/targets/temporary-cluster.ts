@@ -122,6 +122,15 @@ export class TemporaryCluster {
     return [...this.#pids.values()];
   }
 
+  /** The nodes that have started, and have not been stopped. */
+  get runningNodes(): string[] {
+    return [...this.#pids.keys()];
+  }
+
+  getAddress(id: string): string {
+    return readNodeList(this.#dir).find((node) => node.id === id)!.address;
+  }
+
   get addresses(): string[] {
     return readNodeList(this.#dir).map(({ address }) => address);
   }

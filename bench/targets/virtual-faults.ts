@@ -8,6 +8,7 @@ import type { SimulatedFault } from "../../cluster/simulation/world/faults.ts";
 import type { World } from "../../cluster/simulation/world/world.ts";
 import type { Timer } from "../measure/timer.ts";
 import type { RunFault } from "../plan/planned-run.ts";
+import type { RecoveryRecorder } from "./recovery-recorder.ts";
 import { createUnsupportedFaultError } from "./run-target.ts";
 import { ScheduledFaults } from "./scheduled-faults.ts";
 
@@ -21,6 +22,7 @@ interface VirtualCluster {
   readonly ring: Ring;
   readonly connections: SimulatedConnections;
   readonly timer: Timer;
+  readonly recorder: RecoveryRecorder;
 }
 
 export class VirtualFaults extends ScheduledFaults {
@@ -35,19 +37,20 @@ export class VirtualFaults extends ScheduledFaults {
 
   /** Ends all faults, so that every replica can be checked for lost writes. */
   async recover(): Promise<void> {
-    await this.end();
+    await Promise.all([this.end(), this.#cluster.recorder.end()]);
     if (this.failures.length > 0) throw this.failures[0];
     for (const fault of this.#active) this.#revert(fault);
     if (this.#hasInjected) await this.#sleep(RECOVERY_MS);
   }
 
   protected async inject(planned: RunFault): Promise<void> {
-    const { world, ring, connections } = this.#cluster;
+    const { world, ring, connections, recorder } = this.#cluster;
     const { kind, of, forMs } = planned;
     const named = ring.nodes.filter(({ id, dc }) => of.includes(id) || of.includes(dc));
     const nodes = named.map(({ id }) => id);
     const faults = toSimulatedFaults({ ...planned, atMs: world.nowMs }, nodes);
     this.#hasInjected = true;
+    const endOutage = kind === "slow" ? undefined : recorder.beginOutage(kind, nodes);
     for (const fault of faults) {
       this.#active.add(fault);
       beginFault(world, fault);
@@ -65,6 +68,7 @@ export class VirtualFaults extends ScheduledFaults {
         if (kind === "pause") this.#active.delete(fault);
         else this.#revert(fault);
       }
+      endOutage?.();
     });
   }
 

@@ -36,6 +36,8 @@ import { loadMeasuredEngine } from "../stores/measured-engine.ts";
 import { sumStats } from "../stores/sum-stats.ts";
 import { createCheckedCluster } from "./cluster-target.ts";
 import { MessageLegs } from "./message-legs.ts";
+import { ObservedSimulation } from "./observed-simulation.ts";
+import { recordsRecovery } from "./recovery-recorder.ts";
 import { describeClusterForRows } from "./row-names.ts";
 import { keepStoreOpen, type RunTarget } from "./run-target.ts";
 import { VirtualFaults } from "./virtual-faults.ts";
@@ -61,7 +63,7 @@ export async function createVirtualTarget(
   const random = new Random(run.seed);
   const oneWayMs = cluster.wanMs + model.remoteMs;
   const processors = profile && new VirtualProcessors(profile, cluster, legs);
-  const { world, connections, engines, ready } = createClusterWorld(run, {
+  const { world, connections, engines, observed, ready } = createClusterWorld(run, {
     engineSettings,
     processors,
     remoteMs: model.remoteMs,
@@ -82,7 +84,8 @@ export async function createVirtualTarget(
   });
   const senders = clients.filter((_, i) => run.clientCentres?.includes(centres[i]!) ?? true);
   const time = createVirtualTime(world.scheduler);
-  const faults = new VirtualFaults({ world, ring, connections, timer: time.timer });
+  const { recorder } = observed;
+  const faults = new VirtualFaults({ world, ring, connections, recorder, timer: time.timer });
   const oracle = new StalenessOracle(time.clock, keepsSiblings(cluster), centres);
   const userBytes: UserBytes = { written: 0, read: 0 };
   const measured: NonEngineStore = {
@@ -108,8 +111,10 @@ export async function createVirtualTarget(
     runInVirtualTime: (work) => runSimulation(world, () => ready.then(work)),
     injectFaults: (planned) => {
       processors?.beginMeasurement();
+      if (recordsRecovery(run)) recorder.begin();
       faults.begin(planned);
     },
+    getRecovery: () => recorder.recovery,
     recover: () => faults.recover(),
     ...getModelInputs(legs, processors),
     oneWayMs,
@@ -231,6 +236,7 @@ function createClusterWorld(
       });
       const start = (): Promise<void> => {
         const started = node.start();
+        observed.addNode(runtime.nodeId, node, started);
         started.then(() => --starting === 0 && ready.resolve(), ready.reject);
         return started;
       };
@@ -238,11 +244,12 @@ function createClusterWorld(
     },
   });
   world.probes.disableBuggify();
+  const observed = new ObservedSimulation(world);
   const connections = new SimulatedConnections(world, (from, to) => {
     const areNodes = world.machines.has(from) && world.machines.has(to);
     return (parts.getDistance?.(from, to)?.oneWayMs ?? 0) + (areNodes ? remoteMs : 0);
   });
-  return { world, connections, engines, ready: ready.promise };
+  return { world, connections, engines, observed, ready: ready.promise };
 }
 
 /**

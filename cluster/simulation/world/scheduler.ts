@@ -55,12 +55,24 @@ export class Scheduler {
    * callback leaves no pending promises. Returns a handle for `cancel`.
    */
   schedule(delayUs: number, callback: () => void, kind: EventKind = "promises"): number {
+    return this.#add(delayUs, callback, kind, this.#random.nextInt32());
+  }
+
+  /**
+   * Like `schedule`, for a callback that only reads the state of the simulation. It draws no random
+   * number, so the other events of a seed are the same with and without it.
+   */
+  observe(delayUs: number, callback: () => void): number {
+    return this.#add(delayUs, callback, "promises", 0);
+  }
+
+  #add(delayUs: number, callback: () => void, kind: EventKind, tieBreaker: number): number {
     assert(delayUs >= 0, "cannot schedule an event in the past (invariant I1)");
     const slot = this.#freeSlots.pop() ?? this.#callbacks.length;
     assert(slot < SLOTS, `at most ${SLOTS} events can be pending at a time`);
     if (slot >= this.#times.length) this.#grow();
     this.#times[slot] = this.#nowUs + Math.round(delayUs);
-    this.#tieBreakers[slot] = this.#random.nextInt32();
+    this.#tieBreakers[slot] = tieBreaker;
     this.#sequences[slot] = ++this.#lastSequence;
     this.#callbacks[slot] = callback;
     this.#mayLeavePromises[slot] = kind === "promises";

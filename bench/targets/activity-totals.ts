@@ -1,0 +1,82 @@
+// Adds up the counters of all nodes of a cluster, across their restarts, and keeps them as a series.
+
+import type { NodeActivity } from "../../cluster/activity.ts";
+import type { RecoverySample } from "../../reports/model/recovery.ts";
+
+/** A chart has no pixels for more samples, and a long run would make its result large. */
+const SAMPLES_MAX = 600;
+
+const REPAIR_KINDS = ["deliveredHints", "readRepairs", "antiEntropyRepairs"] as const;
+
+export type RepairCounts = Record<(typeof REPAIR_KINDS)[number], number>;
+
+export class ActivityTotals {
+  /** The last report of each node. Its hints stay on its disk, and pending, while it is down. */
+  readonly #reports = new Map<string, NodeActivity>();
+  /** The repairs since the first reports, by repaired node. */
+  readonly #repairs = new Map<string, RepairCounts>();
+  readonly #samples: RecoverySample[] = [];
+
+  /** @param isBaseline whether the counts of this report date from before the run */
+  add(node: string, report: NodeActivity, isBaseline: boolean): void {
+    const last = this.#reports.get(node);
+    this.#reports.set(node, report);
+    if (isBaseline) return;
+    const previous = last?.startedMs === report.startedMs ? last : undefined;
+    this.#getRepairs(node).antiEntropyRepairs +=
+      report.antiEntropyRepairs - (previous?.antiEntropyRepairs ?? 0);
+    for (const { id, deliveredHints, readRepairs } of report.members) {
+      const before = previous?.members.find((member) => member.id === id);
+      this.#getRepairs(id).deliveredHints += deliveredHints - (before?.deliveredHints ?? 0);
+      this.#getRepairs(id).readRepairs += readRepairs - (before?.readRepairs ?? 0);
+    }
+  }
+
+  /** Sums the repairs of these nodes, by default of all, minus the counts in `before`. */
+  sumRepairs(nodes?: readonly string[], before?: RepairCounts): RepairCounts {
+    const sum = createCounts();
+    for (const kind of REPAIR_KINDS) {
+      for (const node of nodes ?? this.#repairs.keys()) sum[kind] += this.#getRepairs(node)[kind];
+      sum[kind] -= before?.[kind] ?? 0;
+    }
+    return sum;
+  }
+
+  /** Sums the hints that wait for these nodes, by default for any node. */
+  sumPendingHints(nodes?: readonly string[]): number {
+    const members = [...this.#reports.values()].flatMap((report) => report.members);
+    const targets = members.filter(({ id }) => nodes?.includes(id) ?? true);
+    return targets.reduce((sum, { pendingHints }) => sum + pendingHints, 0);
+  }
+
+  takeSample(atMs: number): void {
+    const sample = { atMs, pendingHints: this.sumPendingHints(), ...this.sumRepairs() };
+    const lastTwo = this.#samples.slice(-2);
+    const isUnchanged = (other: RecoverySample): boolean =>
+      [...REPAIR_KINDS, "pendingHints" as const].every((kind) => other[kind] === sample[kind]);
+    if (lastTwo.length === 2 && lastTwo.every(isUnchanged)) this.#samples.pop();
+    this.#samples.push(sample);
+  }
+
+  /** Of too many samples, returns the first, the last, and the peak of hints in each stretch. */
+  listSamples(): RecoverySample[] {
+    const samples = this.#samples;
+    const stride = Math.ceil(samples.length / SAMPLES_MAX);
+    const peaks: RecoverySample[] = [];
+    for (let first = 1; first < samples.length - 1; first += stride) {
+      const stretch = samples.slice(first, Math.min(first + stride, samples.length - 1));
+      peaks.push(stretch.reduce((a, b) => (b.pendingHints >= a.pendingHints ? b : a)));
+    }
+    return samples.length < 2 ? samples : [samples[0]!, ...peaks, samples.at(-1)!];
+  }
+
+  #getRepairs(node: string): RepairCounts {
+    const counts = this.#repairs.get(node) ?? createCounts();
+    this.#repairs.set(node, counts);
+    return counts;
+  }
+}
+
+function createCounts(): RepairCounts {
+  return { deliveredHints: 0, readRepairs: 0, antiEntropyRepairs: 0 };
+}
