@@ -19,6 +19,7 @@ import { Reaper } from "./repair/reaper.ts";
 import { type HintCounters, type HintsEvent, ZERO_HINT_COUNTERS } from "./replication/backlog.ts";
 import { Coordinator } from "./replication/coordinator.ts";
 import { HintDelivery } from "./replication/hint-delivery.ts";
+import type { Hint } from "./replication/hint-entry.ts";
 import type { HintLimits } from "./replication/hint-store.ts";
 import { ReplicaService } from "./replication/replica-service.ts";
 import type { NodeLimits } from "./replication/request-table.ts";
@@ -155,6 +156,10 @@ export class Serving {
 
   get hints(): HintCounters {
     return this.#running?.self.hints.sumCounters() ?? ZERO_HINT_COUNTERS;
+  }
+
+  listHintTargets(hint: Pick<Hint, "keyspace" | "key">): NodeId[] {
+    return this.#running?.self.hints.listTargets(hint) ?? [];
   }
 
   /** Returns undefined until the stores are open. */

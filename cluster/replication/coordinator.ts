@@ -397,7 +397,7 @@ function checkKeyCount(keys: number): void {
   throw new ClusterError("CLUSTER_LIMIT", text);
 }
 
-function checkKey(
+export function checkKey(
   { name, keyBytesMax: max }: Pick<Keyspace, "name" | "keyBytesMax">,
   key: Uint8Array,
 ): void {

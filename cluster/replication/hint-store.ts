@@ -191,6 +191,12 @@ export class HintStore {
     return sinceMs !== undefined && this.#isPastWindow({ sinceMs });
   }
 
+  /** Returns the nodes for which the key has a hint. */
+  listTargets(hint: Pick<Hint, "keyspace" | "key">): NodeId[] {
+    const key = formatHintKey(hint);
+    return this.targets.filter((target) => this.#getBacklog(target).get(key) !== undefined).sort();
+  }
+
   /** Whether the key has a hint for any target. */
   hasHintForKey(hint: Pick<Hint, "keyspace" | "key">): boolean {
     const key = formatHintKey(hint);
