@@ -19,6 +19,7 @@ import assert from "node:assert";
 import path from "node:path";
 import type { NodeActivity } from "./activity.ts";
 import { ClusterError } from "./errors.ts";
+import { type KeyCopy, type KeyCopyRequest, readKeyCopy } from "./inspection/key-copy.ts";
 import type { Liveness } from "./membership/events.ts";
 import { Presence } from "./membership/presence.ts";
 import type { NodeEvent, NodeParts, NodeStats } from "./node-parts.ts";
@@ -292,6 +293,14 @@ export class ClusterNode {
    */
   checkReplicas(options: ReplicaCheckOptions): Promise<ReplicaCheck> {
     return checkReplicas(this.#runtime, this.#serving!.hosting, options);
+  }
+
+  /** Returns this node's copy of a key. @throws ClusterError CLUSTER_KEYSPACE, CLUSTER_LIMIT */
+  async inspectKey(request: KeyCopyRequest): Promise<KeyCopy> {
+    const serving = this.#serving!;
+    const copy = await readKeyCopy(serving.hosting.served.get(request.keyspace), request);
+    const hintsFor = serving.listHintTargets(request);
+    return { ...copy, node: this.#runtime.nodeId, epoch: this.epoch, hintsFor };
   }
 
   /** Returns this node's versions of a key, or undefined if it has none. Used by test checkers. */

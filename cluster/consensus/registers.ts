@@ -24,7 +24,7 @@ import { ClusterError } from "../errors.ts";
 import type { Keyspace } from "../keyspace.ts";
 import type { NodeId, Runtime } from "../runtime.ts";
 import type { RequestId } from "../versioning/dvv-set.ts";
-import { Acceptor, RecordTable } from "./acceptor.ts";
+import { Acceptor, RecordTable, VoteRecord } from "./acceptor.ts";
 import { BallotSource } from "./ballot.ts";
 import { Electorates, type VoterLists } from "./electorate.ts";
 import { Polls } from "./poll.ts";
@@ -161,6 +161,19 @@ export class Registers {
   /** Whether all these nodes have stored this disk's id. Starts a handshake with the rest. */
   isKnownTo(nodes: readonly NodeId[]): boolean {
     return this.#running?.eligibility.isKnownTo(nodes) === true;
+  }
+
+  /**
+   * Returns this node's own record of a key, without a round of consensus, and whether a missing
+   * record may have been lost with an earlier disk. Throws EngineError.
+   */
+  async readVote(key: Uint8Array): Promise<{ vote: VoteRecord | undefined; mayBeLost: boolean }> {
+    const stored = await this.#parts.engine.get(key);
+    if (stored !== undefined) return { vote: VoteRecord.decode(stored), mayBeLost: false };
+    const electorate = this.#electorates.getForKey(key);
+    const isVoter = electorate.indexOf(this.#parts.runtime.nodeId) >= 0;
+    const mayBeLost = isVoter && this.#running?.eligibility.canTrustAbsence(electorate) !== true;
+    return { vote: undefined, mayBeLost };
   }
 
   /** Reads a value. In all requests, `key` must not be modified until the promise settles. */

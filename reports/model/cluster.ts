@@ -85,6 +85,45 @@ export const keyValueSchema = scanEntrySchema.extend({
   }),
 });
 
+const replicaListSchema = z
+  .array(
+    z.object({
+      node: z.string(),
+      dataCentre: z.string(),
+      role: z.enum(["primary", "pending", "stand-in"]),
+      state: z.enum([
+        ...(["current", "behind", "conflict", "rebuilding"] as const),
+        ...(["unreadable", "unreachable", "unsupported"] as const),
+      ]),
+      reason: z.string().optional(),
+      epoch: z.int().nullable(),
+      clock: z.string(),
+      versions: z
+        .array(
+          z.object({ clock: z.string(), isTombstone: z.boolean(), value: z.string().optional() }),
+        )
+        .readonly(),
+      hintsFor: stringListSchema,
+      standsInFor: stringListSchema,
+    }),
+  )
+  .readonly();
+
+/** The output of `get --replicas`. cluster/inspection/key-report.ts explains the fields. */
+export const keyReplicasSchema = keyValueSchema.extend({
+  keyspace: z.string(),
+  conflicts: z.string(),
+  quorum: z.string(),
+  position: z.number(),
+  epoch: z.int(),
+  exists: z.boolean(),
+  replicas: replicaListSchema,
+  standIns: replicaListSchema,
+  notCompared: stringListSchema,
+  isChanging: z.boolean(),
+  notes: stringListSchema,
+});
+
 export const startedAgentSchema = z.object({ address: z.string(), pid: z.int() });
 
 export const startedStoreSchema = z.object({
@@ -102,3 +141,4 @@ export type StartedAgent = z.infer<typeof startedAgentSchema>;
 export type StartedStore = z.infer<typeof startedStoreSchema>;
 export type ClusterUpDocument = z.infer<typeof clusterUpSchema>;
 export type KeyValueDocument = z.infer<typeof keyValueSchema>;
+export type KeyReplicasDocument = z.infer<typeof keyReplicasSchema>;

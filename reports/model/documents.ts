@@ -11,6 +11,7 @@ import {
   addedNodeSchema,
   clusterStatusSchema,
   clusterUpSchema,
+  keyReplicasSchema,
   keyValueSchema,
   ringChangeSchema,
   scanEntrySchema,
@@ -92,6 +93,7 @@ export const DOCUMENTS = {
   "cluster leave": { title: "A ring change", schema: ringChangeSchema },
   "cluster replace": { title: "A ring change", schema: ringChangeSchema },
   get: { title: "A key and its values", schema: keyValueSchema },
+  "get --replicas": { title: "The replicas of a key", schema: keyReplicasSchema },
   put: { title: "A key and its values", schema: keyValueSchema },
   delete: { title: "A key and its values", schema: keyValueSchema },
   scan: {

@@ -3,6 +3,7 @@
 import { Command } from "commander";
 import type { ClusterClient, GetResult } from "../../../cluster/client.ts";
 import { ClusterError } from "../../../cluster/errors.ts";
+import { inspectKey } from "../../../cluster/inspection/inspect-key.ts";
 import {
   type Consistency,
   LEVELS,
@@ -15,11 +16,20 @@ import {
   parseContext,
 } from "../../../cluster/versioning/codec.ts";
 import type { AnsweredBy } from "../../../cluster/wire/message.ts";
-import type { KeyValueDocument, ScanEntry } from "../../../reports/model/cluster.ts";
+import type {
+  KeyReplicasDocument,
+  KeyValueDocument,
+  ScanEntry,
+} from "../../../reports/model/cluster.ts";
+import { readClientCredentials } from "../../run/credentials.ts";
 import { parseCount } from "../../spec/numbers.ts";
+import { createRuntimeWithoutNetwork } from "../../stores/real-runtime.ts";
 import { Exit, parseChoice, UsageError } from "../../system/usage.ts";
 import type { CliContext } from "../context.ts";
 import { connectToCluster } from "../flags/cluster-connection.ts";
+import { SchemaRequest } from "../schema-flag.ts";
+import { getOutputWidth, printLines } from "../terminal/print-lines.ts";
+import { formatReplicaTable } from "../terminal/replica-table.ts";
 import { AdminTarget, addTargetFlags, type TargetFlags } from "./cluster/target.ts";
 
 interface RequestFlags extends TargetFlags {
@@ -30,6 +40,7 @@ interface RequestFlags extends TargetFlags {
   readonly from?: string;
   readonly to?: string;
   readonly limit?: string;
+  readonly replicas?: true;
   readonly json?: true;
 }
 
@@ -45,8 +56,19 @@ const encode = (text: string): Uint8Array => new TextEncoder().encode(text);
 const decode = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);
 
 export function createGetCommand(context: CliContext, done: (exit: Exit) => void): Command {
-  const command = new Command("get").argument("<key>", "UTF-8 text");
-  return addRequestFlags(command).action(async (key: string, flags: RequestFlags) => {
+  const command = new Command("get")
+    .argument("<key>", "UTF-8 text")
+    .option("--replicas", "show the state and versions of each replica, and repair nothing");
+  addRequestFlags(command).option(
+    "--schema",
+    "print the JSON Schema of the --json output, and exit",
+  );
+  command.on("option:schema", () => {
+    // Parsing ends here, so a later `--replicas` is not among the options yet.
+    throw new SchemaRequest(context.argv.includes("--replicas") ? "get --replicas" : "get");
+  });
+  return command.action(async (key: string, flags: RequestFlags) => {
+    if (flags.replicas) return done(await printReplicas(context, key, flags));
     const result = await withClient(context, flags, ({ client, keyspace, options }) =>
       client.get(keyspace, encode(key), options),
     );
@@ -55,6 +77,24 @@ export function createGetCommand(context: CliContext, done: (exit: Exit) => void
     context.warn(`the key ${JSON.stringify(key)} does not exist`);
     done(Exit.bad);
   });
+}
+
+async function printReplicas(context: CliContext, key: string, flags: RequestFlags): Promise<Exit> {
+  if (flags.consistency !== undefined) {
+    throw new UsageError("--replicas queries every replica: leave out --consistency");
+  }
+  const target = new AdminTarget(context, flags);
+  const runtime = createRuntimeWithoutNetwork(`client-${process.pid}`, context);
+  const options = { ...readClientCredentials(flags), key, keyspace: flags.keyspace };
+  const report = await inspectKey(
+    { ...runtime, turns: context.timer },
+    { ...options, addresses: target.listAddresses() },
+  ).catch((error) => rethrowConnectionError(target, error));
+  if (flags.json) context.out(`${JSON.stringify(report satisfies KeyReplicasDocument)}\n`);
+  else printLines(context, formatReplicaTable(report, getOutputWidth(context)));
+  if (report.exists) return Exit.ok;
+  const isAbsent = report.replicas.every(({ state }) => state === "current" || state === "behind");
+  return isAbsent ? Exit.bad : Exit.inconclusive;
 }
 
 export function createPutCommand(context: CliContext): Command {
@@ -157,15 +197,16 @@ async function write(
   });
 }
 
-async function connectToTarget(target: AdminTarget): ReturnType<typeof connectToCluster> {
+function connectToTarget(target: AdminTarget): ReturnType<typeof connectToCluster> {
   const cluster = target.listAddresses().join(",");
-  try {
-    return await connectToCluster(target.context, { ...target.flags, cluster });
-  } catch (error) {
-    const isUnavailable = error instanceof ClusterError && error.code === "CLUSTER_UNAVAILABLE";
-    const stopped = isUnavailable ? target.describeStopped() : undefined;
-    throw stopped === undefined ? error : new ClusterError("CLUSTER_UNAVAILABLE", stopped);
-  }
+  const connecting = connectToCluster(target.context, { ...target.flags, cluster });
+  return connecting.catch((error) => rethrowConnectionError(target, error));
+}
+
+function rethrowConnectionError(target: AdminTarget, error: unknown): never {
+  const isUnavailable = error instanceof ClusterError && error.code === "CLUSTER_UNAVAILABLE";
+  const stopped = isUnavailable ? target.describeStopped() : undefined;
+  throw stopped === undefined ? error : new ClusterError("CLUSTER_UNAVAILABLE", stopped);
 }
 
 async function withClient<T>(

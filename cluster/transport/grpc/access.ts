@@ -527,6 +527,7 @@ const REQUIRED_ROLES: Readonly<Record<string, Role>> = {
   "KeyValue/Session": "write",
   "Admin/Status": "read",
   "Admin/Ring": "read",
+  "Admin/InspectKey": "read",
   "Admin/Change": "admin",
   "Admin/DeclareGone": "admin",
   "Admin/Locate": "admin",

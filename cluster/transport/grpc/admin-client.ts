@@ -11,6 +11,7 @@ import {
   status,
 } from "@grpc/grpc-js";
 import { CLUSTER_ERROR_CODES, ClusterError, type ClusterErrorCode } from "../../errors.ts";
+import type { KeyCopy, KeyCopyRequest } from "../../inspection/key-copy.ts";
 import type { ReplicaCheck } from "../../repair/replica-check.ts";
 import { CLUSTER_KEY } from "./access.ts";
 import type {
@@ -83,6 +84,10 @@ export class AdminClient {
     return this.#call("CheckReplicas", request, Number.POSITIVE_INFINITY, signal);
   }
 
+  inspectKey(request: KeyCopyRequest, timeoutMs?: number): Promise<KeyCopy> {
+    return this.#call("InspectKey", request, timeoutMs);
+  }
+
   snapshot(name: string): Promise<object> {
     return this.#call("Snapshot", { name });
   }
@@ -93,6 +98,7 @@ export class AdminClient {
 
   /**
    * Rejects with the node's ClusterError, or with CLUSTER_UNAVAILABLE if the node does not respond.
+   * Its `cause` is the gRPC error.
    */
   #call<Response>(
     name: string,
@@ -115,7 +121,7 @@ export class AdminClient {
         (error, response) => {
           signal?.removeEventListener("abort", cancel);
           if (error === null) resolve(response!);
-          else reject(this.#toClusterError(error));
+          else reject(Object.assign(this.#toClusterError(error), { cause: error }));
         },
       );
       if (signal?.aborted) cancel();

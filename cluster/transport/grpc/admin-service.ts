@@ -4,6 +4,7 @@ import path from "node:path";
 import type { ServerUnaryCall, sendUnaryData } from "@grpc/grpc-js";
 import type { NodeActivity } from "../../activity.ts";
 import { CATCHING_UP_REASON } from "../../consensus/sweep.ts";
+import type { KeyCopyRequest } from "../../inspection/key-copy.ts";
 import type { ClusterNode } from "../../node.ts";
 import type { ChangeRequest } from "../../ownership/change-plan.ts";
 import type { RepairPeer } from "../../repair/repair-peers.ts";
@@ -118,6 +119,7 @@ export function createAdminHandlers(parts: AdminParts) {
       return { node: parts.nodeId, peers };
     }),
     checkReplicas: unary((request: ReplicaCheckProto, call) => checkReplicas(parts, request, call)),
+    inspectKey: unary((request: KeyCopyRequest) => node.inspectKey(request)),
     locate: unary(async () => ({ dir: path.resolve(node.dir) })),
     snapshot: unary(async ({ name }: { readonly name: string }) => {
       await snapshot(name);

@@ -127,9 +127,63 @@ async function connectToAny(
       reasons.push(error as ClusterError);
     }
   }
+  throw combineErrors(reasons);
+}
+
+function combineErrors(reasons: readonly ClusterError[]): ClusterError {
   const code =
     reasons.find((reason) => reason.code === "CLUSTER_REFUSED")?.code ?? "CLUSTER_UNAVAILABLE";
-  throw new ClusterError(code, reasons.map(({ message }) => message).join("; "));
+  return new ClusterError(code, reasons.map(({ message }) => message).join("; "));
+}
+
+export interface ClusterLayout extends Welcome {
+  /** The address of each node, as `CLUSTER@HOST:PORT`. */
+  readonly addresses: ReadonlyMap<string, string>;
+}
+
+/**
+ * Fetches the ring, the keyspaces and the addresses of the nodes. It tries all addresses at once,
+ * so that a frozen node delays nothing. Rejects like `connect`.
+ */
+export async function fetchClusterLayout(
+  runtime: Parameters<typeof connect>[0],
+  options: Pick<ConnectOptions, "addresses" | "credentials" | "token">,
+): Promise<ClusterLayout> {
+  const { credentials = grpcCredentials.createInsecure(), token } = options;
+  const dial = createDialler(credentials, createTokenSecrets(token));
+  const closers: (() => void)[] = [];
+  const sinceMs = Math.floor(runtime.clock.wallMs());
+  const attempts = options.addresses.map(splitAddress).map(async ({ cluster, address }) => {
+    const { promise, resolve, reject } = Promise.withResolvers<string>();
+    const network = new GrpcNetwork({
+      ...runtime,
+      self: { cluster, node: runtime.nodeId, address: "", sinceMs },
+      dial: (...args) => {
+        const dialled = dial(...args);
+        // Closing a network does not end a handshake, which would keep the process alive.
+        closers.push(() => dialled.stream.cancel());
+        return dialled;
+      },
+      onRefused: () => {},
+      onWelcome: resolve,
+      onPeer: (_, isReachable) => {
+        if (!isReachable) reject(new ClusterError("CLUSTER_UNAVAILABLE", `${address} has stopped`));
+      },
+    });
+    closers.push(() => network.close());
+    network.connect(address).catch(reject);
+    const welcome = decodeWelcome(await promise);
+    const { cluster: name } = welcome.ownership;
+    const addresses = new Map(network.addresses.map((it) => [it.id, `${name}@${it.address}`]));
+    return { ...welcome, addresses };
+  });
+  try {
+    return await Promise.any(attempts);
+  } catch (error) {
+    throw combineErrors((error as AggregateError).errors);
+  } finally {
+    for (const close of closers) close();
+  }
 }
 
 /**

@@ -34,6 +34,7 @@ const REQUIRED_ROLES: Readonly<Record<string, Readonly<Record<string, string>>>>
   Admin: {
     Status: "read",
     Ring: "read",
+    InspectKey: "read",
     Change: "admin",
     DeclareGone: "admin",
     Locate: "admin",
@@ -44,6 +45,7 @@ const REQUIRED_ROLES: Readonly<Record<string, Readonly<Record<string, string>>>>
 };
 const REQUESTS: Readonly<Record<string, object>> = {
   Get: { key: Buffer.from("k") },
+  InspectKey: { keyspace: "data", key: Buffer.from("k") },
   Put: { key: Buffer.from("k"), value: Buffer.from("v") },
   Delete: { key: Buffer.from("k") },
 };

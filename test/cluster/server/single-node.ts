@@ -4,6 +4,7 @@ import { systemTimer } from "../../../bench/measure/timer.ts";
 import { createRuntimeWithoutNetwork } from "../../../bench/stores/real-runtime.ts";
 import { parseNodeConfig } from "../../../cluster/server/node-config.ts";
 import { NodeProcess } from "../../../cluster/server/node-process.ts";
+import type { EngineModule } from "../../../engines/engine.ts";
 import { loadEngine } from "../../../engines/registry.ts";
 import { systemClock } from "../../../engines/storage/machine.ts";
 import { Random } from "../../../workloads/random.ts";
@@ -20,6 +21,7 @@ export async function startSingleNode(
   overrides: Readonly<Record<string, unknown>>,
   signal?: AbortSignal,
   warn: (text: string) => void = () => {},
+  engine?: EngineModule,
 ): Promise<NodeProcess> {
   const config = parseNodeConfig(
     JSON.stringify({
@@ -34,7 +36,7 @@ export async function startSingleNode(
   );
   return NodeProcess.start({
     config,
-    engine: await loadEngine(config.engine),
+    engine: engine ?? (await loadEngine(config.engine)),
     turns: systemTimer,
     runtime: createRuntimeWithoutNetwork(config.id, SYSTEM_TIME),
     ringRandom: new Random(1),

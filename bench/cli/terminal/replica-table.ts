@@ -1,0 +1,84 @@
+// Lays out the output of `get --replicas`: a row for each version on each node, and the notes.
+
+import {
+  formatRole,
+  type KeyReport,
+  type ReplicaReport,
+} from "../../../cluster/inspection/key-report.ts";
+import { formatBytes, formatPercent } from "../../../reports/text/format.ts";
+import { escapeControlCharacters, toSingleLine } from "../../../reports/text/plain-text.ts";
+import type { Span, TextLine } from "../../../reports/text/table.ts";
+
+const GAP = "  ";
+const STATE_COLUMN = 3;
+const CLOCK_WIDTH = 18;
+const VALUE_WIDTH_MIN = 16;
+const KEY_WIDTH = 30;
+const CLOCK_HEADS = {
+  dvv: ["clock", "version"],
+  "vector-clock": ["clock", "version"],
+  lww: ["timestamp", "version"],
+  linearizable: ["promised", "accepted"],
+} as const;
+
+export function formatReplicaTable(report: KeyReport, width: number): TextLine[] {
+  const { key, keyspace, conflicts, quorum, position, replicas, standIns, notes } = report;
+  const head = ["node", "dc", "role", "state", ...CLOCK_HEADS[conflicts]];
+  const rows = [...replicas, ...standIns].flatMap((it) => listRows(it, report));
+  const widths = head.map((title, i) =>
+    Math.max(title.length, ...rows.map(({ cells }) => cells[i]!.length)),
+  );
+  const pad = (cells: readonly string[]) => cells.map((cell, i) => cell.padEnd(widths[i]!) + GAP);
+  const valueWidth = Math.max(VALUE_WIDTH_MIN, width - pad(head).join("").length);
+  const lines = rows.map(({ cells, remark, value }): Span[] => {
+    const texts = [...pad(cells), value === undefined ? remark : quote(value, valueWidth)];
+    const last = texts.findLastIndex((text) => text.trim() !== "");
+    const stateStyle = cells[STATE_COLUMN] === "current" ? "green" : "yellow";
+    return texts.slice(0, last + 1).map((text, i) => ({
+      text: i === last ? text.trimEnd() : text,
+      style: i === STATE_COLUMN ? stateStyle : undefined,
+    }));
+  });
+  const place = `keyspace ${keyspace} (${conflicts}, ${quorum}), at ${formatPercent(position)}`;
+  return [
+    `${quote(key, KEY_WIDTH)} in ${place} of the ring`,
+    "",
+    [{ text: `${pad(head).join("")}value`, style: "bold" }],
+    ...lines,
+    "",
+    ...notes.flatMap((note) => wrapWords(toSingleLine(note), width, GAP)),
+  ];
+}
+
+function listRows(replica: ReplicaReport, { notCompared }: KeyReport) {
+  const { node, dataCentre, state, versions } = replica;
+  const labels = [node, dataCentre, formatRole(replica), state].map(toSingleLine);
+  const clockLines = wrapWords(replica.clock, CLOCK_WIDTH, "");
+  const isEmpty = versions.length === 0 && !notCompared.includes(node);
+  return Array.from({ length: Math.max(clockLines.length, versions.length) }, (_, i) => {
+    const { clock = "", isTombstone = false, value } = versions[i] ?? {};
+    const cells = [...labels.map((label) => (i === 0 ? label : "")), clockLines[i] ?? "", clock];
+    return { cells, value, remark: isTombstone ? "(deleted)" : isEmpty ? "(none)" : "" };
+  });
+}
+
+/** Quotes text on one line. Text that exceeds the width is cut, and followed by its size. */
+function quote(text: string, width: number): string {
+  const escapeText = (part: string): string => escapeControlCharacters(JSON.stringify(part));
+  if (text.length <= width && escapeText(text).length <= width) return escapeText(text);
+  const suffix = `... ${formatBytes(Buffer.byteLength(text))}`;
+  const kept = Array.from(text.slice(0, width));
+  while (kept.length > 0 && escapeText(kept.join("")).length + suffix.length > width) kept.pop();
+  return escapeText(kept.join("")) + suffix;
+}
+
+/** Returns at least one line. */
+function wrapWords(text: string, width: number, indent: string): string[] {
+  const [first, ...rest] = text.split(" ");
+  const lines = [first!];
+  for (const word of rest) {
+    if (lines.at(-1)!.length + word.length < width) lines[lines.length - 1] += ` ${word}`;
+    else lines.push(indent + word);
+  }
+  return lines;
+}
