@@ -39,6 +39,7 @@ const REQUIRED_ROLES: Readonly<Record<string, Readonly<Record<string, string>>>>
     DeclareGone: "admin",
     Locate: "admin",
     Repair: "admin",
+    CheckReplicas: "admin",
     Snapshot: "admin",
     Drain: "admin",
   },
