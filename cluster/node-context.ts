@@ -14,6 +14,8 @@ export interface NodeContextParts {
   readonly liveness: Liveness;
   readonly requests: RequestTable;
   readonly hints: HintStore;
+  /** If false, the node stores no new hints, uses no fallbacks, and is no fallback itself. */
+  readonly storesHints: boolean;
   /** Called when another node has sent a request with a different epoch (version of the ring). */
   readonly onOtherEpoch: (node: NodeId, epoch: number) => void;
   /** Sends a message to another node; never called with this node's id. */
@@ -27,6 +29,7 @@ export class NodeContext implements NodeContextParts {
   readonly liveness: Liveness;
   readonly requests: RequestTable;
   readonly hints: HintStore;
+  readonly storesHints: boolean;
   readonly onOtherEpoch: NodeContextParts["onOtherEpoch"];
   readonly send: NodeContextParts["send"];
   readonly watch: NodeContextParts["watch"];
@@ -45,6 +48,7 @@ export class NodeContext implements NodeContextParts {
     this.liveness = parts.liveness;
     this.requests = parts.requests;
     this.hints = parts.hints;
+    this.storesHints = parts.storesHints;
     this.onOtherEpoch = parts.onOtherEpoch;
     this.send = parts.send;
     this.watch = parts.watch;

@@ -93,13 +93,13 @@ export class Serving {
   /** Opens the stores. Throws EngineError and ClusterError. */
   async open(): Promise<Receivers> {
     const { runtime, hintLimits, limits, onEvent } = this.#parts;
-    const { dir, hintObserver: observer, keyspaces, watch } = this.#parts.node;
+    const { dir, hintObserver: observer, keyspaces, watch, storesHints = true } = this.#parts.node;
     const { probes, clock } = runtime;
     const { hosting } = this;
     const hintOptions = { clock, probes, observer, limits: hintLimits };
     const hints = await hosting.openHints(path.join(dir, "hints"), hintOptions);
     for (const keyspace of keyspaces) await hosting.open(keyspace);
-    const self = new NodeContext(this.#ownership, { ...this.#parts, hints, watch });
+    const self = new NodeContext(this.#ownership, { ...this.#parts, hints, storesHints, watch });
     this.#running = { self, maintenance: new Maintenance(self, hosting, this.#budget, onEvent) };
     this.#updateHintAdmission();
     return {
@@ -165,7 +165,7 @@ export class Serving {
   /** Returns undefined until the stores are open. */
   getActivity(clientRequests: number): NodeActivity | undefined {
     if (this.#running === undefined) return undefined;
-    const { runtime, liveness, requests, node } = this.#parts;
+    const { runtime, liveness, requests } = this.#parts;
     const { self, maintenance } = this.#running;
     const { repairs } = this.hosting;
     const members = [...new Set([...requests.members, ...self.hints.targets])].map((id) => {
@@ -183,9 +183,8 @@ export class Serving {
       startedMs: this.#started.wallMs,
       clientRequests,
       members,
-      storesHints: node.storesHints !== false,
-      schedulesAntiEntropy:
-        node.antiEntropy !== undefined && node.antiEntropy.isAutomatic !== false,
+      storesHints: self.storesHints,
+      schedulesAntiEntropy: repairs?.isAutomatic ?? false,
       antiEntropyRepairs: repairs?.repairedKeys ?? 0,
       dueComparisons: repairs?.countDueComparisons() ?? 0,
       ...maintenance.transferProgress,
@@ -228,8 +227,9 @@ class Maintenance {
     const isUp = (node: NodeId): boolean => liveness.isUp(node);
     const { repairs, localKeyspaces } = hosting;
     const expediteRepair = (node: NodeId): void => {
+      if (repairs?.isAutomatic !== true) return;
       // The planted bug skips the immediate repair of a node that has missed writes.
-      if (!runtime.probes.isPlanted("return-unnoticed")) repairs?.expedite(node);
+      if (!runtime.probes.isPlanted("return-unnoticed")) repairs.expedite(node);
     };
     this.#hintDelivery = new HintDelivery({
       self,

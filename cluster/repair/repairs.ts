@@ -92,6 +92,10 @@ export class Repairs {
     return this.#settings.scrub ?? {};
   }
 
+  get isAutomatic(): boolean {
+    return this.#settings.isAutomatic ?? true;
+  }
+
   get graceMs(): number {
     return this.#settings.graceMs ?? GRACE_MS;
   }
@@ -107,7 +111,7 @@ export class Repairs {
     );
     this.#schedule = new Schedule(
       { runtime: this.#runtime, keyspaces, isUp, watch },
-      intervalMs === undefined ? {} : { intervalMs },
+      { isAutomatic: this.isAutomatic, ...(intervalMs !== undefined && { intervalMs }) },
     );
     this.#schedule.refresh();
   }

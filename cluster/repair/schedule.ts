@@ -8,6 +8,9 @@
 //  3. The pair is due again one interval later, plus or minus 10%, or sooner if the comparison did
 //     not complete.
 //
+// If the schedule is not automatic, only `expedite` makes a pair due, and the pair is retried until
+// one comparison has completed.
+//
 // Invariants:
 //  I1. Only one of the two nodes of a pair initiates comparisons, so that nothing is compared
 //      twice. The initiator depends on the partition, so that both nodes share the work. After
@@ -21,6 +24,8 @@ import type { Partition } from "./key-index.ts";
 interface ScheduleOptions {
   /** The time between two comparisons of a pair. Default: 600,000. */
   readonly intervalMs?: number;
+  /** Whether pairs become due by themselves. Default: true. */
+  readonly isAutomatic?: boolean;
   /** The delay before an incomplete comparison is retried. Default: 10,000. */
   readonly retryMs?: number;
   /** The maximum number of concurrent comparisons initiated by this node. Default: 2. */
@@ -60,6 +65,7 @@ const NEVER = Number.POSITIVE_INFINITY;
 export class Schedule {
   readonly #deps: ScheduleDeps;
   readonly #intervalMs: number;
+  readonly #isAutomatic: boolean;
   readonly #retryMs: number;
   readonly #exchangesMax: number;
   /** Nodes with which a comparison is running. */
@@ -72,6 +78,7 @@ export class Schedule {
   constructor(deps: ScheduleDeps, options: ScheduleOptions = {}) {
     this.#deps = deps;
     this.#intervalMs = options.intervalMs ?? 600_000;
+    this.#isAutomatic = options.isAutomatic ?? true;
     this.#retryMs = Math.min(options.retryMs ?? 10_000, this.#intervalMs);
     this.#exchangesMax = options.exchangesMax ?? 2;
   }
@@ -94,7 +101,8 @@ export class Schedule {
         if (!replicas.includes(runtime.nodeId)) continue;
         for (const peer of replicas) {
           if (peer === runtime.nodeId) continue;
-          const isInitiator = initiatesComparison(partition, runtime.nodeId, peer);
+          const isInitiator =
+            this.#isAutomatic && initiatesComparison(partition, runtime.nodeId, peer);
           const pair = { keyspace, partition, peer, isInitiator, dueMs: 0, isRunning: false };
           const existing = old.get(formatPairKey(pair));
           pair.dueMs = isInitiator
@@ -109,6 +117,8 @@ export class Schedule {
 
   /** Makes all pairs with this node due now, because it was down or hints for it were refused. */
   expedite(node: NodeId): void {
+    // A requested repair reports that it skips a node that is down, so it must not run later.
+    if (!this.#isAutomatic && !this.#deps.isUp(node)) return;
     for (const pair of this.#pairs) if (pair.peer === node) pair.dueMs = this.#getTimeAfter(0);
     this.#startDuePairs();
   }
@@ -137,9 +147,10 @@ export class Schedule {
         this.#cancelTimer = runtime.timers.after(Math.ceil(waitMs), () => this.#startDuePairs());
         return;
       }
+      // An automatic schedule may forget the pair, because the peer's return expedites it again.
+      const isRetried = pair.isInitiator || !this.#isAutomatic;
       if (isUp(pair.peer)) this.#startComparison(pair);
-      else
-        pair.dueMs = pair.isInitiator ? this.#getTimeAfter(this.#addJitter(this.#retryMs)) : NEVER;
+      else pair.dueMs = isRetried ? this.#getTimeAfter(this.#addJitter(this.#retryMs)) : NEVER;
     }
   }
 

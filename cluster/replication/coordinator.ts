@@ -225,7 +225,12 @@ export class Coordinator implements ReadListener, WriteListener {
     checkPut(local, message);
     const context = decodeOptionalContext(contextBytes);
     const vnode = local.topology.vnodeOf(key);
-    const isAny = consistency.level === "ANY";
+    const { storesHints } = this.#node;
+    // Without hints, ANY needs a replica. Cassandra acknowledges such a write although no node has
+    // stored it (`hintMutation` and `shouldHint` in its StorageProxy).
+    const isRaised = consistency.level === "ANY" && !storesHints;
+    const needed: Consistency = isRaised ? { ...consistency, level: "ONE" } : consistency;
+    const isAny = needed.level === "ANY";
     const { contacts, down } = this.#contacts.getWriteContacts(local.topology, vnode, isAny);
     const { id, attempt, wantsValues } = message;
     new WriteRequest(this.#node, local, {
@@ -239,7 +244,8 @@ export class Coordinator implements ReadListener, WriteListener {
       from,
       attempt,
       wantsValues,
-      requirement: this.#computeRequirement(local, consistency, "write", vnode),
+      lacksFallbacks: isRaised || (!storesHints && local.keyspace.quorum === "sloppy"),
+      requirement: this.#computeRequirement(local, needed, "write", vnode),
       deadlineMs: this.#computeDeadlineMs(message, LONGEST_WRITE_MS),
       listener: this,
     }).start();

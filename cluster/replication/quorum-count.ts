@@ -284,6 +284,8 @@ export class QuorumCount {
   #failed = 0;
   /** The contacts that failed because they are still rebuilding. */
   #rebuilding = 0;
+  /** The fallbacks that refused the request, as they do if they store no hints. */
+  #refusing = 0;
   #hasOtherRing = false;
   #state: QuorumState = "waiting";
 
@@ -315,6 +317,8 @@ export class QuorumCount {
     if (this.#hasResult(index)) return;
     if (status === Status.epoch) this.#hasOtherRing = true;
     if (status === Status.rebuilding) this.#rebuilding |= 1 << index;
+    if (status === Status.refused && this.#contacts[index]!.role === "fallback")
+      this.#refusing |= 1 << index;
     this.#failed |= 1 << index;
     if (this.#state === "waiting") this.#updateState();
   }
@@ -331,6 +335,13 @@ export class QuorumCount {
         code: "CLUSTER_EPOCH",
         message: `${what}, and some have a different ring; retry the request`,
       };
+    }
+    const refusing = this.#contacts.filter((_, i) => (this.#refusing & (1 << i)) !== 0);
+    if (refusing.length > 0) {
+      const names = refusing.map(({ node }) => node).sort();
+      const problem = `${names.join(", ")} refused to stand in for replicas that are down`;
+      const fix = "wait for the replicas, or check that `hints` is on for all nodes";
+      return { code: "CLUSTER_QUORUM", message: `${problem}; ${fix}` };
     }
     const advice = describeRebuildingReplicas(this.rebuilding());
     const otherwise = "; retry if the nodes are starting, or check their logs";

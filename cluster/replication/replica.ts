@@ -130,7 +130,8 @@ export function coordinateLocal(
   };
   if (standsInFor !== undefined) {
     const hint = { target: standsInFor, keyspace: local.keyspace.name, key };
-    if (!storeAsFallback(self, hint, value?.length ?? 0, coordinate, coordinated, onError)) {
+    if (!mayStandIn(self, standsInFor)) done(Status.refused, undefined);
+    else if (!storeAsFallback(self, hint, value?.length ?? 0, coordinate, coordinated, onError)) {
       done(Status.overloaded, undefined);
     }
     return;
@@ -153,6 +154,10 @@ export function mergeLocal(
 ): void {
   const onError = (error: unknown): void => done(errorToStatus(error));
   const finished = (): void => done(Status.ok);
+  if (standsInFor !== undefined && !mayStandIn(self, standsInFor)) {
+    done(Status.refused);
+    return;
+  }
   if (standsInFor !== undefined) {
     const hint = { target: standsInFor, keyspace: local.keyspace.name, key };
     const merge = (): MaybePromise<void> => local.replica.merge(key, versions);
@@ -187,12 +192,21 @@ export function storeHintedCopy(
   const { hints, runtime } = self;
   const hint = { target, keyspace: keyspace.name, key };
   const copyBytes = isOwner ? 0 : versions.length;
-  if (!hints.admits(hint, copyBytes)) return;
+  if (!self.storesHints || !hints.admits(hint, copyBytes)) return;
   const storing = hints.add(hint, copyBytes, () => replica.merge(key, versions));
   storing.then(
     () => runtime.probes.mark("a hint was kept"),
     () => runtime.probes.mark("a hint could not be kept"),
   );
+}
+
+/**
+ * A fallback needs a hint, without which its copy would not reach the primary. Even a node without
+ * hints accepts one for a member that is gone, because a leaving node must pass those on
+ * (hint-delivery.ts).
+ */
+function mayStandIn({ storesHints, gone }: NodeContext, primary: string): boolean {
+  return storesHints || gone.includes(primary);
 }
 
 /** Stores the versions with a hint. Returns false, and stores nothing, if the hint is refused. */

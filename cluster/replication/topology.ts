@@ -237,7 +237,7 @@ export class ContactLists {
       peers,
     );
     const down = primaries.filter((contact) => !up.includes(contact)).map(({ node }) => node);
-    const isStrict = topology.keyspace.quorum === "strict";
+    const isStrict = topology.keyspace.quorum === "strict" || !this.#node.storesHints;
     // The planted bug uses fallback nodes even with a strict quorum.
     const isBugPlanted = this.#node.runtime.probes.isPlanted("stand-ins-in-strict");
     if (isStrict && !isBugPlanted) return { contacts: up, down };

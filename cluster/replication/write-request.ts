@@ -60,6 +60,8 @@ interface WriteParams {
   readonly contacts: readonly Contact[];
   /** Primaries that are not among the contacts. */
   readonly down: readonly NodeId[];
+  /** Whether fallbacks would replace those primaries if this node stored hints. */
+  readonly lacksFallbacks: boolean;
   readonly requirement: QuorumRequirement;
   readonly deadlineMs: number;
   readonly listener: WriteListener;
@@ -118,7 +120,7 @@ export class WriteRequest implements OpenRequest {
           () => {},
         );
       }
-      this.#notifyFailure("CLUSTER_UNAVAILABLE", describeTooFewReplicasUp(this.#count));
+      this.#notifyFailure("CLUSTER_UNAVAILABLE", this.#describeUnavailability());
       return;
     }
     this.#number = requests.open(this);
@@ -353,6 +355,15 @@ export class WriteRequest implements OpenRequest {
     const isOwner = contacts.some(({ node }) => node === nodeId);
     const hinted = { key, versions: this.#versions!, standsInFor: target };
     storeHintedCopy(this.#node, this.local, hinted, isOwner);
+  }
+
+  #describeUnavailability(): string {
+    if (!this.parts.lacksFallbacks) return describeTooFewReplicasUp(this.#count);
+    const { nodeId } = this.#node.runtime;
+    return (
+      `too few replicas are up, ${this.#count.describeBestCaseShortfall()}, and ${nodeId} uses ` +
+      "no stand-ins because it stores no hints; wait for the replicas, or set `hints: true`"
+    );
   }
 
   #failQuorum(): void {

@@ -24,6 +24,11 @@ const listenAddress = z
   .string()
   .regex(ADDRESS, "must be HOST:PORT; use 0.0.0.0 for all addresses of this machine");
 const count = z.int().min(0);
+/** YAML 1.2 reads `on` and `off` as strings. They are accepted here, as in experiments. */
+const onByDefault = z
+  .union([z.boolean(), z.enum(["on", "off"])], "must be true or false")
+  .transform((value) => value === true || value === "on")
+  .prefault(true);
 
 const placementFields = {
   dc: name
@@ -207,11 +212,19 @@ export const nodeConfigSchema = z
         "The bandwidth limit for background maintenance: hints, repair and transfers. A " +
           "higher limit repairs faster, but slows down requests.",
       ),
+    antiEntropy: onByDefault.describe(
+      "Whether this node starts to compare replicas by itself. Without that, a stale replica " +
+        "may stay stale until it is read, or until `cluster repair`.",
+    ),
     antiEntropySeconds: z
       .number()
       .positive()
       .default(600)
       .describe("The time between two comparisons of a partition with the same replica."),
+    hints: onByDefault.describe(
+      "Whether this node stores hints for replicas that miss a write. Without them, sloppy " +
+        "quorums act as strict ones, and level ANY as ONE.",
+    ),
     hintWindowSeconds: z
       .number()
       .positive()

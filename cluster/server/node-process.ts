@@ -324,7 +324,8 @@ function buildNodeOptions(
     membership: { profile: fitProfileToDistance(config.wanMs), detector: failureDetector },
     greetsNextVoters: true,
     hints: { windowMs: hintWindowSeconds * 1000 },
-    antiEntropy: { intervalMs: antiEntropySeconds * 1000 },
+    storesHints: config.hints,
+    antiEntropy: { intervalMs: antiEntropySeconds * 1000, isAutomatic: config.antiEntropy },
     // Supervises a background task: if the task rejects, the node fails.
     watch: (work) => void work.catch(onFailure),
     ...(autoscale && provider ? { autoscale: { settings: autoscale, provider } } : {}),

@@ -187,7 +187,7 @@ export const Status = {
   epoch: 4,
   /** A timestamp in the request is too far ahead of the replica's clock. */
   clock: 5,
-  /** The keyspace does not exist on the replica, or the request is malformed. */
+  /** The keyspace is unknown, the request is malformed, or a fallback stores no hints. */
   refused: 6,
   /** The replica lost data and is still rebuilding, so it refuses reads. */
   rebuilding: 7,

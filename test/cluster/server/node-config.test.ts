@@ -36,6 +36,16 @@ describe("the settings of a node", () => {
     });
   });
 
+  test("have switches for hints and anti-entropy, which are on by default", () => {
+    expect(parseNodeConfig(VALID_CONFIG)).toMatchObject({ hints: true, antiEntropy: true });
+    for (const off of ["false", "off"]) {
+      const environment = { RINGBENCH_NODE_ANTI_ENTROPY: off };
+      const config = parseNodeConfig(`${VALID_CONFIG}hints: ${off}`, environment);
+      expect(config).toMatchObject({ hints: false, antiEntropy: false });
+    }
+    expect(getParseError(`${VALID_CONFIG}hints: no`)).toContain("hints: must be true or false");
+  });
+
   test("can be overridden by environment variables", () => {
     const environment = { RINGBENCH_NODE_LISTEN: "127.0.0.1:9", RINGBENCH_NODE_CACHE_BYTES: "7" };
     // `scratch` marks the stores as disposable: a power loss may destroy them.
