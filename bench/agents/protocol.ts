@@ -152,6 +152,10 @@ const clusterLoad = z.strictObject({
     repair: z.string(),
     wanMs: z.number(),
     latency: z.string().optional(),
+    slow: z.number().optional(),
+    hedge: z.literal(true).optional(),
+    hints: z.literal(false).optional(),
+    antiEntropy: z.literal(false).optional(),
   }),
 });
 

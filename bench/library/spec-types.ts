@@ -107,6 +107,15 @@ interface ClusterSettings {
   readonly costs?: OneOrMore<string> | undefined;
   /** Multiplies the CPU time of the last node, such as 4. Default: 1. */
   readonly slow?: OneOrMore<number | string> | undefined;
+  /**
+   * Whether nodes store hints for replicas that miss writes (docs/cluster/hints.md). Default: on.
+   */
+  readonly hints?: OneOrMore<"off" | "on" | boolean> | undefined;
+  /**
+   * Whether nodes compare and repair replicas by themselves (docs/cluster/anti-entropy.md).
+   * Default: on, but always off on target sim.
+   */
+  readonly antiEntropy?: OneOrMore<"off" | "on" | boolean> | undefined;
 }
 
 interface KeyspaceSettings {

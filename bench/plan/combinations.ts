@@ -351,6 +351,8 @@ function buildCluster({
     ...(target === "sim" && cluster.latency !== undefined ? { latency: cluster.latency } : {}),
     ...(target === "sim" && cluster.costs !== "none" && { costs: cluster.costs }),
     ...(hasEffect("cluster.slow", target) && (cluster.slow ?? 1) > 1 && { slow: cluster.slow! }),
+    ...(hasEffect("cluster.hints", target) && cluster.hints === false && { hints: false }),
+    ...(target === "processes" && cluster.antiEntropy === false && { antiEntropy: false }),
     ...(conflicts !== "linearizable" && consistency.hedge && { hedge: true }),
   };
 }

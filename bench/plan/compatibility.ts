@@ -51,11 +51,15 @@ import type { Incompatibility, SettingsValidator } from "./settings-validator.ts
  */
 export async function findIncompatibility(
   run: RunSettings,
-  { faults, engine, load }: Combination,
+  { faults, engine, load, cluster }: Combination,
   stores: ReadonlyMap<string, Capabilities>,
   validator: SettingsValidator,
 ): Promise<Incompatibility | undefined> {
   if (run.computed !== undefined) return checkComputation(run.computed);
+  if (run.target === "sim" && cluster?.antiEntropy === true) {
+    const fix = "use target processes, or remove antiEntropy";
+    return { reason: `simulated nodes never run anti-entropy; ${fix}`, at: "antiEntropy" };
+  }
   const misuse = checkSequence(run, load.highest !== undefined) ?? checkDbBench(run);
   if (misuse !== undefined) return misuse;
   if (run.rival !== undefined) return checkRival(run, load.highest !== undefined);

@@ -1,5 +1,6 @@
 // Finds the factors of an experiment: the settings that distinguish its runs from each other.
 
+import { hasEffect } from "../spec/unused-settings.ts";
 import { toClusterFactors } from "../stores/measured-cluster.ts";
 import { redactPasswords } from "../system/without-passwords.ts";
 import { type Combination, NAMED_GROUPS, type RunSettings } from "./combinations.ts";
@@ -84,6 +85,7 @@ function collectFactors(run: RunSettings, combination: Combination): Factors {
     cacheBytes: run.cacheBytes,
     ...(run.memoryBytes === undefined ? {} : { memoryBytes: run.memoryBytes }),
     ...(cluster === undefined ? {} : toClusterFactors(cluster)),
+    ...getSwitchFactors(run),
     workload: name,
     ...getEffectiveFactors(
       // A run that is limited only by time has `operations` set to 0.
@@ -139,6 +141,15 @@ function keepVaryingSettings(all: readonly Factors[]): Factors[] {
 
 function pick(settings: Factors, names: ReadonlySet<string>): Factors {
   return Object.fromEntries(Object.entries(settings).filter(([name]) => names.has(name)));
+}
+
+/** Omits a switch on targets that do not let the experiment set it. */
+function getSwitchFactors({ target, cluster }: RunSettings): Factors {
+  const format = (isOn = true) => (isOn ? "on" : "off");
+  return {
+    ...(hasEffect("cluster.hints", target) && { hints: format(cluster?.hints) }),
+    ...(target === "processes" && { antiEntropy: format(cluster?.antiEntropy) }),
+  };
 }
 
 function getStoreFactors({ store }: RunSettings): Factors {

@@ -72,7 +72,19 @@ export function formatPlanSummary(
     ...formatFactorLines(runs),
     ...leftOut.map((reason) => `skipped: ${reason}`),
     ...listMixWarnings(runs.map(({ workload }) => workload)),
+    ...listHintWarnings(runs),
   ];
+}
+
+/** Warns about the settings that need stand-ins, of which there are none without hints. */
+function listHintWarnings(runs: readonly ExperimentRun[]): string[] {
+  const clusters = runs.flatMap(({ cluster }) => (cluster?.hints === false ? [cluster] : []));
+  const effects = [
+    clusters.some(({ sloppy }) => sloppy) && "sloppy quorums act as strict ones",
+    clusters.some(({ write }) => write.level === "ANY") &&
+      "a write at ANY needs a replica, as at ONE",
+  ];
+  return effects.filter(Boolean).map((effect) => `warning: without hints, ${effect}`);
 }
 
 /** Lists the title, and every run in order. */

@@ -98,6 +98,16 @@ const cluster = settings({
     default: "1",
     targets: ["sim", "processes"],
   }),
+  hints: setting(oneOrMore(onOrOff()).exactOptional(), {
+    text: "Whether nodes store hints for replicas that miss writes (docs/cluster/hints.md).",
+    default: "on",
+    targets: ["sim", "processes"],
+  }),
+  antiEntropy: setting(oneOrMore(onOrOff()).exactOptional(), {
+    text: "Whether nodes compare and repair replicas by themselves (docs/cluster/anti-entropy.md).",
+    default: "on, but always off on target sim",
+    targets: ["sim", "processes"],
+  }),
 });
 
 const keyspace = settings({

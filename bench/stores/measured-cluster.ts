@@ -42,6 +42,10 @@ export interface MeasuredCluster {
   readonly slowAll?: number;
   /** Whether a slow read is sent to one more replica. */
   readonly hedge?: true;
+  /** Set only if the nodes store no hints. */
+  readonly hints?: false;
+  /** Set only if node processes start no anti-entropy by themselves. */
+  readonly antiEntropy?: false;
 }
 
 /** Returns the multiplier for the CPU time of a node. */
@@ -101,6 +105,8 @@ export function formatClusterLabel(
     ...(fanOut === "all" || isLinearizable ? [] : ["fan-out r"]),
     ...(cluster.hedge ? ["hedged"] : []),
     ...(repair === "background" || isLinearizable ? [] : [`repair ${repair}`]),
+    ...(cluster.hints === false ? ["no hints"] : []),
+    ...(cluster.antiEntropy === false ? ["no anti-entropy"] : []),
     ...(location === "" ? [] : [location]),
     ...(centres > 1 ? [`${centres} centres`] : []),
     ...(sloppy ? ["sloppy"] : []),
@@ -142,6 +148,8 @@ export function toClusterSettings(cluster: MeasuredCluster, clients?: number): C
     ...(latency === undefined ? {} : { latency }),
     ...(cluster.slow !== undefined && { slow: cluster.slow }),
     ...(cluster.hedge && { hedge: true }),
+    ...(cluster.hints === false && { hints: false }),
+    ...(cluster.antiEntropy === false && { antiEntropy: false }),
   };
 }
 

@@ -26,6 +26,7 @@ import type { MemoryGroups } from "../system/memory-group.ts";
 import { killOnExit } from "../system/reaper.ts";
 import { fitSettingsToCache } from "./measured-engine.ts";
 import { buildNodeCommand } from "./node-command.ts";
+import { readDisabledSwitches } from "./node-switches.ts";
 import type { ProviderReply, ProviderRequest } from "./process-provider.ts";
 import { createUniqueRandom } from "./real-runtime.ts";
 
@@ -57,6 +58,9 @@ export interface ProcessClusterLayout {
   readonly delayMs: number;
   /** One-way delay between data centres in milliseconds. Default: none. */
   readonly wanMs?: number;
+  /** The switches of the same names in a node's settings. Default: as in the environment. */
+  readonly hints?: boolean;
+  readonly antiEntropy?: boolean;
 }
 
 /** A node in the output of `cluster up --json`. */
@@ -113,7 +117,8 @@ export async function createClusterFolder(
     fitSettingsToCache(rest.engine, rest.cacheBytes, rest.engineSettings),
   );
   const engine = toAbsoluteSpecifier(rest.engine);
-  const settings = { cluster: generateClusterName(prefix), ...rest, engine, engineSettings };
+  const cluster = generateClusterName(prefix);
+  const settings = { cluster, ...readDisabledSwitches(), ...rest, engine, engineSettings };
   const centres = Object.entries(nodeCounts).flatMap(([dc, count]) =>
     Array<string>(count).fill(dc),
   );
@@ -266,7 +271,7 @@ interface NodeStartOptions {
   /** Whether the node exits when this process does, even after kill -9. */
   readonly exitsWithParent?: boolean;
   /** Returns environment variables for a node, in addition to those of this process. */
-  readonly getEnv?: (id: string) => Promise<Readonly<Record<string, string>>>;
+  readonly getEnv?: (id: string) => Promise<NodeJS.ProcessEnv>;
   /** Limits the memory of each node. Default: no limits. */
   readonly groups?: MemoryGroups;
 }

@@ -45,12 +45,14 @@ const KEYSPACE = "data";
 
 async function startNodes({ run, clock, timer, dataDir }: RunTargetOptions) {
   const cluster = run.cluster!;
-  const { nodes, wanMs, slow, slowAll } = cluster;
+  const { nodes, wanMs, slow, slowAll, hints = true, antiEntropy = true } = cluster;
   const layout = {
     engine: run.engine,
     engineSettings: run.engineSettings,
     nodes,
     wanMs,
+    hints,
+    antiEntropy,
     cacheBytes: Math.floor(run.cacheBytes / sumCentreCounts(nodes)),
     keyspaces: [
       createMeasuredKeyspace(KEYSPACE, cluster, run.durability),

@@ -13,6 +13,7 @@ import type { Timer } from "../measure/timer.ts";
 import { readWanMs, waitForClusterReady } from "../stores/cluster-ready.ts";
 import { toMeteredCommand, toProfiledCommand } from "../stores/node-command.ts";
 import type { NodeLinks } from "../stores/node-links.ts";
+import { WITHOUT_SWITCH_VARIABLES } from "../stores/node-switches.ts";
 import {
   addNodes,
   createClusterFolder,
@@ -46,7 +47,14 @@ interface NodeDeps {
 
 type TemporaryLayout = Pick<
   ProcessClusterLayout,
-  "engine" | "engineSettings" | "nodes" | "wanMs" | "cacheBytes" | "keyspaces"
+  | "engine"
+  | "engineSettings"
+  | "nodes"
+  | "wanMs"
+  | "cacheBytes"
+  | "keyspaces"
+  | "hints"
+  | "antiEntropy"
 >;
 
 export class TemporaryCluster {
@@ -69,7 +77,8 @@ export class TemporaryCluster {
     this.#processOptions = {
       exitsWithParent: true,
       groups,
-      ...(links && { getEnv: (id) => links.getProxyEnv(id) }),
+      // Rows state the switches of the experiment, so the environment must not override them.
+      getEnv: async (id) => ({ ...WITHOUT_SWITCH_VARIABLES, ...(await links?.getProxyEnv(id)) }),
       ...((profiling ?? meters) && {
         mapCommand: (command) =>
           profiling ? toProfiledCommand(command, profiling.hasInlining) : toMeteredCommand(command),

@@ -191,7 +191,7 @@ interface WorldOptions {
 }
 
 function createClusterWorld(
-  { cacheBytes }: PlannedRun,
+  { cacheBytes, cluster }: PlannedRun,
   { engine, engineSettings, processors, ring, keyspace, remoteMs, ...parts }: WorldOptions,
 ) {
   /** The engines opened since each node's last start, keyed by node and keyspace. */
@@ -215,6 +215,7 @@ function createClusterWorld(
         keyspaces: [keyspace],
         watch,
         dir: "/node",
+        storesHints: cluster!.hints ?? true,
         liveness: new OracleLiveness(world, runtime),
         openEngine: async (name, durability, dir) => {
           const opened = await engine.open(

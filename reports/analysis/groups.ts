@@ -424,6 +424,8 @@ function listSettingLabels(row: Row, factors: readonly string[]): string[] {
     formatLabel("repair ", cluster?.repair),
     cluster?.sloppy === true ? "sloppy" : "",
     cluster?.hedge === true ? "hedged" : "",
+    cluster?.hints === false ? "no hints" : "",
+    cluster?.antiEntropy === false ? "no anti-entropy" : "",
     ...factors.map((name) =>
       formatLabel(SELF_DESCRIBING_FACTORS.has(name) ? "" : `${name} `, row.factors?.[name]),
     ),

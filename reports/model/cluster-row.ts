@@ -49,6 +49,9 @@ export const clusterSchema = z.object({
   slow: z.number().optional(),
   /** Whether slow reads were sent to one more replica; the default is false. */
   hedge: z.boolean().optional(),
+  /** False if hints, or automatic anti-entropy, were switched off; otherwise absent. */
+  hints: z.boolean().optional(),
+  antiEntropy: z.boolean().optional(),
 });
 
 /** The result of a linearizability check of the client history of some of the records. */
