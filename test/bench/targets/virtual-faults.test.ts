@@ -67,3 +67,28 @@ test("a restart without a duration starts the node again at once", async () => {
   const { errors, operations } = await measure("restart", "workloadc", { read: { count: 3 } });
   expect(errors / operations).toBeLessThan(0.05);
 });
+
+test("a row has the hints for a killed node, and recording them does not change the run", async () => {
+  const base = createTestRun(createClusterSpec(2, 2), {
+    clients: 64,
+    offer: { kind: "open", arrivals: "constant", ratePerSec: 100, schedule: "shared" },
+    faults: [{ kind: "kill", of: ["n2"], atMs: 500, forMs: 3000 }],
+  });
+  const workload = { ...base.workload, name: "workloada", records: 5, operations: 1000 };
+  const run = { ...base, workload };
+  // The target records nothing if its own copy of the run has no faults.
+  const [row, unrecorded] = [await execute(run), await execute({ ...run, faults: [] })];
+  async function execute(ofTarget: typeof run): Promise<Row> {
+    const target = await createVirtualTarget(ofTarget, getLatencyModel(undefined));
+    return executeOnTarget(target, run, OBSERVER);
+  }
+  expect(unrecorded.recovery).toBeUndefined();
+  expect(row.latencyNs).toEqual(unrecorded.latencyNs);
+  const { outages, samples } = row.recovery!;
+  // n1 and n3 have each coordinated writes of all five keys.
+  expect(Math.max(...samples.map(({ pendingHints }) => pendingHints))).toBe(10);
+  expect(outages).toMatchObject([{ nodes: ["n2"], startMs: 500, pendingHints: 0 }]);
+  expect(outages[0]!.deliveredHints).toBeGreaterThanOrEqual(10);
+  expect(outages[0]!.returnedMs).toBeGreaterThanOrEqual(3500);
+  expect(outages[0]).not.toHaveProperty("caughtUpMs");
+});
