@@ -120,20 +120,20 @@ async function copyDifferences(
 }
 
 /**
- * Finds the keys that the peer has with other versions than this node, and copies nothing. Calls
- * `onKeys` for about `batchKeys` keys at a time. Throws ComparisonEndedError and EngineError.
+ * Fetches the peer's versions of the keys that differ, at most about `batchKeys` at a time, and
+ * passes them to `receive` instead of merging them. Throws ComparisonEndedError and EngineError.
  */
-export async function visitDifferingKeys(
+export async function inspectDifferences(
   remote: RemoteReplica,
   batchKeys: number,
-  onKeys: (keys: readonly Uint8Array[]) => Promise<void>,
+  receive: VersionsReceiver,
 ): Promise<void> {
   remote.getLocalTree();
   await findSuspects(remote, await findDifferingSpans(remote), async (offsets) => {
     for (let first = 0; first < offsets.length; ) {
       const requested = offsets.slice(first, first + batchKeys);
       const { differences, end } = await findDifferingKeys(remote, requested);
-      await onKeys(listPeerKeys(differences));
+      await fetchVersions(remote, differences, receive);
       while (first < offsets.length && offsets[first]! < end) first++;
     }
     return true;
@@ -303,31 +303,23 @@ async function findDifferingKeys(
   return { differences: [...differing.values()], end };
 }
 
-/** Fetches the peer's versions of the keys and merges them locally, which updates the index. */
+/** Resolves to the number of keys that failed. */
+type VersionsReceiver = (versions: readonly KeyVersions[]) => Promise<number>;
+
+/** Fetches the peer's versions of the keys. By default it merges them, which updates the index. */
 async function fetchVersions(
   remote: RemoteReplica,
   differences: readonly Difference[],
+  receive: VersionsReceiver = (versions) => mergeAll(remote.local, versions),
 ): Promise<void> {
-  for await (const versions of readPeerVersions(remote, listPeerKeys(differences))) {
-    countFetched(remote, versions, await mergeAll(remote.local, versions));
-  }
-}
-
-function listPeerKeys(differences: readonly Difference[]): Uint8Array[] {
-  return differences.filter(({ peerHash }) => peerHash !== NO_HASH).map(({ key }) => key);
-}
-
-/** Yields the peer's versions of the keys, in batches. Unreadable keys count as failed. */
-export async function* readPeerVersions(
-  remote: RemoteReplica,
-  wanted: readonly Uint8Array[],
-): AsyncGenerator<KeyVersions[], void, undefined> {
+  const wanted = differences.filter(({ peerHash }) => peerHash !== NO_HASH).map(({ key }) => key);
   for (let first = 0; first < wanted.length; ) {
     const keys = takeKeyBatch(wanted, first);
     const { found } = await remote.request("fetch", { keys });
     if (found.length === 0 || found.length > keys.length) throw new ComparisonEndedError("failed");
     const entries = found.map((it, i) => ({ key: keys[i]!, found: it }));
-    yield collectVersions(remote, entries);
+    const versions = collectVersions(remote, entries);
+    countFetched(remote, versions, await receive(versions));
     first += found.length;
   }
 }

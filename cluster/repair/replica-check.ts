@@ -21,7 +21,7 @@ import type { LocalKeyspace } from "../replication/replica.ts";
 import type { NodeId, Runtime } from "../runtime.ts";
 import { VersioningError } from "../versioning/errors.ts";
 import { toMapKey } from "../wire/bytes.ts";
-import { readPeerVersions, visitDifferingKeys } from "./comparison.ts";
+import { inspectDifferences } from "./comparison.ts";
 import type { KeyVersions } from "./local-replica.ts";
 import { forEachConcurrently, pause } from "./pacing.ts";
 import { ComparisonEndedError, type RemoteReplica } from "./remote-replica.ts";
@@ -121,9 +121,9 @@ class CheckPass {
   async #compare(remote: RemoteReplica): Promise<boolean> {
     try {
       this.#throwIfAborted();
-      await visitDifferingKeys(remote, BATCH_KEYS, async (keys) => {
-        for await (const batch of readPeerVersions(remote, keys)) await this.#checkBatch(batch);
-      });
+      await inspectDifferences(remote, BATCH_KEYS, (batch) =>
+        this.#checkBatch(batch).then(() => 0),
+      );
       return remote.counts.keysFailed === 0;
     } catch (error) {
       const expected = [ComparisonEndedError, EngineError, VersioningError];

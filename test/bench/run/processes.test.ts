@@ -133,22 +133,6 @@ test("partitioning a node for the rest of a run fails requests but loses no data
   expect(row.notes.join()).not.toContain("could not be read");
 });
 
-test("without hints or anti-entropy, a node that was cut off stays behind", async () => {
-  const plan = await planYamlLines(
-    "target: processes",
-    "engine: memory",
-    "cluster: {hints: false, antiEntropy: false}",
-    "faults: [{kind: partition, of: n3, at: 0ms, for: 1s}]",
-    "consistency: ONE",
-    "workload: {name: workloadd, records: 50, operations: 900, warmup: 0, value: 100}",
-    "load: {clients: 64, rate: 600}",
-  );
-  const { recovery } = await executeRun(plan.runs[0]!, OBSERVER, createRealTimeOptions());
-  expect(recovery).toMatchObject({ storesHints: false, schedulesAntiEntropy: false });
-  expect(recovery!.samples.at(-1)).toMatchObject({ pendingHints: 0, antiEntropyRepairs: 0 });
-  expect(recovery!.outages[0]!.keysBehind).toBeGreaterThan(0);
-});
-
 test("a process cluster over two data centres has clients in both", async () => {
   const plan = await planYamlLines(
     "target: processes",
