@@ -1,51 +1,20 @@
 // A read-only web page that shows a running experiment, accessible only from this machine.
 
 import fs from "node:fs";
-import { createServer, type Server } from "node:http";
-import type { AddressInfo } from "node:net";
+import { type LoopbackServer, serveOnLoopback } from "../../cluster/server/routes.ts";
 import type { Row } from "../../reports/model/result.ts";
 import type { RunProgress } from "../measure/progress.ts";
 import type { PlannedRun } from "../plan/planned-run.ts";
 import type { TrialExecutor } from "../run/execute-run.ts";
 import { planEvenRing } from "../stores/measured-cluster.ts";
 
-const HOST = "127.0.0.1";
-const POLICY = "default-src 'self' 'unsafe-inline'";
-
-export interface LivePage {
-  /** Address of the page, http://... */
-  readonly url: string;
-  close(): void;
-}
-
 /** Listens on a free port. */
-export async function openLivePage(state: LiveExperiment): Promise<LivePage> {
+export function openLivePage(state: LiveExperiment): Promise<LoopbackServer> {
   const page = fs.readFileSync(new URL("./live-page.html", import.meta.url));
-  const routes: Readonly<Record<string, () => readonly [string, string | Uint8Array]>> = {
+  return serveOnLoopback({
     "/": () => ["text/html; charset=utf-8", page],
     "/state.json": () => ["application/json", JSON.stringify(state)],
-  };
-  const server: Server = createServer((request, response) => {
-    const route = routes[request.url ?? ""];
-    const isFound = route !== undefined && request.method === "GET";
-    const [type, body] = isFound ? route() : ["text/plain", "not found\n"];
-    const headers = { "cache-control": "no-store", "content-security-policy": POLICY };
-    response.writeHead(isFound ? 200 : 404, { "content-type": type, ...headers });
-    response.end(body);
   });
-  await new Promise<void>((resolve, reject) => {
-    server.once("error", reject);
-    server.listen(0, HOST, resolve);
-  });
-  const { port } = server.address() as AddressInfo;
-  return {
-    url: `http://${HOST}:${port}/`,
-    close: () => {
-      server.close();
-      // Open browser connections must not keep the process alive.
-      server.closeAllConnections();
-    },
-  };
 }
 
 /** Maximum number of throughput samples kept per run, one for every 100 ms. */

@@ -12,6 +12,7 @@ import { ClusterError } from "../../cluster/errors.ts";
 import type { KeyspaceSettings } from "../../cluster/keyspace.ts";
 import type { AutoscaleSettings, Wish } from "../../cluster/ownership/autoscale-settings.ts";
 import type { RingNode } from "../../cluster/ring/ring.ts";
+import type { NodeConfig } from "../../cluster/server/node-config.ts";
 import { AdminClient } from "../../cluster/transport/grpc/admin-client.ts";
 import { listRocksdbFiles } from "../../engines/drivers/rocksdb-files.ts";
 import type { EngineOptions } from "../../engines/engine.ts";
@@ -181,7 +182,7 @@ export function writeNodes(dir: string, nodes: readonly NodeEntry[]): void {
 }
 
 /** Fields of a generated node.yaml. All are optional, because the user may have edited the file. */
-interface NodeSettings {
+interface NodeSettings extends Pick<NodeConfig, "tls" | "tokens"> {
   readonly id?: string;
   readonly listen?: string;
   readonly advertise?: string;
@@ -190,6 +191,7 @@ interface NodeSettings {
   readonly cluster?: string;
   readonly seeds?: readonly string[];
   readonly nodes?: unknown;
+  readonly keyspaces?: readonly KeyspaceSettings[];
   readonly http?: string;
   readonly readiness?: string;
   readonly wanMs?: number;

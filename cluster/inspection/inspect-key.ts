@@ -17,6 +17,7 @@ import {
   type ConnectOptions,
   fetchClusterLayout,
 } from "../transport/grpc/connect.ts";
+import { OWN_CONNECTION } from "../transport/grpc/dial.ts";
 import { type CopyRound, compareCopies, type MissingCopy } from "./compare-copies.ts";
 import type { KeyCopy, KeyCopyRequest } from "./key-copy.ts";
 import type { KeyReport } from "./key-report.ts";
@@ -104,7 +105,7 @@ async function queryNode(
 ): Promise<KeyCopy | MissingCopy> {
   const address = addresses.get(node);
   if (address === undefined) return { state: "unreachable", reason: "its address is unknown" };
-  const admin = new AdminClient(address, () => clock.wallMs(), credentials, token);
+  const admin = new AdminClient(address, () => clock.wallMs(), credentials, token, OWN_CONNECTION);
   let hasStarted = false;
   try {
     const copy = await admin.inspectKey(request, TIMEOUT_MS).catch(async (error) => {

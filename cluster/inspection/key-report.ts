@@ -57,7 +57,7 @@ export interface KeyReport extends Pick<Keyspace, "conflicts" | "quorum"> {
   readonly standIns: readonly ReplicaReport[];
   /** The nodes whose copy is unknown, whether they are replicas or not. */
   readonly notCompared: readonly string[];
-  /** Whether the key was written during the inspection. */
+  /** Whether a new write appeared between the rounds of queries. */
   readonly isChanging: boolean;
   /** Sentences that explain the report. */
   readonly notes: readonly string[];
@@ -71,6 +71,14 @@ const STATE_PHRASES: Readonly<Record<Exclude<ReplicaState, "current">, string>> 
   unreachable: "is unreachable",
   unsupported: "runs an older release, which cannot report its versions",
 };
+
+/** The column titles for the `clock` of a replica, and for that of a version. */
+export const CLOCK_TITLES = {
+  dvv: ["clock", "version"],
+  "vector-clock": ["clock", "version"],
+  lww: ["timestamp", "version"],
+  linearizable: ["promised", "accepted"],
+} as const;
 
 export function formatRole({ role, standsInFor }: ReplicaReport): string {
   return standsInFor.length === 0 ? role : `${role} for ${standsInFor.join(", ")}`;

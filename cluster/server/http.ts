@@ -1,29 +1,28 @@
-// The read-only HTTP server of a node: /metrics for Prometheus, and a page that shows /status.json.
+// The read-only HTTP server of a node: /metrics for Prometheus, /status.json, and the page.
 // On addresses that other machines can reach, it requires a client certificate.
 
-import { createServer, type RequestListener, type Server, type ServerResponse } from "node:http";
+import { createServer, type Server } from "node:http";
 import https from "node:https";
-import { fileURLToPath } from "node:url";
 import { Counter, collectDefaultMetrics, Gauge, Registry } from "@prometheus-io/client";
-import type { FileSystem } from "../../engines/storage/filesystem.ts";
 import type { ClusterNode } from "../node.ts";
-import type { Ring } from "../ring/ring.ts";
+import type { Ownership } from "../ownership/ownership.ts";
 import type { Identity } from "../transport/grpc/access.ts";
 import type { StatusResponse } from "../transport/grpc/admin-service.ts";
 import { listenHttp } from "./readiness.ts";
+import { createRouteListener, REQUEST_TIMEOUT_MS, type Routes } from "./routes.ts";
 import { isLoopback } from "./security.ts";
 
-/** Slow requests are aborted after this time. */
-const REQUEST_TIMEOUT_MS = 5000;
-
-interface HttpDeps {
-  readonly files: FileSystem;
-  readonly metrics: Registry;
+/** What a node gives to its page, which bench/ renders. */
+export interface NodePageSource {
+  readonly address: string;
   readonly status: () => Promise<StatusResponse>;
-  readonly ring: () => Ring;
+  readonly ownership: () => Ownership;
 }
 
-type ResponseContent = readonly [type: string, body: string | Uint8Array];
+interface HttpDeps extends NodePageSource {
+  readonly metrics: Registry;
+  readonly page: Routes | undefined;
+}
 
 /** Starts the server. Throws ClusterError CLUSTER_SETTINGS if it cannot listen on the address. */
 export async function serveHttp(
@@ -31,27 +30,14 @@ export async function serveHttp(
   deps: HttpDeps,
   identity: Identity | undefined,
 ): Promise<Server> {
-  const routes: Readonly<Record<string, () => Promise<ResponseContent>>> = {
-    "/": async () => ["text/html; charset=utf-8", readAsset(deps.files, "./status-page.html")],
+  const listener = createRouteListener({
+    ...deps.page,
     "/status.json": async () => [
       "application/json",
       JSON.stringify(await createStatusDocument(deps)),
     ],
     "/metrics": async () => [deps.metrics.contentType, await deps.metrics.metrics()],
-  };
-  const listener: RequestListener = (request, response) => {
-    const route = routes[(request.url ?? "").split("?")[0]!];
-    if (request.method !== "GET")
-      sendResponse(response, 405, ["text/plain", "method not allowed; use GET\n"]);
-    else if (route === undefined)
-      sendResponse(response, 404, ["text/plain", "not found; use / or /metrics\n"]);
-    else {
-      route().then(
-        (content) => sendResponse(response, 200, content),
-        (error: Error) => sendResponse(response, 503, ["text/plain", `${error.message}\n`]),
-      );
-    }
-  };
+  });
   const limits = { requestTimeout: REQUEST_TIMEOUT_MS };
   const server =
     identity === undefined || isLoopback(address)
@@ -61,26 +47,12 @@ export async function serveHttp(
   return server;
 }
 
-function sendResponse(response: ServerResponse, code: number, [type, body]: ResponseContent): void {
-  response.writeHead(code, {
-    "content-type": type,
-    "cache-control": "no-store",
-    "content-security-policy": "default-src 'self' 'unsafe-inline'",
-    "x-content-type-options": "nosniff",
-  });
-  response.end(body);
-}
-
-function readAsset(files: FileSystem, name: string): Uint8Array {
-  return files.readFileSync(fileURLToPath(new URL(name, import.meta.url)));
-}
-
 /**
  * Returns the node's status plus the ring's ranges with their owners. `until` is the end of a
  * range, as a fraction of the ring.
  */
-async function createStatusDocument({ status, ring }: HttpDeps) {
-  const { nodes, tokens, owners } = ring();
+async function createStatusDocument({ status, ownership }: HttpDeps) {
+  const { nodes, tokens, owners } = ownership().ring;
   const ranges = [...tokens].map((token, vnode) => {
     return { until: token / 2 ** 32, node: nodes[owners[vnode]!]!.id };
   });
@@ -112,6 +84,16 @@ const COUNTERS: readonly (readonly [string, string, MetricReader])[] = [
     "Hints refused because a limit was reached.",
     (node) => node.stats().hints.refused,
   ],
+  [
+    "client_requests_total",
+    "Requests received from clients.",
+    (node) => node.getActivity()?.clientRequests ?? 0,
+  ],
+  [
+    "anti_entropy_repairs_total",
+    "Keys of this node that anti-entropy, a rebuild or a ring change has changed.",
+    (node) => node.getActivity()?.antiEntropyRepairs ?? 0,
+  ],
 ];
 
 const GAUGES: readonly (readonly [string, string, MetricReader])[] = [
@@ -128,6 +110,11 @@ const GAUGES: readonly (readonly [string, string, MetricReader])[] = [
   ],
   ["ring_epoch", "Epoch of the ring that this node uses.", (node) => node.epoch],
   ["members_up", "Ring members that this node considers to be up.", countMembersUp],
+  [
+    "anti_entropy_comparisons_due",
+    "Comparisons of a partition with another replica that run or are due.",
+    (node) => node.getActivity()?.dueComparisons ?? 0,
+  ],
 ];
 
 function countMembersUp(node: ClusterNode): number {
@@ -164,5 +151,30 @@ export function createNodeMetrics(
       },
     });
   }
+  registerTargetMetrics(node, registry);
   return registry;
+}
+
+/** Registers the metrics that have one series for each member, with the label `target`. */
+function registerTargetMetrics(node: ClusterNode, registry: Registry): void {
+  const shared = { labelNames: ["target"], registers: [registry] };
+  const listMembers = () => node.getActivity()?.members ?? [];
+  new Gauge({
+    ...shared,
+    name: "ringbench_target_hints_pending",
+    help: "Hints waiting to be delivered to the target.",
+    collect() {
+      this.reset();
+      for (const { id, pendingHints } of listMembers()) this.set({ target: id }, pendingHints);
+    },
+  });
+  new Counter({
+    ...shared,
+    name: "ringbench_read_repairs_total",
+    help: "Keys that reads have repaired on the target. Its total is the sum over all nodes.",
+    collect() {
+      this.reset();
+      for (const { id, readRepairs } of listMembers()) this.inc({ target: id }, readRepairs);
+    },
+  });
 }

@@ -34,8 +34,10 @@ import { UnaryNetwork } from "../transport/grpc/unary-network.ts";
 import type { Turns } from "../transport/local.ts";
 import { findNodeCentre, WanNetwork } from "../transport/wan.ts";
 import { NODE_NAME } from "../wire/bytes.ts";
+import type { NodePageSource } from "./http.ts";
 import { getAdvertisedAddress, isWildcardAddress, type NodeConfig } from "./node-config.ts";
 import { getRingReadiness, type Readiness, serveReadiness } from "./readiness.ts";
+import type { Routes } from "./routes.ts";
 import { loadSecurity, type Security } from "./security.ts";
 
 const SEED_RETRY_MS = 500;
@@ -60,6 +62,8 @@ interface NodeProcessOptions {
   readonly signal?: AbortSignal;
   /** Called when a client requests that the process stop. */
   readonly onDrain: () => void;
+  /** Creates the page of the `http` setting. Without it, only data is served. */
+  readonly createPage?: (source: NodePageSource) => Promise<Routes>;
 }
 
 export class NodeProcess {
@@ -210,9 +214,10 @@ export class NodeProcess {
       // HTTP.
       const { createNodeMetrics, serveHttp } = await import("./http.ts");
       const metrics = createNodeMetrics(node, { cluster, node: id });
-      const sources = { files: runtime.files, metrics, status: () => getNodeStatus(admin) };
-      const ring = (): Ring => node.ownership.ring;
-      this.#http = await serveHttp(config.http, { ...sources, ring }, this.#security.identity);
+      const status = () => getNodeStatus(admin);
+      const source = { address: this.address, status, ownership: () => node.ownership };
+      const deps = { ...source, metrics, page: await this.#parts.createPage?.(source) };
+      this.#http = await serveHttp(config.http, deps, this.#security.identity);
     }
     this.#server.isServing = true;
     if (this.#getReadiness() === "outside") {

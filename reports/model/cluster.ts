@@ -21,6 +21,8 @@ export const addedNodeSchema = startedNodeSchema.partial({ pid: true });
 export const clusterUpSchema = z.object({
   dir: z.string(),
   nodes: z.array(startedNodeSchema).readonly(),
+  /** The address of the cluster's page; absent with `--no-page`. */
+  page: z.string().optional(),
 });
 
 const memberListSchema = z

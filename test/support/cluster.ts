@@ -17,6 +17,8 @@ export interface ProcessCluster {
   readonly exit: Exit | undefined;
   readonly err: string;
   readonly nodes: readonly StartedNode[];
+  /** The address of the cluster's page. */
+  readonly page: string | undefined;
   /** The value of RINGBENCH_CLUSTER that the command prints for clients. */
   readonly address: string;
   /** Resolves when the `cluster up` command, which supervises the nodes, exits. */
@@ -63,6 +65,7 @@ export async function clusterUpUnreserved(dir: string, ...args: string[]): Promi
     err,
     ended,
     nodes: out === "" ? [] : JSON.parse(out).nodes,
+    page: out === "" ? undefined : JSON.parse(out).page,
     address: /^export RINGBENCH_CLUSTER=(\S+)$/m.exec(err)?.[1] ?? "",
   };
 }

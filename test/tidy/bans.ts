@@ -93,6 +93,10 @@ const PAUSED_ENGINE: Exemption = {
   path: "scripts/explain-selftest/paused-engine.ts",
   reason: "plants real pauses of a known length",
 };
+const CLUSTER_PAGE_SCRIPT: Exemption = {
+  path: "reports/page/client/cluster.ts",
+  reason: "polls its server from a browser, and says when it last responded",
+};
 const SCRIPTS: Exemption = {
   path: "scripts/",
   reason: "the build and the CI run on the real machine",
@@ -110,6 +114,7 @@ export const BANS: readonly Ban[] = [
     instead: "take the clock as a parameter (the real one is in engines/storage/machine.ts)",
     exemptions: [
       { path: "engines/storage/machine.ts", reason: "implements the only real clock" },
+      CLUSTER_PAGE_SCRIPT,
       PAUSED_ENGINE,
       PAUSE_PROBES,
       GUARD,
@@ -149,6 +154,7 @@ export const BANS: readonly Ban[] = [
       "bench/measure/timer.ts); in tests, wait for an event",
     exemptions: [
       { path: "bench/measure/timer.ts", reason: "implements the only real timer" },
+      CLUSTER_PAGE_SCRIPT,
       PAUSED_ENGINE,
       PAUSE_PROBES,
       { path: "bench/system/reaper-main.ts", reason: "waits for killed processes to end" },
@@ -296,7 +302,8 @@ export const BANS: readonly Ban[] = [
       },
       { path: "test/bench/stores/served/local-etcd.test.ts", reason: "writes to the etcd servers" },
       { path: "bench/faults/", reason: "implements faulty links and misbehaving clients" },
-      { path: "bench/live/live-page.ts", reason: "serves the live page of an experiment" },
+      { path: "cluster/server/routes.ts", reason: "serves the pages of clusters and experiments" },
+      CLUSTER_PAGE_SCRIPT,
       { path: "test/bench/live/", reason: "fetches the live page" },
       { path: "cluster/server/http.ts", reason: "serves the metrics and status page of a node" },
       { path: "cluster/server/readiness.ts", reason: "answers the readiness probes of a node" },

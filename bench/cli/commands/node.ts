@@ -111,6 +111,11 @@ async function runNode(
     warn: (text) => context.warn(text),
     onFailure: fail,
     onDrain: () => ended.resolve(Exit.ok),
+    createPage: async (source) => {
+      // The module is loaded late, because most nodes serve no page.
+      const { createNodePage } = await import("../../live/cluster/node-page.ts");
+      return createNodePage(context, config, source);
+    },
   });
   const running = await starting.catch((error: unknown) => {
     interrupt.close();

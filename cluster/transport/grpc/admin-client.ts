@@ -2,6 +2,7 @@
 
 import {
   type ChannelCredentials,
+  type ChannelOptions,
   Client,
   credentials as grpcCredentials,
   Metadata,
@@ -43,6 +44,7 @@ export class AdminClient {
     wallMs: () => number,
     credentials: ChannelCredentials = grpcCredentials.createInsecure(),
     token?: string,
+    options: ChannelOptions = {},
   ) {
     const { cluster, address } = splitAddress(target);
     if (cluster !== "") this.#metadata.set(CLUSTER_KEY, cluster);
@@ -51,7 +53,7 @@ export class AdminClient {
     }
     this.#address = address;
     this.#wallMs = wallMs;
-    this.#client = new Client(address, credentials, CHANNEL_OPTIONS);
+    this.#client = new Client(address, credentials, { ...CHANNEL_OPTIONS, ...options });
   }
 
   /** @param timeoutMs the time limit of the call; the default is 30 s */

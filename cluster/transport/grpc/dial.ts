@@ -45,6 +45,9 @@ export const CHANNEL_OPTIONS = {
   },
 } as const;
 
+/** Channels to one address otherwise share a connection, and so its reconnect backoff. */
+export const OWN_CONNECTION = { "grpc.use_local_subchannel_pool": 1 } as const;
+
 /** Metadata that identifies the caller when certificates are not used. */
 export type Secrets = Readonly<Record<string, string>>;
 
@@ -71,7 +74,7 @@ export function createDialler(credentials: ChannelCredentials, secrets: Secrets 
     const client = new Client(address, credentials, {
       ...CHANNEL_OPTIONS,
       // The stream gets its own connection, which ends with it.
-      "grpc.use_local_subchannel_pool": 1,
+      ...OWN_CONNECTION,
     });
     const { path, requestSerialize, responseDeserialize } = PEER_SERVICE.Link;
     const stream = client.makeBidiStreamRequest(

@@ -1,8 +1,9 @@
 // Tests the live page of a running experiment, through its JSON endpoint and in a browser.
 
 import { afterEach, expect, test } from "vitest";
-import { LiveExperiment, type LivePage, openLivePage } from "../../../bench/live/live-page.ts";
+import { LiveExperiment, openLivePage } from "../../../bench/live/live-page.ts";
 import { awaitSingleRow, type ExecuteRun } from "../../../bench/run/execute-run.ts";
+import type { LoopbackServer } from "../../../cluster/server/routes.ts";
 import { makeRow } from "../../reports/fixture.ts";
 import { findChromium, openChromium } from "../../reports/page/browser.ts";
 import { createClusterSpec, createTestRun } from "../run/runs.ts";
@@ -11,7 +12,7 @@ const executable = findChromium();
 const ROW = makeRow();
 const SILENT_PROGRESS = { begin() {}, update() {}, end() {}, leftOut() {} };
 
-let page: LivePage | undefined;
+let page: LoopbackServer | undefined;
 afterEach(() => {
   page?.close();
   page = undefined;
@@ -51,7 +52,7 @@ test("state.json has the current run, its progress and the finished rows", async
   const { ring } = liveState.current![0] as { ring: { node: string }[] };
   expect(new Set(ring.map(({ node }) => node))).toEqual(new Set(["n1", "n2", "n3"]));
   expect((await fetch(`${url}package.json`)).status).toBe(404);
-  expect((await fetch(url, { method: "POST" })).status).toBe(404);
+  expect((await fetch(url, { method: "POST" })).status).toBe(405);
 });
 
 test.skipIf(executable === undefined)(

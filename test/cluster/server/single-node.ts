@@ -1,5 +1,6 @@
 // Starts a single-node cluster inside the test process.
 
+import { createNodePage } from "../../../bench/live/cluster/node-page.ts";
 import { systemTimer } from "../../../bench/measure/timer.ts";
 import { createRuntimeWithoutNetwork } from "../../../bench/stores/real-runtime.ts";
 import { parseNodeConfig } from "../../../cluster/server/node-config.ts";
@@ -43,6 +44,7 @@ export async function startSingleNode(
     onEvent: () => {},
     warn,
     onDrain: () => {},
+    createPage: async (source) => createNodePage(SYSTEM_TIME, config, source),
     ...(signal && { signal }),
     onFailure: (error) => {
       throw error;

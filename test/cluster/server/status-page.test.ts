@@ -4,7 +4,8 @@ import { spawn } from "node:child_process";
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
+import { renderClusterDocument } from "../../../bench/live/cluster/document.ts";
 import type { NodeProcess } from "../../../cluster/server/node-process.ts";
 import { connect } from "../../../cluster/transport/grpc/connect.ts";
 import { findChromium, openChromium } from "../../reports/page/browser.ts";
@@ -42,7 +43,34 @@ describe("over HTTP", () => {
     expect(response.headers.get("content-type")).toContain("text/plain");
     expect(text).toMatch(/^ringbench_requests_total\{.*node="n1".*\} [1-9]/m);
     expect(text).toMatch(/^ringbench_members_up\{.*\} 1$/m);
+    expect(text).toMatch(/^ringbench_client_requests_total\{.*\} [1-9]/m);
+    expect(text).toMatch(/^ringbench_target_hints_pending\{.*target="n1".*\} 0$/m);
+    expect(text).toMatch(/^ringbench_read_repairs_total\{.*target="n1".*\} 0$/m);
     expect(text).toMatch(/^process_cpu_seconds_total/m);
+  });
+
+  test("/status.json has the node's status and the ranges of the ring", async () => {
+    const status = await (await fetch(`${url}/status.json`)).json();
+    const ring = expect.arrayContaining([{ until: expect.any(Number), node: "n1" }]);
+    expect(status).toMatchObject({ node: "n1", pendingHints: 0, ring });
+  });
+
+  test("with tokens, a lookup needs the visitor's token, and not the process's", async () => {
+    const [token, tokens] = ["a-token-of-a-reader", path.join(dir, "tokens")];
+    fs.writeFileSync(tokens, `${token} read\na-token-of-an-admin admin\n`);
+    const http = `127.0.0.1:${await reservePort()}`;
+    const guarded = await startSingleNode(path.join(dir, "guarded"), { http, tokens });
+    const lookUp = async (headers: Record<string, string>) =>
+      (await fetch(`http://${http}/key.json?key=k`, { headers })).text();
+    vi.stubEnv("RINGBENCH_TOKEN", token);
+    try {
+      expect(await lookUp({})).toContain("enter a token");
+      expect(await lookUp({ authorization: "Bearer wrong" })).toContain("refuse this token");
+      expect(await lookUp({ authorization: `Bearer ${token}` })).toContain("No node has the key");
+    } finally {
+      vi.unstubAllEnvs();
+      await guarded.stop();
+    }
   });
 
   test("the server is read-only, and serves no files from disk", async () => {
@@ -78,7 +106,7 @@ test("the page is served when the program's path contains a space", async () => 
     const response = await fetch(`http://${http}/`);
     expect({ status: response.status, text: await response.text() }).toEqual({
       status: 200,
-      text: fs.readFileSync("cluster/server/status-page.html", "utf8"),
+      text: renderClusterDocument(false),
     });
   } finally {
     child.kill("SIGTERM");
@@ -94,14 +122,17 @@ describe.skipIf(!executable)("in Chromium (skipped where it is not installed)", 
       const page = await browser.context.newPage();
       const pageErrors: string[] = [];
       page.on("pageerror", (error) => pageErrors.push(error.message));
-      await page.goto(url);
-      const members = page.locator("#members tr");
+      await page.goto(`${url}/?key=k`);
+      const members = page.locator("#nodes tbody tr");
       await expect.poll(() => members.count()).toBe(1);
       expect(await members.first().textContent()).toContain("up");
       expect(await page.locator("#ring path").count()).toBeGreaterThan(1);
-      expect(await page.locator("#details").textContent()).toContain(
-        "0 pending delivery to other nodes",
-      );
+      expect(await page.locator("#pending-hints").textContent()).toBe("0");
+      const readReplicas = () => page.locator("#replicas").textContent();
+      await expect.poll(readReplicas).toContain("1 of 1 replicas is current");
+      expect(await page.locator("#mark circle").count()).toBe(1);
+      await page.fill("#key", "<b>absent</b>");
+      await expect.poll(readReplicas).toContain("<b>absent</b> is at");
       await browser.context.setOffline(true);
       await expect.poll(() => page.locator("#note").textContent()).toContain("is not responding");
       expect(pageErrors).toEqual([]);

@@ -28,12 +28,16 @@ const PREDECESSOR_NAME = "replaces";
 /** Returns the nodes that are in the ring or are joining it; all nodes before the first start. */
 export function listFolderMembers(dir: string): ReturnType<typeof readNodeList> {
   const nodes = readNodeList(dir);
-  const [newest] = nodes
-    .flatMap(({ id }) => readOwnership(dir, id) ?? [])
-    .sort((a, b) => b.epoch - a.epoch);
+  const newest = readNewestOwnership(dir);
   if (newest === undefined) return nodes;
   const members = listChangeMembers(newest);
   return nodes.filter(({ id }) => members.includes(id));
+}
+
+/** Returns undefined before the first start. */
+export function readNewestOwnership(dir: string): Ownership | undefined {
+  const known = readNodeList(dir).flatMap(({ id }) => readOwnership(dir, id) ?? []);
+  return known.sort((a, b) => b.epoch - a.epoch)[0];
 }
 
 function readOwnership(dir: string, id: string): Ownership | undefined {

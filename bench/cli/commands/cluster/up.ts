@@ -5,6 +5,7 @@ import path from "node:path";
 import { Command } from "commander";
 import type { ConflictMode } from "../../../../cluster/keyspace.ts";
 import { checkNodeEngine } from "../../../../cluster/node-engine.ts";
+import type { LoopbackServer } from "../../../../cluster/server/routes.ts";
 import { WAN_MS_MAX } from "../../../../cluster/transport/wan.ts";
 import { DURABILITIES } from "../../../../engines/engine.ts";
 import { loadEngine } from "../../../../engines/registry.ts";
@@ -82,6 +83,7 @@ interface UpFlags {
   readonly nodeRequests: string;
   readonly replicaCalls: string;
   readonly delayMs: string;
+  readonly page: boolean;
   readonly json?: true;
 }
 
@@ -120,9 +122,10 @@ export function createClusterUpCommand(context: CliContext, done: (exit: Exit) =
       "port of the first node; later nodes count up (default: " +
         `${DEFAULT_PORT}, or the next free ports)`,
     )
+    .option("--no-page", "do not serve the page that shows the cluster in a browser")
     .option(
       "--json",
-      "print one line once all nodes are up: {dir, nodes: [{id, address, pid, dc, cluster}]}",
+      "print one line once all nodes are up: {dir, nodes: [{id, address, pid, dc, cluster}], page}",
     )
     .addHelpText("after", EXAMPLE)
     .action(async (flags: UpFlags) => done(await runCluster(context, flags)));
@@ -233,6 +236,7 @@ async function serve(
   const interrupt = new Interrupt({ warn, clock: context.clock });
   const sleep = createSleepFunction(context);
   const delayProxies = await openDelayProxies(dir, { ...context, random: new Random(1) });
+  let page: LoopbackServer | undefined;
   try {
     const started = await Promise.all(
       ids.map((id) => {
@@ -242,9 +246,14 @@ async function serve(
     );
     shouldClearFolder = false;
     lock.release();
-    await waitUntilConnected(context, flags, started, interrupt.signal);
+    // The module is loaded late, because the other subcommands do not need it.
+    if (flags.page) page = await (await import("./page.ts")).openClusterPage(context, dir);
+    if (await waitUntilConnected(context, dir, started, interrupt.signal)) {
+      printStartedNodes(context, flags, started, page?.url);
+    }
     await watchNodes(context, dir, ids, interrupt.signal);
   } finally {
+    page?.close();
     await stopAll(dir, sleep);
     // A cluster that never served has no data, and its settings could make the next start fail too.
     if (shouldClearFolder) {
@@ -293,16 +302,15 @@ export function createSleepFunction({ timer }: CliContext): (ms: number) => Prom
 }
 
 /**
- * Waits until all nodes can reach each other, reporting those that cannot yet, and then announces
- * that the cluster is up.
+ * Waits until all nodes can reach each other, reporting those that cannot yet. Returns false if the
+ * cluster is stopped first.
  */
 async function waitUntilConnected(
   context: CliContext,
-  flags: UpFlags,
+  dir: string,
   started: readonly StartedNode[],
   signal: AbortSignal,
-): Promise<void> {
-  const { dir } = flags;
+): Promise<boolean> {
   const hasExited = (id: string): boolean => findNodePid(dir, id) === undefined;
   for (;;) {
     const disconnected = await waitForClusterReady(
@@ -312,11 +320,10 @@ async function waitUntilConnected(
       signal,
       readWanMs(dir),
     );
-    if (signal.aborted || isStopped(dir)) return;
-    if (disconnected.length === 0) break;
+    if (signal.aborted || isStopped(dir)) return false;
+    if (disconnected.length === 0) return true;
     context.warn(`${disconnected.join(", ")}: see ${dir}/ID/log`);
   }
-  printStartedNodes(context, flags, started);
 }
 
 /**
@@ -327,11 +334,12 @@ function printStartedNodes(
   context: CliContext,
   { dir, json }: UpFlags,
   nodes: readonly StartedNode[],
+  page: string | undefined,
 ) {
   const line = formatExportLine(dir);
   if (json) {
     context.stderr.write(line);
-    const document: ClusterUpDocument = { dir, nodes };
+    const document: ClusterUpDocument = { dir, nodes, ...(page && { page }) };
     context.out(`${JSON.stringify(document)}\n`);
     return;
   }
@@ -340,6 +348,7 @@ function printStartedNodes(
   context.out(
     `${lines.join("")}${which} nodes are serving. Press Ctrl-C to stop them; their data is kept.\n`,
   );
+  if (page !== undefined) context.out(`Watch the cluster at ${page}\n`);
   context.out(`For clients in another shell:\n${line}`);
 }
 

@@ -1,0 +1,118 @@
+// The page of `cluster up`. It asks every node, and reads the ring from the cluster's folder, so it
+// depends on no single node.
+
+import { ClusterError } from "../../../../cluster/errors.ts";
+import { listRingNodes, type Ownership } from "../../../../cluster/ownership/ownership.ts";
+import { type LoopbackServer, serveOnLoopback } from "../../../../cluster/server/routes.ts";
+import { findClusterAccess } from "../../../live/cluster/key.ts";
+import { NodeProbe } from "../../../live/cluster/node-probe.ts";
+import { createPageRoutes } from "../../../live/cluster/page.ts";
+import type { ClusterSample, NodeReport } from "../../../live/cluster/view.ts";
+import { TOKEN_VARIABLE } from "../../../spec/address-fields.ts";
+import { findNodePid, readNodeList, readSharedSettings } from "../../../stores/process-cluster.ts";
+import type { CliContext } from "../../context.ts";
+import { readNewestOwnership } from "./folder.ts";
+import { sleepOrAbort } from "./watch-nodes.ts";
+
+/** A slower node does not delay the page: its reply appears in the next sample. */
+const REPLY_WAIT_MS = 400;
+
+/**
+ * Listens on a port that the system chooses, so call it once the nodes have bound theirs; nodes
+ * that are added later skip ports in use. Warns and returns undefined if it cannot listen.
+ */
+export async function openClusterPage(
+  context: CliContext,
+  dir: string,
+): Promise<LoopbackServer | undefined> {
+  const settings = readSharedSettings(dir);
+  const sampler = new FolderSampler(context, dir, settings.keyspaces ?? []);
+  const routes = createPageRoutes(context, findClusterAccess(settings), () => sampler.sample());
+  try {
+    const server = await serveOnLoopback(routes);
+    const close = (): void => {
+      server.close();
+      sampler.close();
+    };
+    return { url: server.url, close };
+  } catch (error) {
+    context.warn(`the cluster runs without its page: ${(error as Error).message}`);
+    return undefined;
+  }
+}
+
+class FolderSampler {
+  readonly #context: CliContext;
+  readonly #dir: string;
+  readonly #keyspaces: ClusterSample["keyspaces"];
+  readonly #probes = new Map<string, { readonly address: string; readonly probe: NodeProbe }>();
+  #ownership: Ownership | undefined;
+
+  constructor(context: CliContext, dir: string, keyspaces: ClusterSample["keyspaces"]) {
+    this.#context = context;
+    this.#dir = dir;
+    this.#keyspaces = keyspaces;
+  }
+
+  async sample(): Promise<ClusterSample> {
+    // The files are read again only if the nodes report a newer epoch, or none at all.
+    const epochs = this.#listStatuses().map(({ epoch }) => epoch);
+    const isCurrent = epochs.length > 0 && Math.max(...epochs) <= this.#ownership!.epoch;
+    const ownership = (isCurrent ? undefined : readNewestOwnership(this.#dir)) ?? this.#ownership;
+    if (ownership === undefined) {
+      throw new ClusterError("CLUSTER_UNAVAILABLE", `no node in ${this.#dir} has a ring yet`);
+    }
+    this.#ownership = ownership;
+    this.#updateProbes(ownership);
+    const probes = [...this.#probes.values()].map(({ probe }) => probe);
+    const replied = new AbortController();
+    void Promise.all(probes.map((probe) => probe.refresh())).then(() => replied.abort());
+    await sleepOrAbort(this.#context, REPLY_WAIT_MS, replied.signal);
+    const reports = new Map([...this.#probes.keys()].map((id) => [id, this.#report(id)]));
+    const refusal = probes.map(({ result }) => result.error).find(isRefusal);
+    const problem =
+      refusal &&
+      `The status cannot be read (${refusal.message}). If the nodes have tokens, start ` +
+        `\`cluster up\` with a token of the role read in ${TOKEN_VARIABLE}.`;
+    return { ownership, keyspaces: this.#keyspaces, reports, problem };
+  }
+
+  close(): void {
+    for (const { probe } of this.#probes.values()) probe.close();
+  }
+
+  #listStatuses() {
+    return [...this.#probes.values()].flatMap(({ probe }) => probe.result.reply?.status ?? []);
+  }
+
+  /** A member that was started by hand is not in the folder, but the others know its address. */
+  #updateProbes(ownership: Ownership): void {
+    const members = listRingNodes(ownership);
+    const reported = this.#listStatuses().flatMap((each) => [...each.members, ...each.joining]);
+    const known = [...readNodeList(this.#dir), ...reported].filter(({ address }) => address !== "");
+    for (const id of new Set([...members, ...this.#probes.keys()])) {
+      const old = this.#probes.get(id);
+      const { address } = known.find((node) => node.id === id) ?? old ?? {};
+      if (members.includes(id) && address === old?.address) continue;
+      old?.probe.close();
+      this.#probes.delete(id);
+      if (!members.includes(id) || address === undefined) continue;
+      const target = `${ownership.cluster}@${address}`;
+      const probe = new NodeProbe(target, process.env[TOKEN_VARIABLE], this.#context.clock);
+      this.#probes.set(id, { address, probe });
+    }
+  }
+
+  #report(id: string): NodeReport {
+    const { address, probe } = this.#probes.get(id)!;
+    const { reply, error } = probe.result;
+    if (reply?.status.node === id) return { state: "up", address, reply };
+    const isLocal = readNodeList(this.#dir).some((node) => node.id === id);
+    if (isLocal && findNodePid(this.#dir, id) === undefined) return { state: "down", address };
+    return { state: error === undefined || isRefusal(error) ? "unknown" : "silent", address };
+  }
+}
+
+function isRefusal(error: ClusterError | undefined): boolean {
+  return error !== undefined && error.code !== "CLUSTER_UNAVAILABLE";
+}

@@ -1,0 +1,151 @@
+// The tables of the cluster's page: nodes, hints, repairs and the ring change.
+
+import { html, type Markup, renderNote } from "../../../reports/page/markup.ts";
+import { formatBytes, formatCount, formatNames } from "../../../reports/text/format.ts";
+import { findCentreSlot } from "./ring.ts";
+import { conjugate, listNodeIds } from "./summary.ts";
+import { type ClusterView, findMemberActivity, type NodeView, sumKnown } from "./view.ts";
+
+const STATE_NAMES = { up: "up", down: "down", silent: "not responding", unknown: "unknown" };
+
+/** A heading that begins with `#` belongs to a column of numbers. */
+export function renderTable(name: string, headings: readonly string[], rows: Markup[]): Markup {
+  const cells = headings.map((text) =>
+    text.startsWith("#") ? html`<th class="n">${text.slice(1)}</th>` : html`<th>${text}</th>`,
+  );
+  return html`<div class="scroll" tabindex="0" role="group" aria-label="${name}"><table>
+<thead><tr>${cells}</tr></thead><tbody>${rows}</tbody></table></div>`;
+}
+
+export function renderNodes(view: ClusterView): Markup {
+  const rows = view.nodes.map((node) => {
+    const { id, dc, rack, address, state, move, status, requestsPerSecond } = node;
+    const detections = view.statuses.flatMap((each) => findMemberActivity(each, id) ?? []);
+    const downMs = Math.max(...detections.map((each) => (each.isUp ? -1 : each.unchangedMs)));
+    const since = state !== "up" && downMs >= 0 ? `detected ${formatAge(downMs)} ago` : undefined;
+    const place = rack === id ? dc : `${dc}, ${rack}`;
+    return html`<tr data-node="${id}"><th>${id}</th>
+<td class="t"><span class="swatch c${findCentreSlot(view, dc)}"></span>${place}</td>
+<td class="t"><span class="state"><span class="dot ${state}"></span>${STATE_NAMES[state]}</span>
+${move && html`<span class="mark">${move}</span>`}<small>${since}</small></td>
+<td>${formatCount(requestsPerSecond)}</td><td>${formatBytes(status?.storedBytes)}</td>
+<td>${formatCount(status?.epoch)}</td><td class="t">${address}</td></tr>`;
+  });
+  const headings = ["node", "data centre", "state", "#requests/s", "#stored", "#epoch", "address"];
+  const failures = view.statuses.flatMap(({ node, compactionFailures }) =>
+    compactionFailures.map(
+      (why) => html`<p class="notice">Compactions fail on ${node}: ${why}</p>`,
+    ),
+  );
+  const note = noteNodes(view, isOlder, (ids) => {
+    const subject = conjugate(ids, "runs", "run");
+    return `${subject} an earlier release, which reports no requests, repairs or targets of hints.`;
+  });
+  return html`${renderTable("Nodes", headings, rows)}${failures}${note}`;
+}
+
+function formatAge(ms: number): string {
+  return ms < 120_000 ? `${Math.floor(ms / 1000)} s` : `${formatCount(ms / 60_000)} min`;
+}
+
+function isOlder({ status }: NodeView): boolean {
+  return status?.activity === null;
+}
+
+function noteNodes(
+  view: ClusterView,
+  test: (node: NodeView) => boolean,
+  describe: (ids: string[]) => string,
+): Markup | undefined {
+  const ids = listNodeIds(view, test);
+  return renderNote(ids.length > 0 ? describe(ids) : undefined);
+}
+
+export function renderHints(view: ClusterView): Markup {
+  const counts = view.statuses.flatMap(({ node: holder, activity, pendingHints }) => {
+    const unknown = { id: "unknown", pendingHints, deliveredHints: undefined };
+    return (activity?.members ?? [unknown]).map((member) => ({ holder, ...member }));
+  });
+  const used = counts.filter((each) => each.pendingHints > 0 || each.deliveredHints);
+  const rows = [...Map.groupBy(used, ({ id }) => id)].map(([target, group]) => {
+    const holders = group
+      .filter(({ pendingHints }) => pendingHints > 0)
+      .map(
+        ({ holder, pendingHints }) => html`<span>${holder}: ${formatCount(pendingHints)}</span>`,
+      );
+    const pending = sumKnown(group.map((each) => each.pendingHints));
+    const delivered = sumKnown(group.map((each) => each.deliveredHints));
+    return html`<tr data-node="${target}"><th>${target}</th>
+<td class="pending"><b>${formatCount(pending)}</b></td><td>${formatCount(delivered)}</td>
+<td class="t list">${holders}</td></tr>`;
+  });
+  const table = renderTable("Hints", ["target", "#pending", "#delivered", "held by"], rows);
+  const isComplete = view.statuses.length === view.nodes.length;
+  const holders = isComplete ? "any node" : formatNames(view.statuses.map(({ node }) => node));
+  const empty = view.statuses.length > 0 ? html`<p>No hints are pending on ${holders}.</p>` : "";
+  const unknown = noteNodes(
+    view,
+    ({ status }) => status === undefined,
+    (ids) => `The hints that ${conjugate(ids, "holds", "hold")} for other nodes are unknown.`,
+  );
+  const off = noteNodes(
+    view,
+    ({ status }) => status?.activity?.storesHints === false,
+    (ids) => `Hints are switched off on ${formatNames(ids)}.`,
+  );
+  return html`${rows.length > 0 ? table : empty}${unknown}${off}`;
+}
+
+export function renderRepairs(view: ClusterView): Markup {
+  const rows = view.nodes.map((node) => {
+    const { id, status } = node;
+    const counts = view.statuses.map((each) => findMemberActivity(each, id)?.readRepairs);
+    const byReads = status?.activity ? sumKnown(counts) : undefined;
+    return html`<tr data-node="${id}"><th>${id}</th><td>${formatCount(byReads)}</td>
+<td>${formatCount(status?.activity?.antiEntropyRepairs)}</td>
+<td class="t list">${listWork(node).map((text) => html`<span>${text}</span>`)}</td></tr>`;
+  });
+  const headings = ["node", "#by reads", "#by anti-entropy", "current work"];
+  const off = noteNodes(
+    view,
+    ({ status }) => status?.activity?.schedulesAntiEntropy === false,
+    (ids) => `Automatic anti-entropy is switched off on ${formatNames(ids)}.`,
+  );
+  const note = "The responding nodes have counted these repaired keys since they started.";
+  return html`${renderChange(view)}${renderTable("Repairs", headings, rows)}
+${renderNote(note)}${off}`;
+}
+
+function listWork({ status }: NodeView): (Markup | string)[] {
+  if (status === undefined) return ["unknown"];
+  const {
+    dueComparisons = 0,
+    incomingPartitions = 0,
+    copiedPartitions = 0,
+  } = status.activity ?? {};
+  const copying = html`<progress value="${copiedPartitions}" max="${incomingPartitions}"
+ aria-label="Copied partitions"></progress>
+${copiedPartitions} of ${incomingPartitions} partitions copied`;
+  const work = [
+    ...(incomingPartitions > 0 ? [copying] : []),
+    ...status.lacking.map((keyspace) => `rebuilding "${keyspace}"`),
+    ...(dueComparisons > 0 ? [`comparisons to do: ${formatCount(dueComparisons)}`] : []),
+  ];
+  return work.length > 0 ? work : [status.activity ? "none" : "unknown"];
+}
+
+function renderChange(view: ClusterView): Markup | undefined {
+  const { step, epoch } = view.ownership;
+  if (step === "stable") return undefined;
+  const moves = (["joining", "leaving"] as const).flatMap((move) => {
+    const ids = listNodeIds(view, (node) => node.move === move);
+    return ids.length > 0 ? `${conjugate(ids, "is", "are")} ${move}. ` : [];
+  });
+  const what =
+    step === "transfer"
+      ? "Step 1 of 2, transfer: the new replicas copy their partitions."
+      : "Step 2 of 2, switch: reads move to the new ring.";
+  const waits = view.statuses.find((status) => status.epoch === epoch)?.waitsFor ?? [];
+  return html`<div class="notice" id="change"><b>The ring is changing.</b> ${moves}${what}
+<ul>${waits.map((text) => html`<li>${text}</li>`)}</ul></div>`;
+}
