@@ -1,8 +1,8 @@
 // Turns the responses of all nodes into the report of a key.
 //
 // Invariants:
-//  I1. A node is current only if it has every version that any node, replica or not, had in the
-//      first round of responses, or a newer one.
+//  I1. A node is current only if it has every version that any node, replica or not, reported in
+//      one of the two rounds, or a newer one.
 
 import type { Keyspace } from "../keyspace.ts";
 import type { Ownership } from "../ownership/ownership.ts";

@@ -124,7 +124,9 @@ async function queryNode(
     if (isRefused || error.code === "CLUSTER_LIMIT") throw error;
     if (code === status.UNIMPLEMENTED && hasStarted) return { state: "unsupported" };
     const state = error.code === "CLUSTER_KEYSPACE" ? "unreadable" : "unreachable";
-    return { state, reason: SHORT_REASONS.get(code) ?? error.message };
+    // The advice about addresses and TLS is left out, since the cluster has supplied the address.
+    const reason = /connect E[A-Z]+ \S+(?=: )/.exec(error.message)?.[0] ?? error.message;
+    return { state, reason: SHORT_REASONS.get(code) ?? reason };
   } finally {
     admin.close();
   }

@@ -93,8 +93,10 @@ async function printReplicas(context: CliContext, key: string, flags: RequestFla
   if (flags.json) context.out(`${JSON.stringify(report satisfies KeyReplicasDocument)}\n`);
   else printLines(context, formatReplicaTable(report, getOutputWidth(context)));
   if (report.exists) return Exit.ok;
-  const isAbsent = report.replicas.every(({ state }) => state === "current" || state === "behind");
-  return isAbsent ? Exit.bad : Exit.inconclusive;
+  const mayExist = report.replicas.some(({ node, state }) => {
+    return state === "rebuilding" || report.notCompared.includes(node);
+  });
+  return mayExist ? Exit.inconclusive : Exit.bad;
 }
 
 export function createPutCommand(context: CliContext): Command {

@@ -1,6 +1,7 @@
 // Lays out the output of `get --replicas`: a row for each version on each node, and the notes.
 
 import {
+  CLOCK_TITLES,
   formatRole,
   type KeyReport,
   type ReplicaReport,
@@ -14,16 +15,10 @@ const STATE_COLUMN = 3;
 const CLOCK_WIDTH = 18;
 const VALUE_WIDTH_MIN = 16;
 const KEY_WIDTH = 30;
-const CLOCK_HEADS = {
-  dvv: ["clock", "version"],
-  "vector-clock": ["clock", "version"],
-  lww: ["timestamp", "version"],
-  linearizable: ["promised", "accepted"],
-} as const;
 
 export function formatReplicaTable(report: KeyReport, width: number): TextLine[] {
   const { key, keyspace, conflicts, quorum, position, replicas, standIns, notes } = report;
-  const head = ["node", "dc", "role", "state", ...CLOCK_HEADS[conflicts]];
+  const head = ["node", "dc", "role", "state", ...CLOCK_TITLES[conflicts]];
   const rows = [...replicas, ...standIns].flatMap((it) => listRows(it, report));
   const widths = head.map((title, i) =>
     Math.max(title.length, ...rows.map(({ cells }) => cells[i]!.length)),

@@ -160,6 +160,40 @@ test("a replica that cannot read the key is unreadable", async () => {
   expect(report.notCompared).toEqual([node]);
 }, 60_000);
 
+test("the newest ring counts, even if the first address has an older one", async () => {
+  const { node } = nodes.get("n2")!;
+  const copy = await node.inspectKey({
+    keyspace: "dvv",
+    key: Buffer.from("-"),
+    omitsValues: false,
+  });
+  const { ownership } = node;
+  const epoch = ownership.epoch + 3;
+  const spies = [
+    vi.spyOn(node, "ownership", "get").mockReturnValue({ ...ownership, epoch }),
+    vi.spyOn(node, "inspectKey").mockResolvedValue({ ...copy, epoch }),
+  ];
+  onTestFinished(() => {
+    for (const spy of spies) spy.mockRestore();
+  });
+  const { out } = await cli("get", "-", "--replicas", "--cluster", getAddress("n1"));
+  expect(out).toContain(
+    `ring of epoch ${ownership.epoch}; these are the replicas of epoch ${epoch}`,
+  );
+});
+
+test("a node that may have lost its data is rebuilding until it hears from a replica", async () => {
+  const founders = [4, 5].map((i) => ({ id: `m${i}`, address: `127.0.0.1:${ports.first + i}` }));
+  const { id, address } = founders[0]!;
+  const keyspaces = [{ name: "data", replicas: { dc1: 2 } }];
+  const settings = { id, listen: address, nodes: founders, keyspaces };
+  const alone = await startSingleNode(path.join(dir, id), settings);
+  onTestFinished(() => alone.stop());
+  const { out, exit } = await cli("get", "k", "--replicas", "--cluster", address);
+  expect(exit).toBe(2);
+  expect(out).toMatch(/^m4 +dc1 +primary +rebuilding/m);
+}, 60_000);
+
 test("wrong flags, keyspaces, keys and tokens are errors", async () => {
   const expectError = async (pattern: RegExp, ...args: string[]) => {
     const { exit, out, err } = await run("get", "--replicas", ...args);
