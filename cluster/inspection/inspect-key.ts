@@ -7,7 +7,6 @@
 //  4. If replicas differ, a write may be in flight: query again after a pause, and check whether
 //     they have the versions of the first round by now.
 
-import { type ServiceError, status } from "@grpc/grpc-js";
 import { ClusterError } from "../errors.ts";
 import { listRingNodes } from "../ownership/ownership.ts";
 import type { NodeId } from "../runtime.ts";
@@ -18,11 +17,11 @@ import {
   fetchClusterLayout,
 } from "../transport/grpc/connect.ts";
 import { OWN_CONNECTION } from "../transport/grpc/dial.ts";
+import { fetchKeyCopy } from "../transport/grpc/fetch-key-copy.ts";
 import { type CopyRound, compareCopies, type MissingCopy } from "./compare-copies.ts";
 import type { KeyCopy, KeyCopyRequest } from "./key-copy.ts";
 import type { KeyReport } from "./key-report.ts";
 
-const TIMEOUT_MS = 3000;
 /** The pauses of step 4. The delay between data centres is added to each. */
 const PAUSES_MS = [100, 300];
 
@@ -82,7 +81,7 @@ export async function inspectKey(
   return compareCopies(target, first, latest);
 }
 
-/** Returns undefined if no node has a newer ring, or if the node with the newest has just failed. */
+/** Returns undefined if no node has a newer ring, or if that ring cannot be fetched. */
 async function fetchNewerLayout(
   runtime: InspectionRuntime,
   options: InspectKeyOptions,
@@ -106,37 +105,5 @@ async function queryNode(
   const address = addresses.get(node);
   if (address === undefined) return { state: "unreachable", reason: "its address is unknown" };
   const admin = new AdminClient(address, () => clock.wallMs(), credentials, token, OWN_CONNECTION);
-  let hasStarted = false;
-  try {
-    const copy = await admin.inspectKey(request, TIMEOUT_MS).catch(async (error) => {
-      if (getStatus(error) !== status.UNIMPLEMENTED) throw error;
-      // A starting node has no methods yet, whereas an older release lacks only this one.
-      await admin.ring(TIMEOUT_MS);
-      hasStarted = true;
-      return admin.inspectKey(request, TIMEOUT_MS);
-    });
-    if (copy.node !== node) return { state: "unreachable", reason: `${copy.node} has its address` };
-    return copy.failure === "" ? copy : { state: "unreadable", reason: copy.failure };
-  } catch (error) {
-    if (!(error instanceof ClusterError)) throw error;
-    const code = getStatus(error);
-    const isRefused = code === status.UNAUTHENTICATED || code === status.PERMISSION_DENIED;
-    if (isRefused || error.code === "CLUSTER_LIMIT") throw error;
-    if (code === status.UNIMPLEMENTED && hasStarted) return { state: "unsupported" };
-    const state = error.code === "CLUSTER_KEYSPACE" ? "unreadable" : "unreachable";
-    // The advice about addresses and TLS is left out, since the cluster has supplied the address.
-    const reason = /connect E[A-Z]+ \S+(?=: )/.exec(error.message)?.[0] ?? error.message;
-    return { state, reason: SHORT_REASONS.get(code) ?? reason };
-  } finally {
-    admin.close();
-  }
-}
-
-const SHORT_REASONS: ReadonlyMap<status | undefined, string> = new Map([
-  [status.UNIMPLEMENTED, "it is still starting"],
-  [status.DEADLINE_EXCEEDED, `it did not respond within ${TIMEOUT_MS / 1000} s`],
-]);
-
-function getStatus(error: Error): status | undefined {
-  return (error.cause as ServiceError | undefined)?.code;
+  return fetchKeyCopy(admin, node, request).finally(() => admin.close());
 }

@@ -129,7 +129,7 @@ describe.each(["dvv", "vector-clock", "lww"] as const)("with %s", (conflicts) =>
     expect(listStates(report)).toBe("rebuilding behind current");
   });
 
-  test("a replica that follows the writes of a busy key is current, and one that does not is behind", () => {
+  test("a replica of a busy key is current only if it follows the writes", () => {
     const report = run([left, old, old], [write("n1", "next", left), left, old]);
     expect(listStates(report)).toBe("current current behind");
     expect(report.isChanging).toBe(true);
@@ -170,7 +170,7 @@ test("the absence of a key is claimed only for the nodes that were compared", ()
   expect(compare({}, [DOWN, DOWN, DOWN]).notes[0]).toBe("No replica reported its versions.");
 });
 
-test("only a sloppy quorum has a stand-in before any write, and only for a node that is down", () => {
+test("before any write, only a node that is down in a sloppy quorum has a stand-in", () => {
   const sloppy = { quorum: "sloppy" } as const;
   expect(compare(sloppy, [{}, DOWN]).standIns).toMatchObject([{ node: OTHER, standsInFor: [B] }]);
   expect(compare(sloppy, [{}, { state: "unsupported" }]).standIns).toEqual([]);

@@ -7,15 +7,15 @@ import os from "node:os";
 import path from "node:path";
 import { Server, ServerCredentials, type ServiceDefinition } from "@grpc/grpc-js";
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
-import { inspectKey } from "../../../../cluster/inspection/inspect-key.ts";
-import type { KeyReport } from "../../../../cluster/inspection/key-report.ts";
-import type { NodeProcess } from "../../../../cluster/server/node-process.ts";
-import { PROTO } from "../../../../cluster/transport/grpc/definition.ts";
-import type { Engine } from "../../../../engines/engine.ts";
-import { loadEngine } from "../../../../engines/registry.ts";
-import { createClientRuntime, startSingleNode } from "../../../cluster/server/single-node.ts";
-import { reservePortRange } from "../../../support/free-port.ts";
-import { cli } from "../run-cli.ts";
+import { inspectKey } from "../../../cluster/inspection/inspect-key.ts";
+import type { KeyReport } from "../../../cluster/inspection/key-report.ts";
+import type { NodeProcess } from "../../../cluster/server/node-process.ts";
+import { PROTO } from "../../../cluster/transport/grpc/definition.ts";
+import type { Engine } from "../../../engines/engine.ts";
+import { loadEngine } from "../../../engines/registry.ts";
+import { cli } from "../../bench/cli/run-cli.ts";
+import { reservePortRange } from "../../support/free-port.ts";
+import { createClientRuntime, startSingleNode } from "./single-node.ts";
 
 const IDS = ["n1", "n2", "n3", "n4"];
 const MODES = ["dvv", "vector-clock", "lww", "linearizable"];
@@ -118,7 +118,7 @@ test.each(MODES)(
   60_000,
 );
 
-test("a read at ALL makes a stale replica current, and has the same values and context", async () => {
+test("a read at ALL repairs a stale replica, and has the same values and context", async () => {
   const { replicas, values, context } = await put("stale", "v");
   await getEngine(replicas[0]!.node).delete(Buffer.from("stale"));
   const { out } = await run("get", "stale", "--consistency", "ALL", "--json");
