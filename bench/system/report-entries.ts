@@ -5,7 +5,10 @@ import type { Result } from "../../reports/model/result.ts";
 import { FILE_KINDS } from "./file-kinds.ts";
 import type { FolderEntry } from "./outputs.ts";
 
-const TABLES = ["rows.csv", "medians.csv", "intervals.csv", "events.csv", "samples.csv"];
+const TABLES = [
+  ...["rows.csv", "medians.csv", "intervals.csv", "events.csv", "samples.csv"],
+  ...["recovery.csv", "outages.csv"],
+];
 
 export const PAGE_ENTRY: FolderEntry = { name: "report.html", kind: FILE_KINDS.page };
 

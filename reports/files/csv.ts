@@ -117,7 +117,7 @@ const ROW_COLUMNS: readonly string[] = [
 ];
 
 /** Columns that identify the run of an interval, event or sample. */
-const RUN_COLUMNS: readonly string[] = [
+export const RUN_COLUMNS: readonly string[] = [
   "result",
   "engine",
   "benchmark",
@@ -496,12 +496,12 @@ function buildEventLines(row: Row, commonCells: Line): Line[] {
   }));
 }
 
-function toRunCells(row: Row, label: string, getSetting: (row: Row) => Setting): Line {
+export function toRunCells(row: Row, label: string, getSetting: (row: Row) => Setting): Line {
   const { engine, benchmark, run, durability, concurrency } = row;
   return { result: label, engine, benchmark, run, durability, concurrency, ...getSetting(row) };
 }
 
-function toCsv(lines: readonly Line[], columns: readonly string[]): string {
+export function toCsv(lines: readonly Line[], columns: readonly string[]): string {
   // Pass arrays, not objects: csv-stringify parses every object key as a path, which is slow.
   const records = lines.map((line) => columns.map((name) => line[name]));
   return formatCsv([columns, ...records]);
@@ -524,13 +524,15 @@ function toClusterCells({ cluster }: Pick<Row, "cluster">): Line {
 
 /** `withoutCostProfile` marks a simulated run whose `opsPerSec` is not a capacity. */
 function toModelCells(row?: Row): Line {
-  const { costProfile, slow, hedge } = row?.cluster ?? {};
+  const { costProfile, slow, hedge, hints, antiEntropy } = row?.cluster ?? {};
   return {
     costProfile: costProfile?.name,
     costProfileDigest: costProfile?.digest,
     clusterSlow: slow,
     clusterHedge: hedge,
     withoutCostProfile: row && !showsThroughput([row]) ? true : undefined,
+    clusterHints: hints,
+    clusterAntiEntropy: antiEntropy,
   };
 }
 
@@ -570,9 +572,7 @@ function toOutcomeCells(row: Partial<Row>): Line {
 /** Returns a cell for each factor, in a column such as `factorClients`. */
 function toFactorCells({ factors }: Pick<Row, "factors">): Line {
   const cells = Object.entries(factors ?? {});
-  return Object.fromEntries(
-    cells.map(([name, value]) => [formatColumnName("factor", name), value]),
-  );
+  return Object.fromEntries(cells.map(([name, cell]) => [formatColumnName("factor", name), cell]));
 }
 
 /** Returns the cells of a workload file's calls, in columns such as `storeCallsGet`. */

@@ -92,6 +92,7 @@ function trimRow(row: Row, names: readonly string[], hasDetails: boolean): Row {
     ...kept,
     stats,
     intervals: [],
+    ...(row.recovery && { recovery: { ...row.recovery, samples: [] } }),
     // The steps are the results of a workload file, and claims may refer to them.
     perOperation: hasDetails || hasSteps(row) ? perOperation : missed,
   };

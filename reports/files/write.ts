@@ -8,6 +8,8 @@
 //   events.csv             one line per flush, compaction, merge, snapshot or stall of an engine
 //   claims.md, .xml        the claims and their verdicts, as Markdown and as JUnit XML
 //   samples.csv            the engines' own statistics, one line per second
+//   recovery.csv           the hints and repairs of a cluster with faults, one line per sample
+//   outages.csv            one line per outage: its times, counts and outcome
 //   histograms/NAME.hlog   interval log of a row by service time, tags are operations
 //   histograms/NAME.hgrm   percentile distribution of a row by service time, in microseconds
 //   histograms/NAME.response.hlog, .hgrm   the same by response time, in open loop
@@ -38,6 +40,7 @@ import {
   formatSamplesCsv,
 } from "./csv.ts";
 import { formatPercentileDistribution } from "./percentile-text.ts";
+import { formatOutagesCsv, formatRecoveryCsv } from "./recovery-csv.ts";
 
 /** Paths of the files in histograms/. */
 export interface HistogramPaths {
@@ -101,6 +104,8 @@ export async function writeReport(
     intervalsCsv: write("intervals.csv", texts.intervalsCsv),
     eventsCsv: write("events.csv", texts.eventsCsv),
     samplesCsv: write("samples.csv", texts.samplesCsv),
+    recoveryCsv: write("recovery.csv", texts.recoveryCsv),
+    outagesCsv: write("outages.csv", texts.outagesCsv),
     ...paths,
   };
 }
@@ -150,6 +155,8 @@ async function renderReportFiles(
     intervalsCsv: formatIntervalsCsv(results, labels),
     eventsCsv: formatEventsCsv(results, labels),
     samplesCsv: formatSamplesCsv(results, labels),
+    recoveryCsv: formatRecoveryCsv(results, labels),
+    outagesCsv: formatOutagesCsv(results, labels),
   };
 }
 

@@ -20,6 +20,8 @@ const allPathsSchema = pagePathsSchema.extend({
   intervalsCsv: z.string(),
   eventsCsv: z.string(),
   samplesCsv: z.string(),
+  recoveryCsv: z.string(),
+  outagesCsv: z.string(),
   /** HdrHistogram interval logs, and percentile distributions. */
   hlogs: pathsSchema,
   hgrms: pathsSchema,

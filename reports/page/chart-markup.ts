@@ -63,13 +63,17 @@ export function renderChartControls(
 ): Markup {
   const [spec] = specs as [(typeof specs)[number]];
   const ids = specs.map(({ id }) => id).join(" ");
+  const stackIds = "stack" in spec ? spec.stack?.ids : undefined;
   const selects = spec.choices.map((choice, index) => {
+    const sharedBy = choice.name === "Run" ? stackIds : undefined;
+    if (sharedBy !== undefined && sharedBy[0] !== spec.id) return undefined;
+    const targets = sharedBy?.join(" ") ?? ids;
     const options = choice.options.map((name, i) => {
       const selected = i === choice.initial ? html` selected` : undefined;
       return html`<option value="${i}"${selected}>${name}</option>`;
     });
     return html`<label>${choice.name}
-<select data-chart="${ids}" data-choice="${index}">${options}</select></label>`;
+<select data-chart="${targets}" data-choice="${index}">${options}</select></label>`;
   });
   // A log scale is not useful for percentages, and a heat map's axis is fixed to its bands.
   if (spec.kind === "heat" || spec.y === "percent") {

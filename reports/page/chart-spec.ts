@@ -63,7 +63,11 @@ export interface Lane {
   readonly marks: readonly number[];
   /** What each mark worked on, for instance a level; empty where unknown. */
   readonly details: readonly string[];
+  /** For the outages of a store: its colour, and the step of an outage that each mark starts. */
+  readonly outages?: { readonly slot: number; readonly steps: readonly OutageStep[] };
 }
+
+export type OutageStep = "down" | "detected" | "returned" | "current";
 
 export interface Lanes {
   readonly list: readonly Lane[];
@@ -113,6 +117,11 @@ export interface LineChart {
   readonly views: Readonly<Record<string, readonly number[]>>;
   /** Events under the plot; absent when there are none. */
   readonly lanes?: Lanes;
+  /**
+   * The charts that stand one below the other, including this one. They share their margins, the
+   * end of the time axis in seconds, and the first chart's choice of the run.
+   */
+  readonly stack?: { readonly ids: readonly string[]; readonly xMax: number };
 }
 
 export interface Bar {

@@ -307,7 +307,7 @@ const GLOSSARY: readonly (readonly [string, string])[] = [
     "Background work in an engine. A flush writes memory to a table. A compaction " +
       "merges tables of one level into the next. A merge rewrites segments without " +
       "their dead records. A snapshot writes all of memory to a file. A stall blocks " +
-      "writers until this work has caught up.",
+      "writers until enough of it is done.",
   ],
   [
     "Write, read, space amplification",

@@ -55,6 +55,7 @@ import { renderModelTable } from "./model-section.ts";
 import { renderHtmlPage, renderPageHeader } from "./page.ts";
 import { renderQuorumAnswer, renderQuorumSummary } from "./quorum-answer.ts";
 import { renderQuorumSection } from "./quorum-section.ts";
+import { renderRecoverySection } from "./recovery-section.ts";
 import { renderSameWorkloadSection } from "./same-workload-section.ts";
 import { renderSetSection } from "./set-section.ts";
 import { renderStepSection } from "./step-section.ts";
@@ -163,7 +164,7 @@ function buildReportParts(all: readonly Result[], options: ReportOptions) {
   const body = html`<main>
 ${renderHeader(title, results, warnings.length)}
 ${study ? [study.markup, ownGrid, claims, agreements, answerMarkup] : [opening, agreements, claims]}
-${computed}${renderStepSection(sets)}
+${computed}${renderStepSection(sets)}${renderRecoverySection(sets, detail.charts !== "none")}
 ${renderConsistencyChecks(results, grid !== undefined)}
 ${renderWarnings(warnings)}
 ${memory.markup}

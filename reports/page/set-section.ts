@@ -51,6 +51,7 @@ import { createPercentileChart, createRankingBarChart } from "./charts.ts";
 import { renderEventTables } from "./event-tables.ts";
 import { html, type Markup, renderNote, renderPanel, renderSubjectName } from "./markup.ts";
 import { renderProblemNote } from "./problem-note.ts";
+import { stackRecoveryCharts } from "./recovery-charts.ts";
 import {
   createCpuChart,
   createDeviceIoChart,
@@ -110,17 +111,23 @@ export function renderSetSection(
   };
   const addOptionalChart = (make: () => ChartSpec | undefined, caption: string) =>
     detail.charts === "all" ? addChart(make(), caption) : undefined;
+  const latency = [
+    createLatencyChart(markProblems(downsampled, P99), floorNs),
+    html`${formatLatencyCaption(set)}${renderExplanationLinks(set, panelIds)}`,
+  ] as const;
+  const stack = detail.charts === "none" ? [] : stackRecoveryCharts(downsampled, latency);
   const chartMarkup = detail.charts !== "none" && [
+    stack.length > 0
+      ? html`<div class="stack" id="${set.id}-stack">
+${stack.map((chart) => addChart(...chart))}</div>`
+      : undefined,
     addChart(createRankingBarChart(set, choice !== undefined), formatBarsCaption(set)),
     addChart(createPercentileChart(markProblems(set, P99), floorNs), formatPercentilesCaption(set)),
     addOptionalChart(
       () => createThroughputChart(markedForThroughput),
       formatThroughputCaption(set),
     ),
-    addChart(
-      createLatencyChart(markProblems(downsampled, P99), floorNs),
-      html`${formatLatencyCaption(set)}${renderExplanationLinks(set, panelIds)}`,
-    ),
+    stack.length > 0 ? undefined : addChart(...latency),
     addOptionalChart(
       () => createHeatChart(markProblems(set, P99), floorNs),
       formatHeatMapCaption(set),

@@ -110,6 +110,7 @@ h2 + .panel, .chart + .panel, .figures + .panel { margin-top: 14px; }
 .warnings ul, .notes { margin: 6px 0 0; padding-left: 20px; }
 .warnings li, .notes li { overflow-wrap: anywhere; }
 .notes { color: var(--muted); font-size: 13.5px; margin-bottom: 4px; }
+#recovery ul { margin: 0 0 14px; overflow-wrap: anywhere; }
 #judged { font-size: 13.5px; }
 #judged h2 + ul { margin-bottom: 0; }
 .command { margin: 14px 0; }
@@ -315,6 +316,10 @@ table.quorums tr.recommended > * {
   height: calc(340px + var(--lanes, 0px) + var(--legend, 0) * var(--row));
 }
 .canvas.bars { height: var(--wide); }
+.stack { grid-column: 1 / -1; display: grid; gap: 12px; }
+.stack .chart + .chart .canvas {
+  height: calc(240px + var(--lanes) + (var(--legend) + 2) * var(--row));
+}
 @media (max-width: 700px) {
   .canvas { --row: 13px; }
   .canvas.bars { height: var(--narrow); }

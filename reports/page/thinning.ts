@@ -9,6 +9,7 @@
 
 import { mergeEvents } from "../analysis/events.ts";
 import { type ComparisonSet, findMedianRun } from "../analysis/groups.ts";
+import type { Recovery } from "../model/recovery.ts";
 import type { Interval, Latency, Row } from "../model/result.ts";
 
 export interface Detail {
@@ -63,10 +64,12 @@ function estimateRowBytes(row: Row, { pointsMax, marksMax, charts }: Detail): nu
   const points = Math.min(row.intervals.length, pointsMax);
   const samples = Math.min(row.samples?.length ?? 0, pointsMax);
   const marks = Math.min(row.events?.length ?? 0, 2 * marksMax);
+  // The recovery has 3 lines, which are drawn together with the latency chart.
+  const recovery = 40 * Math.min(row.recovery?.samples.length ?? 0, pointsMax);
   // A row has 3 latency lines, 1 throughput line, 3 sample lines, and event markers in two charts.
   return charts === "all"
-    ? 15 * (4 * points + 3 * samples) + 120 * marks
-    : 45 * points + 60 * marks;
+    ? 15 * (4 * points + 3 * samples) + 120 * marks + recovery
+    : 45 * points + 60 * marks + recovery;
 }
 
 /** Describes what the page omits. Returns undefined if the page is complete. */
@@ -98,7 +101,7 @@ export function thinSet(set: ComparisonSet, detail: Detail): ComparisonSet {
 }
 
 function thinRow(row: Row, { pointsMax, marksMax }: Detail): Row {
-  const { intervals, samples, events } = row;
+  const { intervals, samples, events, recovery } = row;
   const kinds = [...new Set(events?.map(({ kind }) => kind))];
   const marks = kinds.flatMap((kind) =>
     mergeEvents(
@@ -111,7 +114,24 @@ function thinRow(row: Row, { pointsMax, marksMax }: Detail): Row {
     intervals: splitIntoChunks(intervals, pointsMax).map(mergeIntervals),
     ...(samples && { samples: splitIntoChunks(samples, pointsMax).map((chunk) => chunk.at(-1)!) }),
     ...(events && { events: marks }),
+    ...(recovery && { recovery: thinRecovery(recovery, pointsMax) }),
   };
+}
+
+/**
+ * Keeps the first sample, the peak of the hints and the last sample of each period. The periods are
+ * equal in time, because a long constant stretch has only two samples.
+ */
+function thinRecovery(recovery: Recovery, pointsMax: number): Recovery {
+  const { samples } = recovery;
+  if (samples.length <= pointsMax) return recovery;
+  const periodMs = (samples.at(-1)!.atMs + 1) / Math.floor(pointsMax / 3);
+  const periods = Map.groupBy(samples, ({ atMs }) => Math.floor(atMs / periodMs));
+  const kept = [...periods.values()].flatMap((period) => {
+    const peak = period.reduce((a, b) => (b.pendingHints > a.pendingHints ? b : a));
+    return [...new Set([period[0]!, peak, period.at(-1)!])];
+  });
+  return { ...recovery, samples: kept };
 }
 
 /** Splits into at most `countMax` chunks of equal length; the last may be shorter. */

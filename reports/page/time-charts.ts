@@ -8,6 +8,7 @@ import {
   findMedianRun,
   type Group,
   measuresHarness,
+  type Subject,
 } from "../analysis/groups.ts";
 import {
   countSucceeded,
@@ -17,7 +18,9 @@ import {
   type LatencyClock,
   mergeEncoded,
 } from "../analysis/latencies.ts";
+import { classifyOutage, measuresDetection } from "../analysis/recovery.ts";
 import type { Interval, Latency, Loop, Row, RowEvent } from "../model/result.ts";
+import { formatNames } from "../text/format.ts";
 import { showsThroughput } from "../text/simulated-values.ts";
 import type {
   ChartChoice,
@@ -98,6 +101,7 @@ export function createLatencyChart(set: ComparisonSet, floorNs: number): LineCha
     ],
     offered: false,
     events: true,
+    outages: true,
   });
 }
 
@@ -128,6 +132,8 @@ export interface TimeChartPlan {
   readonly offered: boolean;
   /** Whether to draw events under the lines. */
   readonly events: boolean;
+  /** Whether the events include the steps of each store's outages; the default is false. */
+  readonly outages?: boolean;
 }
 
 export function createTimeChart(set: ComparisonSet, plan: TimeChartPlan): LineChart | undefined {
@@ -163,7 +169,7 @@ export function createTimeChart(set: ComparisonSet, plan: TimeChartPlan): LineCh
     }
   }
   const { id, title, y, yLog } = plan;
-  const lanes = plan.events ? createEventLanes(set, rowsOfView) : undefined;
+  const lanes = plan.events ? createEventLanes(set, rowsOfView, plan.outages) : undefined;
   const chart = { id: `${set.id}-${id}`, title, y, yLog, choices, series, views };
   return { kind: "time", ...chart, ...(lanes === undefined ? {} : { lanes: lanes }) };
 }
@@ -305,13 +311,19 @@ const MARKS_MAX = 120;
 function createEventLanes(
   set: ComparisonSet,
   views: ReadonlyMap<string, readonly Row[]>,
+  hasOutages = false,
 ): Lanes | undefined {
   const list = createFaultLanes(set.groups[0]!.rows[0]!);
   const faults = list.map((_, index) => index);
   const lanesByRow = new Map<Row, number[]>();
   for (const group of set.groups) {
     for (const row of group.rows) {
-      const lanes = createStoreLanes(row, group.subject.name).map((lane) => list.push(lane) - 1);
+      const outages = hasOutages ? createOutageLanes(row, group.subject) : [];
+      // The lane of the outages already shows when nodes were away.
+      const events = createStoreLanes(row, group.subject.name).filter(({ kind }) => {
+        return outages.length === 0 || kind !== "node-away";
+      });
+      const lanes = [...outages, ...events].map((lane) => list.push(lane) - 1);
       lanesByRow.set(row, lanes);
     }
   }
@@ -333,6 +345,32 @@ function createFaultLanes(row: Row): Lane[] {
 
 function createStoreLanes(row: Row, store: string): Lane[] {
   return createLanes(row, row.events ?? [], store);
+}
+
+/** Returns one lane with a mark for each step of the row's outages, or none without outages. */
+function createOutageLanes(row: Row, { name, slot }: Subject): Lane[] {
+  const marks = (row.recovery?.outages ?? []).flatMap((outage) => {
+    const { nodes, startMs, returnedMs, caughtUpMs, observedUntilMs } = outage;
+    const behindUntilMs = classifyOutage(outage) === "behind" ? observedUntilMs : returnedMs;
+    const detectedMs = measuresDetection(row) ? outage.detectedMs : undefined;
+    const steps = [
+      ["down", startMs, returnedMs ?? observedUntilMs, "away from"],
+      ["detected", detectedMs, detectedMs, "detected as down at"],
+      ["returned", returnedMs, caughtUpMs ?? behindUntilMs, "returned at"],
+      ["current", caughtUpMs, caughtUpMs, "caught up by"],
+    ] as const;
+    return steps.flatMap(([step, atMs, endMs, text]) => {
+      if (atMs === undefined) return [];
+      const detail = `${formatNames(nodes)} ${text} ${(atMs / 1000).toFixed(2)} s`;
+      const times = [atMs, endMs!].map((ms) => roundForChart(ms / 1000));
+      return { step, atMs, detail, numbers: [...times, 1, -1, -1] };
+    });
+  });
+  if (marks.length === 0) return [];
+  marks.sort((a, b) => a.atMs - b.atMs);
+  const lane = { label: name, kind: "outage", marks: marks.flatMap(({ numbers }) => numbers) };
+  const outages = { slot, steps: marks.map(({ step }) => step) };
+  return [{ ...lane, details: marks.map(({ detail }) => detail), outages }];
 }
 
 function createLanes(row: Row, events: readonly RowEvent[], labelPrefix: string): Lane[] {

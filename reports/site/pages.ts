@@ -27,7 +27,7 @@ import {
   renderTrustBadges,
 } from "./frame.ts";
 import { type FindChanges, renderVersionChart } from "./lines.ts";
-import { buildSiteStudy, renderCodeSection, renderSiteSteps } from "./study.ts";
+import { buildSiteStudy, renderCodeSection, renderSiteRecovery, renderSiteSteps } from "./study.ts";
 import type { QuestionRanking, RankedStore } from "./summary.ts";
 
 const ROOT_PATH = "../";
@@ -55,7 +55,8 @@ ${machine}</p>${renderNotice(listed)}${study?.markup ?? verdict}
 ${caveats.length === 0 ? "" : html`<div class="warnings"><h2>Caveats</h2><ul>${caveats}</ul></div>`}
 ${listed.copies === undefined ? renderAgreement(result) : ""}
 ${study === undefined ? [sections, claims] : [claims, renderStudyRankings(study, listed)]}
-${renderSiteSteps(result)}${renderCodeSection(result)}${renderRepeatSection(listed, result)}`;
+${renderSiteSteps(result)}${renderSiteRecovery(result)}
+${renderCodeSection(result)}${renderRepeatSection(listed, result)}`;
   return renderSitePage(site, { title, rootPath: ROOT_PATH, body, charts: study?.charts ?? [] });
 }
 

@@ -8,6 +8,7 @@ import { findSweeps, type Sweep } from "../analysis/sweeps.ts";
 import { computeSetVerdict } from "../analysis/verdict.ts";
 import type { Result } from "../model/result.ts";
 import { html, type Markup, renderPanel } from "../page/markup.ts";
+import { renderRecoverySection } from "../page/recovery-section.ts";
 import { renderStepSection } from "../page/step-section.ts";
 import { formatSettingValues } from "../page/study-charts.ts";
 import { renderStudySection } from "../page/study-section.ts";
@@ -40,13 +41,22 @@ export function buildSiteStudy(result: Result) {
 
 /** Returns undefined unless the result ran a workload file. */
 export function renderSiteSteps(result: Result): Markup | undefined {
+  return renderStepSection(buildSiteSets(result));
+}
+
+/** Returns undefined unless a run had an outage. */
+export function renderSiteRecovery(result: Result): Markup | undefined {
+  return renderRecoverySection(buildSiteSets(result), false);
+}
+
+function buildSiteSets(result: Result) {
   const measured = [omitComputedRows(result)];
   const subjects = markSubjects(shortenStoreNames(listReportSubjects(measured, [""]))).map(
     (subject) => {
       return { ...subject, name: markExternal(subject.name, [...subject.rows]) };
     },
   );
-  return renderStepSection(buildComparisonSets(measured, subjects));
+  return buildComparisonSets(measured, subjects);
 }
 
 function markExternalLines(sweep: Sweep): Sweep {

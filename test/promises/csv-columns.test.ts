@@ -13,6 +13,7 @@ import {
   formatSamplesCsv,
 } from "../../reports/files/csv.ts";
 import { formatExternalCsv } from "../../reports/files/external-csv.ts";
+import { formatOutagesCsv, formatRecoveryCsv } from "../../reports/files/recovery-csv.ts";
 import type { Row } from "../../reports/model/result.ts";
 import type { ChartSpec } from "../../reports/page/chart-spec.ts";
 import { CSV_HEAD } from "../../reports/site/summary.ts";
@@ -40,6 +41,8 @@ function listHeaders(): Record<string, string> {
     "intervals.csv": formatIntervalsCsv,
     "events.csv": formatEventsCsv,
     "samples.csv": formatSamplesCsv,
+    "recovery.csv": formatRecoveryCsv,
+    "outages.csv": formatOutagesCsv,
   };
   const results = { plain: [PLAIN], full: [FULL, COMPUTED], computed: [COMPUTED] };
   const reports = Object.entries(formats).flatMap(([file, format]) =>

@@ -16,6 +16,7 @@ import { computeSetVerdict, formatOverallVerdict } from "../../../reports/analys
 import type { Result } from "../../../reports/model/result.ts";
 import { summariseConsistency } from "../../../reports/text/consistency-summary.ts";
 import { explainLostUpdates } from "../../../reports/text/lost-updates.ts";
+import { describeSimulatedRecovery } from "../../../reports/text/outage-text.ts";
 import { toSingleLine } from "../../../reports/text/plain-text.ts";
 import { describeCostProfiles, listShownMetrics } from "../../../reports/text/simulated-values.ts";
 import { formatOmittedTokens, shortenStoreNames } from "../../../reports/text/store-names.ts";
@@ -33,6 +34,7 @@ import { Exit } from "../../system/usage.ts";
 import type { CliContext } from "../context.ts";
 import { computeClaimsExitCode, formatClaimsTable } from "./claims-text.ts";
 import { formatRowHistograms } from "./histogram-text.ts";
+import { formatOutageLines } from "./outage-lines.ts";
 import { getOutputWidth, printLines } from "./print-lines.ts";
 import { buildSetTable, markGroups, sortGroups } from "./set-table.ts";
 import { formatStatsLine } from "./stats-line.ts";
@@ -85,6 +87,7 @@ function formatResult(fullResult: Result, width: number): TextLine[] {
   const mixed = summarizeMixedStores(sets);
   const marks = markGroups(mixed === undefined ? verdicts : []);
   const tables = sets.map((set) => buildSetTable(set, marks));
+  const outages = formatOutageLines(sets);
   const sections = sets.flatMap((set, i) => [
     [
       { text: toSingleLine(set.title), style: "bold" } as const,
@@ -92,6 +95,7 @@ function formatResult(fullResult: Result, width: number): TextLine[] {
     ],
     ...formatTable(tables[i]!, width),
     ...formatRemarks(set),
+    ...outages[i]!,
     ...formatSteps(set, width),
     "",
   ]);
@@ -99,6 +103,7 @@ function formatResult(fullResult: Result, width: number): TextLine[] {
   const commonSettings = formatOmittedTokens(subjects);
   const clusters = commonSettings === "" ? [] : [`Settings of all clusters: ${commonSettings}`, ""];
   const profiles = describeCostProfiles(result.rows);
+  const simulated = describeSimulatedRecovery(outages.flat().length > 0 ? result.rows : []);
   const hasOpenLoop = result.rows.some((row) => row.loop.kind === "open");
   const latencyNote = hasOpenLoop
     ? ["Latencies are response times, measured from each operation's intended start.", ""]
@@ -123,6 +128,7 @@ function formatResult(fullResult: Result, width: number): TextLine[] {
     ...legend.flatMap((line) => [line, ""]),
     ...clusters,
     ...(profiles === undefined ? [] : [toSingleLine(profiles), ""]),
+    ...(simulated === undefined ? [] : [simulated, ""]),
     ...latencyNote,
     ...checkLines,
     ...warnings,

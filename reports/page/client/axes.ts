@@ -41,7 +41,8 @@ function fitTitle(scale: Scale): void {
   // The no-break space keeps the note on one line.
   const note = scale.type === "logarithmic" ? " (log\u00a0scale)" : "";
   // Chart.js lays out a stacked axis as if it had half of the chart's height; it then gets more.
-  const heightPx = scale.maxHeight * (stack ? 1.5 : 1);
+  // In a low chart, the legend takes that gain.
+  const heightPx = scale.maxHeight * (stack === "plot" ? 1.5 : 1);
   const lengthPx = scale.isHorizontal() ? scale.maxWidth - 16 : heightPx;
   const wrap = (text: string) => {
     return wrapText(text, (line) => measureTextPx(scale.ctx, line) <= lengthPx);

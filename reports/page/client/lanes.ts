@@ -10,7 +10,9 @@
 //  3. In a lane, the pointer selects the mark under it; in the plot, it selects the nearest points.
 
 import type { ChartDataset, ChartEvent, InteractionItem, Point, PointStyle, Scale } from "chart.js";
-import type { ChartTheme, Lane, LineChart } from "../chart-spec.ts";
+import type { ChartTheme, Lane, LineChart, OutageStep } from "../chart-spec.ts";
+import { measureTextPx } from "./axes.ts";
+import { shortenText } from "./label-lines.ts";
 import type { Axis, LiveChart } from "./page.ts";
 
 export function getShownLanes(live: LiveChart): Lane[] {
@@ -20,7 +22,8 @@ export function getShownLanes(live: LiveChart): Lane[] {
   return (views[live.chosen.join(",")] ?? []).map((index) => list[index]!);
 }
 
-function getLaneColour(theme: ChartTheme, kind: string): string {
+function getLaneColour(theme: ChartTheme, { kind, outages }: Lane): string {
+  if (outages !== undefined) return theme.palette[outages.slot % theme.palette.length]!;
   return Object.hasOwn(theme.events, kind) ? theme.events[kind]! : theme.muted;
 }
 
@@ -39,6 +42,7 @@ function getLaneShape(kind: string): PointStyle {
 
 /** Returns the tooltip lines of a mark: its details, its size in binary units, and its timing. */
 export function formatMarkTooltip(lane: Lane, index: number): string[] {
+  if (lane.outages !== undefined) return [lane.label, lane.details[index]!];
   const [start, end, count, busyMs, bytes] = lane.marks.slice(5 * index, 5 * index + 5) as [
     number,
     number,
@@ -70,7 +74,7 @@ export function buildLaneDataset(
 ): ChartDataset<"line", Point[]> & { lane: Lane } {
   const data: Point[] = [];
   for (let i = 0; i < lane.marks.length; i += 5) data.push({ x: lane.marks[i]!, y: index });
-  const colour = getLaneColour(theme, lane.kind);
+  const colour = getLaneColour(theme, lane);
   return {
     label: lane.label,
     lane,
@@ -88,6 +92,18 @@ export function buildLaneDataset(
     // Stars and crosses consist of strokes only.
     pointBorderWidth: 2,
     clip: false,
+    ...(lane.outages && buildOutageSymbols(lane.outages.steps, colour)),
+  };
+}
+
+/** The ring is hollow, because it covers the triangle if the nodes catch up quickly. */
+function buildOutageSymbols(steps: readonly OutageStep[], colour: string) {
+  const shapes = { detected: "rectRot", returned: "triangle", current: "circle" } as const;
+  return {
+    pointStyle: steps.map((step) => step !== "down" && shapes[step]),
+    pointRotation: steps.map((step) => (step === "returned" ? 90 : 0)),
+    pointBackgroundColor: steps.map((step) => (step === "current" ? "transparent" : colour)),
+    pointBorderWidth: 1.5,
   };
 }
 
@@ -100,13 +116,15 @@ function findMarkAt(chart: LiveChart["chart"], x: number, y: number): Interactio
     return getDatasetLane(dataset) !== undefined && (dataset.data[0] as Point).y === laneIndex;
   });
   if (datasetIndex < 0) return [];
-  const { marks } = getDatasetLane(datasets[datasetIndex]!)!;
+  const { marks, outages } = getDatasetLane(datasets[datasetIndex]!)!;
   let found = -1;
   let nearest = 8;
   for (let i = 0; i < marks.length / 5; i++) {
     const from = chart.scales.x!.getPixelForValue(marks[5 * i]!);
     const to = chart.scales.x!.getPixelForValue(marks[5 * i + 1]!);
-    const distance = x < from ? from - x : Math.max(0, x - to);
+    // The other steps of an outage lie on its line, which must not hide them.
+    const distanceMin = outages?.steps[i] === "down" ? 7 : 0;
+    const distance = Math.max(distanceMin, from - x, x - to);
     if (distance > nearest || (distance === nearest && found >= 0)) continue;
     nearest = distance;
     found = i;
@@ -136,24 +154,41 @@ function findPointsAt(chart: LiveChart["chart"], x: number): InteractionItem[] {
 /** The width of one character in a lane label. */
 const LANE_CHAR_WIDTH_PX = 8.5;
 
+/** Makes the left margin independent of the labels, so that the plots of a stack are aligned. */
+function setStackMargin(scale: Scale): void {
+  scale.width = getStackMarginPx(scale);
+}
+
+function getStackMarginPx({ chart }: Scale): number {
+  return Math.min(190, chart.width / 4);
+}
+
 /** Returns the y axis of the plot, plus an axis for the lanes under it if there are any. */
 export function buildLaneScales(live: LiveChart, theme: ChartTheme, y: Axis): Record<string, Axis> {
   const lanes = getShownLanes(live);
-  if (lanes.length === 0) return { y };
+  const { id, stack } = live.spec as LineChart;
+  const margin = stack && { afterFit: setStackMargin };
+  if (lanes.length === 0) return { y: { ...y, ...margin } };
+  // The style sheet gives the lower charts of a stack less height.
+  const [group, plotPx] = stack === undefined || stack.ids[0] === id ? ["plot", 300] : ["low", 170];
   // Chart.js gives each of the two axes at most a quarter of the width, and clips longer labels.
   function truncateLabel(this: Scale, index: number | string) {
     const { label } = lanes[Number(index)]!;
+    // The name of a store may differ from others at either end.
+    const fits = (text: string) => measureTextPx(this.ctx, text) <= getStackMarginPx(this) - 6;
+    if (stack !== undefined) return shortenText(label, fits);
     const charsMax = Math.min(26, Math.floor(this.chart.width / 4 / LANE_CHAR_WIDTH_PX));
     return label.length > charsMax ? `${label.slice(0, charsMax - 1)}…` : label;
   }
   return {
-    y: { ...y, stack: "plot", stackWeight: 300 },
+    y: { ...y, ...margin, stack: group, stackWeight: plotPx },
     lanes: {
+      ...margin,
       type: "category",
       labels: lanes.map(({ label }) => label),
       offset: true,
       position: "left",
-      stack: "plot",
+      stack: group,
       stackWeight: 18 * lanes.length,
       // A negative weight puts the axis under the plot.
       weight: -1,
@@ -187,13 +222,19 @@ export function drawLanes(live: LiveChart, theme: ChartTheme): void {
   ctx.save();
   lanes.forEach((lane, index) => {
     const middle = scales.lanes!.getPixelForValue(index);
-    ctx.fillStyle = getLaneColour(theme, lane.kind);
+    ctx.fillStyle = getLaneColour(theme, lane);
     for (let i = 0; i < lane.marks.length; i += 5) {
       const from = scales.x!.getPixelForValue(lane.marks[i]!);
       const to = Math.min(chartArea.right, scales.x!.getPixelForValue(lane.marks[i + 1]!));
       const width = Math.max(1.5, to - from);
       ctx.globalAlpha = 0.45;
-      ctx.fillRect(from, middle - 4, width, 8);
+      const step = lane.outages?.steps[i / 5];
+      const height = step === "down" ? 3 : 8;
+      ctx.fillRect(from, middle - height / 2, width, height);
+      if (step === "detected") {
+        ctx.globalAlpha = 0.8;
+        for (let y = scales.y!.top; y < middle; y += 8) ctx.fillRect(from - 0.5, y, 1, 4);
+      }
       if (lane.kind !== "stall" && lane.kind !== "fault") continue;
       ctx.globalAlpha = lane.kind === "stall" ? 0.13 : 0.07;
       ctx.fillRect(from, scales.y!.top, width, scales.y!.bottom - scales.y!.top);

@@ -134,6 +134,8 @@ export function buildLineData(live: LiveChart, theme: ChartTheme): ChartData<"li
   const lines = series.map((line) => ({
     ...buildLineDataset(line, theme),
     ...(line.slot >= 0 && buildPointStyles(line, theme, isCurve, isMarked)),
+    // A count of zero is a result, and the edge of the plot must not hide half of its line.
+    ...("stack" in live.spec && { clip: 4 }),
   }));
   return {
     datasets: [
@@ -145,10 +147,12 @@ export function buildLineData(live: LiveChart, theme: ChartTheme): ChartData<"li
 
 function buildXAxis(live: LiveChart, theme: ChartTheme): Axis {
   if (live.spec.kind === "time") {
+    const { stack } = live.spec;
     return buildAxis(theme, live.spec.x ?? "seconds since the start of the run", {
       type: "linear",
       min: 0,
-      ticks: { color: theme.muted, maxRotation: 0 },
+      ...(stack && { max: stack.xMax }),
+      ticks: { color: theme.muted, maxRotation: 0, includeBounds: stack === undefined },
     });
   }
   if (live.spec.kind === "sweep") return buildSweepAxis(live.spec, theme);
@@ -258,6 +262,7 @@ function buildYAxis(live: LiveChart, theme: ChartTheme): Axis {
     ...range,
     ticks: {
       ...(unit === "bytes" && !live.yLog ? { stepSize } : {}),
+      ...(unit === "count" && spec.stack ? { precision: 0 } : {}),
       color: theme.muted,
       callback: (value) => formatTick(Number(value), unit),
       maxTicksLimit: 12,

@@ -61,6 +61,9 @@ export function buildPaperConfig(
   const barLabels = wrapBarLabels(chart, widthPx, ctx);
   tightenAxis(scales.x!, theme, chart.xTitle);
   tightenAxis(scales.y!, theme, chart.yTitle);
+  // A figure stands alone, and needs no margin in common with others.
+  for (const axis of Object.values(scales))
+    if ("stack" in chart.spec) Reflect.deleteProperty(axis, "afterFit");
   if (barLabels.length > 0) scales.y!.ticks.display = false;
   // The diamond of a prediction of zero reaches beyond the axis.
   if (chart.spec.kind === "bars" && chart.legend.length > 0) scales.y!.ticks.padding = 6;

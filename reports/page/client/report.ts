@@ -122,7 +122,7 @@ function wirePrint(): void {
 }
 
 /**
- * Draws a panel's charts when the panel is opened, and opens a panel when a link to it is clicked.
+ * Draws a panel's charts when it is opened, and opens a panel when a link into it is clicked.
  */
 function wirePanels(): void {
   for (const panel of document.querySelectorAll("details.panel")) {
@@ -130,7 +130,7 @@ function wirePanels(): void {
   }
   for (const link of document.querySelectorAll<HTMLAnchorElement>('a[href^="#"]')) {
     link.addEventListener("click", () => {
-      const panel = document.getElementById(link.hash.slice(1));
+      const panel = document.getElementById(link.hash.slice(1))?.closest("details");
       if (panel instanceof HTMLDetailsElement) panel.open = true;
     });
   }

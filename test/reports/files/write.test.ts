@@ -41,6 +41,8 @@ describe("writeReport", () => {
     expect(readFileSync(paths.intervalsCsv, "utf8").split("\n")).toHaveLength(1 + 2 * 6 + 1);
     expect(readFileSync(paths.eventsCsv, "utf8")).toContain("kind,startMs");
     expect(readFileSync(paths.samplesCsv, "utf8")).toContain("atMs");
+    expect(readFileSync(paths.recoveryCsv, "utf8")).toContain("atMs,pendingHints");
+    expect(readFileSync(paths.outagesCsv, "utf8")).toContain("caughtUpMs");
     expect(paths.hlogs.map((path) => basename(path))).toEqual([
       "hashlog-workloada-run1.hlog",
       "hashlog-workloada-run2.hlog",

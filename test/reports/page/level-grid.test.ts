@@ -261,7 +261,7 @@ describe("cost profiles", () => {
       expect(site.match(THROUGHPUT)).toBeNull();
       expect(toText(site)).toMatch(/No throughput is shown.*QUORUM/);
     }
-    expect(formatRowsCsv([makeResult(rows)], [""])).toMatch(/,77700,.*,(true|1)\r?\n/);
+    expect(formatRowsCsv([makeResult(rows)], [""])).toMatch(/,77700,.*,(true|1),,\r?\n/);
   });
 
   test("runs with other profiles or a slow node are no repeats, but engines are compared", () => {

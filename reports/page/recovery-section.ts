@@ -1,0 +1,44 @@
+// The section that gives the outcome of each outage, in a report and on a site.
+
+import type { ComparisonSet } from "../analysis/groups.ts";
+import { selectOutageRuns } from "../analysis/recovery.ts";
+import {
+  describeSimulatedRecovery,
+  type OutageSummary,
+  summarizeOutages,
+} from "../text/outage-text.ts";
+import { html, type Markup, renderNote } from "./markup.ts";
+
+/**
+ * Returns undefined if no run had an outage.
+ *
+ * @param hasCharts whether the page has a panel with charts for each set
+ */
+export function renderRecoverySection(
+  sets: readonly ComparisonSet[],
+  hasCharts: boolean,
+): Markup | undefined {
+  const listRows = ({ groups }: ComparisonSet) => groups.flatMap(({ rows }) => rows);
+  const affected = sets.filter((set) => listRows(set).some((row) => row.recovery?.outages.length));
+  if (affected.length === 0) return undefined;
+  const parts = affected.map(({ id, title, groups }) => {
+    const others = groups.flatMap((group) => {
+      const shown = selectOutageRuns(group);
+      const rows = group.rows.filter((row) => !shown.includes(row));
+      return summarizeOutages(group, rows);
+    });
+    const folded = html`<details class="figures"><summary>Other runs, with the same outcomes
+</summary>${renderSummaries(others)}</details>`;
+    const link = hasCharts ? html` · <a href="#${id}-stack">charts</a>` : undefined;
+    return html`<p><b>${title}</b>${link}</p>
+${renderSummaries(groups.flatMap((group) => summarizeOutages(group)))}
+${others.length > 0 ? folded : ""}`;
+  });
+  return html`<section id="recovery"><h2>Recovery from faults</h2>
+${parts}${renderNote(describeSimulatedRecovery(affected.flatMap(listRows)))}</section>`;
+}
+
+function renderSummaries(summaries: readonly OutageSummary[]): Markup {
+  const items = summaries.map(({ name, text }) => html`<li><b>${name}:</b> ${text}</li>`);
+  return html`<ul class="reasons">${items}</ul>`;
+}
