@@ -79,7 +79,6 @@ export function buildRunRow(
   for (const fault of reportedFaults.filter(({ atMs }) => atMs > durationMs)) {
     notes.push(`the run ended before this fault was injected: ${formatRowFault(fault)}`);
   }
-  const recovery = context.target.getRecovery?.();
   const row = makeRow(
     {
       module,
@@ -110,13 +109,17 @@ export function buildRunRow(
     ...(run.waitForCompactions === true && { waitForCompactions: true }),
     ...mergeConditions(run),
     ...getDataBytes(storeState),
-    ...(faults.length === 0 ? {} : { faults: reportedFaults }),
-    ...(recovery && { recovery }),
+    ...(faults.length === 0 ? {} : { faults: reportedFaults, ...getRecovery(context.target) }),
     ...(row.operations === 0 ? {} : { availability: computeAvailability(outcome) }),
     ...(staleness === undefined ? {} : { staleness }),
   } as Row;
   const isModelled = run.waitForCompactions === true && run.engine === "lsm";
   return isModelled ? { ...full, model: predictTree(full, isUniform(run)) } : full;
+}
+
+function getRecovery(target: RunTarget): Pick<Row, "recovery"> {
+  const recovery = target.getRecovery?.();
+  return recovery === undefined ? {} : { recovery };
 }
 
 function listWaitNotes({ supports }: Engine, { compactionDebtBytes }: EngineStats): string[] {

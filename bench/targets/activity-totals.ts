@@ -1,4 +1,4 @@
-// Adds up the counters of all nodes of a cluster, across their restarts, and keeps them as a series.
+// Adds up the counters of all nodes, across their restarts, and keeps them as a series.
 
 import type { NodeActivity } from "../../cluster/activity.ts";
 import type { RecoverySample } from "../../reports/model/recovery.ts";

@@ -2,6 +2,7 @@
 
 import { ClusterError } from "../../cluster/errors.ts";
 import { AdminClient } from "../../cluster/transport/grpc/admin-client.ts";
+import { OWN_CONNECTION } from "../../cluster/transport/grpc/dial.ts";
 import { wallClockMs } from "../../engines/storage/machine.ts";
 import type { NodeReport, ObservedNodes } from "./recovery-recorder.ts";
 import type { TemporaryCluster } from "./temporary-cluster.ts";
@@ -18,9 +19,12 @@ export class ObservedProcesses implements ObservedNodes {
   constructor(cluster: TemporaryCluster, keyspace: string | undefined) {
     this.#cluster = cluster;
     if (keyspace === undefined) return;
+    // A check has its own client, so that a failed poll does not end it.
     this.check = async (node, { signal, ...options }) => {
-      const check = (admin: AdminClient) => admin.checkReplicas({ keyspace, ...options }, signal);
-      return (await this.#call(node, check)) ?? { keysBehind: 0, isComplete: false };
+      const admin = this.#connect(node);
+      const check = admin.checkReplicas({ keyspace, ...options }, signal);
+      const result = await check.catch(ignoreClusterError).finally(() => admin.close());
+      return result ?? { keysBehind: 0, isComplete: false };
     };
   }
 
@@ -29,10 +33,15 @@ export class ObservedProcesses implements ObservedNodes {
   }
 
   async read(node: string): Promise<NodeReport | undefined> {
-    const status = await this.#call(node, (admin) => admin.status(STATUS_TIMEOUT_MS));
-    return status?.activity
-      ? { activity: status.activity, unreached: status.unreached }
-      : undefined;
+    const admin = this.#admins.get(node) ?? this.#connect(node);
+    this.#admins.set(node, admin);
+    const status = await admin.status(STATUS_TIMEOUT_MS).catch(ignoreClusterError);
+    if (status?.activity) return { activity: status.activity, unreached: status.unreached };
+    // A channel that has failed to connect waits for a second or more before it tries again
+    // (https://github.com/grpc/grpc/blob/master/doc/connection-backoff.md).
+    this.#admins.delete(node);
+    admin.close();
+    return undefined;
   }
 
   /** Connects before the measurement, in whose thread this would take some milliseconds. */
@@ -45,19 +54,12 @@ export class ObservedProcesses implements ObservedNodes {
     this.#admins.clear();
   }
 
-  async #call<T>(node: string, run: (admin: AdminClient) => Promise<T>): Promise<T | undefined> {
-    const admin =
-      this.#admins.get(node) ?? new AdminClient(this.#cluster.getAddress(node), wallClockMs);
-    this.#admins.set(node, admin);
-    try {
-      return await run(admin);
-    } catch (error) {
-      if (!(error instanceof ClusterError)) throw error;
-      // A channel that has failed to connect waits for a second or more before it tries again
-      // (https://github.com/grpc/grpc/blob/master/doc/connection-backoff.md).
-      if (this.#admins.get(node) === admin) this.#admins.delete(node);
-      admin.close();
-      return undefined;
-    }
+  #connect(node: string): AdminClient {
+    const address = this.#cluster.getAddress(node);
+    return new AdminClient(address, wallClockMs, undefined, undefined, OWN_CONNECTION);
   }
+}
+
+function ignoreClusterError(error: unknown): undefined {
+  if (!(error instanceof ClusterError)) throw error;
 }

@@ -36,7 +36,7 @@ export interface ObservedNodes {
   listRunning(): readonly string[];
   /** Resolves to undefined if the node does not respond. */
   read(node: string): Promise<NodeReport | undefined>;
-  /** Absent if replicas cannot be compared. The check is incomplete if the node does not respond. */
+  /** Absent if replicas cannot be compared. The check of a silent node is incomplete. */
   readonly check?: ((node: string, options: CheckOptions) => Promise<ReplicaCheck>) | undefined;
 }
 

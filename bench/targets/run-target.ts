@@ -136,7 +136,7 @@ export interface RunTarget {
    * ones. Absent if nodes never go down. Rejects when a fault could not be injected.
    */
   recover?(): Promise<void>;
-  /** Returns the cluster's reaction to the faults, after `recover`. Absent if it is not observed. */
+  /** Returns the cluster's reaction to the faults, after `recover`, if it was observed. */
   getRecovery?(): Recovery | undefined;
   /** Throws if the operating system killed a store process for exceeding its memory limit. */
   checkMemory?(): void;

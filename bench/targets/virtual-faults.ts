@@ -17,7 +17,7 @@ const UNTIL_RECOVERY_MS = 1e8;
 /** Restarted nodes open their stores, and the others notice them, well within this time. */
 const RECOVERY_MS = 2000;
 
-interface VirtualCluster {
+export interface VirtualCluster {
   readonly world: World;
   readonly ring: Ring;
   readonly connections: SimulatedConnections;

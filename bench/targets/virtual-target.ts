@@ -40,7 +40,7 @@ import { ObservedSimulation } from "./observed-simulation.ts";
 import { recordsRecovery } from "./recovery-recorder.ts";
 import { describeClusterForRows } from "./row-names.ts";
 import { keepStoreOpen, type RunTarget } from "./run-target.ts";
-import { VirtualFaults } from "./virtual-faults.ts";
+import { type VirtualCluster, VirtualFaults } from "./virtual-faults.ts";
 import { VirtualProcessors } from "./virtual-processors.ts";
 
 /**
@@ -63,7 +63,7 @@ export async function createVirtualTarget(
   const random = new Random(run.seed);
   const oneWayMs = cluster.wanMs + model.remoteMs;
   const processors = profile && new VirtualProcessors(profile, cluster, legs);
-  const { world, connections, engines, observed, ready } = createClusterWorld(run, {
+  const { world, connections, engines, recorder, ready } = createClusterWorld(run, {
     engineSettings,
     processors,
     remoteMs: model.remoteMs,
@@ -84,8 +84,6 @@ export async function createVirtualTarget(
   });
   const senders = clients.filter((_, i) => run.clientCentres?.includes(centres[i]!) ?? true);
   const time = createVirtualTime(world.scheduler);
-  const { recorder } = observed;
-  const faults = new VirtualFaults({ world, ring, connections, recorder, timer: time.timer });
   const oracle = new StalenessOracle(time.clock, keepsSiblings(cluster), centres);
   const userBytes: UserBytes = { written: 0, read: 0 };
   const measured: NonEngineStore = {
@@ -109,13 +107,7 @@ export async function createVirtualTarget(
     ...keepStoreOpen(measured),
     close: measured.close,
     runInVirtualTime: (work) => runSimulation(world, () => ready.then(work)),
-    injectFaults: (planned) => {
-      processors?.beginMeasurement();
-      if (recordsRecovery(run)) recorder.begin();
-      faults.begin(planned);
-    },
-    getRecovery: () => recorder.recovery,
-    recover: () => faults.recover(),
+    ...getFaultControls(run, { world, ring, connections, recorder, timer: time.timer }, processors),
     ...getModelInputs(legs, processors),
     oneWayMs,
   };
@@ -130,6 +122,23 @@ async function loadSimulatedEngine(run: PlannedRun) {
   await engine.prepare?.(engineSettings);
   const standIn = { ...engine, version: () => `simulated as ${name}` };
   return { engine: isStandIn ? standIn : engine, engineSettings, isStandIn };
+}
+
+function getFaultControls(
+  run: PlannedRun,
+  cluster: VirtualCluster,
+  processors: VirtualProcessors | undefined,
+): Pick<RunTarget, "injectFaults" | "getRecovery" | "recover"> {
+  const faults = new VirtualFaults(cluster);
+  return {
+    injectFaults: (planned) => {
+      processors?.beginMeasurement();
+      if (recordsRecovery(run)) cluster.recorder.begin();
+      faults.begin(planned);
+    },
+    getRecovery: () => cluster.recorder.recovery,
+    recover: () => faults.recover(),
+  };
 }
 
 function getModelInputs(legs: MessageLegs, processors: VirtualProcessors | undefined) {
@@ -250,7 +259,7 @@ function createClusterWorld(
     const areNodes = world.machines.has(from) && world.machines.has(to);
     return (parts.getDistance?.(from, to)?.oneWayMs ?? 0) + (areNodes ? remoteMs : 0);
   });
-  return { world, connections, engines, observed, ready: ready.promise };
+  return { world, connections, engines, recorder: observed.recorder, ready: ready.promise };
 }
 
 /**

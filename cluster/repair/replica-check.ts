@@ -47,7 +47,7 @@ export interface ReplicaCheckOptions {
 export interface ReplicaCheck {
   /** The keys of which this node lacks a version; a lower bound if the check is incomplete. */
   readonly keysBehind: number;
-  /** Whether each partition was compared with at least one replica, and all that are not skipped. */
+  /** Whether each partition was compared with at least one replica, and no comparison failed. */
   readonly isComplete: boolean;
 }
 

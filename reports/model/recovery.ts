@@ -14,7 +14,7 @@ const repairFields = {
   antiEntropyRepairs: count,
 };
 
-/** The state of all nodes together. Only `pendingHints` can fall: the rest counts from the start. */
+/** The state of all nodes together. All fields but `pendingHints` count from the start. */
 const recoverySampleSchema = z.object({ atMs: z.number(), pendingHints: count, ...repairFields });
 
 /**

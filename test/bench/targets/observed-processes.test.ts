@@ -25,13 +25,13 @@ test("a node without hints and anti-entropy is behind until reads repair it", as
     await cluster.close();
     fs.rmSync(dir, { recursive: true });
   });
-  const { client, close } = await connectCluster({ addresses: cluster.addresses });
+  const { client, close } = await connectCluster(cluster.addresses.join());
   onTestFinished(close);
   await cluster.stopNode("n2", "SIGTERM");
   expect(observed.listRunning()).toEqual(["n1"]);
   expect(await observed.read("n2")).toBeUndefined();
   const isN2Up = async () => {
-    return (await observed.read("n1"))?.activity.members.find(({ id }) => id === "n2")!.isUp;
+    return (await observed.read("n1"))?.activity.members.find(({ id }) => id === "n2")?.isUp;
   };
   await expect.poll(isN2Up, { timeout: 60_000 }).toBe(false);
   for (const key of KEYS) await client.put("data", key, key, { consistency: { level: "ONE" } });

@@ -119,7 +119,7 @@ test.each([
     await missWrites(cluster);
     const client = cluster.client({ at });
     for (const key of [...KEYS.slice(0, 55), ...KEYS.slice(0, 55)])
-      await client.get("data", bytes(key), { ...ALL, repair });
+      await client.get("data", bytes(key), { ...ALL, mode: { repair } });
     await cluster.sleep(100);
     expect(sumReadRepairs(cluster, "n2")).toBe(25);
     for (const node of cluster.nodes.values()) node.repair();
