@@ -20,7 +20,7 @@ export function formatOutageLines(sets: readonly ComparisonSet[]): TextLine[][] 
     const lines = shown.map(({ name, text }) => toSingleLine(`  ${name}: ${text}`));
     if (shown.length === list.length) return lines;
     const rest = formatCountWithNoun(list.length - shown.length, "more outage");
-    return [...lines, withStyle("dim", `  The report has ${rest}.`)];
+    return [...lines, withStyle("dim", `  The report of --out has ${rest}.`)];
   });
 }
 

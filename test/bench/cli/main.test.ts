@@ -240,7 +240,7 @@ describe("engines", () => {
     expect(first.exit).toBe(0);
     expect(first.out).toContain(`report: ${path.join(out, "report.html")}`);
     expect(first.out).toContain("fillseq");
-    const tables = ["events", "intervals", "medians", "rows", "samples"];
+    const tables = ["events", "intervals", "medians", "outages", "recovery", "rows", "samples"];
     expect(fs.readdirSync(out).sort()).toEqual(
       [...tables.map((name) => `${name}.csv`), "histograms", "report.html", "result.json"].sort(),
     );
