@@ -111,7 +111,7 @@ ${renderPageHeader("ringbench cluster", html`<span id="source"></span>`)}
 <small id="looked"></small></section>
 <section><h2>Nodes</h2><div id="nodes"></div></section>
 <section><h2>Hints</h2><div id="hints"></div></section>
-<section><h2>Repairs and ring changes</h2><div id="repairs"></div></section></div>
+<section><h2>Repairs and transfers</h2><div id="repairs"></div></section></div>
 </div>
 </main>
 <script>${raw(script)}</script>

@@ -13,7 +13,9 @@ import type { NodeReport } from "./view.ts";
 
 /** During a ring change, a status takes a second if another member is silent. */
 const STATUS_TIMEOUT_MS = 2500;
-const RESULT_AGE_MS_MAX = STATUS_TIMEOUT_MS + 1500;
+const REPLY_AGE_MS_MAX = 4000;
+/** An error must last until the next call to a frozen node has timed out as well. */
+const ERROR_AGE_MS_MAX = 7000;
 
 type ProbeResult = Pick<NodeReport, "reply"> & { readonly error?: ClusterError };
 
@@ -33,7 +35,8 @@ export class NodeProbe {
 
   /** The result of the last call. It is empty if no call has ended recently. */
   get result(): ProbeResult {
-    return this.#clock.now() / 1e6 - this.#endedMs <= RESULT_AGE_MS_MAX ? this.#result : {};
+    const ageMsMax = this.#result.error ? ERROR_AGE_MS_MAX : REPLY_AGE_MS_MAX;
+    return this.#clock.now() / 1e6 - this.#endedMs <= ageMsMax ? this.#result : {};
   }
 
   /** Resolves when the open call has ended, and never rejects. */

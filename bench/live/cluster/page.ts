@@ -1,7 +1,7 @@
 // The routes of the cluster's page, which `cluster up` and the `http` setting of a node serve.
 //
 // Invariants:
-//  I1. The cluster is sampled only for a request, and about once a second for any number of pages.
+//  I1. The cluster is sampled only for a request, and once per interval for any number of pages.
 //  I2. The ring is drawn and sent only when it, or the state of a node, has changed.
 
 import { createHash } from "node:crypto";
@@ -12,11 +12,11 @@ import { renderClusterDocument } from "./document.ts";
 import { type ClusterAccess, renderKeyLookup } from "./key.ts";
 import { renderRing } from "./ring.ts";
 import { describeHealth, renderSummary } from "./summary.ts";
-import { renderHints, renderNodes, renderRepairs } from "./tables.ts";
+import { renderChange, renderHints, renderNodes, renderRepairs } from "./tables.ts";
 import { type ClusterSample, type ClusterView, ViewBuilder } from "./view.ts";
 
 /** It is slightly less than a page's interval, so that a single page always gets a new sample. */
-const SAMPLE_INTERVAL_MS = 950;
+const SAMPLE_INTERVAL_MS = 1950;
 
 export function createPageRoutes(
   deps: RealRuntimeDeps,
@@ -70,7 +70,7 @@ function formatUpdate(view: ClusterView, query: URLSearchParams): string {
   });
   const parts = toTexts({
     source: html`${ownership.cluster}, as ${viewer ? `${viewer} sees` : "its nodes report"} it`,
-    summary: renderSummary(view),
+    summary: html`${renderSummary(view)}${renderChange(view)}`,
     nodes: renderNodes(view),
     hints: renderHints(view),
     repairs: renderRepairs(view),

@@ -13,7 +13,7 @@ const INNER_RADIUS_MIN = 84;
 const TRACK_PITCH_MAX = 22;
 /** The share of the circle that the gap takes. */
 const GAP = 0.09;
-const LABEL_LENGTH_MAX = 8;
+const LABEL_LENGTH_MAX = 7;
 /** The palette's slots without red and orange, which mean trouble here. */
 const CENTRE_SLOTS = [0, 3, 2, 6, 10, 9, 11];
 
@@ -70,7 +70,8 @@ export function renderRing(view: ClusterView, replicas: ReplicationRule): Markup
     const draw = (name: string, ranges: readonly [number, number][]) =>
       html`<path class="${name}" d="${ranges.map((range) => formatArc(range, radius))}"/>`;
     const label = (name: string, text: string, y: number) => {
-      const short = text.length > LABEL_LENGTH_MAX ? `…${text.slice(1 - LABEL_LENGTH_MAX)}` : text;
+      const end = text.slice(1 - LABEL_LENGTH_MAX);
+      const short = text.length > LABEL_LENGTH_MAX ? `…${end}` : text;
       return html`<text class="${name}" y="${-y}">${short}</text>`;
     };
     const ranges = listRanges(current, id);

@@ -112,7 +112,7 @@ export function renderRepairs(view: ClusterView): Markup {
     (ids) => `Automatic anti-entropy is switched off on ${formatNames(ids)}.`,
   );
   const note = "The responding nodes have counted these repaired keys since they started.";
-  return html`${renderChange(view)}${renderTable("Repairs", headings, rows)}
+  return html`${renderTable("Repairs", headings, rows)}
 ${renderNote(note)}${off}`;
 }
 
@@ -134,7 +134,7 @@ ${copiedPartitions} of ${incomingPartitions} partitions copied`;
   return work.length > 0 ? work : [status.activity ? "none" : "unknown"];
 }
 
-function renderChange(view: ClusterView): Markup | undefined {
+export function renderChange(view: ClusterView): Markup | undefined {
   const { step, epoch } = view.ownership;
   if (step === "stable") return undefined;
   const moves = (["joining", "leaving"] as const).flatMap((move) => {
@@ -147,5 +147,5 @@ function renderChange(view: ClusterView): Markup | undefined {
       : "Step 2 of 2, switch: reads move to the new ring.";
   const waits = view.statuses.find((status) => status.epoch === epoch)?.waitsFor ?? [];
   return html`<div class="notice" id="change"><b>The ring is changing.</b> ${moves}${what}
-<ul>${waits.map((text) => html`<li>${text}</li>`)}</ul></div>`;
+<ul>${waits.map((text) => html`<li>It waits because ${text}.</li>`)}</ul></div>`;
 }

@@ -11,7 +11,7 @@ import type { StatusResponse } from "../../../cluster/transport/grpc/admin-servi
 
 export const HISTORY_MS = 120_000;
 /** Samples that are further apart had no open page between them. */
-export const SAMPLE_GAP_MS_MAX = 5000;
+export const SAMPLE_GAP_MS_MAX = 6000;
 
 /** A `silent` node may have a process, but does not respond: it is frozen, starting or cut off. */
 export type NodeState = "up" | "down" | "silent" | "unknown";

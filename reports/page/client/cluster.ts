@@ -1,5 +1,5 @@
 // The script of the cluster's page. Its server, in bench/live/cluster/, renders and escapes all
-// markup. The script fetches it once a second while the page is visible, and sends the typed key.
+// markup. The script polls for it while the page is visible, and sends the typed key.
 
 /** The markup of elements, by their ids. */
 type PageParts = Readonly<Record<string, string>>;
@@ -13,7 +13,8 @@ interface PageUpdate {
   readonly phase: string;
 }
 
-const POLL_INTERVAL_MS = 1000;
+/** At one second, the browser and five nodes would take over 2 % of a machine with two cores. */
+const POLL_INTERVAL_MS = 2000;
 const RESPONSE_TIMEOUT_MS = 10_000;
 const TYPING_PAUSE_MS = 250;
 
@@ -60,7 +61,9 @@ async function updateView(): Promise<void> {
 async function poll(): Promise<void> {
   let problem = "";
   try {
-    if (!document.hidden) await updateView();
+    // The title of a hidden page stays visible in its tab, and must not show an old state.
+    if (document.hidden) document.title = "ringbench cluster";
+    else await updateView();
   } catch (error) {
     const age = shown ? ` What you see is from ${shown.time}.` : "";
     problem = `The server of this page is not responding (${(error as Error).message}).${age}`;

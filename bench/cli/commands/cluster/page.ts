@@ -27,7 +27,10 @@ export async function openClusterPage(
 ): Promise<LoopbackServer | undefined> {
   const settings = readSharedSettings(dir);
   const sampler = new FolderSampler(context, dir, settings.keyspaces ?? []);
-  const routes = createPageRoutes(context, findClusterAccess(settings), () => sampler.sample());
+  // The nodes inherit this variable, which overrides their files.
+  const { RINGBENCH_NODE_TOKENS: tokens } = process.env;
+  const access = findClusterAccess({ ...settings, ...(tokens && { tokens }) });
+  const routes = createPageRoutes(context, access, () => sampler.sample());
   try {
     const server = await serveOnLoopback(routes);
     const close = (): void => {
@@ -47,6 +50,7 @@ class FolderSampler {
   readonly #keyspaces: ClusterSample["keyspaces"];
   readonly #probes = new Map<string, { readonly address: string; readonly probe: NodeProbe }>();
   #ownership: Ownership | undefined;
+  #isClosed = false;
 
   constructor(context: CliContext, dir: string, keyspaces: ClusterSample["keyspaces"]) {
     this.#context = context;
@@ -55,21 +59,20 @@ class FolderSampler {
   }
 
   async sample(): Promise<ClusterSample> {
+    await this.#refreshProbes();
     // The files are read again only if the nodes report a newer epoch, or none at all.
     const epochs = this.#listStatuses().map(({ epoch }) => epoch);
-    const isCurrent = epochs.length > 0 && Math.max(...epochs) <= this.#ownership!.epoch;
-    const ownership = (isCurrent ? undefined : readNewestOwnership(this.#dir)) ?? this.#ownership;
+    const known = this.#ownership;
+    const isCurrent = known && epochs.length > 0 && Math.max(...epochs) <= known.epoch;
+    const ownership = (isCurrent ? known : readNewestOwnership(this.#dir)) ?? known;
     if (ownership === undefined) {
       throw new ClusterError("CLUSTER_UNAVAILABLE", `no node in ${this.#dir} has a ring yet`);
     }
     this.#ownership = ownership;
     this.#updateProbes(ownership);
-    const probes = [...this.#probes.values()].map(({ probe }) => probe);
-    const replied = new AbortController();
-    void Promise.all(probes.map((probe) => probe.refresh())).then(() => replied.abort());
-    await sleepOrAbort(this.#context, REPLY_WAIT_MS, replied.signal);
+    await this.#refreshProbes(({ result }) => !result.reply && !result.error);
     const reports = new Map([...this.#probes.keys()].map((id) => [id, this.#report(id)]));
-    const refusal = probes.map(({ result }) => result.error).find(isRefusal);
+    const refusal = this.#listProbes().find(({ result }) => isRefusal(result.error))?.result.error;
     const problem =
       refusal &&
       `The status cannot be read (${refusal.message}). If the nodes have tokens, start ` +
@@ -78,11 +81,24 @@ class FolderSampler {
   }
 
   close(): void {
-    for (const { probe } of this.#probes.values()) probe.close();
+    this.#isClosed = true;
+    for (const probe of this.#listProbes()) probe.close();
+  }
+
+  #listProbes(): NodeProbe[] {
+    return [...this.#probes.values()].map(({ probe }) => probe);
   }
 
   #listStatuses() {
-    return [...this.#probes.values()].flatMap(({ probe }) => probe.result.reply?.status ?? []);
+    return this.#listProbes().flatMap(({ result }) => result.reply?.status ?? []);
+  }
+
+  async #refreshProbes(isDue = (_: NodeProbe) => true): Promise<void> {
+    if (this.#isClosed) return;
+    const replied = new AbortController();
+    const due = this.#listProbes().filter(isDue);
+    void Promise.all(due.map((probe) => probe.refresh())).then(() => replied.abort());
+    await sleepOrAbort(this.#context, REPLY_WAIT_MS, replied.signal);
   }
 
   /** A member that was started by hand is not in the folder, but the others know its address. */

@@ -56,6 +56,14 @@ test("the hints for a killed node appear, and drain after its restart", async ()
   await pollView().toContain("Pending hints 0 on all nodes");
 });
 
+test("a node that joins is shown with the ring that has it", async () => {
+  await cli("cluster", "add", "--dir", dir);
+  let text = "";
+  await expect.poll(async () => (text = await readText("view.json"))).not.toMatch(/ 1 127\./);
+  expect(text).not.toContain("version 1, ownership epoch 1");
+  await pollView().toMatch(/All 4 nodes are up .* n4 in dc1 replicates/);
+});
+
 test("the page ends with the cluster, and --no-page starts none", async () => {
   await clusterDown(dir);
   await expect(fetch(cluster.page!)).rejects.toThrow();

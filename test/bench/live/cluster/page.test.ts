@@ -65,7 +65,7 @@ function openPage(access: ClusterAccess = "open") {
     return code ?? JSON.parse(String(body));
   };
   /** Returns the text of the page after a pause. Nodes without a status are down. */
-  const show = async (nodes: Readonly<Record<string, PlantedStatus>>, pauseMs = 1000) => {
+  const show = async (nodes: Readonly<Record<string, PlantedStatus>>, pauseMs = 2000) => {
     state.nowMs += pauseMs;
     for (const id of [...IDS, ...Object.keys(nodes)]) {
       const reply = nodes[id] && { status: createStatus(id, nodes[id]), atMs: state.nowMs };
@@ -95,10 +95,10 @@ describe("the cluster's page", () => {
       n1: { activity: { clientRequests, startedMs } },
     });
     expect(await show(count(100))).toContain("Requests per second –");
-    expect(await show(count(500), 2000)).toContain("Requests per second 200 ");
-    expect(await show(count(900, 2))).toContain("Requests per second –");
-    expect(await show(count(950, 2))).toContain("Requests per second 50 ");
-    expect(await show(count(990, 2), 60_000)).toContain("Requests per second –");
+    expect(await show(count(900), 4000)).toContain("Requests per second 200 ");
+    expect(await show(count(950, 2))).toContain("Requests per second –");
+    expect(await show(count(1050, 2))).toContain("Requests per second 50 ");
+    expect(await show(count(1100, 2), 60_000)).toContain("Requests per second –");
   });
 
   test("says where the views of the nodes differ", async () => {
@@ -130,7 +130,7 @@ describe("the cluster's page", () => {
     state.ownership = beginChange(state.ownership, { ring, voters: IDS, gone: [] });
     const activity = { incomingPartitions: 8, copiedPartitions: 3 };
     const text = await show({ n4: { epoch: 2, activity, waitsFor: ["n4 is busy"] } });
-    expect(text).toMatch(/n4 is joining\. Step 1 of 2.* n4 is busy .* 3 of 8 partitions copied/);
+    expect(text).toMatch(/n4 is joining\. Step 1 of 2.* n4 is busy.* 3 of 8 partitions copied/);
     expect(text).toContain("n1 in eu replicates 67 % of the ring");
   });
 
