@@ -5,6 +5,7 @@
 //      never its last value.
 //  I2. A rate comes from two recent replies of the same process, because a restart resets counters.
 
+import type { NodeActivity } from "../../../cluster/activity.ts";
 import type { Keyspace } from "../../../cluster/keyspace.ts";
 import type { Ownership } from "../../../cluster/ownership/ownership.ts";
 import type { StatusResponse } from "../../../cluster/transport/grpc/admin-service.ts";
@@ -108,6 +109,9 @@ export function sumKnown(values: readonly (number | undefined)[]): number | unde
 }
 
 /** Returns what a node has counted for a member. Nodes of earlier releases count nothing. */
-export function findMemberActivity({ activity }: StatusResponse, member: string) {
+export function findMemberActivity(
+  { activity }: StatusResponse,
+  member: string,
+): NodeActivity["members"][number] | undefined {
   return activity?.members.find(({ id }) => id === member);
 }
