@@ -10,10 +10,10 @@
 
 import type { Subject } from "../analysis/groups.ts";
 import type { Row } from "../model/result.ts";
-import { formatCountWithNoun } from "./format.ts";
+import { formatCountWithNoun, formatNames } from "./format.ts";
 
 /** Splits a name into tokens. Two-word settings such as `repair X` and `slow X` stay one token. */
-const TOKEN_SEPARATOR = /(?<!\b(?:repair|fan-out|slow)) /;
+const TOKEN_SEPARATOR = /(?<!\b(?:repair|fan-out|slow|no)) /;
 
 /** A consistency level that applies only to reads or only to writes, as in `rLOCAL_ONE`. */
 const ONE_SIDED_LEVEL = /^([rw])([A-Z_]+)$/;
@@ -45,6 +45,8 @@ export function shortenStoreNames(all: readonly Subject[]): Subject[] {
           formatCountWithNoun(Number(count), "node"),
         ),
       );
+    if (distinguishing.length === 0 && !isExternal)
+      distinguishing.push(...nameEnabledSwitches(subjects, shared!));
     const suffix = subject.name.slice(subject.store.length);
     if (isExternal || !isMixed || getFirstRow(subject).target === "sim") {
       return {
@@ -61,6 +63,16 @@ export function shortenStoreNames(all: readonly Subject[]): Subject[] {
         (distinguishing.length === 0 ? soleName : `cluster ${distinguishing.join(" ")}`) + suffix,
     };
   });
+}
+
+/** If the other clusters differ only by `no hints` and the like, this one is `with hints`. */
+function nameEnabledSwitches(subjects: readonly Subject[], shared: ReadonlySet<string>): string[] {
+  const own = subjects.filter((each) => isCluster(each) && !isExternalDatabase(getFirstRow(each)));
+  const tokens = new Set(own.flatMap(({ store }) => splitStoreName(store))).difference(shared);
+  const switches = [...tokens].flatMap((token) => /^no (.+)/.exec(token)?.[1] ?? []);
+  return tokens.size > 0 && switches.length === tokens.size
+    ? [`with ${formatNames(switches)}`]
+    : [];
 }
 
 /** Omits from the names the settings that all variants of an engine share. */

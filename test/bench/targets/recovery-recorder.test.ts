@@ -51,7 +51,8 @@ class Script {
   }
 
   async runUntil(atMs: number): Promise<void> {
-    await new Promise(setImmediate);
+    // After an event, the scheduler waits for pending promises.
+    this.scheduler.schedule(0, () => {});
     await this.scheduler.run(atMs * 1000);
   }
 

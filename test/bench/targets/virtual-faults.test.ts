@@ -68,7 +68,7 @@ test("a restart without a duration starts the node again at once", async () => {
   expect(errors / operations).toBeLessThan(0.05);
 });
 
-test("a row has the hints for a killed node, and recording them does not change the run", async () => {
+test("a row has the hints for a killed node, and recording does not change the run", async () => {
   const base = createTestRun(createClusterSpec(2, 2), {
     clients: 64,
     offer: { kind: "open", arrivals: "constant", ratePerSec: 100, schedule: "shared" },

@@ -33,6 +33,15 @@ test("consistency levels are spelled out, and settings common to all are omitted
   expect(formatOmittedTokens(subjects)).toBe("memory x9 n9 lww");
 });
 
+test("a cluster without hints is not named `hints` because all lack anti-entropy", () => {
+  const engines = ["lsm x3 n3 no anti-entropy", "lsm x3 n3 no hints no anti-entropy"];
+  const cluster = { nodes: 3, n: 3, conflicts: "dvv" };
+  const rows = engines.map((engine) => makeRow({ engine, over: { target: "processes", cluster } }));
+  const subjects = shortenStoreNames(listReportSubjects([makeResult(rows)], ["label"]));
+  expect(subjects.map(({ name }) => name)).toEqual(["with hints", "no hints"]);
+  expect(formatOmittedTokens(subjects)).toBe("lsm x3 n3 no anti-entropy");
+});
+
 test("variants of an engine are named by the settings that differ", () => {
   const listShortNames = (variants: readonly Record<string, string | number>[]) => {
     const rows = variants.map((settings) => {
