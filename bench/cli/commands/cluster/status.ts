@@ -34,8 +34,9 @@ export function createStatusCommand(context: CliContext): Command {
     const target = new AdminTarget(context, flags);
     const awaited = limitMs === undefined ? undefined : await waitUntilServing(target, limitMs);
     if (flags.json) {
-      const status: ClusterStatus = awaited ?? (await target.call((admin) => admin.status()));
-      context.out(`${JSON.stringify(status)}\n`);
+      // The counters of `activity` are internal, and not part of the documented output.
+      const { activity: _, ...status } = awaited ?? (await target.call((admin) => admin.status()));
+      context.out(`${JSON.stringify(status satisfies ClusterStatus)}\n`);
       return;
     }
     const survey = await surveyMembers(target);
