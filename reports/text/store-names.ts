@@ -68,7 +68,8 @@ export function shortenStoreNames(all: readonly Subject[]): Subject[] {
 /** If the other clusters differ only by `no hints` and the like, this one is `with hints`. */
 function nameEnabledSwitches(subjects: readonly Subject[], shared: ReadonlySet<string>): string[] {
   const own = subjects.filter((each) => isCluster(each) && !isExternalDatabase(getFirstRow(each)));
-  const tokens = new Set(own.flatMap(({ store }) => splitStoreName(store))).difference(shared);
+  const tokens = new Set(own.flatMap(({ store }) => splitStoreName(store)));
+  for (const token of shared) tokens.delete(token);
   const switches = [...tokens].flatMap((token) => /^no (.+)/.exec(token)?.[1] ?? []);
   return tokens.size > 0 && switches.length === tokens.size
     ? [`with ${formatNames(switches)}`]
