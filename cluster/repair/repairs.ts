@@ -26,6 +26,12 @@ export interface AntiEntropySettings {
   readonly intervalMs?: number;
   /** Whether comparisons start by themselves, and not only on request. Default: true. */
   readonly isAutomatic?: boolean;
+  /**
+   * The number of partitions that are compared with one node at a time. A comparison that finds a
+   * difference mostly waits for `confirmMs`, so more of them repair a returning node faster.
+   * Default: 1, since released simulation scenarios must keep their messages.
+   */
+  readonly concurrentPartitions?: number;
   /** How long a difference must persist before it is repaired. Default: 2000. */
   readonly confirmMs?: number;
   /**
@@ -105,13 +111,17 @@ export class Repairs {
    * background task: if the task rejects, the node stops.
    */
   start(isUp: (node: NodeId) => boolean, watch: (work: Promise<unknown>) => void): void {
-    const { intervalMs } = this.#settings;
+    const { intervalMs, concurrentPartitions } = this.#settings;
     const keyspaces = [...this.#keyspaces.keys()].map((name) =>
       this.#createScheduledKeyspace(name),
     );
     this.#schedule = new Schedule(
       { runtime: this.#runtime, keyspaces, isUp, watch },
-      { isAutomatic: this.isAutomatic, ...(intervalMs !== undefined && { intervalMs }) },
+      {
+        isAutomatic: this.isAutomatic,
+        concurrentPartitions,
+        ...(intervalMs !== undefined && { intervalMs }),
+      },
     );
     this.#schedule.refresh();
   }

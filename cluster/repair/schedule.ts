@@ -3,8 +3,8 @@
 // Steps:
 //  1. A pair consists of a partition and one of its other replicas. Each pair is due once per
 //     interval. Initially the pairs are spread randomly over one interval.
-//  2. The pair that has been due for longest is compared next, unless `exchangesMax` comparisons
-//     are running or a comparison with the same node is running.
+//  2. The pair that has been due for longest is compared next, unless comparisons are running with
+//     `exchangesMax` other nodes, or `concurrentPartitions` of them with the same node.
 //  3. The pair is due again one interval later, plus or minus 10%, or sooner if the comparison did
 //     not complete.
 //
@@ -28,8 +28,10 @@ interface ScheduleOptions {
   readonly isAutomatic?: boolean;
   /** The delay before an incomplete comparison is retried. Default: 10,000. */
   readonly retryMs?: number;
-  /** The maximum number of concurrent comparisons initiated by this node. Default: 2. */
+  /** The maximum number of nodes with which this node compares at a time. Default: 2. */
   readonly exchangesMax?: number;
+  /** The maximum number of concurrent comparisons with one node. Default: 1. */
+  readonly concurrentPartitions?: number | undefined;
 }
 
 export interface ScheduledKeyspace {
@@ -68,8 +70,9 @@ export class Schedule {
   readonly #isAutomatic: boolean;
   readonly #retryMs: number;
   readonly #exchangesMax: number;
-  /** Nodes with which a comparison is running. */
-  readonly #busyPeers = new Set<NodeId>();
+  readonly #concurrentPartitions: number;
+  /** The number of running comparisons with each node that has any. */
+  readonly #busyPeers = new Map<NodeId, number>();
   #pairs: Pair[] = [];
   #cancelTimer: (() => void) | undefined;
   #isStopped = false;
@@ -81,6 +84,7 @@ export class Schedule {
     this.#isAutomatic = options.isAutomatic ?? true;
     this.#retryMs = Math.min(options.retryMs ?? 10_000, this.#intervalMs);
     this.#exchangesMax = options.exchangesMax ?? 2;
+    this.#concurrentPartitions = options.concurrentPartitions ?? 1;
   }
 
   stop(): void {
@@ -138,7 +142,7 @@ export class Schedule {
     const { runtime, isUp } = this.#deps;
     this.#cancelTimer?.();
     this.#cancelTimer = undefined;
-    while (!this.#isStopped && this.#busyPeers.size < this.#exchangesMax) {
+    while (!this.#isStopped) {
       const pair = this.#findEarliestPair();
       if (pair === undefined) return;
       const waitMs = pair.dueMs - this.#getTimeAfter(0);
@@ -157,19 +161,27 @@ export class Schedule {
   #findEarliestPair(): Pair | undefined {
     let earliest: Pair | undefined;
     for (const pair of this.#pairs) {
-      if (pair.dueMs === NEVER || pair.isRunning || this.#busyPeers.has(pair.peer)) continue;
+      if (pair.dueMs === NEVER || pair.isRunning || !this.#mayCompareWith(pair.peer)) continue;
       if (earliest === undefined || pair.dueMs < earliest.dueMs) earliest = pair;
     }
     return earliest;
   }
 
+  #mayCompareWith(peer: NodeId): boolean {
+    const running = this.#busyPeers.get(peer);
+    if (running === undefined) return this.#busyPeers.size < this.#exchangesMax;
+    return running < this.#concurrentPartitions;
+  }
+
   #startComparison(pair: Pair): void {
     const { keyspace, partition, peer } = pair;
     pair.isRunning = true;
-    this.#busyPeers.add(peer);
+    this.#busyPeers.set(peer, (this.#busyPeers.get(peer) ?? 0) + 1);
     const onEnd = ({ end }: ComparisonReport): void => {
       pair.isRunning = false;
-      this.#busyPeers.delete(peer);
+      const running = this.#busyPeers.get(peer)! - 1;
+      if (running === 0) this.#busyPeers.delete(peer);
+      else this.#busyPeers.set(peer, running);
       const isComplete = end === "equal" || end === "repaired";
       const delayMs = isComplete ? this.#intervalMs : this.#retryMs;
       pair.dueMs =

@@ -41,6 +41,8 @@ import type { Routes } from "./routes.ts";
 import { loadSecurity, type Security } from "./security.ts";
 
 const SEED_RETRY_MS = 500;
+/** One at a time, the 128 partitions of three nodes would take over four minutes to repair. */
+const CONCURRENT_PARTITIONS = 16;
 
 interface NodeProcessOptions {
   readonly config: NodeConfig;
@@ -330,7 +332,11 @@ function buildNodeOptions(
     greetsNextVoters: true,
     hints: { windowMs: hintWindowSeconds * 1000 },
     storesHints: config.hints,
-    antiEntropy: { intervalMs: antiEntropySeconds * 1000, isAutomatic: config.antiEntropy },
+    antiEntropy: {
+      intervalMs: antiEntropySeconds * 1000,
+      isAutomatic: config.antiEntropy,
+      concurrentPartitions: CONCURRENT_PARTITIONS,
+    },
     // Supervises a background task: if the task rejects, the node fails.
     watch: (work) => void work.catch(onFailure),
     ...(autoscale && provider ? { autoscale: { settings: autoscale, provider } } : {}),

@@ -23,7 +23,7 @@ class ScheduleFixture {
   readonly peakConcurrency = new Map<string, number>();
   readonly #running = new Map<string, number>();
 
-  constructor(nodes: readonly string[] = NODES) {
+  constructor(nodes: readonly string[] = NODES, concurrentPartitions = 1) {
     for (const id of nodes) {
       const runtime = this.network.runtime(id, new MemoryDisk());
       const keyspace = {
@@ -58,7 +58,7 @@ class ScheduleFixture {
           isUp: (node) => !this.down.has(node),
           watch: (work) => this.network.watch(work),
         },
-        { intervalMs: INTERVAL_MS, retryMs: 1000 },
+        { intervalMs: INTERVAL_MS, retryMs: 1000, concurrentPartitions },
       );
       this.schedules.set(id, schedule);
       schedule.refresh();
@@ -103,6 +103,14 @@ describe("the anti-entropy schedule", () => {
     }
     expect(fixture.peakConcurrency.get("a")).toBe(2);
     expect(fixture.peakConcurrency.get("a b")).toBe(1);
+  });
+
+  test("compares several partitions with a returning node at a time", async () => {
+    const fixture = new ScheduleFixture(["a"], 4);
+    fixture.schedules.get("a")!.expedite("b");
+    await fixture.run((16 / 4) * 50 + 10);
+    expect(fixture.started.filter(({ peer }) => peer === "b").length).toBeGreaterThanOrEqual(16);
+    expect(fixture.peakConcurrency.get("a b")).toBe(4);
   });
 
   test("retries a failed exchange early, and skips peers that are down", async () => {
