@@ -81,7 +81,8 @@ export const CLOCK_TITLES = {
 } as const;
 
 export function formatRole({ role, standsInFor }: ReplicaReport): string {
-  return standsInFor.length === 0 ? role : `${role} for ${standsInFor.join(", ")}`;
+  if (standsInFor.length > 0) return `${role} for ${standsInFor.join(", ")}`;
+  return role === "stand-in" ? "leftover copy" : role;
 }
 
 export function listKeyNotes(report: Omit<KeyReport, "notes">): string[] {

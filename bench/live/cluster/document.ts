@@ -70,6 +70,7 @@ form > * {
 }
 form input { flex: 1 1 8em; min-width: 0; }
 #replicas { font-size: 13.5px; overflow-wrap: anywhere; }
+#replicas table { overflow-wrap: normal; }
 #replicas code { white-space: pre-wrap; }
 @media (max-width: 700px) {
   table { font-size: 11.5px; }

@@ -86,11 +86,12 @@ function renderReport(report: KeyReport): Markup {
     const clocks = versions.map((each) => {
       return html`<span>${each.clock}${each.isTombstone ? " (deleted)" : ""}</span> `;
     });
+    const none = report.notCompared.includes(node) ? ABSENT : "(none)";
     return html`<tr data-node="${node}"><th>${node}</th><td class="t">${dataCentre}</td>
 <td class="t">${formatRole(replica)}</td>
 <td class="t state"><span class="dot ${state}"></span>${state}</td>
-<td class="t list">${clock || ABSENT}</td>
-<td class="t list">${clocks.length > 0 ? clocks : ABSENT}</td></tr>`;
+<td class="t list">${clock || none}</td>
+<td class="t list">${clocks.length > 0 ? clocks : none}</td></tr>`;
   });
   const headings = ["node", "data centre", "role", "state", ...CLOCK_TITLES[report.conflicts]];
   return html`<p><code>${toSingleLine(report.key)}</code> is at ${formatPercent(report.position)}

@@ -12,11 +12,19 @@ import { renderClusterDocument } from "./document.ts";
 import { type ClusterAccess, renderKeyLookup } from "./key.ts";
 import { renderRing } from "./ring.ts";
 import { describeHealth, renderSummary } from "./summary.ts";
-import { renderChange, renderHints, renderNodes, renderRepairs } from "./tables.ts";
+import {
+  renderChange,
+  renderHints,
+  renderNodes,
+  renderRepairNotice,
+  renderRepairs,
+} from "./tables.ts";
 import { type ClusterSample, type ClusterView, ViewBuilder } from "./view.ts";
 
 /** It is slightly less than a page's interval, so that a single page always gets a new sample. */
 const SAMPLE_INTERVAL_MS = 1950;
+/** Up to this rate, any request or repair repeats a lookup. Above it, that costs throughput. */
+const BUSY_REQUESTS_PER_SECOND = 100;
 
 export function createPageRoutes(
   deps: RealRuntimeDeps,
@@ -61,7 +69,7 @@ function toTexts(parts: Readonly<Record<string, Markup>>): Record<string, string
 
 /** Returns the `PageUpdate` of reports/page/client/cluster.ts. */
 function formatUpdate(view: ClusterView, query: URLSearchParams): string {
-  const { ownership, nodes, statuses, viewer } = view;
+  const { ownership, nodes, viewer } = view;
   const keyspace = findKeyspace(view, query);
   const drawn = [ownership.cluster, ownership.epoch, keyspace, nodes.map(({ state }) => state)];
   const ring = createHash("sha256").update(JSON.stringify(drawn)).digest("hex").slice(0, 16);
@@ -70,7 +78,7 @@ function formatUpdate(view: ClusterView, query: URLSearchParams): string {
   });
   const parts = toTexts({
     source: html`${ownership.cluster}, as ${viewer ? `${viewer} sees` : "its nodes report"} it`,
-    summary: html`${renderSummary(view)}${renderChange(view)}`,
+    summary: html`${renderSummary(view)}${renderChange(view)}${renderRepairNotice(view)}`,
     nodes: renderNodes(view),
     hints: renderHints(view),
     repairs: renderRepairs(view),
@@ -79,6 +87,15 @@ function formatUpdate(view: ClusterView, query: URLSearchParams): string {
       keyspace: html`${options}`,
     }),
   });
-  const phase = statuses.map(({ pendingHints, lacking }) => [pendingHints > 0, lacking]).join();
-  return JSON.stringify({ title: describeHealth(view), parts, ring, phase });
+  return JSON.stringify({ title: describeHealth(view), parts, ring, phase: identifyPhase(view) });
+}
+
+/** A page looks up its key again when this text changes. */
+function identifyPhase({ statuses, history }: ClusterView): string {
+  const isBusy = (history.at(-1)!.requestsPerSecond ?? 0) > BUSY_REQUESTS_PER_SECOND;
+  const phases = statuses.map(({ pendingHints, lacking, activity }) => {
+    const counts = isBusy ? [] : [activity?.clientRequests, activity?.antiEntropyRepairs];
+    return [pendingHints > 0, lacking, counts];
+  });
+  return phases.join();
 }

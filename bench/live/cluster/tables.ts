@@ -7,6 +7,7 @@ import { conjugate, listNodeIds } from "./summary.ts";
 import { type ClusterView, findMemberActivity, type NodeView, sumKnown } from "./view.ts";
 
 const STATE_NAMES = { up: "up", down: "down", silent: "not responding", unknown: "unknown" };
+const REGULAR_COMPARISONS_MAX = 4;
 
 /** A heading that begins with `#` belongs to a column of numbers. */
 export function renderTable(name: string, headings: readonly string[], rows: Markup[]): Markup {
@@ -105,7 +106,7 @@ export function renderRepairs(view: ClusterView): Markup {
 <td>${formatCount(status?.activity?.antiEntropyRepairs)}</td>
 <td class="t list">${listWork(node).map((text) => html`<span>${text}</span>`)}</td></tr>`;
   });
-  const headings = ["node", "#by reads", "#by anti-entropy", "current work"];
+  const headings = ["node", "#by reads", "#by anti-entropy or transfer", "current work"];
   const off = noteNodes(
     view,
     ({ status }) => status?.activity?.schedulesAntiEntropy === false,
@@ -118,20 +119,30 @@ ${renderNote(note)}${off}`;
 
 function listWork({ status }: NodeView): (Markup | string)[] {
   if (status === undefined) return ["unknown"];
-  const {
-    dueComparisons = 0,
-    incomingPartitions = 0,
-    copiedPartitions = 0,
-  } = status.activity ?? {};
-  const copying = html`<progress value="${copiedPartitions}" max="${incomingPartitions}"
- aria-label="Copied partitions"></progress>
-${copiedPartitions} of ${incomingPartitions} partitions copied`;
+  const { dueComparisons = 0 } = status.activity ?? {};
   const work = [
-    ...(incomingPartitions > 0 ? [copying] : []),
+    ...renderCopying([status]),
     ...status.lacking.map((keyspace) => `rebuilding "${keyspace}"`),
     ...(dueComparisons > 0 ? [`comparisons to do: ${formatCount(dueComparisons)}`] : []),
   ];
   return work.length > 0 ? work : [status.activity ? "none" : "unknown"];
+}
+
+/** Returns no markup if these nodes take over nothing. */
+function renderCopying(statuses: ClusterView["statuses"]): Markup[] {
+  const total = sumKnown(statuses.map(({ activity }) => activity?.incomingPartitions));
+  const copied = sumKnown(statuses.map(({ activity }) => activity?.copiedPartitions));
+  if (!total) return [];
+  const bar = html`<progress value="${copied}" max="${total}" aria-label="Copied"></progress>`;
+  return [html`${bar} ${copied} of ${total} partitions copied`];
+}
+
+/** Regular comparisons are spread out, so a node has several only during a repair. */
+export function renderRepairNotice(view: ClusterView): Markup | undefined {
+  const due = view.statuses.map(({ activity }) => activity?.dueComparisons ?? 0);
+  if (due.every((count) => count <= REGULAR_COMPARISONS_MAX)) return undefined;
+  return html`<div class="notice" id="repairing"><b>Anti-entropy is comparing replicas.</b>
+${formatCount(sumKnown(due))} comparisons of a partition are left.</div>`;
 }
 
 export function renderChange(view: ClusterView): Markup | undefined {
@@ -147,5 +158,5 @@ export function renderChange(view: ClusterView): Markup | undefined {
       : "Step 2 of 2, switch: reads move to the new ring.";
   const waits = view.statuses.find((status) => status.epoch === epoch)?.waitsFor ?? [];
   return html`<div class="notice" id="change"><b>The ring is changing.</b> ${moves}${what}
-<ul>${waits.map((text) => html`<li>It waits because ${text}.</li>`)}</ul></div>`;
+${renderCopying(view.statuses)}<ul>${waits.map((text) => html`<li>${text}.</li>`)}</ul></div>`;
 }

@@ -24,6 +24,7 @@ import {
 } from "../../../spec/numbers.ts";
 import { isEmpty } from "../../../stores/cluster-folder.ts";
 import { readWanMs, waitForClusterReady } from "../../../stores/cluster-ready.ts";
+import { readDisabledSwitches } from "../../../stores/node-switches.ts";
 import {
   createClusterFolder,
   findNodePid,
@@ -56,7 +57,7 @@ import { watchNodes } from "./watch-nodes.ts";
 const EXAMPLE = `
 Examples:
   $ ringbench cluster up --nodes 3 --engine lsm --dir data
-  $ ringbench cluster up --dc eu:3,us:2 --engine lsm --dir wide
+  $ RINGBENCH_NODE_HINTS=off RINGBENCH_NODE_ANTI_ENTROPY=off ringbench cluster up --dir stale
   $ ringbench cluster up --dc eu:1,us:1,ap:1 --wan 40ms --dir far
   $ ringbench cluster up --nodes 3 --autoscale 3..6 --engine memory --dir elastic
 
@@ -183,6 +184,18 @@ function warnOfIgnoredWan(context: CliContext, dir: string, { wanMs }: ProcessCl
   );
 }
 
+/** A node that is restarted from another shell would silently have the switch on again. */
+function warnOfUnsavedSwitches(context: CliContext, dir: string): void {
+  const saved: Readonly<Record<string, unknown>> = { ...readSharedSettings(dir) };
+  for (const name of Object.keys(readDisabledSwitches())) {
+    if (saved[name] === false || saved[name] === "off") continue;
+    context.warn(
+      `the environment switches ${name} off only for nodes that start from this shell: ` +
+        `set \`${name}: false\` in the ${SETTINGS_NAME} of every node, or choose another folder`,
+    );
+  }
+}
+
 async function runCluster(context: CliContext, flags: UpFlags): Promise<Exit> {
   const layout = parseClusterLayout(flags);
   const lock = await lockPorts(context.timer, () => {
@@ -231,6 +244,7 @@ async function serve(
   } else if (layout.isPortFixed && ports[0] !== layout.port) await movePorts(dir, layout.port);
   else await checkPorts(dir, ids);
   warnOfIgnoredWan(context, dir, layout);
+  warnOfUnsavedSwitches(context, dir);
   setStopped(dir, false);
   const warn = (): void => context.warn("stopping all nodes");
   const interrupt = new Interrupt({ warn, clock: context.clock });

@@ -134,6 +134,23 @@ describe("the cluster's page", () => {
     expect(text).toContain("n1 in eu replicates 67 % of the ring");
   });
 
+  test("announces a repair, but not a regular comparison", async () => {
+    const { show } = openPage();
+    const due = (dueComparisons: number) => ({ activity: { dueComparisons } });
+    expect(await show({ n1: due(1), n2: due(2) })).not.toContain("is comparing replicas");
+    expect(await show({ n1: due(100), n2: due(2) })).toContain("102 comparisons of a partition");
+  });
+
+  test("has the key looked up again after a request, unless the cluster is busy", async () => {
+    const { get, show } = openPage();
+    const phases: string[] = [];
+    for (const clientRequests of [0, 0, 1, 1001, 2001]) {
+      await show({ n1: { activity: { clientRequests } } });
+      phases.push((await get("/view.json")).phase);
+    }
+    expect(phases.map((phase) => phases.indexOf(phase))).toEqual([0, 0, 2, 3, 3]);
+  });
+
   test("samples once for several pages, and sends the ring only when it changes", async () => {
     const { state, get, show } = openPage();
     await show({ n1: {} });
