@@ -298,8 +298,9 @@ class ProcessFaults extends ScheduledFaults {
     await Promise.all(nodes.map((node) => cluster.stopNode(node, signal)));
     if (kind === "disk-loss") for (const node of nodes) cluster.removeData(node);
     const start = async () => {
-      await Promise.all(nodes.map((node) => cluster.startNode(node)));
       endOutage();
+      await Promise.all(nodes.map((node) => cluster.startNode(node)));
+      this.recorder.noteRunningNodes();
     };
     if (forMs !== undefined) this.schedule(forMs, start);
     // A killed node stays down, unless the fault has a duration.

@@ -70,8 +70,8 @@ export class RecoveryRecorder {
   readonly #awaited = new Map<string, Promise<void>>();
   readonly #outages: Outage[] = [];
   readonly #open = new Set<OpenOutage>();
-  /** The outages whose fault has ended, but whose nodes may still be starting. */
-  readonly #ending = new Set<Outage>();
+  /** The end of the fault of each outage whose nodes may still be starting. */
+  readonly #faultEndsMs = new Map<Outage, number>();
   #originNs = 0;
   /** Undefined before `begin` and after `stop`. */
   #cancelPoll: (() => void) | undefined;
@@ -111,7 +111,7 @@ export class RecoveryRecorder {
     this.#outages.push(outage);
     this.#open.add({ outage, affected, repairsBefore });
     return () => {
-      this.#ending.add(outage);
+      this.#faultEndsMs.set(outage, this.#nowMs);
       this.noteRunningNodes();
     };
   }
@@ -121,8 +121,11 @@ export class RecoveryRecorder {
     if (this.#cancelPoll === undefined) return;
     const running = this.#nodes.listRunning();
     for (const { outage } of this.#open) {
-      const isBack = outage.nodes.every((node) => running.includes(node));
-      if (isBack && this.#ending.delete(outage)) outage.returnedMs = this.#nowMs;
+      const endMs = this.#faultEndsMs.get(outage);
+      if (endMs === undefined || !outage.nodes.every((node) => running.includes(node))) continue;
+      this.#faultEndsMs.delete(outage);
+      outage.returnedMs = this.#nowMs;
+      outage.startupMs = outage.returnedMs - endMs;
     }
   }
 

@@ -5,7 +5,7 @@ target: processes
 engine: lsm
 cluster: { hints: [on, off] }
 consistency: QUORUM
-workload: { name: workloada, records: 5000, time: 30s, value: 100 }
+workload: { name: workloada, records: 5000, time: 40s, value: 100 }
 load: { clients: 64, rate: 500 }
 faults: [{ kind: kill, of: n2, at: 3s, for: 6s }]
 repeat: 1

@@ -13,6 +13,7 @@ import { isOverloaded } from "./overload.ts";
 import { computeLineLatencyNs, isContradictedByModel } from "./quorum-candidates.ts";
 import { computeRowLatencyNs } from "./quorum-latency.ts";
 import { formatLineName, type QuorumLine } from "./quorums.ts";
+import { variesRepairSwitches } from "./recovery.ts";
 import { RANKING_RUNS_MIN, rankGroups } from "./verdict.ts";
 
 export interface FreshLeader {
@@ -53,6 +54,7 @@ export function findFreshLeader(
   const checked = lines.filter(({ stale }) => stale !== undefined);
   if (new Set(checked.map(({ set }) => set)).size !== 1) return undefined;
   if (explainWithheldVerdict(checked) !== undefined) return undefined;
+  if (variesRepairSwitches(checked.flatMap(({ rows }) => rows))) return undefined;
   const groups = checked[0]!.set!.groups.filter(({ rows }) => !rows.some(isOverloaded));
   const ranking = rankGroups(groups, WEIGHTED_LATENCY);
   const sorted = ranking.places.flat().flatMap((group) => {

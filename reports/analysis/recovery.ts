@@ -16,6 +16,15 @@ export function isLinearizableRow({ cluster }: Row): boolean {
   return cluster?.conflicts === "linearizable";
 }
 
+/**
+ * Whether only some of the rows have hints, or anti-entropy. These cost latency and shorten the
+ * recovery, so the fastest setting is not the best one.
+ */
+export function variesRepairSwitches(rows: readonly Row[]): boolean {
+  const clusters = rows.flatMap(({ cluster }) => cluster ?? []);
+  return new Set(clusters.map(({ hints, antiEntropy }) => `${hints} ${antiEntropy}`)).size > 1;
+}
+
 /** Returns false if the row lacks the mechanism, so that a count of 0 would be no measurement. */
 export function measuresCount(row: Row, name: RecoveryCount): boolean {
   if (row.recovery === undefined || isLinearizableRow(row)) return false;

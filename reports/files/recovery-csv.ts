@@ -10,7 +10,16 @@ import { RUN_COLUMNS, toCsv, toRunCells } from "./csv.ts";
 const COUNTS = ["pendingHints", "deliveredHints", "readRepairs", "antiEntropyRepairs"] as const;
 const CONTEXT_COLUMNS = ["setting", "conditions", "target", "storesHints", "schedulesAntiEntropy"];
 const OUTAGE_COLUMNS = [
-  ...["kind", "nodes", "startMs", "detectedMs", "returnedMs", "drainedMs", "caughtUpMs"],
+  ...[
+    "kind",
+    "nodes",
+    "startMs",
+    "detectedMs",
+    "returnedMs",
+    "startupMs",
+    "drainedMs",
+    "caughtUpMs",
+  ],
   ...["observedUntilMs", "keysBehind", "isCheckIncomplete", "skippedNodes", ...COUNTS, "outcome"],
 ];
 
@@ -31,6 +40,7 @@ export function formatOutagesCsv(results: readonly Result[], labels: readonly st
       nodes: outage.nodes.join(" "),
       skippedNodes: outage.skippedNodes?.join(" "),
       detectedMs: measuresDetection(row) ? outage.detectedMs : undefined,
+      drainedMs: row.recovery!.storesHints ? outage.drainedMs : undefined,
       outcome: describeOutage(row, outage),
     })),
   );

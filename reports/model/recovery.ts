@@ -31,6 +31,8 @@ const outageSchema = z.object({
   detectedMs: z.number().optional(),
   /** When the nodes served again, which includes their startup; absent if they did not. */
   returnedMs: z.number().optional(),
+  /** The time from the end of the fault until then. */
+  startupMs: z.number().optional(),
   /** When the nodes were considered to be up and no hint for them was left, at the latest. */
   drainedMs: z.number().optional(),
   /** When a comparison of the replicas showed that the nodes had all versions, at the latest. */

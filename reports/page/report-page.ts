@@ -55,7 +55,7 @@ import { renderModelTable } from "./model-section.ts";
 import { renderHtmlPage, renderPageHeader } from "./page.ts";
 import { renderQuorumAnswer, renderQuorumSummary } from "./quorum-answer.ts";
 import { renderQuorumSection } from "./quorum-section.ts";
-import { renderRecoverySection } from "./recovery-section.ts";
+import { placeRecoverySection } from "./recovery-section.ts";
 import { renderSameWorkloadSection } from "./same-workload-section.ts";
 import { renderSetSection } from "./set-section.ts";
 import { renderStepSection } from "./step-section.ts";
@@ -161,10 +161,11 @@ function buildReportParts(all: readonly Result[], options: ReportOptions) {
   const ownGrid = isQuorumTableOnTop && quorums ? [] : grid && html`<section>${grid}</section>`;
   const opening = [answerMarkup, ownGrid, sweeps.markup];
   if (!hasRecommendation && grid === undefined) opening.reverse();
+  const [recoveryAnswer, recovery] = placeRecoverySection(sets, detail.charts !== "none");
   const body = html`<main>
-${renderHeader(title, results, warnings.length)}
+${renderHeader(title, results, warnings.length)}${recoveryAnswer}
 ${study ? [study.markup, ownGrid, claims, agreements, answerMarkup] : [opening, agreements, claims]}
-${computed}${renderStepSection(sets)}${renderRecoverySection(sets, detail.charts !== "none")}
+${computed}${renderStepSection(sets)}${recovery}
 ${renderConsistencyChecks(results, grid !== undefined)}
 ${renderWarnings(warnings)}
 ${memory.markup}
@@ -173,9 +174,12 @@ ${clusters.markup}${explained?.markup}
 ${renderThinningNote(describeOmittedDetail(detail))}
 ${renderMethodSection(results, labels)}
 </main>`;
-  const parts = [answer, sweeps, summary, quorums, memory, engines, clusters];
-  const charts = parts.flatMap((part) => part?.charts ?? []);
+  const charts = listCharts(answer, sweeps, summary, quorums, memory, engines, clusters);
   return { title, body, charts, studyCharts: study?.charts ?? [] };
+}
+
+function listCharts(...parts: ({ readonly charts: readonly ChartSpec[] } | undefined)[]) {
+  return parts.flatMap((part) => part?.charts ?? []);
 }
 
 /**

@@ -25,7 +25,7 @@ export function summarizeOutages(group: Group, rows = selectOutageRuns(group)): 
 export function describeSimulatedRecovery(rows: readonly Row[]): string | undefined {
   return rows.some(({ target, recovery }) => target === "sim" && recovery !== undefined)
     ? "Simulated nodes run neither gossip nor anti-entropy, so their recovery shows only hints " +
-        "and read repairs, and no time of detection."
+        "and read repairs. They have no time of detection, and no hash trees to compare."
     : undefined;
 }
 
@@ -53,7 +53,10 @@ function describeAbsence(row: Row, outage: Outage): string {
   const loss = kind === "disk-loss" ? ` lost ${isOne ? "its disk" : "their disks"},` : "";
   const state = `${isOne ? "was" : "were"} ${STATES.get(kind) ?? "down"}`;
   const duration = formatSeconds((returnedMs ?? outage.observedUntilMs) - startMs);
-  return `${start}${formatNames(nodes)}${loss} ${state} for ${duration}`;
+  const { startupMs = 0 } = outage;
+  // A long startup explains why the outage is longer than its fault.
+  const startup = startupMs >= 500 ? ` (including ${formatSeconds(startupMs)} to start)` : "";
+  return `${start}${formatNames(nodes)}${loss} ${state} for ${duration}${startup}`;
 }
 
 function describeReturn(row: Row, outage: Outage): string {

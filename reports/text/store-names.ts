@@ -45,6 +45,9 @@ export function shortenStoreNames(all: readonly Subject[]): Subject[] {
           formatCountWithNoun(Number(count), "node"),
         ),
       );
+    const both = distinguishing.indexOf("no hints");
+    if (both >= 0 && distinguishing[both + 1] === "no anti-entropy")
+      distinguishing.splice(both, 2, "no hints or anti-entropy");
     if (distinguishing.length === 0 && !isExternal)
       distinguishing.push(...nameEnabledSwitches(subjects, shared!));
     const suffix = subject.name.slice(subject.store.length);

@@ -3,6 +3,7 @@
 import type { ComparisonSet, Group } from "../analysis/groups.ts";
 import { findMetric } from "../analysis/metrics.ts";
 import { findGroupProblem } from "../analysis/problems.ts";
+import { variesRepairSwitches } from "../analysis/recovery.ts";
 import { formatCount, formatDigits } from "./format.ts";
 
 /**
@@ -23,6 +24,11 @@ export function describeFaultSurvival({ groups }: ComparisonSet): string | undef
     (a, b) =>
       countLostWrites(a) - countLostWrites(b) || computeStaleFraction(a) - computeStaleFraction(b),
   );
+  const isFlawless = unaffected.filter(({ failed }) => failed === 0).length === all.length;
+  // Names such as "no hints" would read as part of the sentence.
+  if (isFlawless && variesRepairSwitches(groups.flatMap(({ rows }) => rows))) {
+    return "No setting lost an acknowledged write, or had a stale read.";
+  }
   const unaffectedNames = unaffected
     .map((each) => each.name + describeFailedOperations(each))
     .join(", ");

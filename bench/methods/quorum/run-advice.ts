@@ -30,6 +30,7 @@ import { describeNodeLoss, findNodeLossEffect } from "../../../reports/analysis/
 import { isOverloaded } from "../../../reports/analysis/overload.ts";
 import { computeWeightedLatencyNs } from "../../../reports/analysis/quorum-latency.ts";
 import { rank } from "../../../reports/analysis/ranking.ts";
+import { variesRepairSwitches } from "../../../reports/analysis/recovery.ts";
 import { findProblem } from "../../../reports/analysis/validity.ts";
 import type { QuorumRow } from "../../../reports/model/quorum.ts";
 import type { Result, Row } from "../../../reports/model/result.ts";
@@ -86,6 +87,9 @@ function summarize(
 }
 
 function recommend(settings: readonly Setting[]): string {
+  if (variesRepairSwitches(settings.flatMap(({ rows }) => rows))) {
+    return "no setting is recommended by latency, which hints and anti-entropy trade for recovery.";
+  }
   const fresh = settings.filter(({ summaries }) => {
     const { checked } = recommendQuorum([...summaries.values()], { staleness: 0 });
     return checked.every(({ shortfalls }) => shortfalls.every(({ kind }) => kind !== "staleness"));

@@ -89,7 +89,13 @@ test("a node has caught up when its replicas say so, which may be after its hint
   script.view = { deliveredHints: 7, readRepairs: 3 };
   await script.runUntil(6000);
   script.view = { deliveredHints: 7, readRepairs: 50 };
-  const times = { startMs: 1100, detectedMs: 1900, returnedMs: 3100, drainedMs: 4000 };
+  const times = {
+    startMs: 1100,
+    detectedMs: 1900,
+    returnedMs: 3100,
+    startupMs: 500,
+    drainedMs: 4000,
+  };
   const counts = { deliveredHints: 7, readRepairs: 3, pendingHints: 0 };
   expect(await script.end(7000)).toMatchObject([{ ...times, caughtUpMs: 5100, ...counts }]);
 });

@@ -48,6 +48,15 @@ describe("the report", () => {
     expect(page).not.toMatch(/detected as down|detected the failure/);
   });
 
+  test("begins with the recovery only if the experiment varies hints or anti-entropy", () => {
+    const cluster = { ...REAL.cluster!, hints: false } as const;
+    const off = makeRecoveryRow({ storesHints: false }, { engine: "no hints", over: { cluster } });
+    const findFirstPart = (...rows: Row[]) =>
+      /id="(recovery|verdict)"/.exec(reportHtml([makeResult(rows)]))![1];
+    expect(findFirstPart(REAL, off)).toBe("recovery");
+    expect(findFirstPart(REAL)).toBe("verdict");
+  });
+
   test("does not credit anti-entropy if it was off", () => {
     const samples = REAL.recovery!.samples.map((each) => ({ ...each, antiEntropyRepairs: 1 }));
     const off = makeRecoveryRow({ schedulesAntiEntropy: false, samples }, { engine: "lsm" });

@@ -25,6 +25,7 @@ const NOTHING = { deliveredHints: 0, readRepairs: 0 };
 test.each<[string, OutageChanges, string]>([
   ["a recovery", {}, `${DOWN} and ${CAUGHT_UP}.`],
   ["a bound, which is rounded up", { caughtUpMs: 4701 }, `${DOWN} and ${CAUGHT_UP}.`],
+  ["a slow start", { startupMs: 900 }, `${DOWN} (including 0.9 s to start) and ${CAUGHT_UP}.`],
   ["a pause", { kind: "pause" }, `n2 was paused for 2.4 s and ${CAUGHT_UP}.`],
   [
     "a short restart",

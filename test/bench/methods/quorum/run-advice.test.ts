@@ -44,6 +44,12 @@ test("a setting is recommended if it is significantly faster than all others", (
   );
 });
 
+test("a setting is not recommended for being faster without hints", () => {
+  const cluster = { nodes: 3, n: 3, r: 2, w: 2, conflicts: "dvv", hints: false } as const;
+  const advice = getAdvice({ on: { micros: [200] }, off: { micros: [100], last: { cluster } } });
+  expect(advice).toContain("no setting is recommended by latency");
+});
+
 test("a lead within the noise is inconclusive, and states the runs needed to decide", () => {
   const advice = getAdvice({
     one: { micros: [100, 115, 90] },
