@@ -8,7 +8,9 @@ const SAMPLES_MAX = 600;
 
 const REPAIR_KINDS = ["deliveredHints", "readRepairs", "antiEntropyRepairs"] as const;
 
-export type RepairCounts = Record<(typeof REPAIR_KINDS)[number], number>;
+type RepairCounts = Record<(typeof REPAIR_KINDS)[number], number>;
+
+export type RepairsByNode = ReadonlyMap<string, RepairCounts>;
 
 export class ActivityTotals {
   /** The last report of each node. Its hints stay on its disk, and pending, while it is down. */
@@ -32,12 +34,16 @@ export class ActivityTotals {
     }
   }
 
-  /** Sums the repairs of these nodes, by default of all, minus the counts in `before`. */
-  sumRepairs(nodes?: readonly string[], before?: RepairCounts): RepairCounts {
+  copyRepairs(): RepairsByNode {
+    return structuredClone(this.#repairs);
+  }
+
+  /** Sums the repairs of these nodes, by default of all, since an earlier `copyRepairs`. */
+  sumRepairs(nodes?: readonly string[], before?: RepairsByNode): RepairCounts {
     const sum = createCounts();
-    for (const kind of REPAIR_KINDS) {
-      for (const node of nodes ?? this.#repairs.keys()) sum[kind] += this.#getRepairs(node)[kind];
-      sum[kind] -= before?.[kind] ?? 0;
+    for (const node of nodes ?? this.#repairs.keys()) {
+      for (const kind of REPAIR_KINDS)
+        sum[kind] += this.#getRepairs(node)[kind] - (before?.get(node)?.[kind] ?? 0);
     }
     return sum;
   }

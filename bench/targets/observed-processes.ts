@@ -15,7 +15,7 @@ export class ObservedProcesses implements ObservedNodes {
   readonly #cluster: TemporaryCluster;
   readonly #admins = new Map<string, AdminClient>();
 
-  /** @param keyspace the keyspace whose replicas are compared; undefined if it is linearizable */
+  /** @param keyspace the keyspace whose replicas are compared; undefined if they cannot be */
   constructor(cluster: TemporaryCluster, keyspace: string | undefined) {
     this.#cluster = cluster;
     if (keyspace === undefined) return;

@@ -248,8 +248,9 @@ class ProcessFaults extends ScheduledFaults {
   constructor(cluster: TemporaryCluster, { run, clock, timer }: RunTargetOptions) {
     super(timer);
     this.#cluster = cluster;
-    const isLinearizable = run.cluster!.conflicts === "linearizable";
-    this.#observed = new ObservedProcesses(cluster, isLinearizable ? undefined : KEYSPACE);
+    const { conflicts, replicas } = run.cluster!;
+    const isComparable = conflicts !== "linearizable" && sumCentreCounts(replicas) > 1;
+    this.#observed = new ObservedProcesses(cluster, isComparable ? KEYSPACE : undefined);
     this.#isRecorded = recordsRecovery(run);
     this.recorder = new RecoveryRecorder(this.#observed, clock, timer);
   }

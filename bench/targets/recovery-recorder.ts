@@ -10,8 +10,9 @@
 //
 // Invariants:
 //  I1. Recording repairs nothing.
-//  I2. `caughtUpMs` is set only after a complete comparison, while no hint is pending. A hint may
-//      be the only copy of a write, which no comparison of replicas would find.
+//  I2. `caughtUpMs` is set only after a complete comparison, while no hint is pending and no node
+//      is away. A hint or such a node may have the only copy of a write.
+//  I3. A node is away in at most one outage: faults that overlap on a node are one outage.
 
 import type { NodeActivity } from "../../cluster/activity.ts";
 import type { ReplicaCheck, ReplicaCheckOptions } from "../../cluster/repair/replica-check.ts";
@@ -19,7 +20,7 @@ import type { Clock } from "../../engines/storage/machine.ts";
 import type { Outage, Recovery } from "../../reports/model/recovery.ts";
 import type { Timer } from "../measure/timer.ts";
 import type { PlannedRun } from "../plan/planned-run.ts";
-import { ActivityTotals, type RepairCounts } from "./activity-totals.ts";
+import { ActivityTotals, type RepairsByNode } from "./activity-totals.ts";
 
 const POLL_INTERVAL_MS = 250;
 
@@ -45,12 +46,18 @@ interface TimedReport extends NodeReport {
   readonly receivedMs: number;
 }
 
+interface OutageFault {
+  readonly kind: string;
+  endMs?: number;
+}
+
 /** An outage that is still being observed. */
 interface OpenOutage {
   readonly outage: Outage;
-  /** The nodes that miss writes; undefined for all. */
-  readonly affected: readonly string[] | undefined;
-  readonly repairsBefore: RepairCounts;
+  readonly faults: readonly OutageFault[];
+  readonly repairsBefore: RepairsByNode;
+  /** Whether step 3 was ever complete. A later detection is due to another fault. */
+  hasRejoined?: true;
   /** Ends the check of step 4; undefined while none runs. */
   check?: AbortController | undefined;
 }
@@ -68,10 +75,8 @@ export class RecoveryRecorder {
   readonly #reports = new Map<string, TimedReport>();
   /** The nodes whose response is awaited. A frozen node must not delay the samples of others. */
   readonly #awaited = new Map<string, Promise<void>>();
-  readonly #outages: Outage[] = [];
+  readonly #outages = new Set<Outage>();
   readonly #open = new Set<OpenOutage>();
-  /** The end of the fault of each outage whose nodes may still be starting. */
-  readonly #faultEndsMs = new Map<Outage, number>();
   #originNs = 0;
   /** Undefined before `begin` and after `stop`. */
   #cancelPoll: (() => void) | undefined;
@@ -98,34 +103,53 @@ export class RecoveryRecorder {
   /** Records step 1. Returns a function that must be called when the fault ends. */
   beginOutage(kind: string, nodes: readonly string[]): () => void {
     if (this.#cancelPoll === undefined || nodes.length === 0) return () => {};
+    const overlapping: OpenOutage[] = [];
     for (const open of this.#open) {
-      if (open.outage.nodes.some((node) => nodes.includes(node))) this.#close(open);
       // The check may be waiting for one of these nodes.
-      else this.#abortCheck(open);
+      this.#abortCheck(open);
+      if (!open.outage.nodes.some((node) => nodes.includes(node))) continue;
+      if (open.outage.returnedMs === undefined) overlapping.push(open);
+      else this.#close(open);
     }
-    const affected = kind === "partition" ? undefined : nodes;
-    const repairsBefore = this.#totals.sumRepairs(affected);
-    const startMs = this.#nowMs;
-    const counts = { pendingHints: 0, ...this.#totals.sumRepairs([]) };
-    const outage = { kind, nodes: [...nodes], startMs, observedUntilMs: startMs, ...counts };
-    this.#outages.push(outage);
-    this.#open.add({ outage, affected, repairsBefore });
+    const fault: OutageFault = { kind };
+    this.#openOutage(fault, nodes, overlapping);
     return () => {
-      this.#faultEndsMs.set(outage, this.#nowMs);
+      fault.endMs = this.#nowMs;
       this.noteRunningNodes();
     };
+  }
+
+  /** The new outage replaces those that it overlaps (I3). */
+  #openOutage(fault: OutageFault, nodes: readonly string[], overlapping: OpenOutage[]): void {
+    const [first] = overlapping.sort((a, b) => a.outage.startMs - b.outage.startMs);
+    for (const open of overlapping) {
+      this.#open.delete(open);
+      this.#outages.delete(open.outage);
+    }
+    const faults = [...overlapping.flatMap((open) => open.faults), fault];
+    const outage: Outage = {
+      kind: faults.map(({ kind }) => kind).join("+"),
+      nodes: [...new Set([...overlapping.flatMap((open) => open.outage.nodes), ...nodes])],
+      startMs: first?.outage.startMs ?? this.#nowMs,
+      observedUntilMs: this.#nowMs,
+      pendingHints: 0,
+      ...this.#totals.sumRepairs([]),
+    };
+    const repairsBefore = first?.repairsBefore ?? this.#totals.copyRepairs();
+    this.#outages.add(outage);
+    this.#open.add({ outage, faults, repairsBefore });
   }
 
   /** Records step 2 for the nodes that run again. Call it when a node has started. */
   noteRunningNodes(): void {
     if (this.#cancelPoll === undefined) return;
     const running = this.#nodes.listRunning();
-    for (const { outage } of this.#open) {
-      const endMs = this.#faultEndsMs.get(outage);
-      if (endMs === undefined || !outage.nodes.every((node) => running.includes(node))) continue;
-      this.#faultEndsMs.delete(outage);
+    for (const { outage, faults } of this.#open) {
+      const lastEndMs = Math.max(...faults.map(({ endMs }) => endMs ?? Number.POSITIVE_INFINITY));
+      if (outage.returnedMs !== undefined || lastEndMs > this.#nowMs) continue;
+      if (!outage.nodes.every((node) => running.includes(node))) continue;
       outage.returnedMs = this.#nowMs;
-      outage.startupMs = outage.returnedMs - endMs;
+      outage.startupMs = outage.returnedMs - lastEndMs;
     }
   }
 
@@ -154,7 +178,7 @@ export class RecoveryRecorder {
       storesHints: reports.some(({ storesHints }) => storesHints),
       schedulesAntiEntropy: reports.some(({ schedulesAntiEntropy }) => schedulesAntiEntropy),
       samples: this.#totals.listSamples(),
-      outages: this.#outages,
+      outages: [...this.#outages].sort((a, b) => a.startMs - b.startMs),
     };
   }
 
@@ -180,25 +204,32 @@ export class RecoveryRecorder {
 
   #update(): void {
     this.#totals.takeSample(this.#nowMs);
+    const absent = this.#listAbsentNodes();
     for (const open of this.#open) {
       const { outage } = open;
       if (outage.caughtUpMs !== undefined) {
         this.#close(open);
         continue;
       }
-      if (outage.detectedMs === undefined) this.#findDetection(outage);
+      if (outage.detectedMs === undefined && !open.hasRejoined) this.#findDetection(outage, absent);
       // A write that timed out leaves its hint seconds later, so the hints may drain repeatedly.
-      if (this.#isDrained(open)) outage.drainedMs ??= this.#nowMs;
-      else delete outage.drainedMs;
-      const isDue = outage.drainedMs !== undefined && open.check === undefined;
+      if (!this.#isDrained(open, absent)) {
+        delete outage.drainedMs;
+        continue;
+      }
+      outage.drainedMs ??= this.#nowMs;
+      open.hasRejoined = true;
+      const isDue = absent.length === 0 && open.check === undefined;
       if (isDue && this.#cancelPoll !== undefined) void this.#awaitCatchUp(open);
     }
   }
 
-  #findDetection(outage: Outage): void {
+  #findDetection(outage: Outage, absent: readonly string[]): void {
     const times = [...this.#reports].flatMap(([observer, { activity, receivedMs }]) => {
       const down = activity.members.filter(({ id, isUp }) => !isUp && outage.nodes.includes(id));
-      if (outage.nodes.includes(observer) || down.length < outage.nodes.length) return [];
+      // A node that is cut off considers all others to be down.
+      const isWitness = ![...outage.nodes, ...absent].includes(observer);
+      if (!isWitness || down.length < outage.nodes.length) return [];
       return Math.round(receivedMs - Math.min(...down.map(({ unchangedMs }) => unchangedMs)));
     });
     // An earlier detection belongs to an earlier outage.
@@ -207,10 +238,9 @@ export class RecoveryRecorder {
   }
 
   /** Whether step 3 is complete. */
-  #isDrained(open: OpenOutage): boolean {
+  #isDrained(open: OpenOutage, absent: readonly string[]): boolean {
     const { returnedMs } = open.outage;
     if (returnedMs === undefined) return false;
-    const absent = this.#listAbsentNodes();
     const targets = this.#listPresentNodes(open, absent);
     const observers = this.#nodes.listRunning().filter((node) => !absent.includes(node));
     const areReached = observers.every((observer) => {
@@ -227,13 +257,11 @@ export class RecoveryRecorder {
     const controller = new AbortController();
     const { signal } = controller;
     open.check = controller;
-    const skippedNodes = this.#listAbsentNodes();
-    const check = await this.#check(open, { waits: true, skippedNodes, signal });
+    const check = await this.#check(open, { waits: true, skippedNodes: [], signal });
     if (signal.aborted) return;
     open.check = undefined;
     if (check?.isComplete !== true || open.outage.drainedMs === undefined) return;
     open.outage.caughtUpMs = this.#nowMs;
-    if (skippedNodes.length > 0) open.outage.skippedNodes = skippedNodes;
   }
 
   async #countKeysBehind(open: OpenOutage, skippedNodes: string[]): Promise<void> {
@@ -243,7 +271,8 @@ export class RecoveryRecorder {
     if (check === undefined) return;
     if (skippedNodes.length > 0) outage.skippedNodes = skippedNodes;
     if (!check.isComplete) outage.isCheckIncomplete = true;
-    const hasCaughtUp = check.isComplete && check.keysBehind === 0 && outage.pendingHints === 0;
+    const doubts = check.keysBehind + outage.pendingHints + skippedNodes.length;
+    const hasCaughtUp = check.isComplete && doubts === 0;
     if (hasCaughtUp) outage.caughtUpMs = outage.observedUntilMs = this.#nowMs;
     else outage.keysBehind = check.keysBehind;
   }
@@ -266,7 +295,8 @@ export class RecoveryRecorder {
   }
 
   #close(open: OpenOutage): void {
-    const { outage, affected, repairsBefore } = open;
+    const { outage, repairsBefore } = open;
+    const affected = listAffectedNodes(open);
     this.#abortCheck(open);
     this.#open.delete(open);
     const targets = affected ?? this.#listPresentNodes(open, this.#listAbsentNodes());
@@ -282,10 +312,16 @@ export class RecoveryRecorder {
   }
 
   /** Lists the affected members of the ring that are not absent. */
-  #listPresentNodes({ affected }: OpenOutage, absent: readonly string[]): string[] {
+  #listPresentNodes(open: OpenOutage, absent: readonly string[]): string[] {
     const members = [...this.#reports].filter(([node, { activity }]) =>
       activity.members.some(({ id }) => id === node),
     );
-    return (affected ?? members.map(([node]) => node)).filter((node) => !absent.includes(node));
+    const affected = listAffectedNodes(open) ?? members.map(([node]) => node);
+    return affected.filter((node) => !absent.includes(node));
   }
+}
+
+/** Lists the nodes that miss writes. Returns undefined if all do, as in a partition. */
+function listAffectedNodes({ outage, faults }: OpenOutage): readonly string[] | undefined {
+  return faults.some(({ kind }) => kind === "partition") ? undefined : outage.nodes;
 }

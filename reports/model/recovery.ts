@@ -23,7 +23,10 @@ const recoverySampleSchema = z.object({ atMs: z.number(), pendingHints: count, .
  * of a partition miss writes, so its counts and its comparison concern all nodes.
  */
 const outageSchema = z.object({
-  /** The kind of the fault: kill, restart, pause, partition, dc-loss or disk-loss. */
+  /**
+   * The kind of the fault: kill, restart, pause, partition, dc-loss or disk-loss. Faults that
+   * overlap on a node are one outage, such as `partition+restart`.
+   */
   kind: z.string(),
   nodes: z.array(z.string()).min(1),
   startMs: z.number(),
@@ -37,7 +40,7 @@ const outageSchema = z.object({
   drainedMs: z.number().optional(),
   /** When a comparison of the replicas showed that the nodes had all versions, at the latest. */
   caughtUpMs: z.number().optional(),
-  /** The end of the run, or the start of the next fault on one of the nodes. */
+  /** The end of the run, or the start of the next fault on one of the returned nodes. */
   observedUntilMs: z.number(),
   /**
    * The keys of which the nodes lacked a version after the run, once for each replica. It is absent
@@ -46,7 +49,7 @@ const outageSchema = z.object({
   keysBehind: count.optional(),
   /** Set if the comparison did not finish, so that more keys than `keysBehind` may be behind. */
   isCheckIncomplete: z.literal(true).optional(),
-  /** The nodes that were left out of the comparison, because they were down; absent for none. */
+  /** The nodes that were left out of the comparison, because they were away; absent for none. */
   skippedNodes: z.array(z.string()).optional(),
   pendingHints: count,
   ...repairFields,

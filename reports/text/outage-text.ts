@@ -36,6 +36,7 @@ export function describeOutage(row: Row, outage: Outage): string {
     ...describeComparison(row, outage),
     ...describeHints(row, outage),
     ...describeMechanisms(row, outage),
+    ...describeLostWrites(row),
   ];
   return `${clauses.join("; ")}.`;
 }
@@ -56,16 +57,27 @@ function describeAbsence(row: Row, outage: Outage): string {
   const { startupMs = 0 } = outage;
   // A long startup explains why the outage is longer than its fault.
   const startup = startupMs >= 500 ? ` (including ${formatSeconds(startupMs)} to start)` : "";
+  if (listKinds(outage).length > 1) {
+    const faults = `${start === "" ? "O" : "o"}verlapping faults (${listKinds(outage).join(", ")})`;
+    return `${start}${faults} affected ${formatNames(nodes)} for ${duration}${startup}`;
+  }
   return `${start}${formatNames(nodes)}${loss} ${state} for ${duration}${startup}`;
 }
 
+function listKinds({ kind }: Outage): string[] {
+  return kind.split("+");
+}
+
 function describeReturn(row: Row, outage: Outage): string {
-  const { kind, returnedMs, caughtUpMs, observedUntilMs } = outage;
+  const { returnedMs, caughtUpMs, observedUntilMs } = outage;
+  const kinds = listKinds(outage);
   const end = isCutShort(row, outage) ? "the next fault" : "the end of the run";
-  if (returnedMs === undefined) return ` and had not returned by ${end}`;
+  if (returnedMs === undefined)
+    return ` and had not ${kinds.length > 1 ? "ended" : "returned"} by ${end}`;
   if (isLinearizableRow(row)) return "";
   // Both sides of a partition miss writes, so its counts and its comparison concern all nodes.
-  const subject = kind === "partition" ? ", and the cluster" : " and";
+  const ownSubject = kinds.length > 1 ? `, and ${formatNames(outage.nodes)}` : " and";
+  const subject = kinds.includes("partition") ? ", and the cluster" : ownSubject;
   const repairs = listRepairs(row, outage) || "no hints or repairs";
   if (caughtUpMs !== undefined) {
     const source = listRepairs(row, outage) === "" ? "with" : "from";
@@ -84,7 +96,7 @@ function isCutShort({ recovery }: Row, { startMs, nodes }: Outage): boolean {
 }
 
 function listRepairs({ recovery }: Row, outage: Outage): string {
-  const rebuilds = outage.kind === "disk-loss" ? " or the rebuild" : "";
+  const rebuilds = listKinds(outage).includes("disk-loss") ? " or the rebuild" : "";
   const source = recovery!.schedulesAntiEntropy
     ? `anti-entropy${rebuilds}`
     : "rebuilds or ring changes";
@@ -101,23 +113,27 @@ function listRepairs({ recovery }: Row, outage: Outage): string {
 }
 
 function describeComparison(row: Row, outage: Outage): string[] {
-  const { kind, nodes, keysBehind, isCheckIncomplete, skippedNodes = [] } = outage;
+  const { nodes, keysBehind, isCheckIncomplete, skippedNodes = [] } = outage;
   if (isLinearizableRow(row)) {
     return ["a linearizable keyspace has no hints or read repair, and is not compared"];
   }
   const were = skippedNodes.length === 1 ? "was" : "were";
-  const skipped = `the comparison left out ${formatNames(skippedNodes)}, which ${were} down`;
+  const skipped = `the comparison left out ${formatNames(skippedNodes)}, which ${were} away`;
   const limits = skippedNodes.length > 0 ? [skipped] : [];
   const outcome = classifyOutage(outage);
-  if (outcome === "caught-up") return limits;
+  if (outcome === "caught-up") return [];
   if (outcome === "behind") {
     const keys = `${isCheckIncomplete ? "at least " : ""}${countSubjects(keysBehind!, "key")}`;
-    const unit = nodes.length > 1 || kind === "partition" ? ", counted once for each replica" : "";
+    const unit =
+      nodes.length > 1 || listKinds(outage).includes("partition")
+        ? ", counted once for each replica"
+        : "";
     return [`${keys} behind${unit}`, ...limits];
   }
-  if (isCheckIncomplete) return ["the comparison of the replicas did not finish"];
+  if (isCheckIncomplete) return ["the comparison of the replicas did not finish", ...limits];
   if (keysBehind === 0) return ["a comparison found no key behind", ...limits];
-  return outage.returnedMs === undefined ? [] : ["the replicas were not compared"];
+  if (outage.returnedMs === undefined) return [];
+  return [row.cluster?.n === 1 ? "no other replica exists" : "the replicas were not compared"];
 }
 
 function describeHints(row: Row, outage: Outage): string[] {
@@ -139,6 +155,12 @@ function describeMechanisms(row: Row, { nodes, detectedMs }: Outage): string[] {
   if (!storesHints) clauses.push(`hints ${isAntiEntropyOff ? "and anti-entropy " : ""}were off`);
   else if (isAntiEntropyOff) clauses.push("anti-entropy was off");
   return clauses;
+}
+
+/** Replicas also agree if all have lost a write. */
+function describeLostWrites({ staleness }: Row): string[] {
+  const lost = (staleness?.gone ?? 0) + (staleness?.goneEarlier ?? 0);
+  return lost === 0 ? [] : [`the run lost ${formatCountWithNoun(lost, "acknowledged write")}`];
 }
 
 /** `1 key was`, `2 keys were`. */

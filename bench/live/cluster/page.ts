@@ -50,8 +50,13 @@ export function createPageRoutes(
     ...requireLoopbackHost({
       "/key.json": async (query, { headers }) => {
         const view = await getView();
+        const keyspace = findKeyspace(view, query);
+        if ((query.get("keyspace") || keyspace.name) !== keyspace.name) {
+          const names = view.keyspaces.map(({ name }) => name).join(", ");
+          return ["text/plain", `unknown keyspace; use one of ${names}\n`, 404];
+        }
         const token = headers.authorization?.replace(/^Bearer /, "");
-        const request = { key: query.get("key") ?? "", keyspace: findKeyspace(view, query), token };
+        const request = { key: query.get("key") ?? "", keyspace, token };
         const parts = await renderKeyLookup(deps, access, view, request);
         return ["application/json", JSON.stringify(toTexts(parts))];
       },

@@ -145,7 +145,50 @@ test("after a partition all nodes are checked, except those that are down", asyn
   expect(pause).not.toHaveProperty("returnedMs");
 });
 
-test("a second fault on a node ends the observation of the first", async () => {
+test("a node catches up only after another one, which may have its writes, is back", async () => {
+  const script = new Script();
+  await script.killAndRestart();
+  const resume = script.recorder.beginOutage("pause", ["n3"]);
+  script.view = {};
+  await script.runUntil(6100);
+  resume();
+  expect(await script.end(7000)).toMatchObject([{ caughtUpMs: 6250 }, { caughtUpMs: 6250 }]);
+
+  const unfinished = new Script();
+  await unfinished.killAndRestart();
+  unfinished.recorder.beginOutage("pause", ["n3"]);
+  unfinished.view = {};
+  const [outage] = await unfinished.end(7000);
+  expect(outage).toMatchObject({ keysBehind: 0, skippedNodes: ["n3"] });
+  expect(outage).not.toHaveProperty("caughtUpMs");
+});
+
+test("faults that overlap on a node are one outage, until the last has ended", async () => {
+  const script = new Script();
+  await script.runUntil(100);
+  const heal = script.recorder.beginOutage("partition", ["n2", "n3"]);
+  await script.runUntil(1000);
+  script.view = { readRepairs: 1 };
+  await script.runUntil(2000);
+  script.recorder.beginOutage("pause", ["n2"])();
+  await script.runUntil(4100);
+  heal();
+  const merged = { kind: "partition+pause", nodes: ["n2", "n3"], startMs: 100, returnedMs: 4100 };
+  expect(await script.end(7000)).toMatchObject([{ ...merged, readRepairs: 1 }]);
+});
+
+test("a later suspicion is not the detection of an outage that has passed", async () => {
+  const script = new Script();
+  script.keysBehind = { n2: 3 };
+  await script.runUntil(100);
+  script.recorder.beginOutage("pause", ["n2"])();
+  await script.runUntil(2000);
+  script.view = { isUp: false };
+  const [outage] = await script.end(7000);
+  expect(outage).not.toHaveProperty("detectedMs");
+});
+
+test("a second fault on a returned node ends the observation of the first", async () => {
   const script = new Script();
   await script.killAndRestart();
   await script.runUntil(3500);

@@ -26,6 +26,11 @@ test.each<[string, OutageChanges, string]>([
   ["a recovery", {}, `${DOWN} and ${CAUGHT_UP}.`],
   ["a bound, which is rounded up", { caughtUpMs: 4701 }, `${DOWN} and ${CAUGHT_UP}.`],
   ["a slow start", { startupMs: 900 }, `${DOWN} (including 0.9 s to start) and ${CAUGHT_UP}.`],
+  [
+    "overlapping faults",
+    { kind: "kill+pause" },
+    `Overlapping faults (kill, pause) affected n2 for 2.4 s, and n2 ${CAUGHT_UP}.`,
+  ],
   ["a pause", { kind: "pause" }, `n2 was paused for 2.4 s and ${CAUGHT_UP}.`],
   [
     "a short restart",
@@ -74,8 +79,8 @@ test.each<[string, OutageChanges, string]>([
   ],
   [
     "a comparison without a node",
-    { skippedNodes: ["n3"] },
-    `${DOWN} and ${CAUGHT_UP}; the comparison left out n3, which was down.`,
+    { ...OPEN, keysBehind: 0, skippedNodes: ["n3"] },
+    `${RECEIVED}; a comparison found no key behind; the comparison left out n3, which was away.`,
   ],
 ])("describes %s", (_, changes, text) => {
   expect(describeFirst(changes)).toBe(text);
@@ -122,4 +127,9 @@ test("of repeated runs, names the median run and a run for each other outcome", 
   });
   const summaries = summarizeOutages(buildComparisonSet(rows).groups[0]!);
   expect(summaries.map(({ name }) => name)).toEqual(["memory, run 2", "memory, run 3"]);
+});
+
+test("replicas that agree do not hide that the run lost writes", () => {
+  const staleness = { gone: 29, goneEarlier: 79 } as NonNullable<Row["staleness"]>;
+  expect(describeFirst({}, {}, { staleness })).toContain("the run lost 108 acknowledged writes");
 });

@@ -166,5 +166,6 @@ describe("the cluster's page", () => {
     const { get } = openPage("certificate");
     expect((await get("/key.json", "key=k")).replicas).toContain("Lookups are disabled");
     expect(await get("/key.json", "key=k", "localhost.example.org")).toBe(403);
+    expect(await get("/key.json", "key=k&keyspace=other")).toBe(404);
   });
 });
