@@ -19,7 +19,7 @@ import assert from "node:assert";
 import path from "node:path";
 import type { NodeActivity } from "./activity.ts";
 import { ClusterError } from "./errors.ts";
-import { type KeyCopy, type KeyCopyRequest, readKeyCopy } from "./inspection/key-copy.ts";
+import type { KeyCopy, KeyCopyRequest } from "./inspection/key-copy.ts";
 import type { Liveness } from "./membership/events.ts";
 import { Presence } from "./membership/presence.ts";
 import type { NodeEvent, NodeParts, NodeStats } from "./node-parts.ts";
@@ -37,17 +37,12 @@ import { PLAN_KEYSPACE } from "./ownership/plan-register.ts";
 import { Planning } from "./ownership/planning.ts";
 import type { ChangeStatus } from "./ownership/ring-changes.ts";
 import { listKeyspacePeers, type RepairPeer } from "./repair/repair-peers.ts";
-import {
-  checkReplicas,
-  type ReplicaCheck,
-  type ReplicaCheckOptions,
-} from "./repair/replica-check.ts";
+import type { ReplicaCheck, ReplicaCheckOptions } from "./repair/replica-check.ts";
 import { ZERO_HINT_COUNTERS } from "./replication/backlog.ts";
 import { ClientResponder } from "./replication/coordinator.ts";
 import { type HintLimits, resolveHintLimits } from "./replication/hint-store.ts";
 import { createNodeLimits, type NodeLimits, RequestTable } from "./replication/request-table.ts";
-import type { NodeId, NodeProbes, Runtime } from "./runtime.ts";
-import { ScopedTimers } from "./scoped-timers.ts";
+import type { NodeId, NodeProbes, NodeTimers, Runtime } from "./runtime.ts";
 import { type Receivers, Serving } from "./serving.ts";
 import { PROBE_ATTEMPT } from "./transport/peer-monitor.ts";
 import { VersioningError } from "./versioning/errors.ts";
@@ -292,15 +287,12 @@ export class ClusterNode {
    * nothing. @throws ClusterError CLUSTER_SETTINGS if the keyspace has no anti-entropy
    */
   checkReplicas(options: ReplicaCheckOptions): Promise<ReplicaCheck> {
-    return checkReplicas(this.#runtime, this.#serving!.hosting, options);
+    return this.#serving!.checkReplicas(options);
   }
 
   /** Returns this node's copy of a key. @throws ClusterError CLUSTER_KEYSPACE, CLUSTER_LIMIT */
-  async inspectKey(request: KeyCopyRequest): Promise<KeyCopy> {
-    const serving = this.#serving!;
-    const copy = await readKeyCopy(serving.hosting.served.get(request.keyspace), request);
-    const hintsFor = serving.listHintTargets(request);
-    return { ...copy, node: this.#runtime.nodeId, epoch: this.epoch, hintsFor };
+  inspectKey(request: KeyCopyRequest): Promise<KeyCopy> {
+    return this.#serving!.inspectKey(request);
   }
 
   /** Returns this node's versions of a key, or undefined if it has none. Used by test checkers. */
@@ -566,5 +558,39 @@ class MessageRouter {
           new ClusterError("CLUSTER_CLOSED", STARTING_MESSAGE),
         );
     }
+  }
+}
+
+/**
+ * The timers of one node. They stop with the node, even if its process continues.
+ *
+ * Invariants:
+ *  I1. After `stop`, no callback is called and no timer remains.
+ */
+class ScopedTimers implements NodeTimers {
+  readonly #timers: NodeTimers;
+  readonly #cancels = new Set<() => void>();
+  #isStopped = false;
+
+  constructor(timers: NodeTimers) {
+    this.#timers = timers;
+  }
+
+  after(delayMs: number, callback: () => void): () => void {
+    if (this.#isStopped) return () => {};
+    const cancelTimer = this.#timers.after(delayMs, () => {
+      this.#cancels.delete(cancel);
+      callback();
+    });
+    const cancel = (): void => {
+      if (this.#cancels.delete(cancel)) cancelTimer();
+    };
+    this.#cancels.add(cancel);
+    return cancel;
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    for (const cancel of [...this.#cancels]) cancel();
   }
 }

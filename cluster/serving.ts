@@ -8,6 +8,7 @@ import path from "node:path";
 import type { MaybePromise } from "../engines/engine.ts";
 import type { NodeActivity } from "./activity.ts";
 import { Hosting } from "./hosting.ts";
+import { type KeyCopy, type KeyCopyRequest, readKeyCopy } from "./inspection/key-copy.ts";
 import { NodeContext } from "./node-context.ts";
 import type { NodeEvent, NodeParts } from "./node-parts.ts";
 import { type Ownership, staysInRing } from "./ownership/ownership.ts";
@@ -16,10 +17,14 @@ import { Handoff, Transfers } from "./repair/handoff.ts";
 import type { KeyspaceRepair } from "./repair/keyspace-repair.ts";
 import { ByteBudget } from "./repair/pacing.ts";
 import { Reaper } from "./repair/reaper.ts";
+import {
+  checkReplicas,
+  type ReplicaCheck,
+  type ReplicaCheckOptions,
+} from "./repair/replica-check.ts";
 import { type HintCounters, type HintsEvent, ZERO_HINT_COUNTERS } from "./replication/backlog.ts";
 import { Coordinator } from "./replication/coordinator.ts";
 import { HintDelivery } from "./replication/hint-delivery.ts";
-import type { Hint } from "./replication/hint-entry.ts";
 import type { HintLimits } from "./replication/hint-store.ts";
 import { ReplicaService } from "./replication/replica-service.ts";
 import type { NodeLimits } from "./replication/request-table.ts";
@@ -158,8 +163,14 @@ export class Serving {
     return this.#running?.self.hints.sumCounters() ?? ZERO_HINT_COUNTERS;
   }
 
-  listHintTargets(hint: Pick<Hint, "keyspace" | "key">): NodeId[] {
-    return this.#running?.self.hints.listTargets(hint) ?? [];
+  checkReplicas(options: ReplicaCheckOptions): Promise<ReplicaCheck> {
+    return checkReplicas(this.#parts.runtime, this.hosting, options);
+  }
+
+  async inspectKey(request: KeyCopyRequest): Promise<KeyCopy> {
+    const copy = await readKeyCopy(this.hosting.served.get(request.keyspace), request);
+    const hintsFor = this.#running?.self.hints.listTargets(request) ?? [];
+    return { ...copy, node: this.#parts.runtime.nodeId, epoch: this.#ownership.epoch, hintsFor };
   }
 
   /** Returns undefined until the stores are open. */
