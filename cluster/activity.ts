@@ -39,3 +39,9 @@ export interface NodeActivity {
   readonly incomingPartitions: number;
   readonly copiedPartitions: number;
 }
+
+export interface ActivityReport {
+  readonly activity: NodeActivity;
+  /** The nodes of the ring to which the node has no connection. */
+  readonly unreached: readonly string[];
+}

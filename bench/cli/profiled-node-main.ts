@@ -7,6 +7,7 @@ import type { NodeCommand, NodeReply } from "../explain/node-process-observer.ts
 import { ProcessProfiler } from "../explain/profiler.ts";
 import { QuorumRecorder } from "../explain/quorum-recorder.ts";
 import { systemTimer } from "../measure/timer.ts";
+import type { ActivityRequest } from "../stores/activity-channel.ts";
 import { createNodeCommand } from "./commands/node.ts";
 import { runProgram } from "./program.ts";
 
@@ -45,8 +46,8 @@ async function runCommand({ command, node }: NodeCommand): Promise<void> {
 
 // Commands run in order, because a restarted node receives `begin` while its profiler is starting.
 let lastCommand = Promise.resolve();
-process.on("message", (command: NodeCommand | MeterCommand) => {
-  if ("slowness" in command) return;
+process.on("message", (command: NodeCommand | MeterCommand | ActivityRequest) => {
+  if ("slowness" in command || "wantsActivity" in command) return;
   lastCommand = lastCommand.then(() => runCommand(command)).catch(recordFailure);
 });
 

@@ -1,9 +1,10 @@
 // Gives the recorder of a run with faults access to simulated nodes. They have no hash trees, so
 // their replicas are not compared.
 
+import type { ActivityReport } from "../../cluster/activity.ts";
 import type { ClusterNode } from "../../cluster/node.ts";
 import type { World } from "../../cluster/simulation/world/world.ts";
-import { type NodeReport, type ObservedNodes, RecoveryRecorder } from "./recovery-recorder.ts";
+import { type ObservedNodes, RecoveryRecorder } from "./recovery-recorder.ts";
 
 export class ObservedSimulation implements ObservedNodes {
   readonly recorder: RecoveryRecorder;
@@ -35,7 +36,7 @@ export class ObservedSimulation implements ObservedNodes {
     return [...this.#nodes.keys()].filter((id) => this.#world.machines.get(id)!.isRunning);
   }
 
-  async read(node: string): Promise<NodeReport> {
+  async read(node: string): Promise<ActivityReport> {
     return { activity: this.#nodes.get(node)!.getActivity()!, unreached: [] };
   }
 }

@@ -82,7 +82,8 @@ export async function createProcessesTarget(options: RunTargetOptions): Promise<
     watch.processes = started.processIds.map((id) => createProcessCounters(id));
   const faults = new ProcessFaults(started, options);
   const end = async () => {
-    await faults.close();
+    faults.recorder.stop();
+    await faults.end();
     await started.close();
   };
   try {
@@ -109,7 +110,7 @@ export async function createProcessesTarget(options: RunTargetOptions): Promise<
       // Loading is not measured, and ends with a wait for the replicas, so the two can overlap.
       fill: async (load) => void (await Promise.all([target.fill(load), warmUp()])),
       open: async (durability) => {
-        await Promise.all([warmUp(), faults.prepare()]);
+        await warmUp();
         await meters?.reset((id) => getNodeSlowness(cluster, id));
         return target.open(durability);
       },
@@ -242,7 +243,6 @@ async function createConnectedTarget(
 class ProcessFaults extends ScheduledFaults {
   readonly recorder: RecoveryRecorder;
   readonly #cluster: TemporaryCluster;
-  readonly #observed: ObservedProcesses;
   readonly #isRecorded: boolean;
 
   constructor(cluster: TemporaryCluster, { run, clock, timer }: RunTargetOptions) {
@@ -250,24 +250,14 @@ class ProcessFaults extends ScheduledFaults {
     this.#cluster = cluster;
     const { conflicts, replicas } = run.cluster!;
     const isComparable = conflicts !== "linearizable" && sumCentreCounts(replicas) > 1;
-    this.#observed = new ObservedProcesses(cluster, isComparable ? KEYSPACE : undefined);
+    const observed = new ObservedProcesses(cluster, isComparable ? KEYSPACE : undefined);
     this.#isRecorded = recordsRecovery(run);
-    this.recorder = new RecoveryRecorder(this.#observed, clock, timer);
-  }
-
-  async prepare(): Promise<void> {
-    if (this.#isRecorded) await this.#observed.connect();
+    this.recorder = new RecoveryRecorder(observed, clock, timer);
   }
 
   override begin(faults: readonly RunFault[]): void {
     if (this.#isRecorded) this.recorder.begin();
     super.begin(faults);
-  }
-
-  async close(): Promise<void> {
-    this.recorder.stop();
-    await this.end();
-    this.#observed.close();
   }
 
   /** `of` names the affected nodes or data centres, and `forMs` is the fault's duration. */

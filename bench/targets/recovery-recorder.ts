@@ -14,7 +14,7 @@
 //      is away. A hint or such a node may have the only copy of a write.
 //  I3. A node is away in at most one outage: faults that overlap on a node are one outage.
 
-import type { NodeActivity } from "../../cluster/activity.ts";
+import type { ActivityReport } from "../../cluster/activity.ts";
 import type { ReplicaCheck, ReplicaCheckOptions } from "../../cluster/repair/replica-check.ts";
 import type { Clock } from "../../engines/storage/machine.ts";
 import type { Outage, Recovery } from "../../reports/model/recovery.ts";
@@ -24,24 +24,18 @@ import { ActivityTotals, type RepairsByNode } from "./activity-totals.ts";
 
 const POLL_INTERVAL_MS = 250;
 
-export interface NodeReport {
-  readonly activity: NodeActivity;
-  /** The nodes to which this node has no connection. */
-  readonly unreached: readonly string[];
-}
-
 type CheckOptions = Omit<ReplicaCheckOptions, "keyspace">;
 
 export interface ObservedNodes {
   /** Lists the nodes that have started and not ended. They may be suspended or cut off. */
   listRunning(): readonly string[];
   /** Resolves to undefined if the node does not respond. */
-  read(node: string): Promise<NodeReport | undefined>;
+  read(node: string): Promise<ActivityReport | undefined>;
   /** Absent if replicas cannot be compared. The check of a silent node is incomplete. */
   readonly check?: ((node: string, options: CheckOptions) => Promise<ReplicaCheck>) | undefined;
 }
 
-interface TimedReport extends NodeReport {
+interface TimedReport extends ActivityReport {
   readonly requestedMs: number;
   readonly receivedMs: number;
 }

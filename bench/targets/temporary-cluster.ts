@@ -3,6 +3,7 @@
 //
 // Invariant: no node outlives `close` or this process, however this process exits.
 
+import type { ActivityReport } from "../../cluster/activity.ts";
 import { AdminClient } from "../../cluster/transport/grpc/admin-client.ts";
 import { wallClockMs } from "../../engines/storage/machine.ts";
 import type { NodeMeters } from "../costs/node-meters.ts";
@@ -10,6 +11,7 @@ import type { NodeProcessObserver } from "../explain/node-process-observer.ts";
 import { lockPorts } from "../faults/free-ports.ts";
 import { checkCompactions } from "../measure/background-failure.ts";
 import type { Timer } from "../measure/timer.ts";
+import { ActivityReader } from "../stores/activity-channel.ts";
 import { readWanMs, waitForClusterReady } from "../stores/cluster-ready.ts";
 import { toMeteredCommand, toProfiledCommand } from "../stores/node-command.ts";
 import type { NodeLinks } from "../stores/node-links.ts";
@@ -66,6 +68,7 @@ export class TemporaryCluster {
   readonly #processOptions: Parameters<typeof startNodeProcess>[2];
   /** Process ids of the started nodes, by name. */
   readonly #pids = new Map<string, number>();
+  readonly #readers = new Map<string, ActivityReader>();
   #isClosing = false;
 
   private constructor(dir: string, { timer, links, groups, profiling, meters }: NodeDeps) {
@@ -82,11 +85,12 @@ export class TemporaryCluster {
       ...((profiling ?? meters) && {
         mapCommand: (command) =>
           profiling ? toProfiledCommand(command, profiling.hasInlining) : toMeteredCommand(command),
-        onChild: (child, id) => {
-          profiling?.observer.addNode(id, child);
-          meters?.addNode(id, child);
-        },
       }),
+      onChild: (child, id) => {
+        profiling?.observer.addNode(id, child);
+        meters?.addNode(id, child);
+        this.#readers.set(id, new ActivityReader(child, timer));
+      },
     };
   }
 
@@ -134,6 +138,11 @@ export class TemporaryCluster {
   /** The nodes that have started, and have not been stopped. */
   get runningNodes(): string[] {
     return [...this.#pids.keys()];
+  }
+
+  /** Resolves to undefined if the node does not respond. */
+  async readActivity(id: string): Promise<ActivityReport | undefined> {
+    return this.#readers.get(id)?.read();
   }
 
   getAddress(id: string): string {

@@ -13,6 +13,7 @@ import type { Server } from "node:http";
 import path from "node:path";
 import type { Engine, EngineModule } from "../../engines/engine.ts";
 import { completeOptions } from "../../engines/options.ts";
+import type { ActivityReport } from "../activity.ts";
 import { ClusterError } from "../errors.ts";
 import { computeMaxReplicas, createKeyspace, type Keyspace } from "../keyspace.ts";
 import { fitProfileToDistance } from "../membership/settings.ts";
@@ -171,6 +172,13 @@ export class NodeProcess {
   get node(): ClusterNode {
     assert(this.#node !== undefined, "the node is accessed only after it has been created");
     return this.#node;
+  }
+
+  /** Returns a part of the node's status, without the work that the rest takes. */
+  reportActivity(): ActivityReport {
+    const others = this.node.ownership.ring.nodes.filter(({ id }) => id !== this.#parts.config.id);
+    const unreached = others.map(({ id }) => id).filter((id) => !this.#network.checkConnection(id));
+    return { activity: this.node.getActivity()!, unreached };
   }
 
   async #startNode(): Promise<void> {

@@ -14,6 +14,7 @@ import { loadEngine } from "../../../engines/registry.ts";
 import type { StartedNode } from "../../../reports/model/cluster.ts";
 import { Random } from "../../../workloads/random.ts";
 import { toFailure } from "../../run/failure.ts";
+import { serveActivity } from "../../stores/activity-channel.ts";
 import { createParentProvider } from "../../stores/process-provider.ts";
 import { createRuntimeWithoutNetwork } from "../../stores/real-runtime.ts";
 import { exitWhenStdinCloses } from "../../system/folders.ts";
@@ -127,6 +128,7 @@ async function runNode(
   // on its next start.
   flushCompileCache();
   raiseHeapGrowth();
+  serveActivity(() => running.reportActivity());
   const { cluster, id, dc } = config;
   const line: StartedNode = { id, address: running.address, pid: process.pid, dc, cluster };
   context.out(isJson ? `${JSON.stringify(line)}\n` : `${id} is serving at ${running.address}\n`);

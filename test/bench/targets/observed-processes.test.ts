@@ -21,7 +21,6 @@ test("a node without hints and anti-entropy is behind until reads repair it", as
   const cluster = await TemporaryCluster.start(dir, layout, deps);
   const observed = new ObservedProcesses(cluster, "data");
   onTestFinished(async () => {
-    observed.close();
     await cluster.close();
     fs.rmSync(dir, { recursive: true });
   });
