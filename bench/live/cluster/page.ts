@@ -97,7 +97,8 @@ function formatUpdate(view: ClusterView, query: URLSearchParams): string {
 
 /** A page looks up its key again when this text changes. */
 function identifyPhase({ statuses, history }: ClusterView): string {
-  const isBusy = (history.at(-1)!.requestsPerSecond ?? 0) > BUSY_REQUESTS_PER_SECOND;
+  const rate = history.at(-1)!.requestsPerSecond;
+  const isBusy = rate === undefined || rate > BUSY_REQUESTS_PER_SECOND;
   const phases = statuses.map(({ pendingHints, lacking, activity }) => {
     const counts = isBusy ? [] : [activity?.clientRequests, activity?.antiEntropyRepairs];
     return [pendingHints > 0, lacking, counts];

@@ -144,11 +144,11 @@ describe("the cluster's page", () => {
   test("has the key looked up again after a request, unless the cluster is busy", async () => {
     const { get, show } = openPage();
     const phases: string[] = [];
-    for (const clientRequests of [0, 0, 1, 1001, 2001]) {
+    for (const clientRequests of [0, 0, 0, 1, 1001, 2001]) {
       await show({ n1: { activity: { clientRequests } } });
       phases.push((await get("/view.json")).phase);
     }
-    expect(phases.map((phase) => phases.indexOf(phase))).toEqual([0, 0, 2, 3, 3]);
+    expect(phases.map((phase) => phases.indexOf(phase))).toEqual([0, 1, 1, 3, 0, 0]);
   });
 
   test("samples once for several pages, and sends the ring only when it changes", async () => {
