@@ -16,7 +16,7 @@ export class SchemaRequest extends Error {
 
 /**
  * Adds `--schema` to a command that has `--json`. A command declares the flag itself if its schema
- * depends on other flags, or describes a file.
+ * depends on the values of other flags, or describes a file.
  *
  * @param name the command's name, such as `gate compare`; a test checks that it has a document
  *        schema
@@ -39,7 +39,13 @@ export async function printSchema(
 ): Promise<void> {
   const { z } = await import("zod");
   const { DOCUMENTS } = await import("../../reports/model/documents.ts");
-  const { title, schema } = typeof document === "string" ? DOCUMENTS[document] : document;
+  // A flag may select another document, as in `get --replicas`. Parsing may have ended before it.
+  const selectVariant = (name: DocumentName): DocumentName => {
+    const variants = context.argv.filter((arg) => arg.startsWith("--")).map((a) => `${name} ${a}`);
+    return (variants.find((variant) => variant in DOCUMENTS) as DocumentName | undefined) ?? name;
+  };
+  const { title, schema } =
+    typeof document === "string" ? DOCUMENTS[selectVariant(document)] : document;
   // With `io: "input"`, the schema allows additional fields; with "output", zod would forbid them.
   const printed = { title, ...z.toJSONSchema(schema, { io: "input" }) };
   context.out(`${JSON.stringify(printed, null, 2)}\n`);

@@ -27,7 +27,6 @@ import { createRuntimeWithoutNetwork } from "../../stores/real-runtime.ts";
 import { Exit, parseChoice, UsageError } from "../../system/usage.ts";
 import type { CliContext } from "../context.ts";
 import { connectToCluster } from "../flags/cluster-connection.ts";
-import { SchemaRequest } from "../schema-flag.ts";
 import { getOutputWidth, printLines } from "../terminal/print-lines.ts";
 import { formatReplicaTable } from "../terminal/replica-table.ts";
 import { AdminTarget, addTargetFlags, type TargetFlags } from "./cluster/target.ts";
@@ -59,15 +58,7 @@ export function createGetCommand(context: CliContext, done: (exit: Exit) => void
   const command = new Command("get")
     .argument("<key>", "UTF-8 text")
     .option("--replicas", "show the state and versions of each replica, and repair nothing");
-  addRequestFlags(command).option(
-    "--schema",
-    "print the JSON Schema of the --json output, and exit",
-  );
-  command.on("option:schema", () => {
-    // Parsing ends here, so a later `--replicas` is not among the options yet.
-    throw new SchemaRequest(context.argv.includes("--replicas") ? "get --replicas" : "get");
-  });
-  return command.action(async (key: string, flags: RequestFlags) => {
+  return addRequestFlags(command).action(async (key: string, flags: RequestFlags) => {
     if (flags.replicas) return done(await printReplicas(context, key, flags));
     const result = await withClient(context, flags, ({ client, keyspace, options }) =>
       client.get(keyspace, encode(key), options),

@@ -57,12 +57,12 @@ import { watchNodes } from "./watch-nodes.ts";
 const EXAMPLE = `
 Examples:
   $ ringbench cluster up --nodes 3 --engine lsm --dir data
-  $ RINGBENCH_NODE_HINTS=off RINGBENCH_NODE_ANTI_ENTROPY=off ringbench cluster up --dir stale
   $ ringbench cluster up --dc eu:1,us:1,ap:1 --wan 40ms --dir far
   $ ringbench cluster up --nodes 3 --autoscale 3..6 --engine memory --dir elastic
 
 A cluster in an existing folder keeps its nodes and settings (DIR/ID/node.yaml);
---port is the only flag that changes them.`;
+--port is the only flag that changes them. RINGBENCH_NODE_HINTS=off and
+RINGBENCH_NODE_ANTI_ENTROPY=off switch those off in a new cluster.`;
 
 const CONFLICTS: readonly ConflictMode[] = ["dvv", "vector-clock", "lww", "linearizable"];
 const CALLS = ["stream", "unary"] as const;
@@ -117,13 +117,13 @@ export function createClusterUpCommand(context: CliContext, done: (exit: Exit) =
       `${CALLS.join(" or ")} gRPC calls; unary is a slow baseline`,
       "stream",
     )
-    .option("--delay-ms <n>", "network delay between nodes, and from clients", "0")
+    .option("--delay-ms <n>", "network delay of nodes and clients", "0")
     .option(
       "--port <port>",
       "port of the first node; later nodes count up (default: " +
         `${DEFAULT_PORT}, or the next free ports)`,
     )
-    .option("--no-page", "do not serve the page that shows the cluster in a browser")
+    .option("--no-page", "do not serve the page that shows the cluster")
     .option(
       "--json",
       "print one line once all nodes are up: {dir, nodes: [{id, address, pid, dc, cluster}], page}",
