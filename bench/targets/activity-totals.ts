@@ -64,7 +64,7 @@ export class ActivityTotals {
     this.#samples.push(sample);
   }
 
-  /** Of too many samples, returns the first, the last, and the peak of hints in each stretch. */
+  /** Returns the series. A long one keeps its ends, and the peak of hints in each stretch. */
   listSamples(): RecoverySample[] {
     const samples = this.#samples;
     const stride = Math.ceil(samples.length / SAMPLES_MAX);

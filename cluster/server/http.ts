@@ -12,7 +12,7 @@ import { listenHttp } from "./readiness.ts";
 import { createRouteListener, REQUEST_TIMEOUT_MS, type Routes } from "./routes.ts";
 import { isLoopback } from "./security.ts";
 
-/** What a node gives to its page, which bench/ renders. */
+/** The data from which bench/ renders the page of a node. */
 export interface NodePageSource {
   readonly address: string;
   readonly status: () => Promise<StatusResponse>;

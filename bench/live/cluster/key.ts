@@ -22,7 +22,7 @@ import { renderKeyMark } from "./ring.ts";
 import { renderTable } from "./tables.ts";
 import type { ClusterView } from "./view.ts";
 
-/** What a client needs in order to read from the cluster. */
+/** The credentials that a client needs in order to read from the cluster. */
 export type ClusterAccess = "open" | "token" | "certificate";
 
 interface KeyRequest {

@@ -1,4 +1,4 @@
-// What the cluster's page knows at one moment, and the totals of the last two minutes.
+// Builds the view of the cluster's page: its current state, and the totals of the last two minutes.
 //
 // Invariants:
 //  I1. A view has only current values. What a node does not report now is undefined, never zero and

@@ -1,4 +1,4 @@
-// What the cluster's page shows for given replies of the nodes.
+// These tests render the cluster's page from planted replies of the nodes.
 
 import { describe, expect, test } from "vitest";
 import type { ClusterAccess } from "../../../../bench/live/cluster/key.ts";
