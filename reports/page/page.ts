@@ -35,12 +35,14 @@ export function renderFlamePage(title: string, body: Markup): string {
   return renderDocument(title, body, style, [], bundleClientScript(FLAME_PAGE_MODULES));
 }
 
-function renderDocument(
+/** @param permissions further directives of the Content Security Policy */
+export function renderDocument(
   title: string,
   body: Markup,
   style: string,
   libraries: readonly string[],
   client: string,
+  permissions: readonly string[] = [],
 ): string {
   const sources = [...libraries, client].map((script) => `'sha256-${sha256(script)}'`).join(" ");
   const policy = [
@@ -48,6 +50,7 @@ function renderDocument(
     `script-src ${sources}`,
     "style-src 'unsafe-inline'",
     "img-src data:",
+    ...permissions,
   ].join("; ");
   return html`<!doctype html>
 <html lang="en">

@@ -1,9 +1,8 @@
 // The frame of the cluster's page. Its script fills the empty elements from /view.json.
 
-import { createHash } from "node:crypto";
 import { bundleClientScript } from "../../../reports/page/client-script.ts";
-import { html, raw } from "../../../reports/page/markup.ts";
-import { renderPageHeader } from "../../../reports/page/page.ts";
+import { html } from "../../../reports/page/markup.ts";
+import { renderDocument, renderPageHeader } from "../../../reports/page/page.ts";
 import { buildStyleSheet } from "../../../reports/page/style.ts";
 
 const CLIENT_MODULES = [
@@ -82,22 +81,9 @@ form input { flex: 1 1 8em; min-width: 0; }
 
 /** @param needsToken whether the visitor must enter a token to look up a key. */
 export function renderClusterDocument(needsToken: boolean): string {
-  const script = bundleClientScript(CLIENT_MODULES);
-  // Only this script may run, so no key or name can become code.
-  const hash = createHash("sha256").update(script).digest("base64");
   const token = html`<input id="token" type="password" aria-label="Token"
  placeholder="Your token">`;
-  return html`<!doctype html>
-<html lang="en">
-<head>
-<meta charset="utf-8">
-<meta http-equiv="Content-Security-Policy" content="script-src 'sha256-${hash}'">
-<meta name="viewport" content="width=device-width, initial-scale=1">
-<link rel="icon" href="data:,">
-<title>ringbench cluster</title>
-<style>${raw(buildStyleSheet() + STYLE)}</style>
-</head>
-<body><main>
+  const body = html`<main>
 ${renderPageHeader("ringbench cluster", html`<span id="source"></span>`)}
 <p class="notice" id="note" role="status"></p>
 <div class="verdict" id="summary"></div>
@@ -114,9 +100,7 @@ ${renderPageHeader("ringbench cluster", html`<span id="source"></span>`)}
 <section><h2>Hints</h2><div id="hints"></div></section>
 <section><h2>Repairs and transfers</h2><div id="repairs"></div></section></div>
 </div>
-</main>
-<script>${raw(script)}</script>
-</body>
-</html>
-`.text;
+</main>`;
+  const [style, script] = [buildStyleSheet() + STYLE, bundleClientScript(CLIENT_MODULES)];
+  return renderDocument("ringbench cluster", body, style, [], script, ["connect-src 'self'"]);
 }
