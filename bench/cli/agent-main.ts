@@ -5,5 +5,5 @@ import module from "node:module";
 
 module.enableCompileCache?.();
 const { runProgram } = await import("./program.ts");
-const { createAgentCommand } = await import("./commands/agent.ts");
-await runProgram({ agent: { about: "", load: async () => createAgentCommand } });
+const load = async () => (await import("./commands/agent.ts")).createAgentCommand;
+await runProgram({ agent: { about: "", load } });

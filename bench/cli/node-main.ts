@@ -5,5 +5,5 @@ import module from "node:module";
 
 module.enableCompileCache?.();
 const { runProgram } = await import("./program.ts");
-const { createNodeCommand } = await import("./commands/node.ts");
-await runProgram({ node: { about: "", load: async () => createNodeCommand } });
+const load = async () => (await import("./commands/node.ts")).createNodeCommand;
+await runProgram({ node: { about: "", load } });

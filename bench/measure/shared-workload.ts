@@ -12,7 +12,8 @@ import type { Lane, Workload } from "../../workloads/workload.ts";
 import type { ResolvedProperties } from "../../workloads/ycsb/core-settings.ts";
 import { CoreWorkload, type CoreWorkloadOptions } from "../../workloads/ycsb/core-workload.ts";
 import { PRESETS } from "../../workloads/ycsb/presets.ts";
-import { type ModelDraw, openTrace } from "../system/trace-source.ts";
+import { openRunTrace } from "../system/run-trace.ts";
+import type { ModelDraw } from "../system/trace-source.ts";
 import { createFileWorkload, isWorkloadFile } from "../system/workload-file.ts";
 import type { RunOptions, RunOutcome } from "./phase.ts";
 
@@ -69,7 +70,11 @@ export function hasFixedClientOperations(shared: SharedWorkload): boolean {
 }
 
 /** @param getTrace returns the trace in a file; by default the file is read */
-export function makeWorkload(shared: SharedWorkload, lane?: Lane, getTrace = openTrace): Workload {
+export function makeWorkload(
+  shared: SharedWorkload,
+  lane?: Lane,
+  getTrace = openRunTrace,
+): Workload {
   if ("dbBench" in shared) return new DbBenchWorkload(shared.dbBench);
   const laneOption = lane === undefined ? {} : { lane };
   if ("core" in shared) return new CoreWorkload(shared.core, { ...shared.options, ...laneOption });

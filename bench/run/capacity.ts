@@ -1,8 +1,7 @@
 // Estimates the machine's capacity for stores that are measured concurrently.
 
-import fs from "node:fs";
-import path from "node:path";
 import { readFreeBytes } from "../doctor/environment.ts";
+import { findExistingAncestor } from "../system/data-dir.ts";
 import { readJobMemory } from "../system/job-memory.ts";
 
 /**
@@ -14,10 +13,6 @@ const MEMORY_FRACTION = 1 / 4;
 
 export function getFreeDiskBytes(dir: string): number {
   return readFreeBytes(findExistingAncestor(dir));
-}
-
-export function findExistingAncestor(dir: string): string {
-  return fs.existsSync(dir) ? dir : findExistingAncestor(path.dirname(path.resolve(dir)));
 }
 
 /** Returns the total bytes of data and caches that concurrent stores may use. */

@@ -10,8 +10,8 @@ import { type SpawnSyncReturns, spawnSync } from "node:child_process";
 import fs from "node:fs";
 import { EngineError } from "../../engines/errors.ts";
 import { formatBytes } from "../../reports/text/format.ts";
+import { findExistingAncestor } from "../system/data-dir.ts";
 import { listFilesRecursively, syncFiles } from "../system/data-files.ts";
-import { findExistingAncestor } from "./capacity.ts";
 
 /** The statfs(2) types of tmpfs and ramfs, whose files exist only in memory. */
 const IN_MEMORY_FILE_SYSTEMS = new Set([0x0102_1994, 0x8584_58f6]);

@@ -52,12 +52,17 @@ import {
 } from "../targets/run-target.ts";
 import { evictFromPageCache } from "./cold.ts";
 import { runFinalReads } from "./final-reads.ts";
-import { markRunStarted, markStoreClosed, markStoreLoaded, markStoreOpen } from "./kept-stores.ts";
 import { addNetworkModel } from "./network-model.ts";
 import { prepareProfiling, withProfiler } from "./profiled-run.ts";
 import type { RunObserver, StoreActivity } from "./run-observer.ts";
 import { buildRunRow, type RowContext, type RunMetadata } from "./run-row.ts";
 import { measureShape, writesAllRecords } from "./shapes.ts";
+import {
+  markRunStarted,
+  markStoreClosed,
+  markStoreLoaded,
+  markStoreOpen,
+} from "./store-description.ts";
 import { readsExistingRecords, WorkCheck } from "./work-check.ts";
 
 /** Resolves to a partial row when the signal of the observer is aborted. */

@@ -19,45 +19,31 @@ import { saveFile } from "../../engines/storage/save-file.ts";
 import { hash64 } from "../../engines/storage/xxhash.ts";
 import type { Row } from "../../reports/model/result.ts";
 import { formatBytes } from "../../reports/text/format.ts";
-import { OperationKind, type Workload } from "../../workloads/workload.ts";
+import type { Workload } from "../../workloads/workload.ts";
 import { makeWorkload } from "../measure/shared-workload.ts";
 import { newOperation } from "../measure/target.ts";
 import type { KeptFolder, PlannedRun, PlannedTrial } from "../plan/planned-run.ts";
 import { combineHashes, hashCode, hashOptionsFiles } from "../plan/user-modules.ts";
 import { loadMeasuredEngine } from "../stores/measured-engine.ts";
 import { makeFolders } from "../system/data-dir.ts";
-import { measureDiskUsage, syncFiles } from "../system/data-files.ts";
+import { measureDiskUsage } from "../system/data-files.ts";
 import { UsageError } from "../system/usage.ts";
 import { hasWorkloadFile } from "../system/workload-file.ts";
 import { toSharedWorkload, withSettings } from "../targets/run-target.ts";
+import {
+  DESCRIPTION_FILE,
+  type Description,
+  getStateAfter,
+  markStoreClosed,
+  readDescription,
+  type State,
+  writeDescription,
+} from "./store-description.ts";
 import { getSamplePath } from "./work-check.ts";
 
 /** The file that marks the directory as created by ringbench. */
 const MARKER_FILE = "ringbench-stores";
-const DESCRIPTION_FILE = "ringbench-store.json";
 const DATA_FOLDER = "data";
-
-/**
- * The state of a store's records, ordered from most to least like a fresh load. "changed" means
- * that records were inserted or deleted.
- */
-const STATES = ["filled", "updated", "changed", "loading"] as const;
-type State = (typeof STATES)[number];
-
-interface Description {
-  readonly state: State;
-  /** The parameters that determine the store's files. The keys appear in messages to the user. */
-  readonly contents: Readonly<Record<string, string | number>>;
-  /** A hash of sampled records, which detects differences in all other workload properties. */
-  readonly digest: string;
-  /** The cache size during the load, which determines the file sizes of some engines. */
-  readonly cacheBytes?: number;
-  /**
-   * Identifies the boot in which the store was left with unsynced files; absent if all files are
-   * synced.
-   */
-  readonly openSince?: number | undefined;
-}
 
 interface FoundStore extends Description {
   readonly dir: string;
@@ -316,19 +302,8 @@ function lockFolder(dir: string): FolderLock {
   }
 }
 
-/** Returns undefined if the directory is not a kept store. */
-function readDescription(dir: string): Description | undefined {
-  const file = path.join(dir, DESCRIPTION_FILE);
-  if (!fs.existsSync(file)) return undefined;
-  return JSON.parse(fs.readFileSync(file, "utf8")) as Description;
-}
-
 function getModifiedMs(...parts: string[]): number {
   return fs.statSync(path.join(...parts), { throwIfNoEntry: false })?.mtimeMs ?? 0;
-}
-
-function writeDescription(dir: string, description: Description): void {
-  saveFile(path.join(dir, DESCRIPTION_FILE), `${JSON.stringify(description, null, 2)}\n`);
 }
 
 /**
@@ -338,46 +313,4 @@ function writeDescription(dir: string, description: Description): void {
 function remove(dir: string): void {
   fs.rmSync(path.join(dir, DATA_FOLDER), { recursive: true, force: true });
   fs.rmSync(dir, { recursive: true });
-}
-
-// The following functions run in the process that uses a store. A temporary store has no
-// description, so for such a store they record nothing.
-
-/** Call before an engine opens the store. Empties a store that is about to be loaded. */
-export function markStoreOpen({ dir, changes }: KeptFolder): void {
-  const openSince = getBootId(nodeFileSystem);
-  update(dir, ({ state }) => ({ state: changes === undefined ? "loading" : state, openSince }));
-  if (changes === undefined) fs.rmSync(dir, { recursive: true, force: true });
-}
-
-/** Call after the engine has closed the store. */
-export function markStoreClosed({ dir }: KeptFolder): void {
-  syncFiles(dir);
-  update(dir, () => ({ openSince: undefined }));
-}
-
-/** Call when all records are loaded and flushed. */
-export function markStoreLoaded({ dir }: KeptFolder): void {
-  update(dir, () => ({ state: "filled" }));
-}
-
-/** Call before a workload runs on the store. */
-export function markRunStarted({ dir }: KeptFolder, workload: Workload, hasWriter: boolean): void {
-  const after = STATES.indexOf(hasWriter ? "updated" : "filled");
-  update(dir, ({ state }) => {
-    const indices = [after, STATES.indexOf(state), STATES.indexOf(getStateAfter(workload))];
-    return { state: STATES[Math.max(...indices)]! };
-  });
-}
-
-function getStateAfter({ kinds }: Workload): State {
-  const { insert, delete: remove, update, readModifyWrite } = OperationKind;
-  if (kinds.includes(insert) || kinds.includes(remove)) return "changed";
-  return kinds.includes(update) || kinds.includes(readModifyWrite) ? "updated" : "filled";
-}
-
-function update(data: string, changed: (before: Description) => Partial<Description>): void {
-  const dir = path.dirname(data);
-  const description = readDescription(dir);
-  if (description !== undefined) writeDescription(dir, { ...description, ...changed(description) });
 }

@@ -2,7 +2,7 @@ import type { Engine, EngineStats } from "../../engines/engine.ts";
 import { isBuiltInEngine } from "../../engines/registry.ts";
 import { formatRowFault } from "../../reports/analysis/groups.ts";
 import type { Row, Staleness } from "../../reports/model/result.ts";
-import { UNCHECKED_NOTE } from "../../reports/text/warnings.ts";
+import { UNCHECKED_NOTE } from "../../reports/model/row-notes.ts";
 import { isSteadyWorkload } from "../../workloads/catalogue.ts";
 import { TraceWorkload } from "../../workloads/patterns/trace.ts";
 import type { Workload } from "../../workloads/workload.ts";

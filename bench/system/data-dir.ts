@@ -142,3 +142,7 @@ export function isRunning(pid: number): boolean {
     return (error as NodeJS.ErrnoException).code === "EPERM";
   }
 }
+
+export function findExistingAncestor(dir: string): string {
+  return fs.existsSync(dir) ? dir : findExistingAncestor(path.dirname(path.resolve(dir)));
+}

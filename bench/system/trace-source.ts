@@ -32,26 +32,12 @@ const SEED = 1;
 /** The length of a timed run is unknown. Drawing this many operations takes about a second. */
 const TIMED_OPERATIONS_MIN = 1_000_000;
 
-let pinned: { readonly file: string; readonly trace: OperationTrace } | undefined;
-
-/**
- * Opens a trace ahead of a run in virtual time, which cannot read files. `openTrace` returns it
- * until the result is disposed.
- *
- * @param located the result of `locateTrace` on the main thread
- */
-export function pinTrace(file: string | undefined, draw?: ModelDraw, located?: string): Disposable {
-  if (file !== undefined) pinned = { file, trace: openTrace(located ?? file, draw) };
-  return { [Symbol.dispose]: () => (pinned = undefined) };
-}
-
 /**
  * Throws UsageError for an invalid file.
  *
  * @param draw for a model; the default is the size of the trace that it was made from
  */
 export function openTrace(file: string, draw?: ModelDraw): OperationTrace {
-  if (pinned?.file === file) return pinned.trace;
   const model = findModel(file);
   if (model === undefined) return readLocated(file, readTrace);
   const { operations, records } = draw ?? { operations: model.operations, records: model.keys };

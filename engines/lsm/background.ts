@@ -11,7 +11,6 @@
 //  I5. If `ulimit -v` leaves no address space for a thread, its jobs run on another thread, or
 //      inline.
 
-import { getCompileCacheDir } from "node:module";
 import { availableParallelism } from "node:os";
 import { Worker } from "node:worker_threads";
 import { EngineError } from "../errors.ts";
@@ -328,7 +327,7 @@ class JobThread {
     const worker = new Worker(createWorkerEntry(new URL("./worker-thread.ts", import.meta.url)), {
       name: "ringbench-lsm",
       execArgv: getWorkerExecArgv(),
-      env: createThreadEnvironment(),
+      env: getWorkerEnvironment(),
       workerData: this.#pace,
       // A job creates few garbage objects, but its large buffers are freed only when they are
       // collected. A small young generation makes collections frequent and keeps memory low; by
@@ -396,15 +395,4 @@ async function terminate(worker: Worker): Promise<void> {
   // exit.
   while (!hasExited) await yieldToEventLoop();
   await exited;
-}
-
-/**
- * Returns the environment for a worker thread. A thread uses the compile cache of its process only
- * if NODE_COMPILE_CACHE is set (see Node's documentation of `module.enableCompileCache`). Without
- * the cache, loading the modules takes five times as long.
- */
-function createThreadEnvironment(): NodeJS.ProcessEnv {
-  const NODE_COMPILE_CACHE = getCompileCacheDir();
-  const env = getWorkerEnvironment();
-  return NODE_COMPILE_CACHE === undefined ? env : { ...env, NODE_COMPILE_CACHE };
 }

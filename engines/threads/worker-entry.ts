@@ -1,5 +1,7 @@
 // Starts worker threads so that they work under any Node flags of the program that uses ringbench.
 
+import { getCompileCacheDir } from "node:module";
+
 /**
  * Returns an entry point URL for a worker that runs the module at `file`.
  *
@@ -40,8 +42,12 @@ export function getWorkerExecArgv(execArgv: readonly string[] = process.execArgv
  * Returns the `env` of a worker. Under `node --watch`, WATCH_REPORT_DEPENDENCIES makes a worker
  * report each import on its `parentPort` (lib/internal/modules/esm/loader.js), which would mix with
  * our own messages.
+ *
+ * A thread uses the compile cache of its process only if NODE_COMPILE_CACHE is set (see Node's
+ * documentation of `module.enableCompileCache`). Without it, loading takes five times as long.
  */
 export function getWorkerEnvironment(): NodeJS.ProcessEnv {
-  const { WATCH_REPORT_DEPENDENCIES, ...otherVariables } = process.env;
-  return WATCH_REPORT_DEPENDENCIES === undefined ? process.env : otherVariables;
+  const { WATCH_REPORT_DEPENDENCIES: _, ...env } = process.env;
+  const NODE_COMPILE_CACHE = getCompileCacheDir();
+  return NODE_COMPILE_CACHE === undefined ? env : { NODE_COMPILE_CACHE, ...env };
 }

@@ -9,6 +9,7 @@ import { findRowProblems, findWrongWork } from "../analysis/validity.ts";
 import { listOmittedChecks } from "../model/checks.ts";
 import { listIgnoredOptions } from "../model/library.ts";
 import type { Result, Row } from "../model/result.ts";
+import { STEP_NOTE_PREFIX, UNCHECKED_NOTE } from "../model/row-notes.ts";
 import { formatCount, formatNames, formatNanoseconds } from "./format.ts";
 import { listMergeWarnings } from "./merge-warnings.ts";
 import { toSingleLine } from "./plain-text.ts";
@@ -17,13 +18,6 @@ import { NO_THROUGHPUT_NOTE, showsThroughput } from "./simulated-values.ts";
 import { warnOfUnreachableNodes } from "./unreachable-nodes.ts";
 
 type RowName = ReturnType<typeof createRunNamer>;
-
-/** The note of a row whose checks were omitted because other processes sent its requests. */
-export const UNCHECKED_NOTE =
-  "lost writes and stale reads were not checked: the load came from agents or load.cores";
-
-/** Begins the notes on how the steps of a workload file were served and checked. */
-export const STEP_NOTE_PREFIX = "workload file: ";
 
 /** Begins the warning about a run that failed a check of its work. */
 export const FAILED_CHECK_PREFIX = "A check failed for ";

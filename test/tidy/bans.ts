@@ -407,6 +407,7 @@ export const BANS: readonly Ban[] = [
         path: "bench/run/worker/work-thread.ts",
         reason: "keeps the main thread responsive to Ctrl-C during long tasks",
       },
+      { path: "bench/run/worker/thread-entry.ts", reason: "is the entry point of those threads" },
       {
         path: "bench/system/decompress.ts",
         reason: "needs a thread to decompress a stream synchronously",

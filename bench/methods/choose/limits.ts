@@ -2,7 +2,8 @@
 // limit down by the same ratio, or fails before anything is loaded.
 
 import type { Scale } from "../../../reports/model/choice.ts";
-import { DISK_SPACE_FACTOR, findExistingAncestor, getFreeDiskBytes } from "../../run/capacity.ts";
+import { DISK_SPACE_FACTOR, getFreeDiskBytes } from "../../run/capacity.ts";
+import { findExistingAncestor } from "../../system/data-dir.ts";
 import { readJobMemory } from "../../system/job-memory.ts";
 import { hasControlGroups } from "../../system/memory-group.ts";
 import { formatMegabytes } from "../../system/quantity.ts";

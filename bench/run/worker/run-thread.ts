@@ -9,7 +9,7 @@ import { executeComputed } from "../../computed/execute-computed.ts";
 import { locateStepError } from "../../measure/steps/step-error.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
 import { loadLatencyModel } from "../../spec/latency-model.ts";
-import { pinTrace } from "../../system/trace-source.ts";
+import { pinTrace } from "../../system/run-trace.ts";
 import { hasWorkloadFile, loadWorkloadFiles } from "../../system/workload-file.ts";
 import { createVirtualTarget } from "../../targets/virtual-target.ts";
 import { executeOnTarget } from "../execute-run.ts";

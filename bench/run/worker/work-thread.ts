@@ -28,6 +28,7 @@ type ThreadResponse<Note, Result> =
   | { readonly kind: "done"; readonly result: Result }
   | { readonly kind: "failed"; readonly failure: Failure };
 
+const THREAD_ENTRY = new URL("./thread-entry.ts", import.meta.url);
 const STREAMS = ["stdout", "stderr"] as const;
 
 /**
@@ -61,7 +62,8 @@ export class WorkThread<Task, Note, Result> {
 
   private constructor(file: URL, outOfMemory: string | undefined) {
     this.#file = file.href;
-    this.#worker = new Worker(createWorkerEntry(file), {
+    this.#worker = new Worker(createWorkerEntry(THREAD_ENTRY), {
+      workerData: file.href,
       execArgv: getWorkerExecArgv(),
       env: getWorkerEnvironment(),
     });
