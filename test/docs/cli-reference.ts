@@ -14,7 +14,7 @@ This page lists every command and flag. \`ringbench COMMAND --help\` prints the 
 a command, and \`ringbench COMMAND --help --all\` prints all of them.
 [Errors](errors.md) explains the exit codes.
 
-<!-- Do not edit this page: \`npm run -s cli:record\` generates it from the help. -->`;
+<!-- Do not edit this page: \`npm run -s record\` generates it from the help. -->`;
 
 const help = new Help();
 

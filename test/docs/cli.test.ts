@@ -1,18 +1,19 @@
-// Checks docs/reference/cli.md against the commands. `npm run -s cli:record` regenerates it.
+// Checks docs/reference/cli.md against the commands.
 
 import os from "node:os";
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
 import { getFullCommandName } from "../../bench/cli/command-name.ts";
 import { cli } from "../bench/cli/run-cli.ts";
+import { expectRecorded } from "../support/recorded.ts";
 import { formatReference, listDescendants, loadCommands } from "./cli-reference.ts";
 
 const PAGE = fileURLToPath(new URL("../../docs/reference/cli.md", import.meta.url));
 const root = await loadCommands();
 const page = formatReference(root);
 
-test("the command reference matches the help (update: `npm run -s cli:record`)", async () => {
-  await expect(page).toMatchFileSnapshot(PAGE);
+test("the command reference matches the help", () => {
+  expectRecorded(PAGE, page);
 });
 
 test("the section of each command names every flag of its full help", async () => {

@@ -1,11 +1,11 @@
-// Checks that the settings table in docs/reference/experiments.md matches the code. To regenerate
-// it, run `npx vitest run test/docs/experiments.test.ts -u`.
+// Checks that the settings table in docs/reference/experiments.md matches the code.
 
 import fs from "node:fs";
 import { fileURLToPath } from "node:url";
-import { expect, test } from "vitest";
+import { test } from "vitest";
 import { SETTINGS } from "../../bench/spec/table.ts";
 import { STORE_TARGETS, type TargetKind } from "../../bench/spec/targets.ts";
+import { expectRecorded } from "../support/recorded.ts";
 
 const PAGE = fileURLToPath(new URL("../../docs/reference/experiments.md", import.meta.url));
 const HEADER = "| setting | target | default | meaning |\n|---|---|---|---|\n";
@@ -33,10 +33,10 @@ function formatTargets(targets: readonly TargetKind[] = STORE_TARGETS): string {
   return unsupported.length < targets.length ? `not ${unsupported.join(", ")}` : targets.join(", ");
 }
 
-test("docs/reference/experiments.md lists every setting as it is declared", async () => {
+test("docs/reference/experiments.md lists every setting as it is declared", () => {
   const page = fs.readFileSync(PAGE, "utf8");
   const [before, after] = page.split(HEADER);
   const rows = SETTINGS.filter(({ isGroup }) => !isGroup).map(formatRow);
   const rest = after!.replace(/^(?:\|.*\n)*/, "");
-  await expect([before, HEADER, ...rows, rest].join("")).toMatchFileSnapshot(PAGE);
+  expectRecorded(PAGE, [before, HEADER, ...rows, rest].join(""));
 });

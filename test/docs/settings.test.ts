@@ -1,5 +1,5 @@
 // Checks docs/reference/settings.md against the engines: each engine has exactly the settings in
-// the table. `npm run -s settings:record` regenerates the tables from the declarations.
+// the table. The tables are generated from the declarations.
 
 import fs from "node:fs";
 import path from "node:path";
@@ -17,6 +17,7 @@ import { getSettingDefault } from "../../engines/options.ts";
 import { engineNames, loadEngine, openEngine } from "../../engines/registry.ts";
 import { cli } from "../bench/cli/run-cli.ts";
 import { inTempDir } from "../engines/support/stores.ts";
+import { expectRecorded } from "../support/recorded.ts";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 const PAGE = path.join(ROOT, "docs", "reference", "settings.md");
@@ -64,8 +65,8 @@ const rows = [
   ...withSettings.split("\n## ")[0]!.matchAll(/^\| `(\w+)` \| `(\w+)` \| ([^|]*?) \|/gm),
 ];
 
-test("the tables match the declarations (update: `npm run -s settings:record`)", async () => {
-  await expect(page).toMatchFileSnapshot(PAGE);
+test("the tables match the declarations", () => {
+  expectRecorded(PAGE, page);
 });
 
 /**

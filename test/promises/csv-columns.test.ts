@@ -1,5 +1,5 @@
 // Scripts read CSV columns by position, so new columns go at the end. csv-columns.json has the
-// columns that each file must begin with. Append to its lists, and never change their order.
+// columns of each file. Recording appends to its lists, and never changes their order.
 
 import fs from "node:fs";
 import { expect, onTestFinished, test } from "vitest";
@@ -18,10 +18,10 @@ import type { Row } from "../../reports/model/result.ts";
 import type { ChartSpec } from "../../reports/page/chart-spec.ts";
 import { CSV_HEAD } from "../../reports/site/summary.ts";
 import { makeResult, makeRow } from "../reports/fixture.ts";
+import { expectRecorded, RECORD_COMMAND } from "../support/recorded.ts";
 
-const PROMISED: Record<string, string> = JSON.parse(
-  fs.readFileSync(new URL("./csv-columns.json", import.meta.url), "utf8"),
-);
+const FILE = "test/promises/csv-columns.json";
+const PROMISED: Record<string, string> = JSON.parse(fs.readFileSync(FILE, "utf8"));
 
 const PLAIN = makeRow({ intervals: 1 });
 /** Some columns exist only if a row has their value. */
@@ -62,12 +62,16 @@ function listHeaders(): Record<string, string> {
 function expectPromisedColumns(headers: Record<string, string>): void {
   for (const [name, text] of Object.entries(PROMISED)) {
     const columns = text.split(",");
-    expect(headers[name]!.split(",").slice(0, columns.length), name).toEqual(columns);
+    const fix = `keep its columns, put new ones at the end, and then run ${RECORD_COMMAND}`;
+    const message = `scripts read the columns of ${name} by position; ${fix}`;
+    expect(headers[name]?.split(",").slice(0, columns.length), message).toEqual(columns);
   }
 }
 
-test("every CSV file begins with the columns of earlier releases", () => {
-  expectPromisedColumns(listHeaders());
+test("every CSV file keeps its recorded columns, and new ones are recorded", () => {
+  const headers = listHeaders();
+  expectPromisedColumns(headers);
+  expectRecorded(FILE, `${JSON.stringify(headers, null, 2)}\n`);
 });
 
 test("a new metric gets the last column, wherever it is in the table of metrics", () => {

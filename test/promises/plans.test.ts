@@ -1,13 +1,13 @@
 // Checks that each measuring command produces the plan (its list of runs) and the result rows
 // recorded in plans/, and opens and loads the recorded number of stores. The commands `choose`,
-// `quorum` and `start` are checked in their own tests.
+// `quorum` and `start` are checked in the `*-plan.test.ts` of their folders.
 
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterAll, test } from "vitest";
 import { cli } from "../bench/cli/run-cli.ts";
-import { CountingEngine, expectAsRecorded } from "./plans.ts";
+import { CountingEngine, expectRecordedPlan } from "./plans.ts";
 
 const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-plans-"));
 afterAll(() => fs.rmSync(dir, { recursive: true, force: true }));
@@ -17,7 +17,7 @@ async function expectRecordedOutput(name: string, ...args: readonly string[]): P
   const { exit, out, err } = await cli(...args, "--json");
   if (out === "") throw new Error(`${args.join(" ")}: exit ${exit}: ${err}`);
   const document = JSON.parse(out.replaceAll(dir, "DIR"));
-  await expectAsRecorded(name, { exit, document, stores: engine.take() });
+  expectRecordedPlan(name, { exit, document, stores: engine.take() });
 }
 
 /**

@@ -4,8 +4,8 @@
 import fs from "node:fs";
 import path from "node:path";
 import { type InspectOptions, inspect } from "node:util";
-import { expect } from "vitest";
 import { writeEngineVariant } from "../support/changed-engine.ts";
+import { expectRecorded } from "../support/recorded.ts";
 
 /** Fields that depend on timing or on the machine. They are omitted at any depth. */
 const OMITTED_FIELDS = new Set([
@@ -46,8 +46,8 @@ interface Recorded {
   readonly stores?: Readonly<Record<string, number>>;
 }
 
-/** Compares with plans/NAME.txt, which `npm run -s plans:record` writes. */
-export async function expectAsRecorded(name: string, recorded: Recorded): Promise<void> {
+/** Compares with plans/NAME.txt. */
+export function expectRecordedPlan(name: string, recorded: Recorded): void {
   const { exit, isTimed = false, stores } = recorded;
   const text = JSON.stringify(recorded.document, (key, value) => {
     if (OMITTED_FIELDS.has(key) || (isTimed && COUNT_FIELDS.has(key))) return undefined;
@@ -57,8 +57,7 @@ export async function expectAsRecorded(name: string, recorded: Recorded): Promis
   const lines = [{ exit, stores, ...rest }, ...runs, ...rows].map((line) =>
     inspect(line, ONE_LINE),
   );
-  const file = path.resolve("test/promises/plans", `${name}.txt`);
-  await expect(`${lines.join("\n")}\n`).toMatchFileSnapshot(file);
+  expectRecorded(`test/promises/plans/${name}.txt`, `${lines.join("\n")}\n`);
 }
 
 /** Prints an object on one line, with sorted keys because field order is irrelevant. */

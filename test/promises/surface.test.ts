@@ -10,6 +10,8 @@ const commands = await readCommandSurface();
 const exported = await readExportSurface();
 const documents = await readDocumentSurface();
 
+const FIX = "restore it: `npm run -s record` never changes what a release has promised";
+
 describe.each(RELEASES)("the interface of release $commit", (release) => {
   test("commands still accept every argument and flag", () => {
     const removed = Object.entries(release.commands).flatMap(([command, flags]) => {
@@ -17,7 +19,7 @@ describe.each(RELEASES)("the interface of release $commit", (release) => {
       if (known === undefined) return [command];
       return flags.filter((flag) => !known.includes(flag)).map((flag) => `${command} ${flag}`);
     });
-    expect(removed).toEqual([]);
+    expect(removed, FIX).toEqual([]);
   });
 
   test("JSON documents still have every field, with the same types", () => {
@@ -28,7 +30,7 @@ describe.each(RELEASES)("the interface of release $commit", (release) => {
         return isKept ? [] : [`${document}: ${field} was ${types.join(", ")}, is ${now ?? "gone"}`];
       }),
     );
-    expect(changed).toEqual([]);
+    expect(changed, FIX).toEqual([]);
   });
 
   test("the package still exports every name, and classes keep every member", () => {
@@ -38,6 +40,6 @@ describe.each(RELEASES)("the interface of release $commit", (release) => {
         return lost.map((name) => `${entry}: ${name}`);
       }),
     );
-    expect(removed).toEqual([]);
+    expect(removed, FIX).toEqual([]);
   });
 });

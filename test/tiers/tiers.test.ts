@@ -3,7 +3,7 @@ import fs from "node:fs";
 import { promisify } from "node:util";
 import { describe, expect, test } from "vitest";
 import { readText } from "../tidy/checkout.ts";
-import { ALWAYS_QUICK, chooseSlowFiles, readSlowFiles, selectFiles } from "./tiers.ts";
+import { chooseSlowFiles, listAlwaysQuickFiles, readSlowFiles, selectFiles } from "./tiers.ts";
 
 const files = fs.globSync("test/**/*.test.ts").toSorted();
 const slow = readSlowFiles();
@@ -14,10 +14,13 @@ describe("test/tiers/slow.txt", () => {
     expect(slow).toEqual([...new Set(slow)]);
   });
 
-  test.each(ALWAYS_QUICK)("does not list %s, which is always in the quick tier", (file) => {
-    expect(files).toContain(file);
-    expect(slow).not.toContain(file);
-  });
+  test.each(listAlwaysQuickFiles())(
+    "does not list %s, which is always in the quick tier",
+    (file) => {
+      expect(files).toContain(file);
+      expect(slow).not.toContain(file);
+    },
+  );
 });
 
 /** Returns the test files that Vitest would run for a script in package.json. */

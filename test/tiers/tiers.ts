@@ -1,14 +1,32 @@
 // The two tiers of tests. The slow tier consists of the files in slow.txt, and the quick tier of
 // all other files, so a new file is in the quick tier until it has been measured.
 
-import { readFileSync } from "node:fs";
+import { globSync, readFileSync } from "node:fs";
 import path from "node:path";
 import { parseCLI } from "vitest/node";
 
 export const SLOW_LIST = path.join(import.meta.dirname, "slow.txt");
 
-/** These files belong to the quick tier however long they take. */
-export const ALWAYS_QUICK: readonly string[] = ["test/end-to-end.test.ts", "test/tidy.test.ts"];
+const ROOT = path.join(import.meta.dirname, "..", "..");
+const ALL_FILES = "test/**/*.test.ts";
+
+/** Returns the test files that compare recorded files (test/support/recorded.ts). */
+export function listRecordingFiles(): string[] {
+  return globSync(ALL_FILES, { cwd: ROOT }).filter((file) =>
+    /^\s+(?:await )?expectRecorded\w*\(/m.test(readFileSync(path.join(ROOT, file), "utf8")),
+  );
+}
+
+/** Returns the files that belong to the quick tier however long they take. */
+export function listAlwaysQuickFiles(): string[] {
+  return [
+    ...["test/end-to-end.test.ts", "test/tidy.test.ts"],
+    // Small changes break these, and nobody should wait for CI to learn that.
+    ...["test/bench/cli/help.test.ts", "test/docs/links.test.ts", "test/promises/surface.test.ts"],
+    // The digests take a minute of simulation.
+    ...listRecordingFiles().filter((file) => file !== "test/cluster/simulation/digests.test.ts"),
+  ];
+}
 
 /**
  * The total run time allowed for the quick tier: 140 s for each of the three workers that run on a
@@ -29,7 +47,7 @@ export function readSlowFiles(): string[] {
 }
 
 /**
- * Returns the files to run in a mode of Vitest: "quick", "slow", or any other for all files.
+ * Returns the files to run in a mode of Vitest: "quick", "slow", "record", or any other for all files.
  *
  * Tiers do not apply if the arguments of Vitest select files or tests. Otherwise
  * `npm test -- test/engines` would pass without the slow files of that folder.
@@ -38,7 +56,8 @@ export function selectFiles(
   mode: string,
   args: readonly string[],
 ): { include: string[]; exclude: string[] } {
-  const all = { include: ["test/**/*.test.ts"], exclude: [] };
+  if (mode === "record") return { include: listRecordingFiles(), exclude: [] };
+  const all = { include: [ALL_FILES], exclude: [] };
   if (mode !== "quick" && mode !== "slow") return all;
   const { filter, options } = parseCLI(["vitest", ...args]);
   if (filter.length > 0 || options.testNamePattern !== undefined) return all;
@@ -52,10 +71,11 @@ export function selectFiles(
  */
 export function chooseSlowFiles(times: readonly FileTime[], budgetMs: number): string[] {
   let quickMs = times.reduce((sum, { timeMs }) => sum + timeMs, 0);
+  const alwaysQuick = listAlwaysQuickFiles();
   const slow: string[] = [];
   for (const { file, timeMs } of times.toSorted((a, b) => b.timeMs - a.timeMs)) {
     if (quickMs <= budgetMs) break;
-    if (ALWAYS_QUICK.includes(file)) continue;
+    if (alwaysQuick.includes(file)) continue;
     slow.push(file);
     quickMs -= timeMs;
   }

@@ -1,11 +1,12 @@
 import { execFileSync } from "node:child_process";
 import path from "node:path";
-import { assertType, expect, test } from "vitest";
+import { assertType, test } from "vitest";
 import { z } from "zod";
 import { CHOOSE_FIELDS } from "../../../bench/methods/choose/spec.ts";
 import { QUORUM_FIELDS } from "../../../bench/methods/quorum/spec.ts";
 import type { ExperimentSpec } from "../../../bench/public.ts";
 import { fileSchema } from "../../../bench/spec/file.ts";
+import { expectRecorded } from "../../support/recorded.ts";
 import { generateCommandTypes, generateExperimentTypes, type Schema } from "./generate-types.ts";
 
 // These assertions are checked by tsc, not at run time.
@@ -21,11 +22,9 @@ test.each([
     "command-types.ts",
     generateCommandTypes({ choose: CHOOSE_FIELDS.all, quorum: QUORUM_FIELDS.all }),
   ],
-])("%s matches the declarations that validate specs", async (name, input) => {
+])("%s matches the declarations that validate specs", (name, input) => {
   const file = path.resolve("bench/library", name);
   const biome = path.resolve("node_modules/@biomejs/biome/bin/biome");
   const args = [biome, "format", `--stdin-file-path=${file}`];
-  await expect(
-    execFileSync(process.execPath, args, { input, encoding: "utf8" }),
-  ).toMatchFileSnapshot(file);
+  expectRecorded(file, execFileSync(process.execPath, args, { input, encoding: "utf8" }));
 });

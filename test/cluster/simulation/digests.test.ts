@@ -1,18 +1,15 @@
 // A seed produces the same digest in every process, and different seeds produce different digests.
 // A digest covers every message between nodes, so a pure refactoring leaves all digests unchanged.
-// A change of node behaviour must explain why in its commit, and record the digests again:
-// `RINGBENCH_RECORD=1 npx vitest run test/cluster/simulation/digests.test.ts`.
+// A change of node behaviour must explain why in its commit, and record the digests again.
 
 import fs from "node:fs";
-import { afterAll, expect, test } from "vitest";
+import { expect, test } from "vitest";
 import type { Scenario } from "../../../cluster/simulation/scenario.ts";
 import { SCENARIOS } from "../../../cluster/simulation/scenarios.ts";
+import { expectRecorded, isRecording } from "../../support/recorded.ts";
 import { isNightly, runScenario, upTo } from "./run-scenario.ts";
 
-const FILE = new URL("./digests.json", import.meta.url);
-const recorded = JSON.parse(fs.readFileSync(FILE, "utf8")) as Record<string, string>;
-const isRecording = process.env.RINGBENCH_RECORD === "1";
-const seen: Record<string, string> = {};
+const FILE = "test/cluster/simulation/digests.json";
 
 async function checkDigest(scenario: Scenario): Promise<void> {
   const seedDigests = new Set<string>();
@@ -22,8 +19,11 @@ async function checkDigest(scenario: Scenario): Promise<void> {
     onSeed: (_seed, outcome) => seedDigests.add(outcome.digest),
   });
   expect(seedDigests.size, "each seed must have a different digest").toBe(3);
-  seen[scenario.name] = digest;
-  if (!isRecording) expect(digest).toBe(recorded[scenario.name]);
+  const recorded: Record<string, string> = JSON.parse(fs.readFileSync(FILE, "utf8"));
+  const digests = SCENARIOS.map(({ name }) => {
+    return [name, name === scenario.name ? digest : recorded[name]];
+  });
+  expectRecorded(FILE, `${JSON.stringify(Object.fromEntries(digests), null, 2)}\n`);
 }
 
 /** Simulating a thousand members takes minutes. */
@@ -38,7 +38,3 @@ test.runIf(isNightly || isRecording).each(SCENARIOS.filter(isLong))(
   "$name: matches its recorded digest (nightly)",
   checkDigest,
 );
-
-afterAll(() => {
-  if (isRecording) fs.writeFileSync(FILE, `${JSON.stringify(seen, null, 2)}\n`);
-});

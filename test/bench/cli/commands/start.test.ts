@@ -3,80 +3,10 @@ import os from "node:os";
 import path from "node:path";
 import { afterEach, expect, test, vi } from "vitest";
 import { resultSchema } from "../../../../reports/model/result.ts";
-import { expectAsRecorded } from "../../../promises/plans.ts";
 import { createFakeExecutor } from "../../../support/fake-executor.ts";
-import { repeatFirstTrials } from "../../../support/repeated-trials.ts";
 import { cli, cliWith } from "../run-cli.ts";
 
 afterEach(() => void vi.restoreAllMocks());
-
-test("start reports YCSB workloads A to F in order, then each quorum pair R and W", async () => {
-  const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-start-"));
-  repeatFirstTrials();
-  try {
-    const out = path.join(dir, "out");
-    const args = [
-      "--engines",
-      "memory,null",
-      "--seconds",
-      "1",
-      "--quorum-operations",
-      "200",
-      "--out",
-      out,
-    ];
-    const outcome = await cli("start", ...args);
-    expect(outcome.exit).toBe(0);
-    expect(outcome.out).toContain(`report: ${path.join(out, "report.html")}\n`);
-    expect(outcome.out).toMatch(/ stale .*\nR {2}W .* reads {2}predicted/);
-    const text = fs.readFileSync(path.join(out, "result.json"), "utf8");
-    const result = resultSchema.parse(JSON.parse(text));
-    // Compares with a golden file. `isTimed` omits the operation counts, which vary in a timed run.
-    await expectAsRecorded("start", { exit: outcome.exit, document: result, isTimed: true });
-    const { rows: all, config, choices } = result;
-    const rows = all.filter(({ target }) => target === undefined);
-    const quorums = all.filter(({ target }) => target === "sim");
-    expect(quorums.map(({ cluster }) => `${cluster!.r}${cluster!.w}`).join(" ")).toBe(
-      "11 12 13 21 22 23 31 32 33",
-    );
-    expect(quorums[0]!.staleness!.staleReads).toBeGreaterThan(0);
-    const letters = ["a", "b", "c", "d", "e", "f"];
-    expect(rows.map(({ engine, benchmark, run }) => `${engine} ${benchmark} ${run}`)).toEqual(
-      ["memory", "null"].flatMap((engine) =>
-        letters.flatMap((letter) =>
-          [1, 2, 3, 4].map((run) => `${engine} workload${letter} ${run}`),
-        ),
-      ),
-    );
-    // Only workloads that wrote are charged for the syncs and compactions at the end of a trial,
-    // which `settled` records.
-    for (const { engine, perOperation, settled } of rows) {
-      if (engine === "null") continue;
-      const wrote = perOperation.some(({ operation }) => /UPDATE|INSERT/.test(operation));
-      expect(settled !== undefined).toBe(wrote);
-    }
-    const tables = [
-      ...outcome.out.matchAll(
-        /^\d+ % .* \(YCSB (.)\)\nmemory reached .*\nengine +ops\/s +read p99.*\nmemory /gm,
-      ),
-    ].map(([, letter]) => letter!.toLowerCase());
-    expect(tables).toEqual(letters);
-    // The null engine only measures the harness overhead, so it is never recommended.
-    expect(await cli("publish", "--check", out)).toMatchObject({ exit: 0 });
-    const page = fs.readFileSync(path.join(out, "report.html"), "utf8");
-    expect(page).toContain("Only memory was measured.");
-    expect(config.benchmarks).toEqual(letters.map((letter) => `workload${letter}`));
-    expect((config.runningOrder as string[])[0]).toBe("workloadc");
-    // `choices` holds the engine recommendation for each workload.
-    expect(Object.keys(choices!)).toEqual(config.benchmarks);
-    for (const { answer, rows } of Object.values(choices!)) {
-      expect(answer.engines).toEqual([rows[0]!.engine]);
-    }
-    expect(fs.readdirSync(dir)).toEqual(["out"]);
-  } finally {
-    fs.rmSync(dir, { recursive: true });
-  }
-});
 
 test("start runs one comparison per listed value, and labels its rows and answers", async () => {
   const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-start-lists-"));
