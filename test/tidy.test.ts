@@ -80,13 +80,18 @@ describe("the checkout is tidy", () => {
     }
   });
 
-  test("a worker starts without the result schemas, which are slow to load", () => {
-    const [worker, schemas] = ["bench/run/execute-run.ts", "reports/model/result.ts"];
-    expect([sources.has(worker), sources.has(schemas)]).toEqual([true, true]);
+  test("a trial starts without schemas, which are slow to load", () => {
+    const worker = "bench/run/worker/trial-tasks.ts";
     const atStart = parsedFiles.map((file) => {
-      return { ...file, imports: file.imports.filter(({ kind }) => kind !== "dynamic") };
+      const imports = file.imports.filter(({ kind }) => kind === "static" || kind === "export");
+      return { ...file, imports };
     });
-    expectNone(checkUnreachable(atStart, worker, schemas));
+    const schemas = atStart
+      .filter(({ imports }) => imports.some((each) => each.specifier === "zod" && !each.typeOnly))
+      .map(({ path }) => path);
+    expect(sources.has(worker)).toBe(true);
+    expect(schemas).toContain("reports/model/result.ts");
+    expectNone(schemas.flatMap((schema) => checkUnreachable(atStart, worker, schema)));
   });
 
   test("only designated modules use clocks, randomness, I/O, processes and threads", () => {

@@ -57,12 +57,7 @@ import { prepareProfiling, withProfiler } from "./profiled-run.ts";
 import type { RunObserver, StoreActivity } from "./run-observer.ts";
 import { buildRunRow, type RowContext, type RunMetadata } from "./run-row.ts";
 import { measureShape, writesAllRecords } from "./shapes.ts";
-import {
-  markRunStarted,
-  markStoreClosed,
-  markStoreLoaded,
-  markStoreOpen,
-} from "./store-description.ts";
+import { markRunStarted, markStoreClosed, markStoreLoaded, markStoreOpen } from "./store-state.ts";
 import { readsExistingRecords, WorkCheck } from "./work-check.ts";
 
 /** Resolves to a partial row when the signal of the observer is aborted. */

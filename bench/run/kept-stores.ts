@@ -38,7 +38,7 @@ import {
   readDescription,
   type State,
   writeDescription,
-} from "./store-description.ts";
+} from "./store-state.ts";
 import { getSamplePath } from "./work-check.ts";
 
 /** The file that marks the directory as created by ringbench. */

@@ -19,7 +19,7 @@ import { systemTimer } from "../../bench/measure/timer.ts";
 import type { PlannedRun, PlannedTrial } from "../../bench/plan/planned-run.ts";
 import { executeOnSameDataSet, executeRealTimeTrial } from "../../bench/run/execute-run.ts";
 import { type ExecuteTrial, executeTrial } from "../../bench/run/execute-trial.ts";
-import { markStoreClosed, markStoreOpen } from "../../bench/run/store-description.ts";
+import { markStoreClosed, markStoreOpen } from "../../bench/run/store-state.ts";
 import { Slicer } from "../../bench/run/worker/slicer.ts";
 import { loadMeasuredEngine } from "../../bench/stores/measured-engine.ts";
 import { describeClusterForRows } from "../../bench/targets/row-names.ts";

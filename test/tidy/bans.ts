@@ -464,6 +464,8 @@ export const BANS: readonly Ban[] = [
     instead: "import the module by a literal path, so that the tidy rules can follow the import",
     exemptions: [
       { path: "engines/user-module.ts", reason: "loads user-supplied engines and stores" },
+      { path: "bench/run/worker/thread-entry.ts", reason: "its caller names the module by a URL" },
+      { path: "bench/system/run-trace.ts", reason: "loads the readers of traces synchronously" },
       {
         path: "engines/native/package.ts",
         reason: "loads optional packages, or reports that they are missing",

@@ -6,7 +6,7 @@ import { systemTimer } from "../../../bench/measure/timer.ts";
 import type { PlannedRun, RunWorkload } from "../../../bench/plan/planned-run.ts";
 import { executeRealTimeTrial } from "../../../bench/run/execute-run.ts";
 import { KeptStores } from "../../../bench/run/kept-stores.ts";
-import { markStoreOpen } from "../../../bench/run/store-description.ts";
+import { markStoreOpen } from "../../../bench/run/store-state.ts";
 import { nodeFileSystem, systemClock } from "../../../engines/storage/machine.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { hasProc } from "../../skips/skips.ts";
