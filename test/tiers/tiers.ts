@@ -11,7 +11,7 @@ const ROOT = path.join(import.meta.dirname, "..", "..");
 const ALL_FILES = "test/**/*.test.ts";
 
 /** Returns the test files that compare recorded files (test/support/recorded.ts). */
-export function listRecordingFiles(): string[] {
+function listRecordingFiles(): string[] {
   return globSync(ALL_FILES, { cwd: ROOT }).filter((file) =>
     /^\s+(?:await )?expectRecorded\w*\(/m.test(readFileSync(path.join(ROOT, file), "utf8")),
   );
@@ -47,7 +47,7 @@ export function readSlowFiles(): string[] {
 }
 
 /**
- * Returns the files to run in a mode of Vitest: "quick", "slow", "record", or any other for all files.
+ * Returns the files to run in a mode of Vitest: "quick", "slow", "record", or any other for all.
  *
  * Tiers do not apply if the arguments of Vitest select files or tests. Otherwise
  * `npm test -- test/engines` would pass without the slow files of that folder.

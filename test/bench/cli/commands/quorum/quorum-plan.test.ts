@@ -10,7 +10,7 @@ import { cli } from "../../run-cli.ts";
 
 const TWO_REPLICAS = ["--n", "2", "--operations", "600", "--latency", "lnkd-disk"];
 
-test("a sweep has a row for each R and W, and recommends the cheapest adequate setting", async () => {
+test("a sweep has a row for each R and W, and recommends the cheapest adequate one", async () => {
   const out = path.join(newDir(), "report");
   const requirements = ["--staleness", "0", "--survive", "nodes=0", "--out", out];
   const run = await cli("quorum", ...TWO_REPLICAS, "--costs", "none", ...requirements, "--json");
