@@ -1,9 +1,14 @@
-// Prints the last line of a CI run: the totals of Vitest's JSON reports, one report per test tier.
+// Prints the end of a CI run: the slowest test files, the time of each step, and the totals of
+// Vitest's JSON reports, one report per test tier.
 //
 // Each of the following counts as one failure: a test file that could not be loaded, a report that
 // is missing or incomplete, and a report in which no test ran.
 
 import { readFileSync } from "node:fs";
+import { parseArgs } from "node:util";
+import type { FileTime } from "../test/tiers/tiers.ts";
+
+const SLOWEST_FILES = 30;
 
 interface TestRun {
   readonly success: boolean;
@@ -15,21 +20,23 @@ interface TestRun {
     readonly status: string;
     readonly assertionResults: readonly { readonly status: string }[];
   }[];
+  readonly fileTimes?: readonly FileTime[];
 }
 
-interface Counts {
+interface TierSummary {
   readonly passed: number;
   readonly failed: number;
   readonly skipped: number;
+  readonly fileTimes: readonly FileTime[];
 }
 
-function countTests(file: string): Counts {
+function readTier(file: string): TierSummary {
   let run: TestRun;
   try {
     run = JSON.parse(readFileSync(file, "utf8")) as TestRun;
   } catch (error) {
     process.stderr.write(`cannot read ${file}: ${(error as Error).message}\n`);
-    return { passed: 0, failed: 1, skipped: 0 };
+    return { passed: 0, failed: 1, skipped: 0, fileTimes: [] };
   }
   const unloaded = run.testResults.filter(
     ({ status, assertionResults }) =>
@@ -41,16 +48,48 @@ function countTests(file: string): Counts {
     process.stderr.write(`${file}: ${passed === 0 ? "no test ran" : "the run failed"}\n`);
     failed = 1;
   }
-  return { passed, failed, skipped: run.numPendingTests + run.numTodoTests };
+  const skipped = run.numPendingTests + run.numTodoTests;
+  return { passed, failed, skipped, fileTimes: run.fileTimes ?? [] };
 }
 
-function main(files: readonly string[]): void {
-  if (files.length === 0) throw new Error("usage: node scripts/ci-summary.ts REPORT...");
-  const tiers = files.map(countTests);
-  const sum = (key: keyof Counts): number => tiers.reduce((total, tier) => total + tier[key], 0);
-  const line = `${sum("passed")} passed, ${sum("failed")} failed, ${sum("skipped")} skipped`;
-  process.stdout.write(`${line}\n`);
+function printTime(seconds: number, name: string): void {
+  console.log(`${Math.round(seconds).toString().padStart(6)} s  ${name}`);
+}
+
+function printSlowestFiles(times: readonly FileTime[]): void {
+  const slowest = times.toSorted((a, b) => b.timeMs - a.timeMs).slice(0, SLOWEST_FILES);
+  if (slowest.length === 0) return;
+  console.log(`The ${slowest.length} slowest of ${times.length} test files:`);
+  for (const { file, timeMs } of slowest) printTime(timeMs / 1000, file);
+}
+
+/** @param file has a line for each step: its name, seconds and exit code, separated by tabs */
+function printSteps(file: string): void {
+  console.log("Steps:");
+  let totalSeconds = 0;
+  for (const line of readFileSync(file, "utf8").trimEnd().split("\n")) {
+    const [name, seconds, exitCode] = line.split("\t");
+    printTime(Number(seconds), exitCode === "0" ? name! : `${name}: FAILED, exit code ${exitCode}`);
+    totalSeconds += Number(seconds);
+  }
+  printTime(totalSeconds, "total");
+}
+
+function main(): void {
+  const { values, positionals: files } = parseArgs({
+    options: { steps: { type: "string" } },
+    allowPositionals: true,
+  });
+  if (files.length === 0) {
+    throw new Error("usage: node scripts/ci-summary.ts [--steps FILE] REPORT...");
+  }
+  const tiers = files.map(readTier);
+  printSlowestFiles(tiers.flatMap(({ fileTimes }) => fileTimes));
+  if (values.steps !== undefined) printSteps(values.steps);
+  const sum = (key: "passed" | "failed" | "skipped"): number =>
+    tiers.reduce((total, tier) => total + tier[key], 0);
+  console.log(`${sum("passed")} passed, ${sum("failed")} failed, ${sum("skipped")} skipped`);
   if (sum("failed") > 0) process.exitCode = 1;
 }
 
-main(process.argv.slice(2));
+main();

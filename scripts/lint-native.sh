@@ -22,4 +22,7 @@ unformatted=$(gofmt -l $sources bench/rivals)
 [ -z "$unformatted" ] || { echo "run gofmt -w on: $unformatted" >&2; exit 1; }
 mkdir "$temp/starter"
 cp $sources/starters/go/* $sources/pebble/glue.go "$temp/starter"
-for dir in $sources/pebble bench/rivals/pebble "$temp/starter"; do go vet -C "$dir" ./...; done
+# In the build mode of the driver, Go finds Pebble in its cache instead of compiling it again.
+for dir in $sources/pebble bench/rivals/pebble "$temp/starter"; do
+  go vet -C "$dir" -buildmode=c-shared ./...
+done

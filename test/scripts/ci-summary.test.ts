@@ -49,3 +49,32 @@ test.each([
   const summary = spawnSync(process.execPath, args, { encoding: "utf8" });
   expect(summary).toMatchObject({ stdout: `${line}\n`, status });
 });
+
+test("prints the 30 slowest files of all tiers and each step, and then the totals", () => {
+  const dir = newDir();
+  const reports = ["quick", "slow"].map((tier, offset) => {
+    const fileTimes = Array.from({ length: 20 }, (_, i) => {
+      return { file: `${tier}${i}`, timeMs: 1000 * (2 * i + offset) };
+    });
+    fs.writeFileSync(path.join(dir, tier), formatReport({ fileTimes }));
+    return path.join(dir, tier);
+  });
+  const steps = path.join(dir, "steps.tsv");
+  fs.writeFileSync(steps, "types and style\t12\t2\nquick tier\t130\t0\n");
+  const args = ["scripts/ci-summary.ts", "--steps", steps, ...reports];
+  const lines = spawnSync(process.execPath, args, { encoding: "utf8" }).stdout.split("\n");
+  expect(lines.slice(0, 3)).toEqual([
+    "The 30 slowest of 40 test files:",
+    "    39 s  slow19",
+    "    38 s  quick19",
+  ]);
+  expect(lines.slice(30)).toEqual([
+    "    10 s  quick5",
+    "Steps:",
+    "    12 s  types and style: FAILED, exit code 2",
+    "   130 s  quick tier",
+    "   142 s  total",
+    "10 passed, 0 failed, 4 skipped",
+    "",
+  ]);
+});
