@@ -28,6 +28,7 @@ export default defineConfig(({ mode }) => ({
       NODE_COMPILE_CACHE: path.join(import.meta.dirname, "node_modules", ".node-cache"),
       ...chooseTempDirVariable(process.env),
     },
+    globalSetup: [fileURLToPath(new URL("./test/support/run-folder.ts", import.meta.url))],
     setupFiles: [fileURLToPath(new URL("./test/support/hide-drivers.ts", import.meta.url))],
     ...selectFiles(mode, process.argv.slice(2)),
     sequence: { sequencer: SlowFirstSequencer },
@@ -41,7 +42,7 @@ export default defineConfig(({ mode }) => ({
     // that it changes.
     isolate: false,
     // These timeouts exist only to catch hangs. The machine may be small and busy, and a slow test
-    // is not a failing one, so no test sets its own timeout.
+    // is not a failing one, so only tests that install packages set a longer one.
     testTimeout: isNightly ? 3_600_000 : 600_000,
     hookTimeout: 600_000,
     expect: { poll: { timeout: 300_000 } },

@@ -55,7 +55,8 @@ function compile(out: string): void {
   // The reports' page script is compiled with browser types, and all other code with Node types.
   const page = ["tsconfig.page.json", "--noEmit", "false", "--rootDir", ROOT, ...NO_INCREMENTAL];
   for (const project of [["tsconfig.build.json"], page]) {
-    const args = [compiler, "-p", ...project, "--outDir", out];
+    // `npm run check` checks the types, which would take most of the time of a build.
+    const args = [compiler, "-p", ...project, "--noCheck", "--outDir", out];
     const { status } = spawnSync(process.execPath, args, { cwd: ROOT, stdio: "inherit" });
     if (status !== 0) fail("tsc found errors");
   }

@@ -26,6 +26,7 @@ import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { RELEASES } from "./promises/releases.ts";
 import { findOlderNode } from "./skips/skips.ts";
 import { installNpm, NPM_VERSIONS, readCommands } from "./support/npm-versions.ts";
+import { copyTarball } from "./support/tarball.ts";
 import { readText } from "./tidy/checkout.ts";
 
 const ROOT = fileURLToPath(new URL("..", import.meta.url));
@@ -172,7 +173,7 @@ async function installAsDocumented(source: string, projectDir: string, env: Node
   mkdirSync(projectDir);
   let address = `"git+file://${ROOT}"`;
   if (source === "a tarball") {
-    await execute("npm", ["pack", "--pack-destination", projectDir], { cwd: ROOT, env });
+    await copyTarball(projectDir, env);
     address = `./ringbench-${PACKAGE.version}.tgz`;
   }
   writeFileSync(join(projectDir, "package.json"), '{ "private": true, "type": "module" }\n');
@@ -204,7 +205,7 @@ whenInstalled("installed by npm $npm from $source (RINGBENCH_INSTALL)", ({ npm, 
   });
 
   test("the default benchmark runs and writes its report", async () => {
-    const size = "--seconds 12 --quorum-operations 200 --out report";
+    const size = "--seconds 1 --quorum-operations 200 --out report";
     const { stdout } = await shell(`${INSTALL_COMMANDS.at(-1)} ${size}`);
     expect(stdout).toContain("(YCSB A)");
     const result = readFileSync(join(projectDir, "report", "result.json"), "utf8");
@@ -255,12 +256,11 @@ whenInstalled("installed by npm $npm from $source (RINGBENCH_INSTALL)", ({ npm, 
 
 const EXAMPLES = ["shop-workload.ts", "tiny-engine.ts", "tiny-policy.ts", "tiny-store.ts"];
 
-beforeAll(() => {
+beforeAll(async () => {
   if (!isNightly) return;
   tempDir = mkdtempSync(join(tmpdir(), "ringbench-pack-"));
   installed = join(tempDir, "node_modules", "ringbench");
-  run(ROOT, "npm", "pack", "--silent", "--pack-destination", tempDir);
-  const tarball = join(tempDir, `ringbench-${PACKAGE.version}.tgz`);
+  const tarball = await copyTarball(tempDir, createTestEnvironment());
   writeFileSync(join(tempDir, "package.json"), '{ "private": true, "type": "module" }\n');
   const installFlags = ["--no-audit", "--no-fund", "--prefer-offline", "--omit=optional"];
   run(tempDir, "npm", "install", "--prefix", tempDir, ...installFlags, tarball);

@@ -5,14 +5,12 @@ import { execFile } from "node:child_process";
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
-import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, test } from "vitest";
 import { parse } from "yaml";
 import { installNpm, NPM_VERSIONS, readCommands } from "./support/npm-versions.ts";
+import { copyTarball } from "./support/tarball.ts";
 import { readText } from "./tidy/checkout.ts";
-
-const ROOT = fileURLToPath(new URL("..", import.meta.url));
 
 let tempDir: string;
 
@@ -94,20 +92,10 @@ describe.skipIf(!isInstallEnabled)(
   () => {
     beforeAll(async () => {
       tempDir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-starters-"));
-      // Pack a copy, because other tests build in the checkout at the same time.
-      const copy = path.join(tempDir, "sources");
-      const listed = await shell(ROOT, "git ls-files -z --cached --others --exclude-standard");
-      for (const file of listed.split("\0").filter((name) => name !== "")) {
-        if (fs.existsSync(path.join(ROOT, file))) {
-          fs.cpSync(path.join(ROOT, file), path.join(copy, file));
-        }
-      }
-      await shell(ROOT, `"${process.execPath}" scripts/build.ts "${copy}/dist"`);
-      fs.writeFileSync(path.join(copy, "scripts", "prepare.js"), "");
-      await shell(copy, "npm pack --pack-destination ..");
+      await copyTarball(tempDir, createUserEnvironment());
       await shell(tempDir, "echo {} > package.json; npm install --omit=optional ./ringbench-*.tgz");
-      // The projects must not depend on the sources or on the tarball's original location.
-      await shell(tempDir, "rm -r sources; mkdir packed; mv ringbench-*.tgz packed");
+      // The projects must not depend on the tarball's original location.
+      await shell(tempDir, "mkdir packed; mv ringbench-*.tgz packed");
     });
     afterAll(() => fs.rmSync(tempDir, { recursive: true, force: true }));
 
