@@ -9,7 +9,7 @@
 //  I2. Readiness does not depend on other nodes being up. Otherwise an orchestrator that starts
 //      each node once the previous one is ready could never start the first.
 
-import { createServer, type Server } from "node:http";
+import type { Server } from "node:http";
 import { ClusterError } from "../errors.ts";
 import { listRingNodes, type Ownership, staysInRing } from "../ownership/ownership.ts";
 import type { NodeId } from "../runtime.ts";
@@ -35,6 +35,8 @@ export function getRingReadiness(ownership: Ownership, node: NodeId): Readiness 
 
 /** Starts the server. Throws ClusterError CLUSTER_SETTINGS if it cannot listen on the address. */
 export async function serveReadiness(address: string, read: () => Readiness): Promise<Server> {
+  // The module is loaded late: importing it also loads `fetch`, and most nodes have no such port.
+  const { createServer } = await import("node:http");
   const server = createServer(({ method, url }, response) => {
     const send = (code: number, text: string): void => {
       response.writeHead(code, { "content-type": "text/plain", connection: "close" });

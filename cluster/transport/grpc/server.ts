@@ -32,6 +32,7 @@ import type { UnaryNetwork } from "./unary-network.ts";
 
 const KEY_VALUE = "ringbench.v1.KeyValue";
 const ADMIN = "ringbench.v1.Admin";
+const ANY_MESSAGE = "ringbench.v1.GetRequest";
 /** The maximum number of open calls per connection. */
 const CALLS_MAX = 4096;
 /** Idle connections are closed after this time; clients connect again when they need to. */
@@ -81,7 +82,9 @@ export class GrpcServer {
     });
     this.#sessions = new Http2Sessions(this.#server, CALLS_MAX);
     this.#health.addToServer(this.#server);
-    new ReflectionService(PROTO).addToServer(this.#server);
+    // Each message type carries the descriptor of the whole file, which the service would decode
+    // again for every type that it is given.
+    new ReflectionService({ [ANY_MESSAGE]: PROTO[ANY_MESSAGE]! }).addToServer(this.#server);
   }
 
   /** Opens the port (`Port.listen`). */
