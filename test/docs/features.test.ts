@@ -5,10 +5,12 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { beforeAll, describe, expect, test } from "vitest";
+import type { PlannedRun } from "../../bench/plan/planned-run.ts";
 import * as library from "../../bench/public.ts";
+import type { ExecuteTrial } from "../../bench/run/execute-trial.ts";
 import { parseResult, type Result, type Row } from "../../reports/model/result.ts";
 import { newDir } from "../bench/cli/new-dir.ts";
-import { cli, cliWith, inProcessCli } from "../bench/cli/run-cli.ts";
+import { cli, cliWith } from "../bench/cli/run-cli.ts";
 import { writeFakeRival } from "../bench/db-bench/fake-rival.ts";
 import { hasProgram } from "../skips/skips.ts";
 import { writeEngineVariant } from "../support/changed-engine.ts";
@@ -166,12 +168,38 @@ function listArgs(name: string, command: string, dir: string): string[] {
   return [command, ...defaults.filter(([flag]) => !flags.includes(flag!)).flat(), ...flags];
 }
 
+const TRIAL_OPERATIONS = 64;
+const DRAWN_OPERATIONS = 400;
+
+/** Replaces the times of a run of `choose` or `start`, which no flag can shorten, with a count. */
+function shortenRun(run: PlannedRun): PlannedRun {
+  if (run.isAged !== true) return run;
+  const { seconds: _, draw, passOperations, ...untimed } = run.workload;
+  const workload = {
+    ...untimed,
+    operations: TRIAL_OPERATIONS,
+    warmupSeconds: 0,
+    ...(passOperations !== undefined && { passOperations: TRIAL_OPERATIONS }),
+    ...(draw && { draw: { ...draw, operations: DRAWN_OPERATIONS } }),
+  };
+  return { ...run, workload };
+}
+
+/** Runs short trials in this process. If time is the feature, the first round keeps its length. */
+function createShortExecutor(name: string): ExecuteTrial {
+  return (trial, ...rest) => {
+    const isKept = name === "set time" && trial.runs[0]!.repeat === 1;
+    const runs = isKept ? trial.runs : trial.runs.map(shortenRun);
+    return executeInProcess({ ...trial, runs }, ...rest);
+  };
+}
+
 /** Interrupts the command as Ctrl-C does, when its third trial begins. */
 async function interrupt(args: readonly string[]): Promise<void> {
   let count = 0;
-  const executeTrial: typeof executeInProcess = (...given) => {
+  const executeTrial: ExecuteTrial = (...given) => {
     if (++count === 3) process.emit("SIGINT");
-    return executeInProcess(...given);
+    return createShortExecutor("resuming")(...given);
   };
   const { exit, err } = await cliWith({ executeTrial }, ...args);
   expect(exit, err).toBe(130);
@@ -181,14 +209,16 @@ async function runCell(name: string, command: string) {
   const dir = newDir();
   const args = listArgs(name, command, dir);
   const out = path.join(dir, "out");
+  const shortCli = (...argv: string[]) =>
+    cliWith({ executeTrial: createShortExecutor(name) }, ...argv);
   if (name === "resuming") await interrupt([...args, "--out", out]);
   if (name === "shards" && command === "run") {
     const shards = ["1", "2"].map((number) => path.join(dir, number));
     for (const [i, own] of shards.entries())
-      await cli(...args, "--shard", `${i + 1}/2`, "--out", own);
+      await shortCli(...args, "--shard", `${i + 1}/2`, "--out", own);
     args.push("--merge", ...shards);
   }
-  return { ...(await inProcessCli(...args, "--out", out)), file: path.join(out, "result.json") };
+  return { ...(await shortCli(...args, "--out", out)), file: path.join(out, "result.json") };
 }
 
 const LIBRARY_CALLS: Readonly<Record<string, (dir: string) => Promise<Result>>> = {
