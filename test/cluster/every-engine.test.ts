@@ -1,5 +1,8 @@
 // Takes every engine that has persistence and scans through the life of a cluster of processes.
 // Reads repair replicas, so what a node holds is checked in its folder, while it is stopped.
+//
+// Starting a process is most of the cost. So after the first stop of the cluster, only the node
+// that is killed and the node that joins are processes, and the others run in the test's process.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -7,10 +10,13 @@ import path from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterAll, expect, test, vi } from "vitest";
 import { parse, stringify } from "yaml";
+import { systemTimer } from "../../bench/measure/timer.ts";
+import { waitForClusterReady } from "../../bench/stores/cluster-ready.ts";
 import { connectCluster } from "../../bench/stores/connect-cluster.ts";
 import { findNodePid, processExists, readNodeList } from "../../bench/stores/process-cluster.ts";
 import type { RequestOptions } from "../../cluster/client/options.ts";
 import type { ClusterClient } from "../../cluster/client.ts";
+import { parseNodeConfig } from "../../cluster/server/node-config.ts";
 import { AdminClient } from "../../cluster/transport/grpc/admin-client.ts";
 import type { Capabilities } from "../../engines/engine.ts";
 import { engineNames, loadEngine, openEngine } from "../../engines/registry.ts";
@@ -18,8 +24,9 @@ import { wallClockMs } from "../../engines/storage/machine.ts";
 import { cli } from "../bench/cli/run-cli.ts";
 import { ROCKSDB_PACKAGE } from "../skips/skips.ts";
 import { clusterDown, clusterUp, stopAllClusters } from "../support/cluster.ts";
+import { startNodeInProcess } from "./server/single-node.ts";
 
-const POLLING = { timeout: 300_000, interval: 100 };
+const POLLING = { timeout: 300_000, interval: 250 };
 const QUORUM = { consistency: { level: "QUORUM" } } as const;
 const ALL = { consistency: { level: "ALL" } } as const;
 const FROM_FILE = path.relative(
@@ -30,6 +37,8 @@ const FROM_FILE = path.relative(
 const root = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-engines-"));
 afterAll(async () => {
   await stopAllClusters();
+  // After a failure, nodes may be left that no `cluster up` supervises.
+  for (const name of fs.readdirSync(root)) await clusterDown(path.join(root, name));
   fs.rmSync(root, { recursive: true, force: true });
 });
 
@@ -88,9 +97,26 @@ function expectReadable(dir: string, keys: readonly string[], keyspace = "data")
   });
 }
 
-async function up(dir: string, ...args: string[]): Promise<void> {
-  const { exit, err } = await clusterUp(dir, ...args);
-  expect(exit, err).toBeUndefined();
+/** Runs `use` while these nodes of the folder run in this process, and all nodes are connected. */
+async function withNodesInProcess(
+  dir: string,
+  ids: readonly string[],
+  use: () => Promise<void>,
+): Promise<void> {
+  const starting = ids.map((id) => {
+    const config = parseNodeConfig(fs.readFileSync(path.join(dir, id, "node.yaml"), "utf8"));
+    const onEvent = (event: object) =>
+      fs.appendFileSync(path.join(dir, id, "log"), `${JSON.stringify({ node: id, ...event })}\n`);
+    return startNodeInProcess(config, { onEvent });
+  });
+  try {
+    await Promise.all(starting);
+    const findProblems = () => waitForClusterReady(systemTimer, readNodeList(dir), () => false);
+    await vi.waitFor(async () => expect(await findProblems()).toEqual([]), POLLING);
+    await use();
+  } finally {
+    await Promise.all(starting.map(async (node) => (await node).stop()));
+  }
 }
 
 async function run(dir: string, ...args: string[]): Promise<void> {
@@ -180,7 +206,9 @@ async function checkEngine(engine: string, supports: Capabilities): Promise<void
   const all = [...first, ...hinted, ...missed];
   const hasGroup = supports.durability.includes("group");
   const durability = hasGroup ? "group" : supports.durability.at(-1)!;
-  await up(dir, "--nodes", "3", "--engine", engine, "--durability", durability);
+  const flags = ["--nodes", "3", "--engine", engine, "--durability", durability];
+  const { exit, err } = await clusterUp(dir, ...flags);
+  expect(exit, err).toBeUndefined();
   await checkLimits(dir, supports);
   // No write is in flight at the kill, so that only later keys have hints.
   await write(dir, first, "data", ALL);
@@ -191,25 +219,27 @@ async function checkEngine(engine: string, supports: Capabilities): Promise<void
   await clusterDown(dir);
   expect(await findHeld(dir, engine, "n3", [...hinted, ...missed])).toEqual(hinted);
   editNodes(dir, engine, hasGroup);
-  await up(dir);
-  await waitForAntiEntropy(dir);
-  await kill(dir, "n3");
-  expect(await findHeld(dir, engine, "n3", all)).toEqual(all);
   await run(dir, "start", "n3");
+  await withNodesInProcess(dir, ["n1", "n2"], async () => {
+    await waitForAntiEntropy(dir);
+    await kill(dir, "n3");
+    expect(await findHeld(dir, engine, "n3", all)).toEqual(all);
+    await run(dir, "start", "n3");
 
-  if (hasGroup) await write(dir, first, "registers", {});
-  await run(dir, "add");
+    if (hasGroup) await write(dir, first, "registers", {});
+    await run(dir, "add");
+  });
   await clusterDown(dir);
   expect((await findHeld(dir, engine, "n4", all)).length).toBeGreaterThan(all.length / 2);
-  await up(dir);
-  await expectReadable(dir, all);
-  if (hasGroup) await expectReadable(dir, first, "registers");
+  await withNodesInProcess(dir, ["n1", "n2", "n3", "n4"], async () => {
+    await expectReadable(dir, all);
+    if (hasGroup) await expectReadable(dir, first, "registers");
+  });
   for (const { id } of readNodeList(dir)) expect(readLog(dir, id)).not.toContain("store-error");
-  await clusterDown(dir);
 }
 
 // The tests mostly wait for the timers of nodes. More at once would queue for the lock on ports.
-vi.setConfig({ maxConcurrency: 2 });
+vi.setConfig({ maxConcurrency: 4 });
 for (const engine of [...engineNames(), FROM_FILE]) {
   const { supports } = await loadEngine(engine);
   if (!supports.persistent || !supports.scan) continue;

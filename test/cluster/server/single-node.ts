@@ -3,7 +3,7 @@
 import { createNodePage } from "../../../bench/live/cluster/node-page.ts";
 import { systemTimer } from "../../../bench/measure/timer.ts";
 import { createRuntimeWithoutNetwork } from "../../../bench/stores/real-runtime.ts";
-import { parseNodeConfig } from "../../../cluster/server/node-config.ts";
+import { type NodeConfig, parseNodeConfig } from "../../../cluster/server/node-config.ts";
 import { NodeProcess } from "../../../cluster/server/node-process.ts";
 import type { EngineModule } from "../../../engines/engine.ts";
 import { loadEngine } from "../../../engines/registry.ts";
@@ -35,19 +35,26 @@ export async function startSingleNode(
       ...overrides,
     }),
   );
+  return startNodeInProcess(config, { warn, ...(signal && { signal }), ...(engine && { engine }) });
+}
+
+export async function startNodeInProcess(
+  config: NodeConfig,
+  overrides: Partial<Parameters<typeof NodeProcess.start>[0]>,
+): Promise<NodeProcess> {
   return NodeProcess.start({
     config,
-    engine: engine ?? (await loadEngine(config.engine)),
+    engine: overrides.engine ?? (await loadEngine(config.engine)),
     turns: systemTimer,
     runtime: createRuntimeWithoutNetwork(config.id, SYSTEM_TIME),
     ringRandom: new Random(1),
     onEvent: () => {},
-    warn,
+    warn: () => {},
     onDrain: () => {},
     createPage: async (source) => createNodePage(SYSTEM_TIME, config, source),
-    ...(signal && { signal }),
     onFailure: (error) => {
       throw error;
     },
+    ...overrides,
   });
 }
