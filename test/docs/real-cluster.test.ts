@@ -6,8 +6,8 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
+import { cli } from "../bench/cli/run-cli.ts";
 import { reservePort } from "../support/free-port.ts";
-import { runProgram } from "../support/run-program.ts";
 import { readText } from "../tidy/checkout.ts";
 
 const MAIN = path.resolve("bench/cli/main.ts");
@@ -28,7 +28,9 @@ async function startNode(cwd: string, args: readonly string[]): Promise<void> {
 
 test("the page's certificates, settings and commands start a cluster with TLS", async () => {
   const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-docs-"));
+  const cwd = process.cwd();
   onTestFinished(() => {
+    process.chdir(cwd);
     vi.unstubAllEnvs();
     fs.rmSync(dir, { recursive: true });
   });
@@ -47,6 +49,8 @@ test("the page's certificates, settings and commands start a cluster with TLS", 
     fs.writeFileSync(path.join(dir, `${id}.yaml`), own);
   }
 
+  // The commands of the page name their files by relative paths.
+  process.chdir(dir);
   let output = "";
   for (const line of page.match(/^ {4}\S.*/gm)!) {
     const [program, ...args] = line.trim().split(" ");
@@ -61,12 +65,12 @@ test("the page's certificates, settings and commands start a cluster with TLS", 
         ),
       );
     } else {
-      const { exit, out, err } = runProgram(dir, ...args);
+      const { exit, out, err } = await cli(...args);
       expect(exit, `${line}\n${err}`).toBe(0);
       output += out;
     }
   }
   expect(output.match(/^n\d {2}up /gm)).toHaveLength(IDS.length);
   const tls = "certs/ca.pem,certs/bob.pem,certs/bob-key.pem";
-  expect(runProgram(dir, "get", "greeting", "--tls", tls)).toMatchObject({ out: "hello\n" });
+  expect(await cli("get", "greeting", "--tls", tls)).toMatchObject({ out: "hello\n" });
 });

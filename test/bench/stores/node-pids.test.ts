@@ -30,8 +30,7 @@ afterEach(() => {
 
 /** Starts an idle process with the given arguments, and writes its pid to the pid file of n1. */
 async function spawnFakeNode(...args: string[]): Promise<void> {
-  const script = "console.log('runs'); process.stdin.resume()";
-  child = spawn(process.execPath, ["-e", script, "--", ...args]);
+  child = spawn("sh", ["-c", "echo runs; read -r _", ...args]);
   await new Promise((resolve) => child.stdout!.once("data", resolve));
   fs.writeFileSync(path.join(dir, "n1", "pid"), String(child.pid));
 }

@@ -6,9 +6,8 @@ import { expect, onTestFinished, test } from "vitest";
 import { readNodeList } from "../../../bench/stores/process-cluster.ts";
 import { connect } from "../../../cluster/transport/grpc/connect.ts";
 import { newDir } from "../../bench/cli/new-dir.ts";
-import { startProgram } from "../../promises/program.ts";
-import { reservePortRange } from "../../support/free-port.ts";
-import { runProgram } from "../../support/run-program.ts";
+import { cli } from "../../bench/cli/run-cli.ts";
+import { clusterUp, stopAllClusters } from "../../support/cluster.ts";
 import { createClientRuntime } from "./single-node.ts";
 
 const KEY = Buffer.from("key");
@@ -17,14 +16,9 @@ const SHARES_WITHOUT_N2 = { n1: 150, n3: 150 };
 
 test("a frozen or killed node gets no requests, and its share again when it returns", async () => {
   const dir = newDir();
-  const ports = await reservePortRange();
-  const flags = ["--engine", "memory", "--dir", ".", "--port", String(ports.first)];
-  const cluster = await startProgram(dir, "cluster", "up", ...flags);
-  onTestFinished(async () => {
-    runProgram(dir, "cluster", "down", "--dir", ".");
-    await cluster.end();
-    await ports.release();
-  });
+  onTestFinished(stopAllClusters);
+  const { exit, err } = await clusterUp(dir);
+  expect(exit, err).toBeUndefined();
   const addresses = readNodeList(dir).map(({ address }) => address);
   const options = { addresses, attemptTimeoutMs: 3000, timeoutMs: 30_000 };
   const { client, close } = await connect(createClientRuntime("client"), options);
@@ -58,7 +52,7 @@ test("a frozen or killed node gets no requests, and its share again when it retu
   process.kill(pid, "SIGKILL");
   expect((await countShares()).retried ?? 0).toBeLessThanOrEqual(1);
   expect(await countShares()).toEqual(SHARES_WITHOUT_N2);
-  expect(runProgram(dir, "cluster", "start", "n2", "--dir", ".").exit).toBe(0);
+  expect((await cli("cluster", "start", "n2", "--dir", dir)).exit).toBe(0);
   await waitForN2();
   expect(await countShares()).toEqual(EVEN_SHARES);
 }, 120_000);

@@ -7,7 +7,7 @@ import { sendRedisCommand } from "../../../../bench/stores/served/local-redis.ts
 import { redisKind } from "../../../../bench/stores/served/redis.ts";
 import { hasProgram } from "../../../skips/skips.ts";
 import { isPortOpen, reservePort, watchListener } from "../../../support/free-port.ts";
-import { cli } from "../run-cli.ts";
+import { cli, runCliWithListener } from "../run-cli.ts";
 
 const MAIN = path.resolve("bench/cli/main.ts");
 
@@ -23,9 +23,34 @@ afterEach(async () => {
   fs.rmSync(dir, { recursive: true, force: true });
 });
 
-/** Runs `stores up` in a child process, as a user would, until `interrupt` sends Ctrl-C. */
+function listUpArgs(args: readonly string[]): string[] {
+  return ["stores", "up", "--dir", path.join(dir, "data"), ...args, "--json"];
+}
+
+/** Runs `stores up` in this process, until `interrupt` acts as Ctrl-C. */
 async function startStores(...args: string[]) {
-  const argv = [MAIN, "stores", "up", "--dir", path.join(dir, "data"), ...args, "--json"];
+  const serving = Promise.withResolvers<string>();
+  let err = "";
+  let isRunning = true;
+  const ended = runCliWithListener((output) => {
+    err = output.err;
+    if (output.out !== "") serving.resolve(output.out);
+  }, listUpArgs(args)).finally(() => {
+    isRunning = false;
+    serving.reject(new Error(err));
+  });
+  const interrupt = async () => {
+    if (isRunning) process.emit("SIGINT");
+    return { exit: (await ended).exit, err };
+  };
+  cleanups.push(interrupt);
+  const announced = JSON.parse(await serving.promise) as { address: string; servers: string[] };
+  return { ...announced, interrupt, getStderr: () => err };
+}
+
+/** Runs `stores up` in a child process, as a user would, until `interrupt` sends Ctrl-C. */
+async function spawnStores(...args: string[]) {
+  const argv = [MAIN, ...listUpArgs(args)];
   const child = spawn(process.execPath, argv, { stdio: ["ignore", "pipe", "pipe"] });
   let err = "";
   child.stderr.on("data", (text) => {
@@ -42,14 +67,14 @@ async function startStores(...args: string[]) {
     ended.then(() => Promise.reject(new Error(err))),
   ]);
   const announced = JSON.parse(String(line)) as { address: string; servers: string[] };
-  return { ...announced, interrupt, pid: child.pid!, getStderr: () => err };
+  return { ...announced, interrupt, pid: child.pid! };
 }
 
 describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
   "stores up and stores clear (needs redis-server)",
   () => {
     test("up serves until Ctrl-C and cleans up; load prints the clear command", async () => {
-      const { address, servers, interrupt } = await startStores("redis", "--replicas", "1");
+      const { address, servers, interrupt } = await spawnStores("redis", "--replicas", "1");
       expect(servers).toEqual(["redis-1", "redis-2"]);
       const load = ["ycsb", "load", "--store", address, "--preset", "workloada"];
       const loaded = await cli(...load, "-p", "recordcount=10", "--writes", "WAIT 1");
@@ -187,7 +212,7 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
           "start them with `ringbench stores up`",
       );
       expect(await sendCommand("kill", "redis-1")).toMatchObject(noServers);
-      const { pid } = await startStores("redis", "--keep");
+      const { pid } = await spawnStores("redis", "--keep");
       expect(fs.statSync(path.join(data(), "control")).mode & 0o077).toBe(0);
       expect(await sendCommand("kill", "redis-7")).toMatchObject(
         createRejection(64, 'unknown server "redis-7";'),
