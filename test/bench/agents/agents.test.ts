@@ -5,7 +5,7 @@
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { Agent } from "../../../bench/agents/agent.ts";
 import { Agents } from "../../../bench/agents/agents.ts";
 import type { ClusterDestination } from "../../../bench/agents/protocol.ts";
@@ -20,7 +20,7 @@ import { decodeBase64 } from "../../../reports/hdr/codec.ts";
 import { resultSchema } from "../../../reports/model/result.ts";
 import { clusterUp, stopAllClusters } from "../../support/cluster.ts";
 import { reservePort } from "../../support/free-port.ts";
-import { cli } from "../cli/run-cli.ts";
+import { type CliOutcome, cli } from "../cli/run-cli.ts";
 
 let dir: string;
 let node: string;
@@ -63,53 +63,62 @@ test("two agents share the load of an experiment, and run every operation once",
   expect(counted.reduce((sum, each) => sum + each, 0)).toBe(3001);
 });
 
-test("agents and extra cores can read records left by a run that counted stale reads", async () => {
-  const { address } = await startAgent();
+describe("a run that checks its reads and writes, then one with agents and one with cores", () => {
   const mix = "{readproportion: 0.4, updateproportion: 0.4, insertproportion: 0.2}";
   const sizes = "records: 50, operations: 1000, warmup: 0, value: 100";
   const workload = `{name: workloada, ${sizes}, properties: ${mix}}`;
-  const run = (name: string, load: string, ...args: string[]) => {
-    const file = path.join(dir, `${name}.yaml`);
-    const settings = ["target: remote", `addresses: ["${node}"]`, `workload: ${workload}`];
-    fs.writeFileSync(file, [...settings, `load: ${load}`].join("\n"));
-    return cli("run", file, "--out", path.join(dir, name), "--json", ...args);
-  };
-  expect(await run("counted", "{clients: 4}")).toMatchObject({ exit: Exit.ok });
-  const runs = [
-    await run("agent", "{clients: 4}", "--agents", address),
-    await run("cores", "{clients: 4, cores: 2}"),
-  ];
-  for (const outcome of runs) {
-    expect(outcome).toMatchObject({ exit: Exit.ok });
-    const [row] = resultSchema.parse(JSON.parse(outcome.out)).rows;
-    expect(row).toMatchObject({ operations: 1000, errors: 0 });
-  }
-});
+  const outcomes = new Map<string, CliOutcome>();
 
-test("a run with agents or cores says in each output that no writes were checked", async () => {
-  const { address } = await startAgent();
-  const workload = "{name: workloada, records: 50, operations: 500, value: 100}";
-  const settings = ["target: remote", `addresses: ["${node}"]`, `workload: ${workload}`];
-  const run = async (name: string, load: string, ...args: string[]) => {
-    const [file, folder] = [path.join(dir, `${name}.yaml`), path.join(dir, name)];
-    fs.writeFileSync(file, [...settings, `load: ${load}`, "claims: [lostWrites = 0]"].join("\n"));
-    const { exit, out } = await cli("run", file, "--out", folder, ...args);
-    const files = ["result.json", "rows.csv", "medians.csv", "report.html"];
-    const texts = [out, ...files.map((each) => fs.readFileSync(path.join(folder, each), "utf8"))];
-    const gateArgs = [path.join(folder, "result.json"), "--metrics", "lostWrites = 0"];
-    const gate = await cli("gate", "compare", gateArgs[0]!, ...gateArgs);
-    const hasNote = texts.map((text) => /lost writes and stale reads were not checked/.test(text));
-    return { exit, gate: gate.exit, hasNote };
-  };
-  const checked = { exit: Exit.ok, gate: Exit.ok, hasNote: Array(5).fill(false) };
-  const unchecked = {
-    exit: Exit.inconclusive,
-    gate: Exit.inconclusive,
-    hasNote: Array(5).fill(true),
-  };
-  expect(await run("checked", "{clients: 4}")).toEqual(checked);
-  expect(await run("by-agent", "{clients: 4}", "--agents", address)).toEqual(unchecked);
-  expect(await run("by-cores", "{clients: 4, cores: 2}")).toEqual(unchecked);
+  beforeAll(async () => {
+    const { address } = await startAgent();
+    const settings = ["target: remote", `addresses: ["${node}"]`, `workload: ${workload}`];
+    const run = async (name: string, load: string, ...args: string[]) => {
+      const file = path.join(dir, `${name}.yaml`);
+      const lines = [...settings, `load: ${load}`, "claims: [lostWrites = 0]"];
+      fs.writeFileSync(file, lines.join("\n"));
+      outcomes.set(name, await cli("run", file, "--out", path.join(dir, name), ...args));
+    };
+    await run("checked", "{clients: 4}");
+    await run("by-agent", "{clients: 4}", "--agents", address);
+    await run("by-cores", "{clients: 4, cores: 2}");
+  });
+
+  test("agents and extra cores can read records left by a run that counted stale reads", () => {
+    for (const name of ["by-agent", "by-cores"]) {
+      const text = fs.readFileSync(path.join(dir, name, "result.json"), "utf8");
+      const [row] = resultSchema.parse(JSON.parse(text)).rows;
+      expect(row, name).toMatchObject({ operations: 1000, errors: 0, partial: false });
+    }
+  });
+
+  test("a run with agents or cores says in each output that no writes were checked", async () => {
+    const inspect = async (name: string) => {
+      const { exit, out } = outcomes.get(name)!;
+      const files = ["result.json", "rows.csv", "medians.csv", "report.html"].map((each) =>
+        path.join(dir, name, each),
+      );
+      const texts = [out, ...files.map((file) => fs.readFileSync(file, "utf8"))];
+      const gate = await cli(
+        "gate",
+        "compare",
+        files[0]!,
+        files[0]!,
+        "--metrics",
+        "lostWrites = 0",
+      );
+      const note = "lost writes and stale reads were not checked";
+      return { exit, gate: gate.exit, hasNote: texts.map((text) => text.includes(note)) };
+    };
+    const checked = { exit: Exit.ok, gate: Exit.ok, hasNote: Array(5).fill(false) };
+    const unchecked = {
+      exit: Exit.inconclusive,
+      gate: Exit.inconclusive,
+      hasNote: Array(5).fill(true),
+    };
+    expect(await inspect("checked")).toEqual(checked);
+    expect(await inspect("by-agent")).toEqual(unchecked);
+    expect(await inspect("by-cores")).toEqual(unchecked);
+  });
 });
 
 test("a claim that names an engine of a running cluster is undecided, not refused", async () => {
@@ -122,14 +131,14 @@ test("a claim that names an engine of a running cluster is undecided, not refuse
   expect(exit).toBe(Exit.inconclusive);
 });
 
-/** `offer` is the load model (here a closed loop). */
+/** `offer` is the load model: a closed loop, with pauses because the tests only wait for events. */
 const RUN_OPTIONS = {
   clients: 4,
   warmupOperations: 0,
   latency: true,
   notFoundFails: false,
   phase: "run",
-  offer: { kind: "closed" },
+  offer: { kind: "closed", thinkMs: 10 },
   clock: systemClock,
   timer: systemTimer,
 } as const;

@@ -21,7 +21,7 @@ import { resultSchema } from "../../../reports/model/result.ts";
 import { Random } from "../../../workloads/random.ts";
 import { OperationKind } from "../../../workloads/workload.ts";
 import { writeSingleThreadedEngine } from "../../support/changed-engine.ts";
-import { cli } from "../cli/run-cli.ts";
+import { cli, inProcessCli } from "../cli/run-cli.ts";
 
 let dir: string;
 beforeAll(() => {
@@ -143,7 +143,7 @@ test("`engines --cores 1,2` runs every operation once, and draws a scaling chart
   const out = path.join(dir, "out");
   const sizes = ["--records", "3000", "--concurrency", "5", "--cores", "1,2", "--out", out];
   const benchmarks = ["--benchmarks", "fillrandom,readrandom", "--json"];
-  const run = await cli("engines", "--engines", engines, ...benchmarks, ...sizes);
+  const run = await inProcessCli("engines", "--engines", engines, ...benchmarks, ...sizes);
   expect(run.exit).toBe(0);
   const { rows } = resultSchema.parse(JSON.parse(run.out));
   expect(rows.map(({ engine, benchmark, cores }) => `${engine} ${benchmark} ${cores}`)).toEqual(
