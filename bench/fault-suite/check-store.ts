@@ -152,12 +152,13 @@ async function scanAll(
 ): Promise<number[]> {
   const found = KEY_NAMES.map(() => 0);
   const order = reverse ? KEY_NAMES.map((_, i) => i).reverse() : KEY_NAMES.map((_, i) => i);
+  const decoder = new TextDecoder();
   let passed = 0;
   try {
     const cursor = engine.scan({ reverse });
     for (let chunk = await cursor.next(); chunk !== undefined; chunk = await cursor.next()) {
       for (let i = 0; i < chunk.count; i++) {
-        const name = new TextDecoder().decode(chunk.key(i));
+        const name = decoder.decode(chunk.key(i));
         const at = order.findIndex((key) => KEY_NAMES[key] === name);
         // The key was never written, or is out of order.
         if (at < passed) return found.fill(FOREIGN);

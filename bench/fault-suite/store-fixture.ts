@@ -87,7 +87,10 @@ export class StoreFixture {
    */
   measureFiles(): Map<string, number> {
     if (this.#disk !== undefined) {
-      return new Map([...this.files()].map(([name, bytes]) => [name, countDataBytes(bytes)]));
+      const sizes = [...this.#disk.files()].map(([name, bytes]) => {
+        return [path.relative(STORE, name), countDataBytes(bytes)] as const;
+      });
+      return new Map(sizes);
     }
     const getSize = (name: string) =>
       fs.statSync(path.join(this.#dir, name), { throwIfNoEntry: false })?.size ?? 0;
@@ -121,7 +124,7 @@ export class StoreFixture {
  * multiples of 4 bytes.
  */
 function countDataBytes(bytes: Uint8Array): number {
-  const last = bytes.findLastIndex((byte) => byte !== 0);
+  const last = trimPadding(bytes).findLastIndex((byte) => byte !== 0);
   return Math.min(bytes.length, 4 * Math.ceil((last + 1) / 4));
 }
 

@@ -41,10 +41,14 @@ export function getWriteChanges(n: number, supportsBatches: boolean): readonly C
   ];
 }
 
-function createValue(write: number): Uint8Array {
+function createText(write: number): string {
   const text = `value of write ${write}. `;
   const length = write % LARGE_EVERY === 0 ? LARGE_BYTES : text.length + ((write * 53) % 180);
-  return encoder.encode(text.padEnd(length, "abcdefghijklmnopqrstuvwxyz, "));
+  return text.padEnd(length, "abcdefghijklmnopqrstuvwxyz, ");
+}
+
+function createValue(write: number): Uint8Array {
+  return encoder.encode(createText(write));
 }
 
 /**
@@ -53,9 +57,10 @@ function createValue(write: number): Uint8Array {
  */
 export function identifyWrite(value: Uint8Array | undefined): number {
   if (value === undefined) return 0;
-  const write = Number(/^value of write (\d+)\. /.exec(decoder.decode(value.subarray(0, 40)))?.[1]);
-  if (!Number.isSafeInteger(write)) return FOREIGN;
-  return Buffer.compare(value, createValue(write)) === 0 ? write : FOREIGN;
+  // The texts are ASCII, and Latin-1 decodes no other byte to ASCII.
+  const text = decoder.decode(value);
+  const write = Number(/^value of write (\d+)\. /.exec(text)?.[1]);
+  return Number.isSafeInteger(write) && text === createText(write) ? write : FOREIGN;
 }
 
 /** Applies write `n` to the engine. */

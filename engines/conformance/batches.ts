@@ -136,8 +136,9 @@ export const batchesCases: readonly ConformanceCase[] = [
       const model = new Model();
       for (let i = 0; i < 20_000; i++) {
         const key = encodeText(`key ${String(i).padStart(8, "0")}`);
-        batch.put(key, makePattern(i, 200));
-        model.put(key, makePattern(i, 200));
+        const value = makePattern(i, 200);
+        batch.put(key, value);
+        model.put(key, value);
       }
       await engine.batch(batch);
       await expectState(engine, model, "after the batch");

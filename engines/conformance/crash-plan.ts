@@ -13,6 +13,7 @@ import { type CaseContext, collectRecords, expectState, type OpenOverrides } fro
 import { expect, formatBytesPreview, sameBytes } from "./expect.ts";
 import { Model } from "./model.ts";
 
+const DECODER = new TextDecoder();
 const MARKER_PREFIX = "op ";
 /** The maximum number of operations that a writer may be ahead of the last acknowledgement. */
 const UNACKNOWLEDGED_MAX = 20_000;
@@ -23,7 +24,7 @@ function makeMarkerKey(n: number): Uint8Array {
 
 /** Returns the number of the operation that puts this marker key; -1 for other keys. */
 function parseOperationNumber(key: Uint8Array): number {
-  const name = new TextDecoder().decode(key);
+  const name = DECODER.decode(key);
   return name.startsWith(MARKER_PREFIX) ? Number(name.slice(MARKER_PREFIX.length)) : -1;
 }
 
@@ -52,14 +53,14 @@ export function applyToEngine(engine: Engine, n: number): MaybePromise<void> {
 function computeStateAfter(last: number, supports: Capabilities): Model {
   const records = new Map<string, { key: Uint8Array; value: Uint8Array }>();
   const put = (key: Uint8Array, value: Uint8Array) => {
-    records.set(new TextDecoder().decode(key), { key, value });
+    records.set(DECODER.decode(key), { key, value });
   };
   for (let n = 0; n <= last; n++) {
     put(makeMarkerKey(n), makeMarkerValue(n, supports));
     if (!isBatch(n) || !supports.atomicBatch) continue;
     put(encodeText("head"), encodeText(String(n)));
     put(encodeText(`slot ${n % 13}`), makePattern(n, 40));
-    records.delete(new TextDecoder().decode(makeMarkerKey(n - 2)));
+    records.delete(DECODER.decode(makeMarkerKey(n - 2)));
   }
   const names = [...records.keys()].sort();
   return new Model(names.map((name) => records.get(name)!));
