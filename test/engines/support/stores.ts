@@ -84,9 +84,11 @@ export async function inTempDir<T>(run: (dir: string) => Promise<T>): Promise<T>
   }
 }
 
-export const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
+const [ENCODER, DECODER] = [new TextEncoder(), new TextDecoder()];
+
+export const bytes = (text: string): Uint8Array => ENCODER.encode(text);
 export const text = (value: Uint8Array | undefined): string | undefined =>
-  value === undefined ? undefined : new TextDecoder().decode(value);
+  value === undefined ? undefined : DECODER.decode(value);
 
 /** Reads every record with a full scan. */
 export async function readContents(engine: Engine): Promise<Map<string, string>> {

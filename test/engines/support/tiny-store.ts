@@ -200,11 +200,9 @@ async function readScan(
     for (let chunk = await cursor.next(); chunk !== undefined; chunk = await cursor.next()) {
       for (let i = 0; i < chunk.count; i++) {
         const key = text(chunk.key(i))!;
-        const at = order.findIndex((index) => keys[index] === key);
-        expect(
-          at,
-          `${what}: the scan returned ${key}, which is out of order or unknown`,
-        ).toBeGreaterThan(passed - 1);
+        const at = order.indexOf(keys.indexOf(key));
+        if (at < passed)
+          expect.fail(`${what}: the scan returned ${key}, which is out of order or unknown`);
         markAbsentUpTo(at);
         values[order[passed++]!] = text(chunk.value(i));
       }
@@ -219,21 +217,26 @@ async function readScan(
 /** Asserts that the error has an allowed code, and names the location of the damage. */
 function expectCorruptionError(error: unknown, what: string): EngineError {
   if (!(error instanceof EngineError)) throw new Error(`${what}: ${error}`, { cause: error });
-  expect(["ENGINE_CORRUPTION", "ENGINE_WRONG_FOLDER"], `${what}: ${error}`).toContain(error.code);
-  expect(error.file, `${what}: ${error}`).toBeDefined();
-  expect(error.message, `${what}: the message names the file`).toContain(
-    path.basename(error.code === "ENGINE_CORRUPTION" ? error.file! : STORE_DIR),
-  );
-  if (error.code === "ENGINE_CORRUPTION") {
-    expect(error.offset, `${what}: ${error}`).toBeGreaterThanOrEqual(0);
-    expect(error.message, `${what}: the message names the offset`).toContain(`${error.offset}`);
-  }
+  const problem = findErrorProblem(error);
+  if (problem !== undefined) expect.fail(`${what}: ${problem}: ${error}`);
   return error;
+}
+
+function findErrorProblem({ code, file, offset = -1, message }: EngineError): string | undefined {
+  const isCorruption = code === "ENGINE_CORRUPTION";
+  if (!isCorruption && code !== "ENGINE_WRONG_FOLDER") return `the code is ${code}`;
+  if (file === undefined) return "the error has no file";
+  if (!message.includes(path.basename(isCorruption ? file : STORE_DIR)))
+    return "the message does not name the file";
+  if (!isCorruption) return undefined;
+  if (!(offset >= 0)) return "the error has no offset";
+  return message.includes(`${offset}`) ? undefined : "the message does not name the offset";
 }
 
 /** Asserts that a failed open left all files unchanged. */
 export function expectSameFiles(actual: Files, expected: Files, what: string): void {
-  expect([...actual.keys()].sort(), `${what}: files`).toEqual([...expected.keys()].sort());
+  if (actual.size !== expected.size || [...expected.keys()].some((name) => !actual.has(name)))
+    expect([...actual.keys()].sort(), `${what}: files`).toEqual([...expected.keys()].sort());
   for (const [name, content] of expected) {
     const now = actual.get(name)!;
     const same = now.length === content.length && Buffer.compare(now, content) === 0;
