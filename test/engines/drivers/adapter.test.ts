@@ -66,7 +66,7 @@ describe.skipIf(!hasProgram(process.env, ["cc"]))("a driver in C (needs cc)", ()
   }
 
   test("conforms as the starter is", async () => {
-    const { out } = await cli("conform", compile(), "--no-bench", "--json");
+    const { out } = await cli("conform", compile(), "--no-bench", "--json", "--dir", newDir());
     const { cases, passed } = JSON.parse(out) as ConformDocument;
     expect(cases.filter(({ outcome }) => outcome === "failed")).toEqual([]);
     expect(passed).toBeGreaterThan(60);

@@ -20,15 +20,21 @@ async function measure(...args: string[]): Promise<Result["rows"]> {
 for (const name of DRIVER_NAMES) {
   describe.skipIf(!process.env.RINGBENCH_DRIVERS)(`${name} (needs RINGBENCH_DRIVERS)`, () => {
     test("conforms", async () => {
-      const { out } = await cli("conform", name, "--no-bench", "--json");
+      const { out } = await cli("conform", name, "--no-bench", "--json", "--dir", newDir());
       const { cases, passed } = JSON.parse(out) as ConformDocument;
       expect(cases.filter(({ outcome }) => outcome === "failed")).toEqual([]);
       expect(passed).toBeGreaterThan(65);
     });
 
-    test("does the work of YCSB on two threads, and states its overhead", async () => {
+    let ycsbRows: Promise<Result["rows"]> | undefined;
+    const runYcsb = () => {
       const sizes = ["--records", "2000", "--operations", "2000", "--clients", "4", "--cores", "2"];
-      const rows = await measure("engines", "--engines", name, "--suite", "ycsb", ...sizes);
+      ycsbRows ??= measure("engines", "--engines", name, "--suite", "ycsb", ...sizes);
+      return ycsbRows;
+    };
+
+    test("does the work of YCSB on two threads, and states its overhead", async () => {
+      const rows = await runYcsb();
       expect(rows.length).toBeGreaterThanOrEqual(6);
       for (const { errors, checks, driverOverhead, notes } of rows) {
         expect([errors, checks?.results?.verdict]).toEqual([0, "passed"]);
@@ -38,9 +44,10 @@ for (const name of DRIVER_NAMES) {
     });
 
     test("has a larger overhead for large values", async () => {
-      const sizes = ["--records", "50", "--value", "100,1000000", "--benchmarks", "readrandom"];
-      const rows = await measure("engines", "--engines", name, ...sizes);
-      const [small, large] = [100, 1e6].map((bytes) => {
+      const sizes = ["--records", "50", "--value", "1000000", "--benchmarks", "readrandom"];
+      const largeRows = await measure("engines", "--engines", name, ...sizes);
+      const rows = [...(await runYcsb()), ...largeRows];
+      const [small, large] = [1000, 1e6].map((bytes) => {
         return rows.find(({ valueBytes }) => valueBytes === bytes)!.driverOverhead!.getNs;
       });
       expect(large).toBeGreaterThan(small!);
@@ -53,14 +60,16 @@ for (const name of DRIVER_NAMES) {
         engine: name,
         cluster: { nodes: 3 },
         consistency: "QUORUM",
-        workload: { name: "workloada", records: 500, time: "4s" },
-        load: { clients: 4, rate: 200 },
+        // These take 4 s. With a time instead of a count, the nodes would get the longest warm-up.
+        workload: { name: "workloada", records: 500, operations: 400 },
+        load: { clients: 4, rate: 100 },
         faults: [{ kind: "kill", of: "n2", at: "1s", for: "1s" }],
       };
       fs.writeFileSync(file, JSON.stringify(experiment));
       const [row] = await measure("run", file);
       expect(row).toMatchObject({ partial: false, staleness: { gone: 0, staleReads: 0 } });
       expect(row!.staleness!.writes).toBeGreaterThan(0);
+      expect(row!.recovery?.outages).toMatchObject([{ nodes: ["n2"] }]);
     });
   });
 }

@@ -6,13 +6,22 @@ import fs from "node:fs";
 import path from "node:path";
 import { describe, expect, test } from "vitest";
 import { probeEngine } from "../../../bench/measure/store.ts";
+import { executeTrial } from "../../../bench/run/execute-trial.ts";
 import { getLibraryFacts } from "../../../reports/model/library.ts";
 import type { Result } from "../../../reports/model/result.ts";
 import { listReportWarnings } from "../../../reports/text/warnings.ts";
 import { newDir } from "../../bench/cli/new-dir.ts";
-import { cli, fakeCli } from "../../bench/cli/run-cli.ts";
+import { cli, cliWith, fakeCli } from "../../bench/cli/run-cli.ts";
 
 const ENGINE = "rocksdb-native";
+
+/**
+ * Runs real trials, but does not measure the driver's overhead (every-driver.test.ts does). Any
+ * substitute for `executeTrial` turns that off.
+ */
+function cliWithoutOverhead(...argv: string[]) {
+  return cliWith({ executeTrial: (...args) => executeTrial(...args) }, ...argv);
+}
 
 function writeOptionsFile(file: string, filter: string): string {
   const lines = [
@@ -64,7 +73,7 @@ describe.skipIf(!process.env.RINGBENCH_DRIVERS)(`${ENGINE} (needs RINGBENCH_DRIV
     ];
     const workload = { name: "workloadc", records: 2000, operations: 2000 };
     fs.writeFileSync(file, JSON.stringify({ engine, workload, repeat: 1 }));
-    const first = await cli("run", file, "--out", out);
+    const first = await cliWithoutOverhead("run", file, "--out", out);
     expect(first.exit, first.err).toBe(0);
 
     const resultFile = path.join(out, "result.json");
@@ -84,7 +93,8 @@ describe.skipIf(!process.env.RINGBENCH_DRIVERS)(`${ENGINE} (needs RINGBENCH_DRIV
     expect(rerun.err).toContain(`would execute ${library}; use --allow-code`);
     fs.cpSync(out, `${out}-base`, { recursive: true });
     fs.appendFileSync(none, "\nblock_size=8192");
-    expect((await cli("run", file, "--out", out)).err).toContain("1 of them is already complete");
+    const resumed = await cliWithoutOverhead("run", file, "--out", out);
+    expect(resumed.err).toContain("1 of them is already complete");
     const gate = await cli("gate", "compare", path.join(`${out}-base`, "result.json"), resultFile);
     expect(gate.err).toMatch(/different conditions.*options file/);
   });
@@ -115,7 +125,7 @@ describe.skipIf(!process.env.RINGBENCH_DRIVERS)(`${ENGINE} (needs RINGBENCH_DRIV
       "access_hint_on_compaction_start=NORMAL",
       "listeners={ErrorHandlerListener:ErrorHandlerListener}",
     );
-    const { out, err } = await cli(
+    const { out, err } = await cliWithoutOverhead(
       ...["engines", "--engines", ENGINE, "--setting", `${ENGINE}.optionsFile=${file}`, "--json"],
       ...["--benchmarks", "fillseq", "--records", "50", "--repeat", "1", "--dir", newDir()],
     );
