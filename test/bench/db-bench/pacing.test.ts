@@ -7,7 +7,7 @@ import { afterAll, describe, expect, test } from "vitest";
 import { type NativePacing, readPacing, toPacedRow } from "../../../bench/db-bench/pacing.ts";
 import { planDbBench } from "../../../bench/db-bench/plan.ts";
 import { type Row, resultSchema } from "../../../reports/model/result.ts";
-import { cli } from "../cli/run-cli.ts";
+import { fakeCli, inProcessCli } from "../cli/run-cli.ts";
 import { writeFakeRival } from "./fake-rival.ts";
 
 const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-pacing-"));
@@ -15,8 +15,8 @@ const program = writeFakeRival(dir);
 afterAll(() => fs.rmSync(dir, { recursive: true, force: true }));
 
 /** The fake rival always reports 500,000 operations per second. */
-function compare(mode: string, ...more: string[]) {
-  return cli(
+function compare(run: typeof fakeCli, mode: string, ...more: string[]) {
+  return run(
     ...["engines", "--engines", "memory", "--records", "20000", "--rate", "500000"],
     ...["--dir", path.join(dir, "data"), "--rival", `"${program}" ${mode}`, ...more],
   );
@@ -25,7 +25,7 @@ function compare(mode: string, ...more: string[]) {
 describe("a rival at a fixed rate", () => {
   test("gets open-loop rows with p99.99 wherever the engines do", async () => {
     const flags = ["--benchmarks", "overwrite,readseq", "--json"];
-    const { exit, out, err } = await compare("paces", ...flags);
+    const { exit, out, err } = await compare(inProcessCli, "paces", ...flags);
     expect(exit, err).toBe(0);
     const { rows } = resultSchema.parse(JSON.parse(out));
     const kinds = rows.map(({ loop, latencyNs }) => [loop.kind, latencyNs?.p9999 !== undefined]);
@@ -42,20 +42,20 @@ describe("a rival at a fixed rate", () => {
   });
 
   test("shares a table with the engines, which has a column for p99.99", async () => {
-    const { out } = await compare("paces", "--benchmarks", "overwrite");
+    const { out } = await compare(inProcessCli, "paces", "--benchmarks", "overwrite");
     expect(out.match(/p99\.9 +p99\.99 +max/g)).toHaveLength(1);
     expect(out).toMatch(/^mock .* 1\.50.µs +2\.00.µs +900.µs$/m);
   });
 
   test("is skipped unless its version lists the flag", async () => {
-    const { exit, err } = await compare("plain", "--benchmarks", "fillseq");
+    const { exit, err } = await compare(fakeCli, "plain", "--benchmarks", "fillseq");
     expect(exit).toBe(0);
     expect(err).toMatch(/skipping engine mock: .* open-loop load; rebuild an included rival/);
   });
 
   test("is killed and gets no row if it ignores the rate", async () => {
     const flags = ["--benchmarks", "overwrite", "--json"];
-    const { exit, out, err } = await compare("ignores-rate", ...flags);
+    const { exit, out, err } = await compare(fakeCli, "ignores-rate", ...flags);
     expect(exit).toBe(70);
     expect(err).toContain("ENGINE_IO: mock did not confirm that it ran overwrite at a fixed rate");
     const { rows } = resultSchema.parse(JSON.parse(out));
@@ -63,7 +63,8 @@ describe("a rival at a fixed rate", () => {
   });
 
   test("is skipped with Poisson arrivals", async () => {
-    const { err } = await compare("paces", "--benchmarks", "fillseq", "--arrivals", "poisson");
+    const flags = ["--benchmarks", "fillseq", "--arrivals", "poisson"];
+    const { err } = await compare(fakeCli, "paces", ...flags);
     expect(err).toContain("skipping engine mock: it supports only a fixed rate");
   });
 });

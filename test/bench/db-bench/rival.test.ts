@@ -12,7 +12,7 @@ import type { PlannedRun } from "../../../bench/plan/planned-run.ts";
 import { executeRivalTrial } from "../../../bench/targets/rival-target.ts";
 import { type Result, resultSchema } from "../../../reports/model/result.ts";
 import { hasProc, listBuiltRivals } from "../../skips/skips.ts";
-import { cli } from "../cli/run-cli.ts";
+import { cli, inProcessCli } from "../cli/run-cli.ts";
 import { writeFakeRival } from "./fake-rival.ts";
 
 let dir = "";
@@ -33,8 +33,16 @@ function buildArgs(rivals: readonly string[], ...more: string[]): string[] {
   return ["engines", "--engines", "memory", ...size, ...rivalFlags, ...more];
 }
 
-async function compare(rivals: readonly string[], ...more: string[]): Promise<Result> {
-  const { exit, out, err } = await cli(...buildArgs(rivals, "--json", ...more));
+function compare(rivals: readonly string[], ...more: string[]): Promise<Result> {
+  return compareWith(inProcessCli, rivals, ...more);
+}
+
+async function compareWith(
+  run: typeof cli,
+  rivals: readonly string[],
+  ...more: string[]
+): Promise<Result> {
+  const { exit, out, err } = await run(...buildArgs(rivals, "--json", ...more));
   expect(exit, err).toBe(0);
   return resultSchema.parse(JSON.parse(out));
 }
@@ -88,7 +96,7 @@ test("a rival's row has its CPU time and peak memory on systems with /proc", asy
 
 test("omits a benchmark that a rival skips, and readafterwrites after compact", async () => {
   const flags = ["--json", "--benchmarks", "fillrandom,compact,readrandom"];
-  const { exit, out, err } = await cli(...buildArgs([`"${program}" plain`], ...flags));
+  const { exit, out, err } = await inProcessCli(...buildArgs([`"${program}" plain`], ...flags));
   expect(exit, err).toBe(0);
   const rivalRows = resultSchema
     .parse(JSON.parse(out))
@@ -103,7 +111,7 @@ test("the same program given twice yields two stores", async () => {
 
 test("a rival that finds different keys is marked in the table and in the result", async () => {
   const rivals = [`"${program}" plain`, `"${program}" finds-all`];
-  const { out } = await cli(...buildArgs(rivals, ...READS));
+  const { out } = await inProcessCli(...buildArgs(rivals, ...READS));
   expect(out).toMatch(/^mock#2 +1 .*\(not comparable\)/m);
   expect(out).not.toMatch(/^(mock|memory) .*\(not comparable\)/m);
   expect(out).toContain(
@@ -125,7 +133,9 @@ describe("a broken rival is reported in one line, with advice", () => {
     ],
     ["MOCK nameless", /printed "" for --version/],
   ])("before any benchmark runs: %s", async (command, expected) => {
-    const { exit, out, err } = await cli(...buildArgs([command.replace("MOCK", `"${program}"`)]));
+    const { exit, out, err } = await inProcessCli(
+      ...buildArgs([command.replace("MOCK", `"${program}"`)]),
+    );
     expect({ exit, out }).toEqual({ exit: 64, out: "" });
     expect(err.trim().split("\n")).toHaveLength(1);
     expect(err).toMatch(expected);
@@ -138,7 +148,7 @@ describe("a broken rival is reported in one line, with advice", () => {
       /ENGINE_IO: mock exited without printing a result line for fillrandom; it must print one in/,
     ],
   ])("during a run, while the engines continue: %s", async (mode, expected) => {
-    const { exit, out, err } = await cli(
+    const { exit, out, err } = await inProcessCli(
       ...buildArgs([`"${program}" ${mode}`], "--json", ...READS),
     );
     expect(exit).toBe(70);
@@ -150,7 +160,7 @@ describe("a broken rival is reported in one line, with advice", () => {
   });
 
   test("--rival requires --suite db_bench", async () => {
-    const wrong = await cli(...buildArgs([`"${program}" plain`], "--suite", "ycsb"));
+    const wrong = await inProcessCli(...buildArgs([`"${program}" plain`], "--suite", "ycsb"));
     expect(wrong.exit).toBe(64);
     expect(wrong.err).toContain("--rival requires --suite db_bench");
   });
@@ -167,14 +177,21 @@ describe.skipIf(builtRivals.length === 0)(
 
     test("each rival runs the steady benchmarks, but no fill, for their time", async () => {
       const benchmarks = "fillseq,overwrite,readmissing,seekrandom";
-      const { rows } = await compare(builtRivals, "--benchmarks", benchmarks, "--time", "1s");
+      const { rows } = await compareWith(
+        cli,
+        builtRivals,
+        "--benchmarks",
+        benchmarks,
+        "--time",
+        "1s",
+      );
       for (const { engine, benchmark, endedByTime = false } of rows) {
         expect(endedByTime, `${engine} ${benchmark}`).toBe(benchmark !== "fillseq");
       }
     });
 
     test("each rival finds the same keys as the engines, and returns as many bytes", async () => {
-      const result = await compare(builtRivals, "--benchmarks", BENCHMARKS);
+      const result = await compareWith(cli, builtRivals, "--benchmarks", BENCHMARKS);
       const names = [...new Set(result.rows.map(({ engine }) => engine))];
       expect(names).toHaveLength(1 + builtRivals.length);
       for (const name of BENCHMARKS.split(",")) {
@@ -198,7 +215,7 @@ describe.skipIf(builtRivals.length === 0)(
     test("each rival confirms a fixed rate for the benchmarks that the engines pace", async () => {
       const flags = ["--operations", "1000", "--rate", "50000.5"];
       const benchmarks = "fillbatch,overwrite,readmissing,readseq,seekrandom,deleterandom";
-      const { rows } = await compare(builtRivals, "--benchmarks", benchmarks, ...flags);
+      const { rows } = await compareWith(cli, builtRivals, "--benchmarks", benchmarks, ...flags);
       const loops = [...Map.groupBy(rows, ({ engine }) => engine).values()].map((own) => {
         return own.map(({ loop }) => loop.kind).join();
       });
@@ -210,7 +227,7 @@ describe.skipIf(builtRivals.length === 0)(
     test("a rival's response times include the wait for all earlier operations", async () => {
       // At this rate, every operation is due almost at the start.
       const flags = ["--benchmarks", "fillseq", "--rate", "1000000000"];
-      const { rows } = await compare(builtRivals, ...flags);
+      const { rows } = await compareWith(cli, builtRivals, ...flags);
       for (const { engine, perOperation } of rows) {
         const { service, response, count } = perOperation[0]!;
         expect(response!.max, engine).toBeGreaterThan(0.99 * (service!.mean - 1) * count);

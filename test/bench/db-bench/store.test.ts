@@ -5,30 +5,23 @@ import { spawn } from "node:child_process";
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
-import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { afterAll, afterEach, beforeEach, describe, expect, test } from "vitest";
 import { findDbBench, readDbBenchCacheBytes } from "../../../bench/db-bench/program.ts";
 import { type Result, resultSchema } from "../../../reports/model/result.ts";
 import { DB_BENCHMARK_NAMES } from "../../../workloads/db-bench/benchmarks.ts";
 import { hasProgram } from "../../skips/skips.ts";
-import { cli } from "../cli/run-cli.ts";
+import { inProcessCli } from "../cli/run-cli.ts";
 import { type FakeDbBench, installFakeDbBench } from "./fake-db-bench.ts";
 
-let dir = "";
-
-beforeEach(() => {
-  dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-native-"));
-});
-
-afterEach(() => {
-  fs.rmSync(dir, { recursive: true, force: true });
-});
+const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-native-"));
+afterAll(() => fs.rmSync(dir, { recursive: true, force: true }));
 
 function buildArgs(...more: string[]): string[] {
   return ["engines", "--engines", "null", "--records", "1000", "--dir", dir, "--json", ...more];
 }
 
 async function compare(...more: string[]): Promise<{ result: Result; err: string; exit: number }> {
-  const { exit, out, err } = await cli(...buildArgs(...more));
+  const { exit, out, err } = await inProcessCli(...buildArgs(...more));
   return { exit, err, result: resultSchema.parse(JSON.parse(out)) };
 }
 
@@ -172,10 +165,10 @@ describe("a fake db_bench", () => {
   });
 
   test("rejects invalid flags, and is skipped under open-loop load", async () => {
-    const wrong = await cli(...buildArgs("--db-bench", "--suite", "ycsb"));
+    const wrong = await inProcessCli(...buildArgs("--db-bench", "--suite", "ycsb"));
     expect(wrong).toMatchObject({ exit: 64 });
     expect(wrong.err).toContain("--db-bench requires --suite db_bench");
-    expect((await cli(...buildArgs("--db-bench-cache", "big"))).exit).toBe(64);
+    expect((await inProcessCli(...buildArgs("--db-bench-cache", "big"))).exit).toBe(64);
     const open = ["--db-bench", "--benchmarks", "fillseq", "--rate", "100000"];
     const { result, exit } = await compare(...open);
     expect(exit).toBe(0);
@@ -201,8 +194,10 @@ test("a missing db_bench yields one line of notice, no row and exit code 0", asy
   }
 });
 
+// These tests overlap, because db_bench sleeps for seconds in each wait for its compactions.
 describe.skipIf(!hasProgram(process.env, ["db_bench"]))(
   "the real db_bench (needs db_bench)",
+  { concurrent: true },
   () => {
     test("reports its default cache size and its version", () => {
       expect(readDbBenchCacheBytes()).toBeGreaterThan(1 << 20);
