@@ -1,26 +1,54 @@
 // Tests the CLI on a system that resembles macOS (see `imitate.ts`).
 
 import fs from "node:fs";
+import os from "node:os";
 import path from "node:path";
-import { describe, expect, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { resultSchema } from "../../reports/model/result.ts";
-import { newDir } from "../bench/cli/new-dir.ts";
+import type { CliOutcome } from "../bench/cli/run-cli.ts";
 import { MAIN, runImitated } from "./imitated-run.ts";
 
-/** Runs a command line in a new folder, with a `dd` that, like BSD's, rejects `iflag=nocache`. */
-function run(line: string, platform: NodeJS.Platform = "darwin") {
-  const [dir, inputs] = [newDir(), newDir()];
-  const dd = "#!/bin/sh\necho 'dd: unknown iflag nocache' >&2\necho usage >&2\nexit 1\n";
-  fs.writeFileSync(path.join(inputs, "dd"), dd, { mode: 0o755 });
+const RUN_COMMANDS = path.join(import.meta.dirname, "run-commands.ts");
+
+const root = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-macos-"));
+afterAll(() => fs.rmSync(root, { recursive: true, force: true }));
+
+// Like BSD's, this `dd` rejects `iflag=nocache`.
+const DD = "#!/bin/sh\necho 'dd: unknown iflag nocache' >&2\necho usage >&2\nexit 1\n";
+const PATH = `${root}${path.delimiter}${process.env.PATH}`;
+
+beforeAll(() => {
+  fs.writeFileSync(path.join(root, "dd"), DD, { mode: 0o755 });
   const workload = "workload: {name: workloadc, records: 100, operations: 100";
   const head = `target: engine\nengine: lsm\n${workload}`;
-  fs.writeFileSync(path.join(inputs, "memory.yaml"), `${head}}\nmemory: 1GB\n`);
-  fs.writeFileSync(path.join(inputs, "cold.yaml"), `${head}, cold: true}\n`);
-  const args = line.split(" ").map((arg) => (arg.endsWith(".yaml") ? path.join(inputs, arg) : arg));
-  const PATH = `${inputs}${path.delimiter}${process.env.PATH}`;
-  const ended = runImitated(platform, dir, [MAIN, ...args], { PATH });
-  const entries = fs.readdirSync(dir, { recursive: true, withFileTypes: true });
-  return { ...ended, files: entries.filter((entry) => entry.isFile()).map(({ name }) => name) };
+  fs.writeFileSync(path.join(root, "memory.yaml"), `${head}}\nmemory: 1GB\n`);
+  fs.writeFileSync(path.join(root, "cold.yaml"), `${head}, cold: true}\n`);
+});
+
+/** Returns the arguments of a command line, and a new folder to run it in. */
+function prepare(line: string) {
+  const args = line.split(" ").map((arg) => (arg.endsWith(".yaml") ? path.join(root, arg) : arg));
+  return { args, dir: fs.mkdtempSync(path.join(root, "cwd-")) };
+}
+
+function run(line: string, platform: NodeJS.Platform = "darwin") {
+  const { args, dir } = prepare(line);
+  return runImitated(platform, dir, [MAIN, ...args], { PATH });
+}
+
+/** Runs the lines in one process. Returns the outcome of each, with the files that it left. */
+function runTogether(lines: readonly string[]) {
+  const commands = lines.map(prepare);
+  const ended = runImitated("darwin", root, [RUN_COMMANDS, JSON.stringify(commands)], { PATH });
+  expect(ended).toMatchObject({ exit: 0, err: "" });
+  const outcomes = JSON.parse(ended.out) as CliOutcome[];
+  return new Map(
+    commands.map(({ dir }, i) => {
+      const entries = fs.readdirSync(dir, { recursive: true, withFileTypes: true });
+      const files = entries.filter((entry) => entry.isFile()).map(({ name }) => name);
+      return [lines[i]!, { ...outcomes[i]!, files }];
+    }),
+  );
 }
 
 const ENGINES = "engines --engines lsm --benchmarks readrandom --records 100";
@@ -31,24 +59,37 @@ const COMMANDS = [
   "ycsb run --engine lsm --dir data --preset workloadc",
 ];
 
+const WITH_MEMORY = [
+  ...COMMANDS.map((line) => `${line} --memory 1GB`),
+  "quorum --target processes --memory 1GB",
+  "run memory.yaml --out out",
+];
+const WITH_COLD = [
+  ...COMMANDS.map((line) => `${line} --cold`),
+  "quorum --target process --cold",
+  "run cold.yaml --out out",
+];
+
 describe("a Linux-only flag is rejected in one line, before any data is loaded", () => {
-  test.each([
-    ...COMMANDS.map((line) => `${line} --memory 1GB`),
-    "quorum --target processes --memory 1GB",
-    "run memory.yaml --out out",
-  ])("%s", (line) => {
-    const err = /^ringbench: --memory requires Linux control groups, .*omit --memory .*\n$/;
-    expect(run(line)).toEqual({ exit: 64, out: "", err: expect.stringMatching(err), files: [] });
+  let outcomes: ReturnType<typeof runTogether>;
+  beforeAll(() => {
+    outcomes = runTogether([...WITH_MEMORY, ...WITH_COLD]);
   });
 
-  test.each([
-    ...COMMANDS.map((line) => `${line} --cold`),
-    "quorum --target process --cold",
-    "run cold.yaml --out out",
-  ])("%s", (line) => {
+  function expectRejected(line: string, message: RegExp): void {
+    const err = expect.stringMatching(message);
+    expect(outcomes.get(line)).toEqual({ exit: 64, out: "", err, files: [] });
+  }
+
+  test.each(WITH_MEMORY)("%s", (line) => {
+    const err = /^ringbench: --memory requires Linux control groups, .*omit --memory .*\n$/;
+    expectRejected(line, err);
+  });
+
+  test.each(WITH_COLD)("%s", (line) => {
     const err =
       /^ringbench: ENGINE_UNSUPPORTED: --cold requires Linux .* macOS; remove --cold .*\n$/;
-    expect(run(line)).toEqual({ exit: 64, out: "", err: expect.stringMatching(err), files: [] });
+    expectRejected(line, err);
   });
 
   test("--cold on Linux with a non-GNU dd quotes the error of dd", () => {
