@@ -3,6 +3,7 @@
 // thread does. Method: each thread counts its images.
 
 import { once } from "node:events";
+import { setTimeout as sleep } from "node:timers/promises";
 import { Worker } from "node:worker_threads";
 import { expect, test } from "vitest";
 import type { Engine, EngineHandle } from "../../../engines/engine.ts";
@@ -32,11 +33,11 @@ async function fill(engine: Engine, from: number, to: number): Promise<void> {
 }
 
 /**
- * Yields to the event loop, so that background work and messages run, until the condition holds.
- * The test's timeout bounds the wait.
+ * Lets background work and messages run until the condition holds. It does not spin, because the
+ * other threads need the processor. The test's timeout bounds the wait.
  */
 async function waitUntil(condition: () => boolean): Promise<void> {
-  while (!condition()) await yieldToEventLoop();
+  while (!condition()) await sleep(1);
 }
 
 async function start(

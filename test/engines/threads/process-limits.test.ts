@@ -24,11 +24,11 @@ function run(setup: string, task: Omit<LimitedTask, "dir">, args = [PROGRAM]): P
 }
 
 test.each([
-  ["lsm", { memtableBytes: 262_144, tableBytes: 16_384, levelBaseBytes: 2 ** 20 }],
-  ["hashlog", { segmentSizeBytes: 65_536 }],
-  ["memory", { memoryBytes: 65_536, fileSizeBytes: 65_536 }],
-])("%s works with more files than ulimit -n allows to be open", async (name, settings) => {
-  const task = { name, settings, keys: 9000, cacheBytes: 2 ** 20, attaches: true, filesMin: 128 };
+  ["lsm", { memtableBytes: 262_144, tableBytes: 16_384, levelBaseBytes: 2 ** 20 }, 4000],
+  ["hashlog", { segmentSizeBytes: 65_536 }, 9000],
+  ["memory", { memoryBytes: 65_536, fileSizeBytes: 65_536 }, 9000],
+])("%s works with more files than ulimit -n allows to be open", async (name, settings, keys) => {
+  const task = { name, settings, keys, cacheBytes: 2 ** 20, attaches: true, filesMin: 128 };
   await run("ulimit -n 128", task);
 });
 

@@ -28,8 +28,8 @@ test.each([100, 1000, 5000])("a shared lsm store caches values of %i bytes", asy
     const engine = await openEngine("lsm", { dir, settings, cacheBytes });
     const random = new Random(1);
     for (let i = 0; i < KEYS; i++) {
-      const value = Uint8Array.from({ length: valueBytes }, () => random.nextBelow(256));
-      await engine.put(createKey(i), value);
+      const words = new Int32Array(valueBytes / 4).map(() => random.nextInt32());
+      await engine.put(createKey(i), new Uint8Array(words.buffer));
     }
     await engine.compact();
     const detach = await attachIdle(engine);
