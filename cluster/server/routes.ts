@@ -1,6 +1,6 @@
 // Read-only HTTP routes, as a node, `cluster up` and the live page of an experiment serve them.
 
-import { createServer, type IncomingMessage, type RequestListener } from "node:http";
+import type { IncomingMessage, RequestListener } from "node:http";
 import type { AddressInfo } from "node:net";
 import { listenHttp } from "./readiness.ts";
 
@@ -62,6 +62,8 @@ export function requireLoopbackHost(routes: Routes): Routes {
 /** Serves this machine only, on a free port. @throws ClusterError CLUSTER_SETTINGS */
 export async function serveOnLoopback(routes: Routes): Promise<LoopbackServer> {
   const listener = createRouteListener(requireLoopbackHost(routes));
+  // The module is loaded late: importing it also loads `fetch`, and most commands serve no page.
+  const { createServer } = await import("node:http");
   const server = createServer({ requestTimeout: REQUEST_TIMEOUT_MS }, listener);
   await listenHttp(server, "page", "127.0.0.1:0");
   return {
