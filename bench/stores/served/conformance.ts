@@ -4,6 +4,7 @@
 
 import { deepStrictEqual } from "node:assert/strict";
 import type { StoreClient } from "../../measure/store-client.ts";
+import { systemTimer } from "../../measure/timer.ts";
 import {
   type ClaimSpaceOptions,
   claimSpace,
@@ -40,10 +41,17 @@ const VALUE_BYTES = 10_000;
  */
 const CAS_CLIENTS = 10;
 const ROUNDS = 5;
+const EXPIRY_POLL_INTERVAL_NS = 20e6;
 
 const bytes = (...values: number[]) => Uint8Array.from(values);
 const text = (value: string) => new TextEncoder().encode(value);
 const toArrays = (values: readonly Uint8Array[]) => values.map((value) => [...value]);
+
+function listDistinctBytes(value: Uint8Array = bytes()): number[] {
+  // A value equals itself shifted by one byte only if all its bytes are the same.
+  const isUniform = Buffer.compare(value.subarray(1), value.subarray(0, -1)) === 0;
+  return [...new Set(isUniform ? value.subarray(0, 1) : value)];
+}
 
 /** Throws if the observed value differs from the expected value. */
 function expectSame(what: string, actual: unknown, expected: unknown): void {
@@ -184,14 +192,19 @@ export const STORE_CASES: readonly StoreCase[] = [
       withClaimedSpace(context, {}, async ([client]) => {
         if (client!.expires !== true) throw new MissingFeatureError("without expiry");
         const read = async (key: string) => toArrays((await client!.get(text(key))).values);
+        const waitForExpiry = async (key: string) => {
+          while ((await read(key)).length > 0) {
+            await new Promise<void>((done) => systemTimer.after(EXPIRY_POLL_INTERVAL_NS, done));
+          }
+        };
         await client!.put(text("lasting"), bytes(1));
         await client!.put(text("long"), bytes(1), undefined, 1000);
         await client!.put(text("short"), bytes(1), undefined, 1);
         if (client!.compareAndSet !== undefined) {
           await client!.compareAndSet(text("swapped"), undefined, bytes(1), 1);
-          while ((await read("swapped")).length > 0);
+          await waitForExpiry("swapped");
         }
-        while ((await read("short")).length > 0);
+        await waitForExpiry("short");
         expectSame("a record without a TTL", await read("lasting"), [[1]]);
         expectSame("a record with a longer TTL", await read("long"), [[1]]);
       }),
@@ -206,7 +219,7 @@ export const STORE_CASES: readonly StoreCase[] = [
           const written = clients[0]!.put(key, new Uint8Array(VALUE_BYTES).fill(round));
           const reads = Array.from({ length: CLIENTS }, async (_, i) => {
             const [value] = (await clients[i % clients.length]!.get(key)).values;
-            const actual = { length: value?.length, bytes: [...new Set(value)] };
+            const actual = { length: value?.length, bytes: listDistinctBytes(value) };
             const wanted = actual.bytes[0] === round ? round : round - 1;
             expectSame("the value that was read", actual, { length: VALUE_BYTES, bytes: [wanted] });
           });
