@@ -57,7 +57,7 @@ workload:
   time: 2s
   value: 20
   properties: {readproportion: 0.5, updateproportion: 0, insertproportion: 0.5}
-load: {clients: 8}
+load: {clients: 8, thinkTime: 10ms}
 faults:
   - {kind: partition, of: redis-2, at: 100ms}
   - {kind: kill, of: redis-1, at: 1s}
@@ -82,7 +82,7 @@ faults:
         "cluster",
         `store: {start: redis, nodes: 3, replicas: 1, writes: WAIT 1}
 workload: {name: workloada, records: 100, time: 3s, value: 20}
-load: {clients: 8}
+load: {clients: 8, thinkTime: 10ms}
 faults:
   - {kind: kill, of: redis-1, at: 500ms}
   - {kind: promote, of: redis-4, at: 600ms}
@@ -279,7 +279,7 @@ describe.skipIf(findPostgresFolder() === undefined)(
         "behind",
         `store: {start: postgres, replicas: 1, reads: [primary, replica], writes: local}
 workload: {name: workloada, records: 20, time: 2s, value: 20}
-load: {clients: 8}
+load: {clients: 8, thinkTime: 10ms}
 faults: [{kind: partition, of: postgres-2, at: 200ms, for: 1s}]
 `,
       );

@@ -31,7 +31,7 @@ async function readText(route: string): Promise<string> {
   return text.replace(/(<[^>]*>|\\n|\s)+/g, " ");
 }
 
-const pollView = () => expect.poll(() => readText("view.json"), { interval: 200 });
+const pollView = () => expect.poll(() => readText("view.json"), { interval: 500 });
 
 test("the page is on loopback, and refuses other hosts and methods", async () => {
   const url = cluster.page!;

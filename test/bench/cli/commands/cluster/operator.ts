@@ -1,10 +1,11 @@
 // Acts as an operator who pastes the commands that ringbench prints, and checks the data.
 
 import { expect } from "vitest";
+import { connectCluster } from "../../../../../bench/stores/connect-cluster.ts";
 import { type CliOutcome, cli } from "../../run-cli.ts";
 
 const KEYS = Array.from({ length: 40 }, (_, i) => `key${10 + i}`);
-export const POLLING = { timeout: 90_000, interval: 100 };
+export const POLLING = { timeout: 90_000, interval: 250 };
 
 /** Runs the `cluster` subcommand that an output suggests, and expects it to succeed. */
 export async function paste(
@@ -19,9 +20,11 @@ export async function paste(
 }
 
 export async function writeKeys(address: string): Promise<void> {
-  for (const key of KEYS) {
-    const outcome = await cli("put", key, `of-${key}`, "--cluster", address);
-    expect(outcome, outcome.err).toMatchObject({ exit: 0 });
+  const { client, close } = await connectCluster(address, { timeoutMs: 30_000 });
+  try {
+    for (const key of KEYS) await client.put("data", Buffer.from(key), Buffer.from(`of-${key}`));
+  } finally {
+    close();
   }
 }
 

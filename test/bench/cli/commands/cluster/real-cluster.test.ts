@@ -19,7 +19,7 @@ import { cli, runCliWithListener } from "../../run-cli.ts";
 const PROTO = path.resolve("cluster/transport/grpc/ringbench.proto");
 
 /** Polls slowly, because each status request uses CPU time that concurrent tests need. */
-const POLLING = { timeout: 600_000, interval: 100 };
+const POLLING = { timeout: 600_000, interval: 250 };
 
 let dir = "";
 let cluster: ProcessCluster;
