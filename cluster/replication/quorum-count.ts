@@ -459,12 +459,16 @@ export class QuorumCount {
     return true;
   }
 
-  /** Counts the distinct nodes in the mask, in one data centre or in all of them (I2). */
+  /**
+   * Counts the distinct nodes in the mask, in one data centre or in all of them (I2). This method
+   * and `#isRepeated` use `at`: they get both packed and holey arrays, and with `[]` V8 optimises
+   * and deoptimises them endlessly.
+   */
   #countNodes(mask: number, dc?: string): number {
     let count = 0;
     for (let i = 0; i < this.#contacts.length; i++) {
       if ((mask & (1 << i)) === 0 || this.#isRepeated(mask, i)) continue;
-      if (dc === undefined || this.#contacts[i]!.dc === dc) count++;
+      if (dc === undefined || this.#contacts.at(i)!.dc === dc) count++;
     }
     return count;
   }
@@ -480,9 +484,9 @@ export class QuorumCount {
 
   /** Whether an earlier contact in the mask is the same node as the contact at `index`. */
   #isRepeated(mask: number, index: number): boolean {
-    const { node } = this.#contacts[index]!;
+    const { node } = this.#contacts.at(index)!;
     for (let i = 0; i < index; i++) {
-      if ((mask & (1 << i)) !== 0 && this.#contacts[i]!.node === node) return true;
+      if ((mask & (1 << i)) !== 0 && this.#contacts.at(i)!.node === node) return true;
     }
     return false;
   }
