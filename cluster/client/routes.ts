@@ -235,6 +235,8 @@ export class ClientRingUpdater {
   #lastFetchMs = Number.NEGATIVE_INFINITY;
   #lastFallbackMs = Number.NEGATIVE_INFINITY;
   #nextNodeIndex = 0;
+  /** The last ring received. Most replies repeat it, and need not be decoded again. */
+  #last: { readonly text: string; readonly ownership: Ownership } | undefined;
 
   constructor(runtime: ClientRuntime, routes: Routes) {
     this.#runtime = runtime;
@@ -275,8 +277,10 @@ export class ClientRingUpdater {
   receive(payload: Uint8Array): void {
     const message = decodeOwnershipMessage(payload);
     if (message.kind !== "deliver" || message.cluster !== this.#routes.cluster) return;
+    const { text } = message;
     try {
-      const ownership = decodeOwnership(message.text);
+      if (this.#last?.text !== text) this.#last = { text, ownership: decodeOwnership(text) };
+      const { ownership } = this.#last;
       if (ownership.epoch > this.#routes.epoch) this.#routes.setOwnership(ownership);
     } catch (error) {
       // The client cannot use this ring, so its requests will continue to be rejected, with the
