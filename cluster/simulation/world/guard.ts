@@ -63,13 +63,42 @@ interface Forbidden {
 const isolatedRuns = new AsyncLocalStorage<IsolatedRun>();
 const realSetImmediate = globalThis.setImmediate;
 
-/**
- * Waits for one tick of the real event loop, which drains the microtask queue. The scheduler needs
- * this, but cannot call `setImmediate` itself during a simulation.
- */
+/** Waits for one tick of the real event loop, which drains the microtask queue. */
 export function waitForEventLoopTick(): Promise<void> {
   return new Promise((resolve) => {
     realSetImmediate(resolve);
+  });
+}
+
+/** Timers, signals and messages of the real system wait for at most this many steps. */
+const STEPS_PER_TICK_MAX = 128;
+
+/**
+ * Calls `step` at once, and again for as long as it returns true. Rejects if it throws. Between two
+ * calls, Node drains the microtask queue and reports unhandled rejections. It does so between any
+ * two immediates, so many steps share a tick of the event loop, which costs a system call.
+ */
+export function repeatAfterMicrotasks(step: () => boolean): Promise<void> {
+  return new Promise((resolve, reject) => {
+    let isDone = false;
+    let queued = 1;
+    let batch = 1;
+    const next = (): void => {
+      if (isDone) return;
+      try {
+        isDone = !step();
+      } catch (error) {
+        isDone = true;
+        reject(error);
+      }
+      if (isDone) resolve();
+      else if (--queued === 0) {
+        // The batches grow, so that a short run leaves few unused immediates.
+        batch = Math.min(2 * batch, STEPS_PER_TICK_MAX);
+        for (; queued < batch; queued++) realSetImmediate(next);
+      }
+    };
+    next();
   });
 }
 

@@ -4,9 +4,8 @@
 //  1. The event with the lowest (time, tie-breaker, sequence number) is removed. The tie-breaker is
 //     random, so simultaneous events run in a different order for each seed.
 //  2. Its callback runs.
-//  3. If the callback may have left pending promises, one tick of the real event loop settles them
-//     by draining the microtask queue. The simulator's own ("plain") events leave none, and skip
-//     this step.
+//  3. If the callback may have left pending promises, the real event loop settles them by draining
+//     the microtask queue. The simulator's own ("plain") events leave none, and skip this step.
 //
 // Invariants:
 //  I1. Time never runs backwards.
@@ -14,7 +13,7 @@
 
 import assert from "node:assert";
 import type { RandomStream } from "../../runtime.ts";
-import { waitForEventLoopTick } from "./guard.ts";
+import { repeatAfterMicrotasks } from "./guard.ts";
 
 /** A handle consists of the event's sequence number and, in the lowest bits, its slot. */
 const SLOT_BITS = 20;
@@ -92,7 +91,17 @@ export class Scheduler {
    * Runs all events up to `untilUs` and advances the time to it. Stops early if `isDone` returns
    * true after an event.
    */
-  async run(untilUs: number, isDone: () => boolean = () => false): Promise<void> {
+  run(untilUs: number, isDone: () => boolean = () => false): Promise<void> {
+    let hasRunEvent = false;
+    return repeatAfterMicrotasks(() => {
+      if (hasRunEvent && isDone()) return false;
+      hasRunEvent = true;
+      return this.#runUntilPromises(untilUs, isDone);
+    });
+  }
+
+  /** Returns true after an event that may have left pending promises, and false at the end. */
+  #runUntilPromises(untilUs: number, isDone: () => boolean): boolean {
     while (this.#size > 0 && this.#times[this.#heap[0]!]! <= untilUs) {
       const slot = this.#popMin();
       const callback = this.#callbacks[slot];
@@ -103,10 +112,11 @@ export class Scheduler {
       this.events++;
       const mayLeavePromises = this.#mayLeavePromises[slot]!;
       callback();
-      if (mayLeavePromises) await waitForEventLoopTick();
-      if (isDone()) return;
+      if (mayLeavePromises) return true;
+      if (isDone()) return false;
     }
     this.#nowUs = Math.max(this.#nowUs, untilUs);
+    return false;
   }
 
   #release(slot: number): void {

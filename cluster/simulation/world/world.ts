@@ -72,7 +72,6 @@ export class World {
   /** All events reported by nodes, in chronological order. */
   readonly nodeEvents: { readonly node: NodeId; readonly event: NodeEvent }[] = [];
   readonly #allows: WorldOptions["allows"];
-  readonly #encoder = new TextEncoder();
   #isEnded = false;
 
   constructor(options: WorldOptions) {
@@ -176,7 +175,7 @@ export class World {
   }
 
   #addToTrace(kind: number, text: string): void {
-    this.trace.add(this.scheduler.nowUs, 0, kind, hashBytes(this.#encoder.encode(text)));
+    this.trace.add(this.scheduler.nowUs, 0, kind, hashBytes(Buffer.from(text)));
   }
 
   #onError(node: NodeId, error: unknown): void {

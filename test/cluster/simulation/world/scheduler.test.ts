@@ -1,5 +1,6 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
+import { waitForEventLoopTick } from "../../../../cluster/simulation/world/guard.ts";
 import { Scheduler } from "../../../../cluster/simulation/world/scheduler.ts";
 import { Random } from "../../../../workloads/random.ts";
 
@@ -59,6 +60,31 @@ describe("the virtual-time scheduler", () => {
     scheduler.schedule(2, () => seen.push("next"), "plain");
     await scheduler.run(10);
     expect(seen).toEqual(["settled at 1", "next"]);
+  });
+
+  test("settles promises between any two of many events", async () => {
+    const scheduler = createScheduler(1);
+    const settledAtUs: number[] = [];
+    const delays = Array.from({ length: 1000 }, (_, i) => i);
+    const work = async (): Promise<void> => {
+      for (let i = 0; i < 5; i++) await undefined;
+      settledAtUs.push(scheduler.nowUs);
+    };
+    for (const delay of delays) scheduler.schedule(delay, () => void work());
+    await scheduler.run(2000);
+    expect(settledAtUs).toEqual(delays);
+  });
+
+  test("rejects if an event throws, and keeps the later events", async () => {
+    const scheduler = createScheduler(1);
+    for (let i = 0; i < 10; i++) scheduler.schedule(i, () => {});
+    scheduler.schedule(10, () => {
+      throw new Error("planted");
+    });
+    scheduler.schedule(11, () => {});
+    await expect(scheduler.run(20)).rejects.toThrow("planted");
+    await waitForEventLoopTick();
+    expect(scheduler.pending).toBe(1);
   });
 
   test("skips a cancelled event, and its stale handle cannot cancel a later one", async () => {
