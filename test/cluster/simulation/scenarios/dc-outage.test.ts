@@ -32,7 +32,9 @@ test("only levels that need the lost data centre fail, and it catches up later",
     "within" | "beyond",
     Record<string, OutageMetrics>
   >;
-  for (const [centres, { left }] of Object.entries(metrics.within)) {
+  const { within, beyond } = metrics;
+  expect(Object.keys(within).sort()).toEqual(isNightly ? ["centres2", "centres3"] : ["centres2"]);
+  for (const [centres, { left }] of Object.entries(within)) {
     const expected = { ONE: 1, LOCAL_QUORUM: 1, QUORUM: centres === "centres3" ? 1 : 0 };
     for (const [level, availability] of Object.entries({ ...expected, EACH_QUORUM: 0 })) {
       expect(left[level]!.during.asked, level).toBeGreaterThan(5);
@@ -43,7 +45,6 @@ test("only levels that need the lost data centre fail, and it catches up later",
       });
     }
   }
-  const { within, beyond } = metrics;
   for (const centres of Object.keys(within)) {
     expect(within[centres]!.hints.stored).toBeGreaterThan(20);
     expect(within[centres]!.hints.expired).toBe(0);
