@@ -13,11 +13,12 @@ const FILE = "test/cluster/simulation/digests.json";
 
 async function checkDigest(scenario: Scenario): Promise<void> {
   const seedDigests = new Set<string>();
-  const { digest } = await runScenario(scenario, {
+  const { digest, violations } = await runScenario(scenario, {
     seeds: upTo(3),
     minutes: 0.1,
     onSeed: (_seed, outcome) => seedDigests.add(outcome.digest),
   });
+  expect(violations.map(({ seed, message }) => `seed ${seed}: ${message}`)).toEqual([]);
   expect(seedDigests.size, "each seed must have a different digest").toBe(3);
   const recorded: Record<string, string> = JSON.parse(fs.readFileSync(FILE, "utf8"));
   const digests = SCENARIOS.map(({ name }) => {

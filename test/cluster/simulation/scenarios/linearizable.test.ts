@@ -15,8 +15,8 @@ import { isNightly, runScenario, upTo } from "../run-scenario.ts";
  */
 const BUGS = [
   ["consensus-amnesia-votes", 13], // A voter that lost its disk votes again immediately.
-  ["consensus-retry-twice", 1], // A retry is applied again.
-  ["consensus-stale-get", 1], // A get reads from only a minority of the voters.
+  ["consensus-retry-twice", 3], // A retry is applied again.
+  ["consensus-stale-get", 2], // A get reads from only a minority of the voters.
   ["consensus-does-doubtful", 1], // An operation with an unknown outcome is applied again.
   ["consensus-early-answer", 1], // A voter responds before its vote is on disk.
   ["consensus-minority", 1], // One vote fewer than a majority is accepted.
