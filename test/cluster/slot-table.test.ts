@@ -1,3 +1,4 @@
+import assert from "node:assert";
 import { describe, expect, it } from "vitest";
 import { getRequestSequence, SLOTS, SlotTable } from "../../cluster/replication/request-table.ts";
 import { Random } from "../../workloads/random.ts";
@@ -16,18 +17,18 @@ describe("a slot table", () => {
       const number = open[random.nextBelow(Math.max(1, open.length))];
       if (number === undefined || (model.size < 40 && random.nextBelow(2) === 0)) {
         const next = table.reserve();
-        expect(issued.has(next)).toBe(false);
+        assert.strictEqual(issued.has(next), false);
         issued.add(next);
         table.set(next, step);
         model.set(next, step);
       } else {
-        expect(table.get(number)).toBe(model.get(number));
-        expect(table.delete(number)).toBe(true);
-        expect(table.delete(number)).toBe(false);
-        expect(table.get(number)).toBeUndefined();
+        assert.strictEqual(table.get(number), model.get(number));
+        assert.strictEqual(table.delete(number), true);
+        assert.strictEqual(table.delete(number), false);
+        assert.strictEqual(table.get(number), undefined);
         model.delete(number);
       }
-      expect(table.size).toBe(model.size);
+      assert.strictEqual(table.size, model.size);
     }
     expect(table.values().sort()).toEqual([...model.values()].sort());
   });

@@ -1,4 +1,5 @@
-import { expect, test } from "vitest";
+import assert from "node:assert";
+import { test } from "vitest";
 import { ConfigurationMemo, OperationSet } from "../../../cluster/checking/configurations.ts";
 import { Random } from "../../../workloads/random.ts";
 
@@ -20,10 +21,11 @@ test("an OperationSet tracks its bounds, and its hash depends only on its member
       }
       const fresh = new OperationSet(size);
       for (const member of members) fresh.add(member);
-      expect(set, `size ${size}, round ${round}`).toEqual(fresh);
-      expect(set.has(i)).toBe(members.has(i));
-      expect(set.low).toBe(set.words.findIndex((word) => word !== -1));
-      expect(set.high).toBe(set.words.findLastIndex((word) => word !== 0));
+      const low = set.words.findIndex((word) => word !== -1);
+      const high = set.words.findLastIndex((word) => word !== 0);
+      const where = `size ${size}, round ${round}`;
+      assert.deepStrictEqual(set, fresh, where);
+      assert.deepStrictEqual([set.has(i), set.low, set.high], [members.has(i), low, high], where);
     }
   }
 });
@@ -56,8 +58,8 @@ test.each([
     const first = createSetWithHash(required, 0);
     const second = createSetWithHash(optional, 0);
     if (collide) first.hash = Math.imul(state, 0x9e3779b1);
-    expect(memo.add(first, second, state), `round ${round}: ${name}`).toBe(!seen.has(name));
+    assert.strictEqual(memo.add(first, second, state), !seen.has(name), `round ${round}: ${name}`);
     seen.add(name);
-    expect(memo.size).toBe(seen.size);
+    assert.strictEqual(memo.size, seen.size);
   }
 });

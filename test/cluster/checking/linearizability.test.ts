@@ -324,7 +324,8 @@ describe("agrees with the brute-force checker", () => {
               : 0;
         const expected = isLinearizableByBruteForce(toRecordedOperations(history), model, initial);
         const { linearizable } = checkRecordedHistory(history, { model, initial });
-        expect(linearizable, `seed ${seed}: ${JSON.stringify(history)}`).toBe(expected);
+        if (linearizable !== expected)
+          expect(linearizable, `seed ${seed}: ${JSON.stringify(history)}`).toBe(expected);
         verdicts[`${expected}`]++;
       }
       // Both verdicts must be common, or the agreement would mean little.
@@ -339,7 +340,8 @@ describe("agrees with the brute-force checker", () => {
       const operations = toRecordedOperations(history);
       const expected = isLinearizableByBruteForce(operations, "register");
       const isLinearizable = findRegisterContradiction(operations, null)?.length === 0;
-      expect(isLinearizable, `seed ${seed}: ${JSON.stringify(history)}`).toBe(expected);
+      if (isLinearizable !== expected)
+        expect(isLinearizable, `seed ${seed}: ${JSON.stringify(history)}`).toBe(expected);
       verdicts[`${expected}`]++;
     }
     expect(Math.min(verdicts.true, verdicts.false)).toBeGreaterThan(count / 10);

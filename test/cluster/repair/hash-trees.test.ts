@@ -1,3 +1,4 @@
+import assert from "node:assert";
 import { describe, expect, test } from "vitest";
 import { addHash, HashTree, subtractHash } from "../../../cluster/repair/hash-trees.ts";
 import { LEVEL_MAX, Partition, splitIntoPartitions } from "../../../cluster/repair/key-index.ts";
@@ -44,11 +45,12 @@ describe.each(PARTITIONS.map((partition) => [String(partition), partition] as co
         const start = partition.startOf(node, level);
         const end = partition.startOf(node + 1, level);
         for (const offset of [start, end - 1]) {
-          if (start < end) expect(partition.nodeOf(offset, level)).toBe(node);
+          if (start < end) assert.strictEqual(partition.nodeOf(offset, level), node);
         }
         const offset = random.nextBelow(partition.size);
         const leaf = partition.nodeOf(offset, level);
-        expect(partition.nodeOf(offset, Math.max(0, level - 3))).toBe(leaf >> Math.min(3, level));
+        const ancestor = partition.nodeOf(offset, Math.max(0, level - 3));
+        assert.strictEqual(ancestor, leaf >> Math.min(3, level));
       }
       expect(partition.startOf(2 ** LEVEL_MAX, LEVEL_MAX)).toBe(partition.size);
     });
@@ -60,7 +62,7 @@ describe.each(PARTITIONS.map((partition) => [String(partition), partition] as co
       for (let step = 0; step < 2000; step++) {
         const offset = random.nextBelow(Math.min(partition.size, 2 ** random.nextBelow(33)));
         const position = (partition.first + offset) >>> 0;
-        expect(partition.offsetOf(position)).toBe(offset);
+        assert.strictEqual(partition.offsetOf(position), offset);
         const after = random.nextBelow(3) === 0 ? NO_HASH : randomHash(random);
         tree.change(position, keys.get(offset) ?? NO_HASH, after);
         if (after === NO_HASH) keys.delete(offset);

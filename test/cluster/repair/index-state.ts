@@ -1,5 +1,6 @@
 // Checks the index and the hash trees of a node by recomputing them from its data engine.
 
+import assert from "node:assert";
 import { expect } from "vitest";
 import { positionOf } from "../../../cluster/ring/ring.ts";
 import { computeRecordHash } from "../../../cluster/versioning/codec.ts";
@@ -29,9 +30,8 @@ export async function expectIndexMatchesData(node: EntropyNode, label: string): 
     let keys = 0;
     let last = -1;
     const visited = index.visit(partition, [partition.all], ({ position, offset, key, hash }) => {
-      expect(position).toBe(positionOf(key));
-      expect(offset).toBeGreaterThanOrEqual(last);
-      expect(offset).toBeLessThan(partition.size);
+      assert.strictEqual(position, positionOf(key));
+      assert(offset >= last && offset < partition.size, `${label}: order of the entries`);
       last = offset;
       keys++;
       found.set(hex(key), hash);
@@ -48,5 +48,7 @@ export async function expectIndexMatchesData(node: EntropyNode, label: string): 
       `${label}: leaves of ${partition}`,
     ).toEqual(sums.map((sum) => Number(sum % BigInt(HASH_BOUND))));
   }
-  expect(new Map([...found].sort()), `${label}: entries`).toEqual(new Map([...expected].sort()));
+  const allKeys = new Set([...found.keys(), ...expected.keys()]);
+  const differing = [...allKeys].filter((key) => found.get(key) !== expected.get(key));
+  expect(differing, `${label}: entries`).toEqual([]);
 }

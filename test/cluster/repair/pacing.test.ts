@@ -1,3 +1,4 @@
+import assert from "node:assert";
 import { describe, expect, test } from "vitest";
 import { ByteBudget } from "../../../cluster/repair/pacing.ts";
 import { Scheduler } from "../../../cluster/simulation/world/scheduler.ts";
@@ -58,9 +59,8 @@ describe("a byte budget", () => {
       for (let k = i; k < admitted.length; k++) {
         bytes += admitted[k]!.bytes;
         const seconds = (admitted[k]!.at - admitted[i]!.at) / 1000;
-        expect(bytes, `from ${i} to ${k}`).toBeLessThanOrEqual(
-          2000 + seconds * 10_000 + admitted[k]!.bytes + 20,
-        );
+        const bytesMax = 2000 + seconds * 10_000 + admitted[k]!.bytes + 20;
+        assert(bytes <= bytesMax, `from ${i} to ${k}: ${bytes} bytes`);
       }
     }
     const total = admitted.reduce((sum, { bytes }) => sum + bytes, 0);

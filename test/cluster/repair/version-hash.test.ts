@@ -1,6 +1,7 @@
 // The version hash must agree with the conflict policies: two hashes are equal exactly when a merge
 // would change nothing.
 
+import assert from "node:assert";
 import { describe, expect, test } from "vitest";
 import {
   computeRecordHash,
@@ -54,11 +55,10 @@ describe.each(POLICIES)("%s", (name) => {
       sets.push(policy.merge(sets[0]!, sets[1]!), policy.merge(sets[1]!, sets[0]!));
       const hashes = sets.map((set) => computeVersionsHash(KEY, policy.encode(set)));
       for (let i = 0; i < sets.length; i++) {
-        expect(hashes[i]).toBeGreaterThan(0);
-        expect(hashes[i]).toBeLessThan(HASH_BOUND);
+        assert(hashes[i]! > 0 && hashes[i]! < HASH_BOUND, `seed ${seed}, set ${i}`);
         for (let k = 0; k < i; k++) {
           const isEqual = policy.isEqual(sets[i]!, sets[k]!);
-          expect(hashes[i] === hashes[k], `seed ${seed}, sets ${k} and ${i}`).toBe(isEqual);
+          assert.strictEqual(hashes[i] === hashes[k], isEqual, `seed ${seed}, sets ${k} and ${i}`);
           if (isEqual) equal++;
           else different++;
         }

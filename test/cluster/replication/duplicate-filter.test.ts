@@ -1,3 +1,4 @@
+import assert from "node:assert";
 import { describe, expect, test } from "vitest";
 import { DuplicateFilter } from "../../../cluster/replication/duplicate-filter.ts";
 import { SLOTS } from "../../../cluster/replication/request-table.ts";
@@ -43,11 +44,11 @@ describe("duplicate messages", () => {
       const sequence = highest + offset;
       const isDuplicate = filter.isDuplicate(9, toRequestNumber(sequence));
       if (sequence > highest - WINDOW_MIN)
-        expect(isDuplicate, `sequence ${sequence}`).toBe(model.has(sequence));
+        assert.strictEqual(isDuplicate, model.has(sequence), `sequence ${sequence}`);
       else if (sequence <= highest - WINDOW) {
-        expect(isDuplicate, `sequence ${sequence}`).toBe(true);
+        assert(isDuplicate, `sequence ${sequence}`);
         tooOld++;
-      } else if (model.has(sequence)) expect(isDuplicate, `sequence ${sequence}`).toBe(true);
+      } else if (model.has(sequence)) assert(isDuplicate, `sequence ${sequence}`);
       if (!isDuplicate) model.add(sequence);
       highest = Math.max(highest, sequence);
     }

@@ -4,6 +4,7 @@
 //  - Cassandra's counts per data centre;
 //  - random requests, compared with a brute-force model.
 
+import assert from "node:assert";
 import { describe, expect, test } from "vitest";
 import type { Contact, QuorumRequirement } from "../../../cluster/replication/consistency.ts";
 import { QuorumCount, type QuorumState } from "../../../cluster/replication/quorum-count.ts";
@@ -252,11 +253,13 @@ describe("random requests", () => {
             ? "waiting"
             : "impossible";
         const where = `seed ${seed}, step ${step}`;
-        expect(count.state, where).toBe(expected);
-        expect(count.describeShortfall() === "", where).toBe(expected === "met");
-        expect(count.isSettled, where).toBe(outstanding.length === 0);
-        expect(all.map((_, i) => count.hasSucceeded(i))).toEqual(results.map((v) => v === true));
-        expect(all.map((_, i) => count.hasFailed(i))).toEqual(results.map((v) => v === false));
+        assert.strictEqual(count.state, expected, where);
+        assert.strictEqual(count.describeShortfall() === "", expected === "met", where);
+        assert.strictEqual(count.isSettled, outstanding.length === 0, where);
+        for (const [i, result] of results.entries()) {
+          assert.strictEqual(count.hasSucceeded(i), result === true, where);
+          assert.strictEqual(count.hasFailed(i), result === false, where);
+        }
         seen.set(expected, (seen.get(expected) ?? 0) + 1);
         if (random.nextBelow(8) === 0) {
           const contact = createRandomContact(random);

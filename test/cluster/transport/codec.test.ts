@@ -1,6 +1,7 @@
 // Tests the message codec: the decoder accepts exactly the bytes that the encoder writes, and
 // rejects any other input with an error.
 
+import assert from "node:assert";
 import fs from "node:fs";
 import { fileURLToPath } from "node:url";
 import fc from "fast-check";
@@ -36,8 +37,8 @@ function tryDecode(bytes: Uint8Array): Message | undefined {
   } catch (error) {
     if (!(error instanceof ClusterError) || error.code !== "CLUSTER_MESSAGE") throw error;
     const { position, message } = error;
-    expect(position).toBeLessThanOrEqual(bytes.length);
-    expect(message).toContain(`at byte ${position}`);
+    assert(position !== undefined && position <= bytes.length, message);
+    assert(message.includes(`at byte ${position}`), message);
     return undefined;
   }
 }
@@ -45,7 +46,7 @@ function tryDecode(bytes: Uint8Array): Message | undefined {
 function expectCanonical(bytes: Uint8Array): void {
   const message = tryDecode(bytes);
   if (message !== undefined)
-    expect(Buffer.from(encodeMessage(message))).toEqual(Buffer.from(bytes));
+    assert.deepStrictEqual(Buffer.from(encodeMessage(message)), Buffer.from(bytes));
 }
 
 function parseHex(hex: string): Uint8Array {

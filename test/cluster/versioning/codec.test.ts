@@ -74,7 +74,7 @@ function toComparable(original: DvvSet | Context): unknown {
     actor: `${node}@${epoch}:${counter}`,
     slots: slots.map((slot) => [
       [slot.client, slot.number, slot.state, slot.timeMs, slot.timeCounter],
-      [...slot.value()],
+      Buffer.from(slot.value()).toString("hex"),
     ]),
   }));
 }
@@ -191,7 +191,7 @@ describe("the encoding of a version set", () => {
     });
     for (const [i, length] of lengths.entries()) {
       const value = decodeSet(encoded[i]!, PolicyTag.dvv).entries[0]!.slots[0]!.value();
-      expect(value).toEqual(new Uint8Array(length).fill(length));
+      expect(Buffer.compare(value, Buffer.alloc(length, length % 256)), `${length} bytes`).toBe(0);
     }
   });
 

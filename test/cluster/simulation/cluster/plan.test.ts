@@ -8,14 +8,14 @@ import { upTo } from "../run-scenario.ts";
 
 /** Returns the maximum number of writes to one key during a single fault. */
 function countMaxWritesDuringFault({ faults, operations }: ClusterPlan): number {
-  const times = new Map<string, number[]>();
-  for (const { f, key, atMs } of operations) {
-    if (f !== "get") times.set(key, [...(times.get(key) ?? []), atMs]);
-  }
+  const writes = operations.filter(({ f }) => f !== "get");
+  const times = [...Map.groupBy(writes, ({ key }) => key).values()].map((ofKey) => {
+    return ofKey.map(({ atMs }) => atMs);
+  });
   const counts = faults.flatMap((fault) => {
     if (!("forMs" in fault)) return [];
     const isDuring = (atMs: number) => atMs >= fault.atMs && atMs <= fault.atMs + fault.forMs;
-    return [...times.values()].map((all) => all.filter(isDuring).length);
+    return times.map((all) => all.filter(isDuring).length);
   });
   return counts.reduce((max, count) => Math.max(max, count), 0);
 }
