@@ -5,6 +5,7 @@ import { expect, test } from "vitest";
 import { loadEngine } from "../../../engines/registry.ts";
 import type { Result } from "../../../reports/model/result.ts";
 import { inTempDir } from "../../engines/support/stores.ts";
+import { countedCli } from "./counted-cli.ts";
 import { cli, inProcessCli } from "./run-cli.ts";
 
 const SPEC = `engine: [sqlite, memory]
@@ -52,8 +53,9 @@ test("choose measures lmdb at the requested level, and says what a kept store do
   if ((await loadEngine("lmdb")).version().endsWith("not installed")) return;
   await inTempDir(async (dir) => {
     const args = ["--engines", "lmdb,memory", "--data", "200kB", "--seconds", "1"];
-    const { out } = await inProcessCli("choose", ...args, "--out", `${dir}/new`);
+    const { out } = await countedCli("choose", ...args, "--out", `${dir}/new`);
     const { rows } = JSON.parse(read(`${dir}/new/result.json`)) as Result;
+    expect(new Set(rows.map(({ engine }) => engine))).toEqual(new Set(["lmdb", "memory"]));
     expect(rows.filter(({ stats }) => stats.durability !== undefined)).toEqual([]);
     expect(out).toMatch(/^lmdb \(binding\) +\d/m);
     expect(out).toMatch(
@@ -66,4 +68,4 @@ test("choose measures lmdb at the requested level, and says what a kept store do
       expect(page).not.toContain("(binding) (binding)");
     }
   });
-}, 60_000);
+});

@@ -8,8 +8,8 @@ import { type Choice, choiceSchema } from "../../../../../reports/model/choice.t
 import { buildGrowthTable } from "../../../../../reports/text/choice-growth.ts";
 import { repeatFirstTrials } from "../../../../support/repeated-trials.ts";
 import { fakeCgroups } from "../../../system/fake-cgroups.ts";
+import { countedCli } from "../../counted-cli.ts";
 import { newDir } from "../../new-dir.ts";
-import { cli } from "../../run-cli.ts";
 import { parseChooseArgs } from "./parse-choose-args.ts";
 
 const GIB = 2 ** 30;
@@ -128,7 +128,7 @@ test("--growth measures a smaller store too, and finds that files grow with the 
   repeatFirstTrials();
   const args = ["--reads", "100%", "--data", "4MB", "--seconds", "1", "--engines", "hashlog"];
   const dirArgs = ["--dir", path.join(dir, "data"), "--out", dir];
-  const run = await cli("choose", ...args, "--growth", "on", ...dirArgs, "--json");
+  const run = await countedCli("choose", ...args, "--growth", "on", ...dirArgs, "--json");
   const { growth } = choiceSchema.parse(JSON.parse(run.out));
   expect(growth!.toDataBytes / growth!.fromDataBytes).toBeCloseTo(4, 1);
   expect(growth!.rows[0]!.perGiB.diskBytes! / GIB).toBeCloseTo(1.1, 0);

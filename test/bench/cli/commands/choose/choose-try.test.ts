@@ -7,7 +7,9 @@ import { parseResult } from "../../../../../reports/model/result.ts";
 import { writeEngineVariant } from "../../../../support/changed-engine.ts";
 import { createFakeExecutor } from "../../../../support/fake-executor.ts";
 import { repeatFirstTrials } from "../../../../support/repeated-trials.ts";
+import { countedCli } from "../../counted-cli.ts";
 import { newDir } from "../../new-dir.ts";
+import { withOneDataSet } from "../../one-data-set.ts";
 import { cli, cliWith } from "../../run-cli.ts";
 
 // `choose --try` measures an engine's profiles (predefined sets of settings) against its current
@@ -44,7 +46,7 @@ test("--try finds a better profile, and outputs flags, a report and a runnable f
   const [engine, out, keep] = [writeSlowEngine(dir), path.join(dir, "out"), path.join(dir, "keep")];
   repeatFirstTrials();
   const args = ["--engines", engine, "--try", "--keep", keep, "--out", out, "--json"];
-  const run = await cli("choose", ...SMALL, ...args);
+  const run = await countedCli("choose", ...SMALL, ...args);
   // The stores of the confirmation run (named "proof" in the output) are not kept.
   expect(run).toMatchObject({ exit: 0, err: expect.stringContaining("contains 2 stores") });
   expect(run.err).toMatch(
@@ -74,7 +76,7 @@ test("--try finds a better profile, and outputs flags, a report and a runnable f
   expect(parse(fs.readFileSync(answer.file, "utf8"))).toEqual({
     choose: { reads: "100%", data: "100kB", seconds: 1, engines },
   });
-  const again = await cli("choose", answer.file, "--keep", keep, "--json");
+  const again = await countedCli("choose", answer.file, "--keep", keep, "--json");
   expect(again.err).not.toContain("loading");
   expect(JSON.parse(again.out).answer.engines).toEqual([engines[0]]);
 });
@@ -106,7 +108,7 @@ test("parseVariant splits an engine name, which may contain spaces, from its set
 
 test("a rerun applies per-engine settings, but requires --allow-code for modules", async () => {
   const dir = newDir();
-  const fake = createFakeExecutor();
+  const fake = withOneDataSet(createFakeExecutor());
   const args = ["--engines", "lsm compaction=tiered", "--dir", path.join(dir, "data")];
   await cliWith(fake, "choose", ...SMALL, ...args, "--out", dir);
   const file = path.join(dir, "result.json");

@@ -4,6 +4,7 @@ import path from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { formatPlanDetails, formatPlanSummary } from "../../../../../bench/plan/format-plan.ts";
 import { resultSchema } from "../../../../../reports/model/result.ts";
+import { countedCli } from "../../counted-cli.ts";
 import { cli, fakeCli, inProcessCli } from "../../run-cli.ts";
 
 const PRESETS = [
@@ -76,15 +77,7 @@ test.each(PRESETS)("a dry run of preset %s prints a plan and runs nothing", asyn
 });
 
 test("a dry run of a long plan times each engine briefly, and leaves no files", async () => {
-  const outcome = await inProcessCli(
-    "run",
-    "first-look",
-    "--dry-run",
-    "--repeat",
-    "2",
-    "--out",
-    dir,
-  );
+  const outcome = await countedCli("run", "first-look", "--dry-run", "--repeat", "2", "--out", dir);
   expect(outcome).toMatchObject({ exit: 0, out: expect.stringMatching(SUMMARY) });
   expect(outcome.err).toContain("running each engine briefly");
   expect(fs.readdirSync(dir).filter((each) => !each.endsWith(".yaml"))).toEqual([]);
@@ -185,7 +178,7 @@ test("a finished experiment is not rerun, and another one cannot use its folder"
     "load: {clients: 2}",
   );
   const out = path.join(dir, "small");
-  const first = await cli("run", file, "--out", out, "--json");
+  const first = await inProcessCli("run", file, "--out", out, "--json");
   expect(first.exit).toBe(0);
   expect(first.err).toContain("4 runs: 2 configurations, each 2 times, interleaved");
   const result = resultSchema.parse(JSON.parse(first.out));
