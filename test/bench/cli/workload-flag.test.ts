@@ -1,13 +1,15 @@
 // `--workload` in `engines`, `choose` and `quorum`, and `workload` in an experiment.
 
 import fs from "node:fs";
+import os from "node:os";
 import path from "node:path";
-import { beforeEach, describe, expect, test } from "vitest";
+import { beforeAll, beforeEach, describe, expect, test } from "vitest";
 import { parseExperiment } from "../../../bench/spec/experiment-file.ts";
 import { findWorkloadKind } from "../../../bench/spec/workload-source.ts";
 import { createFakeExecutor } from "../../support/fake-executor.ts";
 import { parseChooseArgs } from "./commands/choose/parse-choose-args.ts";
 import { newDir } from "./new-dir.ts";
+import { withOneDataSet } from "./one-data-set.ts";
 import { cli, cliWith, fakeCli } from "./run-cli.ts";
 
 const LOAD = "load: (store, record, { value }) => store.put('k' + record, value(995))";
@@ -38,20 +40,29 @@ const FILES = {
 };
 
 let dir: string;
+let modelText: string;
 const toArgs = (line: string) => line.split(" ").map((arg) => arg.replaceAll("@", `${dir}/`));
 const readResult = (out: string) => {
   return JSON.parse(fs.readFileSync(path.join(dir, out, "result.json"), "utf8"));
 };
 
-beforeEach(async () => {
+beforeAll(async () => {
+  dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-model-"));
+  fs.writeFileSync(path.join(dir, "a.csv"), FILES["a.csv"]);
+  await cli(...toArgs("trace @a.csv --save-model @model.json"));
+  modelText = fs.readFileSync(path.join(dir, "model.json"), "utf8");
+  fs.rmSync(dir, { recursive: true });
+});
+
+beforeEach(() => {
   dir = newDir();
   for (const [name, text] of Object.entries(FILES)) fs.writeFileSync(path.join(dir, name), text);
-  await cli(...toArgs("trace @a.csv --save-model @model.json"));
+  fs.writeFileSync(path.join(dir, "model.json"), modelText);
 });
 
 /** Returns the measured runs of a command on the fake executor. */
 async function listRuns(line: string) {
-  const executor = createFakeExecutor();
+  const executor = withOneDataSet(createFakeExecutor());
   const { err } = await cliWith(executor, ...toArgs(line));
   const runs = executor.trials.flatMap((trial) => trial.runs);
   expect(runs, err).not.toEqual([]);

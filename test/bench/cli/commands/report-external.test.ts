@@ -68,7 +68,7 @@ test("keeps names as text in the page and in the CSV file", async () => {
 });
 
 test("reports a result as it does alone, and the other tools beside it", async () => {
-  await fakeCli("engines", "--engines", "memory", "--out", at("ours"));
+  await fakeCli("engines", "--engines", "memory", "--records", "1000", "--out", at("ours"));
   await cli("report", at("ours"), "--out", at("alone"));
   const inputs = [save("a", formatDbBench([10])), at("ours/result.json")];
   const { out } = await cli(

@@ -4,6 +4,7 @@ import path from "node:path";
 import { afterEach, expect, test, vi } from "vitest";
 import { resultSchema } from "../../../../reports/model/result.ts";
 import { createFakeExecutor } from "../../../support/fake-executor.ts";
+import { withOneDataSet } from "../one-data-set.ts";
 import { cli, cliWith } from "../run-cli.ts";
 
 afterEach(() => void vi.restoreAllMocks());
@@ -13,7 +14,7 @@ test("start runs one comparison per listed value, and labels its rows and answer
   try {
     const args = ["--engines", "memory", "--seconds", "1", "--quorum-operations", "0"];
     const outcome = await cliWith(
-      createFakeExecutor(),
+      withOneDataSet(createFakeExecutor()),
       "start",
       ...args,
       "--clients",

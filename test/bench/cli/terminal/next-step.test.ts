@@ -5,6 +5,7 @@ import fs from "node:fs";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { createFakeExecutor, type FakeOptions } from "../../../support/fake-executor.ts";
 import { newDir } from "../new-dir.ts";
+import { withOneDataSet } from "../one-data-set.ts";
 import { type CliOutcome, cli, cliWith, fakeCli } from "../run-cli.ts";
 
 const ENGINES = "engines --engines lsm,hashlog --benchmarks fillseq --records 100".split(" ");
@@ -18,7 +19,7 @@ afterEach(() => process.chdir(startDir));
 
 function runWith(options: FakeOptions, ...args: string[]): Promise<CliOutcome> {
   // With the real clock, a race would have as many rounds as the machine manages.
-  const { executeTrial, clock } = createFakeExecutor(options);
+  const { executeTrial, clock } = withOneDataSet(createFakeExecutor(options));
   return cliWith({ executeTrial, clock }, ...args);
 }
 

@@ -8,16 +8,19 @@ import type { PlannedRun } from "../../../../../bench/plan/planned-run.ts";
 import { findRivalEngines } from "../../../../../reports/text/choice-sentences.ts";
 import { createTimedExecutor, type TimedOptions } from "../../../../support/timed-executor.ts";
 import { newDir } from "../../new-dir.ts";
+import { withOneDataSet } from "../../one-data-set.ts";
 import { cli, cliWith } from "../../run-cli.ts";
 
 const SPEEDS: Readonly<Record<string, number>> = { hashlog: 200, lsm: 100, memory: 400 };
 
 /** Runs `choose`, and checks that it ended in time to write its report. */
 async function choose(args: string, deadline: string | undefined, options: TimedOptions = {}) {
-  const timed = createTimedExecutor({
-    opsPerSec: ({ engine }) => SPEEDS[engine] ?? 100,
-    ...options,
-  });
+  const timed = withOneDataSet(
+    createTimedExecutor({
+      opsPerSec: ({ engine }) => SPEEDS[engine] ?? 100,
+      ...options,
+    }),
+  );
   const out = path.join(newDir(), "out");
   const flags = [...args.split(" "), ...(deadline ? ["--deadline", deadline] : [])];
   const folders = ["--dir", newDir(), "--out", out];

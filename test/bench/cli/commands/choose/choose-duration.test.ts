@@ -3,6 +3,7 @@
 import { expect, test } from "vitest";
 import { createTimedExecutor } from "../../../../support/timed-executor.ts";
 import { newDir } from "../../new-dir.ts";
+import { withOneDataSet } from "../../one-data-set.ts";
 import { cliWith, fakeCli } from "../../run-cli.ts";
 
 async function describePlan(args: string): Promise<string[]> {
@@ -57,7 +58,7 @@ test.each([
 ])(
   "the total is corrected only if loading is far slower: $loadMs ms",
   async ({ loadMs, corrections }) => {
-    const timed = createTimedExecutor({ loadMs: () => loadMs });
+    const timed = withOneDataSet(createTimedExecutor({ loadMs: () => loadMs }));
     const args = ["--engines", "lsm,hashlog", "--data", "100kB", "--seconds", "30"];
     const { err } = await cliWith(timed, "choose", ...args, "--dir", newDir());
     expect(err.split("\n").filter((line) => line.includes("assumed"))).toEqual(corrections);

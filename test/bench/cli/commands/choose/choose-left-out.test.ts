@@ -5,6 +5,7 @@ import path from "node:path";
 import { expect, test } from "vitest";
 import { createFakeExecutor } from "../../../../support/fake-executor.ts";
 import { newDir } from "../../new-dir.ts";
+import { withOneDataSet } from "../../one-data-set.ts";
 import { cliWith, fakeCli } from "../../run-cli.ts";
 
 /** Of its 100 data commands, `leftOut` are on a stream. */
@@ -20,9 +21,11 @@ function writeCapture(leftOut: number): string {
 
 async function choose(...flags: string[]) {
   const dir = newDir();
-  const executor = createFakeExecutor({
-    opsPerSec: ({ engine }) => (engine === "memory" ? 3000 : 1000),
-  });
+  const executor = withOneDataSet(
+    createFakeExecutor({
+      opsPerSec: ({ engine }) => (engine === "memory" ? 3000 : 1000),
+    }),
+  );
   const outcome = await cliWith(
     executor,
     "choose",
@@ -60,6 +63,7 @@ test("the same holds for its model, for several answers, and for --try", async (
   expect((await choose("--workload", model, ...ENGINES)).out).toMatch(FIRST_SENTENCE);
   const several = await choose("--trace", writeCapture(11), ...ENGINES, "--clients", "1,2");
   expect(several.out + several.page).not.toMatch(/Recommended|\bconclusive$|depends on the work/m);
-  const tuned = await choose("--trace", writeCapture(11), "--engines", "lsm", "--try");
+  const tuning = ["--engines", "lsm", "--try", "--profiles", "tiered,fuse"];
+  const tuned = await choose("--trace", writeCapture(11), ...tuning);
   expect([tuned.exit, tuned.out]).toEqual([2, expect.stringMatching(FIRST_SENTENCE)]);
 });

@@ -11,6 +11,7 @@ import type { Result, Row } from "../../../../../reports/model/result.ts";
 import { summariseResult } from "../../../../../reports/site/summary.ts";
 import { createFakeExecutor, type FakeOptions } from "../../../../support/fake-executor.ts";
 import { newDir } from "../../new-dir.ts";
+import { withOneDataSet } from "../../one-data-set.ts";
 import { cliWith } from "../../run-cli.ts";
 
 /** `memory` has the lowest latency, but the least throughput, and `hashlog` has the most. */
@@ -18,11 +19,13 @@ const OPS_PER_SEC: Record<string, number> = { memory: 150, lsm: 1000, hashlog: 2
 const LATENCY_NS: Record<string, number> = { memory: 1e4, lsm: 1e5, hashlog: 3e5, null: 1e3 };
 
 async function choose(args: readonly string[], options: FakeOptions = {}) {
-  const executor = createFakeExecutor({
-    opsPerSec: ({ engine }) => OPS_PER_SEC[engine]!,
-    latencyNs: ({ engine, repeat }) => LATENCY_NS[engine]! * (1 + (repeat % 2) / 1000),
-    ...options,
-  });
+  const executor = withOneDataSet(
+    createFakeExecutor({
+      opsPerSec: ({ engine }) => OPS_PER_SEC[engine]!,
+      latencyNs: ({ engine, repeat }) => LATENCY_NS[engine]! * (1 + (repeat % 2) / 1000),
+      ...options,
+    }),
+  );
   const common = ["--engines", "memory,hashlog,lsm", "--data", "50KB", "--seconds", "1"];
   const outcome = await cliWith(executor, "choose", ...common, "--dir", newDir(), ...args);
   return { ...outcome, out: outcome.out.replaceAll("\u202f", " "), trials: executor.trials };

@@ -8,13 +8,16 @@ import type { Choice } from "../../../../../reports/model/choice.ts";
 import type { Row } from "../../../../../reports/model/result.ts";
 import { createTimedExecutor, type TimedOptions } from "../../../../support/timed-executor.ts";
 import { newDir } from "../../new-dir.ts";
+import { withOneDataSet } from "../../one-data-set.ts";
 import { cli, cliWith } from "../../run-cli.ts";
 
 const SPEEDS: Readonly<Record<string, number>> = { memory: 400, hashlog: 200, lsm: 100 };
 const isSustained = ({ workload }: PlannedRun) => (workload.seconds ?? 0) > 2;
 
 async function choose(args: string, options: TimedOptions = {}, ...more: string[]) {
-  const timed = createTimedExecutor({ opsPerSec: ({ engine }) => SPEEDS[engine] ?? 1, ...options });
+  const timed = withOneDataSet(
+    createTimedExecutor({ opsPerSec: ({ engine }) => SPEEDS[engine] ?? 1, ...options }),
+  );
   const folder = path.join(newDir(), "out");
   const flags = [...args.split(" "), ...more, "--dir", newDir(), "--out", folder];
   const data = args.includes("--trace") ? [] : ["--data", "41600"];
@@ -123,7 +126,7 @@ describe("the sustained run", () => {
       if (isSustained(run)) fs.writeFileSync(path.join(dir, "more"), Buffer.alloc(2e6, 1));
     };
     let dir = "";
-    const timed = createTimedExecutor({ onRun });
+    const timed = withOneDataSet(createTimedExecutor({ onRun }));
     const executeTrial: typeof timed.executeTrial = (trial, ...rest) => {
       dir = trial.kept!.dir;
       return timed.executeTrial(trial, ...rest);

@@ -9,6 +9,7 @@ import { groupIntoCells, resolveSettingName } from "../../../../../bench/methods
 import { parseResult } from "../../../../../reports/model/result.ts";
 import { writeSingleThreadedEngine } from "../../../../support/changed-engine.ts";
 import { createFakeExecutor } from "../../../../support/fake-executor.ts";
+import { withOneDataSet } from "../../one-data-set.ts";
 import { cli, cliWith } from "../../run-cli.ts";
 
 const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-choose-"));
@@ -19,7 +20,13 @@ test("each value of a list gets its own answer, in the document and in the repor
   const out = path.join(dir, "several");
   const args = ["--reads", "100%", "--data", "100kB", "--seconds", "1", "--engines", "hashlog"];
   const lists = ["--value", "100,1KiB", "--out", out, "--json"];
-  const run = await cliWith(createFakeExecutor(), "choose", ...args, ...lists, ...dataDirArgs);
+  const run = await cliWith(
+    withOneDataSet(createFakeExecutor()),
+    "choose",
+    ...args,
+    ...lists,
+    ...dataDirArgs,
+  );
   expect(run).toMatchObject({
     exit: 0,
     err: expect.stringContaining("2 configurations x 1 engine"),

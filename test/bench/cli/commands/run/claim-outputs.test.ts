@@ -7,6 +7,7 @@ import { describe, expect, test } from "vitest";
 import { writeEngineVariant } from "../../../../support/changed-engine.ts";
 import { createFakeExecutor, type FakeOptions } from "../../../../support/fake-executor.ts";
 import { newDir } from "../../new-dir.ts";
+import { withOneDataSet } from "../../one-data-set.ts";
 import { cli, cliWith } from "../../run-cli.ts";
 
 const WORKLOAD = "workload: {name: workloadc, records: 20, operations: 50}";
@@ -18,7 +19,7 @@ function createStudy() {
   const [file, out] = [path.join(dir, "study.yaml"), path.join(dir, "out")];
   const run = (text: string, args: readonly string[] = ["--out", out], options?: FakeOptions) => {
     fs.writeFileSync(file, text);
-    return cliWith(createFakeExecutor(options), "run", file, ...args);
+    return cliWith(withOneDataSet(createFakeExecutor(options)), "run", file, ...args);
   };
   const read = (name: string) => fs.readFileSync(path.join(out, name), "utf8");
   const expectEverywhere = (terminal: string, text: string) => {

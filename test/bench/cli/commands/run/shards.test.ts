@@ -17,7 +17,8 @@ afterEach(() => {
   vi.restoreAllMocks();
 });
 
-const WORKLOAD = "records: 20, operations: 200";
+/** Values that are derived from their keys need no pool, which each new seed would have to fill. */
+const WORKLOAD = "records: 20, operations: 200, properties: {dataintegrity: true}";
 const TWO_ENGINES = `engine: [lsm, hashlog]\nworkload: {name: workloadc, ${WORKLOAD}}`;
 const TWO_WORKLOADS = TWO_ENGINES.replace("workloadc", "[workloadb, workloadc]");
 const CLAIM = "claims: [hashlog opsPerSec > lsm]";
