@@ -5,6 +5,7 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { type ExecuteTrial, executeTrial } from "../../../bench/run/execute-trial.ts";
 import { formatPublishedResult } from "../../../reports/files/published-text.ts";
 import { parseResult } from "../../../reports/model/result.ts";
 import { createFakeExecutor } from "../../support/fake-executor.ts";
@@ -114,7 +115,9 @@ export default { ...inner, name: "mine", async open(options) {
   );
   const out = path.join(root, "report");
   const flags = ["--benchmarks", "readrandom", "--records", "500", "--repeat", "1", "--out", out];
-  const run = await cli("engines", "--engines", engine, ...flags, "--explain");
+  // At any other durability, the engine would first go through the crash cases of `conform`.
+  const store = ["--engines", engine, "--durability", "memory"];
+  const run = await cli("engines", ...store, ...flags, "--explain");
   expect(run.exit, run.err).toBe(0);
   const { explanations = [] } = parseResult(fs.readFileSync(path.join(out, "result.json"), "utf8"));
   const { functions, threads } = explanations[0]!.profile!;
@@ -140,7 +143,14 @@ test.each([
 test("choose profiles the measured part, not its timed warm-up", async () => {
   const folder = path.join(root, "choose");
   const traffic = ["--reads", "100%", "--data", "1MB", "--engines", "memory", "--seconds", "1"];
-  await cli("choose", ...traffic, "--explain", "--out", folder);
+  const fake = createFakeExecutor();
+  const executeOnlyProfiled: ExecuteTrial = (trial, ...rest) => {
+    const isProfiled = trial.runs[0]!.explain !== undefined;
+    if (isProfiled) expect(trial.runs[0]!.workload.warmupSeconds).toBeGreaterThan(0);
+    return (isProfiled ? executeTrial : fake.executeTrial)(trial, ...rest);
+  };
+  const context = { executeTrial: executeOnlyProfiled, clock: fake.clock };
+  await cliWith(context, "choose", ...traffic, "--explain", "--out", folder);
   const { explanations } = parseResult(fs.readFileSync(path.join(folder, "result.json"), "utf8"));
   expect(explanations![0]!.profile!.layerNs.engine).toBeGreaterThan(0);
 

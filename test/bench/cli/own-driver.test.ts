@@ -5,11 +5,11 @@ import { createHash } from "node:crypto";
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { loadEngine } from "../../../engines/registry.ts";
 import type { Result } from "../../../reports/model/result.ts";
 import { hasProgram } from "../../skips/skips.ts";
-import { cli } from "./run-cli.ts";
+import { cli, inProcessCli } from "./run-cli.ts";
 
 const MAIN = path.resolve("bench/cli/main.ts");
 const SMALL = ["--benchmarks", "readrandom", "--records", "200", "--repeat", "1"];
@@ -68,17 +68,25 @@ describe.skipIf(!hasProgram(process.env, ["cc"]))("a driver in C (needs cc)", ()
     expect(status).toBe(70);
   });
 
-  test("a result has its hash but not its bytes, and loads it only with --allow-code", () => {
-    runRingbench(["engines", "--engines", "./mine.so", ...SMALL, "--with-code", "--out", "first"]);
-    const result: Result = JSON.parse(fs.readFileSync(`${dir}/first/result.json`, "utf8"));
+  test("a result has its hash but not its bytes, and loads it only with --allow-code", async () => {
+    const home = process.cwd();
+    onTestFinished(() => process.chdir(home));
+    process.chdir(dir);
+    const read = (out: string): Result => JSON.parse(fs.readFileSync(`${out}/result.json`, "utf8"));
+    // Only the rerun has real trials, with the checks of durability and of the driver's overhead.
+    const args = ["engines", "--engines", "./mine.so", ...SMALL, "--with-code"];
+    await inProcessCli(...args, "--out", "first");
+    const result = read("first");
     const sha256 = createHash("sha256")
       .update(fs.readFileSync(`${dir}/mine.so`))
       .digest("hex");
     expect(result.modules).toEqual([{ path: "./mine.so", sha256 }]);
-    expect(result.rows).toMatchObject([{ engine: "in-c", external: true }]);
     const rerun = ["run", "first/result.json", "--out", "second"];
-    expect(runRingbench(rerun).stderr).toContain("would execute ./mine.so; use --allow-code");
+    expect((await cli(...rerun)).err).toContain("would execute ./mine.so; use --allow-code");
     expect(runRingbench([...rerun, "--allow-code"]).status).toBe(0);
+    for (const { rows } of [result, read("second")]) {
+      expect(rows).toMatchObject([{ engine: "in-c", external: true }]);
+    }
   });
 
   test.each([

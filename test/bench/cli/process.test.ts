@@ -141,7 +141,10 @@ describe("Ctrl-C", () => {
 
   test("makes run print the command that resumes it, with the original flags", async () => {
     const file = path.join(dir, "long.yaml");
-    fs.writeFileSync(file, "{engine: memory, workload: {name: workloadc, time: 1000s}}");
+    fs.writeFileSync(
+      file,
+      "{engine: memory, workload: {name: workloadc, records: 10, time: 1000s}}",
+    );
     const switches = ["--allow-code", "--with-code", "--histories"];
     let sent = false;
     const outcome = await run(["run", file, ...switches, "--out", "long"], (err, kill) => {
@@ -166,8 +169,6 @@ describe("Ctrl-C", () => {
        export const engine = { ...memoryModule, name: "stuck", version: () => "1",
          open: async (options) => {
            const engine = await memoryModule.open(options);
-           // The check of durability would wait for it until its time limit.
-           if (process.argv[1].includes("conformance")) return engine;
            engine.get = () => {
              setInterval(() => process.stderr.write("tick\\n"), 100);
              return new Promise(() => {});
@@ -175,8 +176,9 @@ describe("Ctrl-C", () => {
            return engine;
          } };`,
     );
+    // At any other durability, the check of durability would wait for it until its time limit.
     const outcome = await run(
-      ["engines", "--engines", stuck, ...ENDLESS, "--json"],
+      ["engines", "--engines", stuck, "--durability", "memory", ...ENDLESS, "--json"],
       (err, kill) => {
         if (err.includes("tick")) kill();
       },

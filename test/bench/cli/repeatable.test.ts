@@ -35,7 +35,7 @@ const SIZES = ["--records", "50", "--operations", "200"];
 const ENGINES = ["engines", "--suite", "ycsb", "--benchmarks", "workloadc", "--engines"];
 
 test.each([
-  ["quorum", ["quorum", "--n", "2", "--records", "100", "--operations", "500"]],
+  ["quorum", ["quorum", "--n", "2", "--records", "100", "--operations", "100"]],
   ["engines", [...ENGINES, "memory,null", "--dir", dir, ...SIZES]],
 ])("the result of %s records the complete command, which run repeats", async (name, args) => {
   const [first, again] = [path.join(dir, name), path.join(dir, `${name}-again`)];
@@ -73,9 +73,11 @@ test("a rerun of ycsb run reloads the records, and ignores the result's output p
 test("a rerun needs permission for code and commands, and ignores stored addresses", async () => {
   const first = path.join(dir, "mine-first");
   const engineFile = writeEngineVariant(dir, "mine", "{}");
+  // At any other durability, the rerun would begin with the crash cases of `conform`.
   const outcome = await fakeCli(
     ...ENGINES,
     engineFile,
+    ...["--durability", "memory"],
     ...SIZES,
     "--dir",
     dir,
@@ -135,7 +137,7 @@ test("a rerun uses the engine defaults that the result recorded", async () => {
   };
   const plainExperiment = {
     engine: ["hashlog", "memory"],
-    workload: { name: "workloada", records: 50 },
+    workload: { name: "workloada", records: 50, operations: 200 },
   };
   for (const experiment of [result.experiment!, plainExperiment]) {
     const changed = await rerunWithDefaults({ fileSizeBytes: 2 ** 20 }, experiment);

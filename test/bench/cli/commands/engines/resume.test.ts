@@ -14,6 +14,7 @@ import { formatPublishedResult } from "../../../../../reports/files/published-te
 import { parseResult, type Row } from "../../../../../reports/model/result.ts";
 import { writeEngineVariant } from "../../../../support/changed-engine.ts";
 import { createFakeExecutor } from "../../../../support/fake-executor.ts";
+import { withOneDataSet } from "../../one-data-set.ts";
 import { cli, cliWith } from "../../run-cli.ts";
 
 const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-engines-resume-"));
@@ -48,7 +49,7 @@ async function runEngines(
       .filter((listener) => !existingListeners.includes(listener));
     for (const listener of commandListeners) listener("SIGINT");
   };
-  const fake = createFakeExecutor({ onRun });
+  const fake = withOneDataSet(createFakeExecutor({ onRun }));
   // With a frozen clock, repeated signals count as a single interrupt.
   const context = { executeTrial: fake.executeTrial, clock: { now: () => 0 } };
   const outcome = await cliWith(context, "engines", ...args, "--out", out);
@@ -162,7 +163,9 @@ describe("an interrupted comparison", () => {
          return new Promise(() => setInterval(() => {}, 1000));
        } };`,
     );
-    const args = ["engines", "--engines", engine, ...SUITE, "--repeat", "2", "--out", out];
+    // At any other durability, each command would begin with the crash cases of `conform`.
+    const store = ["--engines", engine, "--durability", "memory"];
+    const args = ["engines", ...store, ...SUITE, "--repeat", "2", "--out", out];
     const child = spawn(process.execPath, [path.resolve("bench/cli/main.ts"), ...args]);
     child.stderr.on("data", (text) => /hangs now/.test(text) && child.kill("SIGKILL"));
     expect(await once(child, "exit")).toEqual([null, "SIGKILL"]);
@@ -176,7 +179,7 @@ describe("an interrupted comparison", () => {
     const published = path.join(dir, "published.json");
     fs.writeFileSync(published, formatPublishedResult(result, { makerOf: [], licence: "CC0-1.0" }));
     expect(findContributionProblems(readContribution(published), undefined)).toEqual([]);
-  }, 120_000);
+  });
 });
 
 test("a failing store's remaining trials are skipped, and a rerun retries them", async () => {

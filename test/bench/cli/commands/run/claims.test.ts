@@ -13,6 +13,7 @@ import { computeWilsonInterval } from "../../../../../bench/staleness/confidence
 import type { Result, Row } from "../../../../../reports/model/result.ts";
 import { writeEngineVariant } from "../../../../support/changed-engine.ts";
 import { createFakeExecutor } from "../../../../support/fake-executor.ts";
+import { withOneDataSet } from "../../one-data-set.ts";
 import { cli, cliWith, fakeCli, inProcessCli } from "../../run-cli.ts";
 
 let dir: string;
@@ -83,10 +84,12 @@ test("`as` aliases label rows and claims, and distinguish identical settings", a
     "claims: [safe p99 > fast, many opsPerSec > 2x few, pairs more opsPerSec within 9 % of many]",
   ];
   fs.writeFileSync(file, lines.join("\n"));
-  const fake = createFakeExecutor({
-    opsPerSec: ({ clients }) => 1000 * clients,
-    latencyNs: (run) => (readsOneReplica(run) ? 1e6 : 2e6),
-  });
+  const fake = withOneDataSet(
+    createFakeExecutor({
+      opsPerSec: ({ clients }) => 1000 * clients,
+      latencyNs: (run) => (readsOneReplica(run) ? 1e6 : 2e6),
+    }),
+  );
   const args = ["run", file, "--out", path.join(dir, "names"), "--json"];
   const { exit, out } = await cliWith(fake, ...args);
   const { rows, claims } = JSON.parse(out) as Result;
@@ -157,7 +160,7 @@ function addStaleReads(row: Row, run: PlannedRun): Row {
 }
 
 test("`run RESULT` reruns the experiment, and reports which metrics agree", async () => {
-  const fake = createFakeExecutor({ amendRow: addStaleReads });
+  const fake = withOneDataSet(createFakeExecutor({ amendRow: addStaleReads }));
   const run = (source: string, out: string) => cliWith(fake, "run", source, "--out", out);
   const [first, again] = [path.join(dir, "first"), path.join(dir, "again")];
   const file = writeExperiment("again.yaml", ["r=2 staleReads < 1 %", "r=2 staleReads > 50 %"]);
@@ -184,10 +187,9 @@ test("a result that contains code prints it, and runs only with --allow-code", a
   const memory = pathToFileURL(path.resolve("engines/memory/memory.ts")).href;
   fs.writeFileSync(engineFile, `export { memoryModule as engine } from "${memory}";\n`);
   const file = path.join(dir, "mine.yaml");
-  fs.writeFileSync(
-    file,
-    `engine: ${engineFile}\nworkload: {name: workloada, records: 50, operations: 50}`,
-  );
+  const workload = "workload: {name: workloada, records: 50, operations: 50}";
+  // At any other durability, the engine would first go through the crash cases of `conform`.
+  fs.writeFileSync(file, `engine: ${engineFile}\ndurability: memory\n${workload}`);
   const out = path.join(dir, "mine");
   expect(await fakeCli("run", file, "--with-code", "--out", out)).toMatchObject({ exit: 0 });
   fs.rmSync(engineFile);

@@ -30,6 +30,8 @@ afterAll(async () => {
 });
 
 const SIZES = ["-p", "recordcount=300", "-p", "operationcount=2000", "-p", "fieldlength=10"];
+/** At any other durability, each command puts a user's engine through the cases of `conform`. */
+const UNCHECKED = ["--durability", "memory"];
 
 test("several processes generate the load on a running cluster", async () => {
   const { address } = await clusterUp(path.join(dir, "cluster"), "--nodes", "1");
@@ -68,7 +70,8 @@ test("a failure with more cores keeps the results for fewer cores", async () => 
     "lonely",
     '{ attach: () => Promise.reject(new Error("no thread")) }',
   );
-  const args = ["--engine", engineFile, "--dir", path.join(dir, "lonely"), "--preset", "workloada"];
+  const store = ["--engine", engineFile, "--dir", path.join(dir, "lonely"), ...UNCHECKED];
+  const args = [...store, "--preset", "workloada"];
   expect(await cli("ycsb", "load", ...args, ...SIZES)).toMatchObject({ exit: 0 });
   const coreArgs = ["-threads", "2", "--cores", "1,2"];
   const outcome = await cli("ycsb", "run", ...args, ...SIZES, ...coreArgs);
@@ -88,14 +91,8 @@ test("a permanent engine failure keeps the results measured up to that point", a
     return opened;
   } }`;
   const engineFile = writeEngineVariant(dir, "failing", failing);
-  const args = [
-    "--engine",
-    engineFile,
-    "--dir",
-    path.join(dir, "failing"),
-    "--preset",
-    "workloada",
-  ];
+  const store = ["--engine", engineFile, "--dir", path.join(dir, "failing"), ...UNCHECKED];
+  const args = [...store, "--preset", "workloada"];
   expect(await cli("ycsb", "load", ...args, ...SIZES)).toMatchObject({ exit: 0 });
   const outcome = await cli("ycsb", "run", ...args, ...SIZES, "-threads", "2", "--cores", "2");
   expect(outcome).toMatchObject({ exit: 70, err: expect.stringContaining("a bug of the engine") });

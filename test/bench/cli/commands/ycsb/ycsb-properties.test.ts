@@ -151,7 +151,8 @@ describe("failed inserts during a load", () => {
 
   async function load(failures: number, ...properties: string[]) {
     const store = ["--engine", writeFlakyEngine(failures), "--dir", path.join(dir, "data")];
-    const preset = ["--preset", "workloada", "--json"];
+    // At any other durability, the engine would also go through the crash cases of `conform`.
+    const preset = ["--preset", "workloada", "--durability", "memory", "--json"];
     return cli("ycsb", "load", ...store, ...preset, ...toPropertyArgs(...properties));
   }
 
