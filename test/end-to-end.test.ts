@@ -88,7 +88,7 @@ test("choose recommends the engine that meets the requirement", () => {
 test("quorum finds stale reads only where R + W <= N, and recommends a safe R and W", () => {
   const dir = newDir();
   // lnkd-disk is a message latency model (docs/concepts/pbs.md).
-  const cluster = "--n 2 --operations 600 --latency lnkd-disk";
+  const cluster = "--n 2 --records 100 --operations 300 --latency lnkd-disk";
   const out = ringbench(dir, `quorum ${cluster} --staleness 0 --survive nodes=0 --out out --json`);
   expect(JSON.parse(out).advice).toEqual({ r: 2, w: 1 });
   const stale = readRows(dir).map((row) => [

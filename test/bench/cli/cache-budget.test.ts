@@ -9,7 +9,7 @@ import { parse } from "yaml";
 import { createClusterFolder } from "../../../bench/stores/process-cluster.ts";
 import { openEngine } from "../../../engines/registry.ts";
 import { resultSchema } from "../../../reports/model/result.ts";
-import { cli, inProcessCli } from "./run-cli.ts";
+import { inProcessCli } from "./run-cli.ts";
 
 const KIB = 1024;
 const BUDGET = 512 * KIB;
@@ -56,7 +56,7 @@ test("`engines --nodes` applies the budget to all nodes combined", async () => {
     "--cache-bytes",
     "512KiB",
   ];
-  const { out } = await cli("engines", ...nodes, ...engineArgs, "--dir", dir, "--json");
+  const { out } = await inProcessCli("engines", ...nodes, ...engineArgs, "--dir", dir, "--json");
   const { rows } = resultSchema.parse(JSON.parse(out));
   const residentBytes = rows.map(
     ({ stats }) => (stats.memoryBytes as Record<string, number>).values!,

@@ -5,7 +5,7 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { cli } from "./run-cli.ts";
+import { cli, fakeCli } from "./run-cli.ts";
 
 let dir: string;
 
@@ -296,7 +296,7 @@ test("a custom engine that fails to load ends the run with a one-line error", as
 test("a folder that contains a result is not overwritten", async () => {
   const out = path.join(dir, "twice");
   const args = ["engines", "--engines", "null", "--benchmarks", "fillseq", "--records", "10"];
-  expect((await cli(...args, "--out", out)).exit).toBe(0);
+  expect((await fakeCli(...args, "--out", out)).exit).toBe(0);
   const { exit, err } = await cli(...args, "--out", out);
   expect(exit).toBe(64);
   expect(err).toBe(

@@ -9,7 +9,7 @@ import path from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { DataDir, findLeftoverDataDirs, makeFolders } from "../../../bench/system/data-dir.ts";
 import { openEngine } from "../../../engines/registry.ts";
-import { cli } from "./run-cli.ts";
+import { cli, fakeCli, inProcessCli } from "./run-cli.ts";
 
 const UNPRIVILEGED_UID = 65_534;
 const QUICK = ["engines", "--engines", "null", "--benchmarks", "fillseq", "--records", "10"];
@@ -33,7 +33,7 @@ afterAll(() => {
 async function runUnprivileged(...argv: readonly string[]) {
   if (process.geteuid?.() !== 0) return cli(...argv);
   // Load all modules first, because the unprivileged user may be unable to read this checkout.
-  await cli(...QUICK, "--dir", path.join(dir, "warm"));
+  await fakeCli(...QUICK, "--dir", path.join(dir, "warm"));
   await cli("verify", path.join(dir, "warm"));
   process.seteuid!(UNPRIVILEGED_UID);
   try {
@@ -96,7 +96,7 @@ describe("data left by a killed run", () => {
     const running = new DataDir(parent);
     try {
       expect(findLeftoverDataDirs(parent).sort()).toEqual(leftovers.sort());
-      const { exit, err } = await cli(...QUICK, "--dir", parent);
+      const { exit, err } = await inProcessCli(...QUICK, "--dir", parent);
       expect(exit).toBe(0);
       const [line] = err.split("\n").filter((each) => each.includes("killed"));
       const paths = line!.split(": rm -r ")[1]!.split(" ");
@@ -105,7 +105,7 @@ describe("data left by a killed run", () => {
       running.close();
     }
     for (const each of leftovers) fs.rmSync(each, { recursive: true });
-    expect((await cli(...QUICK, "--dir", parent)).err).not.toContain("killed");
+    expect((await inProcessCli(...QUICK, "--dir", parent)).err).not.toContain("killed");
   });
 });
 

@@ -6,7 +6,7 @@ import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import { parse } from "yaml";
 import { createEngineStarter } from "../../../../bench/cli/commands/new/engine.ts";
 import {
@@ -178,6 +178,15 @@ describe("new gate", () => {
 
 describe("new gate for a project's own benchmark", () => {
   type Files = Record<string, string>;
+
+  // The tests above run the real `npm pack`, which for a tarball only makes a copy.
+  beforeAll(() => {
+    const npm = '#!/bin/sh\ncp "$3" ringbench-7.8.9.tgz';
+    const bin = writeFiles(path.join(tempDir, "bin"), { npm });
+    fs.chmodSync(path.join(bin, "npm"), 0o755);
+    vi.stubEnv("PATH", `${bin}:${process.env.PATH}`);
+  });
+  afterAll(() => void vi.unstubAllEnvs());
 
   /** Generates the gate, and runs its script with a stub that prints its PATH and arguments. */
   async function generate(files: Files, ...flags: string[]) {

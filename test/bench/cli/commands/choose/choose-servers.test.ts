@@ -20,7 +20,7 @@ import type { Row } from "../../../../../reports/model/result.ts";
 import { hasProgram } from "../../../../skips/skips.ts";
 import { reservePort } from "../../../../support/free-port.ts";
 import { createHost, withFlags } from "../../../../support/side-by-side.ts";
-import { cli } from "../../run-cli.ts";
+import { cli, inProcessCli } from "../../run-cli.ts";
 
 const context = { program: "ringbench", warn: () => {} } as unknown as CliContext;
 
@@ -121,7 +121,7 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
     test("`engines` starts a server and measures it alongside the engines", async () => {
       const args = ["--suite", "ycsb", "--benchmarks", "workloadc", "--engines", "null"];
       const size = ["--records", "10", "--operations", "20", "--dir", path.join(dir, "beside")];
-      const { out } = await cli("engines", ...args, ...size, "--store", "redis", "--json");
+      const { out } = await inProcessCli("engines", ...args, ...size, "--store", "redis", "--json");
       const rows: { engine: string; errors: number }[] = JSON.parse(out).rows;
       expect(rows.map(({ engine, errors }) => [engine, errors])).toEqual([
         ...[["null", 0] as const, ["redis", 0] as const],

@@ -14,7 +14,7 @@ import { encodeBase64 } from "../../../../../reports/hdr/codec.ts";
 import { Histogram } from "../../../../../reports/hdr/histogram.ts";
 import { type Row, resultSchema } from "../../../../../reports/model/result.ts";
 import { VirtualTime } from "../../../virtual-time.ts";
-import { cli } from "../../run-cli.ts";
+import { cli, inProcessCli } from "../../run-cli.ts";
 
 let dir = "";
 
@@ -28,24 +28,24 @@ describe("--histogram", () => {
   const common = ["engines", "--engines", "null", "--records", "1000", "--benchmarks", "fillseq"];
 
   test("prints a histogram for each row after the result tables", async () => {
-    const { out, exit } = await cli(...common, "--histogram", "--dir", dir);
+    const { out, exit } = await inProcessCli(...common, "--histogram", "--dir", dir);
     expect(exit).toBe(0);
     const [, block] = out.split("null fillseq, run 1: nanoseconds per INSERT\n");
     expect(block).toMatch(/^Count: 1,000 {2}Average: \S+ {2}Max: \S+\nPercentiles: P50: /);
     const rows = [...block!.matchAll(/^[[(] +(\d+), +(\d+) \] +(\d+) +([\d.]+)% +([\d.]+)%/gm)];
     expect(rows.reduce((sum, [, , , count]) => sum + Number(count), 0)).toBe(1000);
     expect(Number(rows.at(-1)![5])).toBe(100);
-    expect((await cli(...common, "--dir", dir)).out).not.toContain("nanoseconds per");
+    expect((await inProcessCli(...common, "--dir", dir)).out).not.toContain("nanoseconds per");
   });
 
   test("adds the buckets to the JSON output", async () => {
-    const { out } = await cli(...common, "--histogram", "--json", "--dir", dir);
+    const { out } = await inProcessCli(...common, "--histogram", "--json", "--dir", dir);
     const [row] = resultSchema.parse(JSON.parse(out)).rows;
     const counts = row!.latencyBuckets!.map(({ buckets }) =>
       buckets.reduce((sum, { count }) => sum + count, 0),
     );
     expect(counts).toEqual([1000]);
-    const { out: without } = await cli(...common, "--json", "--dir", dir);
+    const { out: without } = await inProcessCli(...common, "--json", "--dir", dir);
     expect(resultSchema.parse(JSON.parse(without)).rows[0]!.latencyBuckets).toBeUndefined();
   });
 

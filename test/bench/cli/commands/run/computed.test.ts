@@ -13,7 +13,7 @@ import {
   PUBLISHED_PRESETS_DIR,
 } from "../../../../../bench/spec/experiment-input.ts";
 import type { Result } from "../../../../../reports/model/result.ts";
-import { cli } from "../../run-cli.ts";
+import { cli, inProcessCli } from "../../run-cli.ts";
 
 let dir: string;
 
@@ -68,7 +68,7 @@ test("one experiment can have both a computed and a measured part", async () => 
     "  measured: {engine: memory}",
     "  computed: {placement: random-tokens}",
   );
-  const outcome = await cli("run", file, "--out", path.join(dir, "parts"));
+  const outcome = await inProcessCli("run", file, "--out", path.join(dir, "parts"));
   expect(outcome).toMatchObject({ exit: 0 });
   expect(outcome.out).toMatch(/computed, not measured.*^engine +runs +ops\/s/ms);
 });

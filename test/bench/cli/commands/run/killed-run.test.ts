@@ -9,7 +9,7 @@ import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import { findNodePid } from "../../../../../bench/stores/process-cluster.ts";
 import { findLeftoverDataDirs } from "../../../../../bench/system/data-dir.ts";
 import { listReapers } from "../../../../support/process-tree.ts";
-import { cli } from "../../run-cli.ts";
+import { inProcessCli } from "../../run-cli.ts";
 
 const MAIN = path.resolve("bench/cli/main.ts");
 const POLLING = { timeout: 600_000, interval: 50 };
@@ -65,7 +65,7 @@ test.runIf(fs.existsSync("/proc/self/stat"))(
 
     const workload = "workload: {name: workloadc, records: 9, operations: 9}";
     const next = writeExperiment("next.yaml", "engine: memory", workload);
-    const { exit, err } = await cli("run", next, "--out", path.join(dir, "next"));
+    const { exit, err } = await inProcessCli("run", next, "--out", path.join(dir, "next"));
     expect(exit).toBe(0);
     expect(err).toContain("removed data left behind by a killed run: ");
     expect(findNodePid(cluster, "n2")).toBeUndefined();

@@ -14,7 +14,7 @@ import {
 import { formatPublishedResult } from "../../../../../reports/files/published-text.ts";
 import { parsePublished } from "../../../../../reports/model/published.ts";
 import { parseResult, type Result } from "../../../../../reports/model/result.ts";
-import { cli, fakeCli } from "../../run-cli.ts";
+import { cli, fakeCli, inProcessCli } from "../../run-cli.ts";
 
 const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-resume-"));
 afterAll(() => fs.rmSync(dir, { recursive: true, force: true }));
@@ -27,7 +27,7 @@ const WORKLOAD = "workload: {name: workloada, records: 20, operations: 50}";
 beforeAll(async () => {
   fs.writeFileSync(FILE, `repeat: 2\ntarget: process\nengine: memory\n${WORKLOAD}`);
   expect(await fakeCli("run", FILE, "--out", FINISHED)).toMatchObject({ exit: 0 });
-}, 120_000);
+});
 
 const read = (out: string, name: string) => fs.readFileSync(path.join(out, name), "utf8");
 const readResult = (out: string) => parseResult(read(out, "result.json"));
@@ -187,6 +187,8 @@ test("a rerun in virtual time has identical rows, but is not mistaken for a copy
 
 test("the rows of `engines` also record when and where they were measured", async () => {
   const sizes = ["--records", "20", "--benchmarks", "fillseq", "--dir", dir, "--json"];
-  const { rows } = parseResult((await cli("engines", "--engines", "memory", ...sizes)).out);
+  const { rows } = parseResult(
+    (await inProcessCli("engines", "--engines", "memory", ...sizes)).out,
+  );
   expect(rows[0]).toMatchObject({ measuredAt: expect.any(String), measuredOn: expect.any(String) });
 });
