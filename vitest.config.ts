@@ -5,6 +5,7 @@ import { defineConfig } from "vitest/config";
 import { findPlatformProblem } from "./engines/storage/platform.ts";
 import { SkipReporter } from "./test/skips/reporter.ts";
 import { chooseTempDirVariable } from "./test/support/temp-dir.ts";
+import { BOUNDED_POOL } from "./test/tiers/pool.ts";
 import { TimedJsonReporter } from "./test/tiers/reporter.ts";
 import { SlowFirstSequencer } from "./test/tiers/sequencer.ts";
 import { selectFiles } from "./test/tiers/tiers.ts";
@@ -32,7 +33,7 @@ export default defineConfig(({ mode }) => ({
     setupFiles: [fileURLToPath(new URL("./test/support/hide-drivers.ts", import.meta.url))],
     ...selectFiles(mode, process.argv.slice(2)),
     sequence: { sequencer: SlowFirstSequencer },
-    pool: "forks",
+    pool: BOUNDED_POOL,
     // Let Node run the sources as it does for users, without Vite's module loader.
     experimental: { viteModuleRunner: false },
     // Set here rather than in package.json, so that `npm test -- --maxWorkers=1` can override it.

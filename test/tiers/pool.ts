@@ -1,0 +1,32 @@
+// Vitest's pool of processes, which replaces a process once its heap is large. Test files share a
+// process to save its startup, but Node never unloads a module, and so the data of every earlier
+// file slows down each garbage collection and each start of a child process. Vitest has such a
+// limit only for its `vm` pools (https://vitest.dev/config/vmmemorylimit).
+
+import { ForksPoolWorker, type PoolRunnerInitializer } from "vitest/node";
+
+const NAME = "bounded-forks";
+const HEAP_BYTES_MAX = 256 * 2 ** 20;
+
+class BoundedWorker extends ForksPoolWorker {
+  override readonly name = NAME;
+  /** Makes the process send the size of its heap after each file. */
+  readonly reportMemory = true;
+  #heapBytes = 0;
+
+  override async start(): Promise<void> {
+    await super.start();
+    this.on("message", ({ usedMemory }: { usedMemory?: number }) => {
+      this.#heapBytes = usedMemory ?? this.#heapBytes;
+    });
+  }
+
+  canReuse(): boolean {
+    return this.#heapBytes < HEAP_BYTES_MAX;
+  }
+}
+
+export const BOUNDED_POOL: PoolRunnerInitializer = {
+  name: NAME,
+  createPoolWorker: (options) => new BoundedWorker(options),
+};
