@@ -40,6 +40,8 @@ import { type LeveledTable, TreeVersion } from "./version.ts";
 const NEARLY_FULL_FRACTION = 0.75;
 /** Trimming the heap takes milliseconds, which is too long for a store with smaller memtables. */
 const RELEASED_BYTES_MIN = 4 * 1024 * 1024;
+/** A collection visits the whole heap of the program, which is not worth it for less memory. */
+const COLLECTED_BYTES_MIN = 1024 * 1024;
 
 export class Tree {
   readonly cache: BlockCache;
@@ -175,7 +177,7 @@ export class Tree {
     if (spareBytes === 0) return;
     this.files.dropSpare();
     this.#chargeMemtables();
-    requestGarbageCollection();
+    if (spareBytes >= COLLECTED_BYTES_MIN) requestGarbageCollection();
   }
 
   #chargeMemtables(): void {

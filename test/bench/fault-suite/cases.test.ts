@@ -22,9 +22,6 @@ import { loadEngine } from "../../../engines/registry.ts";
 import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";
 import { FAULT_NAMES, type FaultName } from "../../../reports/model/fault-kinds.ts";
 import { Random } from "../../../workloads/random.ts";
-import { ignoreCollectionRequests } from "../../engines/support/collection-requests.ts";
-
-ignoreCollectionRequests();
 
 const isNightly = process.env.RINGBENCH_NIGHTLY === "1";
 const SEED = 7;

@@ -11,7 +11,6 @@ import type { Durability, Engine, EngineModule } from "../../../engines/engine.t
 import type { FileSystem } from "../../../engines/storage/filesystem.ts";
 import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";
 import { Random } from "../../../workloads/random.ts";
-import { ignoreCollectionRequests } from "../support/collection-requests.ts";
 import type { Files } from "../support/memory-filesystem.ts";
 import {
   bytes,
@@ -23,8 +22,6 @@ import {
   readContents,
 } from "../support/stores.ts";
 import { STORE_DIR } from "../support/tiny-store.ts";
-
-ignoreCollectionRequests();
 
 const NEVER = Number.POSITIVE_INFINITY;
 

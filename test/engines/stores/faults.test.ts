@@ -7,7 +7,6 @@ import { describe, expect, it } from "vitest";
 import type { Durability, EngineModule } from "../../../engines/engine.ts";
 import { EngineError } from "../../../engines/errors.ts";
 import type { FileSystem } from "../../../engines/storage/filesystem.ts";
-import { ignoreCollectionRequests } from "../support/collection-requests.ts";
 import { FaultyFileSystem } from "../support/faulty-filesystem.ts";
 import { MemoryFileSystem } from "../support/memory-filesystem.ts";
 import {
@@ -19,8 +18,6 @@ import {
   readContents,
 } from "../support/stores.ts";
 import { STORE_DIR } from "../support/tiny-store.ts";
-
-ignoreCollectionRequests();
 
 const WRITES = 40;
 

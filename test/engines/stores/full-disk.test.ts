@@ -7,7 +7,6 @@ import { WriteBatch } from "../../../engines/batch.ts";
 import type { Durability, Engine, EngineModule } from "../../../engines/engine.ts";
 import { EngineError } from "../../../engines/errors.ts";
 import { nodeFileSystem } from "../../../engines/storage/machine.ts";
-import { ignoreCollectionRequests } from "../support/collection-requests.ts";
 import { createSmallMemoryDisk, type Disk, mountSmallDisk } from "../support/disk.ts";
 import {
   bytes,
@@ -18,8 +17,6 @@ import {
   readContents,
   text,
 } from "../support/stores.ts";
-
-ignoreCollectionRequests();
 
 const SEED = 5;
 /** Files are at most 64 KiB, and the eighth of the disk that is freed must hold several of them. */

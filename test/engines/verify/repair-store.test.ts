@@ -15,7 +15,6 @@ import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";
 import { type RepairedStore, repairStore } from "../../../engines/verify/repair-store.ts";
 import { verifyFolder } from "../../../engines/verify/verify-folder.ts";
 import { Random } from "../../../workloads/random.ts";
-import { ignoreCollectionRequests } from "../support/collection-requests.ts";
 import { FaultyFileSystem } from "../support/faulty-filesystem.ts";
 import {
   bytes,
@@ -26,8 +25,6 @@ import {
   text,
 } from "../support/stores.ts";
 import { expectSameFiles } from "../support/tiny-store.ts";
-
-ignoreCollectionRequests();
 
 const SEEDS = process.env.RINGBENCH_NIGHTLY === "1" ? 100 : 12;
 const DIR = "/store";
