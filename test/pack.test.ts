@@ -183,6 +183,15 @@ async function installAsDocumented(source: string, projectDir: string, env: Node
   expect(existsSync(join(projectDir, "node_modules", ".bin", "ringbench"))).toBe(true);
 }
 
+/** The engines that every supported platform has. */
+const ENGINES = ["hashlog", "lsm", "memory", "sqlite", "leveldb", "lmdb"];
+
+/** Returns the distinct engines of a result's rows. */
+function listEngines(result: string): string[] {
+  const { rows } = JSON.parse(result) as { rows: { engine: string }[] };
+  return [...new Set(rows.map(({ engine }) => engine))];
+}
+
 const whenInstalled = describe.skipIf(!isInstallEnabled).each(INSTALLS);
 
 whenInstalled("installed by npm $npm from $source (RINGBENCH_INSTALL)", ({ npm, source }) => {
@@ -205,14 +214,24 @@ whenInstalled("installed by npm $npm from $source (RINGBENCH_INSTALL)", ({ npm, 
   });
 
   test("the default benchmark runs and writes its report", async () => {
+    // The trials of all engines take a minute. How the package was installed decides only which
+    // engines load, and the next test checks that.
+    const engines = source === "a tarball" ? ENGINES : ["lsm"];
+    const selection = engines === ENGINES ? "" : `--engines ${engines}`;
     const size = "--seconds 1 --quorum-operations 200 --out report";
-    const { stdout } = await shell(`${INSTALL_COMMANDS.at(-1)} ${size}`);
+    const { stdout } = await shell(`${INSTALL_COMMANDS.at(-1)} ${selection} ${size}`);
     expect(stdout).toContain("(YCSB A)");
-    const result = readFileSync(join(projectDir, "report", "result.json"), "utf8");
-    const { rows } = JSON.parse(result) as { rows: { engine: string }[] };
-    // The rows name seven engines, plus clusters with several read and write quorums.
-    expect(new Set(rows.map(({ engine }) => engine)).size).toBeGreaterThan(7);
+    const measured = listEngines(readFileSync(join(projectDir, "report", "result.json"), "utf8"));
+    expect(measured).toEqual(expect.arrayContaining(engines));
+    // The other rows are those of a cluster, at nine pairs of quorums.
+    expect(measured.length).toBeGreaterThanOrEqual(engines.length + 9);
     expect(existsSync(join(projectDir, "report", "report.html"))).toBe(true);
+  });
+
+  test("the engines load, native ones included", async () => {
+    const size = "--benchmarks fillseq --records 100 --repeat 1 --json";
+    const { stdout } = await shell(`npx ringbench engines --engines ${ENGINES} ${size}`);
+    expect(listEngines(stdout)).toEqual(ENGINES);
   });
 
   test("help refers to docs pages that exist", async () => {

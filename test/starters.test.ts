@@ -151,7 +151,11 @@ describe.skipIf(!isInstallEnabled)(
         ["new Map()", "new Store()"],
       );
       const short = "readrandom --operations 100000000 --warmup 10 --max-time 0.2";
-      edit(path.join(gateDir, "gate.sh"), ["fillrandom,readrandom", short]);
+      edit(
+        path.join(gateDir, "gate.sh"),
+        ["fillrandom,readrandom", short],
+        ['--build "$build"', '--build "$build" --runs 8'],
+      );
       await shell(gateDir, `${LOCK}; ${COMMIT}`);
       // The commit that adds the gate has no baseline, so noise cannot make it fail.
       const { clone, out } = await runWorkflow(dir);
