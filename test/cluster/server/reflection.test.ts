@@ -7,12 +7,14 @@ import { expect, onTestFinished, test } from "vitest";
 import { newDir } from "../../bench/cli/new-dir.ts";
 import { startSingleNode } from "./single-node.ts";
 
+const PROTO_DIR = "node_modules/@grpc/reflection/build/proto/grpc/reflection";
+
 test.each(["v1", "v1alpha"])("reflection %s lists and describes the services", async (version) => {
   const node = await startSingleNode(newDir(), {});
   onTestFinished(() => node.stop());
   const client = new Client(node.address, credentials.createInsecure());
   onTestFinished(() => client.close());
-  const file = `node_modules/@grpc/reflection/build/proto/grpc/reflection/${version}/reflection.proto`;
+  const file = `${PROTO_DIR}/${version}/reflection.proto`;
   const service = loadSync(file)[`grpc.reflection.${version}.ServerReflection`];
   const { path, requestSerialize, responseDeserialize } = (service as ServiceDefinition)
     .ServerReflectionInfo!;
