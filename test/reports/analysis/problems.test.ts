@@ -7,6 +7,7 @@ import type { Row } from "../../../reports/model/result.ts";
 import { reportCharts, reportHtml } from "../../../reports/page/report-page.ts";
 import { parseCsv } from "../files/parse-csv.ts";
 import { makeResult, makeRow } from "../fixture.ts";
+import { sliceBetween } from "../slice-between.ts";
 
 const createRow = (engine: string, over: Partial<Row> = {}, run = 1) => {
   return makeRow({ engine, run, intervals: 2, over });
@@ -68,8 +69,8 @@ test("each chart of a report marks a store whose work is not comparable", () => 
 test("the tables of a report mark only the metrics that a problem affects", () => {
   const page = reportHtml([makeResult([FOUND_NO_KEYS, COMPACTIONS_BEHIND])]);
   const findNotes = (id: string) => {
-    const [table] = page.slice(page.indexOf(`id="${id}"`)).split("</table>");
-    return [...table!.matchAll(/Unusable: ([^<]*)/g)].map(([, text]) => text);
+    const table = sliceBetween(page, `id="${id}"`, "</table>");
+    return [...table.matchAll(/Unusable: ([^<]*)/g)].map(([, text]) => text);
   };
   const blind = "not comparable: it found 0 keys";
   expect(findNotes("overview")).toEqual([blind]);

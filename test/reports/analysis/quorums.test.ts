@@ -10,6 +10,7 @@ import { reportHtml } from "../../../reports/page/report-page.ts";
 import { makeResult, makeRow } from "../fixture.ts";
 import { makeMixedRows } from "../mixed-fixture.ts";
 import { makeQuorumResult, makeQuorumRow } from "../quorum-fixture.ts";
+import { sliceBetween } from "../slice-between.ts";
 
 const FAILURE = "CLUSTER_TIMEOUT: no node answered";
 
@@ -21,8 +22,8 @@ function buildLines(rows: readonly Row[]) {
 
 /** Returns the cell texts of one table row, without the ranges below the values. */
 function readCells(section: string, name: string): string[] {
-  const line = section.slice(section.indexOf(`<span class="subject">${name}</span>`));
-  const cells = line.slice(0, line.indexOf("</tr>")).matchAll(/<td[^>]*>\s*([^<]*)/g);
+  const line = sliceBetween(section, `<span class="subject">${name}</span>`, "</tr>");
+  const cells = line.matchAll(/<td[^>]*>\s*([^<]*)/g);
   return [...cells].map((match) => match[1]!.replaceAll("\u202f", " ").trim());
 }
 
@@ -80,7 +81,7 @@ describe("the quorum panel of the HTML report", () => {
   const over = { failure: FAILURE };
   result.rows.push(makeQuorumRow({ r: 2, w: 2, run: 4, over }));
   const page = reportHtml([result]);
-  const section = page.slice(page.indexOf('id="quorums"'), page.indexOf('id="set-1"'));
+  const section = sliceBetween(page, 'id="quorums"', 'id="set-1"');
 
   test("shows costs, then staleness, then the settings that differ", () => {
     const cells = readCells(section, "R=1 W=1");
@@ -107,7 +108,7 @@ describe("the quorum panel of the HTML report", () => {
       return row.cluster === undefined ? row : { ...row, staleness: result.rows[0]!.staleness! };
     });
     const text = reportHtml([makeResult(rows)]);
-    const panel = text.slice(text.indexOf('id="quorums"'));
+    const panel = sliceBetween(text, 'id="quorums"');
     const headers = /<thead>([\s\S]*?)<\/thead>/.exec(panel)![1]!.match(/(?<=<th[^>]*>)[^<]+/g)!;
     expect(headers.slice(0, 3)).toEqual(["Setting", "ops/s", "Read p50"]);
     expect(headers.slice(-4)).toEqual(["R", "W", "Engine", "Target"]);
@@ -144,7 +145,7 @@ describe("the quorum panel of the HTML report", () => {
 
   test("shows a failed run with its reason, which the warnings repeat", () => {
     expect(section).toContain(`1 of 4 runs failed: ${FAILURE}`);
-    const warnings = page.slice(page.indexOf('id="warnings"'), page.indexOf('id="command"'));
+    const warnings = sliceBetween(page, 'id="warnings"', 'id="command"');
     expect(warnings).toContain(
       `Failed and excluded from comparisons: r2 w2 write-read run 4: ${FAILURE}`,
     );

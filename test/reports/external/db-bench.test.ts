@@ -5,6 +5,7 @@ import { expect, test } from "vitest";
 import { findAnyMetric } from "../../../reports/analysis/external-metrics.ts";
 import { readExternalOutput } from "../../../reports/external/formats.ts";
 import { fuzz } from "../../support/fuzz.ts";
+import { sliceBetween } from "../slice-between.ts";
 
 const sample = (suffix: string) =>
   readFileSync(new URL(`./samples/db-bench${suffix}.txt`, import.meta.url), "utf8");
@@ -113,7 +114,7 @@ test.each([
   [HISTOGRAM, "(    9900,", "the histogram is damaged"],
   [REPEATS, "readrandom [AVG 2", "a result is missing"],
 ])("refuses output that is cut off, case %#", (text, end, problem) => {
-  const cut = text.slice(0, text.indexOf(end));
+  const cut = sliceBetween(text, "", end);
   expect(() => read(cut)).toThrow(problem);
   expect(() => read(cut)).toThrow(/^out, line \d+: /);
 });

@@ -13,6 +13,7 @@ import type { Result } from "../../../reports/model/result.ts";
 import { reportHtml } from "../../../reports/page/report-page.ts";
 import { makeComparison, makeResult, makeRow } from "../fixture.ts";
 import { makeStartResult } from "../quorum-fixture.ts";
+import { sliceBetween } from "../slice-between.ts";
 
 /** Returns a choice in which hashlog leads, memory ties, lsm is inconclusive and lmdb loses. */
 function makeChoice(overrides: Partial<Choice> = {}): Choice {
@@ -45,7 +46,7 @@ function makeResultWithChoices(choices: Readonly<Record<string, Choice>>): Resul
 /** Returns the text of the answer (everything above the first section) and its table's cells. */
 function readTop(result: Result) {
   const page = reportHtml([result]).replaceAll("\u202f", " ");
-  const top = page.slice(page.indexOf('<div class="verdict"'), page.indexOf("<section"));
+  const top = sliceBetween(page, '<div class="verdict"', "<section");
   expect(
     /<\/header>\s*<div class="verdict"/.test(page),
     "the answer directly follows the header",

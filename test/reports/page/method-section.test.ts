@@ -2,11 +2,12 @@ import { expect, test } from "vitest";
 import type { Row } from "../../../reports/model/result.ts";
 import { renderMethodSection } from "../../../reports/page/method-section.ts";
 import { makeResult, makeRow } from "../fixture.ts";
+import { sliceBetween } from "../slice-between.ts";
 
 /** Returns the settings table and the sentence below it as plain text. */
 function renderSettingsText(rows: readonly Row[], command: string[]): string {
   const page = renderMethodSection([makeResult(rows, { command })], ["one"]).text;
-  const top = page.slice(0, page.indexOf('id="command"'));
+  const top = sliceBetween(page, "", 'id="command"');
   return top.replaceAll(/<[^>]+>|\s+/g, " ").replaceAll(/ +/g, " ");
 }
 

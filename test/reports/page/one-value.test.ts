@@ -10,6 +10,7 @@ import { reportCharts, reportHtml } from "../../../reports/page/report-page.ts";
 import { summariseResult } from "../../../reports/site/summary.ts";
 import { formatRate } from "../../../reports/text/format.ts";
 import { makeResult, makeRow } from "../fixture.ts";
+import { sliceBetween } from "../slice-between.ts";
 
 const MIB = 2 ** 20;
 
@@ -67,8 +68,7 @@ function toText(markup: string): string {
 
 /** Returns the text of the first row for lsm that follows a marker. */
 function readRow(page: string, marker: string): string {
-  const rows = page
-    .slice(page.indexOf(marker))
+  const rows = sliceBetween(page, marker)
     .split(/<tr[ >]/)
     .map(toText);
   return rows.slice(1).find((row) => row.includes(" lsm "))!;

@@ -5,9 +5,11 @@ import { toStoredAdvice } from "../../../bench/methods/quorum/stored-advice.ts";
 import { formatChartPointsCsv } from "../../../reports/files/chart-points.ts";
 import type { QuorumRow } from "../../../reports/model/quorum.ts";
 import type { Result } from "../../../reports/model/result.ts";
-import { reportCharts, reportHtml } from "../../../reports/page/report-page.ts";
+import type { PageData } from "../../../reports/page/chart-spec.ts";
+import { reportHtml } from "../../../reports/page/report-page.ts";
 import { makeResult } from "../fixture.ts";
 import { makeQuorumResult, makeQuorumRow, makeStartResult } from "../quorum-fixture.ts";
+import { sliceBetween } from "../slice-between.ts";
 
 const MS = 1e6;
 
@@ -39,14 +41,15 @@ function toText(markup: string): string {
 
 function readAnswer(result: Result, start = 'id="verdict"') {
   const page = reportHtml([result]);
-  const part = page.slice(page.indexOf(start), page.indexOf("<script"));
+  const part = sliceBetween(page, start, "<script");
+  const { charts }: PageData = JSON.parse(/id="ringbench-data">(.*?)<\/script>/s.exec(page)![1]!);
   const find = (pattern: RegExp) => [...part.matchAll(pattern)].map(([, text]) => toText(text!));
   return {
     text: toText(part),
     headline: find(/<p class="answer">(.*?)<\/p>/gs)[0],
     tiles: find(/<div>(<dt>.*?)<\/div>/gs),
     marked: find(/<tr class="recommended">(.*?)<\/th>/gs),
-    chart: reportCharts([result]).find((chart) => chart.kind === "tradeoff")!,
+    chart: charts.find((chart) => chart.kind === "tradeoff")!,
   };
 }
 

@@ -10,6 +10,7 @@ import {
   makeRow,
   withAllOperationsFailed,
 } from "../fixture.ts";
+import { sliceBetween } from "../slice-between.ts";
 
 const HOSTILE = "</script><script>alert(1)</script><img src=x onerror=alert(2)>\"'&\u2028";
 
@@ -148,7 +149,7 @@ describe("the report", () => {
   test("explains that a single run is not ranked", () => {
     const text = reportHtml([makeComparison(2, ["workloada"], 1)]);
     expectContains(text, "Results from 1 run of each store, not ranked");
-    const verdict = text.slice(text.indexOf('id="verdict"'), text.indexOf('id="command"'));
+    const verdict = sliceBetween(text, 'id="verdict"', 'id="command"');
     expectNotContains(verdict, "fastest");
     expectNotContains(verdict, "led");
     expectNotContains(text, 'class="mark');
@@ -169,7 +170,7 @@ describe("the report", () => {
       environment: { ...ENVIRONMENT, warnings: ["governor is powersave"] },
     });
     const text = reportHtml([result]);
-    const warnings = text.slice(text.indexOf('id="warnings"'), text.indexOf('id="command"'));
+    const warnings = sliceBetween(text, 'id="warnings"', 'id="command"');
     expectContains(warnings, "Partial result");
     expectContains(warnings, "hashlog workloada run 1");
     expectContains(warnings, "the generator was 3 ms late at p99");
@@ -209,7 +210,7 @@ describe("the report", () => {
     const row = makeRow({ opsPerSec: 123_400, operations: ["READ"] });
     row.latencyNs = { mean: 1500, p50: 1000, p95: 2000, p99: 3000, p999: 45_600, max: 7_890_000 };
     const text = reportHtml([makeResult([row])]);
-    const cells = text.slice(text.indexOf('<tr class="total">'), text.indexOf("READ</td>"));
+    const cells = sliceBetween(text, '<tr class="total">', "READ</td>");
     const values = [...cells.matchAll(/<td[^>]*>([^<]*)</g)].map((match) => match[1]);
     expect(values.slice(0, 12)).toEqual([
       ...["all", "123", "1.50", "1.00", "2.00", "3.00", "45.6", "7,890", "7,500", "0", "os"],
@@ -224,7 +225,7 @@ describe("the report", () => {
     // A simulated run has no resource usage, so the table omits it.
     const virtual = makeRow({ engine: "lsm", over: { target: "sim", costs: undefined } });
     const text = reportHtml([makeResult([...stores, virtual])]);
-    const table = text.slice(text.indexOf("<h3>Resource usage</h3>")).split("</details>")[0]!;
+    const table = sliceBetween(text, "<h3>Resource usage</h3>", "</details>");
     const cells = table.split("<tr>").map((row) => [...row.matchAll(/<td>(.*?)<\/td>/g)]);
     expect(cells.slice(2).map((row) => row.map((cell) => cell[1]!.replace("\u202f", " ")))).toEqual(
       [
@@ -245,7 +246,7 @@ describe("the report", () => {
     ];
     const over = { events, eventsDropped: 3, elapsedNs: 2e9, warmup: { operations: 0, ms: 500 } };
     const text = reportHtml([makeResult([makeRow({ over })])]);
-    const section = text.slice(text.indexOf("Background events of the engines"));
+    const section = sliceBetween(text, "Background events of the engines");
     const cells = [...section.matchAll(/<td[^>]*>(?:<svg[\s\S]*?<\/svg>)?([^<]*)</g)];
     const values = cells.map((match) => match[1]!.replaceAll("\u202f", " "));
     expect(values.slice(0, 18)).toEqual([
@@ -292,7 +293,7 @@ describe("the report", () => {
     const model = { tableWriteAmplification: 12.4, spaceAmplification: 1.1, falseReads: 0.0096 };
     const readModelTable = (row: Row) => {
       const text = reportHtml([makeResult([row])]);
-      const section = text.slice(text.indexOf("Compaction cost model"));
+      const section = sliceBetween(text, "Compaction cost model");
       const cells = [...section.matchAll(/<td>([^<]*)</g)].slice(0, 6).map(([, cell]) => cell!);
       return { section, cells: cells.map((cell) => cell.replace("\u202f", " ")) };
     };
@@ -309,7 +310,7 @@ describe("the report", () => {
     const row = makeRow({ operations: ["READ"] });
     row.perOperation[0]!.returns = { OK: 7000, NOT_FOUND: 500, ERROR: 2 };
     const text = reportHtml([makeResult([row])]);
-    const cells = text.slice(text.indexOf("READ</td>")).split("</tbody>")[0]!;
+    const cells = sliceBetween(text, "READ</td>", "</tbody>");
     expectContains(cells, '7,500<small class="range">500 not found</small></td>');
     expectContains(cells, "<td>2 ERROR</td>");
     expectNotContains(text, "NOT_FOUND");
@@ -347,7 +348,7 @@ describe("the report", () => {
       );
     const labels = ["before", "after"];
     const text = reportHtml([result(1, 3), result(2, 3)], { labels });
-    const section = text.slice(text.indexOf('id="engines-changes"'), text.indexOf('id="set-1"'));
+    const section = sliceBetween(text, 'id="engines-changes"', 'id="set-1"');
     expectContains(section, "Runs from different results were not interleaved");
     expect(section.match(/<td class="t">(hashlog|null)<\/td>/g)).toHaveLength(2);
     expectContains(section, '<td>2.00<small class="range">2.00 to 2.00</small>');

@@ -5,6 +5,7 @@ import type { Result, Row } from "../../../reports/model/result.ts";
 import type { BarChart, LineChart, PageData } from "../../../reports/page/chart-spec.ts";
 import { reportCharts, reportHtml } from "../../../reports/page/report-page.ts";
 import { makeResult, makeRow } from "../fixture.ts";
+import { sliceBetween } from "../slice-between.ts";
 
 const SIZES = [64, 256, 1024];
 
@@ -24,11 +25,11 @@ function makeSweep(rates: Record<string, number[]>, noise = 0.01): Row[] {
 
 function readFirstScreen(rows: readonly Row[], over: Partial<Result> = {}) {
   const page = reportHtml([makeResult(rows, over)]);
-  const body = page.slice(page.indexOf("<main>"), page.indexOf("</main>"));
+  const body = sliceBetween(page, "<main>", "</main>");
   expect(body.match(/id="verdict"|<dl class="tiles">/g)!.length).toBeLessThanOrEqual(2);
   expect(body.match(/id="verdict"/g)).toHaveLength(1);
   const data: PageData = JSON.parse(/id="ringbench-data">(.*?)<\/script>/s.exec(page)![1]!);
-  const top = body.slice(body.indexOf('id="verdict"'), body.indexOf("<figure"));
+  const top = sliceBetween(body, 'id="verdict"', "<figure");
   return {
     text: top.replaceAll(/<[^>]*>/g, " ").replaceAll(/\s+/g, " "),
     charts: data.charts.filter(({ id }) => id.startsWith("study-")) as (LineChart | BarChart)[],

@@ -17,6 +17,7 @@ import {
 } from "../../../reports/text/choice-sentences.ts";
 import { makeResult, makeRow } from "../fixture.ts";
 import { makeRace } from "../race-fixture.ts";
+import { sliceBetween } from "../slice-between.ts";
 
 const KNOWN =
   "memory or hashlog. memory is at most 14 % behind the best; the other two are slower.";
@@ -174,7 +175,7 @@ function makeRaceResult(benchmarks: readonly string[], choice = makeRace()) {
 }
 
 function readText(page: string): string {
-  const main = page.slice(page.indexOf("<main"), page.indexOf("</main"));
+  const main = sliceBetween(page, "<main", "</main");
   return toPlain(main.replace(/<[^>]*>/g, " ").replace(/\s+/g, " "));
 }
 
