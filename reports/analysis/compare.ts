@@ -106,9 +106,7 @@ export function compare(a: Samples, b: Samples, options: CompareOptions = {}): C
 function compareRuns(a: Samples, b: Samples, options: CompareOptions): Comparison {
   const { better = "higher", errorRate = DEFAULT_ERROR_RATE, margin = DEFAULT_MARGIN } = options;
   const { unpooledErrorRate } = options;
-  const repeats = [...a.keys()].filter((repeat) => b.has(repeat));
-  const left = repeats.map((repeat) => a.get(repeat)!);
-  const right = repeats.map((repeat) => b.get(repeat)!);
+  const { repeats, left, right } = pairRuns(a, b);
   const runs = repeats.length;
   const hasZero = !areAllPositive(left) || !areAllPositive(right);
   // With zeros, relative differences replace the logarithms when estimating the number of runs
@@ -118,13 +116,14 @@ function compareRuns(a: Samples, b: Samples, options: CompareOptions): Compariso
     return hasZero ? (value - right[i]!) / scale : Math.log(value / right[i]!);
   });
   const ratio = hasZero ? divide(mean(left), mean(right)) : Math.exp(mean(logs));
-  if (runs < 2 || Math.min(...left, ...right) < 0)
+  if (runs < 2 || (hasZero && Math.min(...left, ...right) < 0))
     return { verdict: "inconclusive", ratio, interval: UNBOUNDED, runs };
   const pooled = hasZero ? undefined : options.noise?.pairedDifference;
   const estimate = estimateVariance(logs, pooled);
   const storeVariance = computeStoreVariance(a, repeats) + computeStoreVariance(b, repeats);
   const computeHalfWidth = ({ variance, degreesOfFreedom }: Variance, rate: number) => {
     const byRuns = quantileOfT(rate, degreesOfFreedom) * Math.sqrt(variance / runs);
+    if (storeVariance === 0) return Math.exp(byRuns);
     return Math.exp(Math.hypot(byRuns, quantileOfNormal(rate) * Math.sqrt(storeVariance)));
   };
   const halfWidth = Math.max(
@@ -162,6 +161,19 @@ function compareRuns(a: Samples, b: Samples, options: CompareOptions): Compariso
     runsMin: runs + 1,
   });
   return { verdict: "inconclusive", ratio, interval, runs, runsNeeded };
+}
+
+/** Returns the repeats that both entries have, and the values of each entry in them. */
+function pairRuns(a: Samples, b: Samples) {
+  const pairs = { repeats: [] as number[], left: [] as number[], right: [] as number[] };
+  for (const repeat of a.keys()) {
+    const other = b.get(repeat);
+    if (other === undefined) continue;
+    pairs.repeats.push(repeat);
+    pairs.left.push(a.get(repeat)!);
+    pairs.right.push(other);
+  }
+  return pairs;
 }
 
 /** Extends an interval of A / B to where it would be without the adapters of their drivers. */
@@ -289,12 +301,16 @@ export function countRunsNeeded(planned: PlannedComparison): number {
   const { ratio, deviation, errorRate, entries = 2, power = 0.8 } = planned;
   const { runsMin = 2, runsMax = RUNS_NEEDED_MAX } = planned;
   const powerQuantile = quantileOfNormal(2 * (1 - power));
-  for (let runs = runsMin; runs < runsMax; runs++) {
+  // Each further run lowers the smallest detectable ratio, so a binary search finds the count.
+  let [low, high] = [runsMin, runsMax];
+  while (low < high) {
+    const runs = Math.floor((low + high) / 2);
     const degreesOfFreedom = limitDegreesOfFreedom((entries - 1) * (runs - 1), runs);
     const standardErrors = quantileOfT(errorRate, degreesOfFreedom) + powerQuantile;
-    if (standardErrors * deviation * Math.sqrt(2 / runs) <= Math.log(ratio)) return runs;
+    if (standardErrors * deviation * Math.sqrt(2 / runs) <= Math.log(ratio)) high = runs;
+    else low = runs + 1;
   }
-  return Math.max(runsMin, runsMax);
+  return low;
 }
 
 /** Two entries that are both always zero are equal. */

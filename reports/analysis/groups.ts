@@ -436,6 +436,7 @@ function listSettingLabels(row: Row, factors: readonly string[]): string[] {
 function listHiddenFactors(results: readonly Result[]): string[] {
   const hidden = new Set<string>();
   for (const { rows } of results) {
+    if (rows.every(({ factors }) => factors === undefined)) continue;
     const first = new Map<string, Row>();
     for (const row of rows) {
       const key = JSON.stringify([
@@ -538,23 +539,16 @@ function getKeyWithoutLoad(row: Row): string {
     loop.kind === "closed"
       ? ["closed", ...(loop.thinkMs === undefined ? [] : [loop.thinkMs])]
       : ["open", loop.speed === undefined ? loop.arrivals : "recorded", concurrency];
-  return JSON.stringify([
-    ...[benchmark, durability, records, valueBytes, cacheBytes, ...load],
-    ...[
-      row.cores ?? 1,
-      row.target ?? "",
-      row.cluster?.latency ?? "",
-      row.cluster?.wanMs ?? 0,
-      row.faults ?? [],
-      formatSettings(row.properties),
-      ...(row.cold ? ["cold"] : []),
-      ...(row.waitForCompactions ? ["waits"] : []),
-      ...(row.memoryBytes === undefined ? [] : [row.memoryBytes]),
-      ...(row.conditions === undefined ? [] : [formatSettings(row.conditions)]),
-      ...(row.split === undefined ? [] : [row.split]),
-      ...listModelConditions(row).filter(Boolean),
-    ],
-  ]);
+  const key: unknown[] = [benchmark, durability, records, valueBytes, cacheBytes, ...load];
+  key.push(row.cores ?? 1, row.target ?? "", row.cluster?.latency ?? "", row.cluster?.wanMs ?? 0);
+  key.push(row.faults ?? [], formatSettings(row.properties));
+  if (row.cold) key.push("cold");
+  if (row.waitForCompactions) key.push("waits");
+  if (row.memoryBytes !== undefined) key.push(row.memoryBytes);
+  if (row.conditions !== undefined) key.push(formatSettings(row.conditions));
+  if (row.split !== undefined) key.push(row.split);
+  key.push(...listModelConditions(row).filter(Boolean));
+  return JSON.stringify(key);
 }
 
 /** Formats settings in sorted order, so that the text does not depend on their order. */

@@ -454,6 +454,7 @@ export function readSamples(rows: readonly Row[], metric: Metric): Samples {
     while (samples.has(repeat)) repeat += DUPLICATE_RUN_OFFSET;
     samples.set(repeat, value);
   }
+  if (!rows.some((row) => row.driverOverhead ?? row.cluster?.costProfile)) return samples;
   const overheadFactor = readMedian(rows, { read: (row) => readOverheadFactor(row, metric) });
   const modelError = readMedian(rows, { read: (row) => readModelError(row, metric) });
   const allowances = {

@@ -71,13 +71,15 @@ export interface Noise {
  * @param groups the entries, grouped so that the runs of one repeat in a group shared a machine
  */
 export function poolNoise(...groups: Iterable<Samples>[]): Noise {
-  const entries = groups.flatMap((all, group) => [...all].map((samples) => ({ group, samples })));
-  const logs = entries.flatMap(({ group, samples }) => {
-    const sorted = [...samples].sort(([a], [b]) => a - b);
-    if (sorted.length < 2 || !areAllPositive([...samples.values()])) return [];
-    const repeats = `${group}: ${sorted.map(([repeat]) => repeat)}`;
-    return [{ repeats, values: sorted.map(([, value]) => Math.log(value)) }];
-  });
+  const logs: { repeats: string; values: number[] }[] = [];
+  for (const [group, all] of groups.entries()) {
+    for (const samples of all) {
+      const repeats = [...samples.keys()].sort((a, b) => a - b);
+      const values = repeats.map((repeat) => samples.get(repeat)!);
+      if (values.length < 2 || !areAllPositive(values)) continue;
+      logs.push({ repeats: `${group}: ${repeats.join()}`, values: values.map(Math.log) });
+    }
+  }
   // The effect that the runs of one repeat share can only be estimated from entries of one group
   // that have the same set of repeats.
   const blocks = [...Map.groupBy(logs, ({ repeats }) => repeats).values()];
@@ -120,5 +122,7 @@ function poolVariances(estimates: readonly Variance[]): Variance {
 }
 
 export function mean(values: readonly number[]): number {
-  return values.reduce((sum, value) => sum + value, 0) / values.length;
+  let sum = 0;
+  for (let i = 0; i < values.length; i++) sum += values[i]!;
+  return sum / values.length;
 }

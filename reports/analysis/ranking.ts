@@ -29,8 +29,13 @@ export function rank<Entry>(
     errorRate: errorRate / pairs,
     noise: poolNoise(entries.values()),
   };
-  const comparePair = (a: Entry, b: Entry) =>
-    compare(entries.get(a)!, entries.get(b)!, pairOptions);
+  // The places, the verdict and the tables all ask for the same pairs.
+  const comparisons = new Map([...entries.keys()].map((a) => [a, new Map<Entry, Comparison>()]));
+  const comparePair = (a: Entry, b: Entry) => {
+    const known = comparisons.get(a)!;
+    if (!known.has(b)) known.set(b, compare(entries.get(a)!, entries.get(b)!, pairOptions));
+    return known.get(b)!;
+  };
   const sign = better === "higher" ? -1 : 1;
   const allSamples = [...entries.values()];
   const summarize = (samples: Samples) => {

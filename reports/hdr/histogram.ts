@@ -361,15 +361,18 @@ export class Histogram extends CellCounts {
     const { counts } = this;
     let index = this.minIndex;
     let cumulativeCount = counts[index]!;
-    return percentiles.map((percentile) => {
+    const values: number[] = [];
+    // A callback would keep the running count in a heap cell, which makes the scan much slower.
+    for (const percentile of percentiles) {
       const targetCount = countAtPercentile(percentile, this.totalCount);
       while (cumulativeCount < targetCount) cumulativeCount += counts[++index]!;
       assert(
         index <= this.maxIndex,
         "invariant I1 violated: the counts sum to less than the total",
       );
-      return percentile === 0 ? this.layout.valueAt(index) : this.layout.highestAt(index);
-    });
+      values.push(percentile === 0 ? this.layout.valueAt(index) : this.layout.highestAt(index));
+    }
+    return values;
   }
 
   /** Percentage of values at or below a value, within the resolution; 100 when empty. */
@@ -390,10 +393,11 @@ export class Histogram extends CellCounts {
 
   /** The non-empty cells, from the lowest. */
   *recordedCells(): Generator<RecordedCell, void, undefined> {
-    for (let i = this.minIndex; i <= this.maxIndex; i++) {
-      const count = this.counts[i]!;
+    const { counts, layout, maxIndex } = this;
+    for (let i = this.minIndex; i <= maxIndex; i++) {
+      const count = counts[i]!;
       if (count === 0) continue;
-      yield { lowestValue: this.layout.valueAt(i), highestValue: this.layout.highestAt(i), count };
+      yield { lowestValue: layout.valueAt(i), highestValue: layout.highestAt(i), count };
     }
   }
 

@@ -80,8 +80,7 @@ export function rowsToColumns(rows: readonly Row[]): Columns {
       if (isRecord(value)) add(value, `${path}/`, rowIndex);
       else if (value !== undefined) {
         if (!columns.has(path)) columns.set(path, new Array(rows.length).fill(null));
-        // Settings are not rounded, because they are compared exactly.
-        columns.get(path)![rowIndex] = SETTING_PATH.test(path) ? value : roundMeasurement(value);
+        columns.get(path)![rowIndex] = value;
       }
     }
   };
@@ -90,9 +89,11 @@ export function rowsToColumns(rows: readonly Row[]): Columns {
     add({ ...row, perOperation: Object.fromEntries(byName) }, "", rowIndex);
   }
   return Object.fromEntries(
-    [...columns].map(([path, values]) => {
+    [...columns].map(([path, exact]) => {
+      // Settings are not rounded, because they are compared exactly.
+      const values = SETTING_PATH.test(path) ? exact : exact.map(roundMeasurement);
       const first = JSON.stringify(values[0]);
-      const isSame = values.every((value) => JSON.stringify(value) === first);
+      const isSame = values.every((each) => each === values[0] || JSON.stringify(each) === first);
       return [path, isSame ? { all: values[0] } : values];
     }),
   );

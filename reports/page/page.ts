@@ -25,8 +25,8 @@ export function renderHtmlPage(
   const content = html`${body}\n${renderChartData(charts)}`;
   if (!hasExplanations) return renderDocument(title, content, buildStyleSheet(), libraries, client);
   const style = buildStyleSheet() + buildExplanationStyle();
-  const extended = bundleClientScript([...CLIENT_MODULES, ...EXPLANATION_MODULES]);
-  return renderDocument(title, content, style, libraries, extended);
+  extendedClient ??= bundleClientScript([...CLIENT_MODULES, ...EXPLANATION_MODULES]);
+  return renderDocument(title, content, style, libraries, extendedClient);
 }
 
 /** Renders a page that has flame graphs but no charts, and so needs no library. */
@@ -165,6 +165,7 @@ const FLAME_PAGE_MODULES = [
 ];
 
 let scripts: { readonly libraries: readonly string[]; readonly client: string } | undefined;
+let extendedClient: string | undefined;
 
 /**
  * Returns the source of Chart.js (UMD, minified, MIT) for a script element. The source map comment
