@@ -7,7 +7,7 @@ import path from "node:path";
 import { expect, test } from "vitest";
 import type { Result } from "../../reports/model/result.ts";
 import { newDir } from "../bench/cli/new-dir.ts";
-import { cli } from "../bench/cli/run-cli.ts";
+import { cli, inProcessCli } from "../bench/cli/run-cli.ts";
 import { writeEngineVariant } from "../support/changed-engine.ts";
 import { writeCostProfile } from "../support/cost-profile.ts";
 
@@ -15,7 +15,7 @@ async function runExperiment(experiment: object) {
   const dir = newDir();
   const [file, out] = [path.join(dir, "experiment.yaml"), path.join(dir, "out")];
   fs.writeFileSync(file, JSON.stringify(experiment));
-  const outcome = await cli("run", file, "--out", out);
+  const outcome = await inProcessCli("run", file, "--out", out);
   expect(outcome.exit, outcome.err).toBeLessThanOrEqual(2);
   const { claims = [] } = JSON.parse(read(out, "result.json")) as Result;
   return { ...outcome, dir: out, claims, verdicts: claims.map(({ verdict }) => verdict) };

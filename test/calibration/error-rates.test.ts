@@ -12,9 +12,9 @@ import {
   type Answer,
   queryAdvice,
   queryChoose,
-  queryClaims,
+  queryClaimLeads,
   queryReport,
-  querySite,
+  querySiteRanking,
 } from "./outputs.ts";
 import { generateResult, nameStore, type Store } from "./stores.ts";
 
@@ -24,8 +24,8 @@ const PAGE = fs.readFileSync(new URL("../../docs/results/verdicts.md", import.me
 /** The outputs, in the order of the table in docs/results/verdicts.md. */
 const OUTPUTS: readonly ((result: Result) => Answer)[] = [
   queryReport,
-  querySite,
-  queryClaims,
+  querySiteRanking,
+  queryClaimLeads,
   queryChoose,
 ];
 

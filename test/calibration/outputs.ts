@@ -1,5 +1,6 @@
 // Extracts the ranking that each output of ringbench gives for a result, in one common form.
 
+import { inflateSync } from "node:zlib";
 import { buildChoice } from "../../bench/methods/choose/choice.ts";
 import { STAGE_ERROR_FRACTION } from "../../bench/methods/choose/spending.ts";
 import { groupIntoCells } from "../../bench/methods/claims/cells.ts";
@@ -7,14 +8,18 @@ import { evaluateClaims } from "../../bench/methods/claims/evaluate-claims.ts";
 import { findAgreement } from "../../bench/methods/claims/repeated.ts";
 import { listRunAdvice } from "../../bench/methods/quorum/run-advice.ts";
 import type { PlannedRun } from "../../bench/plan/planned-run.ts";
-import { buildComparisonSets, listReportSubjects } from "../../reports/analysis/groups.ts";
+import {
+  buildComparisonSets,
+  type ComparisonSet,
+  listReportSubjects,
+} from "../../reports/analysis/groups.ts";
 import { computeSetVerdict } from "../../reports/analysis/verdict.ts";
 import { formatPublishedResult } from "../../reports/files/published-text.ts";
 import { encodeBase64 } from "../../reports/hdr/codec.ts";
 import { Histogram } from "../../reports/hdr/histogram.ts";
 import { parsePublished } from "../../reports/model/published.ts";
 import type { Result, Row } from "../../reports/model/result.ts";
-import { summariseResult } from "../../reports/site/summary.ts";
+import { buildRanking, type QuestionRanking, summariseResult } from "../../reports/site/summary.ts";
 import { WORKLOAD } from "./stores.ts";
 
 export interface Lead {
@@ -50,10 +55,19 @@ function makeLead(a: string, b: string, isBetter: boolean, ratio: number): Lead 
   return isBetter ? { better: a, worse: b, factor } : { better: b, worse: a, factor };
 }
 
+const firstSets = new WeakMap<Result, ComparisonSet>();
+
+/** A generated result has one comparison set, which the report and a site build in the same way. */
+function getSet(result: Result): ComparisonSet {
+  if (!firstSets.has(result)) {
+    firstSets.set(result, buildComparisonSets([result], listReportSubjects([result], [""]))[0]!);
+  }
+  return firstSets.get(result)!;
+}
+
 /** Returns the ranking of the report's verdict, which is also the last line in the terminal. */
 export function queryReport(result: Result): Answer {
-  const [set] = buildComparisonSets([result], listReportSubjects([result], [""]));
-  const { places, compare } = computeSetVerdict(set!);
+  const { places, compare } = computeSetVerdict(getSet(result));
   const ranked = places.flat();
   const leads = listPairs(ranked.map(({ group }) => group)).flatMap(([a, b]) => {
     const { verdict, ratio } = compare(a, b)!;
@@ -71,6 +85,15 @@ const PUBLISHER = { makerOf: [], licence: "CC0-1.0" };
 export function querySite(result: Result): Answer {
   // A sealed result has a valid content hash. `standings` has one ranking per comparison set.
   const [ranking] = summariseResult({ result, publisher: PUBLISHER, isSealed: true }).standings;
+  return toSiteAnswer(ranking);
+}
+
+/** Like `querySite`, but omits the CSV lines and hashes of the summary, which cost the most. */
+export function querySiteRanking(result: Result): Answer {
+  return toSiteAnswer(buildRanking(result, getSet(result)));
+}
+
+function toSiteAnswer(ranking: QuestionRanking | undefined): Answer {
   const { leaders = [], stores: all = [] } = ranking ?? {};
   const stores = all.filter(({ problem }) => problem === undefined);
   const others = stores.filter(({ name }) => !leaders.includes(name));
@@ -91,7 +114,9 @@ function encodeLatency(latencyNs: number): string {
   if (!encodedLatencies.has(cell)) {
     const histogram = new Histogram();
     histogram.addToCell(cell, 1);
-    encodedLatencies.set(cell, encodeBase64(histogram));
+    // The plain payload, which follows 8 bytes of envelope, is much faster to decode.
+    const plain = inflateSync(Buffer.from(encodeBase64(histogram), "base64").subarray(8));
+    encodedLatencies.set(cell, plain.toString("base64"));
   }
   return encodedLatencies.get(cell)!;
 }
@@ -101,13 +126,14 @@ const QUORUM_RUN = { target: "sim", cluster: { replicas: { dc: 3 }, read: QUORUM
 
 /**
  * Returns the recommendation of `run`, treating each store as a cluster setting without stale
- * reads.
+ * reads. A generated run has only one latency, so all its operations are given as reads.
  */
 export function queryAdvice(result: Result): Answer {
   const staleness = { reads: 1000, staleReads: 0, interval: [0, 0.004], lostUpdates: 0 };
   const rows = result.rows.map((row) => {
     const serviceHistogram = encodeLatency(row.latencyNs!.p50);
-    const perOperation = row.perOperation.map((each) => ({ ...each, serviceHistogram }));
+    const count = row.operations;
+    const perOperation = [{ operation: "READ", count, returns: { OK: count }, serviceHistogram }];
     return { ...row, perOperation, staleness, cluster: { nodes: 3, n: 3, r: 2, w: 2 } } as Row;
   });
   const advice = listRunAdvice({ ...result, rows }, () => QUORUM_RUN as unknown as PlannedRun);
@@ -159,24 +185,33 @@ export function queryChoose(result: Result): Answer {
   };
 }
 
+function getClaimTerms(result: Result): [metric: string, sign: string] {
+  return isOpenLoop(result) ? ["p99", "<"] : ["settledOpsPerSec", ">"];
+}
+
 /**
  * Evaluates one claim (an assertion such as "a p99 < b") for each pair of stores. A failed claim
  * also identifies a winner.
  */
-export function queryClaims(result: Result): Answer {
-  const [metric, sign] = isOpenLoop(result) ? ["p99", "<"] : ["settledOpsPerSec", ">"];
+export function queryClaimLeads(result: Result): Answer {
+  const [metric, sign] = getClaimTerms(result);
   const cells = groupIntoCells(result.rows);
   const pairs = listPairs(listStores(result));
   const given = pairs.map(([a, b]) => ({ claim: `${a} ${metric} ${sign} ${b}` }));
   const leads = evaluateClaims(given, cells).flatMap(({ verdict, measured }, i) => {
     return verdict === "undecided" ? [] : [makeLead(...pairs[i]!, verdict === "holds", measured!)];
   });
-  // A claim against a constant reveals each store's measured value.
+  return { leads };
+}
+
+/** Adds each store's value to `queryClaimLeads`. A claim against a constant reveals the value. */
+export function queryClaims(result: Result): Answer {
+  const [metric, sign] = getClaimTerms(result);
   const levels = evaluateClaims(
     listStores(result).map((name) => ({
       claim: `${name} ${metric} ${sign} 1${sign === "<" ? " s" : ""}`,
     })),
-    cells,
+    groupIntoCells(result.rows),
   );
   const values = new Map(
     listStores(result).flatMap((name, i) => {
@@ -184,5 +219,5 @@ export function queryClaims(result: Result): Answer {
       return measured === undefined ? [] : [[name, measured] as const];
     }),
   );
-  return { leads, values, used: [...values.keys()] };
+  return { ...queryClaimLeads(result), values, used: [...values.keys()] };
 }

@@ -12,7 +12,7 @@ import { hashJsonValue } from "../../../reports/model/digest.ts";
 import { writeEngineVariant } from "../../support/changed-engine.ts";
 import { runProgram } from "../../support/run-program.ts";
 import { newDir } from "../cli/new-dir.ts";
-import { cli } from "../cli/run-cli.ts";
+import { inProcessCli } from "../cli/run-cli.ts";
 import { createSiteResult, TestSite } from "./results.ts";
 
 // Tests the static site of published results. A result's address is its id, and its page is in r/.
@@ -351,7 +351,7 @@ test("an engine that is not built in is marked wherever the site lists it", asyn
   const module = writeEngineVariant(newDir(), "rocksdb", "{}");
   const out = path.join(newDir(), "out");
   const sizes = ["--benchmarks", "fillseq", "--records", "100", "--warmup", "0"];
-  await cli("engines", "--engines", `memory,${module}`, ...sizes, "--out", out);
+  await inProcessCli("engines", "--engines", `memory,${module}`, ...sizes, "--out", out);
   expect(await site.run(out)).toMatchObject({ exit: 0 });
   const stores = parse(site.read("all.csv"), { columns: true }) as { store: string }[];
   expect(stores.map(({ store }) => store)).toEqual(["memory", "rocksdb (not built in)"]);
