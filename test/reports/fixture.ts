@@ -48,29 +48,28 @@ function hash(text: string): number {
   return value;
 }
 
-/** Creates a row whose histograms are the sum of its interval histograms, excluding the warm-up. */
-export function makeRow(options: RowOptions = {}): Row {
-  const engine = options.engine ?? "hashlog";
-  const benchmark = options.benchmark ?? "workloada";
-  const run = options.run ?? 1;
-  const random = seededRandom(hash(`${engine}/${benchmark}/${run}`));
-  const loop: Loop = options.loop ?? { kind: "closed", clients: 8 };
-  const open = loop.kind === "open";
-  const opsPerSec = options.opsPerSec ?? 100_000;
-  const names = options.operations ?? ["READ", "UPDATE"];
+/** Everything that the histograms of a row depend on. */
+interface Recipe {
+  readonly seed: number;
+  readonly names: readonly string[];
+  readonly isOpen: boolean;
+  readonly medianNs: number;
+  readonly intervalCount: number;
+  readonly warmupIntervals: number;
+}
+
+function generateMeasurements(recipe: Recipe) {
+  const { names, isOpen: open } = recipe;
+  const random = seededRandom(recipe.seed);
   const services = new Map(names.map((name) => [name, new Histogram()]));
   const responses = new Map(names.map((name) => [name, new Histogram()]));
-  const intervals: Interval[] = [];
-  const warmupIntervals = options.warmupIntervals ?? 1;
-  const count = options.intervals ?? 6;
-  for (let i = 0; i < count; i++) {
-    const warmup = i < warmupIntervals;
-    const medianNs = (options.medianNs ?? 4000) * (warmup ? 2 : 1);
+  const intervals: { interval: Interval; rateFactor: number }[] = [];
+  for (let i = 0; i < recipe.intervalCount; i++) {
+    const warmup = i < recipe.warmupIntervals;
+    const medianNs = recipe.medianNs * (warmup ? 2 : 1);
     const generated = makeInterval(i, warmup, names, medianNs, open, random);
-    intervals.push({
-      ...generated.interval,
-      operations: Math.round(opsPerSec * (warmup ? 0.5 : 0.95 + 0.1 * random())),
-    });
+    const rateFactor = warmup ? 0.5 : 0.95 + 0.1 * random();
+    intervals.push({ interval: generated.interval, rateFactor });
     if (warmup) continue;
     for (const name of names) {
       services.get(name)!.add(generated.services.get(name)!);
@@ -82,7 +81,36 @@ export function makeRow(options: RowOptions = {}): Row {
   );
   const all = new Histogram();
   for (const each of (open ? responses : services).values()) all.add(each);
-  const operations = all.totalCount;
+  const stats = makeStats(random);
+  return { intervals, perOperation, operations: all.totalCount, latencyNs: all.summary(), stats };
+}
+
+/** Histograms are slow to build, and many rows have the same ones. The key is the recipe. */
+const measurements = new Map<string, ReturnType<typeof generateMeasurements>>();
+
+/** Returns a copy, because tests change their rows. */
+function copyMeasurements(recipe: Recipe) {
+  const key = JSON.stringify(recipe);
+  if (!measurements.has(key)) measurements.set(key, generateMeasurements(recipe));
+  return structuredClone(measurements.get(key)!);
+}
+
+/** Creates a row whose histograms are the sum of its interval histograms, excluding the warm-up. */
+export function makeRow(options: RowOptions = {}): Row {
+  const engine = options.engine ?? "hashlog";
+  const benchmark = options.benchmark ?? "workloada";
+  const run = options.run ?? 1;
+  const loop: Loop = options.loop ?? { kind: "closed", clients: 8 };
+  const opsPerSec = options.opsPerSec ?? 100_000;
+  const warmupIntervals = options.warmupIntervals ?? 1;
+  const { intervals, perOperation, operations, latencyNs, stats } = copyMeasurements({
+    seed: hash(`${engine}/${benchmark}/${run}`),
+    names: options.operations ?? ["READ", "UPDATE"],
+    isOpen: loop.kind === "open",
+    medianNs: options.medianNs ?? 4000,
+    intervalCount: options.intervals ?? 6,
+    warmupIntervals,
+  });
   return {
     engine,
     engineVersion: "1.2.3",
@@ -97,14 +125,16 @@ export function makeRow(options: RowOptions = {}): Row {
     loop,
     elapsedNs: (operations / opsPerSec) * 1e9,
     opsPerSec,
-    latencyNs: all.summary(),
+    latencyNs,
     errors: 0,
     warmup: { operations: warmupIntervals * OPERATIONS_PER_INTERVAL, ms: warmupIntervals * 1000 },
     partial: false,
     notes: ["field updates read, merge and write"],
     perOperation,
-    intervals,
-    stats: makeStats(random),
+    intervals: intervals.map(({ interval, rateFactor }) => {
+      return { ...interval, operations: Math.round(opsPerSec * rateFactor) };
+    }),
+    stats,
     costs: {
       cpuNs: 2500 * operations,
       peakAnonymousBytes: 200 * 2 ** 20,

@@ -17,7 +17,7 @@ const LINE_BITS = LINE_BYTES * 8;
 const TOLERANCE = 0.2;
 
 function hashKeys(prefix: string, count: number): Uint32Array {
-  return Uint32Array.from({ length: count }, (_, i) => hashKey(bytes(`${prefix}${i}`)));
+  return Uint32Array.from({ length: count }, (_, i) => hashKey(Buffer.from(`${prefix}${i}`)));
 }
 
 /**
@@ -88,7 +88,7 @@ describe("lsm with 10 filter bits per key", () => {
     const settings = { filterBitsPerKey: 10 };
     const options = { fileSystem, settings, cacheBytes: 16 * 1024 * 1024 };
     const engine = await open(lsmModule, STORE_DIR, options);
-    const makeKey = (i: number) => bytes(String(i).padStart(8, "0"));
+    const makeKey = (i: number) => Buffer.from(String(i).padStart(8, "0"));
     for (let i = 0; i < KEYS; i++) await engine.put(makeKey(i * 10), bytes("value"));
     await engine.compact();
     const before = engine.stats();

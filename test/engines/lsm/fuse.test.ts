@@ -16,10 +16,13 @@ import { openTable, put, writeTable } from "./entries.ts";
 const ABSENT_KEYS = 300_000;
 
 function hashKeys(prefix: string, count: number): Uint32Array {
-  return Uint32Array.from({ length: count }, (_, i) => hashKey(bytes(`${prefix}${i}`)));
+  return Uint32Array.from({ length: count }, (_, i) => hashKey(Buffer.from(`${prefix}${i}`)));
 }
 
 describe("a fuse filter", () => {
+  const present = hashKeys("key", 100_000);
+  const absent = hashKeys("other", ABSENT_KEYS);
+
   it.each([1, 2, 3, 7, 100, 5000, 30_000])("of %i keys has no false negatives", (count) => {
     const hashes = hashKeys("key", count);
     for (let bits = 2; bits <= 18; bits++) {
@@ -39,14 +42,11 @@ describe("a fuse filter", () => {
   ])(
     "at %i bits per key has %i-bit fingerprints, and the matching false-positive rate",
     (bits, width) => {
-      const present = hashKeys("key", 100_000);
       const built = buildFuse(present.slice(), bits);
       expect(computeFuseWidth(bits)).toBe(width);
       expect((built.length * 8) / present.length).toBeLessThan(1.2 * width);
       const filter = new FuseFilter(built, width);
-      const positives = hashKeys("other", ABSENT_KEYS).filter((hash) =>
-        filter.mayContain(hash),
-      ).length;
+      const positives = absent.filter((hash) => filter.mayContain(hash)).length;
       // Allows four standard deviations, plus the roughly 1 in 100,000 keys whose hashes collide.
       const expected = ABSENT_KEYS / 2 ** width;
       expect(Math.abs(positives - expected)).toBeLessThan(4 * Math.sqrt(expected) + 30);

@@ -66,21 +66,17 @@ test("scans return copies of the newest records, for any direction, range and li
     options.push({ ...range, limit: 1, keysOnly: random(4) === 0 });
     options.push({ gte: bytes(from.slice(0, 3 + random(6))), limit: 1 });
   }
+  options.push({ limit: 1 }, { gt: bytes("key99999"), limit: 1 });
+  const expected = options.map((scanOptions) => listExpectedLines(sorted, scanOptions));
   const expectAll = async (snapshot?: Snapshot): Promise<void> => {
-    for (const scanOptions of options) {
-      const wanted = sorted.filter((line) =>
-        isWithin(line.slice(0, line.indexOf("=")), scanOptions),
-      );
-      if (scanOptions.reverse) wanted.reverse();
+    for (const [i, scanOptions] of options.entries()) {
       const seen = await scanAndOverwriteChunks(engine, {
         ...scanOptions,
         ...(snapshot && { snapshot }),
       });
-      const lines = scanOptions.keysOnly ? wanted.map((line) => `${line.split("=")[0]}=0`) : wanted;
-      expect(seen).toEqual(lines.slice(0, scanOptions.limit));
+      if (seen.join("\n") !== expected[i]!.join("\n")) expect(seen).toEqual(expected[i]);
     }
   };
-  options.push({ limit: 1 }, { gt: bytes("key99999"), limit: 1 });
   await expectAll();
   // The reads above caused the tables to be unpacked into memory; scan them again in that form.
   await drainBackgroundWork();
@@ -95,11 +91,18 @@ test("scans return copies of the newest records, for any direction, range and li
   await engine.close();
 });
 
-function isWithin(key: string, { gt, gte, lt, lte }: ScanOptions): boolean {
-  return (
-    (gt === undefined || key > text(gt)!) &&
-    (gte === undefined || key >= text(gte)!) &&
-    (lt === undefined || key < text(lt)!) &&
-    (lte === undefined || key <= text(lte)!)
-  );
+function listExpectedLines(sorted: readonly string[], options: ScanOptions): string[] {
+  const [gt, gte, lt, lte] = [options.gt, options.gte, options.lt, options.lte].map(text);
+  const wanted = sorted.filter((line) => {
+    const key = line.slice(0, line.indexOf("="));
+    return (
+      (gt === undefined || key > gt) &&
+      (gte === undefined || key >= gte) &&
+      (lt === undefined || key < lt) &&
+      (lte === undefined || key <= lte)
+    );
+  });
+  if (options.reverse) wanted.reverse();
+  const lines = wanted.slice(0, options.limit);
+  return options.keysOnly ? lines.map((line) => `${line.split("=")[0]}=0`) : lines;
 }

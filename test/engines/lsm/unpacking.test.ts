@@ -10,7 +10,8 @@ import { drainBackgroundWork, listTableFiles, openTinyLsm } from "./tiny-levels.
 
 const KEYS = 2000;
 const key = (i: number) => bytes(`key${String(i).padStart(5, "0")}`);
-const value = (i: number) => bytes(`${i}:${"v".repeat(60)}`);
+const formatValue = (i: number) => `${i}:${"v".repeat(60)}`;
+const value = (i: number) => bytes(formatValue(i));
 /** Options that produce one table of many blocks, which fits in the cache. */
 const LARGE_CACHE_OPTIONS = {
   cacheBytes: 2 * 1024 * 1024,
@@ -25,7 +26,10 @@ async function openFilledStore(fileSystem: MemoryFileSystem): Promise<Engine> {
 }
 
 async function expectReads(engine: Engine, from: number, to: number): Promise<void> {
-  for (let i = from; i < to; i++) expect(text(await engine.get(key(i)))).toBe(text(value(i)));
+  for (let i = from; i < to; i++) {
+    const found = text(await engine.get(key(i)));
+    if (found !== formatValue(i)) expect(found).toBe(formatValue(i));
+  }
   await drainBackgroundWork();
 }
 

@@ -42,10 +42,25 @@ function countMappings(dir: string): number {
 const FILE_BYTES_MAX = 6 * 1024 * 1024;
 const WRITE_BYTES_MAX = 10_000;
 
+/** These also have room for the space that is reserved after the end of a file. */
+const ZEROS = new Uint8Array(3 * FILE_BYTES_MAX);
+const READ_BUFFER = new Uint8Array(ZEROS.length);
+
+/** Reads a whole file. A new buffer of megabytes for each read would cost more than the read. */
+function readIntoSharedBuffer(filePath: string): Uint8Array {
+  const fd = fs.openSync(filePath, "r");
+  const length = fs.readSync(fd, READ_BUFFER);
+  const { size } = fs.fstatSync(fd);
+  fs.closeSync(fd);
+  expect(length, "bytes read").toBe(size);
+  return READ_BUFFER.subarray(0, length);
+}
+
 class CheckedFile {
   readonly path: string;
   readonly #file: File;
   readonly #expected = new Uint8Array(FILE_BYTES_MAX + WRITE_BYTES_MAX);
+  readonly #source = new Uint8Array(WRITE_BYTES_MAX + 8);
   readonly #random: (below: number) => number;
   #end = 0;
 
@@ -61,7 +76,7 @@ class CheckedFile {
     const random = this.#random;
     const words = random(20) === 0 ? random(WRITE_BYTES_MAX / 4) : random(50);
     const length = random(500) === 0 ? random(200) : 4 * words;
-    const buffer = new Uint8Array(length + 8).fill(1 + random(255));
+    const buffer = this.#source.subarray(0, length + 8).fill(1 + random(255));
     const from = random(500) === 0 ? random(8) : 4 * random(2);
     this.#file.writeSync(buffer, from, length, this.#end);
     this.#expected.set(buffer.subarray(from, from + length), this.#end);
@@ -97,16 +112,16 @@ class CheckedFile {
 
   expectReadable(what: string): void {
     expect(this.#file.sizeSync(), what).toBe(this.#end);
-    const onDisk = fs.readFileSync(this.path);
+    const onDisk = readIntoSharedBuffer(this.path);
     expect(Buffer.compare(onDisk.subarray(0, this.#end), this.#written), what).toBe(0);
     expect(
-      onDisk.subarray(this.#end).findIndex((byte) => byte !== 0),
+      Buffer.compare(onDisk.subarray(this.#end), ZEROS.subarray(this.#end, onDisk.length)),
       `${what}: bytes after the end must be zero`,
-    ).toBe(-1);
+    ).toBe(0);
   }
 
   expectExactContents(what: string): void {
-    expect(Buffer.compare(fs.readFileSync(this.path), this.#written), what).toBe(0);
+    expect(Buffer.compare(readIntoSharedBuffer(this.path), this.#written), what).toBe(0);
   }
 
   get #written(): Uint8Array {

@@ -77,13 +77,13 @@ export function readCanvases(): CanvasPixels[] {
     const colours = lists.flat().filter((colour) => colour !== undefined);
     const count = (colour: string): number => {
       const wanted = [1, 3, 5].map((at) => Number.parseInt(colour.slice(at, at + 2), 16));
+      const isNear = (at: number) => wanted.every((part, k) => Math.abs(data[at + k]! - part) <= 4);
       let pixels = 0;
       for (let y = Math.ceil(top * ratio); y < bottom * ratio; y++) {
         for (let x = Math.ceil(left * ratio); x < right * ratio; x++) {
           const at = 4 * (y * width + x);
           // Colours blend at the edges and crossings of lines, so count only near-exact matches.
-          const near = wanted.every((part, k) => Math.abs(data[at + k]! - part) <= 4);
-          if (near && data[at + 3]! > 240) pixels++;
+          if (data[at + 3]! > 240 && isNear(at)) pixels++;
         }
       }
       return pixels;

@@ -20,9 +20,16 @@ const SEEDS = process.env.RINGBENCH_NIGHTLY === "1" ? [1, 2, 3] : [1];
 /** The significance level: a correct generator fails for one seed in 10,000. */
 const ALPHA = 1e-4;
 
-function draw(distribution: string, seed: number, theta?: number): number[] {
+/** Several tests examine the same draws. */
+const drawn = new Map<string, readonly number[]>();
+
+function draw(distribution: string, seed: number, theta?: number): readonly number[] {
   const options = { distribution, items: ITEMS, count: DRAWS, seed };
-  return countDraws(theta === undefined ? options : { ...options, theta });
+  const key = `${distribution} ${seed} ${theta}`;
+  if (!drawn.has(key)) {
+    drawn.set(key, countDraws(theta === undefined ? options : { ...options, theta }));
+  }
+  return drawn.get(key)!;
 }
 
 function computeMean(counts: readonly number[]): number {

@@ -26,20 +26,18 @@ describe("AcknowledgedCounter", () => {
     const start = 2 ** 31 - 1 - 1000;
     const counter = new AcknowledgedCounter(start);
     const pending: number[] = [];
-    const outstanding = new Set<number>();
+    const isAcknowledged = new Uint8Array(3 * WINDOW + 1);
     let oldest = start;
     for (let i = 0; i < 3 * WINDOW; i++) {
-      const value = counter.next();
-      pending.push(value);
-      outstanding.add(value);
+      pending.push(counter.next());
       if (pending.length < 1000) continue;
       const index = random.nextBelow(pending.length);
       const acknowledged = pending[index]!;
       pending[index] = pending.at(-1)!;
       pending.pop();
-      outstanding.delete(acknowledged);
+      isAcknowledged[acknowledged - start] = 1;
       counter.acknowledge(acknowledged);
-      while (!outstanding.has(oldest) && oldest <= value) oldest++;
+      while (isAcknowledged[oldest - start] === 1) oldest++;
       if (counter.lastValue !== oldest - 1) {
         expect.fail(`seed ${seed}, step ${i}: got ${counter.lastValue}, expected ${oldest - 1}`);
       }
