@@ -1,7 +1,7 @@
 // Converts the output of another benchmark tool to the data that a gate compares.
 
 import { isExternalCost, TIME } from "../../../reports/analysis/external-metrics.ts";
-import { OPS_PER_SEC, P99 } from "../../../reports/analysis/metrics.ts";
+import { type Metric, OPS_PER_SEC, P99 } from "../../../reports/analysis/metrics.ts";
 import { describeUnknownThreads } from "../../../reports/external/db-bench-work.ts";
 import type { ExternalOutput } from "../../../reports/external/formats.ts";
 import { identifyRuns } from "../../../reports/external/identity.ts";
@@ -51,7 +51,8 @@ export function toExternalRunSet(
 ): RunSet {
   const { runs, format, machine = {}, lacksTrailer, labelledRuns } = output;
   const benchmarks = [...Map.groupBy(runs, ({ name }) => name)];
-  const metrics = benchmarks.flatMap(([name, all]) => readBenchmark(name, all));
+  const known = listMetrics(false, [...new Set(runs.flatMap(listMetricNames))]);
+  const metrics = benchmarks.flatMap(([name, all]) => readBenchmark(name, all, known));
   const leftOut = runs.flatMap(({ name, process, problem }) =>
     problem === undefined ? [] : `${name}, run ${process + 1}: ${problem}`,
   );
@@ -123,12 +124,17 @@ function describePooledKeys(runs: readonly ExternalRun[], settings: SettingKeys)
   );
 }
 
-function readBenchmark(name: string, runs: readonly ExternalRun[]): MetricRuns[] {
+/** @param known the metrics of all benchmarks, in their order */
+function readBenchmark(
+  name: string,
+  runs: readonly ExternalRun[],
+  known: readonly Metric[],
+): MetricRuns[] {
   const conditions = [...new Set(runs[0]!.conditions)];
-  const names = runs.flatMap((run) => Object.keys(readValues(run)));
+  const names = runs.flatMap(listMetricNames);
   const processes = [...Map.groupBy(runs, ({ process }) => process).values()];
   const usable = processes.filter((all) => all.every(({ problem }) => problem === undefined));
-  return listMetrics(false, names)
+  return known
     .filter((metric) => names.includes(metric.name))
     .map((metric) => {
       const printed = (metric.kind === "outcome" ? processes : usable).map((repeats) =>
@@ -148,6 +154,10 @@ function readBenchmark(name: string, runs: readonly ExternalRun[]): MetricRuns[]
         ...(varies && { varies, worstRepeats }),
       };
     });
+}
+
+function listMetricNames(run: ExternalRun): string[] {
+  return Object.keys(readValues(run));
 }
 
 function readValues({ values, foundReads }: ExternalRun): Readonly<Record<string, number>> {

@@ -170,12 +170,19 @@ export function describeWorkDifference(before?: number, after?: number): string 
   );
 }
 
+/** The search in the table is slow, and a gate repeats it for each run of each benchmark. */
+const storedMetrics = new Map([[FOUND_READS.name, FOUND_READS]]);
+
 /**
  * Finds the definition of a stored metric. Returns undefined for a metric that a later release
  * added.
  */
 export function findStoredMetric(name: string): Metric | undefined {
-  return name === FOUND_READS.name ? FOUND_READS : findAnyMetric(name);
+  const known = storedMetrics.get(name);
+  if (known !== undefined) return known;
+  const metric = findAnyMetric(name);
+  if (metric !== undefined) storedMetrics.set(name, metric);
+  return metric;
 }
 
 /** Returns the definition of a metric of a set. */
@@ -219,15 +226,26 @@ export function formatGateValue(unit: MetricUnit, value: number | undefined): st
  * hide.
  */
 export function summarizeRuns(runs: Pick<MetricRuns, "metricName" | "values">): number | undefined {
-  return computeSpread(runs.values)?.[getMetric(runs).count === undefined ? "median" : "max"];
+  return (
+    findOnlyValue(runs.values) ??
+    computeSpread(runs.values)?.[getMetric(runs).count === undefined ? "median" : "max"]
+  );
+}
+
+/** Most runs have one value, which is its own summary. */
+function findOnlyValue(values: readonly number[]): number | undefined {
+  return values.length === 1 && Number.isFinite(values[0]) ? values[0] : undefined;
 }
 
 /** Returns the worst value of any repeat: the highest, unless higher is better. */
 export function findWorst(
   runs: Pick<MetricRuns, "metricName" | "values" | "worstRepeats">,
 ): number | undefined {
-  const spread = computeSpread(runs.worstRepeats ?? runs.values);
-  return spread?.[getMetric(runs).better === "higher" ? "min" : "max"];
+  const values = runs.worstRepeats ?? runs.values;
+  return (
+    findOnlyValue(values) ??
+    computeSpread(values)?.[getMetric(runs).better === "higher" ? "min" : "max"]
+  );
 }
 
 /** Extracts all metrics of a result by store and benchmark, the most important first. */

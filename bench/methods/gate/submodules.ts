@@ -30,6 +30,7 @@ interface Original {
 
 /** @throws GateError GATE_VERSION if the commit of a submodule cannot be obtained */
 export async function checkOutSubmodules(worktree: string, context: SubmoduleContext) {
+  if (!hasSubmodules(worktree)) return;
   const gitDirs = ["--git-dir", "--git-common-dir"].map((flag) =>
     path.resolve(git("rev-parse", flag)),
   );
@@ -57,9 +58,13 @@ async function checkOutAll(dir: string, parent: Original, context: SubmoduleCont
   }
 }
 
+function hasSubmodules(dir: string): boolean {
+  return fs.existsSync(path.join(dir, ".gitmodules"));
+}
+
 /** Lists the submodules that both the commit and .gitmodules have. */
 function listSubmodules(dir: string): Pick<Submodule, "file" | "name" | "commit">[] {
-  if (!fs.existsSync(path.join(dir, ".gitmodules"))) return [];
+  if (!hasSubmodules(dir)) return [];
   const query = ["--file", ".gitmodules", "-z", "--get-regexp", "^submodule\\..*\\.path$"];
   const settings = tryGit("-C", dir, "config", ...query) ?? "";
   const entries = [...settings.matchAll(/submodule\.([^\n]*)\.path\n([^\0]*)/g)];
