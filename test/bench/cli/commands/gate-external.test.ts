@@ -5,21 +5,30 @@ import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
-import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test, vi } from "vitest";
+import { cliInChild, useCliProcess } from "../../methods/gate/cli-process.ts";
 import { cli } from "../run-cli.ts";
 
+useCliProcess();
+
+/** Runs hundreds of times, so it starts no program. The filter matches whole names. */
 const FAKE_GO = `#!/bin/sh
 echo "$PWD|$*|$CRITERION_HOME|$CARGO_TARGET_DIR" >> "$CALLS"
 pattern=.
 while [ $# -gt 0 ]; do [ "$1" != -bench ] || pattern=$2; shift; done
 [ "$pattern" = . ] || [ -z "$BROKEN_FILTER" ] || exit 2
-PATTERN=$pattern awk -v call="$(wc -l < "$CALLS")" '$1 ~ ENVIRON["PATTERN"] {
-  print $1, 1000, $2 + call * 7 % 11 / 10, "ns/op", $3 + 0, "allocs/op"
-}' results.txt
+call=0
+while read -r _; do call=$((call + 1)); done < "$CALLS"
+noise=$((call * 7 % 11))
+while read -r name time allocations; do
+  case $pattern in . | *"^$name$"*) ;; *) continue ;; esac
+  echo "$name 1000 $((time + noise / 10)).$((noise % 10)) ns/op $allocations allocs/op"
+done < results.txt
 `;
 const COMMAND = "go test -bench .";
 const BASE = "BenchmarkGet 100 0\nBenchmarkPut 200 3\n";
 
+let template = "";
 let dir = "";
 let originalCwd = "";
 
@@ -32,24 +41,35 @@ const readCalls = () => {
   return lines.map((line) => line.split("|"));
 };
 
+/** Compares with a folder, unless the flags name a commit, whose checkout takes many git calls. */
 function gate(head: string, ...flags: string[]) {
   fs.writeFileSync("results.txt", head);
   const command = flags.includes("--command") ? [] : ["--command", COMMAND];
-  return cli("gate", "ab", "--base", "main", ...command, ...flags);
+  return cliInChild("gate", "ab", "--base", "../base", ...command, ...flags);
 }
 
-beforeEach(() => {
+beforeAll(() => {
   originalCwd = process.cwd();
+  template = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-external-"));
+  for (const name of ["bin", "base", "repository"]) fs.mkdirSync(path.join(template, name));
+  fs.writeFileSync(path.join(template, "bin/go"), FAKE_GO, { mode: 0o755 });
+  const repository = path.join(template, "repository");
+  for (const name of ["base", "repository"]) {
+    fs.writeFileSync(path.join(template, name, "results.txt"), BASE);
+  }
+  git("-C", repository, "init", "--quiet", "--template=", "--initial-branch", "main");
+  git("-C", repository, "add", ".");
+  git("-C", repository, "-c", "maintenance.auto=false", "commit", "--quiet", "-m", "base");
+});
+
+afterAll(() => fs.rmSync(template, { recursive: true, force: true }));
+
+beforeEach(() => {
   dir = fs.realpathSync(fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-external-")));
-  for (const name of ["bin", "repository"]) fs.mkdirSync(path.join(dir, name));
-  fs.writeFileSync(path.join(dir, "bin/go"), FAKE_GO, { mode: 0o755 });
+  fs.cpSync(template, dir, { recursive: true });
   vi.stubEnv("PATH", `${dir}/bin:${process.env.PATH}`);
   vi.stubEnv("CALLS", path.join(dir, "calls"));
   process.chdir(path.join(dir, "repository"));
-  git("init", "--quiet", "--initial-branch", "main");
-  fs.writeFileSync("results.txt", BASE);
-  git("add", ".");
-  git("commit", "--quiet", "-m", "base");
 });
 
 afterEach(() => {
@@ -60,7 +80,7 @@ afterEach(() => {
 
 describe("gate ab --command", () => {
   test("passes equal versions after five pairs, which alternate, and leaves nothing", async () => {
-    const { exit, out, err } = await gate(BASE);
+    const { exit, out, err } = await gate(BASE, "--base", "main");
     expect([exit, out.trim().split("\n").at(-1)]).toEqual([
       0,
       expect.stringMatching(/^unchanged: 4/),
@@ -175,8 +195,7 @@ describe("gate ab --command", () => {
 
   test("gates all of 200 benchmarks, and leads the summary with the change", async () => {
     const suite = Array.from({ length: 200 }, (_, i) => `Benchmark${i}<b>_ 100 0\n`).join("");
-    fs.writeFileSync("results.txt", suite);
-    git("commit", "--quiet", "-am", "more");
+    fs.writeFileSync("../base/results.txt", suite);
     const [summary, junit] = [path.join(dir, "summary.md"), path.join(dir, "junit.xml")];
     const head = suite.replace("Benchmark150<b>_ 100", "Benchmark150<b>_ 130");
     const { exit, out } = await gate(head, "--summary", summary, "--junit", junit);
@@ -189,7 +208,7 @@ describe("gate ab --command", () => {
 
   test("shares no state between runs or versions", async () => {
     vi.stubEnv("CARGO_TARGET_DIR", "/shared-target");
-    await gate(BASE);
+    await gate(BASE, "--base", "main");
     const calls = readCalls();
     expect(new Set(calls.map((call) => call[2])).size).toBe(calls.length);
     const [[baseDir, , , baseTarget], [, , , headTarget]] = calls as [string[], string[]];
@@ -234,7 +253,7 @@ describe("gate ab --command", () => {
   test("can be saved and run again", async () => {
     const file = path.join(dir, "gate.yaml");
     await gate(BASE, "--command", `${COMMAND} | sed 's/Get/A, b/; s/, b/,c/'`, "--save", file);
-    const { exit, out } = await cli("run", file);
+    const { exit, out } = await cliInChild("run", file);
     expect([exit, out]).toEqual([0, expect.stringContaining("BenchmarkA,c time")]);
   });
 
@@ -301,7 +320,7 @@ describe("gate ab --bisect", () => {
     ["a base that moves", BASE, ["--base", "HEAD~1"], 128],
     ["an unknown flag", BASE, ["--rusn"], 128],
   ])("exits for %s", async (_, head, flags, expected) => {
-    expect((await gate(head, "--bisect", ...flags)).exit).toBe(expected);
+    expect((await gate(head, "--base", "main", "--bisect", ...flags)).exit).toBe(expected);
   });
 });
 

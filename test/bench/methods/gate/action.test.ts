@@ -132,14 +132,19 @@ function runAction(event: Event, givenInputs: Readonly<Record<string, string>>, 
 
 const TSC = path.join(ROOT, "node_modules/typescript/bin/tsc");
 const BUILD = `"${process.execPath}" "${TSC}" -p .`;
-const COMMAND = "engines --engines ./dist/mine.js --benchmarks fillrandom --records 200";
+/** At any other durability, each run of the gate would begin with crash tests of the engine. */
+const COMMAND =
+  "engines --engines ./dist/mine.js --benchmarks fillrandom --records 200 --warmup 0 " +
+  "--durability memory";
 const inputs = { build: BUILD, command: COMMAND, runs: "6", together: "false" };
 const compiler = { module: "nodenext", outDir: "dist", rootDir: "src", noCheck: true, types: [] };
 const PROJECT = {
   ".gitignore": "node_modules\ndist\nresults\ngate.xml\n",
   "package.json": '{ "private": true, "type": "module", "scripts": {} }\n',
   "tsconfig.json": JSON.stringify({ compilerOptions: compiler }),
-  "src/mine.ts": fs.readFileSync("docs/examples/tiny-engine.ts", "utf8"),
+  "src/mine.ts": fs
+    .readFileSync("docs/examples/tiny-engine.ts", "utf8")
+    .replace("durability: [", 'durability: ["memory", '),
 };
 
 test("gates the commit that adds an engine, and later changes to that engine", () => {
@@ -253,10 +258,7 @@ test("rejects the default branch in pull_request_target; a merge group uses its 
     SHA: SHA!,
     payload: { merge_group: { base_sha: ahead } },
   };
-  const engine = path.join(ROOT, "docs/examples/tiny-engine.ts");
-  const command = COMMAND.replace("./dist/mine.js", engine);
-  const limit = { ...inputs, build: "", command, metrics: "opsPerSec > 1" };
-  expect(runAction(group, limit)).toMatchObject({
+  expect(runAction(group, { benchmark: "echo BenchmarkGet 1 5 ns/op" })).toMatchObject({
     status: 0,
     verdict: "verdict=unchanged",
     log: expect.stringContaining(`base is ${ahead}, the parent of the merge group`),

@@ -5,7 +5,7 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { onTestFinished, vi } from "vitest";
-import { cli } from "../../cli/run-cli.ts";
+import { cliInChild } from "./cli-process.ts";
 
 /** The output of a benchmark that takes this long. */
 export const formatTime = (timeNs: number) => `{"get":{"latency":{"value":${timeNs}}}}\n`;
@@ -35,6 +35,11 @@ export function enterRepository(files: Readonly<Record<string, string>>): string
     vi.stubEnv(`GIT_${role}_NAME`, "a");
     vi.stubEnv(`GIT_${role}_EMAIL`, "a@localhost");
   }
+  // Git then copies no sample hooks, and starts no maintenance after each commit.
+  vi.stubEnv("GIT_TEMPLATE_DIR", "");
+  vi.stubEnv("GIT_CONFIG_COUNT", "1");
+  vi.stubEnv("GIT_CONFIG_KEY_0", "maintenance.auto");
+  vi.stubEnv("GIT_CONFIG_VALUE_0", "false");
   fs.mkdirSync(path.join(top, "my repo"));
   process.chdir(path.join(top, "my repo"));
   writeFiles(files);
@@ -42,8 +47,11 @@ export function enterRepository(files: Readonly<Record<string, string>>): string
   return top;
 }
 
-/** Compares with `main`, unless the flags name another base. */
+/** The first analysis then has five pairs, the fewest that can show a change. */
+const RUNS = ["--runs", "12"];
+
+/** Compares with `main`, unless the flags name another base. Needs `useCliProcess`. */
 export function runGate(command: string, ...flags: string[]) {
   const base = flags.includes("--base") ? [] : ["--base", "main"];
-  return cli("gate", "ab", ...base, "--command", command, ...flags);
+  return cliInChild("gate", "ab", ...base, ...RUNS, "--command", command, ...flags);
 }

@@ -6,7 +6,10 @@ import { describe, expect, test, vi } from "vitest";
 import { prepareModules } from "../../../../bench/methods/gate/pair-modules.ts";
 import { VersionPair } from "../../../../bench/methods/gate/version-pair.ts";
 import { Checkout } from "../../../../bench/methods/gate/versions.ts";
+import { useCliProcess } from "./cli-process.ts";
 import { enterRepository, formatTime, runGate, runShell, writeFiles } from "./temp-repository.ts";
+
+useCliProcess();
 
 const OWN_FOLDER_SCRIPT = '#!/bin/sh\ncat "$(dirname "$0")/out.json"';
 const ENGINE = fs.readFileSync("docs/examples/tiny-engine.ts", "utf8");
@@ -24,8 +27,9 @@ function enterSlowHead(): (text: string) => string {
     "logging.sh": `cd "${process.cwd()}" && cd - >/dev/null && cat out.json`,
   });
   fs.chmodSync("sub/a", 0o644);
-  runShell('ln -s "$PWD/out.json" link.json; git add .; git commit -qm link');
-  runShell('git clone -q . ../old; ln -s "$PWD" ../link');
+  fs.symlinkSync(`${process.cwd()}/out.json`, "link.json");
+  fs.symlinkSync(process.cwd(), "../link");
+  runShell("git add .; git commit -qm link; git clone -q . ../old");
   writeFiles({
     "out.json": formatTime(300),
     "driver.sh": "cat out.json",

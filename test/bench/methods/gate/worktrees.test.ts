@@ -2,7 +2,10 @@
 
 import fs from "node:fs";
 import { describe, expect, test, vi } from "vitest";
+import { useCliProcess } from "./cli-process.ts";
 import { enterRepository, formatTime, runGate, runShell, writeFiles } from "./temp-repository.ts";
+
+useCliProcess();
 
 const FILES = { "out.json": formatTime(100) };
 const hashRepository = () => runShell("find . -type f -exec cksum {} + | sort");
