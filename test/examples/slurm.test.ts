@@ -5,6 +5,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect, onTestFinished, test } from "vitest";
+import { inProcessCli } from "../bench/cli/run-cli.ts";
 import { canRunLab, SLURM_PROGRAMS } from "../skips/skips.ts";
 import { Lab } from "./lab.ts";
 import {
@@ -80,14 +81,16 @@ test.skipIf(!canRunLab(process.env, SLURM_PROGRAMS))(
     // The array is the first job of this cluster. A drained node gets no new jobs.
     const node = await lab.run("squeue --noheader --jobs 1_2 --format %N");
     await lab.run(`scontrol update NodeName=${node} State=DRAIN Reason=test; scontrol requeue 1_2`);
-    await lab.run("ringbench run sweep.yaml --out alone");
+    const alone = path.join(work, "alone");
+    const { exit, err } = await inProcessCli("run", path.join(work, "sweep.yaml"), "--out", alone);
+    expect(exit, err).toBe(0);
     await lab.waitUntil(isQueueEmpty);
 
     const jobs = await lab.run("scontrol --oneliner show job");
     const states = jobs.match(/(?<=JobState=)\w+/g);
     expect(states, await lab.run("tail -n 20 ./*.log")).toEqual(Array(4).fill("COMPLETED"));
     const merged = readResult(path.join(work, "all"));
-    expect(listVerdicts(merged)).toEqual(listVerdicts(readResult(path.join(work, "alone"))));
+    expect(listVerdicts(merged)).toEqual(listVerdicts(readResult(alone)));
     const machines = expectCompleteSweep(merged);
     // Shard K has the repeats K and K + 3. Only the requeued shard has moved between them.
     const hasMoved = [0, 1, 2].map((shard) => machines[shard] !== machines[shard + 3]);

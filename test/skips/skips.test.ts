@@ -1,4 +1,5 @@
-import { describe, expect, test } from "vitest";
+import { beforeAll, describe, expect, test } from "vitest";
+import type { SourceFileInfo } from "../tidy/file-info.ts";
 import { listProblemLocations, parseTestFiles } from "../tidy/rule-test-helpers.ts";
 import { checkSkipNames, checkSkips, listSkipReasons } from "./skips.ts";
 
@@ -60,12 +61,28 @@ describe("the static check of the names of skippable tests", () => {
     // biome-ignore lint/suspicious/noTemplateCurlyInString: the template is part of the text.
     "test.skipIf(x)(`a${needed}`, f);",
   ];
+  const enclose = (text: string) => `describe("nightly", () => { ${text} });`;
+  const texts = [...unexplainedSkips, ...unexplainedSkips.map(enclose)];
+  const getPath = (text: string) => `test/${texts.indexOf(text)}.test.ts`;
+  let files: SourceFileInfo[] = [];
+
+  // Each parse starts the compiler, so one parse serves all these texts.
+  beforeAll(() => {
+    files = parseTestFiles(Object.fromEntries(texts.map((text) => [getPath(text), text])));
+  });
+
+  function checkParsed(text: string): string[] {
+    const own = files.filter(({ path }) => path === getPath(text));
+    expect(own).toHaveLength(1);
+    return listProblemLocations(checkSkipNames(own));
+  }
+
   test.each(unexplainedSkips)("reports a name without a reason: %s", (text) => {
-    expect(check(text)).toEqual(["test/a.test.ts:1"]);
+    expect(checkParsed(text)).toEqual([`${getPath(text)}:1`]);
   });
 
   test.each(unexplainedSkips)("accepts a reason in the enclosing describe: %s", (text) => {
-    expect(check(`describe("nightly", () => { ${text} });`)).toEqual([]);
+    expect(checkParsed(enclose(text))).toEqual([]);
   });
 
   test("accepts a reason in the test's own name, and tests that cannot be skipped", () => {

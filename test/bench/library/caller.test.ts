@@ -123,10 +123,9 @@ describe.runIf(fs.existsSync("/proc/self/stat"))("cleanup (needs /proc)", () => 
   );
 
   test("nodes and local agents leave nothing behind after SIGINT", async () => {
-    await expectNothingLeft(
-      createSpec("processes", { load: { clients: 2, cores: 2 } }, "1h"),
-      "SIGINT",
-    );
+    // Think time keeps the run going. A timed run would get the longest warm-up of the nodes.
+    const load = { clients: 2, cores: 2, thinkTime: "1min" };
+    await expectNothingLeft(createSpec("processes", { load }), "SIGINT");
   });
 });
 

@@ -34,7 +34,8 @@ const OPEN: LoadModel = {
 async function measureReads(scenario: { offer: LoadModel; failing: number; failNs: number }) {
   const { offer, failing, failNs } = scenario;
   const random = new Random(SEED);
-  const time = new VirtualTime();
+  // An open loop spins on the clock, and needs fewer readings if each takes longer.
+  const time = offer.kind === "open" ? new VirtualTime(500) : new VirtualTime();
   let isLoaded = false;
   const map = new MapEngine({
     promises: false,

@@ -86,7 +86,9 @@ test("`engines` alternates between engines, and never runs two at once", async (
 test("`run` alternates between engines, and never runs two at once", async () => {
   const file = path.join(dir, "file.yaml");
   const workload = `{name: workloadc, records: 100, operations: ${OPERATIONS}}`;
-  fs.writeFileSync(file, `engine: ${JSON.stringify(listEngineModules())}\nworkload: ${workload}\n`);
+  const engines = JSON.stringify(listEngineModules());
+  // At this level, the engines need no check of their durability.
+  fs.writeFileSync(file, `engine: ${engines}\ndurability: memory\nworkload: ${workload}\n`);
   const { exit } = await cli("run", file, "--out", path.join(dir, "out"), "--json");
   expect(exit).toBe(0);
   expect(countEngineSwitches()).toBeGreaterThanOrEqual(4);
@@ -110,6 +112,8 @@ test("an engine whose process dies is reported, and the other engines continue",
     ...args,
     "--records",
     "100",
+    "--durability",
+    "memory",
     "--json",
     "--dir",
     dir,

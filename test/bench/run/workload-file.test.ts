@@ -136,7 +136,11 @@ test("randomness without a seed is refused in virtual time, with its line", asyn
   expect(exit).toBe(70);
 });
 
-const ENDLESS = saveWorkload("timeoutMs: 100, steps: { spin: { async run() { for (;;); } } }");
+/** The loop never returns to the event loop. It sleeps to leave the CPU to other tests. */
+const ENDLESS = saveWorkload(
+  "timeoutMs: 100, steps: { spin: { async run() { for (;;) Atomics.wait(cell, 0, 0, 100); } } }",
+  "const cell = new Int32Array(new SharedArrayBuffer(4));",
+);
 
 test.each(["engine", "sim"])(
   "an endless loop on target %s ends, leaving no data",

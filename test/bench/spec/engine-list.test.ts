@@ -7,7 +7,7 @@ import os from "node:os";
 import path from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { resultSchema } from "../../../reports/model/result.ts";
-import { cli } from "../cli/run-cli.ts";
+import { cli, inProcessCli } from "../cli/run-cli.ts";
 
 const NULL_MODULE = JSON.stringify(path.resolve("engines/null/null.ts"));
 const MAIN = path.resolve("bench/cli/main.ts");
@@ -56,7 +56,7 @@ beforeAll(() => {
 afterAll(() => fs.rmSync(dir, { recursive: true, force: true }));
 
 async function runAndListRows(...args: string[]) {
-  const { exit, out, err } = await cli("engines", ...args, ...getDirArgs(), "--json");
+  const { exit, out, err } = await inProcessCli("engines", ...args, ...getDirArgs(), "--json");
   expect({ exit, err }).toMatchObject({ exit: 0 });
   return resultSchema
     .parse(JSON.parse(out))
@@ -66,6 +66,7 @@ async function runAndListRows(...args: string[]) {
 describe("an engine without scans", () => {
   test("skips workloade with a one-line message, and runs the other workloads", () => {
     const args = ["--engines", `null,${TINY}`, "--suite", "ycsb", "--records", "50"];
+    args.push("--warmup", "0");
     // Use a separate process, because only there can a module import `ringbench` without a build.
     const argv = [path.resolve("bench/cli/main.ts"), "engines", ...args, ...getDirArgs(), "--json"];
     const { status, stdout, stderr } = spawnSync(process.execPath, argv, { encoding: "utf8" });
@@ -225,7 +226,7 @@ test("engine settings also apply to every node of the engine's cluster", async (
     ...getDirArgs(),
     "--json",
   ];
-  const { out } = await cli("engines", ...args, ...sizes);
+  const { out } = await inProcessCli("engines", ...args, ...sizes);
   const { rows } = resultSchema.parse(JSON.parse(out));
   expect(rows.map(({ engine }) => engine)).toEqual(["lsm", "lsm x1 n1 QUORUM"]);
   // A memtable of the default size would not have been flushed yet.
@@ -235,7 +236,7 @@ test("engine settings also apply to every node of the engine's cluster", async (
 test("a row in which everything failed has no rate and no latencies", async () => {
   const args = ["--engines", file("failing.mjs"), "--benchmarks", "fillseq", "--records", "50"];
   const out = file("failed");
-  const { exit, ...output } = await cli("engines", ...args, "--out", out);
+  const { exit, ...output } = await inProcessCli("engines", ...args, "--out", out);
   expect(exit).toBe(70);
   const line = output.out.split("\n").find((each) => each.startsWith("failing"))!;
   expect(line.split(/\s{2,}/)).toEqual(["failing", "1 (errors)", "–", "–", "–", "–", "–", "50"]);
