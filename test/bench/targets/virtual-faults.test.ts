@@ -14,6 +14,9 @@ const OBSERVER = {
   progress: { begin() {}, update() {}, end() {}, reportSkipped() {} },
 };
 
+/** A simulation always yields the same row, so tests share the rows of equal runs. */
+const rows = new Map<string, Row>();
+
 /** Offers 100 operations per second for 14 s, with a fault of n2 that has no duration. */
 async function measure(
   kind: RunFault["kind"],
@@ -27,8 +30,12 @@ async function measure(
     faults: [{ kind, of: ["n2"], atMs: 500 }],
   });
   const run = { ...base, workload: { ...base.workload, name, records: 20, operations: 1400 } };
-  const target = await createVirtualTarget(run, getLatencyModel(undefined));
-  return executeOnTarget(target, run, OBSERVER);
+  const key = JSON.stringify(run);
+  if (!rows.has(key)) {
+    const target = await createVirtualTarget(run, getLatencyModel(undefined));
+    rows.set(key, await executeOnTarget(target, run, OBSERVER));
+  }
+  return rows.get(key)!;
 }
 
 const CENTRES = { eu: 3, us: 3 };

@@ -74,8 +74,10 @@ describe("the capacity of a cluster", () => {
     expect(await getRate(2, { ...load, cluster: { nodes: { dc1: 6 } } })).toBeGreaterThan(
       1.3 * three,
     );
-    const large = { ...load.workload, valueBytes: 20_000 };
-    expect(await getRate(2, { ...load, workload: large })).toBeLessThan(0.7 * three);
+    const few = { records: 100, operations: 600 };
+    const small = await getRate(2, { ...load, workload: few });
+    const large = await getRate(2, { ...load, workload: { ...few, valueBytes: 20_000 } });
+    expect(large).toBeLessThan(0.7 * small);
   });
 
   test("falls with the bytes that nodes send to clients", async () => {

@@ -271,7 +271,8 @@ describe("index lists, ledgers and reports of sim", () => {
   test("--ledger runs the seeds that are not recorded yet, and prints the totals", async () => {
     const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-ledger-"));
     const file = path.join(dir, "ledger.jsonl");
-    const run = () => cli(...REGISTER, ...SHORT, "--seeds", "2", "--ledger", file, "--json");
+    const flags = ["--minutes", "0.02", "--seeds", "2", "--ledger", file, "--json"];
+    const run = () => cli(...REGISTER, ...flags);
     const [first, second] = [await run(), await run()];
     expect([first, second].map(({ out }) => JSON.parse(out).firstSeed)).toEqual([1, 3]);
     expect(second.err).toMatch(/ledger +0\.0 virtual hours in 2 runs, 0\.00 % of a year; 0 viol/);

@@ -8,7 +8,9 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { cli } from "../../run-cli.ts";
+import { createSharingCli } from "./sharing-cli.ts";
+
+const cli = createSharingCli();
 
 const SMALL = ["--operations", "300", "--records", "60", "--clients", "6"];
 const LEVEL_ONE = ["--read-level", "ONE", "--write-level", "ONE"];

@@ -11,7 +11,9 @@ import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import type { QuorumRow } from "../../../../../reports/model/quorum.ts";
 import { quorumSchema } from "../../../../../reports/model/quorum.ts";
 import { parseResult } from "../../../../../reports/model/result.ts";
-import { cli } from "../../run-cli.ts";
+import { createSharingCli } from "./sharing-cli.ts";
+
+const cli = createSharingCli();
 
 const TWO_REPLICAS = ["--n", "2", "--operations", "600", "--latency", "lnkd-disk"];
 
