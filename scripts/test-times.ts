@@ -1,13 +1,13 @@
 // Prints the duration of each test file, and the tier (quick or slow) that the duration puts it in.
-// The input is the JSON report of a full run, or one report per tier. `--write` updates the list of
+// The input is the JSON reports that .ci/run leaves in results/ci/. `--write` updates the list of
 // slow files.
 
 import fs from "node:fs";
 import path from "node:path";
 import { parseArgs } from "node:util";
-import { chooseSlowFiles, type FileTime, QUICK_BUDGET_MS, SLOW_LIST } from "../test/tiers/tiers.ts";
+import { chooseSlowFiles, type FileTime, QUICK_FRACTION, SLOW_LIST } from "../test/tiers/tiers.ts";
 
-const MEASURE_COMMAND = "RINGBENCH_TEST_JSON=REPORT npm run test:all";
+const MEASURE_COMMAND = ".ci/run";
 
 function fail(message: string): never {
   process.stderr.write(`${message}\n`);
@@ -28,9 +28,12 @@ function formatSeconds(timeMs: number): string {
   return `${(timeMs / 1000).toFixed(1)} s`;
 }
 
+function sumTimesMs(times: readonly FileTime[]): number {
+  return times.reduce((sum, { timeMs }) => sum + timeMs, 0);
+}
+
 function formatTotal(times: readonly FileTime[]): string {
-  const totalMs = times.reduce((sum, { timeMs }) => sum + timeMs, 0);
-  return `${times.length} files, ${formatSeconds(totalMs)}`;
+  return `${times.length} files, ${formatSeconds(sumTimesMs(times))}`;
 }
 
 function main(): void {
@@ -40,14 +43,15 @@ function main(): void {
   });
   if (positionals.length === 0) fail("usage: npm run -s test:times -- REPORT... [--write]");
   const times = positionals.flatMap(readTimes).toSorted((a, b) => b.timeMs - a.timeMs);
-  const slow = new Set(chooseSlowFiles(times, QUICK_BUDGET_MS));
+  const budgetMs = QUICK_FRACTION * sumTimesMs(times);
+  const slow = new Set(chooseSlowFiles(times, budgetMs));
   for (const { file, timeMs } of times) {
     const tier = slow.has(file) ? "slow " : "quick";
     console.log(`${formatSeconds(timeMs).padStart(8)}  ${tier}  ${file}`);
   }
   console.log(`slow: ${formatTotal(times.filter(({ file }) => slow.has(file)))}`);
   const quick = times.filter(({ file }) => !slow.has(file));
-  console.log(`quick: ${formatTotal(quick)} of ${formatSeconds(QUICK_BUDGET_MS)}`);
+  console.log(`quick: ${formatTotal(quick)} of ${formatSeconds(budgetMs)}`);
   if (!values.write) return;
 
   // A slow file that was not measured would move to the quick tier.

@@ -29,10 +29,10 @@ export function listAlwaysQuickFiles(): string[] {
 }
 
 /**
- * The total run time allowed for the quick tier: 140 s for each of the three workers that run on a
- * two-core machine.
+ * The quick tier's part of the time of all files. A limit in seconds would move files to the slow
+ * tier whenever the list is measured on a slower machine.
  */
-export const QUICK_BUDGET_MS = 3 * 140_000;
+export const QUICK_FRACTION = 1 / 7;
 
 export interface FileTime {
   /** The path from the root of the repository. */
