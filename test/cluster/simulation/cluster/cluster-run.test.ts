@@ -9,7 +9,7 @@ import {
 } from "../../../../cluster/simulation/cluster/plan.ts";
 import { defaultScenario } from "../../../../cluster/simulation/scenarios/default.ts";
 import { Random } from "../../../../workloads/random.ts";
-import { isNightly, runScenario } from "../run-scenario.ts";
+import { runScenario } from "../run-scenario.ts";
 
 // A simulated run has a fault phase (`chaosMs`), a time to settle, and then an audit, which reads
 // every key and compares the replicas. The `shape` of a plan is the configuration of its cluster.
@@ -69,7 +69,7 @@ test("a rebuild that does not finish in time is a violation", async () => {
   );
 });
 
-test.runIf(isNightly)("nightly: default seed 114, with its long rebuilds, passes", async () => {
+test("default seed 114, whose rebuilds once outlasted a fixed wait, passes", async () => {
   const { violations } = await runScenario(defaultScenario, { seeds: [114], minutes: 1 });
   expect(violations.map(({ message }) => message)).toEqual([]);
 });

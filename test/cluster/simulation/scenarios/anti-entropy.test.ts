@@ -5,7 +5,7 @@ import { antiEntropy } from "../../../../cluster/simulation/scenarios/anti-entro
 import { isNightly, runScenario, upTo } from "../run-scenario.ts";
 
 test("replicas converge within the time bound, and then transfer nothing more", async () => {
-  const seeds = upTo(isNightly ? 100 : 1);
+  const seeds = upTo(isNightly ? 100 : 2);
   const { violations, measures, marks } = await runScenario(antiEntropy, { seeds, minutes: 0.25 });
   expect(violations).toEqual([]);
   // `after.keys` counts the keys transferred after convergence, and `lackingCopies` the (key,

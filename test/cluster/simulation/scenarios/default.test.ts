@@ -37,10 +37,9 @@ describe("the default scenario", () => {
     expect((await run({ seeds: [8] })).digest).not.toBe(first.digest);
   });
 
-  test("violates no guarantee in short runs", async () => {
+  test("violates no guarantee in short runs of a few seeds", async () => {
     const { violations, checked, operations, virtualHours } = await run({
-      // digests.test.ts checks the seeds 1 to 3.
-      seeds: isNightly ? upTo(8) : [4],
+      seeds: upTo(isNightly ? 8 : 4),
     });
     expect(violations.map(({ seed, message }) => `seed ${seed}: ${message}`)).toEqual([]);
     expect(operations / virtualHours / 3600).toBeGreaterThan(20);

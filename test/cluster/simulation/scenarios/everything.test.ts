@@ -12,8 +12,7 @@ test.each([
 ])("the planted bug %s is caught", async (planted, seed) => {
   // Each run takes seconds, so only the first bug is tested outside the nightly run.
   if (!isNightly && seed > 1) return;
-  const minutes = isNightly ? 0.5 : 0.1;
-  const { violations } = await runScenario(everything, { seeds: [seed], minutes, planted });
+  const { violations } = await runScenario(everything, { seeds: [seed], minutes: 0.5, planted });
   expect(violations).not.toEqual([]);
 });
 

@@ -32,7 +32,7 @@ const QUICK_BUGS = ["hint-expired-alone", "hint-removed-early", "hints-forgotten
 const SHORT_MINUTES = 0.1;
 
 test("every stored hint is delivered, expired or superseded, and no write is lost", async () => {
-  const seeds = upTo(isNightly ? 200 : 1);
+  const seeds = upTo(isNightly ? 200 : 2);
   const minutes = isNightly ? 1 : SHORT_MINUTES;
   const { violations, measures, marks } = await runScenario(hintsScenario, { seeds, minutes });
   expect(violations).toEqual([]);

@@ -16,14 +16,12 @@ function run(options: Partial<SimulationOptions>): Promise<SimulationResult> {
 
 describe("the scenario of lost actor state", () => {
   test("with epochs, loses no acknowledged write and creates no false sibling", async () => {
-    // The few seeds outside the nightly run together reach all the marks below.
-    const seeds = isNightly ? upTo(500) : [1, 2, 3, 6];
     const { violations, faultsByKind, checked, marks, used, measures } = await run({
-      seeds,
+      seeds: upTo(isNightly ? 500 : 12),
       minutes: isNightly ? 1 : 0.3,
     });
     expect(violations.map(({ seed, message }) => `seed ${seed}: ${message}`)).toEqual([]);
-    expect(faultsByKind["disk-loss"]).toBeGreaterThanOrEqual(2.5 * seeds.length);
+    expect(faultsByKind["disk-loss"]).toBeGreaterThanOrEqual(isNightly ? 1250 : 30);
     // `used` has the highest value that any seed reached for each fault limit.
     expect(used).toEqual({ diskLosses: 3, diskLossesBetweenRepairs: 1, membershipChanges: 0 });
     expect(checked.sessions).toBeGreaterThan(1000);
@@ -46,9 +44,9 @@ describe("the scenario of lost actor state", () => {
   });
 
   test("without epochs, loses acknowledged writes around a disk loss", async () => {
-    const { violations } = await run({ seeds: upTo(isNightly ? 8 : 2), planted: "no-epochs" });
+    const { violations } = await run({ seeds: upTo(isNightly ? 8 : 4), planted: "no-epochs" });
     const seeds = new Set(violations.map(({ seed }) => seed));
-    expect(seeds.size).toBeGreaterThanOrEqual(isNightly ? 6 : 2);
+    expect(seeds.size).toBeGreaterThanOrEqual(isNightly ? 6 : 3);
     expect(new Set(violations.map(({ checker }) => checker))).toContain("lost-writes");
   });
 
@@ -59,7 +57,7 @@ describe("the scenario of lost actor state", () => {
     ["r-one", "regular"], // A read queries only one replica.
     ["w-one", "lost-writes"], // A write is acknowledged by one replica only.
   ])("catches the planted bug %s with the %s checker in every seed", async (planted, checker) => {
-    const all = upTo(isNightly ? 4 : 1);
+    const all = upTo(isNightly ? 4 : 2);
     const { violations } = await run({ seeds: all, planted });
     const seeds = violations
       .filter((violation) => violation.checker === checker)
@@ -68,7 +66,7 @@ describe("the scenario of lost actor state", () => {
   });
 
   test("stores a retried write as one version, unless its request ID changes", async () => {
-    const options = { seeds: upTo(isNightly ? 3 : 1) };
+    const options = { seeds: upTo(isNightly ? 3 : 2) };
     const countDuplicateSiblings = async (planted?: string): Promise<number> => {
       const duplicates: number[] = [];
       await run({

@@ -36,7 +36,7 @@ describe("the scenario of lost updates", () => {
   });
 
   test.each(BUGS)("catches the bug %s with the %s checker", async (planted, checker) => {
-    const { violations } = await run({ seeds: [1], minutes: isNightly ? 0.3 : 0.15, planted });
+    const { violations } = await run({ seeds: [1], minutes: 0.3, planted });
     expect(violations.map((violation) => violation.checker)).toContain(checker);
   });
 });

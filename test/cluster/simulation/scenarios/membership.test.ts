@@ -53,8 +53,7 @@ async function findExposingSeed(bug: string): Promise<number | undefined> {
 
 describe("the membership scenario", () => {
   test("upholds every guarantee in every seed, and exercises every checker", async () => {
-    // The few seeds outside the nightly run together reach all the faults and marks below.
-    const seeds = isNightly ? upTo(1000) : [1, 3, 6, 8];
+    const seeds = upTo(isNightly ? 1000 : 8);
     const result = await runScenario(membershipScenario, { seeds, minutes: isNightly ? 1 : 0.2 });
     const { violations, checked, marks, faultsByKind, measures } = result;
     expect(violations.map(({ seed, message }) => `seed ${seed}: ${message}`)).toEqual([]);

@@ -8,7 +8,7 @@ import { isNightly, runScenario, upTo } from "../run-scenario.ts";
 describe("the scenario of strict quorums without read repair", () => {
   test("has regular semantics in every seed, but one key is not linearizable", async () => {
     const histories: HistoryEvent[][] = [];
-    const seeds = upTo(isNightly ? 200 : 1);
+    const seeds = upTo(isNightly ? 200 : 3);
     const { violations, measures, checked } = await runScenario(plainQuorum, {
       seeds,
       minutes: isNightly ? 1 : 0.1,

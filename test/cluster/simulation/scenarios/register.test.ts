@@ -14,8 +14,7 @@ function run(options: Partial<SimulationOptions>): Promise<SimulationResult> {
 
 describe("the register scenario", () => {
   test("violates no guarantee, while every kind of fault takes effect", async () => {
-    // The few seeds outside the nightly run together reach all the faults and marks below.
-    const seeds = isNightly ? upTo(500) : [2, 4, 5];
+    const seeds = upTo(isNightly ? 500 : 6);
     const minutes = isNightly ? 1 : 0.3;
     const { violations, faultsByKind, checked, marks } = await run({ seeds, minutes });
     expect(violations.map(({ seed, message }) => `seed ${seed}: ${message}`)).toEqual([]);
