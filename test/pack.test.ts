@@ -23,7 +23,7 @@ import { delimiter, dirname, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { RELEASES } from "./promises/releases.ts";
+import { RELEASES, type Release } from "./promises/releases.ts";
 import { findOlderNode } from "./skips/skips.ts";
 import { installNpm, NPM_VERSIONS, readCommands } from "./support/npm-versions.ts";
 import { copyTarball } from "./support/tarball.ts";
@@ -192,6 +192,26 @@ function listEngines(result: string): string[] {
   return [...new Set(rows.map(({ engine }) => engine))];
 }
 
+/** Returns a program that imports every value of a release, and prints `all`. */
+function formatImports(exports: Release["exports"]): string {
+  const lines = Object.entries(exports).map(([subpath, { values }], i) => {
+    const names = values.map((name) => `${name} as ${name}${i}`).join(", ");
+    return `import { ${names} } from "ringbench${subpath.slice(1)}";`;
+  });
+  return `${lines.join("\n")}\nconsole.log("all");\n`;
+}
+
+async function checkHelpPage(projectDir: string): Promise<void> {
+  const command = join(projectDir, "node_modules", ".bin", "ringbench");
+  const { stdout } = await execute(command, ["gate", "--help"], {
+    cwd: projectDir,
+    env: createTestEnvironment(),
+  });
+  const [page = ""] = /\S+gate\.md/.exec(stdout) ?? [];
+  expect(page).toBe("node_modules/ringbench/docs/guides/gate.md");
+  expect(existsSync(join(projectDir, page))).toBe(true);
+}
+
 const whenInstalled = describe.skipIf(!isInstallEnabled).each(INSTALLS);
 
 whenInstalled("installed by npm $npm from $source (RINGBENCH_INSTALL)", ({ npm, source }) => {
@@ -234,23 +254,10 @@ whenInstalled("installed by npm $npm from $source (RINGBENCH_INSTALL)", ({ npm, 
     expect(listEngines(stdout)).toEqual(ENGINES);
   });
 
-  test("help refers to docs pages that exist", async () => {
-    const command = join(projectDir, "node_modules", ".bin", "ringbench");
-    const { stdout } = await execute(command, ["gate", "--help"], {
-      cwd: projectDir,
-      env: createTestEnvironment(),
-    });
-    const [page = ""] = /\S+gate\.md/.exec(stdout) ?? [];
-    expect(page).toBe("node_modules/ringbench/docs/guides/gate.md");
-    expect(existsSync(join(projectDir, page))).toBe(true);
-  });
+  test("help refers to docs pages that exist", () => checkHelpPage(projectDir));
 
   test.each(RELEASES)("every export of $commit can be imported", async ({ exports }) => {
-    const lines = Object.entries(exports).map(([subpath, { values }], i) => {
-      const names = values.map((name) => `${name} as ${name}${i}`).join(", ");
-      return `import { ${names} } from "ringbench${subpath.slice(1)}";`;
-    });
-    writeFileSync(join(projectDir, "imports.js"), `${lines.join("\n")}\nconsole.log("all");\n`);
+    writeFileSync(join(projectDir, "imports.js"), formatImports(exports));
     const { stdout } = await execute(process.execPath, ["imports.js"], { cwd: projectDir });
     expect(stdout).toBe("all\n");
   });

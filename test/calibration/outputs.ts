@@ -134,7 +134,8 @@ export function queryAdvice(result: Result): Answer {
     const serviceHistogram = encodeLatency(row.latencyNs!.p50);
     const count = row.operations;
     const perOperation = [{ operation: "READ", count, returns: { OK: count }, serviceHistogram }];
-    return { ...row, perOperation, staleness, cluster: { nodes: 3, n: 3, r: 2, w: 2 } } as Row;
+    const cluster = { nodes: 3, n: 3, r: 2, w: 2 };
+    return { ...row, perOperation, staleness, cluster } as unknown as Row;
   });
   const advice = listRunAdvice({ ...result, rows }, () => QUORUM_RUN as unknown as PlannedRun);
   const [, better] = /Recommended: (\w+)[;,]/.exec(advice.at(-1)!) ?? [];

@@ -3,12 +3,13 @@
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
+import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { resultSchema } from "../../reports/model/result.ts";
 import type { CliOutcome } from "../bench/cli/run-cli.ts";
 import { MAIN, runImitated } from "./imitated-run.ts";
 
-const RUN_COMMANDS = path.join(import.meta.dirname, "run-commands.ts");
+const RUN_COMMANDS = fileURLToPath(new URL("./run-commands.ts", import.meta.url));
 
 const root = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-macos-"));
 afterAll(() => fs.rmSync(root, { recursive: true, force: true }));

@@ -2,18 +2,11 @@
 
 import fs from "node:fs";
 import path from "node:path";
-import type { TestProject } from "vitest/node";
 import { chooseTempDirVariable } from "./temp-dir.ts";
 
-declare module "vitest" {
-  interface ProvidedContext {
-    runFolder: string;
-  }
-}
-
-export function setup(project: TestProject): () => void {
+export function setup(): () => void {
   const { TMPDIR } = chooseTempDirVariable(process.env);
   const dir = fs.mkdtempSync(path.join(TMPDIR, "ringbench-run-"));
-  project.provide("runFolder", dir);
+  process.env.RINGBENCH_TEST_RUN_DIR = dir;
   return () => fs.rmSync(dir, { recursive: true, force: true });
 }

@@ -4,7 +4,7 @@ import { execFile } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
 import { promisify } from "node:util";
-import { inject, vi } from "vitest";
+import { vi } from "vitest";
 import { nodeFileSystem } from "../../engines/storage/machine.ts";
 
 const ROOT = path.join(import.meta.dirname, "..", "..");
@@ -16,7 +16,7 @@ const BUILD_TIMEOUT_MS = 1_800_000;
  * @param env the environment of npm, if this call is the one that runs it
  */
 export async function copyTarball(dir: string, env: NodeJS.ProcessEnv): Promise<string> {
-  const shared = path.join(inject("runFolder"), "tarball");
+  const shared = path.join(process.env.RINGBENCH_TEST_RUN_DIR!, "tarball");
   fs.mkdirSync(shared, { recursive: true });
   // Test files run in several processes, and each build would empty dist/ under the others.
   const options = { timeout: BUILD_TIMEOUT_MS, interval: 200 };

@@ -199,7 +199,7 @@ async function readScan(
     const cursor = engine.scan({ reverse });
     for (let chunk = await cursor.next(); chunk !== undefined; chunk = await cursor.next()) {
       for (let i = 0; i < chunk.count; i++) {
-        const key = text(chunk.key(i))!;
+        const key: string = text(chunk.key(i))!;
         const at = order.indexOf(keys.indexOf(key));
         if (at < passed)
           expect.fail(`${what}: the scan returned ${key}, which is out of order or unknown`);

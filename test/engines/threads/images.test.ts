@@ -3,13 +3,13 @@
 // thread does. Method: each thread counts its images.
 
 import { once } from "node:events";
-import { setTimeout as sleep } from "node:timers/promises";
 import { Worker } from "node:worker_threads";
 import { expect, test } from "vitest";
 import type { Engine, EngineHandle } from "../../../engines/engine.ts";
 import { openEngine } from "../../../engines/registry.ts";
 import { yieldToEventLoop } from "../../../engines/storage/machine.ts";
 import { Random } from "../../../workloads/random.ts";
+import { pause } from "../../support/pause.ts";
 import { inTempDir } from "../support/stores.ts";
 import type { FollowerData } from "./follower.ts";
 import type { CountedData } from "./image-counter.ts";
@@ -37,7 +37,7 @@ async function fill(engine: Engine, from: number, to: number): Promise<void> {
  * other threads need the processor. The test's timeout bounds the wait.
  */
 async function waitUntil(condition: () => boolean): Promise<void> {
-  while (!condition()) await sleep(1);
+  while (!condition()) await pause();
 }
 
 async function start(
