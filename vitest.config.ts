@@ -30,15 +30,19 @@ export default defineConfig(({ mode }) => ({
       ...chooseTempDirVariable(process.env),
     },
     globalSetup: [fileURLToPath(new URL("./test/support/run-folder.ts", import.meta.url))],
-    setupFiles: [fileURLToPath(new URL("./test/support/hide-drivers.ts", import.meta.url))],
+    setupFiles: [
+      fileURLToPath(new URL("./test/support/prepare-process.ts", import.meta.url)),
+      fileURLToPath(new URL("./test/support/hide-drivers.ts", import.meta.url)),
+    ],
     ...selectFiles(mode, process.argv.slice(2)),
     sequence: { sequencer: SlowFirstSequencer },
     pool: BOUNDED_POOL,
-    // Let Node run the sources as it does for users, without Vite's module loader.
-    experimental: { viteModuleRunner: false },
+    // Let Node run the sources as it does for users, without Vite's module loader and without the
+    // hooks of `vi.mock`, which parse each test file again.
+    experimental: { viteModuleRunner: false, nodeLoader: false },
     // Set here rather than in package.json, so that `npm test -- --maxWorkers=1` can override it.
-    // Use one more worker than there are cores, since many tests wait for processes and disks.
-    ...(isNightly ? {} : { maxWorkers: os.availableParallelism() + 1 }),
+    // Use two more workers than there are cores, since many tests wait for processes and disks.
+    ...(isNightly ? {} : { maxWorkers: os.availableParallelism() + 2 }),
     // Test files share a process and its compiled modules, so a test must restore any global state
     // that it changes.
     isolate: false,

@@ -7,6 +7,11 @@ import { ForksPoolWorker, type PoolRunnerInitializer } from "vitest/node";
 
 const NAME = "bounded-forks";
 const HEAP_BYTES_MAX = 256 * 2 ** 20;
+/**
+ * Node starts a child process by `fork`, which copies the page tables of the parent. They are small
+ * if malloc asks for huge pages (glibc's manual, "Memory Allocation Tunables").
+ */
+const HUGE_PAGES = "glibc.malloc.hugetlb=1";
 
 class BoundedWorker extends ForksPoolWorker {
   override readonly name = NAME;
@@ -28,5 +33,7 @@ class BoundedWorker extends ForksPoolWorker {
 
 export const BOUNDED_POOL: PoolRunnerInitializer = {
   name: NAME,
-  createPoolWorker: (options) => new BoundedWorker(options),
+  createPoolWorker: (options) => {
+    return new BoundedWorker({ ...options, env: { ...options.env, GLIBC_TUNABLES: HUGE_PAGES } });
+  },
 };
