@@ -15,6 +15,8 @@ export function readImports(file: SourceFile): ImportInfo[] {
     const imported = readTopLevelImport(file, statement);
     if (imported !== undefined) found.push(imported);
   }
+  // Walking the tree is slow, and both forms that it finds begin like this.
+  if (!/\bimport\s*[(./]/.test(file.text)) return found;
   walk(file, (node) => {
     const imported = readDynamicImport(file, node) ?? readModuleUrl(file, node);
     if (imported !== undefined) found.push(imported);

@@ -14,6 +14,8 @@ const TEST_FUNCTIONS = new Set(["test", "it", "describe", "suite"]);
 const SKIP_MODIFIERS = new Set(["skip", "skipIf", "runIf", "todo"]);
 
 export function readSkips(file: SourceFile): SkippableTest[] {
+  // Walking the tree is slow, and most files have none of these words.
+  if (![...SKIP_MODIFIERS].some((word) => file.text.includes(word))) return [];
   const skipVariables = findSkipVariables(file);
   const found: SkippableTest[] = [];
   walk(file, (node) => {

@@ -8,24 +8,26 @@ import * as is from "typescript/unstable/ast/is";
  * children of that node are skipped.
  */
 export function walk(node: Node, visit: (node: Node) => boolean | undefined): void {
-  if (visit(node) === false) return;
-  node.forEachChild((child) => {
-    walk(child, visit);
-    return undefined;
-  });
+  const enter = (each: Node): undefined => {
+    if (visit(each) !== false) each.forEachChild(enter);
+  };
+  enter(node);
 }
+
+/** The offsets of the line breaks in the last text; a file has a lookup for each identifier. */
+let last = { text: "", breaks: [] as number[] };
 
 /** Returns the 1-based line number of a position in the text. */
 export function getLineAtOffset(text: string, position: number): number {
-  let line = 1;
-  for (
-    let offset = text.indexOf("\n");
-    offset >= 0 && offset < position;
-    offset = text.indexOf("\n", offset + 1)
-  ) {
-    line++;
+  if (last.text !== text) last = { text, breaks: [...text.matchAll(/\n/g)].map((m) => m.index) };
+  let low = 0;
+  let high = last.breaks.length;
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (last.breaks[middle]! < position) low = middle + 1;
+    else high = middle;
   }
-  return line;
+  return low + 1;
 }
 
 /** Returns the 1-based line on which the node begins, excluding leading comments. */
