@@ -6,7 +6,8 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterAll, test } from "vitest";
-import { cli } from "../bench/cli/run-cli.ts";
+import { cliWith } from "../bench/cli/run-cli.ts";
+import { executeInProcessWithRehearsal } from "../support/fake-executor.ts";
 import { CountingEngine, expectRecordedPlan } from "./plans.ts";
 
 const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-plans-"));
@@ -14,7 +15,9 @@ afterAll(() => fs.rmSync(dir, { recursive: true, force: true }));
 const engine = new CountingEngine(dir);
 
 async function expectRecordedOutput(name: string, ...args: readonly string[]): Promise<void> {
-  const { exit, out, err } = await cli(...args, "--json");
+  // The rehearsals open and load stores too, which the counts include.
+  const context = { executeTrial: executeInProcessWithRehearsal };
+  const { exit, out, err } = await cliWith(context, ...args, "--json");
   if (out === "") throw new Error(`${args.join(" ")}: exit ${exit}: ${err}`);
   const document = JSON.parse(out.replaceAll(dir, "DIR"));
   expectRecordedPlan(name, { exit, document, stores: engine.take() });

@@ -101,18 +101,12 @@ export function createFakeExecutor(options: FakeOptions = {}): FakeExecutor {
  * are no memory limits, trials do not alternate in time slices, and the store of a sample trial is
  * closed instead of killed.
  */
-export const executeInProcess: ExecuteTrial = async function* (trial, observer, host) {
+export const executeInProcessWithRehearsal: ExecuteTrial = async function* (trial, observer, host) {
   if (trial.runs[0]!.target !== "engine") return yield* executeTrial(trial, observer, host);
   const { timeSlices, dataParent } = host;
   const slicer = new Slicer(trial.kept?.dir ?? dataParent, observer.signal, trial.runs[0]!.isAged);
   const realTimeHost = { clock: slicer.time, timer: slicer.time, dataParent };
-  // Skip the rehearsal (a warm-up run), which only improves the measured values.
-  const withoutRehearsal = { ...trial, rehearsal: [] };
-  const rows = executeRealTimeTrial(
-    withoutRehearsal,
-    { ...observer, settle: slicer.settle },
-    realTimeHost,
-  );
+  const rows = executeRealTimeTrial(trial, { ...observer, settle: slicer.settle }, realTimeHost);
   try {
     for (;;) {
       const step = await timeSlices.runInSlices(() => rows.next());
@@ -122,6 +116,13 @@ export const executeInProcess: ExecuteTrial = async function* (trial, observer, 
   } finally {
     await rows.return();
   }
+};
+
+/** Also skips the rehearsal of an engine, a warm-up run that only improves the measured values. */
+export const executeInProcess: ExecuteTrial = (trial, observer, host) => {
+  const isEngine = trial.runs[0]!.target === "engine";
+  const planned = isEngine ? { ...trial, rehearsal: [] } : trial;
+  return executeInProcessWithRehearsal(planned, observer, host);
 };
 
 /** Reports that the store has no pending syncs or compactions after its writes. */
