@@ -89,12 +89,10 @@ export class CompressiblePool {
 function fillPieces(pool: Uint8Array, random: Random, ratio: number): void {
   const randomBytes = Math.max(1, Math.floor(PIECE_BYTES * ratio));
   for (let start = 0; start < pool.length; start += PIECE_BYTES) {
-    for (let i = 0; i < PIECE_BYTES; i++) {
-      pool[start + i] =
-        i < randomBytes
-          ? SPACE + random.nextBelow(PRINTABLE_COUNT)
-          : pool[start + i - randomBytes]!;
-    }
+    const randomEnd = start + randomBytes;
+    const end = start + PIECE_BYTES;
+    for (let i = start; i < randomEnd; i++) pool[i] = SPACE + random.nextBelow(PRINTABLE_COUNT);
+    for (let i = randomEnd; i < end; i++) pool[i] = pool[i - randomBytes]!;
   }
 }
 
