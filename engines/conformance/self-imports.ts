@@ -17,6 +17,12 @@ const EXTENSION = import.meta.url.slice(-".ts".length);
 const FORMAT = EXTENSION === ".ts" ? "module-typescript" : "module";
 
 /**
+ * The loader of users' modules, and all that it has imported. They may be among our own files, and
+ * need Node's handling of links and of missing files.
+ */
+const userModules = new Set([new URL("../user-module.ts", import.meta.url).href]);
+
+/**
  * Resolves an import from one of our files to another without asking the file system. Node would
  * look for links and for a package.json at each import, which takes a quarter of a trial's startup.
  */
@@ -36,6 +42,11 @@ export function registerSelfImports(extraModules: Readonly<Record<string, string
     resolve(specifier, context, nextResolve) {
       const url = OWN_MODULES.get(specifier) ?? extraModules[specifier];
       if (url !== undefined) return { url, shortCircuit: true };
+      if (userModules.has(context.parentURL ?? "")) {
+        const resolved = nextResolve(specifier, context);
+        userModules.add(resolved.url);
+        return resolved;
+      }
       return resolveSourceImport(specifier, context.parentURL) ?? nextResolve(specifier, context);
     },
   });
