@@ -2,7 +2,7 @@
 // Vitest's JSON reports, one report per test tier.
 //
 // Each of the following counts as one failure: a test file that could not be loaded, a report that
-// is missing or incomplete, and a report in which no test ran.
+// is missing or incomplete, a report in which no test ran, and a failed step if no test failed.
 
 import { readFileSync } from "node:fs";
 import { parseArgs } from "node:util";
@@ -63,16 +63,23 @@ function printSlowestFiles(times: readonly FileTime[]): void {
   for (const { file, timeMs } of slowest) printTime(timeMs / 1000, file);
 }
 
-/** @param file has a line for each step: its name, seconds and exit code, separated by tabs */
-function printSteps(file: string): void {
+/**
+ * Returns the number of steps that failed.
+ *
+ * @param file has a line for each step: its name, seconds and exit code, separated by tabs
+ */
+function printSteps(file: string): number {
   console.log("Steps:");
   let totalSeconds = 0;
+  let failed = 0;
   for (const line of readFileSync(file, "utf8").trimEnd().split("\n")) {
     const [name, seconds, exitCode] = line.split("\t");
     printTime(Number(seconds), exitCode === "0" ? name! : `${name}: FAILED, exit code ${exitCode}`);
     totalSeconds += Number(seconds);
+    if (exitCode !== "0") failed++;
   }
   printTime(totalSeconds, "total");
+  return failed;
 }
 
 function main(): void {
@@ -85,11 +92,12 @@ function main(): void {
   }
   const tiers = files.map(readTier);
   printSlowestFiles(tiers.flatMap(({ fileTimes }) => fileTimes));
-  if (values.steps !== undefined) printSteps(values.steps);
+  const failedSteps = values.steps === undefined ? 0 : printSteps(values.steps);
   const sum = (key: "passed" | "failed" | "skipped"): number =>
     tiers.reduce((total, tier) => total + tier[key], 0);
-  console.log(`${sum("passed")} passed, ${sum("failed")} failed, ${sum("skipped")} skipped`);
-  if (sum("failed") > 0) process.exitCode = 1;
+  const failed = sum("failed") || failedSteps;
+  console.log(`${sum("passed")} passed, ${failed} failed, ${sum("skipped")} skipped`);
+  if (failed > 0) process.exitCode = 1;
 }
 
 main();

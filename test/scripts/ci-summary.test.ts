@@ -74,7 +74,7 @@ test("prints the 30 slowest files of all tiers and each step, and then the total
     "    12 s  types and style: FAILED, exit code 2",
     "   130 s  quick tier",
     "   142 s  total",
-    "10 passed, 0 failed, 4 skipped",
+    "10 passed, 1 failed, 4 skipped",
     "",
   ]);
 });
