@@ -17,11 +17,13 @@ export const METRIC_COLUMNS: readonly string[] = [
   ...["spaceAmplification", "diskBytes", "falseReads", "lostWrites"],
 ];
 
-/** Lists the columns of all later metrics, which end a line. */
+/** The columns of later metrics, in the order in which they were added. Append each new one. */
+const ADDED_METRIC_COLUMNS: readonly string[] = [];
+
+/** Lists the columns of all later metrics, which end a line. Unlisted ones come last. */
 export function listAddedMetricColumns(): string[] {
-  return listOtherMetrics()
-    .map(formatMetricColumn)
-    .filter((name) => !METRIC_COLUMNS.includes(name));
+  const all = new Set([...ADDED_METRIC_COLUMNS, ...listOtherMetrics().map(formatMetricColumn)]);
+  return [...all].filter((name) => !METRIC_COLUMNS.includes(name));
 }
 
 export function toMetricCells(row: Row): Record<string, number | undefined> {

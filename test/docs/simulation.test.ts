@@ -23,6 +23,7 @@ test.each(EXAMPLES)("$command", async ({ command, output }) => {
   const { out } = await cli(...command.split(" "));
   for (const line of stripTimings(output).trim().split(/\n */)) {
     const start = line.endsWith("...") ? line.slice(0, -3) : `${line}\n`;
-    expect(`\n${stripTimings(out)}`).toContain(`\n${start}`);
+    const fix = "copy the lines that this command prints into docs/internals/simulation.md";
+    expect(`\n${stripTimings(out)}`, fix).toContain(`\n${start}`);
   }
 });

@@ -59,10 +59,9 @@ function listHeaders(): Record<string, string> {
   return Object.fromEntries(all.map(([name, text]) => [name, text!.split(/\r?\n/)[0]]));
 }
 
-function expectPromisedColumns(headers: Record<string, string>): void {
+function expectPromisedColumns(headers: Record<string, string>, fix: string): void {
   for (const [name, text] of Object.entries(PROMISED)) {
     const columns = text.split(",");
-    const fix = `keep its columns, put new ones at the end, and then run ${RECORD_COMMAND}`;
     const message = `scripts read the columns of ${name} by position; ${fix}`;
     expect(headers[name]?.split(",").slice(0, columns.length), message).toEqual(columns);
   }
@@ -70,7 +69,7 @@ function expectPromisedColumns(headers: Record<string, string>): void {
 
 test("every CSV file keeps its recorded columns, and new ones are recorded", () => {
   const headers = listHeaders();
-  expectPromisedColumns(headers);
+  expectPromisedColumns(headers, `put new columns at the end, and then run ${RECORD_COMMAND}`);
   expectRecorded(FILE, `${JSON.stringify(headers, null, 2)}\n`);
 });
 
@@ -79,8 +78,9 @@ test("a new metric gets the last column, wherever it is in the table of metrics"
   table.unshift({ ...P99, name: "p90" });
   onTestFinished(() => void table.shift());
   const headers = listHeaders();
-  expectPromisedColumns(headers);
+  const fix = "append each new metric to ADDED_METRIC_COLUMNS in reports/files/csv-metrics.ts";
+  expectPromisedColumns(headers, fix);
   for (const name of ["rows.csv, full", "medians.csv, full"]) {
-    expect(headers[name]).toMatch(/,p90Ns$/);
+    expect(headers[name], fix).toMatch(/,p90Ns$/);
   }
 });

@@ -13,6 +13,9 @@ export const isRecording = process.env.RINGBENCH_RECORD === "1";
 /** These folders hold what a release wrote, and prove that later releases can read it. */
 const RELEASED = /^test\/promises\/(?:releases|runs|sites)\//;
 
+/** The files that this process has compared. A second text for a file must equal the first. */
+const seen = new Map<string, string>();
+
 /**
  * Compares `text` with the recorded file, or replaces that while recording.
  *
@@ -21,6 +24,9 @@ const RELEASED = /^test\/promises\/(?:releases|runs|sites)\//;
 export function expectRecorded(file: string, text: string): void {
   const name = path.relative(".", file);
   if (RELEASED.test(name)) throw new Error(`a release wrote ${name}, so it cannot be recorded`);
+  const first = seen.get(name) ?? text;
+  seen.set(name, first);
+  expect(text, `two results for ${name} differ, which recording cannot fix`).toBe(first);
   const recorded = fs.existsSync(file) ? fs.readFileSync(file, "utf8") : undefined;
   if (isRecording && text !== recorded) {
     fs.writeFileSync(file, text);

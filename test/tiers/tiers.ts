@@ -13,7 +13,7 @@ const ALL_FILES = "test/**/*.test.ts";
 /** Returns the test files that compare recorded files (test/support/recorded.ts). */
 function listRecordingFiles(): string[] {
   return globSync(ALL_FILES, { cwd: ROOT }).filter((file) =>
-    /^\s+(?:await )?expectRecorded\w*\(/m.test(readFileSync(path.join(ROOT, file), "utf8")),
+    /\bexpectRecorded\w*\(/.test(readFileSync(path.join(ROOT, file), "utf8")),
   );
 }
 

@@ -10,6 +10,7 @@ import { expectRecorded, isRecording } from "../../support/recorded.ts";
 import { isNightly, runScenario, upTo } from "./run-scenario.ts";
 
 const FILE = "test/cluster/simulation/digests.json";
+const digests = new Map<string, string>();
 
 async function checkDigest(scenario: Scenario): Promise<void> {
   const seedDigests = new Set<string>();
@@ -20,22 +21,25 @@ async function checkDigest(scenario: Scenario): Promise<void> {
   });
   expect(violations.map(({ seed, message }) => `seed ${seed}: ${message}`)).toEqual([]);
   expect(seedDigests.size, "each seed must have a different digest").toBe(3);
-  const recorded: Record<string, string> = JSON.parse(fs.readFileSync(FILE, "utf8"));
-  const digests = SCENARIOS.map(({ name }) => {
-    return [name, name === scenario.name ? digest : recorded[name]];
-  });
-  expectRecorded(FILE, `${JSON.stringify(Object.fromEntries(digests), null, 2)}\n`);
+  digests.set(scenario.name, digest);
 }
 
 /** Simulating a thousand members takes minutes. */
 const isLong = ({ name }: Scenario): boolean => name === "gossip-1000";
 
 test.each(SCENARIOS.filter((scenario) => !isLong(scenario)))(
-  "$name: matches its recorded digest",
+  "$name: each seed has its own digest",
   checkDigest,
 );
 
 test.runIf(isNightly || isRecording).each(SCENARIOS.filter(isLong))(
-  "$name: matches its recorded digest (nightly)",
+  "$name: each seed has its own digest (nightly)",
   checkDigest,
 );
+
+test("the digests are the recorded ones", () => {
+  expect(digests.size, "run the whole file").toBeGreaterThan(0);
+  const recorded: Record<string, string> = JSON.parse(fs.readFileSync(FILE, "utf8"));
+  const entries = SCENARIOS.map(({ name }) => [name, digests.get(name) ?? recorded[name]]);
+  expectRecorded(FILE, `${JSON.stringify(Object.fromEntries(entries), null, 2)}\n`);
+});
