@@ -78,7 +78,9 @@ test("a new metric gets the last column, wherever it is in the table of metrics"
   table.unshift({ ...P99, name: "p90" });
   onTestFinished(() => void table.shift());
   const headers = listHeaders();
-  const fix = "append each new metric to ADDED_METRIC_COLUMNS in reports/files/csv-metrics.ts";
+  const fix =
+    "put new columns at the end, list a new metric in reports/files/csv-metrics.ts, " +
+    `and then run ${RECORD_COMMAND}`;
   expectPromisedColumns(headers, fix);
   for (const name of ["rows.csv, full", "medians.csv, full"]) {
     expect(headers[name], fix).toMatch(/,p90Ns$/);
