@@ -202,13 +202,13 @@ class RunnerSession {
     const module = await ("store" in received
       ? connectToStore(received)
       : this.#connectToCluster(received));
+    this.#partRunner = new PartRunner();
+    await this.#partRunner.prepare(part);
     const store = await module.open(completeOptions({ dir: "." }));
     if (this.#disconnected.signal.aborted) {
       await store.close();
       return;
     }
-    this.#partRunner = new PartRunner();
-    this.#partRunner.prepare(part);
     this.#runAbort = new AbortController();
     this.#allAreWarm = Promise.withResolvers<void>();
     this.#prepared = { load: received, store };

@@ -35,7 +35,7 @@ port.on("message", async (task: GeneratorTask | Turn | "release" | "end") => {
       return reply({ kind: "turn", value: await takeTurn(attached!.engine, task) });
     const { part, control } = task;
     const { engine, runner } = await attachToEngine(task);
-    runner.prepare(part);
+    await runner.prepare(part);
     reply({ kind: "ready" });
     await waitForBegin(control);
     const interrupt = new AbortController();

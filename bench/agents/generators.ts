@@ -197,7 +197,7 @@ export class Generators {
     signal.addEventListener("abort", stop);
     if (signal.aborted) stop();
     try {
-      this.#runner.prepare(own);
+      await this.#runner.prepare(own);
       await Promise.race([Promise.all(threads.map(({ ready }) => ready)), results]);
       openBarrier(control.flags, Slot.beginBarrier);
       const first = await this.#runner.run(own, {

@@ -12,6 +12,7 @@ import { type RunOptions, runPhase } from "../measure/phase.ts";
 import { makeWorkload, type SharedWorkload } from "../measure/shared-workload.ts";
 import type { MeasuredStore } from "../measure/store.ts";
 import { systemTimer } from "../measure/timer.ts";
+import { loadTraceReaders } from "../system/run-trace.ts";
 import type { GeneratorPart } from "./merge-generators.ts";
 
 export interface LoadPart {
@@ -90,10 +91,11 @@ export class PartRunner {
   readonly #running = new Map<string, { workload: Workload; runClients: WorkloadClient[] }>();
 
   /** Builds the workload and its clients, which may take some time. */
-  prepare({ workload: shared, lane, clients }: LoadPart) {
+  async prepare({ workload: shared, lane, clients }: LoadPart) {
     const key = JSON.stringify(shared);
     const cached = this.#running.get(key);
     if (cached !== undefined) return cached;
+    await loadTraceReaders([shared]);
     const workload = makeWorkload(shared, lane);
     const runClients = Array.from({ length: clients.count }, (_, i) => {
       return workload.runClient(clients.first + i, clients.all);
@@ -103,6 +105,7 @@ export class PartRunner {
   }
 
   async run(part: LoadPart, localOptions: LocalRunOptions): Promise<GeneratorPart> {
+    const prepared = await this.prepare(part);
     const { engine } = localOptions;
     const isElsewhere = "isElsewhere" in engine;
     const sample = part.sample && new KeySample(part.sample, isElsewhere);
@@ -118,7 +121,7 @@ export class PartRunner {
       ...part.phase,
       ...localOptions,
       ...(sample && { engine: withSample(engine, sample) }),
-      ...this.prepare(part),
+      ...prepared,
     });
     const busy = performance.eventLoopUtilization(before).utilization;
     const encoded = latencies && encodeBase64(latencies);

@@ -41,6 +41,7 @@ import type { KeptFolder, PlannedRun, PlannedTrial, RunWorkload } from "../plan/
 import type { TargetKind } from "../spec/targets.ts";
 import { EVENTS_MAX, HistoryLog } from "../staleness/history-log.ts";
 import { DataDir } from "../system/data-dir.ts";
+import { loadTraceReaders } from "../system/run-trace.ts";
 import { hasWorkloadFile, loadWorkloadFiles } from "../system/workload-file.ts";
 import { withCommandFaults } from "../targets/command-faults.ts";
 import {
@@ -109,6 +110,7 @@ export async function* executeRealTimeTrial(
   const { signal } = observer;
   await prepareProfiling(trial.runs);
   await loadWorkloadFiles(trial.runs.map(({ workload }) => workload.name));
+  await loadTraceReaders(trial.runs.map(({ workload }) => workload));
   // A rehearsal of a workload file would change the state of its module before the measurement.
   const rehearsalTrial = { runs: rehearsal.filter((run) => !hasWorkloadFile(run)) };
   // The rehearsal (unmeasured runs that warm up the JIT compiler) uses the same generator threads,

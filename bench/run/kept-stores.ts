@@ -27,6 +27,7 @@ import { combineHashes, hashCode, hashOptionsFiles } from "../plan/user-modules.
 import { loadMeasuredEngine } from "../stores/measured-engine.ts";
 import { makeFolders } from "../system/data-dir.ts";
 import { measureDiskUsage } from "../system/data-files.ts";
+import { loadTraceReaders } from "../system/run-trace.ts";
 import { UsageError } from "../system/usage.ts";
 import { hasWorkloadFile } from "../system/workload-file.ts";
 import { toSharedWorkload, withSettings } from "../targets/run-target.ts";
@@ -111,6 +112,7 @@ export class KeptStores {
       notify(`${run.workload.name} may change any record, so its store is loaded each time`);
       return undefined;
     }
+    await loadTraceReaders([run.workload]);
     const workload = makeWorkload(toSharedWorkload({ ...run, seed }));
     const { compressionRatio } = run.workload;
     const code = [...hashCode([run]), ...hashOptionsFiles([run])];

@@ -1,14 +1,18 @@
-// Gives a run its trace. The readers of traces are loaded on first use: they and their schemas are
-// a third of the modules that each trial would otherwise load.
+// Gives a run its trace. The readers of traces are loaded only for runs that have one: they and
+// their schemas are a third of the modules that each trial would otherwise load.
 
-import { createRequire } from "node:module";
-import { fileURLToPath } from "node:url";
+import assert from "node:assert";
 import type { OperationTrace } from "../../workloads/traces/operation-trace.ts";
 import type * as traceSource from "./trace-source.ts";
 
-const TRACE_SOURCE = fileURLToPath(new URL("./trace-source.ts", import.meta.url));
-
+let readers: typeof traceSource | undefined;
 let pinned: { readonly file: string; readonly trace: OperationTrace } | undefined;
+
+/** Makes `openRunTrace` usable in this thread, if any of the workloads replays a trace. */
+export async function loadTraceReaders(workloads: readonly object[]): Promise<void> {
+  if (!workloads.some((workload) => "trace" in workload && workload.trace !== undefined)) return;
+  readers ??= await import("./trace-source.ts");
+}
 
 /**
  * Opens a trace ahead of a run in virtual time, which cannot read files. `openRunTrace` returns it
@@ -28,6 +32,6 @@ export function pinTrace(
 /** Throws like `openTrace`. */
 export function openRunTrace(file: string, draw?: traceSource.ModelDraw): OperationTrace {
   if (pinned?.file === file) return pinned.trace;
-  const { openTrace }: typeof traceSource = createRequire(import.meta.url)(TRACE_SOURCE);
-  return openTrace(file, draw);
+  assert(readers !== undefined, `loadTraceReaders must be called before ${file} is opened`);
+  return readers.openTrace(file, draw);
 }

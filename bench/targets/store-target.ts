@@ -27,6 +27,7 @@ import {
   normaliseServerCounts,
 } from "../stores/served/start-local.ts";
 import { parseStoreAddress } from "../stores/served/store-kinds.ts";
+import { loadTraceReaders } from "../system/run-trace.ts";
 import { StoreError } from "../system/store-error.ts";
 import { redactPasswords } from "../system/without-passwords.ts";
 import { startLoadSources } from "./load-sources.ts";
@@ -224,6 +225,7 @@ function describeDurabilityMismatch(
  * consistency level.
  */
 async function createConnectOptions(run: PlannedRun, address: string): Promise<StoreUse> {
+  await loadTraceReaders([run.workload]);
   const { kinds } = makeWorkload(toSharedWorkload(run));
   const levels = await resolveLevels(run.store!, address);
   const scans = kinds.includes(OperationKind.scan);

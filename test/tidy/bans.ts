@@ -465,7 +465,6 @@ export const BANS: readonly Ban[] = [
     exemptions: [
       { path: "engines/user-module.ts", reason: "loads user-supplied engines and stores" },
       { path: "bench/run/worker/thread-entry.ts", reason: "its caller names the module by a URL" },
-      { path: "bench/system/run-trace.ts", reason: "loads the readers of traces synchronously" },
       {
         path: "engines/native/package.ts",
         reason: "loads optional packages, or reports that they are missing",

@@ -9,7 +9,7 @@ import { executeComputed } from "../../computed/execute-computed.ts";
 import { locateStepError } from "../../measure/steps/step-error.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
 import { loadLatencyModel } from "../../spec/latency-model.ts";
-import { pinTrace } from "../../system/run-trace.ts";
+import { loadTraceReaders, pinTrace } from "../../system/run-trace.ts";
 import { hasWorkloadFile, loadWorkloadFiles } from "../../system/workload-file.ts";
 import { createVirtualTarget } from "../../targets/virtual-target.ts";
 import { executeOnTarget } from "../execute-run.ts";
@@ -28,6 +28,7 @@ serveTasks<VirtualRun, RunNote, Row>(async (task, { signal, notify }) => {
   const { run, keepsHistory, traceFile } = task;
   if (run.computed !== undefined) return executeComputed(run, createForwardingObserver(notify));
   await loadWorkloadFiles([run.workload.name]);
+  await loadTraceReaders([run.workload]);
   using _trace = pinTrace(run.workload.trace, run.workload.draw, traceFile);
   const target = await createVirtualTarget(run, loadLatencyModel(run.cluster!.latency));
   const observer = { ...createForwardingObserver(notify, keepsHistory), signal };

@@ -57,9 +57,15 @@ async function spawnStores(...args: string[]) {
     err += text;
   });
   const ended = new Promise<number | null>((resolve) => child.once("close", resolve));
+  const exited = new Promise((resolve) => child.once("exit", resolve));
   const interrupt = async () => {
     child.kill("SIGINT");
     return { exit: await ended, err };
+  };
+  /** Resolves when the process has closed all of its files, and thus released its lock. */
+  const kill = async () => {
+    child.kill("SIGKILL");
+    await exited;
   };
   cleanups.push(interrupt);
   const line = await Promise.race([
@@ -67,7 +73,7 @@ async function spawnStores(...args: string[]) {
     ended.then(() => Promise.reject(new Error(err))),
   ]);
   const announced = JSON.parse(String(line)) as { address: string; servers: string[] };
-  return { ...announced, interrupt, pid: child.pid! };
+  return { ...announced, interrupt, kill };
 }
 
 describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
@@ -212,18 +218,13 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
           "start them with `ringbench stores up`",
       );
       expect(await sendCommand("kill", "redis-1")).toMatchObject(noServers);
-      const { pid } = await spawnStores("redis", "--keep");
+      const { kill } = await spawnStores("redis", "--keep");
       expect(fs.statSync(path.join(data(), "control")).mode & 0o077).toBe(0);
       expect(await sendCommand("kill", "redis-7")).toMatchObject(
         createRejection(64, 'unknown server "redis-7";'),
       );
-      process.kill(pid, "SIGKILL");
-      await vi.waitFor(
-        async () => expect(await sendCommand("kill", "redis-1")).toMatchObject(noServers),
-        {
-          timeout: 600_000,
-        },
-      );
+      await kill();
+      expect(await sendCommand("kill", "redis-1")).toMatchObject(noServers);
       await startStores("redis", "--keep");
       expect(await sendCommand("kill", "redis-1")).toMatchObject({ exit: 0 });
     });
