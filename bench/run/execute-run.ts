@@ -110,7 +110,6 @@ export async function* executeRealTimeTrial(
   const { signal } = observer;
   await prepareProfiling(trial.runs);
   await loadWorkloadFiles(trial.runs.map(({ workload }) => workload.name));
-  await loadTraceReaders(trial.runs.map(({ workload }) => workload));
   // A rehearsal of a workload file would change the state of its module before the measurement.
   const rehearsalTrial = { runs: rehearsal.filter((run) => !hasWorkloadFile(run)) };
   // The rehearsal (unmeasured runs that warm up the JIT compiler) uses the same generator threads,
@@ -214,6 +213,7 @@ export async function* executeOnSameDataSet(
   const activity = { ...changes, openMs: 0, writes: 0, leftBytes: 0 };
   const storeState = { activity, kept, check: new WorkCheck(target, runs[0]!, kept) };
   try {
+    await loadTraceReaders(runs.map(({ workload }) => workload));
     let heldRecords: string | undefined;
     for (const [i, run] of runs.entries()) {
       const execution = new Execution(run, observer, target, storeState);
