@@ -44,4 +44,6 @@ export interface ActivityReport {
   readonly activity: NodeActivity;
   /** The nodes of the ring to which the node has no connection. */
   readonly unreached: readonly string[];
+  /** The keyspaces that the node is rebuilding. Only a node process reports them. */
+  readonly lacking?: readonly string[];
 }

@@ -13,7 +13,7 @@
  * - `CLUSTER_OVERLOADED`: the node is overloaded, and rejected the request without executing it.
  * - `CLUSTER_SIBLINGS`: a write without a context was sent to a key that has too many siblings.
  * - `CLUSTER_EPOCH`: the node and the caller use different versions of the ring.
- * - `CLUSTER_CLOCK`: a timestamp is too far ahead of a replica's clock.
+ * - `CLUSTER_CLOCK`: a write needs a replica whose clock is wrong.
  * - `CLUSTER_CONTEXT`: the context does not come from a read of this store.
  * - `CLUSTER_MESSAGE`: a message from another node or a client is malformed. Sets `position`.
  * - `CLUSTER_CLOSED`: the node or client is closed or not yet open.

@@ -9,42 +9,36 @@
 
 import assert from "node:assert";
 import path from "node:path";
-import type { Capabilities, Durability, Engine, MaybePromise } from "../engines/engine.ts";
-import type { Registers } from "./consensus/registers.ts";
+import type { Durability, Engine, MaybePromise } from "../engines/engine.ts";
+import { isCorruptionError } from "../engines/errors.ts";
+import { HostedStore } from "./hosted-store.ts";
 import type { Keyspace } from "./keyspace.ts";
+import type { ClockWatch } from "./membership/clock-watch.ts";
 import { fitKeyspace } from "./node-engine.ts";
 import { KeyVoters } from "./ownership/key-voters.ts";
 import type { Ownership } from "./ownership/ownership.ts";
+import { PLAN_KEYSPACE } from "./ownership/plan-register.ts";
 import type { VoteStoreOptions } from "./ownership/planning.ts";
 import { RegisterStore } from "./register-store.ts";
-import { Completeness } from "./repair/completeness.ts";
 import type { AntiEntropyEvent, StoreHealthEvent } from "./repair/events.ts";
-import type { KeyspaceRepair, KeyspaceRepairParts } from "./repair/keyspace-repair.ts";
 import type { ByteBudget } from "./repair/pacing.ts";
-import { Rebuild, salvageStores } from "./repair/rebuild.ts";
 import { type AntiEntropySettings, Repairs } from "./repair/repairs.ts";
-import { Scrubber } from "./repair/scrub.ts";
 import { StoreFolder } from "./repair/store-folder.ts";
 import {
   EngineStore,
   type EngineStoreOptions,
-  isCorruptionError,
   type ManagedStore,
-  type OnFailure,
   StoreKeeper,
   type StoreKeeperDeps,
-  WatchedEngine,
 } from "./repair/store-keeper.ts";
 import type { ServedKeyspace } from "./replication/coordinator.ts";
-import { HedgeBudget } from "./replication/hedge.ts";
 import { HintStore, type HintStoreDeps } from "./replication/hint-store.ts";
-import { type LocalKeyspace, Replica } from "./replication/replica.ts";
+import type { LocalKeyspace } from "./replication/replica.ts";
 import { Topology, topologyOf } from "./replication/topology.ts";
-import { positionOf } from "./ring/ring.ts";
+import type { RollbackWatch } from "./rollback/rollback-watch.ts";
 import type { NodeId, Runtime } from "./runtime.ts";
-import { createPolicy } from "./versioning/policy.ts";
-import { ActorEpochs, ReplicaVersions } from "./versioning/replica-versions.ts";
-import { Kind, type Message } from "./wire/message.ts";
+import type { SnapshotSource } from "./snapshot/snapshot.ts";
+import type { Message } from "./wire/message.ts";
 
 interface HostingParts {
   readonly runtime: Runtime;
@@ -59,6 +53,9 @@ interface HostingParts {
   readonly antiEntropy: AntiEntropySettings | undefined;
   /** Shared by all background transfers of the node. */
   readonly budget: ByteBudget;
+  /** Undefined if the node does not consult its peers (node-parts.ts). */
+  readonly rollbacks: RollbackWatch | undefined;
+  readonly clocks: ClockWatch | undefined;
   readonly onEvent: (event: AntiEntropyEvent | StoreHealthEvent) => void;
 }
 
@@ -71,6 +68,11 @@ type StoreCallbacks<S extends ManagedStore> = Pick<
   "open" | "onReopened" | "isRefillable"
 >;
 
+type AnyKeeper = Pick<
+  StoreKeeper<ManagedStore>,
+  "stop" | "close" | "findWriteFailure" | "wasRolledBack"
+>;
+
 export class Hosting {
   /** This node's replicas of the versioned keyspaces, by name. */
   readonly localKeyspaces = new Map<string, LocalKeyspace>();
@@ -78,7 +80,9 @@ export class Hosting {
   readonly served = new Map<string, ServedKeyspace>();
   readonly repairs: Repairs | undefined;
   readonly #parts: HostingParts;
-  readonly #keepers: Pick<StoreKeeper<ManagedStore>, "stop" | "close">[] = [];
+  /** The keepers of all stores, by name. */
+  readonly #keepers: (readonly [string, AnyKeeper])[] = [];
+  readonly #registerStores = new Map<string, RegisterStore>();
   /** The stores of versioned (not linearizable) keyspaces, by keyspace name. */
   readonly #stores = new Map<string, HostedStore>();
   readonly #versionKeepers = new Map<string, StoreKeeper<HostedStore>>();
@@ -107,6 +111,21 @@ export class Hosting {
       ({ completeness }) => !completeness.isComplete,
     );
     return incomplete.map(({ keyspace }) => keyspace.name);
+  }
+
+  /** The names of the stores that this process has set aside after a rollback. */
+  get rolledBack(): readonly string[] {
+    return this.#keepers.filter(([, keeper]) => keeper.wasRolledBack).map(([name]) => name);
+  }
+
+  listSnapshotSources(): SnapshotSource[] {
+    const stores = [...this.#stores.values(), ...this.#registerStores.values()];
+    return stores.map((store) => store.snapshotSource);
+  }
+
+  /** Returns why a store refuses writes at present, if one does. */
+  findWriteFailure(): string | undefined {
+    return this.#keepers.map(([, keeper]) => keeper.findWriteFailure()).find(Boolean);
   }
 
   /**
@@ -140,7 +159,9 @@ export class Hosting {
     dir: string,
     { onOpened, onClosing, hasOtherVoters }: VoteStoreOptions,
   ): Promise<void> {
+    const { rollbacks } = this.#parts;
     const keeper = this.#createEngineKeeper("plan", dir, {
+      stamps: rollbacks && { rollbacks, keyspace: PLAN_KEYSPACE },
       onReopened: (store) => this.#parts.watch(onOpened(store)),
       isRefillable: hasOtherVoters,
       onClosing,
@@ -194,9 +215,11 @@ export class Hosting {
     return "nodes cannot hand over keys without anti-entropy; set antiEntropy";
   }
 
-  async #settle({ epoch }: Ownership): Promise<void> {
+  async #settle({ epoch, step }: Ownership): Promise<void> {
     for (const { replica } of this.localKeyspaces.values()) await replica.waitForChanges();
     this.#settledEpoch = Math.max(this.#settledEpoch, epoch);
+    // Each step of a change ends open writes, and a leaving node stores no hints for them.
+    if (step === "stable") this.repairs?.expediteAll();
   }
 
   #createTopology(keyspace: Keyspace): Topology {
@@ -208,34 +231,35 @@ export class Hosting {
   /** Starts consensus for linearizable keyspaces, and anti-entropy. Throws EngineError. */
   async start(isUp: (node: NodeId) => boolean): Promise<void> {
     this.#isUp = isUp;
-    for (const { registers } of this.served.values()) {
-      if (registers !== undefined) await this.#startRegisters(registers);
-    }
-    for (const store of this.#stores.values()) store.start(isUp);
+    const starting = [...this.#registerStores.values()].map((it) => this.#startRegisters(it));
     this.repairs?.start(isUp, this.#parts.watch);
+    for (const store of this.#stores.values()) store.start(isUp);
+    await Promise.all(starting);
   }
 
-  async #startRegisters(registers: Registers): Promise<void> {
-    await registers.start();
-    if (this.#ownership.step === "transfer") registers.handOver();
+  async #startRegisters(store: RegisterStore): Promise<void> {
+    await store.start();
+    if (this.#ownership.step === "transfer") store.registers.handOver();
   }
 
   stop(): void {
-    for (const keeper of this.#keepers) keeper.stop();
+    for (const [, keeper] of this.#keepers) keeper.stop();
     this.repairs?.stop();
   }
 
   /** Closes all stores; rejects with the first error (I1). */
   async close(): Promise<void> {
-    const results = await Promise.allSettled(this.#keepers.map((keeper) => keeper.close()));
+    const results = await Promise.allSettled(this.#keepers.map(([, keeper]) => keeper.close()));
     for (const result of results) if (result.status === "rejected") throw result.reason;
   }
 
   async #openRegisters(keyspace: Keyspace): Promise<void> {
-    const { runtime, send, watch, openEngine, budget } = this.#parts;
+    const { runtime, send, watch, openEngine, budget, rollbacks } = this.#parts;
     const keyVoters = new KeyVoters(runtime, keyspace, this.#ownership);
     this.#voters.set(keyspace.name, keyVoters);
-    const serve = ({ registers, supports }: RegisterStore): void => {
+    const serve = (store: RegisterStore): void => {
+      const { registers, supports } = store;
+      this.#registerStores.set(keyspace.name, store);
       this.served.set(keyspace.name, {
         keyspace: fitKeyspace(keyspace, supports),
         keyBytesMin: supports.minKeyBytes,
@@ -243,12 +267,12 @@ export class Hosting {
         registers,
       });
     };
-    const parts = { runtime, keyspace, keyVoters, openEngine, send, watch, budget };
+    const parts = { runtime, keyspace, keyVoters, openEngine, send, watch, budget, rollbacks };
     const keeper = this.#createKeeper(keyspace.name, this.#getKeyspaceDir(keyspace), {
       open: (folder, onFailure) => RegisterStore.open(parts, folder, onFailure),
       onReopened: (store) => {
         serve(store);
-        watch(this.#startRegisters(store.registers));
+        if (this.#isUp !== undefined) watch(this.#startRegisters(store));
       },
       isRefillable: countReplicas(keyspace) > 1,
     });
@@ -256,10 +280,9 @@ export class Hosting {
   }
 
   async #openStore(keyspace: Keyspace): Promise<void> {
-    const { runtime, send, watch, openEngine, onEvent } = this.#parts;
     const { repairs } = this;
     const epoch = (): number => this.#settledEpoch;
-    const parts = { runtime, keyspace, repairs, epoch, openEngine, send, watch, onEvent };
+    const parts = { ...this.#parts, keyspace, repairs, epoch };
     const keeper = this.#createKeeper(keyspace.name, this.#getKeyspaceDir(keyspace), {
       open: (folder, onFailure) => {
         const topology = this.#createTopology(keyspace);
@@ -276,7 +299,10 @@ export class Hosting {
       isRefillable: repairs !== undefined && countReplicas(keyspace) > 1,
     });
     this.#versionKeepers.set(keyspace.name, keeper);
-    this.#serve(await keeper.open());
+    const { epoch: openedEpoch } = this.#ownership;
+    const store = await keeper.open();
+    this.#serve(store);
+    if (this.#ownership.epoch !== openedEpoch) store.adopt(this.#createTopology(keyspace));
   }
 
   #serve(store: HostedStore): void {
@@ -297,11 +323,12 @@ export class Hosting {
     dir: string,
     {
       onClosing,
+      stamps,
       ...callbacks
-    }: Omit<StoreCallbacks<EngineStore>, "open"> & Pick<EngineStoreOptions, "onClosing">,
+    }: Omit<StoreCallbacks<EngineStore>, "open"> & Pick<EngineStoreOptions, "onClosing" | "stamps">,
   ): StoreKeeper<EngineStore> {
     const { openEngine } = this.#parts;
-    const parts = { name, durability: "group", openEngine, onClosing } as const;
+    const parts = { name, durability: "group", openEngine, onClosing, stamps } as const;
     return this.#createKeeper(name, dir, {
       ...callbacks,
       open: (folder, onFailure) => EngineStore.open(parts, folder, onFailure),
@@ -315,8 +342,9 @@ export class Hosting {
   ): StoreKeeper<S> {
     const { runtime, watch, onEvent } = this.#parts;
     const folder = new StoreFolder(runtime.files, dir);
+    folder.checkNames();
     const keeper = new StoreKeeper({ ...callbacks, runtime, name, folder, watch, onEvent });
-    this.#keepers.push(keeper);
+    this.#keepers.push([name, keeper]);
     return keeper;
   }
 
@@ -327,234 +355,4 @@ export class Hosting {
 
 function countReplicas({ replicas }: Keyspace): number {
   return Object.values(replicas).reduce((sum, count) => sum + count, 0);
-}
-
-/** A read is not hedged if the delay would be longer. */
-const HEDGE_DELAY_MAX_MS = 1000;
-
-interface HostedStoreParts {
-  readonly runtime: Runtime;
-  readonly keyspace: Keyspace;
-  readonly topology: Topology;
-  /** Whether the ring has never changed. */
-  readonly isFirstRing: boolean;
-  /** Undefined if anti-entropy is disabled; an incomplete replica then stays incomplete. */
-  readonly repairs: Repairs | undefined;
-  /** Returns the ring epoch under which anti-entropy compares replicas. */
-  readonly epoch: () => number;
-  readonly openEngine: (name: string, durability: Durability, dir: string) => Promise<Engine>;
-  readonly send: (to: NodeId, message: Message) => void;
-  readonly watch: (work: Promise<unknown>) => void;
-  readonly onEvent: (event: AntiEntropyEvent | StoreHealthEvent) => void;
-}
-
-/** The open components of a store, in the order in which they were opened. */
-interface OpenComponents {
-  readonly completeness: Completeness | undefined;
-  readonly epochs: ActorEpochs;
-  readonly engine: Engine;
-  readonly repair: KeyspaceRepair | undefined;
-  /** The folders of stores that were damaged and replaced. */
-  readonly damagedDirs: readonly string[];
-}
-
-/**
- * One versioned keyspace on this node, with all components that are opened and closed with it. If
- * its engine fails permanently, the store is replaced (repair/store-keeper.ts).
- *
- * Invariants:
- *  I1. Actor epochs are reused after a restart only if no write numbered under them can be lost.
- *  I2. An index is saved as complete only after its data engine was closed.
- */
-class HostedStore {
-  readonly local: LocalKeyspace;
-  readonly #parts: HostedStoreParts;
-  readonly #opened: OpenComponents;
-  #rebuild: Rebuild | undefined;
-  #scrubber: Scrubber | undefined;
-
-  private constructor(parts: HostedStoreParts, opened: OpenComponents, local: LocalKeyspace) {
-    this.#parts = parts;
-    this.#opened = opened;
-    this.local = local;
-  }
-
-  /** Opens the store. Throws EngineError, and then leaves nothing open. */
-  static async open(
-    parts: HostedStoreParts,
-    folder: StoreFolder,
-    onFailure: OnFailure,
-  ): Promise<HostedStore> {
-    const { runtime, keyspace, topology, isFirstRing, repairs } = parts;
-    const { name, durability, conflicts, siblingsMax, requestMemory } = keyspace;
-    assert(conflicts !== "linearizable", "a linearizable keyspace requires a RegisterStore");
-    const { clock, probes, files, nodeId, random } = runtime;
-    const { dir } = folder;
-    const completeness = repairs && new Completeness({ folder, clock, durability, isFirstRing });
-    const epochs = new ActorEpochs({
-      files,
-      dir: path.join(dir, "epochs"),
-      node: nodeId,
-      nowWallMs: clock.wallMs(),
-      random: random.split("epochs").split(dir),
-    });
-    const options = { name, durability, openEngine: parts.openEngine };
-    const { engine } = await EngineStore.open(options, folder, onFailure);
-    const isWallClock = probes.isPlanted("wall-clock");
-    const policy = createPolicy(conflicts, { siblingsMax, requestMemory, isWallClock });
-    // Planted bugs: "no-epochs" disables actor epochs, and "empty-store-is-whole" (below) treats
-    // the empty replacement of a damaged store as complete.
-    const mode = probes.isPlanted("no-epochs") ? "off" : "on";
-    const versions = new ReplicaVersions({ policy, epochs, mode, probes });
-    const repairOptions = { dir, data: engine, completeness: completeness!, onFailure };
-    const repair = completeness && (await openRepair(parts, repairOptions));
-    const indexOption = repair === undefined ? {} : { index: repair.index };
-    const replica = new Replica({ engine, versions, policy, clock, probes, ...indexOption });
-    repair?.serve(replica);
-    const hedges = new HedgeBudget({ delayMaxMs: HEDGE_DELAY_MAX_MS });
-    // Dropping a copy counts as a transfer, which the tombstone reaper must take into account
-    // (repair/witness.ts).
-    const onKeySent = (key: Uint8Array): void => {
-      repair?.witness.recordTransfer(repair.index.partitionOf(positionOf(key)));
-    };
-    const isComplete =
-      completeness === undefined ||
-      probes.isPlanted("serves-while-rebuilding") ||
-      (folder.isSuccessor && probes.isPlanted("empty-store-is-whole"));
-    const damagedDirs = folder.listSalvageableDirs();
-    // Retries may use half of the tombstone grace period; the other half is for delayed messages.
-    const retryWindowMs = repairs === undefined ? Number.POSITIVE_INFINITY : repairs.graceMs / 2;
-    const local: LocalKeyspace = {
-      keyspace: fitKeyspace(keyspace, engine.supports),
-      topology,
-      replica,
-      policy,
-      hedges,
-      onDroppingCopy: onKeySent,
-      retryWindowMs,
-      completeness: isComplete ? { isComplete, readsRefused: 0 } : completeness,
-    };
-    return new HostedStore(parts, { completeness, epochs, engine, repair, damagedDirs }, local);
-  }
-
-  /** Starts to copy missing data, and to scrub for damage. */
-  start(isUp: (node: NodeId) => boolean): void {
-    const { repair, engine: data, completeness } = this.#opened;
-    if (repair === undefined || completeness === undefined) return;
-    const { runtime, onEvent, repairs, watch, keyspace } = this.#parts;
-    const salvageOptions = {
-      runtime,
-      keyspace: keyspace.name,
-      replica: this.local.replica,
-      onEvent,
-      corruptDirs: this.#opened.damagedDirs,
-    };
-    this.#rebuild = new Rebuild({
-      runtime,
-      repair,
-      isUp,
-      onEvent,
-      ...repairs!.rebuildSettings,
-      salvage: (isOver) => salvageStores(salvageOptions, isOver),
-    });
-    this.#scrubber = new Scrubber({
-      runtime,
-      keyspace: keyspace.name,
-      data,
-      index: repair.index,
-      completeness,
-      onEvent,
-      replica: this.local.replica,
-      settings: repairs!.scrub,
-      onLost: () => {
-        // Data was lost, so this node's earlier confirmations of tombstones no longer hold
-        // (repair/witness.ts).
-        repair.witness.recordStall();
-        this.#rebuildIfIncomplete();
-      },
-    });
-    watch(this.#scrubber.run());
-    this.#rebuildIfIncomplete();
-  }
-
-  /** Switches to the topology of a newer ring. */
-  adopt(topology: Topology): void {
-    this.local.topology = topology;
-    this.#opened.repair?.adopt(topology);
-    this.#rebuildIfIncomplete();
-  }
-
-  /** The keyspace before its limits were lowered to those of the engine. */
-  get configured(): Keyspace {
-    return this.#parts.keyspace;
-  }
-
-  get supports(): Capabilities {
-    return this.#opened.engine.supports;
-  }
-
-  /** Whether the store may hold data; false only if it is known to be empty. */
-  get mayHoldData(): boolean {
-    const index = this.#opened.repair?.index;
-    return index === undefined || !index.isReady || index.keys > 0;
-  }
-
-  stop(): void {
-    this.#rebuild?.stop();
-    this.#scrubber?.stop();
-    this.#opened.repair?.stop();
-  }
-
-  /** Closes everything; rejects with the first error. */
-  async close(): Promise<void> {
-    const { engine, epochs, completeness, repair } = this.#opened;
-    const isDurable = engine.durability === "group" || engine.durability === "sync";
-    const closeData = async (): Promise<void> => {
-      await engine.close();
-      const ignoresCleanStop = this.#parts.runtime.probes.isPlanted("clean-stop-forgotten");
-      epochs.close({ dataIsDurable: isDurable && !ignoresCleanStop });
-      completeness?.close();
-    };
-    const results = [
-      ...(await Promise.allSettled([closeData()])),
-      ...(await Promise.allSettled([repair?.close()])),
-    ];
-    for (const result of results) if (result.status === "rejected") throw result.reason;
-  }
-
-  #rebuildIfIncomplete(): void {
-    const rebuild = this.#rebuild;
-    const isComplete = this.#opened.completeness?.isComplete;
-    if (rebuild !== undefined && isComplete === false) this.#parts.watch(rebuild.run());
-  }
-}
-
-interface OpenRepairOptions extends Pick<KeyspaceRepairParts, "dir" | "data" | "completeness"> {
-  readonly onFailure: OnFailure;
-}
-
-async function openRepair(
-  { keyspace, topology, repairs, watch, onEvent, epoch, openEngine, send }: HostedStoreParts,
-  { onFailure, ...opened }: OpenRepairOptions,
-): Promise<KeyspaceRepair> {
-  const { name } = keyspace;
-  try {
-    return await repairs!.open({
-      keyspace,
-      topology,
-      ...opened,
-      watch,
-      onEvent,
-      epoch,
-      openEngine: async (dir) => {
-        const engine = await openEngine(`${name}-index`, "memory", dir);
-        // Losing the index loses no data, because the index can be rebuilt.
-        return new WatchedEngine(engine, (error) => onFailure(error, false));
-      },
-      send: (to, payload) => send(to, { kind: Kind.entropy, keyspace: name, payload }),
-    });
-  } catch (error) {
-    await opened.data.close().catch(() => {});
-    throw error;
-  }
 }

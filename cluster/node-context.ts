@@ -1,6 +1,7 @@
 // The state that all requests of a node share: its runtime, the current ring, and the network. It
 // is on the hot path of every request, so it has only plain fields.
 
+import type { ClockWatch } from "./membership/clock-watch.ts";
 import type { Liveness } from "./membership/events.ts";
 import type { Ownership } from "./ownership/ownership.ts";
 import type { HintStore } from "./replication/hint-store.ts";
@@ -14,6 +15,8 @@ export interface NodeContextParts {
   readonly liveness: Liveness;
   readonly requests: RequestTable;
   readonly hints: HintStore;
+  /** Undefined if the node does not compare its clock with those of other nodes. */
+  readonly clocks: ClockWatch | undefined;
   /** If false, the node stores no new hints, uses no fallbacks, and is no fallback itself. */
   readonly storesHints: boolean;
   /** Called when another node has sent a request with a different epoch (version of the ring). */
@@ -29,6 +32,7 @@ export class NodeContext implements NodeContextParts {
   readonly liveness: Liveness;
   readonly requests: RequestTable;
   readonly hints: HintStore;
+  readonly clocks: ClockWatch | undefined;
   readonly storesHints: boolean;
   readonly onOtherEpoch: NodeContextParts["onOtherEpoch"];
   readonly send: NodeContextParts["send"];
@@ -48,6 +52,7 @@ export class NodeContext implements NodeContextParts {
     this.liveness = parts.liveness;
     this.requests = parts.requests;
     this.hints = parts.hints;
+    this.clocks = parts.clocks;
     this.storesHints = parts.storesHints;
     this.onOtherEpoch = parts.onOtherEpoch;
     this.send = parts.send;

@@ -2,6 +2,7 @@
 
 import type { Durability, Engine } from "../engines/engine.ts";
 import type { Keyspace } from "./keyspace.ts";
+import type { WrongClock } from "./membership/clock-watch.ts";
 import type { Liveness, MembershipEvent } from "./membership/events.ts";
 import type { MembershipParts } from "./membership/membership.ts";
 import type { AutoscaleEvent } from "./ownership/autoscale-decision.ts";
@@ -63,6 +64,11 @@ export interface NodeParts {
    * restarts. Default: false, since released simulation scenarios must keep their messages.
    */
   readonly greetsNextVoters?: boolean;
+  /**
+   * Whether the node asks its peers if its folder has gone back in time, or its clock is wrong.
+   * Default: true. A benchmark in virtual time has neither fault.
+   */
+  readonly consultsPeers?: boolean;
   /** Undefined if operators add and remove nodes manually. */
   readonly autoscale?: AutoscaleParts;
   readonly onEvent?: (event: NodeEvent) => void;
@@ -82,6 +88,15 @@ export interface NodeStats {
   readonly malformed: number;
   /** The keyspaces whose data may be incomplete on this node; other nodes serve their reads. */
   readonly lacking: readonly string[];
+}
+
+export interface NodeProblems {
+  /** Why the node cannot write to its stores; empty if it can. */
+  readonly writeFailure: string;
+  /** The nodes whose clocks are wrong. They are compared only if a keyspace uses `lww`. */
+  readonly wrongClocks: readonly WrongClock[];
+  /** The stores that this process has set aside, because they had gone back in time. */
+  readonly rolledBack: readonly string[];
 }
 
 /** The node has switched to a new ownership, that is, a new assignment of keys to nodes. */

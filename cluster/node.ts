@@ -7,6 +7,7 @@
 //   failure detection          membership/presence.ts
 //   ownership of keys          ownership/planning.ts, ring/, replication/topology.ts
 //   replica maintenance        serving.ts: hints, transfers, anti-entropy
+//   restored folders           rollback/, snapshot/
 //   cluster size               ownership/autoscaler.ts
 //   storage                    hosting.ts: one engine per keyspace, and one for hints
 //
@@ -18,17 +19,20 @@
 import assert from "node:assert";
 import path from "node:path";
 import type { NodeActivity } from "./activity.ts";
-import { ClusterError } from "./errors.ts";
+import type { ClusterError } from "./errors.ts";
 import type { KeyCopy, KeyCopyRequest } from "./inspection/key-copy.ts";
+import { ClockWatch } from "./membership/clock-watch.ts";
 import type { Liveness } from "./membership/events.ts";
 import { Presence } from "./membership/presence.ts";
-import type { NodeEvent, NodeParts, NodeStats } from "./node-parts.ts";
+import { MessageRouter, mayPass } from "./message-router.ts";
+import type { NodeEvent, NodeParts, NodeProblems, NodeStats } from "./node-parts.ts";
 import { Autoscaler } from "./ownership/autoscaler.ts";
 import type { ChangePreview, ChangeRequest } from "./ownership/change-plan.ts";
 import {
   chooseRegisterVoters,
   DEFAULT_CLUSTER_NAME,
   foundingOwnership,
+  listChangeMembers,
   listRingNodes,
   type Ownership,
   type RingChange,
@@ -39,14 +43,15 @@ import type { ChangeStatus } from "./ownership/ring-changes.ts";
 import { listKeyspacePeers, type RepairPeer } from "./repair/repair-peers.ts";
 import type { ReplicaCheck, ReplicaCheckOptions } from "./repair/replica-check.ts";
 import { ZERO_HINT_COUNTERS } from "./replication/backlog.ts";
-import { ClientResponder } from "./replication/coordinator.ts";
 import { type HintLimits, resolveHintLimits } from "./replication/hint-store.ts";
 import { createNodeLimits, type NodeLimits, RequestTable } from "./replication/request-table.ts";
-import type { NodeId, NodeProbes, NodeTimers, Runtime } from "./runtime.ts";
-import { type Receivers, Serving } from "./serving.ts";
-import { PROBE_ATTEMPT } from "./transport/peer-monitor.ts";
-import { VersioningError } from "./versioning/errors.ts";
-import { decodeMessage, encodeMessage } from "./wire/codec.ts";
+import { RollbackWatch } from "./rollback/rollback-watch.ts";
+import type { NodeId, Runtime } from "./runtime.ts";
+import { ScopedTimers } from "./scoped-timers.ts";
+import { Serving } from "./serving.ts";
+import { checkNotRestoring } from "./snapshot/restore-mark.ts";
+import { writeSnapshot } from "./snapshot/snapshot.ts";
+import { encodeMessage } from "./wire/codec.ts";
 import { type ClientAnswer, type ClientMessage, Kind, type Message } from "./wire/message.ts";
 
 /** The longest time that a stopping node waits for its open requests. */
@@ -67,6 +72,8 @@ export class ClusterNode {
   readonly #router: MessageRouter;
   /** Rejects if the other nodes refuse this node as a member, which stops it. */
   readonly #rejection = Promise.withResolvers<never>();
+  readonly #clocks: ClockWatch | undefined;
+  #rollbacks: RollbackWatch | undefined;
   #serving: Serving | undefined;
   #ownership: Ownership | undefined;
 
@@ -108,7 +115,10 @@ export class ClusterNode {
       onRefused: (event) => this.#emit(event),
       onRejected: (error) => this.#stopAfterRejection(error),
     });
+    this.#clocks = this.#createClockWatch();
     this.#router = new MessageRouter({
+      clocks: this.#clocks,
+      getRollbacks: () => this.#rollbacks,
       probes: runtime.probes,
       requests: this.#requests,
       planning: this.#planning,
@@ -129,11 +139,14 @@ export class ClusterNode {
   }
 
   async #begin(): Promise<void> {
+    checkNotRestoring(this.#runtime.files, this.#parts.dir);
+    this.#rollbacks = this.#createRollbackWatch();
     this.#runtime.network.onDatagram(this.#router.receive.bind(this.#router));
     // "joining" is a new node without a ring; "founding" is a new node with an initial ring.
     const startMode = await this.#planning.loadOwnership();
     // A node that is not in the ring receives no requests, so it can wait for admission first.
     if (startMode === "joining") await this.#presence?.join();
+    this.#clocks?.start();
     this.#autoscaler = this.#createAutoscaler();
     const serving = this.#createServing();
     this.#serving = serving;
@@ -157,6 +170,7 @@ export class ClusterNode {
     this.#planning.stop();
     this.#requests.stop();
     try {
+      await this.#rollbacks?.close();
       await this.#serving?.hosting.close();
     } finally {
       this.#timers.stop();
@@ -272,9 +286,29 @@ export class ClusterNode {
       shedRequests: this.#limits.clients.refused,
       hints: this.#serving?.hints ?? ZERO_HINT_COUNTERS,
       malformed: this.#router.malformed,
-      // The keyspaces whose data may be incomplete on this node.
-      lacking: this.#serving?.hosting.lacking ?? [],
+      lacking: this.lacking,
     };
+  }
+
+  /** The keyspaces whose data may be incomplete on this node. */
+  get lacking(): readonly string[] {
+    return this.#serving?.hosting.lacking ?? [];
+  }
+
+  findProblems(): NodeProblems {
+    const hosting = this.#serving?.hosting;
+    return {
+      writeFailure: hosting?.findWriteFailure() ?? "",
+      wrongClocks: this.#clocks?.listWrong() ?? [],
+      rolledBack: hosting?.rolledBack ?? [],
+    };
+  }
+
+  /** Writes a snapshot of all keyspaces. Throws EngineError and ClusterError. */
+  snapshot(name: string): Promise<void> {
+    const [runtime, { dir }] = [this.#runtime, this.#parts];
+    const sources = this.#serving!.hosting.listSnapshotSources();
+    return writeSnapshot({ runtime, dir, name, sources, getOwnership: () => this.ownership });
   }
 
   /** Returns the counters of background work, or undefined until the stores are open. */
@@ -309,6 +343,7 @@ export class ClusterNode {
     this.#emit({ kind: "plan", atMs: this.#runtime.clock.nowMs(), epoch, step });
     if (this.#serving === undefined) return;
     this.#serving.adopt(ownership);
+    this.#rollbacks?.announce();
     this.#presence?.announceEpoch();
     this.#autoscaler?.adopt();
   }
@@ -342,6 +377,33 @@ export class ClusterNode {
     });
   }
 
+  /** Throws EngineError. */
+  #createRollbackWatch(): RollbackWatch | undefined {
+    const { dir, watch, consultsPeers = true } = this.#parts;
+    if (!consultsPeers) return undefined;
+    return new RollbackWatch({
+      runtime: this.#runtime,
+      dir,
+      watch,
+      listMembers: () => this.#listOtherMembers(),
+      send: (to, keyspace, payload) => this.#send(to, { kind: Kind.stamp, keyspace, payload }),
+    });
+  }
+
+  #createClockWatch(): ClockWatch | undefined {
+    const { keyspaces, consultsPeers = true } = this.#parts;
+    if (!consultsPeers || !keyspaces.some(({ conflicts }) => conflicts === "lww")) return undefined;
+    return new ClockWatch({
+      runtime: this.#runtime,
+      listMembers: () => this.#listOtherMembers(),
+      send: (to, payload) => this.#send(to, { kind: Kind.clock, keyspace: PLAN_KEYSPACE, payload }),
+    });
+  }
+
+  #listOtherMembers(): NodeId[] {
+    return listChangeMembers(this.ownership).filter((id) => id !== this.#runtime.nodeId);
+  }
+
   /** Throws ClusterError and EngineError. */
   #createAutoscaler(): Autoscaler | undefined {
     const { autoscale, cluster = DEFAULT_CLUSTER_NAME, dir, keyspaces, watch } = this.#parts;
@@ -369,6 +431,8 @@ export class ClusterNode {
       liveness: this.liveness,
       requests: this.#requests,
       hintLimits: this.#hintLimits,
+      rollbacks: this.#rollbacks,
+      clocks: this.#clocks,
       limits: this.#limits,
       send: (to, message) => this.#send(to, message),
       onOtherEpoch: (node, epoch) => this.#planning.onOtherEpoch(node, epoch),
@@ -378,219 +442,7 @@ export class ClusterNode {
 
   #send(to: NodeId, message: Message): void {
     assert(to !== this.#runtime.nodeId, "a node must not send a message to itself");
-    this.#runtime.network.send(to, encodeMessage(message));
-  }
-}
-
-const STARTING_MESSAGE = "the node is still starting; retry shortly, or use another node";
-
-interface MessageRouterParts {
-  readonly probes: NodeProbes;
-  readonly requests: RequestTable;
-  readonly planning: Planning;
-  /** Undefined if liveness is supplied by the caller instead of by membership. */
-  readonly presence: Presence | undefined;
-  readonly send: (to: NodeId, message: Message) => void;
-}
-
-/** The components that receive messages once the node is open. */
-interface OpenComponents extends Receivers {
-  /** Undefined if operators add and remove nodes manually. */
-  readonly autoscaler: Autoscaler | undefined;
-}
-
-/**
- * Receives the node's datagrams and dispatches each message to the component that handles it.
- * Requests from within the process take the same path (`ask`).
- *
- * Invariants:
- *  I1. A malformed datagram changes nothing.
- *  I2. Until all components are open, only ring and membership messages are handled. Clients get an
- *      error that the node is starting, so that they can try another node at once.
- */
-class MessageRouter {
-  readonly #parts: MessageRouterParts;
-  #opened: OpenComponents | undefined;
-  #malformed = 0;
-  #replicaRequestCount = 0;
-  #clientRequestCount = 0;
-
-  constructor(parts: MessageRouterParts) {
-    this.#parts = parts;
-  }
-
-  open(opened: OpenComponents): void {
-    this.#opened = opened;
-  }
-
-  /** Refuses all client requests from now on, because the node is stopping. */
-  refuseClients(): void {
-    this.#opened?.coordinator.close();
-  }
-
-  /** The number of malformed datagrams. */
-  get malformed(): number {
-    return this.#malformed;
-  }
-
-  /** The number of client requests, and of replica requests from other nodes. */
-  get requestCount(): number {
-    return this.#clientRequestCount + this.#replicaRequestCount;
-  }
-
-  get clientRequestCount(): number {
-    return this.#clientRequestCount;
-  }
-
-  /**
-   * Handles a request from within this process. `done` gets the same response as a client would.
-   */
-  ask(message: ClientMessage, done: (answer: ClientAnswer) => void): void {
-    const opened = this.#opened;
-    if (opened === undefined) {
-      new ClientResponder(this.#parts).fail(
-        done,
-        message,
-        new ClusterError("CLUSTER_CLOSED", STARTING_MESSAGE),
-      );
-      return;
-    }
-    this.#clientRequestCount++;
-    opened.coordinator.receive(done, message);
-  }
-
-  receive(from: NodeId, datagram: Uint8Array, waitedMs?: number): void {
-    try {
-      const message = decodeMessage(datagram);
-      const opened = this.#opened;
-      if (opened === undefined) this.#dispatchWhileStarting(from, message);
-      else this.#dispatch(from, message, opened, waitedMs);
-    } catch (error) {
-      const isMalformedMessage = error instanceof ClusterError && error.code === "CLUSTER_MESSAGE";
-      // A malformed version state (VERSION_STATE) occurs only in a response. The request that is
-      // waiting for that response times out.
-      const isMalformedState = error instanceof VersioningError && error.code === "VERSION_STATE";
-      if (!isMalformedMessage && !isMalformedState) throw error;
-      // I1: no error is sent back, since nothing in a malformed datagram can be trusted, not even
-      // the sender. The label below counts datagrams that cannot be decoded.
-      this.#malformed++;
-      this.#parts.probes.mark("a datagram was no message");
-    }
-  }
-
-  #dispatch(from: NodeId, message: Message, opened: OpenComponents, waitedMs?: number): void {
-    // Hot path: each case reads only the fields that its kind of message needs.
-    switch (message.kind) {
-      case Kind.get:
-      case Kind.put:
-      case Kind.compareAndSet:
-      case Kind.getMany:
-      case Kind.scan:
-        if (message.attempt !== PROBE_ATTEMPT) this.#clientRequestCount++;
-        opened.coordinator.receive(from, message, waitedMs);
-        return;
-      case Kind.read:
-        this.#replicaRequestCount++;
-        opened.replicas.read(from, message);
-        return;
-      case Kind.coordinate:
-        this.#replicaRequestCount++;
-        opened.replicas.coordinate(from, message);
-        return;
-      case Kind.merge:
-        this.#replicaRequestCount++;
-        opened.replicas.merge(from, message);
-        return;
-      case Kind.scanPart:
-        this.#replicaRequestCount++;
-        opened.replicas.scanPart(from, message);
-        return;
-      case Kind.readAnswer:
-      case Kind.coordinateAnswer:
-      case Kind.mergeAnswer:
-      case Kind.scanPartAnswer:
-        this.#parts.requests.dispatchResponse(from, message);
-        return;
-      case Kind.plan:
-        this.#parts.planning.receive(from, message.payload);
-        return;
-      case Kind.consensus:
-        if (message.keyspace !== PLAN_KEYSPACE) {
-          opened.hosting.served.get(message.keyspace)?.registers?.receive(from, message.payload);
-        } else this.#parts.planning.receiveVote(from, message.payload);
-        return;
-      case Kind.entropy:
-        opened.hosting.repairs?.receive(from, message.keyspace, message.payload);
-        return;
-      case Kind.membership:
-        this.#parts.presence?.receive(from, message.payload);
-        return;
-      case Kind.scaling:
-        opened.autoscaler?.receive(from, message.payload);
-        return;
-      case Kind.answer:
-      case Kind.manyAnswer:
-        // A node receives these only in response to its probes.
-        this.#parts.requests.peers.recordAnswer(from, message);
-        return;
-    }
-  }
-
-  /** Dispatches a message that arrives before all components are open (I2). */
-  #dispatchWhileStarting(from: NodeId, message: Message): void {
-    const { planning, presence, probes } = this.#parts;
-    switch (message.kind) {
-      case Kind.plan:
-        planning.receive(from, message.payload);
-        return;
-      case Kind.membership:
-        presence?.receive(from, message.payload);
-        return;
-      case Kind.get:
-      case Kind.put:
-      case Kind.compareAndSet:
-      case Kind.getMany:
-      case Kind.scan:
-        probes.mark("a client came before the node was open");
-        new ClientResponder(this.#parts).fail(
-          from,
-          message,
-          new ClusterError("CLUSTER_CLOSED", STARTING_MESSAGE),
-        );
-    }
-  }
-}
-
-/**
- * The timers of one node. They stop with the node, even if its process continues.
- *
- * Invariants:
- *  I1. After `stop`, no callback is called and no timer remains.
- */
-class ScopedTimers implements NodeTimers {
-  readonly #timers: NodeTimers;
-  readonly #cancels = new Set<() => void>();
-  #isStopped = false;
-
-  constructor(timers: NodeTimers) {
-    this.#timers = timers;
-  }
-
-  after(delayMs: number, callback: () => void): () => void {
-    if (this.#isStopped) return () => {};
-    const cancelTimer = this.#timers.after(delayMs, () => {
-      this.#cancels.delete(cancel);
-      callback();
-    });
-    const cancel = (): void => {
-      if (this.#cancels.delete(cancel)) cancelTimer();
-    };
-    this.#cancels.add(cancel);
-    return cancel;
-  }
-
-  stop(): void {
-    this.#isStopped = true;
-    for (const cancel of [...this.#cancels]) cancel();
+    if (mayPass(this.#rollbacks, to, message))
+      this.#runtime.network.send(to, encodeMessage(message));
   }
 }

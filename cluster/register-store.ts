@@ -6,9 +6,11 @@ import { Registers } from "./consensus/registers.ts";
 import type { Keyspace } from "./keyspace.ts";
 import type { KeyVoters } from "./ownership/key-voters.ts";
 import type { ByteBudget } from "./repair/pacing.ts";
-import type { StoreFolder } from "./repair/store-folder.ts";
+import { type StoreFolder, VOTER_PATH } from "./repair/store-folder.ts";
 import { EngineStore, type ManagedStore, type OnFailure } from "./repair/store-keeper.ts";
+import type { RollbackWatch } from "./rollback/rollback-watch.ts";
 import type { NodeId, Runtime } from "./runtime.ts";
+import type { SnapshotSource } from "./snapshot/snapshot.ts";
 import { Kind, type Message } from "./wire/message.ts";
 
 interface RegisterStoreParts {
@@ -20,6 +22,7 @@ interface RegisterStoreParts {
   readonly watch: (work: Promise<unknown>) => void;
   /** Shared by all background transfers of the node. */
   readonly budget: ByteBudget;
+  readonly rollbacks: RollbackWatch | undefined;
 }
 
 /**
@@ -29,41 +32,67 @@ interface RegisterStoreParts {
  */
 export class RegisterStore implements ManagedStore {
   readonly registers: Registers;
+  readonly snapshotSource: SnapshotSource;
   readonly #store: EngineStore;
+  #isStopped = false;
 
-  private constructor(registers: Registers, store: EngineStore) {
+  private constructor(keyspace: string, registers: Registers, store: EngineStore) {
+    const voterFile = path.join(store.dir, VOTER_PATH);
+    // The voter file itself records which votes may be missing.
+    this.snapshotSource = { keyspace, engine: store.engine, isLacking: false, voterFile };
     this.registers = registers;
     this.#store = store;
   }
 
   /** Opens the engine; registers are started later. Throws EngineError, and leaves nothing open. */
   static async open(
-    { runtime, keyspace, keyVoters, openEngine, send, watch, budget }: RegisterStoreParts,
+    {
+      runtime,
+      keyspace,
+      keyVoters,
+      openEngine,
+      send,
+      watch,
+      budget,
+      rollbacks,
+    }: RegisterStoreParts,
     folder: StoreFolder,
     onFailure: OnFailure,
   ): Promise<RegisterStore> {
     const { name, durability } = keyspace;
-    const store = await EngineStore.open({ name, durability, openEngine }, folder, onFailure);
-    const { engine } = store;
+    const stamps = rollbacks && { rollbacks, keyspace: name };
+    const store = await EngineStore.open(
+      { name, durability, openEngine, stamps },
+      folder,
+      onFailure,
+    );
+    const { engine, votes } = store;
     const registers = new Registers({
       runtime,
       keyspace,
       engine,
+      votes,
       watch,
       lists: () => keyVoters.all,
       getVoters: (key) => keyVoters.getVoters(key),
       pace: (bytes) => budget.take(bytes),
-      dir: path.join(folder.dir, "identity"),
+      dir: path.join(folder.dir, path.dirname(VOTER_PATH)),
       send: (to, payload) => send(to, { kind: Kind.consensus, keyspace: name, payload }),
     });
-    return new RegisterStore(registers, store);
+    return new RegisterStore(name, registers, store);
   }
 
   get supports(): Capabilities {
     return this.#store.engine.supports;
   }
 
+  /** Starts to vote, unless the store is already being replaced. Throws EngineError. */
+  async start(): Promise<void> {
+    if (!this.#isStopped) await this.registers.start();
+  }
+
   stop(): void {
+    this.#isStopped = true;
     this.registers.stop();
   }
 

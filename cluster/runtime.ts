@@ -52,6 +52,8 @@ interface NetworkConnections {
    * It may be called repeatedly for one outage, but never within `send`.
    */
   onLost(handler: (node: NodeId) => void): void;
+  /** Whether the node last connected with a release that lacks `Kind.stamp` and `Kind.clock`. */
+  isEarlierRelease?(node: NodeId): boolean;
 }
 
 /** Hooks for simulation tests: they record which code paths run, and make rare paths frequent. */

@@ -28,13 +28,14 @@ import { HintDelivery } from "./replication/hint-delivery.ts";
 import type { HintLimits } from "./replication/hint-store.ts";
 import { ReplicaService } from "./replication/replica-service.ts";
 import type { NodeLimits } from "./replication/request-table.ts";
+import type { RollbackWatch } from "./rollback/rollback-watch.ts";
 import type { NodeId } from "./runtime.ts";
 
 const MAINTENANCE_BYTES_PER_SECOND = 8 * 1024 * 1024;
 
 type SharedContext = Pick<
   NodeContext,
-  "runtime" | "liveness" | "requests" | "send" | "onOtherEpoch"
+  "runtime" | "liveness" | "requests" | "send" | "onOtherEpoch" | "clocks"
 >;
 
 interface ServingParts extends SharedContext {
@@ -42,6 +43,7 @@ interface ServingParts extends SharedContext {
   readonly ownership: Ownership;
   readonly limits: NodeLimits;
   readonly hintLimits: HintLimits;
+  readonly rollbacks: RollbackWatch | undefined;
   readonly onEvent: (event: NodeEvent) => void;
 }
 
@@ -70,7 +72,7 @@ export class Serving {
 
   constructor(parts: ServingParts) {
     this.#parts = parts;
-    const { runtime, ownership, send, onEvent } = parts;
+    const { runtime, ownership, send, onEvent, rollbacks, clocks } = parts;
     const { dir, openEngine, watch, pending, antiEntropy, upkeepBytesPerSecond } = parts.node;
     // The setting `upkeepBytesPerSecond` limits the bandwidth of background maintenance. `watch`
     // supervises a background task: if the task rejects, the node stops.
@@ -90,6 +92,8 @@ export class Serving {
       pending,
       antiEntropy,
       budget,
+      rollbacks,
+      clocks,
       send,
       onEvent,
     });
@@ -146,10 +150,10 @@ export class Serving {
 
   /**
    * Discards the data left from this node's earlier membership of the ring. Returns true
-   * synchronously if there is no such data.
+   * synchronously if there is no such data, and false until the stores are open.
    */
-  discardStaleData(): MaybePromise<true> {
-    return this.hosting.releaseData();
+  discardStaleData(): MaybePromise<boolean> {
+    return this.#running !== undefined && this.hosting.releaseData();
   }
 
   #updateHintAdmission(): void {

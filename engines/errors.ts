@@ -167,3 +167,17 @@ export function ignoreIoErrors(run: () => void): void {
     if (error instanceof EngineError && error.code === "ENGINE_CORRUPTION") throw error;
   }
 }
+
+/** Returns whether an engine found that its files differ from what it wrote. */
+export function isCorruptionError(error: unknown): error is EngineError {
+  return error instanceof EngineError && error.code === "ENGINE_CORRUPTION";
+}
+
+/**
+ * Whether the engine cannot recover from this error by itself. A full disk is not such an error,
+ * because writes resume once there is free space.
+ */
+export function isFatalEngineError(error: unknown): error is EngineError {
+  const codes = ["ENGINE_CORRUPTION", "ENGINE_READ_ONLY"];
+  return error instanceof EngineError && codes.includes(error.code);
+}

@@ -12,6 +12,7 @@ import { ClusterError } from "../../cluster/errors.ts";
 import type { KeyspaceSettings } from "../../cluster/keyspace.ts";
 import type { AutoscaleSettings, Wish } from "../../cluster/ownership/autoscale-settings.ts";
 import type { RingNode } from "../../cluster/ring/ring.ts";
+import { divideCacheBytes } from "../../cluster/server/cache-budget.ts";
 import type { NodeConfig } from "../../cluster/server/node-config.ts";
 import { AdminClient } from "../../cluster/transport/grpc/admin-client.ts";
 import { listRocksdbFiles } from "../../engines/drivers/rocksdb-files.ts";
@@ -28,7 +29,6 @@ import { killOnExit } from "../system/reaper.ts";
 import { fitSettingsToCache } from "./measured-engine.ts";
 import { buildNodeCommand } from "./node-command.ts";
 import { readDisabledSwitches } from "./node-switches.ts";
-import type { ProviderReply, ProviderRequest } from "./process-provider.ts";
 import { createUniqueRandom } from "./real-runtime.ts";
 
 export interface ProcessClusterLayout {
@@ -38,6 +38,7 @@ export interface ProcessClusterLayout {
   /** Engine-specific settings. */
   readonly engineSettings?: EngineOptions["settings"];
   readonly cacheBytes: number;
+  readonly nodeCacheBytes?: number;
   /**
    * Whether the stores are disposable, so that flushed data need not survive a power loss
    * (`EngineOptions.scratch`).
@@ -115,7 +116,7 @@ export async function createClusterFolder(
   } = layout;
   const engineSettings = withAbsoluteModules(
     rest.engine,
-    fitSettingsToCache(rest.engine, rest.cacheBytes, rest.engineSettings),
+    fitSettingsToCache(rest.engine, divideCacheBytes(rest).dataBytes, rest.engineSettings),
   );
   const engine = toAbsoluteSpecifier(rest.engine);
   const cluster = generateClusterName(prefix);
@@ -565,34 +566,4 @@ export async function removeNode(dir: string, id: string): Promise<void> {
     readNodeList(dir).filter((node) => node.id !== id),
   );
   fs.rmSync(path.join(dir, id), { recursive: true, force: true });
-}
-
-/**
- * The most recent request from any node. Requests run one at a time, because concurrent requests
- * would choose the same ports.
- */
-let lastRequest: Promise<unknown> = Promise.resolve();
-
-/**
- * Starts and stops nodes at the request of a node's autoscaler (process-provider.ts), one request
- * at a time.
- */
-export function serveProvider(child: ChildProcess, dir: string): void {
-  const serve = async (request: ProviderRequest): Promise<readonly RingNode[]> => {
-    if (!("stop" in request)) {
-      const onChild = (newChild: ChildProcess) => serveProvider(newChild, dir);
-      return addNodes(dir, request.start, request.placement, { onChild });
-    }
-    await removeNode(dir, request.stop);
-    return [];
-  };
-  child.on("message", (request: ProviderRequest) => {
-    const { id } = request;
-    const done = lastRequest.then(() => serve(request));
-    lastRequest = done.catch(() => {});
-    done.then(
-      (nodes) => child.send({ id, nodes } satisfies ProviderReply),
-      (error: Error) => child.send({ id, error: error.message } satisfies ProviderReply),
-    );
-  });
 }

@@ -1,5 +1,5 @@
 // An autoscaler provider that uses local processes as machines. A node sends requests to its parent
-// process, which starts and stops nodes in the same folder (`serveProvider` in process-cluster.ts).
+// process, which starts and stops nodes in the same folder (serve-provider.ts).
 
 import type { Provider, Wish } from "../../cluster/ownership/autoscale-settings.ts";
 import type { RingNode } from "../../cluster/ring/ring.ts";

@@ -239,7 +239,7 @@ export class TemporaryCluster {
     await Promise.all(down.map(({ id }) => this.startNode(id)));
     const hasExited = (id: string): boolean => findNodePid(this.#dir, id) === undefined;
     const wanMs = readWanMs(this.#dir);
-    await waitForClusterReady(this.#timer, readNodeList(this.#dir), hasExited, undefined, wanMs);
+    await waitForClusterReady(this.#timer, readNodeList(this.#dir), hasExited, wanMs);
   }
 
   /** Rejects with ENGINE_UNAVAILABLE if a compaction failed on any node. */

@@ -225,6 +225,7 @@ function createClusterWorld(
         watch,
         dir: "/node",
         storesHints: cluster!.hints ?? true,
+        consultsPeers: false,
         liveness: new OracleLiveness(world, runtime),
         openEngine: async (name, durability, dir) => {
           const opened = await engine.open(

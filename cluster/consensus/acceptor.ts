@@ -16,14 +16,14 @@
 
 import assert from "node:assert";
 import type { Engine, MaybePromise } from "../../engines/engine.ts";
-import { corruption, EngineError } from "../../engines/errors.ts";
-import { isFatalEngineError } from "../repair/store-keeper.ts";
+import { corruption, EngineError, isFatalEngineError } from "../../engines/errors.ts";
 import type { NodeId, NodeProbes, Runtime } from "../runtime.ts";
 import { ByteReader, type DecodeErrorFactory, toMapKey } from "../wire/bytes.ts";
 import { checked, encodeAs, integer, record } from "../wire/description.ts";
 import { type Ballot, ballot, compareBallots, NO_BALLOT } from "./ballot.ts";
 import type { Electorate } from "./electorate.ts";
 import { RegisterState } from "./register-state.ts";
+import type { VoteLog } from "./vote-log.ts";
 import {
   createVoteAnswer,
   type VoteAnswer,
@@ -214,7 +214,10 @@ export class Acceptor {
       this.#abstain(from, request);
       return;
     }
-    const { eligibility, answer } = this.#deps;
+    const { eligibility, answer, records, runtime } = this.#deps;
+    // No other node sees the vote that a proposer casts for itself.
+    const witnesses = from === runtime.nodeId ? electorate.members : [from];
+    for (const node of witnesses) records.log?.announce(node);
     const { promised, accepted, state } = record;
     const diskSetHash = electorate.computeRoll(eligibility);
     const reportedState = request.kind === "peek" && !request.wantsState ? undefined : state;
@@ -302,6 +305,8 @@ interface PendingWrite {
 }
 
 export class RecordTable {
+  /** Undefined if votes are not counted. */
+  readonly log: VoteLog | undefined;
   readonly #engine: Engine;
   readonly #watch: (work: Promise<unknown>) => void;
   readonly #probes: NodeProbes;
@@ -313,7 +318,13 @@ export class RecordTable {
    * Write errors are passed to `watch`, which stops the node, except for a full disk and errors
    * fatal to the engine.
    */
-  constructor(engine: Engine, watch: (work: Promise<unknown>) => void, probes: NodeProbes) {
+  constructor(
+    engine: Engine,
+    watch: (work: Promise<unknown>) => void,
+    probes: NodeProbes,
+    log?: VoteLog,
+  ) {
+    this.log = log;
     this.#engine = engine;
     this.#watch = watch;
     this.#probes = probes;
@@ -338,7 +349,7 @@ export class RecordTable {
   }
 
   write(keyString: string, key: Uint8Array, record: VoteRecord): void {
-    this.#store(keyString, record, () => this.#engine.put(key, record.encode()));
+    this.#store(keyString, record, () => (this.log ?? this.#engine).put(key, record.encode()));
   }
 
   remove(keyString: string, key: Uint8Array): void {

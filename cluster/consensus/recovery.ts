@@ -14,6 +14,7 @@ import { copyView, toMapKey } from "../wire/bytes.ts";
 import { type Acceptor, VoteRecord } from "./acceptor.ts";
 import type { Electorate, Electorates } from "./electorate.ts";
 import type { Poll, PollListener, Polls } from "./poll.ts";
+import { VOTE_COUNT_KEY } from "./vote-log.ts";
 import type { VoteMessageByKind } from "./vote-messages.ts";
 import type { VoterEligibility, VoterFile } from "./voter-eligibility.ts";
 
@@ -304,7 +305,8 @@ export async function readKeyPage(engine: Engine, after: Uint8Array | undefined)
     for (let i = 0; i < chunk.count; i++) keys.push(copyView(chunk.key(i)));
   }
   await cursor.close();
-  return { keys, next: keys.length < PAGE_RECORDS ? undefined : keys.at(-1) };
+  const next = keys.length < PAGE_RECORDS ? undefined : keys.at(-1);
+  return { keys: keys.filter((key) => Buffer.compare(key, VOTE_COUNT_KEY) !== 0), next };
 }
 
 interface KeyListerDeps {

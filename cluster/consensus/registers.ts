@@ -38,6 +38,7 @@ import {
   type RetryInfo,
 } from "./request.ts";
 import { Sweep } from "./sweep.ts";
+import type { VoteLog } from "./vote-log.ts";
 import {
   decodeVoteMessage,
   encodeVoteMessage,
@@ -63,6 +64,8 @@ export interface RegistersParts {
   readonly lists?: () => readonly VoterLists[];
   /** An engine dedicated to the vote records. Its durability must be `group` or `sync`. */
   readonly engine: Engine;
+  /** Counts the votes. Without it, a restore that undoes some goes unnoticed. */
+  readonly votes?: VoteLog | undefined;
   /**
    * The folder of the voter file. It must be on the engine's disk, so that both are lost together.
    */
@@ -267,7 +270,7 @@ export class Registers {
   }
 
   #open(): RunningComponents {
-    const { runtime, engine, dir, send, watch, pace = () => undefined } = this.#parts;
+    const { runtime, engine, votes, dir, send, watch, pace = () => undefined } = this.#parts;
     const { nodeId, files, random, clock, probes } = runtime;
     const file = new VoterFile({
       files,
@@ -275,6 +278,8 @@ export class Registers {
       node: nodeId,
       random: random.split("disk"),
       nowWallMs: clock.wallMs(),
+      isSuccessor: votes?.followsRollback === true,
+      onSaved: () => votes?.markIdentityChanged(),
     });
     probes.mark(file.isNew ? "consensus disk is new" : "consensus disk is known");
     const sendMessage = (to: NodeId, message: VoteMessage): void =>
@@ -285,7 +290,7 @@ export class Registers {
     };
     const electorates = this.#electorates;
     const getElectorate = (key: Uint8Array) => electorates.getForKey(key);
-    const records = new RecordTable(engine, watch, probes);
+    const records = new RecordTable(engine, watch, probes, votes);
     const eligibility = new VoterEligibility({ runtime, file, send: sendMessage });
     const recover = (keyString: string, key: Uint8Array): void => recoveries.begin(keyString, key);
     const acceptorDeps = { records, eligibility, getElectorate, answer, recover, watch };

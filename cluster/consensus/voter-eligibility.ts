@@ -219,9 +219,6 @@ export class VoterEligibility implements DiskRegister {
 //      durably; false means that the disk is full, and nothing changed. After an exception the
 //      content is unknown, and this disk no longer votes.
 //  I5. A peer's disk id may be replaced by another id, but is never removed.
-//
-// Downside: removing the engine's data without this file creates a voter that has silently lost its
-// votes. Both must be restored or removed together.
 
 const VOTER_FILE = "VOTER";
 const MAGIC = 0x44566272;
@@ -269,6 +266,9 @@ interface VoterFileOptions {
   readonly node: NodeId;
   readonly random: RandomStream;
   readonly nowWallMs: number;
+  /** Whether a new disk is known to replace another, even if no peer remembers that one. */
+  readonly isSuccessor?: boolean;
+  readonly onSaved?: () => void;
 }
 
 export class VoterFile {
@@ -278,12 +278,14 @@ export class VoterFile {
   readonly isNew: boolean;
   readonly #files: FileSystem;
   readonly #dir: string;
+  readonly #onSaved: (() => void) | undefined;
   readonly #peers = new Map<NodeId, Peer>();
   #isSuccessor = false;
   #isSound = true;
 
   /** Throws EngineError when the file can be neither read nor written. */
-  constructor({ files, dir, node, random, nowWallMs }: VoterFileOptions) {
+  constructor({ files, dir, node, random, nowWallMs, isSuccessor, onSaved }: VoterFileOptions) {
+    this.#onSaved = onSaved;
     this.node = node;
     this.#files = files;
     this.#dir = dir;
@@ -293,7 +295,9 @@ export class VoterFile {
     // different times.
     const wall = (Math.max(0, Math.floor(nowWallMs)) * 65_536) % DISK_ID_BOUND;
     this.disk = disk ?? 1 + ((random.nextBelow(DISK_ID_BOUND) + wall) % DISK_ID_BOUND);
-    if (this.isNew) this.#save();
+    if (!this.isNew) return;
+    this.#isSuccessor = isSuccessor === true;
+    this.#save();
   }
 
   /** Whether a peer had stored an earlier disk of this node, so that records may have been lost. */
@@ -359,6 +363,7 @@ export class VoterFile {
     try {
       makeFolder(this.#files, this.#dir);
       replaceFile(this.#files, this.#dir, VOTER_FILE, this.#encode());
+      this.#onSaved?.();
     } catch (cause) {
       const error = ioError(cause, "cannot write the voter file", this.#getPath());
       // When the disk is full, the previous file remains valid.

@@ -12,6 +12,7 @@ import type { Engine } from "../../engines/engine.ts";
 import type { VoterLists } from "../consensus/electorate.ts";
 import { Registers } from "../consensus/registers.ts";
 import { NO_RETRIES } from "../consensus/request.ts";
+import type { VoteLog } from "../consensus/vote-log.ts";
 import { createKeyspace } from "../keyspace.ts";
 import type { NodeId, Runtime } from "../runtime.ts";
 import {
@@ -31,6 +32,7 @@ export interface PlanRegisterParts {
   readonly runtime: Runtime;
   /** An engine dedicated to the register, with durability `group`. */
   readonly engine: Engine;
+  readonly votes?: VoteLog | undefined;
   readonly dir: string;
   /** The ownership that this node uses. */
   readonly current: () => Ownership;
@@ -47,7 +49,7 @@ export class PlanRegister {
   readonly #openRequests = new Set<number>();
 
   constructor(parts: PlanRegisterParts) {
-    const { runtime, engine, dir, send, watch, current } = parts;
+    const { runtime, engine, votes, dir, send, watch, current } = parts;
     // The replica count is a placeholder: the voter list determines the number of voters.
     const keyspace = createKeyspace({
       name: PLAN_KEYSPACE,
@@ -67,6 +69,7 @@ export class PlanRegister {
       runtime,
       keyspace,
       engine,
+      votes,
       dir,
       send,
       watch,

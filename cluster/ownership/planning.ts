@@ -157,11 +157,12 @@ export class Planning {
   }
 
   /** Starts to vote with the records of this store, under the disk id stored with them. */
-  async #startVoting({ engine, dir }: EngineStore): Promise<void> {
+  async #startVoting({ engine, votes, dir }: EngineStore): Promise<void> {
     const { runtime, send, watch } = this.#parts;
     this.#register = new PlanRegister({
       runtime,
       engine,
+      votes,
       dir: path.join(dir, "identity"),
       watch,
       current: () => this.#follower.current!,

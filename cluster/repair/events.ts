@@ -116,7 +116,16 @@ interface StoreErrorEvent {
   readonly message: string;
 }
 
-/** An empty store has replaced a damaged store, whose files are kept in `dir`. */
+/** A store is older than a state that it has had, as after a restore (rollback/stamp.ts). */
+interface RollbackEvent {
+  readonly kind: "rollback";
+  readonly atMs: number;
+  readonly store: string;
+  /** Says how the node knows, and what it does. */
+  readonly message: string;
+}
+
+/** An empty store has replaced a damaged or outdated store, whose files are kept in `dir`. */
 interface StoreReplacedEvent {
   readonly kind: "store-set-aside";
   readonly atMs: number;
@@ -124,7 +133,7 @@ interface StoreReplacedEvent {
   readonly dir: string;
 }
 
-/** All readable records of a damaged store were merged into its replacement. */
+/** Records of a damaged or rolled-back store were merged into its replacement. */
 export interface SalvageEvent {
   readonly kind: "salvage";
   readonly atMs: number;
@@ -148,6 +157,7 @@ export type StoreHealthEvent =
   | RebuildEvent
   | DamageEvent
   | StoreErrorEvent
+  | RollbackEvent
   | StoreReplacedEvent
   | SalvageEvent
   | ScrubEvent;

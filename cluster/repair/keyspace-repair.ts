@@ -16,6 +16,7 @@ import { IndexFolder } from "./index-folder.ts";
 import { type Partition, splitIntoPartitions } from "./key-index.ts";
 import { hashReplicationRule, type VersionStore } from "./local-replica.ts";
 import type { ByteBudget } from "./pacing.ts";
+import { Reclaimer } from "./reclaimer.ts";
 import { VersionIndex } from "./version-index.ts";
 import { Witness } from "./witness.ts";
 
@@ -45,6 +46,8 @@ export interface KeyspaceRepairParts {
   readonly onEvent: (event: AntiEntropyEvent) => void;
   /** Called for each key that a comparison has changed on this node. */
   readonly onKeyRepaired?: () => void;
+  /** Whether all members would detect a restore that undid a change from before this time. */
+  readonly isKnownSince?: ((timeMs: number) => boolean) | undefined;
 }
 
 /** A partition of which this node is a full replica. */
@@ -61,6 +64,7 @@ export class KeyspaceRepair {
   readonly #parts: KeyspaceRepairParts;
   readonly #folder: IndexFolder;
   readonly #engine: Engine;
+  readonly #reclaimer: Reclaimer;
   #topology: Topology;
   #antiEntropy: AntiEntropy | undefined;
   /** Confirms this node's tombstones before their garbage collection, and removes keys. */
@@ -74,6 +78,8 @@ export class KeyspaceRepair {
     this.#topology = topology;
     const partitions = splitIntoPartitions(topology.ring);
     this.index = new VersionIndex({ runtime, data, engine, partitions, watch });
+    const countKeys = (): number => this.index.keys;
+    this.#reclaimer = new Reclaimer({ runtime, engines: [data, engine], countKeys, watch });
   }
 
   /** Throws EngineError. */
@@ -106,6 +112,8 @@ export class KeyspaceRepair {
       replica,
       graceMs,
       flush: () => data.flush(),
+      isKnownSince: this.#parts.isKnownSince,
+      onDropped: (keys) => this.#reclaimer.recordRemoval(keys),
       isPrimary: (partition) => this.listPrimaries(partition).includes(runtime.nodeId),
     });
     this.#witness = witness;
@@ -238,6 +246,7 @@ export class KeyspaceRepair {
 
   stop(): void {
     this.#antiEntropy?.stop();
+    this.#reclaimer.stop();
   }
 
   /** Must be called after the data engine was closed. Throws EngineError. */

@@ -12,7 +12,8 @@
 //                       data, and completeness.ts tracks whether any is still missing;
 //                       rebuild-progress.ts lets a rebuild resume after a restart
 //   corruption          scrub.ts reads all stores to detect it
-//   deletes             reaper.ts removes tombstones once all nodes confirm them (witness.ts)
+//   deletes             reaper.ts removes tombstones once all nodes confirm them (witness.ts);
+//                       reclaimer.ts then frees their space
 //   ring changes        handoff.ts moves keys to their new owners
 
 import type { NodeId, Runtime } from "../runtime.ts";
@@ -134,6 +135,11 @@ export class Repairs {
   /** Schedules immediate comparisons with a node that has been down. */
   expedite(node: NodeId): void {
     this.#schedule?.expedite(node);
+  }
+
+  /** Schedules immediate comparisons with all nodes, unless they start only on request. */
+  expediteAll(keyspace?: string): void {
+    this.#schedule?.expediteAll(keyspace);
   }
 
   countDueComparisons(): number {

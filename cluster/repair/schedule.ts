@@ -59,6 +59,8 @@ interface Pair {
   readonly isInitiator: boolean;
   dueMs: number;
   isRunning: boolean;
+  /** Whether the pair was expedited during its comparison, which may have begun too early. */
+  mustRepeat?: boolean;
 }
 
 const JITTER = 0.2;
@@ -123,7 +125,21 @@ export class Schedule {
   expedite(node: NodeId): void {
     // A requested repair reports that it skips a node that is down, so it must not run later.
     if (!this.#isAutomatic && !this.#deps.isUp(node)) return;
-    for (const pair of this.#pairs) if (pair.peer === node) pair.dueMs = this.#getTimeAfter(0);
+    this.#expediteWhere((pair) => pair.peer === node);
+  }
+
+  /** Makes the pairs of this keyspace, or of all, due now if the schedule is automatic. */
+  expediteAll(keyspace?: string): void {
+    // The planted bug skips the immediate repair of a node that has missed writes.
+    if (!this.#isAutomatic || this.#deps.runtime.probes.isPlanted("return-unnoticed")) return;
+    this.#expediteWhere((pair) => keyspace === undefined || pair.keyspace.name === keyspace);
+  }
+
+  #expediteWhere(isSelected: (pair: Pair) => boolean): void {
+    for (const pair of this.#pairs.filter(isSelected)) {
+      pair.dueMs = this.#getTimeAfter(0);
+      pair.mustRepeat = pair.isRunning;
+    }
     this.#startDuePairs();
   }
 
@@ -186,6 +202,8 @@ export class Schedule {
       const delayMs = isComplete ? this.#intervalMs : this.#retryMs;
       pair.dueMs =
         pair.isInitiator || !isComplete ? this.#getTimeAfter(this.#addJitter(delayMs)) : NEVER;
+      if (pair.mustRepeat === true) pair.dueMs = this.#getTimeAfter(0);
+      pair.mustRepeat = false;
       this.#startDuePairs();
     };
     this.#deps.watch(keyspace.exchange(peer, partition).then(onEnd));

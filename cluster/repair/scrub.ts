@@ -21,7 +21,7 @@
 // the engine holds in memory. The engine's `verify` detects that.
 
 import type { Engine } from "../../engines/engine.ts";
-import { EngineError } from "../../engines/errors.ts";
+import { EngineError, isCorruptionError } from "../../engines/errors.ts";
 import type { Replica } from "../replication/replica.ts";
 import type { Runtime } from "../runtime.ts";
 import { computeRecordHash, NO_HASH } from "../versioning/codec.ts";
@@ -30,7 +30,6 @@ import { copyView } from "../wire/bytes.ts";
 import type { Completeness } from "./completeness.ts";
 import type { ScrubEvent } from "./events.ts";
 import { ByteBudget, pause } from "./pacing.ts";
-import { isCorruptionError } from "./store-keeper.ts";
 import type { VersionIndex } from "./version-index.ts";
 
 /**

@@ -4,21 +4,27 @@
 //
 //   keyspaces/data      the first store
 //   keyspaces/data~2    its replacement; the store with the highest number is the current one
-//     data/ epochs/ index/
+//     data/ epochs/ index/ identity/
+//     STAMP.0 STAMP.1   the stamps that the store has had (rollback/stamp-history.ts)
+//     RESTORED          the store has not been opened since a restore of the cluster
+//     RESTORED_ALONE    nor since a restore of only this node
 //     WHOLE             the completeness marker: the store has all its data (completeness.ts)
 //     SERVED            the store has been complete at some point
 //     REBUILD           the progress of a rebuild (rebuild-progress.ts)
 //
-// A store that is set aside gets a note file: DAMAGED if it is corrupt, or OUTDATED if other nodes
-// have taken over its keys, in which case it must never be read again.
+// A store that is set aside gets a note file: DAMAGED if it is corrupt, ROLLED_BACK if it has gone
+// back in time, or OUTDATED if other nodes have taken over its keys or a snapshot has replaced it,
+// in which case it must never be read again. LATER_RUNS lists the runs of a rolled-back store whose
+// writes its replacement has yet to take over.
 //
 // Invariants:
 //  I1. Only the store with the highest number may have the completeness marker.
-//  I2. The OUTDATED note is durable before another store becomes the current one.
+//  I2. Every note but DAMAGED is durable before another store becomes the current one.
 //  I3. REBUILD is removed whenever the completeness marker is written or removed.
 
 import path from "node:path";
 import { ignoreIoErrors, ioError } from "../../engines/errors.ts";
+import { listDataFiles } from "../../engines/storage/file-tree.ts";
 import type { FileSystem } from "../../engines/storage/filesystem.ts";
 import {
   isEmptyFolder,
@@ -26,6 +32,9 @@ import {
   readReplaced,
   replaceFile,
 } from "../../engines/storage/folder.ts";
+import { ClusterError } from "../errors.ts";
+import { RollbackError } from "../rollback/stamp.ts";
+import { STAMP_FILE } from "../rollback/stamp-history.ts";
 
 /**
  * These file names and texts are part of the on-disk format. The first text says that the replica
@@ -41,6 +50,18 @@ const SERVED_MARKER_TEXT = "This replica had all that it should once, whether it
 const PROGRESS_FILE = "REBUILD";
 const DAMAGED = "DAMAGED";
 const OUTDATED = "OUTDATED";
+const ROLLED_BACK = "ROLLED_BACK";
+const LATER_RUNS = "LATER_RUNS";
+const NOTES = [DAMAGED, OUTDATED, ROLLED_BACK];
+/** The files that mark a restored store, by the extent of the restore. */
+export const RESTORE_MARKS = { alone: "RESTORED_ALONE", cluster: "RESTORED" } as const;
+export type RestoreExtent = keyof typeof RESTORE_MARKS;
+/** The voter file (consensus/voter-eligibility.ts), from the folder of its store. */
+export const VOTER_PATH = path.join("identity", "VOTER");
+const KNOWN_NAMES: ReadonlySet<string> = new Set([
+  ...[DATA, "epochs", "index", "identity", "lost+found", `${STAMP_FILE}.0`, `${STAMP_FILE}.1`],
+  ...[COMPLETE_MARKER, SERVED_MARKER, PROGRESS_FILE, LATER_RUNS, ...Object.values(RESTORE_MARKS)],
+]);
 const SPACE_PROBE_BYTES = 64 * 1024;
 
 export class StoreFolder {
@@ -62,6 +83,113 @@ export class StoreFolder {
 
   get dataDir(): string {
     return path.join(this.dir, DATA);
+  }
+
+  /** The folder of the store that would replace the current one. */
+  get nextDir(): string {
+    return this.#getStoreDir(this.#number + 1);
+  }
+
+  /**
+   * Throws ClusterError CLUSTER_SETTINGS if a store has files that no node writes there. They are
+   * most likely data that was copied to the wrong place, and that the node would seem to lack.
+   */
+  checkNames(): void {
+    for (let number = 1; number <= this.#number; number++) {
+      const dir = this.#getStoreDir(number);
+      const names = this.#inspect(() => this.#files.listSync(dir));
+      const stray = names.filter((name) => !KNOWN_NAMES.has(name) && !/^\.|\.tmp$/.test(name));
+      if (stray.length === 0 || stray.some((name) => NOTES.includes(name))) continue;
+      const listed = stray.slice(0, 3).join(", ") + (stray.length > 3 ? " and more" : "");
+      throw new ClusterError(
+        "CLUSTER_SETTINGS",
+        `${dir} has files that the node would ignore (${listed}): move them away, and use ` +
+          "`ringbench cluster restore` to restore a snapshot",
+      );
+    }
+  }
+
+  /** Throws EngineError, as do the following methods. */
+  hasData(): boolean {
+    return this.#inspect(() => !isEmptyFolder(this.#files, this.dataDir));
+  }
+
+  hasVoterFile(): boolean {
+    return this.#has(this.dir, VOTER_PATH);
+  }
+
+  /** Returns the names and sizes of the engine's files, which reveal an exchange of the data. */
+  describeData(): string {
+    const describe = (name: string): string => {
+      let sizeBytes = 0;
+      // An empty or unreadable folder, such as lost+found, is listed like a file.
+      ignoreIoErrors(() => {
+        const file = this.#files.openSync(name, "read");
+        try {
+          sizeBytes = file.sizeSync();
+        } finally {
+          file.closeSync();
+        }
+      });
+      return `${path.relative(this.dataDir, name)} ${sizeBytes}`;
+    };
+    return this.#inspect(() => listDataFiles(this.#files, this.dataDir).map(describe).join());
+  }
+
+  readRestoreMark(): RestoreExtent | undefined {
+    const extents = ["alone", "cluster"] as const;
+    return extents.find((extent) => this.#has(this.dir, RESTORE_MARKS[extent]));
+  }
+
+  /** Accepts a store that has gone back in time as the current one, because nothing is newer. */
+  markRestored(): void {
+    this.#inspect(() =>
+      replaceFile(this.#files, this.dir, RESTORE_MARKS.cluster, new Uint8Array()),
+    );
+    this.#remove(this.dir, RESTORE_MARKS.alone);
+  }
+
+  removeRestoreMark(): void {
+    this.#remove(this.dir, RESTORE_MARKS.cluster);
+  }
+
+  /** Whether the store with this data folder was set aside after a rollback. */
+  isRolledBack(dataDir: string): boolean {
+    return this.#has(path.dirname(dataDir), ROLLED_BACK);
+  }
+
+  /** Whether the current store replaces one that was set aside after a rollback. */
+  followsRollback(): boolean {
+    return this.isSuccessor && this.#has(this.#getStoreDir(this.#number - 1), ROLLED_BACK);
+  }
+
+  /** Returns the runs whose writes have yet to be taken from the store with this data folder. */
+  readLaterRuns(dataDir: string): number[] {
+    const bytes = this.#inspect(() => readReplaced(this.#files, path.dirname(dataDir), LATER_RUNS));
+    return new TextDecoder().decode(bytes).match(/\d+/g)?.map(Number) ?? [];
+  }
+
+  removeLaterRuns(dataDir: string): void {
+    this.#remove(path.dirname(dataDir), LATER_RUNS);
+  }
+
+  #has(dir: string, name: string): boolean {
+    return this.#inspect(() => this.#files.existsSync(path.join(dir, name)));
+  }
+
+  #remove(dir: string, name: string): void {
+    this.#inspect(() => {
+      this.#files.removeSync(path.join(dir, name));
+      this.#files.syncDirSync(dir);
+    });
+  }
+
+  #inspect<T>(run: () => T): T {
+    try {
+      return run();
+    } catch (error) {
+      throw ioError(error, "cannot use the folder of a store", this.dir);
+    }
   }
 
   /** Whether this store replaces an earlier one that was set aside. */
@@ -181,20 +309,28 @@ export class StoreFolder {
    * store must be closed. If `isDamaged`, its readable records may still be salvaged. If this
    * throws an EngineError, only the completeness marker and the note file have changed.
    */
-  setAside({ message }: Error, isDamaged: boolean): string {
+  setAside(reason: Error, isDamaged: boolean): string {
     const oldDir = this.dir;
     this.markIncomplete();
-    const next = this.#getStoreDir(this.#number + 1);
-    const note = new TextEncoder().encode(`This store was set aside: ${message}\n`);
+    const note = encodeNote(reason.message);
     try {
-      if (!isDamaged) replaceFile(this.#files, oldDir, OUTDATED, note);
-      makeFolder(this.#files, next);
+      if (reason instanceof RollbackError) {
+        const runs = new TextEncoder().encode(reason.laterRuns.join("\n"));
+        if (runs.length > 0) replaceFile(this.#files, oldDir, LATER_RUNS, runs);
+        replaceFile(this.#files, oldDir, ROLLED_BACK, note);
+      } else if (!isDamaged) this.markOutdated(reason.message);
+      makeFolder(this.#files, this.nextDir);
     } catch (error) {
       throw ioError(error, "cannot set a store aside", oldDir);
     }
     this.#number++;
     if (isDamaged) ignoreIoErrors(() => replaceFile(this.#files, oldDir, DAMAGED, note));
     return oldDir;
+  }
+
+  /** Notes that the current store must not be read once it has been replaced. */
+  markOutdated(reason: string): void {
+    this.#inspect(() => replaceFile(this.#files, this.dir, OUTDATED, encodeNote(reason)));
   }
 
   #getStoreDir(number: number): string {
@@ -214,4 +350,8 @@ export class StoreFolder {
     }
     return highest;
   }
+}
+
+function encodeNote(reason: string): Uint8Array {
+  return new TextEncoder().encode(`This store was set aside: ${reason}\n`);
 }

@@ -1,11 +1,12 @@
 // Keeps a store available even if its engine fails permanently. An engine that rejects writes is
-// closed and reopened. A corrupt store is set aside and replaced by an empty one.
+// closed and reopened. A store that is corrupt, or has gone back in time, is set aside and replaced
+// by an empty one.
 //
 // Steps after a failure:
 //  1. If the disk may be full, wait until it has free space. Meanwhile the store still serves
 //     reads.
 //  2. Close the store. Requests that still use it fail with ENGINE_CLOSED.
-//  3. If the data is corrupt, set the store's folder aside.
+//  3. If the data is corrupt or rolled back, set the store's folder aside.
 //  4. Open the current store, and retry until that succeeds.
 //
 // Invariants:
@@ -24,7 +25,10 @@ import type {
   Snapshot,
   VerifyReport,
 } from "../../engines/engine.ts";
-import { EngineError } from "../../engines/errors.ts";
+import { EngineError, isCorruptionError, isFatalEngineError } from "../../engines/errors.ts";
+import type { VoteLog } from "../consensus/vote-log.ts";
+import type { RollbackWatch, StampedStore } from "../rollback/rollback-watch.ts";
+import { RollbackError } from "../rollback/stamp.ts";
 import type { Runtime } from "../runtime.ts";
 import type { StoreHealthEvent } from "./events.ts";
 import { InterruptiblePauses } from "./pacing.ts";
@@ -32,6 +36,8 @@ import type { StoreFolder } from "./store-folder.ts";
 
 const RETRY_MS = 1000;
 const ERROR_REPORT_INTERVAL_MS = 60_000;
+/** How long a failed write counts as a problem, if the disk is not full. */
+const WRITE_FAILURE_MS = 5000;
 
 export interface ManagedStore {
   /** Stops all background work. */
@@ -41,7 +47,7 @@ export interface ManagedStore {
 }
 
 /** Called by a store for every error of its engines. `isCorrupt` means that data was lost. */
-export type OnFailure = (error: EngineError, isCorrupt: boolean) => void;
+export type OnFailure = (error: EngineError | RollbackError, isCorrupt: boolean) => void;
 
 export interface StoreKeeperDeps<S extends ManagedStore> {
   readonly runtime: Runtime;
@@ -71,6 +77,11 @@ export class StoreKeeper<S extends ManagedStore> {
    */
   #openCount = 0;
   #lastCorruptLocation = "";
+  /** A rollback of the most recently opened store that has not been handled yet. */
+  #rollback: RollbackError | undefined;
+  #writeFailure: { readonly code: string; readonly atMs: number } | undefined;
+  /** Whether this process has set a store aside after a rollback. */
+  wasRolledBack = false;
   /** When each error code was last reported. */
   readonly #reportedAtMs = new Map<string, number>();
 
@@ -89,17 +100,41 @@ export class StoreKeeper<S extends ManagedStore> {
   async open(): Promise<S> {
     assert(this.#store === undefined, "I1: the store must be opened only once");
     this.#store = await this.#openOrReplace();
+    this.#replaceIfRolledBack();
     return this.#store;
+  }
+
+  /** Returns why the store refuses writes at present, if it does. */
+  findWriteFailure(): string | undefined {
+    const { runtime, folder } = this.#deps;
+    if (this.#writeFailure === undefined) return undefined;
+    const { code, atMs } = this.#writeFailure;
+    const isRecent = runtime.clock.nowMs() - atMs < WRITE_FAILURE_MS;
+    if ((isRecent && code === "ENGINE_NO_SPACE") || !folder.hasFreeSpace())
+      return "its disk is full";
+    if (isRecent) return "its disk has failed";
+    this.#writeFailure = undefined;
+    return undefined;
   }
 
   /** Replaces an intact store with an empty one. Resolves when that is open or the node stops. */
   async replaceWithEmpty(reason: Error): Promise<void> {
-    await this.#replacement;
-    if (this.#isStopped) return;
-    this.#replacement = this.#replaceStore(reason).finally(() => {
+    while (this.#replacement !== undefined) await this.#replacement;
+    if (!this.#isStopped) await this.#beginReplacement(reason);
+  }
+
+  #beginReplacement(discardReason: Error | undefined): Promise<void> {
+    this.#replacement = this.#replaceStore(discardReason).finally(() => {
       this.#replacement = undefined;
+      this.#replaceIfRolledBack();
     });
-    await this.#replacement;
+    return this.#replacement;
+  }
+
+  /** A peer may reveal a rollback while the store is still being opened. */
+  #replaceIfRolledBack(): void {
+    const isOpen = this.#store !== undefined && this.#replacement === undefined && !this.#isStopped;
+    if (isOpen && this.#rollback) this.#deps.watch(this.#beginReplacement(this.#rollback));
   }
 
   stop(): void {
@@ -120,30 +155,36 @@ export class StoreKeeper<S extends ManagedStore> {
     const { folder, open, isRefillable } = this.#deps;
     for (;;) {
       const openNumber = ++this.#openCount;
+      this.#rollback = undefined;
       const onFailure: OnFailure = (error, isCorrupt) => {
         if (openNumber === this.#openCount) this.#fail(error, isCorrupt);
       };
       try {
         return await open(folder, onFailure);
       } catch (error) {
-        if (!isCorruptionError(error)) throw error;
-        this.#reportCorruption(error);
-        if (!isRefillable) throw error;
+        if (isCorruptionError(error)) this.#reportCorruption(error);
+        const isReplaceable = isCorruptionError(error) && isRefillable;
+        if (!isReplaceable && !(error instanceof RollbackError)) throw error;
         this.#setAside(error);
       }
     }
   }
 
-  #fail(error: EngineError, isCorrupt: boolean): void {
-    const { isRefillable, watch } = this.#deps;
+  #fail(error: EngineError | RollbackError, isCorrupt: boolean): void {
+    const { isRefillable, watch, runtime } = this.#deps;
+    if (error instanceof RollbackError) {
+      this.#rollback = error;
+      this.#replaceIfRolledBack();
+      return;
+    }
+    if (error.code === "ENGINE_NO_SPACE" || error.code === "ENGINE_READ_ONLY") {
+      this.#writeFailure = { code: error.code, atMs: runtime.clock.nowMs() };
+    }
     if (this.#isStopped || this.#replacement !== undefined) return;
     if (isCorrupt) this.#reportCorruption(error);
     else this.#reportError(error);
     if (!isFatalEngineError(error) || (isCorrupt && !isRefillable)) return;
-    this.#replacement = this.#replaceStore(isCorrupt ? error : undefined).finally(() => {
-      this.#replacement = undefined;
-    });
-    watch(this.#replacement);
+    watch(this.#beginReplacement(isCorrupt ? error : undefined));
   }
 
   /** @param discardReason the reason for setting the store aside, or undefined to just reopen it */
@@ -198,16 +239,23 @@ export class StoreKeeper<S extends ManagedStore> {
   }
 
   #setAside(error: Error): void {
-    const { folder, name: store, onEvent, runtime } = this.#deps;
+    const { folder, name: store, onEvent, runtime, isRefillable } = this.#deps;
+    if (error instanceof RollbackError) {
+      const action = isRefillable
+        ? "it is set aside, and copied from the other nodes"
+        : "it stays in use, because no other node has its data";
+      const message = `${error.message}; ${action}`;
+      onEvent({ kind: "rollback", atMs: runtime.clock.nowMs(), store, message });
+      if (!isRefillable) {
+        folder.markRestored();
+        return;
+      }
+      this.wasRolledBack = true;
+    }
     const dir = folder.setAside(error, isCorruptionError(error));
     if (isCorruptionError(error)) runtime.probes.mark("a damaged store was set aside");
     onEvent({ kind: "store-set-aside", atMs: runtime.clock.nowMs(), store, dir });
   }
-}
-
-/** Returns whether an engine found that its files differ from what it wrote. */
-export function isCorruptionError(error: unknown): error is EngineError {
-  return error instanceof EngineError && error.code === "ENGINE_CORRUPTION";
 }
 
 function ignoreEngineError(error: unknown): void {
@@ -220,39 +268,58 @@ export interface EngineStoreOptions {
   readonly openEngine: (name: string, durability: Durability, dir: string) => Promise<Engine>;
   /** Called just before the store is closed. */
   readonly onClosing?: (() => void) | undefined;
+  /** Makes the store detect a rollback. `firstEpoch` is undefined for a store of votes. */
+  readonly stamps?:
+    | { readonly rollbacks: RollbackWatch; readonly keyspace: string; readonly firstEpoch?: number }
+    | undefined;
 }
+
+type OpenedEngine = Pick<StampedStore, "engine"> & Partial<StampedStore>;
 
 /** A store that consists of a single engine, which holds data, hints or consensus votes. */
 export class EngineStore implements ManagedStore {
   readonly engine: Engine;
   /** The folder for files that must be lost together with the data. */
   readonly dir: string;
+  readonly stamp: OpenedEngine["stamp"];
+  readonly votes: VoteLog | undefined;
   readonly #onClosing: (() => void) | undefined;
 
-  private constructor(engine: Engine, dir: string, onClosing: (() => void) | undefined) {
-    this.engine = engine;
+  private constructor(opened: OpenedEngine, dir: string, onClosing: (() => void) | undefined) {
+    this.engine = opened.engine;
+    this.stamp = opened.stamp;
+    this.votes = opened.votes;
     this.dir = dir;
     this.#onClosing = onClosing;
   }
 
-  /** Throws EngineError. */
+  /** Throws EngineError and RollbackError. */
   static async open(
-    { name, durability, openEngine, onClosing }: EngineStoreOptions,
+    { name, durability, openEngine, onClosing, stamps }: EngineStoreOptions,
     folder: StoreFolder,
     onFailure: OnFailure,
   ): Promise<EngineStore> {
-    const opened = await openEngine(name, durability, folder.dataDir);
     const onError = (error: EngineError): void => onFailure(error, isCorruptionError(error));
-    const engine = new WatchedEngine(opened, onError);
-    return new EngineStore(engine, folder.dir, onClosing);
+    const openWatched = async (): Promise<Engine> => {
+      return new WatchedEngine(await openEngine(name, durability, folder.dataDir), onError);
+    };
+    const opened = await stamps?.rollbacks.open({
+      name: stamps.keyspace,
+      folder,
+      firstEpoch: stamps.firstEpoch,
+      openEngine: openWatched,
+      onRollback: (error) => onFailure(error, false),
+    });
+    return new EngineStore(opened ?? { engine: await openWatched() }, folder.dir, onClosing);
   }
 
   stop(): void {
     this.#onClosing?.();
   }
 
-  close(): Promise<void> {
-    return this.engine.close();
+  async close(): Promise<void> {
+    await this.stamp?.close();
+    await this.engine.close();
   }
 }
 
@@ -402,13 +469,4 @@ export class WatchedEngine implements Engine {
     this.#report(error);
     throw error;
   };
-}
-
-/**
- * Whether the engine cannot recover from this error by itself. A full disk is not such an error,
- * because writes resume once there is free space.
- */
-export function isFatalEngineError(error: unknown): error is EngineError {
-  const codes = ["ENGINE_CORRUPTION", "ENGINE_READ_ONLY"];
-  return error instanceof EngineError && codes.includes(error.code);
 }

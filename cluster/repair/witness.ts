@@ -10,6 +10,8 @@
 //  I2. All writes are made durable before the response to the second survey, so that a power loss
 //      cannot bring back older versions.
 //  I3. Versions are removed only if they have the hash that all nodes confirmed.
+//  I4. The second survey keeps its term only if a restore of this node to a state without the
+//      tombstones would be detected.
 
 import type { MaybePromise } from "../../engines/engine.ts";
 import { EngineError } from "../../engines/errors.ts";
@@ -32,6 +34,9 @@ interface WitnessDeps {
   readonly isPrimary: (partition: Partition) => boolean;
   /** The minimum time between the two surveys of a key. */
   readonly graceMs: number;
+  /** Whether all members would detect a restore that undid a change from before this time. */
+  readonly isKnownSince?: ((timeMs: number) => boolean) | undefined;
+  readonly onDropped?: ((keys: number) => void) | undefined;
 }
 
 /** A key that has only tombstones, and the hash of those tombstones. */
@@ -93,6 +98,10 @@ export class Witness {
       if (!isConfirmed) unconfirmed.push(i);
     }
     if (isLast) await this.#flush();
+    const { runtime, graceMs, isKnownSince } = this.#deps;
+    if (isLast && isKnownSince?.(runtime.clock.nowMs() - graceMs) === false) {
+      this.recordTransfer(partition);
+    }
     return { term: this.#terms.get(partition.to) ?? this.#term, unconfirmed };
   }
 
@@ -117,6 +126,7 @@ export class Witness {
       if (!(result.reason instanceof EngineError)) throw result.reason;
       failed++;
     }
+    this.#deps.onDropped?.(tombstones.length - failed);
     return failed;
   }
 

@@ -114,6 +114,10 @@ export function coordinateLocal(
   done: (status: Status, versions: Uint8Array | undefined) => void,
 ): void {
   const { clock, probes } = self.runtime;
+  if (local.policy.name === "lww" && self.clocks?.isOwnWrong === true) {
+    done(Status.clock, undefined);
+    return;
+  }
   const onError = (error: unknown): void => done(errorToStatus(error), undefined);
   const coordinated = (result: CoordinateResult): void => {
     if (result.outcome === "refused") done(Status.siblings, undefined);
@@ -227,8 +231,7 @@ function storeAsFallback<T>(
 }
 
 function errorToStatus(error: unknown): Status {
-  if (!(error instanceof VersioningError)) return Status.failed;
-  return error.code === "VERSION_CLOCK_DRIFT" ? Status.clock : Status.refused;
+  return error instanceof VersioningError ? Status.refused : Status.failed;
 }
 
 interface ReplicaDeps {
@@ -239,6 +242,8 @@ interface ReplicaDeps {
   readonly probes: NodeProbes;
   /** Notified of every change, in the event-loop tick in which the engine applied it. */
   readonly index?: Pick<VersionIndex, "stored">;
+  /** Notified of every change too. */
+  readonly stamp?: { markChanged(): void } | undefined;
 }
 
 /** Returns the record to store, REMOVE to delete the stored record, or undefined for no change. */
@@ -443,11 +448,12 @@ export class Replica {
     stored: Uint8Array | undefined,
     record: Uint8Array | undefined,
   ): MaybePromise<void> {
-    const { engine, probes, index } = this.#deps;
+    const { engine, probes, index, stamp } = this.#deps;
     if (record === undefined) return this.#lastWrite;
     const isRemoval = record === REMOVE;
     const written = isRemoval ? engine.delete(key) : engine.put(key, record);
     index?.stored(key, stored, isRemoval ? undefined : record, written);
+    stamp?.markChanged();
     if (written === undefined) return undefined;
     if (probes.isPlanted("ack-before-durable")) {
       written.catch(() => {});

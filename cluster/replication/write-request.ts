@@ -23,6 +23,7 @@
 
 import assert from "node:assert";
 import { ClusterError, type ClusterErrorCode, type WriteFate } from "../errors.ts";
+import { describeWrongClock, type WrongClock } from "../membership/clock-watch.ts";
 import type { NodeContext } from "../node-context.ts";
 import type { NodeId, RequestTrace } from "../runtime.ts";
 import type { Context } from "../versioning/codec.ts";
@@ -97,6 +98,8 @@ export class WriteRequest implements OpenRequest {
   #versions: Uint8Array | undefined;
   /** A bit mask of the contacts that may have created the version. */
   #mayHaveStored = 0;
+  /** A contact that refused the write because of a wrong clock. */
+  #clockRefuser: NodeId | undefined;
 
   constructor(self: NodeContext, local: LocalKeyspace, params: WriteParams) {
     this.#node = self;
@@ -220,9 +223,8 @@ export class WriteRequest implements OpenRequest {
     // A replica whose disk failed may have stored the write (I3).
     if (status !== Status.failed) this.#mayHaveStored &= ~(1 << index);
     if (status === Status.siblings) this.#fail("CLUSTER_SIBLINGS", SIBLINGS_MESSAGE);
-    else if (status === Status.clock) this.#fail("CLUSTER_CLOCK", CLOCK_MESSAGE);
     else {
-      this.#count.fail(index, status);
+      this.#countFailure(index, status);
       this.#coordinateElsewhere(true);
     }
   }
@@ -270,9 +272,14 @@ export class WriteRequest implements OpenRequest {
   #onMerged(index: number, status: Status): void {
     if (this.#phase !== Phase.replicating && this.#phase !== Phase.after) return;
     if (status === Status.ok) this.#count.succeed(index);
-    else this.#count.fail(index, status);
+    else this.#countFailure(index, status);
     if (this.#trace !== undefined && this.#count.state === "met") this.#traceWait(index);
     this.#advance();
+  }
+
+  #countFailure(index: number, status: Status): void {
+    if (status === Status.clock) this.#clockRefuser = this.parts.contacts[index]!.node;
+    this.#count.fail(index, status);
   }
 
   #traceWait(index: number): void {
@@ -367,6 +374,11 @@ export class WriteRequest implements OpenRequest {
   }
 
   #failQuorum(): void {
+    if (this.#clockRefuser !== undefined) {
+      const wrongClocks = this.#node.clocks?.listWrong() ?? [];
+      this.#fail("CLUSTER_CLOCK", describeClockRefusal(this.#clockRefuser, wrongClocks));
+      return;
+    }
     const { code, message } = this.#count.describeFailure();
     this.#fail(code, message);
   }
@@ -392,5 +404,15 @@ export class WriteRequest implements OpenRequest {
 const SIBLINGS_MESSAGE =
   "the key has too many siblings for a write without a context; read the key, resolve the " +
   "siblings, and write the result with the context of that read";
-const CLOCK_MESSAGE =
-  "a timestamp is too far ahead of a replica's clock; synchronise the clocks of all nodes";
+
+function describeClockRefusal(refuser: NodeId, wrongClocks: readonly WrongClock[]): string {
+  if (wrongClocks.length > 0) {
+    const problem = wrongClocks.map(describeWrongClock).join(", and ");
+    return `${problem}; correct the wrong clock, and retry`;
+  }
+  // Earlier releases do not report their clocks, and refuse every timestamp in the future.
+  return (
+    `${refuser} refused the write, because a clock is or was wrong; synchronise the clocks of ` +
+    `all nodes, and upgrade ${refuser} if it runs an earlier release`
+  );
+}

@@ -10,6 +10,7 @@ import { isPair, LineCounter, type Node, parseDocument, visit } from "yaml";
 import { z } from "zod";
 import { DURABILITIES } from "../../engines/engine.ts";
 import { ClusterError } from "../errors.ts";
+import { LONGEST_WRITE_MS } from "../replication/write-request.ts";
 import { WAN_MS_MAX } from "../transport/wan.ts";
 import { NODE_NAME } from "../wire/bytes.ts";
 
@@ -120,7 +121,16 @@ export const nodeConfigSchema = z
       .describe("Engine-specific settings for the stores of keyspaces, such as {tiered: true}."),
     cacheBytes: count
       .default(64 * 1024 * 1024)
-      .describe("The memory for each store's caches and recently written data, in bytes."),
+      .describe(
+        "The memory for each store's caches and recently written data, in bytes. A node with " +
+          "one keyspace has four stores: its data, its key index, the hints and the ring.",
+      ),
+    nodeCacheBytes: count
+      .exactOptional()
+      .describe(
+        "The memory for the caches and recently written data of all stores together, in bytes. " +
+          "It replaces cacheBytes, and gives most of the memory to the data.",
+      ),
     scratch: z
       .boolean()
       .default(false)
@@ -221,6 +231,14 @@ export const nodeConfigSchema = z
       .positive()
       .default(600)
       .describe("The time between two comparisons of a partition with the same replica."),
+    tombstoneGraceSeconds: z
+      .number()
+      .min((2 * LONGEST_WRITE_MS) / 1000)
+      .default(600)
+      .describe(
+        "How long the tombstone of a deleted key stays after all nodes have it, the same on all " +
+          "nodes. No message may take longer, and a write's timeout may be at most half of it.",
+      ),
     hints: onByDefault.describe(
       "Whether this node stores hints for replicas that miss a write. Without them, sloppy " +
         "quorums act as strict ones, and level ANY as ONE.",

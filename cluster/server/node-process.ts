@@ -10,7 +10,6 @@
 
 import assert from "node:assert";
 import type { Server } from "node:http";
-import path from "node:path";
 import type { Engine, EngineModule } from "../../engines/engine.ts";
 import { completeOptions } from "../../engines/options.ts";
 import type { ActivityReport } from "../activity.ts";
@@ -24,6 +23,7 @@ import type { Provider } from "../ownership/autoscale-settings.ts";
 import { fixedPartitions } from "../ring/fixed-partitions.ts";
 import { plan } from "../ring/plan.ts";
 import type { Ring, RingNode } from "../ring/ring.ts";
+import { OLD_STORE_SUFFIX } from "../rollback/old-store.ts";
 import type { NodeId, RandomStream, Runtime } from "../runtime.ts";
 import { createAdminHandlers, getNodeStatus } from "../transport/grpc/admin-service.ts";
 import { encodeWelcome } from "../transport/grpc/connect.ts";
@@ -34,7 +34,7 @@ import { GrpcServer } from "../transport/grpc/server.ts";
 import { UnaryNetwork } from "../transport/grpc/unary-network.ts";
 import type { Turns } from "../transport/local.ts";
 import { findNodeCentre, WanNetwork } from "../transport/wan.ts";
-import { NODE_NAME } from "../wire/bytes.ts";
+import { divideCacheBytes } from "./cache-budget.ts";
 import type { NodePageSource } from "./http.ts";
 import { getAdvertisedAddress, isWildcardAddress, type NodeConfig } from "./node-config.ts";
 import { getRingReadiness, type Readiness, serveReadiness } from "./readiness.ts";
@@ -178,7 +178,7 @@ export class NodeProcess {
   reportActivity(): ActivityReport {
     const others = this.node.ownership.ring.nodes.filter(({ id }) => id !== this.#parts.config.id);
     const unreached = others.map(({ id }) => id).filter((id) => !this.#network.checkConnection(id));
-    return { activity: this.node.getActivity()!, unreached };
+    return { activity: this.node.getActivity()!, unreached, lacking: this.node.lacking };
   }
 
   async #startNode(): Promise<void> {
@@ -216,7 +216,6 @@ export class NodeProcess {
         ...admin,
         timers: runtime.timers,
         drain: this.#parts.onDrain,
-        snapshot: (name) => this.#snapshot(name),
       }),
     );
     if (config.http !== undefined) {
@@ -246,9 +245,11 @@ export class NodeProcess {
 
   readonly #openEngine: NodeParts["openEngine"] = async (name, durability, dir) => {
     const { config, engine } = this.#parts;
-    const { cacheBytes, engineSettings, scratch } = config;
+    const { engineSettings, scratch } = config;
     const isUserKeyspace = this.#keyspaces.some((keyspace) => keyspace.name === name);
     const settings = isUserKeyspace ? engineSettings : {};
+    const { dataBytes, otherBytes } = divideCacheBytes(config);
+    const cacheBytes = isUserKeyspace ? dataBytes : otherBytes;
     const options = { dir, durability, cacheBytes, settings, scratch };
     // Group the writes of one event-loop tick, and spread maintenance out to avoid long pauses.
     const servingOptions = { writeGrouping: "tick", spreadsWork: true } as const;
@@ -257,7 +258,8 @@ export class NodeProcess {
       engine,
       completeOptions({ ...options, ...servingOptions, firstMemtableFraction }),
     );
-    this.#engines.set(name, opened);
+    // A store that was set aside is closed as soon as it has been read.
+    if (!name.endsWith(OLD_STORE_SUFFIX)) this.#engines.set(name, opened);
     return opened;
   };
 
@@ -266,25 +268,6 @@ export class NodeProcess {
       return engine.stats().recovery?.backgroundFailure;
     });
     return failures.filter((failure) => failure !== undefined).map(String);
-  }
-
-  /** Checkpoints each keyspace into its own directory. Throws EngineError and ClusterError. */
-  async #snapshot(name: string): Promise<void> {
-    if (!NODE_NAME.test(name)) {
-      const advice = 'use 1 to 64 letters, digits or "._-"';
-      const message = `invalid snapshot name ${JSON.stringify(name)}: ${advice}`;
-      throw new ClusterError("CLUSTER_SETTINGS", message);
-    }
-    const { engine } = this.#parts;
-    if (!engine.supports.checkpoint) {
-      const advice = "stop the node and copy its folder instead";
-      const message = `engine ${engine.name} has no checkpoints, which a snapshot needs: ${advice}`;
-      throw new ClusterError("CLUSTER_SETTINGS", message);
-    }
-    const dir = path.join(this.#parts.config.dir, "snapshots", name);
-    for (const keyspace of this.#keyspaces) {
-      await this.#engines.get(keyspace.name)!.checkpoint(path.join(dir, keyspace.name));
-    }
   }
 
   /** Closes everything. Rejects with the first error from closing a store. */
@@ -331,8 +314,9 @@ function buildNodeOptions(
     requestBytesMax,
     upkeepBytesPerSecond,
     onEvent: (event) => {
-      const isFailure = event.kind === "store-error" || event.kind === "damage";
-      if (isFailure) warn(`store ${event.store}: ${event.message}`);
+      if (event.kind === "store-error" || event.kind === "damage" || event.kind === "rollback") {
+        warn(`store ${event.store}: ${event.message}`);
+      }
       onEvent(event);
     },
     ...(isFounder ? { ring: createInitialRing(founders, keyspaces, ringRandom) } : {}),
@@ -343,6 +327,7 @@ function buildNodeOptions(
     antiEntropy: {
       intervalMs: antiEntropySeconds * 1000,
       isAutomatic: config.antiEntropy,
+      graceMs: config.tombstoneGraceSeconds * 1000,
       concurrentPartitions: CONCURRENT_PARTITIONS,
     },
     // Supervises a background task: if the task rejects, the node fails.

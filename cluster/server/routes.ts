@@ -59,13 +59,13 @@ export function requireLoopbackHost(routes: Routes): Routes {
   return Object.fromEntries(Object.entries(routes).map(([path, route]) => [path, guard(route)]));
 }
 
-/** Serves this machine only, on a free port. @throws ClusterError CLUSTER_SETTINGS */
-export async function serveOnLoopback(routes: Routes): Promise<LoopbackServer> {
+/** Serves this machine only, by default on a free port. @throws ClusterError CLUSTER_SETTINGS */
+export async function serveOnLoopback(routes: Routes, port = 0): Promise<LoopbackServer> {
   const listener = createRouteListener(requireLoopbackHost(routes));
   // The module is loaded late: importing it also loads `fetch`, and most commands serve no page.
   const { createServer } = await import("node:http");
   const server = createServer({ requestTimeout: REQUEST_TIMEOUT_MS }, listener);
-  await listenHttp(server, "page", "127.0.0.1:0");
+  await listenHttp(server, "page", `127.0.0.1:${port}`);
   return {
     url: `http://127.0.0.1:${(server.address() as AddressInfo).port}/`,
     close: () => {

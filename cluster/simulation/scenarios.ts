@@ -17,6 +17,7 @@ import { lostUpdates } from "./scenarios/lost-updates.ts";
 import { membershipScenario } from "./scenarios/membership.ts";
 import { plainQuorum } from "./scenarios/plain-quorum.ts";
 import { registerScenario } from "./scenarios/register.ts";
+import { restoreScenario } from "./scenarios/restore.ts";
 import { rollingRestart } from "./scenarios/rolling-restart.ts";
 import { scaleIn, scaleOut } from "./scenarios/scale.ts";
 import { siblingExplosion } from "./scenarios/sibling-explosion.ts";
@@ -41,6 +42,7 @@ export const SCENARIOS: readonly Scenario[] = [
   deletes,
   diskLoss,
   corruptionScenario,
+  restoreScenario,
   hintsScenario,
   autoscale,
   membershipScenario,

@@ -3,7 +3,7 @@
 /**
  * - `VERSION_STATE`: stored or received bytes are not a valid set of versions. Has `position`.
  * - `VERSION_CONTEXT`: the given bytes or text are not a valid context. Has `position`.
- * - `VERSION_CLOCK_DRIFT`: a timestamp is further ahead of this node's clock than allowed.
+ * - `VERSION_CLOCK_DRIFT`: thrown only by earlier releases, for a timestamp from the future.
  */
 export type VersioningErrorCode = "VERSION_STATE" | "VERSION_CONTEXT" | "VERSION_CLOCK_DRIFT";
 

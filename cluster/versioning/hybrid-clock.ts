@@ -11,12 +11,14 @@
 //    two causally unrelated events in the same millisecond by their wall-clock microseconds.
 //
 // Invariants:
-//  I1. The clock is monotonic, however the wall clock jumps.
-//  I2. The clock is never more than `maxDriftMs` ahead of the highest wall time that it was given,
-//      unless `restore` advanced it to a timestamp from this node's own storage.
+//  I1. The clock is monotonic, unless the wall clock jumps back by more than `maxDriftMs`.
+//  I2. After each event, the clock is at most `maxDriftMs` ahead of the wall clock. So a wrong
+//      clock, here or on another node, has no effect on this one once it is corrected.
 
 import assert from "node:assert";
-import { VersioningError } from "./errors.ts";
+
+/** How far a timestamp may be ahead of a node's clock, and the clocks of nodes apart. */
+export const MAX_DRIFT_MS = 10_000;
 
 /** Returns a negative number, 0 or a positive number, like a comparator for `sort`. */
 export function compareTimes(aMs: number, aCounter: number, bMs: number, bCounter: number): number {
@@ -40,30 +42,19 @@ export class HybridClock {
     this.#advance(wallMs, -1, -1);
   }
 
-  /**
-   * Merges the timestamp of another clock. Throws VERSION_CLOCK_DRIFT, and changes nothing, when it
-   * is more than `maxDriftMs` ahead of `wallMs`.
-   */
+  /** Merges the timestamp of another clock, unless it is in the future (I2). */
   receive(timeMs: number, counter: number, wallMs: number): void {
-    const aheadMs = timeMs - floorMs(wallMs);
-    if (aheadMs > this.maxDriftMs) {
-      const message =
-        `a timestamp is ${aheadMs} ms ahead of this node's clock, but at most ` +
-        `${this.maxDriftMs} ms are allowed; synchronize the nodes' clocks, and try again`;
-      throw new VersioningError("VERSION_CLOCK_DRIFT", message);
-    }
-    this.#advance(wallMs, timeMs, counter);
+    if (!this.isFuture(timeMs, wallMs)) this.#advance(wallMs, timeMs, counter);
   }
 
-  /** Catches up with a timestamp that this node accepted earlier, regardless of the wall clock. */
-  restore(timeMs: number, counter: number): void {
-    if (compareTimes(timeMs, counter, this.timeMs, this.counter) <= 0) return;
-    this.timeMs = timeMs;
-    this.counter = counter;
+  /** Whether the time is more than `maxDriftMs` ahead of the wall clock. */
+  isFuture(timeMs: number, wallMs: number): boolean {
+    return timeMs - floorMs(wallMs) > this.maxDriftMs;
   }
 
   #advance(wallMs: number, messageMs: number, messageCounter: number): void {
     const physicalMs = floorMs(wallMs);
+    if (this.isFuture(this.timeMs, wallMs)) this.timeMs = 0;
     const beforeMs = this.timeMs;
     const beforeCounter = this.counter;
     const timeMs = Math.max(beforeMs, messageMs, physicalMs);

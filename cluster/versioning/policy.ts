@@ -23,7 +23,7 @@ import {
   compareSets,
   countLiveVersions,
   type Dot,
-  type DvvEntry,
+  DvvEntry,
   type DvvSet,
   EMPTY_SET,
   event,
@@ -31,6 +31,7 @@ import {
   getActorCounter,
   isLive,
   isSameRequest,
+  last,
   listSiblings,
   lww,
   newWithContext,
@@ -43,7 +44,7 @@ import {
   Version,
   VersionState,
 } from "./dvv-set.ts";
-import { compareTimes, HybridClock } from "./hybrid-clock.ts";
+import { compareTimes, HybridClock, MAX_DRIFT_MS } from "./hybrid-clock.ts";
 import { compareClocks } from "./vector-clock.ts";
 
 export type PolicyName = "dvv" | "vector-clock" | "lww";
@@ -59,6 +60,11 @@ export interface PolicyOptions {
   readonly requestMemory?: number;
   /** `lww`: how far a timestamp may be ahead of the wall clock, in ms; default 10,000. */
   readonly maxDriftMs?: number;
+  /**
+   * `lww`: returns the wall clock, or undefined while that is known to be wrong. Without it, merges
+   * take no timestamp to be in the future.
+   */
+  readonly readWallMs?: () => number | undefined;
   /**
    * `lww`: takes timestamps from the wall clock alone, even if it is behind the overwritten
    * version. This is deliberately incorrect, so that tests can show the consequences.
@@ -99,10 +105,7 @@ export interface ConflictPolicy {
   /** Throws VERSION_STATE. The bytes must not change as long as the set is used. */
   decode(bytes: Uint8Array): DvvSet;
   encode(set: DvvSet): Uint8Array;
-  /**
-   * Turns a write into an event. `stored` is undefined if this replica has no versions of the key.
-   * Throws VERSION_CLOCK_DRIFT (`lww`).
-   */
+  /** Turns a write into an event. `stored` is undefined if this replica lacks the key. */
   update(stored: DvvSet | undefined, write: PolicyWrite): UpdateResult;
   merge(a: DvvSet, b: DvvSet): DvvSet;
   /**
@@ -118,8 +121,10 @@ export interface ConflictPolicy {
   /** Returns whether both sets have seen the same events, and the same events are live in both. */
   isEqual(a: DvvSet, b: DvvSet): boolean;
   siblingCount(set: DvvSet): number;
-  /** Checks a set from another node before it is merged. Throws VERSION_CLOCK_DRIFT (`lww`). */
+  /** Called with a set from another node before it is merged. */
   admit(set: DvvSet, nowWallMs: number): void;
+  /** Returns the set that a replica stores for a merged one; nearly always the same object. */
+  resolve(set: DvvSet, createActor: () => Actor): DvvSet;
   /**
    * The number of values that this node dropped although the writer of the winning value had not
    * seen them; always 0 except for `lww`.
@@ -228,6 +233,10 @@ abstract class SiblingPolicy implements ConflictPolicy {
   }
 
   admit(_set: DvvSet, _nowWallMs: number): void {}
+
+  resolve(set: DvvSet): DvvSet {
+    return set;
+  }
 }
 
 class DvvPolicy extends SiblingPolicy {
@@ -286,7 +295,8 @@ export function createPolicy(name: PolicyName, options: PolicyOptions = {}): Con
   }
 }
 
-const MAX_DRIFT_MS = 10_000;
+/** A counter from here on is a time in ms since 1970; a hybrid clock never counts this far. */
+const WALL_COUNTER_MIN = 2 ** 32;
 
 /**
  * Last write wins, by hybrid timestamps: one version survives, and the writers of the other
@@ -296,7 +306,7 @@ const MAX_DRIFT_MS = 10_000;
  * total, so every replica keeps the same version.
  *
  * Invariants:
- *  I1. At most one version is live.
+ *  I1. At most one version of a stored set is live.
  *  I2. A new version is newer than the version that its replica holds, and than any that its writer
  *      has seen; so the live version of a set is the newest of all events that the set has seen.
  *
@@ -305,18 +315,26 @@ const MAX_DRIFT_MS = 10_000;
  * seen the first event gets a later timestamp, and may replace an intervening write, which then
  * counts as lost. Dropping the retry instead, as the sibling policies do, could leave no value at
  * all on a replica where a third write had already lost to the retry.
+ *
+ * A wrong clock may leave a version in the future. A lower timestamp must not replace it: without
+ * I2, two replicas could each drop the version that the other has kept. So later writes of that key
+ * keep its `timeMs`, and put the true time in the counter. A write by a replica that lacked the
+ * future version has a lower timestamp, although it is later. `merge` keeps both versions, `read`
+ * returns the later one, and `resolve` writes that again above the future one.
  */
 class LastWriteWinsPolicy implements ConflictPolicy {
   readonly name = "lww";
   readonly #clock: HybridClock;
   readonly #retainedRequests: number;
   readonly #isWallClock: boolean;
+  readonly #readWallMs: PolicyOptions["readWallMs"];
   #lostUpdates = 0;
 
   constructor(options: PolicyOptions) {
     this.#clock = new HybridClock(options.maxDriftMs ?? MAX_DRIFT_MS);
     this.#retainedRequests = options.requestMemory ?? DEFAULT_RETAINED_REQUESTS;
     this.#isWallClock = options.isWallClock === true;
+    this.#readWallMs = options.readWallMs;
     assert(this.#retainedRequests >= 0, "requestMemory is at least 0");
   }
 
@@ -338,8 +356,7 @@ class LastWriteWinsPolicy implements ConflictPolicy {
     if (known !== undefined) return { outcome: "duplicate", set, dot: known, siblings: 1 };
     const { context, actor } = write;
     const current = findLiveVersion(set);
-    const clock = this.#advanceClock(current, write);
-    const version = createVersion(write, clock.timeMs, clock.counter);
+    const version = this.#stamp(current, write);
     assert(
       this.#isWallClock ||
         current === undefined ||
@@ -353,22 +370,64 @@ class LastWriteWinsPolicy implements ConflictPolicy {
     return { outcome: "written", set: updated, dot, siblings: 1 };
   }
 
-  /** Returns a clock that is advanced to the timestamp of the write (I2). */
-  #advanceClock(current: Version | undefined, { context, nowWallMs }: PolicyWrite): HybridClock {
-    if (this.#isWallClock) {
-      const wall = new HybridClock(this.#clock.maxDriftMs);
-      wall.tick(nowWallMs);
-      return wall;
-    }
-    const clock = this.#clock;
-    if (context !== undefined) clock.receive(context.timeMs, context.timeCounter, nowWallMs);
-    if (current !== undefined) clock.restore(current.timeMs, current.timeCounter);
+  /** Creates the version of a write, with a timestamp above all that it follows (I2). */
+  #stamp(current: Version | undefined, write: PolicyWrite): Version {
+    const { context, nowWallMs } = write;
+    const clock = this.#isWallClock ? new HybridClock(this.#clock.maxDriftMs) : this.#clock;
+    const isContextNewer = context && (!current || compareTimestamps(context, current) > 0);
+    const newest = this.#isWallClock ? undefined : isContextNewer ? context : current;
+    if (newest !== undefined) this.#receive(newest, nowWallMs);
     clock.tick(nowWallMs);
-    return clock;
+    if (
+      newest === undefined ||
+      compareTimes(newest.timeMs, newest.timeCounter, clock.timeMs, clock.counter) < 0
+    ) {
+      return createVersion(write, clock.timeMs, clock.counter);
+    }
+    return createVersion(write, newest.timeMs, Math.max(newest.timeCounter + 1, clock.timeMs));
+  }
+
+  /** Advances the clock beyond the timestamp, and keeps a true time out of its counter. */
+  #receive({ timeMs, timeCounter }: Timestamp, nowWallMs: number): void {
+    if (timeCounter < WALL_COUNTER_MIN) this.#clock.receive(timeMs, timeCounter, nowWallMs);
+    else this.#clock.receive(timeMs + 1, 0, nowWallMs);
   }
 
   merge(a: DvvSet, b: DvvSet): DvvSet {
-    return this.#reduce(sync(a, b, this.#retainedRequests));
+    const merged = sync(a, b, this.#retainedRequests);
+    return this.#keepLaterWrite(merged) ?? this.#reduce(merged);
+  }
+
+  /** Returns the set with two live versions, if a later write would lose to a future version. */
+  #keepLaterWrite(set: DvvSet): DvvSet | undefined {
+    if (countLiveVersions(set) <= 1) return undefined;
+    const wallMs = this.#readWallMs?.();
+    const newest = last(isNotNewer, set)!;
+    if (wallMs === undefined || !this.#clock.isFuture(newest.timeMs, wallMs)) return undefined;
+    const getTrueMs = ({ timeMs, timeCounter }: Version): number => {
+      if (!this.#clock.isFuture(timeMs, wallMs)) return timeMs;
+      // The true time of a write by the wrong clock is unknown.
+      return timeCounter < WALL_COUNTER_MIN ? 0 : timeCounter;
+    };
+    const latest = listSiblings(set).reduce(
+      (a, b) => (getTrueMs(b) > getTrueMs(a) ? b : a),
+      newest,
+    );
+    if (latest === newest) return undefined;
+    const keep = (slot: Version) => (slot === newest || slot === latest ? slot : slot.superseded());
+    const entries = set.entries.map((it) => new DvvEntry(it, it.counter, it.slots.map(keep)));
+    return { entries: trim(entries, this.#retainedRequests), anonymous: NONE };
+  }
+
+  resolve(set: DvvSet, createActor: () => Actor): DvvSet {
+    if (countLiveVersions(set) <= 1) return set;
+    const { siblings, context } = this.read(set);
+    const { client, number, state, bytes, start, end, timeMs, timeCounter } = siblings[0]!;
+    const trueMs = timeCounter < WALL_COUNTER_MIN ? timeMs : timeCounter;
+    const counter = Math.max(context.timeCounter + 1, trueMs);
+    const again = new Version(client, number, state, bytes, start, end, context.timeMs, counter);
+    const written = newWithContext(context.entries, again);
+    return update(written, set, createActor(), this.#retainedRequests);
   }
 
   /**
@@ -393,7 +452,10 @@ class LastWriteWinsPolicy implements ConflictPolicy {
   }
 
   read(set: DvvSet): SiblingsAndContext {
-    return { siblings: listSiblings(set), context: computeContext(set) };
+    const siblings = listSiblings(set);
+    // Of two live versions, the one with the lower timestamp is the later write.
+    if (siblings.length > 1) siblings.sort(compareTimestamps).length = 1;
+    return { siblings, context: computeContext(set) };
   }
 
   compare(a: DvvSet, b: DvvSet): Order {
@@ -410,10 +472,14 @@ class LastWriteWinsPolicy implements ConflictPolicy {
 
   admit(set: DvvSet, nowWallMs: number): void {
     const newest = findLiveVersion(set);
-    if (newest !== undefined) {
-      this.#clock.receive(newest.timeMs, newest.timeCounter, nowWallMs);
-    }
+    if (newest !== undefined) this.#receive(newest, nowWallMs);
   }
+}
+
+type Timestamp = Pick<Version, "timeMs" | "timeCounter">;
+
+function compareTimestamps(a: Timestamp, b: Timestamp): number {
+  return compareTimes(a.timeMs, a.timeCounter, b.timeMs, b.timeCounter);
 }
 
 /** Returns the live version (I1). */

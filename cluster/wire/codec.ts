@@ -115,6 +115,8 @@ export function encodeMessage(message: Message): Uint8Array {
     case Kind.plan:
     case Kind.membership:
     case Kind.scaling:
+    case Kind.stamp:
+    case Kind.clock:
       writePayload(message);
       break;
   }
@@ -171,6 +173,8 @@ function read(reader: ByteReader): Message {
     case Kind.plan:
     case Kind.membership:
     case Kind.scaling:
+    case Kind.stamp:
+    case Kind.clock:
       return readPayload(kind, reader);
     default:
       reader.at = 0;

@@ -10,7 +10,7 @@ import type { NodeId } from "../runtime.ts";
 import type { RequestId } from "../versioning/dvv-set.ts";
 
 /**
- * The first byte of a message. Each kind is documented at its interface below; the last five at
+ * The first byte of a message. Each kind is documented at its interface below; the last seven at
  * `PayloadKind`.
  */
 export const Kind = {
@@ -34,6 +34,8 @@ export const Kind = {
   plan: 50,
   membership: 51,
   scaling: 52,
+  stamp: 53,
+  clock: 54,
 } as const;
 
 /** How a read queries the replicas. */
@@ -185,7 +187,7 @@ export const Status = {
   siblings: 3,
   /** The replica's ring has a different epoch. */
   epoch: 4,
-  /** A timestamp in the request is too far ahead of the replica's clock. */
+  /** The replica's clock is wrong. In earlier releases: a timestamp is too far ahead of it. */
   clock: 5,
   /** The keyspace is unknown, the request is malformed, or a fallback stores no hints. */
   refused: 6,
@@ -273,13 +275,17 @@ export interface PayloadMessage {
  * - `plan`: changes of the ring, that is, of which nodes own which keys
  * - `membership`: the members of the cluster, and which of them are up
  * - `scaling`: load reports for the autoscaler
+ * - `stamp`: the stamps that reveal a restored store; earlier releases lack this and the next kind
+ * - `clock`: the wall clock of a node
  */
 export type PayloadKind = (typeof Kind)[
   | "consensus"
   | "entropy"
   | "plan"
   | "membership"
-  | "scaling"];
+  | "scaling"
+  | "stamp"
+  | "clock"];
 
 /** An answer to a client's request. */
 export type ClientAnswer = AnswerMessage | ManyAnswerMessage;

@@ -49,9 +49,7 @@ export class MemoryDisk {
 
   /** @param files the initial files by path, whose bytes must not be changed afterwards */
   constructor(files: ReadonlyMap<string, Uint8Array> = new Map()) {
-    for (const [filePath, bytes] of files) {
-      this.#names.addDurable(path.resolve(filePath), new MemoryFile(bytes));
-    }
+    this.wipe(files);
   }
 
   /** Starts a process. `kill`, `losePower` or `wipe` must have ended the previous one. */
@@ -94,10 +92,13 @@ export class MemoryDisk {
     for (const file of this.#names.entries().values()) file.losePower(random, freed);
   }
 
-  /** Ends the process, and empties the disk. */
-  wipe(): void {
+  /** Ends the process, and leaves only these files on the disk, as in the constructor. */
+  wipe(files: ReadonlyMap<string, Uint8Array> = new Map()): void {
     this.kill();
     this.#names = new MemoryNames();
+    for (const [filePath, bytes] of files) {
+      this.#names.addDurable(path.resolve(filePath), new MemoryFile(bytes));
+    }
   }
 
   /**

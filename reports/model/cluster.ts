@@ -61,6 +61,15 @@ export const clusterStatusSchema = z.object({
   /** Peers to which the node has no connection. */
   unreached: stringListSchema,
   compactionFailures: stringListSchema,
+  /** Why the node cannot write, or "". Earlier releases omit it, and the next two fields. */
+  writeFailure: z.string().optional(),
+  /** The nodes whose clocks are wrong, if a keyspace uses `lww`. */
+  wrongClocks: z
+    .array(z.object({ id: z.string(), offsetMs: z.number() }))
+    .readonly()
+    .optional(),
+  /** The stores that the node has set aside, because they had gone back in time. */
+  rolledBack: stringListSchema.optional(),
 });
 
 /** The output of `cluster join`, `cluster leave` and `cluster replace`. */

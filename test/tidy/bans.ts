@@ -29,6 +29,10 @@ const PROCESS_CLUSTER: Exemption = {
   path: "bench/stores/process-cluster.ts",
   reason: "starts nodes as local processes, each with its own folder and ports",
 };
+const RESTORE: Exemption = {
+  path: "bench/stores/restore-snapshot.ts",
+  reason: "copies a snapshot to a new folder, which it renames once the copy is complete",
+};
 const SERVER_PROCESSES: Exemption = {
   path: "bench/stores/served/server-processes.ts",
   reason: "starts the servers of other stores on this machine",
@@ -224,6 +228,7 @@ export const BANS: readonly Ban[] = [
       { path: "bench/cli/", reason: "checks and writes the folders that a command line names" },
       GATE,
       PROCESS_CLUSTER,
+      RESTORE,
       SERVER_PROCESSES,
       FAULT_COMMANDS,
       {
@@ -280,6 +285,7 @@ export const BANS: readonly Ban[] = [
       MEMORY_GROUP,
       DELEGATED_GROUP,
       PROCESS_CLUSTER,
+      RESTORE,
       { path: "bench/stores/served/", reason: "recreates its files whenever a server starts" },
     ],
   },

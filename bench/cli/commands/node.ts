@@ -85,6 +85,7 @@ async function runNode(
   hooks: NodeHooks,
 ): Promise<Exit> {
   const { clock, timer } = context;
+  ignoreOutputErrors();
   const ended = Promise.withResolvers<Exit>();
   const interrupt = new Interrupt({ warn: () => {}, clock });
   interrupt.signal.addEventListener("abort", () => ended.resolve(Exit.ok));
@@ -136,6 +137,16 @@ async function runNode(
   await running.stop();
   interrupt.close();
   return exit;
+}
+
+/**
+ * Other commands exit when they cannot print. A node must go on serving when the disk of its log is
+ * full, or the reader of the log has ended; it then loses those lines.
+ */
+function ignoreOutputErrors(): void {
+  for (const stream of [process.stdout, process.stderr]) {
+    stream.removeAllListeners("error").on("error", () => {});
+  }
 }
 
 /**

@@ -2,6 +2,7 @@
 
 import { html, type Markup } from "../../../reports/page/markup.ts";
 import { formatBytes, formatCount, formatNames } from "../../../reports/text/format.ts";
+import { describeFaults } from "../../stores/node-faults.ts";
 import {
   type ClusterTotals,
   type ClusterView,
@@ -21,6 +22,11 @@ export function listNodeIds({ nodes }: ClusterView, test: (node: NodeView) => bo
 }
 
 export function describeHealth(view: ClusterView): string {
+  const faults = describeFaults(view.statuses);
+  return describeLiveness(view) + (faults.length > 0 ? `, but ${formatNames(faults)}` : "");
+}
+
+function describeLiveness(view: ClusterView): string {
   const { length } = view.nodes;
   const list = (state: string) => listNodeIds(view, (node) => node.state === state);
   const up = list("up").length;
@@ -75,7 +81,8 @@ export function renderSummary(view: ClusterView): Markup {
       `version ${ownership.ring.epoch}, ownership epoch ${ownership.epoch}`,
     ),
   ];
-  const isHealthy = view.nodes.every(({ state }) => state === "up");
+  const isHealthy =
+    view.nodes.every(({ state }) => state === "up") && describeFaults(statuses).length === 0;
   const dot = html`<span class="dot ${isHealthy ? "up" : "down"}"></span>`;
   return html`<p class="answer">${dot}${describeHealth(view)}</p>
 ${problem && html`<p class="notice">${problem}</p>`}

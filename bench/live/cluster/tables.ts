@@ -1,7 +1,9 @@
 // The tables of the cluster's page: nodes, hints, repairs and the ring change.
 
+import { describeWrongClock } from "../../../cluster/membership/clock-watch.ts";
 import { html, type Markup, renderNote } from "../../../reports/page/markup.ts";
 import { formatBytes, formatCount, formatNames } from "../../../reports/text/format.ts";
+import { listWrongClocks } from "../../stores/node-faults.ts";
 import { findCentreSlot } from "./ring.ts";
 import { conjugate, listNodeIds } from "./summary.ts";
 import { type ClusterView, findMemberActivity, type NodeView, sumKnown } from "./view.ts";
@@ -33,11 +35,13 @@ ${move && html`<span class="mark">${move}</span>`}<small>${since}</small></td>
 <td>${formatCount(status?.epoch)}</td><td class="t">${address}</td></tr>`;
   });
   const headings = ["node", "data centre", "state", "#requests/s", "#stored", "#epoch", "address"];
-  const failures = view.statuses.flatMap(({ node, compactionFailures }) =>
-    compactionFailures.map(
-      (why) => html`<p class="notice">Compactions fail on ${node}: ${why}</p>`,
-    ),
-  );
+  const failures = [
+    ...view.statuses.flatMap(({ node, compactionFailures, writeFailure }) => [
+      ...(writeFailure ? [`${node} refuses writes, because ${writeFailure}.`] : []),
+      ...compactionFailures.map((why) => `Compactions fail on ${node}: ${why}`),
+    ]),
+    ...listWrongClocks(view.statuses).map((clock) => `Correct this: ${describeWrongClock(clock)}.`),
+  ].map((text) => html`<p class="notice">${text}</p>`);
   const note = noteNodes(view, isOlder, (ids) => {
     const subject = conjugate(ids, "runs", "run");
     return `${subject} an earlier release, which reports no requests, repairs or targets of hints.`;

@@ -35,7 +35,8 @@ export class LossGuard {
   }
 
   allows(fault: SimulatedFault): boolean {
-    if (fault.kind !== "disk-loss" && fault.kind !== "corruption") return true;
+    if (fault.kind !== "disk-loss" && fault.kind !== "corruption" && fault.kind !== "restore")
+      return true;
     const { kind, node, atMs } = fault;
     if (atMs < BOOTSTRAP_END_MS) return false;
     // Damage during a rebuild could not be distinguished from earlier damage.

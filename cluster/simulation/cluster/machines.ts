@@ -210,7 +210,8 @@ export class ClusterMachines {
     const sinceMs = this.#startedMs.get(id) ?? 0;
     this.#startedMs.set(id, nowMs);
     return this.#plan.faults.some((fault) => {
-      const isThisDisk = fault.kind === "disk-loss" && fault.node === id;
+      const isThisDisk =
+        (fault.kind === "disk-loss" || fault.kind === "restore") && fault.node === id;
       return isThisDisk && fault.atMs >= sinceMs && fault.atMs <= nowMs;
     });
   }

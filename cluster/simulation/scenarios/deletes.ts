@@ -146,7 +146,7 @@ function drawWrite(random: RandomStream, n: number, situation: Situation): numbe
 }
 
 /** Turns half of the writes into deletes, and adds the queues. */
-function drawDeletes(random: RandomStream, untilMs: number): PlannedOperation[] {
+export function drawDeletes(random: RandomStream, untilMs: number): PlannedOperation[] {
   const drawn = drawOperations(random, { untilMs, hasDeletes: true, hasScans: false });
   const operations = drawn.map((operation): PlannedOperation => {
     if (operation.f !== "put" || random.nextBelow(2) > 0) return operation;

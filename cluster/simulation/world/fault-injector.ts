@@ -29,6 +29,10 @@ interface ScheduleTarget extends FaultTarget {
 export function scheduleFaults(target: ScheduleTarget, faults: readonly SimulatedFault[]): void {
   for (const fault of faults) {
     let isAllowed = true;
+    if (fault.kind === "restore") {
+      const machine = getMachine(target, fault.node);
+      scheduleAt(target, fault.copiedAtMs, () => machine.copyDisk());
+    }
     scheduleAt(target, fault.atMs, () => {
       isAllowed = target.allows?.(fault) ?? true;
       if (!isAllowed) return;
@@ -105,6 +109,9 @@ export function beginFault(target: FaultTarget, fault: SimulatedFault): void {
     case "disk-loss":
       getMachine(target, fault.node).loseDisk();
       return;
+    case "restore":
+      getMachine(target, fault.node).restoreDisk();
+      return;
     case "blackout":
       for (const machine of target.machines.values()) machine.losePower();
   }
@@ -147,6 +154,7 @@ function endFault(target: FaultTarget, fault: SimulatedFault): void {
     case "restart":
     case "power-loss":
     case "disk-loss":
+    case "restore":
       getMachine(target, fault.node).recover();
       return;
     case "blackout":

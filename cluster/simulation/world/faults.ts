@@ -94,6 +94,16 @@ interface RestartFault extends FaultPeriod {
   readonly node: NodeId;
 }
 
+/**
+ * The disk is copied at `copiedAtMs`. At `atMs` the process is killed and the copy replaces the
+ * disk, and a new process starts after `forMs`.
+ */
+interface RestoreFault extends FaultPeriod {
+  readonly kind: "restore";
+  readonly node: NodeId;
+  readonly copiedAtMs: number;
+}
+
 /** All machines lose power at the same time, and restart after `forMs`. */
 interface BlackoutFault extends FaultPeriod {
   readonly kind: "blackout";
@@ -139,6 +149,7 @@ export type SimulatedFault =
   | NoiseFault
   | CrashFault
   | RestartFault
+  | RestoreFault
   | BlackoutFault
   | CrashInWriteFault
   | ClockFault
@@ -169,6 +180,7 @@ type FaultKind =
   | "kill-in-write"
   | "power-loss"
   | "disk-loss"
+  | "restore"
   | "corruption"
   | "clock-jump"
   /** Counted when the members of the ring change. */

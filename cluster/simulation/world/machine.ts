@@ -67,6 +67,7 @@ export class SimulatedMachine {
   /** The multiplier for the duration of syncs. */
   #diskSlowness = 1;
   #corruptions = 0;
+  #diskCopy: ReadonlyMap<string, Uint8Array> = new Map();
   #process: Process | undefined;
   #isStopping = false;
   #onDatagram: ((from: NodeId, datagram: Uint8Array) => void) | undefined;
@@ -181,6 +182,18 @@ export class SimulatedMachine {
     else if (this.isRunning) this.#options.counts.add("kill");
     if (this.isRunning) this.#end();
     this.disk.wipe();
+  }
+
+  /** Copies the disk like a snapshot of the file system, whether or not a process is running. */
+  copyDisk(): void {
+    this.#diskCopy = this.disk.files();
+  }
+
+  /** Kills the process, and replaces the disk with the last copy. */
+  restoreDisk(): void {
+    this.#options.counts.add("restore");
+    if (this.isRunning) this.#end();
+    this.disk.wipe(this.#diskCopy);
   }
 
   /** Flips bits in the machine's files; if `keys` is given, only in the records of those keys. */

@@ -6,6 +6,7 @@ import type { NodeActivity } from "../../activity.ts";
 import { CATCHING_UP_REASON } from "../../consensus/sweep.ts";
 import type { KeyCopyRequest } from "../../inspection/key-copy.ts";
 import type { ClusterNode } from "../../node.ts";
+import type { NodeProblems } from "../../node-parts.ts";
 import type { ChangeRequest } from "../../ownership/change-plan.ts";
 import type { RepairPeer } from "../../repair/repair-peers.ts";
 import type { ReplicaCheck, ReplicaCheckOptions } from "../../repair/replica-check.ts";
@@ -27,7 +28,6 @@ export interface AdminParts {
   readonly reaches: (node: NodeId) => boolean;
   /** Returns the errors with which the keyspaces' engines failed their latest compactions. */
   readonly compactionFailures: () => readonly string[];
-  readonly snapshot: (name: string) => Promise<void>;
   /** Starts a graceful shutdown of the process, and returns without waiting for it. */
   readonly drain: () => void;
 }
@@ -75,7 +75,7 @@ interface MemberProto extends JoiningNodeProto {
   readonly isUp: boolean;
 }
 
-export interface StatusResponse {
+export interface StatusResponse extends NodeProblems {
   readonly cluster: string;
   readonly node: string;
   readonly epoch: number;
@@ -101,7 +101,7 @@ export interface StatusResponse {
 export type ReplicaCheckProto = Omit<ReplicaCheckOptions, "signal">;
 
 export function createAdminHandlers(parts: AdminParts) {
-  const { node, drain, snapshot } = parts;
+  const { node, drain } = parts;
   return {
     status: unary(() => getNodeStatus(parts)),
     ring: unary(async () => ({
@@ -122,7 +122,7 @@ export function createAdminHandlers(parts: AdminParts) {
     inspectKey: unary((request: KeyCopyRequest) => node.inspectKey(request)),
     locate: unary(async () => ({ dir: path.resolve(node.dir) })),
     snapshot: unary(async ({ name }: { readonly name: string }) => {
-      await snapshot(name);
+      await node.snapshot(name);
       return {};
     }),
     drain: unary(async () => {
@@ -160,7 +160,7 @@ async function checkReplicas(
 }
 
 export async function getNodeStatus(
-  parts: Omit<AdminParts, "drain" | "snapshot" | "timers">,
+  parts: Omit<AdminParts, "drain" | "timers">,
 ): Promise<StatusResponse> {
   const { node, nodeId, cluster, addresses, reaches } = parts;
   const { epoch, step, waitsFor } = await node.changeStatus();
@@ -193,6 +193,7 @@ export async function getNodeStatus(
     unreached: otherNodes.filter((id) => !reaches(id)),
     compactionFailures: parts.compactionFailures(),
     activity: node.getActivity() ?? null,
+    ...node.findProblems(),
   };
 }
 

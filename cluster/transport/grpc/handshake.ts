@@ -155,6 +155,7 @@ export function encodeGreeting(greeting: Greeting): Metadata {
   metadata.set("ringbench-node", greeting.node);
   metadata.set("ringbench-address", greeting.address);
   metadata.set("ringbench-since", String(greeting.sinceMs));
+  metadata.set("ringbench-stamps", "1");
   return metadata;
 }
 
@@ -173,7 +174,8 @@ export function readGreeting(metadata: Metadata): Greeting | string {
   const sinceMs = Number(readField("since"));
   if (!NODE_NAME.test(node) || !Number.isSafeInteger(sinceMs))
     return "the peer's greeting has no valid node name or start time";
-  return { cluster: readField("cluster"), node, address: readField("address"), sinceMs };
+  const greeting = { cluster: readField("cluster"), node, address: readField("address"), sinceMs };
+  return readField("stamps") === "" ? { ...greeting, isEarlierRelease: true } : greeting;
 }
 
 /** Returns why two processes must not connect to each other, or undefined if they may. */

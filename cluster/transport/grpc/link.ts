@@ -27,6 +27,8 @@ export interface Greeting {
   readonly address: string;
   /** When the process started, in ms since 1970. */
   readonly sinceMs: number;
+  /** Whether the other end is of a release that lacks `Kind.stamp` and `Kind.clock`. */
+  readonly isEarlierRelease?: true;
 }
 
 /** Either end of a gRPC stream. */

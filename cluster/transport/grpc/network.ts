@@ -66,6 +66,7 @@ export class GrpcNetwork implements NodeNetwork {
     onLost: (handler) => {
       this.#onLost = handler;
     },
+    isEarlierRelease: (node) => this.#peers.get(node)?.isEarlierRelease === true,
   };
 
   constructor(parts: GrpcNetworkParts) {
@@ -220,6 +221,7 @@ export class GrpcNetwork implements NodeNetwork {
       return;
     }
     const peer = this.#peers.get(other.node) ?? this.#createPeer(other.node);
+    peer.isEarlierRelease = other.isEarlierRelease === true;
     const current = peer.link;
     const isRace =
       current !== undefined &&

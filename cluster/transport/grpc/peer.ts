@@ -21,6 +21,7 @@ export class Peer {
   /** No stream is opened before this time. */
   retryAtMs = 0;
   failures = 0;
+  isEarlierRelease = false;
   dropped = 0;
   /** Whether the peer is in the network's list of peers to flush. */
   isFlushScheduled = false;

@@ -9,12 +9,13 @@ import { ByteBudget } from "../../../cluster/repair/pacing.ts";
 import { VersionIndex } from "../../../cluster/repair/version-index.ts";
 import type { NodeId, Runtime } from "../../../cluster/runtime.ts";
 import { Scheduler } from "../../../cluster/simulation/world/scheduler.ts";
+import { ActorEpochs } from "../../../cluster/versioning/actor-epochs.ts";
 import {
   type ConflictPolicy,
   createPolicy,
   type PolicyName,
 } from "../../../cluster/versioning/policy.ts";
-import { ActorEpochs, ReplicaVersions } from "../../../cluster/versioning/replica-versions.ts";
+import { ReplicaVersions } from "../../../cluster/versioning/replica-versions.ts";
 import type { Durability, Engine, EngineModule } from "../../../engines/engine.ts";
 import { completeOptions } from "../../../engines/options.ts";
 import { loadEngine } from "../../../engines/registry.ts";

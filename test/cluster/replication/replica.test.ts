@@ -3,8 +3,9 @@
 
 import { expect, test } from "vitest";
 import { Replica } from "../../../cluster/replication/replica.ts";
+import { ActorEpochs } from "../../../cluster/versioning/actor-epochs.ts";
 import { createPolicy } from "../../../cluster/versioning/policy.ts";
-import { ActorEpochs, ReplicaVersions } from "../../../cluster/versioning/replica-versions.ts";
+import { ReplicaVersions } from "../../../cluster/versioning/replica-versions.ts";
 import type { Engine, EngineOptions } from "../../../engines/engine.ts";
 import { completeOptions } from "../../../engines/options.ts";
 import { loadEngine } from "../../../engines/registry.ts";

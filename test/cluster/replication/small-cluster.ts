@@ -32,7 +32,8 @@ export const toSortedTexts = (values: readonly Uint8Array[]): string[] =>
 /** The node options that are passed on. `upkeepBytesPerSecond` limits maintenance traffic. */
 type ForwardedOption =
   | ("requestsMax" | "requestBytesMax" | "pending" | "antiEntropy" | "upkeepBytesPerSecond")
-  | ("hints" | "membership" | "autoscale" | "onEvent" | "greetsNextVoters");
+  | ("hints" | "membership" | "autoscale" | "onEvent" | "greetsNextVoters")
+  | ("consultsPeers" | "storesHints");
 
 export interface SmallClusterOptions extends Pick<NodeParts, ForwardedOption> {
   /** The number of nodes in each data centre. They are named n1, n2 and so on. */
@@ -122,6 +123,8 @@ export class SmallCluster {
         const nodeRuntime = this.#instrumentRuntime(runtime);
         const isMember = members.some(({ id }) => id === runtime.nodeId);
         const node = new ClusterNode(nodeRuntime, {
+          // Stamps would disturb the tests that count datagrams.
+          consultsPeers: false,
           // The node ignores the options that are meant for this class.
           ...(runtime.nodeId === options.withoutAntiEntropy ? withoutAntiEntropy : options),
           keyspaces: [this.keyspace],
@@ -296,7 +299,7 @@ export class SmallCluster {
   #injectFailures(node: NodeId, dir: string, engine: Engine): Engine {
     this.engines.set(`${node} ${dir}`, engine);
     const refuse = (): never => {
-      throw Object.assign(new Error("the disk is full"), { code: "ENGINE_NO_SPACE" });
+      throw new EngineError("ENGINE_NO_SPACE", "the disk is full");
     };
     const put = engine.put.bind(engine);
     engine.put = (key, value) => (this.failingWrites.has(node) ? refuse() : put(key, value));

@@ -188,4 +188,6 @@ export const messagesByKind: Readonly<Record<KindName, fc.Arbitrary<Message>>> =
   entropy: fc.record({ kind: fc.constant(Kind.entropy), keyspace: name, payload: bytes }),
   membership: fc.record({ kind: fc.constant(Kind.membership), keyspace: name, payload: bytes }),
   scaling: fc.record({ kind: fc.constant(Kind.scaling), keyspace: name, payload: bytes }),
+  stamp: fc.record({ kind: fc.constant(Kind.stamp), keyspace: name, payload: bytes }),
+  clock: fc.record({ kind: fc.constant(Kind.clock), keyspace: name, payload: bytes }),
 };

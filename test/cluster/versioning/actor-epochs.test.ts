@@ -1,215 +1,109 @@
-// Tests the sequence of actor epochs across restarts, crashes and corruption, on a disk that loses
-// unsynced data. An actor epoch is the incarnation number under which a replica appears in version
-// vectors. `start` reports the state in which the epoch file was found at startup.
+// Tests actor epochs across restarts, crashes, restores and corruption, on a disk that loses
+// unsynced data. An actor epoch is the incarnation number of a replica in version vectors.
 
-import { describe, expect, it } from "vitest";
-import { ActorEpochs } from "../../../cluster/versioning/replica-versions.ts";
-import type { EngineError } from "../../../engines/errors.ts";
-import type { FileSystem } from "../../../engines/storage/filesystem.ts";
+import { expect, it } from "vitest";
+import { ActorEpochs } from "../../../cluster/versioning/actor-epochs.ts";
 import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";
 import { Random } from "../../../workloads/random.ts";
 import { fuzz } from "../../support/fuzz.ts";
 
 const DIR = "/replica/epochs";
 const FILE = `${DIR}/EPOCHS`;
-/** The number of epochs that one write of the file reserves. */
-const LEASE_EPOCHS = 65_536;
+const OWNER = "store";
 
-function open(
-  files: FileSystem,
-  options: { node?: string; seed?: number; nowWallMs?: number } = {},
-) {
-  return new ActorEpochs({
-    files,
-    dir: DIR,
-    node: options.node ?? "a",
-    random: new Random(options.seed ?? 1),
-    nowWallMs: options.nowWallMs ?? 1000,
-  });
+interface OpenOptions {
+  readonly node?: string;
+  readonly owner?: string;
+  readonly nowWallMs?: number;
+  readonly isConfirmed?: boolean;
 }
 
-function takeEpochs(epochs: ActorEpochs, count: number): number[] {
-  return Array.from({ length: count }, () => epochs.next());
+function open(disk: MemoryDisk, seed: number, options: OpenOptions = {}) {
+  const { node = "a", owner = OWNER, nowWallMs = 1000, isConfirmed = true } = options;
+  const [files, random] = [disk.mount(), new Random(seed)];
+  const epochs = new ActorEpochs({ files, dir: DIR, node, random, nowWallMs });
+  return { epochs, wasClosed: epochs.load(owner, () => isConfirmed) };
 }
 
-function getErrorCode(run: () => unknown): string | undefined {
-  try {
-    run();
-  } catch (error) {
-    return (error as EngineError).code;
+/** Returns the file after a clean stop, and an epoch of that run. */
+function createClosedFile() {
+  const disk = new MemoryDisk();
+  const { epochs } = open(disk, 1);
+  const old = epochs.next();
+  epochs.close(OWNER);
+  return { bytes: disk.files().get(FILE)!, old };
+}
+
+const openFile = (bytes: Uint8Array, options?: OpenOptions) =>
+  open(new MemoryDisk(new Map([[FILE, bytes]])), 99, options);
+
+it("never issues an epoch twice, however the process ends, and whatever is restored", () => {
+  const disk = new MemoryDisk();
+  const random = new Random(7);
+  const issued: number[] = [];
+  let copy = disk.files();
+  for (let run = 0; run < 200; run++) {
+    const { epochs } = open(disk, run);
+    for (let i = random.nextBelow(5); i > 0; i--) issued.push(epochs.next());
+    if (random.nextBelow(2) === 0) epochs.close(OWNER);
+    if (random.nextBelow(4) === 0) copy = disk.files();
+    if (random.nextBelow(4) === 0) disk.wipe(copy);
+    else disk.losePower(random);
   }
-  return undefined;
-}
-
-describe("ActorEpochs", () => {
-  it("never issues an epoch twice, however the process ends", () => {
-    const disk = new MemoryDisk();
-    const random = new Random(7);
-    const seen = new Set<number>();
-    let count = 0;
-    for (let incarnation = 0; incarnation < 60; incarnation++) {
-      const epochs = open(disk.mount(), { seed: incarnation });
-      expect(epochs.start).not.toBe("damaged");
-      for (const epoch of takeEpochs(epochs, random.nextBelow(5))) {
-        expect(epochs.isCurrent(epoch)).toBe(true);
-        seen.add(epoch);
-        count++;
-      }
-      const end = random.nextBelow(4);
-      if (end === 0) disk.kill();
-      else if (end === 1) disk.losePower();
-      else if (end === 2) disk.losePower(random);
-      else {
-        epochs.close({ dataIsDurable: random.nextBelow(2) === 0 });
-        disk.losePower();
-      }
-    }
-    expect(seen.size).toBe(count);
-  });
-
-  it("keeps earlier epochs current only after a close with durable data", () => {
-    const disk = new MemoryDisk();
-    const first = open(disk.mount());
-    expect(first.start).toBe("new");
-    const old = first.next();
-    first.close({ dataIsDurable: true });
-    disk.losePower();
-
-    const second = open(disk.mount());
-    expect(second.start).toBe("clean");
-    expect(second.isCurrent(old)).toBe(true);
-    expect(second.next()).toBe(old + 1);
-    disk.kill();
-
-    const third = open(disk.mount());
-    expect(third.start).toBe("crashed");
-    expect(third.isCurrent(old)).toBe(false);
-    const newer = third.next();
-    expect(newer).toBeGreaterThan(old + 1);
-    third.close({ dataIsDurable: false });
-    disk.kill();
-
-    const fourth = open(disk.mount());
-    expect(fourth.start).toBe("crashed");
-    expect(fourth.isCurrent(newer)).toBe(false);
-    expect(fourth.isCurrent(fourth.next() + 1)).toBe(false);
-  });
-
-  it("writes its file once per lease of epochs, before issuing the first of them", () => {
-    const disk = new MemoryDisk();
-    const epochs = open(disk.mount());
-    const opened = disk.operations;
-    const first = epochs.next();
-    takeEpochs(epochs, LEASE_EPOCHS - 1);
-    expect(disk.operations).toBe(opened);
-    const last = epochs.next();
-    expect(disk.operations).toBeGreaterThan(opened);
-    expect(last).toBe(first + LEASE_EPOCHS);
-    disk.losePower();
-    expect(open(disk.mount()).next()).toBeGreaterThan(last);
-  });
-
-  it("starts in a distant range after losing its file, even if only the time differs", () => {
-    const disk = new MemoryDisk();
-    const incarnations = [
-      { seed: 1, nowWallMs: 1000 },
-      { seed: 2, nowWallMs: 1000 },
-      { seed: 1, nowWallMs: 1001 },
-    ];
-    const firstEpochs = incarnations.map((incarnation) => {
-      const epochs = open(disk.mount(), incarnation);
-      expect(epochs.start).toBe("new");
-      const epoch = epochs.next();
-      disk.wipe();
-      return epoch;
-    });
-    for (const [i, a] of firstEpochs.entries()) {
-      expect(Number.isSafeInteger(a)).toBe(true);
-      for (const b of firstEpochs.slice(i + 1)) {
-        expect(Math.abs(a - b)).toBeGreaterThanOrEqual(LEASE_EPOCHS);
-      }
-    }
-  });
-
-  it("treats a corrupted or truncated file, or another node's file, as damaged", () => {
-    const disk = new MemoryDisk();
-    const epochs = open(disk.mount());
-    const old = epochs.next();
-    epochs.close({ dataIsDurable: true });
-    disk.kill();
-    const intact = disk.mount().readFileSync(FILE);
-    disk.kill();
-    const damagedFiles = [
-      ...Array.from(intact, (byte, at) => intact.map((b, i) => (i === at ? byte ^ 0x10 : b))),
-      ...Array.from(intact, (_, length) => intact.slice(0, length)),
-      new Uint8Array([...intact, 0]),
-    ];
-    for (const bytes of damagedFiles) {
-      const copy = new MemoryDisk(new Map([[FILE, bytes]]));
-      const reopened = open(copy.mount(), { seed: 99 });
-      expect(reopened.start).toBe("damaged");
-      expect(reopened.isCurrent(old)).toBe(false);
-    }
-    const moved = new MemoryDisk(new Map([[FILE, intact]]));
-    expect(open(moved.mount(), { node: "b", seed: 99 }).start).toBe("damaged");
-    expect(open(new MemoryDisk(new Map([[FILE, intact]])).mount()).start).toBe("clean");
-  });
-
-  it("issues no epoch after a failed write, whichever disk operation failed", () => {
-    const probe = new MemoryDisk();
-    open(probe.mount());
-    for (let at = 1; at <= probe.operations; at++) {
-      const disk = new MemoryDisk();
-      const epochs = open(disk.mount());
-      const last = takeEpochs(epochs, LEASE_EPOCHS).at(-1)!;
-      disk.failAt(at);
-      const code = getErrorCode(() => epochs.next());
-      if (code === undefined) continue;
-      expect(["ENGINE_IO", "ENGINE_READ_ONLY"]).toContain(code);
-      expect(getErrorCode(() => epochs.next())).toBe(code);
-      disk.losePower();
-      expect(open(disk.mount()).next()).toBeGreaterThan(last);
-    }
-  });
-
-  it("issues no epoch while the disk is full, or after it is closed", () => {
-    const disk = new MemoryDisk();
-    disk.capacityBytes = 10;
-    expect(getErrorCode(() => open(disk.mount()))).toBe("ENGINE_NO_SPACE");
-    const other = new MemoryDisk();
-    const epochs = open(other.mount());
-    takeEpochs(epochs, LEASE_EPOCHS);
-    other.capacityBytes = 60;
-    expect(getErrorCode(() => epochs.next())).toBe("ENGINE_NO_SPACE");
-    other.capacityBytes = Number.POSITIVE_INFINITY;
-    expect(getErrorCode(() => epochs.next())).toBeUndefined();
-    epochs.close({ dataIsDurable: true });
-    expect(getErrorCode(() => epochs.next())).toBe("ENGINE_CLOSED");
-  });
+  expect(new Set(issued).size).toBe(issued.length);
 });
 
-it("reads a fuzzed file either as the original or as damaged", () => {
-  const samples = [true, false].map((dataIsDurable) => {
-    const disk = new MemoryDisk();
-    const epochs = open(disk.mount());
-    takeEpochs(epochs, 3);
-    epochs.close({ dataIsDurable });
-    return disk.files().get(FILE)!;
-  });
-  const readFrom = (bytes: Uint8Array): string => {
-    const epochs = open(new MemoryDisk(new Map([[FILE, bytes]])).mount(), { seed: 2 });
-    return `${epochs.start} ${epochs.next()}`;
-  };
-  const written = samples.map(readFrom);
-  expect(written.map((text) => text.split(" ")[0])).toEqual(["clean", "crashed"]);
+it("starts in a distant range even if only the time differs", () => {
+  const [a, b] = [1000, 1001].map((nowWallMs) => open(new MemoryDisk(), 1, { nowWallMs }));
+  expect(Math.abs(a!.epochs.next() - b!.epochs.next())).toBeGreaterThanOrEqual(65_536);
+});
+
+it("resumes all epochs through thousands of clean stops, and none after a crash", () => {
+  const disk = new MemoryDisk();
+  const issued: number[] = [];
+  for (let run = 0; run < 2000; run++) {
+    const { epochs, wasClosed } = open(disk, run);
+    expect(wasClosed).toBe(run > 0);
+    issued.push(epochs.next());
+    epochs.close(OWNER);
+    disk.wipe(disk.files());
+  }
+  const { epochs } = open(disk, 2000);
+  expect(issued.every((epoch) => epochs.isCurrent(epoch))).toBe(true);
+  expect(issued.some((epoch) => epochs.isCurrent(epoch + 1))).toBe(false);
+  disk.losePower();
+  const crashed = open(disk, 2001);
+  expect(crashed.wasClosed).toBe(false);
+  expect(issued.some((epoch) => crashed.epochs.isCurrent(epoch))).toBe(false);
+});
+
+it("resumes no epoch without confirmation, or from the file of another node or store", () => {
+  const { bytes, old } = createClosedFile();
+  expect(openFile(bytes).epochs.isCurrent(old)).toBe(true);
+  for (const options of [{ isConfirmed: false }, { node: "b" }, { owner: "other" }]) {
+    const { epochs } = openFile(bytes, options);
+    expect(epochs.isCurrent(old)).toBe(false);
+    expect(epochs.isCurrent(epochs.next())).toBe(true);
+  }
+});
+
+it("saves nothing after a write has failed", () => {
+  const disk = new MemoryDisk();
+  const { epochs } = open(disk, 1);
+  epochs.preventResume();
+  epochs.close(OWNER);
+  expect(disk.files().size).toBe(0);
+});
+
+it("ignores a fuzzed file, unless it is the original", () => {
+  const { bytes } = createClosedFile();
   fuzz({
-    samples,
+    samples: [bytes],
     rejectionCodes: [],
     accepts(input) {
-      const found = readFrom(input);
-      if (found.startsWith("damaged ")) return false;
-      if (!written.includes(found)) throw new Error(`expected one of ${written}, got ${found}`);
-      return true;
+      const { wasClosed } = openFile(input);
+      expect(wasClosed).toBe(Buffer.compare(input, bytes) === 0);
+      return wasClosed;
     },
   });
 });

@@ -2,7 +2,6 @@
 // put, `by` is the coordinating node and `number` is the client's request number.
 
 import { describe, expect, it } from "vitest";
-import type { VersioningError } from "../../../cluster/versioning/errors.ts";
 import { createPolicy } from "../../../cluster/versioning/policy.ts";
 import { put, readSiblingTexts } from "./writes.ts";
 
@@ -80,22 +79,21 @@ describe("the last-write-wins policy", () => {
     expect(readSiblingTexts(policyA, policyA.merge(atB, atA))).toEqual(["y"]);
   });
 
-  it("rejects a timestamp that is too far ahead, from a client or a node", () => {
+  it("orders a write after a version from the future, and keeps its own clock", () => {
     const ahead = createPolicy("lww");
     const policy = createPolicy("lww", { maxDriftMs: 500 });
     const set = put(ahead, undefined, { value: "v", by: "a", number: 1, nowWallMs: 5000 });
     const { context } = ahead.read(set);
-    const getErrorCode = (run: () => void) => {
-      try {
-        run();
-      } catch (error) {
-        return (error as VersioningError).code;
-      }
-      return undefined;
-    };
-    const late = { value: "w", context, by: "b", number: 2, nowWallMs: 4499 };
-    expect(getErrorCode(() => put(policy, undefined, late))).toBe("VERSION_CLOCK_DRIFT");
-    expect(getErrorCode(() => policy.admit(set, 4499))).toBe("VERSION_CLOCK_DRIFT");
-    expect(getErrorCode(() => policy.admit(set, 4500))).toBe(undefined);
+    policy.admit(set, 4499);
+    const later = put(policy, undefined, {
+      value: "w",
+      context,
+      by: "b",
+      number: 2,
+      nowWallMs: 4499,
+    });
+    expect(policy.read(later).context).toMatchObject({ timeMs: 5000, timeCounter: 4499 });
+    const other = put(policy, undefined, { value: "x", by: "b", number: 3, nowWallMs: 4499 });
+    expect(policy.read(other).context.timeMs).toBe(4499);
   });
 });

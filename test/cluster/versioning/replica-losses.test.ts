@@ -3,9 +3,10 @@
 
 import fc from "fast-check";
 import { expect, it } from "vitest";
+import { ActorEpochs } from "../../../cluster/versioning/actor-epochs.ts";
 import type { Context } from "../../../cluster/versioning/codec.ts";
 import { createPolicy } from "../../../cluster/versioning/policy.ts";
-import { ActorEpochs, ReplicaVersions } from "../../../cluster/versioning/replica-versions.ts";
+import { ReplicaVersions } from "../../../cluster/versioning/replica-versions.ts";
 import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";
 import { Random } from "../../../workloads/random.ts";
 
@@ -85,6 +86,7 @@ class Replica {
       random: new Random(5).split(this.#node).split(this.#incarnation++),
       nowWallMs: 1000,
     });
+    this.#epochs.load("store", () => true);
     const policy = createPolicy("dvv", { siblingsMax: 1000 });
     this.versions = new ReplicaVersions({ policy, epochs: this.#epochs, mode: this.#mode });
   }
@@ -92,7 +94,7 @@ class Replica {
   restartAfter(kind: "crash" | "fall-back" | "restart" | "wipe"): void {
     if (kind === "restart") {
       this.synced = this.state;
-      this.#epochs.close({ dataIsDurable: true });
+      this.#epochs.close("store");
     }
     if (kind === "wipe") {
       this.#disk.wipe();

@@ -2,11 +2,11 @@
 // kv679_dataloss_fb2). Each runs with and without actor epochs.
 
 import { describe, expect, it } from "vitest";
+import { ActorEpochs } from "../../../cluster/versioning/actor-epochs.ts";
 import type { Context } from "../../../cluster/versioning/codec.ts";
 import { VersioningError } from "../../../cluster/versioning/errors.ts";
 import { createPolicy, type PolicyName } from "../../../cluster/versioning/policy.ts";
 import {
-  ActorEpochs,
   type CoordinateResult,
   ReplicaVersions,
 } from "../../../cluster/versioning/replica-versions.ts";

@@ -15,10 +15,12 @@ import { createClusterAddCommand } from "./add.ts";
 import { createChangeCommands } from "./change.ts";
 import { adviseOnLocalNode, buildSeedEnv, hasSettings, listFolderMembers } from "./folder.ts";
 import { createMaintenanceCommands } from "./maintenance.ts";
+import { createRestoreCommand } from "./restore.ts";
 import { createRingCommand, createStatusCommand } from "./status.ts";
 import { AdminTarget } from "./target.ts";
 import { createUnblockCommands } from "./unblock.ts";
 import { createClusterUpCommand, createSleepFunction } from "./up.ts";
+import { waitAfterRollback } from "./wait.ts";
 
 const EXAMPLE = `
 Examples:
@@ -45,6 +47,7 @@ export function createClusterCommand(context: CliContext, done: (exit: Exit) => 
     ...createUnblockCommands(context),
     createRingCommand(context),
     ...createMaintenanceCommands(context, done),
+    createRestoreCommand(context),
   ];
   for (const command of others) clusterCommand.addCommand(command);
   return clusterCommand;
@@ -70,6 +73,7 @@ function createStartNodeCommand(context: CliContext): Command {
         const join = target.formatCommand(`join ${id} --dc ${started.dc}`);
         context.warn(`${id} is not in the ring; add it with ${join}`);
       }
+      await waitAfterRollback(target, started);
       const text = `${id} is serving at ${started.address}, pid ${started.pid}`;
       context.out(`${json ? JSON.stringify(started) : text}\n`);
     });

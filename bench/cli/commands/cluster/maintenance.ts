@@ -3,16 +3,22 @@
 
 import { Command } from "commander";
 import { ClusterError } from "../../../../cluster/errors.ts";
+import { isSnapshotName } from "../../../../cluster/snapshot/snapshot.ts";
 import type { AdminClient } from "../../../../cluster/transport/grpc/admin-client.ts";
-import { NODE_NAME } from "../../../../cluster/wire/bytes.ts";
+import type { StartedRepair } from "../../../../cluster/transport/grpc/admin-service.ts";
 import { formatCountWithNoun } from "../../../../reports/text/format.ts";
 import { Exit } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
 import { appendSteps, listNextSteps } from "./advice.ts";
 import { type MemberSurvey, surveyMembers } from "./survey.ts";
 import { AdminTarget, addTargetFlags, type TargetFlags } from "./target.ts";
+import { createSleepFunction } from "./up.ts";
+
+const POLL_INTERVAL_MS = 250;
+const POLLS_PER_REPORT = 20;
 
 const SNAPSHOT_HELP = `
+\`cluster restore\` restores a snapshot.
 The engine must have checkpoints: hashlog, lsm, memory, lmdb or sqlite.
 With another engine, run \`cluster down\`, and then copy the folder of the cluster.`;
 
@@ -30,9 +36,11 @@ export function createMaintenanceCommands(
   const repair = new Command("repair")
     .summary("compare and repair replicas")
     .description("start to compare and repair the replicas of a node; with --dir, of every node")
+    .option("--wait", "return only when the replicas have been repaired")
     .addHelpText("after", "\nExits with 2 if a replica is down, and names what it skipped.")
-    .action(async (flags: TargetFlags) => {
-      done(await runOnNodes(new AdminTarget(context, flags), startRepair));
+    .action(async (flags: TargetFlags & { readonly wait?: true }) => {
+      const task = createRepairTask(context, flags.wait === true);
+      done(await runOnNodes(new AdminTarget(context, flags), task));
     });
   const snapshot = new Command("snapshot")
     .summary("take a snapshot of the stores")
@@ -71,7 +79,7 @@ function createSnapshotTask(target: AdminTarget, name: string): NodeTask {
   return async (admin, node, { dir }) => {
     await admin.snapshot(name).catch((error: ClusterError) => {
       // A node uses this code for an invalid name, and for an engine without checkpoints.
-      const lacksCheckpoints = error.code === "CLUSTER_SETTINGS" && NODE_NAME.test(name);
+      const lacksCheckpoints = error.code === "CLUSTER_SETTINGS" && isSnapshotName(name);
       if (!lacksCheckpoints || dir === undefined) throw error;
       // The node advises to stop it, but no command stops a single node of a local cluster.
       const [down, up] = ["down", "up"].map((args) => target.formatCommand(args, dir));
@@ -82,9 +90,51 @@ function createSnapshotTask(target: AdminTarget, name: string): NodeTask {
   };
 }
 
-const startRepair: NodeTask = async (admin, node, { down }) => {
-  const response = await admin.repair();
-  const started = `${node} has started to repair its replicas in the background`;
+function createRepairTask(context: CliContext, waits: boolean): NodeTask {
+  return async (admin, node, { down }) => {
+    const response = await admin.repair();
+    if (waits) await waitForRepair(context, admin, node, response);
+    const state = waits
+      ? "has repaired its replicas"
+      : "has started to repair its replicas in the background";
+    return describeRepair(node, response, down, `${node} ${state}`);
+  };
+}
+
+async function waitForRepair(
+  context: CliContext,
+  admin: AdminClient,
+  node: string,
+  { peers }: StartedRepair,
+): Promise<void> {
+  const sleep = createSleepFunction(context);
+  for (let polls = 0; ; polls++) {
+    const { activity } = await admin.status();
+    if (activity === null) {
+      const problem = `${node} runs an earlier release, which does not report the end of a repair`;
+      throw new ClusterError("CLUSTER_SETTINGS", `${problem}: upgrade it, or omit --wait`);
+    }
+    const { dueComparisons } = activity;
+    if (dueComparisons === 0) break;
+    if (polls % POLLS_PER_REPORT === 0) {
+      context.warn(`${node}: ${formatCountWithNoun(dueComparisons, "comparison")} left`);
+    }
+    await sleep(POLL_INTERVAL_MS);
+  }
+  // A comparison that has failed is repeated later, so only a check shows that nothing is missing.
+  for (const [keyspace, replicas] of Map.groupBy(peers, (peer) => peer.keyspace)) {
+    if (replicas.some(({ isUp }) => !isUp)) continue;
+    const check = { keyspace, waits: true, skippedNodes: [] };
+    await admin.checkReplicas(check, new AbortController().signal);
+  }
+}
+
+function describeRepair(
+  node: string,
+  response: StartedRepair,
+  down: readonly string[],
+  started: string,
+): NodeReport {
   // A node of an earlier release sends an empty response, and registers have no anti-entropy.
   if (response.peers.length === 0) {
     const skipped = down.map((id) => `all that ${node} shares with ${id}, which is down`);
@@ -104,4 +154,4 @@ const startRepair: NodeTask = async (admin, node, { down }) => {
     done: [compared.length > 0 ? `${started}, with ${compared.join(", ")}` : idle],
     skipped,
   };
-};
+}

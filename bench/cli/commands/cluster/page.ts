@@ -12,14 +12,16 @@ import { TOKEN_VARIABLE } from "../../../spec/address-fields.ts";
 import { findNodePid, readNodeList, readSharedSettings } from "../../../stores/process-cluster.ts";
 import type { CliContext } from "../../context.ts";
 import { readNewestOwnership } from "./folder.ts";
+import { readPageRecord, writePageRecord } from "./page-file.ts";
 import { sleepOrAbort } from "./watch-nodes.ts";
 
 /** A slower node does not delay the page: its reply appears in the next sample. */
 const REPLY_WAIT_MS = 400;
 
 /**
- * Listens on a port that the system chooses, so call it once the nodes have bound theirs; nodes
- * that are added later skip ports in use. Warns and returns undefined if it cannot listen.
+ * Listens on the port of the last start, or else on one that the system chooses. So call it once
+ * the nodes have bound theirs; nodes that are added later skip ports in use. Warns and returns
+ * undefined if it cannot listen.
  */
 export async function openClusterPage(
   context: CliContext,
@@ -32,8 +34,13 @@ export async function openClusterPage(
   const access = findClusterAccess({ ...settings, ...(tokens && { tokens }) });
   const routes = createPageRoutes(context, access, () => sampler.sample());
   try {
-    const server = await serveOnLoopback(routes);
+    const server = await serveOnLoopback(routes, readPageRecord(dir).port).catch(() => {
+      return serveOnLoopback(routes);
+    });
+    const port = Number(new URL(server.url).port);
+    writePageRecord(dir, { port, pid: process.pid });
     const close = (): void => {
+      writePageRecord(dir, { port });
       server.close();
       sampler.close();
     };

@@ -1,13 +1,16 @@
 // `ringbench cluster status` and `ringbench cluster ring`: the state of the nodes and of the ring.
 
 import { Command } from "commander";
+import { describeWrongClock } from "../../../../cluster/membership/clock-watch.ts";
 import { decodeRing, RING_POSITIONS, type Ring } from "../../../../cluster/ring/ring.ts";
 import type { StatusResponse } from "../../../../cluster/transport/grpc/admin-service.ts";
 import type { ClusterStatus } from "../../../../reports/model/cluster.ts";
 import { alignCells, formatBytes, formatCount } from "../../../../reports/text/format.ts";
 import { parseDuration } from "../../../spec/numbers.ts";
+import { describeFaults, listWrongClocks } from "../../../stores/node-faults.ts";
 import type { CliContext } from "../../context.ts";
 import { adviseOnWaits, describeWaits, listNextSteps } from "./advice.ts";
+import { findPageUrl } from "./page-file.ts";
 import { listSilentNodes, type MemberSurvey, surveyMembers } from "./survey.ts";
 import { AdminTarget, addTargetFlags, type TargetFlags } from "./target.ts";
 import { waitUntilServing } from "./wait.ts";
@@ -82,7 +85,11 @@ function formatStatus(survey: MemberSurvey): string[] {
     return down.includes(id) ? [] : `${id} does not respond here, but ${node} considers it up`;
   });
   const upCount = members.filter(({ id }) => replies.has(id)).length;
-  const health = `${down.length > 0 ? "DEGRADED, " : ""}${upCount} of ${members.length} nodes up`;
+  const statuses = [...replies.values()];
+  const faults = describeFaults(statuses);
+  const grade = down.length + faults.length > 0 ? ["DEGRADED"] : [];
+  const health = [...grade, `${upCount} of ${members.length} nodes up`, ...faults].join(", ");
+  const page = survey.dir && findPageUrl(survey.dir);
   const newcomers = joining.length > 0 ? `, ${joining.length} joining` : "";
   const change = step === "stable" ? "no ring change in progress" : `ring change in step ${step}`;
   return [
@@ -91,6 +98,8 @@ function formatStatus(survey: MemberSurvey): string[] {
     ...alignRows([HEADINGS, ...rows]),
     ...describeWaits(status).map((text) => `ring change pending: ${text}`),
     ...problems,
+    ...listWrongClocks(statuses).map((clock) => `${describeWrongClock(clock)}: correct it`),
+    ...(page ? [`page: ${page}`] : []),
   ];
 }
 
@@ -106,7 +115,8 @@ function describeState(
 
 /** Members that are down are in the table, and are not repeated for each node that misses them. */
 function listNodeProblems(status: StatusResponse, down: readonly string[]): string[] {
-  const { node, members, unreached, lacking, compactionFailures } = status;
+  const { node, members, unreached, lacking, compactionFailures, rolledBack, writeFailure } =
+    status;
   return [
     ...members.flatMap(({ id, isUp }) => {
       if (down.includes(id)) return [];
@@ -114,8 +124,11 @@ function listNodeProblems(status: StatusResponse, down: readonly string[]): stri
       return isUp ? [] : `${node} considers ${id} down`;
     }),
     ...lacking.map((name) => {
-      return `${node} is still rebuilding keyspace "${name}": other replicas serve its reads`;
+      const cause = rolledBack.includes(name) ? ", which had gone back in time" : "";
+      const state = `${node} is still rebuilding keyspace "${name}"${cause}`;
+      return `${state}: other replicas serve its reads`;
     }),
+    ...(writeFailure ? [`${node} refuses writes, because ${writeFailure}`] : []),
     ...compactionFailures.map((reason) => `compactions failed on ${node}: ${reason}`),
   ];
 }

@@ -1,8 +1,9 @@
 // `ringbench cluster up`: runs all nodes of a cluster as processes on this machine until Ctrl-C.
 
+import type { ChildProcess } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
-import { Command } from "commander";
+import { Command, Option } from "commander";
 import type { ConflictMode } from "../../../../cluster/keyspace.ts";
 import { checkNodeEngine } from "../../../../cluster/node-engine.ts";
 import type { LoopbackServer } from "../../../../cluster/server/routes.ts";
@@ -22,8 +23,9 @@ import {
   parseDuration,
   parseTimeIn,
 } from "../../../spec/numbers.ts";
+import { ActivityReader } from "../../../stores/activity-channel.ts";
 import { isEmpty } from "../../../stores/cluster-folder.ts";
-import { readWanMs, waitForClusterReady } from "../../../stores/cluster-ready.ts";
+import { type ReadinessReader, readWanMs, waitForReaders } from "../../../stores/cluster-ready.ts";
 import { readDisabledSwitches } from "../../../stores/node-switches.ts";
 import {
   createClusterFolder,
@@ -36,11 +38,11 @@ import {
   readNodeList,
   readSharedSettings,
   SETTINGS_NAME,
-  serveProvider,
   setStopped,
   startNodeProcess,
   stopAll,
 } from "../../../stores/process-cluster.ts";
+import { serveProvider } from "../../../stores/serve-provider.ts";
 import { Exit, parseChoice, UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
 import { Interrupt } from "../../terminal/interrupt.ts";
@@ -79,6 +81,7 @@ interface UpFlags {
   readonly durability: string;
   readonly conflicts: string;
   readonly cacheBytes: string;
+  readonly nodeCacheBytes?: string;
   readonly port?: string;
   readonly autoscale?: string;
   readonly nodeRequests: string;
@@ -102,7 +105,17 @@ export function createClusterUpCommand(context: CliContext, done: (exit: Exit) =
     )
     .option("--durability <level>", DURABILITIES.join(", "), "os")
     .option("--conflicts <policy>", CONFLICTS.join(", "), "dvv")
-    .option("--cache-bytes <bytes>", "memory per node for caches and write buffers", "64MiB")
+    .option(
+      "--cache-bytes <bytes>",
+      "memory for caches and write buffers, for each of a node's four stores",
+      "64MiB",
+    )
+    .addOption(
+      new Option(
+        "--node-cache-bytes <bytes>",
+        "that memory for all stores of a node together",
+      ).conflicts("cacheBytes"),
+    )
     .option(
       "--autoscale <min..max>",
       "add and remove nodes by load, within this range per data centre",
@@ -152,6 +165,9 @@ function parseClusterLayout(flags: UpFlags): ProcessClusterLayout {
     cluster: "ringbench",
     engine: flags.engine,
     cacheBytes: parseBytes("--cache-bytes", flags.cacheBytes, { min: 0 }),
+    ...(flags.nodeCacheBytes !== undefined && {
+      nodeCacheBytes: parseBytes("--node-cache-bytes", flags.nodeCacheBytes, { min: 0 }),
+    }),
     keyspaces: [{ name: "data", replicas, durability, conflicts }],
     nodes,
     replicaCalls: parseChoice("value of --replica-calls", flags.replicaCalls, CALLS),
@@ -252,17 +268,12 @@ async function serve(
   const delayProxies = await openDelayProxies(dir, { ...context, random: new Random(1) });
   let page: LoopbackServer | undefined;
   try {
-    const started = await Promise.all(
-      ids.map((id) => {
-        const getEnv = () => buildSeedEnv(dir, id);
-        return startNodeProcess(dir, id, { getEnv, onChild: (child) => serveProvider(child, dir) });
-      }),
-    );
+    const { started, readers } = await startNodes(context, dir, ids);
     shouldClearFolder = false;
     lock.release();
     // The module is loaded late, because the other subcommands do not need it.
     if (flags.page) page = await (await import("./page.ts")).openClusterPage(context, dir);
-    if (await waitUntilConnected(context, dir, started, interrupt.signal)) {
+    if (await waitUntilConnected(context, dir, readers, interrupt.signal)) {
       printStartedNodes(context, flags, started, page?.url);
     }
     await watchNodes(context, dir, ids, interrupt.signal);
@@ -277,6 +288,19 @@ async function serve(
     interrupt.close();
   }
   return Exit.ok;
+}
+
+/** The nodes are asked over IPC, since this process has no certificate and no token. */
+async function startNodes({ timer }: CliContext, dir: string, ids: readonly string[]) {
+  const readers: ReadinessReader[] = [];
+  const onChild = (child: ChildProcess, id: string): void => {
+    serveProvider(child, dir);
+    const reader = new ActivityReader(child, timer);
+    readers[ids.indexOf(id)] = { id, read: () => reader.read() };
+  };
+  const getEnv = (id: string) => buildSeedEnv(dir, id);
+  const starting = ids.map((id) => startNodeProcess(dir, id, { getEnv, onChild }));
+  return { started: await Promise.all(starting), readers };
 }
 
 /** Returns the members that can start, and reports the other nodes that the user may expect. */
@@ -322,14 +346,14 @@ export function createSleepFunction({ timer }: CliContext): (ms: number) => Prom
 async function waitUntilConnected(
   context: CliContext,
   dir: string,
-  started: readonly StartedNode[],
+  readers: readonly ReadinessReader[],
   signal: AbortSignal,
 ): Promise<boolean> {
   const hasExited = (id: string): boolean => findNodePid(dir, id) === undefined;
   for (;;) {
-    const disconnected = await waitForClusterReady(
+    const disconnected = await waitForReaders(
       context.timer,
-      started,
+      readers,
       hasExited,
       signal,
       readWanMs(dir),

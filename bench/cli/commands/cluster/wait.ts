@@ -8,12 +8,14 @@
 import { ClusterError } from "../../../../cluster/errors.ts";
 import type { StatusResponse } from "../../../../cluster/transport/grpc/admin-service.ts";
 import { splitAddress } from "../../../../cluster/transport/grpc/network.ts";
+import type { StartedNode } from "../../../../reports/model/cluster.ts";
 import { appendSteps, listNextSteps } from "./advice.ts";
 import { surveyMembers } from "./survey.ts";
 import { type AdminTarget, PROBE_TIMEOUT_MS } from "./target.ts";
 import { createSleepFunction } from "./up.ts";
 
 const POLL_INTERVAL_MS = 500;
+const ROLLBACK_WAIT_MS = 30_000;
 
 interface Reply {
   readonly address: string;
@@ -52,6 +54,29 @@ export async function waitUntilServing(
     if (names !== lastReported) context.warn(`waiting for ${names}${hint}`);
     lastReported = names;
   }
+}
+
+/**
+ * Reports that a node which has just started was restored, and waits for a while until it serves
+ * reads again. It does not wait if a member is missing, which the rebuild may need.
+ */
+export async function waitAfterRollback(target: AdminTarget, node: StartedNode): Promise<void> {
+  const { context } = target;
+  const sleep = createSleepFunction(context);
+  for (let polls = 0; polls < ROLLBACK_WAIT_MS / POLL_INTERVAL_MS; polls++) {
+    // With TLS or tokens the call fails, and only the node's log has the report.
+    const { status } = await askNode(target, node.address).catch(() => ({ status: undefined }));
+    if (status === undefined || status.rolledBack.length === 0) return;
+    if (polls === 0) {
+      const action = "it has set the old data aside, and copies the latest from the other nodes";
+      context.warn(`the folder of ${node.id} has gone back in time: ${action}`);
+    }
+    if (status.lacking.length === 0 || status.members.some(({ isUp }) => !isUp)) return;
+    await sleep(POLL_INTERVAL_MS);
+  }
+  context.warn(
+    `${node.id} is still rebuilding: wait with ${target.formatCommand("status --wait")}`,
+  );
 }
 
 async function askNode(target: AdminTarget, given: string): Promise<Reply> {

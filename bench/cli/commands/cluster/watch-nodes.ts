@@ -33,7 +33,7 @@ export async function watchNodes(
       const pid = findNodePid(dir, id);
       const isDown = pid === undefined;
       // A process exists before it has opened its store, and its start may still fail.
-      if (!isDown && down.has(id) && !(await isNodeResponding(address))) continue;
+      if (!isDown && down.has(id) && !(await isNodeResponding(dir, id, address))) continue;
       if (!isDown) {
         pids.set(id, pid);
         started.add(id);

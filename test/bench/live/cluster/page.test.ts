@@ -41,7 +41,16 @@ function createStatus(node: string, planted: PlantedStatus): StatusResponse {
   };
   return {
     ...{ cluster: "c", node, epoch: 1, step: "stable", members, joining: [], waitsFor: [] },
-    ...{ openRequests: 0, storedBytes: 0, lacking: [], unreached: [], compactionFailures: [] },
+    ...{
+      openRequests: 0,
+      storedBytes: 0,
+      lacking: [],
+      unreached: [],
+      compactionFailures: [],
+      writeFailure: "",
+      wrongClocks: [],
+      rolledBack: [],
+    },
     pendingHints: Object.values(hints).reduce((sum, count) => sum + count, 0),
     activity: activity === null ? null : { ...counts, ...activity },
     ...fields,

@@ -1,0 +1,104 @@
+// `ringbench cluster restore`: puts a snapshot in place of the data of stopped nodes.
+
+import { Command } from "commander";
+import { ClusterError } from "../../../../cluster/errors.ts";
+import { type NodeConfig, parseNodeConfig } from "../../../../cluster/server/node-config.ts";
+import { quoteShellArg } from "../../../../reports/text/format.ts";
+import { readNodeConfig } from "../../../stores/node-settings.ts";
+import { findNodePid } from "../../../stores/process-cluster.ts";
+import type { RestoredNode } from "../../../stores/restore-snapshot.ts";
+import { readInput } from "../../../system/input-file.ts";
+import { UsageError } from "../../../system/usage.ts";
+import type { CliContext } from "../../context.ts";
+import { hasSettings, listFolderMembers } from "./folder.ts";
+
+const HELP = `
+Examples:
+  $ ringbench cluster restore monday --dir data
+  $ ringbench cluster restore monday --dir data --node n2
+  $ ringbench cluster restore monday --config n1.yaml --all
+
+The whole cluster returns to the time of the snapshot. A single node catches up
+with the others when it starts. The present data is set aside, not deleted.`;
+
+interface RestoreFlags {
+  readonly dir?: string;
+  readonly node?: string;
+  readonly config?: string;
+  readonly all?: true;
+}
+
+export function createRestoreCommand(context: CliContext): Command {
+  return new Command("restore")
+    .summary("restore a snapshot")
+    .description("restore a snapshot on the whole stopped cluster, or on one stopped node")
+    .argument("<name>", "name of the snapshot")
+    .option("--dir <dir>", "the folder of a cluster on this machine")
+    .option("--node <id>", "with --dir: restore only this node")
+    .option("--config <file>", "the settings file of one node, instead of --dir")
+    .option("--all", "with --config: every other node is restored too, before any starts")
+    .addHelpText("after", HELP)
+    .action(async (name: string, flags: RestoreFlags) => {
+      const { dir, node, config, all } = flags;
+      const nodes = selectNodes(context, flags);
+      const args = Object.entries({ dir, node, config }).flatMap(([flag, value]) => {
+        return value === undefined ? [] : `--${flag} ${quoteShellArg(value)}`;
+      });
+      const words = [context.program, "cluster restore", quoteShellArg(name), ...args];
+      const isWhole = dir === undefined ? all === true : node === undefined;
+      // The module is loaded late, because the other subcommands do not need it.
+      const { restoreSnapshot } = await import("../../../stores/restore-snapshot.ts");
+      const restored = restoreSnapshot({
+        name,
+        nodes,
+        extent: isWhole ? "cluster" : "alone",
+        command: `\`${[...words, ...(all ? ["--all"] : [])].join(" ")}\``,
+        onProgress: (id, keyspace) => context.warn(`restoring keyspace ${keyspace} of ${id}`),
+      });
+      const lines = restored.map((each) => describeNode(name, each));
+      context.out(`${[...lines, describeNextStep(context, flags)].join("\n")}\n`);
+    });
+}
+
+function selectNodes(context: CliContext, { dir, node, config, all }: RestoreFlags): NodeConfig[] {
+  if (config !== undefined) {
+    if (dir === undefined && node === undefined) {
+      return [parseNodeConfig(readInput(config), process.env, config)];
+    }
+    throw new UsageError("--config names the node to restore: omit --dir and --node");
+  }
+  if (dir === undefined) {
+    throw new UsageError("name the cluster with --dir, or one of its nodes with --config");
+  }
+  if (all && node !== undefined) throw new UsageError("--node restores one node: omit --all");
+  const members = listFolderMembers(dir).map(({ id }) => id);
+  if (node !== undefined && !members.includes(node)) {
+    throw new UsageError(`--node ${node} is not in the ring: use one of ${members.join(", ")}`);
+  }
+  const ids = node === undefined ? members.filter((id) => hasSettings(dir, id)) : [node];
+  const running = ids.find((id) => findNodePid(dir, id) !== undefined);
+  if (running === undefined) return ids.map((id) => readNodeConfig(dir, id));
+  const down = `\`${context.program} cluster down --dir ${quoteShellArg(dir)}\``;
+  const advice =
+    node === undefined
+      ? `stop the cluster with ${down}, or name one stopped node with --node`
+      : `stop it with \`kill ${findNodePid(dir, node)}\``;
+  throw new ClusterError("CLUSTER_SETTINGS", `${running} is running: ${advice}`);
+}
+
+function describeNode(name: string, { id, hasSnapshot, setAside }: RestoredNode): string {
+  const result = hasSnapshot
+    ? `${id}: restored ${name}`
+    : `${id}: has no snapshot ${name}, and will copy the data from the others`;
+  return setAside.length === 0 ? result : `${result}; set aside ${setAside.join(", ")}`;
+}
+
+function describeNextStep({ program }: CliContext, { dir, node, all }: RestoreFlags): string {
+  const catchUp = "It then copies the latest data from the other nodes.";
+  if (dir === undefined) {
+    return all ? "Restore all other nodes, and only then start any." : `Start the node. ${catchUp}`;
+  }
+  const format = (args: string) => `\`${program} cluster ${args} --dir ${quoteShellArg(dir)}\``;
+  if (node === undefined) return `Start the cluster with ${format("up")}.`;
+  return `Start it with ${format(`start ${node}`)}. ${catchUp}`;
+}

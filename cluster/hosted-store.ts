@@ -1,0 +1,377 @@
+// The store of a keyspace of versioned values, which hosting.ts opens and replaces.
+
+import assert from "node:assert";
+import path from "node:path";
+import type { Capabilities, Durability, Engine } from "../engines/engine.ts";
+import { EngineError, ignoreIoErrors } from "../engines/errors.ts";
+import type { Keyspace } from "./keyspace.ts";
+import type { ClockWatch } from "./membership/clock-watch.ts";
+import { fitKeyspace } from "./node-engine.ts";
+import { Completeness } from "./repair/completeness.ts";
+import type { AntiEntropyEvent, StoreHealthEvent } from "./repair/events.ts";
+import type { KeyspaceRepair, KeyspaceRepairParts } from "./repair/keyspace-repair.ts";
+import { InterruptiblePauses } from "./repair/pacing.ts";
+import { Rebuild, salvageStores } from "./repair/rebuild.ts";
+import type { Repairs } from "./repair/repairs.ts";
+import { Scrubber } from "./repair/scrub.ts";
+import type { StoreFolder } from "./repair/store-folder.ts";
+import { EngineStore, type OnFailure, WatchedEngine } from "./repair/store-keeper.ts";
+import { HedgeBudget } from "./replication/hedge.ts";
+import { type LocalKeyspace, Replica } from "./replication/replica.ts";
+import type { Topology } from "./replication/topology.ts";
+import { positionOf } from "./ring/ring.ts";
+import { mergeOldStore, OLD_STORE_SUFFIX } from "./rollback/old-store.ts";
+import type { RollbackWatch } from "./rollback/rollback-watch.ts";
+import type { NodeId, Runtime } from "./runtime.ts";
+import type { SnapshotSource } from "./snapshot/snapshot.ts";
+import { ActorEpochs } from "./versioning/actor-epochs.ts";
+import { createPolicy } from "./versioning/policy.ts";
+import { ReplicaVersions } from "./versioning/replica-versions.ts";
+import { Kind, type Message } from "./wire/message.ts";
+
+/** A read is not hedged if the delay would be longer. */
+const HEDGE_DELAY_MAX_MS = 1000;
+const INDEX_POLL_MS = 100;
+
+interface HostedStoreParts {
+  readonly runtime: Runtime;
+  readonly keyspace: Keyspace;
+  readonly topology: Topology;
+  /** Whether the ring has never changed. */
+  readonly isFirstRing: boolean;
+  /** Undefined if anti-entropy is disabled; an incomplete replica then stays incomplete. */
+  readonly repairs: Repairs | undefined;
+  /** Returns the ring epoch under which anti-entropy compares replicas. */
+  readonly epoch: () => number;
+  readonly openEngine: (name: string, durability: Durability, dir: string) => Promise<Engine>;
+  readonly send: (to: NodeId, message: Message) => void;
+  readonly watch: (work: Promise<unknown>) => void;
+  readonly onEvent: (event: AntiEntropyEvent | StoreHealthEvent) => void;
+  /** Undefined if the node does not consult its peers (node-parts.ts). */
+  readonly rollbacks: RollbackWatch | undefined;
+  readonly clocks: ClockWatch | undefined;
+}
+
+/** The open components of a store, in the order in which they were opened. */
+interface OpenComponents {
+  readonly completeness: Completeness | undefined;
+  readonly epochs: ActorEpochs;
+  readonly store: EngineStore;
+  /** Whether the store is new, or has every write that it had when it was last closed. */
+  readonly isClean: boolean;
+  readonly folder: StoreFolder;
+  readonly repair: KeyspaceRepair | undefined;
+  /** The folders of stores that were damaged or rolled back, and replaced. */
+  readonly oldDirs: readonly string[];
+}
+
+/**
+ * One versioned keyspace on this node, with all components that are opened and closed with it. If
+ * its engine fails permanently, the store is replaced (repair/store-keeper.ts).
+ *
+ * Invariants:
+ *  I1. Actor epochs are reused after a restart only if no write numbered under them can be lost.
+ *  I2. An index is saved as complete only after its data engine was closed.
+ */
+export class HostedStore {
+  readonly local: LocalKeyspace;
+  readonly #parts: HostedStoreParts;
+  readonly #opened: OpenComponents;
+  readonly #pauses: InterruptiblePauses;
+  #isStopped = false;
+  #rebuild: Rebuild | undefined;
+  #scrubber: Scrubber | undefined;
+
+  private constructor(parts: HostedStoreParts, opened: OpenComponents, local: LocalKeyspace) {
+    this.#parts = parts;
+    this.#opened = opened;
+    this.local = local;
+    this.#pauses = new InterruptiblePauses(parts.runtime);
+  }
+
+  /** Opens the store. Throws EngineError or RollbackError, and then leaves nothing open. */
+  static async open(
+    parts: HostedStoreParts,
+    folder: StoreFolder,
+    onFailure: OnFailure,
+  ): Promise<HostedStore> {
+    const { runtime, keyspace, topology, isFirstRing, repairs, clocks } = parts;
+    const { durability, conflicts, siblingsMax, requestMemory } = keyspace;
+    assert(conflicts !== "linearizable", "a linearizable keyspace requires a RegisterStore");
+    const { clock, probes } = runtime;
+    const { dir } = folder;
+    const completeness = repairs && new Completeness({ folder, clock, durability, isFirstRing });
+    const data = await openData(parts, folder, onFailure);
+    const { epochs } = data;
+    const { engine, stamp } = data.store;
+    const readWallMs = () => (clocks?.isOwnWrong === true ? undefined : clock.wallMs());
+    const isWallClock = probes.isPlanted("wall-clock");
+    const policy = createPolicy(conflicts, { siblingsMax, requestMemory, isWallClock, readWallMs });
+    // Planted bugs: "no-epochs" disables actor epochs, and "empty-store-is-whole" (below) treats
+    // the empty replacement of a damaged store as complete.
+    const mode = probes.isPlanted("no-epochs") ? "off" : "on";
+    const versions = new ReplicaVersions({ policy, epochs, mode, probes });
+    const repairOptions = { dir, store: data.store, completeness: completeness!, onFailure };
+    const repair = completeness && (await openRepair(parts, repairOptions));
+    const indexOption = repair === undefined ? {} : { index: repair.index };
+    const replica = new Replica({ engine, versions, policy, clock, probes, stamp, ...indexOption });
+    repair?.serve(replica);
+    const hedges = new HedgeBudget({ delayMaxMs: HEDGE_DELAY_MAX_MS });
+    // Dropping a copy counts as a transfer, which the tombstone reaper must take into account
+    // (repair/witness.ts).
+    const onKeySent = (key: Uint8Array): void => {
+      repair?.witness.recordTransfer(repair.index.partitionOf(positionOf(key)));
+    };
+    const isComplete =
+      completeness === undefined ||
+      probes.isPlanted("serves-while-rebuilding") ||
+      (folder.isSuccessor && probes.isPlanted("empty-store-is-whole"));
+    const oldDirs = folder.listSalvageableDirs();
+    // Retries may use half of the tombstone grace period; the other half is for delayed messages.
+    const retryWindowMs = repairs === undefined ? Number.POSITIVE_INFINITY : repairs.graceMs / 2;
+    const local: LocalKeyspace = {
+      keyspace: fitKeyspace(keyspace, engine.supports),
+      topology,
+      replica,
+      policy,
+      hedges,
+      onDroppingCopy: onKeySent,
+      retryWindowMs,
+      completeness: isComplete ? { isComplete, readsRefused: 0 } : completeness,
+    };
+    const store = new HostedStore(parts, { ...data, completeness, folder, repair, oldDirs }, local);
+    await store.#takeOverLaterWrites();
+    return store;
+  }
+
+  /**
+   * Merges the writes that an earlier store coordinated before its rollback was detected. This must
+   * precede the delivery of their hints. Throws EngineError, and then closes the store.
+   */
+  async #takeOverLaterWrites(): Promise<void> {
+    const { folder, oldDirs, store } = this.#opened;
+    try {
+      for (const dir of oldDirs) {
+        const runs = folder.readLaterRuns(dir);
+        if (runs.length === 0 || this.#parts.runtime.probes.isPlanted("later-writes-dropped"))
+          continue;
+        await this.#mergeOldStore(dir, { runs });
+        await store.engine.flush();
+        folder.removeLaterRuns(dir);
+      }
+    } catch (error) {
+      this.stop();
+      await this.close().catch(() => {});
+      throw error;
+    }
+  }
+
+  async #mergeOldStore(
+    dir: string,
+    options: Pick<Parameters<typeof mergeOldStore>[0], "runs" | "isCancelled">,
+  ): Promise<void> {
+    const { runtime, keyspace, openEngine, onEvent } = this.#parts;
+    const open = () => openEngine(keyspace.name + OLD_STORE_SUFFIX, keyspace.durability, dir);
+    const keys = await mergeOldStore({ ...options, node: runtime.nodeId, open, local: this.local });
+    onEvent({ kind: "salvage", atMs: runtime.clock.nowMs(), keyspace: keyspace.name, dir, keys });
+  }
+
+  /** Merges all that the earlier stores hold. Resolves to false if it must be retried. */
+  async #salvage(isCancelled: () => boolean): Promise<boolean> {
+    const { runtime, keyspace, onEvent } = this.#parts;
+    const { folder, oldDirs } = this.#opened;
+    const corruptDirs: string[] = [];
+    try {
+      for (const dir of oldDirs) {
+        if (folder.isRolledBack(dir)) await this.#mergeOldStore(dir, { isCancelled });
+        else corruptDirs.push(dir);
+      }
+    } catch (error) {
+      if (!(error instanceof EngineError)) throw error;
+      return false;
+    }
+    const { replica } = this.local;
+    const options = { runtime, keyspace: keyspace.name, replica, onEvent, corruptDirs };
+    return !isCancelled() && salvageStores(options, isCancelled);
+  }
+
+  /** Starts to copy missing data, and to scrub for damage. */
+  start(isUp: (node: NodeId) => boolean): void {
+    const { repair, store, completeness, isClean } = this.#opened;
+    if (repair === undefined || completeness === undefined || this.#isStopped) return;
+    const { runtime, onEvent, repairs, watch, keyspace } = this.#parts;
+    this.#rebuild = new Rebuild({
+      runtime,
+      repair,
+      isUp,
+      onEvent,
+      ...repairs!.rebuildSettings,
+      salvage: (isOver) => this.#salvage(isOver),
+    });
+    this.#scrubber = new Scrubber({
+      runtime,
+      keyspace: keyspace.name,
+      data: store.engine,
+      index: repair.index,
+      completeness,
+      onEvent,
+      replica: this.local.replica,
+      settings: repairs!.scrub,
+      onLost: () => {
+        // Data was lost, so this node's earlier confirmations of tombstones no longer hold
+        // (repair/witness.ts).
+        repair.witness.recordStall();
+        this.#rebuildIfIncomplete();
+      },
+    });
+    watch(this.#scrubber.run());
+    this.#rebuildIfIncomplete();
+    if (!isClean) watch(this.#compareOnceIndexed(repair));
+  }
+
+  /** The other nodes compare replicas only if they noticed that this one was down. */
+  async #compareOnceIndexed({ index, name }: KeyspaceRepair): Promise<void> {
+    while (!index.isReady && !this.#isStopped) await this.#pauses.pause(INDEX_POLL_MS);
+    if (!this.#isStopped) this.#parts.repairs!.expediteAll(name);
+  }
+
+  /** Switches to the topology of a newer ring. */
+  adopt(topology: Topology): void {
+    this.local.topology = topology;
+    this.#opened.repair?.adopt(topology);
+    this.#rebuildIfIncomplete();
+  }
+
+  /** The keyspace before its limits were lowered to those of the engine. */
+  get configured(): Keyspace {
+    return this.#parts.keyspace;
+  }
+
+  get supports(): Capabilities {
+    return this.#opened.store.engine.supports;
+  }
+
+  get snapshotSource(): SnapshotSource {
+    const { keyspace, completeness } = this.local;
+    const { engine } = this.#opened.store;
+    return { keyspace: keyspace.name, engine, isLacking: !completeness.isComplete };
+  }
+
+  /** Whether the store may hold data; false only if it is known to be empty. */
+  get mayHoldData(): boolean {
+    const index = this.#opened.repair?.index;
+    return index === undefined || !index.isReady || index.keys > 0;
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#pauses.interruptAll();
+    this.#rebuild?.stop();
+    this.#scrubber?.stop();
+    this.#opened.repair?.stop();
+  }
+
+  /** Closes everything; rejects with the first error. */
+  async close(): Promise<void> {
+    const { store, epochs, completeness, repair, folder } = this.#opened;
+    const closeData = async (): Promise<void> => {
+      const isDurable = await makeDurable(store.engine);
+      await store.close();
+      if (isDurable && !this.#parts.runtime.probes.isPlanted("clean-stop-forgotten")) {
+        ignoreIoErrors(() => epochs.close(describeOwner(store, folder.describeData())));
+      }
+      completeness?.close();
+    };
+    const results = [
+      ...(await Promise.allSettled([closeData()])),
+      ...(await Promise.allSettled([repair?.close()])),
+    ];
+    for (const result of results) if (result.status === "rejected") throw result.reason;
+  }
+
+  #rebuildIfIncomplete(): void {
+    const rebuild = this.#rebuild;
+    const isComplete = this.#opened.completeness?.isComplete;
+    if (rebuild !== undefined && isComplete === false) this.#parts.watch(rebuild.run());
+  }
+}
+
+/** Opens the engine of the data, and its actor epochs. Throws like `HostedStore.open`. */
+async function openData(
+  { runtime, keyspace, openEngine, rollbacks }: HostedStoreParts,
+  folder: StoreFolder,
+  onFailure: OnFailure,
+): Promise<Pick<OpenComponents, "epochs" | "store" | "isClean">> {
+  const { name, durability } = keyspace;
+  const { files, clock, nodeId, random, probes } = runtime;
+  const epochs = new ActorEpochs({
+    files,
+    dir: path.join(folder.dir, "epochs"),
+    node: nodeId,
+    nowWallMs: clock.wallMs(),
+    random: random.split("epochs").split(folder.dir),
+  });
+  const closedData = folder.describeData();
+  const stamps = rollbacks && { rollbacks, keyspace: name, firstEpoch: epochs.first };
+  const store = await EngineStore.open({ name, durability, openEngine, stamps }, folder, onFailure);
+  const { stamp } = store;
+  try {
+    const isConfirmed = () =>
+      stamp?.isConfirmed !== false || probes.isPlanted("epochs-unconfirmed");
+    const wasClosed = epochs.load(describeOwner(store, closedData), isConfirmed);
+    return { epochs, store, isClean: wasClosed || (closedData === "" && !folder.isSuccessor) };
+  } catch (error) {
+    await store.close().catch(() => {});
+    throw error;
+  }
+}
+
+/** Saved epochs belong to one store, and to the files that its engine had when it was closed. */
+function describeOwner({ stamp }: EngineStore, data: string): string {
+  return `${stamp?.store} ${data}`;
+}
+
+/** Returns whether all writes survive a power loss once the engine has been closed (I1). */
+async function makeDurable(engine: Engine): Promise<boolean> {
+  if (engine.durability === "group" || engine.durability === "sync") return true;
+  try {
+    await engine.flush();
+    return true;
+  } catch (error) {
+    if (!(error instanceof EngineError)) throw error;
+    return false;
+  }
+}
+
+interface OpenRepairOptions extends Pick<KeyspaceRepairParts, "dir" | "completeness"> {
+  readonly store: EngineStore;
+  readonly onFailure: OnFailure;
+}
+
+async function openRepair(
+  { keyspace, topology, repairs, watch, onEvent, epoch, openEngine, send }: HostedStoreParts,
+  { onFailure, store, ...opened }: OpenRepairOptions,
+): Promise<KeyspaceRepair> {
+  const { name } = keyspace;
+  try {
+    return await repairs!.open({
+      keyspace,
+      topology,
+      ...opened,
+      data: store.engine,
+      isKnownSince: (timeMs) => store.stamp?.isKnownSince(timeMs) ?? true,
+      watch,
+      onEvent,
+      epoch,
+      openEngine: async (dir) => {
+        const engine = await openEngine(`${name}-index`, "memory", dir);
+        // Losing the index loses no data, because the index can be rebuilt.
+        return new WatchedEngine(engine, (error) => onFailure(error, false));
+      },
+      send: (to, payload) => send(to, { kind: Kind.entropy, keyspace: name, payload }),
+    });
+  } catch (error) {
+    await store.close().catch(() => {});
+    throw error;
+  }
+}

@@ -1,0 +1,141 @@
+// The stamps that a store has had, in the file STAMP of its folder. A counter alone would not do: a
+// restored store that runs while its peers are away would overtake their records. So the file lists
+// the latest runs, each with its id and its last counts.
+//
+// Invariants:
+//  I1. A stamp is announced only once it is durable, so a power loss never looks like a rollback.
+
+import type { FileSystem } from "../../engines/storage/filesystem.ts";
+import { SlotFile } from "./slot-file.ts";
+import type { Stamp } from "./stamp.ts";
+
+export const STAMP_FILE = "STAMP";
+/** Runs before the last confirmed one matter only to peers that have gone back in time too. */
+const CONFIRMED_RUNS_MAX = 8;
+const RUNS_MAX = 256;
+
+interface Run {
+  readonly id: number;
+  readonly ticks: number;
+  readonly votes: number;
+  /** Whether all other members have saved a stamp of this run. */
+  readonly isConfirmed: boolean;
+}
+
+interface Content {
+  readonly store: number;
+  /**
+   * Whether the store began empty, or with `cluster restore`. Otherwise its data is from a release
+   * without stamps, and so is older than any other store of this node that a peer knows.
+   */
+  readonly maySucceed: boolean;
+  readonly runs: readonly Run[];
+}
+
+export class StampHistory {
+  readonly #file: SlotFile<Content>;
+  #content: Content;
+  /** The number of ticks that the file has (I1). */
+  #savedTicks = 0;
+
+  /** Throws EngineError. */
+  constructor(files: FileSystem, dir: string) {
+    this.#file = new SlotFile(files, dir, STAMP_FILE);
+    this.#content = this.#file.loaded ?? { store: 0, maySucceed: false, runs: [] };
+  }
+
+  /** The id of the store; 0 if it has none yet. */
+  get store(): number {
+    return this.#content.store;
+  }
+
+  /** Gives the store a new id, and forgets its runs. Rejects with EngineError. */
+  renew(store: number, maySucceed: boolean): Promise<void> {
+    this.#content = { store, maySucceed, runs: [] };
+    return this.#save();
+  }
+
+  /**
+   * Begins a run. Rejects with EngineError.
+   * @param votes the count in the engine, which is exact. It is undefined for a store of versions,
+   *        whose start must be announced. A store of votes is unchanged until it votes.
+   */
+  beginRun(id: number, votes: number | undefined): Promise<void> {
+    const all = this.#content.runs.map((run, i, { length }) => {
+      const limit = votes ?? 0;
+      return { ...run, votes: i === length - 1 ? limit : Math.min(run.votes, limit) };
+    });
+    const changed = all.filter((run, i) => !hasSameCounts(run, all[i - 1]));
+    const confirmedAt = changed.findLastIndex(({ isConfirmed }) => isConfirmed);
+    const kept = changed.slice(Math.max(0, confirmedAt - CONFIRMED_RUNS_MAX)).slice(-RUNS_MAX);
+    const ticks = (kept.at(-1)?.ticks ?? 0) + (votes === undefined ? 1 : 0);
+    const run = { id, ticks, votes: votes ?? 0, isConfirmed: false };
+    this.#content = { ...this.#content, runs: [...kept, run] };
+    return this.#save();
+  }
+
+  /** The newest durable stamp. */
+  get stamp(): Stamp {
+    const { store, runs } = this.#content;
+    const counts = { ticks: this.#savedTicks, votes: this.#run.votes };
+    const before = runs.at(-2);
+    return { store, run: hasSameCounts(counts, before) ? before!.id : this.#run.id, ...counts };
+  }
+
+  /** Rejects with EngineError. */
+  tick(): Promise<void> {
+    this.#update({ ticks: this.#savedTicks + 1 });
+    return this.#save();
+  }
+
+  /** Records that the engine has made this many votes durable. */
+  setVotes(votes: number): void {
+    if (votes > this.#run.votes) this.#update({ votes });
+  }
+
+  /** Records that all other members have saved a stamp of this run. Rejects with EngineError. */
+  confirm(): Promise<void> {
+    this.#update({ isConfirmed: true });
+    return this.#save();
+  }
+
+  /** Returns whether the store has had this stamp, or succeeds the store that had it. */
+  includes(stamp: Stamp): boolean {
+    const { store, maySucceed, runs } = this.#content;
+    if (stamp.store !== store) return maySucceed;
+    // An unknown run is in the past only if it is older than all that are listed.
+    const { ticks, votes } = runs.find(({ id }) => id === stamp.run) ?? runs[0]!;
+    return stamp.ticks <= ticks && stamp.votes <= votes;
+  }
+
+  /** Returns the runs that may have begun after the store lost the state that had this stamp. */
+  listRunsAfterLoss(lost: Stamp): number[] {
+    const { runs } = this.#content;
+    const before = runs.findLastIndex(({ id, isConfirmed }) => isConfirmed || id === lost.run);
+    return runs.slice(before + 1).map(({ id }) => id);
+  }
+
+  /** Resolves when no save is in progress. */
+  settle(): Promise<void> {
+    return this.#file.settle();
+  }
+
+  get #run(): Run {
+    return this.#content.runs.at(-1)!;
+  }
+
+  #update(fields: Partial<Run>): void {
+    const runs = this.#content.runs.with(-1, { ...this.#run, ...fields });
+    this.#content = { ...this.#content, runs };
+  }
+
+  async #save(): Promise<void> {
+    const content = this.#content;
+    await this.#file.save(content);
+    this.#savedTicks = content.runs.at(-1)?.ticks ?? 0;
+  }
+}
+
+function hasSameCounts(a: Pick<Run, "ticks" | "votes">, b: Run | undefined): boolean {
+  return a.ticks === b?.ticks && a.votes === b.votes;
+}

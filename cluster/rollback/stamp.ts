@@ -1,0 +1,81 @@
+// A stamp identifies a state of a store, and grows as the store changes. A folder cannot show that
+// it has gone back in time, because a restored snapshot looks exactly like a killed process. So
+// each store announces its stamps to the other nodes, and compares their records with its history.
+//
+//   stamp-history.ts   the stamps that a store has had
+//   peer-stamps.ts     the stamps that other nodes have announced to this one
+//   store-stamp.ts     announces one store, and detects its rollback
+//   vote-counter.ts    counts the votes of a store, atomically with them
+//   rollback-watch.ts  connects these to a node
+//   old-store.ts       reads a store that was set aside after a rollback
+
+import {
+  decodeAs,
+  encodeAs,
+  type FieldValue,
+  flag,
+  integer,
+  list,
+  oneOfKinds,
+  record,
+} from "../wire/description.ts";
+
+const stampField = record({
+  /** A random id. The replacement of a lost store has a new one. */
+  store: integer,
+  /** The random id of the run (one opening of the store) that made the latest change. */
+  run: integer,
+  /** Grows within a second of any change, and with each start of a store of versions. */
+  ticks: integer,
+  /** Grows with each vote. */
+  votes: integer,
+});
+
+export type Stamp = FieldValue<typeof stampField>;
+
+const header = {
+  /** Identifies the sender's process. */
+  process: integer,
+  /** The run that sent the offer, so that it can ignore the replies to earlier runs. */
+  run: integer,
+};
+
+/** The keyspace of the enclosing message names the store. Lists have at most one stamp. */
+const stampMessage = oneOfKinds("a stamp message", {
+  /**
+   * Announces a stamp. `basis` is the receiver's record, once the sender has found that in its
+   * history. An urgent offer is answered and saved without delay.
+   */
+  offer: [1, { ...header, stamp: stampField, basis: list(stampField, 1), isUrgent: flag }],
+  /** The receiver's record in memory and on disk, and whether the offered store was replaced. */
+  reply: [2, { ...header, known: stampField, saved: list(stampField, 1), isReplaced: flag }],
+});
+
+export type StampMessage = FieldValue<typeof stampMessage>;
+export type StampOffer = Extract<StampMessage, { readonly kind: "offer" }>;
+export type StampReply = Extract<StampMessage, { readonly kind: "reply" }>;
+
+export function encodeStampMessage(message: StampMessage): Uint8Array {
+  return encodeAs(stampMessage, message);
+}
+
+/** @throws ClusterError CLUSTER_MESSAGE for a malformed message */
+export function decodeStampMessage(payload: Uint8Array): StampMessage {
+  return decodeAs(stampMessage, payload);
+}
+
+export function isSameStamp(a: Stamp, b: Stamp | undefined): boolean {
+  return a.store === b?.store && a.run === b.run && a.ticks === b.ticks && a.votes === b.votes;
+}
+
+/** A store is older than a state that it has had. */
+export class RollbackError extends Error {
+  /** The runs that may have acknowledged writes since the rollback. */
+  readonly laterRuns: readonly number[];
+
+  constructor(message: string, laterRuns: readonly number[] = []) {
+    super(message);
+    this.name = "RollbackError";
+    this.laterRuns = laterRuns;
+  }
+}

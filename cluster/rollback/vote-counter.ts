@@ -1,0 +1,50 @@
+// Counts the votes of a store, for its stamp. The count is written in the same batch as each vote,
+// so it costs no sync, and no snapshot can have one without the other.
+//
+// It is stored as a promise on a reserved key, which is a valid record for earlier releases too.
+
+import { WriteBatch } from "../../engines/batch.ts";
+import type { Engine, MaybePromise } from "../../engines/engine.ts";
+import { VoteRecord } from "../consensus/acceptor.ts";
+import { Ballot, NO_BALLOT } from "../consensus/ballot.ts";
+import { VOTE_COUNT_KEY, type VoteLog } from "../consensus/vote-log.ts";
+import type { NodeId } from "../runtime.ts";
+import type { StoreStamp } from "./store-stamp.ts";
+
+/** Throws EngineError. */
+export async function readVoteCount(engine: Engine): Promise<number> {
+  const stored = await engine.get(VOTE_COUNT_KEY);
+  return stored === undefined ? 0 : VoteRecord.decode(stored).promised.counter;
+}
+
+export class VoteCounter implements VoteLog {
+  readonly followsRollback: boolean;
+  readonly #engine: Engine;
+  readonly #stamp: StoreStamp;
+  #count: number;
+
+  constructor(engine: Engine, stamp: StoreStamp, count: number, followsRollback: boolean) {
+    this.followsRollback = followsRollback;
+    this.#engine = engine;
+    this.#stamp = stamp;
+    this.#count = count;
+  }
+
+  put(key: Uint8Array, record: Uint8Array): MaybePromise<void> {
+    const count = ++this.#count;
+    const counted = new VoteRecord(new Ballot(count, "-", 0, 0), NO_BALLOT, undefined).encode();
+    const written = this.#engine.batch(
+      new WriteBatch().put(key, record).put(VOTE_COUNT_KEY, counted),
+    );
+    if (written === undefined) return this.#stamp.setVotes(count);
+    return written.then(() => this.#stamp.setVotes(count));
+  }
+
+  announce(node: NodeId): void {
+    this.#stamp.announceVotes(node);
+  }
+
+  markIdentityChanged(): void {
+    this.#stamp.markChanged();
+  }
+}

@@ -1,0 +1,148 @@
+// Takes snapshots of real nodes, and restores them with the commands of docs/cluster/restore.md.
+
+import fs from "node:fs";
+import os from "node:os";
+import path from "node:path";
+import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
+import { findNodePid } from "../../../../../bench/stores/process-cluster.ts";
+import { clusterDown, clusterUp, stopAllClusters } from "../../../../support/cluster.ts";
+import { cli } from "../../run-cli.ts";
+import { POLLING, paste } from "./operator.ts";
+
+/** Runs the tests of one cluster in their order. */
+function useCluster(...flags: string[]) {
+  const dir = path.join(os.tmpdir(), `ringbench-restore-${process.pid}-${flags.join("")}`);
+  beforeAll(async () => expect((await clusterUp(dir, ...flags)).exit).toBeUndefined());
+  afterAll(async () => {
+    await stopAllClusters();
+    fs.rmSync(dir, { recursive: true, force: true });
+  });
+  const run = (...args: string[]) => cli(...args, "--dir", dir);
+  const succeed = async (...args: string[]) => {
+    const outcome = await run(...args);
+    expect(outcome, outcome.err).toMatchObject({ exit: 0 });
+    return outcome;
+  };
+  const readAll = (...level: string[]) => {
+    const keys = ["kept", "changed", "deleted", "added"];
+    return Promise.all(keys.map(async (key) => (await run("get", key, ...level)).out.trim()));
+  };
+  const stop = async (id: string) => {
+    process.kill(findNodePid(dir, id)!);
+    await expect.poll(() => findNodePid(dir, id), POLLING).toBeUndefined();
+  };
+  const takeSnapshot = async () => {
+    for (const key of ["kept", "changed", "deleted"]) await succeed("put", key, "old");
+    await succeed("cluster", "snapshot", "monday");
+    for (const key of ["changed", "added"]) await succeed("put", key, "new");
+    await succeed("delete", "deleted");
+  };
+  return { dir, run, succeed, readAll, stop, takeSnapshot };
+}
+
+const LATEST = ["old", "new", "", "new"];
+const AT_SNAPSHOT = ["old", "old", "old", ""];
+
+describe.each([
+  { conflicts: "dvv", level: ["--consistency", "ALL"] },
+  { conflicts: "linearizable", level: [] },
+])("with $conflicts", ({ conflicts, level }) => {
+  const flags = ["--conflicts", conflicts, "--durability", "group", "--engine", "lsm"];
+  const { dir, run, succeed, readAll, stop, takeSnapshot } = useCluster(...flags);
+
+  test("a restored node has the latest values", async () => {
+    await takeSnapshot();
+    const refused = await run("cluster", "restore", "monday", "--node", "n2");
+    expect(refused.err).toContain("n2 is running: stop it with `kill");
+    await stop("n2");
+    const restored = await succeed("cluster", "restore", "monday", "--node", "n2");
+    expect((await paste(restored, "start")).err).toContain("n2 has gone back in time");
+    expect(await readAll(...level)).toEqual(LATEST);
+    await succeed("put", "kept", "old", ...level);
+  });
+
+  test("a restored cluster has the values of the snapshot, despite its hints", async () => {
+    await stop("n3");
+    await succeed("put", "added", "hinted");
+    expect((await run("cluster", "restore", "monday")).err).toContain("cluster down");
+    await clusterDown(dir);
+    const { out } = await succeed("cluster", "restore", "monday");
+    const [, setAside] = /^n1: restored monday; set aside (\S+),/.exec(out)!;
+    expect(fs.readdirSync(setAside!)).toEqual(expect.arrayContaining(["OUTDATED", "data"]));
+    await clusterUp(dir);
+    expect(await readAll(...level)).toEqual(AT_SNAPSHOT);
+    const status = JSON.parse((await succeed("cluster", "status", "--json")).out);
+    expect(status).toMatchObject({ pendingHints: 0, rolledBack: [] });
+    await succeed("put", "added", "again", ...level);
+    expect((await succeed("get", "added", ...level)).out).toBe("again\n");
+  });
+});
+
+describe.each(["hashlog", "memory", "lmdb", "sqlite"])("one node on %s", (engine) => {
+  const { dir, succeed, readAll, takeSnapshot } = useCluster("--nodes", "1", "--engine", engine);
+
+  test("returns to its snapshot", async () => {
+    await takeSnapshot();
+    await clusterDown(dir);
+    await succeed("cluster", "restore", "monday", "--node", "n1");
+    await clusterUp(dir);
+    expect(await readAll()).toEqual(AT_SNAPSHOT);
+  });
+});
+
+describe("a stopped node", () => {
+  const { dir, run, succeed, readAll, takeSnapshot } = useCluster("--nodes", "1");
+  const data = path.join(dir, "n1", "data");
+  const manifest = path.join(data, "snapshots", "monday", "~SNAPSHOT");
+  const listStores = () => fs.readdirSync(path.join(data, "keyspaces"));
+
+  beforeAll(async () => {
+    await takeSnapshot();
+    expect((await run("cluster", "snapshot", "monday")).err).toContain("choose another name");
+    await clusterDown(dir);
+  });
+
+  test.each([
+    [{ ringHash: 1, ringVersion: 7 }, "it is of another ring: it has version 7"],
+    [{ ringHash: null }, "taken while the ring was changing"],
+    [{ cluster: "other" }, "it is of cluster other"],
+    [{ node: "n2" }, "it is of node n2"],
+    [{ isComplete: false }, "it was interrupted"],
+    [{ format: 2 }, "from a later release"],
+  ])("refuses a snapshot with %j", async (fields, message) => {
+    const text = fs.readFileSync(manifest, "utf8");
+    fs.writeFileSync(manifest, JSON.stringify({ ...JSON.parse(text), ...fields }));
+    const outcome = await run("cluster", "restore", "monday");
+    fs.writeFileSync(manifest, text);
+    expect(outcome).toMatchObject({ exit: 64, err: expect.stringContaining(message) });
+    expect(listStores()).toEqual(["data"]);
+  });
+
+  test("names its snapshots if the requested one is missing", async () => {
+    expect((await run("cluster", "restore", "friday")).err).toMatch(
+      /no snapshot friday.*has monday/,
+    );
+  });
+
+  test("does not start with a checkpoint that was copied to the folder of a store", async () => {
+    const stray = path.join(data, "keyspaces", "data", "MANIFEST");
+    fs.writeFileSync(stray, "");
+    const { err } = await clusterUp(dir);
+    fs.rmSync(stray);
+    expect(err).toMatch(/files that the node would ignore \(MANIFEST\).*cluster restore/);
+  });
+
+  test("does not start after an interrupted restore, which can be repeated", async () => {
+    const copy = vi.spyOn(fs, "copyFileSync").mockImplementation(() => {
+      throw Object.assign(new Error("planted"), { code: "ENOSPC" });
+    });
+    const failed = await run("cluster", "restore", "monday").finally(() => copy.mockRestore());
+    expect(failed.err).toContain("ENGINE_NO_SPACE");
+    // Earlier releases wrote no manifest.
+    fs.rmSync(manifest);
+    await paste({ err: (await clusterUp(dir)).err }, "restore");
+    await succeed("cluster", "restore", "monday");
+    await clusterUp(dir);
+    expect(await readAll()).toEqual(AT_SNAPSHOT);
+  });
+});
