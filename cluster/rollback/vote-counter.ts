@@ -21,6 +21,7 @@ export class VoteCounter implements VoteLog {
   readonly followsRollback: boolean;
   readonly #engine: Engine;
   readonly #stamp: StoreStamp;
+  readonly #batch = new WriteBatch();
   #count: number;
 
   constructor(engine: Engine, stamp: StoreStamp, count: number, followsRollback: boolean) {
@@ -33,9 +34,8 @@ export class VoteCounter implements VoteLog {
   put(key: Uint8Array, record: Uint8Array): MaybePromise<void> {
     const count = ++this.#count;
     const counted = new VoteRecord(new Ballot(count, "-", 0, 0), NO_BALLOT, undefined).encode();
-    const written = this.#engine.batch(
-      new WriteBatch().put(key, record).put(VOTE_COUNT_KEY, counted),
-    );
+    this.#batch.clear();
+    const written = this.#engine.batch(this.#batch.put(key, record).put(VOTE_COUNT_KEY, counted));
     if (written === undefined) return this.#stamp.setVotes(count);
     return written.then(() => this.#stamp.setVotes(count));
   }
