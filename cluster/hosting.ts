@@ -23,7 +23,7 @@ import { RegisterStore } from "./register-store.ts";
 import type { AntiEntropyEvent, StoreHealthEvent } from "./repair/events.ts";
 import type { ByteBudget } from "./repair/pacing.ts";
 import { type AntiEntropySettings, Repairs } from "./repair/repairs.ts";
-import { StoreFolder } from "./repair/store-folder.ts";
+import { StoreFolder, VOTER_PATH } from "./repair/store-folder.ts";
 import {
   EngineStore,
   type EngineStoreOptions,
@@ -37,7 +37,7 @@ import type { LocalKeyspace } from "./replication/replica.ts";
 import { Topology, topologyOf } from "./replication/topology.ts";
 import type { RollbackWatch } from "./rollback/rollback-watch.ts";
 import type { NodeId, Runtime } from "./runtime.ts";
-import type { SnapshotSource } from "./snapshot/snapshot.ts";
+import { PLAN_NAME, type SnapshotSource } from "./snapshot/snapshot.ts";
 import type { Message } from "./wire/message.ts";
 
 interface HostingParts {
@@ -78,6 +78,7 @@ export class Hosting {
   readonly localKeyspaces = new Map<string, LocalKeyspace>();
   /** All keyspaces that this node serves, including linearizable ones, by name. */
   readonly served = new Map<string, ServedKeyspace>();
+  #planKeeper: StoreKeeper<EngineStore> | undefined;
   readonly repairs: Repairs | undefined;
   readonly #parts: HostingParts;
   /** The keepers of all stores, by name. */
@@ -113,6 +114,11 @@ export class Hosting {
     return incomplete.map(({ keyspace }) => keyspace.name);
   }
 
+  get lackingVotes(): readonly string[] {
+    const all = [...this.#registerStores];
+    return all.filter(([, { registers }]) => registers.lacksVotes).map(([name]) => name);
+  }
+
   /** The names of the stores that this process has set aside after a rollback. */
   get rolledBack(): readonly string[] {
     return this.#keepers.filter(([, keeper]) => keeper.wasRolledBack).map(([name]) => name);
@@ -120,7 +126,10 @@ export class Hosting {
 
   listSnapshotSources(): SnapshotSource[] {
     const stores = [...this.#stores.values(), ...this.#registerStores.values()];
-    return stores.map((store) => store.snapshotSource);
+    const { engine, dir } = this.#planKeeper!.current;
+    const voterFile = path.join(dir, VOTER_PATH);
+    const plan = { keyspace: PLAN_NAME, engine, isLacking: false, voterFile };
+    return [...stores.map((store) => store.snapshotSource), plan];
   }
 
   /** Returns why a store refuses writes at present, if one does. */
@@ -167,6 +176,7 @@ export class Hosting {
       onClosing,
     });
     await onOpened(await keeper.open());
+    this.#planKeeper = keeper;
   }
 
   /** Opens a keyspace. Throws EngineError and ClusterError. */

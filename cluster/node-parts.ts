@@ -97,6 +97,10 @@ export interface NodeProblems {
   readonly wrongClocks: readonly WrongClock[];
   /** The stores that this process has set aside, because they had gone back in time. */
   readonly rolledBack: readonly string[];
+  /** The linearizable keyspaces whose lost votes this node has not recovered. */
+  readonly lackingVotes: readonly string[];
+  /** The members that were left out of a restore of the cluster, and get no data from this one. */
+  readonly unrestored: readonly string[];
 }
 
 /** The node has switched to a new ownership, that is, a new assignment of keys to nodes. */

@@ -50,7 +50,7 @@ import type { NodeId, Runtime } from "./runtime.ts";
 import { ScopedTimers } from "./scoped-timers.ts";
 import { Serving } from "./serving.ts";
 import { checkNotRestoring } from "./snapshot/restore-mark.ts";
-import { writeSnapshot } from "./snapshot/snapshot.ts";
+import { listSnapshots, writeSnapshot } from "./snapshot/snapshot.ts";
 import { encodeMessage } from "./wire/codec.ts";
 import { type ClientAnswer, type ClientMessage, Kind, type Message } from "./wire/message.ts";
 
@@ -301,7 +301,13 @@ export class ClusterNode {
       writeFailure: hosting?.findWriteFailure() ?? "",
       wrongClocks: this.#clocks?.listWrong() ?? [],
       rolledBack: hosting?.rolledBack ?? [],
+      lackingVotes: hosting?.lackingVotes ?? [],
+      unrestored: this.#rollbacks?.listUnrestored() ?? [],
     };
+  }
+
+  listSnapshots(): string[] {
+    return listSnapshots(this.#runtime.files, this.#parts.dir);
   }
 
   /** Writes a snapshot of all keyspaces. Throws EngineError and ClusterError. */

@@ -1,19 +1,55 @@
-// The faults of nodes that are up, for the headlines of `cluster status` and of the cluster's page.
+// The faults of nodes that are up, for `cluster status` and the cluster's page.
 
-import type { WrongClock } from "../../cluster/membership/clock-watch.ts";
+import { describeWrongClock } from "../../cluster/membership/clock-watch.ts";
 import type { StatusResponse } from "../../cluster/transport/grpc/admin-service.ts";
 
-/** Returns each wrong clock that any node reports, once. */
-export function listWrongClocks(statuses: readonly StatusResponse[]): WrongClock[] {
-  const all = statuses.flatMap(({ wrongClocks }) => wrongClocks);
-  return [...new Map(all.map((clock) => [clock.id, clock])).values()];
+export interface NodeFault {
+  /** A short phrase for a headline. */
+  readonly summary: string;
+  /** The cause and the fix. */
+  readonly detail: string;
 }
 
-/** Returns a short phrase for each fault. */
-export function describeFaults(statuses: readonly StatusResponse[]): string[] {
-  const failing = statuses.filter(({ writeFailure }) => writeFailure !== "");
-  return [
-    ...failing.map(({ node }) => `${node} cannot write`),
-    ...listWrongClocks(statuses).map(({ id }) => `${id} has a wrong clock`),
-  ].sort();
+const RESTORE_ALL = "`cluster restore --all`";
+
+/** Returns the keyspaces whose versions or votes the node is copying from the others. */
+export function listRebuilding({ lacking, lackingVotes }: StatusResponse): string[] {
+  return [...lacking, ...lackingVotes];
+}
+
+export function listFaults(statuses: readonly StatusResponse[]): NodeFault[] {
+  const faults = statuses.flatMap(({ node, writeFailure, wrongClocks, unrestored }) => [
+    ...[writeFailure].filter(Boolean).map((reason) => ({
+      summary: `${node} cannot write`,
+      detail: `${node} refuses writes, because ${reason}`,
+    })),
+    ...wrongClocks.map((clock) => ({
+      summary: `${clock.id} has a wrong clock`,
+      detail: `${describeWrongClock(clock)}: correct it`,
+    })),
+    ...unrestored.map((id) => ({
+      summary: `${id} was not restored`,
+      detail:
+        `${node} was restored with --all, but ${id} was not, so they exchange no data: ` +
+        `run ${RESTORE_ALL} on ${id} too, or restore ${node} again without --all`,
+    })),
+  ]);
+  const unique = new Map(faults.map((fault) => [fault.summary, fault]));
+  return [...unique.values(), ...listLostVotes(statuses)];
+}
+
+/** A voter recovers from a majority of the others, so it cannot if half of them have lost votes. */
+function listLostVotes(statuses: readonly StatusResponse[]): NodeFault[] {
+  // No recovery is complete while a member is down.
+  if (statuses.length < (statuses[0]?.members.length ?? 0)) return [];
+  const names = statuses.flatMap(({ lackingVotes }) => lackingVotes);
+  const lost = [...new Set(names)].filter((name) => {
+    return 2 * names.filter((each) => each === name).length > statuses[0]!.members.length;
+  });
+  return lost.map((name) => ({
+    summary: `keyspace "${name}" has lost its votes`,
+    detail:
+      `most nodes have lost their votes, or were restored without --all, so keyspace "${name}" ` +
+      `is unavailable: stop all nodes, and run ${RESTORE_ALL} on each`,
+  }));
 }

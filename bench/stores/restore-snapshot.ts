@@ -15,30 +15,31 @@ import { z } from "zod";
 import { ClusterError } from "../../cluster/errors.ts";
 import { createKeyspace, type Keyspace } from "../../cluster/keyspace.ts";
 import type { Ownership } from "../../cluster/ownership/ownership.ts";
-import {
-  decodeOwnershipFile,
-  OWNERSHIP_FILE_NAME,
-} from "../../cluster/ownership/ownership-file.ts";
+import { decodeOwnershipFile } from "../../cluster/ownership/ownership-file.ts";
 import {
   RESTORE_MARKS,
   type RestoreExtent,
   StoreFolder,
   VOTER_PATH,
 } from "../../cluster/repair/store-folder.ts";
+import { PEERS_FOLDER } from "../../cluster/rollback/peer-stamps.ts";
 import type { NodeConfig } from "../../cluster/server/node-config.ts";
 import { RESTORING_FILE } from "../../cluster/snapshot/restore-mark.ts";
 import {
   getSnapshotDir,
   hashRing,
   MANIFEST_FILE,
+  OWNERSHIP_PATH,
+  PLAN_NAME,
+  RING_FILE,
   type SnapshotManifest,
   VOTER_SUFFIX,
 } from "../../cluster/snapshot/snapshot.ts";
-import { ioError } from "../../engines/errors.ts";
-import { listDataFiles } from "../../engines/storage/file-tree.ts";
+import { EngineError, ioError } from "../../engines/errors.ts";
+import { listDataFiles, measureFiles } from "../../engines/storage/file-tree.ts";
 import type { FolderLock } from "../../engines/storage/filesystem.ts";
 import { isEmptyFolder, makeFolder, replaceFile } from "../../engines/storage/folder.ts";
-import { nodeFileSystem as files } from "../../engines/storage/machine.ts";
+import { nodeFileSystem as files, wallClockMs } from "../../engines/storage/machine.ts";
 
 const manifestSchema = z.object({
   format: z.literal(1),
@@ -47,7 +48,9 @@ const manifestSchema = z.object({
   ringVersion: z.int(),
   ringHash: z.int().nullable(),
   lacking: z.array(z.string()),
+  takenAt: z.string(),
   isComplete: z.boolean(),
+  sizes: z.record(z.string(), z.int()),
 });
 
 export interface RestoreTask {
@@ -64,6 +67,8 @@ export interface RestoredNode {
   readonly id: string;
   /** False if the node has no such snapshot, and copies its data from the others instead. */
   readonly hasSnapshot: boolean;
+  /** Undefined if an earlier release took the snapshot. */
+  readonly takenAt: string | undefined;
   /** The folders that hold the data from before the restore. */
   readonly setAside: readonly string[];
 }
@@ -92,6 +97,10 @@ export function restoreSnapshot(task: RestoreTask): RestoredNode[] {
       replaceFile(files, dir, RESTORING_FILE, new TextEncoder().encode(`${command}\n`));
     }
     const restored = nodes.map((node, i) => restoreNode(task, node, snapshots[i]));
+    for (const [i, node] of nodes.entries()) {
+      const snapshot = snapshots[i];
+      if (task.extent === "cluster" && snapshot !== undefined) restoreLostRing(node, snapshot);
+    }
     for (const { dir } of nodes) {
       files.removeSync(path.join(dir, RESTORING_FILE));
       files.syncDirSync(dir);
@@ -104,14 +113,19 @@ export function restoreSnapshot(task: RestoreTask): RestoredNode[] {
   }
 }
 
-/** A running node holds the lock of its hints. Throws ENGINE_LOCKED. */
-function lockNode({ dir }: NodeConfig): FolderLock[] {
+/** A running node holds the lock of its hints. */
+function lockNode({ id, dir }: NodeConfig): FolderLock[] {
   const { dataDir } = new StoreFolder(files, path.join(dir, "hints"));
-  return fs.existsSync(dataDir) ? [files.lockSync(dataDir)] : [];
+  try {
+    return fs.existsSync(dataDir) ? [files.lockSync(dataDir)] : [];
+  } catch (error) {
+    if (!(error instanceof EngineError) || error.code !== "ENGINE_LOCKED") throw error;
+    throw new ClusterError("CLUSTER_SETTINGS", `${id} is running: stop it, and then restore it`);
+  }
 }
 
 function readOwnership({ dir }: NodeConfig): Ownership | undefined {
-  const file = path.join(dir, "plan", "known", OWNERSHIP_FILE_NAME);
+  const file = path.join(dir, OWNERSHIP_PATH);
   return fs.existsSync(file) ? decodeOwnershipFile(fs.readFileSync(file)) : undefined;
 }
 
@@ -123,8 +137,8 @@ function findSnapshot(
 ): Snapshot | undefined {
   const dir = getSnapshotDir(node.dir, name);
   if (!fs.existsSync(dir)) return undefined;
-  const refuse = (problem: string): never => {
-    const message = `cannot restore ${dir}: ${problem}; choose another snapshot`;
+  const refuse = (problem: string, fix = "choose another snapshot"): never => {
+    const message = `cannot restore ${dir}: ${problem}; ${fix}`;
     throw new ClusterError("CLUSTER_SETTINGS", message);
   };
   const file = path.join(dir, MANIFEST_FILE);
@@ -137,6 +151,12 @@ function findSnapshot(
   }
   const problem = findMismatch(node, manifest, ownership);
   if (problem !== undefined) refuse(problem);
+  const sizes = measureFiles(files, dir);
+  const [changed] = Object.entries(manifest?.sizes ?? {}).filter(([file, n]) => sizes[file] !== n);
+  if (changed !== undefined) {
+    const found = sizes[changed[0]] === undefined ? "is missing" : `has ${sizes[changed[0]]}`;
+    refuse(`${changed[0]} had ${changed[1]} bytes, but ${found}`, "copy the snapshot again");
+  }
   const absent = node.keyspaces.find((it) => isEmptyFolder(files, path.join(dir, it.name)));
   if (absent !== undefined) refuse(`it lacks keyspace ${absent.name}`);
   return { dir, manifest };
@@ -156,13 +176,9 @@ function findMismatch(
   if (manifest.node !== id) return `it is of node ${manifest.node}, not ${id}`;
   if (!manifest.isComplete) return "it was interrupted";
   if (manifest.ringHash === null) return "it was taken while the ring was changing";
-  // A node that has lost its ring starts with the initial one.
-  const isSameRing = ownership
-    ? hashRing(ownership) === manifest.ringHash
-    : manifest.ringVersion === 1;
-  if (isSameRing) return undefined;
-  const current = ownership ? `version ${ownership.ring.epoch}` : "lost its ring";
-  return `it is of another ring: it has version ${manifest.ringVersion}, and ${id} has ${current}`;
+  if (ownership === undefined || hashRing(ownership) === manifest.ringHash) return undefined;
+  const current = `${id} has version ${ownership.ring.epoch}`;
+  return `it is of another ring: it has version ${manifest.ringVersion}, and ${current}`;
 }
 
 /** A write at QUORUM is in some snapshot if more than half of its replicas have one. */
@@ -181,18 +197,7 @@ function checkEnoughSnapshots({ name, nodes }: RestoreTask, lacking: readonly No
 function restoreNode(task: RestoreTask, node: NodeConfig, snapshot?: Snapshot): RestoredNode {
   const setAside: string[] = [];
   const replace = (firstDir: string, fill: (dir: string) => void): void => {
-    const folder = new StoreFolder(files, firstDir);
-    const staged = `${firstDir}~restore.tmp`;
-    fs.rmSync(staged, { recursive: true, force: true });
-    makeFolder(files, staged);
-    fill(staged);
-    if (fs.existsSync(folder.dir)) {
-      folder.markOutdated(`the snapshot ${task.name} was restored`);
-      folder.markIncomplete();
-      setAside.push(folder.dir);
-    }
-    fs.renameSync(staged, folder.nextDir);
-    files.syncDirSync(path.dirname(firstDir));
+    setAside.push(...replaceStore(firstDir, `the snapshot ${task.name} was restored`, fill));
   };
   for (const keyspace of node.keyspaces.map(createKeyspace)) {
     task.onProgress(node.id, keyspace.name);
@@ -200,13 +205,49 @@ function restoreNode(task: RestoreTask, node: NodeConfig, snapshot?: Snapshot): 
       if (snapshot !== undefined) fillStore(dir, keyspace, snapshot, task.extent);
     });
   }
-  if (task.extent === "cluster") replace(path.join(node.dir, "hints"), () => {});
-  return { id: node.id, hasSnapshot: snapshot !== undefined, setAside };
+  if (task.extent === "cluster") {
+    replace(path.join(node.dir, "hints"), () => {});
+    // A node that still has its records of the others is thereby known not to have been restored.
+    fs.rmSync(path.join(node.dir, PEERS_FOLDER), { recursive: true, force: true });
+  }
+  const takenAt = snapshot?.manifest?.takenAt;
+  return { id: node.id, hasSnapshot: snapshot !== undefined, takenAt, setAside };
+}
+
+/** The ring comes last, since it tells a repeated restore that this step is done. */
+function restoreLostRing(node: NodeConfig, snapshot: Snapshot): void {
+  const ringFile = path.join(snapshot.dir, RING_FILE);
+  if (readOwnership(node) !== undefined || !fs.existsSync(ringFile)) return;
+  const register = path.join(node.dir, "plan", "register");
+  const keyspace = { name: PLAN_NAME, conflicts: "linearizable" } as const;
+  replaceStore(register, "the ring was lost", (dir) =>
+    fillStore(dir, keyspace, snapshot, "cluster"),
+  );
+  const { dir, base } = path.parse(path.join(node.dir, OWNERSHIP_PATH));
+  makeFolder(files, dir);
+  replaceFile(files, dir, base, fs.readFileSync(ringFile));
+}
+
+/** Returns the folder of the replaced store, if there was one. */
+function replaceStore(firstDir: string, reason: string, fill: (dir: string) => void): string[] {
+  const folder = new StoreFolder(files, firstDir);
+  const staged = `${firstDir}~restore.tmp`;
+  fs.rmSync(staged, { recursive: true, force: true });
+  makeFolder(files, staged);
+  fill(staged);
+  const exists = fs.existsSync(folder.dir);
+  if (exists) {
+    folder.markOutdated(reason);
+    folder.markIncomplete();
+  }
+  fs.renameSync(staged, folder.nextDir);
+  files.syncDirSync(path.dirname(firstDir));
+  return exists ? [folder.dir] : [];
 }
 
 function fillStore(
   dir: string,
-  { name, conflicts }: Keyspace,
+  { name, conflicts }: Pick<Keyspace, "name" | "conflicts">,
   snapshot: Snapshot,
   extent: RestoreExtent,
 ): void {
@@ -221,7 +262,9 @@ function fillStore(
   if (fs.existsSync(voterFile)) copyDurably(voterFile, path.join(dir, VOTER_PATH));
   const isLacking = snapshot.manifest?.lacking.includes(name) === true;
   if (conflicts !== "linearizable" && !isLacking) store.markComplete();
-  replaceFile(files, dir, RESTORE_MARKS[extent], new Uint8Array());
+  // The time of the restore is the id of the new store.
+  const id = `${Math.floor(wallClockMs())}\n`;
+  replaceFile(files, dir, RESTORE_MARKS[extent], new TextEncoder().encode(id));
 }
 
 function copyDurably(source: string, target: string): void {

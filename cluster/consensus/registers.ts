@@ -161,6 +161,14 @@ export class Registers {
     return peers !== undefined && this.#running?.eligibility.isComplete(peers) === true;
   }
 
+  /** Whether this disk replaces another, and may lack votes that too few other disks have. */
+  get lacksVotes(): boolean {
+    const { peers = [] } = this.#electorates;
+    const unrecovered = this.#running?.eligibility.countUnrecovered(peers) ?? 0;
+    // This voter and the unrecovered ones must stay short of a majority.
+    return unrecovered > 0 && unrecovered + 1 >= this.#votersMin;
+  }
+
   /** Whether all these nodes have stored this disk's id. Starts a handshake with the rest. */
   isKnownTo(nodes: readonly NodeId[]): boolean {
     return this.#running?.eligibility.isKnownTo(nodes) === true;

@@ -108,6 +108,13 @@ export class VoterEligibility implements DiskRegister {
     return isKnown;
   }
 
+  /** Counts the peers from which this disk has yet to recover the votes of earlier disks. */
+  countUnrecovered(peers: readonly NodeId[]): number {
+    const { file } = this.#parts;
+    if (!file.isSuccessor) return 0;
+    return peers.filter((node) => node !== file.node && !file.getPeer(node)?.isWalked).length;
+  }
+
   /** I2: whether the absence of a record means that this node never voted on the key. */
   canTrustAbsence(electorate: Electorate): boolean {
     const { file, runtime } = this.#parts;

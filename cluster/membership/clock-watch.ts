@@ -7,7 +7,8 @@ import { MAX_DRIFT_MS } from "../versioning/hybrid-clock.ts";
 import { decodeAs, encodeAs, integer } from "../wire/description.ts";
 
 const INTERVAL_MS = 1000;
-const SAMPLE_AGE_MS_MAX = 3500;
+/** A delay makes a clock seem behind, so the least delayed time of this many intervals counts. */
+const INTERVALS = 3;
 
 export interface WrongClock {
   readonly id: NodeId;
@@ -22,11 +23,20 @@ interface ClockWatchParts {
   readonly send: (to: NodeId, payload: Uint8Array) => void;
 }
 
+interface PeerClock {
+  /** For the last intervals with a message: its wall clock minus this node's monotonic clock. */
+  readonly originsMs: number[];
+  lastInterval: number;
+}
+
 export class ClockWatch {
   isOwnWrong = false;
   readonly #parts: ClockWatchParts;
-  /** How far each other clock was ahead of this one, and when. */
-  readonly #samples = new Map<NodeId, { readonly offsetMs: number; readonly atMs: number }>();
+  readonly #peers = new Map<NodeId, PeerClock>();
+  /** Counts intervals instead of time, so that a pause of this process forgets nothing. */
+  #interval = 0;
+  /** The origins that all peers have last had, in ascending order. */
+  #knownOriginsMs: readonly number[] = [];
 
   constructor(parts: ClockWatchParts) {
     this.#parts = parts;
@@ -36,40 +46,55 @@ export class ClockWatch {
   start(): void {
     const { runtime, listMembers, send } = this.#parts;
     const payload = encodeAs(integer, Math.max(0, Math.floor(runtime.clock.wallMs())));
-    for (const node of listMembers()) {
+    const members = listMembers();
+    for (const node of members) {
       if (runtime.network.connections?.isEarlierRelease?.(node) !== true) send(node, payload);
     }
+    for (const node of this.#peers.keys()) if (!members.includes(node)) this.#peers.delete(node);
+    this.#interval++;
     this.#update();
     runtime.timers.after(INTERVAL_MS, () => this.start());
   }
 
   /** @throws ClusterError CLUSTER_MESSAGE for a malformed message, which changes nothing */
   receive(from: NodeId, payload: Uint8Array): void {
-    const { clock } = this.#parts.runtime;
-    const offsetMs = decodeAs(integer, payload) - clock.wallMs();
-    this.#samples.set(from, { offsetMs, atMs: clock.nowMs() });
+    const originMs = decodeAs(integer, payload) - this.#parts.runtime.clock.nowMs();
+    const peer = this.#peers.get(from) ?? { originsMs: [], lastInterval: -1 };
+    const { originsMs } = peer;
+    const sameMs = peer.lastInterval === this.#interval ? originsMs.pop()! : originMs;
+    if (originsMs.push(Math.max(sameMs, originMs)) > INTERVALS) originsMs.shift();
+    peer.lastInterval = this.#interval;
+    this.#peers.set(from, peer);
     this.#update();
   }
 
+  /** Returns the wall clock, unless it is far ahead of most nodes; then returns theirs. */
+  readTrueMs(): number {
+    const { clock } = this.#parts.runtime;
+    const known = this.#knownOriginsMs;
+    const wallMs = clock.wallMs();
+    const othersMs = clock.nowMs() + (known[known.length >>> 1] ?? Number.POSITIVE_INFINITY);
+    return wallMs - othersMs > MAX_DRIFT_MS ? othersMs : wallMs;
+  }
+
   listWrong(): WrongClock[] {
-    const ids = [this.#parts.runtime.nodeId, ...this.#samples.keys()].sort();
-    return ids.flatMap((id) => this.#check(id) ?? []);
+    const { clock, nodeId } = this.#parts.runtime;
+    const origins = new Map([[nodeId, clock.wallMs() - clock.nowMs()]]);
+    for (const [id, { originsMs, lastInterval }] of this.#peers) {
+      if (this.#interval - lastInterval <= INTERVALS) origins.set(id, Math.max(...originsMs));
+    }
+    return [...origins.keys()].sort().flatMap((id) => {
+      const offsets = [...origins.values()].map((other) => origins.get(id)! - other);
+      const far = offsets.filter((ms) => Math.abs(ms) > MAX_DRIFT_MS).sort((a, b) => a - b);
+      if (2 * far.length < origins.size) return [];
+      return { id, offsetMs: Math.round(far[far.length >>> 1]!) };
+    });
   }
 
   #update(): void {
-    const { clock, nodeId } = this.#parts.runtime;
-    for (const [node, { atMs }] of this.#samples) {
-      if (clock.nowMs() - atMs > SAMPLE_AGE_MS_MAX) this.#samples.delete(node);
-    }
-    this.isOwnWrong = this.#check(nodeId) !== undefined;
-  }
-
-  #check(id: NodeId): WrongClock | undefined {
-    const own = this.#samples.get(id)?.offsetMs ?? 0;
-    const all = [0, ...[...this.#samples.values()].map(({ offsetMs }) => offsetMs)];
-    const far = all.map((other) => own - other).filter((ms) => Math.abs(ms) > MAX_DRIFT_MS);
-    if (2 * far.length <= this.#samples.size) return undefined;
-    return { id, offsetMs: Math.round(far.sort((a, b) => a - b)[far.length >>> 1]!) };
+    const known = [...this.#peers.values()].map(({ originsMs }) => Math.max(...originsMs));
+    this.#knownOriginsMs = known.sort((a, b) => a - b);
+    this.isOwnWrong = this.listWrong().some(({ id }) => id === this.#parts.runtime.nodeId);
   }
 }
 

@@ -8,6 +8,7 @@
 //     STAMP.0 STAMP.1   the stamps that the store has had (rollback/stamp-history.ts)
 //     RESTORED          the store has not been opened since a restore of the cluster
 //     RESTORED_ALONE    nor since a restore of only this node
+//     ACCEPTED          nor since its rollback was accepted, because it has no other replica
 //     WHOLE             the completeness marker: the store has all its data (completeness.ts)
 //     SERVED            the store has been complete at some point
 //     REBUILD           the progress of a rebuild (rebuild-progress.ts)
@@ -24,7 +25,7 @@
 
 import path from "node:path";
 import { ignoreIoErrors, ioError } from "../../engines/errors.ts";
-import { listDataFiles } from "../../engines/storage/file-tree.ts";
+import { measureFiles } from "../../engines/storage/file-tree.ts";
 import type { FileSystem } from "../../engines/storage/filesystem.ts";
 import {
   isEmptyFolder,
@@ -56,11 +57,12 @@ const NOTES = [DAMAGED, OUTDATED, ROLLED_BACK];
 /** The files that mark a restored store, by the extent of the restore. */
 export const RESTORE_MARKS = { alone: "RESTORED_ALONE", cluster: "RESTORED" } as const;
 export type RestoreExtent = keyof typeof RESTORE_MARKS;
+const MARKS = { ...RESTORE_MARKS, accepted: "ACCEPTED" } as const;
 /** The voter file (consensus/voter-eligibility.ts), from the folder of its store. */
 export const VOTER_PATH = path.join("identity", "VOTER");
 const KNOWN_NAMES: ReadonlySet<string> = new Set([
   ...[DATA, "epochs", "index", "identity", "lost+found", `${STAMP_FILE}.0`, `${STAMP_FILE}.1`],
-  ...[COMPLETE_MARKER, SERVED_MARKER, PROGRESS_FILE, LATER_RUNS, ...Object.values(RESTORE_MARKS)],
+  ...[COMPLETE_MARKER, SERVED_MARKER, PROGRESS_FILE, LATER_RUNS, ...Object.values(MARKS)],
 ]);
 const SPACE_PROBE_BYTES = 64 * 1024;
 
@@ -120,37 +122,27 @@ export class StoreFolder {
 
   /** Returns the names and sizes of the engine's files, which reveal an exchange of the data. */
   describeData(): string {
-    const describe = (name: string): string => {
-      let sizeBytes = 0;
-      // An empty or unreadable folder, such as lost+found, is listed like a file.
-      ignoreIoErrors(() => {
-        const file = this.#files.openSync(name, "read");
-        try {
-          sizeBytes = file.sizeSync();
-        } finally {
-          file.closeSync();
-        }
-      });
-      return `${path.relative(this.dataDir, name)} ${sizeBytes}`;
-    };
-    return this.#inspect(() => listDataFiles(this.#files, this.dataDir).map(describe).join());
+    return Object.entries(this.#inspect(() => measureFiles(this.#files, this.dataDir))).join();
   }
 
-  readRestoreMark(): RestoreExtent | undefined {
-    const extents = ["alone", "cluster"] as const;
-    return extents.find((extent) => this.#has(this.dir, RESTORE_MARKS[extent]));
+  readRestoreMark(): keyof typeof MARKS | undefined {
+    const marks = ["accepted", "alone", "cluster"] as const;
+    return marks.find((mark) => this.#has(this.dir, MARKS[mark]));
+  }
+
+  /** Returns the id that a restore of the cluster gave this store. All its copies have the same. */
+  readRestoredId(): number {
+    const bytes = this.#inspect(() => readReplaced(this.#files, this.dir, MARKS.cluster));
+    return Number(new TextDecoder().decode(bytes)) || 1;
   }
 
   /** Accepts a store that has gone back in time as the current one, because nothing is newer. */
-  markRestored(): void {
-    this.#inspect(() =>
-      replaceFile(this.#files, this.dir, RESTORE_MARKS.cluster, new Uint8Array()),
-    );
-    this.#remove(this.dir, RESTORE_MARKS.alone);
+  acceptRollback(): void {
+    this.#inspect(() => replaceFile(this.#files, this.dir, MARKS.accepted, new Uint8Array()));
   }
 
-  removeRestoreMark(): void {
-    this.#remove(this.dir, RESTORE_MARKS.cluster);
+  removeRestoreMarks(): void {
+    for (const name of Object.values(MARKS)) this.#remove(this.dir, name);
   }
 
   /** Whether the store with this data folder was set aside after a rollback. */

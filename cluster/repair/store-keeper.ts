@@ -247,7 +247,7 @@ export class StoreKeeper<S extends ManagedStore> {
       const message = `${error.message}; ${action}`;
       onEvent({ kind: "rollback", atMs: runtime.clock.nowMs(), store, message });
       if (!isRefillable) {
-        folder.markRestored();
+        folder.acceptRollback();
         return;
       }
       this.wasRolledBack = true;

@@ -9,6 +9,7 @@ import type { NodeId, Runtime } from "../runtime.ts";
 import { SlotFile } from "./slot-file.ts";
 import { isSameStamp, type Stamp, type StampOffer, type StampReply } from "./stamp.ts";
 
+export const PEERS_FOLDER = "peers";
 /** Limits the syncs that announcements cause. A killed node forgets those of this period. */
 const SAVE_INTERVAL_MS = 250;
 const REPLACED_STORES_MAX = 64;
@@ -56,6 +57,7 @@ export class PeerStamps {
     const record = applyOffer(this.#records.get(key), offer);
     this.#records.set(key, record);
     const reply = (): void => {
+      if (!this.#records.has(key)) return;
       const { stamp: known, replaced } = this.#records.get(key)!;
       const saved = this.#saved.has(key) ? [this.#saved.get(key)!.stamp] : [];
       const isReplaced = replaced.includes(offer.stamp.store);
@@ -66,6 +68,13 @@ export class PeerStamps {
     if (isSaved) return;
     this.#owedReplies.set(key, reply);
     this.#isUrgent ||= offer.isUrgent;
+    this.#scheduleSave();
+  }
+
+  forget(node: NodeId, store: string): void {
+    const key = `${node} ${store}`;
+    if (!this.#records.delete(key)) return;
+    this.#owedReplies.set(key, () => {});
     this.#scheduleSave();
   }
 

@@ -5,7 +5,7 @@ import type { Engine } from "../../engines/engine.ts";
 import type { VoteLog } from "../consensus/vote-log.ts";
 import type { StoreFolder } from "../repair/store-folder.ts";
 import type { NodeId, Runtime } from "../runtime.ts";
-import { PeerStamps } from "./peer-stamps.ts";
+import { PEERS_FOLDER, PeerStamps } from "./peer-stamps.ts";
 import {
   decodeStampMessage,
   encodeStampMessage,
@@ -14,7 +14,7 @@ import {
 } from "./stamp.ts";
 import { StampHistory } from "./stamp-history.ts";
 import { StoreStamp } from "./store-stamp.ts";
-import { readVoteCount, VoteCounter } from "./vote-counter.ts";
+import { openVoteCount, VoteCounter } from "./vote-counter.ts";
 
 const ID_BOUND = 2 ** 48;
 
@@ -64,7 +64,7 @@ export class RollbackWatch {
     this.#peers = new PeerStamps({
       runtime,
       watch,
-      dir: path.join(dir, "peers"),
+      dir: path.join(dir, PEERS_FOLDER),
       reply: (to, store, reply) => this.#send(to, store, { ...reply, process: this.#process }),
     });
   }
@@ -83,17 +83,26 @@ export class RollbackWatch {
     const isNew =
       restored !== undefined ||
       (holdsVotes ? !folder.hasVoterFile() : history.store === 0 && !folder.hasData());
-    if (isNew || history.store === 0) await history.renew(this.#drawId(), isNew);
-    if (restored !== undefined) folder.removeRestoreMark();
+    const origin = { maySucceed: isNew, isFromSnapshot: restored === "cluster" };
+    const wasStamped = !isNew && history.store !== 0;
+    const id = origin.isFromSnapshot ? folder.readRestoredId() : this.#drawId();
+    if (!wasStamped) await history.renew(id, origin);
+    const hadData = folder.hasData();
+    if (restored !== undefined) folder.removeRestoreMarks();
     const engine = await options.openEngine();
     const run = firstEpoch ?? this.#drawId();
     const stamp = new StoreStamp({
-      ...{ runtime, history, run, isNew, listMembers, onRollback, watch },
+      ...{ runtime, history, run, listMembers, onRollback, watch },
+      isNew: isNew && !origin.isFromSnapshot,
       silent: this.#silent,
       send: (to, offer) => this.#send(to, name, { ...offer, process: this.#process }),
     });
     try {
-      const count = holdsVotes ? await readVoteCount(engine) : undefined;
+      // An earlier release removes the count after a ring change, like any key of other voters.
+      const onMissing = async (): Promise<void> => {
+        if (wasStamped && hadData) await history.renew(id, { maySucceed: true });
+      };
+      const count = holdsVotes ? await openVoteCount(engine, onMissing) : undefined;
       await history.beginRun(run, count);
       this.#stores.set(name, stamp);
       await stamp.start();
@@ -114,6 +123,12 @@ export class RollbackWatch {
     return this.#stores.get(keyspace)?.admits(node) ?? true;
   }
 
+  /** Returns the members that were left out when the cluster was restored. */
+  listUnrestored(): NodeId[] {
+    const all = [...this.#stores.values()].flatMap(({ unrestored }) => [...unrestored]);
+    return this.#parts.listMembers().filter((node) => all.includes(node));
+  }
+
   /** Offers all stamps to the members that lack them, after the ring has changed. */
   announce(): void {
     for (const stamp of this.#stores.values()) stamp.announce();
@@ -123,12 +138,15 @@ export class RollbackWatch {
   receive(from: NodeId, store: string, payload: Uint8Array): void {
     const message = decodeStampMessage(payload);
     this.#silent.delete(from);
-    if (message.kind === "offer") this.#peers.receive(from, store, message);
+    // Once such a node is restored too, a record of it would make this node seem left out.
+    const isUnrestored = () => this.#stores.get(store)?.unrestored.has(from) === true;
+    if (message.kind === "offer" && !isUnrestored()) this.#peers.receive(from, store, message);
     if (this.#processByNode.get(from) !== message.process) {
       this.#processByNode.set(from, message.process);
       for (const stamp of this.#stores.values()) stamp.greet(from);
     }
     if (message.kind === "reply") this.#stores.get(store)?.receive(from, message);
+    if (isUnrestored()) this.#peers.forget(from, store);
   }
 
   /** Stops all announcements, and saves the records of other nodes. */

@@ -29,6 +29,8 @@ interface Content {
    * without stamps, and so is older than any other store of this node that a peer knows.
    */
   readonly maySucceed: boolean;
+  /** Whether the store is from a restore of the whole cluster, which deleted all records. */
+  readonly isFromSnapshot?: boolean;
   readonly runs: readonly Run[];
 }
 
@@ -50,8 +52,10 @@ export class StampHistory {
   }
 
   /** Gives the store a new id, and forgets its runs. Rejects with EngineError. */
-  renew(store: number, maySucceed: boolean): Promise<void> {
-    this.#content = { store, maySucceed, runs: [] };
+  renew(store: number, origin: Pick<Content, "maySucceed" | "isFromSnapshot">): Promise<void> {
+    // A copy of a restored store that was never opened has the same id, and so this first run.
+    const first = { id: store, ticks: 0, votes: 0, isConfirmed: false };
+    this.#content = { store, ...origin, runs: origin.isFromSnapshot === true ? [first] : [] };
     return this.#save();
   }
 
@@ -106,6 +110,11 @@ export class StampHistory {
     // An unknown run is in the past only if it is older than all that are listed.
     const { ticks, votes } = runs.find(({ id }) => id === stamp.run) ?? runs[0]!;
     return stamp.ticks <= ticks && stamp.votes <= votes;
+  }
+
+  /** Returns whether a peer with this record was left out of the restore that made this store. */
+  isMissedRestore({ store }: Stamp): boolean {
+    return this.#content.isFromSnapshot === true && store !== this.#content.store;
   }
 
   /** Returns the runs that may have begun after the store lost the state that had this stamp. */

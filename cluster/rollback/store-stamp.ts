@@ -61,6 +61,8 @@ class Peer {
 }
 
 export class StoreStamp {
+  /** The peers that a restore of the cluster has left out. They are never cleared. */
+  readonly unrestored = new Set<NodeId>();
   readonly #parts: StoreStampParts;
   readonly #peers = new Map<NodeId, Peer>();
   readonly #pauses: InterruptiblePauses;
@@ -189,6 +191,13 @@ export class StoreStamp {
   receive(from: NodeId, { run, known, saved, isReplaced }: StampReply): void {
     const { history, runtime } = this.#parts;
     if (run !== this.#parts.run || !this.#isActive) return;
+    if (!isReplaced && history.isMissedRestore(known)) {
+      this.unrestored.add(from);
+      this.#peers.delete(from);
+      this.#isOpenToAll = false;
+      return;
+    }
+    this.unrestored.delete(from);
     const isRolledBack = isReplaced || !history.includes(known);
     if (isRolledBack && !runtime.probes.isPlanted("rollback-unnoticed")) {
       this.#fail(from, known);

@@ -11,10 +11,21 @@ import { VOTE_COUNT_KEY, type VoteLog } from "../consensus/vote-log.ts";
 import type { NodeId } from "../runtime.ts";
 import type { StoreStamp } from "./store-stamp.ts";
 
-/** Throws EngineError. */
-export async function readVoteCount(engine: Engine): Promise<number> {
+/** Returns the count. If there is none, calls `onMissing` and stores 0. Throws EngineError. */
+export async function openVoteCount(
+  engine: Engine,
+  onMissing: () => Promise<void>,
+): Promise<number> {
   const stored = await engine.get(VOTE_COUNT_KEY);
-  return stored === undefined ? 0 : VoteRecord.decode(stored).promised.counter;
+  if (stored !== undefined) return VoteRecord.decode(stored).promised.counter;
+  await onMissing();
+  await engine.put(VOTE_COUNT_KEY, encodeCount(0));
+  return 0;
+}
+
+function encodeCount(count: number): Uint8Array {
+  const promised = count === 0 ? NO_BALLOT : new Ballot(count, "-", 0, 0);
+  return new VoteRecord(promised, NO_BALLOT, undefined).encode();
 }
 
 export class VoteCounter implements VoteLog {
@@ -33,7 +44,7 @@ export class VoteCounter implements VoteLog {
 
   put(key: Uint8Array, record: Uint8Array): MaybePromise<void> {
     const count = ++this.#count;
-    const counted = new VoteRecord(new Ballot(count, "-", 0, 0), NO_BALLOT, undefined).encode();
+    const counted = encodeCount(count);
     this.#batch.clear();
     const written = this.#engine.batch(this.#batch.put(key, record).put(VOTE_COUNT_KEY, counted));
     if (written === undefined) return this.#stamp.setVotes(count);

@@ -233,7 +233,7 @@ export const nodeConfigSchema = z
       .describe("The time between two comparisons of a partition with the same replica."),
     tombstoneGraceSeconds: z
       .number()
-      .min((2 * LONGEST_WRITE_MS) / 1000)
+      .min((2 * LONGEST_WRITE_MS) / 1000, "must be at least 20, twice the longest write")
       .default(600)
       .describe(
         "How long the tombstone of a deleted key stays after all nodes have it, the same on all " +

@@ -2,6 +2,8 @@
 //
 //   KEYSPACE/         a checkpoint of the keyspace's engine
 //   KEYSPACE~VOTER    the voter file of a linearizable keyspace
+//   ~plan/            the votes on the ring, with `~plan~VOTER`
+//   ~OWNERSHIP        the ring; it and its votes are restored if all nodes have lost them
 //   ~SNAPSHOT         the manifest; "~" keeps these names apart from those of keyspaces
 //
 // Earlier releases wrote only the checkpoints.
@@ -11,17 +13,23 @@
 
 import path from "node:path";
 import type { Engine } from "../../engines/engine.ts";
-import { EngineError, ioError } from "../../engines/errors.ts";
+import { EngineError, ignoreIoErrors, ioError } from "../../engines/errors.ts";
+import { measureFiles } from "../../engines/storage/file-tree.ts";
 import type { FileSystem } from "../../engines/storage/filesystem.ts";
 import { makeFolder, replaceFile } from "../../engines/storage/folder.ts";
 import { checksumBytes } from "../../engines/storage/record.ts";
 import { ClusterError } from "../errors.ts";
 import type { Ownership } from "../ownership/ownership.ts";
+import { OWNERSHIP_FILE_NAME } from "../ownership/ownership-file.ts";
 import { encodeRing } from "../ring/ring.ts";
 import type { Runtime } from "../runtime.ts";
 import { NODE_NAME } from "../wire/bytes.ts";
 
 export const MANIFEST_FILE = "~SNAPSHOT";
+/** The file with the ring, from the folder of a node. */
+export const OWNERSHIP_PATH = path.join("plan", "known", OWNERSHIP_FILE_NAME);
+export const PLAN_NAME = "~plan";
+export const RING_FILE = "~OWNERSHIP";
 export const VOTER_SUFFIX = "~VOTER";
 
 export interface SnapshotManifest {
@@ -33,7 +41,11 @@ export interface SnapshotManifest {
   readonly ringHash: number | null;
   /** The keyspaces that the node was rebuilding. */
   readonly lacking: readonly string[];
+  /** The time on the node's clock, in ISO 8601. */
+  readonly takenAt: string;
   readonly isComplete: boolean;
+  /** The size of each other file. Engines notice damage, but not that a log has lost its end. */
+  readonly sizes: Readonly<Record<string, number>>;
 }
 
 export interface SnapshotSource {
@@ -65,6 +77,15 @@ export function getSnapshotDir(dir: string, name: string): string {
   throw new ClusterError("CLUSTER_SETTINGS", message);
 }
 
+/** Returns the names of a node's snapshots; none if they cannot be listed. */
+export function listSnapshots(files: FileSystem, dir: string): string[] {
+  let names: string[] = [];
+  ignoreIoErrors(() => {
+    names = files.listSync(path.join(dir, "snapshots")).filter(isSnapshotName);
+  });
+  return names;
+}
+
 export function hashRing({ ring }: Ownership): number {
   return checksumBytes(new TextEncoder().encode(encodeRing(ring)), 0);
 }
@@ -85,25 +106,30 @@ export async function writeSnapshot(options: SnapshotOptions): Promise<void> {
     throw new EngineError("ENGINE_WRONG_FOLDER", message);
   }
   const ownership = getOwnership();
+  const takenAt = new Date(runtime.clock.wallMs()).toISOString();
   const writeManifest = (isComplete: boolean): void => {
+    const { [MANIFEST_FILE]: _, ...sizes } = measureFiles(files, dir);
     const isStable = ownership.step === "stable" && getOwnership().epoch === ownership.epoch;
     const manifest: SnapshotManifest = {
-      ...{ format: 1, cluster: ownership.cluster, node, isComplete },
+      ...{ format: 1, cluster: ownership.cluster, node, takenAt, isComplete },
       ringVersion: ownership.ring.epoch,
       ringHash: isStable ? hashRing(ownership) : null,
       lacking: sources.filter(({ isLacking }) => isLacking).map(({ keyspace }) => keyspace),
+      sizes,
     };
     const text = `${JSON.stringify(manifest, null, 2)}\n`;
     writeFile(files, dir, MANIFEST_FILE, () => new TextEncoder().encode(text));
   };
-  writeManifest(false);
   try {
+    writeManifest(false);
     for (const { keyspace, engine: source, voterFile } of sources) {
       // The voter file comes first, since it may state that certain records have been recovered.
       if (voterFile)
         writeFile(files, dir, keyspace + VOTER_SUFFIX, () => files.readFileSync(voterFile));
       await source.checkpoint(path.join(dir, keyspace));
     }
+    const known = path.join(options.dir, OWNERSHIP_PATH);
+    if (files.existsSync(known)) writeFile(files, dir, RING_FILE, () => files.readFileSync(known));
     writeManifest(true);
   } catch (error) {
     // The name can then be used again.

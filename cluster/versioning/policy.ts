@@ -61,7 +61,7 @@ export interface PolicyOptions {
   /** `lww`: how far a timestamp may be ahead of the wall clock, in ms; default 10,000. */
   readonly maxDriftMs?: number;
   /**
-   * `lww`: returns the wall clock, or undefined while that is known to be wrong. Without it, merges
+   * `lww`: returns the time, or undefined while that is unknown. Without it, merges
    * take no timestamp to be in the future.
    */
   readonly readWallMs?: () => number | undefined;

@@ -18,6 +18,25 @@ export function listDataFiles(fileSystem: FileSystem, dir: string): string[] {
   return found;
 }
 
+/** Returns the size of each data file in `dir` and below, by its path from `dir`. */
+export function measureFiles(fileSystem: FileSystem, dir: string): Record<string, number> {
+  const measure = (name: string): number => {
+    try {
+      const file = fileSystem.openSync(name, "read");
+      try {
+        return file.sizeSync();
+      } finally {
+        file.closeSync();
+      }
+    } catch {
+      return 0;
+    }
+  };
+  // An empty or unreadable folder, such as lost+found, is listed like a file.
+  const names = listDataFiles(fileSystem, dir);
+  return Object.fromEntries(names.map((name) => [path.relative(dir, name), measure(name)]));
+}
+
 /**
  * Listing a regular file throws on the real file system, and returns no names on simulated ones.
  */

@@ -61,7 +61,7 @@ export const clusterStatusSchema = z.object({
   /** Peers to which the node has no connection. */
   unreached: stringListSchema,
   compactionFailures: stringListSchema,
-  /** Why the node cannot write, or "". Earlier releases omit it, and the next two fields. */
+  /** Why the node cannot write, or "". Earlier releases omit it, and all fields below. */
   writeFailure: z.string().optional(),
   /** The nodes whose clocks are wrong, if a keyspace uses `lww`. */
   wrongClocks: z
@@ -70,6 +70,11 @@ export const clusterStatusSchema = z.object({
     .optional(),
   /** The stores that the node has set aside, because they had gone back in time. */
   rolledBack: stringListSchema.optional(),
+  /** The linearizable keyspaces whose lost votes the node has not recovered. */
+  lackingVotes: stringListSchema.optional(),
+  /** The members that were left out when the cluster was restored. */
+  unrestored: stringListSchema.optional(),
+  snapshots: stringListSchema.optional(),
 });
 
 /** The output of `cluster join`, `cluster leave` and `cluster replace`. */

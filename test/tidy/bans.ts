@@ -296,6 +296,10 @@ export const BANS: readonly Ban[] = [
     members: [],
     instead: "take a transport as a parameter",
     exemptions: [
+      {
+        path: "test/bench/cli/commands/cluster/operations.test.ts",
+        reason: "reads the page of its cluster",
+      },
       { path: "bench/faults/free-ports.ts", reason: "probes for free ports for new nodes" },
       {
         path: "bench/stores/served/local-redis.ts",

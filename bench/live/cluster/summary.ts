@@ -2,7 +2,7 @@
 
 import { html, type Markup } from "../../../reports/page/markup.ts";
 import { formatBytes, formatCount, formatNames } from "../../../reports/text/format.ts";
-import { describeFaults } from "../../stores/node-faults.ts";
+import { listFaults } from "../../stores/node-faults.ts";
 import {
   type ClusterTotals,
   type ClusterView,
@@ -22,7 +22,7 @@ export function listNodeIds({ nodes }: ClusterView, test: (node: NodeView) => bo
 }
 
 export function describeHealth(view: ClusterView): string {
-  const faults = describeFaults(view.statuses);
+  const faults = listFaults(view.statuses).map(({ summary }) => summary);
   return describeLiveness(view) + (faults.length > 0 ? `, but ${formatNames(faults)}` : "");
 }
 
@@ -82,7 +82,7 @@ export function renderSummary(view: ClusterView): Markup {
     ),
   ];
   const isHealthy =
-    view.nodes.every(({ state }) => state === "up") && describeFaults(statuses).length === 0;
+    view.nodes.every(({ state }) => state === "up") && listFaults(statuses).length === 0;
   const dot = html`<span class="dot ${isHealthy ? "up" : "down"}"></span>`;
   return html`<p class="answer">${dot}${describeHealth(view)}</p>
 ${problem && html`<p class="notice">${problem}</p>`}

@@ -1,9 +1,8 @@
 // The tables of the cluster's page: nodes, hints, repairs and the ring change.
 
-import { describeWrongClock } from "../../../cluster/membership/clock-watch.ts";
 import { html, type Markup, renderNote } from "../../../reports/page/markup.ts";
 import { formatBytes, formatCount, formatNames } from "../../../reports/text/format.ts";
-import { listWrongClocks } from "../../stores/node-faults.ts";
+import { listFaults } from "../../stores/node-faults.ts";
 import { findCentreSlot } from "./ring.ts";
 import { conjugate, listNodeIds } from "./summary.ts";
 import { type ClusterView, findMemberActivity, type NodeView, sumKnown } from "./view.ts";
@@ -36,11 +35,10 @@ ${move && html`<span class="mark">${move}</span>`}<small>${since}</small></td>
   });
   const headings = ["node", "data centre", "state", "#requests/s", "#stored", "#epoch", "address"];
   const failures = [
-    ...view.statuses.flatMap(({ node, compactionFailures, writeFailure }) => [
-      ...(writeFailure ? [`${node} refuses writes, because ${writeFailure}.`] : []),
-      ...compactionFailures.map((why) => `Compactions fail on ${node}: ${why}`),
-    ]),
-    ...listWrongClocks(view.statuses).map((clock) => `Correct this: ${describeWrongClock(clock)}.`),
+    ...listFaults(view.statuses).map(({ detail }) => detail),
+    ...view.statuses.flatMap(({ node, compactionFailures }) => {
+      return compactionFailures.map((why) => `Compactions fail on ${node}: ${why}`);
+    }),
   ].map((text) => html`<p class="notice">${text}</p>`);
   const note = noteNodes(view, isOlder, (ids) => {
     const subject = conjugate(ids, "runs", "run");

@@ -76,6 +76,7 @@ interface MemberProto extends JoiningNodeProto {
 }
 
 export interface StatusResponse extends NodeProblems {
+  readonly snapshots: readonly string[];
   readonly cluster: string;
   readonly node: string;
   readonly epoch: number;
@@ -194,6 +195,7 @@ export async function getNodeStatus(
     compactionFailures: parts.compactionFailures(),
     activity: node.getActivity() ?? null,
     ...node.findProblems(),
+    snapshots: node.listSnapshots(),
   };
 }
 

@@ -1,7 +1,11 @@
 // The clock of a node jumps and is corrected, in a keyspace with last-write-wins.
 
 import { expect, test } from "vitest";
+import { PLAN_KEYSPACE } from "../../../cluster/ownership/plan-register.ts";
 import { decodeContext } from "../../../cluster/versioning/codec.ts";
+import { encodeMessage } from "../../../cluster/wire/codec.ts";
+import { encodeAs, integer } from "../../../cluster/wire/description.ts";
+import { Kind } from "../../../cluster/wire/message.ts";
 import { bytes, runInCluster, type SmallCluster, toSortedTexts } from "./small-cluster.ts";
 
 const HOURS_US = 2 * 3600e6;
@@ -39,7 +43,7 @@ async function writeFutureVersion(cluster: SmallCluster): Promise<void> {
 test.each([1, -1])("errors and status name a clock that is off by %i times two hours", (sign) =>
   runInCluster(OPTIONS, async (cluster) => {
     jump(cluster, "n2", sign * HOURS_US);
-    await cluster.sleep(1500);
+    await cluster.sleep(4500);
     const message = new RegExp(`clock of n2 is 7,(199|20[01]) s ${sign > 0 ? "ahead" : "behind"}`);
     await expect(put(cluster, "n2", "v", 3)).rejects.toMatchObject({
       code: "CLUSTER_CLOCK",
@@ -55,6 +59,7 @@ test.each([1, -1])("errors and status name a clock that is off by %i times two h
     await cluster.sleep(1500);
     await put(cluster, "n2", "after", 3);
     expect(await get(cluster, "n1")).toEqual(["after"]);
+    await cluster.sleep(3000);
     expect(cluster.nodes.get("n1")!.findProblems().wrongClocks).toEqual([]);
   }),
 );
@@ -96,4 +101,31 @@ test("a write that arrives late does not replace a newer one above the future ve
     cluster.failingWrites.clear();
     await put(cluster, "n2", "latest", 3);
     for (const node of NODES) expect(await get(cluster, node)).toEqual(["latest"]);
+  }));
+
+test.each([100, 3000])(
+  "a write %i ms after the jump wins, although the clock is wrong",
+  (afterMs) =>
+    runInCluster(OPTIONS, async (cluster) => {
+      await cluster.sleep(1500);
+      for (const node of ["n1", "n3"]) cluster.failingWrites.add(node);
+      jump(cluster, "n2", HOURS_US);
+      await put(cluster, "n2", "future", 1);
+      await cluster.sleep(afterMs);
+      cluster.failingWrites.clear();
+      await put(cluster, "n1", "later", 3);
+      jump(cluster, "n2", -HOURS_US);
+      await cluster.sleep(3000);
+      expect(await get(cluster, "n1")).toEqual(["later"]);
+    }),
+);
+
+test("times that were queued while a node was paused do not make its clock look wrong", () =>
+  runInCluster(OPTIONS, async (cluster) => {
+    await cluster.sleep(2500);
+    const payload = encodeAs(integer, Date.UTC(2026, 0, 1) - 20_000);
+    const datagram = encodeMessage({ kind: Kind.clock, keyspace: PLAN_KEYSPACE, payload });
+    for (const node of ["n1", "n3"]) cluster.world.network.send(node, "n2", datagram);
+    await cluster.sleep(50);
+    expect(cluster.nodes.get("n2")!.findProblems().wrongClocks).toEqual([]);
   }));

@@ -2,6 +2,7 @@
 
 import { describe, expect, test } from "vitest";
 import type { ClusterClient } from "../../../cluster/client.ts";
+import { VOTE_COUNT_KEY } from "../../../cluster/consensus/vote-log.ts";
 import type { NodeEvent } from "../../../cluster/node-parts.ts";
 import { decodeContext } from "../../../cluster/versioning/codec.ts";
 import {
@@ -268,6 +269,17 @@ describe("a node that was not restored", () => {
         expect(decodeContext(context!).entries).toMatchObject([{ node: "n3", counter: 30 }]);
       }),
   );
+
+  test("keeps its votes if an earlier release has removed their count", () =>
+    run({ keyspace: { conflicts: "linearizable" } }, async (cluster, rollbacks) => {
+      await put(cluster.client(), "k", "v");
+      await cluster.sleep(2000);
+      await cluster.engines.get("n3 /node/keyspaces/data/data")!.delete(VOTE_COUNT_KEY);
+      await stop(cluster, "n3");
+      await cluster.restart("n3");
+      await cluster.sleep(2000);
+      expect(rollbacks).toEqual([]);
+    }));
 
   test("compares its replicas after a kill that no peer has noticed", () =>
     run({}, async (cluster) => {

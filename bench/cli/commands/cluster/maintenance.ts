@@ -1,11 +1,15 @@
-// `ringbench cluster repair` and `ringbench cluster snapshot`. Both work on one node, or with
-// `--dir` on every member, and exit with 2 if they had to skip something.
+// `ringbench cluster repair` and `ringbench cluster snapshot`. Both work on one node or on every
+// member, and exit with 2 if they had to skip something.
 
 import { Command } from "commander";
 import { ClusterError } from "../../../../cluster/errors.ts";
+import type { RepairPeer } from "../../../../cluster/repair/repair-peers.ts";
 import { isSnapshotName } from "../../../../cluster/snapshot/snapshot.ts";
 import type { AdminClient } from "../../../../cluster/transport/grpc/admin-client.ts";
-import type { StartedRepair } from "../../../../cluster/transport/grpc/admin-service.ts";
+import type {
+  StartedRepair,
+  StatusResponse,
+} from "../../../../cluster/transport/grpc/admin-service.ts";
 import { formatCountWithNoun } from "../../../../reports/text/format.ts";
 import { Exit } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
@@ -16,6 +20,8 @@ import { createSleepFunction } from "./up.ts";
 
 const POLL_INTERVAL_MS = 250;
 const POLLS_PER_REPORT = 20;
+/** A node reports a failed write for five seconds, even if the cause is gone. */
+const FAILING_POLLS_MAX = 28;
 
 const SNAPSHOT_HELP = `
 \`cluster restore\` restores a snapshot.
@@ -40,11 +46,12 @@ export function createMaintenanceCommands(
     .addHelpText("after", "\nExits with 2 if a replica is down, and names what it skipped.")
     .action(async (flags: TargetFlags & { readonly wait?: true }) => {
       const task = createRepairTask(context, flags.wait === true);
-      done(await runOnNodes(new AdminTarget(context, flags), task));
+      const target = new AdminTarget(context, flags);
+      done(await runOnNodes(target, await surveyMembers(target), flags.dir !== undefined, task));
     });
   const snapshot = new Command("snapshot")
     .summary("take a snapshot of the stores")
-    .description("take a snapshot of the stores of a node; with --dir, of every node")
+    .description("take a snapshot of every node; with one address in --cluster, of that node")
     .argument(
       "<name>",
       "name of the snapshot: a new folder in `snapshots`, next to the node's data",
@@ -52,16 +59,31 @@ export function createMaintenanceCommands(
     .addHelpText("after", SNAPSHOT_HELP)
     .action(async (name: string, flags: TargetFlags) => {
       const target = new AdminTarget(context, flags);
-      done(await runOnNodes(target, createSnapshotTask(target, name)));
+      const survey = await surveyMembers(target);
+      const isAll = flags.dir !== undefined || target.listAddresses().length > 1;
+      checkUnusedName(name, isAll ? [...survey.replies.values()] : [survey.status]);
+      done(await runOnNodes(target, survey, isAll, createSnapshotTask(target, name)));
     });
   return [repair, snapshot].map(addTargetFlags);
 }
 
-async function runOnNodes(target: AdminTarget, task: NodeTask): Promise<Exit> {
-  const survey = await surveyMembers(target);
+/** A second attempt would otherwise add the nodes that the first one skipped, at a later time. */
+function checkUnusedName(name: string, statuses: readonly StatusResponse[]): void {
+  const ids = statuses.flatMap(({ node, snapshots }) => (snapshots.includes(name) ? node : []));
+  if (ids.length === 0) return;
+  const problem = `there is already a snapshot ${name} on ${ids.sort().join(", ")}`;
+  throw new ClusterError("CLUSTER_SETTINGS", `${problem}: delete it, or choose another name`);
+}
+
+async function runOnNodes(
+  target: AdminTarget,
+  survey: MemberSurvey,
+  isAll: boolean,
+  task: NodeTask,
+): Promise<Exit> {
   const { cluster, node, members } = survey.status;
   const reports: NodeReport[] = await Promise.all(
-    target.flags.dir === undefined
+    !isAll
       ? [target.call((admin) => task(admin, node, survey))]
       : members.map(async ({ id, address }) => {
           if (survey.down.includes(id)) return { done: [], skipped: [`${id}, which is down`] };
@@ -92,8 +114,8 @@ function createSnapshotTask(target: AdminTarget, name: string): NodeTask {
 
 function createRepairTask(context: CliContext, waits: boolean): NodeTask {
   return async (admin, node, { down }) => {
-    const response = await admin.repair();
-    if (waits) await waitForRepair(context, admin, node, response);
+    const started = await admin.repair();
+    const response = waits ? await waitForRepair(context, admin, node, started) : started;
     const state = waits
       ? "has repaired its replicas"
       : "has started to repair its replicas in the background";
@@ -101,31 +123,65 @@ function createRepairTask(context: CliContext, waits: boolean): NodeTask {
   };
 }
 
+/** Returns the peers as they are at the end, since one that goes down is not waited for. */
 async function waitForRepair(
   context: CliContext,
   admin: AdminClient,
   node: string,
-  { peers }: StartedRepair,
-): Promise<void> {
+  started: StartedRepair,
+): Promise<StartedRepair> {
   const sleep = createSleepFunction(context);
-  for (let polls = 0; ; polls++) {
-    const { activity } = await admin.status();
-    if (activity === null) {
-      const problem = `${node} runs an earlier release, which does not report the end of a repair`;
-      throw new ClusterError("CLUSTER_SETTINGS", `${problem}: upgrade it, or omit --wait`);
+  const stop = new AbortController();
+  let { peers } = started;
+  let checks: Promise<void> | undefined;
+  let [isChecked, failingPolls] = [false, 0];
+  try {
+    for (let polls = 0; !isChecked; polls++) {
+      const status = await admin.status();
+      failingPolls = status.writeFailure === "" ? 0 : failingPolls + 1;
+      const dueComparisons = countDueComparisons(status, failingPolls);
+      const isLost = ({ id, isUp }: RepairPeer) => {
+        return isUp && !status.members.some((member) => member.id === id && member.isUp);
+      };
+      if (peers.some(isLost)) {
+        peers = peers.map((peer) => (isLost(peer) ? { ...peer, isUp: false } : peer));
+        if (checks !== undefined) break;
+      }
+      if (dueComparisons === 0) {
+        checks ??= checkReplicas(admin, peers, stop.signal).finally(() => (isChecked = true));
+      } else if (polls % POLLS_PER_REPORT === 0) {
+        context.warn(`${node}: ${formatCountWithNoun(dueComparisons, "comparison")} left`);
+      }
+      await Promise.race([sleep(POLL_INTERVAL_MS), ...(checks ? [checks] : [])]);
     }
-    const { dueComparisons } = activity;
-    if (dueComparisons === 0) break;
-    if (polls % POLLS_PER_REPORT === 0) {
-      context.warn(`${node}: ${formatCountWithNoun(dueComparisons, "comparison")} left`);
-    }
-    await sleep(POLL_INTERVAL_MS);
+    if (isChecked) await checks;
+  } finally {
+    stop.abort();
   }
-  // A comparison that has failed is repeated later, so only a check shows that nothing is missing.
+  return { ...started, peers };
+}
+
+/** Throws ClusterError if the repair cannot be waited for. */
+function countDueComparisons(status: StatusResponse, failingPolls: number): number {
+  const { node, activity, writeFailure } = status;
+  if (failingPolls > FAILING_POLLS_MAX) {
+    const problem = `${node} cannot repair its replicas, because ${writeFailure}`;
+    throw new ClusterError("CLUSTER_UNAVAILABLE", `${problem}: correct that, and retry`);
+  }
+  if (activity !== null) return activity.dueComparisons;
+  const problem = `${node} runs an earlier release, which does not report the end of a repair`;
+  throw new ClusterError("CLUSTER_SETTINGS", `${problem}: upgrade it, or omit --wait`);
+}
+
+/** A failed comparison is repeated later, so only a check shows that nothing is missing. */
+async function checkReplicas(
+  admin: AdminClient,
+  peers: readonly RepairPeer[],
+  signal: AbortSignal,
+): Promise<void> {
   for (const [keyspace, replicas] of Map.groupBy(peers, (peer) => peer.keyspace)) {
     if (replicas.some(({ isUp }) => !isUp)) continue;
-    const check = { keyspace, waits: true, skippedNodes: [] };
-    await admin.checkReplicas(check, new AbortController().signal);
+    await admin.checkReplicas({ keyspace, waits: true, skippedNodes: [] }, signal);
   }
 }
 

@@ -86,17 +86,18 @@ function selectNodes(context: CliContext, { dir, node, config, all }: RestoreFla
   throw new ClusterError("CLUSTER_SETTINGS", `${running} is running: ${advice}`);
 }
 
-function describeNode(name: string, { id, hasSnapshot, setAside }: RestoredNode): string {
+function describeNode(name: string, { id, hasSnapshot, takenAt, setAside }: RestoredNode): string {
   const result = hasSnapshot
-    ? `${id}: restored ${name}`
+    ? `${id}: restored ${name}${takenAt === undefined ? "" : ` of ${takenAt}`}`
     : `${id}: has no snapshot ${name}, and will copy the data from the others`;
-  return setAside.length === 0 ? result : `${result}; set aside ${setAside.join(", ")}`;
+  return setAside.length === 0 ? result : `${result}; no longer uses ${setAside.join(", ")}`;
 }
 
 function describeNextStep({ program }: CliContext, { dir, node, all }: RestoreFlags): string {
   const catchUp = "It then copies the latest data from the other nodes.";
   if (dir === undefined) {
-    return all ? "Restore all other nodes, and only then start any." : `Start the node. ${catchUp}`;
+    if (all) return "Restore all other nodes, and only then start any.";
+    return `Start the node. ${catchUp} To take the whole cluster back instead, add --all.`;
   }
   const format = (args: string) => `\`${program} cluster ${args} --dir ${quoteShellArg(dir)}\``;
   if (node === undefined) return `Start the cluster with ${format("up")}.`;

@@ -1,13 +1,12 @@
 // `ringbench cluster status` and `ringbench cluster ring`: the state of the nodes and of the ring.
 
 import { Command } from "commander";
-import { describeWrongClock } from "../../../../cluster/membership/clock-watch.ts";
 import { decodeRing, RING_POSITIONS, type Ring } from "../../../../cluster/ring/ring.ts";
 import type { StatusResponse } from "../../../../cluster/transport/grpc/admin-service.ts";
 import type { ClusterStatus } from "../../../../reports/model/cluster.ts";
 import { alignCells, formatBytes, formatCount } from "../../../../reports/text/format.ts";
 import { parseDuration } from "../../../spec/numbers.ts";
-import { describeFaults, listWrongClocks } from "../../../stores/node-faults.ts";
+import { listFaults, listRebuilding } from "../../../stores/node-faults.ts";
 import type { CliContext } from "../../context.ts";
 import { adviseOnWaits, describeWaits, listNextSteps } from "./advice.ts";
 import { findPageUrl } from "./page-file.ts";
@@ -30,7 +29,8 @@ export function createStatusCommand(context: CliContext): Command {
       "--wait [time]",
       `first wait until all nodes serve, for at most this time (default: ${WAIT_DEFAULT})`,
     )
-    .option("--json", "print the view of one node as one JSON document");
+    .option("--json", "print the view of one node as one JSON document")
+    .addHelpText("after", "\nExits with 0 if a node responds, even if the cluster is degraded.");
   return addTargetFlags(command).action(async (flags: StatusFlags) => {
     const limit = flags.wait === true ? WAIT_DEFAULT : flags.wait;
     const limitMs = limit === undefined ? undefined : parseDuration("--wait", limit, { min: 0 });
@@ -86,9 +86,11 @@ function formatStatus(survey: MemberSurvey): string[] {
   });
   const upCount = members.filter(({ id }) => replies.has(id)).length;
   const statuses = [...replies.values()];
-  const faults = describeFaults(statuses);
+  const faults = listFaults(statuses);
   const grade = down.length + faults.length > 0 ? ["DEGRADED"] : [];
-  const health = [...grade, `${upCount} of ${members.length} nodes up`, ...faults].join(", ");
+  const summaries = faults.map(({ summary }) => summary);
+  const health = [...grade, `${upCount} of ${members.length} nodes up`, ...summaries].join(", ");
+  const snapshots = [...new Set(statuses.flatMap((each) => each.snapshots))].sort();
   const page = survey.dir && findPageUrl(survey.dir);
   const newcomers = joining.length > 0 ? `, ${joining.length} joining` : "";
   const change = step === "stable" ? "no ring change in progress" : `ring change in step ${step}`;
@@ -98,7 +100,8 @@ function formatStatus(survey: MemberSurvey): string[] {
     ...alignRows([HEADINGS, ...rows]),
     ...describeWaits(status).map((text) => `ring change pending: ${text}`),
     ...problems,
-    ...listWrongClocks(statuses).map((clock) => `${describeWrongClock(clock)}: correct it`),
+    ...faults.map(({ detail }) => detail),
+    ...(snapshots.length > 0 ? [`snapshots: ${snapshots.join(", ")}`] : []),
     ...(page ? [`page: ${page}`] : []),
   ];
 }
@@ -115,20 +118,18 @@ function describeState(
 
 /** Members that are down are in the table, and are not repeated for each node that misses them. */
 function listNodeProblems(status: StatusResponse, down: readonly string[]): string[] {
-  const { node, members, unreached, lacking, compactionFailures, rolledBack, writeFailure } =
-    status;
+  const { node, members, unreached, compactionFailures, rolledBack } = status;
   return [
     ...members.flatMap(({ id, isUp }) => {
       if (down.includes(id)) return [];
       if (unreached.includes(id)) return `${node} has no connection to ${id}`;
       return isUp ? [] : `${node} considers ${id} down`;
     }),
-    ...lacking.map((name) => {
+    ...listRebuilding(status).map((name) => {
       const cause = rolledBack.includes(name) ? ", which had gone back in time" : "";
       const state = `${node} is still rebuilding keyspace "${name}"${cause}`;
       return `${state}: other replicas serve its reads`;
     }),
-    ...(writeFailure ? [`${node} refuses writes, because ${writeFailure}`] : []),
     ...compactionFailures.map((reason) => `compactions failed on ${node}: ${reason}`),
   ];
 }

@@ -9,6 +9,7 @@ import { ClusterError } from "../../../../cluster/errors.ts";
 import type { StatusResponse } from "../../../../cluster/transport/grpc/admin-service.ts";
 import { splitAddress } from "../../../../cluster/transport/grpc/network.ts";
 import type { StartedNode } from "../../../../reports/model/cluster.ts";
+import { listRebuilding } from "../../../stores/node-faults.ts";
 import { appendSteps, listNextSteps } from "./advice.ts";
 import { surveyMembers } from "./survey.ts";
 import { type AdminTarget, PROBE_TIMEOUT_MS } from "./target.ts";
@@ -71,7 +72,7 @@ export async function waitAfterRollback(target: AdminTarget, node: StartedNode):
       const action = "it has set the old data aside, and copies the latest from the other nodes";
       context.warn(`the folder of ${node.id} has gone back in time: ${action}`);
     }
-    if (status.lacking.length === 0 || status.members.some(({ isUp }) => !isUp)) return;
+    if (listRebuilding(status).length === 0 || status.members.some(({ isUp }) => !isUp)) return;
     await sleep(POLL_INTERVAL_MS);
   }
   context.warn(
@@ -131,7 +132,8 @@ function findProblem(
   status: StatusResponse,
   down: readonly string[],
 ): string | undefined {
-  const { node, step, members, unreached, lacking } = status;
+  const { node, step, members, unreached } = status;
+  const lacking = listRebuilding(status);
   if (!members.some(({ id }) => id === node)) {
     const advice =
       step === "stable" ? `run ${target.formatCommand(`join ${node}`)}` : `step ${step}`;

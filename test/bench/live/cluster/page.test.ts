@@ -49,7 +49,7 @@ function createStatus(node: string, planted: PlantedStatus): StatusResponse {
       compactionFailures: [],
       writeFailure: "",
       wrongClocks: [],
-      rolledBack: [],
+      ...{ rolledBack: [], lackingVotes: [], unrestored: [], snapshots: [] },
     },
     pendingHints: Object.values(hints).reduce((sum, count) => sum + count, 0),
     activity: activity === null ? null : { ...counts, ...activity },

@@ -97,6 +97,17 @@ test("the headlines name a node that cannot write, and `repair --wait` refills i
   await expect.poll(readHeadline, POLLING).not.toContain("DEGRADED");
 });
 
+test("`repair --wait` names a replica that dies meanwhile", async () => {
+  const { address, nodes } = await clusterUp(dir);
+  await writeKeys(address);
+  process.kill(findNodePid(dir, "n3")!, "SIGKILL");
+  const { exit, out } = await cli("cluster", "repair", "--wait", "--cluster", nodes[0]!.address);
+  expect({ exit, out }).toMatchObject({
+    exit: 2,
+    out: expect.stringContaining("does not reach n3"),
+  });
+});
+
 test("the stores of a node share `--node-cache-bytes`", async () => {
   await clusterUp(dir, "--nodes", "1", "--node-cache-bytes", "32MiB", ...useProbedEngine());
   const lines = fs.readFileSync(path.join(root, "caches"), "utf8").trim().split("\n");

@@ -67,7 +67,7 @@ describe.each([
     expect((await run("cluster", "restore", "monday")).err).toContain("cluster down");
     await clusterDown(dir);
     const { out } = await succeed("cluster", "restore", "monday");
-    const [, setAside] = /^n1: restored monday; set aside (\S+),/.exec(out)!;
+    const [, setAside] = /^n1: restored monday of \S+Z; no longer uses (\S+),/.exec(out)!;
     expect(fs.readdirSync(setAside!)).toEqual(expect.arrayContaining(["OUTDATED", "data"]));
     await clusterUp(dir);
     expect(await readAll(...level)).toEqual(AT_SNAPSHOT);
@@ -75,6 +75,89 @@ describe.each([
     expect(status).toMatchObject({ pendingHints: 0, rolledBack: [] });
     await succeed("put", "added", "again", ...level);
     expect((await succeed("get", "added", ...level)).out).toBe("again\n");
+  });
+});
+
+describe("an operator on several machines", () => {
+  const flags = ["--conflicts", "linearizable", "--durability", "group"];
+  const { dir, run, succeed, readAll, stop, takeSnapshot } = useCluster(...flags);
+  const NODES = ["n1", "n2", "n3"];
+  const restore = async (ids: readonly string[], ...all: string[]) => {
+    await clusterDown(dir);
+    for (const id of ids) {
+      vi.stubEnv("RINGBENCH_NODE_DIR", path.join(dir, id, "data"));
+      const config = ["--config", path.join(dir, id, "node.yaml")];
+      const outcome = await cli("cluster", "restore", "monday", ...config, ...all);
+      vi.unstubAllEnvs();
+      expect(outcome, outcome.err).toMatchObject({ exit: 0 });
+    }
+    return clusterUp(dir);
+  };
+  const pollStatus = () => expect.poll(async () => (await run("cluster", "status")).out, POLLING);
+
+  test("is told about a node that the restore has missed, which undoes nothing", async () => {
+    await takeSnapshot();
+    const { nodes } = await restore(["n1", "n2"], "--all");
+    await pollStatus().toContain("DEGRADED, 3 of 3 nodes up, n3 was not restored");
+    expect((await cli("get", "changed", "--cluster", nodes[0]!.address)).out).toBe("old\n");
+    await restore(["n3"], "--all");
+    await pollStatus().not.toContain("DEGRADED");
+    expect(await readAll()).toEqual(AT_SNAPSHOT);
+  });
+
+  test("is told about a missing --all", async () => {
+    await restore(NODES);
+    await pollStatus().toContain('DEGRADED, 3 of 3 nodes up, keyspace "data" has lost its votes');
+    const { address } = await restore(NODES, "--all");
+    expect(await readAll()).toEqual(AT_SNAPSHOT);
+    const { out } = await cli("cluster", "snapshot", "tuesday", "--cluster", address);
+    expect(out.match(/wrote snapshots/g)).toHaveLength(3);
+  });
+
+  test("gets a rollback from a copy of a restored folder that had not been opened", async () => {
+    const [data, copy] = [path.join(dir, "n2", "data"), path.join(dir, "n2", "copy")];
+    await clusterDown(dir);
+    await succeed("cluster", "restore", "monday");
+    fs.cpSync(data, copy, { recursive: true });
+    await clusterUp(dir);
+    await succeed("put", "changed", "new");
+    await clusterDown(dir);
+    fs.rmSync(data, { recursive: true });
+    fs.renameSync(copy, data);
+    const { nodes } = await clusterUp(dir);
+    await succeed("cluster", "status", "--wait");
+    const { out } = await cli("cluster", "status", "--json", "--cluster", nodes[1]!.address);
+    expect(JSON.parse(out)).toMatchObject({ rolledBack: ["data"], lackingVotes: [] });
+  });
+
+  test("cannot add a skipped node to a snapshot later", async () => {
+    await stop("n3");
+    expect(await run("cluster", "snapshot", "friday")).toMatchObject({ exit: 2 });
+    await succeed("cluster", "start", "n3");
+    const { err } = await run("cluster", "snapshot", "friday");
+    expect(err).toContain("there is already a snapshot friday on n1, n2");
+    expect(fs.existsSync(path.join(dir, "n3", "data", "snapshots", "friday"))).toBe(false);
+  });
+});
+
+describe("a cluster whose ring has changed", () => {
+  const { dir, succeed, readAll, takeSnapshot } = useCluster();
+
+  test("is restored from nothing but its snapshots, and can change its ring again", async () => {
+    await succeed("cluster", "add");
+    await succeed("cluster", "status", "--wait");
+    await takeSnapshot();
+    await clusterDown(dir);
+    for (const id of ["n1", "n2", "n3", "n4"]) {
+      const data = path.join(dir, id, "data");
+      for (const name of fs.readdirSync(data).filter((each) => each !== "snapshots")) {
+        fs.rmSync(path.join(data, name), { recursive: true });
+      }
+    }
+    await succeed("cluster", "restore", "monday");
+    expect((await clusterUp(dir)).nodes).toHaveLength(4);
+    await succeed("cluster", "leave", "n1");
+    expect(await readAll()).toEqual(AT_SNAPSHOT);
   });
 });
 
@@ -98,7 +181,7 @@ describe("a stopped node", () => {
 
   beforeAll(async () => {
     await takeSnapshot();
-    expect((await run("cluster", "snapshot", "monday")).err).toContain("choose another name");
+    expect((await run("cluster", "status")).out).toContain("snapshots: monday\n");
     await clusterDown(dir);
   });
 
@@ -109,6 +192,7 @@ describe("a stopped node", () => {
     [{ node: "n2" }, "it is of node n2"],
     [{ isComplete: false }, "it was interrupted"],
     [{ format: 2 }, "from a later release"],
+    [{ sizes: { "data/1.log": 9 } }, "data/1.log had 9 bytes, but is missing"],
   ])("refuses a snapshot with %j", async (fields, message) => {
     const text = fs.readFileSync(manifest, "utf8");
     fs.writeFileSync(manifest, JSON.stringify({ ...JSON.parse(text), ...fields }));
@@ -116,6 +200,17 @@ describe("a stopped node", () => {
     fs.writeFileSync(manifest, text);
     expect(outcome).toMatchObject({ exit: 64, err: expect.stringContaining(message) });
     expect(listStores()).toEqual(["data"]);
+  });
+
+  test("refuses a snapshot whose log was cut short", async () => {
+    const checkpoint = path.join(data, "snapshots", "monday", "data");
+    const names = fs.readdirSync(checkpoint).map((name) => path.join(checkpoint, name));
+    const [largest] = names.sort((a, b) => fs.statSync(b).size - fs.statSync(a).size);
+    const content = fs.readFileSync(largest!);
+    fs.truncateSync(largest!, 20);
+    const { err } = await run("cluster", "restore", "monday");
+    fs.writeFileSync(largest!, content);
+    expect(err).toContain("but has 20; copy the snapshot again");
   });
 
   test("names its snapshots if the requested one is missing", async () => {
