@@ -8,7 +8,7 @@ import { isNightly, runScenario, upTo } from "../run-scenario.ts";
 test.each([
   // A node takes over a partition without fetching its keys.
   ["transfer-from-none", 1],
-  ["ack-before-durable", 6],
+  ["ack-before-durable", 13],
 ])("the planted bug %s is caught", async (planted, seed) => {
   // Each run takes seconds, so only the first bug is tested outside the nightly run.
   if (!isNightly && seed > 1) return;

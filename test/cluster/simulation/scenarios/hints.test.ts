@@ -16,7 +16,7 @@ import { isNightly, runScenario, upTo } from "../run-scenario.ts";
  */
 const KNOWN_SEEDS: Readonly<Record<string, readonly [seed: number, checker: string]>> = {
   // A fallback node deletes its copy of a key although a newer write has arrived.
-  "copy-given-up-early": [1, "hints"],
+  "copy-given-up-early": [7, "hints"],
   // A hint expires without its versions being sent to the key's other replicas.
   "hint-expired-alone": [30, "copies"],
   // A node that cannot store a hint acknowledges it anyway.

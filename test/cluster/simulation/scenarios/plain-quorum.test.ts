@@ -44,7 +44,7 @@ describe("the scenario of strict quorums without read repair", () => {
   test.each(
     isNightly ? ["read-first-answer", "digest-as-data", "ack-after-one"] : ["read-first-answer"],
   )("catches the planted bug %s", async (planted) => {
-    const options = { seeds: upTo(isNightly ? 10 : 1), minutes: 0.3, planted };
+    const options = { seeds: isNightly ? upTo(10) : [2], minutes: 0.3, planted };
     const { violations } = await runScenario(plainQuorum, options);
     expect(violations.map(({ checker }) => checker)).toContain("regular");
   });

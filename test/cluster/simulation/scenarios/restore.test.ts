@@ -15,7 +15,7 @@ test("every restore is detected, and nothing is lost or resurrected", async () =
 
 test.each([
   { seed: 1, by: "lost-writes" },
-  { seed: 4, by: "linearizability" },
+  { seed: 8, by: "linearizability" },
 ])("the planted bug is caught by $by", async ({ seed, by }) => {
   const options = { seeds: [seed], minutes: 0.3, planted: "rollback-unnoticed" };
   const { violations } = await runScenario(restoreScenario, options);

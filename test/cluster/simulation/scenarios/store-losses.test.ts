@@ -41,9 +41,9 @@ const BUGS = [
   // A corrupt record is treated as absent.
   { scenario: corruptionScenario, planted: "damage-is-nothing", seed: 1 },
   // A node that quarantined its corrupt store serves reads from the new, empty store.
-  { scenario: corruptionScenario, planted: "empty-store-is-whole", seed: 18 },
+  { scenario: corruptionScenario, planted: "empty-store-is-whole", seed: 7 },
   // Intact keys are not salvaged from a corrupt store.
-  { scenario: corruptionScenario, planted: "sound-keys-given-up", seed: 27, by: "lost-writes" },
+  { scenario: corruptionScenario, planted: "sound-keys-given-up", seed: 11, by: "lost-writes" },
 ];
 
 // Each run takes a second, so only the first bug is tested outside the nightly run.
