@@ -14,7 +14,7 @@ import type { Receivers } from "./serving.ts";
 import { PROBE_ATTEMPT } from "./transport/peer-monitor.ts";
 import { VersioningError } from "./versioning/errors.ts";
 import { decodeMessage } from "./wire/codec.ts";
-import { type ClientAnswer, type ClientMessage, Kind, type Message } from "./wire/message.ts";
+import { type ClientMessage, Kind, type Message } from "./wire/message.ts";
 
 const STARTING_MESSAGE = "the node is still starting; retry shortly, or use another node";
 
@@ -38,7 +38,6 @@ interface OpenComponents extends Receivers {
 
 /**
  * Receives the node's datagrams and dispatches each message to the component that handles it.
- * Requests from within the process take the same path (`ask`).
  *
  * Invariants:
  *  I1. A malformed datagram changes nothing.
@@ -46,23 +45,24 @@ interface OpenComponents extends Receivers {
  *      Clients get an error that the node is starting, so that they can try another node at once.
  */
 export class MessageRouter {
+  opened: OpenComponents | undefined;
+  /** Includes the requests from within the process, which the node passes on itself. */
+  clientRequestCount = 0;
   readonly #parts: MessageRouterParts;
-  #opened: OpenComponents | undefined;
   #malformed = 0;
   #replicaRequestCount = 0;
-  #clientRequestCount = 0;
 
   constructor(parts: MessageRouterParts) {
     this.#parts = parts;
   }
 
   open(opened: OpenComponents): void {
-    this.#opened = opened;
+    this.opened = opened;
   }
 
   /** Refuses all client requests from now on, because the node is stopping. */
   refuseClients(): void {
-    this.#opened?.coordinator.close();
+    this.opened?.coordinator.close();
   }
 
   /** The number of malformed datagrams. */
@@ -72,34 +72,22 @@ export class MessageRouter {
 
   /** The number of client requests, and of replica requests from other nodes. */
   get requestCount(): number {
-    return this.#clientRequestCount + this.#replicaRequestCount;
+    return this.clientRequestCount + this.#replicaRequestCount;
   }
 
-  get clientRequestCount(): number {
-    return this.#clientRequestCount;
-  }
-
-  /**
-   * Handles a request from within this process. `done` gets the same response as a client would.
-   */
-  ask(message: ClientMessage, done: (answer: ClientAnswer) => void): void {
-    const opened = this.#opened;
-    if (opened === undefined) {
-      new ClientResponder(this.#parts).fail(
-        done,
-        message,
-        new ClusterError("CLUSTER_CLOSED", STARTING_MESSAGE),
-      );
-      return;
-    }
-    this.#clientRequestCount++;
-    opened.coordinator.receive(done, message);
+  /** Tells a client to try another node (I2). */
+  refuseWhileStarting(
+    client: Parameters<ClientResponder["fail"]>[0],
+    message: ClientMessage,
+  ): void {
+    const error = new ClusterError("CLUSTER_CLOSED", STARTING_MESSAGE);
+    new ClientResponder(this.#parts).fail(client, message, error);
   }
 
   receive(from: NodeId, datagram: Uint8Array, waitedMs?: number): void {
     try {
       const message = decodeMessage(datagram);
-      const opened = this.#opened;
+      const opened = this.opened;
       const rollbacks = this.#parts.getRollbacks();
       if (!mayPass(rollbacks, from, message)) return;
       if (message.kind === Kind.stamp) rollbacks?.receive(from, message.keyspace, message.payload);
@@ -127,7 +115,7 @@ export class MessageRouter {
       case Kind.compareAndSet:
       case Kind.getMany:
       case Kind.scan:
-        if (message.attempt !== PROBE_ATTEMPT) this.#clientRequestCount++;
+        if (message.attempt !== PROBE_ATTEMPT) this.clientRequestCount++;
         opened.coordinator.receive(from, message, waitedMs);
         return;
       case Kind.read:
@@ -193,11 +181,7 @@ export class MessageRouter {
       case Kind.getMany:
       case Kind.scan:
         probes.mark("a client came before the node was open");
-        new ClientResponder(this.#parts).fail(
-          from,
-          message,
-          new ClusterError("CLUSTER_CLOSED", STARTING_MESSAGE),
-        );
+        this.refuseWhileStarting(from, message);
     }
   }
 }

@@ -243,7 +243,7 @@ interface ReplicaDeps {
   /** Notified of every change, in the event-loop tick in which the engine applied it. */
   readonly index?: Pick<VersionIndex, "stored">;
   /** Notified of every change too. */
-  readonly stamp?: { markChanged(): void } | undefined;
+  readonly stamp?: { readonly hasChanged: boolean; markChanged(): void } | undefined;
 }
 
 /** Returns the record to store, REMOVE to delete the stored record, or undefined for no change. */
@@ -453,7 +453,7 @@ export class Replica {
     const isRemoval = record === REMOVE;
     const written = isRemoval ? engine.delete(key) : engine.put(key, record);
     index?.stored(key, stored, isRemoval ? undefined : record, written);
-    stamp?.markChanged();
+    if (stamp?.hasChanged === false) stamp.markChanged();
     if (written === undefined) return undefined;
     if (probes.isPlanted("ack-before-durable")) {
       written.catch(() => {});

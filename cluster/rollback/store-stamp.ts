@@ -63,6 +63,8 @@ class Peer {
 export class StoreStamp {
   /** The peers that a restore of the cluster has left out. They are never cleared. */
   readonly unrestored = new Set<NodeId>();
+  /** Whether the next tick is already due, so that a further change needs no `markChanged`. */
+  hasChanged = false;
   readonly #parts: StoreStampParts;
   readonly #peers = new Map<NodeId, Peer>();
   readonly #pauses: InterruptiblePauses;
@@ -73,7 +75,6 @@ export class StoreStamp {
   #isStopped = false;
   #isConfirmed = false;
   #isOpenToAll: boolean;
-  #hasChanged = false;
   #isTicking = false;
   #isRetryScheduled = false;
 
@@ -136,8 +137,8 @@ export class StoreStamp {
 
   /** Must be called with every change of the store, other than a vote. */
   markChanged(): void {
-    if (this.#hasChanged) return;
-    this.#hasChanged = true;
+    if (this.hasChanged) return;
+    this.hasChanged = true;
     const { history, runtime, watch } = this.#parts;
     const { ticks } = history.stamp;
     if (!this.#changedMsByTicks.has(ticks))
@@ -291,18 +292,18 @@ export class StoreStamp {
     this.#isTicking = true;
     // The pause keeps the file out of the request that made the change.
     await this.#pauses.pause(0);
-    while (this.#hasChanged && this.#isActive) {
+    while (this.hasChanged && this.#isActive) {
       const beganMs = runtime.clock.nowMs();
-      this.#hasChanged = false;
+      this.hasChanged = false;
       try {
         await history.tick();
       } catch (error) {
         ignoreEngineError(error);
-        this.#hasChanged = true;
+        this.hasChanged = true;
       }
       const { ticks } = history.stamp;
       const times = this.#changedMsByTicks;
-      if (this.#hasChanged && !times.has(ticks)) times.set(ticks, beganMs);
+      if (this.hasChanged && !times.has(ticks)) times.set(ticks, beganMs);
       times.delete(ticks - TICK_TIMES_MAX);
       this.announce();
       if (this.#isActive) await this.#pauses.pause(TICK_INTERVAL_MS);

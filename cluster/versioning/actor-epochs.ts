@@ -59,9 +59,10 @@ export class ActorEpochs {
   readonly node: NodeId;
   /** The first epoch of this run. */
   readonly first: number;
+  /** The first epoch that this run has not allocated. */
+  end: number;
   readonly #files: FileSystem;
   readonly #dir: string;
-  #next: number;
   /** The ranges of earlier runs, in ascending order. */
   #earlier: readonly Range[] = [];
   #isConfirmed: () => boolean = () => false;
@@ -75,7 +76,7 @@ export class ActorEpochs {
     // The wall clock is added, so that equal random streams give other epochs at other times.
     const wall = (Math.max(0, Math.floor(nowWallMs)) * EPOCHS_PER_MS) % START_BOUND;
     this.first = 1 + ((random.nextBelow(START_BOUND) + wall) % START_BOUND);
-    this.#next = this.first;
+    this.end = this.first;
   }
 
   /**
@@ -105,12 +106,12 @@ export class ActorEpochs {
   }
 
   next(): number {
-    return this.#next++;
+    return this.end++;
   }
 
   /** Returns whether this replica is certain to hold all events that it numbered in the epoch. */
   isCurrent(epoch: number): boolean {
-    if (epoch >= this.first && epoch < this.#next) return true;
+    if (epoch >= this.first && epoch < this.end) return true;
     const ranges = this.#earlier;
     let [low, high] = [0, ranges.length];
     while (low < high) {
@@ -132,7 +133,7 @@ export class ActorEpochs {
    */
   close(owner: string): void {
     if (this.#isResumePrevented) return;
-    const own: Range[] = this.#next > this.first ? [[this.first, this.#next]] : [];
+    const own: Range[] = this.end > this.first ? [[this.first, this.end]] : [];
     const ranges = [...this.#earlier, ...own].sort((a, b) => a[0] - b[0]);
     makeFolder(this.#files, this.#dir);
     replaceFile(this.#files, this.#dir, EPOCHS_FILE, encodeFile(this.#hashOwner(owner), ranges));

@@ -189,7 +189,11 @@ export class ReplicaVersions {
     if (!this.#usesEpochs) return NO_EPOCH;
     if (current === undefined) return undefined;
     if (current.own === NO_EPOCH) return this.#findEpochForInjectedBug(write);
-    if (!this.#epochs.isCurrent(current.own) || this.#abandoned.has(current.own)) return undefined;
+    const { own } = current;
+    const epochs = this.#epochs;
+    // Hot path: most keys have an epoch of this run.
+    const isCurrent = (own >= epochs.first && own < epochs.end) || epochs.isCurrent(own);
+    if (!isCurrent || this.#abandoned.has(own)) return undefined;
     if (this.#probes?.buggify("an epoch ends early")) return undefined;
     if (write.context !== undefined && this.#hasMoreOwnEvents(write.context, current))
       return undefined;

@@ -30,7 +30,6 @@ Examples:
   $ ringbench cluster status --dir data
   $ ringbench cluster status --wait 1min --cluster 127.0.0.1:7101
   $ ringbench cluster start n2 --dir data
-  $ ringbench cluster add --dir data
   $ ringbench cluster replace n1 --gone --dir data
   $ ringbench cluster down --dir data
   $ ringbench cluster up --nodes 5 --dc eu:3,us:2 --engine lsm --dir wide`;
