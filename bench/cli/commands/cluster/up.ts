@@ -95,7 +95,7 @@ export function createClusterUpCommand(context: CliContext, done: (exit: Exit) =
   return new Command("up")
     .description("start all nodes on this machine, and stop them on Ctrl-C")
     .option("--nodes <n>", "number of nodes (default: 3, or the total of --dc)")
-    .option("--dc <name:n,...>", "number of nodes per data centre (default: all in dc1)")
+    .option("--dc <name:n,...>", "nodes per data centre (default: all in dc1)")
     .option("--wan <time>", "one-way latency between data centres, such as 40ms (default: 0)")
     .option("--engine <name>", "storage engine of the nodes", "lsm")
     .requiredOption("--dir <dir>", "folder of the cluster; existing data is kept")
@@ -105,21 +105,13 @@ export function createClusterUpCommand(context: CliContext, done: (exit: Exit) =
     )
     .option("--durability <level>", DURABILITIES.join(", "), "os")
     .option("--conflicts <policy>", CONFLICTS.join(", "), "dvv")
-    .option(
-      "--cache-bytes <bytes>",
-      "memory for caches and write buffers, for each of a node's four stores",
-      "64MiB",
-    )
+    .option("--cache-bytes <bytes>", "cache of each of a node's four stores", "64MiB")
     .addOption(
-      new Option(
-        "--node-cache-bytes <bytes>",
-        "that memory for all stores of a node together",
-      ).conflicts("cacheBytes"),
+      new Option("--node-cache-bytes <bytes>", "cache of all stores of a node together").conflicts(
+        "cacheBytes",
+      ),
     )
-    .option(
-      "--autoscale <min..max>",
-      "add and remove nodes by load, within this range per data centre",
-    )
+    .option("--autoscale <min..max>", "add and remove nodes by load, per data centre")
     .option(
       "--node-requests <n>",
       "target load of a node with --autoscale, in requests per second",
