@@ -96,7 +96,7 @@ export function createClusterUpCommand(context: CliContext, done: (exit: Exit) =
     .description("start all nodes on this machine, and stop them on Ctrl-C")
     .option("--nodes <n>", "number of nodes (default: 3, or the total of --dc)")
     .option("--dc <name:n,...>", "nodes per data centre (default: all in dc1)")
-    .option("--wan <time>", "one-way latency between data centres, such as 40ms (default: 0)")
+    .option("--wan <time>", "one-way latency between data centres (default: 0)")
     .option("--engine <name>", "storage engine of the nodes", "lsm")
     .requiredOption("--dir <dir>", "folder of the cluster; existing data is kept")
     .option(
@@ -112,16 +112,8 @@ export function createClusterUpCommand(context: CliContext, done: (exit: Exit) =
       ),
     )
     .option("--autoscale <min..max>", "add and remove nodes by load, per data centre")
-    .option(
-      "--node-requests <n>",
-      "target load of a node with --autoscale, in requests per second",
-      "20000",
-    )
-    .option(
-      "--replica-calls <how>",
-      `${CALLS.join(" or ")} gRPC calls; unary is a slow baseline`,
-      "stream",
-    )
+    .option("--node-requests <n>", "requests per second and node that --autoscale aims at", "20000")
+    .option("--replica-calls <how>", `gRPC: ${CALLS.join(" or ")} (slow)`, "stream")
     .option("--delay-ms <n>", "network delay of nodes and clients", "0")
     .option(
       "--port <port>",
@@ -131,7 +123,7 @@ export function createClusterUpCommand(context: CliContext, done: (exit: Exit) =
     .option("--no-page", "do not serve the page that shows the cluster")
     .option(
       "--json",
-      "print one line once all nodes are up: {dir, nodes: [{id, address, pid, dc, cluster}], page}",
+      "once all nodes are up, print {dir, nodes: [{id, address, pid, dc, cluster}], page}",
     )
     .addHelpText("after", EXAMPLE)
     .action(async (flags: UpFlags) => done(await runCluster(context, flags)));
