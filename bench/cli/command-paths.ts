@@ -156,6 +156,7 @@ const COMMAND_ROLES: Readonly<Record<string, PathRoles>> = {
   "check-history": { "<file>": INPUT },
   hlog: { "<file>": INPUT },
   node: { "--config": INPUT },
+  "cluster restore": { "--config": INPUT },
   verify: { "<dir>": INPUT },
   repair: { "<dir>": INPUT, "--out": MANAGED },
 };

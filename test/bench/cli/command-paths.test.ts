@@ -48,6 +48,7 @@ const NOT_PATHS = [
     "--memory",
     "cluster snapshot <name>",
     "cluster replace <new>",
+    "cluster restore --node",
     "stores up <store>",
   ],
 ];
