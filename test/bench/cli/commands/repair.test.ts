@@ -208,7 +208,10 @@ describe("repair of a cluster folder", () => {
     const { exit, out, document } = await repair(dir);
     expect(fs.existsSync(path.join(out, progress))).toBe(false);
     expect(exit).toBe(1);
-    expect(document!.recordsSaved).toBe(149);
+    const ofKeyspace = document!.stores.filter((store) => store.dir.includes("keyspaces"));
+    expect(ofKeyspace.map(({ recordsSaved }) => recordsSaved)).toEqual([49, 50, 50]);
+    // The plan register of each node holds the count of its votes.
+    expect(document!.recordsSaved).toBe(149 + 3);
     expect(document!.lost).toMatchObject([{ file: path.join(data, log) }]);
     expect(document!.lost[0]!.keys).toHaveLength(1);
     expect(fs.readFileSync(path.join(out, "RING"))).toEqual(
