@@ -50,6 +50,12 @@ const DOWN_MS = 200;
 const CUT_MS = 2500;
 /** The time from the end of one restore to the next copy. */
 const REST_MS = 3000;
+const COMPARISON_INTERVAL_MS = 4000;
+/**
+ * A read of the audit may write a tombstone back while it is being removed. The replicas then
+ * differ until they have compared their keys and removed it again.
+ */
+const IDLE_MS = 2 * (COMPARISON_INTERVAL_MS + GRACE_MS);
 
 interface Restore {
   readonly faults: readonly SimulatedFault[];
@@ -87,7 +93,7 @@ function draw(random: RandomStream, virtualMs: number): ClusterPlan {
       ? drawRegisterOperations(operationRandom, virtualMs)
       : drawDeletes(operationRandom, virtualMs + CLIENT_GRACE_MS),
     shape: createShape(ids, conflicts),
-    ...(isLinearizable ? {} : { copies: 2 }),
+    ...(isLinearizable ? {} : { copies: 2, idleMs: IDLE_MS }),
   };
 }
 
@@ -104,7 +110,7 @@ function createShape(
     requestSettings: { read: quorum, write: quorum, mode: NO_REPAIR_READ_MODE },
     timeoutMs: TIMEOUT_MS,
     attemptTimeoutMs: 300,
-    antiEntropy: { intervalMs: 4000, confirmMs: 200, graceMs: GRACE_MS },
+    antiEntropy: { intervalMs: COMPARISON_INTERVAL_MS, confirmMs: 200, graceMs: GRACE_MS },
   };
 }
 
