@@ -43,7 +43,7 @@ interface RepairDocument {
   /** How much of the data was recovered: "all", "part" or "nothing". */
   readonly saved: string;
   readonly recordsSaved: number;
-  readonly stores: { dir: string; engine: string }[];
+  readonly stores: { dir: string; engine: string; recordsSaved: number }[];
   /** The unreadable parts, each with its lost keys or with the key range `from` to `to`. */
   readonly lost: {
     file: string;
