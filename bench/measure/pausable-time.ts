@@ -31,8 +31,11 @@ export class PausableTime implements Clock, Timer {
   readonly #inFlightCounters = new Set<() => number>();
   #heldCallbacks: (() => void)[] = [];
   #isRunning = true;
-  /** Total time spent in earlier pauses. `#pausedAtNs` is the start of the current pause. */
-  #pausesNs = 0;
+  /**
+   * Total time spent in earlier pauses. `#pausedAtNs` is the start of the current pause. With -0,
+   * V8 stores a double from the start, and keeps the compiled load loop when the sum grows.
+   */
+  #pausesNs = -0;
   #pausedAtNs: number | undefined;
   /**
    * Counts the calls of `pause` and `resume`, so that a pending pause can detect that it was

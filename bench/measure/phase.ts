@@ -41,6 +41,7 @@ import { EngineTarget, type InsertRetry, type MeasuredStore, type TargetOptions 
 import type { Target } from "./target.ts";
 import type { Timer } from "./timer.ts";
 import { TraceReplay } from "./trace-replay.ts";
+import type { WarmupCounts } from "./warmup.ts";
 import type { Watch, WatchedFields } from "./watch.ts";
 
 const HEARTBEAT_NS = 1e8;
@@ -82,8 +83,6 @@ export interface RunOptions<S extends MeasuredStore = Engine> {
   readonly maxSeconds?: number;
   /** Whether to record latencies, not only counts. */
   readonly latency: boolean;
-  /** Whether the latencies are timed, so that an operation costs the same, but not kept. */
-  readonly discardsLatencies?: boolean;
   /** Whether a read that finds nothing counts as failed, as in YCSB but not in db_bench. */
   readonly notFoundFails: boolean;
   readonly insertRetry?: InsertRetry;
@@ -102,6 +101,12 @@ export interface RunOptions<S extends MeasuredStore = Engine> {
   /** Ends the phase early with a partial result; operations in progress are completed. */
   readonly signal: AbortSignal;
   readonly onProgress?: (progress: Progress) => void;
+  /** The time between reports of progress, and checks of the time limit. Default: 0.1 s. */
+  readonly heartbeatNs?: number;
+  /** Called with each report; returns true to end the phase as the time limit does. */
+  readonly onHeartbeat?: (counts: WarmupCounts) => boolean;
+  /** Called when the clock has started, with a function that counts the finished operations. */
+  readonly onStart?: (countOperations: () => number) => void;
   /**
    * Awaited between warm-up and measurement in closed loop, as a barrier for several generators.
    */
@@ -242,7 +247,6 @@ class Phase {
     this.#startNs = this.#stopwatch.startNs;
     this.#recorder = createRecorder(options.watch?.profiler, {
       latency: options.latency,
-      discardsLatencies: options.discardsLatencies === true,
       openLoop: options.offer.kind === "open",
       startNs: this.#startNs,
       notFoundFails: options.notFoundFails,
@@ -270,6 +274,7 @@ class Phase {
     this.#options.signal.addEventListener("abort", onAbort);
     this.#reported = { ns: this.#startNs, finished: 0, succeeded: 0 };
     this.#statusSnapshot = this.#reported;
+    this.#options.onStart?.(() => this.#recorder.operations);
     this.#heartbeat();
     try {
       if (this.#options.offer.kind === "closed") await this.#runClosed();
@@ -364,9 +369,11 @@ class Phase {
   /** Called about ten times per second, provided that the load loop lets the event loop run. */
   readonly #heartbeat = (): void => {
     const nowNs = this.#options.clock.now();
-    const { maxSeconds, status } = this.#options;
+    const { maxSeconds = Number.POSITIVE_INFINITY, status, onHeartbeat } = this.#options;
     this.#recorder.onHeartbeat(nowNs);
-    if (maxSeconds !== undefined && nowNs - this.#recorder.partStartNs >= maxSeconds * 1e9) {
+    const { operations, writes, partStartNs } = this.#recorder;
+    const isDone = onHeartbeat?.({ ns: nowNs, operations, writes });
+    if (isDone || nowNs - partStartNs >= maxSeconds * 1e9) {
       this.#timeIsUp = true;
       this.#loop?.stop();
     }
@@ -385,7 +392,8 @@ class Phase {
     this.#options.onProgress?.(progress);
     this.#options.watch?.onHeartbeat(nowNs, progress, () => this.#recorder.getRecentP99Ns());
     this.#reported = snapshot;
-    this.#cancelHeartbeat = this.#options.timer.after(HEARTBEAT_NS, this.#heartbeat);
+    const { timer, heartbeatNs = HEARTBEAT_NS } = this.#options;
+    this.#cancelHeartbeat = timer.after(heartbeatNs, this.#heartbeat);
   };
 
   #countFinished(): number {

@@ -20,7 +20,7 @@ import { EngineError } from "../../engines/errors.ts";
 import { encodeBase64 } from "../../reports/hdr/codec.ts";
 import type { Histogram } from "../../reports/hdr/histogram.ts";
 import type { Latency, OperationResult } from "../../reports/model/result.ts";
-import { OPERATION_NAMES, type OperationKind } from "../../workloads/workload.ts";
+import { OPERATION_NAMES, OperationKind } from "../../workloads/workload.ts";
 import {
   computeOverallLatencies,
   encodeInterval,
@@ -50,8 +50,6 @@ const NAMES: readonly string[] = [
 export interface RecorderOptions {
   /** Whether to record latencies, not only counts. */
   readonly latency: boolean;
-  /** Whether they are recorded only for the cost of that, and left out of the result. */
-  readonly discardsLatencies?: boolean;
   /** Whether to record response times too. */
   readonly openLoop: boolean;
   readonly startNs: number;
@@ -70,6 +68,8 @@ export interface RecorderOptions {
 }
 
 const OUTCOME_COUNT = OUTCOME_NAMES.length;
+/** The write of a read-modify-write is also recorded as an update. */
+const WRITE_KINDS = [OperationKind.update, OperationKind.insert, OperationKind.delete];
 const ERROR_SAMPLES_MAX = 5;
 /**
  * Larger than the number of short intervals, so that no interval is encoded during a short run. A
@@ -101,8 +101,6 @@ export class Recorder {
   readonly #isPart: boolean;
   readonly #onMeasurement: RecorderOptions["onMeasurement"];
   readonly #list: SeriesList;
-  /** Gets the new series: `#list`, or one that nothing reads. */
-  readonly #receiving: SeriesList;
   /** Series by kind and outcome; the main series of a kind is at its outcome `ok`. */
   readonly #series: (LatencySeries | undefined)[];
   readonly #stepSeries: (LatencySeries | undefined)[];
@@ -137,9 +135,6 @@ export class Recorder {
     this.#measuredFromNs = options.startNs;
     this.#intervalStartNs = options.startNs;
     this.#list = new SeriesList(options.openLoop, options.status === true);
-    this.#receiving = options.discardsLatencies
-      ? new SeriesList(options.openLoop, false)
-      : this.#list;
     this.#names = [...NAMES, ...(options.stepNames ?? [])];
     const indexCount = this.#names.length * OUTCOME_COUNT;
     this.#returns = new Float64Array(indexCount);
@@ -258,6 +253,14 @@ export class Recorder {
     return this.#operations + this.#intervalOperations;
   }
 
+  /** Number of those operations that have written. */
+  get writes(): number {
+    return WRITE_KINDS.reduce(
+      (sum, kind) => sum + this.#returns[kind * OUTCOME_COUNT + Outcome.ok]!,
+      0,
+    );
+  }
+
   /** Number of operations that succeeded since the start, warm-up included. */
   get succeeded(): number {
     return this.#succeeded + this.#intervalOperations - this.#intervalErrors;
@@ -317,7 +320,7 @@ export class Recorder {
   ): LatencySeries {
     const outcome = index % OUTCOME_COUNT;
     const kind = (index - outcome) / OUTCOME_COUNT;
-    const series = this.#receiving.findOrCreate(
+    const series = this.#list.findOrCreate(
       this.#getSeriesName(this.#names[kind]!, outcome as Outcome),
       isInOverall,
     );

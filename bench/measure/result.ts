@@ -109,6 +109,8 @@ export function formatTimestampName(ms: number): string {
 export interface Settling {
   /** Time until all writes were synced. */
   readonly syncNs: number;
+  /** The part of `syncNs` in the engine's `flush`, after its files had been synced. */
+  readonly flushNs?: number;
   /** Time spent on compactions and merges, including their sync. */
   readonly compactionNs: number;
   /**
@@ -204,7 +206,7 @@ export function makeRow(
     ...(generators && { cores: generators.length + lostAgents.length, generators }),
     ...(lostAgents.length === 0 ? {} : { lostAgents }),
     elapsedNs,
-    ...(rateNs < elapsedNs && { rateNs }),
+    ...(rateNs !== elapsedNs && { rateNs }),
     opsPerSec: rateNs > 0 ? (succeeded * 1e9) / rateNs : 0,
     ...toLatencyFields(outcome),
     errors: outcome.errors,
@@ -252,7 +254,7 @@ export class InvalidRowError extends Error {
  *
  * @param leftBytes bytes still to be compacted when the measurement began, despite waiting
  */
-export function withSettling(row: Row, settling: Settling | undefined, leftBytes = 0): Row {
+function withSettling(row: Row, settling: Settling | undefined, leftBytes = 0): Row {
   const compactionLeftBytes = Math.max(leftBytes, settling?.leftBytes ?? 0);
   const settled = { ...row, ...toSettledFields(settling, row) };
   if (compactionLeftBytes === 0) return settled;

@@ -107,6 +107,11 @@ export class Watch {
     };
   }
 
+  /** Whether the engine has reported the start of a background task, but not its end. */
+  get hasOpenWork(): boolean {
+    return this.#events.open.length > 0;
+  }
+
   /** Starts a row. */
   begin(engine: WatchedStore): void {
     this.#engine = engine;

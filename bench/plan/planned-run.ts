@@ -24,7 +24,7 @@ export interface RunWorkload {
   readonly warmupOperations: number;
   /** Time limit for the measured phase; the default is none. */
   readonly seconds?: number;
-  /** Duration of a timed warm-up, which the row excludes. It also ends after `operations`. */
+  /** The limit of a timed warm-up, which the row excludes. It also ends after `operations`. */
   readonly warmupSeconds?: number;
   readonly valueBytes: number;
   /** Compressed size / original size of values, 0 to 1; absent for the workload's default. */
@@ -179,8 +179,8 @@ export interface PlannedRun extends PlannedLoad {
   /** The state in which the run expects to find the store. Default: filled. */
   readonly finds?: InitialStoreState;
   /**
-   * Whether the store outlives the trial, which ends with `kill -9`. Background work after the runs
-   * is then not attributed to any row, since it may stem from several trials. Default: false.
+   * Whether the run stands for a long one (run/steady-run.ts). Its store outlives the trial, which
+   * ends with `kill -9`. Default: false.
    */
   readonly isAged?: boolean;
   /** Whether the run measures loading the records instead of the workload's operations. */
@@ -193,9 +193,7 @@ export interface PlannedRun extends PlannedLoad {
   readonly keepsFailed?: boolean;
   /** Whether compactions pending from earlier writes may overlap with the run. Default: false. */
   readonly isUnsettled?: boolean;
-  /** Whether it waits for pending compactions after its warm-up, despite `isUnsettled`. */
-  readonly isDrained?: boolean;
-  /** Whether it may run in short time slices, and then has no latencies. Default: false. */
+  /** Whether it may alternate with other stores in short time slices. Default: false. */
   readonly allowsShortSlices?: boolean;
   /** Whether the run starts on a reopened store with nothing in the page cache. Default: false. */
   readonly cold?: boolean;
@@ -232,6 +230,8 @@ export interface PlannedTrial {
   readonly rehearsal?: readonly PlannedRun[];
   /** Default: a temporary folder that is removed after the trial, so its data need not persist. */
   readonly kept?: KeptFolder;
+  /** Whether each run replaces the kept store, and closes it before its row. Default: false. */
+  readonly loadsEachRun?: true;
   /** Whether its rows are discarded, so that it can run at the same time as others of its kind. */
   readonly isUnmeasured?: true;
 }

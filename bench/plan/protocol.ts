@@ -29,31 +29,32 @@ export const SUITE_PROTOCOL: Protocol = {
   stop: { after: "repeats", retriesFailed: false },
 };
 
-/** How long a trial on an aged store warms up and measures each workload. */
+/** How long a trial on an aged store warms up at most, and measures each workload. */
 export interface TrialShape {
   readonly warmupSeconds: number;
   readonly seconds: number;
-  /** See `Protocol` for both. */
-  readonly lightWorkloads?: readonly string[];
-  readonly longerWarmups?: readonly string[];
+  /** A race may lengthen later trials up to this. Default: `seconds`. */
+  readonly secondsMax?: number;
+  /** The factors of those times for the workloads that need longer. */
+  readonly factors?: Readonly<Record<string, number>>;
 }
 
 /** Returns the protocol of `choose` and `start`. */
 export function createSideBySideProtocol(
-  { warmupSeconds, seconds, lightWorkloads = [], longerWarmups = [] }: TrialShape,
+  { warmupSeconds, seconds, secondsMax = seconds, factors }: TrialShape,
   seeds: SeedRule = "per-repeat",
 ): Protocol {
   return {
     seeds,
     order: "together",
     store: "aged",
-    warmup: {
-      by: "time",
-      seconds: warmupSeconds,
-      ...(longerWarmups.length > 0 && { longer: [...longerWarmups] }),
+    warmup: { by: "time", seconds: warmupSeconds, untilSteady: true },
+    stop: {
+      after: "decision",
+      runSeconds: seconds,
+      runSecondsMax: secondsMax,
+      ...(factors && { factors }),
     },
-    ...(lightWorkloads.length > 0 && { lightWorkloads: [...lightWorkloads] }),
-    stop: { after: "decision", runSeconds: seconds },
   };
 }
 
@@ -67,7 +68,7 @@ export interface TrialTemplate {
 interface TrialPosition {
   /** The seed of the experiment. */
   readonly seed: number;
-  /** 1-based; 0 for the trial that ages a store. */
+  /** 1-based; 0 for the trial that only loads an aged store. */
   readonly repeat: number;
   /** Returns the index in the plan of the run at this position of the trial. Default: the same. */
   readonly getIndex?: (position: number) => number;
@@ -81,9 +82,9 @@ export function planTrial(
   { seed, repeat, passes, getIndex = (position) => position }: TrialPosition,
 ): PlannedTrial {
   const trialSeed = deriveSeed(protocol.seeds, seed, repeat, getIndex(0));
-  const runs = template.runs.map((run, i, { length }): PlannedRun => {
+  const runs = template.runs.map((run, i): PlannedRun => {
     const planned = { index: getIndex(i), repeat, seed: trialSeed, ...run };
-    return applyPasses(applyLengths(planned, protocol, i === 0 && length > 1), passes);
+    return applyPasses(applyLengths(planned, protocol), passes);
   });
   if (protocol.store === "aged") return { runs: runs.map(adaptToDbBench).map(age) };
   const rehearsal = planRehearsal(runs, template, protocol).map(adaptToDbBench);
@@ -120,30 +121,18 @@ export function orderRepeat(
   return positions;
 }
 
-/**
- * Replaces the counts of a workload with the times of the protocol, if it has any.
- *
- * @param isLeading whether the run is the first of several. It warms up for longer, because it
- *        would otherwise bear the cost of compiling the code for the rest.
- */
-function applyLengths(run: PlannedRun, protocol: Protocol, isLeading: boolean): PlannedRun {
-  const { warmup, stop, lightWorkloads = [] } = protocol;
+/** Replaces the counts of a workload with the times of the protocol, if it has any. */
+function applyLengths(run: PlannedRun, { warmup, stop }: Protocol): PlannedRun {
   if (warmup.by !== "time" || stop.after !== "decision") return run;
-  const seconds = stop.runSeconds;
-  const isLonger = isLeading || warmup.longer?.includes(run.workload.name);
-  const warmupSeconds = run.cold ? 0 : warmup.seconds + (isLonger ? seconds : 0);
+  const warmupSeconds = run.cold ? 0 : warmup.seconds;
+  const seconds = stop.runSeconds * (stop.factors?.[run.workload.name] ?? 1);
   const lengths = { operations: 0, warmupOperations: 0, seconds, warmupSeconds };
-  const isLight = lightWorkloads.includes(run.workload.name);
-  const light = isLight && { isDrained: true, allowsShortSlices: suitsShortSlices(run) };
-  return { ...run, ...light, workload: { ...run.workload, ...lengths } };
+  const short = suitsShortSlices(run) && { allowsShortSlices: true };
+  return { ...run, ...short, workload: { ...run.workload, ...lengths } };
 }
 
-/** One of this many repeats has long slices, for its latencies, beginning with the first. */
-const LATENCY_PERIOD = 3;
-
-/** A fixed rate measures latencies, and the other settings make operations wait for the device. */
-function suitsShortSlices({ repeat, offer, cold, memoryBytes, durability }: PlannedRun): boolean {
-  if (repeat % LATENCY_PERIOD === 1) return false;
+/** A fixed rate has a schedule, and the other settings make operations wait for the device. */
+function suitsShortSlices({ offer, cold, memoryBytes, durability }: PlannedRun): boolean {
   const isBuffered = durability === "memory" || durability === "os";
   return offer.kind === "closed" && !cold && memoryBytes === undefined && isBuffered;
 }
@@ -156,11 +145,10 @@ function applyPasses(run: PlannedRun, passes: TracePasses | undefined): PlannedR
   return { ...run, workload: { ...untimed, passOperations, operations: count * passOperations } };
 }
 
-/** Later workloads do not wait for the deferred work that earlier ones of the trial caused. */
-function age(run: PlannedRun, position: number): PlannedRun {
+function age(run: PlannedRun): PlannedRun {
   // The checks for stale reads and lost writes must see the load, which later trials lack.
   const unchecked = run.target !== "engine" && { isJudged: false };
-  return { ...run, finds: "as-left", isAged: true, isUnsettled: position > 0, ...unchecked };
+  return { ...run, finds: "as-left", isAged: true, ...unchecked };
 }
 
 // A rehearsal runs the workloads unmeasured on a small store, because V8 optimises only hot code.

@@ -89,7 +89,8 @@ function checkRow(row: Row): string[] {
     const done = `${succeeded} operations in ${formatDigits(ns / 1e9)} s`;
     found.push(`${name} is ${stored}, but ${done} is ${Math.round(expected)} per second`);
   };
-  const rateNs = Math.min(elapsedNs, row.rateNs ?? elapsedNs);
+  const claimedNs = row.rateNs ?? elapsedNs;
+  const rateNs = row.slices?.dropped ? claimedNs : Math.min(elapsedNs, claimedNs);
   checkRate("opsPerSec", opsPerSec, rateNs);
   if (settled) checkRate("settled.opsPerSec", settled.opsPerSec, rateNs + settled.ms * 1e6);
   const { writeAmplification: stored, userBytesWritten, bytesWritten } = stats;

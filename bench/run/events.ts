@@ -29,6 +29,8 @@ export type BenchEvent =
    * A measured phase has a preliminary row, whose names may differ from those in the final result.
    */
   | { readonly type: "phase-end"; readonly phase: number; readonly row?: Row }
+  /** The table of `choose` or `start` so far. It replaces the last one, and may be empty. */
+  | { readonly type: "interim-table"; readonly lines: readonly string[] }
   /** A run has ended, or was read from the journal of an interrupted benchmark. */
   | { readonly type: "row"; readonly row: Row }
   /** Text that an engine has printed in its worker. */

@@ -27,7 +27,7 @@ import { checkCompactions } from "../measure/background-failure.ts";
 import { loadInBatches } from "../measure/load.ts";
 import { type RunOptions, runPhase } from "../measure/phase.ts";
 import { type Progress, SILENT_PROGRESS } from "../measure/progress.ts";
-import { countRowOperations, countWrites } from "../measure/result.ts";
+import { countRowOperations } from "../measure/result.ts";
 import {
   type MeasuredOutcome,
   makeWorkload,
@@ -56,8 +56,9 @@ import { runFinalReads } from "./final-reads.ts";
 import { addNetworkModel } from "./network-model.ts";
 import { prepareProfiling, withProfiler } from "./profiled-run.ts";
 import type { RunObserver, StoreActivity } from "./run-observer.ts";
-import { buildRunRow, type RowContext, type RunMetadata } from "./run-row.ts";
+import { buildRunRow, type RowContext } from "./run-row.ts";
 import { measureShape, writesAllRecords } from "./shapes.ts";
+import { type Measure, type PhaseSettings, SteadyRun } from "./steady-run.ts";
 import { markRunStarted, markStoreClosed, markStoreLoaded, markStoreOpen } from "./store-state.ts";
 import { readsExistingRecords, WorkCheck } from "./work-check.ts";
 
@@ -121,7 +122,11 @@ export async function* executeRealTimeTrial(
       { signal, progress: SILENT_PROGRESS },
       { ...environment, threads },
     ));
-    yield* executeRuns(trial, observer, { ...environment, threads });
+    const execute = (runs = trial.runs) => {
+      return executeRuns({ ...trial, runs }, observer, { ...environment, threads });
+    };
+    if (trial.loadsEachRun !== true) yield* execute();
+    else for (const run of trial.runs) yield await awaitSingleRow(execute([run]));
   } finally {
     await threads.end();
   }
@@ -210,7 +215,7 @@ export async function* executeOnSameDataSet(
   kept?: KeptFolder,
 ): AsyncGenerator<Row, number, undefined> {
   const changes = kept?.changes ?? { inserted: 0, deleted: 0 };
-  const activity = { ...changes, openMs: 0, writes: 0, leftBytes: 0 };
+  const activity = { ...changes, openMs: 0 };
   const storeState = { activity, kept, check: new WorkCheck(target, runs[0]!, kept) };
   try {
     await loadTraceReaders(runs.map(({ workload }) => workload));
@@ -350,42 +355,49 @@ class Execution {
     }
     const startNs = clock.now();
     const opened = await this.#target.open(this.#run.durability);
+    const isFirst = this.#storeState.activity.openMs === 0;
     this.#storeState.activity.openMs ||= (clock.now() - startNs) / 1e6;
-    const before = await settle?.(opened, this.#run.isUnsettled);
+    // Each run on an aged store has waited for its own work.
+    const isSettled = this.#run.isAged === true && !isFirst;
+    const before = await settle?.(opened, isSettled || this.#run.isUnsettled);
     const store = await this.#reopenIfCold(opened);
     await this.#injectFaultsEarly();
     const sampled = check.begin(store);
     progress.begin(this.#label, true);
     let statsBefore: EngineStats = {};
-    const measured = { target: this.#target, store, warmUp: () => this.#warmUp(sampled) };
+    const steady = this.#run.isAged ? new SteadyRun(this.#run, store, this.#observer) : undefined;
+    const measure: Measure = (settings) => this.#measure(sampled, settings);
+    const measured = {
+      target: this.#target,
+      store,
+      warmUp: () => this.#warmUp(steady, measure, isFirst),
+    };
     const outcome = await withProfiler(this.#run, measured, this.#observer, () => {
       statsBefore = store.stats();
       checked?.oracle.reset();
-      // Short slices would disturb the latencies.
-      const isShort = this.#run.allowsShortSlices && this.#observer.shortenSlices?.();
-      return this.#measure(sampled, isShort ? { discardsLatencies: true } : {});
+      return steady ? steady.measure(measure) : measure({});
     });
     this.failure = outcome.failure;
     this.#target.checkMemory?.();
     // A run that has already failed produces a partial row with its own reason.
     if (outcome.failure === undefined) checkCompactions(store.stats());
-    const settling = await settle?.(store, next?.isUnsettled);
+    const after = await settle?.(store, next?.isUnsettled || steady?.hasOnlyRead);
+    const settling = steady ? steady.charge(after, outcome.elapsedNs) : after;
     await this.#target.recover?.();
     const unread =
       checked === undefined ? 0 : await runFinalReads(checked, () => this.#waitForReplication());
     if (checked !== undefined) onHistory?.(this.#history.events);
     const unreadField = unread === 0 ? {} : { unread };
     const staleness = checked && { ...this.#computeStaleness(checked), ...unreadField };
-    const settled = { settling, leftBytes: before?.leftBytes };
-    if (this.#run.isAged) this.#reportActivity(settled);
-    const metadata = { statsBefore, staleness, ...(this.#run.isAged ? {} : settled) };
+    if (steady) this.#observer.onStoreActivity?.({ ...this.#storeState.activity });
+    const metadata = { statsBefore, staleness, settling, leftBytes: before?.leftBytes };
     const built = buildRunRow(this.#createRowContext(), store, outcome, metadata, unread);
     const isPartial = outcome.partial || this.#observer.signal.aborted;
     const results = await check.end(this.#workload, isPartial);
     const incomparable =
       readsExistingRecords(this.#workload, this.#run) && describeMissedReads(built);
     const checks = results && { checks: { results }, ...(incomparable && { incomparable }) };
-    const row = { ...built, ...checks };
+    const row = { ...built, ...steady?.fields, ...checks };
     progress.end(row);
     return row;
   }
@@ -403,13 +415,6 @@ class Execution {
   /** A run on an empty store is never cold, because there is nothing to read. */
   get #isCold(): boolean {
     return this.#run.cold === true && this.#run.finds !== "empty";
-  }
-
-  #reportActivity({ settling, leftBytes = 0 }: Pick<RunMetadata, "settling" | "leftBytes">): void {
-    const { activity } = this.#storeState;
-    activity.settling = settling;
-    activity.leftBytes = Math.max(activity.leftBytes, leftBytes, settling?.leftBytes ?? 0);
-    this.#observer.onStoreActivity?.({ ...activity });
   }
 
   get #label(): string {
@@ -463,19 +468,14 @@ class Execution {
   }
 
   /** Runs the time-based warm-up, if the run has one. */
-  async #warmUp(store: MeasuredStore): Promise<void> {
-    const { warmupSeconds = 0 } = this.#run.workload;
-    if (warmupSeconds === 0) return;
-    const { clients } = this.#run;
+  async #warmUp(steady: SteadyRun | undefined, measure: Measure, isFirst: boolean): Promise<void> {
+    const { clients, workload } = this.#run;
+    if (steady === undefined || !workload.warmupSeconds) return;
     this.#clients = Array.from({ length: clients }, (_, i) => this.#workload.runClient(i, clients));
-    await this.#measure(store, { maxSeconds: warmupSeconds });
-    if (this.#run.isDrained) await this.#observer.drain?.(store);
+    await steady.warmUp(measure, isFirst);
   }
 
-  async #measure(
-    store: MeasuredStore,
-    own: Pick<RunOptions, "maxSeconds" | "discardsLatencies">,
-  ): Promise<MeasuredOutcome> {
+  async #measure(store: MeasuredStore, own: PhaseSettings): Promise<MeasuredOutcome> {
     const { workload, clients, offer, latency = true, isLoad, keepsFailed, spin } = this.#run;
     const { status } = this.#observer;
     const { clock, timer } = this.#target;
@@ -510,7 +510,6 @@ class Execution {
     // Count only consecutive inserts: later runs insert the keys after a gap again.
     activity.inserted += outcome.contiguousInserts ?? countRowOperations(outcome, ["INSERT"]);
     activity.deleted += countRowOperations(outcome, ["DELETE", "EXPIRE"]);
-    activity.writes += countWrites(outcome);
     return outcome;
   }
 

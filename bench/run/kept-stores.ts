@@ -34,7 +34,6 @@ import { toSharedWorkload, withSettings } from "../targets/run-target.ts";
 import {
   DESCRIPTION_FILE,
   type Description,
-  getStateAfter,
   markStoreClosed,
   readDescription,
   type State,
@@ -63,14 +62,6 @@ interface CommandContext {
   readonly seed: number;
   /** Shows the user a one-line message. */
   readonly notify: (line: string) => void;
-}
-
-export interface KeptStore extends KeptFolder {
-  /**
-   * Whether the store has already seen the kind of use that the run will make of it. This matters
-   * because the first updates change a store's speed.
-   */
-  readonly isPreconditioned: boolean;
 }
 
 export class KeptStores {
@@ -102,7 +93,7 @@ export class KeptStores {
    * Returns a store that has the run's records, or an empty store to load them into. The caller has
    * exclusive use of it until `release`. Returns undefined if the store cannot be kept.
    */
-  async take(run: LoadSettings, { seed, notify }: CommandContext): Promise<KeptStore | undefined> {
+  async take(run: LoadSettings, { seed, notify }: CommandContext): Promise<KeptFolder | undefined> {
     const engine = await loadMeasuredEngine(run.engine, run.engineSettings);
     if (!engine.supports.persistent) {
       notify(`${run.engine} is not persistent, so it is loaded each time`);
@@ -140,7 +131,7 @@ export class KeptStores {
     const dir = found?.dir ?? this.#createStoreFolder(free, requested, notify);
     this.#inUse.add(dir);
     const data = path.join(dir, DATA_FOLDER);
-    if (found === undefined) return { dir: data, isPreconditioned: false };
+    if (found === undefined) return { dir: data };
     // `release` dates the sample after the description. Older versions rewrite only the latter.
     const sample = getSamplePath({ dir: data });
     if (getModifiedMs(sample) < getModifiedMs(dir, DESCRIPTION_FILE))
@@ -156,8 +147,7 @@ export class KeptStores {
         : [`the store was loaded with a cache size of ${formatBytes(cacheBytes)}`]),
     ];
     notify([`${run.engine} reuses the store in ${dir}`, ...notes].join("; "));
-    const isPreconditioned = isUpdated || getStateAfter(workload) === "filled";
-    return { dir: data, changes: { inserted: 0, deleted: 0 }, notes, isPreconditioned };
+    return { dir: data, changes: { inserted: 0, deleted: 0 }, notes };
   }
 
   release({ dir }: KeptFolder): void {

@@ -2,9 +2,10 @@
 
 import type { HistoryEvent } from "../../cluster/checking/history.ts";
 import type { RunFindings } from "../explain/run-explainer.ts";
+import type { SliceSummary } from "../measure/disturbance.ts";
 import type { RunOptions } from "../measure/phase.ts";
 import type { RunProgress } from "../measure/progress.ts";
-import type { Settle, Settling } from "../measure/result.ts";
+import type { Settle } from "../measure/result.ts";
 import type { LiveState, Watch } from "../measure/watch.ts";
 import type { RecordChanges } from "../plan/planned-run.ts";
 import type { OnOutput } from "../system/usage.ts";
@@ -24,15 +25,9 @@ export interface RunObserver {
    * Waits for the store's background work, such as compactions, before and after the measured part.
    */
   readonly settle?: Settle;
-  /** Like `settle`, but only for pending compactions, which the next `settle` accounts for. */
-  readonly drain?: (store: Parameters<Settle>[0]) => Promise<void>;
-  /** Asks for short time slices after the warm-up, and returns whether the run gets them. */
-  readonly shortenSlices?: () => boolean;
-  /**
-   * Called after each run on an aged store (see `isAged` in `PlannedRun`). The engine's
-   * background work after the run is reported only here and not in a row, because several runs may
-   * have caused it.
-   */
+  /** Divides the measured part of a run on an aged store (see `isAged` in `PlannedRun`). */
+  readonly slices?: RunSlices;
+  /** Called after each such run. */
   readonly onStoreActivity?: (activity: StoreActivity) => void;
   /** Receives what workers write to stdout and stderr; without it, their output is dropped. */
   readonly onOutput?: OnOutput | undefined;
@@ -42,6 +37,14 @@ export interface RunObserver {
   readonly onSteps?: (limit: StepLimit | undefined) => void;
   /** Prints the status lines of YCSB. */
   readonly status?: RunOptions["status"] | undefined;
+}
+
+/** Divides a measured part into slices (worker/short-slices.ts). */
+export interface RunSlices {
+  /** Resolves when the measured part may begin. `isShort` asks to alternate with other stores. */
+  prepare(isShort: boolean, isWriting: boolean): Promise<void>;
+  begin(countOperations: () => number): void;
+  end(elapsedNs: number): SliceSummary;
 }
 
 /** The workload file whose steps are running, and the time that one step may take. */
@@ -56,9 +59,4 @@ export interface StepLimit {
 export interface StoreActivity extends RecordChanges {
   /** Time that it took to open the store. */
   readonly openMs: number;
-  readonly writes: number;
-  /** The store's background work after the last run; absent if there was none. */
-  readonly settling?: Settling | undefined;
-  /** The largest compaction debt that remained after waiting for compactions. */
-  readonly leftBytes: number;
 }

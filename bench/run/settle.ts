@@ -41,8 +41,11 @@ export async function settle({
 }: SettleOptions): Promise<Settling> {
   const meter = new CostMeter();
   const startNs = systemClock.now();
-  await flush?.();
   syncFiles(dir);
+  const syncedNs = systemClock.now();
+  await flush?.();
+  const flushNs = systemClock.now() - syncedNs;
+  if (flush !== undefined) syncFiles(dir);
   const syncNs = systemClock.now() - startNs;
   const debtBytes = () => getDrainableDebtBytes(engine);
   const { workNs, leftBytes } = await waitUntilIdle(PROCESS_COUNTERS, {
@@ -54,7 +57,7 @@ export async function settle({
   const idleNs = systemClock.now();
   syncFiles(dir);
   const compactionNs = workNs + systemClock.now() - idleNs;
-  return { syncNs, compactionNs, leftBytes, costs: meter.end() };
+  return { syncNs, flushNs, compactionNs, leftBytes, costs: meter.end() };
 }
 
 /**

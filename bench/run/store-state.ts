@@ -75,7 +75,7 @@ export function markRunStarted({ dir }: KeptFolder, workload: Workload, hasWrite
   });
 }
 
-export function getStateAfter({ kinds }: Workload): State {
+function getStateAfter({ kinds }: Workload): State {
   const { insert, delete: remove, update, readModifyWrite } = OperationKind;
   if (kinds.includes(insert) || kinds.includes(remove)) return "changed";
   return kinds.includes(update) || kinds.includes(readModifyWrite) ? "updated" : "filled";

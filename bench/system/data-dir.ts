@@ -64,6 +64,10 @@ export class DataDir {
     removeFolders(this.#parents);
     this.#release();
   }
+
+  [Symbol.dispose](): void {
+    this.close();
+  }
 }
 
 /**

@@ -37,8 +37,8 @@ export const DEFAULT_MARGIN = 0.05;
  * `method`; if that field is absent, the version is 1. Increase it for any change that can alter a
  * verdict. `publish` checks each verdict with the version that produced it.
  */
-export const METHOD_VERSION = 3;
-/** Version 3 changed only recommendations, so claims and repeats are evaluated as by version 2. */
+export const METHOD_VERSION = 4;
+/** Later versions changed only recommendations, so claims and repeats are as in version 2. */
 export const CLAIMS_METHOD_VERSION_MIN = 2;
 
 export type Direction = "higher" | "lower";
@@ -65,6 +65,11 @@ export interface CompareOptions extends EstimateOptions {
    * bounds the errors of an entry that is far noisier than `noise`. Default: no such bound.
    */
   readonly unpooledErrorRate?: number;
+  /**
+   * The largest standard deviation of the logarithm of an entry's runs against which that bound
+   * protects. With it, `noise` has all its degrees of freedom, so that a few runs can decide.
+   */
+  readonly deviationMax?: number | undefined;
 }
 
 export interface Comparison {
@@ -92,6 +97,8 @@ export interface Comparison {
   readonly isWithinModelError?: true;
 }
 
+/** With this many degrees of freedom, Student's t is the normal distribution. */
+const KNOWN_VARIANCE = 1000;
 const UNBOUNDED: Interval = [0, Number.POSITIVE_INFINITY];
 
 export function compare(a: Samples, b: Samples, options: CompareOptions = {}): Comparison {
@@ -105,7 +112,7 @@ export function compare(a: Samples, b: Samples, options: CompareOptions = {}): C
 
 function compareRuns(a: Samples, b: Samples, options: CompareOptions): Comparison {
   const { better = "higher", errorRate = DEFAULT_ERROR_RATE, margin = DEFAULT_MARGIN } = options;
-  const { unpooledErrorRate } = options;
+  const { unpooledErrorRate, deviationMax } = options;
   const { repeats, left, right } = pairRuns(a, b);
   const runs = repeats.length;
   const hasZero = !areAllPositive(left) || !areAllPositive(right);
@@ -119,17 +126,18 @@ function compareRuns(a: Samples, b: Samples, options: CompareOptions): Compariso
   if (runs < 2 || (hasZero && Math.min(...left, ...right) < 0))
     return { verdict: "inconclusive", ratio, interval: UNBOUNDED, runs };
   const pooled = hasZero ? undefined : options.noise?.pairedDifference;
-  const estimate = estimateVariance(logs, pooled);
+  const estimate = estimateVariance(logs, pooled, deviationMax !== undefined);
   const storeVariance = computeStoreVariance(a, repeats) + computeStoreVariance(b, repeats);
   const computeHalfWidth = ({ variance, degreesOfFreedom }: Variance, rate: number) => {
     const byRuns = quantileOfT(rate, degreesOfFreedom) * Math.sqrt(variance / runs);
     if (storeVariance === 0) return Math.exp(byRuns);
     return Math.exp(Math.hypot(byRuns, quantileOfNormal(rate) * Math.sqrt(storeVariance)));
   };
-  const halfWidth = Math.max(
-    computeHalfWidth(estimate, errorRate),
-    unpooledErrorRate ? computeHalfWidth(computeSampleVariance(logs), unpooledErrorRate) : 1,
-  );
+  const worst = deviationMax && { variance: deviationMax ** 2, degreesOfFreedom: KNOWN_VARIANCE };
+  const bounds = [computeSampleVariance(logs), ...(worst ? [worst] : [])].map((variance) => {
+    return unpooledErrorRate ? computeHalfWidth(variance, unpooledErrorRate) : 1;
+  });
+  const halfWidth = Math.max(computeHalfWidth(estimate, errorRate), Math.min(...bounds));
   const interval: Interval = hasZero
     ? findFiellerInterval(left, right, errorRate)
     : [ratio / halfWidth, ratio * halfWidth];
@@ -241,10 +249,17 @@ export function predictInterval(samples: Samples, options: EstimateOptions = {})
  * pooled over the experiment, which doubles the degrees of freedom. Pooling never lowers the
  * variance: with the pooled variance alone, one store that varies five times as much as six others
  * would make false winners nine times as frequent.
+ *
+ * @param isGuarded whether the caller bounds the errors of such a store in another way
  */
-function estimateVariance(values: readonly number[], pooled: Variance | undefined): Variance {
+function estimateVariance(
+  values: readonly number[],
+  pooled: Variance | undefined,
+  isGuarded = false,
+): Variance {
   const sample = computeSampleVariance(values);
   if (pooled === undefined || pooled.degreesOfFreedom <= sample.degreesOfFreedom) return sample;
+  if (isGuarded) return { ...pooled, variance: Math.max(sample.variance, pooled.variance) };
   return {
     variance: Math.max(sample.variance, (sample.variance + pooled.variance) / 2),
     degreesOfFreedom: limitDegreesOfFreedom(pooled.degreesOfFreedom, values.length),

@@ -14,7 +14,7 @@
 // The outcome depends only on the arguments. If an entry is ruled out later, the race is evaluated
 // again without it, and the entries that only it had beaten remain.
 
-import { type Comparison, compare, type Direction } from "./compare.ts";
+import { type Comparison, compare, type Direction, METHOD_VERSION } from "./compare.ts";
 import { poolNoise, type Samples, selectRepeats } from "./noise.ts";
 import { geometricMean } from "./ranking.ts";
 
@@ -28,6 +28,8 @@ export interface RaceOptions {
   /** In the order of their rounds; at least one. */
   readonly looks: readonly Look[];
   readonly better: Direction;
+  /** The version of the method. Default: the current one. */
+  readonly method?: number | undefined;
   /** The entries that take part. The others are only compared in pairs. Default: all. */
   readonly entrants?: readonly string[];
   /** The entrants that may beat others, because only their speed is still open. Default: all. */
@@ -48,11 +50,14 @@ export interface Race {
   compare(a: string, b: string): Comparison;
 }
 
+/** The trials of an engine are assumed to vary by at most this, unless they show more. */
+const DEVIATION_MAX = 0.55;
+
 type ComparePair = (a: string, b: string) => Comparison;
 
 export function evaluateRace(entries: ReadonlyMap<string, Samples>, options: RaceOptions): Race {
-  const { looks, better, entrants = [...entries.keys()], contenders = entrants } = options;
-  const comparers = looks.map((look) => createComparer(entries, look, better));
+  const { looks, entrants = [...entries.keys()], contenders = entrants } = options;
+  const comparers = looks.map((look) => createComparer(entries, look, options));
   const defeats = new Map<string, Defeat & { readonly comparePair: ComparePair }>();
   let remaining = entrants.filter((name) => entries.has(name));
   for (const [i, { round }] of looks.entries()) {
@@ -92,7 +97,7 @@ export function evaluateRace(entries: ReadonlyMap<string, Samples>, options: Rac
 function createComparer(
   entries: ReadonlyMap<string, Samples>,
   { round, errorRate }: Look,
-  better: Direction,
+  { better, method = METHOD_VERSION }: RaceOptions,
 ): (count: number) => ComparePair {
   const seen = new Map(
     [...entries].map(([name, samples]) => [name, selectRepeats(samples, (at) => at <= round)]),
@@ -105,24 +110,32 @@ function createComparer(
     const comparison = compare(seen.get(a)!, seen.get(b)!, {
       better,
       errorRate: errorRate / pairs,
-      // All pairs of a very noisy entry err together, so they share a third of the error rate.
-      unpooledErrorRate: errorRate / Math.min(3, pairs),
+      // All pairs of a very noisy entry err together, so they share a part of the error rate.
+      unpooledErrorRate: errorRate / Math.min(3, method > 3 ? Math.max(1, count - 1) : pairs),
+      deviationMax: method > 3 ? DEVIATION_MAX : undefined,
       noise: a === noisiest || b === noisiest ? noise : usual,
     });
     const [winner, loser] = comparison.verdict === "better" ? [a, b] : [b, a];
     const isOutdated =
       ["better", "worse"].includes(comparison.verdict) &&
-      hasFallenBehind(entries.get(winner)!, seen.get(loser)!, better);
+      hasFallenBehind(entries.get(winner)!, seen.get(loser)!, better, method);
     return isOutdated ? { ...comparison, verdict: "inconclusive" } : comparison;
   };
 }
 
 /** Whether the winner's samples after the loser's last one are no better than the loser's. */
-function hasFallenBehind(winner: Samples, loser: Samples, better: Direction): boolean {
+function hasFallenBehind(
+  winner: Samples,
+  loser: Samples,
+  better: Direction,
+  method: number,
+): boolean {
   const last = Math.max(...loser.keys());
   const later = [...winner].flatMap(([repeat, value]) => (repeat > last ? value : []));
   if (later.length < 2) return false;
-  return geometricMean(later) > geometricMean([...loser.values()]) !== (better === "higher");
+  // After an early defeat, the first of them would hide a fall.
+  const recent = method > 3 ? later.slice(-Math.max(2, later.length >>> 1)) : later;
+  return geometricMean(recent) > geometricMean([...loser.values()]) !== (better === "higher");
 }
 
 /** With fewer entries, the variance of one cannot be told from that of the others. */

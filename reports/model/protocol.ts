@@ -15,7 +15,7 @@ export const protocolSchema = z.object({
    * or all at once in time slices, whatever their size.
    */
   order: z.enum(["shuffled", "rotated", "together"]),
-  /** `fresh`: each trial has a new store. `aged`: it reopens the store that the last one left. */
+  /** `fresh`: each trial has a new store. `aged`: it reopens one that another process left. */
   store: z.enum(["fresh", "aged"]),
   warmup: z.discriminatedUnion("by", [
     z.object({
@@ -24,18 +24,16 @@ export const protocolSchema = z.object({
       /** Which processes first rehearse on a small store: all, or those that lack a warm-up. */
       rehearsal: z.enum(["always", "without-warmup"]),
     }),
-    // The first trial on each store is discarded too.
     z.object({
       by: z.literal("time"),
       seconds: z.number(),
-      /** Like the first workload of a trial, these warm up for longer, as their code is new. */
+      /** Whether a warm-up ends sooner if its rate is steady. */
+      untilSteady: z.literal(true).optional(),
+      /** In earlier releases: the workloads that warmed up for longer, as their code was new. */
       longer: z.array(z.string()).optional(),
     }),
   ]),
-  /**
-   * The workloads that hardly write. They wait for the compactions that others have caused, and two
-   * of three repeats may run in short time slices, without latencies.
-   */
+  /** In earlier releases: the workloads of which two in three repeats had no latencies. */
   lightWorkloads: z.array(z.string()).optional(),
   stop: z.discriminatedUnion("after", [
     z.object({
@@ -46,8 +44,11 @@ export const protocolSchema = z.object({
     z.object({
       /** Repeats go on until the stores are distinguishable, or the time budget is used. */
       after: z.literal("decision"),
-      /** The measured time of each run. */
+      /** The measured time of each run in the first repeats, and at most in later ones. */
       runSeconds: z.number(),
+      runSecondsMax: z.number().optional(),
+      /** The factors of both for the workloads that need longer. */
+      factors: z.record(z.string(), z.number()).optional(),
     }),
   ]),
 });

@@ -270,10 +270,15 @@ const rowSchema = z.object({
   /** The wall-clock time of the measured phase, in nanoseconds; the warm-up is excluded. */
   elapsedNs: z.number(),
   /**
-   * The time on which the throughput of a cluster or database is based, which leaves out the wait
-   * for the last responses. Absent if it is `elapsedNs`, as in all rows of earlier releases.
+   * The time on which the throughput is based. For a cluster or database it leaves out the wait for
+   * the last responses; with dropped slices it is what all operations take at the speed of the
+   * other slices. Absent if it is `elapsedNs`, as in all rows of earlier releases.
    */
   rateNs: z.number().positive().optional(),
+  /** In `choose` and `start`: the time slices, and how many of them other programs disturbed. */
+  slices: z.object({ count: z.int(), dropped: z.int() }).optional(),
+  /** In `choose` and `start`: the warm-up, and whether its rate became steady, if that is known. */
+  timedWarmup: z.object({ ms: z.number(), steady: z.boolean().optional() }).optional(),
   /** Successful operations per second; the warm-up is excluded. */
   opsPerSec: z.number(),
   /**

@@ -25,10 +25,13 @@ export const FAILED_CHECK_PREFIX = "A check failed for ";
 /**
  * Returns all warnings of the report, most severe first. Each is one or two sentences of plain
  * text.
+ *
+ * @param omitsShortRuns whether the command has already warned about short runs
  */
 export function listReportWarnings(
   results: readonly Result[],
   labels: readonly string[],
+  omitsShortRuns = false,
 ): string[] {
   const warnings = new Set<string>();
   const add = (list: readonly string[]) => {
@@ -51,7 +54,7 @@ export function listReportWarnings(
       add(listOmittedChecks(checks).map((text) => `${getPrefix(i)}${engine}: ${text}.`));
     add(warnOfBottlenecks(result, names[i]!).map((text) => getPrefix(i) + text));
     add(warnOfErrors(result, names[i]!).map((text) => getPrefix(i) + text));
-    add(warnOfShortRuns(result).map((text) => getPrefix(i) + text));
+    if (!omitsShortRuns) add(warnOfShortRuns(result).map((text) => getPrefix(i) + text));
     add(warnOfUnsteadyRuns(result, names[i]!).map((text) => getPrefix(i) + text));
     add(warnOfTooFewFlushes(result).map((text) => getPrefix(i) + text));
     add(warnOfDurability(result).map((text) => getPrefix(i) + text));

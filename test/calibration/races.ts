@@ -6,6 +6,7 @@ import type { EngineRecord } from "../../bench/methods/choose/engine-record.ts";
 import { measureRounds, type Rounds } from "../../bench/methods/choose/measure.ts";
 import {
   EXTRA_TIME_FRACTION,
+  FIRST_LOOK,
   STAGE_ERROR_FRACTION,
   spendInRace,
 } from "../../bench/methods/choose/spending.ts";
@@ -74,10 +75,14 @@ class SimulatedRace {
       records: [{} as EngineRecord],
       load: async () => {},
       sustain: async () => {},
-      estimateRoundMs: () => 1000 * this.#racing.length,
+      estimateRound: () => ({
+        measuredMs: 500 * this.#racing.length,
+        otherMs: 500 * this.#racing.length,
+      }),
+      resize: () => {},
       runRounds: async (rule) => {
         for (let [rounds, ms] = [0, 0]; rule({ rounds, roundMs: ms / rounds || 0 }) > 0; rounds++) {
-          ms += run.estimateRoundMs();
+          ms += 1000 * this.#racing.length;
           this.#runRound();
         }
       },
@@ -86,6 +91,7 @@ class SimulatedRace {
     const { errorFraction } = await measureRounds(run, {
       seconds,
       spend: spendInRace,
+      firstLook: FIRST_LOOK,
       isDecided: (_, fraction) => {
         race = this.#look(fraction * errorRate);
         return this.#racing.length === 0;

@@ -62,6 +62,10 @@ export function createFakeExecutor(options: FakeOptions = {}): FakeExecutor {
   const trials: PlannedTrial[] = [];
   let nowNs = 0;
   const execute: ExecuteTrial = async function* (trial, observer, host) {
+    if (trial.loadsEachRun && trial.runs.length > 1) {
+      for (const run of trial.runs) yield* execute({ ...trial, runs: [run] }, observer, host);
+      return;
+    }
     trials.push(trial);
     if (trial.runs[0]!.target === "computed") return yield* executeTrial(trial, observer, host);
     const { isAged = false } = trial.runs[0]!;

@@ -37,6 +37,11 @@ export function createTimedExecutor(options: TimedOptions = {}) {
     }
   };
   const executeTrial: ExecuteTrial = async function* (trial, observer, host) {
+    if (trial.loadsEachRun && trial.runs.length > 1) {
+      for (const each of trial.runs)
+        yield* executeTrial({ ...trial, runs: [each] }, observer, host);
+      return;
+    }
     const run = trial.runs[0]!;
     const { signal, progress } = observer;
     const { records: total, operations, warmupSeconds = 0 } = run.workload;

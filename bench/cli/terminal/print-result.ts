@@ -116,7 +116,7 @@ function formatResult(fullResult: Result, width: number): TextLine[] {
   });
   checkLines.push(...[explainLostUpdates(result.rows) ?? []].flat());
   // The example of a failed check stands below its table.
-  const warnings = listReportWarnings([result], labels)
+  const warnings = listReportWarnings([result], labels, true)
     .filter((text) => !text.startsWith(FAILED_CHECK_PREFIX))
     .map((text) => `Note: ${toSingleLine(text)}`);
   const gap = checkLines.length + warnings.length > 0 ? [""] : [];

@@ -86,6 +86,9 @@ export class ProgressDisplay {
   #announcedEndMs: number | undefined;
   /** Lines on the terminal that will be overwritten; the cursor is at their end or below them. */
   #drawn: readonly string[] = [];
+  /** A table below those lines, and the height of both as they were last drawn. */
+  #interimTable: readonly string[] = [];
+  #height = 0;
   #printedNs: number;
   /** Whether an engine's output ended without a newline, leaving the cursor mid-line. */
   #isLineOpen = false;
@@ -104,6 +107,7 @@ export class ProgressDisplay {
     else if (event.type === "output") this.#printOutput(event.text);
     else if (event.type === "plan") this.#runs = event.runCount;
     else if (this.#options.isQuiet) return;
+    else if (event.type === "interim-table") this.#showInterimTable(event.lines);
     else if (event.type === "estimate") this.#updateEstimate(event.remainingMs);
     else if (event.type === "phase-start") this.#start(event.phase, event.label, event.isMeasured);
     else if (event.type === "phase-progress") this.#update(event.phase, event.progress);
@@ -159,6 +163,14 @@ export class ProgressDisplay {
     if (this.#drawn.length === 0) return;
     this.#terminal.stderr.write(this.#eraseSequence());
     this.#drawn = [];
+    this.#height = 0;
+  }
+
+  /** Plain output cannot replace a table, so it gets only the first. */
+  #showInterimTable(lines: readonly string[]): void {
+    if (!this.#hasBar && this.#interimTable.length === 0)
+      for (const line of lines) this.printLine(line);
+    this.#interimTable = lines;
   }
 
   #printOutput(text: string): void {
@@ -303,12 +315,13 @@ export class ProgressDisplay {
     const { stderr } = this.#terminal;
     // Lines that have scrolled away cannot be overwritten.
     const height = Math.max(1, (stderr.rows || 24) - 1);
-    const cut = lines
+    const cut = [...lines, ...this.#interimTable]
       .slice(0, height)
       .map((line) => sanitizeTerminalLine(line).slice(0, this.#width));
     this.#closeLine();
     stderr.write(this.#eraseSequence() + (cut.length === 1 ? cut[0]! : `${cut.join("\n")}\n`));
-    this.#drawn = cut;
+    this.#drawn = cut.slice(0, lines.length);
+    this.#height = cut.length;
   }
 
   /** The last column is left empty. A terminal whose size was never set reports 0 columns. */
@@ -317,8 +330,7 @@ export class ProgressDisplay {
   }
 
   #eraseSequence(): string {
-    const { length } = this.#drawn;
-    return length > 1 ? `\x1b[${length}A${CLEAR_DOWN}` : CLEAR_LINE;
+    return this.#height > 1 ? `\x1b[${this.#height}A${CLEAR_DOWN}` : CLEAR_LINE;
   }
 
   #formatBar(label: string, progress: Progress): string {

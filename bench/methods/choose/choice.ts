@@ -32,11 +32,13 @@ import { redactPasswords } from "../../system/without-passwords.ts";
 import { buildAnswer } from "./answer.ts";
 import type { EngineRecord, TrialSample } from "./engine-record.ts";
 import { orderEngines } from "./ordering.ts";
-import { STORE_DEVIATION } from "./reloads.ts";
 import type { Requirement } from "./requirements.ts";
 import { findShortfall } from "./shortfall.ts";
 import { checkTrialSteadiness } from "./steady.ts";
 import { evaluateSustainedRuns, LEADERS_MAX, MAX_LATENCY } from "./sustained-run.ts";
+
+/** The assumed standard deviation between stores, where too few were loaded to measure it. */
+const STORE_DEVIATION = 0.05;
 
 export interface ChoiceOptions {
   /** The workload that the choice is for. */
@@ -144,7 +146,7 @@ function orderRows(records: readonly EngineRecord[], rows: ChoiceRow[], options:
 /** Evaluates the race that a choice records, on the samples of its ranked engines. */
 export function evaluateChoiceRace(
   rates: ReadonlyMap<string, Samples>,
-  choice: Pick<Choice, "rows" | "looks" | "ratePerSec" | "storeDeviation">,
+  choice: Pick<Choice, "rows" | "looks" | "ratePerSec" | "storeDeviation" | "method">,
 ): Race {
   const { rows, looks, ratePerSec, storeDeviation: deviation } = choice;
   const entries = [...rates].map(([name, samples]) => {
@@ -157,6 +159,7 @@ export function evaluateChoiceRace(
   };
   return evaluateRace(new Map(entries), {
     looks: looks!,
+    method: choice.method,
     better: ratePerSec === undefined ? "higher" : "lower",
     entrants: rows.flatMap((row) => (isRanked(row) && !isRuledOut(row) ? row.engine : [])),
     contenders: rows.flatMap((row) => (isContender(row) && !isOutrun(row) ? row.engine : [])),

@@ -15,12 +15,7 @@ import type { EngineRecord } from "./engine-record.ts";
 import { ROUNDS_MIN } from "./estimate.ts";
 import { CURVE_CUT, GROWTH_CUT, listOmissions, listSustainedCuts } from "./format-timing.ts";
 import { listTrialRows, measureGrowth } from "./growth.ts";
-import {
-  chooseShape,
-  estimateLongestTrialSeconds,
-  measureCurve,
-  measureHarness,
-} from "./measure.ts";
+import { chooseShape, measureCurve, measureHarness } from "./measure.ts";
 import { getFixedRate, type QuestionSettings } from "./questions.ts";
 import { raceEngines } from "./race.ts";
 import type { ChooseSpec } from "./spec.ts";
@@ -35,16 +30,9 @@ import {
 
 type Options = Omit<SideBySideOptions, "dir">;
 
-async function withDataDir<T>(
-  { dataParent }: QuestionSettings,
-  use: (dir: string) => Promise<T>,
-): Promise<T> {
-  const dataDir = new DataDir(dataParent);
-  try {
-    return await use(dataDir.path);
-  } finally {
-    dataDir.close();
-  }
+async function withDataDir<T>(question: QuestionSettings, use: (dir: string) => Promise<T>) {
+  using dataDir = new DataDir(question.dataParent);
+  return await use(dataDir.path);
 }
 
 /** Resolves to undefined if an interrupt or the deadline came before an answer was possible. */
@@ -88,7 +76,7 @@ async function measureAnswer(
   options: SideBySideOptions,
 ): Promise<MeasuredAnswer | undefined> {
   const { seconds, requirements, leftOutShare } = question;
-  const { trialSeconds, sustainedSeconds } = divideSeconds(question);
+  const { trialSeconds, sustainedSeconds } = divideSeconds(question, question.seconds);
   const { sustainedMs, harnessMs, curveMs, growthMs } = estimateStages(question);
   const laterMs = harnessMs + curveMs + growthMs;
   const workload = question.workload.name;
@@ -96,53 +84,47 @@ async function measureAnswer(
   const hasSustainedRuns = sustainedSeconds > 0;
   const asked = { workload, ratePerSec, requirements, leftOutShare, hasSustainedRuns };
   const { session } = options;
-  const run = new SideBySide(options);
+  await using run = new SideBySide(options);
   const { records } = run;
-  try {
-    const measured = await raceEngines(run, {
-      signal: session.signal,
-      warn: session.warn,
-      asked: [asked],
-      seconds: trialSeconds,
-      reservedMs: sustainedMs + laterMs,
-      sustained: hasSustainedRuns ? { seconds: sustainedSeconds, reservedMs: laterMs } : undefined,
-    });
-    const remaining = listRemaining(records);
-    const hasTooFewTrials =
-      remaining.length === 0 || remaining.some(({ starts }) => starts.length < ANSWER_ROUNDS_MIN);
-    if (session.signal.aborted && hasTooFewTrials) {
-      session.warn(
-        "interrupted before every engine had completed two trials; no recommendation is possible",
-      );
-      return undefined;
-    }
-    if (hasTooFewTrials && run.deadline?.hasCut) return undefined;
-    const harness = await measureHarness(options);
-    const longest = chooseShape(question.traffic.isWriting, Number.POSITIVE_INFINITY, ratePerSec);
-    const longestSeconds = estimateLongestTrialSeconds(measured.trialSeconds, options, longest);
-    const choice = buildChoice(records, {
-      ...asked,
-      harness,
-      looks: measured.looks,
-      estimateRoundSeconds: (engines) => (engines * longestSeconds * seconds) / trialSeconds,
-    });
-    const { curve, isCut } = await measureOtherLimits(run, question, options);
-    const cuts = listCuts(choice, records, measured.isShortened, session.signal.aborted);
-    const clauses = [...cuts.clauses, ...(isCut ? [CURVE_CUT] : []), ...listOmissions(question)];
-    const points = curve.length === 0 ? {} : { curve: [...listPoints(choice, question), ...curve] };
-    return {
-      asked: question,
-      choice: { ...choice, ...points },
-      rows: listResultRows(records, [workload]),
-      isAllFailed: records.every(
-        ({ failure, notMeasured }) => failure !== undefined && !notMeasured,
-      ),
-      cuts: { ...cuts, clauses },
-      trialRows: listTrialRows(records, workload),
-    };
-  } finally {
-    run.close();
+  const measured = await raceEngines(run, {
+    signal: session.signal,
+    warn: session.warn,
+    asked: [asked],
+    seconds: trialSeconds,
+    // Four trials need a lead that is half as large again as six do.
+    overrunFactor: 1.5,
+    reservedMs: sustainedMs + laterMs,
+    sustained: hasSustainedRuns ? { seconds: sustainedSeconds, reservedMs: laterMs } : undefined,
+  });
+  const remaining = listRemaining(records);
+  const hasTooFewTrials =
+    remaining.length === 0 || remaining.some(({ starts }) => starts.length < ANSWER_ROUNDS_MIN);
+  if (session.signal.aborted && hasTooFewTrials) {
+    session.warn(
+      "interrupted before every engine had completed two trials; no recommendation is possible",
+    );
+    return undefined;
   }
+  if (hasTooFewTrials && run.deadline?.hasCut) return undefined;
+  const harness = await measureHarness(options);
+  const choice = buildChoice(records, {
+    ...asked,
+    harness,
+    looks: measured.looks,
+    estimateRoundSeconds: (engines) => (engines * measured.trialSeconds * seconds) / trialSeconds,
+  });
+  const { curve, isCut } = await measureOtherLimits(run, question, options);
+  const cuts = listCuts(choice, records, measured.isShortened, session.signal.aborted);
+  const clauses = [...cuts.clauses, ...(isCut ? [CURVE_CUT] : []), ...listOmissions(question)];
+  const points = curve.length === 0 ? {} : { curve: [...listPoints(choice, question), ...curve] };
+  return {
+    asked: question,
+    choice: { ...choice, ...points },
+    rows: listResultRows(records, [workload]),
+    isAllFailed: records.every(({ failure, notMeasured }) => failure !== undefined && !notMeasured),
+    cuts: { ...cuts, clauses },
+    trialRows: listTrialRows(records, workload),
+  };
 }
 
 /** Lists what the deadline has cut from the comparison itself. */
@@ -191,7 +173,8 @@ export async function checkMemoryBounds(
   const { bounds, workload, profiles = [], scale } = question;
   if (bounds.length === 0) return;
   const harness = await withDataDir(question, (dir) => {
-    return measureHarness({ ...options, engines: [], dir, shape: chooseShape(false, 0) });
+    const shape = chooseShape(false, { own: 0, all: 0 });
+    return measureHarness({ ...options, engines: [], dir, shape });
   });
   const harnessBytes = harness?.starts[0]?.rows.get(workload.name)?.costs?.peakAnonymousBytes ?? 0;
   const isCacheProportional = (cache ?? cacheBytes) === undefined;

@@ -2,9 +2,7 @@
 
 import type { Capabilities } from "../../../engines/engine.ts";
 import type { Row } from "../../../reports/model/result.ts";
-import { countWrites } from "../../measure/result.ts";
 import type { RecordChanges } from "../../plan/planned-run.ts";
-import type { TracePasses } from "../../plan/trace-passes.ts";
 import type { MemoryGroup } from "../../system/memory-group.ts";
 import type { ComparedEngine } from "./experiment.ts";
 
@@ -34,16 +32,14 @@ export interface EngineRecord {
   group?: MemoryGroup | undefined;
   /** The records that runs have inserted and deleted; absent until the store has been loaded. */
   changes?: RecordChanges | undefined;
-  /** How the next trial replays a trace; absent until a trial has shown the engine's speed. */
-  passes?: TracePasses;
+  /** The speed at which the last trial replayed a trace. */
+  traceOpsPerSec?: number;
   /** The workloads that later rounds do not measure. */
   stopped?: ReadonlySet<string>;
-  /** How long a new store takes to load and age; absent unless this command has loaded one. */
+  /** How long a new store takes to load; absent unless this command has loaded one. */
   loadMs?: number;
   /** The first round on each of its stores. */
   loadRounds?: number[];
-  /** Whether its next trial gets a new store. */
-  isReloadDue?: boolean;
   /** Present for a leader. It has no sample if a deadline or an interrupt left none. */
   sustained?: { readonly sample?: TrialSample | undefined; readonly isCut: boolean };
 }
@@ -51,9 +47,4 @@ export interface EngineRecord {
 /** Returns the number of the round that a trial was part of. */
 export function getRound({ rows }: TrialSample): number {
   return rows.values().next().value?.run ?? 0;
-}
-
-/** Returns whether the engine's trials write to its store. */
-export function hasWritten({ starts }: EngineRecord): boolean {
-  return [...(starts[0]?.rows.values() ?? [])].some((row) => countWrites(row) > 0);
 }

@@ -8,6 +8,15 @@ import type { EstimatedRun } from "../../run/estimate.ts";
 /** Fewer rounds are not enough to estimate the variance between trials. */
 export const ROUNDS_MIN = 4;
 
+/** The rounds that get the time of a comparison, unless that makes their trials too long. */
+export const ROUNDS_PLANNED = 6;
+
+/** The expected duration of a round, in two parts. */
+export interface RoundEstimate {
+  readonly measuredMs: number;
+  readonly otherMs: number;
+}
+
 /** The time for a new process to start, and for its engine to open a folder. */
 const OPENING_SECONDS = 1;
 
@@ -15,8 +24,10 @@ const OPENING_SECONDS = 1;
 const LOADED_PER_SEC = { records: 150_000, bytes: 60 * 2 ** 20 };
 
 /** Estimates the duration of one trial of one engine. */
-export function estimateTrialMs({ warmupSeconds, seconds }: TrialShape, workloads = 1): number {
-  return 1000 * (OPENING_SECONDS + workloads * (warmupSeconds + seconds));
+export function estimateTrialMs(shape: TrialShape, workloads = 1): number {
+  const { warmupSeconds, seconds, factors = {} } = shape;
+  const parts = Object.values(factors).reduce((sum, factor) => sum + factor - 1, workloads);
+  return 1000 * (OPENING_SECONDS + workloads * warmupSeconds + parts * seconds);
 }
 
 /** Approximate duration of the syncs and compactions at the end of a sustained run. */
@@ -33,30 +44,20 @@ export function estimateLoadMs({
   valueBytes,
 }: Pick<RunWorkload, "records" | "valueBytes">): number {
   const perSec = Math.min(LOADED_PER_SEC.records, LOADED_PER_SEC.bytes / valueBytes);
-  return (1000 * records) / perSec;
+  return 1000 * (OPENING_SECONDS + records / perSec);
 }
 
-/** The number of rounds that fit into the time, but at least `roundsMin`. */
-export function countRounds(seconds: number, roundMs: number, roundsMin = ROUNDS_MIN): number {
-  return Math.max(roundsMin, Math.floor((1000 * seconds) / roundMs));
+/** Later loads have compiled code, and run at the same time. */
+export const RELOAD_SPEEDUP = 3;
+
+/** Estimates the loads of one engine in all rounds. Only cheap ones are repeated. */
+export function estimateAllLoadsMs(loadMs: number, trialMs: number): number {
+  return loadMs * (loadMs > trialMs ? 1 : 1 + (ROUNDS_MIN - 1) / RELOAD_SPEEDUP);
 }
 
-interface ComparisonSize {
-  readonly engines: number;
-  /** The number of engines that still have to be loaded. Default: all. */
-  readonly loads?: number;
-  readonly loadMs: number;
-  readonly trialMs: number;
-  readonly seconds: number;
-  readonly roundsMin?: number;
-}
-
-/** Estimates the loads, each with its warm-up trial, and all rounds. */
-export function estimateComparisonMs(size: ComparisonSize): number {
-  const { engines, loads = engines, loadMs, trialMs, seconds, roundsMin } = size;
-  if (engines === 0) return 0;
-  const roundMs = engines * trialMs;
-  return loads * (loadMs + trialMs) + countRounds(seconds, roundMs, roundsMin) * roundMs;
+/** Estimates the rounds that fit into the time, but at least `roundsMin` of them. */
+export function estimateRoundsMs(seconds: number, roundMs: number, roundsMin = ROUNDS_MIN): number {
+  return roundMs && roundMs * Math.max(roundsMin, Math.floor((1000 * seconds) / roundMs));
 }
 
 /**

@@ -5,7 +5,7 @@ import type { Capabilities, Durability, EngineOptions } from "../../../engines/e
 import { EngineError } from "../../../engines/errors.ts";
 import type { Protocol } from "../../../reports/model/protocol.ts";
 import { listConfigurations, type PlannedPart } from "../../plan/configurations.ts";
-import type { PlannedRun, PlannedStore, RunWorkload } from "../../plan/planned-run.ts";
+import type { KeptFolder, PlannedRun, PlannedStore, RunWorkload } from "../../plan/planned-run.ts";
 import {
   createSideBySideProtocol,
   planTrial,
@@ -13,8 +13,7 @@ import {
   type TrialShape,
 } from "../../plan/protocol.ts";
 import type { SettingsValidator } from "../../plan/settings-validator.ts";
-import { PROBING_PASSES } from "../../plan/trace-passes.ts";
-import type { KeptStore } from "../../run/kept-stores.ts";
+import { PROBING_PASSES, type TracePasses } from "../../plan/trace-passes.ts";
 import type { PartSettings } from "../../spec/table.ts";
 import { loadMeasuredEngine } from "../../stores/measured-engine.ts";
 
@@ -26,7 +25,7 @@ export interface ComparedEngine {
   /** Present for an external database, which is already running. */
   readonly server?: { readonly store: PlannedStore; readonly supports: Capabilities };
   /** The kept store that holds or will hold the records. Default: a temporary folder. */
-  readonly kept?: KeptStore | undefined;
+  readonly kept?: KeptFolder | undefined;
 }
 
 /** A workload without its own length, since the trial determines how long each workload runs. */
@@ -76,20 +75,21 @@ export async function planEngine(settings: ExperimentSettings, compared: Compare
 }
 
 /**
- * Plans the runs of an engine in one round. Round 0 ages its store.
+ * Plans the runs of an engine in one round. Round 0 loads its store.
  *
- * @param passes how a trace is replayed; the default suits a store of unknown speed
+ * @param fitPasses returns how a trace is replayed; the default suits a store of unknown speed
  */
 export async function planRound(
   settings: TrialSettings,
   compared: ComparedEngine,
   round: number,
-  passes = PROBING_PASSES,
+  fitPasses: (clients: number) => TracePasses = () => PROBING_PASSES,
 ): Promise<readonly PlannedRun[]> {
   const protocol = createSideBySideProtocol(settings.shape, settings.seeds);
-  const isTrace = settings.workloads[0]!.trace !== undefined;
-  const position = { seed: settings.seed, repeat: round, ...(isTrace && { passes }) };
-  return planTrial(await planEngine(settings, compared), protocol, position).runs;
+  const template = await planEngine(settings, compared);
+  const [first] = template.runs;
+  const passes = first!.workload.trace === undefined ? undefined : fitPasses(first!.clients);
+  return planTrial(template, protocol, { seed: settings.seed, repeat: round, passes }).runs;
 }
 
 /** Plans the first round only, for a dry run; the number of rounds depends on the results. */

@@ -6,10 +6,9 @@ import { sum } from "../../agents/merge-generators.ts";
 import type { Cuts, PreparedQuestion } from "./answers.ts";
 import { formatDeadlineFlag } from "./deadline.ts";
 import type { EngineRecord } from "./engine-record.ts";
-import { formatTime, ROUNDS_MIN } from "./estimate.ts";
+import { formatTime } from "./estimate.ts";
 import {
   countStores,
-  divideSeconds,
   estimateStages,
   estimateTotalMs,
   hasCurve,
@@ -19,7 +18,7 @@ import {
 import { PROOF_ROUNDS_MAX } from "./tuning.ts";
 
 const STAGE_NAMES: readonly (readonly [keyof Stages, string])[] = [
-  ["loadMs", "to load and warm up"],
+  ["loadMs", "to load"],
   ["trialsMs", "of trials"],
   ["sustainedMs", "of sustained runs"],
   ["curveMs", "for the other memory limits"],
@@ -56,18 +55,10 @@ const NOTICEABLE_FACTOR = 1.1;
 
 /** Explains why the total is longer than `--seconds`, if it is. */
 export function explainDuration(questions: readonly PreparedQuestion[]): string[] {
-  const first = questions[0]!;
-  const { seconds, profiles } = first;
+  const { seconds } = questions[0]!;
   if (estimateTotalMs(questions) <= NOTICEABLE_FACTOR * 1000 * seconds) return [];
-  const scope = questions.length === 1 ? "" : " of one configuration";
-  const isTooShort = estimateStages(first).trialsMs > 1000 * divideSeconds(first).trialSeconds;
-  const noun = profiles ? "profile" : "engine";
-  const minimum = isTooShort ? `, and each ${noun} needs ${ROUNDS_MIN} trials` : "";
-  const canSelect = isTooShort && (profiles?.length ?? countStores(first)) > 2;
-  const selection = canSelect ? `select fewer --${noun}s, or ` : "";
-  const advice = `${selection}limit the total with --deadline`;
   return [
-    `--seconds ${seconds} covers only the trials and sustained runs${scope}${minimum}; ${advice}`,
+    `--seconds ${seconds} is what one comparison aims to measure; --deadline limits the total`,
   ];
 }
 

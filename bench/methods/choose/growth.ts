@@ -16,6 +16,8 @@ export const GROWTH_DATA_BYTES_MIN = 128 * 2 ** 20;
 /** Measured trials on the smaller store. With only two, the t-interval is too wide to be useful. */
 export const GROWTH_ROUNDS = 3;
 
+const STAGE = { stage: "smaller store", continuesStores: true, hidesInterimTable: true };
+
 /** Returns one summary row for each trial (`starts`) of each engine. */
 export function listTrialRows(records: readonly EngineRecord[], workload: string): ChoiceRow[] {
   return records.flatMap((record) => {
@@ -35,13 +37,9 @@ export async function measureGrowth(
     return row?.diskBytes === undefined || engine.server ? [] : [engine];
   });
   const workloads = [{ ...workload, records }];
-  const run = new SideBySide({ ...options, engines, workloads, stage: "smaller store" });
-  try {
-    await run.load();
-    await run.runRounds(stopAfter(GROWTH_ROUNDS));
-  } finally {
-    run.close();
-  }
+  await using run = new SideBySide({ ...options, engines, workloads, ...STAGE });
+  await run.load();
+  await run.runRounds(stopAfter(GROWTH_ROUNDS));
   const dataBytes = Math.round((full.dataBytes * records) / workload.records);
   const rows = run.records.map((record) => buildChoiceRow(record, workload.name));
   const trialRows = listTrialRows(run.records, workload.name);

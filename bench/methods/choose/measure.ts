@@ -6,86 +6,75 @@ import type { Deadline } from "../../run/deadline.ts";
 import { type StoppingRule, stopAfter } from "../../run/scheduler.ts";
 import { buildChoiceRow, toCurvePoints } from "./choice.ts";
 import type { EngineRecord } from "./engine-record.ts";
-import { estimateTrialMs, ROUNDS_MIN } from "./estimate.ts";
+import { ROUNDS_MIN, ROUNDS_PLANNED } from "./estimate.ts";
 import { listRemaining, SideBySide, type SideBySideOptions } from "./trials.ts";
 
-const WARMUP_SECONDS = { min: 0.1, max: 0.5 };
-const READING_SECONDS = { min: 0.2, max: 1.2 };
-/** Write trials run longer, to amortise the sync and the compactions that follow the writes. */
-const WRITING_SECONDS = { min: 1, max: 2 };
-/** With this time for a trial, it has its full length. */
-const FULL_TRIAL_SECONDS = 2;
-/** Processes differ in speed, so a race prefers this many short trials to a few long ones. */
-const RACE_ROUNDS = 12;
-/** It does not shorten them below this fraction for that, since they would not be warm. */
-const RACE_FRACTION_MIN = 0.4;
+/** The bounds of a part of a trial, in seconds, and its fraction of the time that it depends on. */
+const READING = { min: 0.2, max: 2, fraction: 1 / 2 / ROUNDS_PLANNED };
+/** A rate with writes rises and falls with each compaction, so a trial must include several. */
+const WRITING = { min: 1, max: 4, fraction: 0.9 / ROUNDS_MIN };
+const READING_WARMUP = { ...READING, min: 0.1, max: 4 };
+/** A cold start favours some engines, so this warm-up is not shortened for a larger field. */
+const WRITING_WARMUP = { ...READING_WARMUP, fraction: 4 / 30 };
 /** With fewer operations in a trial, its p99 is merely the slowest one or two. */
 const P99_OPERATIONS_MIN = 300;
+const FIXED_RATE = { warmupSeconds: 0.5, seconds: 2 };
 
-/**
- * Chooses how long a trial warms up and measures.
- *
- * @param seconds the time for one trial of one engine, if there are `ROUNDS_MIN` rounds
- * @param ratePerSec the fixed rate, if there is one
- * @param isRace whether more trials are worth shorter ones
- */
+/** Chooses how long a trial warms up and measures, from the time for one engine and for all. */
 export function chooseShape(
   isWriting: boolean,
-  seconds: number,
+  seconds: { readonly own: number; readonly all: number },
   ratePerSec?: number,
-  isRace = false,
 ): TrialShape {
-  const affordable = Math.min(1, seconds / FULL_TRIAL_SECONDS);
-  const wanted = (seconds * ROUNDS_MIN) / RACE_ROUNDS / FULL_TRIAL_SECONDS / (isWriting ? 2 : 1);
-  const fraction = Math.min(affordable, isRace ? Math.max(RACE_FRACTION_MIN, wanted) : 1);
-  const scale = ({ min, max }: typeof WARMUP_SECONDS) => Math.max(min, fraction * max);
-  const writing = isRace ? scale(WRITING_SECONDS) : WRITING_SECONDS.max;
-  if (ratePerSec === undefined) {
-    return {
-      warmupSeconds: scale(WARMUP_SECONDS),
-      seconds: isWriting ? writing : scale(READING_SECONDS),
-    };
+  const take = ({ min, max, fraction }: typeof READING, from: number) =>
+    Math.min(max, Math.max(min, fraction * from));
+  const writingWarmup = isWriting ? take(WRITING_WARMUP, seconds.all) : 0;
+  if (ratePerSec !== undefined) {
+    const enough = Math.max(FIXED_RATE.seconds, P99_OPERATIONS_MIN / ratePerSec);
+    return { warmupSeconds: Math.max(FIXED_RATE.warmupSeconds, writingWarmup), seconds: enough };
   }
-  // Code that is still being compiled would determine the p99.
-  return {
-    warmupSeconds: WARMUP_SECONDS.max,
-    seconds: Math.max(WRITING_SECONDS.max, P99_OPERATIONS_MIN / ratePerSec),
-  };
+  const trial = isWriting ? WRITING : READING;
+  const warmupSeconds = writingWarmup || take(READING_WARMUP, seconds.own);
+  return { warmupSeconds, seconds: take(trial, seconds.own), secondsMax: trial.max };
 }
 
+const HARNESS = { durability: "memory", stage: "harness", hidesInterimTable: true } as const;
+
 /**
- * Measures the harness overhead with one trial of the no-op engine. Resolves to undefined after an
- * interrupt, or if the deadline leaves no time.
+ * Measures the harness overhead with one short trial of the no-op engine. Resolves to undefined
+ * after an interrupt, or if the deadline leaves no time.
  */
 export async function measureHarness(
   options: SideBySideOptions,
 ): Promise<EngineRecord | undefined> {
   const { memoryBytes: _, ...unlimited } = options;
   const engines = [{ name: "null", engine: "null", settings: {} }];
-  const harness = new SideBySide({ ...unlimited, engines, durability: "memory", stage: "harness" });
-  try {
-    await harness.runRounds(stopAfter(1));
-    return harness.records.find(({ starts: trials }) => trials.length > 0);
-  } finally {
-    harness.close();
-  }
+  const seconds = Math.min(options.shape.seconds, 1);
+  const shape = { warmupSeconds: Math.min(options.shape.warmupSeconds, seconds / 2), seconds };
+  await using harness = new SideBySide({ ...unlimited, engines, shape, ...HARNESS });
+  await harness.runRounds(stopAfter(1));
+  return harness.records.find(({ starts: trials }) => trials.length > 0);
 }
 
 export type Rounds = Pick<
   SideBySide,
-  "records" | "load" | "runRounds" | "sustain" | "estimateRoundMs"
+  "records" | "load" | "runRounds" | "sustain" | "estimateRound" | "resize"
 > &
-  Partial<Pick<SideBySide, "deadline">>;
+  Partial<Pick<SideBySide, "deadline" | "reloadsMs">>;
 
 export interface MeasureOptions {
   /** Returns how much of the error rate the looks may have spent at this progress; both 0 to 1. */
   readonly spend: (progress: number) => number;
   /** Takes an interim look, and returns whether the measurement may end. */
   readonly isDecided: (records: readonly EngineRecord[], errorFraction: number) => boolean;
-  /** Called before each round but the first, with the time that the required rounds leave. */
-  readonly beforeRound?: (spareMs: number) => void;
-  /** The time budget after loading. The minimum number of rounds may exceed it. */
+  /** Called between two rounds. */
+  readonly onRound?: (rounds: number) => void;
+  /** The first round that may be followed by a look. Default: `ROUNDS_MIN`. */
+  readonly firstLook?: number;
+  /** The time budget without the loads. The minimum number of rounds may exceed it. */
   readonly seconds: number;
+  /** The multiple of `seconds` that the rounds may take to reach `ROUNDS_PLANNED`. Default: 1. */
+  readonly overrunFactor?: number | undefined;
   /** Default: `ROUNDS_MIN`. */
   readonly roundsMin?: number;
   /** The part of the deadline that rounds beyond the minimum leave for later work. Default: 0. */
@@ -107,41 +96,57 @@ const LOOK_GROWTH_MIN = 1 / 2;
 
 /** Runs rounds until the time is up or a look has decided. */
 export async function measureRounds(run: Rounds, options: MeasureOptions): Promise<Measured> {
-  const { spend, isDecided, beforeRound, seconds, roundsMin = ROUNDS_MIN } = options;
+  const { spend, isDecided, seconds, roundsMin = ROUNDS_MIN, firstLook = ROUNDS_MIN } = options;
+  const { overrunFactor = 1, reservedMs = 0 } = options;
   const { records, deadline } = run;
-  const allowedMs = (deadline?.remainingMs ?? Number.POSITIVE_INFINITY) - (options.reservedMs ?? 0);
-  const done = { rounds: 0, ms: 0, estimatedMs: 0, spent: 0 };
+  const allowedMs = (deadline?.remainingMs ?? Number.POSITIVE_INFINITY) - reservedMs;
+  const done = { rounds: 0, ms: 0, measuredMs: 0, otherMs: 0, spent: 0 };
   let decidingFraction: number | undefined;
   let isComplete = false;
+  const earlierReloadsMs = run.reloadsMs ?? 0;
+  /** Includes the loads so far, and as much for the next round as each has needed. */
+  const getBudgetMs = (): number => {
+    const reloadsMs = (run.reloadsMs ?? 0) - earlierReloadsMs;
+    return 1000 * seconds + reloadsMs * (1 + 1 / Math.max(1, done.rounds - 1));
+  };
+  /** Divides the remaining time among the planned rounds, and estimates the next one. */
+  const planNextMs = (): number => {
+    // The estimate of the unmeasured time is scaled by how right it has been.
+    const scale = done.rounds === 0 ? 1 : Math.max(0, done.ms - done.measuredMs) / done.otherMs;
+    const otherMs = scale * run.estimateRound().otherMs;
+    const planned = Math.max(1, Math.max(ROUNDS_PLANNED, roundsMin) - done.rounds);
+    const leftMs = Math.min(getBudgetMs(), allowedMs) - done.ms;
+    if (done.rounds > 0) run.resize(leftMs / planned - otherMs);
+    // If all that were racing have failed, others may be about to come back.
+    return run.estimateRound().measuredMs + otherMs || done.ms / done.rounds;
+  };
+  const planLeft = (): number => {
+    const nextMs = planNextMs();
+    const countLeft = (totalMs: number, least: number) => {
+      return Math.max(least - done.rounds, Math.floor((totalMs - done.ms) / nextMs + 1e-9));
+    };
+    const possible = done.rounds + countLeft(overrunFactor * getBudgetMs(), 0);
+    const least = Math.max(roundsMin, Math.min(ROUNDS_PLANNED, possible));
+    const wanted = listRemaining(records).length === 0 ? 0 : countLeft(getBudgetMs(), least);
+    isComplete = wanted <= 0;
+    return isComplete ? 0 : Math.min(wanted, countLeft(allowedMs, ROUNDS_MIN));
+  };
   const rule: StoppingRule = ({ rounds, roundMs }) => {
     Object.assign(done, { rounds, ms: rounds * roundMs });
-    // Rounds get shorter as engines stop, so the estimate is scaled by how right it has been.
-    // If all that were racing have failed, others may be about to come back.
-    const estimateNextMs = () => {
-      return run.estimateRoundMs() * (done.ms / done.estimatedMs || 1) || roundMs;
-    };
-    const countLeft = (totalMs: number, least: number) => {
-      return Math.max(least - rounds, Math.floor((totalMs - done.ms) / estimateNextMs() + 1e-9));
-    };
-    const planLeft = () => {
-      const wanted = listRemaining(records).length === 0 ? 0 : countLeft(1000 * seconds, roundsMin);
-      isComplete = wanted <= 0;
-      return isComplete ? 0 : Math.min(wanted, countLeft(allowedMs, ROUNDS_MIN));
-    };
     const left = planLeft();
     if (left <= 0) return 0;
-    const fraction = spend(done.ms / (done.ms + left * estimateNextMs())) - done.spent;
-    if (rounds >= ROUNDS_MIN && fraction > LOOK_GROWTH_MIN * done.spent) {
+    const fraction = spend(done.ms / (done.ms + left * planNextMs())) - done.spent;
+    if (rounds >= firstLook && fraction > LOOK_GROWTH_MIN * done.spent) {
       done.spent += fraction;
       if (isDecided(records, fraction)) decidingFraction = fraction;
     }
     if (decidingFraction !== undefined) return 0;
-    const neededMs = Math.max(1, roundsMin - rounds) * estimateNextMs();
-    if (rounds > 0) beforeRound?.(Math.min(1000 * seconds, allowedMs) - done.ms - neededMs);
+    if (rounds > 0) options.onRound?.(rounds);
     // A failure can decide the race without a look.
-    isComplete = run.estimateRoundMs() === 0;
+    isComplete = run.estimateRound().measuredMs === 0;
     const next = isComplete ? 0 : Math.max(1, planLeft());
-    done.estimatedMs += run.estimateRoundMs();
+    done.measuredMs += run.estimateRound().measuredMs;
+    done.otherMs += run.estimateRound().otherMs;
     return next;
   };
   await run.runRounds(rule);
@@ -151,20 +156,6 @@ export async function measureRounds(run: Rounds, options: MeasureOptions): Promi
     rounds: done.rounds,
     isShortened: deadline !== undefined && !isComplete && decidingFraction === undefined,
   };
-}
-
-/**
- * Estimates the duration of a trial in a benchmark with a much larger time budget. Such a benchmark
- * first lengthens its trials to `longest`, and only then runs more of them.
- */
-export function estimateLongestTrialSeconds(
-  trialSeconds: number,
-  { shape, workloads }: Pick<SideBySideOptions, "shape" | "workloads">,
-  longest: TrialShape,
-): number {
-  const extraMs =
-    estimateTrialMs(longest, workloads.length) - estimateTrialMs(shape, workloads.length);
-  return trialSeconds + extraMs / 1000;
 }
 
 /**

@@ -2,6 +2,7 @@
 // Each combination of listed values is one "question", and gets its own answer. The command cannot
 // be resumed, since each sample depends on the state that earlier trials left in the stores.
 
+import { REOPEN } from "../../../reports/analysis/metrics.ts";
 import type { ChooseDocument } from "../../../reports/model/choose.ts";
 import { describeScaleDown } from "../../../reports/text/choice-growth.ts";
 import type { Benchmark, Measurement, PlanDescription, Session } from "../../run/benchmark.ts";
@@ -296,7 +297,9 @@ async function answerOne(
   const { program = "npx ringbench" } = shared.options;
   const { engines, scale } = question;
   const { onLoad } = timetable;
-  const options = { ...toTrialSettings(question, session), session, scheduler, deadline, onLoad };
+  const timesEveryReopen = question.requirements.some(({ metric }) => metric === REOPEN);
+  const host = { session, scheduler, deadline, onLoad, timesEveryReopen };
+  const options = { ...toTrialSettings(question, session), ...host };
   try {
     if (deadline !== undefined && deadline.remainingMs < computeLowerBoundMs(question)) {
       return undefined;

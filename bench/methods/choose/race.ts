@@ -12,12 +12,13 @@ import { CHOICE_ERROR_RATE, type Choice } from "../../../reports/model/choice.ts
 import { joinWithConjunction } from "../../../reports/text/choice-sentences.ts";
 import { buildChoice, type ChoiceOptions, isConclusive, selectLeaders } from "./choice.ts";
 import { type EngineRecord, getRound } from "./engine-record.ts";
+import { ROUNDS_MIN } from "./estimate.ts";
 import { type Measured, type MeasureOptions, measureRounds } from "./measure.ts";
-import { EXTRA_TIME_FRACTION, STAGE_ERROR_FRACTION, spendInRace } from "./spending.ts";
+import { EXTRA_TIME_FRACTION, FIRST_LOOK, STAGE_ERROR_FRACTION, spendInRace } from "./spending.ts";
 import { LEADERS_MAX } from "./sustained-run.ts";
 import { listRemaining, type SideBySide } from "./trials.ts";
 
-export interface RaceOptions extends Pick<MeasureOptions, "seconds" | "reservedMs"> {
+export interface RaceOptions extends Omit<MeasureOptions, "spend" | "isDecided"> {
   /** Each workload has its own options, such as the user's limits. */
   readonly asked: readonly ChoiceOptions[];
   /** The time that the first leaders share, and the part of a deadline that they leave. */
@@ -28,7 +29,7 @@ export interface RaceOptions extends Pick<MeasureOptions, "seconds" | "reservedM
 
 export interface RaceOutcome extends Pick<Measured, "isShortened"> {
   readonly looks: readonly Look[];
-  /** The mean duration of a trial of one engine. */
+  /** The duration of a trial with so much time that it is as long as it may be. */
   readonly trialSeconds: number;
 }
 
@@ -38,17 +39,18 @@ export async function raceEngines(run: SideBySide, options: RaceOptions): Promis
   const race = new EngineRace(run, options);
   const first = await race.runStage(options.seconds);
   const trials = run.records.reduce((sum, { starts }) => sum + starts.length, 0);
+  const trialSeconds = first.seconds / Math.max(1, trials) + run.spareSeconds;
   let { isShortened } = first;
   for (;;) {
     // After an interrupt the leaders are still marked, as lacking their sustained runs.
     const returned = options.signal.aborted ? [] : race.takeReturned();
     if (returned.length > 0) {
-      options.warn(`measuring ${joinWithConjunction(returned)} again: a leader did not hold up`);
+      options.warn(`measuring ${joinWithConjunction(returned)} again: a leader has fallen back`);
       const extra = await race.runStage(EXTRA_TIME_FRACTION * options.seconds);
       isShortened ||= extra.isShortened;
     } else if (!(await race.confirmLeaders())) break;
   }
-  return { looks: race.looks, isShortened, trialSeconds: first.seconds / Math.max(1, trials) };
+  return { looks: race.looks, isShortened, trialSeconds };
 }
 
 class EngineRace {
@@ -69,26 +71,28 @@ class EngineRace {
     const spent = this.looks.reduce((sum, { errorRate }) => sum + errorRate, 0);
     const errorRate = STAGE_ERROR_FRACTION * (CHOICE_ERROR_RATE - spent);
     const { records } = this.#run;
-    const { reservedMs = 0 } = this.#options;
-    let [isDecided, remaining] = [false, listRemaining(records).length];
+    let [isDecided, remaining, lastFraction] = [false, listRemaining(records).length, 1];
     const measured = await measureRounds(this.#run, {
+      ...this.#options,
       seconds,
-      reservedMs,
       spend: spendInRace,
-      beforeRound: (spareMs) => {
+      firstLook: FIRST_LOOK,
+      onRound: (rounds) => {
+        // An earlier look may have decided, and have left only these trials to do.
+        if (rounds === ROUNDS_MIN) this.#stopEngines(lastFraction);
         // A failure calls back those that the engine had beaten, without waiting for a look.
         if (listRemaining(records).length < remaining) this.#stopEngines();
         remaining = listRemaining(records).length;
-        this.#run.planReloads({ spareMs, totalMs: 1000 * seconds });
       },
       isDecided: (_, errorFraction) => {
         this.#addLook(errorFraction * errorRate);
+        lastFraction = errorFraction;
         isDecided = this.#stopEngines(errorFraction);
         return isDecided;
       },
     });
     if (!isDecided) this.#addLook(measured.errorFraction * errorRate);
-    return measured;
+    return { ...measured, isShortened: measured.isShortened && !this.#stopEngines() };
   }
 
   /** Returns the engines that have come back in a workload that is still open. */
@@ -139,7 +143,9 @@ class EngineRace {
     const choices = this.#options.asked.map((asked) => {
       const choice = buildChoice(records, { ...asked, looks: this.looks, limitErrorFraction });
       this.#recordReturns(asked.workload, choice);
-      return { workload: asked.workload, racing: isConclusive(choice) ? [] : listRacing(choice) };
+      // The values of a recommended engine come from more than the two trials that decided.
+      const isOver = isConclusive(choice) && choice.starts >= ROUNDS_MIN;
+      return { workload: asked.workload, racing: isOver ? [] : listRacing(choice) };
     });
     for (const record of records) {
       const left = choices.filter(({ racing }) => !racing.includes(record.engine.name));

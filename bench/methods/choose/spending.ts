@@ -5,12 +5,14 @@
 export const STAGE_ERROR_FRACTION = 0.85;
 /** The length of a further stage, as a fraction of the first. */
 export const EXTRA_TIME_FRACTION = 1 / 2;
-/** No interim look is planned later, so that the last look has at least half of the error rate. */
+/** Two trials of each engine show which are far behind. */
+export const FIRST_LOOK = 2;
+/** No interim look is planned later, so that the last look has two thirds of the error rate. */
 const LOOKING_PROGRESS_MAX = 0.7;
 
 /** Early looks get little of the error rate, since they can only decide what is obvious anyway. */
 export function spendInRace(progress: number): number {
-  return Math.min(progress, LOOKING_PROGRESS_MAX) ** 2;
+  return Math.min(progress, LOOKING_PROGRESS_MAX) ** 3;
 }
 
 /** A stage of `--try` has one interim look, halfway through, with a fifth of the error rate. */

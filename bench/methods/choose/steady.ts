@@ -4,6 +4,7 @@
 //  - Throughput and latency are checked within trials: intervals at the same offset from the
 //    warm-up are averaged over all trials, each normalised to its trial's mean. The result is the
 //    trend that the trials have in common.
+//  - The rate is also unsteady if most warm-ups reached their limit before it had levelled off.
 //  - Size on disk and compaction debt outlive a process, so they are checked across the trials of
 //    the store that had the most.
 
@@ -43,7 +44,12 @@ export function checkTrialSteadiness(
     { name: "size on disk", values: oldest.flatMap((row) => DISK_BYTES.read(row) ?? []) },
     { name: "compaction debt", values: oldest.map(getCompactionDebtBytes) },
   ]);
-  return { changing, hasEnoughData: hasEnoughValues(rates) };
+  const warm = rows.flatMap(({ timedWarmup }) => timedWarmup?.steady ?? []);
+  const isCold = 2 * warm.filter(Boolean).length < warm.length;
+  return {
+    changing: [...new Set([...(isCold ? ["rate"] : []), ...changing])],
+    hasEnoughData: isCold || hasEnoughValues(rates),
+  };
 }
 
 /** Returns the bytes that still had to be compacted after the last operation. */

@@ -7,11 +7,11 @@ import type { TrialShape } from "../../plan/protocol.ts";
 import type { PreparedQuestion } from "./answers.ts";
 import { estimateNeededMs } from "./deadline.ts";
 import {
-  countRounds,
+  estimateAllLoadsMs,
   estimateLoadMs,
+  estimateRoundsMs,
   estimateSustainedOverheadMs,
   estimateTrialMs,
-  ROUNDS_MIN,
 } from "./estimate.ts";
 import { GROWTH_DATA_BYTES_MIN, GROWTH_ROUNDS, SMALLER_STORE_FRACTION } from "./growth.ts";
 import { CURVE_ROUNDS, chooseShape } from "./measure.ts";
@@ -36,8 +36,10 @@ export function hasTailLimit({ requirements }: PreparedQuestion): boolean {
   return requirements.some(({ metric }) => isTailMetric(metric));
 }
 
-/** Divides `--seconds` between the trials and the sustained runs. */
-export function divideSeconds(question: PreparedQuestion, seconds = question.seconds) {
+const getPlannedSeconds = ({ fit, seconds }: PreparedQuestion) => fit?.seconds ?? seconds;
+
+/** Divides `--seconds`, or what a deadline leaves of it, between trials and sustained runs. */
+export function divideSeconds(question: PreparedQuestion, seconds = getPlannedSeconds(question)) {
   const runs = Math.min(LEADERS_MAX, countStores(question));
   const [share, shortest] = [SUSTAINED_FRACTION * seconds, runs * SUSTAINED_SECONDS_MIN];
   // Only a sustained run can meet a limit on the tail, and none can lead to an answer for a trace
@@ -49,29 +51,16 @@ export function divideSeconds(question: PreparedQuestion, seconds = question.sec
   return { trialSeconds: seconds - share, sustainedSeconds: Math.max(share, shortest), runs };
 }
 
-/** Divides `--seconds`, or what a deadline is expected to leave of it. */
-function dividePlannedSeconds(question: PreparedQuestion) {
-  return divideSeconds(question, question.fit?.seconds);
-}
-
-/** A shorter trial would mostly measure JIT and cache warm-up, in which profiles hardly differ. */
-const TUNING_TRIAL_SECONDS_MIN = 1;
+/** With less time for a profile, its trials would be cold, and profiles hardly differ then. */
+const TUNING_SECONDS_MIN = 6;
 
 /** Chooses how long each trial warms up and measures. */
 export function chooseQuestionShape(question: PreparedQuestion): TrialShape {
   const { traffic, profiles } = question;
-  const seconds = dividePlannedSeconds(question).trialSeconds / ROUNDS_MIN / countStores(question);
-  const shape = chooseShape(
-    traffic.isWriting,
-    profiles ? Math.max(TUNING_TRIAL_SECONDS_MIN, SCREENING_TIME_FRACTION * seconds) : seconds,
-    getFixedRate(question),
-    profiles === undefined && question.workload.trace === undefined,
-  );
-  const limitsLatency = question.requirements.some(({ metric }) => metric.kind === "latency");
-  // The phases of a trace differ, so its latencies need every trial.
-  const isSteady = question.workload.trace === undefined;
-  if (traffic.isWriting || limitsLatency || profiles || !isSteady) return shape;
-  return { ...shape, lightWorkloads: [question.workload.name] };
+  const seconds = divideSeconds(question).trialSeconds / countStores(question);
+  const own = profiles ? Math.max(TUNING_SECONDS_MIN, SCREENING_TIME_FRACTION * seconds) : seconds;
+  const all = Math.max(getPlannedSeconds(question), profiles ? 2 * own : 0);
+  return chooseShape(traffic.isWriting, { own, all }, getFixedRate(question));
 }
 
 export function hasCurve({ bounds, fit }: PreparedQuestion): boolean {
@@ -86,6 +75,7 @@ export function hasGrowth(question: PreparedQuestion): boolean {
 
 /** Approximate duration of the syncs and compactions at the end of a trial that writes. */
 const SETTLING_MS = 1000;
+const HARNESS_TRIAL_MS = 2000;
 /** Some engines read all their data after `kill -9`, and most read none; this is a rough mean. */
 const REOPENED_BYTES_PER_MS = 500_000;
 
@@ -98,7 +88,6 @@ function estimateStoreTrialMs(question: PreparedQuestion): number {
 
 /** The estimated duration of each stage of a question; 0 for a stage that it does not have. */
 export interface Stages {
-  /** Loading, with the warm-up trial of each store. */
   readonly loadMs: number;
   readonly trialsMs: number;
   readonly sustainedMs: number;
@@ -114,25 +103,23 @@ export interface Stages {
 
 export function estimateStages(question: PreparedQuestion, proofRounds = PROOF_ROUNDS_MIN): Stages {
   const { workload, bounds, engines, profiles } = question;
-  const { trialSeconds: seconds, sustainedSeconds, runs } = dividePlannedSeconds(question);
+  const { trialSeconds: seconds, sustainedSeconds, runs } = divideSeconds(question);
   const stores = countStores(question);
   const overheadMs = runs * estimateSustainedOverheadMs(chooseQuestionShape(question));
   const [loadMs, trialMs] = [estimateLoadMs(workload), estimateStoreTrialMs(question)];
-  const estimateRoundsMs = (count: number, fraction: number, roundsMin: number) => {
-    return countRounds(fraction * seconds, count * trialMs, roundsMin) * count * trialMs;
-  };
   const local = engines.filter(isLocal).length;
-  const smallerStoreMs = SMALLER_STORE_FRACTION * loadMs + (1 + GROWTH_ROUNDS) * trialMs;
+  const smallerStoreMs = SMALLER_STORE_FRACTION * loadMs + GROWTH_ROUNDS * trialMs;
   const harnessTrials = (profiles ? 0 : 1) + (bounds.length > 0 ? 1 : 0);
-  const proofTrialsMs = estimateRoundsMs(2, 1 - SCREENING_TIME_FRACTION, proofRounds);
+  const firstSeconds = profiles ? SCREENING_TIME_FRACTION * seconds : seconds;
+  const proofTrialsMs = estimateRoundsMs(seconds - firstSeconds, 2 * trialMs, proofRounds);
   return {
-    loadMs: countLoads(question) * (loadMs + trialMs),
-    trialsMs: estimateRoundsMs(stores, profiles ? SCREENING_TIME_FRACTION : 1, ROUNDS_MIN),
+    loadMs: countLoads(question) * estimateAllLoadsMs(loadMs, trialMs),
+    trialsMs: estimateRoundsMs(firstSeconds, stores * trialMs),
     sustainedMs: sustainedSeconds === 0 ? 0 : 1000 * sustainedSeconds + overheadMs,
-    harnessMs: harnessTrials * estimateTrialMs(chooseQuestionShape(question)),
+    harnessMs: harnessTrials * HARNESS_TRIAL_MS,
     curveMs: hasCurve(question) ? (bounds.length - 1) * CURVE_ROUNDS * local * trialMs : 0,
     growthMs: hasGrowth(question) ? local * smallerStoreMs : 0,
-    proofMs: profiles ? 2 * (loadMs + trialMs) + proofTrialsMs : 0,
+    proofMs: profiles ? 2 * loadMs + proofTrialsMs : 0,
   };
 }
 
@@ -160,7 +147,7 @@ export const ANSWER_ROUNDS_MIN = 2;
 
 /** Returns the time below which no machine can answer, since trials have a fixed length. */
 export function computeLowerBoundMs(question: PreparedQuestion): number {
-  const trials = countLoads(question) + ANSWER_ROUNDS_MIN * countStores(question);
+  const trials = ANSWER_ROUNDS_MIN * countStores(question);
   return 1000 * trials * chooseQuestionShape(question).seconds;
 }
 

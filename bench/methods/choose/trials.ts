@@ -1,33 +1,25 @@
-// Runs engines side by side on stores that persist across all their trials. A trial is one process
-// of one engine, and yields one sample.
+// Runs engines side by side in rounds. A trial is one process of one engine, and yields one sample:
+// two processes with the same engine and data differ in speed for as long as they run.
 //
-//  1. Each engine loads the records once, unless an earlier command has kept them. An uncounted
-//     warm-up trial follows, because a freshly loaded store has no free pages and no dead records,
-//     so its speed is not representative.
-//  2. A round is one trial of each engine. All engines are reopened on their folders after a `kill
-//     -9`, and run the first workload in short, interleaved time slices, then the second.
-//  3. An engine completes its deferred work at the end of a trial, and is charged for that time.
-//     The time is apportioned to the workloads by their writes, because a sync has a fixed cost
-//     that would otherwise dominate a short workload.
-//  4. Two processes with the same engine and data differ in speed for their entire lifetime, so a
-//     trial yields one value regardless of how many time slices it has.
-//  5. Under a deadline, each engine gets an equal share of the loading time that remains, and is
+//  1. Another process loads the store (store-loader.ts).
+//  2. Equally loaded stores differ too, so each round has new ones. If that takes longer than the
+//     trials, or a store is kept, each trial continues the store of the last one instead.
+//  3. The trials of a round run the first workload in interleaved time slices, then the second.
+//     They leave out what a race has stopped, and end with `kill -9`.
+//  4. Under a deadline, each engine gets an equal share of the loading time that remains, and is
 //     dropped as not measured if it needs more.
-//  6. A round may begin with new loads (reloads.ts), and leaves out what a race has stopped.
-//  7. A trial replays a trace in whole passes, whose length follows from the engine's last trial.
+//  5. A trial replays a trace in whole passes, whose length follows from the engine's last trial.
 
-import fs from "node:fs";
 import path from "node:path";
 import type { Row } from "../../../reports/model/result.ts";
 import type { OperationTrace } from "../../../workloads/traces/operation-trace.ts";
 import { sum } from "../../agents/merge-generators.ts";
-import { scaleCosts } from "../../measure/costs.ts";
 import { type RunProgress, SILENT_PROGRESS } from "../../measure/progress.ts";
-import { countWrites, InvalidRowError, type Settling, withSettling } from "../../measure/result.ts";
-import type { PlannedRun, PlannedTrial } from "../../plan/planned-run.ts";
+import { InvalidRowError } from "../../measure/result.ts";
+import type { KeptFolder, PlannedRun, PlannedTrial } from "../../plan/planned-run.ts";
 import type { TrialShape } from "../../plan/protocol.ts";
 import { planPasses } from "../../plan/trace-passes.ts";
-import type { HostContext } from "../../run/context.ts";
+import type { BenchContext, HostContext } from "../../run/context.ts";
 import { type Deadline, UNKNOWN_FRACTION } from "../../run/deadline.ts";
 import { stripPlanFields } from "../../run/execute-run.ts";
 import { createExecutor, type PreparedExecutor } from "../../run/executor.ts";
@@ -42,13 +34,15 @@ import {
 import { createMemoryGroup } from "../../run/worker/trial-process.ts";
 import { measureDiskUsage } from "../../system/data-files.ts";
 import { startLoading } from "./deadline.ts";
-import { type EngineRecord, hasWritten, type TrialSample } from "./engine-record.ts";
+import type { EngineRecord, TrialSample } from "./engine-record.ts";
 import {
   estimateLoadMs,
   estimateSustainedOverheadMs,
   estimateTrialMs,
   formatTime,
+  RELOAD_SPEEDUP,
   ROUNDS_MIN,
+  type RoundEstimate,
   toEstimatedRuns,
 } from "./estimate.ts";
 import {
@@ -57,8 +51,8 @@ import {
   planRound,
   type TrialSettings,
 } from "./experiment.ts";
-import { isReloadDue, type RaceTimes, timeLoad } from "./reloads.ts";
-import { replaceStoppedRuns } from "./stopped-workloads.ts";
+import { describeDisturbance, formatInterimTable } from "./interim.ts";
+import { StoreLoader } from "./store-loader.ts";
 import { SUSTAINED_SECONDS_MIN } from "./sustained-run.ts";
 import { toRepeatable } from "./workload.ts";
 
@@ -66,7 +60,7 @@ export interface SideBySideOptions extends TrialSettings {
   /** Folder for the data. */
   readonly dir: string;
   /** Aborting its signal stops all engines at once; the round in progress yields no samples. */
-  readonly session: HostContext & { readonly signal: AbortSignal };
+  readonly session: HostContext & Pick<BenchContext, "signal" | "emit">;
   readonly scheduler: Scheduler;
   /** A prefix for progress labels, as in `smaller store: trial 2: lsm`. Default: none. */
   readonly stage?: string;
@@ -74,6 +68,12 @@ export interface SideBySideOptions extends TrialSettings {
   readonly deadline?: Deadline | undefined;
   /** How many engines load at once; only without a deadline. Default: 1. */
   readonly parallelLoads?: number;
+  /** Whether all trials of an engine use one store, even if new ones are cheap. Default: false. */
+  readonly continuesStores?: boolean;
+  /** Whether every trial needs the time to reopen its store, and not only one. Default: false. */
+  readonly timesEveryReopen?: boolean;
+  /** Whether the engines' rates so far are of no interest to the user. Default: false. */
+  readonly hidesInterimTable?: boolean;
   /** Called as a long load progresses, and when a load has ended. */
   readonly onLoad?: (delay: LoadDelay) => void;
 }
@@ -94,20 +94,12 @@ const SAME_ROUND_DEMAND: Demand = { group: "round", bytes: 0 };
 
 interface EngineTrial extends Trial {
   readonly record: EngineRecord;
-  /** The runs whose rows count. */
-  readonly measured: readonly PlannedRun[];
+  readonly planned: readonly PlannedRun[];
   /** Present once the trial has completed. */
   sample?: TrialSample;
 }
 
-/** The progress labels for the load phase of a trial and for the phase after it. */
-interface Labels {
-  readonly loading: string;
-  readonly running: string;
-}
-
-/** Reads do not age a store, so it is only opened once, as it is before a first trial. */
-const REOPENING_SHAPE: TrialShape = { warmupSeconds: 0, seconds: 0.01 };
+const BRIEF_SHAPE: TrialShape = { warmupSeconds: 0, seconds: 0.01 };
 
 /** The speed of a load is extrapolated only after this time, since its start is not typical. */
 const LOAD_SAMPLE_MS = 5000;
@@ -115,15 +107,22 @@ const LOAD_SAMPLE_MS = 5000;
 export class SideBySide {
   readonly records: readonly EngineRecord[];
   readonly deadline: Deadline | undefined;
+  /** The time that rounds have spent on loading new stores. */
+  reloadsMs = 0;
   readonly #options: SideBySideOptions;
   readonly #execute: PreparedExecutor;
   readonly #trace: OperationTrace | undefined;
+  readonly #loaders: ReadonlyMap<EngineRecord, StoreLoader>;
   #rounds = 0;
+  /** The measured time of each workload in the next round. */
+  #seconds: number;
+  #reloads = false;
   #memory: Pick<TrialSettings, "memoryBytes" | "cacheBytes">;
 
   constructor(options: SideBySideOptions) {
     this.#options = options;
     this.deadline = options.deadline;
+    this.#seconds = options.shape.seconds;
     const { session, dir, seed, memoryBytes, cacheBytes } = options;
     this.#memory = { memoryBytes, cacheBytes };
     const { trace, draw } = options.workloads[0]!;
@@ -141,25 +140,27 @@ export class SideBySide {
       return this.records.find((record) => this.#findFolder(record) === kept?.dir)?.group;
     };
     this.#execute = createExecutor(session, { dataParent: dir, seed, findGroup });
+    this.#loaders = new Map(this.records.map((each) => [each, new StoreLoader(this.#execute)]));
   }
 
-  /** Loads the engines, and runs the warm-up trial of each. */
+  /** Loads the stores of the first round. */
   async load(): Promise<void> {
+    const { deadline } = this;
+    const { scheduler, shape, workloads, parallelLoads = 1, continuesStores } = this.#options;
     const trials: EngineTrial[] = [];
     for (const [i, record] of this.records.entries()) {
       const { name, kept } = record.engine;
       record.changes = kept?.changes;
-      if (kept?.isPreconditioned === true && this.#trace === undefined) continue;
-      const position = `${i + 1} of ${this.records.length}: ${name}`;
-      const running = `warming up ${position}`;
-      const loading = kept?.changes === undefined ? `loading ${position}` : running;
-      trials.push(await this.#createTrial(record, { loading, running }));
+      // The first trial of a trace needs the speed of a warm engine.
+      if (record.changes !== undefined && this.#trace === undefined) continue;
+      const label = `loading ${i + 1} of ${this.records.length}: ${name}`;
+      const trial = await this.#createTrial(record, label, shape);
+      // These checks need a quiet machine, and are not part of an engine's time to load.
+      await this.#execute.prepare(trial.planned, this.#quietObserver);
+      trials.push(trial);
     }
-    const { deadline } = this;
-    const { scheduler, parallelLoads = 1 } = this.#options;
-    // These checks need a quiet machine, and are not part of an engine's time to load.
-    for (const { measured } of trials) await this.#execute.prepare(measured, this.#quietObserver);
-    const loading = deadline && startLoading(deadline, ROUNDS_MIN * this.estimateRoundMs());
+    const { measuredMs, otherMs } = this.estimateRound();
+    const loading = deadline && startLoading(deadline, ROUNDS_MIN * (measuredMs + otherMs));
     const supervised = trials.map((trial, i): EngineTrial => {
       const laterLoads = trials.length - 1 - i;
       const demand = { group: `loads ${Math.floor(i / parallelLoads)}`, bytes: 0 };
@@ -167,13 +168,29 @@ export class SideBySide {
       return { ...trial, demand, execute };
     });
     await scheduler.run({ planRound: () => supervised });
+    const loadsMs = listRemaining(this.records).map(({ engine, loadMs }) => {
+      return (engine.kept ?? engine.server) ? Number.POSITIVE_INFINITY : loadMs!;
+    });
+    const trialsMs = loadsMs.length * estimateTrialMs(shape, workloads.length);
+    this.#reloads = continuesStores !== true && sum(loadsMs) <= trialsMs;
+    if (!this.#reloads) await this.#closeLoaders();
   }
 
   /** Runs rounds and adds their samples to the records until the stopping rule is satisfied. */
-  runRounds(rule: StoppingRule): Promise<void> {
-    return this.#runRounds(this.records, rule, this.deadline, (record, sample) => {
+  async runRounds(rule: StoppingRule): Promise<void> {
+    const { session, workloads, hidesInterimTable } = this.#options;
+    const names = workloads.map(({ name }) => name).toSorted();
+    const show = (lines: string[]) =>
+      hidesInterimTable || session.emit({ type: "interim-table", lines });
+    const showingRule: StoppingRule = (done) => {
+      const left = rule(done);
+      if (left > 0 && done.rounds > 0) show(formatInterimTable(this.records, names));
+      return left;
+    };
+    await this.#runRounds(this.records, showingRule, this.deadline, (record, sample) => {
       record.starts.push(sample);
     });
+    show([]);
   }
 
   /**
@@ -195,7 +212,7 @@ export class SideBySide {
       record.sustained = { isCut: true };
       if (length < SUSTAINED_SECONDS_MIN || session.signal.aborted) continue;
       const label = `sustained run ${i + 1} of ${leaders.length}: ${record.engine.name}`;
-      const trial = await this.#createTrial(record, { loading: label, running: label }, length);
+      const trial = await this.#createTrial(record, label, { ...shape, seconds: length }, true);
       const { results } = await scheduler.run({
         planRound: () => [trial],
         deadline: this.deadline,
@@ -217,7 +234,9 @@ export class SideBySide {
     for (const { group } of this.records) group?.limit(memory.memoryBytes);
     this.#memory = memory;
     const limited = this.records.filter(({ engine }) => isLocal(engine));
-    for (const record of limited) Object.assign(record, { stopped: undefined, isReloadDue: false });
+    for (const record of limited) delete record.stopped;
+    this.#reloads = false;
+    this.#seconds = this.#options.shape.seconds;
     const samples = new Map<string, TrialSample[]>();
     await this.#runRounds(limited, stopAfter(rounds), deadline, ({ engine: { name } }, sample) => {
       samples.set(name, [...(samples.get(name) ?? []), sample]);
@@ -225,26 +244,43 @@ export class SideBySide {
     return new Map([...samples].filter(([, { length }]) => length === rounds));
   }
 
-  estimateRoundMs(): number {
-    const { shape, workloads } = this.#options;
-    const estimates = this.#listRacing(this.records).map((record) => {
-      const count = workloads.filter(({ name }) => !record.stopped?.has(name)).length;
-      return estimateTrialMs(shape, count) + (record.isReloadDue ? record.loadMs! : 0);
-    });
-    return sum(estimates);
-  }
-
-  /** Marks the stores that the next round replaces. */
-  planReloads(times: RaceTimes): void {
-    const { shape, workloads } = this.#options;
-    const trialMs = 1000 * workloads.length * shape.seconds;
+  estimateRound(): RoundEstimate {
+    const shape = { ...this.#options.shape, seconds: 0 };
     const racing = this.#listRacing(this.records);
-    const isDue = isReloadDue(racing, trialMs, times);
-    for (const record of this.records) record.isReloadDue = isDue && racing.includes(record);
+    const counts = racing.map((record) => this.#countWorkloads(record));
+    const loadsMs =
+      this.#reloads && this.#rounds > 0 ? racing.map(({ loadMs }) => loadMs! / RELOAD_SPEEDUP) : [];
+    const otherMs = sum([...counts.map((count) => estimateTrialMs(shape, count)), ...loadsMs]);
+    return { measuredMs: 1000 * this.#seconds * this.#sumFactors(), otherMs };
   }
 
-  close(): void {
+  /** Sets the measured time of all trials of the next round, within the limits of the shape. */
+  resize(measuredMs: number): void {
+    const { seconds, secondsMax = seconds } = this.#options.shape;
+    this.#seconds = Math.max(
+      seconds,
+      Math.min(secondsMax, measuredMs / 1000 / this.#sumFactors() || 0),
+    );
+  }
+
+  /** How much longer than the last trial one could be. */
+  get spareSeconds(): number {
+    const { shape, workloads } = this.#options;
+    const factors = workloads.map(({ name }) => shape.factors?.[name] ?? 1);
+    return ((shape.secondsMax ?? shape.seconds) - this.#seconds) * sum(factors);
+  }
+
+  readonly [Symbol.asyncDispose] = () => this.close();
+
+  async close(): Promise<void> {
+    await this.#closeLoaders();
     for (const { group } of this.records) group?.close();
+    const note = this.#options.hidesInterimTable ? undefined : describeDisturbance(this.records);
+    if (note !== undefined) this.#options.session.warn(note);
+  }
+
+  async #closeLoaders(): Promise<void> {
+    await Promise.all([...this.#loaders.values()].map((loader) => loader.close()));
   }
 
   get #quietObserver(): RunObserver {
@@ -253,9 +289,20 @@ export class SideBySide {
   }
 
   #listRacing(records: readonly EngineRecord[]): EngineRecord[] {
-    return listRemaining(records).filter(({ stopped }) => {
-      return this.#options.workloads.some(({ name }) => !stopped?.has(name));
+    return listRemaining(records).filter((record) => this.#countWorkloads(record) > 0);
+  }
+
+  /** Returns the measured time of the next round, as a multiple of that of a usual workload. */
+  #sumFactors(): number {
+    const { workloads, shape } = this.#options;
+    const factors = listRemaining(this.records).flatMap(({ stopped }) => {
+      return workloads.map(({ name }) => (stopped?.has(name) ? 0 : (shape.factors?.[name] ?? 1)));
     });
+    return sum(factors);
+  }
+
+  #countWorkloads({ stopped }: EngineRecord): number {
+    return this.#options.workloads.length - (stopped?.size ?? 0);
   }
 
   async #runRounds(
@@ -271,12 +318,18 @@ export class SideBySide {
       roundsMin: ROUNDS_MIN,
       planRound: () => {
         this.#rounds++;
+        const [startNs, beforeMs] = [session.clock.now(), this.reloadsMs];
         const trials = this.#listRacing(records).map(async (record) => {
           record.changes ??= { inserted: 0, deleted: 0 };
           const label = `trial ${this.#rounds}: ${record.engine.name}`;
-          const trial = await this.#createTrial(record, { loading: label, running: label });
+          const shape = { ...this.#options.shape, seconds: this.#seconds };
+          const trial = await this.#createTrial(record, label, shape);
           const { execute } = trial;
-          const reload = (observer: RunObserver) => this.#reload(record, observer);
+          const reload = async (observer: RunObserver): Promise<undefined> => {
+            if (!this.#reloads || record.starts.length === 0) return;
+            await this.#reload(record, observer);
+            this.reloadsMs = beforeMs + (session.clock.now() - startNs) / 1e6;
+          };
           return Object.assign(trial, {
             demand: SAME_ROUND_DEMAND,
             async *execute(observer: RunObserver) {
@@ -296,30 +349,46 @@ export class SideBySide {
     });
   }
 
-  /** Replaces the engine's store with a newly loaded and aged one, if that is due. */
-  async #reload(record: EngineRecord, observer: RunObserver): Promise<undefined> {
-    if (!record.isReloadDue || record.failure !== undefined) return;
-    record.isReloadDue = false;
-    const dir = this.#findFolder(record);
-    const shape = hasWritten(record) ? this.#options.shape : REOPENING_SHAPE;
+  async #reload(record: EngineRecord, observer: RunObserver): Promise<void> {
+    if (record.failure !== undefined) return;
     try {
-      const runs = await planRound({ ...this.#options, shape }, record.engine, 0, record.passes);
-      fs.rmSync(dir, { recursive: true, force: true });
-      const onStoreActivity = ({ inserted, deleted }: StoreActivity) => {
-        record.changes = { inserted, deleted };
-      };
-      const silent = { ...observer, progress: SILENT_PROGRESS, onStoreActivity };
-      for await (const row of this.#execute({ runs, kept: { dir }, isUnmeasured: true }, silent)) {
-        if (row.invalid) throw new InvalidRowError(row);
-      }
+      await this.#loadStore(record, { ...observer, progress: SILENT_PROGRESS });
       record.loadRounds!.push(this.#rounds);
     } catch (error) {
       if (!observer.signal.aborted) record.failure = (error as Error).message;
     }
   }
 
+  async #loadStore(record: EngineRecord, observer: RunObserver): Promise<void> {
+    const run = await this.#planBriefRun(record);
+    record.changes = undefined;
+    const kept = this.#describeFolder(record);
+    record.changes = await this.#loaders.get(record)!.load(run, kept, observer);
+  }
+
+  /** Resolves to the time that a new process takes to open the store. */
+  async #timeReopen(record: EngineRecord, observer: RunObserver): Promise<number> {
+    const trial = { runs: [await this.#planBriefRun(record)], kept: this.#describeFolder(record) };
+    let reopenMs = 0;
+    const onStoreActivity = ({ openMs, ...changes }: StoreActivity) => {
+      [reopenMs, record.changes] = [openMs, changes];
+    };
+    const silent = { ...observer, progress: SILENT_PROGRESS, onStoreActivity };
+    for await (const row of this.#execute(trial, silent)) {
+      if (row.invalid) throw new InvalidRowError(row);
+    }
+    return reopenMs;
+  }
+
+  /** Plans the run of a process that only has to load or to open a store. */
+  async #planBriefRun({ engine }: EngineRecord): Promise<PlannedRun> {
+    const settings = { ...this.#options, ...this.#memory, shape: BRIEF_SHAPE };
+    const [run] = (await planRound(settings, engine, 0)) as [PlannedRun];
+    return { ...run, workload: { ...run.workload, operations: run.clients } };
+  }
+
   /**
-   * Executes a load with its warm-up trial, and reports how slow it is. It gets an equal share of
+   * Executes a load, and reports how slow it is. It gets an equal share of
    * `loading` among itself and the later loads.
    */
   async *#load(
@@ -328,67 +397,66 @@ export class SideBySide {
     loading: Deadline | undefined,
     laterLoads: number,
   ): AsyncGenerator<Row | undefined, void, undefined> {
-    const { session, shape, workloads, onLoad } = this.#options;
-    const [loadMs, trialMs] = [
-      estimateLoadMs(workloads[0]!),
-      estimateTrialMs(shape, workloads.length),
-    ];
+    const { session, workloads, onLoad } = this.#options;
+    const loadMs = estimateLoadMs(workloads[0]!);
     const share = loading?.startPart(loading.remainingMs / (1 + laterLoads));
     using expiry = share?.watch();
     const startNs = session.clock.now();
     const getElapsedMs = () => (session.clock.now() - startNs) / 1e6;
     const report = (ms: number) => {
-      onLoad?.({ engine: record.engine, excessMs: ms - loadMs - trialMs, laterLoads });
+      onLoad?.({ engine: record.engine, excessMs: ms - loadMs, laterLoads });
     };
     let expectedMs: number | undefined;
     const update: RunProgress["update"] = (state) => {
       observer.progress.update(state);
-      // Only the load has a total; the warm-up trial ends at a time limit.
+      // Only the load has a total.
       if (state.total === 0 || state.finished === 0) return;
       const loadingMs = state.elapsedNs / 1e6;
-      expectedMs = getElapsedMs() + loadingMs * (state.total / state.finished - 1) + trialMs;
+      expectedMs = getElapsedMs() + loadingMs * (state.total / state.finished - 1);
       if (loadingMs > LOAD_SAMPLE_MS) report(expectedMs);
     };
     const progress = { ...observer.progress, update };
     yield* stopOn(expiry?.signal, execute)({ ...observer, progress });
-    if (!expiry?.signal.aborted || record.failure !== undefined) return report(getElapsedMs());
+    record.loadMs = getElapsedMs();
+    if (!expiry?.signal.aborted || record.failure !== undefined) return report(record.loadMs);
     const limit = `its share of the deadline, about ${formatTime(share!.totalMs)}`;
-    record.failure = `it did not load and warm up within ${limit}`;
+    record.failure = `it did not load within ${limit}`;
     record.notMeasured = true;
     share!.recordCut(Math.max(expectedMs ?? 0, getElapsedMs() / UNKNOWN_FRACTION));
   }
 
-  /** @param seconds the length of a sustained run */
-  async #createTrial(record: EngineRecord, labels: Labels, seconds?: number): Promise<EngineTrial> {
-    const { engine, changes } = record;
+  async #createTrial(
+    record: EngineRecord,
+    label: string,
+    shape: TrialShape,
+    isSustained = false,
+  ): Promise<EngineTrial> {
+    const { engine, changes, stopped, traceOpsPerSec } = record;
     const { stage } = this.#options;
-    const shape = { ...this.#options.shape, ...(seconds && { seconds, lightWorkloads: [] }) };
-    // A sustained run ends on time even if the engine slows down.
-    const passes =
-      record.passes && seconds ? { ...record.passes, count: undefined } : record.passes;
+    const isLoad = this.#rounds === 0;
     record.supports = await findCapabilities(engine);
     const settings = { ...this.#options, ...this.#memory, shape };
-    const all = await planRound(settings, engine, this.#rounds, passes).catch((error: Error) => {
+    const fit =
+      traceOpsPerSec === undefined
+        ? undefined
+        : (clients: number) => {
+            const passes = planPasses(this.#trace!.length, shape.seconds * traceOpsPerSec, clients);
+            // A sustained run ends on time even if the engine slows down.
+            return isSustained ? { ...passes, count: undefined } : passes;
+          };
+    const all = await planRound(settings, engine, this.#rounds, fit).catch((error: Error) => {
       record.failure = error.message;
       return [];
     });
-    const stopped = new Map(
-      [...(seconds ? [] : (record.stopped ?? []))].map((name) => {
-        return [name, record.starts.flatMap(({ rows }) => rows.get(name) ?? [])];
-      }),
-    );
-    const runs = replaceStoppedRuns(all, stopped);
-    const measured = runs.filter(({ workload }) => !stopped.has(workload.name));
+    const racing = all.filter(({ workload }) => isSustained || !stopped?.has(workload.name));
+    const planned = isLoad ? racing.slice(0, 1) : racing;
     const trial: EngineTrial = {
       record,
-      measured,
-      runs: toEstimatedRuns(measured, shape, changes !== undefined),
+      planned,
+      runs: toEstimatedRuns(planned, shape, changes !== undefined),
       execute: (observer) => {
-        const progress = labelPhases(observer.progress, labels, stage);
-        const held = record.changes && { changes: record.changes };
-        const kept = { ...engine.kept, dir: this.#findFolder(record), ...held };
-        const unmeasured = this.#rounds === 0 && { isUnmeasured: true as const };
-        return this.#executeTrial(trial, { runs, kept, ...unmeasured }, { ...observer, progress });
+        const progress = labelPhases(observer.progress, label, stage, !isLoad);
+        return this.#executeTrial(trial, isLoad, { ...observer, progress });
       },
     };
     return trial;
@@ -397,10 +465,10 @@ export class SideBySide {
   /** An error excludes only its own engine from the rest of the comparison. */
   async *#executeTrial(
     trial: EngineTrial,
-    planned: PlannedTrial,
+    isLoad: boolean,
     observer: RunObserver,
   ): AsyncGenerator<Row | undefined, void, undefined> {
-    const { record } = trial;
+    const { record, planned: runs } = trial;
     if (record.failure !== undefined) return;
     const rows: Row[] = [];
     let activity: StoreActivity | undefined;
@@ -410,44 +478,65 @@ export class SideBySide {
     // An engine waits while the others run a workload that it lacks, so that all run the next one
     // during the same period.
     const names = this.#options.workloads.map(({ name }) => name);
-    const steps = planned.runs.map(({ workload }) => names.indexOf(workload.name));
+    const steps = runs.map(({ workload }) => names.indexOf(workload.name));
     const waitFor = (i: number) => {
       return Array.from({ length: (steps[i] ?? 0) - (steps[i - 1] ?? -1) - 1 }, () => undefined);
     };
-    const { progress, getLoadMs } = timeLoad(this.#options.session.clock, observer.progress);
     try {
+      if (record.changes === undefined && isLoad) await this.#loadStore(record, observer);
+      if (isLoad && this.#trace === undefined) return;
       yield* waitFor(0);
-      let done = 0;
-      const timed = { ...observer, progress, onStoreActivity: recordActivity };
-      for await (const measured of this.#execute(planned, timed)) {
+      const planned = { runs, kept: this.#describeFolder(record) };
+      const counted = { ...observer, onStoreActivity: recordActivity };
+      for await (const measured of this.#execute(planned, counted)) {
         if (measured.invalid) throw new InvalidRowError(measured);
-        const row = { ...stripPlanFields(measured), engine: record.engine.name };
-        const isCounted = trial.measured.includes(planned.runs[done++]!);
-        if (isCounted) rows.push(row);
-        else if (row.errors > 0) throw new Error(`its writes failed: ${row.errorSamples?.[0]}`);
-        yield isCounted ? row : undefined;
-        yield* waitFor(done);
+        rows.push({ ...stripPlanFields(measured), engine: record.engine.name });
+        yield rows.at(-1);
+        yield* waitFor(rows.length);
       }
-      const { inserted, deleted, writes } = activity!;
-      if (record.changes === undefined) record.loadMs = getLoadMs(writes > 0);
-      record.changes = { inserted, deleted };
-      // The folder size includes files that an engine does not count in its own statistics.
-      const diskBytes = record.engine.server ? undefined : measureDiskUsage(planned.kept!.dir);
-      const trace = this.#recordPasses(record, planned.runs[0]!, rows[0]!);
-      trial.sample = { ...toSample(rows, activity!, diskBytes), ...(trace && { trace }) };
+      const { openMs, ...changes } = activity!;
+      record.changes = changes;
+      const trace = this.#recordPasses(record, runs[0]!, rows[0]!);
+      const addFiles = await this.#measureFiles(record, openMs, observer);
+      const entries = rows.map((row) => [row.benchmark, addFiles(row)] as const);
+      trial.sample = { rows: new Map(entries), ...(trace && { trace }) };
     } catch (error) {
       if (!observer.signal.aborted) record.failure = (error as Error).message;
     }
   }
 
-  /** Describes the passes of a run over a trace, and plans those of the engine's next trial. */
+  /** Returns a function that adds the size of the store, and the time to reopen it, to a row. */
+  async #measureFiles(
+    record: EngineRecord,
+    openMs: number,
+    observer: RunObserver,
+  ): Promise<(row: Row) => Row> {
+    if (record.engine.server || this.#rounds === 0) return (row) => row;
+    // The folder size includes files that an engine does not count in its own statistics.
+    const diskBytes = measureDiskUsage(this.#findFolder(record));
+    let reopenMs: number | undefined = openMs;
+    // A new store was closed, and lacks the logs and dead records that writes leave.
+    if (record.loadRounds!.at(-1) === this.#rounds) {
+      const isTimed = this.#rounds === 1 || this.#options.timesEveryReopen === true;
+      reopenMs = isTimed ? await this.#timeReopen(record, observer) : undefined;
+    }
+    const reopened = reopenMs !== undefined && { reopenMs };
+    return (row) => ({ ...row, ...reopened, stats: { ...row.stats, diskBytes } });
+  }
+
+  /** Describes the passes of a run over a trace, and records the speed for the next trial. */
   #recordPasses(record: EngineRecord, run: PlannedRun, row: Row): TrialSample["trace"] {
     if (this.#trace === undefined) return undefined;
     const { length, table } = this.#trace;
-    const expected = (1e9 * this.#options.shape.seconds * row.operations) / row.elapsedNs;
-    record.passes = planPasses(length, expected, run.clients);
+    record.traceOpsPerSec = (1e9 * row.operations) / row.elapsedNs;
     const passOperations = Math.min(length, run.workload.passOperations!);
     return { passOperations, share: passOperations / length, keyCount: table.count };
+  }
+
+  #describeFolder(record: EngineRecord): KeptFolder {
+    const { changes: _, ...kept } = record.engine.kept ?? {};
+    const { changes } = record;
+    return { ...kept, dir: this.#findFolder(record), ...(changes && { changes }) };
   }
 
   #findFolder(record: EngineRecord): string {
@@ -478,41 +567,17 @@ export function listRemaining(records: readonly EngineRecord[]): EngineRecord[] 
 }
 
 /**
- * Reports a trial as one progress phase, or as two if it loads records. Its rows are not shown,
- * because a single row means little and `ringbench start` produces hundreds.
+ * Reports a trial as one progress phase. Its rows are not shown, because a single row means little
+ * and `ringbench start` produces hundreds.
  */
 function labelPhases(
   progress: RunProgress,
-  labels: Labels,
+  label: string,
   stage: string | undefined,
+  isMeasured: boolean,
 ): RunProgress {
-  let current: string | undefined;
-  const begin = (label: string) => {
-    if (label === current) return;
-    current = label;
-    progress.begin(stage === undefined ? label : `${stage}: ${label}`, label === labels.running);
-  };
-  begin(labels.loading);
-  return {
-    ...progress,
-    begin: (_label, isMeasured) => begin(isMeasured ? labels.running : labels.loading),
-    end: () => {},
-  };
-}
-
-function toSample(
-  rows: readonly Row[],
-  activity: StoreActivity,
-  diskBytes: number | undefined,
-): TrialSample {
-  const complete = rows.map((row) => {
-    const files = diskBytes !== undefined && {
-      reopenMs: activity.openMs,
-      stats: { ...row.stats, diskBytes },
-    };
-    return [row.benchmark, { ...addDeferredWork(row, activity), ...files }] as const;
-  });
-  return { rows: new Map(complete) };
+  progress.begin(stage === undefined ? label : `${stage}: ${label}`, isMeasured);
+  return { ...progress, begin: () => {}, end: () => {} };
 }
 
 /** Returns the rows for a result, ordered by engine, then by the given workloads, then by trial. */
@@ -523,21 +588,4 @@ export function listResultRows(
   return records.flatMap(({ starts }) =>
     workloads.flatMap((name) => starts.flatMap(({ rows }) => rows.get(name) ?? [])),
   );
-}
-
-/**
- * Charges a row with its share of `settling`, the final sync and compactions at the end of the
- * trial. `leftBytes` is the compaction backlog that remained.
- */
-function addDeferredWork(row: Row, { settling, writes, leftBytes }: StoreActivity): Row {
-  const fraction = writes === 0 ? 0 : countWrites(row) / writes;
-  return withSettling(row, settling && scaleSettling(settling, fraction), leftBytes);
-}
-
-function scaleSettling(
-  { syncNs, compactionNs, costs, ...settling }: Settling,
-  fraction: number,
-): Settling {
-  const times = { syncNs: syncNs * fraction, compactionNs: compactionNs * fraction };
-  return { ...settling, ...times, costs: scaleCosts(costs, fraction) };
 }

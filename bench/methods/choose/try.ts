@@ -67,7 +67,7 @@ export async function answerByTuning(
 ): Promise<AnsweredQuestion | undefined> {
   const { engines, profiles = [], workload, requirements, dataParent } = question;
   const { session } = options;
-  const { trialSeconds, sustainedSeconds } = divideSeconds(question);
+  const { trialSeconds, sustainedSeconds } = divideSeconds(question, question.seconds);
   const { loadMs, trialsMs, proofMs, sustainedMs } = estimateStages(question);
   const screeningMs = loadMs + trialsMs;
   // The screening must leave time for the proof, without which nothing can be recommended.
@@ -88,15 +88,15 @@ export async function answerByTuning(
         ...question,
         engines: candidates,
       });
-      const dataDir = new DataDir(dataParent);
+      using dataDir = new DataDir(dataParent);
       const deadline = options.deadline?.startPart(fractions[stage] * options.deadline.remainingMs);
       const dir = dataDir.path;
-      const run = new SideBySide({ ...options, engines: withStores, dir, stage, deadline });
+      // Only an old store shows that a profile lets its files grow without a bound.
+      const own = { engines: withStores, continuesStores: question.traffic.isWriting };
       try {
+        await using run = new SideBySide({ ...options, ...own, dir, stage, deadline });
         return await use(run);
       } finally {
-        run.close();
-        dataDir.close();
         for (const { kept } of withStores) if (kept !== undefined) stores?.release(kept);
       }
     },

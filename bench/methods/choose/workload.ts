@@ -1,8 +1,7 @@
 // Prepares the workload of `choose --workload`, unless it is a trace.
 //
-// A store lives through all trials, but each trial is a new process that knows only how many
-// records were inserted and deleted. A workload that needs more to continue is refused, because it
-// would overwrite the keys that it means to insert, and miss those that it means to delete.
+// A trial that continues a store knows only how many records were inserted and deleted. A workload
+// that needs more is refused: it would overwrite the keys that it inserts, and miss its deletes.
 
 import { isCatalogueName } from "../../../workloads/catalogue.ts";
 import { restoreFinalDeletes } from "../../../workloads/traces/final-deletes.ts";
@@ -46,7 +45,7 @@ export function selectWorkload({ given, kind, name, properties }: WorkloadSource
 
 export function createUnsteadyError(given: string, problem: string, fix = "use"): UsageError {
   return new UsageError(
-    `${given} ${problem}, but choose repeats short trials on one store, each in a new process; ` +
+    `${given} ${problem}, but choose repeats trials of a few seconds, each in a new process; ` +
       `${fix} \`ringbench engines --workload ${given} --repeat 3\``,
   );
 }

@@ -17,6 +17,7 @@ import { listRivalWarnings, measurePlan } from "../../run/measure-plan.ts";
 import { checkMemoryLimits } from "../../run/memory-limits.ts";
 import { checkResumableFolder, findSeedRule, statFiles } from "../../run/resume.ts";
 import type { Scheduler } from "../../run/scheduler.ts";
+import { describeShortRuns } from "../../run/short-runs.ts";
 import { checkCores, type SkippedEngine, warnIfTooFewCores } from "../../spec/engine-list.ts";
 import type { Spec } from "../../spec/fields.ts";
 import { toClusterSettings } from "../../stores/measured-cluster.ts";
@@ -32,6 +33,8 @@ import { openServedStore, type ServedStore } from "./served-store.ts";
 import { ENGINES_FIELDS, parseSuiteRequest, type SuiteRequest, withTraceDefaults } from "./spec.ts";
 import { dbBenchSuite } from "./suites.ts";
 import { expandWorkloadFlag } from "./workload-flag.ts";
+
+const LONGER_RUNS = { steady: "use --time 10s", fixed: "raise --records" };
 
 export interface EnginesOptions {
   /** The parent of the temporary folders for data. Default: the output folder, or `results`. */
@@ -98,6 +101,7 @@ export async function prepareEngines(
       });
       const names = [...part.engine.map(({ name }) => name), ...others.map(labels.getName, labels)];
       const sorted = labels.sort(rows, benchmarks);
+      for (const line of describeShortRuns(rows, LONGER_RUNS)) session.warn(line);
       return {
         ...outcome,
         kind: "engines",

@@ -29,6 +29,7 @@ import {
 import { checkMemoryLimits } from "../../run/memory-limits.ts";
 import { checkResumableFolder, findSeedRule } from "../../run/resume.ts";
 import type { Scheduler } from "../../run/scheduler.ts";
+import { describeShortRuns } from "../../run/short-runs.ts";
 import { findEngineChange } from "../../run/store-versions.ts";
 import { warnIfTooFewCores } from "../../spec/engine-list.ts";
 import type { Experiment } from "../../spec/experiment-file.ts";
@@ -44,6 +45,8 @@ import { removeDeadRuns } from "./leftovers.ts";
 import { type MergedShards, mergeShards } from "./merge.ts";
 import { describeBlocks, describeShard, findSharedStore, planShard } from "./shard.ts";
 import { applySplit } from "./split.ts";
+
+const LONGER_RUNS = { steady: "set `workload.time: 10s`", fixed: "raise `workload.records`" };
 
 export interface ExperimentOptions {
   /**
@@ -137,6 +140,7 @@ export async function prepareExperiment(
       const remaining = listRemainingRuns(scheduler);
       const observed = (await options.observe?.(execute, remaining.length, title)) ?? execute;
       const outcome = await measurePlan(ownPlan, scheduler, { execute: observed });
+      for (const line of describeShortRuns(outcome.rows, LONGER_RUNS)) session.warn(line);
       // Claims are about the whole experiment, so only the merge evaluates them.
       const evaluated = shard ? { ...experiment, claims: undefined } : experiment;
       return createMeasurement(evaluated, planned, outcome, session);

@@ -13,7 +13,6 @@ import { buildChoice } from "../choose/choice.ts";
 import { describeWorkloadConfig, type SharedSettings } from "../choose/config.ts";
 import type { EngineRecord } from "../choose/engine-record.ts";
 import type { TrialSettings } from "../choose/experiment.ts";
-import { estimateLongestTrialSeconds } from "../choose/measure.ts";
 import { raceEngines } from "../choose/race.ts";
 import {
   listRemaining,
@@ -21,6 +20,7 @@ import {
   SideBySide,
   type SideBySideOptions,
 } from "../choose/trials.ts";
+import { getWriteFraction } from "./preset.ts";
 
 export interface Comparison {
   readonly settings: TrialSettings & SharedSettings;
@@ -50,29 +50,32 @@ interface CompareOptions extends Pick<SideBySideOptions, "dir" | "session" | "sc
     | undefined;
 }
 
-/**
- * The overhead of one trial: starting a process, opening the store, and the engine's pending
- * background work.
- */
-const OVERHEAD_SECONDS = 1.55;
-/** The trials are as long as allows this many rounds of all engines. A race makes more of it. */
-const PLANNED_ROUNDS = 8;
-/** The fraction of a workload's time that is used to warm up code and caches. */
-const WARMUP_FRACTION = 0.25;
-const WORKLOAD_SECONDS = { min: 0.05, max: 2 };
-/** Workloads shorter than this get no warm-up, because it would have no effect. */
-const SHORT_SECONDS = 0.1;
+/** The first rounds measure for this part of the time. Later ones have fewer engines. */
+const ROUND_FRACTION = 0.125;
+const WORKLOAD_SECONDS = { min: 0.05, max: 1.5 };
+/** The rate of a workload that writes much rises and falls with each flush and compaction. */
+const WRITING = { fractionMin: 0.25, factor: 3 };
+/** Only the first workload, and those that write much, use all of their warm-up. */
+const WARMUP_FACTOR = 2;
 
-/**
- * Divides the time of a trial into warm-up and measurement for each workload.
- *
- * @param seconds the time for all trials of one engine
- */
-export function chooseTrialTiming(seconds: number, workloads: number): TrialShape {
-  const available = (seconds / PLANNED_ROUNDS - OVERHEAD_SECONDS) / workloads;
-  const perWorkload = Math.min(WORKLOAD_SECONDS.max, Math.max(WORKLOAD_SECONDS.min, available));
-  const warmupSeconds = perWorkload < SHORT_SECONDS ? 0 : perWorkload * WARMUP_FRACTION;
-  return { warmupSeconds, seconds: perWorkload - warmupSeconds };
+/** @param seconds the time for all trials of one engine */
+export function chooseTrialTiming(
+  seconds: number,
+  workloads: TrialSettings["workloads"],
+): TrialShape {
+  const { min, max } = WORKLOAD_SECONDS;
+  const names = workloads.map(({ name }) => name);
+  const writing = names.filter((name) => getWriteFraction(name) >= WRITING.fractionMin);
+  const parts = workloads.length + (WRITING.factor - 1) * writing.length;
+  const share = Math.min(max, (ROUND_FRACTION * seconds) / parts);
+  return {
+    warmupSeconds: share < min ? 0 : WARMUP_FACTOR * share,
+    seconds: Math.max(min, share),
+    secondsMax: max,
+    ...(share >= min && {
+      factors: Object.fromEntries(writing.map((name) => [name, WRITING.factor])),
+    }),
+  };
 }
 
 export async function compareEngines(
@@ -107,18 +110,15 @@ async function measureEngines(
 ): Promise<{ readonly records: readonly EngineRecord[]; readonly choices: Choices }> {
   if (options.engines.length === 0) return { records: [], choices: {} };
   const workloads = options.workloads.map(({ name }) => name).toSorted();
-  const run = new SideBySide({ ...options, parallelLoads: os.availableParallelism() });
+  await using run = new SideBySide({ ...options, parallelLoads: os.availableParallelism() });
   const { signal, warn } = options.session;
   const asked = workloads.map((workload) => ({ workload }));
-  const racing = raceEngines(run, { asked, seconds, signal, warn });
-  const { looks, trialSeconds } = await racing.finally(() => run.close());
+  const { looks, trialSeconds } = await raceEngines(run, { asked, seconds, signal, warn });
   const { records } = run;
   // `starts` lists an engine's trials; a recommendation requires at least two.
   if (listRemaining(records).some(({ starts }) => starts.length < 2))
     return { records, choices: {} };
-  const longest = chooseTrialTiming(Number.POSITIVE_INFINITY, workloads.length);
-  const longestSeconds = estimateLongestTrialSeconds(trialSeconds, options, longest);
-  const estimateRoundSeconds = (engines: number) => engines * longestSeconds;
+  const estimateRoundSeconds = (engines: number) => engines * trialSeconds;
   const choices = workloads.map((workload) => {
     return [workload, buildChoice(records, { workload, looks, estimateRoundSeconds })] as const;
   });

@@ -28,7 +28,12 @@ import { parseCount, parseTimeIn } from "../../spec/numbers.ts";
 import { DataDir } from "../../system/data-dir.ts";
 import { checkFolder, warnAboutLeftovers } from "../../system/folders.ts";
 import { readTrialSettings } from "../choose/config.ts";
-import { estimateComparisonMs, estimateLoadMs, estimateTrialMs } from "../choose/estimate.ts";
+import {
+  estimateAllLoadsMs,
+  estimateLoadMs,
+  estimateRoundsMs,
+  estimateTrialMs,
+} from "../choose/estimate.ts";
 import { listProtocols, planFirstRound } from "../choose/experiment.ts";
 import { findInstalled, type InstalledEngines } from "../choose/installed.ts";
 import { measureSweep, type SweepOutcome } from "../quorum/sweep.ts";
@@ -39,13 +44,7 @@ import {
   chooseTrialTiming,
   compareEngines,
 } from "./comparison.ts";
-import {
-  classifyWorkloads,
-  type PresetComparison,
-  planSweep,
-  readComparison,
-  readPreset,
-} from "./preset.ts";
+import { type PresetComparison, planSweep, readComparison, readPreset } from "./preset.ts";
 import { START_FIELDS, type StartSpec } from "./spec.ts";
 
 export interface StartOptions {
@@ -103,8 +102,7 @@ export async function prepareStart(
   warnIfTooFewCores(session, cores);
   const engineSeconds = seconds / Math.max(1, found.length);
   const comparisons = variants.map(({ run, factors }) => {
-    const timing = chooseTrialTiming(engineSeconds, run.workloads.length);
-    const shape = { ...timing, ...classifyWorkloads(run.workloads) };
+    const shape = chooseTrialTiming(engineSeconds, run.workloads);
     const settings = { ...run, engines: found, shape, seeds, validator };
     return { settings, factors, name: formatFactors(factors) };
   });
@@ -166,9 +164,9 @@ async function describePlan(
   scheduler: Scheduler,
 ): Promise<PlanDescription> {
   const enginesMs = comparisons.reduce((sum, { settings: { engines, workloads, shape } }) => {
-    const loadMs = estimateLoadMs(workloads[0]!);
     const trialMs = estimateTrialMs(shape, workloads.length);
-    return sum + estimateComparisonMs({ engines: engines.length, loadMs, trialMs, seconds });
+    const loadsMs = estimateAllLoadsMs(estimateLoadMs(workloads[0]!), trialMs);
+    return sum + engines.length * loadsMs + estimateRoundsMs(seconds, engines.length * trialMs);
   }, 0);
   const { engines, workloads } = comparisons[0]!.settings;
   const listNames = (all: readonly { readonly name: string }[]) => all.map(({ name }) => name);
@@ -193,22 +191,12 @@ async function measurePlan(
 ): Promise<Measurement<StartDetails>> {
   const { signal } = session;
   const outcomes: ComparisonOutcome[] = [];
-  const dataDir = new DataDir(dataParent);
-  const shared = {
-    dir: dataDir.path,
-    session,
-    scheduler,
-    seconds,
-    onChoices: options.onChoices,
-  };
-  try {
-    for (const comparison of comparisons) {
-      if (comparison.name !== "") session.warn(`measuring ${comparison.name}`);
-      outcomes.push(await compareEngines(comparison, shared));
-      if (signal.aborted) break;
-    }
-  } finally {
-    dataDir.close();
+  const shared = { session, scheduler, seconds, onChoices: options.onChoices };
+  for (const comparison of comparisons) {
+    if (comparison.name !== "") session.warn(`measuring ${comparison.name}`);
+    using dataDir = new DataDir(dataParent);
+    outcomes.push(await compareEngines(comparison, { ...shared, dir: dataDir.path }));
+    if (signal.aborted) break;
   }
   const quorums = await measureSweep(signal.aborted ? [] : sweep, scheduler, session);
   const rows = outcomes.flatMap((outcome) => outcome.rows);

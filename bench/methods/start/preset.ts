@@ -5,7 +5,6 @@ import type { Protocol } from "../../../reports/model/protocol.ts";
 import { findPreset } from "../../../workloads/ycsb/presets.ts";
 import { listCombinations, makeRun } from "../../plan/combinations.ts";
 import { type ExperimentRun, planRuns } from "../../plan/plan.ts";
-import type { TrialShape } from "../../plan/protocol.ts";
 import type { Experiment, ExperimentPart } from "../../spec/experiment-file.ts";
 import {
   getPresetPath,
@@ -70,29 +69,12 @@ export function readComparison(experiment: Experiment, seconds: number): PresetC
   };
 }
 
-/**
- * Sorts workloads by their fraction of writes, lowest first, because the compactions caused by
- * writes continue until the end of the time slice and would disturb later workloads.
- */
+/** Those that write least come first, so that they find the same store in every engine. */
 function sortByWrites(workloads: readonly string[]): string[] {
   return workloads.toSorted((a, b) => getWriteFraction(a) - getWriteFraction(b));
 }
 
-/** Lists the workloads that a trial treats specially. */
-export function classifyWorkloads(
-  workloads: readonly { readonly name: string }[],
-): Pick<TrialShape, "lightWorkloads" | "longerWarmups"> {
-  const names = workloads.map(({ name }) => name);
-  return {
-    lightWorkloads: names.filter((name) => getWriteFraction(name) <= LIGHT_WRITE_FRACTION_MAX),
-    longerWarmups: names.filter((name) => Number(findPreset(name).properties.scanproportion) > 0),
-  };
-}
-
-/** Such a workload writes too little in one trial to keep the device busy. */
-const LIGHT_WRITE_FRACTION_MAX = 0.05;
-
-function getWriteFraction(workload: string): number {
+export function getWriteFraction(workload: string): number {
   const { properties } = findPreset(workload);
   const kinds = ["update", "insert", "readmodifywrite"];
   return kinds.reduce((sum, kind) => sum + Number(properties[`${kind}proportion`] ?? 0), 0);

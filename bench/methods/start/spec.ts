@@ -15,7 +15,7 @@ export const START_FIELDS = new SpecFields(
     },
     {
       flag: "--seconds <n>",
-      text: "approximate time for all six workloads on all engines together",
+      text: "approximate time for all six workloads on all engines, without loading",
       default: String(START_SECONDS),
     },
     {

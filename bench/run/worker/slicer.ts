@@ -6,24 +6,22 @@
 //  2. Later slices are short, because the speed of a machine varies within a tenth of a second. A
 //     slice with writes is longer and ends with a sync, which is charged to that store. Otherwise
 //     the kernel would write back the suspended process's pages at the expense of the other stores.
-//  3. A run may ask for much shorter slices. It gets them unless its warm-up read from the device,
-//     which would work on while the process is suspended.
-//  4. After the last slice, the store finishes its deferred background work.
+//  3. After the last slice, the store finishes its deferred background work.
+//
+// A run on an aged store is sliced by short-slices.ts instead of step 2.
 
 import { systemClock } from "../../../engines/storage/machine.ts";
 import { describePendingCompaction } from "../../../reports/text/format.ts";
-import { mergeCosts } from "../../measure/costs.ts";
 import { PausableTime } from "../../measure/pausable-time.ts";
 import type { RunProgress } from "../../measure/progress.ts";
-import type { Settle, Settling } from "../../measure/result.ts";
+import type { Settle } from "../../measure/result.ts";
 import { StoppableClock } from "../../measure/stopwatch.ts";
 import { systemTimer } from "../../measure/timer.ts";
 import { syncFiles } from "../../system/data-files.ts";
 import { readWrittenBytes, settle } from "../settle.ts";
 import { getDrainableDebtBytes } from "../until-idle.ts";
+import { ShortSlices } from "./short-slices.ts";
 
-/** Slices of 10 ms cost up to a tenth of the rate, as other stores evict the processor's caches. */
-const SHORT_SLICE_NS = 25e6;
 const READ_SLICE_NS = 2e8;
 const WRITE_SLICE_NS = 2e9;
 /** A store that only reads may still write a few lines to its own log. */
@@ -38,14 +36,16 @@ export class Slicer {
   readonly #reference = { lower: new StoppableClock(), upper: new StoppableClock() };
   /** The measurement's clock and timer, which are paused between slices. */
   readonly time = new PausableTime(systemClock, systemTimer, this.#reference);
+  readonly slices = new ShortSlices({
+    time: this.time,
+    isAlone: () => this.#isAlone,
+    pause: (onPaused) => this.#pause(onPaused),
+  });
   readonly #dir: string;
   readonly #signal: AbortSignal;
   readonly #isKilled: boolean;
   #isMeasuring = false;
   #isAlone = true;
-  #isShort = false;
-  /** The blocks that the process had read from devices at the start of the slice. */
-  #sliceFromBlocks = 0;
   #cancel = () => {};
   #onPaused = () => {};
   /** The bytes that the process had written at the start of the slice. */
@@ -55,8 +55,6 @@ export class Slicer {
   #reportDebt = (_bytes: number): void => {};
   /** Time spent in the syncs between slices since the last call of `settle`. */
   #syncNs = 0;
-  /** What `drain` has waited for since then. */
-  #drained: Settling | undefined;
 
   /**
    * @param dir the directory of the measured store
@@ -74,24 +72,26 @@ export class Slicer {
    * Lets the work run for one slice, or to completion if no other store is waiting (`isAlone`).
    * Resolves to undefined if the work is not finished yet.
    */
-  run<T>(work: Promise<T>, isAlone: boolean): Promise<{ readonly done: T } | undefined> {
+  run<T>(
+    work: Promise<T>,
+    isAlone: boolean,
+    lateNs = 0,
+  ): Promise<{ readonly done: T } | undefined> {
     this.#isAlone = isAlone;
     const paused = new Promise<undefined>((resolve) => {
       this.#onPaused = () => resolve(undefined);
     });
     this.#resume();
-    if (this.#isShort) this.#endShortSlice(SHORT_SLICE_NS);
-    else if (this.#isMeasuring) this.#endAfter(READ_SLICE_NS, systemClock.now());
+    this.slices.resume(lateNs);
+    if (this.#isMeasuring) this.#endAfter(READ_SLICE_NS, systemClock.now());
     return Promise.race([work.then((done) => ({ done })), paused]);
   }
 
-  /** Returns whether the rest of the measured part runs in short slices. */
-  readonly shortenSlices = (): boolean => {
-    if (this.#isAlone || process.resourceUsage().fsRead > this.#sliceFromBlocks) return false;
-    this.#isShort = true;
-    this.#endShortSlice(0);
-    return true;
-  };
+  /** Pauses once, since V8 discards code that was compiled before the first pause. */
+  async rehearse(): Promise<void> {
+    await this.#pause(() => false);
+    this.#resume();
+  }
 
   /** Wraps `progress` so that the slicer is notified when a measured part begins. */
   wrapProgress(progress: RunProgress): RunProgress {
@@ -99,7 +99,8 @@ export class Slicer {
       progress.begin(label, isTimed);
       this.#reportDebt = (bytes) =>
         progress.reportSkipped(`${label}: ${describePendingCompaction(bytes)}`);
-      if (!isTimed) return;
+      if (isTimed && this.#isKilled) this.slices.reset();
+      if (!isTimed || this.#isKilled) return;
       this.#isMeasuring = true;
       this.#endAfter(0, systemClock.now() - WRITE_SLICE_NS);
     };
@@ -112,17 +113,13 @@ export class Slicer {
    */
   readonly settle: Settle = async (engine, isUnsettled = false) => {
     this.#isMeasuring = false;
-    this.#isShort = false;
     this.#resume();
     // At durability `memory`, an engine may not have written anything yet.
     const isInMemory = this.#isKilled && engine.durability === "memory";
     // A reused directory may have compaction debt from an earlier trial, even without new writes.
     const isWorking =
       hasWrittenSince(this.#settledBytes) || (getDrainableDebtBytes(engine) ?? 0) > 0;
-    if (isUnsettled) return undefined;
-    const drained = this.#drained;
-    this.#drained = undefined;
-    if (!(isWorking || isInMemory)) return drained;
+    if (isUnsettled || !(isWorking || isInMemory)) return undefined;
     const settling = await settle({
       dir: this.#dir,
       engine,
@@ -133,20 +130,7 @@ export class Slicer {
     const syncNs = this.#syncNs + settling.syncNs;
     this.#syncNs = 0;
     this.#settledBytes = readWrittenBytes();
-    if (drained === undefined) return { ...settling, syncNs };
-    return {
-      ...settling,
-      syncNs: syncNs + drained.syncNs,
-      compactionNs: settling.compactionNs + drained.compactionNs,
-      costs: mergeCosts([settling.costs, drained.costs]),
-    };
-  };
-
-  /** After a warm-up, waits for pending compactions. The next `settle` accounts for that. */
-  readonly drain = async (engine: Parameters<Settle>[0]): Promise<void> => {
-    if ((getDrainableDebtBytes(engine) ?? 0) === 0) return;
-    this.#drained = await this.settle(engine);
-    this.#isMeasuring = true;
+    return { ...settling, syncNs };
   };
 
   /**
@@ -163,7 +147,6 @@ export class Slicer {
   #endAfter(delayNs: number, startNs: number): void {
     if (this.#isAlone) return;
     this.#sliceFromBytes = readWrittenBytes();
-    this.#sliceFromBlocks = process.resourceUsage().fsRead;
     this.#cancel = systemTimer.after(delayNs, () => void this.#end(startNs));
   }
 
@@ -174,20 +157,14 @@ export class Slicer {
       this.#cancel = systemTimer.after(remainingNs, () => void this.#end(startNs));
       return;
     }
-    await this.#pause(isWriting);
+    await this.#pause(() => isWriting);
   }
 
-  /** Such a run writes too little for the kernel to write it back before the trial's own sync. */
-  #endShortSlice(delayNs: number): void {
-    this.#cancel();
-    this.#cancel = systemTimer.after(delayNs, () => void this.#pause(false));
-  }
-
-  async #pause(isSynced: boolean): Promise<void> {
+  async #pause(shouldSync: () => boolean): Promise<void> {
     // The pause is cancelled if the measured part ends with its last requests.
     if (!(await this.time.pause(() => this.#reference.lower.stop()))) return;
     this.#reference.upper.stop();
-    if (isSynced) this.#sync();
+    if (shouldSync()) this.#sync();
     this.#onPaused();
   }
 

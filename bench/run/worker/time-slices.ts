@@ -13,6 +13,8 @@ interface Participant {
 }
 
 export class TimeSliceScheduler {
+  /** The core on which the last slice ended (same-core.ts). */
+  core: number | undefined;
   readonly #random: Random;
   readonly #participants = new Set<Participant>();
   #isSliceRunning = false;

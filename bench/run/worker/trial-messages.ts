@@ -32,13 +32,18 @@ export interface TrialRequests {
   readonly next: {
     /**
      * The arguments. If `isAlone`, no other trial is waiting, so the run may finish in this slice.
+     * `core` is the one on which the last slice of any trial ended. `sentNs` is of `sharedClock`.
      */
-    readonly ask: { readonly isAlone: boolean };
+    readonly ask: {
+      readonly isAlone: boolean;
+      readonly core?: number | undefined;
+      readonly sentNs: number;
+    };
     /**
      * The response. Without `done`, the run continues in the next slice. With `done` but without a
      * row, the trial has finished.
      */
-    readonly answer: { readonly done?: { readonly row?: Row } };
+    readonly answer: { readonly done?: { readonly row?: Row }; readonly core?: number | undefined };
   };
 }
 

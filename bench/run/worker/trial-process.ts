@@ -2,6 +2,7 @@
 // earlier trials. The process alternates with concurrent trials in time slices, and is suspended in
 // between.
 
+import { sharedClock } from "../../../engines/storage/machine.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { systemTimer } from "../../measure/timer.ts";
 import type { KeptFolder, PlannedTrial } from "../../plan/planned-run.ts";
@@ -89,13 +90,15 @@ export async function* executeInChildProcess(
     for (let rows = 0; !isAged || rows < trial.runs.length; rows++) {
       const { row } = await runInSlices(async (isAlone) => {
         await prepare?.();
-        const args = { isAlone: isAlone || isUnsliced || !isEngineLike(trial) };
+        const { core } = timeSlices;
+        const args = { isAlone: isAlone || isUnsliced || !isEngineLike(trial), core };
         const response = await watchdog.supervise((onNote) => {
-          return worker.request("next", args, (note) => {
+          return worker.request("next", { ...args, sentNs: sharedClock.now() }, (note) => {
             onNote(note as RunNote);
             dispatchRunNote(note as RunNote, observer);
           });
         });
+        if (!trial.isUnmeasured) timeSlices.core = response.core;
         return response.done;
       });
       if (row === undefined) return;

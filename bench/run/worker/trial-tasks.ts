@@ -2,10 +2,12 @@
 // slice of a run. `isAlone` means that no other trial is waiting, and `settle` waits for the
 // engine's background work.
 
+import { sharedClock } from "../../../engines/storage/machine.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { describeStepError } from "../../measure/steps/step-error.ts";
 import { hasWorkloadFile } from "../../system/workload-file.ts";
 import { executeRealTimeTrial } from "../execute-run.ts";
+import { findCore, moveToCore } from "./same-core.ts";
 import { describeUncaughtErrors, readTask, sendNote, serveRequests } from "./serve.ts";
 import { Slicer } from "./slicer.ts";
 import {
@@ -19,15 +21,15 @@ const { start: trial, dataParent, tls, allowsCommands = false } = readTask<Trial
 const interrupt = new AbortController();
 const { signal } = interrupt;
 const slicer = new Slicer(trial.kept?.dir ?? dataParent, signal, trial.runs[0]!.isAged);
-const { time, settle, drain, shortenSlices } = slicer;
+const { time, settle, slices } = slicer;
+await slicer.rehearse();
 const forwarder = createForwardingObserver(sendNote);
 const observer = {
   ...forwarder,
   signal,
-  shortenSlices,
   progress: slicer.wrapProgress(forwarder.progress),
   // A database server's background work cannot be observed from here, so do not wait for it.
-  ...(isEngineLike(trial) && trial.runs[0]!.store === undefined && { settle, drain }),
+  ...(isEngineLike(trial) && trial.runs[0]!.store === undefined && { settle, slices }),
 };
 const credentials =
   tls === undefined
@@ -43,11 +45,13 @@ let next: Promise<{ readonly row?: Row }> | undefined;
 
 serveRequests<TrialRequests>(
   {
-    next: async ({ isAlone }) => {
+    next: async ({ isAlone, core, sentNs }) => {
+      const lateNs = sharedClock.now() - sentNs;
+      if (!isAlone) moveToCore(core);
       next ??= rows.next().then(({ value }) => (value === undefined ? {} : { row: value }));
-      const sliced = await slicer.run(next, isAlone);
+      const sliced = await slicer.run(next, isAlone, lateNs);
       if (sliced !== undefined) next = undefined;
-      return sliced ?? {};
+      return { ...sliced, core: findCore() };
     },
   },
   () => interrupt.abort(),

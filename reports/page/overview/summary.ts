@@ -61,9 +61,10 @@ function summarizeLead(board: Leaderboard, lead: Lead): Summary {
 /** Qualifies a winner if a store that may be faster was left out of the ranking. */
 function describeScope(boards: readonly Leaderboard[]): string {
   const stores = boards.flatMap(({ entries }) => entries.filter(({ isHarness }) => !isHarness));
-  if (stores.some(({ mark, metrics }) => mark === "ruled out" || metrics.wishes)) {
+  if (stores.some(({ metrics }) => metrics.wishes)) {
     return " among the stores shown to meet the requirements";
   }
+  if (stores.some(({ mark }) => mark === "ruled out")) return " among the stores not ruled out";
   const hasUnranked = stores.some(
     ({ rate, problem }) => rate === undefined || problem !== undefined,
   );

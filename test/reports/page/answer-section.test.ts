@@ -88,8 +88,7 @@ test("with several workloads, each has a table of throughputs and labels, fastes
     makeResultWithChoices({ workloada: makeChoice(), workloade: scans }),
   );
   expect(headline).toBe(
-    "lsm wins 1 of 2 workloads among the stores shown to meet the requirements; " +
-      "1 needs more runs.",
+    "lsm wins 1 of 2 workloads among the stores not ruled out; " + "1 needs more runs.",
   );
   expect(text).toContain(
     "The leader varied with the workload: hashlog or memory for YCSB A; lsm for YCSB E. " +

@@ -122,13 +122,13 @@ test("short trials that decide nothing lead to the default duration, with the sa
     return adviseOnWorkloads({ experiment: { start }, choices });
   };
   expect(advise("20")).toEqual([
-    "These trials were short; try `ringbench start --engines memory,lsm --seconds 170 " +
-      "--clients 1,4 --quorum-operations 0` (about 6 min).",
+    "These trials were short; try `ringbench start --engines memory,lsm --seconds 130 " +
+      "--clients 1,4 --quorum-operations 0` (about 5 min).",
   ]);
-  expect(advise("170")).toEqual(["In a (1), the trials vary too much to decide within an hour."]);
+  expect(advise("150")).toEqual(["In a (1), the trials vary too much to decide within an hour."]);
 });
 
-const START = { start: { engines: ["all"], seconds: "170" } };
+const START = { start: { engines: ["all"], seconds: "150" } };
 
 test("a longer run of several workloads has all their candidates, and takes under an hour", () => {
   const candidates = ["memory", "hashlog", "lsm"];

@@ -102,7 +102,7 @@ test("if another engine may be as fast, the leader is named but not recommended"
     CHOICE_OPTIONS,
   );
   expect(undecided).toEqual([["shaky", "wild"]]);
-  expect(answer.text).toMatch(/^wild or shaky\. wild is at most 87 % behind the best; /);
+  expect(answer.text).toMatch(/^wild or shaky\. wild is at most 71 % behind the best; /);
   const requirements = parseRequirements("operations < 600") as readonly Requirement[];
   const all = [shaky, wild, createRecord("over", [900, 900, 900, 900])];
   expect(buildChoice(all, { ...CHOICE_OPTIONS, requirements }).answer.text).toMatch(

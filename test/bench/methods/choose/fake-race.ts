@@ -48,6 +48,8 @@ export async function runFakeRace(options: FakeRace) {
   const names = Object.keys(speeds);
   const timed = createTimedExecutor({
     ...options,
+    // The process that only reopens a store takes no time.
+    overheadMs: ({ repeat }) => (repeat === 0 ? 0 : 1000),
     opsPerSec: (run) => {
       const jitter = 0.01 * (((run.repeat + names.indexOf(run.engine)) % 3) - 1);
       return (options.changeSpeed?.(run) ?? speeds[run.engine]!) * (1 + jitter);
@@ -66,7 +68,7 @@ export async function runFakeRace(options: FakeRace) {
   const run = new SideBySide({
     // Kept stores are never loaded again, so the tests do not depend on when others are.
     engines: names.map((name) => {
-      const kept = { dir: path.join(dir, name), isPreconditioned: false };
+      const kept = { dir: path.join(dir, name) };
       return { name, engine: name, settings: {}, kept };
     }),
     workloads: workloads.map((name) => ({ name, records: 10, valueBytes: 100, properties: {} })),

@@ -2,9 +2,7 @@
 // so close to the margin, that the verdicts do not depend on the allowance for stores.
 
 import { describe, expect, test } from "vitest";
-import { countWrites } from "../../../../bench/measure/result.ts";
 import type { PlannedRun } from "../../../../bench/plan/planned-run.ts";
-import { mean } from "../../../../reports/analysis/noise.ts";
 import { CHOICE_ERROR_RATE, type Choice } from "../../../../reports/model/choice.ts";
 import type { Row } from "../../../../reports/model/result.ts";
 import { type FakeRace, isSustained, runFakeRace } from "./fake-race.ts";
@@ -12,7 +10,9 @@ import { type FakeRace, isSustained, runFakeRace } from "./fake-race.ts";
 /** `lsm` beats the others at once, and no number of trials tells those apart. */
 const ONE_AHEAD = { lsm: 2000, hashlog: 209, memory: 200 };
 const ONE_BEHIND = { lsm: 2090, hashlog: 2000, memory: 200 };
-const FIRST_ROUNDS = [1, 2, 3, 4];
+/** An engine that is far behind has only these rounds, and one that is ahead has two more. */
+const FIRST_ROUNDS = [1, 2];
+const LEAST_ROUNDS = [1, 2, 3, 4];
 
 const getRow = ({ rows }: Choice, name: string) => rows.find(({ engine }) => engine === name)!;
 const listSustained = ({ rows }: Choice) =>
@@ -36,20 +36,20 @@ async function race(options: FakeRace) {
 test("a beaten engine stops, and the others get its time", async () => {
   const { choice, looks } = await race({ speeds: ONE_BEHIND });
   expect(choice.rows.map(({ engine, trials, beaten }) => [engine, trials, beaten])).toEqual([
-    ["lsm", 10, undefined],
-    ["hashlog", 10, undefined],
-    ["memory", 4, { by: "lsm", round: 4 }],
+    ["lsm", 11, undefined],
+    ["hashlog", 11, undefined],
+    ["memory", 2, { by: "lsm", round: 2 }],
   ]);
-  expect(choice).toMatchObject({ candidates: ["lsm", "hashlog"], starts: 10 });
+  expect(choice).toMatchObject({ candidates: ["lsm", "hashlog"], starts: 11 });
   expect(choice.pairs.length + choice.equal.length + choice.undecided.length).toBe(3);
   expect(looks.length).toBeGreaterThan(2);
 });
 
-test("the trials stop when one engine remains, and leave the error rate unspent", async () => {
+test("the trials stop when one engine remains, and has four of them", async () => {
   const { choice, looks, isShortened } = await race({ speeds: ONE_AHEAD, deadlineSeconds: 100 });
   expect(choice).toMatchObject({ candidates: ["lsm"], starts: 4, answer: { engines: ["lsm"] } });
-  expect(looks).toEqual([{ round: 4, errorRate: expect.any(Number) }]);
-  expect(looks[0]!.errorRate).toBeLessThan(CHOICE_ERROR_RATE / 2);
+  expect(getRow(choice, "hashlog").trials).toBe(2);
+  expect(looks[0]!.errorRate).toBeLessThan(CHOICE_ERROR_RATE / 10);
   expect(isShortened).toBe(false);
 });
 
@@ -91,12 +91,12 @@ describe("engines that a leader had beaten come back", () => {
       },
     }),
   };
-  // 48 s are four rounds of all engines and four of the leaders.
+  // 48 s are two rounds of all engines and eight of the leaders.
   const cases = Object.entries(failures).flatMap(([title, create]) => {
-    return [6, 8].map((round) => ({ title, round, options: create(round) }));
+    return [6, 10].map((round) => ({ title, round, options: create(round) }));
   });
 
-  test.each(cases)("if it $title in round $round of 8", async ({ options, round }) => {
+  test.each(cases)("if it $title in round $round of 10", async ({ options, round }) => {
     const { choice, listRounds } = await race({ speeds, hasSustainedRuns: true, ...options });
     expect(choice.candidates).toEqual(["hashlog", "memory"]);
     expect(choice.answer.engines).toEqual(["hashlog"]);
@@ -104,14 +104,14 @@ describe("engines that a leader had beaten come back", () => {
     const later = listRounds("memory").slice(FIRST_ROUNDS.length);
     expect(later[0]).toBeGreaterThan(round);
     // Half of the time again is six rounds of two engines.
-    expect(later.filter((each) => each > 8)).toHaveLength(6);
+    expect(later.filter((each) => each > 10)).toHaveLength(6);
     expect(listRounds("hashlog")).toEqual([...FIRST_ROUNDS, ...later]);
   });
 
   test("in the very next round, if its process fails", async () => {
     const options = failures["fails a check of its work"](5);
     const { listRounds } = await race({ speeds, seconds: 80, ...options });
-    expect(listRounds("memory").slice(0, 5)).toEqual([...FIRST_ROUNDS, 6]);
+    expect(listRounds("memory").slice(0, 3)).toEqual([...FIRST_ROUNDS, 6]);
   });
 
   test("if it slows down to their speed", async () => {
@@ -131,7 +131,7 @@ test("a failure that decides the race does not count as a cut by the deadline", 
       if (engine === "lsm" && repeat === 5) throw new Error("crashed");
     },
   });
-  expect(choice).toMatchObject({ candidates: ["hashlog"], starts: 5 });
+  expect(choice).toMatchObject({ candidates: ["hashlog"], starts: 6 });
   expect(isShortened).toBe(false);
 });
 
@@ -150,8 +150,8 @@ describe("if the leader falls in its sustained run", () => {
       leaders: ["lsm", "hashlog", "memory"],
       answer: { engines: ["hashlog"] },
     });
-    expect(listRounds("lsm")).toEqual(FIRST_ROUNDS);
-    expect(listRounds("memory")).toHaveLength(4 + 6);
+    expect(listRounds("lsm")).toEqual(LEAST_ROUNDS);
+    expect(listRounds("memory")).toHaveLength(2 + 6);
     expect(looks.length).toBeGreaterThan(1);
     expect(choice.rows.map(({ sustained }) => Math.round(sustained!.seconds))).toEqual([5, 5, 5]);
   });
@@ -181,7 +181,7 @@ describe("if the leader falls in its sustained run", () => {
 
   test.each([
     { deadlineSeconds: 56, confirmed: ["lsm", "hashlog"] },
-    { deadlineSeconds: 85, confirmed: ["lsm", "hashlog", "memory"] },
+    { deadlineSeconds: 76, confirmed: ["lsm", "hashlog", "memory"] },
   ])(
     "a deadline of $deadlineSeconds s shortens what follows",
     async ({ deadlineSeconds, confirmed }) => {
@@ -207,9 +207,9 @@ describe("if the leader falls in its sustained run", () => {
   });
 });
 
-test("an engine that is out of a workload has no rows in it, but makes its writes", async () => {
+test("an engine that is out of a workload does not run it", async () => {
   const ended: PlannedRun[] = [];
-  const { listRounds, choices, rows } = await race({
+  const { listRounds, choices } = await race({
     speeds: { lsm: 2090, hashlog: 2000, memory: 2000 },
     // `memory` is out of A and B, and `hashlog` is out of B.
     changeSpeed: ({ engine, workload: { name } }) => {
@@ -222,20 +222,10 @@ test("an engine that is out of a workload has no rows in it, but makes its write
   });
   expect(choices.map(({ candidates }) => candidates!.length)).toEqual([2, 1, 3]);
   expect(listRounds("memory", "workloada")).toEqual(FIRST_ROUNDS);
-  expect(listRounds("lsm", "workloadb")).toEqual(FIRST_ROUNDS);
+  expect(listRounds("lsm", "workloadb")).toEqual(LEAST_ROUNDS);
   expect(listRounds("memory", "workloadc")).toEqual(listRounds("lsm", "workloada"));
-
-  const listWorkloads = (round: number) => {
-    return ended.flatMap(({ repeat, workload }) => (repeat === round ? workload : []));
-  };
-  expect(listWorkloads(5).map(({ properties }) => properties.readproportion)).toEqual([
-    ...["0", "0", undefined],
-  ]);
-  // The first workload of a trial warms up for as long as it is measured, and writes meanwhile.
-  expect(listWorkloads(4)[0]).toMatchObject({ warmupSeconds: 1, seconds: 1 });
-  const measured = rows.filter((row) => row.engine === "memory" && row.benchmark === "workloada");
-  const writes = mean(measured.map(countWrites));
-  expect(listWorkloads(5)[0]!.operations).toBe(Math.round(2 * writes));
+  const later = ended.flatMap(({ repeat, workload }) => (repeat === 5 ? workload.name : []));
+  expect(later).toEqual(["workloadc"]);
 });
 
 test.each([

@@ -4,14 +4,18 @@
 import { expect, test } from "vitest";
 import { measureRounds } from "../../../../bench/methods/choose/measure.ts";
 import { spendHalfway } from "../../../../bench/methods/choose/spending.ts";
-import { SideBySide } from "../../../../bench/methods/choose/trials.ts";
+import { SideBySide, type SideBySideOptions } from "../../../../bench/methods/choose/trials.ts";
 import type { ExecuteTrial } from "../../../../bench/run/execute-trial.ts";
 import { stopAfter } from "../../../../bench/run/scheduler.ts";
 import { createFakeExecutor } from "../../../support/fake-executor.ts";
 import { createHost, withFlags } from "../../../support/side-by-side.ts";
+import { createTimedExecutor } from "../../../support/timed-executor.ts";
 import { newDir } from "../../cli/new-dir.ts";
 
-function createComparison(host: Parameters<typeof createHost>[0]): SideBySide {
+function createComparison(
+  host: Parameters<typeof createHost>[0],
+  options: Partial<SideBySideOptions> = { continuesStores: true },
+): SideBySide {
   return new SideBySide({
     engines: ["hashlog", "lsm"].map((name) => ({ name, engine: name, settings: {} })),
     workloads: [{ name: "workloadc", records: 10, valueBytes: 100, properties: {} }],
@@ -22,6 +26,7 @@ function createComparison(host: Parameters<typeof createHost>[0]): SideBySide {
     seed: 1,
     dir: newDir(),
     ...createHost(host),
+    ...options,
   });
 }
 
@@ -31,15 +36,18 @@ test("engines load one at a time, but always run concurrently within a round", a
   const runningAtStart: number[] = [];
   const executeTrial: ExecuteTrial = async function* (...args) {
     runningAtStart.push(++running);
-    yield* fake.executeTrial(...args);
-    running--;
+    for await (const row of fake.executeTrial(...args)) {
+      running--;
+      yield row;
+    }
   };
   const run = createComparison({ executeTrial });
   await run.load();
   await run.runRounds(stopAfter(2));
-  expect(runningAtStart).toEqual([1, 1, 1, 2, 1, 2]);
+  // The third pair of processes reopens the stores after the first trial.
+  expect(runningAtStart).toEqual([1, 1, 1, 2, 1, 2, 1, 2]);
   const seeds = fake.trials.map(({ runs }) => runs[0]!.seed);
-  expect(seeds.map((seed) => seeds.indexOf(seed))).toEqual([0, 0, 2, 2, 4, 4]);
+  expect(seeds.map((seed) => seeds.indexOf(seed))).toEqual([0, 0, 2, 2, 0, 0, 6, 6]);
 });
 
 // `isClear` is whether the interim check finds a decisive result. `errorFraction` is the fraction
@@ -51,7 +59,8 @@ test.each([
   { seconds: 1, isClear: true, interimChecks: [], rounds: 4, errorFraction: 1 },
 ])("--try takes at most one interim look: %j", async ({ seconds, isClear, ...expected }) => {
   const { executeTrial, trials } = createFakeExecutor();
-  const run = createComparison({ executeTrial, clock: { now: () => trials.length * 0.5e9 } });
+  const now = () => 0.5e9 * trials.filter(({ runs }) => runs[0]!.repeat > 0).length;
+  const run = createComparison({ executeTrial, clock: { now } });
   const interimChecks: number[] = [];
   const { records } = run;
   await run.load();
@@ -83,4 +92,59 @@ test("an interrupted round yields no sample, but keeps an engine's failure", asy
     [2, undefined],
     [2, "wrong value"],
   ]);
+});
+
+test.each([
+  { loadMs: 100, loadRounds: [1, 2, 3], reopened: [true, false, false] },
+  { loadMs: 5000, loadRounds: [1], reopened: [true, true, true] },
+])("rounds have new stores only if loads are cheap: %j", async ({ loadMs, ...expected }) => {
+  const timed = createTimedExecutor({ loadMs: () => loadMs, overheadMs: () => 100 });
+  const run = createComparison(timed, {});
+  await run.load();
+  await run.runRounds(stopAfter(3));
+  await run.close();
+  const { loadRounds, starts } = run.records[0]!;
+  const reopened = starts.map(({ rows }) => rows.get("workloadc")!.reopenMs !== undefined);
+  expect({ loadRounds, reopened }).toEqual(expected);
+});
+
+test("spare time makes trials longer, and only then more", async () => {
+  const measure = async (seconds: number) => {
+    const timed = createTimedExecutor({ overheadMs: () => 500 });
+    const shape = { warmupSeconds: 0, seconds: 0.5, secondsMax: 2 };
+    const run = createComparison(timed, { shape, continuesStores: true });
+    await run.load();
+    await measureRounds(run, { seconds, spend: () => 0, isDecided: () => false });
+    return run.records[0]!.starts.map(({ rows }) => rows.get("workloadc")!.elapsedNs / 1e9);
+  };
+  const [some, much] = [await measure(24), await measure(60)];
+  expect(some).toHaveLength(6);
+  expect(some.at(-1)).toBeGreaterThan(1.4);
+  expect(much.length).toBeGreaterThan(10);
+  expect(much[1]).toBe(2);
+});
+
+test.each([
+  { isDecided: false, overrunFactor: 1, rounds: 4 },
+  { isDecided: false, overrunFactor: 1.5, rounds: 6 },
+  { isDecided: true, overrunFactor: 1.5, rounds: 4 },
+])("only an open race overruns its time: %j", async ({ isDecided, overrunFactor, rounds }) => {
+  const run = createComparison(createTimedExecutor({ overheadMs: () => 500 }));
+  await run.load();
+  const looks = { spend: (progress: number) => progress, isDecided: () => isDecided };
+  const measured = await measureRounds(run, { seconds: 9, overrunFactor, ...looks });
+  expect(measured.rounds).toBe(rounds);
+});
+
+test("a table of the rates so far follows each round but the last", async () => {
+  const tables: string[] = [];
+  const run = createComparison({
+    ...createFakeExecutor({ opsPerSec: ({ engine }) => (engine === "lsm" ? 200 : 100) }),
+    emit: (event) => event.type === "interim-table" && tables.push(event.lines.join("\n")),
+  });
+  await run.load();
+  await run.runRounds(stopAfter(3));
+  expect(tables).toHaveLength(3);
+  expect(tables[0]).toMatch(/^ops\/s so far +median +trials\nhashlog +100 +1\nlsm +200 +1$/);
+  expect(tables[2]).toBe("");
 });

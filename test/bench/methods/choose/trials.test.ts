@@ -52,12 +52,12 @@ function recordLabels(into: string[]) {
 }
 
 beforeAll(async () => {
-  run = new SideBySide({ ...OPTIONS, ...recordLabels(labels) });
+  run = new SideBySide({ ...OPTIONS, ...recordLabels(labels), continuesStores: true });
   await run.load();
   await run.runRounds(stopAfter(2));
 });
-afterAll(() => {
-  run.close();
+afterAll(async () => {
+  await run.close();
   fs.rmSync(dir, { recursive: true });
 });
 
@@ -96,7 +96,7 @@ test("every trial finds the records that two threads inserted at different speed
   });
   await shared.load();
   await shared.runRounds(stopAfter(1));
-  shared.close();
+  await shared.close();
   const { perOperation } = shared.records[0]!.starts[0]!.rows.get("mix")!;
   const read = perOperation.find(({ operation }) => operation === "READ");
   expect(read!.returns).toEqual({ OK: read!.count });
@@ -113,7 +113,7 @@ test.skipIf(!hasGnuDd())("a cold start has no warm-up (needs GNU dd)", async () 
   const cold = new SideBySide({ ...OPTIONS, engines, ...flags });
   await cold.load();
   await cold.runRounds(stopAfter(1));
-  cold.close();
+  await cold.close();
   const rows = cold.records.map(({ starts }) => starts[0]!.rows.get("mix")!);
   expect(rows.map(({ waitForCompactions }) => waitForCompactions)).toEqual([true, true]);
   expect(rows.map((row) => [row.cold, row.notes])).toEqual([
@@ -125,10 +125,8 @@ test.skipIf(!hasGnuDd())("a cold start has no warm-up (needs GNU dd)", async () 
 test("progress names the engine that is loaded, and then each trial", () => {
   expect(labels).toEqual([
     "loading 1 of 3: hashlog",
-    "warming up 1 of 3: hashlog",
     "loading 2 of 3: broken",
     "loading 3 of 3: memory",
-    "warming up 3 of 3: memory",
     "trial 1: hashlog",
     "trial 1: memory",
     "trial 2: hashlog",
@@ -138,7 +136,7 @@ test("progress names the engine that is loaded, and then each trial", () => {
 
 test("reuses a store that an earlier command kept, without loading it again", async () => {
   const { changes } = run.records[0]!;
-  const kept = { dir: path.join(dir, "hashlog"), changes: changes!, isPreconditioned: true };
+  const kept = { dir: path.join(dir, "hashlog"), changes: changes! };
   const shown: string[] = [];
   const later = new SideBySide({
     ...OPTIONS,
@@ -147,7 +145,7 @@ test("reuses a store that an earlier command kept, without loading it again", as
   });
   await later.load();
   await later.runRounds(stopAfter(1));
-  later.close();
+  await later.close();
   expect(shown).toEqual(["trial 1: hashlog"]);
   const { perOperation } = later.records[0]!.starts[0]!.rows.get("mix")!;
   const read = perOperation.find(({ operation }) => operation === "READ");
@@ -177,12 +175,12 @@ test("the measurement ends when no engine is left", async () => {
   await failing.load();
   const options = { seconds: 60, spend: () => 0, isDecided: () => false };
   expect((await measureRounds(failing, options)).rounds).toBe(0);
-  failing.close();
+  await failing.close();
   expect(buildChoice(failing.records, { workload: "mix" }).answer.engines).toEqual([]);
 });
 
-test("no process is left running after close", () => {
-  run.close();
+test("no process is left running after close", async () => {
+  await run.close();
   const commands = listCommandLines();
   expect(commands.filter((command) => command.includes(dir))).toEqual([]);
 });

@@ -103,7 +103,11 @@ async function simulateTuning(scenario: Scenario) {
       records,
       load: async () => {},
       sustain: async () => {},
-      estimateRoundMs: () => 1000 * TRIAL_SECONDS * records.length,
+      estimateRound: () => {
+        const halfMs = 500 * TRIAL_SECONDS * records.length;
+        return { measuredMs: halfMs, otherMs: halfMs };
+      },
+      resize: () => {},
       runRounds: async (rule) => {
         await scheduler.run({ rule, planRound: () => [], onRound: runRound });
       },

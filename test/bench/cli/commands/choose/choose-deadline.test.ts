@@ -64,13 +64,15 @@ test("a deadline overrides --seconds, and the verdict keeps its text and exit co
 });
 
 test("a round that the deadline stops counts for no engine", async () => {
-  // In the fourth round `hashlog` completes its trial, and `lsm` hangs.
+  // In the third round `hashlog` completes its trial, and `lsm` hangs.
   const overheadMs = ({ engine, repeat }: PlannedRun) => {
-    return engine === "lsm" && repeat === 4 ? Number.POSITIVE_INFINITY : 1000;
+    return engine === "lsm" && repeat === 3 ? Number.POSITIVE_INFINITY : 1000;
   };
-  const run = await choose("--engines hashlog,lsm --json", "2min", { overheadMs });
-  expect(run).toMatchObject({ exit: 0, json: { starts: 3, answer: { engines: ["hashlog"] } } });
-  expect(run.json.deadline.text).toContain("the trials ended after 3 rounds");
+  // The noise keeps the first look from beating `lsm`.
+  const opsPerSec = ({ engine, repeat }: PlannedRun) => (engine === "lsm" ? 100 : 200 + repeat);
+  const run = await choose("--engines hashlog,lsm --json", "2min", { overheadMs, opsPerSec });
+  expect(run).toMatchObject({ exit: 0, json: { starts: 2, answer: { engines: ["hashlog"] } } });
+  expect(run.json.deadline.text).toContain("the trials ended after 2 rounds");
   expect(await cli("publish", "--check", run.folder)).toMatchObject({ exit: 0 });
 });
 
@@ -98,11 +100,11 @@ test.each([
   const { exit, out, err, suggested } = await choose(args, "3min", loadSlowly("memory"));
   expect(out + err).toMatch(new RegExp(`ringbench choose .*--deadline ${suggested}`));
   expect([exit, out]).toEqual([2, expect.stringContaining(reason)]);
-  expect(out).toContain("memory: not measured: it did not load and warm up within its share");
+  expect(out).toContain("memory: not measured: it did not load within its share");
 });
 
 test.each<[string, string, TimedOptions]>([
-  ["too short for the trials", "8s", {}],
+  ["too short for the trials", "6s", {}],
   ["used up by loading", "60s", { loadMs: () => 100_000 }],
   ["used up by the first round", "60s", { overheadMs: ({ repeat }) => (repeat ? 20_000 : 0) }],
 ])("a deadline %s gives exit code 2, and names one that does", async (_, deadline, options) => {
@@ -110,7 +112,7 @@ test.each<[string, string, TimedOptions]>([
   const run = await choose(args, deadline, options);
   expect(run).toMatchObject({ exit: 2, out: "", err: expect.stringContaining("no answer: ") });
   // A deadline that no machine can meet is refused at once.
-  expect(run.seconds === 0).toBe(deadline === "8s");
+  expect(run.seconds === 0).toBe(deadline === "6s");
   const { json } = await choose(args, run.suggested, options);
   expect(json.answer.text).toContain("Recommended: hashlog");
 });
@@ -156,7 +158,8 @@ test.each(["load", "trials"])(
   "--try recommends nothing if the deadline cuts the confirmation's %s",
   async (part) => {
     let loads = 0;
-    const isProof = () => loads > 3;
+    // The screening opens each of its three stores twice: to load it, and after `kill -9`.
+    const isProof = () => loads > 6;
     const run = await choose(TRY, "5min", {
       ...TIERED_WINS,
       overheadMs: (each) => {

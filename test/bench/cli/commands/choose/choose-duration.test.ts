@@ -14,19 +14,17 @@ async function describePlan(args: string): Promise<string[]> {
 test("the total covers every stage, and the reason for exceeding --seconds is given", async () => {
   const args = "--engines lsm,hashlog,memory --seconds 30 --memory 1GB,500MB";
   expect(await describePlan(`${args} --compression-ratio 0.5,1`)).toEqual([
-    "about 5 min in total for 2 configurations x 3 engines: 50 s to load and warm up, 90 s of " +
-      "trials, 40 s of sustained runs, 45 s for the other memory limits, 2 min for a smaller " +
+    "about 10 min in total for 2 configurations x 3 engines: 65 s to load, 3 min of " +
+      "trials, 55 s of sustained runs, 2 min for the other memory limits, 3 min for a smaller " +
       "store, which shows how costs grow",
-    "--seconds 30 covers only the trials and sustained runs of one configuration, and each " +
-      "engine needs 4 trials; select fewer --engines, or limit the total with --deadline",
+    "--seconds 30 is what one comparison aims to measure; --deadline limits the total",
   ]);
 });
 
 test("the load time is estimated separately from the requested time", async () => {
   expect(await describePlan("--engines lsm --seconds 60 --data 1GB --growth off")).toEqual([
-    "about 90 s in total for 1 engine: 25 s to load and warm up, 40 s of trials, 25 s of " +
-      "sustained runs",
-    "--seconds 60 covers only the trials and sustained runs; limit the total with --deadline",
+    "about 2 min in total for 1 engine: 20 s to load, 50 s of trials, 30 s of sustained runs",
+    "--seconds 60 is what one comparison aims to measure; --deadline limits the total",
   ]);
 });
 
@@ -39,8 +37,8 @@ test("a total close to --seconds needs no explanation", async () => {
 test("the total of --try includes a confirmation that depends on the noise", async () => {
   const [total] = await describePlan("--engines lsm --try --data 1MB");
   expect(total).toBe(
-    "about 5 min in total for 8 tuning profiles and a confirmation run: 40 s to load and warm " +
-      "up, 3 min of trials, 50 s of sustained runs, 80 s to confirm; up to 8 min on a " +
+    "about 8 min in total for 8 tuning profiles and a confirmation run: 20 s to load, " +
+      "4 min of trials, 60 s of sustained runs, 2 min to confirm; up to 12 min on a " +
       "noisy machine",
   );
 });
@@ -50,9 +48,9 @@ test.each([
   {
     loadMs: 300_000,
     corrections: [
-      "lsm loads more slowly than assumed: about 6 min in total, or 11 min if the others load " +
+      "lsm loads more slowly than assumed: about 7 min in total, or 12 min if the others load " +
         "as slowly",
-      "hashlog loads more slowly than assumed: about 11 min in total",
+      "hashlog loads more slowly than assumed: about 12 min in total",
     ],
   },
 ])(

@@ -12,7 +12,8 @@ import { withOneDataSet } from "../../one-data-set.ts";
 import { cli, cliWith } from "../../run-cli.ts";
 
 const SPEEDS: Readonly<Record<string, number>> = { memory: 400, hashlog: 200, lsm: 100 };
-const isSustained = ({ workload }: PlannedRun) => (workload.seconds ?? 0) > 2;
+/** A trial lasts at most 4 s, and the shortest sustained run 2.5 s. */
+const isSustained = ({ workload: { seconds = 0 } }: PlannedRun) => seconds > 4 || seconds === 2.5;
 
 async function choose(args: string, options: TimedOptions = {}, ...more: string[]) {
   const timed = withOneDataSet(
@@ -206,12 +207,15 @@ describe("a trial of a trace", () => {
   }
 
   test("replays whole passes if it can, and otherwise says which share it sampled", async () => {
-    const args = `--engines lsm,memory --seconds 5 --trace ${writeTrace(1000)}`;
+    const args = `--engines lsm,memory --seconds 5 --trace ${writeTrace(500)}`;
     const { text, runs, choice } = await choose(args);
-    const planned = runs.slice(2, 4).map(({ workload }) => workload);
+    const planned = runs
+      .filter(({ repeat }) => repeat === 1)
+      .slice(0, 2)
+      .map(({ workload }) => workload);
     expect(planned).toMatchObject([
-      { operations: 200, passOperations: 200 },
-      { operations: 1000, passOperations: 1000 },
+      { operations: 100, passOperations: 100 },
+      { operations: 500, passOperations: 500 },
     ]);
     expect(planned.map(({ seconds }) => seconds)).toEqual([undefined, undefined]);
     expect(choice.rows.map(({ traceShare }) => traceShare)).toEqual([1, 0.2]);

@@ -1,0 +1,47 @@
+// Describes a comparison while it is running. The table has medians, and no verdicts.
+
+import { P99, readMedian } from "../../../reports/analysis/metrics.ts";
+import {
+  alignCells,
+  formatCount,
+  formatNanoseconds,
+  formatRate,
+} from "../../../reports/text/format.ts";
+import { labelWorkload } from "../../../reports/text/workload-names.ts";
+import { sum } from "../../agents/merge-generators.ts";
+import { getTrialMetric } from "./choice.ts";
+import type { EngineRecord } from "./engine-record.ts";
+
+/** Returns a line for each engine with a trial, below a heading with the workloads. */
+export function formatInterimTable(
+  records: readonly EngineRecord[],
+  workloads: readonly string[],
+): string[] {
+  const measured = records.filter(({ starts, failure }) => starts.length > 0 && !failure);
+  if (measured.length === 0) return [];
+  const metric = getTrialMetric([...measured[0]!.starts[0]!.rows.values()]);
+  const format = metric === P99 ? formatNanoseconds : formatRate;
+  const lines = measured.map(({ engine, starts }) => {
+    const values = workloads.map((name) => {
+      const trials = starts.flatMap(({ rows }) => rows.get(name) ?? []);
+      return format(readMedian(trials, metric));
+    });
+    return [engine.name, ...values, `${starts.length}`];
+  });
+  const columns = workloads.length === 1 ? ["median"] : workloads.map(labelWorkload);
+  const heading = [`${metric === P99 ? "p99" : "ops/s"} so far`, ...columns, "trials"];
+  return alignCells([heading, ...lines]);
+}
+
+/** On a quiet machine, rounding alone drops about this fraction of the slices. */
+const DROPPED_FRACTION_MIN = 0.02;
+
+/** Returns undefined if hardly any slice was dropped. */
+export function describeDisturbance(records: readonly EngineRecord[]): string | undefined {
+  const rows = records.flatMap(({ starts }) => starts.flatMap(({ rows }) => [...rows.values()]));
+  const dropped = sum(rows.map(({ slices }) => slices?.dropped ?? 0));
+  const count = sum(rows.map(({ slices }) => slices?.count ?? 0));
+  if (dropped <= DROPPED_FRACTION_MIN * count) return undefined;
+  const slices = `${formatCount(dropped)} of ${formatCount(count)} time slices`;
+  return `other programs disturbed ${slices}, which do not count for the rates`;
+}
