@@ -1,6 +1,6 @@
 import { execFileSync } from "node:child_process";
 import { expect, test } from "vitest";
-import { summarizeSlices, watchChildren } from "../../../bench/measure/disturbance.ts";
+import { summarizeSlices } from "../../../bench/measure/disturbance.ts";
 import { hasProc } from "../../skips/skips.ts";
 
 const NS = 25e6;
@@ -34,8 +34,15 @@ test("all slices count if one long disturbed slice is most of the time", () => {
 });
 
 test.skipIf(!hasProc())("a child process is noticed after it has ended (needs /proc)", () => {
-  const hasChild = watchChildren();
-  expect(hasChild()).toBe(false);
-  execFileSync(process.execPath, ["-e", "while (process.cpuUsage().user < 50_000);"]);
-  expect(hasChild()).toBe(true);
+  // Test files share a process, which may still have the children of other tests.
+  const url = new URL("../../../bench/measure/disturbance.ts", import.meta.url);
+  const script = `
+    const { watchChildren } = await import(${JSON.stringify(url)});
+    const { execFileSync } = await import("node:child_process");
+    const hasChild = watchChildren();
+    const before = hasChild();
+    execFileSync(process.execPath, ["-e", "while (process.cpuUsage().user < 50_000);"]);
+    console.log(JSON.stringify([before, hasChild()]));`;
+  const output = execFileSync(process.execPath, ["--input-type=module", "-e", script]);
+  expect(JSON.parse(String(output))).toEqual([false, true]);
 });
