@@ -104,7 +104,11 @@ export class CountingEngine {
           if (writes < ${LOAD_WRITES} && writes + count >= ${LOAD_WRITES}) log("loaded");
           writes += count;
         };
-        intercept("put", () => wrote(1));
+        intercept("put", () => {
+          // Faster puts would let one time slice of readwhilewriting's writer look like a load.
+          for (const endMs = performance.now() + 0.01; performance.now() < endMs; );
+          wrote(1);
+        });
         intercept("batch", ({ count }) => wrote(count));
         for (const name of ["get", "getMany", "scan"]) intercept(name, () => (writes = 0));
         return engine;
