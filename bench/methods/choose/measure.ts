@@ -41,15 +41,15 @@ export function chooseShape(
 const HARNESS = { durability: "memory", stage: "harness", hidesInterimTable: true } as const;
 
 /**
- * Measures the harness overhead with one short trial of the no-op engine. Resolves to undefined
- * after an interrupt, or if the deadline leaves no time.
+ * Measures the harness overhead with one trial of the no-op engine, which is short unless the rate
+ * is fixed. Resolves to undefined after an interrupt, or if the deadline leaves no time.
  */
 export async function measureHarness(
   options: SideBySideOptions,
 ): Promise<EngineRecord | undefined> {
   const { memoryBytes: _, ...unlimited } = options;
   const engines = [{ name: "null", engine: "null", settings: {} }];
-  const seconds = Math.min(options.shape.seconds, 1);
+  const seconds = Math.min(options.shape.seconds, options.shape.secondsMax ? 1 : Infinity);
   const shape = { warmupSeconds: Math.min(options.shape.warmupSeconds, seconds / 2), seconds };
   await using harness = new SideBySide({ ...unlimited, engines, shape, ...HARNESS });
   await harness.runRounds(stopAfter(1));

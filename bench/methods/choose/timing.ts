@@ -116,7 +116,7 @@ export function estimateStages(question: PreparedQuestion, proofRounds = PROOF_R
     loadMs: countLoads(question) * estimateAllLoadsMs(loadMs, trialMs),
     trialsMs: estimateRoundsMs(firstSeconds, stores * trialMs),
     sustainedMs: sustainedSeconds === 0 ? 0 : 1000 * sustainedSeconds + overheadMs,
-    harnessMs: harnessTrials * HARNESS_TRIAL_MS,
+    harnessMs: harnessTrials * (getFixedRate(question) ? trialMs : HARNESS_TRIAL_MS),
     curveMs: hasCurve(question) ? (bounds.length - 1) * CURVE_ROUNDS * local * trialMs : 0,
     growthMs: hasGrowth(question) ? local * smallerStoreMs : 0,
     proofMs: profiles ? 2 * loadMs + proofTrialsMs : 0,
