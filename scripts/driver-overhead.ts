@@ -2,7 +2,7 @@
 // `npm run -s drivers:overhead -- pebble fjall ./mine.so`.
 
 import { measureInChild } from "../bench/run/driver-overheads.ts";
-import { formatDigits, formatNanoseconds } from "../reports/text/format.ts";
+import { formatDigits, formatNanoseconds } from "../reports/format.ts";
 
 const SIZES = { records: 500_000, valueBytes: 100, pairs: 15, loopNs: 5e7 };
 

@@ -2,7 +2,6 @@
 // `<!-- results: NAME -->` and `<!-- end -->`; NAME is `machine` or a table of result-tables.ts.
 
 import path from "node:path";
-import { formatInterval } from "../reports/analysis/comparison-text.ts";
 import {
   CHOICE_OPS_PER_SEC,
   formatMetric,
@@ -16,14 +15,16 @@ import { compareEnvironments } from "../reports/analysis/provenance.ts";
 import { rank } from "../reports/analysis/ranking.ts";
 import { findProblem } from "../reports/analysis/validity.ts";
 import { RANKING_RUNS_MIN } from "../reports/analysis/verdict.ts";
-import type { Result, Row } from "../reports/model/result.ts";
 import {
   ABSENT,
   formatBytes,
   formatCount,
   formatDigits,
   formatNanoseconds,
-} from "../reports/text/format.ts";
+} from "../reports/format.ts";
+import type { Result, Row } from "../reports/model/result.ts";
+import { getKeyEngine } from "../reports/stored/store-keys.ts";
+import { formatInterval } from "../reports/text/comparison-text.ts";
 import {
   EXPERIMENTS_DIR,
   type ExperimentName,
@@ -60,7 +61,7 @@ export function fillRegions(page: string, file: string, results: ExperimentResul
 
 /** Returns the name of a row's engine, without its settings. */
 export function getEngineName({ engine }: Row): string {
-  return engine.split(" ")[0]!;
+  return getKeyEngine(engine);
 }
 
 function listDistinct(texts: readonly string[], separator: string): string {

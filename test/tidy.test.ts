@@ -68,7 +68,7 @@ describe("the checkout is tidy", () => {
     expectNone(checkDirections(parsedFiles));
   });
 
-  test("no import cycles between the folders of bench/", () => {
+  test("no import cycles between the folders of bench/ and reports/", () => {
     expectNone(checkFolderCycles(parsedFiles));
   });
 

@@ -12,9 +12,9 @@ import { Client, type ClientDuplexStream, credentials as grpcCredentials } from 
 import { ClusterError } from "../../cluster/errors.ts";
 import { CHANNEL_OPTIONS } from "../../cluster/transport/grpc/dial.ts";
 import { systemClock, wallClockMs } from "../../engines/storage/machine.ts";
+import { formatNanoseconds, formatRate } from "../../reports/format.ts";
 import { decodeBase64 } from "../../reports/hdr/codec.ts";
 import { Histogram } from "../../reports/hdr/histogram.ts";
-import { formatNanoseconds, formatRate } from "../../reports/text/format.ts";
 import type { RunOptions } from "../measure/phase.ts";
 import type { Progress } from "../measure/progress.ts";
 import type { MeasuredOutcome, SharedWorkload } from "../measure/shared-workload.ts";

@@ -5,6 +5,7 @@ import { countSucceeded } from "../../reports/analysis/latencies.ts";
 import { decodeBase64, encodeBase64 } from "../../reports/hdr/codec.ts";
 import { Histogram } from "../../reports/hdr/histogram.ts";
 import type { Interval, Loop, OperationResult } from "../../reports/model/result.ts";
+import { getNoteText } from "../../reports/model/row-notes.ts";
 import type { SampleReport } from "../measure/checks/key-sample.ts";
 import { mergeCosts } from "../measure/costs.ts";
 import { encodeByName, HistogramMap, type IntervalPart } from "../measure/interval.ts";
@@ -41,6 +42,7 @@ export function mergeGenerators(
 ): MeasuredOutcome {
   const outcomes = parts.map(({ outcome }) => outcome);
   const { cutShortOf: _, ...first } = outcomes[0]!;
+  const notes = outcomes.flatMap((outcome) => outcome.notes);
   const failed = outcomes.find(({ failure }) => failure !== undefined);
   const invalidReason = outcomes.find(
     (outcome) => outcome.invalidReason !== undefined,
@@ -83,7 +85,7 @@ export function mergeGenerators(
     ...(failed === undefined ? {} : { failure: failed.failure }),
     ...(invalidReason === undefined ? {} : { invalidReason }),
     ...(isCutShort ? { cutShortOf: operations } : {}),
-    notes: [...new Set(outcomes.flatMap(({ notes }) => notes))],
+    notes: [...new Map(notes.map((note) => [getNoteText(note), note])).values()],
     ...(costs.length === 0 ? {} : { watched: { ...first.watched, costs: mergeCosts(costs) } }),
     generators: parts.map(summarizeGenerator),
     // Generators take record numbers round-robin, so the slowest one limits the gap-free prefix.

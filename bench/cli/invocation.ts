@@ -2,7 +2,7 @@
 
 import fs from "node:fs";
 import path from "node:path";
-import { quoteShellArg } from "../../reports/text/format.ts";
+import { quoteShellArg } from "../../reports/format.ts";
 
 const IS_CLONE = import.meta.filename.endsWith(".ts");
 /** The file that `ringbench` must lead to: a clone's launcher, or the package's program. */

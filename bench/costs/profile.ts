@@ -2,6 +2,7 @@
 // profile of the engine, `none` for nodes without a processor, or the path of a profile.
 
 import { fileURLToPath } from "node:url";
+import { quoteShellArg } from "../../reports/format.ts";
 import {
   COST_PROFILE_FORMAT,
   type CostProfile,
@@ -10,7 +11,6 @@ import {
 } from "../../reports/model/cost-profile.ts";
 import { hashJsonValue } from "../../reports/model/digest.ts";
 import { parseJson, ReportError } from "../../reports/model/document.ts";
-import { quoteShellArg } from "../../reports/text/format.ts";
 import { readInput } from "../system/input-file.ts";
 import { UsageError } from "../system/usage.ts";
 

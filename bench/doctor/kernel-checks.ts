@@ -2,7 +2,7 @@
 // settings.
 
 import type { FileSystem } from "../../engines/storage/filesystem.ts";
-import { formatBytes, formatCount, formatDigits } from "../../reports/text/format.ts";
+import { formatBytes, formatCount, formatDigits } from "../../reports/format.ts";
 import { createGoodCheck, createPoorCheck, createUnknownCheck, type DoctorCheck } from "./check.ts";
 
 type SystemFiles = Pick<FileSystem, "readFileSync" | "listSync">;

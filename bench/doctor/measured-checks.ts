@@ -4,8 +4,8 @@
 import path from "node:path";
 import type { FileSystem } from "../../engines/storage/filesystem.ts";
 import type { Clock } from "../../engines/storage/machine.ts";
+import { formatBytes, formatDigits, formatNanoseconds } from "../../reports/format.ts";
 import { Histogram } from "../../reports/hdr/histogram.ts";
-import { formatBytes, formatDigits, formatNanoseconds } from "../../reports/text/format.ts";
 import type { Timer } from "../measure/timer.ts";
 import {
   type CheckName,

@@ -1,5 +1,6 @@
 // Turns the samples of one or more processes into time per operation, by layer, function and stack.
 
+import { formatCount } from "../../reports/format.ts";
 import {
   LAYERS,
   type Layer,
@@ -7,7 +8,6 @@ import {
   type ProfiledFunction,
   RELIABLE_SAMPLES_MIN,
 } from "../../reports/model/explanation.ts";
-import { formatCount } from "../../reports/text/format.ts";
 import { getPackageDir } from "../system/package-info.ts";
 import {
   type Folders,

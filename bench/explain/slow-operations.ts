@@ -3,8 +3,8 @@
 
 import { DRIVER_NAMES } from "../../engines/drivers/catalog.ts";
 import type { Clock } from "../../engines/storage/machine.ts";
+import { formatCount, formatNanoseconds } from "../../reports/format.ts";
 import type { Tail } from "../../reports/model/explanation.ts";
-import { formatCount, formatNanoseconds } from "../../reports/text/format.ts";
 import { OperationKind } from "../../workloads/workload.ts";
 import type { MeasuredStore, WatchedEvent } from "../measure/store.ts";
 import { AwaitedSyncs } from "./awaited-syncs.ts";

@@ -7,12 +7,13 @@ import {
   listReportSubjects,
 } from "../../reports/analysis/groups.ts";
 import { listStepMetrics } from "../../reports/analysis/metrics.ts";
-import {
-  computeMetricVerdict,
-  computeSetVerdict,
-  type SetVerdict,
-} from "../../reports/analysis/verdict.ts";
+import { computeMetricVerdict } from "../../reports/analysis/verdict.ts";
 import type { Result } from "../../reports/model/result.ts";
+import {
+  type StatedVerdict,
+  stateSetVerdict,
+  stateVerdict,
+} from "../../reports/text/verdict-text.ts";
 import { createUsageError } from "./error.ts";
 import { listResults } from "./results.ts";
 
@@ -72,15 +73,16 @@ export function compare(results: Result | readonly Result[], ...others: never[])
   return sets.map((set) => {
     const rows = set.groups.flatMap((group) => group.rows);
     const steps = listStepMetrics(rows, ["p99"]).map((metric) => {
-      return [metric.step!.name, toComparison(computeMetricVerdict(set, metric))] as const;
+      const verdict = stateVerdict(computeMetricVerdict(set, metric));
+      return [metric.step!.name, toComparison(verdict)] as const;
     });
-    const overall = toComparison(computeSetVerdict(set));
+    const overall = toComparison(stateSetVerdict(set));
     return steps.length === 0 ? overall : { ...overall, steps: Object.fromEntries(steps) };
   });
 }
 
 /** `places` lists the ranks, best first, each with the stores that share it. */
-function toComparison({ set, metric, places, text, compare }: SetVerdict): Comparison {
+function toComparison({ set, metric, places, text, compare }: StatedVerdict): Comparison {
   const groups = places.flat().map(({ group }) => group);
   const pairs = groups.flatMap((a, i) => {
     return groups.slice(i + 1).map((b) => {

@@ -29,9 +29,9 @@
 // store that blocks the thread, or every client, is not blamed on the generator. Work of a store on
 // this thread outside of calls and their microtasks does count as lateness.
 
+import { formatNanoseconds } from "../../reports/format.ts";
 import { Histogram } from "../../reports/hdr/histogram.ts";
 import type { Latency } from "../../reports/model/result.ts";
-import { formatNanoseconds } from "../../reports/text/format.ts";
 
 /** Largest acceptable lateness, as a fraction of the response time. */
 const LATENESS_SHARE_MAX = 0.1;

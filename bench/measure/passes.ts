@@ -3,9 +3,10 @@
 
 import { WriteBatch } from "../../engines/batch.ts";
 import type { Cursor } from "../../engines/engine.ts";
+import { formatCount, formatRate } from "../../reports/format.ts";
 import { encodeBase64 } from "../../reports/hdr/codec.ts";
 import { Histogram } from "../../reports/hdr/histogram.ts";
-import { formatCount, formatRate } from "../../reports/text/format.ts";
+import type { RowNote } from "../../reports/model/row-notes.ts";
 import { OperationKind, type Workload, type WorkloadClient } from "../../workloads/workload.ts";
 import type { LoadModel } from "./load-model.ts";
 import { divideOperations } from "./loop.ts";
@@ -102,7 +103,7 @@ class Pass {
   }
 
   /** Ends the measurement and returns its outcome. */
-  finish(clients: number, notes: readonly string[]): RunOutcome {
+  finish(clients: number, notes: readonly RowNote[]): RunOutcome {
     const { expected, signal, watch } = this.#options;
     this.#untrack?.();
     const endNs = this.#stopwatch.stop();

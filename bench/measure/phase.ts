@@ -11,6 +11,7 @@ import assert from "node:assert/strict";
 import type { Engine } from "../../engines/engine.ts";
 import type { Clock } from "../../engines/storage/machine.ts";
 import type { Loop as LoopResult, StoreCalls } from "../../reports/model/result.ts";
+import type { RowNote } from "../../reports/model/row-notes.ts";
 import { TraceWorkload } from "../../workloads/patterns/trace.ts";
 import { StepWorkload } from "../../workloads/steps/step-workload.ts";
 import {
@@ -145,7 +146,7 @@ export interface RunOutcome extends Recording {
   readonly cutShortOf?: number;
   /** Why the elapsed time cannot be trusted; absent if it passed its check. */
   readonly invalidReason?: string;
-  readonly notes: string[];
+  readonly notes: RowNote[];
   /** Events and statistics of the engine, if a `watch` was passed. */
   readonly watched?: WatchedFields | undefined;
   /** Present for a workload file. */
@@ -213,7 +214,7 @@ class Phase {
   readonly #quotas: number[];
   readonly #recorder: Recorder;
   readonly #target: Target;
-  readonly #notes: string[] = [];
+  readonly #notes: RowNote[] = [];
   #loop: OperationLoop | undefined;
   #openLoop: OpenLoop | undefined;
   /** An embedded engine has neither this nor the next. */

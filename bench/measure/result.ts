@@ -6,10 +6,11 @@ import { wallClockMs } from "../../engines/storage/machine.ts";
 import { countSucceeded } from "../../reports/analysis/latencies.ts";
 import { addEnvironmentHash } from "../../reports/analysis/provenance.ts";
 import { countStepWrites } from "../../reports/analysis/steps.ts";
+import { describePendingCompaction } from "../../reports/format.ts";
 import { encodeBase64 } from "../../reports/hdr/codec.ts";
 import { RESULT_SCHEMA_VERSION } from "../../reports/model/document.ts";
 import type { Environment, Result, Row } from "../../reports/model/result.ts";
-import { describePendingCompaction } from "../../reports/text/format.ts";
+import { addNotes, type RowNote } from "../../reports/model/row-notes.ts";
 import { redactPasswords, toRedactedJson } from "../system/without-passwords.ts";
 import { mergeCosts } from "./costs.ts";
 import type { RunOutcome } from "./phase.ts";
@@ -35,6 +36,7 @@ export interface ResultInputs {
   readonly config: Readonly<Record<string, unknown>>;
   readonly skipped: Readonly<Result["skipped"]>;
   readonly rows: readonly Row[];
+  readonly typedNotes?: Result["typedNotes"];
   readonly partial: boolean;
   /** The recommended engine for each workload. */
   readonly choices?: Result["choices"];
@@ -66,6 +68,7 @@ export function makeResult(inputs: ResultInputs): Result {
     partial: inputs.partial,
     command: ["ringbench", ...inputs.argv.map(redactPasswords)],
     seed: inputs.seed,
+    ...(inputs.typedNotes && { typedNotes: inputs.typedNotes }),
     ...(inputs.protocols && { protocols: inputs.protocols }),
     environment: inputs.environment,
     ...(inputs.experiment === undefined
@@ -132,7 +135,7 @@ export type Settle = (
 ) => Promise<Settling | undefined>;
 
 interface RowInputs {
-  readonly module: Pick<StoreModule, "name" | "version" | "binding" | "cluster">;
+  readonly module: Pick<StoreModule, "name" | "store" | "version" | "binding" | "cluster">;
   readonly engine: Pick<Engine, "stats" | "supports">;
   /** The engine's statistics before the measurement; absent if it was opened for this row. */
   readonly statsBefore?: EngineStats;
@@ -144,7 +147,7 @@ interface RowInputs {
   readonly concurrency: number;
   readonly valueBytes: number;
   readonly cacheBytes: number;
-  readonly notes: readonly string[];
+  readonly notes: readonly RowNote[];
   readonly settling?: Settling | undefined;
   /** Bytes still to be compacted when the measurement began, despite waiting for compactions. */
   readonly leftBytes?: number | undefined;
@@ -186,6 +189,7 @@ export function makeRow(
   const stats = computeStatsDelta(inputs.statsBefore ?? {}, inputs.engine.stats());
   const row: Row = {
     engine: inputs.module.name,
+    store: inputs.module.store ?? { engine: inputs.module.name },
     engineVersion: inputs.module.version(),
     // A user's module may have an unrelated field of this name.
     ...(typeof inputs.module.binding === "string" && { binding: inputs.module.binding }),
@@ -215,7 +219,7 @@ export function makeRow(
     partial: outcome.partial,
     ...markInvalid(outcome.invalidReason),
     ...(outcome.cutShortOf === undefined ? {} : { cutShortOf: outcome.cutShortOf }),
-    notes: [...inputs.notes, ...outcome.notes],
+    notes: [],
     perOperation: outcome.perOperation,
     ...(outcome.storeCalls && { storeCalls: outcome.storeCalls }),
     intervals: outcome.intervals,
@@ -224,7 +228,8 @@ export function makeRow(
     ...describeLogMapping(stats),
     stats: { ...stats },
   };
-  return withSettling(row, inputs.settling, inputs.leftBytes);
+  const noted = addNotes(row, [...inputs.notes, ...outcome.notes]);
+  return withSettling(noted, inputs.settling, inputs.leftBytes);
 }
 
 function describeLogMapping({ writes = 0, mappedWrites }: EngineStats): Pick<Row, "logMapped"> {

@@ -6,7 +6,7 @@
 // results, however busy the machine is.
 
 import { type Clock, rawClock } from "../../engines/storage/machine.ts";
-import { formatNanoseconds } from "../../reports/text/format.ts";
+import { formatNanoseconds } from "../../reports/format.ts";
 
 /** Two clocks that bound the real time in which a measurement was allowed to run. */
 export interface ReferenceClocks {

@@ -13,6 +13,8 @@ import { completeOptions } from "../../engines/options.ts";
 import { isDriverEngine, loadEngine } from "../../engines/registry.ts";
 import type { Clock } from "../../engines/storage/machine.ts";
 import type { ClusterSettings } from "../../reports/model/result.ts";
+import type { RowNote } from "../../reports/model/row-notes.ts";
+import type { Store } from "../../reports/model/store.ts";
 import { type Operation, OperationKind, type Workload } from "../../workloads/workload.ts";
 import { DataDir } from "../system/data-dir.ts";
 import type { KeySample } from "./checks/key-sample.ts";
@@ -58,7 +60,9 @@ export type WatchedEvent = Omit<EngineEvent, "kind"> & {
 export interface StoreModule<S extends MeasuredStore = MeasuredStore>
   extends Pick<EngineModule, "name" | "version" | "binding" | "supports"> {
   /** Notes to add to each of the store's result rows. */
-  readonly notes?: readonly string[];
+  readonly notes?: readonly RowNote[];
+  /** The parts of `name`. Default: it is the name of the engine alone. */
+  readonly store?: Store;
   /** Settings of a cluster; absent for an engine. */
   readonly cluster?: ClusterSettings;
   open(options: EngineOptions): Promise<S>;

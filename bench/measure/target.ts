@@ -3,6 +3,7 @@
 import type { Cursor, ScanChunk } from "../../engines/engine.ts";
 import type { Clock } from "../../engines/storage/machine.ts";
 import type { StoreCalls } from "../../reports/model/result.ts";
+import type { RowNote } from "../../reports/model/row-notes.ts";
 import { type Operation, OperationKind } from "../../workloads/workload.ts";
 import type { Timer } from "./timer.ts";
 
@@ -68,7 +69,7 @@ export interface Target {
   /** Nanoseconds before the same operation is retried; -1 for no retry. */
   retryDelayNs(client: number, operation: Operation, outcome: Outcome): number;
   /** Returns additional notes for the result row. Called at the end of the phase. */
-  notes?(): readonly string[];
+  notes?(): readonly RowNote[];
   /**
    * The error that prevents the run from continuing, if any. The load loops stop once it is set.
    */

@@ -11,7 +11,8 @@
 // I2. `#lastByKey` has the newest taken event of a key while that event is unfinished, else NONE.
 // I3. Only due events are queued, so a ready client never waits for its event.
 
-import { formatCount } from "../../reports/text/format.ts";
+import { formatCount } from "../../reports/format.ts";
+import { createNote, type Note } from "../../reports/model/row-notes.ts";
 import { hasTtls, type TraceWorkload } from "../../workloads/patterns/trace.ts";
 import type { OperationTrace } from "../../workloads/traces/operation-trace.ts";
 import type { Operation, WorkloadClient } from "../../workloads/workload.ts";
@@ -138,7 +139,7 @@ export class TraceReplay implements Dispatch {
   }
 
   /** Notes for the row on what was sent so far. */
-  listNotes(): string[] {
+  listNotes(): Note[] {
     const { clients } = this.#options;
     const isLimited = this.#clientWaits > CLIENT_WAIT_SHARE_MAX * this.#sentOperations;
     const limited =
@@ -146,7 +147,7 @@ export class TraceReplay implements Dispatch {
       `which counts in their response time; unless the store is overloaded, use more than ` +
       `--clients ${clients}`;
     const notes = [...this.#describeExpiries(), ...(isLimited ? [limited] : [])];
-    return notes.map((note) => `trace: ${note}`);
+    return notes.map((note) => createNote("workload", `trace: ${note}`));
   }
 
   #describeExpiries(): string[] {

@@ -2,7 +2,7 @@
 // default.
 
 import { Bench } from "tinybench";
-import { formatNanoseconds } from "../../reports/text/format.ts";
+import { formatNanoseconds } from "../../reports/format.ts";
 import {
   createRingBenchmarks,
   createSimulationBenchmarks,

@@ -9,8 +9,8 @@
 // that delay caused a limit to be exceeded, a note is added to the row.
 
 import { findBacklogProblem } from "../../reports/analysis/overload.ts";
+import { formatNanoseconds, formatRate } from "../../reports/format.ts";
 import type { Row } from "../../reports/model/result.ts";
-import { formatNanoseconds, formatRate } from "../../reports/text/format.ts";
 
 const PERCENTILES = ["p50", "p95", "p99", "p999"] as const;
 const CONVERGENCE_RATIO = 1.1;

@@ -6,7 +6,7 @@ import {
   formatCountWithNoun,
   formatDuration,
   formatRoughly,
-} from "../../reports/text/format.ts";
+} from "../../reports/format.ts";
 import { toSingleLine } from "../../reports/text/plain-text.ts";
 import type { RunProgress } from "../measure/progress.ts";
 import type { Factors } from "./factors.ts";

@@ -3,6 +3,7 @@
 // of each other.
 
 import type { Durability, EngineOptions } from "../../engines/engine.ts";
+import type { RowNote } from "../../reports/model/row-notes.ts";
 import type { BenchmarkProgram } from "../db-bench/program.ts";
 import type { LoadModel } from "../measure/load-model.ts";
 import type { SharedCoreWorkload } from "../measure/shared-workload.ts";
@@ -202,7 +203,7 @@ export interface PlannedRun extends PlannedLoad {
   /** Present if the run is profiled, in which case its row is not a measurement. */
   readonly explain?: { readonly hasInlining: boolean };
   /** Notes to add to the run's row. */
-  readonly notes?: readonly string[];
+  readonly notes?: readonly RowNote[];
 }
 
 /** Numbers of records that runs have added to a store and removed from it. */

@@ -1,6 +1,7 @@
 // Validates the settings that only a workload, a trace or an engine can validate.
 
 import { EngineError } from "../../engines/errors.ts";
+import { createNote } from "../../reports/model/row-notes.ts";
 import { createWorkloadByName, PATTERNS } from "../../workloads/catalogue.ts";
 import { DB_BENCHMARK_NAMES } from "../../workloads/db-bench/benchmarks.ts";
 import { DbBenchWorkload } from "../../workloads/db-bench/db-bench-workload.ts";
@@ -113,7 +114,7 @@ export class SettingsValidator {
     if (run.target !== "store" || !hasTtls(trace)) return fitted;
     // The checks would take a record that the store has expired for a lost write.
     const note = "trace: stale reads and lost writes are not checked, because records expire";
-    return { ...fitted, isJudged: false, notes: [note] };
+    return { ...fitted, isJudged: false, notes: [createNote("workload", note)] };
   }
 
   makeWorkload(run: RunSettings): WorkloadCheck {

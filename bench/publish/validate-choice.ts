@@ -8,15 +8,14 @@ import {
   listChoiceTrials,
   sortChoiceRows,
 } from "../../reports/analysis/choice-metrics.ts";
+import { isRanked } from "../../reports/analysis/choice-rivals.ts";
 import { METHOD_VERSION } from "../../reports/analysis/compare.ts";
 import { P99, readMedian, readSamples } from "../../reports/analysis/metrics.ts";
 import { geometricMean, rank } from "../../reports/analysis/ranking.ts";
 import { findProblem } from "../../reports/analysis/validity.ts";
-import type { Choice, ChoiceRow } from "../../reports/model/choice.ts";
-import { CHOICE_ERROR_RATE } from "../../reports/model/choice.ts";
+import { formatDigits } from "../../reports/format.ts";
+import { CHOICE_ERROR_RATE, type Choice, type ChoiceRow } from "../../reports/model/choice.ts";
 import type { Row } from "../../reports/model/result.ts";
-import { isRanked } from "../../reports/text/choice-sentences.ts";
-import { formatDigits } from "../../reports/text/format.ts";
 import { buildAnswer } from "../methods/choose/answer.ts";
 import { getTrialMetric } from "../methods/choose/choice.ts";
 import { orderEngines } from "../methods/choose/ordering.ts";

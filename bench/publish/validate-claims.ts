@@ -3,9 +3,9 @@
 // otherwise a stricter method would invalidate every older site.
 
 import { METHOD_VERSION } from "../../reports/analysis/compare.ts";
+import { formatDigits } from "../../reports/format.ts";
 import type { ClaimCase, EvaluatedClaim } from "../../reports/model/claims.ts";
 import type { Result } from "../../reports/model/result.ts";
-import { formatDigits } from "../../reports/text/format.ts";
 import { NO_METRIC, NOT_PREDICTED } from "../methods/claims/checker.ts";
 import { evaluateClaims, NO_PARTNER } from "../methods/claims/evaluate-claims.ts";
 import { evaluateStoredClaims } from "../methods/claims/reevaluate.ts";

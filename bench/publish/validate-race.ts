@@ -3,8 +3,8 @@
 import type { Comparison } from "../../reports/analysis/compare.ts";
 import type { Samples } from "../../reports/analysis/noise.ts";
 import type { Look, Race } from "../../reports/analysis/race.ts";
+import { formatDigits } from "../../reports/format.ts";
 import { CHOICE_ERROR_RATE, type Choice } from "../../reports/model/choice.ts";
-import { formatDigits } from "../../reports/text/format.ts";
 import { evaluateChoiceRace } from "../methods/choose/choice.ts";
 import type { Lead } from "../methods/choose/ordering.ts";
 

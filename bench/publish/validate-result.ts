@@ -4,21 +4,17 @@
 // from a histogram, and a verdict from the rows. Editing one of them makes it disagree with the
 // others.
 
-import {
-  buildComparisonSets,
-  getConditionsKey,
-  listReportSubjects,
-  listRowConditions,
-} from "../../reports/analysis/groups.ts";
+import { buildComparisonSets, listReportSubjects } from "../../reports/analysis/groups.ts";
 import {
   decodeHistogram,
   decodeRowHistogram,
   getRowClock,
 } from "../../reports/analysis/latencies.ts";
 import { RANKING_RUNS_MIN } from "../../reports/analysis/verdict.ts";
+import { formatDigits } from "../../reports/format.ts";
 import type { Publisher } from "../../reports/model/published.ts";
 import type { Latency, Result, Row } from "../../reports/model/result.ts";
-import { formatDigits } from "../../reports/text/format.ts";
+import { getConditionsKey, listRowConditions } from "../../reports/stored/conditions.ts";
 import { sum } from "../agents/merge-generators.ts";
 import { computeSha256 } from "../system/package-info.ts";
 import { checkAgreement } from "./validate-agreement.ts";

@@ -9,7 +9,7 @@
 import { type SpawnSyncReturns, spawnSync } from "node:child_process";
 import fs from "node:fs";
 import { EngineError } from "../../engines/errors.ts";
-import { formatBytes } from "../../reports/text/format.ts";
+import { formatBytes } from "../../reports/format.ts";
 import { findExistingAncestor } from "../system/data-dir.ts";
 import { listFilesRecursively, syncFiles } from "../system/data-files.ts";
 

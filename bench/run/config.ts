@@ -1,7 +1,7 @@
 // Builds the `config` of a result: all settings with their defaults, and how well the generated
 // values compress.
 
-import { formatBytes } from "../../reports/text/format.ts";
+import { formatBytes } from "../../reports/format.ts";
 import type { CompressionRatios } from "../../workloads/compression.ts";
 
 /** Merges several sets of settings. A setting whose value varies becomes a list of its values. */

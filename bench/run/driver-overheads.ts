@@ -8,8 +8,9 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import type { EngineOptions } from "../../engines/engine.ts";
 import { loadEngine } from "../../engines/registry.ts";
+import { formatNanoseconds } from "../../reports/format.ts";
 import type { Row } from "../../reports/model/result.ts";
-import { formatNanoseconds } from "../../reports/text/format.ts";
+import { addNotes, createNote } from "../../reports/model/row-notes.ts";
 import type { PlannedRun } from "../plan/planned-run.ts";
 import { DataDir } from "../system/data-dir.ts";
 import { listRowWarnings, warnOfOutdatedDriver } from "./driver-warnings.ts";
@@ -50,8 +51,10 @@ export async function measureInChild(
   }
 }
 
-const NOT_MEASURED =
-  "overhead not measured, because its native loop (rb_loop) is missing or failed";
+const NOT_MEASURED = createNote(
+  "driver",
+  "overhead not measured, because its native loop (rb_loop) is missing or failed",
+);
 
 export class DriverOverheads {
   readonly #shown = new Set<string>();
@@ -80,20 +83,16 @@ export class DriverOverheads {
       ...(run.store === undefined ? warnOfOutdatedDriver(run.engine) : []),
       ...(isMeasured ? listRowWarnings(row) : []),
     ];
-    for (const line of warnings.map((text) => `${run.engine}: ${text}`)) {
+    for (const line of warnings.map(({ text }) => `${run.engine}: ${text}`)) {
       if (!this.#shown.has(line)) progress.reportSkipped(line);
       this.#shown.add(line);
     }
-    const notes = [...row.notes, ...warnings];
-    if (costs === undefined) return warnings.length === 0 ? row : { ...row, notes };
+    if (costs === undefined) return addNotes(row, warnings);
     const scale = Math.max(1, run.workload.valueBytes / VALUE_BYTES_MAX);
     const driverOverhead = computeRowOverhead(costs, row, scale);
     const added = formatNanoseconds(driverOverhead.operationNs);
-    return {
-      ...row,
-      driverOverhead,
-      notes: [...notes, `its driver adds ${added} to an operation`],
-    };
+    const notes = [...warnings, `its driver adds ${added} to an operation`];
+    return addNotes({ ...row, driverOverhead }, notes);
   }
 }
 

@@ -3,35 +3,41 @@
 import { z } from "zod";
 import { isDriverBuilt } from "../../engines/drivers/catalog.ts";
 import { isBuiltInDriver } from "../../engines/registry.ts";
+import { formatBytes } from "../../reports/format.ts";
 import { getEffectiveOptions, getLibraryFacts } from "../../reports/model/library.ts";
 import type { Row } from "../../reports/model/result.ts";
-import { formatBytes } from "../../reports/text/format.ts";
+import { createNote, type Note } from "../../reports/model/row-notes.ts";
 import { findInstalledRecipe } from "../drivers/build.ts";
 import { isGathered } from "./row-overhead.ts";
 
-export function warnOfOutdatedDriver(engine: string): string[] {
+export function warnOfOutdatedDriver(engine: string): Note[] {
   if (!isBuiltInDriver(engine) || !isDriverBuilt(engine) || findInstalledRecipe(engine)) return [];
   const fix = `run \`ringbench drivers build ${engine}\``;
-  return [`its driver was built from other sources than this release's; ${fix}`];
+  return [
+    createNote("driver", `its driver was built from other sources than this release's; ${fix}`),
+  ];
 }
 
-export function listRowWarnings(row: Row): string[] {
+export function listRowWarnings(row: Row): Note[] {
   const gathered = "the concurrent writes of a thread's clients were gathered into one commit";
-  return [...(isGathered(row) ? [gathered] : []), ...warnOfLibrary(row), ...warnOfMemtables(row)];
+  const gathering = isGathered(row) ? [createNote("scope", gathered)] : [];
+  return [...gathering, ...warnOfLibrary(row), ...warnOfMemtables(row)];
 }
 
-function warnOfLibrary(row: Row): string[] {
+function warnOfLibrary(row: Row): Note[] {
   const { hasAssertions, hasHardwareCrc } = getLibraryFacts(row) ?? {};
   const flaws = [hasAssertions && "assertions", hasHardwareCrc === false && "software CRC"];
   const text = flaws.filter(Boolean).join(" and ");
   const fix = "`ringbench drivers build rocksdb-native --from-source` builds a faster one";
-  return text === "" ? [] : [`its library is slowed by ${text}; ${fix}`];
+  return text === ""
+    ? []
+    : [createNote("slow-library", `its library is slowed by ${text}; ${fix}`)];
 }
 
 const recoverySchema = z.object({ blockCacheBytes: z.number() });
 
 /** RocksDB's driver keeps a part of the cache for blocks, however large a user's memtables are. */
-function warnOfMemtables(row: Row): string[] {
+function warnOfMemtables(row: Row): Note[] {
   const options = getEffectiveOptions(row) ?? {};
   const blockBytes = recoverySchema.safeParse(row.stats.recovery).data?.blockCacheBytes ?? 0;
   const memtableBytes = Math.min(
@@ -42,5 +48,6 @@ function warnOfMemtables(row: Row): string[] {
   if (!(budgetBytes > Number(row.cacheBytes))) return [];
   const [budget, cache] = [budgetBytes, row.cacheBytes].map(formatBytes);
   const fix = "lower write_buffer_size or raise --cache";
-  return [`its memtables and block cache have ${budget}, not the cache of ${cache}; ${fix}`];
+  const text = `its memtables and block cache have ${budget}, not the cache of ${cache}; ${fix}`;
+  return [createNote("memory-budget", text)];
 }

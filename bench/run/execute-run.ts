@@ -15,9 +15,9 @@
 import assert from "node:assert";
 import type { Engine, EngineStats } from "../../engines/engine.ts";
 import type { Clock } from "../../engines/storage/machine.ts";
-import { formatExternalLevels } from "../../reports/analysis/groups.ts";
 import { describeMissedReads } from "../../reports/analysis/validity.ts";
 import type { Row, Staleness } from "../../reports/model/result.ts";
+import { formatExternalLevels } from "../../reports/stored/store-keys.ts";
 import { TraceWorkload } from "../../workloads/patterns/trace.ts";
 import { Random } from "../../workloads/random.ts";
 import { StepWorkload } from "../../workloads/steps/step-workload.ts";

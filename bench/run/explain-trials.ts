@@ -7,10 +7,10 @@
 
 import fs from "node:fs";
 import path from "node:path";
-import { createSettingDescriber } from "../../reports/analysis/groups.ts";
+import { formatCountWithNoun } from "../../reports/format.ts";
 import type { Explanation } from "../../reports/model/explanation.ts";
 import { parseResult, type Result, type Row } from "../../reports/model/result.ts";
-import { formatCountWithNoun } from "../../reports/text/format.ts";
+import { createSettingDescriber } from "../../reports/stored/store-keys.ts";
 import type { RunFindings } from "../explain/run-explainer.ts";
 import type { RunProgress } from "../measure/progress.ts";
 import type { PlannedRun, PlannedTrial } from "../plan/planned-run.ts";

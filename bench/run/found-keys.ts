@@ -8,8 +8,8 @@
 //  2. A row is marked unless it agrees with more than half of the rows. If there are only two
 //     stores and they differ, both are marked, because either could be wrong.
 
+import { formatCount } from "../../reports/format.ts";
 import type { Row } from "../../reports/model/result.ts";
-import { formatCount } from "../../reports/text/format.ts";
 import { findDbBenchmark } from "../../workloads/db-bench/benchmarks.ts";
 import { OPERATION_NAMES, OperationKind } from "../../workloads/workload.ts";
 

@@ -8,6 +8,8 @@
 //     measures the trial again. Otherwise the store takes no part in later repeats.
 
 import type { Row } from "../../reports/model/result.ts";
+import { getStore, listNotesOfKind } from "../../reports/stored/rows.ts";
+import { getKeyEngine } from "../../reports/stored/store-keys.ts";
 import type { Configuration } from "../plan/configurations.ts";
 import { isDbBenchRun } from "../plan/db-bench-runs.ts";
 import { findRate } from "../plan/find-rate.ts";
@@ -111,14 +113,9 @@ export function collectRows(
   return { rows, runs: all.map(({ run }) => run), partial };
 }
 
-/**
- * Extracts the warnings of external programs from the rows' notes. For rows restored from the
- * journal, the notes are the only record of these warnings.
- */
+/** Returns the warnings of external programs, which a result also lists with its environment. */
 export function listRivalWarnings(rows: readonly Row[]): string[] {
-  return rows.flatMap(({ engine, notes }) =>
-    notes.filter((note) => note.startsWith(`${engine} warns: `)),
-  );
+  return listNotesOfKind(rows, "rival").map(({ text }) => text);
 }
 
 function createTrial(
@@ -227,10 +224,16 @@ function labelByFactors(row: Row, { factors, split, workload, as }: ExperimentRu
  */
 function applyAliases(row: Row, as: string | undefined): Row {
   const { cluster, keyspace, consistency, workload = row.benchmark } = row.factors ?? {};
-  const names = [cluster, keyspace, consistency].filter((name) => name !== undefined);
+  const aliases = [cluster, keyspace, consistency].filter((name) => name !== undefined).map(String);
   const benchmark = String(workload);
-  if (names.length === 0) return { ...row, benchmark, ...(as !== undefined && { engine: as }) };
-  return { ...row, benchmark, engine: [as ?? row.engine.split(" ")[0], ...names].join(" ") };
+  if (aliases.length === 0 && as === undefined) return { ...row, benchmark };
+  const store = {
+    engine: getStore(row).engine,
+    ...(as !== undefined && { label: as }),
+    ...(aliases.length > 0 && { aliases }),
+  };
+  const engine = [as ?? getKeyEngine(row.engine), ...aliases].join(" ");
+  return { ...row, benchmark, engine, store };
 }
 
 function formatError(error: unknown): string {

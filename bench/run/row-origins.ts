@@ -12,11 +12,11 @@
 import fs from "node:fs";
 import path from "node:path";
 import { getResultAddress } from "../../reports/analysis/address.ts";
-import { getMachineKey } from "../../reports/analysis/groups.ts";
 import { compareEnvironments, fingerprintRows } from "../../reports/analysis/provenance.ts";
 import { ReportError } from "../../reports/model/document.ts";
 import { parseAnyResult } from "../../reports/model/published.ts";
 import type { Result, Row } from "../../reports/model/result.ts";
+import { getMachineKey } from "../../reports/stored/conditions.ts";
 import { readInput } from "../system/input-file.ts";
 import { UsageError } from "../system/usage.ts";
 import type { Provenance } from "./benchmark.ts";

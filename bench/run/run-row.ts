@@ -1,8 +1,8 @@
 import type { Engine, EngineStats } from "../../engines/engine.ts";
 import { isBuiltInEngine } from "../../engines/registry.ts";
-import { formatRowFault } from "../../reports/analysis/groups.ts";
 import type { Row, Staleness } from "../../reports/model/result.ts";
-import { UNCHECKED_NOTE } from "../../reports/model/row-notes.ts";
+import { createNote } from "../../reports/model/row-notes.ts";
+import { formatRowFault } from "../../reports/stored/conditions.ts";
 import { isSteadyWorkload } from "../../workloads/catalogue.ts";
 import { TraceWorkload } from "../../workloads/patterns/trace.ts";
 import type { Workload } from "../../workloads/workload.ts";
@@ -15,6 +15,11 @@ import { isVirtual } from "../spec/targets.ts";
 import { toRowFaults } from "../targets/command-faults.ts";
 import type { RunTarget } from "../targets/run-target.ts";
 import { hasOneClient, listFoundKeyNotes } from "./shapes.ts";
+
+const UNCHECKED_NOTE = createNote(
+  "unchecked",
+  "lost writes and stale reads were not checked: the load came from agents or load.cores",
+);
 
 /** The run that a row describes, and the store that it ran on. */
 export interface RowContext {
@@ -65,7 +70,8 @@ export function buildRunRow(
   const { module, durability = run.durability } = context.target;
   const notes = [...(module.notes ?? []), ...(run.notes ?? []), ...context.storeNotes];
   if (workload.dbBench !== undefined) notes.push(...listFoundKeyNotes(context.workload, outcome));
-  if (context.workload instanceof TraceWorkload) notes.push(...context.workload.notes);
+  if (context.workload instanceof TraceWorkload)
+    notes.push(...context.workload.notes.map((text) => createNote("workload", text)));
   if (unread > 0) notes.push(`${unread} keys could not be read after the run`);
   if (isCheckOmitted(context)) notes.push(UNCHECKED_NOTE);
   if (run.waitForCompactions) notes.push(...listWaitNotes(store as Engine, metadata.statsBefore));

@@ -1,7 +1,7 @@
 // Warns about runs that were too short to include a flush, a compaction or a change of the machine.
 
+import { formatNanoseconds } from "../../reports/format.ts";
 import type { Row } from "../../reports/model/result.ts";
-import { formatNanoseconds } from "../../reports/text/format.ts";
 import { isSteadyWorkload } from "../../workloads/catalogue.ts";
 
 const RUN_NS_MIN = 1e9;

@@ -1,7 +1,7 @@
 // `--store redis`: database servers that a command starts on this machine and stops when it exits.
 
 import type { Durability } from "../../engines/engine.ts";
-import { formatBytes } from "../../reports/text/format.ts";
+import { formatBytes } from "../../reports/format.ts";
 import type { LocalServers } from "../stores/served/local-servers.ts";
 import {
   LOCAL_KINDS,

@@ -1,7 +1,7 @@
 // `--store`: the address of an externally managed database, and the consistency levels to use.
 
 import type { Capabilities, Durability } from "../../engines/engine.ts";
-import { quoteShellArg } from "../../reports/text/format.ts";
+import { quoteShellArg } from "../../reports/format.ts";
 import { OperationKind } from "../../workloads/workload.ts";
 import type { CoreWorkload } from "../../workloads/ycsb/core-workload.ts";
 import { checkWorkloadRequirements, getStoreFeatures } from "../measure/workload-requirements.ts";

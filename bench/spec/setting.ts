@@ -1,7 +1,7 @@
 // Metadata that the settings table (table.ts) attaches to the schema of a setting.
 
 import { z } from "zod";
-import { formatCount } from "../../reports/text/format.ts";
+import { formatCount } from "../../reports/format.ts";
 import type { TargetKind } from "./targets.ts";
 
 interface SettingInfo {

@@ -8,7 +8,7 @@
 
 import fs from "node:fs";
 import path from "node:path";
-import { quoteShellArg } from "../../reports/text/format.ts";
+import { quoteShellArg } from "../../reports/format.ts";
 import { CORE_NAME_PREFIX, isCatalogueName, WORKLOAD_NAMES } from "../../workloads/catalogue.ts";
 import { DB_BENCHMARK_NAMES } from "../../workloads/db-bench/benchmarks.ts";
 import { WorkloadError } from "../../workloads/errors.ts";

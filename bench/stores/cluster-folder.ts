@@ -3,7 +3,7 @@
 import fs from "node:fs";
 import path from "node:path";
 import { MARKER_NAME, readIdentity } from "../../engines/storage/folder.ts";
-import { quoteShellArg } from "../../reports/text/format.ts";
+import { quoteShellArg } from "../../reports/format.ts";
 import { UsageError } from "../system/usage.ts";
 import { formatClusterFlags, type MarkedCluster, parseClusterMark } from "./cluster-mark.ts";
 import { type MeasuredCluster, sumCentreCounts } from "./measured-cluster.ts";

@@ -67,6 +67,7 @@ export function createClusterModule(
   checkNodeEngine(engine);
   return {
     name: formatClusterLabel(engine.name, cluster),
+    store: { engine: engine.name },
     version: () => engine.version(),
     binding: engine.binding,
     supports: computeCapabilities(engine, cluster),

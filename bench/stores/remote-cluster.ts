@@ -47,6 +47,7 @@ export function createRemoteClusterModule(
   const supports = computeCapabilities(keyspace);
   return {
     name: formatClusterLabel("cluster", cluster),
+    store: { engine: "cluster" },
     version: getRingbenchVersion,
     supports,
     notes: [

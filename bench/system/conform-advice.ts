@@ -1,8 +1,9 @@
 // Points the author of an engine that failed a check to the command that can find the cause.
 
 import { engineNames } from "../../engines/registry.ts";
+import { formatCommand } from "../../reports/format.ts";
 import type { Row } from "../../reports/model/result.ts";
-import { formatCommand } from "../../reports/text/format.ts";
+import { getStore } from "../../reports/stored/rows.ts";
 
 /** The end of the reason that the check of system calls gives. */
 export const UNSYNCED = "were acknowledged without a sync";
@@ -19,7 +20,7 @@ export function suggestConform(
   engine?: string,
   format = (args: readonly string[]) => `ringbench ${formatCommand(args)}`,
 ): string {
-  const isEngine = row.external || engineNames().includes(row.engine.split(" ")[0]!);
+  const isEngine = row.external || engineNames().includes(getStore(row).engine);
   if (!isEngine || row.cluster !== undefined) return "";
   // The simulated disk of `conform` does not see the files of such an engine.
   if (row.checks?.durability?.reason?.endsWith(UNSYNCED)) {

@@ -3,7 +3,7 @@
 import fs from "node:fs";
 import path from "node:path";
 import { EngineError } from "../../engines/errors.ts";
-import { quoteShellArg } from "../../reports/text/format.ts";
+import { quoteShellArg } from "../../reports/format.ts";
 import { findLeftoverDataDirs, makeFolders } from "./data-dir.ts";
 import { removeFolders } from "./resources.ts";
 import type { WarningSink } from "./usage.ts";

@@ -4,7 +4,7 @@ import { isUtf8 } from "node:buffer";
 import fs from "node:fs";
 import path from "node:path";
 import { TextDecoder } from "node:util";
-import { quoteShellArg } from "../../reports/text/format.ts";
+import { quoteShellArg } from "../../reports/format.ts";
 import { LineSplitter } from "../../workloads/lines.ts";
 import { UsageError } from "./usage.ts";
 

@@ -58,7 +58,7 @@ export async function createInProcessTarget(options: RunTargetOptions): Promise<
     ...opened,
     beginsEmpty: true,
     checked: oracle && createCheckedCluster(() => client!, oracle, cluster),
-    module: { ...module, ...describeClusterForRows(run, cluster) },
+    module: { ...module, ...describeClusterForRows(run, cluster, module.store?.engine) },
     open: async () => {
       const store = await opened.open(run.durability);
       client = new ClusterStoreClient(store.client, store.keyspace, cluster);

@@ -8,7 +8,7 @@
 //  I2. A fault is not undone before its command has exited.
 
 import assert from "node:assert";
-import { formatCommand } from "../../reports/text/format.ts";
+import { formatCommand } from "../../reports/format.ts";
 import { RunningCommand, startDetachedCommand } from "../faults/command.ts";
 import type { Timer } from "../measure/timer.ts";
 import type { RunFault } from "../plan/planned-run.ts";

@@ -5,7 +5,7 @@ import type { Loop, Row } from "../../reports/model/result.ts";
 import type { PlannedRun } from "../plan/planned-run.ts";
 import { toRowFaults } from "./command-faults.ts";
 import { describeClusterForRows } from "./row-names.ts";
-import { withSettings } from "./run-target.ts";
+import { describeStore, withSettings } from "./run-target.ts";
 
 export function createEmptyRow(run: PlannedRun): Row {
   const { workload, clients, offer: loadModel, faults, engine, engineSettings } = run;
@@ -25,6 +25,7 @@ export function createEmptyRow(run: PlannedRun): Row {
   const names = cluster === undefined ? undefined : describeClusterForRows(run, cluster);
   return {
     engine: names?.name ?? withSettings(engine, engineSettings),
+    store: describeStore(engine, engineSettings),
     engineVersion: "",
     benchmark: workload.name,
     run: run.repeat,

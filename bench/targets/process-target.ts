@@ -5,7 +5,7 @@ import { ClusterError } from "../../cluster/errors.ts";
 import type { Connection } from "../../cluster/transport/grpc/connect.ts";
 import { completeOptions } from "../../engines/options.ts";
 import { isDriverEngine, loadEngine } from "../../engines/registry.ts";
-import { formatUnreachableNote } from "../../reports/text/unreachable-nodes.ts";
+import { createNote, type Note } from "../../reports/model/row-notes.ts";
 import { NodeMeters } from "../costs/node-meters.ts";
 import { NodeProcessObserver } from "../explain/node-process-observer.ts";
 import { DEFAULT_CENTRE } from "../measure/centres.ts";
@@ -170,12 +170,13 @@ export async function createRemoteTarget(options: RunTargetOptions): Promise<Run
 async function checkNodesReachable(
   connection: Connection,
   warn: RunTargetOptions["warn"],
-): Promise<string[]> {
+): Promise<Note[]> {
   const unreachable = await connection.findUnreachableNodes();
   for (const { id, reason } of unreachable)
     warn(`warning: node ${id} is down or unreachable, so it gets no client requests: ${reason}`);
   const ids = unreachable.map(({ id }) => id);
-  return ids.length === 0 ? [] : [formatUnreachableNote(ids, connection.nodes)];
+  const text = `unreachable nodes: ${ids.join(", ")} (${ids.length} of ${connection.nodes})`;
+  return ids.length === 0 ? [] : [createNote("unreachable-nodes", text)];
 }
 
 /** Starts the load generators. Closes the connections if the generators fail to start. */

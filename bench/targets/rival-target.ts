@@ -17,6 +17,7 @@ import path from "node:path";
 import { EngineError } from "../../engines/errors.ts";
 import { nodeFileSystem } from "../../engines/storage/machine.ts";
 import type { Row } from "../../reports/model/result.ts";
+import { addNotes, createNote } from "../../reports/model/row-notes.ts";
 import { ProgramMonitor } from "../db-bench/monitor.ts";
 import { DbBenchOutput, DbBenchProgress, type NativeReport } from "../db-bench/output.ts";
 import { isPaced, toPacedRow } from "../db-bench/pacing.ts";
@@ -262,9 +263,11 @@ class Invocation {
         notes: this.#buildNotes(threads, endedByTime),
       },
     );
+    const warnings = this.warnings.map((text) => createNote("rival", text));
     // A row is compared only with rows that have the same conditions.
     return {
-      ...row,
+      ...addNotes(row, warnings),
+      store: { engine: name },
       ...stampMeasuredAt(),
       ...(endedByTime && { endedByTime }),
       ...(isCutShort && { cutShortOf: workload.operations }),
@@ -290,7 +293,7 @@ class Invocation {
     else if (endedByTime && !Number.isInteger(seconds))
       notes.push("the time limit was rounded up to whole seconds");
     if (threads > 1) notes.push(`${threads} operating system threads`);
-    return [...notes, ...this.warnings];
+    return notes;
   }
 }
 

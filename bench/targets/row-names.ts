@@ -8,7 +8,7 @@ import {
   type MeasuredCluster,
   toClusterSettings,
 } from "../stores/measured-cluster.ts";
-import { withSettings } from "./run-target.ts";
+import { describeStore, withSettings } from "./run-target.ts";
 
 const TARGET_LABELS: Readonly<Record<TargetKind, string>> = {
   engine: "",
@@ -23,14 +23,18 @@ const TARGET_LABELS: Readonly<Record<TargetKind, string>> = {
 /**
  * Returns the name and settings that identify a cluster in result rows. Different settings produce
  * different names.
+ *
+ * @param declaredName the name that the engine gives itself, if it is loaded in this process
  */
 export function describeClusterForRows(
   { engine, engineSettings, target, clients }: PlannedRun,
   cluster: MeasuredCluster,
-): Required<Pick<StoreModule, "name" | "cluster">> {
+  declaredName?: string,
+): Required<Pick<StoreModule, "name" | "store" | "cluster">> {
   const name = withSettings(
     formatClusterLabel(engine, cluster, TARGET_LABELS[target]),
     engineSettings,
   );
-  return { name, cluster: toClusterSettings(cluster, clients) };
+  const store = describeStore(declaredName ?? engine, engineSettings);
+  return { name, store, cluster: toClusterSettings(cluster, clients) };
 }

@@ -7,6 +7,7 @@ import type { Durability } from "../../engines/engine.ts";
 import type { Clock } from "../../engines/storage/machine.ts";
 import type { Recovery } from "../../reports/model/recovery.ts";
 import type { Linearizable, StorePromise } from "../../reports/model/result.ts";
+import type { Store } from "../../reports/model/store.ts";
 import { MIX } from "../../workloads/patterns/mix.ts";
 import type { Agents } from "../agents/agents.ts";
 import type { GeneratorThreads } from "../agents/generators.ts";
@@ -87,7 +88,7 @@ export interface CheckedStore {
 
 export interface RunTarget {
   /** Describes the store in the result row. */
-  readonly module: Pick<StoreModule, "name" | "version" | "binding" | "cluster" | "notes">;
+  readonly module: Omit<StoreModule, "supports" | "open">;
   readonly clock: Clock;
   readonly timer: Timer;
   /** Present if reads are checked for consistency; always undefined for a single engine. */
@@ -233,6 +234,7 @@ export async function createEngineTarget(parts: RunTargetOptions): Promise<RunTa
     beginsEmpty: !opened.isPreloaded,
     module: {
       name: withSettings(engine.name, run.engineSettings),
+      store: describeStore(engine.name, run.engineSettings),
       version: engine.version.bind(engine),
       binding: engine.binding,
     },
@@ -331,4 +333,10 @@ export function rejectAllFaults({ target }: PlannedRun): RunTarget["injectFaults
 export function withSettings(name: string, settings: PlannedRun["engineSettings"]): string {
   const assignments = Object.entries(settings).map(([setting, value]) => `${setting}=${value}`);
   return [name, ...assignments].join(" ");
+}
+
+/** Returns the parts of the name that `withSettings` returns. */
+export function describeStore(engine: string, settings: PlannedRun["engineSettings"]): Store {
+  const texts = Object.entries(settings).map(([setting, value]) => [setting, String(value)]);
+  return { engine, ...(texts.length > 0 && { settings: Object.fromEntries(texts) }) };
 }

@@ -155,11 +155,11 @@ function getModelInputs(legs: MessageLegs, processors: VirtualProcessors | undef
 }
 
 function describeSimulation(run: PlannedRun, profile: CostProfile | undefined) {
-  const { name, cluster } = describeClusterForRows(run, run.cluster!);
+  const { cluster, ...names } = describeClusterForRows(run, run.cluster!);
   const intro = "real node code in virtual time: latencies come from the simulated network";
-  if (profile === undefined) return { name, cluster, notes: [intro] };
+  if (profile === undefined) return { ...names, cluster, notes: [intro] };
   const costProfile = describeProfile(run.cluster!.costs!, profile);
-  return { name, cluster: { ...cluster, costProfile }, notes: [`${intro} and processors`] };
+  return { ...names, cluster: { ...cluster, costProfile }, notes: [`${intro} and processors`] };
 }
 
 function createWanLookup(

@@ -6,7 +6,7 @@
 import { hashJsonValue } from "../model/digest.ts";
 import { listResumeTimes } from "../model/published.ts";
 import type { Result } from "../model/result.ts";
-import { getMachineKey } from "./groups.ts";
+import { getMachineKey } from "../stored/conditions.ts";
 
 /** Returns an address such as `2026-01-31-5f3a9c1e07`. It does not depend on the title. */
 export function getResultAddress(result: Result): string {

@@ -2,6 +2,8 @@
 // another language. Its cost is part of every measured call, so the store itself is faster.
 
 import type { Result, Row } from "../model/result.ts";
+import { getStore } from "../stored/rows.ts";
+import { getKeyEngine } from "../stored/store-keys.ts";
 import type { Subject } from "./groups.ts";
 
 const MARK = " (binding)";
@@ -14,13 +16,9 @@ const UNRECORDED_BINDINGS = new Map([
   ["sqlite", { binding: "node:sqlite", version: "SQLite " }],
 ]);
 
-function getEngineName({ engine }: Row): string {
-  return engine.split(" ")[0]!;
-}
-
 /** Returns the package of the binding that the row ran through, if it had one. */
 export function findBinding(row: Row): string | undefined {
-  const known = UNRECORDED_BINDINGS.get(getEngineName(row));
+  const known = UNRECORDED_BINDINGS.get(getStore(row).engine);
   if (row.binding !== undefined || row.external || known === undefined) return row.binding;
   // A rival may have the same name. A cluster of processes has the version of ringbench.
   const isBuiltIn = row.engineVersion.startsWith(known.version) || row.target === "processes";
@@ -40,25 +38,9 @@ export function markSubjects(subjects: readonly Subject[]): Subject[] {
   return subjects.map((subject) => {
     const row = [...subject.rows].find(findBinding);
     const [store = "", ...resultLabel] = subject.name.split(" · ");
-    const isNamed = row !== undefined && store.split(" ").includes(getEngineName(row));
+    const isNamed = row !== undefined && store.split(" ").includes(getKeyEngine(row.engine));
     return { ...subject, name: [markBinding(store, isNamed), ...resultLabel].join(" · ") };
   });
-}
-
-/** Returns a sentence that explains the mark, or none if there is no engine. */
-export function describeBindings(engines: readonly string[]): string[] {
-  if (engines.length === 0) return [];
-  const names = [...new Set(engines.map((engine) => engine.split(" ")[0]!))];
-  const drivers = names.flatMap((name) =>
-    /^(?:rocksdb|lmdb)$/.test(name) ? `${name}-native` : [],
-  );
-  const fix = `; use ${drivers.join(" and ")} instead, after \`ringbench drivers build\``;
-  const cost = "ran through a binding for Node, whose cost is part of every operation";
-  return [`${names.join(", ")} ${cost}${drivers.length > 0 ? fix : ""}.`];
-}
-
-export function describeRowBindings(rows: readonly Row[]): string[] {
-  return describeBindings(rows.filter(findBinding).map(({ engine }) => engine));
 }
 
 /** The revisions of ringbench's adapters by engine. An engine without an entry has revision 1. */
@@ -69,7 +51,7 @@ export function listAdapterRevisions({ rows, choices }: Result): AdapterRevision
     // Only `start` and `choose` have changed for lmdb: they used to measure it at `group`.
     const isScratchLmdb = row.binding === "lmdb" && choices !== undefined;
     const revision = isScratchLmdb ? "2" : /, adapter (\d+)$/.exec(row.engineVersion)?.[1];
-    return revision === undefined ? [] : [[getEngineName(row), Number(revision)]];
+    return revision === undefined ? [] : [[getKeyEngine(row.engine), Number(revision)]];
   });
   return Object.fromEntries(revisions);
 }
@@ -79,7 +61,7 @@ export function describeAdapterChanges(
   stores: readonly string[],
   all: readonly AdapterRevisions[],
 ): string[] {
-  return [...new Set(stores.map((store) => store.split(" ")[0]!))]
+  return [...new Set(stores.map(getKeyEngine))]
     .filter((engine) => new Set(all.map((revisions) => revisions[engine] ?? 1)).size > 1)
     .map((engine) => {
       const adapter = "ringbench's adapter, which alone can change its speed and size";

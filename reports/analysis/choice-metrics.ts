@@ -1,8 +1,8 @@
 // Defines the metrics of the tables in which `choose` compares engines: their values and columns.
 
+import { formatRate } from "../format.ts";
 import type { Choice, ChoiceRow } from "../model/choice.ts";
 import type { Result, Row } from "../model/result.ts";
-import { formatRate } from "../text/format.ts";
 import { findBinding } from "./bindings.ts";
 import {
   CHOICE_OPS_PER_SEC,

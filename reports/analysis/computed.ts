@@ -1,8 +1,8 @@
 // Describes and formats rows whose values were computed or simulated instead of measured. Such a
 // row stores its values by metric name in the field `figures`.
 
+import { formatDigits } from "../format.ts";
 import type { Result, Row } from "../model/result.ts";
-import { formatDigits } from "../text/format.ts";
 import { computeSpread } from "./groups.ts";
 
 /**

@@ -8,20 +8,21 @@
 //  4. Failed runs and rows with values computed from a model (`figures`) are not among the `rows`
 //     of any group.
 //
-// The texts of conditions, subject names and set titles are stored in baselines and histories and
-// compared there, so their wording must not change.
+// Baselines and histories store a subject's `store` and a set's `title` (see reports/stored/).
 
-import type { ClusterSettings, Environment, Loop, Result, Row, RowFault } from "../model/result.ts";
-import { assignSlots } from "../page/palette.ts";
+import { formatBytes, formatInstant } from "../format.ts";
+import type { Environment, Result, Row } from "../model/result.ts";
 import {
-  formatBytes,
-  formatCount,
-  formatDuration,
-  formatInstant,
-  formatRate,
-} from "../text/format.ts";
+  findDifferingIndexes,
+  formatSettings,
+  getConditionsKey,
+  getMachineKey,
+  listRowConditions,
+} from "../stored/conditions.ts";
+import { getStore } from "../stored/rows.ts";
+import { createStoreNamer } from "../stored/store-keys.ts";
+import { assignSlots } from "./colour-slots.ts";
 import { isAllFailed } from "./latencies.ts";
-import { labelDifferingProfiles, listModelConditions } from "./model-conditions.ts";
 
 /** The repeats of one benchmark of one subject, sorted by run; never empty. */
 export interface Group {
@@ -246,17 +247,6 @@ function findDifferences(
 }
 
 /**
- * Returns a key for the hardware and system. Values are compared only between machines with equal
- * keys.
- */
-export function getMachineKey(environment: Environment): string {
-  const { cpuModel, cores, memoryBytes, platform, fileSystem } = environment;
-  // The kernel reserves a varying amount at each boot, so memory is rounded to GiB.
-  const memoryGiB = Math.round(memoryBytes / 1024 ** 3);
-  return JSON.stringify([cpuModel, cores, memoryGiB, platform, fileSystem ?? null]);
-}
-
-/**
  * The unit of comparison: an engine within a result. If an engine was measured in clusters with
  * several settings, each setting is a subject. A subject keeps its name and colour throughout a
  * report.
@@ -283,8 +273,8 @@ const NULL_ENGINE = "null";
 
 /** Whether a subject measures the harness itself, the upper bound of what can be measured. */
 export function measuresHarness(subject: Subject): boolean {
-  // The name may be followed by settings.
-  return subject.engine.split(" ")[0] === NULL_ENGINE;
+  const [row] = subject.rows;
+  return getStore(row!).engine === NULL_ENGINE && row!.external === undefined;
 }
 
 /**
@@ -317,272 +307,9 @@ export function listReportSubjects(
   return subjects.sort((a, b) => stores.get(a.store)! - stores.get(b.store)!);
 }
 
-/**
- * Returns, for each index, whether the lists differ there. Requires at least one list, and all
- * lists must have the same length.
- */
-export function findDifferingIndexes(lists: readonly (readonly string[])[]): boolean[] {
-  return lists[0]!.map((text, i) => lists.some((other) => other[i] !== text));
-}
-
-/** What distinguishes the runs of one engine and benchmark, apart from their run numbers. */
-export interface Setting {
-  /** The engine, and those of its settings that differ: `lsm r1 w2`. */
-  readonly setting: string;
-  /** The conditions that differ between the runs of the benchmark: `8 clients, 1,000 records`. */
-  readonly conditions: string;
-}
-
-export function createSettingDescriber(results: readonly Result[]): (row: Row) => Setting {
-  const getStoreName = createStoreNamer(results);
-  const byBenchmark = Map.groupBy(
-    results.flatMap(({ rows }) => rows),
-    ({ benchmark }) => benchmark,
-  );
-  const distinguishing = new Map(
-    [...byBenchmark].map(([name, rows]) => [
-      name,
-      findDifferingIndexes(rows.map((row) => listRowConditions(row))),
-    ]),
-  );
-  return (row) => {
-    const differs = distinguishing.get(row.benchmark)!;
-    const labels = listRowConditions(row).filter((text, i) => text !== "" && differs[i]);
-    // Narrow no-break spaces become plain spaces, because this text is used by programs and in file
-    // names.
-    return { setting: getStoreName(row), conditions: labels.join(", ").replaceAll("\u202f", " ") };
-  };
-}
-
-/**
- * Returns a function that names the store of a row: the engine, and those of its settings that
- * differ between rows.
- */
-function createStoreNamer(results: readonly Result[]): (row: Row) => string {
-  const rows = results.flatMap((result) => result.rows);
-  const factors = listHiddenFactors(results);
-  const labelProfile = labelDifferingProfiles(rows);
-  const listLabels = (row: Row) => [...listSettingLabels(row, factors), labelProfile(row)];
-  const labels = new Map(rows.map((row) => [row, listLabels(row)]));
-  const byEngine = Map.groupBy(labels, ([{ engine }]) => engine);
-  const distinguishing = new Map(
-    [...byEngine].map(([engine, all]) => [
-      engine,
-      findDifferingIndexes(all.map(([, rowLabels]) => rowLabels)),
-    ]),
-  );
-  return (row) => {
-    const differs = distinguishing.get(row.engine)!;
-    const shown = labels.get(row)!.filter((label, i) => differs[i] && label !== "");
-    return [row.engine, ...shown].join(" ");
-  };
-}
-
-/**
- * Formats the consistency levels of an external database, which are not part of its engine name.
- * The text begins with a space, followed by, for example, `reads ONE writes QUORUM`.
- */
-export function formatExternalLevels(
-  cluster: Pick<ClusterSettings, "reads" | "writes"> | undefined,
-): string {
-  const { reads, writes } = cluster ?? {};
-  return reads === undefined ? "" : ` reads ${reads} writes ${writes}`;
-}
-
-/**
- * Factors whose values are descriptive names, and are therefore shown without the factor's name.
- */
-const SELF_DESCRIBING_FACTORS: ReadonlySet<string> = new Set([
-  "cluster",
-  "keyspace",
-  "consistency",
-  "load",
-]);
-
-/**
- * Returns one label per setting, or "" if it is unset. A given index always refers to the same
- * setting.
- */
-function listSettingLabels(row: Row, factors: readonly string[]): string[] {
-  const { cluster } = row;
-  const formatLabel = (name: string, value: string | number | undefined) =>
-    value === undefined ? "" : `${name}${value}`;
-  const centres = Object.entries(cluster?.centres ?? {}).map(([name, nodes]) => `${name}:${nodes}`);
-  return [
-    formatLabel("x", cluster?.nodes),
-    centres.join("+"),
-    formatLabel("n", cluster?.n),
-    formatLabel("", cluster?.level),
-    formatLabel("reads ", cluster?.reads),
-    formatLabel("writes ", cluster?.writes),
-    formatLabel("r", cluster?.r),
-    formatLabel("w", cluster?.w),
-    formatLabel("pr", cluster?.pr),
-    formatLabel("pw", cluster?.pw),
-    formatLabel("", cluster?.conflicts),
-    formatLabel("fan-out ", cluster?.fanOut),
-    formatLabel("repair ", cluster?.repair),
-    cluster?.sloppy === true ? "sloppy" : "",
-    cluster?.hedge === true ? "hedged" : "",
-    cluster?.hints === false ? "no hints" : "",
-    cluster?.antiEntropy === false ? "no anti-entropy" : "",
-    ...factors.map((name) =>
-      formatLabel(SELF_DESCRIBING_FACTORS.has(name) ? "" : `${name} `, row.factors?.[name]),
-    ),
-  ];
-}
-
-/** Names of factors that differ between rows which are otherwise equal. */
-function listHiddenFactors(results: readonly Result[]): string[] {
-  const hidden = new Set<string>();
-  for (const { rows } of results) {
-    if (rows.every(({ factors }) => factors === undefined)) continue;
-    const first = new Map<string, Row>();
-    for (const row of rows) {
-      const key = JSON.stringify([
-        row.engine,
-        row.engineVersion,
-        row.cluster,
-        getConditionsKey(row),
-      ]);
-      const other = first.get(key);
-      if (other === undefined) first.set(key, row);
-      const names = Object.keys({ ...other?.factors, ...row.factors });
-      if (other === undefined) continue;
-      for (const name of names) {
-        if (other.factors?.[name] !== row.factors?.[name]) hidden.add(name);
-      }
-    }
-  }
-  return [...hidden];
-}
-
-/**
- * Texts for the values of `target`; unknown values are shown unchanged. Baselines store these
- * texts, so they cannot be reworded. `remote` is a ringbench cluster that was already running.
- */
-const TARGETS: Readonly<Record<string, string>> = {
-  engine: "engine alone",
-  sim: "virtual time",
-  process: "in one process",
-  processes: "a process for each node",
-  remote: "a cluster that ran already",
-  store: "another database",
-};
-
-/**
- * Lists the conditions under which a row was measured, as text. A given index always refers to the
- * same condition, and "" means that it is unset.
- */
-export function listRowConditions(row: Row, cacheBytes = getKnownCacheBytes(row)): string[] {
-  const { cluster } = row;
-  return [
-    `durability ${row.durability}`,
-    row.concurrency === 1 ? "1 client" : `${formatCount(row.concurrency)} clients`,
-    row.cores === undefined ? "" : `load from ${row.cores === 1 ? "1 core" : `${row.cores} cores`}`,
-    `${formatCount(row.records)} records`,
-    `values of ${formatBytes(row.valueBytes)}`,
-    cacheBytes === undefined ? "" : `cache ${formatBytes(cacheBytes)}`,
-    formatLoop(row.loop),
-    row.target === undefined ? "" : formatRowTarget(row.target),
-    cluster?.latency === undefined ? "" : `latencies of ${cluster.latency}`,
-    cluster?.wanMs === undefined ? "" : `${cluster.wanMs} ms between data centres`,
-    row.faults === undefined ? "" : row.faults.map(formatRowFault).join(", "),
-    formatSettings(row.properties),
-    row.cold ? "cold store" : "",
-    row.waitForCompactions ? "writes wait for compactions" : "",
-    row.memoryBytes === undefined ? "" : `memory ${formatBytes(row.memoryBytes)}`,
-    formatSettings({ ...row.conditions, ...omitListedFactors(row.split) }),
-    ...listModelConditions(row),
-  ];
-}
-
-/** The factors that the name of a benchmark or one of its other conditions already shows. */
-const LISTED_FACTORS: readonly string[] = [
-  ...["workload", "durability", "clients", "cores", "records", "valueBytes", "cacheBytes"],
-  ...["memoryBytes", "rate", "target"],
-];
-
-function omitListedFactors(factors: Row["split"] = {}): NonNullable<Row["split"]> {
-  return Object.fromEntries(
-    Object.entries(factors).filter(([name]) => !LISTED_FACTORS.includes(name)),
-  );
-}
-
 /** Explains why a partial row does not cover its entire run. */
 export function explainPartialRow({ lostAgents = [] }: Row): string {
   if (lostAgents.length === 0) return "interrupted";
   if (lostAgents.length === 1) return `the agent at ${lostAgents[0]} was lost`;
   return `the agents at ${lostAgents.join(", ")} were lost`;
-}
-
-/**
- * Returns the cache size. Undefined for running clusters and external databases, whose cache size
- * is unknown.
- */
-export function getKnownCacheBytes({ target, cacheBytes }: Row): number | undefined {
-  return target === "remote" || target === "store" ? undefined : cacheBytes;
-}
-
-/** Key of the conditions: rows may be compared only if their keys are equal. */
-export function getConditionsKey(row: Row): string {
-  const { loop, concurrency } = row;
-  const rates = loop.kind === "closed" ? [] : [loop.ratePerSec, loop.change];
-  if (loop.kind === "open" && loop.speed !== undefined) rates.push(loop.speed);
-  return JSON.stringify([getKeyWithoutLoad(row), concurrency, ...rates]);
-}
-
-/** Like `getConditionsKey` without the load: equal for the points of a load curve. */
-function getKeyWithoutLoad(row: Row): string {
-  const { benchmark, durability, records, valueBytes, cacheBytes, loop, concurrency } = row;
-  const load =
-    loop.kind === "closed"
-      ? ["closed", ...(loop.thinkMs === undefined ? [] : [loop.thinkMs])]
-      : ["open", loop.speed === undefined ? loop.arrivals : "recorded", concurrency];
-  const key: unknown[] = [benchmark, durability, records, valueBytes, cacheBytes, ...load];
-  key.push(row.cores ?? 1, row.target ?? "", row.cluster?.latency ?? "", row.cluster?.wanMs ?? 0);
-  key.push(row.faults ?? [], formatSettings(row.properties));
-  if (row.cold) key.push("cold");
-  if (row.waitForCompactions) key.push("waits");
-  if (row.memoryBytes !== undefined) key.push(row.memoryBytes);
-  if (row.conditions !== undefined) key.push(formatSettings(row.conditions));
-  if (row.split !== undefined) key.push(row.split);
-  key.push(...listModelConditions(row).filter(Boolean));
-  return JSON.stringify(key);
-}
-
-/** Formats settings in sorted order, so that the text does not depend on their order. */
-function formatSettings(
-  settings: Readonly<Record<string, string | number | boolean>> = {},
-): string {
-  const labels = Object.entries(settings).map(([name, value]) => `${name} ${value}`);
-  return labels.sort().join(", ");
-}
-
-export function formatRowTarget(target: string): string {
-  return Object.hasOwn(TARGETS, target) ? TARGETS[target]! : target;
-}
-
-/** Formats a fault, such as `kill n2 at 5.00 s for 10.0 s`. `of` lists the affected nodes. */
-export function formatRowFault({ kind, atMs, forMs, of }: RowFault): string {
-  const duration = forMs === undefined ? "" : ` for ${formatDuration(forMs)}`;
-  return `${[kind, ...of].join(" ")} at ${formatDuration(atMs)}${duration}`;
-}
-
-function formatLoop(loop: Loop): string {
-  if (loop.kind === "closed") {
-    const { thinkMs } = loop;
-    return `closed loop${thinkMs === undefined ? "" : `, ${formatDuration(thinkMs)} think time`}`;
-  }
-  const { arrivals, ratePerSec, change, speed } = loop;
-  if (speed !== undefined) {
-    return `open loop, recorded times at speed ${speed}, mean ${formatRate(ratePerSec)} ops/s`;
-  }
-  const steps = change?.steps === undefined ? "" : ` in ${change.steps} steps`;
-  const rates =
-    change === undefined
-      ? formatRate(ratePerSec)
-      : `${formatRate(ratePerSec)} to ${formatRate(change.toPerSec)}`;
-  const over = change === undefined ? "" : ` over ${formatDuration(change.overMs)}${steps}`;
-  return `open loop, ${arrivals} arrivals, ${rates} ops/s offered${over}`;
 }

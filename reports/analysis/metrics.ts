@@ -1,14 +1,14 @@
 // The table of metrics. Claims, `--need`, gates, charts and CSV files all read rows through it, so
 // a metric name gives the same value everywhere.
 
-import type { Latency, Row } from "../model/result.ts";
 import {
   formatBytes,
   formatCount,
   formatDigits,
   formatNanoseconds,
   formatRate,
-} from "../text/format.ts";
+} from "../format.ts";
+import type { Latency, Row } from "../model/result.ts";
 import type { Direction } from "./compare.ts";
 import { COMPUTATIONS, type ComputedUnit } from "./computed.ts";
 import { computeCostMetrics } from "./costs.ts";

@@ -2,8 +2,7 @@
 // stale reads, and how it fared against the requirements, if the result has stored that.
 
 import type { CheckedSetting } from "../model/quorum-advice.ts";
-import type { Result, Row } from "../model/result.ts";
-import { isFarFromPrediction } from "../text/quorum-warnings.ts";
+import type { Result, Row, Staleness } from "../model/result.ts";
 import { findQuorumOverlap } from "./acknowledgements.ts";
 import { computeSpread } from "./groups.ts";
 import { getRowRate } from "./latencies.ts";
@@ -11,7 +10,6 @@ import { isOverloaded } from "./overload.ts";
 import { computeRowLatencyNs } from "./quorum-latency.ts";
 import {
   findDominantLatency,
-  formatLineName,
   QUORUM_READ_OPERATIONS,
   QUORUM_WRITE_OPERATIONS,
   type QuorumLine,
@@ -43,6 +41,7 @@ export interface WorstStaleness {
 export function listQuorumCandidates(
   lines: readonly QuorumLine[],
   results: readonly Result[],
+  nameLine: (line: QuorumLine, all: readonly QuorumLine[]) => string,
 ): QuorumCandidate[] {
   // The settings of different results were not checked against the same requirements.
   const { rows: all = [], quorumAdvice = [] } = results.length === 1 ? results[0]! : {};
@@ -58,7 +57,7 @@ export function listQuorumCandidates(
     };
     return {
       line,
-      name: formatLineName(line, lines),
+      name: nameLine(line, lines),
       checked,
       opsPerSec: line.rows.some(isSimulatedWithoutCosts)
         ? undefined
@@ -107,4 +106,20 @@ function computeMedian(
   read: (row: Row) => number | undefined,
 ): number | undefined {
   return computeSpread(rows.map(read))?.median;
+}
+
+/** The model is approximate, and reads of the same write are not independent samples. */
+const PREDICTION_TOLERANCE = 1.25;
+
+/**
+ * Returns whether the prediction is well outside the 95 % confidence interval of the measured
+ * fraction of stale reads.
+ */
+export function isFarFromPrediction({
+  interval: [low, high],
+  predicted,
+}: Pick<Staleness, "interval" | "predicted">): boolean {
+  if (predicted === undefined) return false;
+  const { staleFraction } = predicted;
+  return staleFraction > high * PREDICTION_TOLERANCE || staleFraction < low / PREDICTION_TOLERANCE;
 }

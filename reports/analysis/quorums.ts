@@ -8,12 +8,11 @@
 //  3. The root mean square error (RMSE) covers all lines that have a prediction.
 
 import type { Latency, Result, Row } from "../model/result.ts";
-import type { BarChart } from "../page/chart-spec.ts";
+import { getConditionsKey } from "../stored/conditions.ts";
 import {
   type ComparisonSet,
   computeSpread,
   type Group,
-  getConditionsKey,
   type Spread,
   type Subject,
 } from "./groups.ts";
@@ -115,45 +114,4 @@ export function computePredictionRmse(lines: readonly QuorumLine[]): number | un
   );
   if (squares.length === 0) return undefined;
   return Math.sqrt(squares.reduce((sum, square) => sum + square, 0) / squares.length);
-}
-
-/** Returns the name of a setting as the answer of `quorum` writes it: `R=1 W=2` for `r1 w2`. */
-export function formatLineName(line: QuorumLine, all: readonly QuorumLine[]): string {
-  const { subject } = line;
-  const { r, w } = subject.rows.values().next().value?.cluster ?? {};
-  const counts = new Map([
-    [`r${r}`, `R=${r}`],
-    [`w${w}`, `W=${w}`],
-  ]);
-  const tokens = subject.name.split(" ").map((token) => counts.get(token) ?? token);
-  const name = tokens.join(" ").replace(/\breads (\S+) writes (\S+)/, "$1 reads + $2 writes");
-  return name + formatConditionsSuffix(line, all);
-}
-
-/** The same setting may have been measured under several conditions. */
-function formatConditionsSuffix({ subject, set }: QuorumLine, all: readonly QuorumLine[]): string {
-  const same = all.filter((line) => line.set !== undefined && line.subject.name === subject.name);
-  return set !== undefined && same.length > 1 ? `, ${set.title}` : "";
-}
-
-/** Creates a bar chart of the measured and predicted stale reads of each setting. */
-export function createStalenessChart(lines: readonly QuorumLine[]): BarChart | undefined {
-  const bars = lines.flatMap((line) => {
-    const { subject, stale, predicted } = line;
-    if (stale === undefined) return [];
-    const label = subject.name + formatConditionsSuffix(line, lines);
-    const { median: value, min: low, max: high, count: runs } = stale;
-    const expected = predicted === undefined ? {} : { predicted };
-    // The labels identify the bars, so all have the neutral colour.
-    return [{ label, slot: -1, value, low, high, runs, ...expected }];
-  });
-  if (bars.length === 0) return undefined;
-  return {
-    kind: "bars",
-    id: "quorum-staleness",
-    title: "Stale reads: predicted and measured",
-    y: "percent",
-    axis: "stale reads, % of checked reads",
-    bars,
-  };
 }

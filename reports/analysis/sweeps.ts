@@ -9,10 +9,12 @@
 //  4. Runs that agree in all other settings form a line, and the repeats of one x value form a
 //     point.
 
+import { formatBytes, formatDuration } from "../format.ts";
 import type { Row } from "../model/result.ts";
-import { formatBytes, formatDuration } from "../text/format.ts";
+import { getKnownCacheBytes } from "../stored/conditions.ts";
+import { getEngineLabel } from "../stored/rows.ts";
 import { findBinding, markBinding, removeBindingMarks } from "./bindings.ts";
-import { computeSpread, getKnownCacheBytes, measuresHarness, type Subject } from "./groups.ts";
+import { computeSpread, measuresHarness, type Subject } from "./groups.ts";
 import { getRowRate, getTotalLatencies, isAllFailed, isShort } from "./latencies.ts";
 import { P99 } from "./metrics.ts";
 import { findGroupProblem } from "./problems.ts";
@@ -193,8 +195,8 @@ function buildLines(rows: readonly SweptRow[], x: string, rest: readonly string[
 }
 
 /** Returns the name of the experiment entry, or else the engine name without its settings. */
-function getEngineName({ engine, factors }: Row): string {
-  return String(factors?.engine ?? engine.split(" ")[0]);
+function getEngineName(row: Row): string {
+  return String(row.factors?.engine ?? getEngineLabel(row));
 }
 
 function buildPoint(x: number, repeats: readonly SweptRow[], setting: string): SweepPoint {

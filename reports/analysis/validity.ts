@@ -1,8 +1,8 @@
 // Decides whether a row may be used for a metric. Rankings, engine recommendations, claims, charts,
 // CSV files and the regression gate all use this module, so they all reject the same rows.
 
+import { formatBytes, formatCount } from "../format.ts";
 import type { Row } from "../model/result.ts";
-import { formatBytes, formatCount } from "../text/format.ts";
 import { explainPartialRow } from "./groups.ts";
 import { findMissingTime, isAllFailed, NOT_FOUND } from "./latencies.ts";
 import { DISK_BYTES, type Metric } from "./metrics.ts";

@@ -3,7 +3,7 @@
 // A file may join different programs. A process therefore lacks a benchmark only if other processes
 // have it together with everything that this one has.
 
-import { formatFirstNames } from "../text/format.ts";
+import { formatFirstNames } from "../format.ts";
 import { type ExternalResults, getInvocation } from "./reader.ts";
 
 /** Where one program follows another, their results may seem to share a single process. */

@@ -1,7 +1,7 @@
 // Formats the claims of a result for CI: Markdown for the job summary, JUnit XML for test reports.
 
-import { describeRowBindings } from "../analysis/bindings.ts";
 import type { Result } from "../model/result.ts";
+import { describeRowBindings } from "../text/bindings-text.ts";
 import { isProvisional, listClaimGaps } from "../text/claim-gaps.ts";
 import { buildClaimRows, CLAIM_HEAD } from "../text/claim-text.ts";
 import { escapeMarkdownLine } from "../text/plain-text.ts";

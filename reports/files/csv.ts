@@ -6,14 +6,7 @@ import { findBinding } from "../analysis/bindings.ts";
 import { omitComputedRows } from "../analysis/computed.ts";
 import { computeCostMetrics } from "../analysis/costs.ts";
 import { getEventBusyMs } from "../analysis/events.ts";
-import {
-  buildComparisonSets,
-  computeSpread,
-  createSettingDescriber,
-  getKnownCacheBytes,
-  listReportSubjects,
-  type Setting,
-} from "../analysis/groups.ts";
+import { buildComparisonSets, computeSpread, listReportSubjects } from "../analysis/groups.ts";
 import {
   computeOperationRate,
   countMeasuredOperations,
@@ -35,6 +28,8 @@ import type {
   RowFault,
   Staleness,
 } from "../model/result.ts";
+import { getKnownCacheBytes } from "../stored/conditions.ts";
+import { createSettingDescriber, type Setting } from "../stored/store-keys.ts";
 import { showsThroughput } from "../text/simulated-values.ts";
 import { listAddedMetricColumns, METRIC_COLUMNS, toMetricCells } from "./csv-metrics.ts";
 import { formatCsv } from "./csv-text.ts";

@@ -1,9 +1,9 @@
 // Exports the recovery of clusters from faults as CSV. What was not measured is an empty cell.
 
-import { createSettingDescriber } from "../analysis/groups.ts";
 import { measuresCount, measuresDetection, type RecoveryCount } from "../analysis/recovery.ts";
 import type { Recovery } from "../model/recovery.ts";
 import type { Result, Row } from "../model/result.ts";
+import { createSettingDescriber } from "../stored/store-keys.ts";
 import { describeOutage } from "../text/outage-text.ts";
 import { RUN_COLUMNS, toCsv, toRunCells } from "./csv.ts";
 

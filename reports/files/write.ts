@@ -19,7 +19,7 @@
 
 import { existsSync, mkdirSync, readFileSync, rmSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { createSettingDescriber, labelResults } from "../analysis/groups.ts";
+import { labelResults } from "../analysis/groups.ts";
 import {
   decodeRowHistogram,
   formatIntervalName,
@@ -30,6 +30,7 @@ import { formatLogHeader, formatLogInterval } from "../hdr/interval-log.ts";
 import type { Result, Row } from "../model/result.ts";
 import type { ReportPaths } from "../model/written-files.ts";
 import { type ReportOptions, reportHtml } from "../page/report-page.ts";
+import { createSettingDescriber } from "../stored/store-keys.ts";
 import { toSingleLine } from "../text/plain-text.ts";
 import { CLAIM_FILES } from "./claims.ts";
 import {

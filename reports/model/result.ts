@@ -27,6 +27,7 @@ import { latencySchema, loopSchema } from "./loop.ts";
 import { protocolSchema } from "./protocol.ts";
 import { quorumAdviceSchema } from "./quorum-advice.ts";
 import { recoverySchema } from "./recovery.ts";
+import { noteSchema, storeSchema } from "./store.ts";
 import { traceIdentitySchema } from "./trace.ts";
 import { treeModelSchema } from "./tree-model.ts";
 
@@ -162,6 +163,8 @@ const faultSchema = z.object({
 /** The measurements of one run of one benchmark on one engine. */
 const rowSchema = z.object({
   engine: z.string(),
+  /** The parts of `engine`. Earlier releases did not record them. */
+  store: storeSchema.optional(),
   engineVersion: z.string(),
   /** Whether the store is a user's module or program, which chooses its own name and version. */
   external: z.literal(true).optional(),
@@ -349,6 +352,8 @@ const rowSchema = z.object({
   endedByTime: z.boolean().optional(),
   /** Notes on the store's behaviour, for example that updating a field is a read-modify-write. */
   notes: z.array(z.string()),
+  /** Those of `notes` that can change the answer, with their kinds and weights. */
+  typedNotes: z.array(noteSchema).optional(),
   perOperation: z.array(operationSchema),
   /** Present if the workload is a user's file, in which case `perOperation` lists its steps. */
   storeCalls: storeCallsSchema.optional(),
@@ -500,6 +505,8 @@ export const resultSchema = z.object({
     }),
   ),
   rows: z.array(rowSchema),
+  /** The notes that only the command could give. Reports derive the others from the rows. */
+  typedNotes: z.array(noteSchema).optional(),
   /** The engine recommendation for each workload, by name; absent if none was made. */
   choices: z.record(z.string(), choiceSchema).optional(),
   /** The experiment's claims, evaluated against the rows; absent if it makes no claims. */

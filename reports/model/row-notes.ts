@@ -1,8 +1,77 @@
-// The notes of a row that its readers recognise. Trials write them, so this file imports nothing.
+// Notes with a kind and a weight. Trials write them, so this file imports nothing.
 
-/** The note of a row whose checks were omitted because other processes sent its requests. */
-export const UNCHECKED_NOTE =
-  "lost writes and stale reads were not checked: the load came from agents or load.cores";
+/** How much a note can change the answer. */
+export const Weight = {
+  /** It describes a run, and appears only beside the values of that run. */
+  none: 0,
+  /** It completes the method, and casts no doubt. */
+  detail: 1,
+  /** It limits where the answer holds. */
+  scope: 2,
+  /** It can change which store wins. */
+  doubt: 3,
+  /** The comparison is unfair or the recommendation unsafe, so the note is never hidden. */
+  critical: 4,
+} as const;
 
-/** Begins the notes on how the steps of a workload file were served and checked. */
-export const STEP_NOTE_PREFIX = "workload file: ";
+const WEIGHTS = {
+  "failed-check": Weight.critical,
+  failure: Weight.critical,
+  partial: Weight.critical,
+  invalid: Weight.critical,
+  "not-comparable": Weight.critical,
+  durability: Weight.critical,
+  "memory-budget": Weight.critical,
+  "slow-library": Weight.critical,
+  "page-cache": Weight.critical,
+  "unreachable-nodes": Weight.critical,
+  "missed-fault": Weight.critical,
+  deadline: Weight.doubt,
+  errors: Weight.doubt,
+  unchecked: Weight.doubt,
+  bottleneck: Weight.doubt,
+  staleness: Weight.doubt,
+  "short-run": Weight.doubt,
+  unsteady: Weight.doubt,
+  workload: Weight.doubt,
+  rival: Weight.doubt,
+  driver: Weight.doubt,
+  machine: Weight.doubt,
+  skipped: Weight.scope,
+  binding: Weight.scope,
+  simulation: Weight.scope,
+  "lost-updates": Weight.scope,
+  scope: Weight.scope,
+  method: Weight.detail,
+  description: Weight.none,
+} as const;
+
+export type NoteKind = keyof typeof WEIGHTS;
+
+export interface Note {
+  /** A `NoteKind`, or one that a later release has added. */
+  readonly kind: string;
+  readonly weight: number;
+  readonly text: string;
+}
+
+/** A plain text is a note of the kind `description`. */
+export type RowNote = Note | string;
+
+export function createNote(kind: NoteKind, text: string): Note {
+  return { kind, weight: WEIGHTS[kind], text };
+}
+
+export function getNoteText(note: RowNote): string {
+  return typeof note === "string" ? note : note.text;
+}
+
+/** Appends to a row's `notes`, and also to its `typedNotes` if a note is more than a text. */
+export function addNotes<T extends { notes: string[]; typedNotes?: Note[] | undefined }>(
+  row: T,
+  notes: readonly RowNote[],
+): T {
+  const typedNotes = [...(row.typedNotes ?? []), ...notes.filter((it) => typeof it !== "string")];
+  const texts = [...row.notes, ...notes.map(getNoteText)];
+  return { ...row, notes: texts, ...(typedNotes.length > 0 && { typedNotes }) };
+}

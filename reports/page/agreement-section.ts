@@ -1,8 +1,8 @@
 // Renders the section that compares a reproduction with the original result. For each pair of
 // compared stores, it shows their ratio in the original and in the reproduction.
 
-import { describeAgreement, formatPairCells, PAIR_COLUMNS } from "../analysis/agreement.ts";
 import type { Result } from "../model/result.ts";
+import { describeAgreement, formatPairCells, PAIR_COLUMNS } from "../text/agreement-text.ts";
 import { html, type Markup } from "./markup.ts";
 
 /** Returns undefined unless the result is a reproduction of another. */

@@ -2,14 +2,11 @@
 // a leaderboard for each workload. The complete verdict with its reasons follows. A "choice" is the
 // engine recommendation that the `choose` or `start` command stored in the result.
 
+import { listNotMeasured } from "../analysis/choice-rivals.ts";
 import { type ComparisonSet, computeSpread } from "../analysis/groups.ts";
 import { OPS_PER_SEC, SETTLED_OPS_PER_SEC } from "../analysis/metrics.ts";
-import {
-  findDoubtfulLeads,
-  formatOverallVerdict,
-  formatRankingCaveats,
-  type SetVerdict,
-} from "../analysis/verdict.ts";
+import { findDoubtfulLeads } from "../analysis/verdict.ts";
+import { formatRate, joinWithConjunction } from "../format.ts";
 import type { Choice } from "../model/choice.ts";
 import type { Result } from "../model/result.ts";
 import {
@@ -20,13 +17,15 @@ import {
 } from "../text/choice-candidates.ts";
 import { describeScaleDown } from "../text/choice-growth.ts";
 import {
-  joinWithConjunction,
   listChoiceReasons,
-  listNotMeasured,
   listRecommendationNotes,
   summariseChoices,
 } from "../text/choice-sentences.ts";
-import { formatRate } from "../text/format.ts";
+import {
+  formatOverallVerdict,
+  formatRankingCaveats,
+  type StatedVerdict,
+} from "../text/verdict-text.ts";
 import { labelWorkload } from "../text/workload-names.ts";
 import { renderChart } from "./chart-markup.ts";
 import type { Bar, BarChart } from "./chart-spec.ts";
@@ -68,10 +67,10 @@ export function findChoiceForSet(result: Result, { benchmark }: ComparisonSet): 
  * and allows for differences between stores, so a ranking of its rows could contradict its answer.
  */
 export function deferToRaces(
-  verdict: SetVerdict,
+  verdict: StatedVerdict,
   results: readonly Result[],
   labels: readonly string[],
-): SetVerdict {
+): StatedVerdict {
   const answers = results.flatMap((result, i) => {
     const isInSet = verdict.set.groups.some(({ subject }) => subject.resultIndex === i);
     const choice = isInSet ? findChoiceForSet(result, verdict.set) : undefined;
@@ -87,7 +86,7 @@ export function deferToRaces(
  */
 export function renderAnswerSection(
   results: readonly Result[],
-  verdicts: readonly SetVerdict[],
+  verdicts: readonly StatedVerdict[],
   hasHeadline = true,
 ): { readonly markup: Markup; readonly charts: readonly BarChart[] } {
   const { headline, text, caveats, notes, reasons, boards } = buildAnswer(results, verdicts);
@@ -117,7 +116,7 @@ ${paragraph(omitCaveats(above))}${paragraph(caveats.join(" "))}${body}</div>`
   return { markup, charts };
 }
 
-function buildAnswer(results: readonly Result[], verdicts: readonly SetVerdict[]): Answer {
+function buildAnswer(results: readonly Result[], verdicts: readonly StatedVerdict[]): Answer {
   // Choices of different results were not measured side by side.
   const { answer, choices = {} } = results.length === 1 ? results[0]! : {};
   const chosen = Object.entries(choices).map(([title, choice]) => {
@@ -187,7 +186,10 @@ function describeFailedStores(results: readonly Result[]): string {
   return failed.length === 0 ? "" : `Not compared, because every run failed: ${names}.`;
 }
 
-function buildVerdictAnswer(results: readonly Result[], verdicts: readonly SetVerdict[]): Answer {
+function buildVerdictAnswer(
+  results: readonly Result[],
+  verdicts: readonly StatedVerdict[],
+): Answer {
   const doubtful = findDoubtfulLeads(verdicts);
   const labelled = verdicts.map((verdict) => {
     return { ...verdict, set: { ...verdict.set, title: labelWorkload(verdict.set.title) } };
@@ -207,8 +209,8 @@ function buildVerdictAnswer(results: readonly Result[], verdicts: readonly SetVe
  * Returns the sets that are ranked or share a store with another set, or the first set if there are
  * none. The headline counts these, so it must not miss a ranked one.
  */
-function selectComparableSets(verdicts: readonly SetVerdict[]): readonly SetVerdict[] {
-  const stores = ({ set }: SetVerdict) => set.groups.map(({ subject }) => subject);
+function selectComparableSets(verdicts: readonly StatedVerdict[]): readonly StatedVerdict[] {
+  const stores = ({ set }: StatedVerdict) => set.groups.map(({ subject }) => subject);
   const shared = verdicts.filter(
     (verdict) =>
       verdict.places.length > 0 ||

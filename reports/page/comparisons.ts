@@ -2,7 +2,6 @@
 // reader selects. Both use the same ranking as the verdict of the comparison set (one benchmark
 // under equal conditions), so they cannot contradict that verdict.
 
-import { describeVerdict, formatInterval } from "../analysis/comparison-text.ts";
 import {
   type ComparisonSet,
   computeSpread,
@@ -22,13 +21,14 @@ import type { Ranking } from "../analysis/ranking.ts";
 import {
   chooseRankingMetric,
   findExclusionReason,
-  NOT_INTERLEAVED,
   RANKING_RUNS_MIN,
   rankGroups,
   type SetVerdict,
 } from "../analysis/verdict.ts";
-import { ABSENT, formatDigits } from "../text/format.ts";
+import { ABSENT, formatDigits } from "../format.ts";
+import { describeVerdict, formatInterval } from "../text/comparison-text.ts";
 import { showsMetric, showsValue } from "../text/simulated-values.ts";
+import { NOT_INTERLEAVED } from "../text/verdict-text.ts";
 import { renderChart } from "./chart-markup.ts";
 import { getChartLabel, toChartValue } from "./chart-metrics.ts";
 import type {

@@ -3,7 +3,7 @@
 import { type CostMetrics, computeCostMetrics } from "../analysis/costs.ts";
 import { type ComparisonSet, computeSpread, type Group } from "../analysis/groups.ts";
 import { METRICS } from "../analysis/metrics.ts";
-import { ABSENT, formatBytes, formatDigits, formatNanoseconds } from "../text/format.ts";
+import { ABSENT, formatBytes, formatDigits, formatNanoseconds } from "../format.ts";
 import { html, type Markup, renderPanel, renderSubjectName } from "./markup.ts";
 import { renderProblemNote } from "./problem-note.ts";
 

@@ -1,7 +1,7 @@
 // The page of differential flame graphs, which shows in which stacks two versions differ.
 
+import { formatCountWithNoun } from "../format.ts";
 import type { Profile } from "../model/explanation.ts";
-import { formatCountWithNoun } from "../text/format.ts";
 import { buildFlameSpec, renderColourLegend, renderFlameGraph } from "./flame-graph.ts";
 import { html, type Markup } from "./markup.ts";
 import { renderFlamePage, renderPageHeader } from "./page.ts";

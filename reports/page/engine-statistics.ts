@@ -2,7 +2,6 @@
 
 import { type ComparisonSet, computeSpread, type Group } from "../analysis/groups.ts";
 import { METRICS } from "../analysis/metrics.ts";
-import type { Row } from "../model/result.ts";
 import {
   ABSENT,
   formatBytes,
@@ -10,7 +9,8 @@ import {
   formatDigits,
   formatDuration,
   formatNanoseconds,
-} from "../text/format.ts";
+} from "../format.ts";
+import type { Row } from "../model/result.ts";
 import { html, type Markup, renderPanel, renderSubjectName } from "./markup.ts";
 import { renderProblemNote } from "./problem-note.ts";
 

@@ -7,8 +7,8 @@ import {
   findMedianRun,
   type Group,
 } from "../analysis/groups.ts";
+import { ABSENT, formatBytes, formatCount, formatDigits, formatDuration } from "../format.ts";
 import type { Row, RowEvent } from "../model/result.ts";
-import { ABSENT, formatBytes, formatCount, formatDigits, formatDuration } from "../text/format.ts";
 import { html, type Markup, raw, renderSubjectName } from "./markup.ts";
 import { EVENT_COLOURS } from "./palette.ts";
 

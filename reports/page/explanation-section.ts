@@ -1,5 +1,6 @@
 // The section on what `--explain` found: time by layer and by function, and the causes of the tail.
 
+import { formatCount, formatNanoseconds, formatPercent } from "../format.ts";
 import {
   CAUSES,
   type Explanation,
@@ -8,7 +9,6 @@ import {
   type Profile,
 } from "../model/explanation.ts";
 import type { Result, Row } from "../model/result.ts";
-import { formatCount, formatNanoseconds, formatPercent } from "../text/format.ts";
 import { describeQuorumWaits } from "../text/quorum-wait-text.ts";
 import { describeShortProfiles, describeSlowdowns } from "../text/slowdown-text.ts";
 import { CAUSE_NAMES, describeTail } from "../text/tail-text.ts";

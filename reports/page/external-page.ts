@@ -4,7 +4,7 @@
 import { TIME } from "../analysis/external-metrics.ts";
 import { formatMetric, type Metric, OPS_PER_SEC } from "../analysis/metrics.ts";
 import type { BenchmarkSummary, OutputSummary } from "../external/summary.ts";
-import { ABSENT, formatCountWithNoun, formatPercent } from "../text/format.ts";
+import { ABSENT, formatCountWithNoun, formatPercent } from "../format.ts";
 import { renderChart } from "./chart-markup.ts";
 import { getChartLabel, toChartValue } from "./chart-metrics.ts";
 import type { BarChart } from "./chart-spec.ts";

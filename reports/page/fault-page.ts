@@ -1,6 +1,7 @@
 // Renders the report of `engines --suite faults`. Each fault has a table, a description, and the
 // consequence for a user if an engine mishandles the fault.
 
+import { formatCount, formatInstant } from "../format.ts";
 import { FAULT_NAMES, FAULTS } from "../model/fault-kinds.ts";
 import {
   countIncorrectOutcomes,
@@ -15,7 +16,6 @@ import {
   formatFaultCell,
   listFaultNotes,
 } from "../text/fault-text.ts";
-import { formatCount, formatInstant } from "../text/format.ts";
 import { html, type Markup } from "./markup.ts";
 import { renderHtmlPage, renderPageHeader } from "./page.ts";
 

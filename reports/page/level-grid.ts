@@ -1,13 +1,13 @@
 // The grids of engines by consistency levels, which follow the answer of a report about clusters.
 
 import type { Group } from "../analysis/groups.ts";
-import type { LevelGrid } from "../analysis/level-grid.ts";
 import { findMetric, formatMetric, OPS_PER_SEC, P99, readMedian } from "../analysis/metrics.ts";
 import { SPEED_METRICS } from "../analysis/problems.ts";
 import type { QuorumCandidate } from "../analysis/quorum-candidates.ts";
 import { findDoubtfulLeads, type SetVerdict } from "../analysis/verdict.ts";
+import { formatCountWithNoun, formatNanoseconds, formatRate } from "../format.ts";
 import type { Row } from "../model/result.ts";
-import { formatCountWithNoun, formatNanoseconds, formatRate } from "../text/format.ts";
+import type { LevelGrid } from "../text/level-grid.ts";
 import { countOverwrittenUpdates, explainLostUpdates } from "../text/lost-updates.ts";
 import {
   describeCostProfiles,

@@ -1,8 +1,8 @@
 // Renders the native library of each store, and the options in which the stores differ.
 
 import type { ComparisonSet } from "../analysis/groups.ts";
+import { ABSENT } from "../format.ts";
 import { getEffectiveOptions, getLibraryFacts, LIBRARY_HASH_DIGITS } from "../model/library.ts";
-import { ABSENT } from "../text/format.ts";
 import { html, type Markup, renderPanel } from "./markup.ts";
 import { renderSettingsTable } from "./method-section.ts";
 

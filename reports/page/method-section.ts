@@ -1,15 +1,8 @@
 // Renders the methodology section: the settings that the user gave, the command, all settings, the
 // machine, and a glossary.
 
-import {
-  computeSpread,
-  formatValueSize,
-  getConditionsKey,
-  getKnownCacheBytes,
-} from "../analysis/groups.ts";
+import { computeSpread, formatValueSize } from "../analysis/groups.ts";
 import { RANKING_RUNS_MIN } from "../analysis/verdict.ts";
-import { listResumeTimes } from "../model/published.ts";
-import type { Environment, Result, Row } from "../model/result.ts";
 import {
   ABSENT,
   formatBytes,
@@ -19,7 +12,10 @@ import {
   formatDuration,
   formatInstant,
   formatNanoseconds,
-} from "../text/format.ts";
+} from "../format.ts";
+import { listResumeTimes } from "../model/published.ts";
+import type { Environment, Result, Row } from "../model/result.ts";
+import { getConditionsKey, getKnownCacheBytes } from "../stored/conditions.ts";
 import { html, type Markup, renderPanel } from "./markup.ts";
 
 export function renderMethodSection(results: readonly Result[], labels: readonly string[]): Markup {

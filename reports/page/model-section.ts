@@ -8,7 +8,7 @@ import {
   SPACE_AMPLIFICATION,
   TABLE_WRITE_AMPLIFICATION,
 } from "../analysis/metrics.ts";
-import { ABSENT, formatDigits } from "../text/format.ts";
+import { ABSENT, formatDigits } from "../format.ts";
 import { html, type Markup, renderPanel, renderSubjectName } from "./markup.ts";
 import { renderProblemNote } from "./problem-note.ts";
 

@@ -127,13 +127,13 @@ export function renderPageHeader(title: string, meta: Markup | string | undefine
  * forbids loading modules, so their top-level names must be distinct.
  */
 const CLIENT_MODULES = [
-  new URL("../text/format.ts", import.meta.url),
+  new URL("../format.ts", import.meta.url),
   new URL("../analysis/distributions.ts", import.meta.url),
   new URL("../analysis/blocks.ts", import.meta.url),
   new URL("../analysis/noise.ts", import.meta.url),
   new URL("../analysis/compare.ts", import.meta.url),
   new URL("../analysis/ranking.ts", import.meta.url),
-  new URL("../analysis/comparison-text.ts", import.meta.url),
+  new URL("../text/comparison-text.ts", import.meta.url),
   new URL("../text/wrong-work.ts", import.meta.url),
   new URL("./client/page.ts", import.meta.url),
   new URL("./client/label-lines.ts", import.meta.url),
@@ -158,7 +158,7 @@ const EXPLANATION_MODULES = [
 ];
 
 const FLAME_PAGE_MODULES = [
-  new URL("../text/format.ts", import.meta.url),
+  new URL("../format.ts", import.meta.url),
   new URL("./client/elements.ts", import.meta.url),
   new URL("./client/flame.ts", import.meta.url),
   new URL("./client/theme.ts", import.meta.url),

@@ -2,13 +2,13 @@
 // against stale reads beside a short table. It is the first screen of a report that has only
 // clusters, and otherwise opens the section on clusters. quorum-section.ts has the full tables.
 
-import { explainWithheldVerdict } from "../analysis/left-out.ts";
 import { SPEED_METRICS } from "../analysis/problems.ts";
 import type { QuorumCandidate, WorstStaleness } from "../analysis/quorum-candidates.ts";
 import { findFreshLeader } from "../analysis/quorum-leader.ts";
-import { formatOverallVerdict, type SetVerdict } from "../analysis/verdict.ts";
+import { ABSENT, formatDigits, formatNanoseconds, formatRate } from "../format.ts";
 import type { Result } from "../model/result.ts";
-import { ABSENT, formatDigits, formatNanoseconds, formatRate } from "../text/format.ts";
+import { explainWithheldVerdict } from "../text/left-out-text.ts";
+import { describeFreshLeader } from "../text/quorum-leader-text.ts";
 import { describePacedRuns, listQuorumWarnings } from "../text/quorum-warnings.ts";
 import {
   describeCostProfiles,
@@ -16,6 +16,7 @@ import {
   showsOverload,
   showsThroughput,
 } from "../text/simulated-values.ts";
+import { formatOverallVerdict, type StatedVerdict } from "../text/verdict-text.ts";
 import { renderChart } from "./chart-markup.ts";
 import type { ChartSpec } from "./chart-spec.ts";
 import { preventFlagBreaks, renderHeadline } from "./headline.ts";
@@ -46,7 +47,7 @@ const STATUS_ORDER = ["recommended", "near-tie", "qualifies", "undecided", "reje
 export function renderQuorumAnswer(
   candidates: readonly QuorumCandidate[],
   results: readonly Result[],
-  verdicts: readonly SetVerdict[],
+  verdicts: readonly StatedVerdict[],
   grid?: Markup,
 ): QuorumAnswer {
   const only = results.length === 1 ? results[0] : undefined;
@@ -114,7 +115,9 @@ function renderAnswerBody(
   const stored = answer?.about.filter((text) => text !== required && !warnings.includes(text));
   // With several questions, `answer.text` only introduces the answers in `answer.about`.
   const isList = answer?.text.endsWith(":") === true;
-  const ranking = (headline?.leader ?? findFreshLeader(candidates.map(({ line }) => line)))?.text;
+  const lines = candidates.map(({ line }) => line);
+  const leader = headline?.leader ?? findFreshLeader(lines);
+  const ranking = leader && describeFreshLeader(leader, lines);
   const notes =
     answer === undefined ? [ranking, paced] : isList ? [paced] : [answer.text, ...stored!];
   const details = notes.filter((text) => text !== undefined && text !== headline?.sentence);

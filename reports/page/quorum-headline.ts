@@ -5,7 +5,6 @@ import { describeNodeLoss, findNodeLossEffect } from "../analysis/node-loss.ts";
 import { computeLineLatencyNs, type QuorumCandidate } from "../analysis/quorum-candidates.ts";
 import { computeWeightedLatencyNs, describeTieMargin } from "../analysis/quorum-latency.ts";
 import type { FreshLeader } from "../analysis/quorum-leader.ts";
-import type { CheckedSetting } from "../model/quorum-advice.ts";
 import {
   formatCount,
   formatCountWithNoun,
@@ -13,7 +12,9 @@ import {
   formatNames,
   formatNanoseconds,
   formatRate,
-} from "../text/format.ts";
+} from "../format.ts";
+import type { CheckedSetting } from "../model/quorum-advice.ts";
+import { LEADER_CRITERIA } from "../text/quorum-leader-text.ts";
 import type { Tile } from "./headline.ts";
 
 export interface QuorumHeadline {
@@ -67,7 +68,8 @@ export function summarizeLeader(
   found: FreshLeader,
   all: readonly QuorumCandidate[],
 ): QuorumHeadline {
-  const { line, runnerUp, lead, criterion } = found;
+  const { line, runnerUp, lead } = found;
+  const criterion = LEADER_CRITERIA[found.criterion];
   const [leader, next] = [line, runnerUp].map((each) => all.find((one) => one.line === each));
   const { name } = leader!;
   const sentences = {

@@ -4,7 +4,7 @@
 // run during a partition, and `gone` counts lost acknowledged writes.
 
 import { findQuorumOverlap } from "../analysis/acknowledgements.ts";
-import { computeSpread, formatRowFault, formatRowTarget, type Spread } from "../analysis/groups.ts";
+import { computeSpread, type Spread } from "../analysis/groups.ts";
 import { SPEED_METRICS } from "../analysis/problems.ts";
 import {
   computePartitionedStalePercent,
@@ -12,13 +12,11 @@ import {
 } from "../analysis/quorum-candidates.ts";
 import {
   computePredictionRmse,
-  createStalenessChart,
   findDominantLatency,
   QUORUM_READ_OPERATIONS,
   QUORUM_WRITE_OPERATIONS,
   type QuorumLine,
 } from "../analysis/quorums.ts";
-import type { Latency, Row, Staleness } from "../model/result.ts";
 import {
   ABSENT,
   formatCount,
@@ -26,7 +24,10 @@ import {
   formatDuration,
   formatNanoseconds,
   formatRate,
-} from "../text/format.ts";
+} from "../format.ts";
+import type { Latency, Row, Staleness } from "../model/result.ts";
+import { formatRowFault, formatRowTarget } from "../stored/conditions.ts";
+import { getEngineLabel } from "../stored/rows.ts";
 import { explainLostUpdates } from "../text/lost-updates.ts";
 import {
   describeCostProfiles,
@@ -41,6 +42,7 @@ import { renderChart } from "./chart-markup.ts";
 import type { ChartSpec } from "./chart-spec.ts";
 import { html, type Markup, renderNote, renderPanel } from "./markup.ts";
 import { renderProblemNote } from "./problem-note.ts";
+import { createStalenessChart } from "./staleness-chart.ts";
 
 interface ParameterColumn {
   readonly name: string;
@@ -86,7 +88,7 @@ const PARAMETER_COLUMNS: readonly ParameterColumn[] = [
   { name: "Benchmark", text: (row) => row.benchmark },
   {
     name: "Engine",
-    text: (row) => row.engine.split(" ")[0]!,
+    text: (row) => getEngineLabel(row),
     describeShared: (name) => `engine ${name}`,
   },
   {

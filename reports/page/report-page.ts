@@ -9,26 +9,28 @@
 import { markSubjects } from "../analysis/bindings.ts";
 import { withMedianChoices } from "../analysis/choice-metrics.ts";
 import { omitComputedRows } from "../analysis/computed.ts";
-import { describeCoreScaling } from "../analysis/cores.ts";
 import {
   buildComparisonSets,
   type ComparisonSet,
   labelResults,
   listReportSubjects,
 } from "../analysis/groups.ts";
-import { buildLevelGrids } from "../analysis/level-grid.ts";
 import type { Metric } from "../analysis/metrics.ts";
 import { listQuorumCandidates } from "../analysis/quorum-candidates.ts";
 import { buildQuorumLines } from "../analysis/quorums.ts";
-import { summarizeMixedStores } from "../analysis/same-work.ts";
 import { findSweeps } from "../analysis/sweeps.ts";
-import { computeSetVerdict, isVirtual, type SetVerdict } from "../analysis/verdict.ts";
+import { isVirtual } from "../analysis/verdict.ts";
+import { formatCountWithNoun, formatDuration, formatInstant } from "../format.ts";
 import { listResumeTimes } from "../model/published.ts";
 import type { Result, Row } from "../model/result.ts";
 import { type ConsistencySummary, summariseConsistency } from "../text/consistency-summary.ts";
-import { formatCountWithNoun, formatDuration, formatInstant } from "../text/format.ts";
+import { describeCoreScaling } from "../text/core-scaling.ts";
+import { buildLevelGrids } from "../text/level-grid.ts";
 import { explainLostUpdates } from "../text/lost-updates.ts";
+import { summarizeMixedStores } from "../text/mixed-stores.ts";
+import { formatLineName } from "../text/quorum-names.ts";
 import { shortenStoreNames } from "../text/store-names.ts";
+import { type StatedVerdict, stateSetVerdict } from "../text/verdict-text.ts";
 import { listReportWarnings } from "../text/warnings.ts";
 import { weakenContestedAdvice } from "./advice-marks.ts";
 import { renderAgreement } from "./agreement-section.ts";
@@ -114,13 +116,14 @@ function buildReportParts(all: readonly Result[], options: ReportOptions) {
   const subjects = markSubjects(shortenStoreNames(listReportSubjects(results, labels)));
   const sets = buildComparisonSets(results, subjects);
   const detail = chooseDetailLevel(sets);
-  const verdicts = sets.map((set) => deferToRaces(computeSetVerdict(set), results, labels));
+  const verdicts = sets.map((set) => deferToRaces(stateSetVerdict(set), results, labels));
   const clusterVerdicts = verdicts.filter(({ set }) => isClusterSet(set));
   const engineVerdicts = verdicts.filter((verdict) => !clusterVerdicts.includes(verdict));
   const explained = renderExplanationSection(all, labels);
   const context = { results, labels, detail, panelIds: explained?.panelIds };
   const quorumLines = buildQuorumLines(results, sets, subjects);
-  const candidates = weakenContestedAdvice(listQuorumCandidates(quorumLines, results));
+  const listed = listQuorumCandidates(quorumLines, results, formatLineName);
+  const candidates = weakenContestedAdvice(listed);
   const isOnlyClusters = engineVerdicts.length === 0;
   const hasRecommendation = results.some(hasStoredAnswer);
   // Defined if different kinds of store (engines, clusters, databases) ran the same workload.
@@ -146,7 +149,7 @@ function buildReportParts(all: readonly Result[], options: ReportOptions) {
   const heading = getClustersTitle(clusterVerdicts);
   const leading = [summary?.markup, quorums?.markup];
   const clusters = renderTargetSection("clusters", heading, clusterVerdicts, context, leading);
-  const title = options.title ?? getReportTitle(results);
+  const { title = getReportTitle(results) } = options;
   const answer =
     mixed !== undefined
       ? { markup: renderSameWorkloadSection(mixed, results[0]!.environment.cores), charts: [] }
@@ -156,8 +159,7 @@ function buildReportParts(all: readonly Result[], options: ReportOptions) {
   const computed = renderComputedSection(all);
   const answerMarkup = isMeasured || computed === undefined ? answer.markup : undefined;
   const warnings = listReportWarnings(results, labels);
-  const agreements = results.map(renderAgreement);
-  const claims = renderClaimsSection(results);
+  const [agreements, claims] = [results.map(renderAgreement), renderClaimsSection(results)];
   const ownGrid = isQuorumTableOnTop && quorums ? [] : grid && html`<section>${grid}</section>`;
   const opening = [answerMarkup, ownGrid, sweeps.markup];
   if (!hasRecommendation && grid === undefined) opening.reverse();
@@ -192,11 +194,11 @@ function isClusterSet({ groups }: ComparisonSet): boolean {
   );
 }
 
-function getClustersTitle(verdicts: readonly SetVerdict[]): string {
+function getClustersTitle(verdicts: readonly StatedVerdict[]): string {
   return areSimulated(verdicts) ? "Simulated clusters" : "Clusters";
 }
 
-function areSimulated(verdicts: readonly SetVerdict[]): boolean {
+function areSimulated(verdicts: readonly StatedVerdict[]): boolean {
   return verdicts.every(({ set }) => isVirtual(set.groups));
 }
 
@@ -214,7 +216,7 @@ const SIMULATED_SET_TEXT =
 function renderTargetSection(
   id: "engines" | "clusters",
   title: string,
-  verdicts: readonly SetVerdict[],
+  verdicts: readonly StatedVerdict[],
   { results, labels, detail, panelIds }: ReportContext,
   leadingMarkup: readonly (Markup | undefined)[] = [],
 ): { readonly markup: Markup; readonly charts: readonly ChartSpec[] } {

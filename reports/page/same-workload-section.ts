@@ -11,10 +11,10 @@ import {
   getTotalLatencies,
 } from "../analysis/latencies.ts";
 import { SPEED_METRICS } from "../analysis/problems.ts";
-import type { MixedStoreSummary } from "../analysis/same-work.ts";
 import { type SetVerdict, summarizeRankingMetric } from "../analysis/verdict.ts";
+import { ABSENT, formatCount, formatNanoseconds, formatRate } from "../format.ts";
 import type { Row } from "../model/result.ts";
-import { ABSENT, formatCount, formatNanoseconds, formatRate } from "../text/format.ts";
+import type { MixedStoreSummary } from "../text/mixed-stores.ts";
 import { describeOperationMix } from "../text/workload-names.ts";
 import { html, type Markup, renderSubjectName } from "./markup.ts";
 import { renderProblemNote } from "./problem-note.ts";

@@ -1,12 +1,10 @@
 // The section of one comparison set (the stores that ran one benchmark under equal conditions):
 // verdict, charts, table and notes.
 
-import { isTooShort } from "../analysis/cores.ts";
 import {
   type ComparisonSet,
   computeSpread,
   type Group,
-  getKnownCacheBytes,
   measuresHarness,
   type Spread,
 } from "../analysis/groups.ts";
@@ -24,10 +22,7 @@ import {
 import { type Metric, OPS_PER_SEC, P99, WRITE_AMPLIFICATION } from "../analysis/metrics.ts";
 import { formatNameWithProblem, SPEED_METRICS } from "../analysis/problems.ts";
 import { computeFoundKeyFraction, hasSteps } from "../analysis/steps.ts";
-import { type SetVerdict, summarizeRankingMetric } from "../analysis/verdict.ts";
-import type { Choice } from "../model/choice.ts";
-import type { Latency, OperationResult, Row } from "../model/result.ts";
-import { listChoiceReasons } from "../text/choice-sentences.ts";
+import { summarizeRankingMetric } from "../analysis/verdict.ts";
 import {
   ABSENT,
   formatBytes,
@@ -36,7 +31,12 @@ import {
   formatNanoseconds,
   formatPercent,
   formatRate,
-} from "../text/format.ts";
+} from "../format.ts";
+import type { Choice } from "../model/choice.ts";
+import type { Latency, OperationResult, Row } from "../model/result.ts";
+import { getKnownCacheBytes } from "../stored/conditions.ts";
+import { listChoiceReasons } from "../text/choice-sentences.ts";
+import { isTooShort } from "../text/core-scaling.ts";
 import {
   describeCostProfiles,
   getShownRate,
@@ -44,6 +44,7 @@ import {
   showsOverload,
   showsThroughput,
 } from "../text/simulated-values.ts";
+import type { StatedVerdict } from "../text/verdict-text.ts";
 import { nameWorkload } from "../text/workload-names.ts";
 import { renderChart } from "./chart-markup.ts";
 import type { ChartSpec } from "./chart-spec.ts";
@@ -83,7 +84,7 @@ interface SetSection {
  * @param panelIds the ids of the panels that explain rows.
  */
 export function renderSetSection(
-  { set, text, expectsErrors = false }: SetVerdict & { readonly expectsErrors?: boolean },
+  { set, text, expectsErrors = false }: StatedVerdict & { readonly expectsErrors?: boolean },
   choice: Choice | undefined,
   floorNs: number,
   detail: Detail,

@@ -3,10 +3,10 @@
 // the pages of a site both use it.
 
 import type { Sweep } from "../analysis/sweeps.ts";
-import type { SetVerdict } from "../analysis/verdict.ts";
 import { isDerivedClaim } from "../model/claims.ts";
 import type { Result } from "../model/result.ts";
 import { describeFaultSurvival } from "../text/survival.ts";
+import type { StatedVerdict } from "../text/verdict-text.ts";
 import { nameWorkload } from "../text/workload-names.ts";
 import { renderChart } from "./chart-markup.ts";
 import type { ChartSpec } from "./chart-spec.ts";
@@ -38,7 +38,7 @@ export function hasOwnClaims(results: readonly Result[]): boolean {
  */
 export function renderStudySection(
   results: readonly Result[],
-  verdicts: readonly SetVerdict[],
+  verdicts: readonly StatedVerdict[],
   sweeps: readonly Sweep[],
   allMetrics?: Markup,
 ): StudySection | undefined {
@@ -64,7 +64,7 @@ ${renderWorkloadNote(verdicts)}${panel}</div>`;
 }
 
 /** With several workloads, the titles and labels of the charts name them. */
-function renderWorkloadNote(verdicts: readonly SetVerdict[]): Markup | undefined {
+function renderWorkloadNote(verdicts: readonly StatedVerdict[]): Markup | undefined {
   const sets = verdicts.map(({ set }) => set);
   if (new Set(sets.map(({ benchmark }) => benchmark)).size !== 1) return undefined;
   // The measured mix varies a little between sets, so it is taken over all of them.

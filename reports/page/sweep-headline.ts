@@ -1,17 +1,16 @@
 // The headline of a sweep. It summarises the same leaderboards as the report of engines, but says
 // at which values of the swept setting each store is ahead if that changes along the sweep.
 
-import { EQUIVALENT } from "../analysis/comparison-text.ts";
-import { explainWithheldVerdict } from "../analysis/left-out.ts";
 import { formatSweepValue, getSweepSettingLabel, type Sweep } from "../analysis/sweeps.ts";
+import { findDoubtfulLeads } from "../analysis/verdict.ts";
+import { formatDigits, formatNames, formatNanoseconds, joinWithConjunction } from "../format.ts";
+import { EQUIVALENT } from "../text/comparison-text.ts";
+import { explainWithheldVerdict } from "../text/left-out-text.ts";
 import {
-  findDoubtfulLeads,
   formatOverallVerdict,
   formatRankingCaveats,
-  type SetVerdict,
-} from "../analysis/verdict.ts";
-import { joinWithConjunction } from "../text/choice-sentences.ts";
-import { formatDigits, formatNames, formatNanoseconds } from "../text/format.ts";
+  type StatedVerdict,
+} from "../text/verdict-text.ts";
 import { renderHeadline, type Tile } from "./headline.ts";
 import { html, type Markup } from "./markup.ts";
 import { buildVerdictLeaderboard, type Lead, type Leaderboard } from "./overview/leaderboard.ts";
@@ -22,7 +21,7 @@ import { formatSettingValues } from "./study-charts.ts";
 const OUTCOME_TILES_MAX = 3;
 
 export function renderSweepHeadline(
-  verdicts: readonly SetVerdict[],
+  verdicts: readonly StatedVerdict[],
   sweeps: readonly Sweep[],
 ): Markup {
   const doubtful = findDoubtfulLeads(verdicts);

@@ -19,8 +19,8 @@ import {
   mergeEncoded,
 } from "../analysis/latencies.ts";
 import { classifyOutage, measuresDetection } from "../analysis/recovery.ts";
+import { formatNames } from "../format.ts";
 import type { Interval, Latency, Loop, Row, RowEvent } from "../model/result.ts";
-import { formatNames } from "../text/format.ts";
 import { showsThroughput } from "../text/simulated-values.ts";
 import type {
   ChartChoice,

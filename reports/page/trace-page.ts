@@ -1,8 +1,8 @@
 // Renders the report of `ringbench trace`.
 
 import { basename } from "node:path";
+import { formatBytes, formatCount, formatPercent, formatRate } from "../format.ts";
 import type { TraceCurve, TraceDocument } from "../model/trace.ts";
-import { formatBytes, formatCount, formatPercent, formatRate } from "../text/format.ts";
 import { namePipedTrace } from "../text/trace-name.ts";
 import {
   describeCacheNeed,

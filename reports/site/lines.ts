@@ -1,9 +1,10 @@
 // Charts the results of one question (a workload on a kind of machine) over the versions of its
 // stores, with their change points. The chart is plain SVG, so it needs no script.
 
+import { assignSlots } from "../analysis/colour-slots.ts";
+import { formatNanoseconds, formatRate } from "../format.ts";
 import { html, type Markup } from "../page/markup.ts";
-import { assignSlots, PALETTE } from "../page/palette.ts";
-import { formatNanoseconds, formatRate } from "../text/format.ts";
+import { PALETTE } from "../page/palette.ts";
 import { compareVersions, type QuestionEntry } from "./catalogue.ts";
 
 /**

@@ -2,12 +2,12 @@
 // all its results. A result's `standings` are its rankings, one per question, and `makerOf` lists
 // the stores that its publisher develops.
 
+import { formatCommand, formatInstant, formatNanoseconds, formatRate } from "../format.ts";
 import type { SiteSettings } from "../model/publish.ts";
 import type { Result } from "../model/result.ts";
 import { renderAgreement } from "../page/agreement-section.ts";
 import { renderClaimsSection } from "../page/claims-section.ts";
 import { html, type Markup, renderNote, renderPanel } from "../page/markup.ts";
-import { formatCommand, formatInstant, formatNanoseconds, formatRate } from "../text/format.ts";
 import { NO_THROUGHPUT_NOTE, showsThroughput } from "../text/simulated-values.ts";
 import { labelWorkload } from "../text/workload-names.ts";
 import {

@@ -5,15 +5,15 @@ import { markSubjects } from "../analysis/bindings.ts";
 import { omitComputedRows } from "../analysis/computed.ts";
 import { buildComparisonSets, listReportSubjects, type Subject } from "../analysis/groups.ts";
 import { findSweeps, type Sweep } from "../analysis/sweeps.ts";
-import { computeSetVerdict } from "../analysis/verdict.ts";
+import { formatCountWithNoun } from "../format.ts";
 import type { Result } from "../model/result.ts";
 import { html, type Markup, renderPanel } from "../page/markup.ts";
 import { renderRecoverySection } from "../page/recovery-section.ts";
 import { renderStepSection } from "../page/step-section.ts";
 import { formatSettingValues } from "../page/study-charts.ts";
 import { renderStudySection } from "../page/study-section.ts";
-import { formatCountWithNoun } from "../text/format.ts";
 import { shortenStoreNames } from "../text/store-names.ts";
+import { stateSetVerdict } from "../text/verdict-text.ts";
 import { buildRanking, markExternal } from "./summary.ts";
 
 /** Returns undefined unless the result is a study. It charts only what the site has kept. */
@@ -25,7 +25,7 @@ export function buildSiteStudy(result: Result) {
   const marked = markSubjects(subjects).map((subject) => {
     return { ...subject, name: markExternal(subject.name, [...subject.rows]) };
   });
-  const verdicts = buildComparisonSets([measured], marked).map(computeSetVerdict);
+  const verdicts = buildComparisonSets([measured], marked).map(stateSetVerdict);
   const swept = subjects.length > 0 ? subjects : listReportSubjects([result], [""]);
   const section = renderStudySection([result], verdicts, findSweeps(swept).map(markExternalLines));
   if (section === undefined) return undefined;

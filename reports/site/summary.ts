@@ -9,15 +9,19 @@ import { getResultAddress } from "../analysis/address.ts";
 import { AGREEMENT_CLAIM } from "../analysis/agreement.ts";
 import { findBinding, markSubjects } from "../analysis/bindings.ts";
 import { withMedianChoices } from "../analysis/choice-metrics.ts";
+import {
+  findDurabilityOverride,
+  findRivalEngines,
+  listNotMeasured,
+  listPossibleBest,
+  USELESS_BOUND_PERCENT,
+} from "../analysis/choice-rivals.ts";
 import { computeRerunVerdict } from "../analysis/claim-verdicts.ts";
-import { describeRatio, describeRunsNeeded, EQUIVALENT } from "../analysis/comparison-text.ts";
 import {
   buildComparisonSets,
   type ComparisonSet,
   computeSpread,
   type Group,
-  getConditionsKey,
-  getMachineKey,
   listReportSubjects,
   measuresHarness,
   type Spread,
@@ -26,35 +30,25 @@ import { type Metric, P99, readMedian } from "../analysis/metrics.ts";
 import { findGroupProblem } from "../analysis/problems.ts";
 import { fingerprintRows } from "../analysis/provenance.ts";
 import { listWorkloadModules } from "../analysis/steps.ts";
-import {
-  chooseRankingMetric,
-  computeSetVerdict,
-  listContenders,
-  type SetVerdict,
-} from "../analysis/verdict.ts";
+import { chooseRankingMetric, listContenders } from "../analysis/verdict.ts";
 import { formatCsv } from "../files/csv-text.ts";
+import { ABSENT, formatBytes } from "../format.ts";
 import type { Outcome } from "../model/agreement.ts";
 import type { Choice } from "../model/choice.ts";
 import { hashJsonValue } from "../model/digest.ts";
 import type { Published } from "../model/published.ts";
 import type { Environment, Result, Row } from "../model/result.ts";
-import { findLossBound, listPossibleBest } from "../text/choice-candidates.ts";
-import {
-  explainRivals,
-  findDurabilityOverride,
-  findRivalEngines,
-  formatEngineLabel,
-  formatFactor,
-  listNotMeasured,
-  USELESS_BOUND_PERCENT,
-} from "../text/choice-sentences.ts";
-import { ABSENT, formatBytes } from "../text/format.ts";
+import { getConditionsKey, getMachineKey } from "../stored/conditions.ts";
+import { findLossBound } from "../text/choice-candidates.ts";
+import { explainRivals, formatEngineLabel, formatFactor } from "../text/choice-sentences.ts";
+import { describeRatio, describeRunsNeeded, EQUIVALENT } from "../text/comparison-text.ts";
 import {
   describeCostProfiles,
   OVERLOADED,
   showsMetric,
   showsOverload,
 } from "../text/simulated-values.ts";
+import { type StatedVerdict, stateSetVerdict } from "../text/verdict-text.ts";
 
 export interface RankedStore extends Spread {
   /**
@@ -201,7 +195,7 @@ export function buildRanking(result: Result, unmarked: ComparisonSet): QuestionR
   // A race stops engines early, so a ranking of its rows could contradict its answer.
   const isRace = choice?.candidates !== undefined;
   const withheld = isRace && { places: [], text: choice.answer.text };
-  const verdict = { ...computeSetVerdict(set), ...withheld };
+  const verdict = { ...stateSetVerdict(set), ...withheld };
   // An earlier release may have based its choice on runs that the current checks reject.
   // At a fixed rate, only the choice knows which engines have sustained it.
   const isExcluded = ({ subject }: Group) =>
@@ -343,7 +337,7 @@ function describeChoiceLead(
   return { leaders, sure: confidence, text };
 }
 
-function describeSetLead(verdict: SetVerdict): Lead {
+function describeSetLead(verdict: StatedVerdict): Lead {
   const { set, places, text, compare } = verdict;
   const contenders = listContenders(verdict);
   const leaders = contenders.map(formatStoreName);

@@ -2,27 +2,24 @@
 // `candidates` of a `Choice`), and how much the user can lose by taking the leader. Choices from
 // before `method` 3 have no candidates, and get none of these texts.
 
-import { DEFAULT_MARGIN } from "../analysis/compare.ts";
-import { CHOICE_ERROR_RATE, type Choice } from "../model/choice.ts";
-import type { Result } from "../model/result.ts";
 import {
   decidesNothing,
-  describeNotMeasured,
-  explainImpractical,
   findDurabilityOverride,
   findFasterUndecided,
   findRivalEngines,
   findSecondsToDecide,
-  formatEngineLabel,
-  isContender,
   isRuledOut,
-  joinWithConjunction,
   lacksSustainedRun,
   listNotMeasured,
+  listPossibleBest,
   PRACTICAL_SECONDS_MAX,
   USELESS_BOUND_PERCENT,
-} from "./choice-sentences.ts";
-import { formatCommand } from "./format.ts";
+} from "../analysis/choice-rivals.ts";
+import { DEFAULT_MARGIN } from "../analysis/compare.ts";
+import { formatCommand, joinWithConjunction } from "../format.ts";
+import { CHOICE_ERROR_RATE, type Choice } from "../model/choice.ts";
+import type { Result } from "../model/result.ts";
+import { describeNotMeasured, explainImpractical, formatEngineLabel } from "./choice-sentences.ts";
 import { labelWorkload } from "./workload-names.ts";
 
 type RankedChoice = Omit<Choice, "answer" | "starts">;
@@ -82,13 +79,6 @@ function findPairLossBound(choice: RankedChoice, leader: string, other: string):
   }
   // Without the subtraction, a rounding error could turn 14 % into 15 %.
   return { percent: Math.max(1, Math.ceil(100 * (1 - low) - 1e-9)) };
-}
-
-/** Returns the leader, and then the other engines that can be the best. */
-export function listPossibleBest(choice: RankedChoice, leader: string): string[] {
-  const { rows, candidates = [] } = choice;
-  const remaining = rows.filter((row) => isContender(row) && candidates.includes(row.engine));
-  return [...new Set([leader, ...remaining.map(({ engine }) => engine), ...listNotMeasured(rows)])];
 }
 
 const NUMBERS = ["one", "two", "three", "four", "five", "six", "seven", "eight", "nine"];

@@ -1,9 +1,9 @@
 // Text that extrapolates the results of the `choose` command (a `Choice`) to data sizes other than
 // the measured one. `scale.asked` holds the sizes that the user requested.
 
+import { ABSENT, formatBytes, formatDuration } from "../format.ts";
 import type { Choice, Scale } from "../model/choice.ts";
 import { formatEngineLabel } from "./choice-sentences.ts";
-import { ABSENT, formatBytes, formatDuration } from "./format.ts";
 
 /** Returns the note for a result that was measured with less data than requested. */
 export function describeScaleDown({ asked, measured }: Scale): string {

@@ -6,26 +6,41 @@
 // An engine is "recommended" only if no other engine may be as fast. Otherwise the text only says
 // that it led, or which engines can be the best (choice-candidates.ts).
 
-import { describeBindings, markBinding } from "../analysis/bindings.ts";
-import { DEFAULT_MARGIN, type Interval, RUNS_NEEDED_MAX } from "../analysis/compare.ts";
-import { describeRunsNeeded, formatInterval } from "../analysis/comparison-text.ts";
+import { markBinding } from "../analysis/bindings.ts";
+import {
+  decidesNothing,
+  findDurabilityOverride,
+  findInconclusivePairs,
+  findRivalEngines,
+  findSecondsToDecide,
+  isRanked,
+  lacksSustainedRun,
+  listNotMeasured,
+  listTrialCounts,
+  type OpenChoice,
+  PRACTICAL_SECONDS_MAX,
+} from "../analysis/choice-rivals.ts";
+import { type Interval, RUNS_NEEDED_MAX } from "../analysis/compare.ts";
 import { formatMetric } from "../analysis/metrics.ts";
-import type {
-  Choice,
-  ChoiceRow,
-  EvaluatedRequirement,
-  InconclusivePair,
-  OrderedPair,
-  SustainedRun,
-  TrialsNeeded,
-} from "../model/choice.ts";
 import {
   describePendingCompaction,
   formatDigits,
   formatNanoseconds,
-  formatPercent,
   formatRate,
-} from "./format.ts";
+  joinWithConjunction,
+} from "../format.ts";
+import type {
+  Choice,
+  ChoiceRow,
+  EvaluatedRequirement,
+  OrderedPair,
+  SustainedRun,
+  TrialsNeeded,
+} from "../model/choice.ts";
+import { getStore } from "../stored/rows.ts";
+import { describeBindings } from "./bindings-text.ts";
+import { describeRunsNeeded, formatInterval } from "./comparison-text.ts";
+import { describeLeftOut } from "./left-out-text.ts";
 
 /** Summarises the choices, keyed by workload name, in one or two sentences. */
 export function summariseChoices(choices: ReadonlyMap<string, Choice>): string {
@@ -74,12 +89,6 @@ export function summariseChoices(choices: ReadonlyMap<string, Choice>): string {
     : `The leader varied with the workload: ${parts}. Other ${caveatTail}`;
 }
 
-/** Returns the sentence that replaces a recommendation, without its full stop. */
-export function describeLeftOut(share: number): string {
-  const leftOut = `${formatPercent(share)} of the trace's data commands are left out`;
-  return `Inconclusive: ${leftOut}, so nothing is recommended`;
-}
-
 /** Returns a sentence if the trials of some engines sampled their trace. */
 export function describeTraceShares(rows: readonly ChoiceRow[]): string[] {
   const shares = rows.flatMap(({ engine, traceShare = 1 }) => {
@@ -107,18 +116,13 @@ export function listRecommendationNotes(choices: readonly Choice[]): string[] {
     ...(isMemory
       ? ["The memory engine also persists its data to disk; all keys stay in RAM."]
       : []),
-    ...describeBindings(rows.flatMap(({ engine, binding }) => (binding ? engine : []))),
+    ...describeBindings(rows.flatMap((row) => (row.binding ? getStore(row).engine : []))),
     ...(ratio === undefined || others.length > 0 ? [] : [describeCompression(ratio)]),
     ...(choices.some((choice) => new Set(listTrialCounts(choice)).size > 1)
       ? ["Beaten engines stop early, so their values come from the earlier rounds only."]
       : []),
     ...describeSharedStores(choices),
   ];
-}
-
-/** Returns the number of trials of each ranked engine; none before `method` 3. */
-export function listTrialCounts({ rows }: Pick<Choice, "rows">): number[] {
-  return rows.filter(isRanked).flatMap(({ trials }) => trials ?? []);
 }
 
 /** Returns `3 to 12`, or `3` if all values are equal. */
@@ -148,15 +152,6 @@ export function describeCompression(ratio: number): string {
   return `Measured with values that ${values}. If yours differ, set --compression-ratio.`;
 }
 
-export function joinWithConjunction(
-  names: readonly string[],
-  conjunction: "and" | "or" = "and",
-): string {
-  return names.length < 2
-    ? names.join("")
-    : `${names.slice(0, -1).join(", ")} ${conjunction} ${names.at(-1)}`;
-}
-
 /**
  * Returns the engine's name, with a mark for a binding, and with its durability level if that
  * differs from the requested one: `lmdb (binding)`, `mine (group)`.
@@ -170,13 +165,6 @@ export function formatEngineLabel(engine: string, rows: readonly ChoiceRow[]): s
   return level === undefined ? name : `${name} (${level})`;
 }
 
-export function findDurabilityOverride(
-  engine: string,
-  rows: readonly ChoiceRow[],
-): string | undefined {
-  return rows.find((row) => row.engine === engine && row.durability !== undefined)?.durability;
-}
-
 /**
  * Returns whether both engines ran at the same durability level, so that their ratio is meaningful.
  */
@@ -185,40 +173,6 @@ export function hasSameDurability(
   rows: readonly ChoiceRow[],
 ): boolean {
   return findDurabilityOverride(faster, rows) === findDurabilityOverride(slower, rows);
-}
-
-/** Returns whether the engine has usable results, and sustained the rate if there is one. */
-export function isRanked({
-  failure,
-  shortfall,
-}: Pick<ChoiceRow, "failure" | "shortfall">): boolean {
-  return failure === undefined && shortfall === undefined;
-}
-
-/** Returns whether a requirement, the fixed rate or its sustained run rules the engine out. */
-export function isRuledOut({ misses, shortfall, sustained }: ChoiceRow): boolean {
-  return (misses ?? shortfall ?? sustained?.problem) !== undefined;
-}
-
-/** Returns whether the engine is ranked and was shown to meet every requirement. */
-export function meetsAllRequirements(row: ChoiceRow): boolean {
-  return isContender(row) && (row.wishes ?? []).every(({ verdict }) => verdict === "kept");
-}
-
-/** Like `meetsAllRequirements`, but without the requirements that await a sustained run. */
-export function isContender(row: ChoiceRow): boolean {
-  const isOpen = (row.wishes ?? []).some(({ verdict, needsSustainedRun }) => {
-    return verdict !== "kept" && !needsSustainedRun;
-  });
-  return isRanked(row) && !isRuledOut(row) && !isOpen;
-}
-
-/** Returns whether the trials had an answer, but the sustained runs did not confirm it. */
-export function isUnconfirmed({ rows, leaders = [] }: Pick<Choice, "rows" | "leaders">): boolean {
-  const isOpen = (row: ChoiceRow) => {
-    return row.misses === undefined && (row.sustained?.problem ?? row.sustained?.outrunBy);
-  };
-  return leaders.length > 0 && rows.some((row) => isOpen(row) || meetsAllRequirements(row));
 }
 
 /** Says how long an engine ran without a pause, as a phrase without a subject. */
@@ -238,31 +192,9 @@ export function describeAdvantage({ p99Ns }: ChoiceRow): string {
   return p99Ns === undefined ? "higher throughput" : "a lower p99";
 }
 
-/**
- * Returns whether the measurements are inconclusive as to whether the engine meets every
- * requirement.
- */
-export function mayMeetRequirements(row: ChoiceRow): boolean {
-  return isRanked(row) && !isRuledOut(row) && !meetsAllRequirements(row);
-}
-
-/** Returns the engines that a deadline or the load generator kept from being measured. */
-export function listNotMeasured(rows: readonly ChoiceRow[]): string[] {
-  return rows.filter(({ notMeasured }) => notMeasured).map(({ engine }) => engine);
-}
-
 /** Says that these engines were not measured: `lmdb and sqlite were not measured`. */
 export function describeNotMeasured(engines: readonly string[]): string {
   return `${joinWithConjunction(engines)} ${engines.length === 1 ? "was" : "were"} not measured`;
-}
-
-/** Whether a deadline or an interrupt has left this leader without its sustained run. */
-export function lacksSustainedRun(
-  { rows, leaders }: Pick<Choice, "rows" | "leaders">,
-  best = "",
-): boolean {
-  const row = rows.find(({ engine }) => engine === best);
-  return leaders?.includes(best) === true && row?.sustained === undefined;
 }
 
 /** Explains why other engines may be as fast as the leaders of these choices. */
@@ -283,19 +215,8 @@ export function explainRivals(
   return `${causes.join(", and ")}${others}`;
 }
 
-/** A measurement that would take this long is not suggested. */
-export const PRACTICAL_SECONDS_MAX = 3600;
-
 /** Up to this bound on the loss, candidates are close. Above it, the trials are only noisy. */
 const CLOSE_PERCENT_MAX = 20;
-
-/** From this bound on the loss on, an answer says nothing about its candidates. */
-export const USELESS_BOUND_PERCENT = 90;
-
-/** Returns whether the bound on the loss is too large to be an answer. */
-export function decidesNothing({ answer }: Pick<Choice, "answer">): boolean {
-  return (answer.lossBoundPercent ?? 0) >= USELESS_BOUND_PERCENT;
-}
 
 /** Returns a clause that says why no practical run would decide this choice. */
 export function explainImpractical({ answer }: Pick<Choice, "answer">): string {
@@ -306,21 +227,6 @@ export function explainImpractical({ answer }: Pick<Choice, "answer">): string {
     : "the trials vary too much to decide within an hour";
 }
 
-type OpenChoice = Pick<Choice, "answer" | "rows" | "inconclusive" | "candidates">;
-
-/**
- * Returns the `--seconds` that would probably decide between the leader and the other candidates,
- * if only they run. It is infinite if too many trials are needed, and 0 if none are known to help.
- */
-export function findSecondsToDecide(choice: OpenChoice): number {
-  const pairs = findInconclusivePairs(choice, choice.answer.engines[0]);
-  if (pairs.some(({ isWithinOverhead }) => isWithinOverhead)) return 0;
-  const seconds = pairs.map(({ startsNeeded = 0, secondsNeeded = 0 }) => {
-    return startsNeeded < RUNS_NEEDED_MAX ? secondsNeeded : Number.POSITIVE_INFINITY;
-  });
-  return Math.max(0, ...seconds);
-}
-
 /** Returns a clause that suggests a longer run, or advises against one; undefined if neither. */
 export function adviseOnRace(choice: OpenChoice): string | undefined {
   const seconds = findSecondsToDecide(choice);
@@ -328,47 +234,6 @@ export function adviseOnRace(choice: OpenChoice): string | undefined {
     return decidesNothing(choice) ? undefined : explainImpractical(choice);
   if (seconds === 0) return undefined;
   return `with only the candidates, --seconds ${seconds} would probably decide`;
-}
-
-/** Returns the other engines that may be as fast as `best`: eligible ones, and unmeasured ones. */
-export function findRivalEngines(
-  choice: Pick<
-    Choice,
-    "rows" | "pairs" | "equal" | "undecided" | "method" | "leaders" | "candidates"
-  >,
-  best = "",
-): string[] {
-  const { rows, pairs, equal, undecided, method, leaders = [], candidates } = choice;
-  const others = rows
-    .filter(isContender)
-    .map(({ engine }) => engine)
-    .filter((engine) => engine !== best);
-  const measured = others.filter((engine) => {
-    if (leaders.includes(engine) && lacksSustainedRun(choice, best)) return true;
-    const hasBoth = (names: readonly string[]) => names.includes(engine) && names.includes(best);
-    if (candidates !== undefined) return candidates.includes(engine) && !equal.some(hasBoth);
-    const pair = pairs.find(({ faster, slower }) => faster === best && slower === engine);
-    // A result without `method` was ranked by version 1 of the ranking method, which also treats a
-    // lead as inconclusive if its confidence interval reaches below the equivalence margin.
-    if (pair !== undefined) return method === undefined && pair.ciPercent[0] < 100 * DEFAULT_MARGIN;
-    return undecided.some(hasBoth);
-  });
-  return [...measured, ...listNotMeasured(rows)];
-}
-
-/**
- * Returns the inconclusive comparisons of the best engine with engines that meet the requirements.
- */
-export function findInconclusivePairs(
-  { rows, inconclusive = [], candidates }: Pick<Choice, "rows" | "inconclusive" | "candidates">,
-  best: string | undefined,
-): InconclusivePair[] {
-  const eligible = rows.filter(isContender).map(({ engine }) => engine);
-  const isOpen = (engine: string) => eligible.includes(engine) && candidates!.includes(engine);
-  return inconclusive.filter(({ ahead, behind }) => {
-    if (candidates === undefined) return ahead === best && eligible.includes(behind);
-    return (ahead === best && isOpen(behind)) || (behind === best && isOpen(ahead));
-  });
 }
 
 /**
@@ -510,15 +375,4 @@ export function listChoiceReasons(choice: Choice): string[] {
       ? []
       : [`${formatEngineLabel(engine, rows)}: ${reasons.join("; ")}`];
   });
-}
-
-/** Returns the engines that were faster than the recommended one, and may meet the requirements. */
-export function findFasterUndecided(
-  rows: readonly ChoiceRow[],
-  best: string | undefined,
-): string[] {
-  const place = rows.findIndex(({ engine }) => engine === best);
-  return rows
-    .filter((row, i) => i < place && !row.beaten && mayMeetRequirements(row))
-    .map(({ engine }) => engine);
 }

@@ -1,8 +1,8 @@
 // Describes the runs that an experiment planned and did not measure. A claim is evaluated from the
 // other runs, so every output of claims shows these gaps next to the verdicts.
 
+import { formatCountWithNoun, formatNames } from "../format.ts";
 import type { Result } from "../model/result.ts";
-import { formatCountWithNoun, formatNames } from "./format.ts";
 import { describeEarlyEnd } from "./warnings.ts";
 
 /** Whether the missing runs of a result could still overturn its verdicts. */

@@ -4,6 +4,7 @@
 
 import { failsAgain } from "../analysis/claim-verdicts.ts";
 import { formatMetric } from "../analysis/metrics.ts";
+import { ABSENT } from "../format.ts";
 import {
   CLAIM_VERDICTS,
   type ClaimCase,
@@ -11,7 +12,6 @@ import {
   type EvaluatedClaim,
   UNBOUNDED,
 } from "../model/claims.ts";
-import { ABSENT } from "./format.ts";
 import { labelProblems } from "./wrong-work.ts";
 
 function formatValue(unit: string, value: number): string {

@@ -3,8 +3,8 @@
 // lost, `goneEarlier` the lost writes from before the measurement, and `keepsWrites` means that the
 // store promises never to lose one.
 
+import { formatCount } from "../format.ts";
 import type { Result, Staleness, StorePromise } from "../model/result.ts";
-import { formatCount } from "./format.ts";
 import { createRunNamer } from "./run-names.ts";
 
 export interface ConsistencySummary {

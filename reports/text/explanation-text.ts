@@ -1,12 +1,12 @@
 // Formats the findings of `--explain` for a terminal.
 
+import { formatNanoseconds } from "../format.ts";
 import { type Explanation, LAYERS, type Layer, type Profile } from "../model/explanation.ts";
 import type { Result } from "../model/result.ts";
-import { alignCells, formatNanoseconds } from "./format.ts";
 import { toSingleLine } from "./plain-text.ts";
 import { describeQuorumWaits } from "./quorum-wait-text.ts";
 import { describeShortProfiles, describeSlowdowns } from "./slowdown-text.ts";
-import { formatTable, type TextLine, withStyle } from "./table.ts";
+import { alignCells, formatTable, type TextLine, withStyle } from "./table.ts";
 import { describeTail, formatShare } from "./tail-text.ts";
 
 const FUNCTIONS_SHOWN = 5;

@@ -1,12 +1,13 @@
 // The result of `engines --suite faults` as a table and sentences.
 
+import { formatCount } from "../format.ts";
 import {
   countIncorrectOutcomes,
   type FaultResult,
   type FaultRow,
   INCORRECT_OUTCOMES,
 } from "../model/fault-result.ts";
-import { alignCells, formatCount } from "./format.ts";
+import { alignCells } from "./table.ts";
 
 /** The number of cases, then their outcomes. `prefix` means that only the last writes were lost. */
 export const FAULT_COLUMNS = [

@@ -1,8 +1,8 @@
 // The warnings of a result that was merged from shards.
 
 import { compareEnvironments } from "../analysis/provenance.ts";
+import { formatCountWithNoun } from "../format.ts";
 import type { Result } from "../model/result.ts";
-import { formatCountWithNoun } from "./format.ts";
 
 export function listMergeWarnings(result: Result): string[] {
   return [

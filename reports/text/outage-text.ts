@@ -2,9 +2,9 @@
 
 import type { Group } from "../analysis/groups.ts";
 import { classifyOutage, isLinearizableRow, selectOutageRuns } from "../analysis/recovery.ts";
+import { formatCountWithNoun, formatDuration, formatNames } from "../format.ts";
 import type { Outage } from "../model/recovery.ts";
 import type { Row } from "../model/result.ts";
-import { formatCountWithNoun, formatDuration, formatNames } from "./format.ts";
 
 export interface OutageSummary {
   /** The store, and the run if there are several. */

@@ -2,8 +2,9 @@
 // the JSON output and the report.
 
 import { findQuorumOverlap } from "../analysis/acknowledgements.ts";
-import type { Row, Staleness } from "../model/result.ts";
-import { formatCount, formatDigits, formatDuration } from "./format.ts";
+import { isFarFromPrediction } from "../analysis/quorum-candidates.ts";
+import { formatCount, formatDigits, formatDuration } from "../format.ts";
+import type { Row } from "../model/result.ts";
 import { warnOfUnreachableNodes } from "./unreachable-nodes.ts";
 
 /**
@@ -12,26 +13,10 @@ import { warnOfUnreachableNodes } from "./unreachable-nodes.ts";
  */
 export const ROUND_TRIPS_MIN = 10;
 
-/** The model is approximate, and reads of the same write are not independent samples. */
-const PREDICTION_TOLERANCE = 1.25;
-
 export interface NamedRow {
   /** The name of the row's setting, such as `R=1 W=1`. */
   readonly name: string;
   readonly row: Row;
-}
-
-/**
- * Returns whether the prediction is well outside the 95 % confidence interval of the measured
- * fraction of stale reads.
- */
-export function isFarFromPrediction({
-  interval: [low, high],
-  predicted,
-}: Pick<Staleness, "interval" | "predicted">): boolean {
-  if (predicted === undefined) return false;
-  const { staleFraction } = predicted;
-  return staleFraction > high * PREDICTION_TOLERANCE || staleFraction < low / PREDICTION_TOLERANCE;
 }
 
 /** Returns whether the run spanned too few round trips between its distant replicas. */

@@ -1,7 +1,8 @@
 // Names of individual runs, for use in messages.
 
-import { formatExternalLevels, listReportSubjects } from "../analysis/groups.ts";
+import { listReportSubjects } from "../analysis/groups.ts";
 import type { Result, Row } from "../model/result.ts";
+import { formatExternalLevels } from "../stored/store-keys.ts";
 import { isExternalDatabase, shortenStoreNames } from "./store-names.ts";
 
 /**

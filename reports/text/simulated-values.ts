@@ -5,9 +5,10 @@ import { getRowRate } from "../analysis/latencies.ts";
 import type { Metric } from "../analysis/metrics.ts";
 import { isOverloaded } from "../analysis/overload.ts";
 import { isSimulatedWithoutCosts } from "../analysis/validity.ts";
+import { joinWithConjunction } from "../format.ts";
 import type { ModelError, UsedProfile } from "../model/cost-profile.ts";
 import type { Row } from "../model/result.ts";
-import { joinWithConjunction } from "./choice-sentences.ts";
+import { getEngineLabel } from "../stored/rows.ts";
 
 /** Replaces latencies that grow for as long as the run lasts. */
 export const OVERLOADED = "overloaded";
@@ -78,7 +79,7 @@ function formatErrorRange(profiles: readonly UsedProfile[], key: keyof ModelErro
 
 function describeStandIns(rows: readonly Row[]): string {
   const replaced = rows.filter(({ cluster }) => cluster?.costProfile?.simulatedAs !== undefined);
-  const engines = [...new Set(replaced.map(({ engine }) => engine.split(" ")[0]!))];
+  const engines = [...new Set(replaced.map(getEngineLabel))];
   if (engines.length === 0) return "";
   const [are, their] = engines.length > 1 ? ["are", "their"] : ["is", "its"];
   const { simulatedAs } = replaced[0]!.cluster!.costProfile!;

@@ -16,10 +16,9 @@ import {
   findDoubtfulLeads,
   findExclusionReason,
 } from "../analysis/verdict.ts";
+import { formatFirstNames, formatNanoseconds, joinWithConjunction } from "../format.ts";
 import { type Profile, RELIABLE_SAMPLES_MIN } from "../model/explanation.ts";
 import type { Result } from "../model/result.ts";
-import { joinWithConjunction } from "./choice-sentences.ts";
-import { formatFirstNames, formatNanoseconds } from "./format.ts";
 import { shortenStoreNames } from "./store-names.ts";
 
 const ACTIVITY_NAMES: Readonly<Record<Activity, string>> = {

@@ -5,8 +5,8 @@ import { computeSpread } from "../analysis/groups.ts";
 import { getStepMetric, type StepStatistic } from "../analysis/metrics.ts";
 import { countStepErrors } from "../analysis/steps.ts";
 import { findRowProblems } from "../analysis/validity.ts";
+import { ABSENT, formatCount, formatNanoseconds, formatRate } from "../format.ts";
 import type { Row } from "../model/result.ts";
-import { ABSENT, formatCount, formatNanoseconds, formatRate } from "./format.ts";
 import { OVERLOADED, showsOverload, showsThroughput } from "./simulated-values.ts";
 
 export const STEP_COLUMNS = ["count", "steps/s", "p50", "p99", "p99.9", "errors"] as const;

@@ -9,8 +9,8 @@
 //     or `lsm memtableBytes=65536` if the value alone would be unclear.
 
 import type { Subject } from "../analysis/groups.ts";
+import { formatCountWithNoun, formatNames } from "../format.ts";
 import type { Row } from "../model/result.ts";
-import { formatCountWithNoun, formatNames } from "./format.ts";
 
 /** Splits a name into tokens. Two-word settings such as `repair X` and `slow X` stay one token. */
 const TOKEN_SEPARATOR = /(?<!\b(?:repair|fan-out|slow|no)) /;

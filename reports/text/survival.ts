@@ -4,16 +4,14 @@ import type { ComparisonSet, Group } from "../analysis/groups.ts";
 import { findMetric } from "../analysis/metrics.ts";
 import { findGroupProblem } from "../analysis/problems.ts";
 import { variesRepairSwitches } from "../analysis/recovery.ts";
-import { formatCount, formatDigits } from "./format.ts";
+import { isFaultTest } from "../analysis/verdict.ts";
+import { formatCount, formatDigits } from "../format.ts";
 
 /**
  * Returns one or more sentences, or undefined unless every run had faults and checked its reads.
  */
 export function describeFaultSurvival({ groups }: ComparisonSet): string | undefined {
-  const isChecked = groups.every(({ rows }) => {
-    return rows.every(({ faults, staleness }) => (faults?.length ?? 0) > 0 && staleness);
-  });
-  if (!isChecked || groups.length === 0) return undefined;
+  if (!isFaultTest({ groups })) return undefined;
   const all = groups.map(computeSurvival);
   const affected = all.filter((each) => each.gone + each.goneEarlier + each.staleReads > 0);
   // An observed loss is certain, but only usable runs can show that nothing was lost.

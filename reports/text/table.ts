@@ -38,6 +38,8 @@ export interface Table {
   /** The title of each column. A title of several lines keeps its column narrow. */
   readonly head: readonly (string | readonly string[])[];
   readonly rows: readonly (readonly TableCell[])[];
+  /** The indexes of the columns that are aligned to the left. Default: the first. */
+  readonly textColumns?: readonly number[];
 }
 
 /** The width of output that does not go to a terminal, in characters. */
@@ -49,10 +51,11 @@ const GAP = "  ";
 const BLOCKS = "▏▎▍▌▋▊▉█";
 
 /**
- * Aligns the first column to the left, and the others to the right. The bars take the space that is
+ * Aligns text to the left, and the other columns to the right. The bars take the space that is
  * left of `width`, and are omitted if that is too little, or if there is only one.
  */
-export function formatTable({ head, rows }: Table, width = PLAIN_WIDTH): Span[][] {
+export function formatTable(table: Table, width = PLAIN_WIDTH): Span[][] {
+  const { head, rows, textColumns = [0] } = table;
   const titles = layOutTitles(head);
   const cells = [...titles, ...rows].map((row) => row.map(toValueCell));
   const columns = head.map((_, i) => ({
@@ -68,7 +71,8 @@ export function formatTable({ head, rows }: Table, width = PLAIN_WIDTH): Span[][
   return cells.map((row, rowIndex) => {
     const spans = row.flatMap(({ text, mark, bar = 0 }, i): Span[] => {
       const column = columns[i]!;
-      const aligned = i === 0 ? text.padEnd(column.width) : GAP + text.padStart(column.width);
+      const padded = text[textColumns.includes(i) ? "padEnd" : "padStart"](column.width);
+      const aligned = i === 0 ? padded : GAP + padded;
       const { text: symbol = " ", style } = mark === undefined ? {} : MARKS[mark];
       const blocks = drawBar(largest > 0 ? bar / largest : 0, barWidth);
       return [
@@ -140,4 +144,16 @@ function trimEnd(spans: readonly Span[]): Span[] {
   return spans
     .slice(0, last + 1)
     .map((span, i) => (i === last ? { ...span, text: span.text.trimEnd() } : span));
+}
+
+/** Aligns rows of cells: the first column to the left, the others to the right. */
+export function alignCells(table: readonly (readonly string[])[]): string[] {
+  const rows = table.map((row) => row.map(toSingleLine));
+  const widths = rows[0]!.map((_, column) => Math.max(...rows.map((row) => row[column]!.length)));
+  return rows.map((row) =>
+    row
+      .map((cell, i) => (i === 0 ? cell.padEnd(widths[i]!) : cell.padStart(widths[i]!)))
+      .join("  ")
+      .trimEnd(),
+  );
 }

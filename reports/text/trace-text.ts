@@ -1,7 +1,6 @@
 // Words the description of a trace, for both the terminal and the report.
 
 import { LEFT_OUT_SHARE_MAX } from "../analysis/left-out.ts";
-import type { TraceCache, TraceCurve, TraceDocument, TraceSummary } from "../model/trace.ts";
 import {
   formatBytes,
   formatCount,
@@ -10,7 +9,8 @@ import {
   formatNames,
   formatPercent,
   formatRate,
-} from "./format.ts";
+} from "../format.ts";
+import type { TraceCache, TraceCurve, TraceDocument, TraceSummary } from "../model/trace.ts";
 
 export interface TraceSection {
   readonly id: "cache" | "operations" | "time" | "keys" | "model";

@@ -1,16 +1,17 @@
 // The warnings of a report: reasons why its numbers may be unreliable.
 
-import { describeRowBindings } from "../analysis/bindings.ts";
-import { explainPartialRow, formatRowFault, getConditionsKey } from "../analysis/groups.ts";
+import { explainPartialRow } from "../analysis/groups.ts";
 import { isShort } from "../analysis/latencies.ts";
 import { OPS_PER_SEC } from "../analysis/metrics.ts";
 import { hasSteps } from "../analysis/steps.ts";
 import { findRowProblems, findWrongWork } from "../analysis/validity.ts";
+import { formatCount, formatNames, formatNanoseconds } from "../format.ts";
 import { listOmittedChecks } from "../model/checks.ts";
 import { listIgnoredOptions } from "../model/library.ts";
 import type { Result, Row } from "../model/result.ts";
-import { STEP_NOTE_PREFIX, UNCHECKED_NOTE } from "../model/row-notes.ts";
-import { formatCount, formatNames, formatNanoseconds } from "./format.ts";
+import { formatRowFault, getConditionsKey } from "../stored/conditions.ts";
+import { listNotesOfKind } from "../stored/rows.ts";
+import { describeRowBindings } from "./bindings-text.ts";
 import { listMergeWarnings } from "./merge-warnings.ts";
 import { toSingleLine } from "./plain-text.ts";
 import { createRunNamer } from "./run-names.ts";
@@ -78,9 +79,7 @@ export function listReportWarnings(
 
 /** Notes on how a trace or a workload file was run are warnings: they affect what was measured. */
 function listWorkloadNotes({ rows }: Result): string[] {
-  const isWarning = (note: string) =>
-    note.startsWith("trace: ") || note.startsWith(STEP_NOTE_PREFIX);
-  return rows.flatMap(({ notes }) => notes.filter(isWarning));
+  return listNotesOfKind(rows, "workload").map(({ text }) => text);
 }
 
 function warnOfPartialRuns(result: Result, rowName: RowName): string[] {
@@ -182,10 +181,11 @@ function warnOfDifferentWork({ rows }: Result): string[] {
 
 /** A table omits lost writes if there are none, so an unchecked run would look like a clean one. */
 function warnOfUncheckedRuns({ rows }: Result): string[] {
-  const count = rows.filter(({ notes }) => notes.includes(UNCHECKED_NOTE)).length;
+  const notes = listNotesOfKind(rows, "unchecked");
+  const count = notes.length;
   if (count === 0) return [];
   const runs = `${formatCount(count)} of ${formatCount(rows.length)} runs`;
-  return [`In ${runs}, ${UNCHECKED_NOTE}. To check them, run without --agents and load.cores.`];
+  return [`In ${runs}, ${notes[0]!.text}. To check them, run without --agents and load.cores.`];
 }
 
 /** Warns of saturated load generators, with their number in each run, as in "2 of 2". */

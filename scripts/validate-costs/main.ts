@@ -20,8 +20,8 @@ import { systemClock } from "../../engines/storage/machine.ts";
 import { saveFile } from "../../engines/storage/save-file.ts";
 import { computeSpread } from "../../reports/analysis/groups.ts";
 import { isOverloaded } from "../../reports/analysis/overload.ts";
+import { formatDigits } from "../../reports/format.ts";
 import type { Row } from "../../reports/model/result.ts";
-import { formatDigits } from "../../reports/text/format.ts";
 import { GROUPS } from "./cases.ts";
 
 const SECONDS = 4;

@@ -5,8 +5,8 @@
 import fs from "node:fs";
 import { expect, test } from "vitest";
 import { buildComparisonSets, listReportSubjects } from "../../reports/analysis/groups.ts";
-import { computeSetVerdict, formatOverallVerdict } from "../../reports/analysis/verdict.ts";
 import type { Result } from "../../reports/model/result.ts";
+import { formatOverallVerdict, stateSetVerdict } from "../../reports/text/verdict-text.ts";
 import { Random } from "../../workloads/random.ts";
 import {
   type Answer,
@@ -99,7 +99,7 @@ test("the summary of ten workloads rarely names a leader among two equal stores"
     const rows = results.flatMap((each, i) => each.rows.map((row) => ({ ...row, valueBytes: i })));
     const all = [{ ...results[0]!, rows }];
     const summary = formatOverallVerdict(
-      buildComparisonSets(all, listReportSubjects(all, [""])).map(computeSetVerdict),
+      buildComparisonSets(all, listReportSubjects(all, [""])).map(stateSetVerdict),
     );
     if (!summary.startsWith("No store was clearly the fastest")) named++;
   }

@@ -71,6 +71,17 @@ test("checkFolderCycles finds a cycle between folders of bench/ whose files form
   expect(checkFolderCycles(parseTestFiles(acyclic))).toEqual([]);
 });
 
+test("checkFolderCycles finds a cycle between folders of reports/", () => {
+  const files = {
+    "reports/analysis/a.ts": 'import "../text/b.ts";\n',
+    "reports/analysis/d.ts": "",
+    "reports/text/b.ts": "",
+    "reports/text/c.ts": 'import "../analysis/d.ts";\n',
+  };
+  const problems = checkFolderCycles(parseTestFiles(files));
+  expect(listProblemLocations(problems)).toEqual(["reports/text/c.ts:1"]);
+});
+
 describe("checkUnusedPackages", () => {
   const manifest = {
     name: "me",

@@ -54,13 +54,13 @@ export function checkDirections(sources: readonly SourceFileInfo[]): Problem[] {
 }
 
 /**
- * Finds import cycles between the direct children (folders or files) of bench/ and bench/methods/,
- * and reports each once. Biome finds only cycles between files. Type-only imports count, but the
- * URLs of workers and child processes (`new URL`) do not.
+ * Finds import cycles between the direct children (folders or files) of bench/, bench/methods/ and
+ * reports/, and reports each once. Biome finds only cycles between files. Type-only imports count,
+ * but the URLs of workers and child processes (`new URL`) do not.
  */
 export function checkFolderCycles(files: readonly SourceFileInfo[]): Problem[] {
-  const sources = files.filter(({ path }) => path.startsWith("bench/"));
-  const toNode = (path: string) => /^bench\/(?:methods\/)?[^/]+/.exec(path)![0];
+  const sources = files.filter(({ path }) => /^(?:bench|reports)\//.test(path));
+  const toNode = (path: string) => /^(?:bench\/(?:methods\/)?|reports\/)[^/]+/.exec(path)![0];
   const knownPaths = new Set(sources.map(({ path }) => path));
   const edges = new Map<string, { readonly to: string; readonly at: Omit<Problem, "message"> }[]>();
   for (const { path, imports } of sources) {

@@ -11,9 +11,9 @@ import {
   PUBLISHED_TARGET_BYTES,
   serializeResult,
 } from "../../../reports/files/published-text.ts";
+import { formatBytes } from "../../../reports/format.ts";
 import type { CheckedResultFile, PublishDocument } from "../../../reports/model/publish.ts";
 import { getResultPagePath } from "../../../reports/site/frame.ts";
-import { formatBytes } from "../../../reports/text/format.ts";
 import { toSingleLine } from "../../../reports/text/plain-text.ts";
 import {
   checkContribution,

@@ -7,8 +7,8 @@ import {
   type FolderReport,
   verifyFolder,
 } from "../../../engines/verify/verify-folder.ts";
+import { formatBytes, formatCount } from "../../../reports/format.ts";
 import type { VerifyDocument } from "../../../reports/model/verify.ts";
-import { formatBytes, formatCount } from "../../../reports/text/format.ts";
 import { readFolderMarker } from "../../stores/cluster-folder.ts";
 import { CLUSTER_FORMAT } from "../../stores/cluster-mark.ts";
 import {

@@ -1,17 +1,17 @@
 // Formats the claims of a result for the terminal, and derives the exit code from their verdicts. A
 // claim is an assertion about the measurements, such as `lsm opsPerSec > 1.5x lmdb`.
 
+import { listCountedVerdicts } from "../../../reports/analysis/claim-verdicts.ts";
+import type { Result } from "../../../reports/model/result.ts";
 import {
   describeAgreement,
   formatPairCells,
   PAIR_COLUMNS,
-} from "../../../reports/analysis/agreement.ts";
-import { listCountedVerdicts } from "../../../reports/analysis/claim-verdicts.ts";
-import type { Result } from "../../../reports/model/result.ts";
+} from "../../../reports/text/agreement-text.ts";
 import { isProvisional, listClaimGaps } from "../../../reports/text/claim-gaps.ts";
 import { buildClaimRows, CLAIM_HEAD, summariseClaims } from "../../../reports/text/claim-text.ts";
-import { alignCells } from "../../../reports/text/format.ts";
 import { toSingleLine } from "../../../reports/text/plain-text.ts";
+import { alignCells } from "../../../reports/text/table.ts";
 import { Exit } from "../../system/usage.ts";
 import type { CliContext } from "../context.ts";
 

@@ -1,7 +1,7 @@
 // `--histogram`: prints the latencies of each row like db_bench, in nanoseconds.
 
+import { formatCount, formatDigits } from "../../../reports/format.ts";
 import type { Latency, Result, Row } from "../../../reports/model/result.ts";
-import { formatCount, formatDigits } from "../../../reports/text/format.ts";
 import { getLatencyBuckets, type LatencyBuckets } from "../../measure/latency-buckets.ts";
 
 const SEPARATOR = "-".repeat(66);

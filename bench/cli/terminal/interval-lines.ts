@@ -1,7 +1,7 @@
 // `--stats-interval-seconds`: periodically prints the operations since the last line and since the
 // start, like db_bench's option of that name.
 
-import { formatCount, formatRate } from "../../../reports/text/format.ts";
+import { formatCount, formatRate } from "../../../reports/format.ts";
 import type { Progress } from "../../measure/progress.ts";
 import type { BenchEvent } from "../../run/events.ts";
 import type { ProgressDisplay } from "./progress-display.ts";

@@ -3,9 +3,9 @@
 
 import type { Command } from "commander";
 import { findWrongWork } from "../../../reports/analysis/validity.ts";
+import { formatCommand, formatCountWithNoun } from "../../../reports/format.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { formatExplanations } from "../../../reports/text/explanation-text.ts";
-import { formatCommand, formatCountWithNoun } from "../../../reports/text/format.ts";
 import { type TextLine, toPlainText } from "../../../reports/text/table.ts";
 import { describeFailedCheck } from "../../../reports/text/wrong-work.ts";
 import type { Method, Session } from "../../run/benchmark.ts";

@@ -4,6 +4,7 @@
 import fs from "node:fs";
 import path from "node:path";
 import type { Command } from "commander";
+import { PRACTICAL_SECONDS_MAX } from "../../../reports/analysis/choice-rivals.ts";
 import { RUNS_NEEDED_MAX } from "../../../reports/analysis/compare.ts";
 import { omitComputedRows } from "../../../reports/analysis/computed.ts";
 import {
@@ -11,11 +12,10 @@ import {
   labelResults,
   listReportSubjects,
 } from "../../../reports/analysis/groups.ts";
-import { summarizeMixedStores } from "../../../reports/analysis/same-work.ts";
 import { findSweeps } from "../../../reports/analysis/sweeps.ts";
 import { computeSetVerdict, countRunsToDecide } from "../../../reports/analysis/verdict.ts";
 import type { Result } from "../../../reports/model/result.ts";
-import { PRACTICAL_SECONDS_MAX } from "../../../reports/text/choice-sentences.ts";
+import { summarizeMixedStores } from "../../../reports/text/mixed-stores.ts";
 import { getFullCommandName } from "../command-name.ts";
 import { listGivenFlags } from "../flags/given-flags.ts";
 

@@ -1,7 +1,7 @@
 // Prints the outcomes of outages below the tables, without flooding the terminal.
 
 import type { ComparisonSet } from "../../../reports/analysis/groups.ts";
-import { formatCountWithNoun } from "../../../reports/text/format.ts";
+import { formatCountWithNoun } from "../../../reports/format.ts";
 import { type OutageSummary, summarizeOutages } from "../../../reports/text/outage-text.ts";
 import { toSingleLine } from "../../../reports/text/plain-text.ts";
 import { type TextLine, withStyle } from "../../../reports/text/table.ts";

@@ -2,7 +2,6 @@
 
 import { markSubjects } from "../../../reports/analysis/bindings.ts";
 import { createComputedTables, omitComputedRows } from "../../../reports/analysis/computed.ts";
-import { describeCoreScaling } from "../../../reports/analysis/cores.ts";
 import {
   buildComparisonSets,
   type ComparisonSet,
@@ -11,11 +10,11 @@ import {
 } from "../../../reports/analysis/groups.ts";
 import { METRICS } from "../../../reports/analysis/metrics.ts";
 import { describeProblems } from "../../../reports/analysis/problems.ts";
-import { summarizeMixedStores } from "../../../reports/analysis/same-work.ts";
-import { computeSetVerdict, formatOverallVerdict } from "../../../reports/analysis/verdict.ts";
 import type { Result } from "../../../reports/model/result.ts";
 import { summariseConsistency } from "../../../reports/text/consistency-summary.ts";
+import { describeCoreScaling } from "../../../reports/text/core-scaling.ts";
 import { explainLostUpdates } from "../../../reports/text/lost-updates.ts";
+import { summarizeMixedStores } from "../../../reports/text/mixed-stores.ts";
 import { describeSimulatedRecovery } from "../../../reports/text/outage-text.ts";
 import { toSingleLine } from "../../../reports/text/plain-text.ts";
 import { describeCostProfiles, listShownMetrics } from "../../../reports/text/simulated-values.ts";
@@ -27,6 +26,7 @@ import {
   type TextLine,
   withStyle,
 } from "../../../reports/text/table.ts";
+import { formatOverallVerdict, stateSetVerdict } from "../../../reports/text/verdict-text.ts";
 import { FAILED_CHECK_PREFIX, listReportWarnings } from "../../../reports/text/warnings.ts";
 import { labelProblems } from "../../../reports/text/wrong-work.ts";
 import type { Outcome } from "../../run/lifecycle.ts";
@@ -81,7 +81,7 @@ function formatResult(fullResult: Result, width: number): TextLine[] {
   // A subject is one of the things being compared: an engine, a cluster or a database.
   const subjects = markSubjects(shortenStoreNames(listReportSubjects([result], labels)));
   const sets = buildComparisonSets([result], subjects);
-  const verdicts = sets.map(computeSetVerdict);
+  const verdicts = sets.map(stateSetVerdict);
   // A result that mixes different kinds of store has its own summary instead of the usual verdict.
   // It ranks across the tables, so a mark within one table would mislead.
   const mixed = summarizeMixedStores(sets);

@@ -7,13 +7,13 @@
 
 import { formatComputedValues } from "../../../reports/analysis/computed.ts";
 import { isAllFailed } from "../../../reports/analysis/latencies.ts";
-import type { Row } from "../../../reports/model/result.ts";
 import {
   formatCount,
   formatNanoseconds,
   formatRate,
   formatRoughly,
-} from "../../../reports/text/format.ts";
+} from "../../../reports/format.ts";
+import type { Row } from "../../../reports/model/result.ts";
 import {
   OVERLOADED,
   showsOverload,

@@ -6,7 +6,7 @@ import {
   type KeyReport,
   type ReplicaReport,
 } from "../../../cluster/inspection/key-report.ts";
-import { formatBytes, formatPercent } from "../../../reports/text/format.ts";
+import { formatBytes, formatPercent } from "../../../reports/format.ts";
 import { escapeControlCharacters, toSingleLine } from "../../../reports/text/plain-text.ts";
 import type { Span, TextLine } from "../../../reports/text/table.ts";
 

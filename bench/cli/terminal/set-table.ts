@@ -1,7 +1,6 @@
 // Builds the table of one comparison set for `engines` and `run`: a row for each store, best first.
 // Values are medians over the runs, as in the report.
 
-import { isTooShort } from "../../../reports/analysis/cores.ts";
 import { type ComparisonSet, computeSpread, type Group } from "../../../reports/analysis/groups.ts";
 import { getRowRate, isAllFailed } from "../../../reports/analysis/latencies.ts";
 import {
@@ -18,14 +17,15 @@ import {
   listContenders,
   type SetVerdict,
 } from "../../../reports/analysis/verdict.ts";
-import type { Row } from "../../../reports/model/result.ts";
 import {
   ABSENT,
   formatCount,
   formatNanoseconds,
   formatPercent,
   formatRate,
-} from "../../../reports/text/format.ts";
+} from "../../../reports/format.ts";
+import type { Row } from "../../../reports/model/result.ts";
+import { isTooShort } from "../../../reports/text/core-scaling.ts";
 import { countOverwrittenUpdates } from "../../../reports/text/lost-updates.ts";
 import {
   getShownRate,

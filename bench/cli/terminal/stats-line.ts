@@ -6,7 +6,6 @@ import { computeSpread, type Group } from "../../../reports/analysis/groups.ts";
 import { NOT_FOUND } from "../../../reports/analysis/latencies.ts";
 import { SPACE_AMPLIFICATION } from "../../../reports/analysis/metrics.ts";
 import { computeFoundKeyFraction } from "../../../reports/analysis/steps.ts";
-import type { Row } from "../../../reports/model/result.ts";
 import {
   describePendingCompaction,
   formatBytes,
@@ -14,7 +13,8 @@ import {
   formatDigits,
   formatDuration,
   formatNanoseconds,
-} from "../../../reports/text/format.ts";
+} from "../../../reports/format.ts";
+import type { Row } from "../../../reports/model/result.ts";
 
 type Stats = Row["stats"];
 

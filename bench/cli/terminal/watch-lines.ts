@@ -11,7 +11,7 @@ import {
   formatDuration,
   formatNanoseconds,
   formatRate,
-} from "../../../reports/text/format.ts";
+} from "../../../reports/format.ts";
 import type { LiveState } from "../../measure/watch.ts";
 import { sumCategories } from "../../measure/watch-series.ts";
 

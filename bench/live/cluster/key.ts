@@ -14,8 +14,8 @@ import {
 import { PreferenceLists } from "../../../cluster/ring/preference-list.ts";
 import { positionOf, RING_POSITIONS } from "../../../cluster/ring/ring.ts";
 import type { NodeConfig } from "../../../cluster/server/node-config.ts";
+import { ABSENT, formatPercent } from "../../../reports/format.ts";
 import { html, type Markup } from "../../../reports/page/markup.ts";
-import { ABSENT, formatPercent } from "../../../reports/text/format.ts";
 import { toSingleLine } from "../../../reports/text/plain-text.ts";
 import { createRuntimeWithoutNetwork, type RealRuntimeDeps } from "../../stores/real-runtime.ts";
 import { renderKeyMark } from "./ring.ts";

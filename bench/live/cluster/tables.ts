@@ -1,7 +1,7 @@
 // The tables of the cluster's page: nodes, hints, repairs and the ring change.
 
+import { formatBytes, formatCount, formatNames } from "../../../reports/format.ts";
 import { html, type Markup, renderNote } from "../../../reports/page/markup.ts";
-import { formatBytes, formatCount, formatNames } from "../../../reports/text/format.ts";
 import { listFaults } from "../../stores/node-faults.ts";
 import { findCentreSlot } from "./ring.ts";
 import { conjugate, listNodeIds } from "./summary.ts";

@@ -7,7 +7,7 @@
 //  I3. An error in the load phase ends the run, because the steps rely on the loaded records.
 
 import type { StoreCalls } from "../../../reports/model/result.ts";
-import { STEP_NOTE_PREFIX } from "../../../reports/model/row-notes.ts";
+import { createNote, type Note } from "../../../reports/model/row-notes.ts";
 import { WorkloadError } from "../../../workloads/errors.ts";
 import type { StepWorkload } from "../../../workloads/steps/step-workload.ts";
 import { FIRST_STEP_KIND, type Operation } from "../../../workloads/workload.ts";
@@ -122,12 +122,12 @@ export class StepTarget implements Target {
     return count === 0 ? undefined : bytes / count;
   }
 
-  notes(): readonly string[] {
+  notes(): readonly Note[] {
     const { keysRead, keysFound, keysScanned: _, ...calls } = this.storeCalls;
     const notes = this.#driver.listNotes(this.storeCalls);
     if (keysRead > 0 && keysFound === 0) notes.push("no read found its key");
     if (Object.values(calls).every((count) => count === 0)) notes.push("no step called the store");
-    return notes.map((note) => STEP_NOTE_PREFIX + note);
+    return notes.map((note) => createNote("workload", `workload file: ${note}`));
   }
 
   /** Rejects with WORKLOAD_TIMEOUT if a step exceeds the time limit. */

@@ -1,32 +1,33 @@
 // Builds the answer of `choose`: the recommended engine, and how certain the recommendation is. A
 // row's `wishes` are the user's requirements with their verdicts; `wish` is the text of one.
 
+import {
+  findFasterUndecided,
+  findRivalEngines,
+  isContender,
+  isRanked,
+  isUnconfirmed,
+  listNotMeasured,
+  mayMeetRequirements,
+  meetsAllRequirements,
+} from "../../../reports/analysis/choice-rivals.ts";
+import { formatNanoseconds, formatRate, joinWithConjunction } from "../../../reports/format.ts";
 import type { Choice, ChoiceRow, EvaluatedRequirement } from "../../../reports/model/choice.ts";
 import { describeCandidates, findLossBound } from "../../../reports/text/choice-candidates.ts";
 import {
   adviseOnRace,
   describeAdvantage,
-  describeLeftOut,
   describeMiss,
   describeNotMeasured,
   describeSustainedRun,
   describeTraceShares,
   describeTrialsNeeded,
   explainRivals,
-  findFasterUndecided,
-  findRivalEngines,
   formatEngineLabel,
   formatFactor,
   hasSameDurability,
-  isContender,
-  isRanked,
-  isUnconfirmed,
-  joinWithConjunction,
-  listNotMeasured,
-  mayMeetRequirements,
-  meetsAllRequirements,
 } from "../../../reports/text/choice-sentences.ts";
-import { formatNanoseconds, formatRate } from "../../../reports/text/format.ts";
+import { describeLeftOut } from "../../../reports/text/left-out-text.ts";
 import type { Ordering } from "./ordering.ts";
 import type { Requirement } from "./requirements.ts";
 import { LEADERS_MAX, SUSTAINED_FRACTION, SUSTAINED_SECONDS_MIN } from "./sustained-run.ts";

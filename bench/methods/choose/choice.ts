@@ -3,6 +3,7 @@
 // the user's evaluated requirements, and `misses` the requirements that an engine fails.
 
 import { sortChoiceRows, summarizeRuns } from "../../../reports/analysis/choice-metrics.ts";
+import { isContender, isRanked, isRuledOut } from "../../../reports/analysis/choice-rivals.ts";
 import { computeSpread } from "../../../reports/analysis/groups.ts";
 import {
   CHOICE_OPS_PER_SEC,
@@ -24,7 +25,6 @@ import {
   type SustainedRun,
 } from "../../../reports/model/choice.ts";
 import type { Row } from "../../../reports/model/result.ts";
-import { isContender, isRanked, isRuledOut } from "../../../reports/text/choice-sentences.ts";
 import { labelProblems } from "../../../reports/text/wrong-work.ts";
 import { sum } from "../../agents/merge-generators.ts";
 import { mergeCosts } from "../../measure/costs.ts";

@@ -1,6 +1,6 @@
 // Estimates the duration of a side-by-side comparison of engines before anything is measured.
 
-import { formatRoughly } from "../../../reports/text/format.ts";
+import { formatRoughly } from "../../../reports/format.ts";
 import type { PlannedRun, RunWorkload } from "../../plan/planned-run.ts";
 import type { TrialShape } from "../../plan/protocol.ts";
 import type { EstimatedRun } from "../../run/estimate.ts";

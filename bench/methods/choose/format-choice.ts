@@ -6,30 +6,27 @@ import {
   listChoiceColumns,
   TRIALS_COLUMN,
 } from "../../../reports/analysis/choice-metrics.ts";
+import {
+  findFasterUndecided,
+  findRivalEngines,
+  listPossibleBest,
+  listTrialCounts,
+} from "../../../reports/analysis/choice-rivals.ts";
 import { P99 } from "../../../reports/analysis/metrics.ts";
+import { ABSENT, formatBytes, formatNanoseconds, formatRate } from "../../../reports/format.ts";
 import type { Choice, ChoiceRow } from "../../../reports/model/choice.ts";
 import {
   BOUND_LEGEND,
   describeCandidates,
-  listPossibleBest,
   statesBound,
   summariseCandidates,
 } from "../../../reports/text/choice-candidates.ts";
 import { buildGrowthTable } from "../../../reports/text/choice-growth.ts";
 import {
-  findFasterUndecided,
-  findRivalEngines,
   formatEngineLabel,
   listChoiceReasons,
   listRecommendationNotes,
-  listTrialCounts,
 } from "../../../reports/text/choice-sentences.ts";
-import {
-  ABSENT,
-  formatBytes,
-  formatNanoseconds,
-  formatRate,
-} from "../../../reports/text/format.ts";
 import {
   formatLegend,
   formatTable,

@@ -1,7 +1,7 @@
 // Tells the user how long `choose` will take, and afterwards what a deadline has cut.
 
+import { joinWithConjunction } from "../../../reports/format.ts";
 import type { ChoiceRow, DeadlineNote } from "../../../reports/model/choice.ts";
-import { joinWithConjunction } from "../../../reports/text/choice-sentences.ts";
 import { sum } from "../../agents/merge-generators.ts";
 import type { Cuts, PreparedQuestion } from "./answers.ts";
 import { formatDeadlineFlag } from "./deadline.ts";

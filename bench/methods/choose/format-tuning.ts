@@ -7,20 +7,20 @@
 
 import { DEFAULT_MARGIN } from "../../../reports/analysis/compare.ts";
 import {
-  describeLeftOut,
-  describeSustainedRun,
-  describeTraceShares,
-  describeTrialsNeeded,
-  formatSpeedupRange,
-  joinWithConjunction,
-} from "../../../reports/text/choice-sentences.ts";
-import {
   ABSENT,
   formatBytes,
   formatDigits,
   formatNanoseconds,
   formatRate,
-} from "../../../reports/text/format.ts";
+  joinWithConjunction,
+} from "../../../reports/format.ts";
+import {
+  describeSustainedRun,
+  describeTraceShares,
+  describeTrialsNeeded,
+  formatSpeedupRange,
+} from "../../../reports/text/choice-sentences.ts";
+import { describeLeftOut } from "../../../reports/text/left-out-text.ts";
 import { formatTable, type TextLine, withStyle } from "../../../reports/text/table.ts";
 import {
   type Candidate,

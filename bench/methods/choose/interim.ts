@@ -1,12 +1,8 @@
 // Describes a comparison while it is running. The table has medians, and no verdicts.
 
 import { P99, readMedian } from "../../../reports/analysis/metrics.ts";
-import {
-  alignCells,
-  formatCount,
-  formatNanoseconds,
-  formatRate,
-} from "../../../reports/text/format.ts";
+import { formatCount, formatNanoseconds, formatRate } from "../../../reports/format.ts";
+import { alignCells } from "../../../reports/text/table.ts";
 import { labelWorkload } from "../../../reports/text/workload-names.ts";
 import { sum } from "../../agents/merge-generators.ts";
 import { getTrialMetric } from "./choice.ts";

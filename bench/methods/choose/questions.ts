@@ -4,7 +4,7 @@
 import path from "node:path";
 import { LOGGED_VALUE_BYTES_MAX } from "../../../engines/storage/record.ts";
 import { LEFT_OUT_SHARE_MAX } from "../../../reports/analysis/left-out.ts";
-import { formatBytes } from "../../../reports/text/format.ts";
+import { formatBytes } from "../../../reports/format.ts";
 import { namePipedTrace } from "../../../reports/text/trace-name.ts";
 import { DEFAULT_COMPRESSION_RATIO } from "../../../workloads/buffers.ts";
 import { YCSB_THETA } from "../../../workloads/generators/zipfian.ts";

@@ -8,8 +8,8 @@
 //     further stage.
 
 import type { Look } from "../../../reports/analysis/race.ts";
+import { joinWithConjunction } from "../../../reports/format.ts";
 import { CHOICE_ERROR_RATE, type Choice } from "../../../reports/model/choice.ts";
-import { joinWithConjunction } from "../../../reports/text/choice-sentences.ts";
 import { buildChoice, type ChoiceOptions, isConclusive, selectLeaders } from "./choice.ts";
 import { type EngineRecord, getRound } from "./engine-record.ts";
 import { ROUNDS_MIN } from "./estimate.ts";

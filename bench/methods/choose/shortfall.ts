@@ -10,8 +10,8 @@
 import { countSucceeded, getTotalLatencies } from "../../../reports/analysis/latencies.ts";
 import { CHOICE_OPS_PER_SEC, OPS_PER_SEC, readMedian } from "../../../reports/analysis/metrics.ts";
 import { findRowProblems } from "../../../reports/analysis/validity.ts";
+import { formatRate } from "../../../reports/format.ts";
 import type { Row } from "../../../reports/model/result.ts";
-import { formatRate } from "../../../reports/text/format.ts";
 import { sum } from "../../agents/merge-generators.ts";
 
 /** Not all idle time is free: an engine's threads may already have been compacting in it. */

@@ -17,9 +17,9 @@ import {
   readSamples,
 } from "../../../reports/analysis/metrics.ts";
 import { poolNoise } from "../../../reports/analysis/noise.ts";
+import { formatNanoseconds, formatRate } from "../../../reports/format.ts";
 import { CHOICE_ERROR_RATE, type SustainedRun } from "../../../reports/model/choice.ts";
 import type { Row } from "../../../reports/model/result.ts";
-import { formatNanoseconds, formatRate } from "../../../reports/text/format.ts";
 import { countRowOperations, countWrites } from "../../measure/result.ts";
 import { findShortfall } from "./shortfall.ts";
 

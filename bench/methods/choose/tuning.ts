@@ -21,8 +21,8 @@ import {
 } from "../../../reports/analysis/compare.ts";
 import { DISK_BYTES } from "../../../reports/analysis/metrics.ts";
 import { poolNoise } from "../../../reports/analysis/noise.ts";
+import { describePendingCompaction, formatBytes } from "../../../reports/format.ts";
 import type { Choice, ChoiceRow, TrialsNeeded } from "../../../reports/model/choice.ts";
-import { describePendingCompaction, formatBytes } from "../../../reports/text/format.ts";
 import { formatEngineSetting } from "../../system/quantity.ts";
 import { buildChoice, collectRateSamples } from "./choice.ts";
 import type { EngineRecord } from "./engine-record.ts";

@@ -2,6 +2,7 @@
 // claim, such as `lsm` or `r=1`, pick a subset of the cells.
 
 import type { Row } from "../../../reports/model/result.ts";
+import { getKeyEngine } from "../../../reports/stored/store-keys.ts";
 import { describeUnknownName } from "../../../workloads/nearest.ts";
 import { BYTE_UNITS, parseQuantity, TIME_UNITS } from "../../system/quantity.ts";
 
@@ -62,7 +63,7 @@ export function groupIntoCells(rows: readonly Row[], planned: readonly Planned[]
   for (const row of rows) {
     const settings = getRowSettings(row, planned.length > 0);
     // Among several engines, the factor of an engine file is its path.
-    const names = [String(settings.engine), row.engine.split(" ")[0]!];
+    const names = [String(settings.engine), getKeyEngine(row.engine)];
     getOrCreateCell(settings, row.split, names[0] === names[1] ? [] : names).rows.push(row);
   }
   return [...cells.values()];
@@ -86,7 +87,7 @@ function getRowSettings(row: Row, isPlanned: boolean): Readonly<Record<string, V
   const { benchmark: workload, factors, cluster, cores, target } = row;
   // Experiment rows append settings to the engine name. Strip them; the factors already have them.
   const isFromExperiment = factors !== undefined || target !== undefined;
-  const engine = isFromExperiment ? row.engine.split(" ")[0]! : row.engine;
+  const engine = isFromExperiment ? getKeyEngine(row.engine) : row.engine;
   if (factors !== undefined || isPlanned) return { engine, workload, ...factors };
   const { nodes, r, w, level, readLevel, writeLevel } = cluster ?? {};
   const candidates = Object.entries({ nodes, r, w, level, readLevel, writeLevel, cores });

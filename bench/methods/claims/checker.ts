@@ -11,18 +11,18 @@ import {
   estimateInterval,
   type Interval,
 } from "../../../reports/analysis/compare.ts";
-import {
-  describeRunsNeeded,
-  WITHIN_MODEL_ERROR,
-  WITHIN_OVERHEAD,
-} from "../../../reports/analysis/comparison-text.ts";
 import { quantileOfNormal } from "../../../reports/analysis/distributions.ts";
 import { computeSpread } from "../../../reports/analysis/groups.ts";
 import { type EventCount, type Metric, readSamples } from "../../../reports/analysis/metrics.ts";
 import { type Noise, poolNoise, restoreSamples } from "../../../reports/analysis/noise.ts";
 import { findRowProblems, NO_COST_PROFILE } from "../../../reports/analysis/validity.ts";
+import { formatCount, formatDigits } from "../../../reports/format.ts";
 import { type ClaimCase, type ClaimVerdict, UNBOUNDED } from "../../../reports/model/claims.ts";
-import { formatCount, formatDigits } from "../../../reports/text/format.ts";
+import {
+  describeRunsNeeded,
+  WITHIN_MODEL_ERROR,
+  WITHIN_OVERHEAD,
+} from "../../../reports/text/comparison-text.ts";
 import { computeWilsonInterval } from "../../staleness/confidence.ts";
 import type { Cell } from "./cells.ts";
 import type { Check, Region } from "./checks.ts";

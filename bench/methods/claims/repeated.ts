@@ -11,7 +11,6 @@ import {
   AGREEMENT_CLAIM,
   CLAIM_VERDICT_BY_OUTCOME,
   comparePairs,
-  formatCounts,
   roundValue,
 } from "../../../reports/analysis/agreement.ts";
 import { METHOD_VERSION } from "../../../reports/analysis/compare.ts";
@@ -19,7 +18,6 @@ import {
   buildComparisonSets,
   type ComparisonSet,
   computeSpread,
-  getConditionsKey,
   listReportSubjects,
   measuresHarness,
 } from "../../../reports/analysis/groups.ts";
@@ -30,10 +28,12 @@ import {
   findExclusionReason,
   RANKING_RUNS_MIN,
 } from "../../../reports/analysis/verdict.ts";
+import { formatNames } from "../../../reports/format.ts";
 import type { Agreement, RepeatedSet } from "../../../reports/model/agreement.ts";
 import type { EvaluatedClaim } from "../../../reports/model/claims.ts";
 import type { Result, Row } from "../../../reports/model/result.ts";
-import { formatNames } from "../../../reports/text/format.ts";
+import { getConditionsKey } from "../../../reports/stored/conditions.ts";
+import { formatCounts } from "../../../reports/text/agreement-text.ts";
 import { describeFaultSurvival } from "../../../reports/text/survival.ts";
 import { type Cell, groupIntoCells } from "./cells.ts";
 import { evaluateClaims, type GivenClaim } from "./evaluate-claims.ts";

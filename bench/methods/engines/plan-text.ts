@@ -1,6 +1,6 @@
 // Describes the plan of `engines`. The description is printed before measuring, and by a dry run.
 
-import { formatCount, formatCountWithNoun, formatRoughly } from "../../../reports/text/format.ts";
+import { formatCount, formatCountWithNoun, formatRoughly } from "../../../reports/format.ts";
 import { formatFactors } from "../../plan/format-plan.ts";
 import type { ExperimentTrial } from "../../plan/plan.ts";
 import type { PlanDescription } from "../../run/benchmark.ts";

@@ -4,6 +4,7 @@
 import { listStepNames } from "../../../reports/analysis/steps.ts";
 import type { EvaluatedClaim } from "../../../reports/model/claims.ts";
 import type { Result, Row } from "../../../reports/model/result.ts";
+import { getKeyEngine } from "../../../reports/stored/store-keys.ts";
 import { makeWorkload } from "../../measure/shared-workload.ts";
 import type { ExperimentRun } from "../../plan/plan.ts";
 import { ExperimentError } from "../../spec/experiment-error.ts";
@@ -42,8 +43,8 @@ export function nameEngines(
   return runs.map((run) => {
     // A running cluster has engines of its own, so its rows do not name that of the plan.
     if (run.target === "remote") return { ...run, as: run.as ?? "cluster" };
-    // In a row, the engine name ends at the first space, where its settings begin.
-    const name = names.get(run.engine)?.split(" ")[0] ?? run.engine;
+    const declared = names.get(run.engine);
+    const name = declared === undefined ? run.engine : getKeyEngine(declared);
     if (name === run.engine) return run;
     // Other cluster rows already use the engine name from the experiment file.
     return { ...run, moduleName: name, ...(run.target === "engine" && { as: run.as ?? name }) };

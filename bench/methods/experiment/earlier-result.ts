@@ -2,9 +2,9 @@
 
 import fs from "node:fs";
 import path from "node:path";
+import { formatCommand } from "../../../reports/format.ts";
 import { parseAnyResult } from "../../../reports/model/published.ts";
 import type { Result } from "../../../reports/model/result.ts";
-import { formatCommand } from "../../../reports/text/format.ts";
 import { listUserCode } from "../../plan/user-code.ts";
 import type { Experiment } from "../../spec/experiment-file.ts";
 import { readInput } from "../../system/input-file.ts";

@@ -8,8 +8,8 @@
 import fs from "node:fs";
 import path from "node:path";
 import { nodeFileSystem } from "../../../engines/storage/machine.ts";
-import { getMachineKey } from "../../../reports/analysis/groups.ts";
 import type { Environment, Row } from "../../../reports/model/result.ts";
+import { getMachineKey } from "../../../reports/stored/conditions.ts";
 import { DB_BENCH } from "../../db-bench/program.ts";
 import { type Block, listBlocks, type Shard, selectBlocks } from "../../plan/blocks.ts";
 import { listFaultCommands } from "../../plan/format-plan.ts";

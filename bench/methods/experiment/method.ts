@@ -3,8 +3,8 @@
 
 import fs from "node:fs";
 import { nodeFileSystem } from "../../../engines/storage/machine.ts";
+import { formatCommand } from "../../../reports/format.ts";
 import type { Row } from "../../../reports/model/result.ts";
-import { formatCommand } from "../../../reports/text/format.ts";
 import { findNetworkWarning } from "../../doctor/environment.ts";
 import type { Shard } from "../../plan/blocks.ts";
 import { formatPlanDetails, formatPlanSummary, listFaultCommands } from "../../plan/format-plan.ts";

@@ -4,7 +4,7 @@
 import os from "node:os";
 import path from "node:path";
 import { nodeFileSystem } from "../../../engines/storage/machine.ts";
-import { formatCountWithNoun, formatRoughly } from "../../../reports/text/format.ts";
+import { formatCountWithNoun, formatRoughly } from "../../../reports/format.ts";
 import { formatShard, listBlocks, type Shard, selectBlocks } from "../../plan/blocks.ts";
 import type { ExperimentRun } from "../../plan/plan.ts";
 import { hashInputs } from "../../plan/user-modules.ts";

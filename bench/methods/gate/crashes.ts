@@ -5,8 +5,8 @@
 // Those fail in the first run of both versions alike.
 
 import { stripVTControlCharacters } from "node:util";
+import { formatFirstNames } from "../../../reports/format.ts";
 import { toShortLine } from "../../../reports/model/document.ts";
-import { formatFirstNames } from "../../../reports/text/format.ts";
 import type { ChildResult } from "./child.ts";
 import type { PipelineFailure } from "./pipelines.ts";
 

@@ -3,18 +3,14 @@
 // regressions: "base" is the reference version, and "head" is the version under test.
 
 import { formatJunitReport } from "../../../reports/files/junit.ts";
+import { formatCount, formatCountWithNoun, formatFirstNames } from "../../../reports/format.ts";
 import type { GateDocument } from "../../../reports/model/gate.ts";
-import {
-  alignCells,
-  formatCount,
-  formatCountWithNoun,
-  formatFirstNames,
-} from "../../../reports/text/format.ts";
 import {
   escapeMarkdownBlock,
   escapeMarkdownLine,
   toSingleLine,
 } from "../../../reports/text/plain-text.ts";
+import { alignCells } from "../../../reports/text/table.ts";
 import {
   computeRegression,
   type GateRules,

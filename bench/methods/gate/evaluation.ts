@@ -8,9 +8,9 @@
 import { isDeepStrictEqual } from "node:util";
 import { describeAdapterChanges } from "../../../reports/analysis/bindings.ts";
 import { OPS_PER_SEC, SETTLED_OPS_PER_SEC } from "../../../reports/analysis/metrics.ts";
+import { formatFirstNames } from "../../../reports/format.ts";
 import type { FailedOperations } from "../../../reports/model/baseline.ts";
 import type { GateVerdict } from "../../../reports/model/gate.ts";
-import { formatFirstNames } from "../../../reports/text/format.ts";
 import { labelProblems, mentionsWrongWork } from "../../../reports/text/wrong-work.ts";
 import { compareMetrics, type GateRules, type MetricVerdict } from "./comparison.ts";
 import { alignBase } from "./external-matching.ts";

@@ -1,7 +1,7 @@
 // Formats the explanation of a regression for the terminal, and as Markdown for a CI job.
 
+import { formatDigits, formatNanoseconds } from "../../../reports/format.ts";
 import type { GateCounter, GateExplanation, GateSuspect } from "../../../reports/model/gate.ts";
-import { formatDigits, formatNanoseconds } from "../../../reports/text/format.ts";
 import {
   escapeMarkdownBlock,
   escapeMarkdownLine,

@@ -9,8 +9,8 @@
 
 import fs from "node:fs";
 import path from "node:path";
+import { formatDuration } from "../../../reports/format.ts";
 import type { GateExplanation, GateSuspect } from "../../../reports/model/gate.ts";
-import { formatDuration } from "../../../reports/text/format.ts";
 import { systemTimer } from "../../measure/timer.ts";
 import { type ProfiledVersion, ProfileSampler } from "./profile-sampler.ts";
 import type { Side } from "./round.ts";

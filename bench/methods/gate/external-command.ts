@@ -9,8 +9,8 @@ import {
   type Format,
   readExternalOutput,
 } from "../../../reports/external/formats.ts";
+import { formatDuration, formatFirstNames } from "../../../reports/format.ts";
 import { ReportError } from "../../../reports/model/document.ts";
-import { formatDuration, formatFirstNames } from "../../../reports/text/format.ts";
 import { atExit } from "../../system/at-exit.ts";
 import { DataDir } from "../../system/data-dir.ts";
 import { readInput } from "../../system/input-file.ts";

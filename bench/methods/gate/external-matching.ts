@@ -15,7 +15,7 @@ import { removeOperation } from "../../../reports/external/db-bench.ts";
 import { identifyBenchmarks, removeLabels } from "../../../reports/external/identity.ts";
 import { findSettings } from "../../../reports/external/labels.ts";
 import { getInvocation } from "../../../reports/external/reader.ts";
-import { formatFirstNames } from "../../../reports/text/format.ts";
+import { formatFirstNames } from "../../../reports/format.ts";
 import { relabelRunSet } from "./external-run-set.ts";
 import { GateError } from "./gate-error.ts";
 import {

@@ -7,7 +7,7 @@
 import fs from "node:fs";
 import path from "node:path";
 import { saveDerivedFile } from "../../../engines/storage/save-file.ts";
-import { quoteShellArg } from "../../../reports/text/format.ts";
+import { quoteShellArg } from "../../../reports/format.ts";
 import { runCommand } from "./external-command.ts";
 import { GateError } from "./gate-error.ts";
 import { isIgnored } from "./git.ts";

@@ -10,7 +10,7 @@
 import fs from "node:fs";
 import path from "node:path";
 import { saveDerivedFile } from "../../../engines/storage/save-file.ts";
-import { formatFirstNames, quoteShellArg as quote } from "../../../reports/text/format.ts";
+import { formatFirstNames, quoteShellArg as quote } from "../../../reports/format.ts";
 import { type CommandStep, extractSteps, listCommandSteps } from "./command-steps.ts";
 import { type ExternalCommand, runCommand } from "./external-command.ts";
 import { GateError } from "./gate-error.ts";

@@ -5,7 +5,7 @@
 
 import { spawnSync } from "node:child_process";
 import fs from "node:fs";
-import { quoteShellArg } from "../../../reports/text/format.ts";
+import { quoteShellArg } from "../../../reports/format.ts";
 
 export interface PipelineFailure {
   /** The position of the command among those that are watched. A filter does not change it. */

@@ -3,7 +3,7 @@
 import fs from "node:fs";
 import path from "node:path";
 import type { Clock } from "../../../engines/storage/machine.ts";
-import { formatFirstNames, formatRoughly } from "../../../reports/text/format.ts";
+import { formatFirstNames, formatRoughly } from "../../../reports/format.ts";
 import { DataDir } from "../../system/data-dir.ts";
 import type { ExplanationOptions } from "./explanation.ts";
 import {

@@ -9,7 +9,6 @@ import {
   computeSpread,
   type Group,
   listReportSubjects,
-  listRowConditions,
 } from "../../../reports/analysis/groups.ts";
 import { isAllFailed, NOT_FOUND } from "../../../reports/analysis/latencies.ts";
 import {
@@ -27,6 +26,7 @@ import {
   type RowProblem,
 } from "../../../reports/analysis/validity.ts";
 import type { ExternalOutput } from "../../../reports/external/formats.ts";
+import { ABSENT } from "../../../reports/format.ts";
 import {
   BASELINE_KIND,
   BASELINE_VERSION,
@@ -39,8 +39,8 @@ import { ReportError } from "../../../reports/model/document.ts";
 import { listLibraryConditions } from "../../../reports/model/library.ts";
 import { listResumeTimes } from "../../../reports/model/published.ts";
 import type { Environment, Result, Row } from "../../../reports/model/result.ts";
-import { UNCHECKED_NOTE } from "../../../reports/model/row-notes.ts";
-import { ABSENT } from "../../../reports/text/format.ts";
+import { listRowConditions } from "../../../reports/stored/conditions.ts";
+import { listNotesOfKind } from "../../../reports/stored/rows.ts";
 import { describeFailedCheck } from "../../../reports/text/wrong-work.ts";
 import { suggestConform } from "../../system/conform-advice.ts";
 import { GateError } from "./gate-error.ts";
@@ -319,7 +319,8 @@ export const COSTS_CONDITION = "cost profile";
 const CHECKED_METRICS: readonly string[] = ["lostWrites", "staleReads"];
 
 function explainUnchecked(row: Row): string | undefined {
-  if (row.notes.includes(UNCHECKED_NOTE)) return UNCHECKED_NOTE;
+  const [unchecked] = listNotesOfKind([row], "unchecked");
+  if (unchecked !== undefined) return unchecked.text;
   return hasSteps(row) && row.cluster ? "not checked for a workload file" : undefined;
 }
 

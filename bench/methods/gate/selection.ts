@@ -5,7 +5,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { TIME } from "../../../reports/analysis/external-metrics.ts";
 import { findMetric, OPS_PER_SEC, SETTLED_OPS_PER_SEC } from "../../../reports/analysis/metrics.ts";
-import { formatFirstNames } from "../../../reports/text/format.ts";
+import { formatFirstNames } from "../../../reports/format.ts";
 import { explainStepMetric } from "../claims/step-names.ts";
 import { describeHiddenCrash, listExternalDefaults } from "./external-run-set.ts";
 import { GateError } from "./gate-error.ts";

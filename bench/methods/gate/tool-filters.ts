@@ -1,7 +1,7 @@
 // Restricts a benchmark command to some of its benchmarks, with the filter of its own tool.
 
 import type { Format } from "../../../reports/external/formats.ts";
-import { quoteShellArg } from "../../../reports/text/format.ts";
+import { quoteShellArg } from "../../../reports/format.ts";
 
 export interface FilteredCommand {
   readonly command: string;

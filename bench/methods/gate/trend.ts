@@ -12,9 +12,9 @@ import {
   SETTLED_OPS_PER_SEC,
 } from "../../../reports/analysis/metrics.ts";
 import { describeUnknownThreads } from "../../../reports/external/db-bench-work.ts";
+import { formatCount, formatInstant, formatNames } from "../../../reports/format.ts";
 import type { MetricTrend } from "../../../reports/index.ts";
 import type { TrendDocument, TrendVerdict } from "../../../reports/model/gate.ts";
-import { formatCount, formatInstant, formatNames } from "../../../reports/text/format.ts";
 import { toSingleLine } from "../../../reports/text/plain-text.ts";
 import {
   analyzeSeries,

@@ -7,7 +7,7 @@
 
 import fs from "node:fs";
 import path from "node:path";
-import { quoteShellArg } from "../../../reports/text/format.ts";
+import { quoteShellArg } from "../../../reports/format.ts";
 import { hasUncommittedChanges, isTracked, listIndexEntries, tryGit } from "./git.ts";
 import { replaceTokens, splitPlainText, splitShellText } from "./path-search.ts";
 import type { Side } from "./round.ts";

@@ -5,9 +5,6 @@
 
 import { describeNodeLoss } from "../../../reports/analysis/node-loss.ts";
 import { describeTieMargin } from "../../../reports/analysis/quorum-latency.ts";
-import type { QuorumRow } from "../../../reports/model/quorum.ts";
-import type { QuorumSpeed } from "../../../reports/model/quorum-row.ts";
-import type { Result, Row } from "../../../reports/model/result.ts";
 import {
   formatCountWithNoun,
   formatDuration,
@@ -15,7 +12,10 @@ import {
   formatNanoseconds,
   formatPercent,
   formatRate,
-} from "../../../reports/text/format.ts";
+} from "../../../reports/format.ts";
+import type { QuorumRow } from "../../../reports/model/quorum.ts";
+import type { QuorumSpeed } from "../../../reports/model/quorum-row.ts";
+import type { Result, Row } from "../../../reports/model/result.ts";
 import { listQuorumWarnings } from "../../../reports/text/quorum-warnings.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
 import type { ByCentre, Losses, MeasuredCluster } from "../../stores/measured-cluster.ts";

@@ -1,9 +1,9 @@
 // Writes the command that repeats a simulated answer of `quorum` on real processes.
 
 import os from "node:os";
+import { formatCountWithNoun } from "../../../reports/format.ts";
 import { hashJsonValue } from "../../../reports/model/digest.ts";
 import type { QuorumRow } from "../../../reports/model/quorum.ts";
-import { formatCountWithNoun } from "../../../reports/text/format.ts";
 import { getFlagName, getSpecName, type Spec } from "../../spec/fields.ts";
 import { isPipe } from "../../system/piped-traces.ts";
 import type { Findings } from "./findings.ts";

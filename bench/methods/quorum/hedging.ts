@@ -1,8 +1,8 @@
 // Says whether speculative reads help, if `quorum` has measured with and without them.
 
 import { isNearTie } from "../../../reports/analysis/quorum-latency.ts";
+import { formatNanoseconds } from "../../../reports/format.ts";
 import type { QuorumRow } from "../../../reports/model/quorum.ts";
-import { formatNanoseconds } from "../../../reports/text/format.ts";
 import { formatFactors } from "../../plan/format-plan.ts";
 import { formatQuorumName } from "./answer.ts";
 import type { Findings } from "./findings.ts";

@@ -1,7 +1,7 @@
 // The runs of `quorum` that are known before anything is measured, and their description. A
 // question is one combination of the settings that the user listed (questions.ts).
 
-import { formatRoughly } from "../../../reports/text/format.ts";
+import { formatRoughly } from "../../../reports/format.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
 import type { PlanDescription } from "../../run/benchmark.ts";
 import type { Scheduler } from "../../run/scheduler.ts";

@@ -3,7 +3,7 @@
 
 import type { ConflictMode } from "../../../cluster/keyspace.ts";
 import { LEVELS, type Level } from "../../../cluster/replication/consistency.ts";
-import { formatCountWithNoun } from "../../../reports/text/format.ts";
+import { formatCountWithNoun } from "../../../reports/format.ts";
 import { DEFAULT_CENTRE } from "../../measure/centres.ts";
 import { deduplicateRuns, type Factors } from "../../plan/factors.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";

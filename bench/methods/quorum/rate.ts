@@ -3,8 +3,8 @@
 // By Little's law, rate × latency requests are in flight, and each needs a client. The clients
 // therefore cover a latency (the horizon) well above any that could meet the limits.
 
+import { formatCount } from "../../../reports/format.ts";
 import type { Row } from "../../../reports/model/result.ts";
-import { formatCount } from "../../../reports/text/format.ts";
 import type { TargetKind } from "../../spec/targets.ts";
 
 export const DEFAULT_CLIENTS = 64;

@@ -2,9 +2,9 @@
 // question, that is, per combination of the settings that the user listed (questions.ts). An answer
 // has a headline (`text`), details (`about`) and the rejected settings (`others`).
 
+import { formatCommand } from "../../../reports/format.ts";
 import type { QuorumSizing } from "../../../reports/model/quorum.ts";
 import type { Row } from "../../../reports/model/result.ts";
-import { formatCommand } from "../../../reports/text/format.ts";
 import type { ResultInputs } from "../../measure/result.ts";
 import { formatFactors } from "../../plan/format-plan.ts";
 import { mergeConfigs } from "../../run/config.ts";

@@ -8,18 +8,12 @@
 //     of a node does to it.
 
 import {
-  describeRatio,
-  describeRunsNeeded,
-  EQUIVALENT,
-} from "../../../reports/analysis/comparison-text.ts";
-import {
   buildComparisonSets,
   computeSpread,
   type Group,
   labelResults,
   listReportSubjects,
 } from "../../../reports/analysis/groups.ts";
-import { explainWithheldVerdict } from "../../../reports/analysis/left-out.ts";
 import {
   findMetric,
   formatMetric,
@@ -32,9 +26,15 @@ import { computeWeightedLatencyNs } from "../../../reports/analysis/quorum-laten
 import { rank } from "../../../reports/analysis/ranking.ts";
 import { variesRepairSwitches } from "../../../reports/analysis/recovery.ts";
 import { findProblem } from "../../../reports/analysis/validity.ts";
+import { formatNames } from "../../../reports/format.ts";
 import type { QuorumRow } from "../../../reports/model/quorum.ts";
 import type { Result, Row } from "../../../reports/model/result.ts";
-import { formatNames } from "../../../reports/text/format.ts";
+import {
+  describeRatio,
+  describeRunsNeeded,
+  EQUIVALENT,
+} from "../../../reports/text/comparison-text.ts";
+import { explainWithheldVerdict } from "../../../reports/text/left-out-text.ts";
 import { listQuorumWarnings } from "../../../reports/text/quorum-warnings.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
 import { recommendQuorum } from "./advice.ts";

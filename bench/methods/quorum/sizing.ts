@@ -6,9 +6,9 @@
 //  4. So is a combination with no more nodes that fails only within the error of its values.
 
 import { computeWeightedLatencyNs, isNearTie } from "../../../reports/analysis/quorum-latency.ts";
+import { formatCountWithNoun, formatNames } from "../../../reports/format.ts";
 import type { ModelError } from "../../../reports/model/cost-profile.ts";
 import type { QuorumRow, QuorumSizing } from "../../../reports/model/quorum.ts";
-import { formatCountWithNoun, formatNames } from "../../../reports/text/format.ts";
 import {
   type CheckedQuorum,
   getP99LimitNs,

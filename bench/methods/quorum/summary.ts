@@ -2,6 +2,7 @@
 // replicas or of entire data centres.
 
 import { isOverloaded } from "../../../reports/analysis/overload.ts";
+import { isFarFromPrediction } from "../../../reports/analysis/quorum-candidates.ts";
 import { computeReadShare, OPERATIONS_BY_SIDE } from "../../../reports/analysis/quorum-latency.ts";
 import { hasSteps } from "../../../reports/analysis/steps.ts";
 import { isSimulatedWithoutCosts } from "../../../reports/analysis/validity.ts";
@@ -10,7 +11,6 @@ import { Histogram } from "../../../reports/hdr/histogram.ts";
 import type { QuorumRow } from "../../../reports/model/quorum.ts";
 import type { QuorumSpeed } from "../../../reports/model/quorum-row.ts";
 import type { Row, Staleness } from "../../../reports/model/result.ts";
-import { isFarFromPrediction } from "../../../reports/text/quorum-warnings.ts";
 import { SAMPLES_MIN } from "../../measure/backlog.ts";
 import { DEFAULT_CENTRE } from "../../measure/centres.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";

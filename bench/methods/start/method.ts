@@ -7,9 +7,9 @@
 //  3. Every combination of R and W is measured on a simulated cluster, in virtual time.
 
 import path from "node:path";
+import { formatRoughly } from "../../../reports/format.ts";
 import type { Protocol } from "../../../reports/model/protocol.ts";
 import type { Row } from "../../../reports/model/result.ts";
-import { formatRoughly } from "../../../reports/text/format.ts";
 import { formatFactors } from "../../plan/format-plan.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
 import { EXPERIMENT_PROTOCOL } from "../../plan/protocol.ts";

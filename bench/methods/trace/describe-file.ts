@@ -1,8 +1,8 @@
 // The work of `ringbench trace`: reads a trace, describes it, and fits its model. It writes
 // nothing, so it can be ended at any time.
 
+import { formatCount } from "../../../reports/format.ts";
 import type { TraceDocument } from "../../../reports/model/trace.ts";
-import { formatCount } from "../../../reports/text/format.ts";
 import { describeTrace } from "../../../workloads/traces/description.ts";
 import { assessModel, describeAssessment } from "../../../workloads/traces/model/assess.ts";
 import { fitModel } from "../../../workloads/traces/model/fit.ts";

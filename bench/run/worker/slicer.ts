@@ -11,7 +11,7 @@
 // A run on an aged store is sliced by short-slices.ts instead of step 2.
 
 import { systemClock } from "../../../engines/storage/machine.ts";
-import { describePendingCompaction } from "../../../reports/text/format.ts";
+import { describePendingCompaction } from "../../../reports/format.ts";
 import { PausableTime } from "../../measure/pausable-time.ts";
 import type { RunProgress } from "../../measure/progress.ts";
 import type { Settle } from "../../measure/result.ts";

@@ -3,10 +3,10 @@
 
 import { ACROSS_SPLIT, isAcrossSplit } from "../../analysis/blocks.ts";
 import { type Comparison, compare } from "../../analysis/compare.ts";
-import { describeVerdict, formatInterval } from "../../analysis/comparison-text.ts";
 import { restoreSamples, type Samples } from "../../analysis/noise.ts";
 import { rank } from "../../analysis/ranking.ts";
-import { ABSENT, formatDigits } from "../../text/format.ts";
+import { ABSENT, formatDigits } from "../../format.ts";
+import { describeVerdict, formatInterval } from "../../text/comparison-text.ts";
 import type { CompareChart, ComparedEntry, ComparedValues } from "../chart-spec.ts";
 import { formatChartValue } from "./lines.ts";
 import type { LiveChart } from "./page.ts";

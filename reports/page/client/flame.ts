@@ -1,7 +1,7 @@
 // Draws flame graphs. Frames are buttons placed in percent, so they follow the width and the theme
 // of the page, and the paper, without being drawn again.
 
-import { formatCountWithNoun, formatNanoseconds } from "../../text/format.ts";
+import { formatCountWithNoun, formatNanoseconds } from "../../format.ts";
 import type { FlameFunction, FlameSpec, FlameThread } from "../explanation-spec.ts";
 import { appendElement, formatShare, readEmbeddedData } from "./elements.ts";
 

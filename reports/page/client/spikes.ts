@@ -1,7 +1,7 @@
 // Draws the slowest operations of a profiled run over time, and leads to them from the charts of
 // latency over time.
 
-import { formatDuration, formatNanoseconds } from "../../text/format.ts";
+import { formatDuration, formatNanoseconds } from "../../format.ts";
 import type { Spike, SpikeSpec } from "../explanation-spec.ts";
 import { appendElement, formatShare, readEmbeddedData } from "./elements.ts";
 import { Chart } from "./page.ts";

@@ -4,8 +4,17 @@
 
 import { removeBindingMarks } from "../../analysis/bindings.ts";
 import { isBasedOn, sortChoiceRows, summarizeRuns } from "../../analysis/choice-metrics.ts";
+import {
+  decidesNothing,
+  findFasterUndecided,
+  findInconclusivePairs,
+  findRivalEngines,
+  isRuledOut,
+  listTrialCounts,
+  mayMeetRequirements,
+  meetsAllRequirements,
+} from "../../analysis/choice-rivals.ts";
 import { DEFAULT_ERROR_RATE, estimateInterval, type Interval } from "../../analysis/compare.ts";
-import { describeRunsNeeded } from "../../analysis/comparison-text.ts";
 import {
   type ComparisonSet,
   type Group,
@@ -25,23 +34,16 @@ import {
 import { poolNoise } from "../../analysis/noise.ts";
 import { findGroupProblem } from "../../analysis/problems.ts";
 import type { SetVerdict } from "../../analysis/verdict.ts";
+import { formatCountWithNoun } from "../../format.ts";
 import { CHOICE_ERROR_RATE, type Choice, type ChoiceRow } from "../../model/choice.ts";
 import { describeCandidates, statesBound } from "../../text/choice-candidates.ts";
 import {
-  decidesNothing,
   explainRivals,
-  findFasterUndecided,
-  findInconclusivePairs,
-  findRivalEngines,
   formatCountRange,
   formatEngineLabel,
-  isRuledOut,
-  listTrialCounts,
-  mayMeetRequirements,
-  meetsAllRequirements,
   toShownInterval,
 } from "../../text/choice-sentences.ts";
-import { formatCountWithNoun } from "../../text/format.ts";
+import { describeRunsNeeded } from "../../text/comparison-text.ts";
 import { showsMetric } from "../../text/simulated-values.ts";
 import { labelWorkload, nameWorkload, type WorkloadName } from "../../text/workload-names.ts";
 import type { ChartProblem } from "../chart-spec.ts";

@@ -1,10 +1,8 @@
 // States the outcome of the leaderboards for a reader who knows no statistics: one sentence, and
 // tiles that say which store is ahead, by how much, at what latency, and how sure that is.
 
-import { EQUIVALENT, formatInterval } from "../../analysis/comparison-text.ts";
 import { P99 } from "../../analysis/metrics.ts";
 import { findGroupProblem } from "../../analysis/problems.ts";
-import { describeAdvantage, joinWithConjunction } from "../../text/choice-sentences.ts";
 import {
   ABSENT,
   formatCountWithNoun,
@@ -12,7 +10,10 @@ import {
   formatNames,
   formatNanoseconds,
   formatRate,
-} from "../../text/format.ts";
+  joinWithConjunction,
+} from "../../format.ts";
+import { describeAdvantage } from "../../text/choice-sentences.ts";
+import { EQUIVALENT, formatInterval } from "../../text/comparison-text.ts";
 import type { Tile } from "../headline.ts";
 import { describeTrialCounts, type Entry, type Lead, type Leaderboard } from "./leaderboard.ts";
 

@@ -7,12 +7,17 @@ import {
   listChoiceColumns,
   TRIALS_COLUMN,
 } from "../../analysis/choice-metrics.ts";
-import { formatInterval } from "../../analysis/comparison-text.ts";
 import { P99 } from "../../analysis/metrics.ts";
 import { SPEED_METRICS } from "../../analysis/problems.ts";
+import {
+  ABSENT,
+  formatDigits,
+  formatNanoseconds,
+  formatRate,
+  joinWithConjunction,
+} from "../../format.ts";
 import { BOUND_LEGEND } from "../../text/choice-candidates.ts";
-import { joinWithConjunction } from "../../text/choice-sentences.ts";
-import { ABSENT, formatDigits, formatNanoseconds, formatRate } from "../../text/format.ts";
+import { formatInterval } from "../../text/comparison-text.ts";
 import {
   describeCostProfiles,
   OVERLOADED,

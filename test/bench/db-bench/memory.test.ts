@@ -9,8 +9,8 @@ import { SILENT_PROGRESS } from "../../../bench/measure/progress.ts";
 import type { PlannedRun } from "../../../bench/plan/planned-run.ts";
 import { canLimitMemory } from "../../../bench/system/memory-group.ts";
 import { executeRivalTrial } from "../../../bench/targets/rival-target.ts";
-import { listRowConditions } from "../../../reports/analysis/groups.ts";
 import { type Row, resultSchema } from "../../../reports/model/result.ts";
+import { listRowConditions } from "../../../reports/stored/conditions.ts";
 import { cli } from "../cli/run-cli.ts";
 import { writeFakeRival } from "./fake-rival.ts";
 

@@ -12,7 +12,7 @@ import { executeOnTarget } from "../../../bench/run/execute-run.ts";
 import { DataDir } from "../../../bench/system/data-dir.ts";
 import { createEngineTarget } from "../../../bench/targets/run-target.ts";
 import { systemClock } from "../../../engines/storage/machine.ts";
-import { getConditionsKey, listRowConditions } from "../../../reports/analysis/groups.ts";
+import { getConditionsKey, listRowConditions } from "../../../reports/stored/conditions.ts";
 import { findDiskFolder, hasGnuDd } from "../../skips/skips.ts";
 import { createClusterSpec, createTestRun } from "./runs.ts";
 

@@ -10,7 +10,7 @@ import { TimeSliceScheduler } from "../../../bench/run/worker/time-slices.ts";
 import { executeInChildProcess } from "../../../bench/run/worker/trial-process.ts";
 import { canLimitMemory } from "../../../bench/system/memory-group.ts";
 import { systemClock } from "../../../engines/storage/machine.ts";
-import { listRowConditions } from "../../../reports/analysis/groups.ts";
+import { listRowConditions } from "../../../reports/stored/conditions.ts";
 import { Random } from "../../../workloads/random.ts";
 import { createClusterSpec, createTestRun, executeRun } from "./runs.ts";
 

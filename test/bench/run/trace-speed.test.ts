@@ -5,8 +5,8 @@ import os from "node:os";
 import path from "node:path";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import { checkMemoryLimits } from "../../../bench/run/memory-limits.ts";
-import { getConditionsKey } from "../../../reports/analysis/groups.ts";
 import { resultSchema } from "../../../reports/model/result.ts";
+import { getConditionsKey } from "../../../reports/stored/conditions.ts";
 import { inProcessCli } from "../cli/run-cli.ts";
 import { planYamlLines } from "../plan/plans.ts";
 

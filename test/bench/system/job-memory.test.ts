@@ -4,7 +4,7 @@ import { afterEach, expect, test, vi } from "vitest";
 import { captureEnvironment } from "../../../bench/doctor/environment.ts";
 import { computeCapacityBytes } from "../../../bench/run/capacity.ts";
 import { checkMemoryLimit } from "../../../bench/run/memory-limits.ts";
-import { getMachineKey } from "../../../reports/analysis/groups.ts";
+import { getMachineKey } from "../../../reports/stored/conditions.ts";
 import { fakeCgroups } from "./fake-cgroups.ts";
 
 const GIB = 2 ** 30;

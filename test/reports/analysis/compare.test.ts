@@ -8,9 +8,9 @@ import {
   estimateInterval,
   RUNS_NEEDED_MAX,
 } from "../../../reports/analysis/compare.ts";
-import { describeRunsNeeded, formatInterval } from "../../../reports/analysis/comparison-text.ts";
 import { poolNoise } from "../../../reports/analysis/noise.ts";
 import { geometricMean, rank } from "../../../reports/analysis/ranking.ts";
+import { describeRunsNeeded, formatInterval } from "../../../reports/text/comparison-text.ts";
 import { Random } from "../../../workloads/random.ts";
 import { drawSamples, toSamples } from "./samples.ts";
 

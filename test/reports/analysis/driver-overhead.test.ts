@@ -5,8 +5,8 @@ import { groupIntoCells } from "../../../bench/methods/claims/cells.ts";
 import { evaluateClaims } from "../../../bench/methods/claims/evaluate-claims.ts";
 import { evaluateReproduction } from "../../../bench/methods/claims/reevaluate.ts";
 import { compare } from "../../../reports/analysis/compare.ts";
-import { describeVerdict } from "../../../reports/analysis/comparison-text.ts";
 import { OPS_PER_SEC, P99, readSamples } from "../../../reports/analysis/metrics.ts";
+import { describeVerdict } from "../../../reports/text/comparison-text.ts";
 import { makeResult, makeRow } from "../fixture.ts";
 
 function makeRows(operationNs: number, overheadNs?: number) {

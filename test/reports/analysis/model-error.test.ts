@@ -9,8 +9,9 @@ import { checkAgreement } from "../../../bench/publish/validate-agreement.ts";
 import { compare } from "../../../reports/analysis/compare.ts";
 import { buildComparisonSets, listReportSubjects } from "../../../reports/analysis/groups.ts";
 import { findMetric, readSamples } from "../../../reports/analysis/metrics.ts";
-import { computeSetVerdict, countRunsToDecide } from "../../../reports/analysis/verdict.ts";
+import { countRunsToDecide } from "../../../reports/analysis/verdict.ts";
 import type { Row } from "../../../reports/model/result.ts";
+import { stateSetVerdict } from "../../../reports/text/verdict-text.ts";
 import { makeResult, makeRow } from "../fixture.ts";
 import { CLUSTER } from "../mixed-fixture.ts";
 
@@ -29,7 +30,7 @@ function makeRows(engine: string, value: number, changes: Partial<Row> = WITH_PR
 
 function computeVerdict(rows: Row[]) {
   const results = [makeResult(rows)];
-  return computeSetVerdict(buildComparisonSets(results, listReportSubjects(results, [""]))[0]!);
+  return stateSetVerdict(buildComparisonSets(results, listReportSubjects(results, [""]))[0]!);
 }
 
 test.each([

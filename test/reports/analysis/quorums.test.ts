@@ -1,12 +1,9 @@
 import { describe, expect, test } from "vitest";
 import { buildComparisonSets, listReportSubjects } from "../../../reports/analysis/groups.ts";
-import {
-  buildQuorumLines,
-  computePredictionRmse,
-  createStalenessChart,
-} from "../../../reports/analysis/quorums.ts";
+import { buildQuorumLines, computePredictionRmse } from "../../../reports/analysis/quorums.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { reportHtml } from "../../../reports/page/report-page.ts";
+import { createStalenessChart } from "../../../reports/page/staleness-chart.ts";
 import { makeResult, makeRow } from "../fixture.ts";
 import { makeMixedRows } from "../mixed-fixture.ts";
 import { makeQuorumResult, makeQuorumRow } from "../quorum-fixture.ts";

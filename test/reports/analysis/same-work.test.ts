@@ -8,11 +8,11 @@ import {
   labelResults,
   listReportSubjects,
 } from "../../../reports/analysis/groups.ts";
+import type { Row } from "../../../reports/model/result.ts";
 import {
   type MixedStoreSummary,
   summarizeMixedStores,
-} from "../../../reports/analysis/same-work.ts";
-import type { Row } from "../../../reports/model/result.ts";
+} from "../../../reports/text/mixed-stores.ts";
 import { makeComparison, makeResult, makeRow } from "../fixture.ts";
 import { CLUSTER, makeMixedRows, makeThreeRuns } from "../mixed-fixture.ts";
 import { makeStartResult } from "../quorum-fixture.ts";

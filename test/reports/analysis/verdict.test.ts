@@ -4,12 +4,9 @@ import {
   labelResults,
   listReportSubjects,
 } from "../../../reports/analysis/groups.ts";
-import {
-  computeSetVerdict,
-  formatOverallVerdict,
-  listContenders,
-} from "../../../reports/analysis/verdict.ts";
+import { listContenders } from "../../../reports/analysis/verdict.ts";
 import type { Loop, Result, Row } from "../../../reports/model/result.ts";
+import { formatOverallVerdict, stateSetVerdict } from "../../../reports/text/verdict-text.ts";
 import { ENVIRONMENT, makeResult, makeRow } from "../fixture.ts";
 
 /**
@@ -18,7 +15,7 @@ import { ENVIRONMENT, makeResult, makeRow } from "../fixture.ts";
  */
 function computeVerdicts(results: readonly Result[], labels?: readonly string[]) {
   const subjects = listReportSubjects(results, labelResults(results, labels));
-  return buildComparisonSets(results, subjects).map(computeSetVerdict);
+  return buildComparisonSets(results, subjects).map(stateSetVerdict);
 }
 
 /** Creates one row per rate, numbered run 1, 2, ... */

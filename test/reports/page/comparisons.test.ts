@@ -1,9 +1,9 @@
 import { describe, expect, test } from "vitest";
-import { describeVerdict, formatInterval } from "../../../reports/analysis/comparison-text.ts";
 import { buildComparisonSets, listReportSubjects } from "../../../reports/analysis/groups.ts";
 import { computeSetVerdict } from "../../../reports/analysis/verdict.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { createCompareChart } from "../../../reports/page/comparisons.ts";
+import { describeVerdict, formatInterval } from "../../../reports/text/comparison-text.ts";
 import { makeResult, makeRow } from "../fixture.ts";
 import { findChromium } from "./browser.ts";
 import { setUpReportPages } from "./browser-page.ts";

@@ -4,11 +4,11 @@ import { describe, expect, test } from "vitest";
 import { buildChoice, toCurvePoints } from "../../../bench/methods/choose/choice.ts";
 import { findChoiceContradictions } from "../../../bench/publish/validate-choice.ts";
 import { geometricMean } from "../../../reports/analysis/ranking.ts";
+import { formatRate } from "../../../reports/format.ts";
 import type { Choice } from "../../../reports/model/choice.ts";
 import type { Result, Row } from "../../../reports/model/result.ts";
 import { reportCharts, reportHtml } from "../../../reports/page/report-page.ts";
 import { summariseResult } from "../../../reports/site/summary.ts";
-import { formatRate } from "../../../reports/text/format.ts";
 import { makeResult, makeRow } from "../fixture.ts";
 import { sliceBetween } from "../slice-between.ts";
 

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
+import { assignSlots } from "../../../reports/analysis/colour-slots.ts";
 import {
-  assignSlots,
   CHART_BACKGROUND,
   EVENT_COLOURS,
   PALETTE,
@@ -52,4 +52,9 @@ describe("assignSlots", () => {
     expect(new Set(slots.slice(0, PALETTE.length)).size).toBe(PALETTE.length);
     for (const slot of slots) expect(PALETTE[slot]).toBeDefined();
   });
+});
+
+test("the palette has a colour for each slot", () => {
+  const slots = assignSlots(Array.from({ length: 30 }, (_, i) => `engine ${i}`));
+  expect(new Set(slots).size).toBe(PALETTE.length);
 });

@@ -3,7 +3,7 @@
 // recommendation.
 
 import type { Command } from "commander";
-import { isUnconfirmed, mayMeetRequirements } from "../../../../reports/text/choice-sentences.ts";
+import { isUnconfirmed, mayMeetRequirements } from "../../../../reports/analysis/choice-rivals.ts";
 import { type AnsweredQuestion, hasFailed } from "../../../methods/choose/answers.ts";
 import { getChosenCandidate } from "../../../methods/choose/format-tuning.ts";
 import {

@@ -1,14 +1,14 @@
 // Chooses the command that `choose` suggests when it ends: a longer measurement if that would
 // complete the answer or decide it, and otherwise the tuning of the recommended engine.
 
-import { RUNS_NEEDED_MAX } from "../../../../reports/analysis/compare.ts";
 import {
   decidesNothing,
   findRivalEngines,
   findSecondsToDecide,
   listNotMeasured,
   PRACTICAL_SECONDS_MAX,
-} from "../../../../reports/text/choice-sentences.ts";
+} from "../../../../reports/analysis/choice-rivals.ts";
+import { RUNS_NEEDED_MAX } from "../../../../reports/analysis/compare.ts";
 import type { AnsweredQuestion } from "../../../methods/choose/answers.ts";
 import { formatDeadline } from "../../../methods/choose/deadline.ts";
 import { findProfiles } from "../../../methods/choose/try.ts";

@@ -2,18 +2,20 @@
 // (`asked`), which is a combination of the listed flag values. Its `choice` holds the ranking of
 // the engines, and its `tuning` the outcome of `--try`.
 
-import type { Choice } from "../../../../reports/model/choice.ts";
-import { findLossBound, listPossibleBest } from "../../../../reports/text/choice-candidates.ts";
 import {
   decidesNothing,
-  describeCompression,
   findRivalEngines,
-  formatEngineLabel,
   isUnconfirmed,
-  joinWithConjunction,
+  listPossibleBest,
   mayMeetRequirements,
+} from "../../../../reports/analysis/choice-rivals.ts";
+import { formatCommand, joinWithConjunction, quoteShellArg } from "../../../../reports/format.ts";
+import type { Choice } from "../../../../reports/model/choice.ts";
+import { findLossBound } from "../../../../reports/text/choice-candidates.ts";
+import {
+  describeCompression,
+  formatEngineLabel,
 } from "../../../../reports/text/choice-sentences.ts";
-import { formatCommand, quoteShellArg } from "../../../../reports/text/format.ts";
 import { formatTable, type TextLine } from "../../../../reports/text/table.ts";
 import {
   type AnsweredQuestion,

@@ -4,7 +4,7 @@ import { ClusterError } from "../../../../cluster/errors.ts";
 import { createChangeError } from "../../../../cluster/ownership/change-plan.ts";
 import type { AdminClient } from "../../../../cluster/transport/grpc/admin-client.ts";
 import type { StatusResponse } from "../../../../cluster/transport/grpc/admin-service.ts";
-import { quoteShellArg } from "../../../../reports/text/format.ts";
+import { quoteShellArg } from "../../../../reports/format.ts";
 import { adviseOnWaits, appendSteps, describeWaits, listNextSteps } from "./advice.ts";
 import { lacksMajority, listSilentNodes, type MemberSurvey, surveyMembers } from "./survey.ts";
 import type { AdminTarget } from "./target.ts";

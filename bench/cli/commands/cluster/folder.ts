@@ -12,7 +12,7 @@ import {
   OWNERSHIP_FILE_NAME,
 } from "../../../../cluster/ownership/ownership-file.ts";
 import { saveFile } from "../../../../engines/storage/save-file.ts";
-import { quoteShellArg } from "../../../../reports/text/format.ts";
+import { quoteShellArg } from "../../../../reports/format.ts";
 import {
   readNodeList,
   readSettings,

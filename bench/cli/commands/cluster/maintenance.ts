@@ -10,7 +10,7 @@ import type {
   StartedRepair,
   StatusResponse,
 } from "../../../../cluster/transport/grpc/admin-service.ts";
-import { formatCountWithNoun } from "../../../../reports/text/format.ts";
+import { formatCountWithNoun } from "../../../../reports/format.ts";
 import { Exit } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
 import { appendSteps, listNextSteps } from "./advice.ts";

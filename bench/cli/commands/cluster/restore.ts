@@ -3,7 +3,7 @@
 import { Command } from "commander";
 import { ClusterError } from "../../../../cluster/errors.ts";
 import { type NodeConfig, parseNodeConfig } from "../../../../cluster/server/node-config.ts";
-import { quoteShellArg } from "../../../../reports/text/format.ts";
+import { quoteShellArg } from "../../../../reports/format.ts";
 import { readNodeConfig } from "../../../stores/node-settings.ts";
 import { findNodePid } from "../../../stores/process-cluster.ts";
 import type { RestoredNode } from "../../../stores/restore-snapshot.ts";

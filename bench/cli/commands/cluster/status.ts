@@ -3,8 +3,9 @@
 import { Command } from "commander";
 import { decodeRing, RING_POSITIONS, type Ring } from "../../../../cluster/ring/ring.ts";
 import type { StatusResponse } from "../../../../cluster/transport/grpc/admin-service.ts";
+import { formatBytes, formatCount } from "../../../../reports/format.ts";
 import type { ClusterStatus } from "../../../../reports/model/cluster.ts";
-import { alignCells, formatBytes, formatCount } from "../../../../reports/text/format.ts";
+import { alignCells } from "../../../../reports/text/table.ts";
 import { parseDuration } from "../../../spec/numbers.ts";
 import { listFaults, listRebuilding } from "../../../stores/node-faults.ts";
 import type { CliContext } from "../../context.ts";

@@ -4,7 +4,7 @@ import type { Command } from "commander";
 import { ClusterError } from "../../../../cluster/errors.ts";
 import { AdminClient } from "../../../../cluster/transport/grpc/admin-client.ts";
 import { wallClockMs } from "../../../../engines/storage/machine.ts";
-import { quoteShellArg } from "../../../../reports/text/format.ts";
+import { quoteShellArg } from "../../../../reports/format.ts";
 import { readClientCredentials } from "../../../run/credentials.ts";
 import { findNodePid } from "../../../stores/process-cluster.ts";
 import { UsageError } from "../../../system/usage.ts";

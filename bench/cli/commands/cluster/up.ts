@@ -12,8 +12,8 @@ import { DURABILITIES } from "../../../../engines/engine.ts";
 import { loadEngine } from "../../../../engines/registry.ts";
 import type { FolderLock } from "../../../../engines/storage/filesystem.ts";
 import { MARKER_NAME } from "../../../../engines/storage/folder.ts";
+import { quoteShellArg } from "../../../../reports/format.ts";
 import type { ClusterUpDocument, StartedNode } from "../../../../reports/model/cluster.ts";
-import { quoteShellArg } from "../../../../reports/text/format.ts";
 import { Random } from "../../../../workloads/random.ts";
 import { lockPorts } from "../../../faults/free-ports.ts";
 import {

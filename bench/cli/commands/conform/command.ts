@@ -9,7 +9,6 @@ import {
 } from "../../../../engines/conformance/supervisor.ts";
 import { EngineError } from "../../../../engines/errors.ts";
 import { isDriverEngine, loadEngine } from "../../../../engines/registry.ts";
-import type { ConformDocument } from "../../../../reports/model/conform.ts";
 import {
   formatCommand,
   formatCount,
@@ -17,7 +16,8 @@ import {
   formatNanoseconds,
   formatRate,
   quoteShellArg,
-} from "../../../../reports/text/format.ts";
+} from "../../../../reports/format.ts";
+import type { ConformDocument } from "../../../../reports/model/conform.ts";
 import { toSingleLine } from "../../../../reports/text/plain-text.ts";
 import { prepareEngines } from "../../../methods/engines/method.ts";
 import { dbBenchSuite } from "../../../methods/engines/suites.ts";

@@ -2,9 +2,9 @@
 // damage and which do not.
 
 import type { Command } from "commander";
+import { formatCount } from "../../../../reports/format.ts";
 import { countIncorrectOutcomes, type FaultRow } from "../../../../reports/model/fault-result.ts";
 import { formatFaultResult } from "../../../../reports/text/fault-text.ts";
-import { formatCount } from "../../../../reports/text/format.ts";
 import { saveFaults } from "../../../methods/engines/fault-report.ts";
 import { measureFaults, planFaults } from "../../../methods/engines/faults.ts";
 import type { Spec } from "../../../spec/fields.ts";

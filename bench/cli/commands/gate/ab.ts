@@ -2,8 +2,8 @@
 // one machine until the result is conclusive.
 
 import { Command } from "commander";
+import { formatCountWithNoun, formatFirstNames } from "../../../../reports/format.ts";
 import type { GateAbDocument, GateExplanation } from "../../../../reports/model/gate.ts";
-import { formatCountWithNoun, formatFirstNames } from "../../../../reports/text/format.ts";
 import { findBaseVersion } from "../../../methods/gate/base-version.ts";
 import type { GateEvaluation } from "../../../methods/gate/evaluation.ts";
 import { sortByImportance } from "../../../methods/gate/evaluation-text.ts";

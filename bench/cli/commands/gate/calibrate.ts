@@ -4,7 +4,7 @@
 import { Command } from "commander";
 import { computeSpread } from "../../../../reports/analysis/groups.ts";
 import type { CalibrationDocument } from "../../../../reports/model/gate.ts";
-import { alignCells } from "../../../../reports/text/format.ts";
+import { alignCells } from "../../../../reports/text/table.ts";
 import {
   CALIBRATION_RUNS_MIN,
   type Calibration,

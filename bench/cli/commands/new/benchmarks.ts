@@ -5,7 +5,7 @@
 // ten minutes.
 
 import path from "node:path";
-import { quoteShellArg } from "../../../../reports/text/format.ts";
+import { quoteShellArg } from "../../../../reports/format.ts";
 import { findCriterionBenchmarks } from "./criterion.ts";
 import type { FoundBenchmarks, Repository } from "./repository.ts";
 import { renderStarterTemplate } from "./starter.ts";

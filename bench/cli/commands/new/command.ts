@@ -9,7 +9,7 @@ import path from "node:path";
 import { Command } from "commander";
 import { saveDerivedFile } from "../../../../engines/storage/save-file.ts";
 import { FORMATS } from "../../../../reports/external/formats.ts";
-import { quoteShellArg } from "../../../../reports/text/format.ts";
+import { quoteShellArg } from "../../../../reports/format.ts";
 import { makeFolders } from "../../../system/data-dir.ts";
 import { checkFolder } from "../../../system/folders.ts";
 import { getRingbenchVersion } from "../../../system/package-info.ts";

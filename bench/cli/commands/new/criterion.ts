@@ -2,7 +2,7 @@
 // in https://doc.rust-lang.org/cargo/reference/cargo-targets.html and workspaces.html.
 
 import path from "node:path";
-import { quoteShellArg } from "../../../../reports/text/format.ts";
+import { quoteShellArg } from "../../../../reports/format.ts";
 import { type FoundBenchmarks, GATE_DIR, type Repository } from "./repository.ts";
 
 interface Target {

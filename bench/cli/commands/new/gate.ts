@@ -4,7 +4,7 @@
 import fs from "node:fs";
 import path from "node:path";
 import type { Format } from "../../../../reports/external/formats.ts";
-import { quoteShellArg } from "../../../../reports/text/format.ts";
+import { quoteShellArg } from "../../../../reports/format.ts";
 import { UsageError } from "../../../system/usage.ts";
 import { findBenchmarks } from "./benchmarks.ts";
 import { GATE_DIR, type Repository, readRepository, type Toolchain } from "./repository.ts";

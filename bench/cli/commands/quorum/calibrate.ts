@@ -3,8 +3,9 @@
 import path from "node:path";
 import { loadEngine } from "../../../../engines/registry.ts";
 import { saveFile } from "../../../../engines/storage/save-file.ts";
+import { formatDigits, quoteShellArg } from "../../../../reports/format.ts";
 import type { CostProfile } from "../../../../reports/model/cost-profile.ts";
-import { alignCells, formatDigits, quoteShellArg } from "../../../../reports/text/format.ts";
+import { alignCells } from "../../../../reports/text/table.ts";
 import { calibrateCosts } from "../../../methods/calibrate/calibrate.ts";
 import { makeFolders } from "../../../system/data-dir.ts";
 import { FILE_KINDS } from "../../../system/file-kinds.ts";

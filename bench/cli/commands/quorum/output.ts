@@ -1,7 +1,7 @@
 // Formats the output of `quorum`: one recommendation for each "question", which is a combination of
 // the listed flag values. A question's `survey` holds its measurements of the quorum settings.
 
-import { formatCommand, formatNanoseconds } from "../../../../reports/text/format.ts";
+import { formatCommand, formatNanoseconds } from "../../../../reports/format.ts";
 import { explainLostUpdates } from "../../../../reports/text/lost-updates.ts";
 import { formatTable, type TextLine, withStyle } from "../../../../reports/text/table.ts";
 import {

@@ -1,14 +1,14 @@
 // Prints the measured quorum settings (R and W, or consistency levels) as a table, for `quorum` and
 // `start`.
 
-import type { QuorumRow } from "../../../../reports/model/quorum.ts";
-import type { Result, Row } from "../../../../reports/model/result.ts";
 import {
   formatDuration,
   formatNanoseconds,
   formatPercent,
   formatRate,
-} from "../../../../reports/text/format.ts";
+} from "../../../../reports/format.ts";
+import type { QuorumRow } from "../../../../reports/model/quorum.ts";
+import type { Result, Row } from "../../../../reports/model/result.ts";
 import { explainLostUpdates } from "../../../../reports/text/lost-updates.ts";
 import { toSingleLine } from "../../../../reports/text/plain-text.ts";
 import {

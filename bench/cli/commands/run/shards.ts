@@ -1,7 +1,7 @@
 // The flags `--shard` and `--merge` of `run`: what they exclude, and what they print.
 
 import path from "node:path";
-import { formatCommand, formatCountWithNoun } from "../../../../reports/text/format.ts";
+import { formatCommand, formatCountWithNoun } from "../../../../reports/format.ts";
 import type { MergedShards } from "../../../methods/experiment/merge.ts";
 import { formatShard } from "../../../plan/blocks.ts";
 import { JOURNAL_NAME } from "../../../run/journal.ts";

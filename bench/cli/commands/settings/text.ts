@@ -3,7 +3,7 @@
 
 import type { EngineProfile, SettingSpec } from "../../../../engines/engine.ts";
 import { getSettingDefault } from "../../../../engines/options.ts";
-import { formatCount } from "../../../../reports/text/format.ts";
+import { formatCount } from "../../../../reports/format.ts";
 
 const UNITS = ["B", "KiB", "MiB", "GiB", "TiB"];
 

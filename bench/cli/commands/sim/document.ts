@@ -9,9 +9,9 @@ import type {
   SimulationViolation,
 } from "../../../../cluster/simulation/simulate.ts";
 import { describeFault } from "../../../../cluster/simulation/world/faults.ts";
+import { formatCount } from "../../../../reports/format.ts";
 import type { Result } from "../../../../reports/model/result.ts";
 import type { SimDocument } from "../../../../reports/model/sim.ts";
-import { formatCount } from "../../../../reports/text/format.ts";
 import { formatIndexes } from "../../../spec/numbers.ts";
 import type { SimTask } from "./thread.ts";
 

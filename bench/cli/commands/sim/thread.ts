@@ -14,8 +14,8 @@ import {
 } from "../../../../cluster/simulation/simulate.ts";
 import { systemClock } from "../../../../engines/storage/machine.ts";
 import { countSucceeded } from "../../../../reports/analysis/latencies.ts";
+import { formatCountWithNoun } from "../../../../reports/format.ts";
 import type { Row } from "../../../../reports/model/result.ts";
-import { formatCountWithNoun } from "../../../../reports/text/format.ts";
 import { Random } from "../../../../workloads/random.ts";
 import { OperationKind } from "../../../../workloads/workload.ts";
 import { Recorder } from "../../../measure/recorder.ts";

@@ -3,7 +3,7 @@
 // commands, and also reports them on its own terminal.
 
 import { Command } from "commander";
-import { quoteShellArg } from "../../../../reports/text/format.ts";
+import { quoteShellArg } from "../../../../reports/format.ts";
 import { quoteInput, suggestNames } from "../../../../workloads/nearest.ts";
 import type { LocalServers } from "../../../stores/served/local-servers.ts";
 import { type ServerCommand, sendCommand } from "../../../stores/served/server-control.ts";

@@ -2,8 +2,8 @@
 
 import { Command } from "commander";
 import { saveFile } from "../../../../engines/storage/save-file.ts";
+import { formatCommand } from "../../../../reports/format.ts";
 import type { TraceDocument } from "../../../../reports/model/trace.ts";
-import { formatCommand } from "../../../../reports/text/format.ts";
 import { toSingleLine } from "../../../../reports/text/plain-text.ts";
 import { VALUE_BYTES_MAX } from "../../../../workloads/traces/operation-trace.ts";
 import type { TraceOutcome, TraceStatus, TraceTask } from "../../../methods/trace/describe-file.ts";

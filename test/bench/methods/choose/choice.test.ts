@@ -7,10 +7,10 @@ import {
   type Requirement,
 } from "../../../../bench/methods/choose/requirements.ts";
 import { loadEngine } from "../../../../engines/registry.ts";
+import { findRivalEngines } from "../../../../reports/analysis/choice-rivals.ts";
 import { METHOD_VERSION } from "../../../../reports/analysis/compare.ts";
 import { choiceSchema } from "../../../../reports/model/choice.ts";
 import type { Row } from "../../../../reports/model/result.ts";
-import { findRivalEngines } from "../../../../reports/text/choice-sentences.ts";
 import { toPlainText } from "../../../../reports/text/table.ts";
 import { makeRow } from "../../../reports/fixture.ts";
 

@@ -5,9 +5,15 @@
 //     Its label has what distinguishes it from the other lines.
 //  3. A setting whose runs all failed is in no set, and gets a cell without rows.
 
+import {
+  type ComparisonSet,
+  type Group,
+  isFailedRepeat,
+  type Subject,
+} from "../analysis/groups.ts";
 import type { Row } from "../model/result.ts";
-import { splitStoreName } from "../text/store-names.ts";
-import { type ComparisonSet, type Group, isFailedRepeat, type Subject } from "./groups.ts";
+import { getEngineLabel } from "../stored/rows.ts";
+import { splitStoreName } from "./store-names.ts";
 
 export interface LevelGrid {
   readonly benchmark: string;
@@ -42,7 +48,7 @@ export function buildLevelGrids(
   const placed = [...measured, ...placeFailures(sets, subjects)];
   const byBenchmark = Map.groupBy(placed, ({ row }) => row.benchmark);
   const grids = [...byBenchmark].map(([benchmark, own]) => buildGrid(benchmark, own));
-  const engines = new Set(placed.map(({ row }) => row.engine.split(" ")[0]));
+  const engines = new Set(placed.map(({ row }) => getEngineLabel(row)));
   const isOneLevel = new Set(grids.flatMap(({ levels }) => levels)).size === 1;
   const comparesLevels = grids.some(({ lines }) => lines.some(({ cells }) => cells.size > 1));
   return comparesLevels || (isOneLevel && engines.size > 1) ? grids : [];

@@ -1,9 +1,9 @@
 // Goal: the gain from more cores is reported only where the runs are conclusive.
 
 import { expect, test } from "vitest";
-import { describeCoreScaling } from "../../../reports/analysis/cores.ts";
 import { buildComparisonSets, listReportSubjects } from "../../../reports/analysis/groups.ts";
 import type { Row } from "../../../reports/model/result.ts";
+import { describeCoreScaling } from "../../../reports/text/core-scaling.ts";
 import { makeResult, makeRow } from "../fixture.ts";
 
 function createRuns(cores: number, rates: readonly number[], over: Partial<Row> = {}): Row[] {

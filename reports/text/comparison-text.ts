@@ -1,7 +1,12 @@
 // Formats comparisons as text, so that all outputs state a verdict in the same way.
 
-import { formatCountWithNoun, formatDigits } from "../text/format.ts";
-import { type Comparison, DEFAULT_ERROR_RATE, DEFAULT_MARGIN, RUNS_NEEDED_MAX } from "./compare.ts";
+import {
+  type Comparison,
+  DEFAULT_ERROR_RATE,
+  DEFAULT_MARGIN,
+  RUNS_NEEDED_MAX,
+} from "../analysis/compare.ts";
+import { formatCountWithNoun, formatDigits } from "../format.ts";
 
 export const WITHIN_OVERHEAD = "the lead is within the overhead of a driver";
 export const WITHIN_MODEL_ERROR = "the difference is within the model's error";

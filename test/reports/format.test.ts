@@ -10,7 +10,7 @@ import {
   formatNanoseconds,
   formatRate,
   formatRoughly,
-} from "../../../reports/text/format.ts";
+} from "../../reports/format.ts";
 
 const normaliseSpaces = (text: string): string => text.replaceAll("\u202f", " ");
 

@@ -1,8 +1,6 @@
 // Formats values for display: three significant digits and a unit. All functions are pure, and an
 // absent value is shown as a dash, never as 0.
 
-import { toSingleLine } from "./plain-text.ts";
-
 /** Text for an absent value. */
 export const ABSENT = "–";
 
@@ -127,18 +125,6 @@ export function quoteShellArg(text: string): string {
   return /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
 }
 
-/** Aligns rows of cells: the first column to the left, the others to the right. */
-export function alignCells(table: readonly (readonly string[])[]): string[] {
-  const rows = table.map((row) => row.map(toSingleLine));
-  const widths = rows[0]!.map((_, column) => Math.max(...rows.map((row) => row[column]!.length)));
-  return rows.map((row) =>
-    row
-      .map((cell, i) => (i === 0 ? cell.padEnd(widths[i]!) : cell.padStart(widths[i]!)))
-      .join("  ")
-      .trimEnd(),
-  );
-}
-
 const NAMES_MAX = 4;
 
 /** Returns `a, b and c`, or for a long list `a, b, c, d and 12 more`. */
@@ -165,4 +151,13 @@ export function formatCountWithNoun(count: number, noun: string): string {
 export function formatFirstNames(names: readonly string[], max = 20): string {
   const rest = names.length > max ? [`and ${formatCount(names.length - max)} more`] : [];
   return [...names.slice(0, max), ...rest].join(", ");
+}
+
+export function joinWithConjunction(
+  names: readonly string[],
+  conjunction: "and" | "or" = "and",
+): string {
+  return names.length < 2
+    ? names.join("")
+    : `${names.slice(0, -1).join(", ")} ${conjunction} ${names.at(-1)}`;
 }

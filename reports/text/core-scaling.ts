@@ -6,23 +6,18 @@
 //     them.
 //  3. The other groups are ranked in the same way as those of a comparison set.
 
-import type { Comparison } from "./compare.ts";
-import { describeRatio, describeRunsNeeded, EQUIVALENT } from "./comparison-text.ts";
-import {
-  type ComparisonSet,
-  findDifferingIndexes,
-  type Group,
-  getConditionsKey,
-  listRowConditions,
-} from "./groups.ts";
-import { isShort } from "./latencies.ts";
-import { SETTLED_OPS_PER_SEC } from "./metrics.ts";
+import type { Comparison } from "../analysis/compare.ts";
+import type { ComparisonSet, Group } from "../analysis/groups.ts";
+import { isShort } from "../analysis/latencies.ts";
+import { SETTLED_OPS_PER_SEC } from "../analysis/metrics.ts";
 import {
   chooseRankingMetric,
   findExclusionReason,
   RANKING_RUNS_MIN,
   rankGroups,
-} from "./verdict.ts";
+} from "../analysis/verdict.ts";
+import { findDifferingIndexes, getConditionsKey, listRowConditions } from "../stored/conditions.ts";
+import { describeRatio, describeRunsNeeded, EQUIVALENT } from "./comparison-text.ts";
 
 /** One store under one workload, measured with several numbers of cores. */
 interface Scaling {

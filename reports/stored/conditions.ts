@@ -1,0 +1,148 @@
+// The conditions under which a row was measured, as texts and keys. Baselines and histories store
+// them and compare them with those of later releases, so their wording must not change.
+
+import { formatBytes, formatCount, formatDuration, formatRate } from "../format.ts";
+import type { Environment, Loop, Row, RowFault } from "../model/result.ts";
+import { listModelConditions } from "./model-conditions.ts";
+
+/**
+ * Returns a key for the hardware and system. Values are compared only between machines with equal
+ * keys.
+ */
+export function getMachineKey(environment: Environment): string {
+  const { cpuModel, cores, memoryBytes, platform, fileSystem } = environment;
+  // The kernel reserves a varying amount at each boot, so memory is rounded to GiB.
+  const memoryGiB = Math.round(memoryBytes / 1024 ** 3);
+  return JSON.stringify([cpuModel, cores, memoryGiB, platform, fileSystem ?? null]);
+}
+
+/**
+ * Texts for the values of `target`; unknown values are shown unchanged. Baselines store these
+ * texts, so they cannot be reworded. `remote` is a ringbench cluster that was already running.
+ */
+const TARGETS: Readonly<Record<string, string>> = {
+  engine: "engine alone",
+  sim: "virtual time",
+  process: "in one process",
+  processes: "a process for each node",
+  remote: "a cluster that ran already",
+  store: "another database",
+};
+
+/**
+ * Lists the conditions under which a row was measured, as text. A given index always refers to the
+ * same condition, and "" means that it is unset.
+ */
+export function listRowConditions(row: Row, cacheBytes = getKnownCacheBytes(row)): string[] {
+  const { cluster } = row;
+  return [
+    `durability ${row.durability}`,
+    row.concurrency === 1 ? "1 client" : `${formatCount(row.concurrency)} clients`,
+    row.cores === undefined ? "" : `load from ${row.cores === 1 ? "1 core" : `${row.cores} cores`}`,
+    `${formatCount(row.records)} records`,
+    `values of ${formatBytes(row.valueBytes)}`,
+    cacheBytes === undefined ? "" : `cache ${formatBytes(cacheBytes)}`,
+    formatLoop(row.loop),
+    row.target === undefined ? "" : formatRowTarget(row.target),
+    cluster?.latency === undefined ? "" : `latencies of ${cluster.latency}`,
+    cluster?.wanMs === undefined ? "" : `${cluster.wanMs} ms between data centres`,
+    row.faults === undefined ? "" : row.faults.map(formatRowFault).join(", "),
+    formatSettings(row.properties),
+    row.cold ? "cold store" : "",
+    row.waitForCompactions ? "writes wait for compactions" : "",
+    row.memoryBytes === undefined ? "" : `memory ${formatBytes(row.memoryBytes)}`,
+    formatSettings({ ...row.conditions, ...omitListedFactors(row.split) }),
+    ...listModelConditions(row),
+  ];
+}
+
+/** The factors that the name of a benchmark or one of its other conditions already shows. */
+const LISTED_FACTORS: readonly string[] = [
+  ...["workload", "durability", "clients", "cores", "records", "valueBytes", "cacheBytes"],
+  ...["memoryBytes", "rate", "target"],
+];
+
+function omitListedFactors(factors: Row["split"] = {}): NonNullable<Row["split"]> {
+  return Object.fromEntries(
+    Object.entries(factors).filter(([name]) => !LISTED_FACTORS.includes(name)),
+  );
+}
+
+/**
+ * Returns the cache size. Undefined for running clusters and external databases, whose cache size
+ * is unknown.
+ */
+export function getKnownCacheBytes({ target, cacheBytes }: Row): number | undefined {
+  return target === "remote" || target === "store" ? undefined : cacheBytes;
+}
+
+/** Key of the conditions: rows may be compared only if their keys are equal. */
+export function getConditionsKey(row: Row): string {
+  const { loop, concurrency } = row;
+  const rates = loop.kind === "closed" ? [] : [loop.ratePerSec, loop.change];
+  if (loop.kind === "open" && loop.speed !== undefined) rates.push(loop.speed);
+  return JSON.stringify([getKeyWithoutLoad(row), concurrency, ...rates]);
+}
+
+/** Like `getConditionsKey` without the load: equal for the points of a load curve. */
+function getKeyWithoutLoad(row: Row): string {
+  const { benchmark, durability, records, valueBytes, cacheBytes, loop, concurrency } = row;
+  const load =
+    loop.kind === "closed"
+      ? ["closed", ...(loop.thinkMs === undefined ? [] : [loop.thinkMs])]
+      : ["open", loop.speed === undefined ? loop.arrivals : "recorded", concurrency];
+  const key: unknown[] = [benchmark, durability, records, valueBytes, cacheBytes, ...load];
+  key.push(row.cores ?? 1, row.target ?? "", row.cluster?.latency ?? "", row.cluster?.wanMs ?? 0);
+  key.push(row.faults ?? [], formatSettings(row.properties));
+  if (row.cold) key.push("cold");
+  if (row.waitForCompactions) key.push("waits");
+  if (row.memoryBytes !== undefined) key.push(row.memoryBytes);
+  if (row.conditions !== undefined) key.push(formatSettings(row.conditions));
+  if (row.split !== undefined) key.push(row.split);
+  key.push(...listModelConditions(row).filter(Boolean));
+  return JSON.stringify(key);
+}
+
+/** Formats settings in sorted order, so that the text does not depend on their order. */
+export function formatSettings(
+  settings: Readonly<Record<string, string | number | boolean>> = {},
+): string {
+  const labels = Object.entries(settings).map(([name, value]) => `${name} ${value}`);
+  return labels.sort().join(", ");
+}
+
+export function formatRowTarget(target: string): string {
+  return Object.hasOwn(TARGETS, target) ? TARGETS[target]! : target;
+}
+
+/** Formats a fault, such as `kill n2 at 5.00 s for 10.0 s`. `of` lists the affected nodes. */
+export function formatRowFault({ kind, atMs, forMs, of }: RowFault): string {
+  const duration = forMs === undefined ? "" : ` for ${formatDuration(forMs)}`;
+  return `${[kind, ...of].join(" ")} at ${formatDuration(atMs)}${duration}`;
+}
+
+function formatLoop(loop: Loop): string {
+  if (loop.kind === "closed") {
+    const { thinkMs } = loop;
+    return `closed loop${thinkMs === undefined ? "" : `, ${formatDuration(thinkMs)} think time`}`;
+  }
+  const { arrivals, ratePerSec, change, speed } = loop;
+  if (speed !== undefined) {
+    return `open loop, recorded times at speed ${speed}, mean ${formatRate(ratePerSec)} ops/s`;
+  }
+  const steps = change?.steps === undefined ? "" : ` in ${change.steps} steps`;
+  const rates =
+    change === undefined
+      ? formatRate(ratePerSec)
+      : `${formatRate(ratePerSec)} to ${formatRate(change.toPerSec)}`;
+  const over = change === undefined ? "" : ` over ${formatDuration(change.overMs)}${steps}`;
+  return `open loop, ${arrivals} arrivals, ${rates} ops/s offered${over}`;
+}
+
+/**
+ * Returns, for each index, whether the lists differ there. Requires at least one list, and all
+ * lists must have the same length.
+ */
+export function findDifferingIndexes(lists: readonly (readonly string[])[]): boolean[] {
+  return lists[0]!.map((text, i) => lists.some((other) => other[i] !== text));
+}

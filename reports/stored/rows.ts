@@ -1,0 +1,69 @@
+// Reads the store and the notes of a row. Earlier releases stored both only as texts, and this is
+// the only file that takes such texts apart.
+
+import type { Row } from "../model/result.ts";
+import { createNote, type Note, type NoteKind } from "../model/row-notes.ts";
+import type { Store } from "../model/store.ts";
+import { getKeyEngine } from "./store-keys.ts";
+
+type StoreFields = Pick<Row, "engine" | "store" | "cluster" | "factors">;
+
+export function getStore(row: StoreFields): Store {
+  return row.store ?? deriveStore(row);
+}
+
+/** Returns the label of a row's engine, or else the name that it declares. */
+export function getEngineLabel(row: StoreFields): string {
+  const { engine, label = engine } = getStore(row);
+  return label;
+}
+
+/** Returns every note of the row, in the order of its `notes`. */
+export function listRowNotes({ store, engine, notes, typedNotes = [] }: Row): Note[] {
+  return notes.map((text) => {
+    const kind = store === undefined ? deriveNoteKind(text, engine) : "description";
+    return typedNotes.find((note) => note.text === text) ?? createNote(kind, text);
+  });
+}
+
+export function listNotesOfKind(rows: readonly Row[], kind: NoteKind): Note[] {
+  return rows.flatMap(listRowNotes).filter((note) => note.kind === kind);
+}
+
+/** The key of a cluster that has no label, as in `lsm x3 n3 QUORUM`. */
+const CLUSTER_KEY = /^(.+?) x\d+ n\d+(?: |$)/;
+
+function deriveStore({ engine: key, cluster, factors = {} }: StoreFields): Store {
+  const [named = "", ...assignments] = key.split(/ (?=[A-Za-z]\w*=)/);
+  const settings = assignments.map((text) => /^(\w+)=(.*?)(?:#\d+)?$/s.exec(text)!.slice(1));
+  const aliases = [factors.cluster, factors.keyspace, factors.consistency]
+    .flatMap((alias) => (alias === undefined ? [] : String(alias)))
+    .filter((alias) => named.includes(` ${alias}`));
+  const unaliased = named.slice(0, named.length - ["", ...aliases].join(" ").length);
+  const name = (cluster && CLUSTER_KEY.exec(named)?.[1]) ?? unaliased;
+  const engine = getKeyEngine(name);
+  return {
+    engine,
+    ...(name !== engine && { label: name }),
+    ...(aliases.length > 0 && { aliases }),
+    ...(settings.length > 0 && { settings: Object.fromEntries(settings) }),
+  };
+}
+
+/** The beginnings of the notes that earlier releases wrote. */
+const FORMER_NOTES: readonly (readonly [string, NoteKind])[] = [
+  ["lost writes and stale reads were not checked", "unchecked"],
+  ["unreachable nodes: ", "unreachable-nodes"],
+  ["trace: ", "workload"],
+  ["workload file: ", "workload"],
+  ["its memtables and block cache have ", "memory-budget"],
+  ["its library is slowed by ", "slow-library"],
+  ["its driver was built from other sources", "driver"],
+  ["overhead not measured", "driver"],
+  ["the concurrent writes of a thread's clients were gathered", "scope"],
+];
+
+function deriveNoteKind(text: string, engine: string): NoteKind {
+  if (text.startsWith(`${engine} warns: `)) return "rival";
+  return FORMER_NOTES.find(([start]) => text.startsWith(start))?.[1] ?? "description";
+}
