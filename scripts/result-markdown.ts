@@ -25,6 +25,7 @@ import {
 import type { Result, Row } from "../reports/model/result.ts";
 import { getKeyEngine } from "../reports/stored/store-keys.ts";
 import { formatInterval } from "../reports/text/comparison-text.ts";
+import { formatMarkdownTable } from "../reports/text/markdown-table.ts";
 import {
   EXPERIMENTS_DIR,
   type ExperimentName,
@@ -101,8 +102,8 @@ function formatResultTable(table: ResultTable, results: ExperimentResults, dir: 
     return [label, ...formatCells(entries, chooseMetric(line, rows))];
   });
   const head = ["", ...columns.map((column) => (table.getColumn ? column : `\`${column}\``))];
-  const [first, ...rest] = [head, ...body].map((cells) => `| ${cells.join(" | ")} |`);
-  const text = [first, `|---|${"---:|".repeat(columns.length)}`, ...rest].join("\n");
+  // The cells are Markdown already, and contain no text from a result.
+  const text = formatMarkdownTable({ head, rows: body }, (cell) => cell).join("\n");
   if (isMixed) return text;
   const { experiment } = lines[0]!;
   return `${text}\n\nFrom ${link(`${experiment}.yaml`, experiment)}${describeConditions(shown)}.`;

@@ -4,6 +4,7 @@ import type { Result } from "../model/result.ts";
 import { describeRowBindings } from "../text/bindings-text.ts";
 import { isProvisional, listClaimGaps } from "../text/claim-gaps.ts";
 import { buildClaimRows, CLAIM_HEAD } from "../text/claim-text.ts";
+import { formatMarkdownTable } from "../text/markdown-table.ts";
 import { escapeMarkdownLine } from "../text/plain-text.ts";
 import { formatJunitReport } from "./junit.ts";
 
@@ -11,20 +12,20 @@ const SUITE = "ringbench claims";
 
 /** `mark` is a text that every such file contains, and that tells it from a file of the user. */
 export const CLAIM_FILES = [
-  { name: "claims.md", format: formatClaimsMarkdown, mark: formatLine(CLAIM_HEAD) },
+  { name: "claims.md", format: formatClaimsMarkdown, mark: formatClaimRows([])[0]! },
   { name: "claims.xml", format: formatClaimsJunit, mark: `<testsuite name="${SUITE}"` },
 ];
 
-function formatLine(cells: readonly string[]): string {
-  return `| ${cells.map(escapeMarkdownLine).join(" | ")} |`;
+function formatClaimRows(rows: readonly string[][]): string[] {
+  return formatMarkdownTable({ head: CLAIM_HEAD, rows, textColumns: [...CLAIM_HEAD.keys()] });
 }
 
 function formatClaimsMarkdown(results: readonly Result[]): string {
   const claims = results.flatMap((result) => result.claims ?? []);
-  const rows = [CLAIM_HEAD, CLAIM_HEAD.map(() => "---"), ...claims.flatMap(buildClaimRows)];
+  const table = formatClaimRows(claims.flatMap(buildClaimRows));
   const bindings = describeRowBindings(results.flatMap((result) => result.rows));
   const notes = [...results.flatMap(listClaimGaps), ...bindings].map(escapeMarkdownLine);
-  return `${[rows.map(formatLine).join("\n"), ...notes].join("\n\n")}\n`;
+  return `${[table.join("\n"), ...notes].join("\n\n")}\n`;
 }
 
 /**

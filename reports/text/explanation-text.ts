@@ -6,7 +6,7 @@ import type { Result } from "../model/result.ts";
 import { toSingleLine } from "./plain-text.ts";
 import { describeQuorumWaits } from "./quorum-wait-text.ts";
 import { describeShortProfiles, describeSlowdowns } from "./slowdown-text.ts";
-import { alignCells, formatTable, type TextLine, withStyle } from "./table.ts";
+import { formatPlainTable, formatTable, type TextLine, withStyle } from "./table.ts";
 import { describeTail, formatShare } from "./tail-text.ts";
 
 const FUNCTIONS_SHOWN = 5;
@@ -72,11 +72,13 @@ function formatFunctions({ functions }: Profile): string[] {
   const totalNs = working.reduce((sum, { selfNs }) => sum + selfNs, 0);
   const shown = working.slice(0, FUNCTIONS_SHOWN);
   if (shown.length === 0) return [];
-  const numbers = alignCells(
-    shown.map(({ selfNs }) => ["", formatNanoseconds(selfNs), formatShare(selfNs / totalNs)]),
-  );
+  const rows = shown.map(({ selfNs }) => [
+    formatNanoseconds(selfNs),
+    formatShare(selfNs / totalNs),
+  ]);
+  const numbers = formatPlainTable({ head: [], rows, textColumns: [] });
   return shown.map(({ name, file, line }, i) => {
     const location = file === undefined ? "" : ` (${file}${line === undefined ? "" : `:${line}`})`;
-    return `${numbers[i]!.slice(2)}  ${name}${location}`;
+    return `${numbers[i]}  ${name}${location}`;
   });
 }

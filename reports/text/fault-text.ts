@@ -7,7 +7,7 @@ import {
   type FaultRow,
   INCORRECT_OUTCOMES,
 } from "../model/fault-result.ts";
-import { alignCells } from "./table.ts";
+import { formatPlainTable } from "./table.ts";
 
 /** The number of cases, then their outcomes. `prefix` means that only the last writes were lost. */
 export const FAULT_COLUMNS = [
@@ -54,7 +54,7 @@ export function formatFaultResult({ rows, skipped, seed, partial }: FaultResult)
     ...skipped.map(({ engine, reason }) => `${engine} was skipped: ${reason}`),
   ];
   const parts = [
-    cells.length === 0 ? [] : alignCells([head, ...cells]),
+    cells.length === 0 ? [] : formatPlainTable({ head, rows: cells }),
     [describeFaultVerdict(rows), `Seed: ${seed}`],
     examples,
     notes.map((note) => `Note: ${note}`),

@@ -34,10 +34,17 @@ export interface ValueCell {
 
 export type TableCell = string | ValueCell;
 
-export interface Table {
-  /** The title of each column. A title of several lines keeps its column narrow. */
-  readonly head: readonly (string | readonly string[])[];
-  readonly rows: readonly (readonly TableCell[])[];
+/**
+ * The model of every table. `formatTable`, `formatMarkdownTable` and `renderTable` (HTML) accept
+ * it, but only the first shows marks and bars. The parameters let a page use richer cells.
+ */
+export interface Table<
+  Title = string | readonly string[],
+  Rows = readonly (readonly TableCell[])[],
+> {
+  /** The title of each column, or none. A title of several lines keeps its column narrow. */
+  readonly head: readonly Title[];
+  readonly rows: Rows;
   /** The indexes of the columns that are aligned to the left. Default: the first. */
   readonly textColumns?: readonly number[];
 }
@@ -58,7 +65,7 @@ export function formatTable(table: Table, width = PLAIN_WIDTH): Span[][] {
   const { head, rows, textColumns = [0] } = table;
   const titles = layOutTitles(head);
   const cells = [...titles, ...rows].map((row) => row.map(toValueCell));
-  const columns = head.map((_, i) => ({
+  const columns = (cells[0] ?? []).map((_, i) => ({
     width: Math.max(...cells.map((row) => row[i]!.text.length)),
     hasMarks: cells.some((row) => row[i]!.mark !== undefined),
     hasBars: cells.filter((row) => row[i]!.bar !== undefined).length > 1,
@@ -67,7 +74,7 @@ export function formatTable(table: Table, width = PLAIN_WIDTH): Span[][] {
     return sum + column.width + (column.hasMarks ? 2 : 0) + GAP.length;
   }, 0);
   const barWidth = Math.min(BAR_WIDTH.max, width - used);
-  const largest = Math.max(...cells.flat().map(({ bar = 0 }) => bar));
+  const largest = cells.flat().reduce((max, { bar = 0 }) => Math.max(max, bar), 0);
   return cells.map((row, rowIndex) => {
     const spans = row.flatMap(({ text, mark, bar = 0 }, i): Span[] => {
       const column = columns[i]!;
@@ -85,6 +92,11 @@ export function formatTable(table: Table, width = PLAIN_WIDTH): Span[][] {
     });
     return trimEnd(spans);
   });
+}
+
+/** Returns the lines of `formatTable` without their styles. */
+export function formatPlainTable(table: Table): string[] {
+  return formatTable(table).map((spans) => spans.map(({ text }) => text).join(""));
 }
 
 /** Returns one line that explains the marks that occur in the tables, or none if there are none. */
@@ -144,16 +156,4 @@ function trimEnd(spans: readonly Span[]): Span[] {
   return spans
     .slice(0, last + 1)
     .map((span, i) => (i === last ? { ...span, text: span.text.trimEnd() } : span));
-}
-
-/** Aligns rows of cells: the first column to the left, the others to the right. */
-export function alignCells(table: readonly (readonly string[])[]): string[] {
-  const rows = table.map((row) => row.map(toSingleLine));
-  const widths = rows[0]!.map((_, column) => Math.max(...rows.map((row) => row[column]!.length)));
-  return rows.map((row) =>
-    row
-      .map((cell, i) => (i === 0 ? cell.padEnd(widths[i]!) : cell.padStart(widths[i]!)))
-      .join("  ")
-      .trimEnd(),
-  );
 }

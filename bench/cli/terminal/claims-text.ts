@@ -11,7 +11,7 @@ import {
 import { isProvisional, listClaimGaps } from "../../../reports/text/claim-gaps.ts";
 import { buildClaimRows, CLAIM_HEAD, summariseClaims } from "../../../reports/text/claim-text.ts";
 import { toSingleLine } from "../../../reports/text/plain-text.ts";
-import { alignCells } from "../../../reports/text/table.ts";
+import { formatPlainTable } from "../../../reports/text/table.ts";
 import { Exit } from "../../system/usage.ts";
 import type { CliContext } from "../context.ts";
 
@@ -35,14 +35,14 @@ export function formatClaimsTable(result: Result): string[] {
 function formatAgreement({ agreement }: Result): string[] {
   if (agreement === undefined) return [];
   const rows = agreement.pairs.map(formatPairCells);
-  const table = rows.length === 0 ? [] : [...alignCells([PAIR_COLUMNS, ...rows]), ""];
+  const table = rows.length === 0 ? [] : [...formatPlainTable({ head: PAIR_COLUMNS, rows }), ""];
   return [...table, ...describeAgreement(agreement), ""].map(toSingleLine);
 }
 
 function formatClaims(result: Result): string[] {
   const { claims = [] } = result;
   if (claims.length === 0) return [];
-  const rows = alignCells([CLAIM_HEAD, ...claims.flatMap(buildClaimRows)]).map(toSingleLine);
+  const rows = formatPlainTable({ head: CLAIM_HEAD, rows: claims.flatMap(buildClaimRows) });
   return [...rows, "", summariseClaims(claims), ...listClaimGaps(result).map(toSingleLine), ""];
 }
 

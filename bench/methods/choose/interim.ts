@@ -2,7 +2,7 @@
 
 import { P99, readMedian } from "../../../reports/analysis/metrics.ts";
 import { formatCount, formatNanoseconds, formatRate } from "../../../reports/format.ts";
-import { alignCells } from "../../../reports/text/table.ts";
+import { formatPlainTable } from "../../../reports/text/table.ts";
 import { labelWorkload } from "../../../reports/text/workload-names.ts";
 import { sum } from "../../agents/merge-generators.ts";
 import { getTrialMetric } from "./choice.ts";
@@ -26,7 +26,7 @@ export function formatInterimTable(
   });
   const columns = workloads.length === 1 ? ["median"] : workloads.map(labelWorkload);
   const heading = [`${metric === P99 ? "p99" : "ops/s"} so far`, ...columns, "trials"];
-  return alignCells([heading, ...lines]);
+  return formatPlainTable({ head: heading, rows: lines });
 }
 
 /** On a quiet machine, rounding alone drops about this fraction of the slices. */

@@ -5,12 +5,13 @@
 import { formatJunitReport } from "../../../reports/files/junit.ts";
 import { formatCount, formatCountWithNoun, formatFirstNames } from "../../../reports/format.ts";
 import type { GateDocument } from "../../../reports/model/gate.ts";
+import { formatMarkdownTable } from "../../../reports/text/markdown-table.ts";
 import {
   escapeMarkdownBlock,
   escapeMarkdownLine,
   toSingleLine,
 } from "../../../reports/text/plain-text.ts";
-import { alignCells } from "../../../reports/text/table.ts";
+import { formatPlainTable, type Table } from "../../../reports/text/table.ts";
 import {
   computeRegression,
   type GateRules,
@@ -81,7 +82,7 @@ function splitRows(evaluation: GateEvaluation): Record<"shown" | "folded", Metri
 export function formatGateText(evaluation: ReportedEvaluation): string {
   const { shown, folded } = splitRows(evaluation);
   const table = [
-    ...(shown.length === 0 ? [] : alignCells(buildTable(shown, evaluation))),
+    ...(shown.length === 0 ? [] : formatPlainTable(buildTable(shown, evaluation))),
     ...(folded.length === 0 ? [] : [`${describeFolded(folded)}; --json and --summary list them`]),
   ];
   const remarks = listRemarks(evaluation).filter((line) => line !== evaluation.printedNote);
@@ -96,13 +97,8 @@ function describeFolded({ length }: readonly MetricVerdict[]): string {
 }
 
 export function formatGateMarkdown(evaluation: ReportedEvaluation): string {
-  const formatRow = (texts: readonly string[]) =>
-    `| ${texts.map(escapeMarkdownLine).join(" | ")} |`;
-  const formatTable = (metrics: readonly MetricVerdict[]) => {
-    const [titles = [], ...rows] = buildTable(metrics, evaluation);
-    const rule = titles.map((_, column) => (column === 0 ? "---" : "--:"));
-    return rows.length === 0 ? [] : [...[titles, rule, ...rows].map(formatRow), ""];
-  };
+  const formatTable = (metrics: readonly MetricVerdict[]) =>
+    metrics.length === 0 ? [] : [...formatMarkdownTable(buildTable(metrics, evaluation)), ""];
   const { shown, folded } = splitRows(evaluation);
   const summary = `<details><summary>${describeFolded(folded)}</summary>`;
   return [
@@ -118,7 +114,7 @@ export function formatGateMarkdown(evaluation: ReportedEvaluation): string {
 function buildTable(
   metrics: readonly MetricVerdict[],
   { hasNoBase, rules }: ReportedEvaluation,
-): (readonly string[])[] {
+): Table {
   const rows = metrics.map((metric) => {
     const { name, head, medians } = metric;
     const cells = hasNoBase
@@ -126,7 +122,7 @@ function buildTable(
       : formatCells(metric);
     return [...cells, labelVerdict(metric, rules)];
   });
-  return [hasNoBase ? ["metric", "median", "runs", "verdict"] : COLUMNS, ...rows];
+  return { head: hasNoBase ? ["metric", "median", "runs", "verdict"] : COLUMNS, rows };
 }
 
 /** Formats the summary line, such as `regressed: hashlog readrandom p99 +23.1 %`. */

@@ -5,7 +5,7 @@ import { decodeRing, RING_POSITIONS, type Ring } from "../../../../cluster/ring/
 import type { StatusResponse } from "../../../../cluster/transport/grpc/admin-service.ts";
 import { formatBytes, formatCount } from "../../../../reports/format.ts";
 import type { ClusterStatus } from "../../../../reports/model/cluster.ts";
-import { alignCells } from "../../../../reports/text/table.ts";
+import { formatPlainTable } from "../../../../reports/text/table.ts";
 import { parseDuration } from "../../../spec/numbers.ts";
 import { listFaults, listRebuilding } from "../../../stores/node-faults.ts";
 import type { CliContext } from "../../context.ts";
@@ -98,7 +98,7 @@ function formatStatus(survey: MemberSurvey): string[] {
   return [
     `${cluster}: ${health}${newcomers}, ${change}`,
     `ring version ${ring.epoch}, ownership epoch ${epoch}, as seen by ${node}`,
-    ...alignRows([HEADINGS, ...rows]),
+    ...formatPlainTable({ head: HEADINGS, rows, textColumns: [0, 1, 2, 3, 4] }),
     ...describeWaits(status).map((text) => `ring change pending: ${text}`),
     ...problems,
     ...faults.map(({ detail }) => detail),
@@ -133,13 +133,6 @@ function listNodeProblems(status: StatusResponse, down: readonly string[]): stri
     }),
     ...compactionFailures.map((reason) => `compactions failed on ${node}: ${reason}`),
   ];
-}
-
-/** Aligns text to the left, and numbers to the right. */
-function alignRows(rows: readonly (readonly string[])[]): string[] {
-  const textColumns = HEADINGS.slice(0, HEADINGS.indexOf("ring share"));
-  const widths = textColumns.map((_, i) => Math.max(...rows.map((row) => row[i]!.length)));
-  return alignCells(rows.map((row) => row.map((cell, i) => cell.padEnd(widths[i] ?? 0))));
 }
 
 function computeShare(ring: Ring, id: string): number {

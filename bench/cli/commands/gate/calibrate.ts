@@ -4,7 +4,7 @@
 import { Command } from "commander";
 import { computeSpread } from "../../../../reports/analysis/groups.ts";
 import type { CalibrationDocument } from "../../../../reports/model/gate.ts";
-import { alignCells } from "../../../../reports/text/table.ts";
+import { formatPlainTable } from "../../../../reports/text/table.ts";
 import {
   CALIBRATION_RUNS_MIN,
   type Calibration,
@@ -141,7 +141,7 @@ function formatTable(found: readonly Calibration[], counts: readonly number[]): 
       return slowdown === undefined ? ">300 %" : `${toPercent(slowdown)} %`;
     }),
   ]);
-  return `${alignCells([head, ...lines]).join("\n")}\n`;
+  return `${formatPlainTable({ head, rows: lines }).join("\n")}\n`;
 }
 
 function toPercent(fraction: number): number {

@@ -5,7 +5,7 @@ import { loadEngine } from "../../../../engines/registry.ts";
 import { saveFile } from "../../../../engines/storage/save-file.ts";
 import { formatDigits, quoteShellArg } from "../../../../reports/format.ts";
 import type { CostProfile } from "../../../../reports/model/cost-profile.ts";
-import { alignCells } from "../../../../reports/text/table.ts";
+import { formatPlainTable } from "../../../../reports/text/table.ts";
 import { calibrateCosts } from "../../../methods/calibrate/calibrate.ts";
 import { makeFolders } from "../../../system/data-dir.ts";
 import { FILE_KINDS } from "../../../system/file-kinds.ts";
@@ -76,12 +76,13 @@ function formatProfile({ engine, cpu, error, syncUs, ...costs }: CostProfile): s
     ["1000 bytes, sent or received", costs.kilobyteUs],
     ["a sync (median wait)", syncUs[syncUs.length >> 1]!],
   ] as const;
+  const cells = rows.map(([text, us]) => [`  ${text}`, `${formatDigits(us)} µs`]);
   const [throughput, p50, p99] = [error.throughput, error.p50, error.p99].map((fraction) => {
     return `${Math.round(100 * fraction)} %`;
   });
   return [
     `Costs of a node with ${engine} on ${cpu}:`,
-    ...alignCells(rows.map(([text, us]) => [`  ${text}`, `${formatDigits(us)} µs`])),
+    ...formatPlainTable({ head: [], rows: cells }),
     "On other loads, the median error of the simulation against these nodes was " +
       `${throughput} in throughput, ${p50} in p50 and ${p99} in p99.`,
   ];

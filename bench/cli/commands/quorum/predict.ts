@@ -2,7 +2,7 @@
 
 import { formatCount } from "../../../../reports/format.ts";
 import type { QuorumPrediction } from "../../../../reports/model/quorum.ts";
-import { alignCells } from "../../../../reports/text/table.ts";
+import { formatPlainTable } from "../../../../reports/text/table.ts";
 import { type PredictionState, predictQuorums, VERSIONS } from "../../../methods/quorum/predict.ts";
 import type { Spec } from "../../../spec/fields.ts";
 import { computeKStalenessProbability, type PredictionRow } from "../../../staleness/prediction.ts";
@@ -47,7 +47,7 @@ function formatPrediction(document: QuorumPrediction): string {
     `Predicted for ${latency} (${description}), N = ${rows[0]!.n}: reads go to all N ` +
     "replicas, without repair or hedging.";
   const source = `${formatCount(samples)} samples, seed ${seed}.`;
-  const table = alignCells([HEADER, ...rows.map(formatCells)]);
+  const table = formatPlainTable({ head: HEADER, rows: rows.map(formatCells) });
   return `${[title, source, "", ...table].join("\n")}\n${LEGEND}`;
 }
 
