@@ -6,6 +6,7 @@ import { listClaimGaps } from "../text/claim-gaps.ts";
 import { buildClaimRows, CLAIM_HEAD, describeCase, summariseClaims } from "../text/claim-text.ts";
 import { renderHeadline, type Tile } from "./headline.ts";
 import { html, type Markup } from "./markup.ts";
+import { renderTable } from "./table.ts";
 
 const TILES_MAX = 4;
 
@@ -50,14 +51,12 @@ export function renderClaimsSection(results: readonly Result[]): Markup | undefi
   if (claims.length === 0) return undefined;
   const rows = claims.flatMap(buildClaimRows).map(([claim, verdict, ...cells]) => {
     const mark = verdict && html`<span class="mark ${verdict}">${verdict}</span>`;
-    const otherCells = cells.map((text) => html`<td class="t">${text}</td>`);
-    return html`<tr><td class="t">${claim}</td><td>${mark}</td>${otherCells}</tr>`;
+    return [claim, { text: mark, class: "" }, ...cells];
   });
+  const textColumns = [...CLAIM_HEAD.keys()];
   const sources = new Set(claims.flatMap(({ source }) => source ?? []));
   return html`<section id="claims"><h2>Claims</h2>
-<div class="scroll" tabindex="0"><table>
-<thead><tr>${CLAIM_HEAD.map((text) => html`<th>${text}</th>`)}</tr></thead>
-<tbody>${rows}</tbody></table></div>
+${renderTable({ head: CLAIM_HEAD, rows, textColumns, hasRowHeaders: false })}
 ${results.flatMap(listClaimGaps).map((gap) => html`<p>${gap}</p>`)}
 <p class="legend-text">A claim holds if its entire confidence interval satisfies it, and fails if no
 part of it does. Each run is one sample, and the intervals hold jointly with 95 % confidence.</p>

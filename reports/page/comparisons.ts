@@ -40,6 +40,7 @@ import type {
 } from "./chart-spec.ts";
 import { createPercentileLine } from "./charts.ts";
 import { html, type Markup, renderPanel } from "./markup.ts";
+import { type PageCell, type RowGroup, renderTable } from "./table.ts";
 
 const TOO_FEW_RUNS = `a verdict needs ${RANKING_RUNS_MIN} runs of each entry`;
 
@@ -58,22 +59,19 @@ export function renderChangesSection(
 ): Markup | undefined {
   if (labels.length < 2) return undefined;
   const bodies = sets
-    .map((set) => renderSetRows(set, labels.length))
+    .map((set) => buildSetRows(set, labels.length))
     .filter((body) => body !== undefined);
   if (bodies.length === 0) return undefined;
-  const heads = labels.map((label, index) => {
-    const ratio = index === 0 ? undefined : html`<th class="n">Ratio to the first</th>`;
-    return html`<th class="n">${label}</th>${ratio}`;
-  });
+  const heads = labels.flatMap((label, i) => (i === 0 ? [label] : [label, "Ratio to the first"]));
+  const head = ["Benchmark", "Store", "Metric", ...heads];
   return html`<section id="${idPrefix}-changes"><h2>The same engine in different results</h2>
 <p class="legend-text">${NOT_INTERLEAVED} Each value is the median over the runs, with their range
 below it. Below each ratio are its 95 % confidence interval and the verdict. Only runs under the
 same conditions are compared.</p>
-<div class="scroll" tabindex="0"><table class="changes"><thead><tr><th>Benchmark</th><th>Store</th>
-<th>Metric</th>${heads}</tr></thead>${bodies}</table></div></section>`;
+${renderTable({ class: "changes", head, rows: bodies, textColumns: [0, 1, 2] })}</section>`;
 }
 
-function renderSetRows(set: ComparisonSet, count: number): Markup | undefined {
+function buildSetRows(set: ComparisonSet, count: number): RowGroup | undefined {
   const stores = set.groups.filter(({ subject }) => !measuresHarness(subject));
   const steps = listStepMetrics(
     stores.flatMap((group) => group.rows),
@@ -94,26 +92,24 @@ function renderSetRows(set: ComparisonSet, count: number): Markup | undefined {
         });
         const first = measured.find((group) => group !== undefined);
         if (first === undefined) return [];
-        const cells = measured.map((group, index) => {
-          const ratio =
-            index === 0 ? undefined : renderRatioCell(group, first, metric, rankings[i]!);
-          return html`${renderValueCell(group, metric)}${ratio}`;
+        const cells = measured.flatMap((group, index) => {
+          const ratio = index === 0 ? [] : [renderRatioCell(group, first, metric, rankings[i]!)];
+          return [renderValueCell(group, metric), ...ratio];
         });
-        return html`<tr><th scope="row"><a href="#${set.id}">${set.title}</a></th>
-<td class="t">${store}</td><td class="t">${metric.title}</td>${cells}</tr>`;
+        return [[html`<a href="#${set.id}">${set.title}</a>`, store, metric.title, ...cells]];
       });
     },
   );
-  return rows.length === 0 ? undefined : html`<tbody>${rows}</tbody>`;
+  return rows.length === 0 ? undefined : { rows };
 }
 
-function renderValueCell(group: Group | undefined, metric: Metric): Markup {
-  if (group === undefined) return html`<td>${ABSENT}</td>`;
+function renderValueCell(group: Group | undefined, metric: Metric): PageCell {
+  if (group === undefined) return ABSENT;
   const { median, min, max, count } = computeSpread(group.rows.map(metric.read))!;
   const format = (value: number) => formatMetric(metric.unit, value);
   const range = count > 1 ? `${format(min)}–${format(max)}` : "1 run";
   const note = findGroupProblem(group, metric)?.reason ?? range;
-  return html`<td>${format(median)}<small class="range">${note}</small></td>`;
+  return html`${format(median)}<small class="range">${note}</small>`;
 }
 
 function renderRatioCell(
@@ -121,17 +117,16 @@ function renderRatioCell(
   first: Group,
   metric: Metric,
   { compare }: Ranking<Group>,
-): Markup {
-  if (group === undefined || group === first) return html`<td>${ABSENT}</td>`;
-  if (findExclusionReason(group, metric) ?? findExclusionReason(first, metric))
-    return html`<td>${ABSENT}</td>`;
+): PageCell {
+  if (group === undefined || group === first) return ABSENT;
+  if (findExclusionReason(group, metric) ?? findExclusionReason(first, metric)) return ABSENT;
   const comparison = compare(group, first);
   const notes =
     comparison.runs < RANKING_RUNS_MIN
       ? [TOO_FEW_RUNS]
       : [formatInterval(comparison), describeVerdict(comparison)];
   const below = notes.map((note) => html`<small class="range">${note}</small>`);
-  return html`<td>${formatDigits(comparison.ratio)}${below}</td>`;
+  return html`${formatDigits(comparison.ratio)}${below}`;
 }
 
 /** Renders the panel that compares any two entries; undefined if there is nothing to compare. */

@@ -4,20 +4,15 @@
 import { createComputedTables } from "../analysis/computed.ts";
 import type { Result } from "../model/result.ts";
 import { html, type Markup } from "./markup.ts";
+import { renderTable } from "./table.ts";
 
 export function renderComputedSection(results: readonly Result[]): Markup | undefined {
   const tables = results.flatMap(createComputedTables);
   if (tables.length === 0) return undefined;
   const sections = tables.map(({ title, head, rows, legend }) => {
-    const lines = rows.map(
-      (cells) => html`<tr>${cells.map((text) => html`<td class="t">${text}</td>`)}</tr>`,
-    );
+    const table = renderTable({ head, rows, textColumns: [...head.keys()], hasRowHeaders: false });
     const paragraphs = legend.map((text) => html`<p class="legend-text">${text}</p>`);
-    return html`<h2>${title}</h2>
-<div class="scroll" tabindex="0"><table>
-<thead><tr>${head.map((text) => html`<th>${text}</th>`)}</tr></thead>
-<tbody>${lines}</tbody></table></div>
-${paragraphs}`;
+    return html`<h2>${title}</h2>${table}${paragraphs}`;
   });
   return html`<section id="computed">${sections}</section>`;
 }

@@ -6,33 +6,30 @@ import { METRICS } from "../analysis/metrics.ts";
 import { ABSENT, formatBytes, formatDigits, formatNanoseconds } from "../format.ts";
 import { html, type Markup, renderPanel, renderSubjectName } from "./markup.ts";
 import { renderProblemNote } from "./problem-note.ts";
+import { renderTable } from "./table.ts";
 
 interface Column {
-  readonly name: Markup;
+  readonly name: readonly string[];
   readonly metric: keyof CostMetrics;
   readonly format: (value: number) => string;
 }
 
 const COLUMNS: readonly Column[] = [
+  { name: ["CPU time", "per operation"], metric: "cpuNsPerOperation", format: formatNanoseconds },
+  { name: ["Peak", "memory"], metric: "peakAnonymousBytes", format: formatBytes },
+  { name: ["Peak file-backed", "memory"], metric: "peakSharedBytes", format: formatBytes },
   {
-    name: html`CPU time<br>per operation`,
-    metric: "cpuNsPerOperation",
-    format: formatNanoseconds,
-  },
-  { name: html`Peak<br>memory`, metric: "peakAnonymousBytes", format: formatBytes },
-  { name: html`Peak file-backed<br>memory`, metric: "peakSharedBytes", format: formatBytes },
-  {
-    name: html`Device reads<br>per operation`,
+    name: ["Device reads", "per operation"],
     metric: "deviceBytesReadPerOperation",
     format: formatBytes,
   },
   {
-    name: html`Device writes<br>per operation`,
+    name: ["Device writes", "per operation"],
     metric: "deviceBytesWrittenPerOperation",
     format: formatBytes,
   },
   {
-    name: html`Write amplification<br>(device)`,
+    name: ["Write amplification", "(device)"],
     metric: "deviceWriteAmplification",
     format: formatDigits,
   },
@@ -62,22 +59,19 @@ export function renderCostTable(
     groups.some((group) => computeMedianCost(group, metric) !== undefined),
   );
   if (shown.length === 0) return undefined;
-  const head = shown.map(({ name }) => html`<th class="n">${name}</th>`);
-  const bodies = setsWithCosts.map((set) => {
-    const rows = set.groups.map((group, index) => {
-      const span = html`<th scope="rowgroup" rowspan="${set.groups.length}">${set.title}</th>`;
-      const cells = shown.map((column) => html`<td>${formatCell(group, column)}</td>`);
-      const problemNote = renderProblemNote(group, SHOWN_METRICS);
-      return html`<tr>${index === 0 ? span : undefined}
-<th scope="row">${renderSubjectName(group.subject)}${problemNote}</th>${cells}</tr>`;
-    });
-    return rows.length === 0 ? undefined : html`<tbody>${rows}</tbody>`;
-  });
+  const buildRow = (group: Group) => [
+    html`${renderSubjectName(group.subject)}${renderProblemNote(group, SHOWN_METRICS)}`,
+    ...shown.map((column) => formatCell(group, column)),
+  ];
   const summary = "CPU time, memory, and bytes read from and written to the device";
-  const table = html`<div class="scroll" tabindex="0"><table>
-<caption>Median over the runs, for the entire process: the store and the harness, or an external
-benchmark program. The null engine, if it was measured, shows the overhead of the harness.</caption>
-<thead><tr><th>Benchmark</th><th>Store</th>${head}</tr></thead>${bodies}</table></div>`;
+  const table = renderTable({
+    caption:
+      "Median over the runs, for the entire process: the store and the harness, or an external " +
+      "benchmark program. The null engine, if it was measured, shows the overhead of the harness.",
+    head: ["Benchmark", "Store", ...shown.map(({ name }) => name)],
+    rows: setsWithCosts.map((set) => ({ title: set.title, rows: set.groups.map(buildRow) })),
+    textColumns: [0, 1],
+  });
   return renderPanel(`${idPrefix}-costs`, "Resource usage", summary, table);
 }
 

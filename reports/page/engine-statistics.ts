@@ -13,6 +13,7 @@ import {
 import type { Row } from "../model/result.ts";
 import { html, type Markup, renderPanel, renderSubjectName } from "./markup.ts";
 import { renderProblemNote } from "./problem-note.ts";
+import { renderTable } from "./table.ts";
 
 interface EngineStatistic {
   readonly name: string;
@@ -69,31 +70,24 @@ export function renderEngineStatistics(
   const shown = ENGINE_STATISTICS.filter((statistic) =>
     groups.some((group) => hasStatistic(group, statistic)),
   );
-  const head = shown.map((statistic) => html`<th class="n">${statistic.name}</th>`);
   const hasLevels = groups.some((group) => formatLevels(group) !== ABSENT);
-  const levels = (group: Group) =>
-    hasLevels ? html`<td class="t">${formatLevels(group)}</td>` : undefined;
-  const bodies = sets.map((set) => {
-    const rows = set.groups.map((group, index) => {
-      const first =
-        index === 0
-          ? html`<th scope="rowgroup" rowspan="${set.groups.length}">${set.title}</th>`
-          : undefined;
-      const cells = shown.map((statistic) => html`<td>${formatStatistic(group, statistic)}</td>`);
-      return html`<tr>${first}<th scope="row">${renderSubjectName(group.subject)}
-${renderProblemNote(group, SHOWN_METRICS)}</th>${cells}
-<td class="t">${formatBreakdown(group, "bytesWritten")}</td>
-<td class="t">${formatBreakdown(group, "memoryBytes")}</td>${levels(group)}</tr>`;
-    });
-    return html`<tbody>${rows}</tbody>`;
+  const buildRow = (group: Group) => [
+    html`${renderSubjectName(group.subject)} ${renderProblemNote(group, SHOWN_METRICS)}`,
+    ...shown.map((statistic) => formatStatistic(group, statistic)),
+    formatBreakdown(group, "bytesWritten"),
+    formatBreakdown(group, "memoryBytes"),
+    ...(hasLevels ? [formatLevels(group)] : []),
+  ];
+  const texts = ["Bytes written", "In memory", ...(hasLevels ? ["Levels"] : [])];
+  const table = renderTable({
+    class: "engines",
+    caption:
+      "Statistics reported by each engine at the end of a run, median over the runs. A dash " +
+      "means that the engine does not report the value.",
+    head: ["Benchmark", "Store", ...shown.map(({ name }) => name), ...texts],
+    rows: sets.map((set) => ({ title: set.title, rows: set.groups.map(buildRow) })),
+    textColumns: [0, 1, ...texts.map((_, i) => 2 + shown.length + i)],
   });
-  const levelsHeader = hasLevels ? html`<th>Levels</th>` : undefined;
-  const table = html`<div class="scroll" tabindex="0"><table class="engines">
-<caption>Statistics reported by each engine at the end of a run, median over the runs. A dash means
-that the engine does not report the value.</caption>
-<thead><tr><th>Benchmark</th><th>Store</th>${head}
-<th>Bytes written</th><th>In memory</th>${levelsHeader}</tr></thead>
-${bodies}</table></div>`;
   const summary = "amplification, files, caches, syncs, stalls";
   return renderPanel(`${idPrefix}-figures`, "Engine statistics", summary, table);
 }

@@ -11,6 +11,7 @@ import { ABSENT, formatBytes, formatCount, formatDigits, formatDuration } from "
 import type { Row, RowEvent } from "../model/result.ts";
 import { html, type Markup, raw, renderSubjectName } from "./markup.ts";
 import { EVENT_COLOURS } from "./palette.ts";
+import { renderTable } from "./table.ts";
 
 /** SVG paths of the event markers in a 12 by 12 box, the same shapes as in the charts. */
 const SHAPES: Readonly<Record<string, string>> = {
@@ -57,21 +58,22 @@ function listEventKinds(rows: readonly Row[]): string[] {
 
 function renderEventSummary(groups: readonly Group[]): Markup {
   const bodies = groups.map((group) => {
-    const kinds = listEventKinds(group.rows);
-    const name = renderSubjectName(group.subject);
-    const rows = kinds.map((kind, index) => {
-      const store =
-        index === 0 ? html`<th scope="rowgroup" rowspan="${kinds.length}">${name}</th>` : undefined;
-      return html`<tr>${store}<td class="t">${renderMarker(kind)}${kind}</td>
-${renderTotalsCells(group.rows.map((row) => computeEventTotals(row, kind)))}</tr>`;
-    });
-    return html`<tbody>${rows}</tbody>`;
+    const rows = listEventKinds(group.rows).map((kind) => [
+      html`${renderMarker(kind)}${kind}`,
+      ...formatTotalsCells(group.rows.map((row) => computeEventTotals(row, kind))),
+    ]);
+    return { title: renderSubjectName(group.subject), rows };
   });
-  return html`<div class="scroll" tabindex="0"><table><thead><tr><th>Store</th><th>Event</th>
-<th class="n">Count<br>per run</th><th class="n">Total time<br>per run</th>
-<th class="n">% of<br>run</th><th class="n">Longest<br>in any run</th>
-<th class="n">Bytes<br>per run</th></tr>
-</thead>${bodies}</table></div>`;
+  const head = [
+    "Store",
+    "Event",
+    ["Count", "per run"],
+    ["Total time", "per run"],
+    ["% of", "run"],
+    ["Longest", "in any run"],
+    ["Bytes", "per run"],
+  ];
+  return renderTable({ head, rows: bodies, textColumns: [0, 1], hasRowHeaders: false });
 }
 
 /** Totals of the events of one kind in one run. */
@@ -100,19 +102,18 @@ function computeEventTotals(row: Row, kind: string): EventTotals {
   };
 }
 
-function renderTotalsCells(runs: readonly EventTotals[]): Markup[] {
+function formatTotalsCells(runs: readonly EventTotals[]): string[] {
   const median = (read: (totals: EventTotals) => number | undefined) =>
     computeSpread(runs.map(read))?.median;
   const percentOfRun = median((totals) => totals.percentOfRun);
   const longest = computeSpread(runs.map((totals) => totals.longestMs))?.max;
-  const texts = [
+  return [
     formatCount(median((totals) => totals.count)),
     formatDuration(median((totals) => totals.busyMs)),
     percentOfRun === undefined ? ABSENT : `${formatDigits(percentOfRun)} %`,
     formatDuration(longest),
     formatBytes(median((totals) => totals.bytes)),
   ];
-  return texts.map((text) => html`<td>${text}</td>`);
 }
 
 function sum(values: readonly number[]): number {
@@ -126,32 +127,25 @@ function renderDroppedNote(groups: readonly Group[]): Markup | undefined {
 or their start was not reported.</p>`;
 }
 
-/** The text columns, which are left-aligned. */
-const TEXT_COLUMNS: ReadonlySet<string> = new Set(["Event", "Detail"]);
-
 /** Lists the events of the median run of each store. */
 function renderEventList(groups: readonly Group[], listedMax: number): Markup {
   const rows = groups.flatMap((group) => {
     const row = findMedianRun(group);
-    return mergeEvents(row.events ?? [], listedMax).map(
-      (event) => html`<tr><th scope="row">${group.subject.name}</th><td>${row.run}</td>
-<td class="t">${event.kind}</td>${renderEventCells(event)}</tr>`,
-    );
+    return mergeEvents(row.events ?? [], listedMax).map((event) => {
+      return [group.subject.name, row.run, event.kind, ...formatEventCells(event)];
+    });
   });
-  const head = ["Run", "Event", "Start, s", "Duration", "Count", "Bytes", "Detail"].map(
-    (name) => html`<th${TEXT_COLUMNS.has(name) ? undefined : html` class="n"`}>${name}</th>`,
-  );
+  const head = ["Store", "Run", "Event", "Start, s", "Duration", "Count", "Bytes", "Detail"];
   return html`<details class="figures"><summary>Events as a table</summary>
-<div class="scroll" tabindex="0"><table><thead><tr><th>Store</th>${head}</tr></thead>
-<tbody>${rows}</tbody></table></div>
+${renderTable({ head, rows, textColumns: [0, 2, 7] })}
 <p>Events of the median run of each store. Short events that are close together are merged, and
 their durations and bytes are summed. events.csv covers every run.</p></details>`;
 }
 
-function renderEventCells(event: RowEvent): Markup {
+function formatEventCells(event: RowEvent): string[] {
   const busyMs = getEventBusyMs(event);
   const duration = busyMs === undefined ? "unfinished" : formatDuration(busyMs);
-  return html`<td>${(event.startMs / 1000).toFixed(3)}</td><td>${duration}</td>
-<td>${formatCount(event.count ?? 1)}</td><td>${formatBytes(event.bytes)}</td>
-<td class="t">${event.detail ?? ""}</td>`;
+  const start = (event.startMs / 1000).toFixed(3);
+  const count = formatCount(event.count ?? 1);
+  return [start, duration, count, formatBytes(event.bytes), event.detail ?? ""];
 }

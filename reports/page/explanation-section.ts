@@ -20,6 +20,7 @@ import {
   renderFlameGraph,
 } from "./flame-graph.ts";
 import { html, type Markup, toScriptJson } from "./markup.ts";
+import { renderTable } from "./table.ts";
 
 const FUNCTIONS_SHOWN = 10;
 /** With more explanations than this, their panels are initially collapsed. */
@@ -167,17 +168,17 @@ function renderFunctions({ functions, hasInlining }: Profile): Markup | undefine
   const totalNs = working.reduce((sum, { selfNs }) => sum + selfNs, 0);
   const rows = working.slice(0, FUNCTIONS_SHOWN).map((each) => {
     const origin = [formatLocation(each), LAYER_NAMES[each.layer]].filter(Boolean).join(" · ");
-    return html`<tr><th scope="row"><span class="swatch layer-${each.layer}"></span>${each.name}
-<small>${origin}</small></th>
-<td>${formatNanoseconds(each.selfNs)}</td><td>${formatPercent(each.selfNs / totalNs)}</td></tr>`;
+    const name = html`<span class="swatch layer-${each.layer}"></span>${each.name}
+<small>${origin}</small>`;
+    return [name, formatNanoseconds(each.selfNs), formatPercent(each.selfNs / totalNs)];
   });
   const inlining = hasInlining
     ? "The time of an inlined function may be counted for its caller."
     : "Inlining was off.";
+  const caption = `Without their callees. ${inlining}`;
+  const head = ["Function", "Per operation", "Share"];
   return html`<h3>Functions that use the most CPU time</h3>
-<table class="functions"><caption>Without their callees. ${inlining}</caption>
-<thead><tr><th scope="col">Function</th><th scope="col" class="n">Per operation</th>
-<th scope="col" class="n">Share</th></tr></thead><tbody>${rows}</tbody></table>`;
+${renderTable({ class: "functions", caption, head, rows, scrolls: false })}`;
 }
 
 function renderStacks(profile: Profile): Markup {

@@ -11,6 +11,7 @@ import type { BarChart } from "./chart-spec.ts";
 import { shortenText } from "./client/label-lines.ts";
 import { html, type Markup } from "./markup.ts";
 import { renderHtmlPage, renderPageHeader } from "./page.ts";
+import { renderTable } from "./table.ts";
 
 /** A benchmark is drawn by the first of these metrics that it has, or else by its first. */
 const CHARTED_METRICS = [TIME.name, OPS_PER_SEC.name, "mean"];
@@ -102,7 +103,7 @@ function renderBenchmarkTable(
   const lines = benchmarks.map((benchmark) => {
     const cells = metrics.map(({ name, unit }) => {
       const spread = benchmark.spreads.get(name);
-      if (spread === undefined) return html`<td>${ABSENT}</td>`;
+      if (spread === undefined) return ABSENT;
       const [median, min, max] = [spread.median, spread.min, spread.max].map((value) =>
         formatMetric(unit, value),
       );
@@ -111,14 +112,13 @@ function renderBenchmarkTable(
         spread.count === benchmark.processes
           ? undefined
           : html`<small class="range">n = ${spread.count}</small>`;
-      return html`<td>${median}${range}${count}</td>`;
+      return html`${median}${range}${count}`;
     });
-    return html`<tr><th scope="row">${benchmark.name}${renderBenchmarkNotes(benchmark)}</th>
-${cells}<td>${benchmark.processes}</td></tr>`;
+    const name = html`${benchmark.name}${renderBenchmarkNotes(benchmark)}`;
+    return [name, ...cells, benchmark.processes];
   });
-  const head = metrics.map(({ title }) => html`<th class="n">${title}</th>`);
-  return html`<div class="scroll" tabindex="0"><table class="quorums"><thead><tr><th>Benchmark</th>
-${head}<th class="n">Processes</th></tr></thead><tbody>${lines}</tbody></table></div>`;
+  const head = ["Benchmark", ...metrics.map(({ title }) => title), "Processes"];
+  return renderTable({ class: "quorums", head, rows: lines });
 }
 
 function renderBenchmarkNotes(benchmark: BenchmarkSummary): Markup {

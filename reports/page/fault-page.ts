@@ -18,6 +18,7 @@ import {
 } from "../text/fault-text.ts";
 import { html, type Markup } from "./markup.ts";
 import { renderHtmlPage, renderPageHeader } from "./page.ts";
+import { renderTable } from "./table.ts";
 
 const OUTCOMES_LEGEND = html`<p class="legend-text">Detected: the engine reported an error, or the
 store did not open. Recovered: all data was intact. Prefix: the last writes were lost from the file
@@ -46,45 +47,35 @@ function renderSummaryTable(rows: readonly FaultRow[]): Markup {
   const faults = FAULT_NAMES.filter((fault) => rows.some((row) => row.fault === fault));
   const cell = (engine: string, fault: string) => {
     const row = rows.find((candidate) => candidate.engine === engine && candidate.fault === fault);
-    if (row === undefined || row.cases === 0) return html`<td class="t">not tried</td>`;
+    if (row === undefined || row.cases === 0) return { text: "not tried", class: "t" };
     const incorrect = countIncorrectOutcomes(row);
     const count = incorrect === 0 ? "0" : html`<b>${formatCount(incorrect)}</b>`;
-    return html`<td>${count}<small class="range">of
-${formatCount(row.cases)}</small></td>`;
+    return html`${count}<small class="range">of ${formatCount(row.cases)}</small>`;
   };
-  const lines = engines.map(
-    (engine) =>
-      html`<tr><th scope="row">${engine}</th>${faults.map((fault) => cell(engine, fault))}</tr>`,
-  );
-  const head = faults.map((fault) => html`<th class="n">${fault}</th>`);
-  return html`<div class="scroll" tabindex="0"><table class="quorums"><thead><tr>
-<th>Incorrect outcomes</th>${head}</tr></thead>
-<tbody>${lines}</tbody></table></div>`;
+  const lines = engines.map((engine) => [engine, ...faults.map((fault) => cell(engine, fault))]);
+  return renderTable({ class: "quorums", head: ["Incorrect outcomes", ...faults], rows: lines });
 }
 
 function renderFaultSection(fault: (typeof FAULT_NAMES)[number], all: readonly FaultRow[]): Markup {
   const rows = all.filter((row) => row.fault === fault);
   if (rows.length === 0) return html``;
   const { what, meaning } = FAULTS[fault];
-  const head = FAULT_COLUMNS.map((name) => html`<th class="n">${COLUMN_TITLES[name]}</th>`);
+  const head = ["Engine", ...FAULT_COLUMNS.map((name) => COLUMN_TITLES[name])];
   const isIncorrectOutcome = (name: string) =>
     (INCORRECT_OUTCOMES as readonly string[]).includes(name);
   const lines = rows.map((row) => {
     const cells = FAULT_COLUMNS.map((name) => {
       const text = formatFaultCell(row, name);
-      const content = isIncorrectOutcome(name) && row[name] > 0 ? html`<b>${text}</b>` : text;
-      return html`<td>${content}</td>`;
+      return isIncorrectOutcome(name) && row[name] > 0 ? html`<b>${text}</b>` : text;
     });
     const { engine, engineVersion, durability } = row;
-    return html`<tr><th scope="row">${engine} <small>${engineVersion}, ${durability}</small></th>
-${cells}</tr>`;
+    return [html`${engine} <small>${engineVersion}, ${durability}</small>`, ...cells];
   });
   const examples = rows.flatMap(({ engine, example }) => {
     if (example === undefined) return [];
     return [html`<li>${engine}: ${example.what}<br><code>${example.command}</code></li>`];
   });
   return html`<section><h2>${fault}</h2><p>${what} Risk if mishandled: ${meaning}</p>
-<div class="scroll" tabindex="0"><table class="quorums"><thead><tr><th>Engine</th>${head}</tr>
-</thead><tbody>${lines}</tbody></table></div>
+${renderTable({ class: "quorums", head, rows: lines })}
 ${examples.length === 0 ? undefined : html`<ul>${examples}</ul>`}</section>`;
 }

@@ -10,6 +10,7 @@ import { renderChart } from "./chart-markup.ts";
 import type { LineChart } from "./chart-spec.ts";
 import { html, type Markup } from "./markup.ts";
 import { createSweepChart } from "./sweep-section.ts";
+import { renderTable } from "./table.ts";
 
 interface MemorySection {
   readonly markup: Markup;
@@ -44,16 +45,9 @@ export function renderMemorySections(
 function renderGrowthSection(choice: Choice, title: string): Markup | undefined {
   const table = buildGrowthTable(choice);
   if (table === undefined) return undefined;
-  const [[first, ...titles] = [], ...lines] = table.cells;
-  const rows = lines.map(([engine, ...cells]) => {
-    const valueCells = cells.map((cell) => html`<td class="n">${cell}</td>`);
-    return html`<tr><th scope="row">${engine}</th>${valueCells}</tr>`;
-  });
-  const headers = titles.map((heading) => html`<th class="n">${heading}</th>`);
+  const [head = [], ...rows] = table.cells;
   return html`<section><h2>Growth with data size${title}</h2>
-<div class="scroll" tabindex="0"><table>
-<thead><tr><th>${first}</th>${headers}</tr></thead>
-<tbody>${rows}</tbody></table></div><p>${table.note}</p></section>`;
+${renderTable({ head, rows })}<p>${table.note}</p></section>`;
 }
 
 function createMemoryChart(

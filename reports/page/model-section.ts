@@ -11,6 +11,7 @@ import {
 import { ABSENT, formatDigits } from "../format.ts";
 import { html, type Markup, renderPanel, renderSubjectName } from "./markup.ts";
 import { renderProblemNote } from "./problem-note.ts";
+import { renderTable } from "./table.ts";
 
 interface ModelColumn {
   readonly name: string;
@@ -40,45 +41,41 @@ export function renderModelTable(
 ): Markup | undefined {
   const bodies = sets.flatMap(({ title, groups }) => {
     const modelled = groups.filter(({ rows }) => rows.some(({ model }) => model !== undefined));
-    const lines = modelled.map((group, index) => {
-      const span = html`<th scope="rowgroup" rowspan="${modelled.length}">${title}</th>`;
-      return html`<tr>${index === 0 ? span : undefined}
-<th scope="row">${renderSubjectName(group.subject)}${renderProblemNote(group, SHOWN_METRICS)}</th>
-${renderCells(group)}</tr>`;
-    });
-    return lines.length === 0 ? [] : [html`<tbody>${lines}</tbody>`];
+    const rows = modelled.map((group) => [
+      html`${renderSubjectName(group.subject)}${renderProblemNote(group, SHOWN_METRICS)}`,
+      ...formatCells(group),
+    ]);
+    return rows.length === 0 ? [] : [{ title, rows }];
   });
   if (bodies.length === 0) return undefined;
   const notes = renderReasons(sets.flatMap(({ groups }) => groups));
-  const metricHeads = MODEL_COLUMNS.map(
-    ({ name }) => html`<th class="span" colspan="2">${name}</th>`,
-  );
-  const kinds = MODEL_COLUMNS.map(
-    () => html`<th class="n">measured</th><th class="n">expected</th>`,
-  );
-  const table = html`<div class="scroll" tabindex="0"><table>
-<caption>Median over the runs. The expected values are computed from the level sizes, assuming
-that all keys are overwritten equally often.</caption>
-<thead><tr><th rowspan="2">Benchmark</th><th rowspan="2">Store</th>${metricHeads}</tr>
-<tr>${kinds}</tr></thead>${bodies}</table></div>
-${notes.length === 0 ? undefined : html`<ul class="notes">${notes}</ul>`}`;
+  const titles = MODEL_COLUMNS.map(({ name }) => ({
+    text: name,
+    titles: ["measured", "expected"],
+  }));
+  const table = renderTable({
+    caption:
+      "Median over the runs. The expected values are computed from the level sizes, assuming " +
+      "that all keys are overwritten equally often.",
+    head: ["Benchmark", "Store", ...titles],
+    rows: bodies,
+    textColumns: [0, 1],
+  });
+  const list = notes.length === 0 ? undefined : html`<ul class="notes">${notes}</ul>`;
   const summary = "bytes written, space and false-positive reads, measured and expected";
-  return renderPanel(`${idPrefix}-model`, "Compaction cost model", summary, table);
+  return renderPanel(`${idPrefix}-model`, "Compaction cost model", summary, [table, list]);
 }
 
-/** Renders the measured and expected values, or only the former if the model does not apply. */
-function renderCells(group: Group): Markup {
+/** Formats the measured and expected values, or only the former if the model does not apply. */
+function formatCells(group: Group): string[] {
   const predicted = findInapplicableReason(group) === undefined ? group.rows : [];
-  const cells = MODEL_COLUMNS.map(({ metric, format }) => {
+  return MODEL_COLUMNS.flatMap(({ metric, format }) => {
     const values = [
       computeSpread(group.rows.map(metric.read)),
       computeSpread(predicted.map(metric.predict!)),
     ];
-    return values.map(
-      (value) => html`<td>${value === undefined ? ABSENT : format(value.median)}</td>`,
-    );
+    return values.map((value) => (value === undefined ? ABSENT : format(value.median)));
   });
-  return html`${cells.flat()}`;
 }
 
 function findInapplicableReason({ rows }: Group): string | undefined {

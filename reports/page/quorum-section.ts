@@ -43,6 +43,7 @@ import type { ChartSpec } from "./chart-spec.ts";
 import { html, type Markup, renderNote, renderPanel } from "./markup.ts";
 import { renderProblemNote } from "./problem-note.ts";
 import { createStalenessChart } from "./staleness-chart.ts";
+import { type PageCell, renderTable } from "./table.ts";
 
 interface ParameterColumn {
   readonly name: string;
@@ -288,18 +289,29 @@ ${[explainLostUpdates(rows), describeCostProfiles(rows)].map(renderNote)}
   return { markup: isFolded ? panel : markup, charts: chart === undefined ? [] : [chart] };
 }
 
-/** Renders the row of a setting, which is marked with the outcome of its requirements. */
+/** Builds the row of a setting, which is marked with the outcome of its requirements. */
+function buildSettingRow(
+  candidate: QuorumCandidate,
+  notes: Markup | undefined,
+  cells: readonly PageCell[],
+) {
+  const { name, checked } = candidate;
+  const isBest = checked?.status === "recommended";
+  const text = formatAdviceMark(candidate);
+  const mark = text && html` <span class="mark${isBest ? " best" : ""}">${text}</span>`;
+  const header = html`<span class="subject">${name}</span>${mark}${notes}`;
+  return { class: isBest ? "recommended" : undefined, cells: [header, ...cells] as const };
+}
+
+/** Like `buildSettingRow`, for a table whose cells are HTML already. */
 export function renderSettingRow(
   candidate: QuorumCandidate,
   notes: Markup | undefined,
   cells: Markup,
 ): Markup {
-  const { name, checked } = candidate;
-  const isBest = checked?.status === "recommended";
-  const text = formatAdviceMark(candidate);
-  const mark = text && html` <span class="mark${isBest ? " best" : ""}">${text}</span>`;
-  return html`<tr${isBest ? html` class="recommended"` : undefined}>
-<th scope="row"><span class="subject">${name}</span>${mark}${notes}</th>${cells}</tr>`;
+  const row = buildSettingRow(candidate, notes, []);
+  return html`<tr${row.class && html` class="${row.class}"`}>
+<th scope="row">${row.cells[0]}</th>${cells}</tr>`;
 }
 
 function formatChartCaption(lines: readonly QuorumLine[]): string {
@@ -342,32 +354,30 @@ function renderCostTable(candidates: readonly QuorumCandidate[]): Markup {
   const costs = [...rate, ...LATENCY_COLUMNS, ...stalenessColumns];
   const metricNames = [...costs.map(({ name }) => name), "Stale reads"];
   const after = [...(isPredicted ? ["Predicted"] : []), LOST_UPDATES.name, AVAILABILITY.name];
-  const head = [
-    ...[...metricNames, ...after].map((name) => html`<th class="n">${name}</th>`),
-    ...settings.map(({ name }) => html`<th>${name}</th>`),
-  ];
+  const head = ["Setting", ...metricNames, ...after, ...settings.map(({ name }) => name)];
+  const textColumns = [0, ...settings.map((_, i) => head.length - 1 - i)];
   const rows = candidates.map((candidate) => {
     const { line } = candidate;
     const first = getFirstRow(line);
-    const cells = settings.map(({ text }) => html`<td class="t">${text(first)}</td>`);
+    const cells = settings.map(({ text }) => text(first));
     const problems = renderProblemNote({ rows: line.rows, failed: [] }, SPEED_METRICS);
     const notes = html`${renderFailures(line)}${problems}`;
     if (line.rows.length === 0) {
-      const failure = html`<td class="t" colspan="${metricNames.length + after.length}">
-failed: no results</td>`;
-      return renderSettingRow(candidate, notes, html`${failure}${cells}`);
+      const colspan = metricNames.length + after.length;
+      const failure = { text: "failed: no results", class: "t", colspan };
+      return buildSettingRow(candidate, notes, [failure, ...cells]);
     }
     const { stale, predicted } = line;
     const predictedText = predicted === undefined ? ABSENT : formatPercentage(predicted);
-    const expected = html`<td>${predictedText}</td>`;
-    const values = html`${costs.map((column) => renderMetricCell(line, column))}
-${renderSpreadCell(stale, formatPercentage)}${isPredicted ? expected : undefined}
-${renderMetricCell(line, LOST_UPDATES)}${renderMetricCell(line, AVAILABILITY)}${cells}`;
-    return renderSettingRow(candidate, notes, values);
+    return buildSettingRow(candidate, notes, [
+      ...costs.map((column) => renderMetricCell(line, column)),
+      renderSpreadCell(stale, formatPercentage),
+      ...(isPredicted ? [predictedText] : []),
+      ...[LOST_UPDATES, AVAILABILITY].map((column) => renderMetricCell(line, column)),
+      ...cells,
+    ]);
   });
-  return html`<div class="scroll" tabindex="0">
-<table class="quorums"><thead><tr><th>Setting</th>${head}</tr>
-</thead><tbody>${rows}</tbody></table></div>`;
+  return renderTable({ class: "quorums", head, rows, textColumns });
 }
 
 function renderFailures({ rows, failed }: QuorumLine): Markup | undefined {
@@ -380,27 +390,25 @@ function renderFailures({ rows, failed }: QuorumLine): Markup | undefined {
 function renderStalenessTable(candidates: readonly QuorumCandidate[]): Markup {
   const checked = candidates.filter(({ stale }) => stale !== undefined);
   const columns = [...STALENESS_COLUMNS, ...listDataCentreColumns(checked.map(({ line }) => line))];
-  const head = columns.map(({ name }) => html`<th class="n">${name}</th>`);
+  const head = ["Setting", ...columns.map(({ name }) => name)];
   const rows = checked.map((candidate) => {
     const cells = columns.map((column) => renderMetricCell(candidate.line, column));
-    return renderSettingRow(candidate, undefined, html`${cells}`);
+    return buildSettingRow(candidate, undefined, cells);
   });
   return html`<details class="figures"><summary>Staleness details</summary>
-<div class="scroll" tabindex="0">
-<table class="quorums"><thead><tr><th>Setting</th>${head}</tr></thead>
-<tbody>${rows}</tbody></table></div></details>`;
+${renderTable({ class: "quorums", head, rows })}</details>`;
 }
 
 function renderMetricCell({ rows }: QuorumLine, { read, format, isLatency }: MetricColumn): Markup {
-  if (isLatency && showsOverload(rows)) return html`<td>${OVERLOADED}</td>`;
+  if (isLatency && showsOverload(rows)) return html`${OVERLOADED}`;
   return renderSpreadCell(computeSpread(rows.map(read)), format);
 }
 
 function renderSpreadCell(values: Spread | undefined, format: MetricColumn["format"]): Markup {
-  if (values === undefined) return html`<td>${ABSENT}</td>`;
+  if (values === undefined) return html`${ABSENT}`;
   const [low, high] = [format(values.min), format(values.max)];
   const range = low === high ? undefined : html`<small class="range">${low}–${high}</small>`;
-  return html`<td>${format(values.median)}${range}</td>`;
+  return html`${format(values.median)}${range}`;
 }
 
 function fromStaleness(read: (staleness: Staleness) => number | undefined): MetricColumn["read"] {

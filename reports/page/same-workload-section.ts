@@ -18,23 +18,23 @@ import type { MixedStoreSummary } from "../text/mixed-stores.ts";
 import { describeOperationMix } from "../text/workload-names.ts";
 import { html, type Markup, renderSubjectName } from "./markup.ts";
 import { renderProblemNote } from "./problem-note.ts";
+import { type PageRow, type RowGroup, renderTable } from "./table.ts";
 
 export function renderSameWorkloadSection(
   { text, notes, workloads }: MixedStoreSummary,
   cores: number,
 ): Markup {
   const isTitled = workloads.length > 1;
-  const bodies = workloads.map((workload) => renderWorkloadBody(workload, isTitled));
+  const rows = workloads.map((workload) => buildWorkloadRows(workload, isTitled));
   const latencyTitle = workloads.some(({ set }) => set.open) ? "Response time, p99" : "p99";
+  const head = ["Store", "Operations/s", latencyTitle, "Loses acknowledged writes if"];
   return html`<div class="verdict" id="verdict"><p class="answer">${text}</p>
-<div class="scroll" tabindex="0"><table class="overview works" id="overview">
-<thead><tr><th>Store</th><th class="n">Operations/s</th><th class="n">${latencyTitle}</th>
-<th>Loses acknowledged writes if</th></tr></thead>${bodies}</table></div>
+${renderTable({ class: "overview works", id: "overview", head, rows, textColumns: [0, 3] })}
 ${notes.map((note) => html`<p class="legend-text">${note}</p>`)}
 <p class="legend-text">${formatLegend(workloads, cores)}</p></div>`;
 }
 
-function renderWorkloadBody({ set, places }: SetVerdict, isTitled: boolean): Markup {
+function buildWorkloadRows({ set, places }: SetVerdict, isTitled: boolean): RowGroup {
   const getMedian = (group: Group) => summarizeRankingMetric(set, group)?.median ?? 0;
   const groups = set.groups.toSorted((a, b) => {
     return set.open ? getMedian(a) - getMedian(b) : getMedian(b) - getMedian(a);
@@ -45,17 +45,14 @@ function renderWorkloadBody({ set, places }: SetVerdict, isTitled: boolean): Mar
   );
   const rows = groups.map((group) => {
     const isFirst = first.some((ranked) => ranked.group === group);
-    return renderStoreRow(group, isFirst && first.length === 1, highest);
+    return buildStoreRow(group, isFirst && first.length === 1, highest);
   });
-  const title = isTitled
-    ? html`<tr><th colspan="4" scope="rowgroup">${set.title}
-<small>${describeOperationMix(set)}</small></th></tr>`
-    : undefined;
-  return html`<tbody>${title}${rows}</tbody>`;
+  const heading = html`${set.title} <small>${describeOperationMix(set)}</small>`;
+  return isTitled ? { heading, rows } : { rows };
 }
 
 /** @param highest the highest throughput of all stores, which gets the full-width bar */
-function renderStoreRow(group: Group, isFastest: boolean, highest: number): Markup {
+function buildStoreRow(group: Group, isFastest: boolean, highest: number): PageRow {
   const { subject, rows } = group;
   const first = rows[0]!;
   const mark = isFastest ? html` <span class="mark best">fastest</span>` : undefined;
@@ -68,12 +65,12 @@ function renderStoreRow(group: Group, isFastest: boolean, highest: number): Mark
     rateWithCompaction === undefined
       ? undefined
       : html`<small class="range">${formatRate(rateWithCompaction)} with compaction</small>`;
-  const rateCell = renderRangeCell(rate, formatRate, html`${compactionNote}${bar}`);
+  const rateCell = renderRange(rate, formatRate, html`${compactionNote}${bar}`);
   const lossCondition = describeWriteLossCondition(first) ?? ABSENT;
-  return html`<tr><th scope="row">${renderSubjectName(subject)}${mark}
-<small>${describeCopies(first)}</small>${renderProblemNote(group, SPEED_METRICS)}</th>
-${rateCell}${renderRangeCell(p99, formatNanoseconds)}
-<td class="t">${lossCondition}${renderObservedAnomalies(rows)}</td></tr>`;
+  const name = html`${renderSubjectName(subject)}${mark}
+<small>${describeCopies(first)}</small>${renderProblemNote(group, SPEED_METRICS)}`;
+  const losses = html`${lossCondition}${renderObservedAnomalies(rows)}`;
+  return [name, rateCell, renderRange(p99, formatNanoseconds), losses];
 }
 
 function describeCopies({ cluster }: Row): string {
@@ -81,17 +78,17 @@ function describeCopies({ cluster }: Row): string {
   return copies === 1 ? "1 copy" : `${copies} copies`;
 }
 
-function renderRangeCell(
+function renderRange(
   values: Spread | undefined,
   format: (value: number) => string,
   bar?: Markup,
 ): Markup {
-  if (values === undefined) return html`<td>${ABSENT}</td>`;
+  if (values === undefined) return html`${ABSENT}`;
   const range =
     values.count > 1
       ? html`<small class="range">${format(values.min)}–${format(values.max)}</small>`
       : undefined;
-  return html`<td>${format(values.median)}${range}${bar}</td>`;
+  return html`${format(values.median)}${range}${bar}`;
 }
 
 /**

@@ -6,6 +6,7 @@ import { listStepNames } from "../analysis/steps.ts";
 import { formatStepCells, STEP_COLUMNS } from "../text/step-cells.ts";
 import { html, type Markup, renderSubjectName } from "./markup.ts";
 import { renderProblemNote } from "./problem-note.ts";
+import { renderTable } from "./table.ts";
 
 /** Returns undefined if no set ran a workload file. */
 export function renderStepSection(sets: readonly ComparisonSet[]): Markup | undefined {
@@ -21,17 +22,13 @@ function renderStepTable({ title, conditions, groups }: ComparisonSet): Markup |
   const steps = listStepNames(groups.flatMap(({ rows }) => rows));
   if (steps.length === 0) return undefined;
   const bodies = steps.map((step) => {
-    const name = html`<th scope="rowgroup" rowspan="${groups.length}">${step}</th>`;
-    const rows = groups.map((group, i) => {
-      const cells = formatStepCells(group.rows, step).map((text) => html`<td>${text}</td>`);
+    const rows = groups.map((group) => {
       const note = renderProblemNote(group, [getStepMetric(step, "p50")]);
-      return html`<tr>${i === 0 ? name : undefined}
-<th scope="row">${renderSubjectName(group.subject)}${note}</th>${cells}</tr>`;
+      const name = html`${renderSubjectName(group.subject)}${note}`;
+      return [name, ...formatStepCells(group.rows, step)];
     });
-    return html`<tbody>${rows}</tbody>`;
+    return { title: step, rows };
   });
-  const head = STEP_COLUMNS.map((name) => html`<th class="n">${name}</th>`);
   return html`<p class="conditions">${title} (${conditions})</p>
-<div class="scroll" tabindex="0"><table>
-<thead><tr><th>Step</th><th>Store</th>${head}</tr></thead>${bodies}</table></div>`;
+${renderTable({ head: ["Step", "Store", ...STEP_COLUMNS], rows: bodies, textColumns: [0, 1] })}`;
 }

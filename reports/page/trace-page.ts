@@ -17,6 +17,7 @@ import { roundForChart } from "./charts.ts";
 import { preventFlagBreaks, renderHeadline, type Tile } from "./headline.ts";
 import { html, type Markup } from "./markup.ts";
 import { renderHtmlPage, renderPageHeader } from "./page.ts";
+import { renderTable } from "./table.ts";
 
 interface TraceChart {
   readonly section: TraceSection["id"];
@@ -81,7 +82,7 @@ function renderSection(section: TraceSection, allCharts: readonly TraceChart[]):
   const charts = allCharts
     .filter((chart) => chart.section === id)
     .map(({ spec, caption }) => renderChart(spec, caption, false));
-  const text = html`<div>${tables.map(renderTable)}
+  const text = html`<div>${tables.map(([head = [], ...rows]) => renderTable({ head, rows }))}
 ${sentences.map((sentence) => html`<p class="detail">${preventFlagBreaks(sentence)}</p>`)}
 ${notes.map((note) => html`<p class="legend-text">${note}</p>`)}</div>`;
   // A single chart stands beside the text, so that no half of the section is empty.
@@ -90,16 +91,6 @@ ${notes.map((note) => html`<p class="legend-text">${note}</p>`)}</div>`;
       ? html`<div class="charts">${text}${charts}</div>`
       : html`${text}${charts.length === 0 ? undefined : html`<div class="charts">${charts}</div>`}`;
   return html`<section id="${id}"><h2>${title}</h2>${content}</section>`;
-}
-
-function renderTable([head, ...rows]: TraceSection["tables"][number]): Markup {
-  const titles = head!.map((text, i) => html`<th class="${i === 0 ? "t" : "n"}">${text}</th>`);
-  const lines = rows.map(([name, ...cells]) => {
-    const values = cells.map((cell) => html`<td>${cell}</td>`);
-    return html`<tr><th scope="row">${name}</th>${values}</tr>`;
-  });
-  return html`<div class="scroll" tabindex="0"><table><thead><tr>${titles}</tr></thead>
-<tbody>${lines}</tbody></table></div>`;
 }
 
 function createSeries(label: string, points: readonly Point[], slot = 0): ChartSeries {

@@ -5,6 +5,7 @@
 import { RATIO_CHANGE_MAX } from "../analysis/agreement.ts";
 import type { SiteSettings } from "../model/publish.ts";
 import { html, type Markup, raw } from "../page/markup.ts";
+import { type PageRow, renderTable } from "../page/table.ts";
 import {
   createOutdatedPredicate,
   getResultStatus,
@@ -40,10 +41,11 @@ export function renderListPages(
     .filter(({ ranking }) => shown.has(ranking))
     // Rows without a leader come last.
     .sort((a, b) => Math.sign(b.ranking.leaders.length) - Math.sign(a.ranking.leaders.length))
-    .map((entry) => renderLeaderboardRow(entry, isOld));
+    .map((entry) => buildLeaderboardRow(entry, isOld));
   let bytes = 0;
-  const first = rows.filter(({ text }) => {
-    bytes += Buffer.byteLength(text);
+  const first = rows.filter((cells) => {
+    const tags = "<tr></tr>\n".length + cells.length * "<td></td>".length;
+    bytes += tags + Buffer.byteLength(html`${cells}`.text);
     return bytes <= FRONT_PAGE_ROWS_MAX_BYTES;
   });
   const more = html`<p>Showing the newest ${first.length} rankings.
@@ -64,22 +66,21 @@ function formatCsvLines(listed: ListedResult): string[] {
 /**
  * @param titles the column titles; a trailing `?` is not shown and marks a column without a filter
  */
-function renderFilterableTable(titles: readonly string[], rows: readonly Markup[]): Markup {
+function renderFilterableTable(titles: readonly string[], rows: readonly PageRow[]): Markup {
   const names = titles.map((title) => title.replace("?", ""));
-  const head = titles.map((title, i) => {
-    return title.endsWith("?")
-      ? html`<th>${names[i]}</th>`
-      : html`<th class="filter">${title}</th>`;
-  });
+  const head = titles.map((title, i) => ({
+    text: names[i],
+    class: title.endsWith("?") ? "" : "filter",
+  }));
   // On a phone, each cell is shown next to its column title.
   const labels = names.map((name, i) => `.list td:nth-child(${i + 1}){--label:"${name}"}`);
-  return html`<style>${raw(labels.join(""))}</style>
-<table class="list"><thead><tr>${head}</tr></thead><tbody>\n${rows}</tbody></table>`;
+  const layout = { class: "list", textColumns: [], hasRowHeaders: false, scrolls: false };
+  return html`<style>${raw(labels.join(""))}</style>${renderTable({ head, rows, ...layout })}`;
 }
 
 function renderLeaderboardPage(
   site: SiteSettings,
-  rows: readonly Markup[],
+  rows: readonly PageRow[],
   more: Markup | undefined,
 ) {
   const titles = ["Traffic", "Size", "Durability", "Machine", "Leads", "Confidence?", "Measured?"];
@@ -95,10 +96,10 @@ measured.</p>${more}
   return renderSitePage(site, { title: "Which store performs best?", rootPath: "", body });
 }
 
-function renderLeaderboardRow(
+function buildLeaderboardRow(
   { listed, ranking }: QuestionEntry,
   isOld: (store: RankedStore) => boolean,
-): Markup {
+): (Markup | string | undefined)[] {
   const { question, traffic, conditions, size, durability, stores, leaders, sure } = ranking;
   const leading = stores.filter(({ name }) => leaders.includes(name));
   const names = leading.map((store, i) => {
@@ -114,20 +115,19 @@ function renderLeaderboardRow(
     [leading.length === 0 ? "measured" : "ahead of", behind.join(", ")],
     ["not ranked:", unusable.join(", ")],
   ].flatMap(([label, list]) => (list === "" ? [] : [html`<small>${label} ${list}</small>`]));
-  const cells = [
+  return [
     html`<a href="${getQuestionPagePath(question)}">${traffic}</a><small>${conditions}</small>`,
     ...[size, durability, listed.machine],
-    [names.length === 0 ? "–" : names, rest],
+    html`${names.length === 0 ? "–" : names}${rest}`,
     ...[sure, renderByline(listed, "")],
   ];
-  return html`<tr>${cells.map((cell) => html`<td>${cell}</td>`)}</tr>\n`;
 }
 
 function renderResultsPage(site: SiteSettings, all: readonly ListedResult[]): string {
   const rows = all.map((listed) => {
     const { address, title, machine, startedAt, by = "anonymous" } = listed;
     const pagePath = getResultPagePath(address);
-    const cells = [
+    return [
       html`<a class="title" href="${pagePath}">${title}</a><small>${address}</small>`,
       ...[
         startedAt.slice(0, 10),
@@ -136,7 +136,6 @@ function renderResultsPage(site: SiteSettings, all: readonly ListedResult[]): st
         getResultStatus(listed),
       ],
     ];
-    return html`<tr>${cells.map((cell) => html`<td>${cell}</td>`)}</tr>\n`;
   });
   const list = renderFilterableTable(["Result?", "Measured?", "By", "Machine", "Status"], rows);
   return renderSitePage(site, {

@@ -8,6 +8,7 @@ import type { Result } from "../model/result.ts";
 import { renderAgreement } from "../page/agreement-section.ts";
 import { renderClaimsSection } from "../page/claims-section.ts";
 import { html, type Markup, renderNote, renderPanel } from "../page/markup.ts";
+import { renderTable } from "../page/table.ts";
 import { NO_THROUGHPUT_NOTE, showsThroughput } from "../text/simulated-values.ts";
 import { labelWorkload } from "../text/workload-names.ts";
 import {
@@ -158,17 +159,17 @@ function renderRankingTable(
     ];
     const percent = (100 * getBarLength(each)) / longestBar || 0;
     const range = count === 1 ? "1 run" : `${format(min)} to ${format(max)}, ${count} runs`;
-    return html`<tr${isOld(each) ? html` class="old"` : ""}>
-<th scope="row">${name}${marks.map(renderBadge)}
-<small>${version}${isOld(each) ? ", old" : ""}</small></th>
-<td class="bars"><span style="width:${percent.toFixed(1)}%"></span></td>
-<td>${each.placeholder ?? html`${format(median)}<small class="range">${range}</small>`}</td>
-${hasP99 ? html`<td>${formatNanoseconds(p99Ns)}</td>` : ""}</tr>\n`;
+    const cells = [
+      html`${name}${marks.map(renderBadge)} <small>${version}${isOld(each) ? ", old" : ""}</small>`,
+      { text: html`<span style="width:${percent.toFixed(1)}%"></span>`, class: "bars" },
+      each.placeholder ?? html`${format(median)}<small class="range">${range}</small>`,
+      ...(hasP99 ? [formatNanoseconds(p99Ns)] : []),
+    ];
+    return { class: isOld(each) ? "old" : undefined, cells };
   });
-  return html`<div class="scroll" tabindex="0"><table class="standing"><thead><tr><th>Store</th>
-<td class="bars"></td><th class="n">${isLatency ? "Response p99" : metric}</th>
-${hasP99 ? html`<th class="n">p99</th>` : ""}</tr></thead>
-<tbody>${rows}</tbody></table></div>${renderNote(note)}`;
+  const titles = [isLatency ? "Response p99" : metric, ...(hasP99 ? ["p99"] : [])];
+  const head = ["Store", { text: undefined, class: "bars" }, ...titles];
+  return html`${renderTable({ class: "standing", head, rows })}${renderNote(note)}`;
 }
 
 /**

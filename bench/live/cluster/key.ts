@@ -16,10 +16,10 @@ import { positionOf, RING_POSITIONS } from "../../../cluster/ring/ring.ts";
 import type { NodeConfig } from "../../../cluster/server/node-config.ts";
 import { ABSENT, formatPercent } from "../../../reports/format.ts";
 import { html, type Markup } from "../../../reports/page/markup.ts";
+import { renderTable } from "../../../reports/page/table.ts";
 import { toSingleLine } from "../../../reports/text/plain-text.ts";
 import { createRuntimeWithoutNetwork, type RealRuntimeDeps } from "../../stores/real-runtime.ts";
 import { renderKeyMark } from "./ring.ts";
-import { renderTable } from "./tables.ts";
 import type { ClusterView } from "./view.ts";
 
 /** The credentials that a client needs in order to read from the cluster. */
@@ -87,14 +87,18 @@ function renderReport(report: KeyReport): Markup {
       return html`<span>${each.clock}${each.isTombstone ? " (deleted)" : ""}</span> `;
     });
     const none = report.notCompared.includes(node) ? ABSENT : "(none)";
-    return html`<tr data-node="${node}"><th>${node}</th><td class="t">${dataCentre}</td>
-<td class="t">${formatRole(replica)}</td>
-<td class="t state"><span class="dot ${state}"></span>${state}</td>
-<td class="t list">${clock || none}</td>
-<td class="t list">${clocks.length > 0 ? clocks : none}</td></tr>`;
+    const cells = [
+      node,
+      dataCentre,
+      formatRole(replica),
+      { text: html`<span class="dot ${state}"></span>${state}`, class: "t state" },
+      { text: clock || none, class: "t list" },
+      { text: clocks.length > 0 ? html`${clocks}` : none, class: "t list" },
+    ];
+    return { "data-node": node, cells };
   });
-  const headings = ["node", "data centre", "role", "state", ...CLOCK_TITLES[report.conflicts]];
+  const head = ["node", "data centre", "role", "state", ...CLOCK_TITLES[report.conflicts]];
   return html`<p><code>${toSingleLine(report.key)}</code> is at ${formatPercent(report.position)}
-of the ring.</p>${renderTable("Replicas", headings, rows)}
+of the ring.</p>${renderTable({ label: "Replicas", head, rows, textColumns: [...head.keys()] })}
 <ul class="notes">${report.notes.map((note) => html`<li>${note}</li>`)}</ul>`;
 }

@@ -2,6 +2,7 @@
 
 import { formatBytes, formatCount, formatNames } from "../../../reports/format.ts";
 import { html, type Markup, renderNote } from "../../../reports/page/markup.ts";
+import { renderTable } from "../../../reports/page/table.ts";
 import { listFaults } from "../../stores/node-faults.ts";
 import { findCentreSlot } from "./ring.ts";
 import { conjugate, listNodeIds } from "./summary.ts";
@@ -10,15 +11,6 @@ import { type ClusterView, findMemberActivity, type NodeView, sumKnown } from ".
 const STATE_NAMES = { up: "up", down: "down", silent: "not responding", unknown: "unknown" };
 const REGULAR_COMPARISONS_MAX = 4;
 
-/** A heading that begins with `#` belongs to a column of numbers. */
-export function renderTable(name: string, headings: readonly string[], rows: Markup[]): Markup {
-  const cells = headings.map((text) =>
-    text.startsWith("#") ? html`<th class="n">${text.slice(1)}</th>` : html`<th>${text}</th>`,
-  );
-  return html`<div class="scroll" tabindex="0" role="group" aria-label="${name}"><table>
-<thead><tr>${cells}</tr></thead><tbody>${rows}</tbody></table></div>`;
-}
-
 export function renderNodes(view: ClusterView): Markup {
   const rows = view.nodes.map((node) => {
     const { id, dc, rack, address, state, move, status, requestsPerSecond } = node;
@@ -26,14 +18,20 @@ export function renderNodes(view: ClusterView): Markup {
     const downMs = Math.max(...detections.map((each) => (each.isUp ? -1 : each.unchangedMs)));
     const since = state !== "up" && downMs >= 0 ? `detected ${formatAge(downMs)} ago` : undefined;
     const place = rack === id ? dc : `${dc}, ${rack}`;
-    return html`<tr data-node="${id}"><th>${id}</th>
-<td class="t"><span class="swatch c${findCentreSlot(view, dc)}"></span>${place}</td>
-<td class="t"><span class="state"><span class="dot ${state}"></span>${STATE_NAMES[state]}</span>
-${move && html`<span class="mark">${move}</span>`}<small>${since}</small></td>
-<td>${formatCount(requestsPerSecond)}</td><td>${formatBytes(status?.storedBytes)}</td>
-<td>${formatCount(status?.epoch)}</td><td class="t">${address}</td></tr>`;
+    const cells = [
+      id,
+      html`<span class="swatch c${findCentreSlot(view, dc)}"></span>${place}`,
+      html`<span class="state"><span class="dot ${state}"></span>${STATE_NAMES[state]}</span>
+${move && html`<span class="mark">${move}</span>`}<small>${since}</small>`,
+      formatCount(requestsPerSecond),
+      formatBytes(status?.storedBytes),
+      formatCount(status?.epoch),
+      address,
+    ];
+    return { "data-node": id, cells };
   });
-  const headings = ["node", "data centre", "state", "#requests/s", "#stored", "#epoch", "address"];
+  const head = ["node", "data centre", "state", "requests/s", "stored", "epoch", "address"];
+  const table = renderTable({ label: "Nodes", head, rows, textColumns: [0, 1, 2, 6] });
   const failures = [
     ...listFaults(view.statuses).map(({ detail }) => detail),
     ...view.statuses.flatMap(({ node, compactionFailures }) => {
@@ -44,7 +42,7 @@ ${move && html`<span class="mark">${move}</span>`}<small>${since}</small></td>
     const subject = conjugate(ids, "runs", "run");
     return `${subject} an earlier release, which reports no requests, repairs or targets of hints.`;
   });
-  return html`${renderTable("Nodes", headings, rows)}${failures}${note}`;
+  return html`${table}${failures}${note}`;
 }
 
 function formatAge(ms: number): string {
@@ -78,11 +76,16 @@ export function renderHints(view: ClusterView): Markup {
       );
     const pending = sumKnown(group.map((each) => each.pendingHints));
     const delivered = sumKnown(group.map((each) => each.deliveredHints));
-    return html`<tr data-node="${target}"><th>${target}</th>
-<td class="pending"><b>${formatCount(pending)}</b></td><td>${formatCount(delivered)}</td>
-<td class="t list">${holders}</td></tr>`;
+    const cells = [
+      target,
+      { text: html`<b>${formatCount(pending)}</b>`, class: "pending" },
+      formatCount(delivered),
+      { text: html`${holders}`, class: "t list" },
+    ];
+    return { "data-node": target, cells };
   });
-  const table = renderTable("Hints", ["target", "#pending", "#delivered", "held by"], rows);
+  const head = ["target", "pending", "delivered", "held by"];
+  const table = renderTable({ label: "Hints", head, rows, textColumns: [0, 3] });
   const isComplete = view.statuses.length === view.nodes.length;
   const holders = isComplete ? "any node" : formatNames(view.statuses.map(({ node }) => node));
   const empty = view.statuses.length > 0 ? html`<p>No hints are pending on ${holders}.</p>` : "";
@@ -104,18 +107,18 @@ export function renderRepairs(view: ClusterView): Markup {
     const { id, status } = node;
     const counts = view.statuses.map((each) => findMemberActivity(each, id)?.readRepairs);
     const byReads = status?.activity ? sumKnown(counts) : undefined;
-    return html`<tr data-node="${id}"><th>${id}</th><td>${formatCount(byReads)}</td>
-<td>${formatCount(status?.activity?.antiEntropyRepairs)}</td>
-<td class="t list">${listWork(node).map((text) => html`<span>${text}</span>`)}</td></tr>`;
+    const repairs = [byReads, status?.activity?.antiEntropyRepairs].map((n) => formatCount(n));
+    const work = html`${listWork(node).map((text) => html`<span>${text}</span>`)}`;
+    return { "data-node": id, cells: [id, ...repairs, { text: work, class: "t list" }] };
   });
-  const headings = ["node", "#by reads", "#by anti-entropy or transfer", "current work"];
+  const head = ["node", "by reads", "by anti-entropy or transfer", "current work"];
   const off = noteNodes(
     view,
     ({ status }) => status?.activity?.schedulesAntiEntropy === false,
     (ids) => `Automatic anti-entropy is switched off on ${formatNames(ids)}.`,
   );
   const note = "The responding nodes have counted these repaired keys since they started.";
-  return html`${renderTable("Repairs", headings, rows)}
+  return html`${renderTable({ label: "Repairs", head, rows, textColumns: [0, 3] })}
 ${renderNote(note)}${off}`;
 }
 

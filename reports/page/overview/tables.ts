@@ -26,6 +26,7 @@ import {
 } from "../../text/simulated-values.ts";
 import { html, type Markup, renderPanel, renderSubjectName } from "../markup.ts";
 import { renderProblemNote } from "../problem-note.ts";
+import { type PageCell, renderTable } from "../table.ts";
 import type { Entry, Estimate, Leaderboard, Mark } from "./leaderboard.ts";
 import { renderSparkline } from "./sparkline.ts";
 
@@ -79,27 +80,26 @@ function renderBoard(board: Leaderboard, isCard: boolean): Markup {
     const better = column === "rate" ? "higher is better" : "lower is better";
     const hint = !isCard && hasBar(column) ? html` <small>(${better})</small>` : undefined;
     const kind = hasBar(column) ? "with-bar" : "n";
-    return html`<th class="${kind} ${column}">${COLUMNS[column].title}${hint}</th>`;
+    return { text: html`${COLUMNS[column].title}${hint}`, class: `${kind} ${column}` };
   });
   const rows = entries.map((entry, i) => {
     const cells = columns.map((column) => {
       if (column !== "rate" && showsOverload(entry.group?.rows ?? []))
-        return html`<td class="${column}">${OVERLOADED}</td>`;
+        return { text: OVERLOADED, class: column };
       return hasBar(column)
-        ? renderBarCell(entries, entry, column, isCard)
-        : html`<td class="${column}">${COLUMNS[column].format(entry[column]?.value)}</td>`;
+        ? buildBarCell(entries, entry, column, isCard)
+        : { text: COLUMNS[column].format(entry[column]?.value), class: column };
     });
-    const time = hasSparklines ? html`<td class="time">${sparklines[i]}</td>` : undefined;
+    const time = hasSparklines ? [{ text: sparklines[i], class: "time" }] : [];
     const note = entry.group && renderProblemNote(entry.group, SPEED_METRICS);
-    return html`<tr><th scope="row">${renderName(entry)} ${renderMark(entry, isCard)}${note}</th>
-${cells}${renderMetricCells(entry, required)}${time}</tr>`;
+    const name = html`${renderName(entry)} ${renderMark(entry, isCard)}${note}`;
+    return [name, ...cells, ...formatMetricCells(entry, required), ...time];
   });
-  const timeHead = hasSparklines ? html`<th class="time">Over time</th>` : undefined;
+  const timeHead = hasSparklines ? [{ text: "Over time", class: "time" }] : [];
+  const titles = ["Store", ...head, ...required.map(({ title }) => title), ...timeHead];
   const layout = isCard ? "card" : required.length === 0 ? "wide" : "wide crowded";
   return html`<div class="board ${layout}">${renderTitle(board, isCard)}
-<div class="scroll" tabindex="0"><table class="leaderboard">
-<thead><tr><th>Store</th>${head}${renderMetricHeads(required)}${timeHead}</tr></thead>
-<tbody>${rows}</tbody></table></div></div>`;
+${renderTable({ class: "leaderboard", head: titles, rows })}</div>`;
 }
 
 function renderTitle(board: Leaderboard, isCard: boolean): Markup {
@@ -128,18 +128,18 @@ function describeOutcome({ lead }: Leaderboard): string {
 /** The scale extends this far beyond the longest bar for intervals; longer ones are clipped. */
 const HEADROOM = 1.3;
 
-function renderBarCell(
+function buildBarCell(
   entries: readonly Entry[],
   entry: Entry,
   column: Column,
   isCard: boolean,
-): Markup {
+): PageCell {
   if (entry.metrics.failure !== undefined && column === "rate") {
     const text = entry.metrics.notMeasured ? "not measured" : "failed";
-    return html`<td class="t with-bar">${text}</td>`;
+    return { text, class: "t with-bar" };
   }
   const own = entry[column];
-  if (own === undefined) return html`<td class="t with-bar">${ABSENT}</td>`;
+  if (own === undefined) return { text: ABSENT, class: "t with-bar" };
   const { format } = COLUMNS[column];
   const range = own.interval?.map(format).join(" to ");
   // The bars compare stores, so the harness and unusable values neither get one nor set the scale.
@@ -147,9 +147,9 @@ function renderBarCell(
   const estimates = compared.flatMap((each) => each[column] ?? []);
   const bar = compared.includes(entry) ? renderBar(own, estimates, entry.subject?.slot) : undefined;
   const rangeText = isCard || range === undefined ? undefined : html`<small>${range}</small>`;
-  const tooltip = range && html` title="95 % interval: ${range}"`;
-  return html`<td class="with-bar ${column}"${tooltip}><div><span class="value">${format(own.value)}
-${rangeText}</span>${bar}</div></td>`;
+  const text = html`<div><span class="value">${format(own.value)}
+${rangeText}</span>${bar}</div>`;
+  return { text, class: `with-bar ${column}`, tooltip: range && `95 % interval: ${range}` };
 }
 
 function renderBar(own: Estimate, all: readonly Estimate[], slot: number | undefined): Markup {
@@ -194,16 +194,10 @@ function listOtherColumns(entries: readonly Entry[], isRequired: boolean): Choic
     .filter((column) => hasRequirementOnColumn(column, rows) === isRequired);
 }
 
-function renderMetricHeads(columns: readonly ChoiceColumn[]): Markup[] {
-  return columns.map(({ title: [first, ...more] }) => {
-    return html`<th class="n">${first}${more.map((line) => html` <br>${line}`)}</th>`;
-  });
-}
-
-function renderMetricCells({ metrics }: Entry, columns: readonly ChoiceColumn[]): Markup[] {
+function formatMetricCells({ metrics }: Entry, columns: readonly ChoiceColumn[]): string[] {
   return columns.map(({ read, format }) => {
     const value = read(metrics);
-    return html`<td>${value === undefined ? ABSENT : format(value)}</td>`;
+    return value === undefined ? ABSENT : format(value);
   });
 }
 
@@ -214,12 +208,10 @@ export function renderOtherMetrics({ entries }: Leaderboard): Markup | undefined
   const shown = columns.flatMap(({ metric }) => metric ?? []);
   const rows = entries.map((entry) => {
     const note = entry.group && renderProblemNote(entry.group, shown);
-    return html`<tr><th scope="row">${renderName(entry)}${note}</th>
-${renderMetricCells(entry, columns)}</tr>`;
+    return [html`${renderName(entry)}${note}`, ...formatMetricCells(entry, columns)];
   });
-  return html`<div class="scroll" tabindex="0"><table class="overview figures">
-<thead><tr><th>Store</th>${renderMetricHeads(columns)}</tr></thead>
-<tbody>${rows}</tbody></table></div>`;
+  const head = ["Store", ...columns.map(({ title }) => title)];
+  return renderTable({ class: "overview figures", head, rows });
 }
 
 /** Explains the marks in use, the bars, and the conditions common to all workloads. */
