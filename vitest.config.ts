@@ -47,7 +47,7 @@ export default defineConfig(({ mode }) => ({
     // that it changes.
     isolate: false,
     // These timeouts exist only to catch hangs. The machine may be small and busy, and a slow test
-    // is not a failing one, so only tests that install packages set a longer one.
+    // is not a failing one, so only installations and long simulations set a longer one.
     testTimeout: isNightly ? 3_600_000 : 600_000,
     hookTimeout: 600_000,
     expect: { poll: { timeout: 300_000 } },

@@ -69,9 +69,15 @@ const ADVICE: Readonly<Record<string, readonly [text: string, advice: string]>> 
   ],
 };
 
+export const LOCK_ADVICE =
+  "close the process or engine that is using the folder, or use another folder";
+
 /** Returns the advice for the errno of `cause`, or else for an errno that the message mentions. */
 export function findErrnoAdvice(cause: unknown, message: string): string | undefined {
   const code = (cause as { code?: unknown } | null | undefined)?.code;
+  // flock(2) and fcntl(2) report a lock that another process holds as EAGAIN too.
+  const isAgain = code === "EAGAIN" || /\bEAGAIN\b|Resource temporarily unavailable/.test(message);
+  if (isAgain && /\b(?:f?lock(?:ed|ing)?)\b/i.test(message)) return LOCK_ADVICE;
   if (typeof code === "string" && Object.hasOwn(ADVICE, code)) return ADVICE[code]![1];
   for (const [name, [text, advice]] of Object.entries(ADVICE)) {
     // The error of a worker thread that cannot start has the name only at the end of its message.

@@ -1,7 +1,7 @@
 // The errors that engines report to users. Dispatch on `code`, never on the message.
 
 import { AssertionError } from "node:assert";
-import { findErrnoAdvice } from "./errno-advice.ts";
+import { findErrnoAdvice, LOCK_ADVICE } from "./errno-advice.ts";
 
 /**
  * - `ENGINE_CORRUPTION`: a wrong checksum, length or name. The error has `file` and `offset`.
@@ -53,7 +53,7 @@ export interface EngineErrorDetails {
 /** The default advice for each code. It is appended, after "; ", to messages that have none. */
 const DEFAULT_ADVICE: Readonly<Record<EngineErrorCode, string>> = {
   ENGINE_CORRUPTION: "restore a checkpoint, load the data again, or run ringbench repair",
-  ENGINE_LOCKED: "close the process or engine that is using the folder, or use another folder",
+  ENGINE_LOCKED: LOCK_ADVICE,
   ENGINE_WRONG_FOLDER: "use another folder, or the engine that created this one",
   ENGINE_NOT_FOUND: "check the path, or load data into the store first",
   ENGINE_NO_SPACE: "free some space, then retry or restart: no acknowledged write was lost",

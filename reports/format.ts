@@ -161,3 +161,8 @@ export function joinWithConjunction(
     ? names.join("")
     : `${names.slice(0, -1).join(", ")} ${conjunction} ${names.at(-1)}`;
 }
+
+/** Returns `3 to 12`, or `3` if all values are equal. */
+export function formatCountRange(values: readonly number[]): string {
+  return [...new Set([Math.min(...values), Math.max(...values)])].join(" to ");
+}

@@ -359,7 +359,7 @@ function normalizeYcsbArgs(argv: readonly string[]): string[] {
 const COMMON_FLAGS: Readonly<Record<string, readonly string[]>> = {
   start: [
     ...["--engines", "--seconds", "--quorum-operations", "--memory", "--clients", "--cores"],
-    ...["--explain", "--dry-run", "--save", "--out"],
+    ...["--explain", "--dry-run", "--save", "--out", "--verbose"],
   ],
   choose: [
     ...["--reads", "--updates", "--inserts", "--scans", "--value", "--data", "--memory"],
@@ -391,11 +391,20 @@ const COMMON_FLAGS: Readonly<Record<string, readonly string[]>> = {
   quorum: [
     ...["--n", "--dc", "--wan", "--target", "--latency", "--workload", "--p99", "--staleness"],
     ...["--survive", "--durable", "--engine", "--nodes", "--rate", "--predict"],
-    ...["--dry-run", "--save", "--out", "--json"],
+    ...["--dry-run", "--save", "--out", "--json", "--verbose"],
   ],
   run: [
     ...["--out", "--repeat", "--store", "--dry-run", "--keep", "--live", "--explain"],
-    ...["--allow-commands", "--shard", "--merge", "--dir", "--save", "--list", "--json"],
+    ...[
+      "--allow-commands",
+      "--shard",
+      "--merge",
+      "--dir",
+      "--save",
+      "--list",
+      "--json",
+      "--verbose",
+    ],
   ],
   sim: [
     ...["--seed", "--seeds", "--scenario", "--minutes", "--plant", "--histories", "--out"],

@@ -40,8 +40,9 @@ export interface ChooseSpec {
   /** --growth <on|off>: also measure a quarter of the data (default: on from 128MB) */
   readonly growth?: OneOrMore<string | number> | undefined;
   /**
-   * --engines <name,...>: engines to compare, such as "lsm,lsm compress=false"; in the default,
-   * built drivers replace bindings (default: hashlog,lsm,memory,leveldb,rocksdb,lmdb,sqlite)
+   * --engines <name,...>: engines to compare, such as "lsm,plain=lsm compress=false"; in the
+   * default, built drivers replace bindings (default:
+   * hashlog,lsm,memory,leveldb,rocksdb,lmdb,sqlite)
    */
   readonly engines?: OneOrMore<string | number> | undefined;
   /** --try: find the best of one engine's tuning profiles */

@@ -68,7 +68,7 @@ export function makeResult(inputs: ResultInputs): Result {
     partial: inputs.partial,
     command: ["ringbench", ...inputs.argv.map(redactPasswords)],
     seed: inputs.seed,
-    ...(inputs.typedNotes && { typedNotes: inputs.typedNotes }),
+    ...(inputs.typedNotes?.length && { typedNotes: inputs.typedNotes }),
     ...(inputs.protocols && { protocols: inputs.protocols }),
     environment: inputs.environment,
     ...(inputs.experiment === undefined

@@ -2,6 +2,7 @@
 // from the result's rows. `choice.starts` is the number of trials per engine, and `choice.answer`
 // names the recommended engines.
 
+import { selectWinners } from "../../reports/analysis/choice-lead.ts";
 import {
   computeStoredRate,
   isBasedOn,
@@ -16,7 +17,6 @@ import { findProblem } from "../../reports/analysis/validity.ts";
 import { formatDigits } from "../../reports/format.ts";
 import { CHOICE_ERROR_RATE, type Choice, type ChoiceRow } from "../../reports/model/choice.ts";
 import type { Row } from "../../reports/model/result.ts";
-import { buildAnswer } from "../methods/choose/answer.ts";
 import { getTrialMetric } from "../methods/choose/choice.ts";
 import { orderEngines } from "../methods/choose/ordering.ts";
 import { findShortfall } from "../methods/choose/shortfall.ts";
@@ -156,8 +156,8 @@ function findOrderContradictions(choice: Choice, samples: Rates): string[] {
 }
 
 function findAnswerContradictions(choice: Choice): string[] {
-  const rebuilt = buildAnswer({ ...choice, rows: sortChoiceRows(choice.rows) }, []);
-  const [stored, expected] = [choice.answer, rebuilt].map(({ engines }) => {
+  const rebuilt = selectWinners({ ...choice, rows: sortChoiceRows(choice.rows) });
+  const [stored, expected] = [choice.answer.engines, rebuilt].map((engines) => {
     return engines.join(" or ") || "none";
   });
   return stored === expected ? [] : [`it recommends ${stored}, but its rows support ${expected}`];

@@ -91,7 +91,7 @@ type MeasuredFields = "kind" | "title" | "seed" | "config" | "skipped" | "rows" 
 type AnswerFields = "choices" | "answer" | "quorumAdvice" | "claims";
 
 export interface Measurement<Details>
-  extends Pick<ResultInputs, MeasuredFields | AnswerFields | "protocols"> {
+  extends Pick<ResultInputs, MeasuredFields | AnswerFields | "protocols" | "typedNotes"> {
   /** Warnings in addition to those about the machine. */
   readonly warnings?: readonly string[];
   /** Present if the rows were measured elsewhere, and only read by this benchmark. */

@@ -5,6 +5,8 @@ import {
   type SupervisedReport,
   superviseConformance,
 } from "../../engines/conformance/supervisor.ts";
+import type { Durability } from "../../engines/engine.ts";
+import { loadEngine } from "../../engines/registry.ts";
 import { listOmittedChecks, type RowCheck } from "../../reports/model/checks.ts";
 import type { Row } from "../../reports/model/result.ts";
 import { findDbBenchmark } from "../../workloads/db-bench/benchmarks.ts";
@@ -86,7 +88,8 @@ async function checkDurability(
     const failed = results.find((result) => result.outcome === "failed");
     if (failed?.outcome === "failed") {
       const test = CRASHES[failed.name.split(":")[0]!] ?? "reopened the store";
-      return { verdict: "failed", reason: `a separate test ${test}: ${failed.message}` };
+      const remedy = await suggestLevel(run, dataDir.path, signal);
+      return { verdict: "failed", reason: `a separate test ${test}: ${failed.message}${remedy}` };
     }
     if (partial) return { verdict: "not checked", reason: "it did not finish" };
     const skip = results.findLast((result) => result.outcome === "not-applicable");
@@ -97,6 +100,25 @@ async function checkDurability(
   } finally {
     dataDir.close();
   }
+}
+
+/**
+ * Returns a clause with the nearest level that the engine keeps. One that buffers its writes at
+ * `os` may well write them at `group`; `memory` promises nothing about a crash.
+ */
+async function suggestLevel(run: PlannedRun, dir: string, signal: AbortSignal): Promise<string> {
+  const { supports } = await loadEngine(run.engine);
+  const others: readonly Durability[] = run.durability === "os" ? ["group", "sync"] : ["os"];
+  const durability = others.find((level) => supports.durability.includes(level));
+  if (durability !== undefined) {
+    const { results, partial } = await runCases({ ...run, durability }, dir, signal);
+    const outcomes = results.map(({ outcome }) => outcome);
+    const kept = durability === "os" ? "survives a killed process" : "keeps its writes";
+    if (!partial && outcomes.includes("passed") && !outcomes.includes("failed"))
+      return `; it ${kept} at durability ${durability}, so compare it at that level`;
+  }
+  const isVolatile = supports.durability.includes("memory");
+  return isVolatile ? "; --durability memory compares it without that promise" : "";
 }
 
 function runCases(

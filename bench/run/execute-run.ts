@@ -17,7 +17,6 @@ import type { Engine, EngineStats } from "../../engines/engine.ts";
 import type { Clock } from "../../engines/storage/machine.ts";
 import { describeMissedReads } from "../../reports/analysis/validity.ts";
 import type { Row, Staleness } from "../../reports/model/result.ts";
-import { formatExternalLevels } from "../../reports/stored/store-keys.ts";
 import { TraceWorkload } from "../../workloads/patterns/trace.ts";
 import { Random } from "../../workloads/random.ts";
 import { StepWorkload } from "../../workloads/steps/step-workload.ts";
@@ -44,6 +43,7 @@ import { DataDir } from "../system/data-dir.ts";
 import { loadTraceReaders } from "../system/run-trace.ts";
 import { hasWorkloadFile, loadWorkloadFiles } from "../system/workload-file.ts";
 import { withCommandFaults } from "../targets/command-faults.ts";
+import { formatProgressName } from "../targets/row-names.ts";
 import {
   type CheckedStore,
   createEngineTarget,
@@ -418,11 +418,10 @@ class Execution {
   }
 
   get #label(): string {
-    const { name, cluster } = this.#target.module;
     const faults = new Set(this.#run.faults.map(({ kind, of }) => [`, ${kind}`, ...of].join(" ")));
     // Faults from the start belong to a run that otherwise repeats a healthy one.
     const suffix = this.#run.faults.every(({ atMs }) => atMs === 0) ? [...faults].join("") : "";
-    return `${name}${formatExternalLevels(cluster)} ${this.#benchmark}${suffix}`;
+    return `${formatProgressName(this.#target.module)} ${this.#benchmark}${suffix}`;
   }
 
   get #benchmark(): string {

@@ -40,7 +40,7 @@ export function parseEngines(flag: string, text: string): string[] {
   return engines;
 }
 
-/** Only `choose` accepts an engine together with its settings, such as `lsm compress=false`. */
+/** Only `choose` accepts settings without a label, such as `lsm compress=false`. */
 function refuseSettings(flag: string, text: string): void {
   const [engine = "", ...assignments] = text.split(/\s+(?=[A-Za-z]\w*=)/);
   if (assignments.length === 0 || !isBuiltInEngine(engine)) return;
@@ -88,28 +88,72 @@ type SettingLists = Readonly<Record<string, readonly SettingValue[]>>;
 interface Variant {
   readonly engine: string;
   readonly settings: EngineSettings;
+  readonly label?: string;
+  /** The settings as the user wrote them. */
+  readonly written: Readonly<Record<string, string>>;
 }
 
-/** Parses `lsm compaction=tiered blockBytes=16KiB`. An engine's path may contain spaces. */
+const LABELLED = /^([A-Za-z0-9][\w.+-]*)=(.+)$/s;
+
+/**
+ * Parses `lsm compaction=tiered blockBytes=16KiB`, which may begin with a label, as in
+ * `tuned=lsm compress=false`. An engine's path may contain spaces.
+ */
 export function parseVariant(text: string): Variant {
-  const [engine = "", ...assignments] = text.trim().split(/\s+(?=[A-Za-z]\w*=)/);
+  const [first = "", ...assignments] = text.trim().split(/\s+(?=[A-Za-z]\w*=)/);
+  const [, name, named = ""] = LABELLED.exec(first) ?? [];
+  // A setting that a comma has cut off its engine looks like a label, but is followed by no engine.
+  const isEngine =
+    isBuiltInEngine(named.split(/\s/)[0]!) || isPath(named) || /^(?:file:|@)/.test(named);
+  const [label, engine] = isEngine ? [name, named] : [undefined, first];
   const [known = "", rest] = engine.split(/\s+/);
   if (rest !== undefined && isBuiltInEngine(known)) {
     throw new UsageError(`--engines "${text}": write each setting as name=value, without spaces`);
   }
   if (/^[A-Za-z]\w*=/.test(engine)) {
-    const advice = "quote the engine together with its settings, separated by spaces";
+    const advice =
+      "quote the engine together with its settings, separated by spaces, or put a label before " +
+      "an engine, as in tuned=lsm";
     throw new UsageError(`--engines: "${text}" does not name an engine; ${advice}`);
   }
   const settings: Record<string, SettingValue> = {};
+  const written: Record<string, string> = {};
   for (const assignment of assignments) {
     const at = assignment.indexOf("=");
     const [name, value] = [assignment.slice(0, at), assignment.slice(at + 1)];
     if (Object.hasOwn(settings, name))
       throw new UsageError(`--engines "${text}" sets ${name} twice`);
     settings[name] = parseSettingValues(`--engines "${text}"`, name, value, true)[0]!;
+    written[name] = value;
   }
-  return { engine, settings };
+  return { engine, settings, written, ...(label !== undefined && { label }) };
+}
+
+/** Throws UsageError if a label could be taken for another of the stores. */
+export function checkLabels(variants: readonly Variant[]): void {
+  for (const variant of variants) {
+    const { label, engine } = variant;
+    if (label === undefined) continue;
+    if (label !== engine && isBuiltInEngine(label))
+      throw new UsageError(
+        `--engines: the label ${label} is the name of an engine; choose another`,
+      );
+    if (variants.some((other) => other !== variant && (other.label ?? other.engine) === label))
+      throw new UsageError(`--engines names two stores ${label}; give each its own label`);
+  }
+}
+
+/** Like `parseEngines`, but an entry with a label may have settings, and repeat an engine. */
+export function parseLabelledEngines(entries: string | readonly string[]): Variant[] {
+  const texts = typeof entries === "string" ? parseList("--engines", entries) : entries;
+  const variants = texts.map((text): Variant => {
+    return LABELLED.test(text) ? parseVariant(text) : { engine: text, settings: {}, written: {} };
+  });
+  const plain = texts.filter((text) => !LABELLED.test(text));
+  if (typeof entries === "string" && plain.length > 0) parseEngines("--engines", plain.join(","));
+  for (const { label, engine } of variants) if (label !== undefined) checkEngineFile(engine);
+  checkLabels(variants);
+  return variants;
 }
 
 /** Like `parseSettingLists`, but allows only one value per setting. */

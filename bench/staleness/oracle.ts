@@ -1,7 +1,7 @@
 // Detects stale reads and lost updates. A single process sends all operations, so it has a record
 // of every write and its acknowledgement time, and can determine what later reads must return.
 //
-// Definitions (also in docs/guides/quorums.md):
+// Definitions (also in docs/reference/quorum.md):
 //  - A read is stale if it misses a write that was acknowledged before the read began. With
 //    siblings, that means that no returned value is the write or descends from it; without
 //    siblings, that the write had superseded the returned value.

@@ -1,5 +1,7 @@
 // Builds the name under which a cluster appears in result rows.
 
+import { formatExternalLevels } from "../../reports/stored/store-keys.ts";
+import { listLevels } from "../../reports/text/store-names.ts";
 import type { StoreModule } from "../measure/store.ts";
 import type { PlannedRun } from "../plan/planned-run.ts";
 import type { TargetKind } from "../spec/targets.ts";
@@ -8,7 +10,7 @@ import {
   type MeasuredCluster,
   toClusterSettings,
 } from "../stores/measured-cluster.ts";
-import { describeStore, withSettings } from "./run-target.ts";
+import { describeStore, type RunTarget, withSettings } from "./run-target.ts";
 
 const TARGET_LABELS: Readonly<Record<TargetKind, string>> = {
   engine: "",
@@ -37,4 +39,11 @@ export function describeClusterForRows(
   );
   const store = describeStore(declaredName ?? engine, engineSettings);
   return { name, store, cluster: toClusterSettings(cluster, clients) };
+}
+
+/** Names a store in the progress. Of a cluster's settings, it keeps the size and levels. */
+export function formatProgressName({ name, store, cluster }: RunTarget["module"]): string {
+  if (cluster === undefined || store === undefined) return name + formatExternalLevels(cluster);
+  const parts = [store.engine, `x${cluster.nodes}`, `n${cluster.n}`, ...listLevels(cluster)];
+  return withSettings(parts.join(" "), store.settings ?? {});
 }

@@ -2,7 +2,7 @@
 // another language. Its cost is part of every measured call, so the store itself is faster.
 
 import type { Result, Row } from "../model/result.ts";
-import { getStore } from "../stored/rows.ts";
+import { getEngineLabel, getStore } from "../stored/rows.ts";
 import { getKeyEngine } from "../stored/store-keys.ts";
 import type { Subject } from "./groups.ts";
 
@@ -38,7 +38,7 @@ export function markSubjects(subjects: readonly Subject[]): Subject[] {
   return subjects.map((subject) => {
     const row = [...subject.rows].find(findBinding);
     const [store = "", ...resultLabel] = subject.name.split(" · ");
-    const isNamed = row !== undefined && store.split(" ").includes(getKeyEngine(row.engine));
+    const isNamed = row !== undefined && subject.parts?.includes(getEngineLabel(row)) !== false;
     return { ...subject, name: [markBinding(store, isNamed), ...resultLabel].join(" · ") };
   });
 }

@@ -139,7 +139,7 @@ export function findSecondsToDecide(choice: OpenChoice): number {
 export const PRACTICAL_SECONDS_MAX = 3600;
 
 /** From this bound on the loss on, an answer says nothing about its candidates. */
-export const USELESS_BOUND_PERCENT = 90;
+const USELESS_BOUND_PERCENT = 90;
 
 /** Returns whether the bound on the loss is too large to be an answer. */
 export function decidesNothing({ answer }: Pick<Choice, "answer">): boolean {

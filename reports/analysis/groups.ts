@@ -20,7 +20,7 @@ import {
   listRowConditions,
 } from "../stored/conditions.ts";
 import { getStore } from "../stored/rows.ts";
-import { createStoreNamer } from "../stored/store-keys.ts";
+import { createKeyLabeller, formatStoreKey, type KeyLabels } from "../stored/store-keys.ts";
 import { assignSlots } from "./colour-slots.ts";
 import { isAllFailed } from "./latencies.ts";
 
@@ -262,6 +262,10 @@ export interface Subject {
   /** Engine and setting; the same in all results. */
   readonly store: string;
   readonly engine: string;
+  /** What `store` adds to `engine`. */
+  readonly labels: KeyLabels;
+  /** The parts with which `name` begins, if it is the short name of a cluster. */
+  readonly parts?: readonly string[];
   readonly resultIndex: number;
   /** Index of its colour in the palette. */
   readonly slot: number;
@@ -285,16 +289,16 @@ export function listReportSubjects(
   results: readonly Result[],
   labels: readonly string[],
 ): Subject[] {
-  const getStoreName = createStoreNamer(results);
+  const getLabels = createKeyLabeller(results);
   const found = results.flatMap((result, resultIndex) => {
     const stores = new Map<string, Set<Row>>();
     for (const row of result.rows) {
-      const store = getStoreName(row);
+      const store = formatStoreKey(row, getLabels(row));
       stores.set(store, (stores.get(store) ?? new Set<Row>()).add(row));
     }
     return [...stores].map(([store, rows]) => {
-      const [{ engine }] = rows as unknown as [Row];
-      return { store, rows, engine, resultIndex };
+      const [row] = rows as unknown as [Row];
+      return { store, labels: getLabels(row), rows, engine: row.engine, resultIndex };
     });
   });
   const slots = assignSlots(found.map((subject) => subject.engine));

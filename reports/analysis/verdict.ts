@@ -173,7 +173,10 @@ export function countRunsToDecide(verdict: SetVerdict): number {
   const { set, metric, places } = verdict;
   if (findExcessiveOmission(set.groups) !== undefined) return 0;
   if (places.length > 0) {
-    const undecided = findInconclusive(compareWithFirst(verdict));
+    const [first, ...tied] = places[0]!.map(({ group }) => group);
+    const undecided = tied
+      .map((group) => verdict.compare(first!, group)!)
+      .filter((comparison) => comparison.verdict === "inconclusive");
     if (undecided.some(({ isWithinModelError }) => isWithinModelError)) return 0;
     return Math.max(0, ...undecided.map(({ runsNeeded = RUNS_NEEDED_MAX }) => runsNeeded));
   }
@@ -212,26 +215,48 @@ export function isVirtual(groups: readonly Group[]): boolean {
 
 export type RankedSet = Pick<SetVerdict, "metric" | "places" | "compare">;
 
-export interface NamedComparison extends Comparison {
-  readonly a: string;
-  readonly b: string;
+/** How the first store of a ranking compares with the others. */
+export interface SetLead {
+  /** In a `tie`, the leader is equivalent to every store that it has not beaten. */
+  readonly outcome: "win" | "tie" | "inconclusive";
+  readonly leader: Group;
+  /** The store that the lead is measured against: the best one that keeps it open, if any does. */
+  readonly next: Group;
+  /** How many times better the leader is than `next`. */
+  readonly margin: Comparison;
+  /** The other stores by their comparison with the leader, each by its median, best first. */
+  readonly open: readonly Group[];
+  readonly equivalent: readonly Group[];
+  readonly slower: readonly Group[];
+  /** Whether a store in `open` has a better median, although the leader is ahead run by run. */
+  readonly isMixed: boolean;
 }
 
-/** Compares every pair of groups that share a rank. */
-export function comparePlace({ compare }: RankedSet, place: Place): NamedComparison[] {
-  return place.flatMap(({ group: a }, i) => {
-    return place.slice(i + 1).map(({ group: b }) => {
-      return { ...compare(a, b)!, a: a.subject.name, b: b.subject.name };
-    });
-  });
+/** @param isDoubtful whether the lead may be due to chance, given the number of comparisons */
+export function findSetLead(verdict: SetVerdict, isDoubtful = false): SetLead | undefined {
+  const { places, metric, compare } = verdict;
+  const leader = places[0]?.[0]?.group;
+  if (leader === undefined) return undefined;
+  const sorted = sortByMedian(verdict).map(({ group }) => group);
+  const others = sorted.filter((group) => group !== leader);
+  const classify = (group: Group) => {
+    const found = isDoubtful && group === others[0] ? undefined : compare(leader, group)!.verdict;
+    return found === "better" ? "slower" : found === "equivalent" ? found : "open";
+  };
+  const { open = [], equivalent = [], slower = [] } = Object.groupBy(others, classify);
+  const next = (open[0] ?? equivalent[0] ?? slower[0])!;
+  return {
+    outcome: open.length > 0 ? "inconclusive" : equivalent.length > 0 ? "tie" : "win",
+    ...{ leader, next, open, equivalent, slower },
+    margin: metric.better === "lower" ? compare(next, leader)! : compare(leader, next)!,
+    isMixed: open.some((group) => sorted.indexOf(group) < sorted.indexOf(leader)),
+  };
 }
 
-/** Returns the comparisons that decide whether the first group leads. */
-export function compareWithFirst(ranked: RankedSet): NamedComparison[] {
-  const best = ranked.places[0]!;
-  return comparePlace(ranked, best).slice(0, best.length - 1);
-}
-
-export function findInconclusive(pairs: readonly NamedComparison[]): NamedComparison[] {
-  return pairs.filter(({ verdict }) => verdict === "inconclusive");
+/** Returns the usable groups, best first, whether or not their runs suffice for a ranking. */
+export function sortByMedian({ usable, metric }: SetVerdict): RankedGroup[] {
+  const sign = metric.better === "lower" ? 1 : -1;
+  return usable
+    .map((group) => ({ group, summary: computeSpread(group.rows.map(metric.read))! }))
+    .sort((a, b) => sign * (a.summary.median - b.summary.median));
 }

@@ -2,9 +2,13 @@
 // process of an engine; the stored field names call it a "start".
 
 import { z } from "zod";
+import { storeSchema } from "./store.ts";
 
 /** The allowed probability that any best engine is called slower, in total over all looks. */
 export const CHOICE_ERROR_RATE = 0.01;
+
+/** From this value of `--seconds` on, the leaders get a sustained run. */
+export const SECONDS_WITH_SUSTAINED_RUN = 15;
 
 export const pairSchema = z.object({
   faster: z.string(),
@@ -73,6 +77,8 @@ const sustainedRunSchema = z.object({
 /** Metrics are medians over the trials, unless `aggregation` is absent from the choice. */
 export const choiceRowSchema = z.object({
   engine: z.string(),
+  /** The parts of `engine`, as in its rows. */
+  store: storeSchema.optional(),
   /**
    * The address of an external database. It is measured only from the client side, so many metrics
    * are absent.

@@ -16,6 +16,8 @@ const checkedSettingSchema = z.object({
   isClosest: z.literal(true).optional(),
   /** Present on the settings that the answer across engines and numbers of nodes recommends. */
   isOverallChoice: z.literal(true).optional(),
+  /** If no setting qualifies and this is the best for a trade-off: what the user must accept. */
+  concession: z.string().optional(),
   /** The worst of the runs with killed nodes: the highest p99 of reads or writes. */
   outage: z.object({ p99Ns: z.number(), isOverloaded: z.boolean() }).optional(),
   /** The requirements that the setting is not certain to meet. */

@@ -408,6 +408,8 @@ export const environmentSchema = z.object({
 /** The recommended quorum or engine settings, as prose. */
 export const answerSchema = z.object({
   text: z.string(),
+  /** Set if `text` only introduces several answers, which are in `about`. */
+  isList: z.literal(true).optional(),
   /** Details: the quorum's cost, guarantees and fault tolerance, or how to apply the settings. */
   about: z.array(z.string()),
   /** Why each alternative was rejected, one per line. */

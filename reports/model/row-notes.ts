@@ -38,6 +38,7 @@ const WEIGHTS = {
   driver: Weight.doubt,
   machine: Weight.doubt,
   skipped: Weight.scope,
+  names: Weight.scope,
   binding: Weight.scope,
   simulation: Weight.scope,
   "lost-updates": Weight.scope,
@@ -60,6 +61,14 @@ export type RowNote = Note | string;
 
 export function createNote(kind: NoteKind, text: string): Note {
   return { kind, weight: WEIGHTS[kind], text };
+}
+
+/** Sorts the heaviest notes first. Among equal weights, the order of the kinds above decides. */
+export function sortNotes(notes: readonly Note[]): Note[] {
+  const kinds = Object.keys(WEIGHTS);
+  return notes.toSorted((a, b) => {
+    return b.weight - a.weight || kinds.indexOf(a.kind) - kinds.indexOf(b.kind);
+  });
 }
 
 export function getNoteText(note: RowNote): string {

@@ -18,7 +18,7 @@ const VERDICT_LABELS = new Map<ClaimVerdict, string>([
 ]);
 
 /** States whether the claims hold, with a tile for each of the first few. */
-export function renderClaimsHeadline(results: readonly Result[]): Markup {
+export function renderClaimsHeadline(results: readonly Result[], alerts?: Markup): Markup {
   const claims = results.flatMap((result) => result.claims ?? []);
   const hasGaps = results.flatMap(listClaimGaps).length > 0;
   const sorted = [...VERDICT_LABELS.keys()].flatMap((wanted) => {
@@ -30,7 +30,7 @@ export function renderClaimsHeadline(results: readonly Result[]): Markup {
         `All ${claims.length} claims hold.`)
       : summariseClaims(claims);
   const qualified = hasGaps ? sentence.replace(/\.$/, ", but some runs are missing.") : sentence;
-  return renderHeadline(qualified, sorted.slice(0, TILES_MAX).map(createClaimTile));
+  return renderHeadline(qualified, sorted.slice(0, TILES_MAX).map(createClaimTile), alerts);
 }
 
 function createClaimTile(claim: EvaluatedClaim): Tile {

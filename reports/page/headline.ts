@@ -11,13 +11,20 @@ export interface Tile {
   readonly note?: string | undefined;
 }
 
-/** @param tiles at most four, so that they fit in two rows on a phone */
-export function renderHeadline(sentence: string, tiles: readonly Tile[] = []): Markup {
+/**
+ * @param tiles at most four, so that they fit in two rows on a phone
+ * @param beside what a reader of the sentence must also know
+ */
+export function renderHeadline(
+  sentence: string,
+  tiles: readonly Tile[] = [],
+  beside?: Markup,
+): Markup {
   const items = tiles.map(({ label, value, note }) => {
     return html`<div><dt>${label}</dt><dd><b>${value}</b>${note && html` <small>${note}</small>`}
 </dd></div>`;
   });
-  return html`<p class="answer">${preventFlagBreaks(sentence)}</p>
+  return html`<p class="answer">${preventFlagBreaks(sentence)}</p>${beside}
 ${items.length === 0 ? undefined : html`<dl class="tiles">${items}</dl>`}`;
 }
 
@@ -31,4 +38,9 @@ export function preventFlagBreaks(text: string): (Markup | string)[] {
     if (part.startsWith("`")) return html`<code>${preventFlagBreaks(part.slice(1, -1))}</code>`;
     return html`<span class="flag">${part}</span>`;
   });
+}
+
+/** Renders a paragraph of the answer, if it has any text. */
+export function renderDetail(text: string): Markup | undefined {
+  return text === "" ? undefined : html`<p class="detail">${preventFlagBreaks(text)}</p>`;
 }

@@ -8,19 +8,15 @@ import { findDoubtfulLeads, type SetVerdict } from "../analysis/verdict.ts";
 import { formatCountWithNoun, formatNanoseconds, formatRate } from "../format.ts";
 import type { Row } from "../model/result.ts";
 import type { LevelGrid } from "../text/level-grid.ts";
-import { countOverwrittenUpdates, explainLostUpdates } from "../text/lost-updates.ts";
-import {
-  describeCostProfiles,
-  OVERLOADED,
-  showsOverload,
-  showsThroughput,
-} from "../text/simulated-values.ts";
+import { countOverwrittenUpdates } from "../text/lost-updates.ts";
+import { OVERLOADED, showsOverload, showsThroughput } from "../text/simulated-values.ts";
 import { describeOperationMix, labelWorkload } from "../text/workload-names.ts";
 import { formatAdviceMark } from "./advice-marks.ts";
 import { html, type Markup, renderNote } from "./markup.ts";
 import { buildVerdictLeaderboard } from "./overview/leaderboard.ts";
 import { renderProblemNote } from "./problem-note.ts";
-import { MISS_LABELS } from "./quorum-chart.ts";
+import { listMissLabels } from "./quorum-chart.ts";
+import { type PageCell, renderTable } from "./table.ts";
 
 const STALE_READS = findMetric("staleReads")!;
 
@@ -52,12 +48,11 @@ export function renderLevelGrids(
       "Marks compare the levels of one line.",
     marks.size > 0 && "A mark compares the cells under equal conditions, and ignores stale reads.",
   ];
-  const notes = [legend.filter(Boolean).join(" "), explainLostUpdates(rows)];
   return html`<div id="grid"><div class="level-grids">${tables}</div>
-${[...notes, describeCostProfiles(rows)].map(renderNote)}</div>`;
+${renderNote(legend.filter(Boolean).join(" "))}</div>`;
 }
 
-function describeClosedLoop(rows: readonly Row[]): string | undefined {
+export function describeClosedLoop(rows: readonly Row[]): string | undefined {
   const closed = rows.filter((row) => row.loop.kind === "closed" && showsThroughput([row]));
   const counts = [...new Set(closed.map(({ concurrency }) => concurrency))];
   if (counts.length === 0) return undefined;
@@ -85,7 +80,7 @@ function markLeaders(verdicts: readonly SetVerdict[]): Map<Group, string> {
 
 function renderGrid(
   { benchmark, sets, levels, lines }: LevelGrid,
-  render: (group: Group) => Markup,
+  render: (group: Group) => PageCell,
 ): Markup {
   const mix = describeOperationMix({ groups: sets.flatMap(({ groups }) => groups) });
   const [first = [], ...others] = sets.map(({ conditions }) => conditions.split(" · "));
@@ -93,30 +88,28 @@ function renderGrid(
   const rows = lines.map(({ label, conditions, cells }) => {
     const values = levels.map((level) => {
       const group = cells.get(level);
-      return group === undefined ? html`<td><small>not measured</small></td>` : render(group);
+      return group === undefined ? html`<small>not measured</small>` : render(group);
     });
     const detail = conditions && html` <small>${conditions}</small>`;
-    return html`<tr><th scope="row">${label}${detail}</th>${values}</tr>`;
+    return [html`${label}${detail}`, ...values];
   });
-  const head = levels.map((level) => html`<th scope="col">${level}</th>`);
+  const head = ["Engine", ...levels];
+  const table = renderTable({ class: "level-grid", head, rows, textColumns: [...head.keys()] });
   return html`<div class="board"><h2>${labelWorkload(benchmark)} <small>${mix}</small></h2>
-<p>${shared.join(" · ")}</p><div class="scroll" tabindex="0"><table class="level-grid">
-<thead><tr><th scope="col">Engine</th>${head}</tr></thead>
-<tbody>${rows}</tbody></table></div></div>`;
+<p>${shared.join(" · ")}</p>${table}</div>`;
 }
 
 function renderCell(
   group: Group,
   candidate: QuorumCandidate | undefined,
   leadMark: string | undefined,
-): Markup {
+): PageCell {
   const { rows, failed } = group;
-  if (rows.length === 0)
-    return html`<td><small class="failed">failed: ${failed[0]!.failure}</small></td>`;
-  const { status, misses = [] } = candidate?.checked ?? {};
+  if (rows.length === 0) return html`<small class="failed">failed: ${failed[0]!.failure}</small>`;
+  const { status } = candidate?.checked ?? {};
   const isBest = status === "recommended";
   const mark = (candidate && formatAdviceMark(candidate)) ?? leadMark;
-  const labels = status === "rejected" ? misses.map(({ kind }) => MISS_LABELS[kind]) : [];
+  const labels = candidate ? listMissLabels(candidate) : [];
   const missed = labels.filter((label) => label !== OVERLOADED || !showsOverload(rows));
   const rate = formatRate(readMedian(rows, OPS_PER_SEC));
   const values = [
@@ -127,11 +120,11 @@ function renderCell(
     ...formatLosses(rows, "lost update", countOverwrittenUpdates),
     ...formatLosses(rows, "lost write", ({ staleness }) => staleness?.gone ?? 0),
   ];
-  return html`<td class="${isBest ? "recommended" : status}">
-${values.map((value) => html`<div>${value}</div> `)}
+  const text = html`${values.map((value) => html`<div>${value}</div> `)}
 ${mark && html`<span class="mark${isBest || leadMark ? " best" : ""}">${mark}</span>`}
 ${missed.length > 0 ? html`<small>${[...new Set(missed)].join(", ")}</small>` : undefined}
-${renderProblemNote(group, SPEED_METRICS)}</td>`;
+${renderProblemNote(group, SPEED_METRICS)}`;
+  return { text, class: status };
 }
 
 /** Limits apply to reads and to writes, and the p99 of all operations hides that of the rarer. */

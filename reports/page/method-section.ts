@@ -2,7 +2,6 @@
 // machine, and a glossary.
 
 import { computeSpread, formatValueSize } from "../analysis/groups.ts";
-import { RANKING_RUNS_MIN } from "../analysis/verdict.ts";
 import {
   ABSENT,
   formatBytes,
@@ -16,7 +15,9 @@ import {
 import { listResumeTimes } from "../model/published.ts";
 import type { Environment, Result, Row } from "../model/result.ts";
 import { getConditionsKey, getKnownCacheBytes } from "../stored/conditions.ts";
+import { renderGlossary } from "./glossary.ts";
 import { html, type Markup, renderPanel } from "./markup.ts";
+import { renderTable } from "./table.ts";
 
 export function renderMethodSection(results: readonly Result[], labels: readonly string[]): Markup {
   const given = results.map((result) => {
@@ -46,10 +47,11 @@ ${renderPanel("words", "Glossary", "the terms used on this page", renderGlossary
  * Flags that only control where the result is written and how progress is shown (`-s` is YCSB's
  * status flag).
  */
-const OUTPUT_FLAGS: ReadonlySet<string> = new Set(["out", "json", "live", "watch", "s"]);
+const OUTPUT_FLAGS: ReadonlySet<string> = new Set(["out", "json", "live", "watch", "verbose", "s"]);
 /** Flags that take no value, so a following argument is positional, such as a file. */
 const SWITCHES: ReadonlySet<string> = new Set([
   ...["json", "live", "watch", "histories", "histogram", "db-bench", "load", "predict", "s", "t"],
+  "verbose",
 ]);
 
 /** Extracts the settings from a command line: `--value-size 1KB` becomes "value size: 1KB". */
@@ -165,18 +167,13 @@ export function renderSettingsTable(
   labels: readonly string[],
 ): Markup {
   const names = new Set(columns.flatMap((settings) => [...settings.keys()]));
-  const titles = labels.map((label) => html`<th>${label}</th>`);
-  const head =
-    columns.length > 1 ? html`<thead><tr><th>Name</th>${titles}</tr></thead>` : undefined;
   const rows = [...names].map((name) => {
     const values = columns.map((settings) => settings.get(name) ?? ABSENT);
-    const differs = new Set(values).size > 1 ? html` class="differs"` : undefined;
-    const cells = values.map((value) => html`<td class="t">${value}</td>`);
-    return html`<tr${differs}><th scope="row">${name}</th>${cells}</tr>`;
+    return { class: new Set(values).size > 1 ? "differs" : undefined, cells: [name, ...values] };
   });
-  return html`<div class="scroll" tabindex="0">
-<table class="settings"><caption>${caption}</caption>${head}
-<tbody>${rows}</tbody></table></div>`;
+  const head = columns.length > 1 ? ["Name", ...labels] : [];
+  const textColumns = Array.from({ length: 1 + columns.length }, (_, i) => i);
+  return renderTable({ class: "settings", caption, head, rows, textColumns });
 }
 
 function listEnvironmentSettings(result: Result): Settings {
@@ -252,69 +249,4 @@ function toSentenceCase(name: string): string {
     (_, a: string, b: string) => `${a} ${b.toLowerCase()}`,
   );
   return spaced.charAt(0).toUpperCase() + spaced.slice(1);
-}
-
-const GLOSSARY: readonly (readonly [string, string])[] = [
-  [
-    "The fastest",
-    `A ranking needs ${RANKING_RUNS_MIN} runs of each store, and pairs the runs of the same ` +
-      "repeat. A store is ahead of another if their ratio is at least 1.05 and its confidence " +
-      "interval excludes 1. The intervals of all pairs in a workload hold jointly with 95 % " +
-      "confidence. The choose and start commands call a best store slower with a probability " +
-      "of at most 1 %.",
-  ],
-  ["Equivalent", "The entire confidence interval of the ratio is within 5 % of 1."],
-  [
-    "Inconclusive",
-    "The runs show neither a difference nor equivalence. The stores may differ by any ratio " +
-      "within the interval.",
-  ],
-  ["Service time", "The time from sending an operation until it completes."],
-  [
-    "Response time",
-    "The time from an operation's scheduled start until it completes, including any queueing " +
-      "delay. Measured in open loop only.",
-  ],
-  [
-    "Closed loop",
-    "Each client sends its next operation when the previous one " +
-      "completes, so a slow store receives less load.",
-  ],
-  [
-    "Open loop",
-    "Operations are scheduled at a given rate, or at the recorded times of a trace, whether or " +
-      "not the store keeps up.",
-  ],
-  ["Warm-up", "Shown in the charts, but excluded from all metrics."],
-  [
-    "Durability",
-    "When a write is acknowledged. memory: once it is in the process's memory. os: once the " +
-      "write call has returned, so it survives a killed process. group: after a sync shared by " +
-      "all waiting writes. sync: after a sync of its own.",
-  ],
-  [
-    "Latencies",
-    "Taken from histograms with three significant digits, accurate to 0.1 %. " +
-      "With several runs, the tables show the median of the runs' percentiles, " +
-      "and the percentile curve merges the runs.",
-  ],
-  [
-    "Flush, compaction, merge, snapshot, stall",
-    "Background work in an engine. A flush writes memory to a table. A compaction " +
-      "merges tables of one level into the next. A merge rewrites segments without " +
-      "their dead records. A snapshot writes all of memory to a file. A stall blocks " +
-      "writers until enough of it is done.",
-  ],
-  [
-    "Write, read, space amplification",
-    "Bytes written to files, read from files, and kept on disk, divided by the bytes that " +
-      "the user wrote, read, and stored. For a cluster, the bytes of all nodes are divided by " +
-      "the bytes that clients wrote and read, counted once. A cluster's space amplification is " +
-      "unknown, because nodes do not distinguish replicas from distinct keys.",
-  ],
-];
-
-function renderGlossary(): Markup {
-  const items = GLOSSARY.map(([term, meaning]) => html`<dt>${term}</dt><dd>${meaning}</dd>`);
-  return html`<dl>${items}</dl>`;
 }

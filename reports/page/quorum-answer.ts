@@ -7,29 +7,29 @@ import type { QuorumCandidate, WorstStaleness } from "../analysis/quorum-candida
 import { findFreshLeader } from "../analysis/quorum-leader.ts";
 import { ABSENT, formatDigits, formatNanoseconds, formatRate } from "../format.ts";
 import type { Result } from "../model/result.ts";
+import type { Note } from "../model/row-notes.ts";
+import { isAnswerList } from "../stored/rows.ts";
 import { explainWithheldVerdict } from "../text/left-out-text.ts";
 import { describeFreshLeader } from "../text/quorum-leader-text.ts";
-import { describePacedRuns, listQuorumWarnings } from "../text/quorum-warnings.ts";
-import {
-  describeCostProfiles,
-  OVERLOADED,
-  showsOverload,
-  showsThroughput,
-} from "../text/simulated-values.ts";
+import { OVERLOADED, showsOverload, showsThroughput } from "../text/simulated-values.ts";
 import { formatOverallVerdict, type StatedVerdict } from "../text/verdict-text.ts";
+import { splitSentences } from "../text/wrap.ts";
 import { renderChart } from "./chart-markup.ts";
 import type { ChartSpec } from "./chart-spec.ts";
-import { preventFlagBreaks, renderHeadline } from "./headline.ts";
+import { preventFlagBreaks, renderDetail, renderHeadline } from "./headline.ts";
+import { describeClosedLoop } from "./level-grid.ts";
 import { html, type Markup, renderNote, renderPanel } from "./markup.ts";
+import { renderAlerts } from "./notes-section.ts";
 import { renderProblemNote } from "./problem-note.ts";
-import { createTradeoffChart, formatTradeoffCaption, MISS_LABELS } from "./quorum-chart.ts";
+import { createTradeoffChart, formatTradeoffCaption, listMissLabels } from "./quorum-chart.ts";
 import {
+  listAdviceTiles,
   type QuorumHeadline,
-  summarizeAdvice,
   summarizeLeader,
   weighMedians,
 } from "./quorum-headline.ts";
-import { renderSettingRow } from "./quorum-section.ts";
+import { buildSettingRow } from "./quorum-section.ts";
+import { renderTable } from "./table.ts";
 
 interface QuorumAnswer {
   readonly markup: Markup;
@@ -48,29 +48,27 @@ export function renderQuorumAnswer(
   candidates: readonly QuorumCandidate[],
   results: readonly Result[],
   verdicts: readonly StatedVerdict[],
+  notes: readonly Note[],
   grid?: Markup,
 ): QuorumAnswer {
   const only = results.length === 1 ? results[0] : undefined;
   const stored = only?.quorumAdvice ?? [];
-  const advice = stored.length === 1 ? summarizeAdvice(candidates, stored[0]!.caveats) : undefined;
+  const tiles = stored.length === 1 ? listAdviceTiles(candidates) : [];
   // Real clusters and databases in an experiment are compared as stores, by the overall verdict.
   const isAboutQuorums = candidates.every(({ line: { rows } }) => {
     return only?.kind === "quorum" || rows.every(({ target }) => target === "sim");
   });
   const headline =
     only?.answer !== undefined
-      ? (advice ?? { sentence: only.answer.text, tiles: [] })
+      ? { sentence: only.answer.text + describeFormerRisk(only), tiles }
       : isAboutQuorums
         ? summarizeRanking(candidates)
         : undefined;
   const fallback = { sentence: formatOverallVerdict(verdicts), tiles: [] };
-  // Screen readers need a level between the title of the page and that of the chart.
-  const heading = html`<h2 class="visually-hidden">Quorum settings</h2>`;
   const { markup, charts } = renderAnswerBody(
     candidates,
     headline ?? fallback,
-    only,
-    heading,
+    { result: only, notes },
     grid,
   );
   return { markup: html`<div class="verdict" id="verdict">${markup}</div>`, charts };
@@ -78,7 +76,7 @@ export function renderQuorumAnswer(
 
 /** Renders the answer as a part of the section on clusters. As for `start`, a safe one leads. */
 export function renderQuorumSummary(candidates: readonly QuorumCandidate[]): QuorumAnswer {
-  return renderAnswerBody(candidates, summarizeRanking(candidates, true), undefined);
+  return renderAnswerBody(candidates, summarizeRanking(candidates, true));
 }
 
 function summarizeRanking(
@@ -96,48 +94,66 @@ function summarizeRanking(
     : undefined;
 }
 
+/** The answers of earlier releases mention the loss of writes only among their details. */
+function describeFormerRisk({ quorumAdvice = [] }: Result): string {
+  const [{ caveats, settings = [] } = {}, other] = quorumAdvice;
+  const best = settings.find(({ status }) => status === "recommended");
+  const isUnsaid = other === undefined && caveats === undefined && best?.isDurable === false;
+  return isUnsaid ? " It can lose acknowledged writes." : "";
+}
+
+/** @param top present if this is the first screen of the report */
 function renderAnswerBody(
   candidates: readonly QuorumCandidate[],
   headline: QuorumHeadline | undefined,
-  result: Result | undefined,
-  heading?: Markup,
+  top?: { readonly result: Result | undefined; readonly notes: readonly Note[] },
   grid?: Markup,
 ): QuorumAnswer {
+  const { result, notes = [] } = top ?? {};
   const { answer, quorumAdvice = [] } = result ?? {};
   const advice = quorumAdvice[0];
   const isShared = new Set(quorumAdvice.map((each) => each.requirements.join())).size === 1;
   const chart = createTradeoffChart(candidates, isShared ? advice!.limits : {});
   const required = isShared ? `Required: ${advice!.requirements.join("; ")}.` : undefined;
-  const runs = candidates.flatMap(({ name, line }) => line.rows.map((row) => ({ name, row })));
-  // That runs were paced is a note on the method, and casts no doubt on the answer.
-  const paced = describePacedRuns(runs);
-  const warnings = listQuorumWarnings(runs).filter((text) => text !== paced);
-  const stored = answer?.about.filter((text) => text !== required && !warnings.includes(text));
-  // With several questions, `answer.text` only introduces the answers in `answer.about`.
-  const isList = answer?.text.endsWith(":") === true;
+  const tradeoffs = quorumAdvice.length === 1 ? renderTradeoffs(candidates) : undefined;
+  const stored = (answer?.about ?? []).filter((text) => {
+    return text !== required && notes.every((note) => !note.text.endsWith(text));
+  });
+  const isList = answer !== undefined && isAnswerList(answer);
   const lines = candidates.map(({ line }) => line);
-  const leader = headline?.leader ?? findFreshLeader(lines);
-  const ranking = leader && describeFreshLeader(leader, lines);
-  const notes =
-    answer === undefined ? [ranking, paced] : isList ? [paced] : [answer.text, ...stored!];
-  const details = notes.filter((text) => text !== undefined && text !== headline?.sentence);
+  const rows = lines.flatMap((line) => line.rows);
+  const leader = answer === undefined ? (headline?.leader ?? findFreshLeader(lines)) : undefined;
+  const details = leader ? [describeFreshLeader(leader, lines)] : isList ? [] : stored;
+  // Screen readers need a level between the title of the page and that of the chart.
+  const heading = top && html`<h2 class="visually-hidden">Quorum settings</h2>`;
   const overview = html`<div class="quorum-overview">${heading}
 ${chart && renderChart(chart, formatTradeoffCaption(chart, candidates))}
 ${renderOverviewTable(candidates, headline)}</div>`;
-  const values =
-    grid === undefined
-      ? [overview, renderNote(describeCostProfiles(runs.map(({ row }) => row)))]
-      : [
-          grid,
-          renderPanel("tradeoff", "Latency against stale reads", "chart and ranking", overview),
-        ];
-  const markup = html`${headline && renderHeadline(headline.sentence, headline.tiles)}
-${isList ? renderLines("reasons", stored!) : undefined}
+  const panel = renderPanel(
+    "tradeoff",
+    "Latency against stale reads",
+    "chart and ranking",
+    overview,
+  );
+  const [sentence = "", ...rest] = splitSentences(headline?.sentence ?? "");
+  const beside = html`${renderDetail(rest.join(" "))}${tradeoffs}${renderAlerts(notes)}`;
+  const markup = html`${headline && renderHeadline(sentence, headline.tiles, beside)}
+${isList ? renderLines("reasons", stored) : undefined}
 ${required && html`<p class="required">${required}${describeRate(result!)}</p>`}
-${renderLines("quorum-warnings", warnings)}
-${values}
-${renderDetails(details as string[], answer?.others ?? [])}`;
+${grid === undefined ? [overview, renderNote(describeClosedLoop(rows))] : [grid, panel]}
+${renderDetails(details, answer?.others ?? [])}`;
   return { markup, charts: chart === undefined ? [] : [chart] };
+}
+
+/** The answer itself names a single trade-off. */
+function renderTradeoffs(candidates: readonly QuorumCandidate[]): Markup | undefined {
+  const rows = candidates.flatMap((candidate) => {
+    const concession = candidate.checked?.concession;
+    return concession ? [[concession, candidate.name, ...formatValues(candidate).slice(1)]] : [];
+  });
+  if (rows.length < 2) return undefined;
+  const head = ["If you accept", "take", ...VALUE_TITLES.slice(1)];
+  return renderTable({ class: "quorums", id: "tradeoffs", head, rows, textColumns: [0, 1] });
 }
 
 /** The rate is a requirement too, but the stored advice does not list it. */
@@ -161,6 +177,16 @@ function renderLines(className: string, lines: readonly string[]): Markup | unde
   return items.length === 0 ? undefined : html`<ul class="${className}">${items}</ul>`;
 }
 
+const VALUE_TITLES = ["ops/s", "Read p99", "Write p99", "Stale reads"];
+
+function formatValues({ line, opsPerSec, readP99Ns, writeP99Ns, stale }: QuorumCandidate) {
+  const latencies = [readP99Ns, writeP99Ns].map((ns) => {
+    return showsOverload(line.rows) ? OVERLOADED : formatNanoseconds(ns);
+  });
+  const rate = formatRate(showsThroughput(line.rows) ? opsPerSec : undefined);
+  return [rate, ...latencies, renderStaleness(stale)];
+}
+
 function renderOverviewTable(
   candidates: readonly QuorumCandidate[],
   headline: QuorumHeadline | undefined,
@@ -176,23 +202,13 @@ function renderOverviewTable(
     return rank(a) - rank(b) || isStale(a) - isStale(b) || weighMedians(a) - weighMedians(b);
   });
   const rows = sorted.map((candidate) => {
-    const { line, checked, opsPerSec, readP99Ns, writeP99Ns, stale } = candidate;
-    const misses = checked?.status === "rejected" ? checked.misses : [];
-    const labels = [...new Set(misses.map(({ kind }) => MISS_LABELS[kind]))].join(", ");
+    const labels = listMissLabels(candidate).join(", ");
     const notes = html`${labels && html`<small>${labels}</small>`}
-${renderProblemNote(line, SPEED_METRICS)}`;
-    const latencies = [readP99Ns, writeP99Ns].map((ns) => {
-      return html`<td>${showsOverload(line.rows) ? OVERLOADED : formatNanoseconds(ns)}</td>`;
-    });
-    const rate = formatRate(showsThroughput(line.rows) ? opsPerSec : undefined);
-    const cells = html`<td>${rate}</td>${latencies}<td>${renderStaleness(stale)}</td>`;
-    return renderSettingRow(candidate, notes, cells);
+${renderProblemNote(candidate.line, SPEED_METRICS)}`;
+    return buildSettingRow(candidate, notes, formatValues(candidate));
   });
-  const head = ["ops/s", "Read p99", "Write p99", "Stale reads"].map((name) => {
-    return html`<th class="n">${name}</th>`;
-  });
-  return html`<div class="scroll" tabindex="0"><table class="quorums" id="quorum-overview">
-<thead><tr><th>Setting</th>${head}</tr></thead><tbody>${rows}</tbody></table></div>`;
+  const head = ["Setting", ...VALUE_TITLES];
+  return renderTable({ class: "quorums", id: "quorum-overview", head, rows });
 }
 
 function renderStaleness(stale: WorstStaleness | undefined): Markup | string {

@@ -9,7 +9,7 @@ import type { TradeoffChart, TradeoffPoint } from "./chart-spec.ts";
 type Limits = StoredQuorumAdvice["limits"];
 type MissKind = CheckedSetting["misses"][number]["kind"];
 
-export const MISS_LABELS: Readonly<Record<MissKind, string>> = {
+const MISS_LABELS: Readonly<Record<MissKind, string>> = {
   "read-p99": "slow reads",
   "write-p99": "slow writes",
   staleness: "stale reads",
@@ -17,6 +17,15 @@ export const MISS_LABELS: Readonly<Record<MissKind, string>> = {
   durability: "can lose writes",
   overload: "overloaded",
 };
+
+/** Names what a rejected setting misses. Without a guarantee, 0 % of stale reads do not suffice. */
+export function listMissLabels({ checked, stale }: QuorumCandidate): string[] {
+  const labels = (checked?.status === "rejected" ? checked.misses : []).map(({ kind }) => {
+    const isUnseen = kind === "staleness" && !stale?.percent;
+    return isUnseen ? "fresh reads not guaranteed" : MISS_LABELS[kind];
+  });
+  return [...new Set(labels)];
+}
 
 const SUM_P99 = "Read + write p99";
 const HIGHER_P99 = "Higher p99";

@@ -3,13 +3,12 @@
 
 import { describeNodeLoss, findNodeLossEffect } from "../analysis/node-loss.ts";
 import { computeLineLatencyNs, type QuorumCandidate } from "../analysis/quorum-candidates.ts";
-import { computeWeightedLatencyNs, describeTieMargin } from "../analysis/quorum-latency.ts";
+import { computeWeightedLatencyNs } from "../analysis/quorum-latency.ts";
 import type { FreshLeader } from "../analysis/quorum-leader.ts";
 import {
   formatCount,
   formatCountWithNoun,
   formatDigits,
-  formatNames,
   formatNanoseconds,
   formatRate,
 } from "../format.ts";
@@ -24,44 +23,18 @@ export interface QuorumHeadline {
   readonly leader?: FreshLeader;
 }
 
-/**
- * Returns undefined if the result has no stored recommendation for its settings.
- *
- * @param caveats those of the stored advice, which earlier releases did not write
- */
-export function summarizeAdvice(
-  all: readonly QuorumCandidate[],
-  caveats: readonly string[] | undefined,
-): QuorumHeadline | undefined {
+/** Returns the tiles of the recommended setting; none if the result has stored none. */
+export function listAdviceTiles(all: readonly QuorumCandidate[]): Tile[] {
   const select = (...statuses: CheckedSetting["status"][]) => {
     return all.filter(({ checked }) => checked !== undefined && statuses.includes(checked.status));
   };
   const [best] = select("recommended");
-  if (best === undefined) {
-    const closest = all.find(({ checked }) => checked?.isClosest);
-    return closest && { sentence: describeClosest(closest), tiles: listTiles(closest, undefined) };
-  }
+  if (best === undefined) return [];
   const [next] = select("near-tie", "qualifies").sort((a, b) => weighMedians(a) - weighMedians(b));
-  const ties = select("near-tie").length;
-  const undecided = select("undecided").map(({ name }) => name);
-  let why =
-    undecided.length === 0
-      ? "No other measured setting meets all requirements."
-      : "It meets all requirements.";
-  if (ties > 0) {
-    const error = best.line.rows[0]!.cluster?.costProfile?.error.p50;
-    why =
-      `It is one of ${ties + 1} settings that meet all requirements with the lowest median ` +
-      `latency (${describeTieMargin(error)}).`;
-  } else if (next !== undefined) {
-    const percent = Math.round(100 * (1 - weighMedians(best) / weighMedians(next)));
-    why = `It meets all requirements, with ${percent} % lower median latency than the runner-up.`;
-  }
-  if (undecided.length > 0) why += ` ${formatNames(undecided)} may meet them too.`;
-  const risks = caveats ?? (best.checked!.isDurable ? [] : ["It can lose acknowledged writes."]);
-  const rival = next === undefined ? findFastestRejected(select("rejected"), best) : undefined;
-  const sentence = [`Recommended: ${best.name}.`, why, ...risks].join(" ");
-  return { sentence, tiles: listTiles(best, next ? describeRunnerUp(next) : rival) };
+  return listTiles(
+    best,
+    next ? describeRunnerUp(next) : findFastestRejected(select("rejected"), best),
+  );
 }
 
 export function summarizeLeader(
@@ -81,13 +54,6 @@ export function summarizeLeader(
   const effect = findNodeLossEffect(line.rows[0]!);
   const sentence = sentences[lead] + (effect === undefined ? "" : ` ${describeNodeLoss(effect)}`);
   return { sentence, tiles: listTiles(leader!, next && describeRunnerUp(next)), leader: found };
-}
-
-function describeClosest({ name, checked }: QuorumCandidate): string {
-  const misses = checked!.misses.map(({ text }) => text).join("; ");
-  return checked!.status === "undecided"
-    ? `Undecided: ${name} may meet all requirements, but ${misses}.`
-    : `No setting meets all requirements. The closest is ${name}, but ${misses}.`;
 }
 
 /** Returns the latency by which settings are ranked. */

@@ -290,7 +290,7 @@ ${[explainLostUpdates(rows), describeCostProfiles(rows)].map(renderNote)}
 }
 
 /** Builds the row of a setting, which is marked with the outcome of its requirements. */
-function buildSettingRow(
+export function buildSettingRow(
   candidate: QuorumCandidate,
   notes: Markup | undefined,
   cells: readonly PageCell[],
@@ -301,17 +301,6 @@ function buildSettingRow(
   const mark = text && html` <span class="mark${isBest ? " best" : ""}">${text}</span>`;
   const header = html`<span class="subject">${name}</span>${mark}${notes}`;
   return { class: isBest ? "recommended" : undefined, cells: [header, ...cells] as const };
-}
-
-/** Like `buildSettingRow`, for a table whose cells are HTML already. */
-export function renderSettingRow(
-  candidate: QuorumCandidate,
-  notes: Markup | undefined,
-  cells: Markup,
-): Markup {
-  const row = buildSettingRow(candidate, notes, []);
-  return html`<tr${row.class && html` class="${row.class}"`}>
-<th scope="row">${row.cells[0]}</th>${cells}</tr>`;
 }
 
 function formatChartCaption(lines: readonly QuorumLine[]): string {

@@ -23,15 +23,15 @@ import { isVirtual } from "../analysis/verdict.ts";
 import { formatCountWithNoun, formatDuration, formatInstant } from "../format.ts";
 import { listResumeTimes } from "../model/published.ts";
 import type { Result, Row } from "../model/result.ts";
+import type { Note } from "../model/row-notes.ts";
 import { type ConsistencySummary, summariseConsistency } from "../text/consistency-summary.ts";
 import { describeCoreScaling } from "../text/core-scaling.ts";
 import { buildLevelGrids } from "../text/level-grid.ts";
-import { explainLostUpdates } from "../text/lost-updates.ts";
 import { summarizeMixedStores } from "../text/mixed-stores.ts";
+import { isCritical, listNotes } from "../text/notes.ts";
 import { formatLineName } from "../text/quorum-names.ts";
 import { shortenStoreNames } from "../text/store-names.ts";
 import { type StatedVerdict, stateSetVerdict } from "../text/verdict-text.ts";
-import { listReportWarnings } from "../text/warnings.ts";
 import { weakenContestedAdvice } from "./advice-marks.ts";
 import { renderAgreement } from "./agreement-section.ts";
 import {
@@ -50,10 +50,11 @@ import { renderEngineStatistics } from "./engine-statistics.ts";
 import { renderExplanationSection } from "./explanation-section.ts";
 import { renderLevelGrids } from "./level-grid.ts";
 import { renderLibraries } from "./library-section.ts";
-import { html, type Markup, renderNote, renderPanel } from "./markup.ts";
+import { html, type Markup, renderPanel } from "./markup.ts";
 import { renderMemorySections } from "./memory-section.ts";
 import { renderMethodSection } from "./method-section.ts";
 import { renderModelTable } from "./model-section.ts";
+import { renderAlerts, renderOtherNotes } from "./notes-section.ts";
 import { renderHtmlPage, renderPageHeader } from "./page.ts";
 import { renderQuorumAnswer, renderQuorumSummary } from "./quorum-answer.ts";
 import { renderQuorumSection } from "./quorum-section.ts";
@@ -111,14 +112,10 @@ export function createMetricCharts(result: Result, metric: Metric): readonly Cha
 /** Rows that were calculated from a model, rather than measured, get a separate section. */
 function buildReportParts(all: readonly Result[], options: ReportOptions) {
   const labels = labelResults(all, options.labels);
-  const results = all.map(omitComputedRows).map(withMedianChoices);
+  const { results, subjects, sets, clusterVerdicts, engineVerdicts } = compareResults(all, labels);
   const isMeasured = results.some(({ rows }) => rows.length > 0);
-  const subjects = markSubjects(shortenStoreNames(listReportSubjects(results, labels)));
-  const sets = buildComparisonSets(results, subjects);
-  const detail = chooseDetailLevel(sets);
-  const verdicts = sets.map((set) => deferToRaces(stateSetVerdict(set), results, labels));
-  const clusterVerdicts = verdicts.filter(({ set }) => isClusterSet(set));
-  const engineVerdicts = verdicts.filter((verdict) => !clusterVerdicts.includes(verdict));
+  const [detail, notes] = [chooseDetailLevel(sets), listNotes(results, labels)];
+  const alerts = renderAlerts(notes);
   const explained = renderExplanationSection(all, labels);
   const context = { results, labels, detail, panelIds: explained?.panelIds };
   const quorumLines = buildQuorumLines(results, sets, subjects);
@@ -139,7 +136,7 @@ function buildReportParts(all: readonly Result[], options: ReportOptions) {
   const sweeps = renderSweepSection(swept);
   const study =
     mixed === undefined && (hasOwnClaims(results) || !isOnlyClusters || quorums === undefined)
-      ? renderStudySection(results, answerVerdicts, findSweeps(swept), sweeps.markup)
+      ? renderStudySection(results, answerVerdicts, findSweeps(swept), sweeps.markup, alerts)
       : undefined;
   const isQuorumTableOnTop = isOnlyClusters && (mixed ?? study) === undefined && !hasChoices;
   const hasSummary = quorums && !isQuorumTableOnTop && grid === undefined;
@@ -150,26 +147,26 @@ function buildReportParts(all: readonly Result[], options: ReportOptions) {
   const leading = [summary?.markup, quorums?.markup];
   const clusters = renderTargetSection("clusters", heading, clusterVerdicts, context, leading);
   const { title = getReportTitle(results) } = options;
+  const { cores } = results[0]!.environment;
   const answer =
     mixed !== undefined
-      ? { markup: renderSameWorkloadSection(mixed, results[0]!.environment.cores), charts: [] }
+      ? { markup: renderSameWorkloadSection(mixed, cores, alerts), charts: [] }
       : isQuorumTableOnTop && quorums !== undefined
-        ? renderQuorumAnswer(candidates, results, clusterVerdicts, grid)
-        : renderAnswerSection(results, answerVerdicts, study === undefined);
+        ? renderQuorumAnswer(candidates, results, clusterVerdicts, notes, grid)
+        : renderAnswerSection(results, answerVerdicts, notes, study === undefined);
   const computed = renderComputedSection(all);
-  const answerMarkup = isMeasured || computed === undefined ? answer.markup : undefined;
-  const warnings = listReportWarnings(results, labels);
+  const answerMarkup =
+    isMeasured || computed === undefined ? answer.markup : (!study && alerts) || undefined;
   const [agreements, claims] = [results.map(renderAgreement), renderClaimsSection(results)];
   const ownGrid = isQuorumTableOnTop && quorums ? [] : grid && html`<section>${grid}</section>`;
   const opening = [answerMarkup, ownGrid, sweeps.markup];
   if (!hasRecommendation && grid === undefined) opening.reverse();
   const [recoveryAnswer, recovery] = placeRecoverySection(sets, detail.charts !== "none");
   const body = html`<main>
-${renderHeader(title, results, warnings.length)}${recoveryAnswer}
+${renderHeader(title, results, notes)}${recoveryAnswer}
 ${study ? [study.markup, ownGrid, claims, agreements, answerMarkup] : [opening, agreements, claims]}
 ${computed}${renderStepSection(sets)}${recovery}
-${renderConsistencyChecks(results, grid !== undefined)}
-${renderWarnings(warnings)}
+${renderConsistencyChecks(results)}${renderOtherNotes(notes)}
 ${memory.markup}
 ${engines.markup}
 ${clusters.markup}${explained?.markup}
@@ -178,6 +175,16 @@ ${renderMethodSection(results, labels)}
 </main>`;
   const charts = listCharts(answer, sweeps, summary, quorums, memory, engines, clusters);
   return { title, body, charts, studyCharts: study?.charts ?? [] };
+}
+
+function compareResults(all: readonly Result[], labels: readonly string[]) {
+  const results = all.map(omitComputedRows).map(withMedianChoices);
+  const subjects = markSubjects(shortenStoreNames(listReportSubjects(results, labels)));
+  const sets = buildComparisonSets(results, subjects);
+  const verdicts = sets.map((set) => deferToRaces(stateSetVerdict(set), results, labels));
+  const clusterVerdicts = verdicts.filter(({ set }) => isClusterSet(set));
+  const engineVerdicts = verdicts.filter((verdict) => !clusterVerdicts.includes(verdict));
+  return { results, subjects, sets, clusterVerdicts, engineVerdicts };
 }
 
 function listCharts(...parts: ({ readonly charts: readonly ChartSpec[] } | undefined)[]) {
@@ -263,8 +270,9 @@ function getReportTitle(results: readonly Result[]): string {
   return isProvisional ? `${title} (provisional: shards are missing)` : title;
 }
 
-/** The explanations and the caveats are below the first screen, so the header links to them. */
-function renderHeader(title: string, results: readonly Result[], caveats: number): Markup {
+/** The explanations and most notes are below the first screen, so the header links to them. */
+function renderHeader(title: string, results: readonly Result[], notes: readonly Note[]): Markup {
+  const caveats = notes.filter((note) => !isCritical(note)).length;
   const first = results[0]!;
   const elapsedMs = Date.parse(first.finishedAt) - Date.parse(first.startedAt);
   const { cpuModel, cores, node, platform } = first.environment;
@@ -279,7 +287,7 @@ function renderHeader(title: string, results: readonly Result[], caveats: number
     ? html`${facts && `${facts} · `}<a href="#explanations">Where the time goes</a>`
     : facts;
   if (caveats === 0) return renderPageHeader(title, meta);
-  const count = formatCountWithNoun(caveats, "caveat");
+  const count = formatCountWithNoun(caveats, "note");
   const link = html`<a class="caveats" href="#warnings">${count}</a>`;
   return renderPageHeader(title, html`${meta} ${link}`);
 }
@@ -287,13 +295,8 @@ function renderHeader(title: string, results: readonly Result[], caveats: number
 /**
  * Renders the consistency checks. Runs without anomalies are collapsed, because there may be many
  * and their text is the same.
- *
- * @param isExplained whether an earlier section explains lost updates
  */
-function renderConsistencyChecks(
-  results: readonly Result[],
-  isExplained: boolean,
-): Markup | undefined {
+function renderConsistencyChecks(results: readonly Result[]): Markup | undefined {
   const checks = results.flatMap(summariseConsistency);
   if (checks.length === 0) return undefined;
   const renderList = (entries: readonly ConsistencySummary[]) => {
@@ -305,20 +308,12 @@ function renderConsistencyChecks(
   };
   const clean = checks.filter(({ isSound }) => isSound);
   const runs = clean.length === 1 ? "1 run" : `${clean.length} runs`;
-  const lostUpdates = explainLostUpdates(results.flatMap(({ rows }) => rows));
   const summary = "no acknowledged write was lost, and no read was stale";
   const cleanPanel =
     clean.length === 0 ? undefined : renderPanel("judged-sound", runs, summary, renderList(clean));
   return html`<section id="judged"><h2>Promised and observed consistency</h2>
 ${renderList(checks.filter(({ isSound }) => !isSound))}
-${cleanPanel}${renderNote(isExplained ? undefined : lostUpdates)}</section>`;
-}
-
-function renderWarnings(warnings: readonly string[]): Markup | undefined {
-  if (warnings.length === 0) return undefined;
-  const items = warnings.map((text) => html`<li>${text}</li>`);
-  return html`<div class="warnings" role="note" id="warnings">
-<h2>Caveats</h2><ul>${items}</ul></div>`;
+${cleanPanel}</section>`;
 }
 
 function renderThinningNote(note: string | undefined): Markup | undefined {

@@ -23,12 +23,13 @@ import { type PageRow, type RowGroup, renderTable } from "./table.ts";
 export function renderSameWorkloadSection(
   { text, notes, workloads }: MixedStoreSummary,
   cores: number,
+  alerts?: Markup,
 ): Markup {
   const isTitled = workloads.length > 1;
   const rows = workloads.map((workload) => buildWorkloadRows(workload, isTitled));
   const latencyTitle = workloads.some(({ set }) => set.open) ? "Response time, p99" : "p99";
   const head = ["Store", "Operations/s", latencyTitle, "Loses acknowledged writes if"];
-  return html`<div class="verdict" id="verdict"><p class="answer">${text}</p>
+  return html`<div class="verdict" id="verdict"><p class="answer">${text}</p>${alerts}
 ${renderTable({ class: "overview works", id: "overview", head, rows, textColumns: [0, 3] })}
 ${notes.map((note) => html`<p class="legend-text">${note}</p>`)}
 <p class="legend-text">${formatLegend(workloads, cores)}</p></div>`;

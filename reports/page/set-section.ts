@@ -35,10 +35,11 @@ import {
 import type { Choice } from "../model/choice.ts";
 import type { Latency, OperationResult, Row } from "../model/result.ts";
 import { getKnownCacheBytes } from "../stored/conditions.ts";
+import { listNotesOfKind } from "../stored/rows.ts";
+import { formatStoredChoice } from "../text/choice-answer.ts";
 import { listChoiceReasons } from "../text/choice-sentences.ts";
 import { isTooShort } from "../text/core-scaling.ts";
 import {
-  describeCostProfiles,
   getShownRate,
   OVERLOADED,
   showsOverload,
@@ -50,7 +51,7 @@ import { renderChart } from "./chart-markup.ts";
 import type { ChartSpec } from "./chart-spec.ts";
 import { createPercentileChart, createRankingBarChart } from "./charts.ts";
 import { renderEventTables } from "./event-tables.ts";
-import { html, type Markup, renderNote, renderPanel, renderSubjectName } from "./markup.ts";
+import { html, type Markup, renderPanel, renderSubjectName } from "./markup.ts";
 import { renderProblemNote } from "./problem-note.ts";
 import { stackRecoveryCharts } from "./recovery-charts.ts";
 import {
@@ -61,6 +62,7 @@ import {
   createSizeChart,
   createWriteAmplificationChart,
 } from "./sample-charts.ts";
+import { renderTable } from "./table.ts";
 import { type Detail, thinSet } from "./thinning.ts";
 import {
   createHeatChart,
@@ -146,10 +148,10 @@ ${stack.map((chart) => addChart(...chart))}</div>`
   ];
   const reasons = choice && listChoiceReasons(choice).map((line) => html`<li>${line}</li>`);
   const body = html`<p class="conditions">${set.conditions}</p>
-<p class="set-verdict">${choice?.answer.text ?? text}</p>
+<p class="set-verdict">${choice ? formatStoredChoice(choice) : text}</p>
 ${reasons && html`<ul class="reasons">${reasons}</ul>`}
 ${renderOperationsTable(set, expectsErrors)}
-${renderNote(describeCostProfiles(rows))}${renderNotes(set)}
+${renderNotes(set)}
 <div class="charts">${chartMarkup || undefined}${renderEventTables(set, detail.listedMax)}</div>`;
   return { markup: renderSetPanel(set, body), charts };
 }
@@ -301,7 +303,8 @@ function renderNotes(set: ComparisonSet): Markup | undefined {
   for (const group of set.groups) {
     for (const note of new Set([
       ...describeStoreCalls(group),
-      ...group.rows.flatMap((row) => row.notes),
+      // The other kinds are among the notes on the whole report.
+      ...listNotesOfKind(group.rows, "description").map(({ text }) => text),
     ])) {
       byNote.set(note, [...(byNote.get(note) ?? []), group.subject.name]);
     }
@@ -372,68 +375,64 @@ function renderOperationsTable(set: ComparisonSet, expectsErrors: boolean): Mark
   );
   const p50s = lines.flatMap((line) => line.latencies.map((latency) => latency?.p50));
   const time = chooseSharedUnit(p50s, TIME_UNITS);
-  const clock = set.open ? html`<th rowspan="2">Latency type</th>` : undefined;
-  const latencyHeaders = LATENCY_COLUMNS.map(([, name]) => html`<th class="n">${name}</th>`);
-  const bodies = perGroup.map((group) => {
-    const note = expectsErrors
-      ? undefined
-      : group[0] && renderProblemNote(group[0].group, SPEED_METRICS);
-    const rows = group.map((line, i) => renderLine(line, i, group.length, set, rate, time, note));
-    return html`<tbody>${rows}</tbody>`;
+  const rows = perGroup.map((own, index) => {
+    const group = set.groups[index]!;
+    const note = expectsErrors ? undefined : renderProblemNote(group, SPEED_METRICS);
+    const version = html`<small>${group.engineVersion}</small>`;
+    return {
+      title: html`${renderSubjectName(group.subject)} ${version}${note}`,
+      rows: own.map((line, i) => buildLineRow(line, i === 0 ? own.length : 0, set, rate, time)),
+    };
   });
   const range = hasRange(set)
     ? "median over the runs, with the min–max range below it"
     : "one run each";
-  return html`<div class="scroll" tabindex="0"><table class="operations">
-<caption>${set.title}: ${range}</caption>
-<thead><tr><th rowspan="2">Store</th><th rowspan="2">Operation</th>${clock}
-<th class="n" rowspan="2">Throughput<br>${rate.name}</th>
-<th class="span" colspan="${LATENCY_COLUMNS.length}">Latency, ${time.name}</th>
-<th class="n" rowspan="2">Operations<br>per run</th>
-<th class="n" rowspan="2">Errors<br>in all runs</th>
-<th rowspan="2">Durability</th><th class="n" rowspan="2">Cache</th>
-<th class="n" rowspan="2">Runs</th></tr>
-<tr>${latencyHeaders}</tr></thead>${bodies}</table></div>`;
+  const clock = set.open ? ["Latency type"] : [];
+  const latencies = { text: `Latency, ${time.name}`, titles: LATENCY_COLUMNS.map(([, it]) => it) };
+  const counts = [
+    ["Operations", "per run"],
+    ["Errors", "in all runs"],
+  ];
+  const durabilityColumn = 5 + clock.length + LATENCY_COLUMNS.length;
+  return renderTable({
+    class: "operations",
+    caption: `${set.title}: ${range}`,
+    head: [
+      ...["Store", "Operation", ...clock, ["Throughput", rate.name], latencies],
+      ...[...counts, "Durability", "Cache", "Runs"],
+    ],
+    textColumns: [0, 1, ...(set.open ? [2] : []), durabilityColumn],
+    hasRowHeaders: false,
+    rows,
+  });
 }
 
 function hasRange(set: ComparisonSet): boolean {
   return set.groups.some((group) => group.rows.length > 1);
 }
 
-function renderLine(
-  line: Line,
-  index: number,
-  length: number,
-  set: ComparisonSet,
-  rate: Unit,
-  time: Unit,
-  problemNote: Markup | undefined,
-): Markup {
-  const row = line.group.rows[0]!;
-  const store =
-    index === 0
-      ? html`<th scope="rowgroup" rowspan="${length}">${renderSubjectName(line.group.subject)}
-<small>${line.group.engineVersion}</small>${problemNote}</th>`
-      : undefined;
-  const clock = set.open ? html`<td class="t">${line.clock}</td>` : undefined;
-  const latencyCells = showsOverload(line.group.rows)
-    ? html`<td colspan="${LATENCY_COLUMNS.length}">${OVERLOADED}</td>`
+/** @param rowspan for the first line of a store, the number of its lines; otherwise 0 */
+function buildLineRow(line: Line, rowspan: number, set: ComparisonSet, rate: Unit, time: Unit) {
+  const { rows } = line.group;
+  const latencies = showsOverload(rows)
+    ? [{ text: OVERLOADED, colspan: LATENCY_COLUMNS.length }]
     : LATENCY_COLUMNS.map(([name]) =>
-        renderSpreadCell(computeSpread(line.latencies.map((latency) => latency?.[name])), time),
+        renderSpread(computeSpread(line.latencies.map((latency) => latency?.[name])), time),
       );
-  const total = index === 0 ? html` class="total"` : undefined;
-  const settled = index === 0 ? computeSpread(line.group.rows.map(getSettledRate)) : undefined;
+  const settled = rowspan > 0 ? computeSpread(rows.map(getSettledRate)) : undefined;
   const short = isTooShort(line.group) ? html`<small class="range">too short</small>` : undefined;
-  const shared =
-    index === 0
-      ? html`<td class="t" rowspan="${length}">${row.durability}</td>
-<td rowspan="${length}">${formatBytes(getKnownCacheBytes(row))}</td>
-<td rowspan="${length}">${line.group.rows.length}${short}</td>`
-      : undefined;
-  return html`<tr${total}>${store}<td class="operation">${line.operation}</td>${clock}
-${renderSpreadCell(line.opsPerSec, rate, settled)}${latencyCells}
-<td>${formatCount(line.count?.median)}${renderNotFoundCount(line)}</td>
-<td>${line.errors}</td>${shared}</tr>`;
+  const cache = formatBytes(getKnownCacheBytes(rows[0]!));
+  const shared = rowspan > 0 ? [rows[0]!.durability, cache, html`${rows.length}${short}`] : [];
+  const cells = [
+    { text: line.operation, class: "operation" },
+    ...(set.open ? [line.clock] : []),
+    renderSpread(line.opsPerSec, rate, settled),
+    ...latencies,
+    html`${formatCount(line.count?.median)}${renderNotFoundCount(line)}`,
+    line.errors,
+    ...shared.map((text) => ({ text, rowspan })),
+  ];
+  return { class: rowspan > 0 ? "total" : undefined, cells };
 }
 
 function renderNotFoundCount({ notFound, group }: Line): Markup | undefined {
@@ -443,8 +442,8 @@ function renderNotFoundCount({ notFound, group }: Line): Markup | undefined {
 }
 
 /** @param settled the throughput including the time to finish pending compactions */
-function renderSpreadCell(values: Spread | undefined, unit: Unit, settled?: Spread): Markup {
-  if (values === undefined) return html`<td>${ABSENT}</td>`;
+function renderSpread(values: Spread | undefined, unit: Unit, settled?: Spread): Markup {
+  if (values === undefined) return html`${ABSENT}`;
   const format = (value: number) => formatValue(value / unit.size);
   const range =
     values.count > 1
@@ -454,7 +453,7 @@ function renderSpreadCell(values: Spread | undefined, unit: Unit, settled?: Spre
     settled === undefined
       ? undefined
       : html`<small class="range">${format(settled.median)} with compaction</small>`;
-  return html`<td>${format(values.median)}${range}${settledNote}</td>`;
+  return html`${format(values.median)}${range}${settledNote}`;
 }
 
 function formatValue(value: number): string {

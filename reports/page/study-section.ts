@@ -41,6 +41,7 @@ export function renderStudySection(
   verdicts: readonly StatedVerdict[],
   sweeps: readonly Sweep[],
   allMetrics?: Markup,
+  alerts?: Markup,
 ): StudySection | undefined {
   if (results.some(hasStoredAnswer)) return undefined;
   const sets = verdicts.map(({ set }) => set);
@@ -51,7 +52,9 @@ export function renderStudySection(
     sets.every((set) => describeFaultSurvival(set) === undefined);
   if (claims.length === 0 && !isSweep) return undefined;
   const headline =
-    claims.length > 0 ? renderClaimsHeadline(results) : renderSweepHeadline(verdicts, sweeps);
+    claims.length > 0
+      ? renderClaimsHeadline(results, alerts)
+      : renderSweepHeadline(verdicts, sweeps, alerts);
   const { charts, captions } = createStudyCharts(sweeps, sets, claims);
   const rendered = charts.map((chart, i) => renderChart(chart, captions[i]!, false));
   const panel =

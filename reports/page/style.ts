@@ -85,6 +85,8 @@ header + .verdict { margin-top: 12px; }
 .tiles b { display: block; font-size: 24px; font-weight: 600; line-height: 1.3; }
 .tiles small { display: block; font-size: 12.5px; line-height: 1.35; }
 .verdict .legend-text { font-size: 13px; max-width: none; margin-top: 8px; }
+.answer + .detail { margin: 6px 0 0; font-size: 15px; }
+#tradeoffs { margin: 10px 0 14px; width: auto; }
 .scroll + .detail { margin-top: 14px; }
 .detail { font-size: 13.5px; max-width: none; overflow-wrap: anywhere; }
 .answer { font-size: 17px; font-weight: 500; }
@@ -284,9 +286,9 @@ table.quorums tr.recommended > * {
 }
 .required { margin: -4px 0 10px; max-width: none; font-size: 13.5px; }
 .answer + .quorum-overview, .reasons + .required { margin-top: 10px; }
-.quorum-warnings {
+.alerts {
   background: var(--warn); border: 1px solid var(--warn-line); border-radius: 8px;
-  margin: 10px 0; padding: 6px 12px 6px 28px; font-size: 13.5px;
+  margin: 10px 0; padding: 6px 12px 6px 28px; font-size: 13.5px; overflow-wrap: anywhere;
 }
 #quorums, #quorums ~ .chart { margin-top: 16px; }
 @media (max-width: 700px) {

@@ -10,11 +10,12 @@ import {
   formatOverallVerdict,
   formatRankingCaveats,
   type StatedVerdict,
+  summarizeSetLeads,
 } from "../text/verdict-text.ts";
 import { renderHeadline, type Tile } from "./headline.ts";
 import { html, type Markup } from "./markup.ts";
 import { buildVerdictLeaderboard, type Lead, type Leaderboard } from "./overview/leaderboard.ts";
-import { formatRange, readUsableP99, summarizeLeaderboards } from "./overview/summary.ts";
+import { formatRange, listLeadTiles, readUsableP99 } from "./overview/summary.ts";
 import { formatSettingValues } from "./study-charts.ts";
 
 /** The fourth tile says how sure the outcome is. */
@@ -23,10 +24,17 @@ const OUTCOME_TILES_MAX = 3;
 export function renderSweepHeadline(
   verdicts: readonly StatedVerdict[],
   sweeps: readonly Sweep[],
+  alerts?: Markup,
 ): Markup {
   const doubtful = findDoubtfulLeads(verdicts);
   const boards = verdicts.map((each) => buildVerdictLeaderboard(each, doubtful.includes(each)));
-  const { sentence, tiles } = summarizeLeaderboards(boards);
+  const tiles = listLeadTiles(boards);
+  const isRanked = boards.some(({ lead }) => lead !== undefined);
+  const sentence = isRanked
+    ? boards.length > 1
+      ? summarizeSetLeads(verdicts)
+      : boards[0]!.lead!.text
+    : undefined;
   const byValue = sweeps.length === 1 ? createOutcomeTiles(boards, sweeps[0]!) : [];
   const isChanging = byValue.length > 1 && byValue.length <= OUTCOME_TILES_MAX;
   const shown = (isChanging ? [...byValue, tiles.at(-1)!] : tiles).map(({ label, value, note }) => {
@@ -34,12 +42,13 @@ export function renderSweepHeadline(
   });
   const exclusions = new Set(verdicts.map(({ notRanked }) => notRanked));
   const withheld = explainWithheldVerdict(verdicts.flatMap(({ set }) => set.groups));
-  if (sentence === undefined && withheld !== undefined) return renderHeadline(withheld);
+  if (sentence === undefined && withheld !== undefined) return renderHeadline(withheld, [], alerts);
   const detail =
     sentence === undefined
       ? formatOverallVerdict(verdicts)
       : [formatRankingCaveats(verdicts), ...exclusions].join("").trim();
-  return html`${renderHeadline(formatSettingValues(sentence ?? describeSweeps(sweeps)), shown)}
+  const headline = formatSettingValues(sentence ?? describeSweeps(sweeps));
+  return html`${renderHeadline(headline, shown, alerts)}
 ${detail && html`<p class="detail">${formatSettingValues(detail)}</p>`}`;
 }
 
@@ -68,8 +77,7 @@ function createOutcomeTiles(boards: readonly Leaderboard[], { setting, lines }: 
 }
 
 function nameOutcome({ outcome, leader, peers }: Lead): string {
-  if (outcome === "mixed") return "No leader";
-  if (outcome !== "tie") return `${leader.label} ${outcome === "win" ? "wins" : "led"}`;
+  if (outcome !== "tie") return `${leader.label} ${outcome === "win" ? "wins" : "was ahead"}`;
   return `${formatNames([leader, ...peers].map(({ label }) => label).sort())} tie`;
 }
 
@@ -77,10 +85,9 @@ function nameOutcome({ outcome, leader, peers }: Lead): string {
 function describeLeads(leads: readonly Lead[]): string {
   const { outcome } = leads[0]!;
   if (outcome === "tie") return EQUIVALENT;
-  if (outcome === "mixed") return "the order varied between runs";
   const ratios = leads.flatMap(({ margin }) => margin?.ratio ?? []);
   const latencies = leads.flatMap(({ leader }) => readUsableP99(leader) ?? []);
   const margin = `by ${formatRange(ratios, (ratio) => `${formatDigits(ratio)}×`)}`;
-  const doubt = outcome === "win" ? "" : ", inconclusive";
+  const doubt = outcome === "win" ? "" : ", too close to call";
   return `${margin}${doubt}; p99 ${formatRange(latencies, formatNanoseconds)}`;
 }

@@ -8,13 +8,13 @@
 import { getResultAddress } from "../analysis/address.ts";
 import { AGREEMENT_CLAIM } from "../analysis/agreement.ts";
 import { findBinding, markSubjects } from "../analysis/bindings.ts";
+import { findLossBound } from "../analysis/choice-lead.ts";
 import { withMedianChoices } from "../analysis/choice-metrics.ts";
 import {
   findDurabilityOverride,
   findRivalEngines,
   listNotMeasured,
   listPossibleBest,
-  USELESS_BOUND_PERCENT,
 } from "../analysis/choice-rivals.ts";
 import { computeRerunVerdict } from "../analysis/claim-verdicts.ts";
 import {
@@ -39,7 +39,7 @@ import { hashJsonValue } from "../model/digest.ts";
 import type { Published } from "../model/published.ts";
 import type { Environment, Result, Row } from "../model/result.ts";
 import { getConditionsKey, getMachineKey } from "../stored/conditions.ts";
-import { findLossBound } from "../text/choice-candidates.ts";
+import { describeLeadObstacle, formatStoredChoice } from "../text/choice-answer.ts";
 import { explainRivals, formatEngineLabel, formatFactor } from "../text/choice-sentences.ts";
 import { describeRatio, describeRunsNeeded, EQUIVALENT } from "../text/comparison-text.ts";
 import {
@@ -194,7 +194,7 @@ export function buildRanking(result: Result, unmarked: ComparisonSet): QuestionR
   });
   // A race stops engines early, so a ranking of its rows could contradict its answer.
   const isRace = choice?.candidates !== undefined;
-  const withheld = isRace && { places: [], text: choice.answer.text };
+  const withheld = isRace && { places: [], text: formatStoredChoice(choice) };
   const verdict = { ...stateSetVerdict(set), ...withheld };
   // An earlier release may have based its choice on runs that the current checks reject.
   // At a fixed rate, only the choice knows which engines have sustained it.
@@ -306,7 +306,7 @@ function describeChoiceLead(
     return { leaders: [], sure: "not ranked", text };
   }
   if (best === undefined || rows.length === 1) {
-    return { leaders: [], sure: "not ranked", text: answer.text };
+    return { leaders: [], sure: "not ranked", text: formatStoredChoice(choice) };
   }
   const undecidedEngines = findRivalEngines(choice, best);
   const isOpenRace = choice.candidates !== undefined && undecidedEngines.length > 0;
@@ -318,14 +318,11 @@ function describeChoiceLead(
     const group = set.groups.find(({ subject }) => subject.engine === name);
     return markExternal(formatEngineLabel(name, rows), group?.rows);
   });
-  const { text } = answer;
+  const text = formatStoredChoice(choice);
   if (undecidedEngines.length > 0) {
-    const bound = isOpenRace ? findLossBound(choice, best) : undefined;
-    const confidence =
-      bound?.percent === undefined || bound.percent >= USELESS_BOUND_PERCENT
-        ? `inconclusive: ${bound?.reason ?? explainRivals([choice])}`
-        : `${formatEngineLabel(best, rows)} is within ${bound.percent} % of the best`;
-    return { leaders, sure: confidence, text };
+    const { obstacle } = isOpenRace ? findLossBound(choice, best) : {};
+    const reason = obstacle ? describeLeadObstacle(obstacle, rows) : explainRivals([choice]);
+    return { leaders, sure: `inconclusive: ${reason}`, text };
   }
   if (leaders.length > 1) return { leaders, sure: EQUIVALENT, text };
   const [next] = pairs.filter(({ faster }) => faster === best).sort((a, b) => a.ratio - b.ratio);

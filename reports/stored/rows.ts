@@ -1,7 +1,7 @@
-// Reads the store and the notes of a row. Earlier releases stored both only as texts, and this is
-// the only file that takes such texts apart.
+// Reads the stores and the notes of a result. Earlier releases stored both only as texts, and this
+// is the only file that takes such texts apart.
 
-import type { Row } from "../model/result.ts";
+import type { Result, Row } from "../model/result.ts";
 import { createNote, type Note, type NoteKind } from "../model/row-notes.ts";
 import type { Store } from "../model/store.ts";
 import { getKeyEngine } from "./store-keys.ts";
@@ -19,7 +19,7 @@ export function getEngineLabel(row: StoreFields): string {
 }
 
 /** Returns every note of the row, in the order of its `notes`. */
-export function listRowNotes({ store, engine, notes, typedNotes = [] }: Row): Note[] {
+function listRowNotes({ store, engine, notes, typedNotes = [] }: Row): Note[] {
   return notes.map((text) => {
     const kind = store === undefined ? deriveNoteKind(text, engine) : "description";
     return typedNotes.find((note) => note.text === text) ?? createNote(kind, text);
@@ -66,4 +66,22 @@ const FORMER_NOTES: readonly (readonly [string, NoteKind])[] = [
 function deriveNoteKind(text: string, engine: string): NoteKind {
   if (text.startsWith(`${engine} warns: `)) return "rival";
   return FORMER_NOTES.find(([start]) => text.startsWith(start))?.[1] ?? "description";
+}
+
+/** Returns the notes that a result stores outside its rows. */
+export function listStoredNotes({ environment, rows, typedNotes = [] }: Result): Note[] {
+  const typed = [...typedNotes, ...listNotesOfKind(rows, "rival")];
+  const isSimulated = rows.length > 0 && rows.every(({ target }) => target === "sim");
+  const untyped = environment.warnings
+    .filter((text) => typed.every((note) => note.text !== text))
+    .map((text) => {
+      const isHarmless = isSimulated || text === "the checkout has uncommitted changes";
+      return createNote(isHarmless ? "method" : "machine", text);
+    });
+  return [...typed, ...untyped];
+}
+
+/** Whether the `text` of an answer only introduces several answers, which are in `about`. */
+export function isAnswerList({ text, isList }: NonNullable<Result["answer"]>): boolean {
+  return isList ?? text.endsWith(":");
 }

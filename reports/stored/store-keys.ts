@@ -20,7 +20,7 @@ export interface Setting {
 }
 
 export function createSettingDescriber(results: readonly Result[]): (row: Row) => Setting {
-  const getStoreName = createStoreNamer(results);
+  const getLabels = createKeyLabeller(results);
   const byBenchmark = Map.groupBy(
     results.flatMap(({ rows }) => rows),
     ({ benchmark }) => benchmark,
@@ -36,15 +36,22 @@ export function createSettingDescriber(results: readonly Result[]): (row: Row) =
     const labels = listRowConditions(row).filter((text, i) => text !== "" && differs[i]);
     // Narrow no-break spaces become plain spaces, because this text is used by programs and in file
     // names.
-    return { setting: getStoreName(row), conditions: labels.join(", ").replaceAll("\u202f", " ") };
+    const setting = formatStoreKey(row, getLabels(row));
+    return { setting, conditions: labels.join(", ").replaceAll("\u202f", " ") };
   };
 }
 
-/**
- * Returns a function that names the store of a row: the engine, and those of its settings that
- * differ between rows.
- */
-export function createStoreNamer(results: readonly Result[]): (row: Row) => string {
+/** The settings in which the rows of one `engine` differ, as they follow it in the key. */
+export interface KeyLabels {
+  readonly cluster: readonly string[];
+  readonly others: readonly string[];
+}
+
+export function formatStoreKey(row: Row, { cluster, others }: KeyLabels): string {
+  return [row.engine, ...cluster, ...others].join(" ");
+}
+
+export function createKeyLabeller(results: readonly Result[]): (row: Row) => KeyLabels {
   const rows = results.flatMap((result) => result.rows);
   const factors = listHiddenFactors(results);
   const labelProfile = labelDifferingProfiles(rows);
@@ -59,8 +66,9 @@ export function createStoreNamer(results: readonly Result[]): (row: Row) => stri
   );
   return (row) => {
     const differs = distinguishing.get(row.engine)!;
-    const shown = labels.get(row)!.filter((label, i) => differs[i] && label !== "");
-    return [row.engine, ...shown].join(" ");
+    const shown = labels.get(row)!.map((label, i) => (differs[i] ? label : ""));
+    const others = shown.splice(-factors.length - 1);
+    return { cluster: shown.filter(Boolean), others: others.filter(Boolean) };
   };
 }
 

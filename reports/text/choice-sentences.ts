@@ -1,19 +1,12 @@
-// The sentences that `choose` prints: the recommendation over several workloads, and the reasons
-// why the other engines were not recommended. A `Choice` is the recommendation for one workload,
-// with a row per engine. A row's `wishes` are the user's requirements, each with a verdict ("kept"
-// means met), and its `misses` are the requirements that it fails.
-//
-// An engine is "recommended" only if no other engine may be as fast. Otherwise the text only says
-// that it led, or which engines can be the best (choice-candidates.ts).
+// The names and phrases that describe the engines of a `Choice`. A row's `wishes` are the user's
+// requirements, each with a verdict ("kept" means met), and its `misses` are those that it fails.
 
 import { markBinding } from "../analysis/bindings.ts";
 import {
   decidesNothing,
   findDurabilityOverride,
   findInconclusivePairs,
-  findRivalEngines,
   findSecondsToDecide,
-  isRanked,
   lacksSustainedRun,
   listNotMeasured,
   listTrialCounts,
@@ -23,7 +16,8 @@ import {
 import { type Interval, RUNS_NEEDED_MAX } from "../analysis/compare.ts";
 import { formatMetric } from "../analysis/metrics.ts";
 import {
-  describePendingCompaction,
+  formatCountRange,
+  formatCountWithNoun,
   formatDigits,
   formatNanoseconds,
   formatRate,
@@ -38,111 +32,18 @@ import type {
   TrialsNeeded,
 } from "../model/choice.ts";
 import { getStore } from "../stored/rows.ts";
-import { describeBindings } from "./bindings-text.ts";
 import { describeRunsNeeded, formatInterval } from "./comparison-text.ts";
-import { describeLeftOut } from "./left-out-text.ts";
-
-/** Summarises the choices, keyed by workload name, in one or two sentences. */
-export function summariseChoices(choices: ReadonlyMap<string, Choice>): string {
-  const all = [...choices];
-  if (all.length === 1) return all[0]![1].answer.text;
-  const withheld = all.flatMap(([name, { leftOutShare }]) => {
-    return leftOutShare === undefined ? [] : `${describeLeftOut(leftOutShare)} for ${name}.`;
-  });
-  if (withheld.length > 0) return withheld.join(" ");
-  const [first] = all[0]![1].answer.engines.filter((engine) =>
-    all.every(([, { answer }]) => answer.engines.includes(engine)),
-  );
-  const inconclusiveChoices = all.filter(
-    ([, choice]) => findRivalEngines(choice, choice.answer.engines[0]).length > 0,
-  );
-  const where =
-    inconclusiveChoices.length === all.length
-      ? ""
-      : ` in ${joinWithConjunction(inconclusiveChoices.map(([name]) => name))}`;
-  const reason = explainRivals(inconclusiveChoices.map(([, choice]) => choice));
-  const caveatTail = `engines may be as fast${where}: ${reason}.`;
-  const rows = all.flatMap(([, choice]) => choice.rows);
-  if (first !== undefined) {
-    const name = formatEngineLabel(first, rows);
-    if (all.every(([, choice]) => choice.rows.length === 1)) return `Only ${name} was measured.`;
-    if (inconclusiveChoices.length === 0) {
-      return `Recommended: ${name}. No engine was faster in any of the ${all.length} workloads.`;
-    }
-    const isAlwaysFirst = all.every(([, { answer }]) => answer.engines[0] === first);
-    const led = isAlwaysFirst ? "led" : "led or shared the lead";
-    return `${name} ${led} in each of the ${all.length} workloads, but other ${caveatTail}`;
-  }
-  const workloads = new Map<string, string[]>();
-  for (const [name, choice] of all) {
-    const { engines: best } = choice.answer;
-    const labels = best.map((engine) => formatEngineLabel(engine, rows));
-    const engines = labels.length === 0 ? "none" : joinWithConjunction(labels, "or");
-    workloads.set(engines, [...(workloads.get(engines) ?? []), name]);
-  }
-  const parts = [...workloads]
-    .sort((a, b) => b[1].length - a[1].length)
-    .map(([engines, names]) => `${engines} for ${joinWithConjunction(names)}`)
-    .join("; ");
-  return inconclusiveChoices.length === 0
-    ? `The best engine depends on the workload: ${parts}.`
-    : `The leader varied with the workload: ${parts}. Other ${caveatTail}`;
-}
+import { nameEngines } from "./engine-names.ts";
 
 /** Returns a sentence if the trials of some engines sampled their trace. */
 export function describeTraceShares(rows: readonly ChoiceRow[]): string[] {
   const shares = rows.flatMap(({ engine, traceShare = 1 }) => {
-    return traceShare < 1 ? `${formatMetric("share", traceShare)} for ${engine}` : [];
+    return traceShare < 1
+      ? `${formatMetric("share", traceShare)} for ${formatEngineLabel(engine, rows)}`
+      : [];
   });
   if (shares.length === 0) return [];
   return [`Each trial replayed evenly spaced parts of the trace: ${joinWithConjunction(shares)}.`];
-}
-
-/** Returns notes that prevent common misreadings of a recommendation. */
-export function listRecommendationNotes(choices: readonly Choice[]): string[] {
-  const isMemory = choices.some(({ answer }) => answer.engines.includes("memory"));
-  const rows = choices.flatMap((choice) => choice.rows);
-  // If the choices cover several compression ratios, their names already include the ratio.
-  const [ratio, ...others] = new Set(choices.map(({ compressionRatio }) => compressionRatio));
-  return [
-    ...new Set(choices.flatMap(({ deadline }) => deadline?.text ?? [])),
-    ...(choices.some(({ ratePerSec }) => ratePerSec !== undefined)
-      ? [
-          "Engines that sustain the rate are ranked by their p99 response time at that rate. " +
-            "It includes this machine's pauses, which (null) shows alone.",
-        ]
-      : []),
-    // The name of the `memory` engine wrongly suggests that it persists nothing.
-    ...(isMemory
-      ? ["The memory engine also persists its data to disk; all keys stay in RAM."]
-      : []),
-    ...describeBindings(rows.flatMap((row) => (row.binding ? getStore(row).engine : []))),
-    ...(ratio === undefined || others.length > 0 ? [] : [describeCompression(ratio)]),
-    ...(choices.some((choice) => new Set(listTrialCounts(choice)).size > 1)
-      ? ["Beaten engines stop early, so their values come from the earlier rounds only."]
-      : []),
-    ...describeSharedStores(choices),
-  ];
-}
-
-/** Returns `3 to 12`, or `3` if all values are equal. */
-export function formatCountRange(values: readonly number[]): string {
-  return [...new Set([Math.min(...values), Math.max(...values)])].join(" to ");
-}
-
-/** States the assumption that the intervals make if several trials ran on one store. */
-function describeSharedStores(choices: readonly Choice[]): string[] {
-  const rows = choices.flatMap((choice) => choice.rows.filter(isRanked));
-  if (!rows.some(({ loadRounds, trials = 0 }) => loadRounds && loadRounds.length < trials))
-    return [];
-  const stores = formatCountRange(rows.flatMap(({ loadRounds }) => loadRounds?.length ?? []));
-  const deviations = choices.flatMap(({ storeDeviation }) => storeDeviation ?? []);
-  const percent = formatCountRange(deviations.map((each) => Math.round(100 * each)));
-  const times = stores === "1" ? "once" : `${stores} times`;
-  return [
-    `Each engine was loaded ${times}, so the verdicts allow for ${percent} % of difference ` +
-      "between one load and another.",
-  ];
 }
 
 /** States the assumption that the ranking and the sizes on disk depend on. */
@@ -158,8 +59,9 @@ export function describeCompression(ratio: number): string {
  */
 export function formatEngineLabel(engine: string, rows: readonly ChoiceRow[]): string {
   const level = findDurabilityOverride(engine, rows);
+  const stores = new Map(rows.map((row) => [row.engine, getStore(row)]));
   const name = markBinding(
-    engine,
+    nameEngines(stores).get(engine)?.name ?? engine,
     rows.some((row) => row.engine === engine && row.binding),
   );
   return level === undefined ? name : `${name} (${level})`;
@@ -168,10 +70,7 @@ export function formatEngineLabel(engine: string, rows: readonly ChoiceRow[]): s
 /**
  * Returns whether both engines ran at the same durability level, so that their ratio is meaningful.
  */
-export function hasSameDurability(
-  { faster, slower }: OrderedPair,
-  rows: readonly ChoiceRow[],
-): boolean {
+function hasSameDurability({ faster, slower }: OrderedPair, rows: readonly ChoiceRow[]): boolean {
   return findDurabilityOverride(faster, rows) === findDurabilityOverride(slower, rows);
 }
 
@@ -181,7 +80,7 @@ export function describeSustainedRun(run: SustainedRun): string {
   const [time, rate] = [formatNanoseconds(1e9 * seconds), formatRate(opsPerSec)];
   const data = overwrites ? `its data ${formatDigits(overwrites)} times` : "none of its data";
   return joinWithConjunction([
-    `had a sustained run of ${time} without a pause at ${rate} operations/s`,
+    `ran for ${time} without a pause at ${rate} operations/s`,
     ...(maxNs === undefined ? [] : [`took at most ${formatNanoseconds(maxNs)} for an operation`]),
     ...(overwrites === undefined ? [] : [`overwrote ${data}`]),
   ]);
@@ -327,13 +226,12 @@ function describeUndecidedRequirement({ wish, range, problem }: EvaluatedRequire
     : `may or may not meet ${wish}: measured ${range}`;
 }
 
-/** Returns one line for each engine that was not recommended, or whose results need a remark. */
+/** Returns a line on how each engine fared. What casts doubt is in choice-notes.ts instead. */
 export function listChoiceReasons(choice: Choice): string[] {
   const { answer, rows, pairs, undecided } = choice;
   const best = answer.engines[0];
   return rows.flatMap((row) => {
-    const { engine, failure, misses = [], wishes = [], unsteady = [] } = row;
-    const { address, durability, compactionLeftBytes, sustained, beaten, trials = 0 } = row;
+    const { engine, misses = [], wishes = [], address, sustained, beaten, trials = 0 } = row;
     const winner = beaten?.by ?? best;
     const pair = pairs.find(({ faster, slower }) => faster === winner && slower === engine);
     // An engine that has missed rounds has fewer trials, and one that was beaten twice has more.
@@ -343,13 +241,8 @@ export function listChoiceReasons(choice: Choice): string[] {
       (choice.candidates?.includes(engine) ?? true) &&
       undecided.some((names) => names.includes(engine) && names.includes(best ?? ""));
     const reasons = [
-      ...(failure === undefined
-        ? []
-        : [`${row.notMeasured ? "not measured" : "excluded"}: ${failure}`]),
       ...(row.shortfall === undefined ? [] : [`does not sustain the rate: ${row.shortfall}`]),
-      ...(sustained === undefined || engine === best
-        ? []
-        : [sustained.problem ?? describeSustainedRun(sustained)]),
+      ...(sustained === undefined ? [] : [sustained.problem ?? describeSustainedRun(sustained)]),
       ...misses.map((text) => describeMiss(text, wishes)),
       ...wishes.filter(({ verdict }) => verdict === "undecided").map(describeUndecidedRequirement),
       ...(pair === undefined ? [] : [defeat + describeLead(pair, choice)]),
@@ -360,19 +253,19 @@ export function listChoiceReasons(choice: Choice): string[] {
       ...(address === undefined
         ? []
         : [`runs at ${address}, so only client-side metrics are measured`]),
-      ...(durability === undefined
-        ? []
-        : [`runs at durability ${durability}, because a weaker level could lose flushed data`]),
-      ...(row.durabilityNote === undefined ? [] : [row.durabilityNote]),
-      ...(compactionLeftBytes === undefined
-        ? []
-        : [describePendingCompaction(compactionLeftBytes)]),
-      ...(unsteady.length === 0
-        ? []
-        : [`these metrics had not stabilised: ${unsteady.join(", ")}`]),
     ];
     return reasons.length === 0
       ? []
       : [`${formatEngineLabel(engine, rows)}: ${reasons.join("; ")}`];
   });
+}
+
+/** Returns `4 trials of each`, or `3 to 12 trials` if some engines stopped early. */
+export function describeTrialCounts(choices: readonly Choice[]): string {
+  const counts = choices.flatMap((choice) => {
+    const trials = listTrialCounts(choice);
+    return trials.length === 0 ? choice.starts : trials;
+  });
+  if (new Set(counts).size > 1) return `${formatCountRange(counts)} trials`;
+  return `${formatCountWithNoun(counts[0]!, "trial")} of each`;
 }

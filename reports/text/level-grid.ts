@@ -13,7 +13,7 @@ import {
 } from "../analysis/groups.ts";
 import type { Row } from "../model/result.ts";
 import { getEngineLabel } from "../stored/rows.ts";
-import { splitStoreName } from "./store-names.ts";
+import { formatTrait, listTraits } from "./store-names.ts";
 
 export interface LevelGrid {
   readonly benchmark: string;
@@ -37,7 +37,10 @@ interface Placed {
   readonly set: ComparisonSet | undefined;
 }
 
-/** Returns no grids unless they would compare levels, or engines at one level. */
+/**
+ * Returns no grids unless they would compare levels, or engines at one level. A single line reads
+ * better as a table with a row for each setting.
+ */
 export function buildLevelGrids(
   sets: readonly ComparisonSet[],
   subjects: readonly Subject[],
@@ -49,6 +52,7 @@ export function buildLevelGrids(
   const byBenchmark = Map.groupBy(placed, ({ row }) => row.benchmark);
   const grids = [...byBenchmark].map(([benchmark, own]) => buildGrid(benchmark, own));
   const engines = new Set(placed.map(({ row }) => getEngineLabel(row)));
+  if (grids.every(({ lines }) => lines.length === 1)) return [];
   const isOneLevel = new Set(grids.flatMap(({ levels }) => levels)).size === 1;
   const comparesLevels = grids.some(({ lines }) => lines.some(({ cells }) => cells.size > 1));
   return comparesLevels || (isOneLevel && engines.size > 1) ? grids : [];
@@ -71,13 +75,11 @@ function placeFailures(sets: readonly ComparisonSet[], subjects: readonly Subjec
 }
 
 function buildGrid(benchmark: string, placed: readonly Placed[]): LevelGrid {
-  const names = placed.map(listOtherTokens);
-  const isShared = (token: string) => names.every((tokens) => tokens.includes(token));
+  const names = placed.map(listLineParts);
+  const isShared = (part: string) => names.every((parts) => parts.includes(part));
   const lines: (GridLine & { set: Placed["set"]; cells: Map<string, Group> })[] = [];
   placed.forEach(({ group, row, set }, i) => {
-    const label = names[i]!.filter((token, at) => at === 0 || !isShared(token))
-      .map((token) => (token === `x${row.cluster!.nodes}` ? `· ${token.slice(1)} nodes` : token))
-      .join(" ");
+    const label = names[i]!.filter((part, at) => at === 0 || !isShared(part)).join(" ");
     const level = formatLevel(row);
     // Two versions of an engine have one name, so a cell may be taken.
     const line = lines.find((each) => {
@@ -93,13 +95,11 @@ function buildGrid(benchmark: string, placed: readonly Placed[]): LevelGrid {
   return { benchmark, sets, levels: [...new Set(sorted.map(formatLevel))], lines };
 }
 
-/** Returns the tokens of the store's name without its levels, and then the label of its result. */
-function listOtherTokens({ group: { subject }, row }: Placed): string[] {
-  const [read, write] = getLevels(row);
-  const own = [`r${read}`, `w${write}`, row.cluster!.level];
-  const store = subject.store.replace(` reads ${read}`, "").replace(` writes ${write}`, "");
-  const result = /· .*/s.exec(subject.name) ?? [];
-  return [...splitStoreName(store).filter((token) => !own.includes(token)), ...result];
+/** Returns the traits of the store without its levels, and then the label of its result. */
+function listLineParts({ group: { subject } }: Placed): string[] {
+  const traits = listTraits(subject).filter(({ kind }) => kind !== "level");
+  const parts = traits.map((trait) => (trait.kind === "nodes" ? "· " : "") + formatTrait(trait));
+  return [...parts, ...(/· .*/s.exec(subject.name) ?? [])];
 }
 
 /** Both are undefined in a linearizable keyspace. */

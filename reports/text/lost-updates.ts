@@ -18,8 +18,5 @@ export function explainLostUpdates(rows: readonly Row[]): string | undefined {
   const fix = affected.every(isExternalDatabase)
     ? "Conditional writes or transactions prevent this."
     : "--conflicts dvv (in an experiment, keyspace.conflicts) keeps both versions instead.";
-  return (
-    "Under last-write-wins (lww), clients that read and change one record at the same time " +
-    `overwrite each other's updates, at any consistency level. ${fix}`
-  );
+  return `Last-write-wins (lww) lost concurrent updates, as it does at any level. ${fix}`;
 }

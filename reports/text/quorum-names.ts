@@ -1,19 +1,7 @@
 // Names the quorum settings of a report.
 
+import type { Subject } from "../analysis/groups.ts";
 import type { QuorumLine } from "../analysis/quorums.ts";
-
-/** Returns the name of a setting as the answer of `quorum` writes it: `R=1 W=2` for `r1 w2`. */
-export function formatLineName(line: QuorumLine, all: readonly QuorumLine[]): string {
-  const { subject } = line;
-  const { r, w } = subject.rows.values().next().value?.cluster ?? {};
-  const counts = new Map([
-    [`r${r}`, `R=${r}`],
-    [`w${w}`, `W=${w}`],
-  ]);
-  const tokens = subject.name.split(" ").map((token) => counts.get(token) ?? token);
-  const name = tokens.join(" ").replace(/\breads (\S+) writes (\S+)/, "$1 reads + $2 writes");
-  return name + formatConditionsSuffix(line, all);
-}
 
 /** The same setting may have been measured under several conditions. */
 export function formatConditionsSuffix(
@@ -22,4 +10,23 @@ export function formatConditionsSuffix(
 ): string {
   const same = all.filter((line) => line.set !== undefined && line.subject.name === subject.name);
   return set !== undefined && same.length > 1 ? `, ${set.title}` : "";
+}
+
+export function formatLineName(line: QuorumLine, all: readonly QuorumLine[]): string {
+  return formatSettingName(line.subject) + formatConditionsSuffix(line, all);
+}
+
+/** Returns the name of a setting as the answer of `quorum` writes it: `R=1 W=2` for `r1 w2`. */
+export function formatSettingName({ name, parts = [], rows }: Subject): string {
+  const { cluster } = rows.values().next().value!;
+  const { r, w, reads = cluster?.readLevel, writes = cluster?.writeLevel } = cluster ?? {};
+  const isPair = parts.includes(`reads ${reads}`) && parts.includes(`writes ${writes}`);
+  const spellings = new Map([
+    [`r${r}`, `R=${r}`],
+    [`w${w}`, `W=${w}`],
+    [`reads ${reads}`, `${reads} reads${isPair ? " +" : ""}`],
+    [`writes ${writes}`, `${writes} writes`],
+  ]);
+  const spelled = parts.map((part) => spellings.get(part) ?? part).join(" ");
+  return name.replace(parts.join(" "), () => spelled);
 }

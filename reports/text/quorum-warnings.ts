@@ -26,15 +26,19 @@ export function isTooShort({ elapsedNs, staleness }: Row): boolean {
 
 /** Returns the distinct warnings for cluster runs. Warnings about the topology come first. */
 export function listQuorumWarnings(runs: readonly NamedRow[]): string[] {
+  const unreachable = warnOfUnreachableNodes(runs.map(({ row }) => row));
+  const paced = describePacedRuns(runs);
+  return [...unreachable, ...warnOfStaleness(runs), ...(paced === undefined ? [] : [paced])];
+}
+
+export function warnOfStaleness(runs: readonly NamedRow[]): string[] {
   const checked = runs.filter(
     ({ row }) => row.cluster !== undefined && row.staleness !== undefined,
   );
   const warnings = [
-    ...warnOfUnreachableNodes(runs.map(({ row }) => row)),
     ...checked.flatMap(({ row }) => [warnOfZeroDistance(row), warnOfMissingClients(row)]),
     ...checked.map(warnOfPrediction),
     warnOfShortRuns(checked),
-    describePacedRuns(checked),
   ];
   return [...new Set(warnings.filter((warning) => warning !== undefined))];
 }

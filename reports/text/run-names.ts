@@ -15,9 +15,9 @@ export function createRunNamer(result: Result): (row: Row) => string {
   const stores = new Map(subjects.flatMap(({ name, rows }) => [...rows].map((row) => [row, name])));
   const rowsByName = Map.groupBy(result.rows, (row) => {
     const { engine, cluster, benchmark, run } = row;
-    const hasSettings = / \w+=/.test(engine);
-    const isShort = cluster === undefined ? hasSettings : !isExternalDatabase(row);
-    const store = isShort ? stores.get(row)! : `${engine}${formatExternalLevels(cluster)}`;
+    const store = isExternalDatabase(row)
+      ? engine + formatExternalLevels(cluster)
+      : stores.get(row);
     return `${store} ${benchmark} run ${run}`;
   });
   const names = new Map([...rowsByName].flatMap(([name, rows]) => disambiguate(name, rows)));

@@ -1,126 +1,168 @@
-// Shortens the names of the compared stores (subjects) to the parts that distinguish them, for the
-// report page and the terminal.
+// Shortens the names of the compared stores (subjects) to what distinguishes them, for the report
+// page and the terminal. engine-names.ts names the engines.
 //
-//  1. Tokens that all clusters of a report share are omitted: `memory x3 n3 r1 w2 lww` becomes `r1
-//     w2` if the clusters differ only in R and W.
+//  1. A cluster is named by the traits in which the clusters of the report differ, such as `r1 w2`.
 //  2. In a report that also has other kinds of store on the same machine, the name is `cluster r1
 //     w2`, or `cluster of memory` if there is only one cluster.
-//  3. Variants of an engine are named by the settings that differ: `lsm tiered` and `lsm leveled`,
-//     or `lsm memtableBytes=65536` if the value alone would be unclear.
 
 import type { Subject } from "../analysis/groups.ts";
 import { formatCountWithNoun, formatNames } from "../format.ts";
-import type { Row } from "../model/result.ts";
+import type { ClusterSettings, Row } from "../model/result.ts";
+import { getEngineLabel, getStore } from "../stored/rows.ts";
+import { abbreviateSettings, nameEngines } from "./engine-names.ts";
 
-/** Splits a name into tokens. Two-word settings such as `repair X` and `slow X` stay one token. */
-const TOKEN_SEPARATOR = /(?<!\b(?:repair|fan-out|slow|no)) /;
-
-/** A consistency level that applies only to reads or only to writes, as in `rLOCAL_ONE`. */
-const ONE_SIDED_LEVEL = /^([rw])([A-Z_]+)$/;
-const SIDES: Readonly<Record<string, string>> = { r: "reads", w: "writes" };
-
-export function splitStoreName(name: string): string[] {
-  return name.split(TOKEN_SEPARATOR);
+/** One setting of a cluster, as it stands in a name. */
+interface Trait {
+  readonly kind: "engine" | "nodes" | "level" | "disabled" | "other";
+  /** For `disabled`, what is switched off. */
+  readonly text: string;
 }
 
-export function shortenStoreNames(all: readonly Subject[]): Subject[] {
-  const subjects = shortenVariantNames(all);
-  const isMixed = subjects.some(
-    (subject) => !isCluster(subject) || isExternalDatabase(getFirstRow(subject)),
-  );
-  const [clusterTokens, externalTokens] = [
-    findSharedTokens(subjects, false),
-    findSharedTokens(subjects, true),
-  ];
-  return subjects.map((subject) => {
-    const isExternal = isExternalDatabase(getFirstRow(subject));
-    // An external database keeps its full name if the report also has a ringbench cluster.
-    if (!isCluster(subject) || (isExternal && clusterTokens !== undefined)) return subject;
-    const shared = isExternal ? externalTokens : clusterTokens;
-    const tokens = subject.store.split(TOKEN_SEPARATOR);
-    const distinguishing = tokens
-      .filter((token) => !shared!.has(token))
-      .map((token) =>
-        formatToken(token).replace(/^x(\d+)$/, (_, count) =>
-          formatCountWithNoun(Number(count), "node"),
-        ),
-      );
-    const both = distinguishing.indexOf("no hints");
-    if (both >= 0 && distinguishing[both + 1] === "no anti-entropy")
-      distinguishing.splice(both, 2, "no hints or anti-entropy");
-    if (distinguishing.length === 0 && !isExternal)
-      distinguishing.push(...nameEnabledSwitches(subjects, shared!));
-    const suffix = subject.name.slice(subject.store.length);
-    if (isExternal || !isMixed || getFirstRow(subject).target === "sim") {
-      return {
-        ...subject,
-        name:
-          (distinguishing.length > 0 ? distinguishing : tokens.map(formatToken)).join(" ") + suffix,
-      };
+export function shortenStoreNames(subjects: readonly Subject[]): Subject[] {
+  const engines = nameSubjectEngines(subjects);
+  const own = subjects.filter(isOwnCluster);
+  const databases = subjects.filter((subject) => isExternalDatabase(getFirstRow(subject)));
+  const named = subjects.map((subject) => {
+    if (!own.includes(subject) && !databases.includes(subject)) {
+      const { name } = engines.get(subject.engine)!;
+      return { ...subject, name: name + subject.name.slice(subject.engine.length) };
     }
-    const [engine] = tokens;
-    const soleName = engine === "cluster" ? engine : `cluster of ${engine}`;
-    return {
-      ...subject,
-      name:
-        (distinguishing.length === 0 ? soleName : `cluster ${distinguishing.join(" ")}`) + suffix,
-    };
+    // A database keeps its full name if the report also has a ringbench cluster.
+    if (databases.includes(subject) && own.length > 0) return subject;
+    const parts = own.includes(subject)
+      ? nameCluster(subject, own, own.length < subjects.length)
+      : listDistinguishing(subject, databases).map(formatTrait);
+    if (parts.length === 0) return subject;
+    return { ...subject, parts, name: parts.join(" ") + subject.name.slice(subject.store.length) };
   });
+  // Groups are formed by name, so stores that would share one keep their keys.
+  const byName = Map.groupBy(named, ({ name }) => name);
+  return named.map((subject, i) => (byName.get(subject.name)!.length > 1 ? subjects[i]! : subject));
+}
+
+/** Returns the names of the engines that did not run in a cluster, by their keys. */
+export function nameSubjectEngines(subjects: readonly Subject[]) {
+  const rows = subjects.map(getFirstRow).filter(({ cluster }) => cluster === undefined);
+  return nameEngines(new Map(rows.map((row) => [row.engine, getStore(row)])));
+}
+
+function nameCluster(subject: Subject, all: readonly Subject[], isMixed: boolean): string[] {
+  const row = getFirstRow(subject);
+  const traits = listDistinguishing(subject, all);
+  const disabled = traits.filter(({ kind }) => kind === "disabled").map(({ text }) => text);
+  const parts = [
+    ...traits.filter(({ kind }) => kind !== "disabled").map(formatTrait),
+    ...(disabled.length > 0 ? [`no ${disabled.join(" or ")}`] : []),
+  ];
+  if (parts.length === 0) parts.push(...nameEnabledSwitches(all));
+  const engine = getEngineLabel(row);
+  if (isMixed && row.target !== "sim") {
+    if (parts.length > 0) return ["cluster", ...parts];
+    return engine === "cluster" ? [engine] : ["cluster of", engine];
+  }
+  return parts.length > 0 ? parts : [engine, ...listLevels(row.cluster!)];
 }
 
 /** If the other clusters differ only by `no hints` and the like, this one is `with hints`. */
-function nameEnabledSwitches(subjects: readonly Subject[], shared: ReadonlySet<string>): string[] {
-  const own = subjects.filter((each) => isCluster(each) && !isExternalDatabase(getFirstRow(each)));
-  const tokens = new Set(own.flatMap(({ store }) => splitStoreName(store)));
-  for (const token of shared) tokens.delete(token);
-  const switches = [...tokens].flatMap((token) => /^no (.+)/.exec(token)?.[1] ?? []);
-  return tokens.size > 0 && switches.length === tokens.size
-    ? [`with ${formatNames(switches)}`]
-    : [];
+function nameEnabledSwitches(all: readonly Subject[]): string[] {
+  const traits = all.flatMap((subject) => listDistinguishing(subject, all));
+  if (traits.length === 0 || traits.some(({ kind }) => kind !== "disabled")) return [];
+  return [`with ${formatNames([...new Set(traits.map(({ text }) => text))])}`];
 }
 
-/** Omits from the names the settings that all variants of an engine share. */
-function shortenVariantNames(subjects: readonly Subject[]): Subject[] {
-  const engines = subjects.filter((subject) => !isCluster(subject));
-  const byEngine = Map.groupBy(engines, getEngineName);
-  return subjects.map((subject) => {
-    if (isCluster(subject)) return subject;
-    const all = byEngine.get(getEngineName(subject))!.map(parseSettings);
-    const distinguishing = [...new Set(all.flatMap(Object.keys))].filter((name) => {
-      return new Set(all.map((settings) => settings[name])).size > 1;
-    });
-    if (distinguishing.length === 0) return subject;
-    const isSelfExplanatory = all.every(
-      (settings) => !/^(\d|true$|false$)/.test(settings[distinguishing[0]!] ?? ""),
-    );
-    const tokens = distinguishing.flatMap((name) => {
-      const value = parseSettings(subject)[name];
-      if (value === undefined) return [];
-      return distinguishing.length === 1 && isSelfExplanatory ? [value] : [`${name}=${value}`];
-    });
-    const suffix = subject.name.slice(subject.engine.length);
-    return { ...subject, name: [getEngineName(subject), ...tokens].join(" ") + suffix };
+/** The user's own names stand for the settings, unless clusters with these names still differ. */
+function listDistinguishing(subject: Subject, all: readonly Subject[]): Trait[] {
+  const { aliases = [] } = getStore(getFirstRow(subject));
+  const peers = aliases.length === 0 ? all : all.filter(({ engine }) => engine === subject.engine);
+  return listTraits(subject).filter(({ kind, text }) => {
+    const others = kind === "engine" || aliases.includes(text) ? all : peers;
+    return others.some((other) => !listTraits(other).some((each) => each.text === text));
   });
 }
 
-/** Splits a name into the engine and its settings: `lsm compaction=tiered memtableBytes=65536`. */
-const SETTING_SEPARATOR = / (?=\w+=)/;
+const traitsBySubject = new WeakMap<Subject["rows"], Trait[]>();
 
-function getEngineName({ engine }: Subject): string {
-  return engine.split(SETTING_SEPARATOR)[0]!;
+/** Returns all that the name of a cluster or a database may have, beginning with its engine. */
+export function listTraits(subject: Subject): Trait[] {
+  const traits = traitsBySubject.get(subject.rows) ?? collectTraits(subject);
+  traitsBySubject.set(subject.rows, traits);
+  return traits;
 }
 
-function parseSettings({ engine }: Subject): Readonly<Record<string, string>> {
-  const [, ...tokens] = engine.split(SETTING_SEPARATOR);
-  return Object.fromEntries(tokens.map((token) => /^(\w+)=(.*)$/s.exec(token)!.slice(1)));
+function collectTraits(subject: Subject): Trait[] {
+  const row = getFirstRow(subject);
+  const { aliases = [], settings = {} } = getStore(row);
+  const cluster = row.cluster!;
+  const create = (kind: Trait["kind"], texts: readonly (string | false | undefined)[]) => {
+    return texts.flatMap((text): Trait[] => (text ? [{ kind, text }] : []));
+  };
+  const levels = listLevels(cluster);
+  const engine = create("engine", [getEngineLabel(row)]);
+  if (isExternalDatabase(row)) {
+    const others = subject.labels.cluster.filter((label) => !levels.includes(label));
+    const labels = [...aliases, ...others, ...subject.labels.others];
+    return [...engine, ...create("level", levels), ...create("other", labels)];
+  }
+  const { nodes, n, hints, antiEntropy } = cluster;
+  const assignments = Object.entries(settings).map(([name, value]) => `${name}=${value}`);
+  return [
+    ...engine,
+    ...create("other", aliases),
+    ...create("nodes", [formatCountWithNoun(nodes, "node")]),
+    ...create("other", [`n${n}`]),
+    ...create("level", levels),
+    ...create("other", listOtherSettings(cluster)),
+    ...create("disabled", [hints === false && "hints", antiEntropy === false && "anti-entropy"]),
+    ...create("other", [(row.target === "sim" || row.target === "processes") && row.target]),
+    ...create(
+      "other",
+      assignments.map((text) => abbreviateSettings([text])),
+    ),
+    ...create("other", subject.labels.others),
+  ];
 }
 
-/**
- * Returns the tokens omitted from the short names of ringbench clusters, or "" if there are none.
- */
-export function formatOmittedTokens(subjects: readonly Subject[]): string {
-  const isShort = subjects.some((each) => isCluster(each) && !each.name.startsWith(each.store));
-  return isShort ? [...(findSharedTokens(subjects, false) ?? [])].map(formatToken).join(" ") : "";
+/** A linearizable keyspace has no levels. */
+export function listLevels(cluster: ClusterSettings): string[] {
+  const { level, r, w, reads = cluster.readLevel, writes = cluster.writeLevel } = cluster;
+  if (level !== undefined) return [level];
+  return [
+    ...(r === undefined ? (reads === undefined ? [] : [`reads ${reads}`]) : [`r${r}`]),
+    ...(w === undefined ? (writes === undefined ? [] : [`writes ${writes}`]) : [`w${w}`]),
+  ];
+}
+
+/** Leaves out the settings that have their defaults. */
+function listOtherSettings(cluster: ClusterSettings): (string | false | undefined)[] {
+  const { pr, pw, conflicts, fanOut, hedge, repair, sloppy, centres = {}, wanMs, slow } = cluster;
+  const layout = Object.entries(centres).map(([name, nodes]) => `${name}:${nodes}`);
+  return [
+    pr !== undefined && `pr${pr}`,
+    pw !== undefined && `pw${pw}`,
+    conflicts !== "dvv" && conflicts,
+    fanOut === "r" && "fan-out r",
+    hedge && "hedged",
+    repair !== undefined && repair !== "background" && `repair ${repair}`,
+    layout.join("+"),
+    sloppy && "sloppy",
+    wanMs !== undefined && `${wanMs} ms apart`,
+    cluster.latency,
+    slow !== undefined && `slow ${slow}`,
+  ];
+}
+
+export function formatTrait({ kind, text }: Trait): string {
+  return kind === "disabled" ? `no ${text}` : text;
+}
+
+/** Returns the traits that all ringbench clusters share, or "" if no name has left them out. */
+export function formatSharedTraits(subjects: readonly Subject[]): string {
+  const clusters = subjects.filter(isOwnCluster);
+  if (clusters.every(({ parts }) => parts === undefined)) return "";
+  const shared = listTraits(clusters[0]!).filter(({ text }) => {
+    return clusters.every((other) => listTraits(other).some((each) => each.text === text));
+  });
+  return shared.map(formatTrait).join(", ");
 }
 
 /**
@@ -135,32 +177,7 @@ function getFirstRow({ rows }: Subject): Row {
   return rows.values().next().value!;
 }
 
-function isCluster({ rows }: Subject): boolean {
-  return [...rows].every((row) => row.cluster !== undefined && row.target !== undefined);
-}
-
-/**
- * Returns the name tokens shared by all external databases, or by all ringbench clusters. Returns
- * undefined if the report has no store of that kind.
- */
-function findSharedTokens(
-  subjects: readonly Subject[],
-  isExternal: boolean,
-): Set<string> | undefined {
-  const same = subjects.filter(
-    (each) => isCluster(each) && isExternalDatabase(getFirstRow(each)) === isExternal,
-  );
-  const [first, ...others] = new Set(same.map(({ store }) => store));
-  const tokens = others.map((name) => new Set(name.split(TOKEN_SEPARATOR)));
-  const common = first
-    ?.split(TOKEN_SEPARATOR)
-    .filter((token) => tokens.every((own) => own.has(token)));
-  return common && new Set(common);
-}
-
-function formatToken(token: string): string {
-  return token.replace(
-    ONE_SIDED_LEVEL,
-    (_, side: string, level: string) => `${SIDES[side]} ${level}`,
-  );
+function isOwnCluster(subject: Subject): boolean {
+  const row = getFirstRow(subject);
+  return row.cluster !== undefined && !isExternalDatabase(row);
 }

@@ -1,27 +1,38 @@
 // States the verdicts of analysis/verdict.ts. For runs with faults, it describes what each store
 // lost instead (survival.ts).
 
-import { type Comparison, RUNS_NEEDED_MAX } from "../analysis/compare.ts";
-import type { ComparisonSet, Group } from "../analysis/groups.ts";
-import { OPS_PER_SEC, P99, SETTLED_OPS_PER_SEC } from "../analysis/metrics.ts";
-import { isSimulatedWithoutCosts, NO_COST_PROFILE } from "../analysis/validity.ts";
+import { DEFAULT_ERROR_RATE } from "../analysis/compare.ts";
+import { type ComparisonSet, type Group, measuresHarness } from "../analysis/groups.ts";
+import { OPS_PER_SEC, SETTLED_OPS_PER_SEC } from "../analysis/metrics.ts";
+import { NO_COST_PROFILE } from "../analysis/validity.ts";
 import {
-  comparePlace,
-  compareWithFirst,
   computeSetVerdict,
   countRunsToDecide,
   findDoubtfulLeads,
-  findInconclusive,
+  findSetLead,
   isVirtual,
-  type NamedComparison,
-  type Place,
   RANKING_RUNS_MIN,
   type RankedGroup,
   type RankedSet,
+  type SetLead,
   type SetVerdict,
+  sortByMedian,
 } from "../analysis/verdict.ts";
-import { formatNanoseconds, formatRate, joinWithConjunction } from "../format.ts";
-import { describeRatio, describeRunsNeeded, EQUIVALENT } from "./comparison-text.ts";
+import { formatCountRange, formatNames } from "../format.ts";
+import {
+  describeRunsNeeded,
+  EQUIVALENT,
+  WITHIN_MODEL_ERROR,
+  WITHIN_OVERHEAD,
+} from "./comparison-text.ts";
+import {
+  capitalize,
+  describeOpenLead,
+  describeOthers,
+  formatShownLead,
+  summarizeLeads,
+  type WorkloadLead,
+} from "./lead-text.ts";
 import { explainWithheldVerdict } from "./left-out-text.ts";
 import { describeFaultSurvival } from "./survival.ts";
 import { labelProblems, mentionsWrongWork } from "./wrong-work.ts";
@@ -41,19 +52,164 @@ export function stateSetVerdict(set: ComparisonSet): StatedVerdict {
   return stateVerdict(computeSetVerdict(set));
 }
 
-export function stateVerdict(verdict: SetVerdict): StatedVerdict {
+/** @param isDoubtful whether the lead may be due to chance, given the number of comparisons */
+export function stateVerdict(verdict: SetVerdict, isDoubtful = false): StatedVerdict {
   const excluded = verdict.excluded.map(({ group, reason }) => {
     return `${group.subject.name} (${omitExample(reason)})`;
   });
   const notRanked = excluded.length === 0 ? "" : ` Not ranked: ${excluded.join(", ")}.`;
+  const lead = findSetLead(verdict, isDoubtful);
   const text =
-    verdict.obstacle === undefined
-      ? `${describeRanking(verdict)}${formatRankingCaveats([verdict])}`
-      : describeObstacle(verdict);
+    lead === undefined
+      ? describeObstacle(verdict)
+      : [
+          describeSetLead(verdict, lead, isDoubtful),
+          ...describeRest(verdict, lead),
+          describeBasis([verdict]) + formatRankingCaveats([verdict]),
+        ].join(" ");
   return { ...verdict, text: `${text}${notRanked}`, notRanked };
 }
 
-function describeObstacle({ set, obstacle, usable }: SetVerdict): string {
+const getName = ({ subject }: Group) => subject.name;
+
+function nameLatency({ metric }: SetVerdict): string | undefined {
+  return metric.kind === "latency" ? metric.name : undefined;
+}
+
+/** Returns the one sentence on the lead, which is also the headline of a report. */
+export function describeSetLead(verdict: SetVerdict, lead: SetLead, isDoubtful = false): string {
+  const { outcome, leader, next, equivalent, isMixed } = lead;
+  const { ratio, interval, isWithinOverhead, isWithinModelError } = lead.margin;
+  const margin = { over: getName(next), ratio, interval, latency: nameLatency(verdict) };
+  const hasUnranked = verdict.excluded.some(({ group }) => !measuresHarness(group.subject));
+  const scope = hasUnranked ? " of those ranked" : "";
+  if (outcome === "win")
+    return `${getName(leader)} was the fastest${scope}${formatShownLead(margin)}.`;
+  if (outcome === "tie") {
+    const names = formatNames([leader, ...equivalent].map(getName));
+    return `${names} were the fastest${scope}, and are ${EQUIVALENT}.`;
+  }
+  const obstacle = isDoubtful
+    ? "that may be chance among so many comparisons"
+    : (isWithinOverhead && WITHIN_OVERHEAD) || (isWithinModelError && WITHIN_MODEL_ERROR);
+  return describeOpenLead(getName(leader), margin, obstacle || undefined, !isMixed);
+}
+
+function describeRest(verdict: SetVerdict, lead: SetLead): string[] {
+  const { outcome, open, equivalent, slower } = lead;
+  if (outcome === "win") return [];
+  const peers = outcome === "tie" ? [] : [...open.slice(1), ...equivalent];
+  const others = describeOthers(
+    peers.map(getName),
+    slower.map(getName),
+    peers.length + slower.length,
+  );
+  return [...others, ...describeRunsToDecide([verdict])];
+}
+
+/** Names the set that needs the fewest runs, which reporting only the maximum would hide. */
+function describeRunsToDecide(verdicts: readonly SetVerdict[]): string[] {
+  const open = verdicts.filter((verdict) => {
+    return verdict.places.length > 0 && countRunsToDecide(verdict) > 0;
+  });
+  const [easiest] = open.toSorted((a, b) => countRunsToDecide(a) - countRunsToDecide(b));
+  if (easiest === undefined) return [];
+  const { leader, open: rivals } = findSetLead(easiest)!;
+  const needed = describeRunsNeeded(rivals.map((rival) => easiest.compare(leader, rival)!));
+  if (verdicts.length === 1) return [`${capitalize(needed)}.`];
+  return [`For ${easiest.set.title}, ${needed}.`];
+}
+
+/** Says what the intervals mean, and what they are intervals of. */
+function describeBasis(ranked: readonly SetVerdict[]): string {
+  const runs = ranked.flatMap(({ usable }) => usable.map(({ rows }) => rows.length));
+  const hasCompactions = ranked.some(({ metric }) => metric === SETTLED_OPS_PER_SEC);
+  const included = hasCompactions ? ", compactions included" : "";
+  const basis = `${formatCountRange(runs)} runs of each${included}`;
+  return `Confidence: ${100 - 100 * DEFAULT_ERROR_RATE} %, from ${basis}.`;
+}
+
+/** Returns the summary that covers all comparison sets. */
+export function formatOverallVerdict(verdicts: readonly StatedVerdict[]): string {
+  if (verdicts.length === 0) return "Nothing was measured: the result has no rows.";
+  if (verdicts.length === 1) return verdicts[0]!.text;
+  if (verdicts.every(({ obstacle }) => obstacle === "faults"))
+    return verdicts.map(({ set, text }) => `${set.title}: ${text}`).join(" ");
+  const ranked = verdicts.filter((verdict) => verdict.places.length > 0);
+  const withheld = explainWithheldVerdict(verdicts.flatMap(({ set }) => set.groups));
+  if (ranked.length === 0) return withheld ?? explainNoRanking(verdicts);
+  return [
+    summarizeSetLeads(verdicts),
+    ...(withheld === undefined ? [] : [withheld]),
+    ...describeRunsToDecide(verdicts),
+    describeBasis(ranked) + formatRankingCaveats(ranked),
+  ].join(" ");
+}
+
+/** Returns the one sentence on the leads in several sets. */
+export function summarizeSetLeads(verdicts: readonly SetVerdict[]): string {
+  const doubtful = findDoubtfulLeads(verdicts);
+  const leads = verdicts.map((verdict): WorkloadLead => {
+    const lead = findSetLead(verdict, doubtful.includes(verdict));
+    const workload = verdict.set.title;
+    if (lead === undefined) return { workload, outcome: "unranked", leader: undefined };
+    const leaders = [lead.leader, ...(lead.outcome === "tie" ? lead.equivalent : [])];
+    const isWithheld = lead.margin.isWithinOverhead || lead.margin.isWithinModelError || false;
+    const leader = formatNames(leaders.map(getName).sort());
+    return { workload, outcome: lead.outcome, isWithheld, leader };
+  });
+  const benchmarks = new Set(verdicts.map(({ set }) => set.benchmark));
+  const text = summarizeLeads(
+    leads,
+    benchmarks.size === leads.length ? "workloads" : "comparisons",
+  );
+  const hasUnranked = verdicts.some(({ places, excluded }) => {
+    return places.length > 0 && excluded.some(({ group }) => !measuresHarness(group.subject));
+  });
+  return hasUnranked ? `Of the stores that could be ranked, ${text}` : text;
+}
+
+function explainNoRanking(verdicts: readonly StatedVerdict[]): string {
+  if (verdicts.every(({ obstacle }) => obstacle === "no cost profile")) return NO_THROUGHPUT;
+  const groups = verdicts.flatMap((verdict) => verdict.set.groups);
+  const runs = Math.max(...groups.map((group) => group.rows.length));
+  if (new Set(groups.map(getName)).size === 1) {
+    const measured = `${getName(groups[0]!)}, ${formatRunCount(runs)} of each benchmark`;
+    return `Results for ${measured}; nothing to rank it against.`;
+  }
+  const compared = verdicts.filter(({ obstacle }) => obstacle === "too few runs");
+  if (runs >= RANKING_RUNS_MIN || compared.length === 0)
+    return "No ranking; each section explains why.";
+  const leaders = compared.map((verdict) => getName(sortByMedian(verdict)[0]!.group));
+  const [[name, own]] = [...Map.groupBy(leaders, (leader) => leader)].sort(
+    ([, a], [, b]) => b.length - a.length,
+  ) as [[string, string[]]];
+  const lead = `${name} was ahead in ${own.length} of ${verdicts.length} comparisons`;
+  return `${lead}, but ${describeTooFewRuns(runs, groups)}: no verdict. ${RUNS_ADVICE}`;
+}
+
+const RUNS_ADVICE = `A ranking needs ${RANKING_RUNS_MIN} runs of each store.`;
+
+function describeTooFewRuns(runs: number, groups: readonly Group[]): string {
+  if (runs > 1) return `${runs} runs are too few to estimate the variation`;
+  return isVirtual(groups)
+    ? "another seed gives other values"
+    : "the variation of one run is unknown";
+}
+
+/** The medians are a measurement even if they allow no verdict. */
+function describeUnrankedLead(verdict: SetVerdict, runs: number): string {
+  const [first, second] = sortByMedian(verdict) as [RankedGroup, RankedGroup];
+  const latency = nameLatency(verdict);
+  const ratio = (first.summary.median / second.summary.median) ** (latency ? -1 : 1);
+  const basis = verdict.metric === SETTLED_OPS_PER_SEC ? " with compactions" : "";
+  const margin = { over: getName(second.group) + basis, ratio, latency };
+  const obstacle = describeTooFewRuns(runs, verdict.usable);
+  return `${describeOpenLead(getName(first.group), margin, obstacle, ratio > 1)} ${RUNS_ADVICE}`;
+}
+
+function describeObstacle(verdict: SetVerdict): string {
+  const { set, obstacle, usable } = verdict;
   if (obstacle === "faults") return describeFaultSurvival(set)!;
   if (obstacle === "no cost profile") return NO_THROUGHPUT;
   if (obstacle === "trace left out") return explainWithheldVerdict(set.groups)!;
@@ -68,7 +224,7 @@ function describeObstacle({ set, obstacle, usable }: SetVerdict): string {
     const { name } = usable[0]!.subject;
     return `Only ${name} (${formatRunCount(fewest)}): nothing to rank it against.`;
   }
-  if (fewest === Math.max(...runs)) return describeTooFewRuns(fewest, isVirtual(usable));
+  if (fewest === Math.max(...runs)) return describeUnrankedLead(verdict, fewest);
   const found = usable
     .filter(({ rows }) => rows.length < RANKING_RUNS_MIN)
     .map(({ subject, rows }) => `${subject.name} has ${formatRunCount(rows.length)}`);
@@ -82,198 +238,8 @@ function omitExample(reason: string): string {
   return mentionsWrongWork(reason) ? labelProblems(reason).split(":")[0]! : reason;
 }
 
-/** Returns the summary at the top of the report, which covers all comparison sets. */
-export function formatOverallVerdict(verdicts: readonly StatedVerdict[]): string {
-  if (verdicts.length === 0) return "Nothing was measured: the result has no rows.";
-  if (verdicts.length === 1) return verdicts[0]!.text;
-  const withFaults = verdicts.filter(({ set }) => describeFaultSurvival(set) !== undefined);
-  if (withFaults.length === verdicts.length) {
-    return withFaults.map(({ set, text }) => `${set.title}: ${text}`).join(" ");
-  }
-  const ranked = verdicts.filter((verdict) => verdict.places.length > 0);
-  const withheld = explainWithheldVerdict(verdicts.flatMap(({ set }) => set.groups));
-  if (ranked.length === 0) return withheld ?? explainNoRanking(verdicts);
-  const unranked = verdicts.length - ranked.length;
-  const rest = unranked === 0 ? "" : ` ${unranked} more could not be ranked.`;
-  const opening = withheld === undefined ? "" : `${withheld} In the other workloads: `;
-  return `${opening}${describeLeaders(ranked)}${formatRankingCaveats(ranked)}${rest}`;
-}
-
-/**
- * Lists the sets that each store led, most frequent leader first, then the sets without a leader.
- */
-function describeLeaders(ranked: readonly SetVerdict[]): string {
-  const listTitles = (verdicts: readonly SetVerdict[]) =>
-    verdicts.map(({ set }) => set.title).join(", ");
-  const tied = ranked.filter(({ places }) => places[0]!.length > 1);
-  const doubtful = findDoubtfulLeads(ranked);
-  const led = ranked.filter((verdict) => !tied.includes(verdict) && !doubtful.includes(verdict));
-  const leaders = [...Map.groupBy(led, ({ places }) => places[0]![0]!.group.subject.name)];
-  leaders.sort((a, b) => b[1].length - a[1].length);
-  const count = ranked.length;
-  const all = count === 2 ? "both" : `all ${count}`;
-  const scope = count === 1 ? "the only ranked comparison" : `${all} ranked comparisons`;
-  if (leaders.length === 1 && tied.length === 0) {
-    return `${leaders[0]![0]} won ${scope}: ${listTitles(led)}.`;
-  }
-  const findUndecidedPairs = (verdict: SetVerdict) => findInconclusive(compareWithFirst(verdict));
-  const undecided = tied.filter((verdict) => findUndecidedPairs(verdict).length > 0);
-  const equivalent = tied.filter((verdict) => !undecided.includes(verdict));
-  const needed =
-    undecided.length === 0 ? "" : `; ${describeRunsNeededForSets(undecided, findUndecidedPairs)}`;
-  if (undecided.length === count)
-    return `No store was clearly the fastest: the result is inconclusive in ${scope}${needed}.`;
-  if (equivalent.length === count)
-    return `No store was clearly the fastest: the best are ${EQUIVALENT} in ${scope}.`;
-  const parts = leaders.map(([name, sets], i) => {
-    return `${name} ${i === 0 ? "won " : ""}in ${sets.length} (${listTitles(sets)})`;
-  });
-  if (equivalent.length > 0) {
-    parts.push(`the best are ${EQUIVALENT} in ${equivalent.length} (${listTitles(equivalent)})`);
-  }
-  if (undecided.length > 0) {
-    parts.push(`the result is inconclusive in ${undecided.length} (${listTitles(undecided)})`);
-  }
-  if (doubtful.length > 0) {
-    const chance = `the lead may be due to chance in ${doubtful.length} (${listTitles(doubtful)})`;
-    parts.splice(leaders.length, 0, chance);
-  }
-  const noLeaderPrefix = leaders.length === 0 ? "No store was clearly the fastest. " : "";
-  return `${noLeaderPrefix}Of ${count} ranked comparisons, ${parts.join("; ")}${needed}.`;
-}
-
-/**
- * Describes how many runs would decide the inconclusive sets. It names the set that needs the
- * fewest runs, which reporting only the maximum would hide.
- */
-function describeRunsNeededForSets(
-  undecided: readonly SetVerdict[],
-  findUndecidedPairs: (verdict: SetVerdict) => readonly Comparison[],
-): string {
-  const decidable = undecided.filter((verdict) => countRunsToDecide(verdict) > 0);
-  if (decidable.length === 0) return describeRunsNeeded(findUndecidedPairs(undecided[0]!));
-  const sorted = decidable.toSorted((a, b) => countRunsToDecide(a) - countRunsToDecide(b));
-  const [fewest, most] = [countRunsToDecide(sorted[0]!), countRunsToDecide(sorted.at(-1)!)];
-  const easiestText = describeRunsNeeded(findUndecidedPairs(sorted[0]!));
-  if (decidable.length < undecided.length) return `for ${sorted[0]!.set.title}, ${easiestText}`;
-  if (fewest === most) return easiestText;
-  const runsForAll = most < RUNS_NEEDED_MAX ? `about ${most}` : `${most} or more`;
-  return (
-    `for ${sorted[0]!.set.title}, ${easiestText}; deciding all ` +
-    `of them needs ${runsForAll} runs`
-  );
-}
-
-function explainNoRanking(verdicts: readonly StatedVerdict[]): string {
-  if (verdicts.every(({ obstacle }) => obstacle === "no cost profile")) return NO_THROUGHPUT;
-  const groups = verdicts.flatMap((verdict) => verdict.set.groups);
-  const runs = Math.max(...groups.map((group) => group.rows.length));
-  if (new Set(groups.map((group) => group.subject.name)).size === 1) {
-    const name = groups[0]!.subject.name;
-    return (
-      `Results for ${name}, ${formatRunCount(runs)} of each ` +
-      "benchmark; nothing to rank it against."
-    );
-  }
-  if (runs < RANKING_RUNS_MIN) return describeTooFewRuns(runs, isVirtual(groups));
-  return "No ranking; each section below explains why.";
-}
-
-function describeTooFewRuns(runs: number, areVirtual: boolean): string {
-  const singleRunReason = areVirtual
-    ? "a simulated run gives different values with a different seed"
-    : "a single run does not show the run-to-run variation";
-  const why =
-    runs === 1 ? singleRunReason : `${runs} runs are too few to estimate the run-to-run variation`;
-  const advice = `A ranking needs ${RANKING_RUNS_MIN} runs of each store.`;
-  return `Results from ${formatRunCount(runs)} of each store, not ranked: ${why}. ${advice}`;
-}
-
 function formatRunCount(runs: number): string {
   return runs === 1 ? "1 run" : `${runs} runs`;
-}
-
-function describeRanking(ranked: RankedSet): string {
-  const { metric, places, compare } = ranked;
-  const isLatency = metric.kind === "latency";
-  const latencyName = metric === P99 ? "p99 response time" : metric.name;
-  const format = (value: number) => {
-    return isLatency ? formatNanoseconds(value) : `${formatRate(value)} ops/s`;
-  };
-  // The rows of earlier releases keep their order, but their rates are those of no real cluster.
-  const isShown = ({ rows }: Group) => isLatency || !isSimulatedWithoutCosts(rows[0]!);
-  const formatPlace = (place: Place) => {
-    const parts = place.map(({ group, summary }) => {
-      return `${group.subject.name}${isShown(group) ? ` at ${format(summary.median)}` : ""}`;
-    });
-    return parts.join(", ");
-  };
-  const [best, ...others] = places as [Place, ...Place[]];
-  const rest = others.map((place) => `${formatPlace(place)}${describeSharedPlace(ranked, place)}`);
-  const runnersUp = rest.length === 0 ? "" : ` Then ${rest.join("; then ")}.`;
-  const settled = metric === SETTLED_OPS_PER_SEC ? ", compactions included" : "";
-  if (best.length > 1) {
-    const by = isLatency ? ` by ${latencyName}` : settled;
-    return `No leader${by}: ${formatPlace(best)}. ${describeTie(ranked)}${runnersUp}`;
-  }
-  const [{ group: leader, summary }] = best as [RankedGroup];
-  const second = others[0]![0]!.group;
-  const [first, next] = [leader.subject.name, second.subject.name];
-  const value = format(summary.median);
-  if (isLatency) {
-    const longer = describeRatio(compare(second, leader)!, "as long");
-    return (
-      `${first} had the lowest ${latencyName}: ${value}; ` + `${next} took ${longer}.${runnersUp}`
-    );
-  }
-  const lead = describeRatio(compare(leader, second)!, next);
-  const rate = isShown(leader) ? `${value}, ` : "";
-  return `${first} was fastest${settled}: ${rate}${lead}.${runnersUp}`;
-}
-
-function describeSharedPlace(ranked: RankedSet, place: Place): string {
-  if (place.length === 1) return "";
-  const pairs = comparePlace(ranked, place);
-  const undecided = findInconclusive(pairs);
-  if (undecided.length > 0)
-    return ` (their order is inconclusive; ${describeRunsNeeded(undecided)})`;
-  const areAllEquivalent = pairs.every(({ verdict }) => verdict === "equivalent");
-  return areAllEquivalent
-    ? `, which are ${EQUIVALENT}`
-    : `, where adjacent stores are ${EQUIVALENT}`;
-}
-
-/**
- * The most conclusive pairs to list for a tied first place; a longer list would bury the verdict.
- */
-const DECIDED_PAIRS_MAX = 6;
-
-/**
- * Describes how the first group compares with the groups tied with it, and lists any pairs within
- * the tie that do differ conclusively.
- */
-function describeTie(ranked: RankedSet): string {
-  const pairsWithFirst = compareWithFirst(ranked);
-  const sentences = (["equivalent", "inconclusive"] as const).flatMap((verdict) => {
-    const pairs = pairsWithFirst.filter((pair) => pair.verdict === verdict);
-    if (pairs.length === 0) return [];
-    const [{ a, b }] = pairs as [NamedComparison];
-    const rivals = joinWithConjunction(pairs.map((pair) => pair.b));
-    const ratio = describeRatio(pairs[0]!, b);
-    if (verdict === "equivalent") return [`${a} is ${EQUIVALENT} to ${rivals}: ${ratio}.`];
-    return [`${a} against ${rivals} is inconclusive: ${ratio}; ${describeRunsNeeded(pairs)}.`];
-  });
-  const decided = comparePlace(ranked, ranked.places[0]!).flatMap(({ verdict, a, b }) => {
-    if (verdict === "better") return [{ winner: a, loser: b }];
-    return verdict === "worse" ? [{ winner: b, loser: a }] : [];
-  });
-  if (decided.length > 0 && decided.length <= DECIDED_PAIRS_MAX) {
-    const wins = [...Map.groupBy(decided, ({ winner }) => winner)].map(([winner, pairs]) => {
-      return `${winner} is ahead of ${joinWithConjunction(pairs.map(({ loser }) => loser))}`;
-    });
-    sentences.push(`Conclusive: ${wins.join("; ")}.`);
-  }
-  return sentences.join(" ");
 }
 
 /**

@@ -1,85 +1,118 @@
-// The warnings of a report: reasons why its numbers may be unreliable.
+// The notes that follow from the rows of one result: reasons why its numbers may be unreliable.
 
-import { explainPartialRow } from "../analysis/groups.ts";
+import { explainPartialRow, listReportSubjects } from "../analysis/groups.ts";
 import { isShort } from "../analysis/latencies.ts";
 import { OPS_PER_SEC } from "../analysis/metrics.ts";
 import { hasSteps } from "../analysis/steps.ts";
 import { findRowProblems, findWrongWork } from "../analysis/validity.ts";
-import { formatCount, formatNames, formatNanoseconds } from "../format.ts";
+import { formatCount, formatCountWithNoun, formatNames, formatNanoseconds } from "../format.ts";
 import { listOmittedChecks } from "../model/checks.ts";
 import { listIgnoredOptions } from "../model/library.ts";
 import type { Result, Row } from "../model/result.ts";
+import { createNote, getNoteText, type Note, type NoteKind } from "../model/row-notes.ts";
 import { formatRowFault, getConditionsKey } from "../stored/conditions.ts";
 import { listNotesOfKind } from "../stored/rows.ts";
-import { describeRowBindings } from "./bindings-text.ts";
 import { listMergeWarnings } from "./merge-warnings.ts";
 import { toSingleLine } from "./plain-text.ts";
 import { createRunNamer } from "./run-names.ts";
-import { NO_THROUGHPUT_NOTE, showsThroughput } from "./simulated-values.ts";
+import { shortenStoreNames } from "./store-names.ts";
 import { warnOfUnreachableNodes } from "./unreachable-nodes.ts";
 
 type RowName = ReturnType<typeof createRunNamer>;
 
-/** Begins the warning about a run that failed a check of its work. */
-export const FAILED_CHECK_PREFIX = "A check failed for ";
-
-/**
- * Returns all warnings of the report, most severe first. Each is one or two sentences of plain
- * text.
- *
- * @param omitsShortRuns whether the command has already warned about short runs
- */
-export function listReportWarnings(
-  results: readonly Result[],
-  labels: readonly string[],
-  omitsShortRuns = false,
-): string[] {
-  const warnings = new Set<string>();
-  const add = (list: readonly string[]) => {
-    for (const text of list) warnings.add(text);
-  };
-  const getPrefix = (index: number) => (results.length > 1 ? `${labels[index]}: ` : "");
-  const names = results.map(createRunNamer);
-  results.forEach((result, i) => {
-    add(warnOfPartialRuns(result, names[i]!).map((text) => getPrefix(i) + text));
-    add(warnOfFailedRuns(result, names[i]!).map((text) => getPrefix(i) + text));
+export function listRunNotes(result: Result): Note[] {
+  const { rows, skipped, choices = {}, typedNotes = [] } = result;
+  const rowName = createRunNamer(result);
+  const excluded = Object.values(choices).flatMap((choice) => choice.rows.map((it) => it.failure));
+  const hasShortRunNote = typedNotes.some(({ kind }) => kind === "short-run");
+  const byKind: readonly (readonly [NoteKind, readonly string[]])[] = [
+    ["partial", warnOfPartialRuns(result, rowName)],
+    ["failure", warnOfFailedRuns(result, rowName)],
+    [
+      "failed-check",
+      result.choices ? [] : describeRuns(result, rowName, "A check failed for", findWrongWork),
+    ],
+    ["unreachable-nodes", warnOfUnreachableNodes(rows)],
+    ["invalid", describeRuns(result, rowName, "Invalid:", explainInvalidRun)],
+    ["not-comparable", describeRuns(result, rowName, "Not comparable:", explainIncomparableRun)],
+    ["not-comparable", warnOfDifferentWork(result)],
+    ["missed-fault", describeRuns(result, rowName, "Too short:", findLateFault)],
+    [
+      "durability",
+      describeStores(result, (row) => (row.stats.writes !== 0 && row.durabilityNote) || []),
+    ],
+    ["unchecked", warnOfUncheckedRuns(result)],
+    ["unchecked", describeStores(result, ({ checks }) => listOmittedChecks(checks))],
+    ["bottleneck", warnOfBottlenecks(result, rowName)],
+    ["errors", warnOfErrors(result, rowName)],
+    ["short-run", hasShortRunNote ? [] : warnOfShortRuns(result)],
+    ["short-run", warnOfTooFewFlushes(result)],
+    ["unsteady", warnOfUnsteadyRuns(result, rowName)],
+    ["workload", listNotesOfKind(rows, "workload").map(getNoteText)],
+    ["machine", listMergeWarnings(result)],
+    ["method", rows.flatMap(warnOfIgnoredOptions)],
+    ...(["memory-budget", "slow-library", "driver", "scope"] as const).map((kind) => {
+      const texts = describeStores(result, (row) => listNotesOfKind([row], kind).map(getNoteText));
+      return [kind, texts] as const;
+    }),
+  ];
+  // The notes on a choice name the engines that it has excluded.
+  const skips = skipped.flatMap(({ engine, reason, isOnlyLoss }) => {
+    if (excluded.includes(reason)) return [];
+    return createNote(isOnlyLoss ? "failure" : "skipped", `${engine} was skipped: ${reason}`);
   });
-  results.forEach((result, i) => {
-    add(warnOfUnreachableNodes(result.rows).map((text) => getPrefix(i) + text));
-    add(warnOfInvalidRuns(result, names[i]!).map((text) => getPrefix(i) + text));
-    add(warnOfIncomparableRuns(result, names[i]!).map((text) => getPrefix(i) + text));
-    add(warnOfDifferentWork(result).map((text) => getPrefix(i) + text));
-    add(warnOfLateFaults(result, names[i]!).map((text) => getPrefix(i) + text));
-    add(warnOfUncheckedRuns(result).map((text) => getPrefix(i) + text));
-    for (const { engine, checks } of result.rows)
-      add(listOmittedChecks(checks).map((text) => `${getPrefix(i)}${engine}: ${text}.`));
-    add(warnOfBottlenecks(result, names[i]!).map((text) => getPrefix(i) + text));
-    add(warnOfErrors(result, names[i]!).map((text) => getPrefix(i) + text));
-    if (!omitsShortRuns) add(warnOfShortRuns(result).map((text) => getPrefix(i) + text));
-    add(warnOfUnsteadyRuns(result, names[i]!).map((text) => getPrefix(i) + text));
-    add(warnOfTooFewFlushes(result).map((text) => getPrefix(i) + text));
-    add(warnOfDurability(result).map((text) => getPrefix(i) + text));
-    add(result.rows.flatMap(warnOfIgnoredOptions).map((text) => getPrefix(i) + text));
-    add(listMergeWarnings(result).map((text) => getPrefix(i) + text));
-    add(listWorkloadNotes(result).map((text) => getPrefix(i) + text));
-  });
-  add(warnOfDifferences(results));
-  add(warnOfLogMapping(results));
-  add(listClusterNotes(results));
-  // The notes on a choice already name its bindings.
-  add(describeRowBindings(results.flatMap(({ rows, choices }) => (choices ? [] : rows))));
-  results.forEach((result, i) => {
-    for (const { engine, reason } of result.skipped) {
-      add([`${getPrefix(i)}${engine} was skipped: ${reason}`]);
-    }
-    add(result.environment.warnings.map((text) => getPrefix(i) + text));
-  });
-  return [...warnings];
+  const notes = byKind.flatMap(([kind, texts]) => texts.map((text) => createNote(kind, text)));
+  return [...notes, ...skips];
 }
 
-/** Notes on how a trace or a workload file was run are warnings: they affect what was measured. */
-function listWorkloadNotes({ rows }: Result): string[] {
-  return listNotesOfKind(rows, "workload").map(({ text }) => text);
+/** Returns one sentence for each remark, with the stores that it applies to. */
+function describeStores(
+  result: Result,
+  listRemarks: (row: Row) => string | readonly string[],
+): string[] {
+  const subjects = shortenStoreNames(listReportSubjects([result], [""]));
+  const remarks = subjects.flatMap(({ name, rows }) => {
+    return [...new Set([...rows].flatMap(listRemarks))].map((text) => ({ name, text }));
+  });
+  return [...Map.groupBy(remarks, ({ text }) => text)].map(([text, own]) => {
+    return `${formatNames(own.map(({ name }) => name))}: ${text}.`;
+  });
+}
+
+/** Returns one sentence for each store with such runs, since these notes are never hidden. */
+function describeRuns(
+  { rows }: Result,
+  rowName: RowName,
+  opening: string,
+  explain: (row: Row) => string | undefined,
+): string[] {
+  const affected = rows.filter((row) => explain(row) !== undefined);
+  return [...Map.groupBy(affected, ({ engine }) => engine).values()].map(([row, ...others]) => {
+    const more =
+      others.length === 0 ? "" : ` and ${formatCountWithNoun(others.length, "other run")}`;
+    return `${opening} ${rowName(row!)}${more}: ${explain(row!)}.`;
+  });
+}
+
+function explainInvalidRun({ loop }: Row): string | undefined {
+  if (loop.kind !== "open" || !loop.invalid) return undefined;
+  const { latenessNs: late, invalidReason = "the load generator was the bottleneck" } = loop;
+  const lateness = late ? `. Requests were sent ${formatNanoseconds(late.p99)} late at p99` : "";
+  return `${invalidReason}. The values do not reflect the store${lateness}`;
+}
+
+function explainIncomparableRun(row: Row): string | undefined {
+  if (findWrongWork(row) !== undefined) return undefined;
+  const problem = findRowProblems(row, OPS_PER_SEC).find(({ kind }) => kind === "not comparable");
+  return problem?.reason.replace(`${problem.kind}: `, "");
+}
+
+/** If a fault was never injected, the run wrongly looks as if the store had survived it. */
+function findLateFault({ intervals, faults = [] }: Row): string | undefined {
+  const last = intervals.at(-1);
+  const late = faults.filter(({ atMs }) => last && atMs > last.startMs + last.durationMs);
+  if (late.length === 0) return undefined;
+  return `it ended before this fault was injected: ${late.map(formatRowFault).join(", ")}`;
 }
 
 function warnOfPartialRuns(result: Result, rowName: RowName): string[] {
@@ -119,41 +152,10 @@ function warnOfFailedRuns(result: Result, rowName: RowName): string[] {
   );
 }
 
-/** Returns one warning per durability note, with the stores that it applies to. */
-function warnOfDurability(result: Result): string[] {
-  const byNote = new Map<string, Set<string>>();
-  for (const { durabilityNote, engine } of result.rows) {
-    if (durabilityNote === undefined) continue;
-    byNote.set(durabilityNote, (byNote.get(durabilityNote) ?? new Set()).add(engine));
-  }
-  return [...byNote].map(([note, engines]) => `${[...engines].join(", ")}: ${note}`);
-}
-
 function warnOfIgnoredOptions(row: Row): string[] {
   const names = listIgnoredOptions(row).join(", ");
   const note = "ignores options that are retired and at their former defaults, or db_bench's own";
   return names === "" ? [] : [`${row.engine} ${note}: ${names}.`];
-}
-
-function warnOfInvalidRuns(result: Result, rowName: RowName): string[] {
-  return result.rows.flatMap((row) => {
-    if (row.loop.kind !== "open" || !row.loop.invalid) return [];
-    const late = row.loop.latenessNs;
-    const lateness =
-      late === undefined ? "" : ` Requests were sent ${formatNanoseconds(late.p99)} late at p99.`;
-    const reason = row.loop.invalidReason ?? "the load generator was the bottleneck";
-    return [`Invalid: ${rowName(row)}: ${reason}. The values do not reflect the store.${lateness}`];
-  });
-}
-
-function warnOfIncomparableRuns(result: Result, rowName: RowName): string[] {
-  return result.rows.flatMap((row) => {
-    const wrongWork = findWrongWork(row);
-    if (wrongWork) return [`${FAILED_CHECK_PREFIX}${rowName(row)}: ${wrongWork}.`];
-    const problem = findRowProblems(row, OPS_PER_SEC).find(({ kind }) => kind === "not comparable");
-    if (problem === undefined) return [];
-    return [`Not comparable: ${rowName(row)}: ${problem.reason.replace(`${problem.kind}: `, "")}.`];
-  });
 }
 
 /** Chance hardly causes such a difference between runs of at least STEPS_MIN steps. */
@@ -198,18 +200,6 @@ function warnOfBottlenecks(result: Result, rowName: RowName): string[] {
   if (descriptions.length === 0) return [];
   const explanation = "Load generators were saturated, so the store may be faster with more cores";
   return [`${explanation}: ${descriptions.join(", ")}.`];
-}
-
-/** If a fault was never injected, the run wrongly looks as if the store had survived it. */
-function warnOfLateFaults(result: Result, rowName: RowName): string[] {
-  return result.rows.flatMap((row) => {
-    const last = row.intervals.at(-1);
-    if (last === undefined) return [];
-    const late = (row.faults ?? []).filter(({ atMs }) => atMs > last.startMs + last.durationMs);
-    return late.map(
-      (fault) => `${rowName(row)} ended before this fault was injected: ${formatRowFault(fault)}.`,
-    );
-  });
 }
 
 function warnOfErrors(result: Result, rowName: RowName): string[] {
@@ -284,88 +274,4 @@ function warnOfTooFewFlushes({ rows }: Result): string[] {
       `about ${MEMTABLES_MIN} memtable flushes, and no run had more than ${maxFlushes}. Write ` +
       "more data, or set a smaller memtableBytes.",
   ];
-}
-
-/** Explains the limitations of cluster measurements. */
-function listClusterNotes(results: readonly Result[]): string[] {
-  // Exclude external databases, which have their own consistency levels and processes.
-  const isRingbenchCluster = ({ cluster }: Row) =>
-    cluster !== undefined && cluster.reads === undefined;
-  const rows = results.flatMap((result) => result.rows).filter(isRingbenchCluster);
-  const targets = new Set(rows.map(({ target }) => target ?? "process"));
-  const notes: string[] = [];
-  if (targets.has("process")) {
-    notes.push(
-      "The nodes of an in-process cluster share one thread and have no network " +
-        "between them. Higher R and W therefore cost only CPU time, without the " +
-        "wait for the slowest of several machines.",
-    );
-  }
-  if (targets.has("sim")) {
-    notes.push(
-      "In virtual time the network and the disks are simulated, so latencies come from those " +
-        "models and do not reflect this machine.",
-    );
-  }
-  if (!showsThroughput(rows)) notes.push(NO_THROUGHPUT_NOTE);
-  return notes;
-}
-
-/**
- * A memory-mapped log can double the throughput of small writes, and whether it is used depends on
- * the Node version and the file system.
- */
-function warnOfLogMapping(results: readonly Result[]): string[] {
-  const rows = results.flatMap((result) => result.rows);
-  const writing = rows.filter((row) => row.logMapped !== undefined && row.stats.writes !== 0);
-  const rowsBySettings = Map.groupBy(writing, (row) =>
-    JSON.stringify([row.engine, row.benchmark, row.durability, row.valueBytes, row.concurrency]),
-  );
-  const mixed = [...rowsBySettings.values()].filter((each) => {
-    return each.some((row) => row.logMapped) && each.some((row) => !row.logMapped);
-  });
-  if (results.length < 2 || mixed.length === 0) return [];
-  const names = [...new Set(mixed.map(([row]) => row!.engine))].join(", ");
-  return [`The log of ${names} was memory-mapped in only some runs; mapping makes writes faster.`];
-}
-
-/** Warns of conditions that should be equal in compared results but differ. */
-function warnOfDifferences(results: readonly Result[]): string[] {
-  const differs = (read: (result: Result) => unknown) =>
-    new Set(results.map((result) => JSON.stringify(read(result)) ?? "")).size > 1;
-  const warnings: string[] = [];
-  const hardware: [string, (result: Result) => unknown][] = [
-    ["CPU", (result) => result.environment.cpuModel],
-    ["number of cores", (result) => result.environment.cores],
-    ["memory", (result) => Math.round(result.environment.memoryBytes / 1024 ** 3)],
-    ["platform", (result) => result.environment.platform],
-    ["file system", (result) => result.environment.fileSystem],
-  ];
-  const hardwareDifferences = hardware.filter(([, read]) => differs(read)).map(([name]) => name);
-  if (hardwareDifferences.length > 0) {
-    warnings.push(
-      "The results come from different machines (differences: " +
-        `${hardwareDifferences.join(", ")}), so stores are not ranked across results.`,
-    );
-  }
-  if (results.length > 1) {
-    warnings.push(
-      "The results were measured one after the other, not interleaved, so any change on the " +
-        "machine in between looks like a difference between the stores.",
-    );
-  }
-  const software: [string, (result: Result) => unknown][] = [
-    ["Node", (result) => result.environment.node],
-    ["kernel", (result) => result.environment.kernel],
-    ["CPU governor", (result) => result.environment.governor],
-    ["huge pages", (result) => result.environment.hugePages],
-    ["ringbench", (result) => result.environment.ringbench],
-    ["git commit", (result) => result.environment.gitCommit],
-    ["seed", (result) => result.seed],
-  ];
-  const softwareDifferences = software.filter(([, read]) => differs(read)).map(([name]) => name);
-  if (softwareDifferences.length > 0) {
-    warnings.push(`The results differ in more than the store: ${softwareDifferences.join(", ")}.`);
-  }
-  return warnings;
 }

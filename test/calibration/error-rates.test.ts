@@ -101,7 +101,7 @@ test("the summary of ten workloads rarely names a leader among two equal stores"
     const summary = formatOverallVerdict(
       buildComparisonSets(all, listReportSubjects(all, [""])).map(stateSetVerdict),
     );
-    if (!summary.startsWith("No store was clearly the fastest")) named++;
+    if (summary.includes(" was the fastest")) named++;
   }
   expect(named).toBeGreaterThan(0);
   expect((100 * named) / TRIALS).toBeLessThanOrEqual(6);

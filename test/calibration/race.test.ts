@@ -1,11 +1,11 @@
 // Measures the error rates and the power of the race by simulation. The nightly test has the seeds
-// of the tables in docs/concepts/statistics.md, which must show exactly its rates.
+// of the tables in docs/results/verdicts.md, which must show exactly its rates.
 
 import fs from "node:fs";
 import { expect, test } from "vitest";
 import { createLead, ONE_STALLS, simulateMethod2, simulateRaces, TRUTHS } from "./races.ts";
 
-const PAGE = new URL("../../docs/concepts/statistics.md", import.meta.url);
+const PAGE = new URL("../../docs/results/verdicts.md", import.meta.url);
 const NIGHTLY_SEEDS = 1500;
 const isNightly = process.env.RINGBENCH_NIGHTLY === "1";
 
@@ -54,7 +54,7 @@ test.skipIf(!isNightly).each([5, 10, 20])(
     const cells = [`${percent} %`];
     for (const truth of [4, 8].map((rounds) => createLead(percent / 100, rounds))) {
       const { bestNamed } = await simulateRaces(truth, 7, NIGHTLY_SEEDS);
-      cells.push(bestNamed.toFixed(0), simulateMethod2(truth, 7, NIGHTLY_SEEDS).toFixed(0));
+      cells.push(bestNamed.toFixed(0));
     }
     expectOnPage(cells);
   },

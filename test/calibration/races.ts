@@ -180,7 +180,7 @@ export function simulateMethod2(truth: Truth, engines: number, seeds: number): n
 
 const forFirst = (first: number, others: number) => (i: number) => (i === 0 ? first : others);
 
-/** The rows of the table of error rates in docs/concepts/statistics.md. */
+/** The rows of the table of error rates in docs/results/verdicts.md. */
 export const TRUTHS: Readonly<Record<string, Truth>> = {
   "all equal": {},
   "all equal, 4 rounds": { rounds: 4 },

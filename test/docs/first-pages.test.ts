@@ -11,6 +11,15 @@ test("the README has at most 600 words outside tables and code", () => {
   expect(prose.match(/\S*\w\S*/g)!.length).toBeLessThanOrEqual(600);
 });
 
+test.each([
+  "start.md",
+  "guides/choosing-an-engine.md",
+  "guides/quorums.md",
+  "guides/reading-results.md",
+])("%s has at most 900 words", (page) => {
+  expect(readText(`docs/${page}`).match(/\S+/g)!.length).toBeLessThanOrEqual(900);
+});
+
 test("the pictures have less than 400 kB together", () => {
   const pictures = fs.globSync("**/*.{png,jpg,gif,svg}", { cwd: DOCS });
   expect(pictures).toContain("report.png");

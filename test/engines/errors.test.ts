@@ -114,3 +114,10 @@ describe("an operating system error", () => {
     );
   });
 });
+
+test("a lock that another process holds is not blamed on a limit of threads", () => {
+  const locked = "IO error: While lock file: /data/LOCK: Resource temporarily unavailable";
+  expect(new EngineError("ENGINE_IO", locked).message).toMatch(/; close the process or engine/);
+  const thread = "cannot start a thread: Resource temporarily unavailable";
+  expect(new EngineError("ENGINE_IO", thread).message).toContain("ulimit -u");
+});

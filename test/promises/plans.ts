@@ -11,6 +11,8 @@ import { expectRecorded } from "../support/recorded.ts";
 const OMITTED_FIELDS = new Set([
   // Fields of the result.
   ...["command", "startedAt", "finishedAt", "environment", "answer", "choices", "compression"],
+  // The note on short runs has their duration.
+  "typedNotes",
   "sessions",
   // Fields of its rows.
   ...["measuredAt", "measuredOn"],

@@ -1,7 +1,7 @@
 // Builds the choice of a race by hand: memory leads, hashlog remains, and two engines are beaten.
 
-import { buildAnswer } from "../../bench/methods/choose/answer.ts";
 import type { Choice, ChoiceRow, InconclusivePair } from "../../reports/model/choice.ts";
+import { buildAnswer } from "../../reports/text/choice-answer.ts";
 
 interface RaceChanges extends Partial<Omit<Choice, "rows">> {
   /** Changes to the rows, by engine. */
@@ -42,5 +42,5 @@ export function makeRace({ rows = {}, open, ...changes }: RaceChanges = {}): Cho
     starts: 12,
     ...changes,
   };
-  return { answer: buildAnswer(ranked, []), ...ranked };
+  return { answer: buildAnswer(ranked), ...ranked };
 }

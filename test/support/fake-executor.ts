@@ -23,7 +23,7 @@ import { markStoreClosed, markStoreOpen } from "../../bench/run/store-state.ts";
 import { Slicer } from "../../bench/run/worker/slicer.ts";
 import { loadMeasuredEngine } from "../../bench/stores/measured-engine.ts";
 import { describeClusterForRows } from "../../bench/targets/row-names.ts";
-import { type RunTarget, withSettings } from "../../bench/targets/run-target.ts";
+import { describeStore, type RunTarget, withSettings } from "../../bench/targets/run-target.ts";
 import { completeOptions } from "../../engines/options.ts";
 import { loadEngine } from "../../engines/registry.ts";
 import type { Clock } from "../../engines/storage/machine.ts";
@@ -150,6 +150,7 @@ async function createTarget(
   return {
     module: {
       name,
+      ...(!isDatabase && { store: describeStore(module.name, run.engineSettings) }),
       version: () => (isDatabase ? "fake" : module.version()),
       ...(run.cluster && describeClusterForRows(run, run.cluster)),
     },

@@ -9,6 +9,7 @@ import { getFullCommandName } from "../command-name.ts";
 const OUTPUT_FLAGS = [
   "out",
   "json",
+  "verbose",
   "save",
   "summary",
   "junit",

@@ -9,6 +9,7 @@ export const KEEP = [
   "--keep <dir>",
   "keep the loaded stores in this folder, and reuse matching ones",
 ] as const;
+export const VERBOSE = ["--verbose", "print all notes, and the details behind the answer"] as const;
 export const SAVE = ["--save <file>", "save the command as an experiment file"] as const;
 
 /** Collects the values of a flag that is given several times. */

@@ -6,6 +6,7 @@ import { findWrongWork } from "../../../reports/analysis/validity.ts";
 import { formatCommand, formatCountWithNoun } from "../../../reports/format.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { formatExplanations } from "../../../reports/text/explanation-text.ts";
+import { listNotes } from "../../../reports/text/notes.ts";
 import { type TextLine, toPlainText } from "../../../reports/text/table.ts";
 import { describeFailedCheck } from "../../../reports/text/wrong-work.ts";
 import type { Method, Session } from "../../run/benchmark.ts";
@@ -24,6 +25,7 @@ import { readExplainFlags } from "../flags/explain-flags.ts";
 import { saveCommand } from "../flags/save-command.ts";
 import { Interrupt } from "./interrupt.ts";
 import { type FinishedCommand, type NextStep, suggestReportStep } from "./next-step.ts";
+import { formatNotes } from "./note-lines.ts";
 import { getOutputWidth, printLines } from "./print-lines.ts";
 import { type DisplayOptions, ProgressDisplay } from "./progress-display.ts";
 
@@ -66,6 +68,8 @@ export interface MeasuringCommand<Details> extends DisplayOptions {
    * `--json`). Default: false.
    */
   readonly printsReportPath?: boolean;
+  /** Whether the notes on the result are left out. Default: false. */
+  readonly omitsNotes?: boolean;
   /** The arguments that resume an interrupted benchmark. Default: those of this command. */
   readonly resumeArgs?: readonly string[];
 }
@@ -157,10 +161,21 @@ async function conclude<Details>(
   const verdict = await measuring.print(outcome);
   const { result, details, reportFile, canResume } = outcome;
   const isJson = finished.command.opts().json === true;
-  const explained = formatExplanations(result, getOutputWidth(context));
+  // Each message on standard error is one line.
+  const width = isJson ? Number.POSITIVE_INFINITY : getOutputWidth(context);
+  const isVerbose = finished.command.opts().verbose === true;
+  const hasNotes = !measuring.omitsNotes && (result.rows.length > 0 || result.choices);
+  // A command that finds the engine of a failed check has the example below its table.
+  const notes = (hasNotes ? listNotes([result]) : []).filter(({ kind }) => {
+    return kind !== "failed-check" || measuring.findEngine === undefined;
+  });
+  const closing = [
+    ...formatNotes(notes, width, isVerbose),
+    ...formatExplanations(result, getOutputWidth(context)),
+  ];
   if (isJson)
-    for (const line of toPlainText(explained).split("\n").filter(Boolean)) context.warn(line);
-  else printLines(context, explained);
+    for (const line of toPlainText(closing).split("\n").filter(Boolean)) context.warn(line);
+  else printLines(context, closing);
   const isOnStdout = measuring.printsReportPath && !isJson;
   const print = isOnStdout ? (line: string) => context.out(`${line}\n`) : context.warn;
   if (reportFile !== undefined) print(`report: ${reportFile}`);
@@ -175,9 +190,21 @@ async function conclude<Details>(
     const next = result.traces?.some(({ path }) => isPipe(path))
       ? finished.out && (await suggestReportStep({ ...finished, result }))
       : await measuring.suggest({ ...finished, result }, details);
-    if (next) print(`next, to ${next.purpose}: ${formatCommandLine(context, next.args)}`);
+    if (next) print(formatNextStep(context, next));
   }
   return exit;
+}
+
+/** The name of the program precedes each line on standard error. */
+const MESSAGE_PREFIX_LENGTH = "ringbench: ".length;
+
+/** A command cannot be wrapped, so one that is too long for a line is given by its new flags. */
+function formatNextStep(context: CliContext, { purpose, args, changedFlags }: NextStep): string {
+  const line = `next, to ${purpose}: ${formatCommandLine(context, args)}`;
+  const fits = MESSAGE_PREFIX_LENGTH + line.length <= getOutputWidth(context);
+  if (fits || changedFlags === undefined) return line;
+  const action = changedFlags.areNew ? "add" : "use";
+  return `next, to ${purpose}: ${action} ${formatCommand(changedFlags.args)}`;
 }
 
 /** Prints a line for each store that failed a check, and returns whether there is one. */

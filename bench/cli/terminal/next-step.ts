@@ -17,13 +17,15 @@ import { computeSetVerdict, countRunsToDecide } from "../../../reports/analysis/
 import type { Result } from "../../../reports/model/result.ts";
 import { summarizeMixedStores } from "../../../reports/text/mixed-stores.ts";
 import { getFullCommandName } from "../command-name.ts";
-import { listGivenFlags } from "../flags/given-flags.ts";
+import { type GivenFlags, listGivenFlags } from "../flags/given-flags.ts";
 
 export interface NextStep {
   /** Completes the phrase "next, to ...". */
   readonly purpose: string;
   /** The command line, without the program. */
   readonly args: readonly string[];
+  /** The flags in which it differs from the finished command, if it removes none. */
+  readonly changedFlags?: { readonly args: readonly string[]; readonly areNew: boolean };
 }
 
 /** A command that has ended without a failure. */
@@ -50,19 +52,29 @@ export function suggestVariant(
   target = command,
 ): NextStep {
   const name = getFullCommandName(target).split(" ");
-  const flags = new Map([
-    ...listGivenFlags(command),
-    ...Object.entries({ ...changes, save: [], out: [findNextFolder(out, name.join("-"))] }),
-  ]);
-  const args = [...flags].flatMap(([flagName, values]) => {
-    const option = target.options.find((each) => each.name() === flagName);
-    if (option === undefined) return [];
-    const flag = option.long ?? option.short!;
-    return values.flatMap((value) => (option.isBoolean() ? [flag] : [flag, value]));
+  const given = new Map(listGivenFlags(command));
+  const changed = Object.entries({
+    ...changes,
+    save: [],
+    out: [findNextFolder(out, name.join("-"))],
   });
+  const toArgs = (flags: GivenFlags) => {
+    return flags.flatMap(([flagName, values]) => {
+      const option = target.options.find((each) => each.name() === flagName);
+      if (option === undefined) return [];
+      const flag = option.long ?? option.short!;
+      return values.flatMap((value) => (option.isBoolean() ? [flag] : [flag, value]));
+    });
+  };
+  const added = changed.filter(
+    ([flag, values]) => String(given.get(flag) ?? []) !== String(values),
+  );
+  const isExtension = target === command && added.every(([, values]) => values.length > 0);
+  const changedFlags = { args: toArgs(added), areNew: added.every(([flag]) => !given.has(flag)) };
   return {
     purpose: out === undefined ? `${purpose} and get a report` : purpose,
-    args: [...name, ...command.args, ...args],
+    args: [...name, ...command.args, ...toArgs([...new Map([...given, ...changed])])],
+    ...(isExtension && out === undefined && { changedFlags }),
   };
 }
 

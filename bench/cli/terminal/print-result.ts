@@ -10,15 +10,15 @@ import {
 } from "../../../reports/analysis/groups.ts";
 import { METRICS } from "../../../reports/analysis/metrics.ts";
 import { describeProblems } from "../../../reports/analysis/problems.ts";
+import { findDoubtfulLeads, findSetLead } from "../../../reports/analysis/verdict.ts";
 import type { Result } from "../../../reports/model/result.ts";
 import { summariseConsistency } from "../../../reports/text/consistency-summary.ts";
 import { describeCoreScaling } from "../../../reports/text/core-scaling.ts";
-import { explainLostUpdates } from "../../../reports/text/lost-updates.ts";
 import { summarizeMixedStores } from "../../../reports/text/mixed-stores.ts";
 import { describeSimulatedRecovery } from "../../../reports/text/outage-text.ts";
 import { toSingleLine } from "../../../reports/text/plain-text.ts";
-import { describeCostProfiles, listShownMetrics } from "../../../reports/text/simulated-values.ts";
-import { formatOmittedTokens, shortenStoreNames } from "../../../reports/text/store-names.ts";
+import { listShownMetrics } from "../../../reports/text/simulated-values.ts";
+import { formatSharedTraits, shortenStoreNames } from "../../../reports/text/store-names.ts";
 import {
   formatLegend,
   formatTable,
@@ -26,8 +26,12 @@ import {
   type TextLine,
   withStyle,
 } from "../../../reports/text/table.ts";
-import { formatOverallVerdict, stateSetVerdict } from "../../../reports/text/verdict-text.ts";
-import { FAILED_CHECK_PREFIX, listReportWarnings } from "../../../reports/text/warnings.ts";
+import {
+  describeSetLead,
+  formatOverallVerdict,
+  stateSetVerdict,
+} from "../../../reports/text/verdict-text.ts";
+import { formatAnswerLines, splitSentences, wrapText } from "../../../reports/text/wrap.ts";
 import { labelProblems } from "../../../reports/text/wrong-work.ts";
 import type { Outcome } from "../../run/lifecycle.ts";
 import { Exit } from "../../system/usage.ts";
@@ -57,7 +61,10 @@ export function printResult(
   if (json) context.out(`${JSON.stringify(result)}\n`);
   else if (result.rows.length > 0) {
     printLines(context, formatResult(result, getOutputWidth(context)));
-    for (const line of advice) context.out(`${line}\n`);
+    printLines(
+      context,
+      advice.flatMap((text) => wrapText(text, getOutputWidth(context), "  ")),
+    );
     if (histogram === true) context.out(formatRowHistograms(result));
   }
   const hasReason = failures.length > 0 || isInterrupted;
@@ -88,56 +95,51 @@ function formatResult(fullResult: Result, width: number): TextLine[] {
   const marks = markGroups(mixed === undefined ? verdicts : []);
   const tables = sets.map((set) => buildSetTable(set, marks));
   const outages = formatOutageLines(sets);
-  const sections = sets.flatMap((set, i) => [
-    [
-      { text: toSingleLine(set.title), style: "bold" } as const,
-      { text: toSingleLine(` (${set.conditions})`) },
-    ],
-    ...formatTable(tables[i]!, width),
-    ...formatRemarks(set),
-    ...outages[i]!,
-    ...formatSteps(set, width),
-    "",
-  ]);
-  const legend = formatLegend(tables, describeMarks(sets));
-  const commonSettings = formatOmittedTokens(subjects);
-  const clusters = commonSettings === "" ? [] : [`Settings of all clusters: ${commonSettings}`, ""];
-  const profiles = describeCostProfiles(result.rows);
-  const simulated = describeSimulatedRecovery(outages.flat().length > 0 ? result.rows : []);
+  const doubtful = findDoubtfulLeads(verdicts);
+  const wrap = (text: string) => wrapText(text, width, "  ");
+  const sections = verdicts.flatMap((verdict, i) => {
+    const { set } = verdict;
+    const isDoubtful = doubtful.includes(verdict);
+    const lead = sets.length > 1 && !mixed ? findSetLead(verdict, isDoubtful) : undefined;
+    return [
+      [
+        { text: toSingleLine(set.title), style: "bold" } as const,
+        { text: toSingleLine(` (${set.conditions})`) },
+      ],
+      ...formatTable(tables[i]!, width),
+      ...formatRemarks(set, width),
+      ...outages[i]!,
+      ...formatSteps(set, width),
+      ...(lead === undefined ? [] : wrap(describeSetLead(verdict, lead, isDoubtful))),
+      "",
+    ];
+  });
+  const shared = formatSharedTraits(subjects);
   const hasOpenLoop = result.rows.some((row) => row.loop.kind === "open");
-  const latencyNote = hasOpenLoop
-    ? ["Latencies are response times, measured from each operation's intended start.", ""]
-    : [];
+  const captions = [
+    shared && `All clusters: ${shared}`,
+    describeSimulatedRecovery(outages.flat().length > 0 ? result.rows : []),
+    hasOpenLoop && "Latencies are response times, measured from each operation's intended start.",
+  ];
   const checkLines = summariseConsistency(result).flatMap(({ name, text, example }) => {
     return [
       toSingleLine(`Consistency check of ${name}. ${text}`),
       ...example.map((line) => `  ${toSingleLine(line)}`),
     ];
   });
-  checkLines.push(...[explainLostUpdates(result.rows) ?? []].flat());
-  // The example of a failed check stands below its table.
-  const warnings = listReportWarnings([result], labels, true)
-    .filter((text) => !text.startsWith(FAILED_CHECK_PREFIX))
-    .map((text) => `Note: ${toSingleLine(text)}`);
-  const gap = checkLines.length + warnings.length > 0 ? [""] : [];
-  const verdict = toSingleLine(mixed?.text ?? formatOverallVerdict(verdicts));
-  const cores = describeCoreScaling(sets).map(toSingleLine);
+  const legend = [
+    ...formatLegend(tables, describeMarks(sets)),
+    ...captions.flatMap((text) => (text ? wrap(text) : [])),
+    ...checkLines,
+  ];
   return [
     ...computed,
     ...sections,
-    ...legend.flatMap((line) => [line, ""]),
-    ...clusters,
-    ...(profiles === undefined ? [] : [toSingleLine(profiles), ""]),
-    ...(simulated === undefined ? [] : [simulated, ""]),
-    ...latencyNote,
-    ...checkLines,
-    ...warnings,
-    ...gap,
+    ...(legend.length > 0 ? [...legend, ""] : []),
     ...formatClaimsTable(result),
-    withStyle("bold", verdict),
-    ...cores,
+    ...formatAnswerLines(splitSentences(mixed?.text ?? formatOverallVerdict(verdicts)), width),
+    ...describeCoreScaling(sets).flatMap(wrap),
     ...(result.merge?.missingBlockCount ? [withStyle("yellow", PROVISIONAL)] : []),
-    "",
   ];
 }
 
@@ -157,13 +159,15 @@ function formatSteps(set: ComparisonSet, width: number): TextLine[] {
 }
 
 /** Formats the statistics and problems of each store, which are too long for a column. */
-function formatRemarks(set: ComparisonSet): TextLine[] {
+function formatRemarks(set: ComparisonSet, width: number): TextLine[] {
   return sortGroups(set).flatMap((group) => {
     const stats = formatStatsLine(group);
     const problems = describeProblems(group, listShownMetrics(group.rows, METRICS));
     const label = (text: string) => toSingleLine(`  ${group.subject.name}: ${text}`);
     return [
-      ...(stats === "" ? [] : [withStyle("dim", label(stats))]),
+      ...(stats === ""
+        ? []
+        : wrapText(label(stats), width, "    ").map((line) => withStyle("dim", line))),
       ...(problems === ""
         ? []
         : [withStyle("yellow", label(labelProblems(problems, "unusable: ")))]),

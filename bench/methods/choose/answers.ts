@@ -160,6 +160,7 @@ function describeTunings(answers: readonly AnsweredQuestion[]): ResultInputs["an
   });
   return {
     text: `Tuning results of ${asked.engines[0]!.engine} for each configuration:`,
+    isList: true,
     about: [...about, ...compression],
     others,
     proved,
@@ -167,10 +168,7 @@ function describeTunings(answers: readonly AnsweredQuestion[]): ResultInputs["an
 }
 
 /** Says in which ways `--try` measured less than the user asked for. */
-export function listCaveats({
-  asked,
-  choice,
-}: Pick<AnsweredQuestion, "asked" | "choice">): string[] {
+function listCaveats({ asked, choice }: Pick<AnsweredQuestion, "asked" | "choice">): string[] {
   return [
     ...(choice.deadline === undefined ? [] : [choice.deadline.text]),
     ...(asked.scale === undefined ? [] : [describeScaleDown(asked.scale)]),

@@ -25,11 +25,11 @@ import {
   type SustainedRun,
 } from "../../../reports/model/choice.ts";
 import type { Row } from "../../../reports/model/result.ts";
+import { buildAnswer } from "../../../reports/text/choice-answer.ts";
 import { labelProblems } from "../../../reports/text/wrong-work.ts";
 import { sum } from "../../agents/merge-generators.ts";
 import { mergeCosts } from "../../measure/costs.ts";
 import { redactPasswords } from "../../system/without-passwords.ts";
-import { buildAnswer } from "./answer.ts";
 import type { EngineRecord, TrialSample } from "./engine-record.ts";
 import { orderEngines } from "./ordering.ts";
 import type { Requirement } from "./requirements.ts";
@@ -99,7 +99,7 @@ export function buildChoice(all: readonly EngineRecord[], options: ChoiceOptions
   const confirmed = (hasSustainedRuns === false || leaders.length > 0) && { leaders };
   const ranked = { rows: sorted, ratePerSec, leftOutShare, ...confirmed, ...ordering };
   return {
-    answer: buildAnswer(ranked, requirements),
+    answer: buildAnswer(ranked),
     ...(leftOutShare !== undefined && { leftOutShare }),
     ...(ratePerSec !== undefined && { ratePerSec }),
     rows: sorted,
@@ -272,7 +272,7 @@ function checkRecord(
 export function buildChoiceRow(record: EngineRecord, workload: string): ChoiceRow {
   const { engine, starts } = record;
   const { address } = engine.server?.store ?? {};
-  const name = { engine: engine.name };
+  const name = { engine: engine.name, ...(engine.store && { store: engine.store }) };
   const exclusion = checkRecord(record, workload);
   if (exclusion.failure !== undefined) return { ...name, ...exclusion };
   const rows = getWorkloadRows(starts, workload);

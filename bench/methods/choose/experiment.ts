@@ -4,6 +4,7 @@
 import type { Capabilities, Durability, EngineOptions } from "../../../engines/engine.ts";
 import { EngineError } from "../../../engines/errors.ts";
 import type { Protocol } from "../../../reports/model/protocol.ts";
+import type { Store } from "../../../reports/model/store.ts";
 import { listConfigurations, type PlannedPart } from "../../plan/configurations.ts";
 import type { KeptFolder, PlannedRun, PlannedStore, RunWorkload } from "../../plan/planned-run.ts";
 import {
@@ -14,12 +15,17 @@ import {
 } from "../../plan/protocol.ts";
 import type { SettingsValidator } from "../../plan/settings-validator.ts";
 import { PROBING_PASSES, type TracePasses } from "../../plan/trace-passes.ts";
+import { checkEngineFile, checkLabels, parseVariant } from "../../spec/engine-list.ts";
 import type { PartSettings } from "../../spec/table.ts";
 import { loadMeasuredEngine } from "../../stores/measured-engine.ts";
 
 export interface ComparedEngine {
-  /** A display name that is unique among the compared engines. */
+  /** The key of its rows, which is unique among the compared engines. */
   readonly name: string;
+  /** The parts of the name that people see. Default: those that its trials report. */
+  readonly store?: Store;
+  /** Its entry in `--engines`. */
+  readonly entry?: string;
   readonly engine: string;
   readonly settings: EngineOptions["settings"];
   /** Present for an external database, which is already running. */
@@ -139,4 +145,19 @@ function toPart(
 
 function toLists<Value>(values: Readonly<Record<string, Value>>): Record<string, Value[]> {
   return Object.fromEntries(Object.entries(values).map(([name, value]) => [name, [value]]));
+}
+
+/** @param entries the entries of `--engines`, which may repeat */
+export function listComparedEngines(entries: readonly string[]): ComparedEngine[] {
+  const variants = entries.map(parseVariant);
+  checkLabels(variants);
+  return variants.map(({ engine, settings, label, written }, i) => {
+    checkEngineFile(engine);
+    const entry = entries[i]!;
+    const number = entries.slice(0, i + 1).filter((each) => each === entry).length;
+    const name = label ?? (number === 1 ? entry : `${entry}#${number}`);
+    const hasSettings = Object.keys(written).length > 0;
+    const store = { engine, ...(label && { label }), ...(hasSettings && { settings: written }) };
+    return { name, entry, store, engine, settings };
+  });
 }

@@ -1,121 +1,171 @@
-// Formats a `Choice`, the outcome of `ringbench choose`, as text: the recommendation, a row per
-// engine, and the reason why each other engine was not recommended.
+// Formats a `Choice`, the outcome of `ringbench choose`, as text: a row per engine, and the answer.
 
+import { findChoiceLead, findPairLead } from "../../../reports/analysis/choice-lead.ts";
 import {
   type ChoiceColumn,
+  hasRequirementOnColumn,
   listChoiceColumns,
   TRIALS_COLUMN,
 } from "../../../reports/analysis/choice-metrics.ts";
 import {
-  findFasterUndecided,
-  findRivalEngines,
-  listPossibleBest,
-  listTrialCounts,
+  findSecondsToDecide,
+  isContender,
+  isRanked,
+  PRACTICAL_SECONDS_MAX,
 } from "../../../reports/analysis/choice-rivals.ts";
-import { P99 } from "../../../reports/analysis/metrics.ts";
+import { DEFAULT_MARGIN } from "../../../reports/analysis/compare.ts";
+import { findMetric, P99 } from "../../../reports/analysis/metrics.ts";
 import { ABSENT, formatBytes, formatNanoseconds, formatRate } from "../../../reports/format.ts";
-import type { Choice, ChoiceRow } from "../../../reports/model/choice.ts";
-import {
-  BOUND_LEGEND,
-  describeCandidates,
-  statesBound,
-  summariseCandidates,
-} from "../../../reports/text/choice-candidates.ts";
+import { CHOICE_ERROR_RATE, type Choice, type ChoiceRow } from "../../../reports/model/choice.ts";
+import { adviseOnChoice, describeChoice } from "../../../reports/text/choice-answer.ts";
 import { buildGrowthTable } from "../../../reports/text/choice-growth.ts";
 import {
+  describeTrialCounts,
   formatEngineLabel,
   listChoiceReasons,
-  listRecommendationNotes,
 } from "../../../reports/text/choice-sentences.ts";
+import { toSingleLine } from "../../../reports/text/plain-text.ts";
 import {
-  formatLegend,
   formatTable,
-  type Mark,
+  PLAIN_WIDTH,
   type Table,
   type TextLine,
   type ValueCell,
   withStyle,
 } from "../../../reports/text/table.ts";
+import { formatAnswerLines, wrapText } from "../../../reports/text/wrap.ts";
 
-/** @param width the number of characters that a table may take */
-export function formatChoice(choice: Choice, width?: number): TextLine[] {
-  const { answer, rows, harness, starts: trials } = choice;
-  const all = harness === undefined ? rows : [...rows, { ...harness, engine: "(null)" }];
-  // The first column is the throughput. All columns together would be too wide for a terminal.
+/** The columns of the short table besides the ranking and the requirements, by their metric. */
+const SHORT_TITLES = new Map([
+  [findMetric("readP99")!, "read p99"],
+  [findMetric("writeP99")!, "write p99"],
+  [findMetric("memory")!, "memory"],
+]);
+
+/** @param width the number of characters that a line may take */
+export function formatChoice(choice: Choice, width?: number, isVerbose = false): TextLine[] {
+  // The command suggests a longer run itself, if one is practical.
+  const advice = findSecondsToDecide(choice) < PRACTICAL_SECONDS_MAX ? [] : adviseOnChoice(choice);
+  const isCompared = choice.answer.engines.length > 0 && choice.rows.filter(isRanked).length > 1;
+  return [
+    ...(isVerbose ? formatDetails(choice, width) : formatTable(buildShortTable(choice), width)),
+    ...formatMemoryCurve(choice),
+    // A projection is about the requested size. Other growth is detail, which the report has too.
+    ...(isVerbose || choice.scale ? formatGrowth(choice, width) : []),
+    "",
+    ...formatAnswerLines([...describeChoice(choice), ...advice], width),
+    ...(isCompared ? [withStyle("dim", describeConfidence([choice]))] : []),
+    ...(differsFromMedians(choice) ? [withStyle("dim", PAIRING)] : []),
+  ];
+}
+
+const PAIRING = "The factor compares trial by trial; the table has medians.";
+
+/** Whether a reader who divides the values in the table would doubt the factor. */
+function differsFromMedians(choice: Choice): boolean {
+  const { leader, margin } = findChoiceLead(choice) ?? {};
+  if (margin === undefined) return false;
+  const [own, other] = [leader, margin.slower].map((name) => {
+    const { p99Ns, opsPerSec } = choice.rows.find(({ engine }) => engine === name)!;
+    return p99Ns === undefined ? opsPerSec! : 1 / p99Ns;
+  });
+  return Math.abs(Math.log(own! / other! / margin.ratio)) > DEFAULT_MARGIN;
+}
+
+export function describeConfidence(choices: readonly Choice[]): string {
+  return `Confidence: ${100 - 100 * CHOICE_ERROR_RATE} %, from ${describeTrialCounts(choices)}.`;
+}
+
+function buildShortTable(choice: Choice): Table {
+  const { rows, ratePerSec } = choice;
+  const [, ...others] = listChoiceColumns(rows).filter(({ metric }) => metric !== P99);
+  const columns = others.flatMap((column) => {
+    const title = column.metric && SHORT_TITLES.get(column.metric);
+    if (title !== undefined) return { ...column, title: [title] };
+    return hasRequirementOnColumn(column, rows) ? column : [];
+  });
+  // The answer compares the first two.
+  const shares =
+    rows.filter(isRanked).length > 2 ? rows.map((row) => formatShare(choice, row)) : [];
+  const remarks = rows.map(formatRemark);
+  const [hasShares, hasRemarks] = [shares.some(Boolean), remarks.some(Boolean)];
+  const head = [
+    "engine",
+    ratePerSec === undefined ? "ops/s" : "p99",
+    ...(hasShares ? ["of the leader"] : []),
+    ...columns.map(({ title }) => title),
+    ...(hasRemarks ? [""] : []),
+  ];
+  return {
+    head,
+    textColumns: hasRemarks ? [0, head.length - 1] : [0],
+    rows: rows.map((row, i) => [
+      formatEngineLabel(row.engine, rows),
+      buildRankingCell(choice, row),
+      ...(hasShares ? [shares[i]!] : []),
+      ...columns.map((column) => formatCell(column, row)),
+      ...(hasRemarks ? [remarks[i]!] : []),
+    ]),
+  };
+}
+
+/** Returns `86 % (80 to 93)`: the ranked value against the leader's, compared trial by trial. */
+function formatShare(choice: Choice, { engine }: ChoiceRow): string {
+  const [leader = engine] = choice.answer.engines;
+  if (engine === leader) return "";
+  if (choice.answer.engines.includes(engine)) return "equivalent";
+  const lead = findPairLead(choice, leader, engine);
+  if (lead === undefined) return "";
+  const toPercent = (ratio: number) => Math.round(100 * ratio ** (choice.ratePerSec ? 1 : -1));
+  const ends = lead.ciPercent.map((percent) => toPercent(1 + percent / 100));
+  return `${toPercent(lead.ratio)} % (${Math.min(...ends)} to ${Math.max(...ends)})`;
+}
+
+function formatRemark(row: ChoiceRow): string {
+  const { failure, notMeasured, shortfall, misses, sustained } = row;
+  if (failure !== undefined) return notMeasured ? "not measured" : "excluded";
+  if (shortfall !== undefined) return "below the rate";
+  if (misses !== undefined) return `misses ${misses[0]}`;
+  if (sustained?.problem !== undefined) return "not sustained";
+  return isContender(row) ? "" : "may miss a limit";
+}
+
+function formatCell({ read, format }: ChoiceColumn, row: ChoiceRow): string {
+  const value = read(row);
+  return value === undefined ? ABSENT : format(value);
+}
+
+/** Formats all metrics in two tables, which would be too wide as one, and how each engine fared. */
+function formatDetails(choice: Choice, width: number | undefined): TextLine[] {
+  const { rows, harness } = choice;
+  const all = harness ? [...rows, { ...harness, store: { engine: "(harness alone)" } }] : rows;
   const [rate, ...others] = listChoiceColumns(all);
   const costs = others.filter(({ metric }) => metric?.kind === "cost");
-  const speeds =
-    rate === undefined ? [] : [rate, ...others.filter((each) => !costs.includes(each))];
+  const speeds = [rate ?? [], others.filter((each) => !costs.includes(each)), TRIALS_COLUMN].flat();
   const ranking = speeds.find(({ metric }) => metric === P99) ?? rate;
   const buildTable = (columns: readonly ChoiceColumn[]): Table => ({
     head: ["Engine", ...columns.map(({ title }) => title)],
     rows: all.map((row) => [
       formatEngineLabel(row.engine, all),
       ...columns.map((column) => {
-        if (column === ranking) return buildRankingCell(choice, row);
-        const value = column.read(row);
-        return value === undefined ? ABSENT : column.format(value);
+        return column === ranking ? buildRankingCell(choice, row) : formatCell(column, row);
       }),
     ]),
   });
-  const hasEqualTrials = new Set(listTrialCounts(choice)).size <= 1;
-  const speedTable = buildTable(hasEqualTrials ? speeds : [...speeds, TRIALS_COLUMN]);
-  const hasGaps = [...speeds, ...costs].some(({ read }) =>
-    all.some((row) => read(row) === undefined),
-  );
-  const notes = [
-    ...(hasEqualTrials ? [`Each engine ran ${listTrialCounts(choice)[0] ?? trials} trials.`] : []),
-    ...(harness === undefined ? [] : ["(null) is the overhead of the harness alone."]),
-    ...(hasGaps ? [`${ABSENT} marks a value that is not available.`] : []),
-  ];
   return [
-    withStyle("bold", answer.text),
-    ...listRecommendationNotes([choice]),
+    ...formatTable(buildTable(speeds), width),
+    ...(costs.length === 0 ? [] : ["", ...formatTable(buildTable(costs))]),
     "",
-    ...formatTable(speedTable, width),
-    ...formatLegend([speedTable], describeMarks([choice])),
-    ...(statesBound(choice) ? [BOUND_LEGEND] : []),
-    "",
-    ...(costs.length === 0 ? [] : [...formatTable(buildTable(costs)), ""]),
-    ...listChoiceReasons(choice),
-    ...(notes.length === 0 ? [] : [notes.join(" ")]),
-    ...formatMemoryCurve(choice),
-    ...formatGrowth(choice),
+    ...listChoiceReasons(choice).map(toSingleLine),
   ];
 }
 
-/** The row of the harness is not among the rows of the choice, and gets neither mark nor bar. */
+/** The row of the harness is not among the rows of the choice, and gets no bar. */
 function buildRankingCell(choice: Choice, row: ChoiceRow): ValueCell {
   const { p99Ns, opsPerSec } = row;
   const text = p99Ns === undefined ? formatRate(opsPerSec) : formatNanoseconds(p99Ns);
   if (!choice.rows.includes(row) || row.notMeasured || row.shortfall) return { text };
-  return { text, bar: p99Ns ?? opsPerSec, mark: chooseMark(choice, row.engine) };
-}
-
-/** As in the answer, an engine is recommended only if no other engine may be as fast. */
-function chooseMark(choice: Choice, engine: string): Mark | undefined {
-  const { engines } = choice.answer;
-  if (engines.length === 0 || choice.rows.length === 1) return undefined;
-  const faster = findFasterUndecided(choice.rows, engines[0]);
-  const rivals = [...findRivalEngines(choice, engines[0]), ...faster];
-  if (rivals.length === 0) return engines.includes(engine) ? "best" : undefined;
-  if (engine === engines[0]) return "ahead";
-  const peers = choice.candidates
-    ? [...listPossibleBest(choice, engines[0]!), ...faster]
-    : [...engines, ...rivals];
-  return peers.includes(engine) ? "rival" : undefined;
-}
-
-function describeMarks(choices: readonly Choice[]): Record<Mark, string> {
-  // `wishes` are the user's requirements, which a faster engine may have failed.
-  const hasLimits = choices.some(({ rows }) => rows.some(({ wishes }) => wishes !== undefined));
-  const scope = hasLimits ? " within the limits" : "";
-  const top = choices[0]?.ratePerSec === undefined ? "highest" : "lowest p99";
-  return {
-    best: `best${scope}, or equivalent to it`,
-    ahead: `${top}${scope} in these runs (not a verdict)`,
-    rival: "may be as fast",
-  };
+  return { text, bar: p99Ns ?? opsPerSec };
 }
 
 /** Formats throughput by engine and memory limit. The answer applies to the first limit. */
@@ -139,61 +189,9 @@ function formatMemoryCurve({ curve = [], rows, ratePerSec }: Choice): TextLine[]
   return ["", ...formatTable({ head: ["Memory", ...sizes.map(formatBytes)], rows: lines }), note];
 }
 
-function formatGrowth(choice: Choice): TextLine[] {
+function formatGrowth(choice: Choice, width = PLAIN_WIDTH): TextLine[] {
   const growth = buildGrowthTable(choice);
   if (growth === undefined) return [];
   const [head = [], ...rows] = growth.cells;
-  return ["", ...formatTable({ head, rows }), growth.note];
-}
-
-// Several workloads: a small table for each, followed by the notes that they share.
-
-/** @param choices the choices by the title of their workload */
-export function formatChoices(
-  choices: Readonly<Record<string, Choice>>,
-  width?: number,
-): TextLine[] {
-  const all = Object.values(choices);
-  const tables = all.map(buildWorkloadTable);
-  const sections = Object.entries(choices).flatMap(([title, choice], i) => [
-    withStyle("bold", title),
-    describeCandidates(choice, choice.answer.engines[0]) ?? choice.answer.text,
-    ...formatTable(tables[i]!, width),
-    ...choice.rows.flatMap(({ engine, failure }) => {
-      return failure === undefined ? [] : [`${engine} is excluded from ${title}: ${failure}`];
-    }),
-    "",
-  ]);
-  const rows = all.flatMap((choice) => choice.rows);
-  const durabilityNotes = rows.flatMap(({ engine, durability, durabilityNote }) => {
-    if (durability === undefined) return durabilityNote ? [`${engine}: ${durabilityNote}.`] : [];
-    const reason = "because a weaker level could lose flushed data";
-    return [`${engine} runs at durability ${durability}, ${reason}.`];
-  });
-  const summary = summariseCandidates(all);
-  return [
-    ...sections,
-    ...(summary === undefined ? [] : [withStyle("bold", summary), ""]),
-    ...formatLegend(tables, describeMarks(all)),
-    ...(all.some(statesBound) ? [BOUND_LEGEND] : []),
-    ...listRecommendationNotes(all),
-    ...new Set(durabilityNotes),
-  ];
-}
-
-function buildWorkloadTable(choice: Choice): Table {
-  const { rows } = choice;
-  const latencies = [
-    { title: "read p99", values: rows.map(({ readP99Ns }) => readP99Ns) },
-    { title: "write p99", values: rows.map(({ writeP99Ns }) => writeP99Ns) },
-  ].filter(({ values }) => values.some((value) => value !== undefined));
-  return {
-    head: ["engine", "ops/s", ...latencies.map(({ title }) => title), "trials"],
-    rows: rows.map((row, i) => [
-      formatEngineLabel(row.engine, rows),
-      buildRankingCell(choice, row),
-      ...latencies.map(({ values }) => formatNanoseconds(values[i])),
-      String(row.trials ?? ABSENT),
-    ]),
-  };
+  return ["", ...formatTable({ head, rows }), ...wrapText(growth.note, width)];
 }

@@ -21,7 +21,8 @@ import {
   formatSpeedupRange,
 } from "../../../reports/text/choice-sentences.ts";
 import { describeLeftOut } from "../../../reports/text/left-out-text.ts";
-import { formatTable, type TextLine, withStyle } from "../../../reports/text/table.ts";
+import { formatTable, type TextLine } from "../../../reports/text/table.ts";
+import { formatAnswerLines, splitSentences } from "../../../reports/text/wrap.ts";
 import {
   type Candidate,
   DETECTABLE_GAIN,
@@ -86,13 +87,16 @@ export function formatTuningAnswer(tuning: Tuning): string {
   const sentences =
     verdict === "better"
       ? [
-          `recommended: ${challenger!.engine}`,
+          `recommended: ${nameProfiles(challenger!)}, ${formatTimesAsFast(challenger!, baseline)}`,
           ...missed,
-          leadPrefix + lead,
+          `that is ${challenger!.engine}, measured again on freshly loaded stores`,
           ...(challenger!.sustained ? [`it ${describeSustainedRun(challenger!.sustained)}`] : []),
           ...describeCost(challenger!, defaults),
         ]
-      : [missed[0] ?? describeOutcome(tuning), leadPrefix + lead, ...describeTimeNeeded(tuning)];
+      : [
+          `${leadPrefix}${lead}: ${missed[0] ?? describeOutcome(tuning)}`,
+          ...describeTimeNeeded(tuning),
+        ];
   const shares = describeTraceShares([getChosenCandidate(tuning)]);
   return [...sentences.map(toSentence), ...shares].join(" ");
 }
@@ -101,8 +105,8 @@ export function formatTuningAnswer(tuning: Tuning): string {
 function describeOutcome(tuning: Tuning): string {
   const [outcome, baseline] = [findOutcome(tuning), getBaselineName(tuning)];
   if (outcome === "no-candidate") return `keep ${baseline}`;
-  if (outcome === "no-gain") return `keep ${baseline}: no profile is ${MARGIN_TEXT} faster`;
-  return `inconclusive: no profile was shown to be faster than ${baseline}, but one may be`;
+  if (outcome === "no-gain") return `keep ${baseline}, since no profile is ${MARGIN_TEXT} faster`;
+  return "too close to call";
 }
 
 function toSentence(text: string): string {
@@ -111,13 +115,19 @@ function toSentence(text: string): string {
 
 function describeLead(challenger: Candidate | undefined, baseline: string): string {
   if (challenger === undefined) return "no tuning profile remains to compare";
-  const { profiles, gain } = challenger;
-  const [noun, was] = profiles.length === 1 ? ["profile", "was"] : ["profiles", "together were"];
-  const named = `${noun} ${joinWithConjunction(profiles)}`;
-  if (!isUsable(challenger)) return `${named} ${was} ruled out: ${explainExclusion(challenger)}`;
-  const times =
-    `${formatDigits(gain!.ratio)} times as fast as ` + `${baseline} (${formatSpeedupRange(gain!)})`;
-  return `${named} ${was} ${times}`;
+  const was = challenger.profiles.length === 1 ? "was" : "together were";
+  const outcome = isUsable(challenger)
+    ? formatTimesAsFast(challenger, baseline)
+    : `ruled out: ${explainExclusion(challenger)}`;
+  return `${nameProfiles(challenger)} ${was} ${outcome}`;
+}
+
+function nameProfiles({ profiles }: Candidate): string {
+  return `${profiles.length === 1 ? "profile" : "profiles"} ${joinWithConjunction(profiles)}`;
+}
+
+function formatTimesAsFast({ gain }: Candidate, baseline: string): string {
+  return `${formatDigits(gain!.ratio)} times as fast as ${baseline} (${formatSpeedupRange(gain!)})`;
 }
 
 /** Describes how much more measuring would resolve an inconclusive outcome. */
@@ -178,11 +188,14 @@ export function formatTuning(
 ): TextLine[] {
   const { tried, proof } = tuning;
   return [
-    ...[withStyle("bold", formatTuningAnswer(tuning)), ...usageLines, ""],
+    "",
     ...(proof === undefined ? [] : [...formatStageTable("Confirmation", proof, tuning, width), ""]),
     ...[...formatStageTable("Profiles", tried, tuning, width), ""],
     ...formatProfileLines(tuning),
     `Throughput includes compactions. * marks a significant gain of at least ${MARGIN_TEXT}.`,
+    "",
+    ...formatAnswerLines(splitSentences(formatTuningAnswer(tuning)), width),
+    ...usageLines,
   ];
 }
 

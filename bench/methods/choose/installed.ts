@@ -40,7 +40,10 @@ export async function findInstalled(
         settings: compared.settings,
       });
       await planEngine({ ...run, workloads, validator }, compared);
-      found.push(compared);
+      const { name } = await loadEngine(compared.engine);
+      // A file that wraps a built-in engine may inherit its name, and must not pass for it.
+      const engine = isBuiltInEngine(name) ? compared.engine : name;
+      found.push({ ...compared, store: { ...compared.store, engine } });
     } catch (error) {
       const { code, message } = error as Error & { readonly code?: string };
       const isBuiltIn = isBuiltInEngine(compared.engine);

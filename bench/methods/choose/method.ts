@@ -4,6 +4,7 @@
 
 import { REOPEN } from "../../../reports/analysis/metrics.ts";
 import type { ChooseDocument } from "../../../reports/model/choose.ts";
+import { createNote } from "../../../reports/model/row-notes.ts";
 import { describeScaleDown } from "../../../reports/text/choice-growth.ts";
 import type { Benchmark, Measurement, PlanDescription, Session } from "../../run/benchmark.ts";
 import { checkColdCacheSupport } from "../../run/cold.ts";
@@ -256,7 +257,7 @@ async function answerAll(
 ): Promise<
   { readonly answers: readonly AnsweredQuestion[] } & Pick<
     Measurement<unknown>,
-    "failure" | "warnings"
+    "failure" | "warnings" | "typedNotes"
   >
 > {
   const { session, options, timetable } = shared;
@@ -283,7 +284,7 @@ async function answerAll(
   const warning = timetable.describeUnanswered(unanswered);
   // The warnings of a result are shown with its answers, so without any this one would be lost.
   if (answers.length === 0) session.warn(warning);
-  return { answers, warnings: [warning] };
+  return { answers, warnings: [warning], typedNotes: [createNote("partial", warning)] };
 }
 
 /** Resolves to undefined if an interrupt or the deadline came before an answer was possible. */

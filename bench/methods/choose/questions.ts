@@ -17,7 +17,7 @@ import { buildTraffic, type Traffic } from "../../plan/traffic.ts";
 import { CACHE_MEMORY_FRACTION } from "../../run/memory-limits.ts";
 import { getStoreAddressFlags, type StoreAddressFlags } from "../../run/store-address.ts";
 import { combineFlags } from "../../spec/combine-lists.ts";
-import { checkEngineFile, parseSettings, parseVariant } from "../../spec/engine-list.ts";
+import { parseSettings } from "../../spec/engine-list.ts";
 import type { Spec } from "../../spec/fields.ts";
 import { parseBytes, parseCount, parseNumber, parseTimeIn } from "../../spec/numbers.ts";
 import {
@@ -29,7 +29,7 @@ import {
 import { planDraw, readModelSize } from "../../system/trace-source.ts";
 import { parseChoice, parseList, UsageError } from "../../system/usage.ts";
 import { describeWorkloadConfig, readTrialSettings, type SharedSettings } from "./config.ts";
-import type { ComparedEngine } from "./experiment.ts";
+import { type ComparedEngine, listComparedEngines } from "./experiment.ts";
 import { type SizedQuestion, scaleQuestion } from "./limits.ts";
 import { parseRequirements } from "./requirements.ts";
 import { CHOOSE_FIELDS, type ChooseSpec } from "./spec.ts";
@@ -417,14 +417,10 @@ function readEngines(spec: ChooseSpec): ComparedEngine[] {
   const names = parseList("--engines", spec.engines).map((name) =>
     name.replace(/\s+(?=\w+=)/g, " "),
   );
-  const variants = names.map(parseVariant);
-  const engines = variants.map(({ engine }) => engine);
-  for (const engine of engines) checkEngineFile(engine);
-  const shared = parseSettings(spec.setting, [...new Set(engines)]);
-  return variants.map(({ engine, settings }, i) => {
-    const number = names.slice(0, i + 1).filter((each) => each === names[i]).length;
-    const name = number === 1 ? names[i]! : `${names[i]}#${number}`;
-    return { name, engine, settings: { ...shared.get(engine), ...settings } };
+  const engines = listComparedEngines(names);
+  const shared = parseSettings(spec.setting, [...new Set(engines.map(({ engine }) => engine))]);
+  return engines.map((each) => {
+    return { ...each, settings: { ...shared.get(each.engine), ...each.settings } };
   });
 }
 

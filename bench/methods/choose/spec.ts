@@ -60,7 +60,7 @@ const OWN_FIELDS: readonly Field[] = [
   {
     flag: "--engines <name,...>",
     text:
-      'engines to compare, such as "lsm,lsm compress=false"; ' +
+      'engines to compare, such as "lsm,plain=lsm compress=false"; ' +
       "in the default, built drivers replace bindings",
     default: "hashlog,lsm,memory,leveldb,rocksdb,lmdb,sqlite",
   },

@@ -18,7 +18,11 @@ import {
 } from "../../../reports/analysis/metrics.ts";
 import { poolNoise } from "../../../reports/analysis/noise.ts";
 import { formatNanoseconds, formatRate } from "../../../reports/format.ts";
-import { CHOICE_ERROR_RATE, type SustainedRun } from "../../../reports/model/choice.ts";
+import {
+  CHOICE_ERROR_RATE,
+  SECONDS_WITH_SUSTAINED_RUN,
+  type SustainedRun,
+} from "../../../reports/model/choice.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { countRowOperations, countWrites } from "../../measure/result.ts";
 import { findShortfall } from "./shortfall.ts";
@@ -27,7 +31,8 @@ import { findShortfall } from "./shortfall.ts";
 export const SUSTAINED_FRACTION = 1 / 3;
 export const LEADERS_MAX = 2;
 /** A shorter run would be merely another trial. */
-export const SUSTAINED_SECONDS_MIN = 2.5;
+export const SUSTAINED_SECONDS_MIN =
+  (SECONDS_WITH_SUSTAINED_RUN * SUSTAINED_FRACTION) / LEADERS_MAX;
 
 /** The end of a run is this fraction of it, but at least as long as a trial. */
 const END_FRACTION = 1 / 5;

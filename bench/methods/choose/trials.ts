@@ -490,7 +490,8 @@ export class SideBySide {
       const counted = { ...observer, onStoreActivity: recordActivity };
       for await (const measured of this.#execute(planned, counted)) {
         if (measured.invalid) throw new InvalidRowError(measured);
-        rows.push({ ...stripPlanFields(measured), engine: record.engine.name });
+        const { name: engine, store = measured.store } = record.engine;
+        rows.push({ ...stripPlanFields(measured), engine, ...(store && { store }) });
         yield rows.at(-1);
         yield* waitFor(rows.length);
       }

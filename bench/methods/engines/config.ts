@@ -34,9 +34,9 @@ export function describeConfig(
   const { warmup } = part.workload[0]!;
   const defaultWarmup = getReplaySpeed(first?.offer) === undefined ? DEFAULT_WARMUP : "0";
   // An engine's `own` field holds its engine-specific settings.
-  const engineSettings = part.engine.flatMap(({ name, own }) => {
+  const engineSettings = part.engine.flatMap(({ name, own, as = name }) => {
     const lists = Object.entries(own).map(([setting, values]) => [setting, unwrapSingle(values)]);
-    return lists.length === 0 ? [] : [[name, Object.fromEntries(lists)]];
+    return lists.length === 0 ? [] : [[as, Object.fromEntries(lists)]];
   });
   return {
     suite: suite.name,

@@ -46,7 +46,7 @@ export async function listComparedStores(
 ): Promise<ComparedStores> {
   const { part, traces } = request;
   const { rivals, skipped: missingRivals } = findRivals(part, "--rival");
-  const given = part.engine.map(({ name }) => name);
+  const given = [...new Set(part.engine.map(({ name }) => name))];
   const { capabilities, names, absent } = await probeEngines(given, dataParent);
   const isThreaded = part.load.some(({ cores }) => cores?.some((count) => count > 1));
   for (const [name, supports] of capabilities) {
@@ -63,8 +63,8 @@ export async function listComparedStores(
   const standalone = [...listed.configurations, ...rejections].filter(({ settings }) => {
     return settings.target === "engine" && settings.rival === undefined;
   });
-  const isVaried =
-    new Set(standalone.map(({ settings }) => JSON.stringify(settings))).size > names.size;
+  const count = part.engine.filter(({ name }) => names.has(name)).length;
+  const isVaried = new Set(standalone.map(({ settings }) => JSON.stringify(settings))).size > count;
   const configurations = listed.configurations.map((each) => {
     return isVaried ? each : { ...each, factors: {} };
   });
@@ -167,19 +167,24 @@ function toSkipped(
  * the settings if one engine was requested with several, or the rows would look like repeats.
  */
 function nameStore(
-  { engine, engineSettings, cluster, rival }: RunSettings,
+  settings: RunSettings,
   names: ReadonlyMap<string, string>,
   requested: readonly RunSettings[],
 ): string {
+  const { engine, engineSettings, cluster, rival, as } = settings;
   if (rival !== undefined) return engine;
-  const own = names.get(engine)!;
+  const own = as ?? names.get(engine)!;
   const label = cluster === undefined ? own : formatClusterLabel(own, cluster);
   const isShared = requested.some((other) => {
-    return other.engine !== engine && (names.get(other.engine) ?? other.engine) === own;
-  });
-  const isVaried = requested.some((other) => {
-    return other.engine === engine && !isDeepStrictEqual(other.engineSettings, engineSettings);
+    return other.engine !== engine && (other.as ?? names.get(other.engine) ?? other.engine) === own;
   });
   const name = isShared && engine !== own ? `${label} (${engine})` : label;
-  return isVaried ? withSettings(name, engineSettings) : name;
+  return hasVariants(settings, requested) ? withSettings(name, engineSettings) : name;
+}
+
+/** Whether the same entry of `--engines` was requested with other settings too. */
+export function hasVariants(settings: RunSettings, requested: readonly RunSettings[]): boolean {
+  const { engine, as, engineSettings } = settings;
+  const same = requested.filter((other) => other.engine === engine && other.as === as);
+  return same.some((other) => !isDeepStrictEqual(other.engineSettings, engineSettings));
 }

@@ -2,18 +2,22 @@
 // depend on these names.
 
 import type { Row } from "../../../reports/model/result.ts";
+import { getStore } from "../../../reports/stored/rows.ts";
 import type { Configuration } from "../../plan/configurations.ts";
 import type { ExperimentRun, ExperimentTrial } from "../../plan/plan.ts";
 import { numberRepeated } from "../../plan/sequence.ts";
 import { stripPlanFields } from "../../run/execute-run.ts";
-import type { ComparedStores } from "./experiment.ts";
+import { type ComparedStores, hasVariants } from "./experiment.ts";
 
 export class StoreLabels {
   readonly #names: ReadonlyMap<Configuration, string>;
   /** The benchmarks that each trial has reported so far, by the names in their rows. */
   readonly #reported = new Map<ExperimentTrial, string[]>();
 
-  constructor({ configurations, getName }: ComparedStores) {
+  readonly #requested: ComparedStores["requested"];
+
+  constructor({ configurations, getName, requested }: ComparedStores) {
+    this.#requested = requested;
     this.#names = new Map(configurations.map((each) => [each, getName(each.settings)]));
   }
 
@@ -44,7 +48,14 @@ export class StoreLabels {
     const workload = sequence!.workloads.length > 1 && { workload: benchmark };
     const engine = this.getName(trial.configuration);
     const factors = varied && { factors: { ...varied, ...workload } };
-    return { ...stripPlanFields(row), engine, benchmark, ...factors };
+    const { settings: planned } = trial.configuration;
+    const { settings, ...declared } = getStore(row);
+    const store = {
+      ...declared,
+      ...(planned.as !== undefined && { label: planned.as }),
+      ...(settings && hasVariants(planned, this.#requested) && { settings }),
+    };
+    return { ...stripPlanFields(row), engine, store, benchmark, ...factors };
   };
 
   /** Sorts by store, benchmark and number of cores. Settings and repeats keep their order. */

@@ -55,12 +55,12 @@ export async function prepareEngines(
   const { spec: plain, isCounted } = takeLimitKeyword(given);
   const spec = withTraceDefaults(expandWorkloadFlag(plain, session));
   const request = parseSuiteRequest(spec);
-  const { suite, part, benchmarks } = request;
+  const { part, benchmarks } = request;
   await loadWorkloadFiles(benchmarks);
   const isTimed = !isCounted && isLimitedByTime(part, benchmarks, session);
   const limited = isTimed ? request : { ...request, part: withCounts(part) };
   const { stores, plan, served, dataParent, execute } = await openStores(limited, options, session);
-  const { requested, configurations } = stores;
+  const { requested } = stores;
   const skips = stores.skipped.map(({ engine, reason }) => `skipping engine ${engine}: ${reason}`);
   const leftOut = [...skips, ...stores.omissions];
   for (const line of leftOut) session.warn(line);
@@ -96,26 +96,30 @@ export async function prepareEngines(
       const skipped = [...stores.skipped, ...failed];
       const clusters = listClusters(stores, served);
       const first = plan.runs.find(({ index }) => index === 0);
-      const others = configurations.filter(({ settings }) => {
-        return settings.rival !== undefined || settings.target !== "engine";
-      });
-      const names = [...part.engine.map(({ name }) => name), ...others.map(labels.getName, labels)];
       const sorted = labels.sort(rows, benchmarks);
-      for (const line of describeShortRuns(rows, LONGER_RUNS)) session.warn(line);
       return {
         ...outcome,
         kind: "engines",
-        title: `${suite.name}: ${[...new Set(names)].join(", ")}`,
+        title: formatTitle(request, stores),
         seed: part.seed,
         protocols: [plan.protocol],
         config: describeConfig(request, { requested, first, clusters, isTimed }),
         skipped,
         rows: (request.spec.histogram ? sorted.map(addBuckets) : sorted).map(addP9999),
         warnings: listRivalWarnings(rows),
+        typedNotes: describeShortRuns(rows, LONGER_RUNS),
         details: { labels },
       };
     },
   };
+}
+
+function formatTitle({ suite, part }: SuiteRequest, { configurations, getName }: ComparedStores) {
+  const others = configurations
+    .map(({ settings }) => settings)
+    .filter(({ rival, target }) => rival !== undefined || target !== "engine");
+  const names = [...part.engine.map(({ name, as = name }) => as), ...others.map(getName)];
+  return `${suite.name}: ${[...new Set(names)].join(", ")}`;
 }
 
 /** Plans the trials, and acquires their resources except in a dry run. */

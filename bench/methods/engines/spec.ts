@@ -8,7 +8,7 @@ import { DB_BENCH } from "../../db-bench/program.ts";
 import { parseClusters, readClusterSettings } from "../../plan/parse-clusters.ts";
 import { findTimingProblem } from "../../plan/trace-timing.ts";
 import { CLUSTER_SETTINGS, type ClusterSpec } from "../../spec/cluster-fields.ts";
-import { parseEngines, parseSettingLists } from "../../spec/engine-list.ts";
+import { parseEngines, parseLabelledEngines, parseSettingLists } from "../../spec/engine-list.ts";
 import {
   type AcceptedSettings,
   type Field,
@@ -37,7 +37,7 @@ const CONCURRENT_WRITER = "readwhilewriting";
 export const SUITE_FIELDS: readonly Field[] = [
   {
     flag: "--engines <name,...>",
-    text: "engines to compare, separated by commas",
+    text: 'engines to compare, such as "lsm,plain=lsm compress=false"',
     default: "hashlog,lsm,memory,leveldb,rocksdb,lmdb,sqlite",
   },
   WORKLOAD,
@@ -182,8 +182,7 @@ export function parseSuiteRequest(given: Spec): SuiteRequest {
   if (spec.arrivals !== undefined && spec.rate === undefined) {
     throw new UsageError("--arrivals requires --rate");
   }
-  const engines = listEngines(spec);
-  const engineSettings = parseSettingLists(spec.setting, engines);
+  const engine = listEngineEntries(spec);
   if (spec.trace === undefined && named.includes(TRACE.name)) {
     throw new UsageError('benchmark "trace" requires --trace FILE');
   }
@@ -196,7 +195,7 @@ export function parseSuiteRequest(given: Spec): SuiteRequest {
   const writeRate = spec.writeRate && parseRate("--write-rate", spec.writeRate, { min: 0.001 });
   const rival = listRivals(spec);
   const part = FIELDS_WITHOUT_CLUSTER.readSettings(spec, {
-    engine: engines.map((name) => ({ ...engineSettings.get(name), name })),
+    engine,
     ...(rival.length > 0 && { rival }),
     workload: { name: benchmarks, sequence: true, value: suite.defaultValueBytes },
     load: { recordLatency: isLatencyOn, ...(writeRate && { writeRate }) },
@@ -283,6 +282,15 @@ function selectSuite(spec: EnginesSpec): Suite {
   if (names.every(isWorkloadFile)) return FILES_SUITE;
   const advice = "run it alone, or with --suite ycsb or patterns";
   throw new UsageError(`${file} cannot run beside the benchmarks of db_bench; ${advice}`);
+}
+
+/** Returns the engines as an experiment file lists them. Throws UsageError. */
+function listEngineEntries({ engines, setting }: EnginesSpec) {
+  const variants = parseLabelledEngines(engines);
+  const shared = parseSettingLists(setting, [...new Set(variants.map(({ engine }) => engine))]);
+  return variants.map(({ engine: name, settings, label }) => {
+    return { ...shared.get(name), ...settings, name, ...(label && { as: label }) };
+  });
 }
 
 /** Throws UsageError. */

@@ -140,7 +140,6 @@ export async function prepareExperiment(
       const remaining = listRemainingRuns(scheduler);
       const observed = (await options.observe?.(execute, remaining.length, title)) ?? execute;
       const outcome = await measurePlan(ownPlan, scheduler, { execute: observed });
-      for (const line of describeShortRuns(outcome.rows, LONGER_RUNS)) session.warn(line);
       // Claims are about the whole experiment, so only the merge evaluates them.
       const evaluated = shard ? { ...experiment, claims: undefined } : experiment;
       return createMeasurement(evaluated, planned, outcome, session);
@@ -207,6 +206,7 @@ function createMeasurement(
     config: describeConfig(experiment, plan),
     skipped: absent,
     warnings: [...listRivalWarnings(outcome.rows), ...listCostWarnings(outcome.rows, earlier)],
+    typedNotes: describeShortRuns(outcome.rows, LONGER_RUNS),
     claims: evaluateExperimentClaims(experiment, namedRuns, outcome.rows, { absent, earlier }),
     details: { runs },
   };

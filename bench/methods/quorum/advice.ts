@@ -128,6 +128,22 @@ export function isUndecided(
   });
 }
 
+/** A requirement that the user could give up as a whole. */
+export type RequirementKind = "p99" | "rate" | "staleness" | "survival" | "durability";
+
+const KIND_BY_SHORTFALL: Readonly<Record<Shortfall["kind"], RequirementKind>> = {
+  p99: "p99",
+  overloaded: "rate",
+  staleness: "staleness",
+  survive: "survival",
+  surviveCentres: "survival",
+  durable: "durability",
+};
+
+export function listMissed({ shortfalls }: Pick<CheckedQuorum, "shortfalls">): RequirementKind[] {
+  return [...new Set(shortfalls.map(({ kind }) => KIND_BY_SHORTFALL[kind]))];
+}
+
 /** Recommends the row with the lowest weighted latency, or the cheapest of its near ties. */
 export function recommendQuorum(
   rows: readonly QuorumRow[],
@@ -144,9 +160,11 @@ export function recommendQuorum(
   const [closest] = checked.toSorted((a, b) => {
     return (
       Number(isUndecided(b, requirements)) - Number(isUndecided(a, requirements)) ||
+      listMissed(a).length - listMissed(b).length ||
       sumShortfalls(a) - sumShortfalls(b) ||
+      (a.row.staleReadFraction ?? 0) - (b.row.staleReadFraction ?? 0) ||
       countSpareNodes(b.row) - countSpareNodes(a.row) ||
-      a.row.readLatencyNs.p50 - b.row.readLatencyNs.p50
+      compareByCost(a.row, b.row)
     );
   });
   return { checked, best, nearTies, nearest: closest };

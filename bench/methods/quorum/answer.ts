@@ -4,7 +4,10 @@
 // settings (`others`).
 
 import { describeNodeLoss } from "../../../reports/analysis/node-loss.ts";
-import { describeTieMargin } from "../../../reports/analysis/quorum-latency.ts";
+import {
+  computeWeightedLatencyNs,
+  describeTieMargin,
+} from "../../../reports/analysis/quorum-latency.ts";
 import {
   formatCountWithNoun,
   formatDuration,
@@ -34,21 +37,26 @@ import {
 } from "./advice.ts";
 import { acceptsWrites, listDurableLevels } from "./pairs.ts";
 import { summarizeRun } from "./summary.ts";
+import { describeConcession, explainConflict, listTradeoffs } from "./tradeoffs.ts";
 
-export const ONE_RUN_NOTE =
-  "Each setting was measured once, so the run-to-run variation is unknown.";
+const ONE_RUN_NOTE = "Each setting was measured once, so the run-to-run variation is unknown.";
 
 /**
  * @param warnings warnings about the measurement, which are listed first in the details
  * @param leftOut why settings were not measured
  */
 export function composeAnswer(
-  { checked, best, nearTies, nearest }: QuorumAdvice,
+  advice: QuorumAdvice,
   requirements: QuorumRequirements,
-  { replicas, latency }: Pick<MeasuredCluster, "replicas" | "latency">,
+  {
+    replicas,
+    latency,
+    wanMs = 0,
+  }: Pick<MeasuredCluster, "replicas" | "latency"> & { wanMs?: number },
   warnings: readonly string[],
   leftOut: readonly string[] = [],
 ): Result["answer"] {
+  const { checked, best, nearTies, nearest } = advice;
   const row = best ?? nearest?.row;
   if (row === undefined) return undefined;
   const centres = Object.entries(replicas).map(([dc, count]) => `${dc} ${count}`);
@@ -59,13 +67,17 @@ export function composeAnswer(
     (candidate) => candidate.row !== row && candidate.shortfalls.length > 0,
   );
   const rows = checked.map((candidate) => candidate.row);
+  const tradeoffs = listTradeoffs(advice, requirements);
   return {
     text:
       best === undefined
-        ? describeClosest(nearest!, requirements)
-        : describeBest(best, nearTies, requirements),
+        ? describeFailure(advice, requirements, centres.length > 1 ? wanMs : 0)
+        : describeBest(advice, requirements),
     about: [
       ...warnings,
+      ...(tradeoffs.length > 1
+        ? tradeoffs.map((each) => describeTradeoff(each, requirements))
+        : []),
       `Required: ${describeRequirements(requirements).join("; ")}.`,
       `A read waits for R=${row.r} and a write for W=${row.w} of N=${row.n} replicas${where}.`,
       times[0]!.toUpperCase() + times.slice(1),
@@ -87,6 +99,11 @@ export function composeAnswer(
       ...leftOut.map((reason) => `skipped ${reason}`),
     ],
   };
+}
+
+function describeTradeoff(checked: CheckedQuorum, required: QuorumRequirements): string {
+  const concession = describeConcession(checked, required);
+  return `If you accept ${concession}, take ${formatQuorumName(checked.row)}.`;
 }
 
 export function describeRequirements(requirements: QuorumRequirements): string[] {
@@ -125,7 +142,7 @@ function describeDurability(row: QuorumRow, required: QuorumRequirements): strin
 }
 
 /** Describes the cheapest setting that preserves acknowledged writes, or else the closest one. */
-function suggestDurable(
+export function suggestDurable(
   rows: readonly QuorumRow[],
   required: QuorumRequirements,
   replicas: ByCentre,
@@ -196,21 +213,38 @@ function describeNearTies(best: QuorumRow, nearTies: readonly QuorumRow[]): stri
   ];
 }
 
-function describeBest(
-  row: QuorumRow,
-  nearTies: readonly QuorumRow[],
-  requirements: QuorumRequirements,
-): string {
+function describeBest(advice: QuorumAdvice, requirements: QuorumRequirements): string {
+  const { checked, nearTies } = advice;
+  const row = advice.best!;
   const replicaText = row.readLevel === undefined ? ` with N=${row.n}` : "";
+  const others = checked.filter((each) => each.row !== row);
+  const [next] = others
+    .flatMap((each) => (each.shortfalls.length === 0 ? each.row : []))
+    .sort((a, b) => computeWeightedLatencyNs(a) - computeWeightedLatencyNs(b));
+  const ratio = next && computeWeightedLatencyNs(row) / computeWeightedLatencyNs(next);
   const lead =
-    nearTies.length === 0
-      ? "has the lowest latency"
-      : `is the smallest quorum ${describeLowest(row)}`;
+    next === undefined
+      ? "No other measured setting was shown to meet all requirements."
+      : nearTies.length > 0
+        ? `Of the settings that qualify, it is the smallest quorum ${describeLowest(row)}.`
+        : `Its median latency is ${Math.round(100 * (1 - ratio!))} % below that of ` +
+          `${formatQuorumName(next)}, the next that qualifies.`;
   return [
-    `Recommended: ${formatQuorumName(row)}${replicaText}.`,
-    `Of the settings that meet all requirements, it ${lead}.`,
+    `Recommended: ${formatQuorumName(row)}${replicaText}${describeP99s(row)}.`,
+    ...(others.length === 0 ? ["It meets all requirements."] : [lead]),
     ...listQuorumCaveats(row, requirements),
   ].join(" ");
+}
+
+/** A workload may lack reads or writes, whose p99 is then 0. */
+function describeP99s({ hasSteps, readLatencyNs, writeLatencyNs }: QuorumRow): string {
+  const sides = hasSteps
+    ? { steps: writeLatencyNs }
+    : { reads: readLatencyNs, writes: writeLatencyNs };
+  const texts = Object.entries(sides).flatMap(([side, { p99 }]) => {
+    return p99 > 0 ? `${formatNanoseconds(p99)} for ${side}` : [];
+  });
+  return texts.length === 0 ? "" : `, at a p99 of ${texts.join(" and ")}`;
 }
 
 /** Returns the sentences that go with every recommendation of the row. */
@@ -262,14 +296,22 @@ function nameDecidingFlag({ backlog }: Pick<QuorumSpeed, "backlog">): string {
   return backlog === "too few clients" ? "--clients" : "--operations";
 }
 
-function describeClosest(nearest: CheckedQuorum, requirements: QuorumRequirements): string {
+function describeFailure(
+  advice: QuorumAdvice,
+  required: QuorumRequirements,
+  wanMs: number,
+): string {
+  const nearest = advice.nearest!;
   const settingKind = nearest.row.readLevel === undefined ? "combination of R and W" : "level";
   const name = formatQuorumName(nearest.row);
-  const misses = describeShortfalls(nearest, requirements);
-  if (isUndecided(nearest, requirements)) {
+  const misses = describeShortfalls(nearest, required);
+  if (isUndecided(nearest, required))
     return `Undecided: ${name} may meet all requirements, but ${misses}.`;
-  }
-  return `No ${settingKind} meets all requirements. The closest is ${name}, but ${misses}.`;
+  const unmet = `No ${settingKind} meets all requirements`;
+  const conflict =
+    advice.checked.length === 1 ? "" : `: ${explainConflict(advice.checked, required, wanMs)}`;
+  const isOnlyWay = listTradeoffs(advice, required).length === 1;
+  return `${unmet}${conflict}.${isOnlyWay ? ` The closest is ${name}, but ${misses}.` : ""}`;
 }
 
 export function describeShortfalls(
@@ -357,13 +399,17 @@ function describeLoss(nodes: number, centres: number): string {
   ].join(", or ");
 }
 
+export const UNCHECKED_STEPS =
+  "Stale reads and lost updates are not checked in the steps of a workload file.";
+
 /** Returns the warnings about the measurement of these runs. */
 export function listWarnings(runs: readonly { run: PlannedRun; row: Row }[]): string[] {
   const warnings = listQuorumWarnings(
     runs.map(({ run, row }) => ({ name: formatQuorumName(summarizeRun(row, run)), row })),
   );
-  const unchecked = "Stale reads and lost updates are not checked in the steps of a workload file.";
-  return runs.some(({ row }) => row.staleness === undefined) ? [unchecked, ...warnings] : warnings;
+  return runs.some(({ row }) => row.staleness === undefined)
+    ? [UNCHECKED_STEPS, ...warnings]
+    : warnings;
 }
 
 export function formatQuorumName(

@@ -196,8 +196,8 @@ async function answerQuestion(
     sweep: (runs) => measure({ runs, scope }),
     signal,
   });
-  await surveyQuestion(survey, question);
-  return collectFindings(question, survey, leftOut);
+  const hasSkipped = await surveyQuestion(survey, question);
+  return collectFindings(question, survey, hasSkipped ? [] : leftOut);
 }
 
 function findFailure(answers: readonly Findings[]): unknown {

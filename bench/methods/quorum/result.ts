@@ -5,12 +5,16 @@
 import { formatCommand } from "../../../reports/format.ts";
 import type { QuorumSizing } from "../../../reports/model/quorum.ts";
 import type { Row } from "../../../reports/model/result.ts";
+import { createNote, type Note } from "../../../reports/model/row-notes.ts";
 import type { ResultInputs } from "../../measure/result.ts";
 import { formatFactors } from "../../plan/format-plan.ts";
 import { mergeConfigs } from "../../run/config.ts";
 import { toClusterFactors } from "../../stores/measured-cluster.ts";
+import { isDurable } from "./advice.ts";
+import { formatQuorumName, suggestDurable, UNCHECKED_STEPS } from "./answer.ts";
 import { type Findings, formatQuestionLabel, hasRequirements } from "./findings.ts";
 import { describeHedging } from "./hedging.ts";
+import { listRateWarnings } from "./rate.ts";
 import type { Sizing } from "./sizing.ts";
 import type { QuorumValues } from "./spec.ts";
 import { toStoredAdvice } from "./stored-advice.ts";
@@ -20,7 +24,7 @@ export function summarizeAnswers(
   values: QuorumValues,
   answers: readonly Findings[],
   sizings: readonly Sizing[],
-): Pick<ResultInputs, "title" | "config" | "rows" | "answer" | "quorumAdvice"> {
+): Pick<ResultInputs, "title" | "config" | "rows" | "answer" | "quorumAdvice" | "typedNotes"> {
   const configs = answers.map(({ question: { values, run } }) => {
     const { workload, clients, seed } = run;
     const { records, operations } = workload;
@@ -41,7 +45,22 @@ export function summarizeAnswers(
     rows: answers.flatMap(labelRows),
     answer: answer && { ...answer, about: [...answer.about, ...describeHedging(answers)] },
     quorumAdvice: listStoredAdvice(answers, sizings),
+    typedNotes: answers.flatMap((findings) => listQuestionNotes(findings, sizings.length > 0)),
   };
+}
+
+/** Returns the notes that do not follow from the rows. A sizing says itself what is durable. */
+function listQuestionNotes(findings: Findings, isSized: boolean): Note[] {
+  const { question, survey, advice } = findings;
+  const { requirements, cluster, clientsNeeded, source } = question;
+  const rows = survey.listRuns().map(({ row }) => row);
+  const notes = listRateWarnings(rows, clientsNeeded).map((text) => createNote("bottleneck", text));
+  if (source.kind === "code") notes.push(createNote("unchecked", UNCHECKED_STEPS));
+  if (isSized || advice?.best === undefined || isDurable(advice.best, requirements)) return notes;
+  const remedy = suggestDurable(survey.summarize(), requirements, cluster.replicas);
+  const risk = `${formatQuorumName(advice.best)} can lose acknowledged writes.`;
+  const label = formatQuestionLabel(question);
+  return [...notes, createNote("durability", `${label && `${label}: `}${risk} ${remedy}`)];
 }
 
 /** Returns undefined unless every question has an answer, and separate reads and writes. */
@@ -90,8 +109,9 @@ function addSizing(answer: ResultInputs["answer"], sizings: readonly Sizing[]) {
   const others = sizings.flatMap(({ document: { factors }, others }) => {
     return others.map((text) => formatSizing({ factors, text }));
   });
-  if (answer.text.endsWith(":")) return { text: text!, about, others };
-  return { ...answer, text: text!, about: [...new Set([...about, ...answer.about])] };
+  const opening = { text: text!, ...(names !== "" && { isList: true as const }) };
+  if (answer.isList) return { ...opening, about, others };
+  return { ...answer, ...opening, about: [...new Set([...about, ...answer.about])] };
 }
 
 function combineAnswers(answers: readonly Findings[]): ResultInputs["answer"] {
@@ -102,7 +122,7 @@ function combineAnswers(answers: readonly Findings[]): ResultInputs["answer"] {
   const { answer } = answers[0]!;
   if (answers.every((each) => each.isWithheld && each.answer!.text === answer?.text)) return answer;
   const names = Object.keys(answers[0]!.question.factors).join(" and ");
-  return { text: `The answer for each value of ${names}:`, about: texts, others: [] };
+  return { text: `The answer for each value of ${names}:`, isList: true, about: texts, others: [] };
 }
 
 function formatTitle({ n, dc, readLevel, writeLevel }: QuorumValues): string {

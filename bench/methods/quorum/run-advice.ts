@@ -35,7 +35,7 @@ import {
   EQUIVALENT,
 } from "../../../reports/text/comparison-text.ts";
 import { explainWithheldVerdict } from "../../../reports/text/left-out-text.ts";
-import { listQuorumWarnings } from "../../../reports/text/quorum-warnings.ts";
+import { shortenStoreNames } from "../../../reports/text/store-names.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
 import { recommendQuorum } from "./advice.ts";
 import { summarizeRun } from "./summary.ts";
@@ -51,23 +51,19 @@ interface Setting {
 const MEDIAN_LATENCY = findMetric("p50")!;
 const STALE_READS = findMetric("staleReads")!;
 
-/** Returns the warnings about the measurement, and then the advice. */
+/** Returns a line of advice for each comparison of several settings. */
 export function listRunAdvice(
   result: Result,
   findRun: (row: Row) => PlannedRun | undefined,
 ): string[] {
-  const sets = buildComparisonSets([result], listReportSubjects([result], labelResults([result])));
-  const runs = sets
-    .flatMap(({ groups }) => groups)
-    .flatMap(({ subject: { name }, rows }) => rows.map((row) => ({ name, row })));
-  const advice = sets.flatMap(({ title, groups }) => {
+  const subjects = shortenStoreNames(listReportSubjects([result], labelResults([result])));
+  return buildComparisonSets([result], subjects).flatMap(({ title, groups }) => {
     const settings = groups.flatMap((group) => summarize(group, findRun) ?? []);
     // A single setting needs no advice, and the verdict says if too much of a trace is left out.
     return settings.length < 2 || explainWithheldVerdict(groups)
       ? []
       : [`${title}: ${recommend(settings)}`];
   });
-  return [...listQuorumWarnings(runs), ...advice];
 }
 
 function summarize(

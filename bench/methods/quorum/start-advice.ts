@@ -1,33 +1,43 @@
-// The advice of `start`, which has no requirements from the user. It leads with a safe setting,
-// because the first number that a newcomer sees is the one that gets copied.
+// The three lines of `start` on quorums. It has no requirements from the user, and recommends a
+// safe setting, because the first number that a newcomer sees is the one that gets copied.
 
 import { computeWeightedLatencyNs } from "../../../reports/analysis/quorum-latency.ts";
+import { formatNanoseconds, formatPercent } from "../../../reports/format.ts";
 import type { QuorumRow } from "../../../reports/model/quorum.ts";
-import type { Result } from "../../../reports/model/result.ts";
-import { type QuorumAdvice, recommendQuorum } from "./advice.ts";
-import { describeRowNodeLoss, describeShortfalls, formatQuorumName } from "./answer.ts";
+import type { Row } from "../../../reports/model/result.ts";
+import type { PlannedRun } from "../../plan/planned-run.ts";
+import { loadLatencyModel } from "../../spec/latency-model.ts";
+import { isDurable, recommendQuorum } from "./advice.ts";
+import { formatQuorumName } from "./answer.ts";
+import { summarizeQuorumRuns } from "./summary.ts";
 
 const SAFE = { staleness: 0, surviveNodes: 1, durable: true } as const;
 
-/** `answer` is undefined if no safe setting was measured, as after an interrupt. */
-export function adviseOnStart(
-  rows: readonly QuorumRow[],
-  warnings: readonly string[],
-): { readonly advice: QuorumAdvice; readonly answer: Result["answer"] } {
-  const advice = recommendQuorum(rows, SAFE);
-  const { best, checked } = advice;
-  if (best === undefined) return { advice, answer: undefined };
-  const others = checked
-    .filter(({ row, shortfalls }) => {
-      return (
-        shortfalls.length > 0 && computeWeightedLatencyNs(row) < computeWeightedLatencyNs(best)
-      );
-    })
-    .sort((a, b) => computeWeightedLatencyNs(a.row) - computeWeightedLatencyNs(b.row))
-    .map((each) => `${formatQuorumName(each.row)}: ${describeShortfalls(each, SAFE)}`);
-  const text =
-    `Recommended: ${formatQuorumName(best)} with N=${best.n}. Its reads are never stale. ` +
-    describeRowNodeLoss(best, SAFE);
-  const about = [...warnings, ...(others.length > 0 ? ["Faster in this run, but riskier:"] : [])];
-  return { advice, answer: { text, about, others } };
+/** @param rows indexed by run; undefined for a run that produced no row */
+export function describeStartQuorums(
+  rows: readonly (Row | undefined)[],
+  runs: readonly PlannedRun[],
+): string[] {
+  const settings = summarizeQuorumRuns(rows, runs);
+  if (settings.length === 0) return [];
+  const { description } = loadLatencyModel(runs[0]!.cluster!.latency);
+  const { n } = settings[0]!;
+  const title = `Quorums of N=${n}, simulated once each (latencies of ${description}):`;
+  const { best } = recommendQuorum(settings, SAFE);
+  if (best === undefined) return [title, "No safe setting was measured."];
+  const describe = (row: QuorumRow) => {
+    return `${formatQuorumName(row)}, median ${formatNanoseconds(computeWeightedLatencyNs(row))}`;
+  };
+  // Waiting for fewer replicas is never slower, whatever the noise of one run says.
+  const [fastest] = settings.toSorted((a, b) => a.r + a.w - b.r - b.w) as [QuorumRow];
+  const risks = [
+    fastest.staleReadFraction && `${formatPercent(fastest.staleReadFraction)} stale reads`,
+    !isDurable(fastest, SAFE) && "a lost node can lose writes",
+  ].filter((text) => typeof text === "string");
+  const but = risks.length === 0 ? "" : `, but ${risks.join(", and ")}`;
+  return [
+    title,
+    `Recommended: ${describe(best)}; no read is stale, and it survives the loss of a node.`,
+    ...(fastest === best ? [] : [`Fastest: ${describe(fastest)}${but}.`]),
+  ];
 }

@@ -12,6 +12,7 @@ import {
   type Shortfall,
 } from "./advice.ts";
 import { describeRequirements, describeShortfall, listQuorumCaveats } from "./answer.ts";
+import { describeConcession, listTradeoffs } from "./tradeoffs.ts";
 
 /** @param rowIndexes for each checked setting, the index of its run in the rows of the result */
 export function toStoredAdvice(
@@ -22,12 +23,14 @@ export function toStoredAdvice(
 ): StoredQuorumAdvice {
   const readP99Ns = getP99LimitNs("reads", required);
   const writeP99Ns = getP99LimitNs("writes", required);
+  const tradeoffs = listTradeoffs(advice, required).map(({ row }) => row);
   const settings = advice.checked.map((checked, index): CheckedSetting => {
     const { row, shortfalls } = checked;
     return {
       row: rowIndexes[index]!,
       status: findStatus(checked, advice, required),
       ...(row === advice.nearest?.row && { isClosest: true }),
+      ...(tradeoffs.includes(row) && { concession: describeConcession(checked, required) }),
       ...(isOverallChoice && row === advice.best && { isOverallChoice }),
       ...(row.duringLoss?.length && { outage: summarizeOutage(row.duringLoss) }),
       misses: shortfalls.map((shortfall) => {

@@ -13,6 +13,8 @@
 //  6. If the best pair can lose acknowledged writes during a loss, the cheapest pairs that cannot
 //     are added.
 //  7. At a simulated rate, the best setting runs again at a rate higher by the model's error.
+//  8. If no setting qualifies, the weakest ones are added, and each trade-off (tradeoffs.ts) is
+//     measured with the lost nodes killed.
 
 import { LEVELS, type Level } from "../../../cluster/replication/consistency.ts";
 import type { QuorumRow } from "../../../reports/model/quorum.ts";
@@ -28,6 +30,7 @@ import {
   findComputedShortfalls,
   getP99LimitNs,
   isDurable,
+  listMissed,
   type QuorumRequirements,
   recommendQuorum,
   requiresLossTolerance,
@@ -46,6 +49,7 @@ import {
 import type { GivenLevels, Question } from "./questions.ts";
 import { computeGuarantees, summarizeRun, summarizeSpeed } from "./summary.ts";
 import type { SweepOutcome } from "./sweep.ts";
+import { listTradeoffs } from "./tradeoffs.ts";
 
 interface SurveyOptions {
   /** Measures a batch of runs. */
@@ -119,6 +123,28 @@ export class QuorumSurvey {
     this.#measured[index] = merged!;
   }
 
+  /** A trade-off promises all other requirements, so they are checked during the loss too. */
+  async measureTradeoffs(): Promise<void> {
+    const { requirements } = this.#options;
+    const tried = new Set<number>();
+    while (!this.isPartial()) {
+      const rows = this.summarize();
+      const untried = listTradeoffs(recommendQuorum(rows, requirements), requirements).find(
+        (it) => {
+          const isPromised = !listMissed(it).some((kind) => kind === "survival" || kind === "rate");
+          return isPromised && !it.row.duringLoss && !tried.has(rows.indexOf(it.row));
+        },
+      );
+      if (untried === undefined) return;
+      const index = rows.indexOf(untried.row);
+      tried.add(index);
+      const plan = ({ run }: CompletedRun) => planKillRuns(run, requirements);
+      this.#measured[index] = (
+        await this.#followUp([this.#measured[index]!], plan, mergeKillRun)
+      )[0]!;
+    }
+  }
+
   /** Measures those pairs of levels that have not been measured yet. */
   measureNew(quorums: readonly Quorum[]): Promise<void> {
     return this.measure(quorums.filter((quorum) => this.#find(quorum) === undefined));
@@ -158,7 +184,9 @@ export class QuorumSurvey {
 
   #find({ read, write }: Quorum): MeasuredSetting | undefined {
     return this.#measured.find(({ run: { cluster } }) => {
-      return cluster!.read.level === read.level && cluster!.write.level === write.level;
+      return (
+        identify(cluster!.read) === identify(read) && identify(cluster!.write) === identify(write)
+      );
     });
   }
 
@@ -251,8 +279,12 @@ function mergeKillRun(setting: CompletedRun, { run, row }: CompletedRun): Comple
   return { ...setting, duringLoss: [...(setting.duringLoss ?? []), loss] };
 }
 
-/** Measures all settings that the answer to a question needs. */
-export async function surveyQuestion(survey: QuorumSurvey, question: Question): Promise<void> {
+function identify({ level, count }: Quorum["read"]) {
+  return level ?? count;
+}
+
+/** Measures all settings that the answer needs. Resolves to whether that includes skipped ones. */
+export async function surveyQuestion(survey: QuorumSurvey, question: Question): Promise<boolean> {
   const {
     cluster: { replicas },
     levels,
@@ -265,6 +297,33 @@ export async function surveyQuestion(survey: QuorumSurvey, question: Question): 
   }
   if (levels !== undefined) await surveyDurableLevels(survey, replicas, requirements, levels);
   await survey.measureHeadroom();
+  const advice = recommendQuorum(survey.summarize(), requirements);
+  if (survey.isPartial() || listTradeoffs(advice, requirements).length === 0) return false;
+  // Giving up durability may allow counts that were skipped for it.
+  const measuresSkipped = levels === undefined && requirements.durable === true;
+  if (measuresSkipped) await survey.measureNew(listCounts(Number(question.values.n)));
+  if (levels !== undefined)
+    await survey.measureNew(listWeakestPairs(replicas, requirements, levels));
+  await survey.measureTradeoffs();
+  return measuresSkipped;
+}
+
+/** The search along the limit on staleness skips the pairs that are best without that limit. */
+function listWeakestPairs(
+  replicas: ByCentre,
+  requirements: QuorumRequirements,
+  given: GivenLevels,
+): Quorum[] {
+  if (requirements.staleness === undefined) return [];
+  const surviving = listSurvivingLevels(replicas, requirements);
+  const { reads = surviving, writes = surviving } = given;
+  if (reads.length === 0 || writes.length === 0) return [];
+  const pick = (levels: readonly Level[], i: number) => ({ level: levels[i] ?? levels[0]! });
+  const count = Math.min(2, Math.max(reads.length, writes.length));
+  return Array.from({ length: count }, (_, i) => ({
+    read: pick(reads, i),
+    write: pick(writes, i),
+  }));
 }
 
 export interface SurveyPlan {

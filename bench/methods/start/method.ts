@@ -21,12 +21,13 @@ import { findFormerCosts, findSeedRule } from "../../run/resume.ts";
 import type { Scheduler } from "../../run/scheduler.ts";
 import { combineFlags } from "../../spec/combine-lists.ts";
 import { preferDrivers } from "../../spec/default-engines.ts";
-import { parseEngines, warnIfTooFewCores } from "../../spec/engine-list.ts";
+import { parseLabelledEngines, warnIfTooFewCores } from "../../spec/engine-list.ts";
 import type { Experiment } from "../../spec/experiment-file.ts";
 import type { Spec } from "../../spec/fields.ts";
 import { parseCount, parseTimeIn } from "../../spec/numbers.ts";
 import { DataDir } from "../../system/data-dir.ts";
 import { checkFolder, warnAboutLeftovers } from "../../system/folders.ts";
+import { parseList } from "../../system/usage.ts";
 import { readTrialSettings } from "../choose/config.ts";
 import {
   estimateAllLoadsMs,
@@ -34,7 +35,7 @@ import {
   estimateRoundsMs,
   estimateTrialMs,
 } from "../choose/estimate.ts";
-import { listProtocols, planFirstRound } from "../choose/experiment.ts";
+import { listComparedEngines, listProtocols, planFirstRound } from "../choose/experiment.ts";
 import { findInstalled, type InstalledEngines } from "../choose/installed.ts";
 import { measureSweep, type SweepOutcome } from "../quorum/sweep.ts";
 import {
@@ -73,9 +74,7 @@ export async function prepareStart(
   const seconds = parseTimeIn("s", "--seconds", spec.seconds, { min: 1, max: 86_400 });
   const preset = readComparison(experiment, seconds);
   const names =
-    spec.engines === undefined
-      ? preferDrivers(preset.engines)
-      : parseEngines("--engines", spec.engines);
+    spec.engines === undefined ? preferDrivers(preset.engines) : readEngines(spec.engines);
   const quorumOperations = readQuorumOperations(spec);
   checkFolder("--out", options.out);
   const variants = combineFlags(spec, (name) => START_FIELDS.isList(name)).map((variant) => {
@@ -92,7 +91,7 @@ export async function prepareStart(
   const seeds = findSeedRule(session, "consecutive");
   const cores = runs.map(({ load }) => load.cores ?? 1);
   const runWithMostCores = runs[cores.indexOf(Math.max(...cores))]!;
-  const requested = names.map((engine) => ({ name: engine, engine, settings: {} }));
+  const requested = listComparedEngines(names);
   const { found, skipped } = await findInstalled(session, requested, {
     run: runWithMostCores,
     workloads: runWithMostCores.workloads,
@@ -120,7 +119,7 @@ export async function prepareStart(
   return {
     dataParent,
     spec: START_FIELDS.record(given, { targets: ["engine"], derived }),
-    engines: names.map((engine) => ({ engine, cacheBytes: runWithMostCores.cacheBytes })),
+    engines: requested.map(({ engine }) => ({ engine, cacheBytes: runWithMostCores.cacheBytes })),
     withCode: spec.withCode,
     plan: {
       runs: [...rounds.flat(), ...sweep],
@@ -129,6 +128,12 @@ export async function prepareStart(
     describe: (scheduler) => describePlan(plan, scheduler),
     measure: (scheduler) => measurePlan(plan, options, session, scheduler),
   };
+}
+
+/** Returns the entries of `--engines`. Throws UsageError. */
+function readEngines(text: string): string[] {
+  parseLabelledEngines(text);
+  return parseList("--engines", text);
 }
 
 function readQuorumOperations({ quorumOperations: text }: StartSpec): number | undefined {

@@ -3,16 +3,13 @@
 // result (a "choice"), or else from the comparison of the runs.
 
 import { removeBindingMarks } from "../../analysis/bindings.ts";
-import { isBasedOn, sortChoiceRows, summarizeRuns } from "../../analysis/choice-metrics.ts";
+import { findChoiceLead } from "../../analysis/choice-lead.ts";
+import { isBasedOn, summarizeRuns } from "../../analysis/choice-metrics.ts";
 import {
-  decidesNothing,
-  findFasterUndecided,
-  findInconclusivePairs,
   findRivalEngines,
   isRuledOut,
   listTrialCounts,
   mayMeetRequirements,
-  meetsAllRequirements,
 } from "../../analysis/choice-rivals.ts";
 import { DEFAULT_ERROR_RATE, estimateInterval, type Interval } from "../../analysis/compare.ts";
 import {
@@ -33,22 +30,18 @@ import {
 } from "../../analysis/metrics.ts";
 import { poolNoise } from "../../analysis/noise.ts";
 import { findGroupProblem } from "../../analysis/problems.ts";
-import type { SetVerdict } from "../../analysis/verdict.ts";
+import { findSetLead, type SetVerdict } from "../../analysis/verdict.ts";
 import { formatCountWithNoun } from "../../format.ts";
 import { CHOICE_ERROR_RATE, type Choice, type ChoiceRow } from "../../model/choice.ts";
-import { describeCandidates, statesBound } from "../../text/choice-candidates.ts";
-import {
-  explainRivals,
-  formatCountRange,
-  formatEngineLabel,
-  toShownInterval,
-} from "../../text/choice-sentences.ts";
-import { describeRunsNeeded } from "../../text/comparison-text.ts";
+import { describeChoice, toMargin } from "../../text/choice-answer.ts";
+import { describeTrialCounts, formatEngineLabel } from "../../text/choice-sentences.ts";
+import type { Margin } from "../../text/lead-text.ts";
 import { showsMetric } from "../../text/simulated-values.ts";
+import { describeSetLead } from "../../text/verdict-text.ts";
 import { labelWorkload, nameWorkload, type WorkloadName } from "../../text/workload-names.ts";
 import type { ChartProblem } from "../chart-spec.ts";
 
-export type Mark = "best" | "led" | "as fast" | "undecided" | "ruled out";
+export type Mark = "best" | "ahead" | "as fast" | "undecided" | "ruled out";
 
 export interface Estimate {
   readonly value: number;
@@ -74,41 +67,22 @@ export interface Entry {
 }
 
 export interface Lead {
-  /**
-   * `tie`: the leader is equivalent to its peers. `inconclusive`: its peers may be as good. `mixed`
-   * is also inconclusive, and one store is ahead run by run, but another has the better median.
-   */
-  readonly outcome: "win" | "tie" | "inconclusive" | "mixed";
-  /** Whether the lead is inconclusive only because so many comparisons were made. */
-  readonly isDoubtful?: boolean;
+  /** `tie`: the leader is equivalent to its peers. `inconclusive`: its peers may be as good. */
+  readonly outcome: "win" | "tie" | "inconclusive";
+  /** The sentence on the lead, as the terminal has it. */
+  readonly text: string;
   readonly leader: Entry;
+  /** Whether the medians and the comparison run by run disagree on who is ahead. */
+  readonly isMixed: boolean;
   readonly peers: readonly Entry[];
-  /** Stores that were faster than the leader, and may or may not meet the requirements. */
-  readonly fasterUndecided?: readonly string[];
   /** How many times better the leader is than the next store, if that has the same durability. */
   readonly margin: Margin | undefined;
   /** The evidence: `4 trials of each`. */
   readonly runs: string;
   /** The probability of a wrong verdict; unknown for recommendations of earlier releases. */
   readonly errorRate: number | undefined;
-  /** What would decide an inconclusive outcome. */
-  readonly needed: string;
   /** The number of trials of each engine, if they were in a race. */
   readonly trials?: readonly number[];
-  /** This states what a race has established although it is inconclusive. */
-  readonly known?: KnownOutcome | undefined;
-}
-
-interface KnownOutcome {
-  readonly text: string;
-  /** Absent if the text states no bound. */
-  readonly lossBoundPercent: number | undefined;
-}
-
-interface Margin {
-  readonly over: string;
-  readonly ratio: number;
-  readonly interval: Interval;
 }
 
 export interface Leaderboard {
@@ -123,6 +97,8 @@ export interface Leaderboard {
   readonly entries: readonly Entry[];
   /** Absent if fewer than two stores were compared, or none meets the requirements. */
   readonly lead: Lead | undefined;
+  /** The first sentence of the stored answer, which also covers the lack of a lead. */
+  readonly remark?: string | undefined;
 }
 
 const P50 = findMetric("p50")!;
@@ -153,7 +129,7 @@ export function buildVerdictLeaderboard(verdict: SetVerdict, isDoubtful: boolean
   const lead = findVerdictLead(verdict, sorted, isDoubtful);
   const markEntry = (entry: Entry): Mark | undefined => {
     if (lead === undefined) return undefined;
-    if (entry === lead.leader) return LEADER_MARKS[lead.outcome];
+    if (entry === lead.leader) return lead.isMixed ? "undecided" : LEADER_MARKS[lead.outcome];
     if (!lead.peers.includes(entry)) return undefined;
     const comparison = verdict.compare(lead.leader.group!, entry.group!)!;
     return comparison.verdict === "equivalent" ? "as fast" : "undecided";
@@ -169,44 +145,25 @@ export function buildVerdictLeaderboard(verdict: SetVerdict, isDoubtful: boolean
   };
 }
 
-const LEADER_MARKS = {
-  win: "best",
-  tie: "as fast",
-  inconclusive: "led",
-  mixed: "undecided",
-} as const;
+const LEADER_MARKS = { win: "best", tie: "as fast", inconclusive: "ahead" } as const;
 
 function findVerdictLead(
   verdict: SetVerdict,
-  sorted: readonly Entry[],
+  entries: readonly Entry[],
   isDoubtful: boolean,
 ): Lead | undefined {
-  const leader = sorted.find(({ group }) => group === verdict.places[0]?.[0]?.group);
-  if (leader === undefined) return undefined;
-  const others = sorted.flatMap((entry) => {
-    const comparison = entry === leader ? undefined : verdict.compare(leader.group!, entry.group!);
-    return comparison === undefined ? [] : [{ entry, comparison }];
-  });
-  const next = others[0]!;
-  const unbeaten = isDoubtful
-    ? [next]
-    : others.filter(({ comparison }) => comparison.verdict !== "better");
-  const open = unbeaten.filter(({ comparison }) => comparison.verdict !== "equivalent");
-  // For a latency, lower is better, so the margin is the inverse ratio.
-  const { ratio, interval, runs } = verdict.set.open
-    ? verdict.compare(next.entry.group!, leader.group!)!
-    : next.comparison;
-  const isBehind = open.some(({ entry }) => sorted.indexOf(entry) < sorted.indexOf(leader));
-  const decided = unbeaten.length > 0 ? "tie" : "win";
+  const lead = findSetLead(verdict, isDoubtful);
+  if (lead === undefined) return undefined;
+  const { outcome, leader, next, open, equivalent, margin, isMixed } = lead;
   return {
-    outcome: isBehind ? "mixed" : open.length > 0 ? "inconclusive" : decided,
-    isDoubtful,
-    leader,
-    peers: unbeaten.map(({ entry }) => entry),
-    margin: { over: next.entry.label, ratio, interval },
-    runs: `${formatCountWithNoun(runs, "run")} of each`,
+    outcome,
+    isMixed,
+    text: describeSetLead(verdict, lead, isDoubtful),
+    leader: entries.find(({ group }) => group === leader)!,
+    peers: entries.filter(({ group }) => [...open, ...equivalent].includes(group!)),
+    margin: { over: next.subject.name, ratio: margin.ratio, interval: margin.interval },
+    runs: `${formatCountWithNoun(margin.runs, "run")} of each`,
     errorRate: DEFAULT_ERROR_RATE,
-    needed: describeRunsNeeded(open.map(({ comparison }) => comparison)),
   };
 }
 
@@ -229,10 +186,9 @@ export function buildChoiceLeaderboard(
   const measured = rows.map((row): Entry => {
     const group = set && findGroup(set, row.engine);
     const read = (metric: Metric) => set && group && estimate(set, group, metric);
-    const suffix = formatEngineLabel(row.engine, rows).slice(row.engine.length);
     const interval = read(isOpen ? OPS_PER_SEC : CHOICE_OPS_PER_SEC)?.interval;
     return {
-      label: `${group ? removeBindingMarks(group.subject.name) : row.engine}${suffix}`,
+      label: formatEngineLabel(row.engine, rows),
       subject: group?.subject,
       group,
       mark: hasVerdict && row !== choice.harness ? markChoiceRow(choice, row) : undefined,
@@ -257,7 +213,8 @@ export function buildChoiceLeaderboard(
     includesCompactions:
       !isOpen && entries.some(({ group }) => group?.rows.some(({ settled }) => settled)),
     entries,
-    lead: hasVerdict ? findChoiceLead(choice, entries) : undefined,
+    remark: hasVerdict ? describeChoice(choice)[0] : undefined,
+    lead: hasVerdict ? presentChoiceLead(choice, entries) : undefined,
   };
 }
 
@@ -279,81 +236,29 @@ function markChoiceRow(choice: Choice, row: ChoiceRow): Mark | undefined {
   if (isRuledOut(row)) return "ruled out";
   if (row.beaten && !equivalent.includes(engine)) return undefined;
   if (mayMeetRequirements(row)) return "undecided";
-  if (engine === best) return LEADER_MARKS[findChoiceOutcome(choice)];
+  if (engine === best) {
+    const { outcome } = findChoiceLead(choice)!;
+    return outcome === "alone" ? undefined : LEADER_MARKS[outcome];
+  }
   if (equivalent.includes(engine)) return "as fast";
   return findRivalEngines(choice, best).includes(engine) ? "undecided" : undefined;
 }
 
-function findChoiceOutcome(choice: Choice): Lead["outcome"] {
-  const [best, ...equivalent] = choice.answer.engines;
-  const rivals = [...findRivalEngines(choice, best), ...findFasterUndecided(choice.rows, best)];
-  const sorted = sortChoiceRows(choice.rows).map(({ engine }) => engine);
-  const isMixed =
-    findInconclusivePairs(choice, best).some(({ ratio }) => ratio < 1) ||
-    findRivalEngines(choice, best).some((rival) => sorted.indexOf(rival) < sorted.indexOf(best!));
-  // A race has one leader, which the terminal marks too.
-  if (rivals.length > 0)
-    return isMixed && choice.candidates === undefined ? "mixed" : "inconclusive";
-  return equivalent.length > 0 ? "tie" : "win";
-}
-
-function findChoiceLead(choice: Choice, entries: readonly Entry[]): Lead | undefined {
-  const [best, ...equivalent] = choice.answer.engines;
-  const leader = entries.find(({ metrics }) => metrics.engine === best);
-  const measured = choice.rows.filter(({ failure }) => failure === undefined);
-  if (leader === undefined || measured.length < 2) return undefined;
-  const rivals = findRivalEngines(choice, best);
-  const peers = [...equivalent, ...rivals];
-  const next = entries.find(({ metrics, isHarness }) => {
-    const isBehind = !choice.answer.engines.includes(metrics.engine);
-    return !isHarness && isBehind && meetsAllRequirements(metrics);
-  });
-  // A ratio between different durability levels would be meaningless, and one to a slower store
-  // would overstate the lead.
-  const isComparable = next !== undefined && next.metrics.durability === leader.metrics.durability;
-  const trials = listTrialCounts(choice);
-  const text = describeCandidates(choice, best);
+function presentChoiceLead(choice: Choice, entries: readonly Entry[]): Lead | undefined {
+  const lead = findChoiceLead(choice);
+  if (lead === undefined || lead.outcome === "alone") return undefined;
+  const peers = [...choice.answer.engines.slice(1), ...lead.rivals];
   return {
-    outcome: findChoiceOutcome(choice),
-    leader,
-    peers: entries.filter(
-      ({ metrics }) => peers.includes(metrics.engine) && (!metrics.beaten || !text),
-    ),
-    fasterUndecided: findFasterUndecided(choice.rows, best),
-    margin: isComparable ? findChoiceMargin(choice, best!, next) : undefined,
-    runs: describeTrialCounts(trials.length === 0 ? [choice.starts] : trials),
+    outcome: lead.outcome,
+    isMixed: (lead.margin?.ratio ?? 1) < 1,
+    text: describeChoice(choice)[0]!,
+    leader: entries.find(({ metrics }) => metrics.engine === lead.leader)!,
+    peers: entries.filter(({ metrics }) => peers.includes(metrics.engine)),
+    margin: toMargin(choice, lead),
+    runs: describeTrialCounts([choice]),
     errorRate: choice.method === undefined ? undefined : CHOICE_ERROR_RATE,
-    needed: decidesNothing(choice) ? "the trials vary too much" : explainRivals([choice]),
-    trials,
-    known:
-      text === undefined
-        ? undefined
-        : {
-            text,
-            lossBoundPercent: statesBound(choice) ? choice.answer.lossBoundPercent : undefined,
-          },
+    trials: listTrialCounts(choice),
   };
-}
-
-/** Returns `4 trials of each`, or `3 to 12 trials` if some engines stopped early. */
-export function describeTrialCounts(trials: readonly number[]): string {
-  if (new Set(trials).size > 1) return `${formatCountRange(trials)} trials`;
-  return `${formatCountWithNoun(trials[0]!, "trial")} of each`;
-}
-
-/** Returns undefined for an inconclusive pair of an earlier release, which stored no ratio. */
-function findChoiceMargin(choice: Choice, best: string, entry: Entry): Margin | undefined {
-  const inconclusive = (choice.inconclusive ?? []).map(({ ahead, behind, ratio, ciPercent }) => {
-    return { faster: ahead, slower: behind, ratio, ciPercent };
-  });
-  // An engine that another one has beaten is slower, whatever its interval against the leader.
-  const pair = [...choice.pairs, ...(entry.metrics.beaten ? [] : inconclusive)].find(
-    ({ faster, slower }) => {
-      return faster === best && slower === entry.metrics.engine;
-    },
-  );
-  if (pair === undefined) return undefined;
-  return { over: entry.label, ratio: pair.ratio, interval: toShownInterval(pair, choice) };
 }
 
 // Shared

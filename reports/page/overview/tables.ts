@@ -9,21 +9,9 @@ import {
 } from "../../analysis/choice-metrics.ts";
 import { P99 } from "../../analysis/metrics.ts";
 import { SPEED_METRICS } from "../../analysis/problems.ts";
-import {
-  ABSENT,
-  formatDigits,
-  formatNanoseconds,
-  formatRate,
-  joinWithConjunction,
-} from "../../format.ts";
-import { BOUND_LEGEND } from "../../text/choice-candidates.ts";
-import { formatInterval } from "../../text/comparison-text.ts";
-import {
-  describeCostProfiles,
-  OVERLOADED,
-  showsOverload,
-  showsThroughput,
-} from "../../text/simulated-values.ts";
+import { ABSENT, formatNanoseconds, formatRate, joinWithConjunction } from "../../format.ts";
+import { OVERLOADED, showsOverload, showsThroughput } from "../../text/simulated-values.ts";
+import { renderTermLink } from "../glossary.ts";
 import { html, type Markup, renderPanel, renderSubjectName } from "../markup.ts";
 import { renderProblemNote } from "../problem-note.ts";
 import { type PageCell, renderTable } from "../table.ts";
@@ -33,9 +21,9 @@ import { renderSparkline } from "./sparkline.ts";
 /** Each mark with its explanation in the legend. */
 const MARKS: Readonly<Record<Mark, string>> = {
   best: "conclusively the best",
-  led: "ahead in these runs, but its lead is inconclusive",
+  ahead: "no verdict",
   "as fast": "equivalent to the best (within 5 %)",
-  undecided: "more runs are needed to decide whether it is the best",
+  undecided: "may be as fast",
   "ruled out": "does not meet a requirement, or does not sustain the rate",
 };
 
@@ -107,22 +95,10 @@ function renderTitle(board: Leaderboard, isCard: boolean): Markup {
   const title = name.description || name.label;
   const linked = set === undefined ? title : html`<a href="#${set.id}">${title}</a>`;
   const label = name.description === "" ? undefined : html` <small>${name.label}</small>`;
-  const outcome = isCard ? html`<p>${describeOutcome(board)}</p>` : undefined;
+  const outcome = isCard
+    ? html`<p>${board.lead?.text ?? board.remark ?? "No winner is named."}</p>`
+    : undefined;
   return html`<h2>${linked}${label}</h2>${outcome}`;
-}
-
-function describeOutcome({ lead }: Leaderboard): string {
-  if (lead === undefined) return "No winner is named.";
-  if (lead.known !== undefined) return lead.known.text;
-  const { outcome, leader, margin } = lead;
-  if (outcome === "tie") return "The best are equivalent.";
-  if (outcome === "mixed") return "Inconclusive: the order varied between runs.";
-  const factor =
-    margin && ` ${formatDigits(margin.ratio)}× over ${margin.over} (${formatInterval(margin)})`;
-  const doubt = lead.isDoubtful ? "May be chance among so many comparisons" : "Inconclusive";
-  return outcome === "win"
-    ? `${leader.label} wins${factor ? `:${factor}` : ""}.`
-    : `${doubt}: ${leader.label} led${factor ?? ""}.`;
 }
 
 /** The scale extends this far beyond the longest bar for intervals; longer ones are clipped. */
@@ -214,7 +190,7 @@ export function renderOtherMetrics({ entries }: Leaderboard): Markup | undefined
   return renderTable({ class: "overview figures", head, rows });
 }
 
-/** Explains the marks in use, the bars, and the conditions common to all workloads. */
+/** Explains the marks in use and the conditions common to all workloads, and links to the rest. */
 export function renderLegend(boards: readonly Leaderboard[]): Markup | undefined {
   const [first] = boards;
   if (first === undefined) return undefined;
@@ -228,25 +204,13 @@ export function renderLegend(boards: readonly Leaderboard[]): Markup | undefined
   const conditions = first.set?.conditions;
   const hasSameConditions = boards.every(({ set }) => set?.conditions === conditions);
   const sentences = [
-    boards.some(({ lead }) => lead?.known?.lossBoundPercent) && BOUND_LEGEND,
-    entries.some(({ rate }) => rate?.interval) &&
-      "Whiskers are 95 % intervals of each store alone. Verdicts and factors compare the stores " +
-        "run by run, so a factor may differ from the ratio of the values shown.",
-    entries.some(({ metrics }) => metrics.durability) &&
-      "A level in brackets is a stronger durability than the others ran at, so no factor is given.",
-    entries.some(({ p99 }) => p99) &&
-      "p50 and p99 are the latencies that 50 % and 99 % of operations stayed within.",
     boards.some(({ rankedBy }) => rankedBy === "p99") &&
       "At a fixed load, stores are ranked by p99, timed from each operation's intended start.",
-    entries.some(({ group }) => group?.rows.some(({ intervals }) => intervals.length > 1)) &&
-      "“Over time” shows all runs in order, from zero to the store's own peak.",
     describeCompactions(boards),
-    entries.some(({ isHarness }) => isHarness) &&
-      "The null engine stores nothing, so it shows the overhead of the harness.",
     conditions && hasSameConditions && `Measured with ${conditions.replaceAll(" · ", ", ")}.`,
-    describeCostProfiles(entries.flatMap(({ group }) => group?.rows ?? [])),
   ];
-  return html`<p class="legend-text">${marks}${sentences.filter(Boolean).join(" ")}</p>`;
+  const link = renderTermLink("The overview", "How to read this");
+  return html`<p class="legend-text">${marks}${sentences.filter(Boolean).join(" ")} ${link}</p>`;
 }
 
 function describeCompactions(boards: readonly Leaderboard[]): string | undefined {

@@ -32,7 +32,7 @@ test("run marks a binding, and the gate notes a baseline of an earlier adapter",
     expect(out).toMatch(/^\s*sqlite \(binding\) +\d/m);
     expect(out).not.toContain("memory (binding)");
     expect(read(`${dir}/new/report.html`)).toContain("sqlite (binding)</span>");
-    expect(read(`${dir}/new/claims.md`)).toMatch(/sqlite ran through a binding/);
+    expect(read(`${dir}/new/claims.md`)).toContain("A binding for Node slows sqlite.");
     const { rows } = JSON.parse(read(`${dir}/new/result.json`)) as Result;
     expect(new Set(rows.map(({ engine, binding }) => `${engine} ${binding}`))).toEqual(
       new Set(["sqlite node:sqlite", "memory undefined"]),
@@ -58,13 +58,12 @@ test("choose measures lmdb at the requested level, and says what a kept store do
     expect(new Set(rows.map(({ engine }) => engine))).toEqual(new Set(["lmdb", "memory"]));
     expect(rows.filter(({ stats }) => stats.durability !== undefined)).toEqual([]);
     expect(out).toMatch(/^lmdb \(binding\) +\d/m);
-    expect(out).toMatch(
-      /^lmdb \(binding\): .*the measured writes did not sync, so a power loss may destroy/m,
-    );
+    expect(out).toMatch(/^! lmdb: the measured writes did not sync, so a power loss may destroy/m);
     for (const result of [`${dir}/new`, writeAsOld(`${dir}/new`, `${dir}/old`)]) {
       await cli("report", result);
       const page = read(`${result}/report.html`);
-      expect(page).toContain("lmdb (binding): ");
+      expect(page).toContain("lmdb (binding)");
+      expect(page).toContain("lmdb: the measured writes did not sync");
       expect(page).not.toContain("(binding) (binding)");
     }
   });

@@ -15,6 +15,7 @@ import { repeatFirstTrials } from "../../support/repeated-trials.ts";
 import { countedCli } from "./counted-cli.ts";
 import { newDir } from "./new-dir.ts";
 import { cli, fakeCli } from "./run-cli.ts";
+import { unwrap } from "./unwrap.ts";
 
 afterEach(() => void vi.restoreAllMocks());
 
@@ -65,9 +66,9 @@ test("choose states its default ratio, and uses the ratio that is given", async 
   repeatFirstTrials();
   const dir = newDir();
   const args = ["--reads", "100%", "--data", "2MB", "--seconds", "1", "--engines", "lsm"];
-  const assumed = await countedCli("choose", ...args, "--out", dir, "--dir", newDir());
+  const assumed = await countedCli("choose", ...args, "--verbose", "--out", dir, "--dir", newDir());
   const sentence = /values that compress to 50 % of their size.*--compression-ratio/;
-  expect(assumed.out).toMatch(sentence);
+  expect(unwrap(assumed.out)).toMatch(sentence);
   expect(fs.readFileSync(path.join(dir, "report.html"), "utf8")).toMatch(sentence);
   const { choices } = parseResult(fs.readFileSync(path.join(dir, "result.json"), "utf8"));
   const given = await countedCli(

@@ -8,7 +8,8 @@ import { suggestConform } from "../../../bench/system/conform-advice.ts";
 import { DRIVER_SOURCES_DIR } from "../../../engines/drivers/catalog.ts";
 import { loadEngine, openEngine } from "../../../engines/registry.ts";
 import type { Row } from "../../../reports/model/result.ts";
-import { describeBindings } from "../../../reports/text/bindings-text.ts";
+import { describeRowBindings } from "../../../reports/text/bindings-text.ts";
+import { makeRow } from "../../reports/fixture.ts";
 import { hasProgram } from "../../skips/skips.ts";
 import { writeDescribedFile } from "../../support/described-file.ts";
 import { newDir } from "./new-dir.ts";
@@ -66,8 +67,13 @@ test("the name of a driver may end in a version", async () => {
 });
 
 test("the messages about bindings name their drivers", async () => {
-  expect(describeBindings(["rocksdb", "sqlite"]).join()).toContain("use rocksdb-native instead");
-  expect(describeBindings(["sqlite"]).join()).not.toContain("native");
+  const [rocksdb, sqlite] = ["rocksdb", "sqlite"].map((engine) => {
+    return makeRow({ over: { engine, binding: `node:${engine}` } });
+  }) as [Row, Row];
+  expect(describeRowBindings([rocksdb, sqlite])).toEqual([
+    "A binding for Node slows rocksdb and sqlite; `ringbench drivers build` adds rocksdb-native.",
+  ]);
+  expect(describeRowBindings([sqlite])).toEqual(["A binding for Node slows sqlite."]);
   const opening = openEngine("rocksdb", { dir: newDir(), settings: { optionsFile: "a.ini" } });
   await expect(opening).rejects.toThrow("no setting optionsFile; use the engine rocksdb-native");
 });

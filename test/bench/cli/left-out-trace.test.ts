@@ -36,11 +36,14 @@ function expectNoWinner({ out, page, headline }: Awaited<ReturnType<typeof measu
   expect(out + page).not.toMatch(WINNER);
 }
 
+/** The answer of `quorum` follows its table. */
+const readAnswer = (out: string) => out.split("\n\n")[1];
+
 const QUORUM = ["quorum", "--n", "2", "--workload"];
 
 test("quorum recommends a setting if a tenth is left out, and states its assumptions", async () => {
   const { exit, out, err } = await measure(...QUORUM, writeCapture(10), "--staleness", "0");
-  expect([exit, out]).toEqual([0, expect.stringMatching(/^Recommended/)]);
+  expect([exit, readAnswer(out)]).toEqual([0, expect.stringMatching(/^Recommended/)]);
   expect(err).toMatch(/10 % of the data commands are left out.*one record per Redis key/s);
 });
 
@@ -48,7 +51,7 @@ test("with more, quorum recommends nothing in any output", async () => {
   const flags = [writeCapture(11), "--survive", "nodes=1"];
   const measured = await measure(...QUORUM, ...flags);
   expectNoWinner(measured);
-  expect([measured.exit, measured.out]).toEqual([2, expect.stringMatching(SENTENCE)]);
+  expect([measured.exit, readAnswer(measured.out)]).toEqual([2, expect.stringMatching(SENTENCE)]);
   const document = JSON.parse((await measure(...QUORUM, ...flags, "--json")).out);
   expect(document).toMatchObject({ advice: null, durableAdvice: null });
   expectNoWinner(await measure(...QUORUM, ...flags, "--clients", "1,2"));

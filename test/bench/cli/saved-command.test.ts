@@ -38,7 +38,7 @@ test.each(Object.keys(SAVED_COMMANDS) as (keyof typeof SAVED_COMMANDS)[])(
   async (commandName) => {
     const command = await loadCommand(commandName);
     const outputs = ["--save", "--out", "--json", "--dir", "--keep", "--summary", "--junit"];
-    outputs.push("--dry-run", "--bencher-json", "--action-json");
+    outputs.push("--dry-run", "--verbose", "--bencher-json", "--action-json");
     outputs.push("--explain", "--no-explain", "--explain-inlining");
     const savedOptions = command.options.filter(
       ({ long, hidden }) => !hidden && !outputs.includes(long!),

@@ -114,8 +114,8 @@ test("a rival that finds different keys is marked in the table and in the result
   const { out } = await inProcessCli(...buildArgs(rivals, ...READS));
   expect(out).toMatch(/^mock#2 +1 .*\(not comparable\)/m);
   expect(out).not.toMatch(/^(mock|memory) .*\(not comparable\)/m);
-  expect(out).toContain(
-    "Not comparable: mock#2 readrandom run 1: it found 20,000 keys, whereas other stores",
+  expect(out.replace(/\n +/g, " ")).toContain(
+    "Not comparable: mock#2 readafterwrites run 1 and 1 other run: it found 20,000 keys, whereas",
   );
   const { rows } = await compare(rivals, ...READS);
   const marked = rows.filter(({ incomparable }) => incomparable !== undefined);

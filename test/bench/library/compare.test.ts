@@ -21,7 +21,9 @@ test("a clearly faster engine is the winner, with its ratio and interval", () =>
   });
   const [low, high] = comparison!.pairs[0]!.interval;
   expect([low > 1.9, high < 2.1]).toEqual([true, true]);
-  expect(comparison!.text).toMatch(/^b was fastest: 200 ops\/s/);
+  expect(comparison!.text).toMatch(
+    /^b was the fastest, 2\.00 times as fast as a \(1\.99 to 2\.02\)/,
+  );
 });
 
 test.each([

@@ -4,6 +4,7 @@ import type { Found, StoreClient } from "../../../bench/measure/store-client.ts"
 import { fitToTrace } from "../../../bench/plan/trace-timing.ts";
 import { createExternalMeasuredStore } from "../../../bench/stores/external-store.ts";
 import { nullModule } from "../../../engines/null/null.ts";
+import { getNoteText } from "../../../reports/model/row-notes.ts";
 import { TraceWorkload } from "../../../workloads/patterns/trace.ts";
 import { Random } from "../../../workloads/random.ts";
 import { OperationTrace } from "../../../workloads/traces/operation-trace.ts";
@@ -130,8 +131,12 @@ test.each([1, 3, 64])("%i clients keep the order on every key", async (clients) 
 
 test("too few clients for the recorded concurrency get a note", async () => {
   const trace = createTrace([..."abcd"].map((key) => [0, "get", key]));
-  expect((await replay(trace, { clients: 1 })).outcome.notes.join()).toContain("--clients 1");
-  expect((await replay(trace, { clients: 4 })).outcome.notes.join()).not.toContain("--clients");
+  expect((await replay(trace, { clients: 1 })).outcome.notes.map(getNoteText).join()).toContain(
+    "--clients 1",
+  );
+  expect((await replay(trace, { clients: 4 })).outcome.notes.map(getNoteText).join()).not.toContain(
+    "--clients",
+  );
 });
 
 describe("TTLs", () => {
@@ -153,7 +158,9 @@ describe("TTLs", () => {
     expect(outcome.latencies!.totalCount).toBe(lines.length);
     const counts = outcome.perOperation.map(({ operation, count }) => `${operation} ${count}`);
     expect(counts).toEqual(["READ 2", "UPDATE 5", "DELETE 1", "EXPIRE 1"]);
-    expect(outcome.notes.join()).toMatch(/trace: on stores without expiry.*\(1 of them\)/);
+    expect(outcome.notes.map(getNoteText).join()).toMatch(
+      /trace: on stores without expiry.*\(1 of them\)/,
+    );
   });
 
   test("are carried by the writes on a store with expiry, divided by the speed", async () => {

@@ -55,6 +55,7 @@ test("an engine that does not sync is unusable at sync, in reports and in a gate
   expect(verdicts).toEqual(["failed", "failed"]);
   expect(text).toMatch(/not durable: a separate test simulated a loss of power: .*none was rec/);
   expect(text).toMatch(/lost acknowledged writes in a separate test, .* conform \S+unsynced.*\n$/);
+  expect(text).toContain("it survives a killed process at durability os, so compare it at that");
   expect(exit).toBe(1);
   expect(formatRowsCsv([result], ["a"])).toContain("not durable: ");
   // One wrong run discredits the others too.
@@ -65,8 +66,16 @@ test("an engine that does not sync is unusable at sync, in reports and in a gate
 test("an engine whose settings make it lose writes in a kill is unusable at os", async () => {
   const changes = '(options.settings.memoryBytes === 1e6 && { durability: "memory" })';
   expect((await measure("sound", changes, "os")).verdicts).toEqual(["passed", "passed"]);
-  const { verdicts } = await measure("buffered", changes, "os", ", memoryBytes: 1000000");
+  const { verdicts, text } = await measure("buffered", changes, "os", ", memoryBytes: 1000000");
   expect(verdicts).toEqual(["failed", "failed"]);
+  expect(text).toContain("--durability memory compares it without that promise");
+}, 120_000);
+
+test("an engine that is excluded at os is told the level that it keeps", async () => {
+  const changes = '(options.durability === "os" && { durability: "memory" })';
+  expect((await measure("lazy", changes, "os")).text).toContain(
+    "keeps its writes at durability group",
+  );
 }, 120_000);
 
 test("durability is checked in a scratch store, as it is measured", async () => {
@@ -109,7 +118,7 @@ test("without strace, syncs that bypass the file system are not checked", async 
     vi.unstubAllEnvs,
   );
   expect(verdicts).toEqual(["not checked", "not checked"]);
-  expect(text).toMatch(/Note: native: durability not checked: .*strace/);
+  expect(text).toMatch(/! native: durability not checked:\s+.*strace/);
   expect(text).not.toContain("Not comparable");
   expect(formatRowsCsv([result], ["a"])).toContain("durability not checked: ");
 }, 120_000);

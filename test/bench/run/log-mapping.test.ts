@@ -7,8 +7,8 @@ import path from "node:path";
 import { expect, test } from "vitest";
 import { findMappingObstacle } from "../../../engines/storage/mapped-tail.ts";
 import { type Result, resultSchema } from "../../../reports/model/result.ts";
-import { listReportWarnings } from "../../../reports/text/warnings.ts";
 import { inTempDir } from "../../engines/support/stores.ts";
+import { listNoteTexts } from "../../reports/list-note-texts.ts";
 import { inProcessCli } from "../cli/run-cli.ts";
 
 const MAIN = path.resolve("bench/cli/main.ts");
@@ -37,7 +37,7 @@ test("rows record whether the log was mapped, and a report that mixes both warns
   const [usual, without] = [await measure(engines), await measure(engines, NO_FFI)];
   expect(listMapped(usual)).toEqual([canMap, canMap, canMap]);
   expect(listMapped(without)).toEqual([false, false, false]);
-  const warnings = listReportWarnings([usual, without], ["a", "b"]).join("\n");
+  const warnings = listNoteTexts([usual, without], ["a", "b"]).join("\n");
   expect(warnings.includes("The log of lsm, memory, hashlog was memory-mapped in")).toBe(canMap);
 }, 60_000);
 

@@ -8,11 +8,11 @@ test.each([
   [["--benchmarks", "fillseq"], /too short to mean much: raise --records$/m],
 ])("engines %j names the flag that lengthens its runs", async (flags, warning) => {
   const { out, err } = await fakeCli(...ENGINES, ...flags);
-  expect(err).toMatch(warning);
-  expect(out).not.toContain("too short");
+  expect(out.replace(/\n +/g, " ")).toMatch(warning);
+  expect(err).not.toContain("too short");
 });
 
 test("a run of seconds needs no warning", async () => {
-  const { exit, err } = await fakeCli(...ENGINES, "--benchmarks", "readrandom", "--time", "2s");
-  expect([exit, err.includes("too short")]).toEqual([0, false]);
+  const { exit, out } = await fakeCli(...ENGINES, "--benchmarks", "readrandom", "--time", "2s");
+  expect([exit, out.includes("too short")]).toEqual([0, false]);
 });

@@ -9,9 +9,9 @@ import { probeEngine } from "../../../bench/measure/store.ts";
 import { executeTrial } from "../../../bench/run/execute-trial.ts";
 import { getLibraryFacts } from "../../../reports/model/library.ts";
 import type { Result } from "../../../reports/model/result.ts";
-import { listReportWarnings } from "../../../reports/text/warnings.ts";
 import { newDir } from "../../bench/cli/new-dir.ts";
 import { cli, cliWith, fakeCli } from "../../bench/cli/run-cli.ts";
+import { listNoteTexts } from "../../reports/list-note-texts.ts";
 
 const ENGINE = "rocksdb-native";
 
@@ -130,7 +130,7 @@ describe.skipIf(!process.env.RINGBENCH_DRIVERS)(`${ENGINE} (needs RINGBENCH_DRIV
       ...["--benchmarks", "fillseq", "--records", "50", "--repeat", "1", "--dir", newDir()],
     );
     expect(err).not.toContain("ENGINE_OPTION");
-    expect(listReportWarnings([JSON.parse(out)], []).join("\n")).toMatch(
+    expect(listNoteTexts([JSON.parse(out)], []).join("\n")).toMatch(
       /ignores options that .*: access_hint_on_compaction_start, listeners/,
     );
   });

@@ -54,7 +54,9 @@ test("metrics other than speed have no model error", () => {
 
 test("the verdict names the model's error, and asks for no more runs", () => {
   const verdict = computeVerdict([...makeRows("a", 1200), ...makeRows("b", 1000)]);
-  expect(verdict.text).toMatch(/^No leader.*within the model's error/);
+  expect(verdict.text).toMatch(
+    /^a was ahead, .* within the model's error: no verdict\. Confidence/,
+  );
   expect(countRunsToDecide(verdict)).toBe(0);
 });
 
@@ -62,7 +64,7 @@ test("the verdict does not blame the model's error for a pair that only lacks ru
   const noisy = makeRows("c", 700).map((row, i) => ({ ...row, opsPerSec: [300, 700, 1500][i]! }));
   const { text } = computeVerdict([...makeRows("a", 1200), ...makeRows("b", 1100), ...noisy]);
   expect(text).toMatch(
-    /for 1 pair, the difference is within the model's error; for 1 pair, .*runs/,
+    /^a was ahead, 1\.09 times b .* model's error: no verdict\. c may be as fast too\./,
   );
 });
 
@@ -90,7 +92,9 @@ test("without a profile, throughput is ranked only in the rows of earlier releas
     ...makeRows("b", 1000, changes),
   ];
   const [old, marked] = [make({}), make({ withoutCosts: true })];
-  expect(computeVerdict(old).text).toMatch(/^a.* was fastest: 2.00 times b(?!.*ops\/s)/);
+  expect(computeVerdict(old).text).toMatch(
+    /^a was the fastest, 2.00 times as fast as b(?!.*ops\/s)/,
+  );
   expect(computeVerdict(marked)).toMatchObject({
     places: [],
     text: "Throughput is not ranked, because the nodes were simulated without a cost profile.",

@@ -140,10 +140,9 @@ describe("the quorum panel of the HTML report", () => {
     expect(reportHtml([makeResult(rows.slice(0, 2))])).toContain("This order may be due to chance");
   });
 
-  test("shows a failed run with its reason, which the warnings repeat", () => {
+  test("shows a failed run with its reason, which an alert repeats", () => {
     expect(section).toContain(`1 of 4 runs failed: ${FAILURE}`);
-    const warnings = sliceBetween(page, 'id="warnings"', 'id="command"');
-    expect(warnings).toContain(
+    expect(sliceBetween(page, 'id="alerts"', "</ul>")).toContain(
       `Failed and excluded from comparisons: r2 w2 write-read run 4: ${FAILURE}`,
     );
   });

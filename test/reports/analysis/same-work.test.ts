@@ -95,7 +95,7 @@ test("advice to change the durability is given only if the durability differs", 
 test("stores with a single run, or with errors, are not ranked", () => {
   const rows = makeMixedRows({});
   expect(summarize(rows.filter(({ run }) => run === 1))!.text).toMatch(
-    /^Results from 1 run of each store, not ranked/,
+    /^lsm was ahead, 12\.5 times redis, but the variation of one run is unknown: no verdict\./,
   );
   const failing = rows.map((row) => (row.engine === "redis" ? { ...row, errors: 7 } : row));
   expect(summarize(failing)!.text).toMatch(
@@ -109,7 +109,9 @@ test("each of several workloads gets its own note", () => {
     ...rows,
     ...rows.map((row) => ({ ...row, benchmark: "workloadb" })),
   ])!;
-  expect(text).toBe("lsm won both ranked comparisons: workloada, workloadb.");
+  expect(text).toBe(
+    "lsm was the fastest in both workloads. Confidence: 95 %, from 3 runs of each.",
+  );
   expect(notes.map((note) => note.split(" was ")[0])).toEqual([
     `workloada: ${NAME}`,
     `workloadb: ${NAME}`,

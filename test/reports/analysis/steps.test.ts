@@ -2,8 +2,8 @@ import { expect, test } from "vitest";
 import { findMetric } from "../../../reports/analysis/metrics.ts";
 import { findRowProblems } from "../../../reports/analysis/validity.ts";
 import type { Row } from "../../../reports/model/result.ts";
-import { listReportWarnings } from "../../../reports/text/warnings.ts";
 import { makeResult, makeRow } from "../fixture.ts";
+import { listNoteTexts } from "../list-note-texts.ts";
 import { makeLatency, makeStepRow } from "../step-fixture.ts";
 
 const read = (name: string, row: Row) => findMetric(name)!.read(row);
@@ -71,7 +71,7 @@ test("a report warns if the steps did different work on different stores", () =>
     const [lsm, leveldb] = [makeStepRow(), makeStepRow({ engine: "leveldb" })];
     const storeCalls = { ...leveldb.storeCalls!, put: leveldb.storeCalls!.put + put };
     const result = makeResult([lsm, { ...leveldb, storeCalls }]);
-    return listReportWarnings([result], [""]).filter((text) => text.includes("different work"));
+    return listNoteTexts([result], [""]).filter((text) => text.includes("different work"));
   };
   expect(warn(100)).toEqual([]);
   expect(warn(1e6)).toEqual([expect.stringContaining("on lsm than on leveldb")]);

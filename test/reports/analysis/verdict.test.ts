@@ -33,13 +33,14 @@ function formatVerdict(rows: readonly Row[]): string {
   return formatOverallVerdict(computeVerdicts([makeResult(rows)])).replaceAll("\u202f", " ");
 }
 
+const BASIS = "Confidence: 95 %, from 3 runs of each.";
+
 describe("a ranking", () => {
   test("states the lead with its confidence interval", () => {
     const rows = [...createRuns("lmdb", [50, 52, 54]), ...createRuns("hashlog", [100, 98, 110])];
     expect(listRanks(rows)).toEqual([["hashlog"], ["lmdb"]]);
     expect(formatVerdict(rows)).toBe(
-      "hashlog was fastest: 100 ops/s, 1.97 times lmdb (95 % interval: 1.78 to 2.18). Then " +
-        "lmdb at 52.0 ops/s.",
+      `hashlog was the fastest, 1.97 times as fast as lmdb (1.78 to 2.18). ${BASIS}`,
     );
   });
 
@@ -52,9 +53,8 @@ describe("a ranking", () => {
     const rows = [...createRuns("lmdb", [50, 70, 89]), ...createRuns("hashlog", [120, 100, 90])];
     expect(listRanks(rows)).toEqual([["hashlog", "lmdb"]]);
     expect(formatVerdict(rows)).toBe(
-      "No leader: hashlog at 100 ops/s, lmdb at 70.0 ops/s. hashlog against lmdb is " +
-        "inconclusive: 1.51 times lmdb (95 % interval: 0.51 to 4.46); about 11 runs of each " +
-        "would decide.",
+      "hashlog was ahead, 1.51 times lmdb (0.51 to 4.46): too close to call, given the noise. " +
+        `About 11 runs of each would decide. ${BASIS}`,
     );
   });
 
@@ -64,12 +64,11 @@ describe("a ranking", () => {
       ...createRuns("hashlog", [102, 102.1, 102.3]),
     ];
     expect(formatVerdict(rows)).toBe(
-      "No leader: hashlog at 102 ops/s, lmdb at 100 ops/s. hashlog is equivalent (within 5 " +
-        "%) to lmdb: 1.02 times lmdb (95 % interval: 1.02 to 1.02).",
+      `hashlog and lmdb were the fastest, and are equivalent (within 5 %). ${BASIS}`,
     );
   });
 
-  test("names the conclusive pairs within a shared first place", () => {
+  test("tells open rivals from slower stores within a shared first place", () => {
     const rows = [
       ...createRuns("a", [100, 101, 102]),
       ...createRuns("b", [99, 100, 101]),
@@ -78,10 +77,9 @@ describe("a ranking", () => {
     ];
     expect(listRanks(rows)).toEqual([["a", "b", "noisy", "c"]]);
     expect(formatVerdict(rows)).toBe(
-      "No leader: a at 101 ops/s, b at 100 ops/s, noisy at 40.0 ops/s, c at 20.0 ops/s. a " +
-        "against b and noisy is inconclusive: 1.01 times b (95 % interval: 0.33 to 3.07); 100 " +
-        "or more runs of each, or longer ones, would be needed to decide. Conclusive: a is " +
-        "ahead of c; b is ahead of c.",
+      "a was ahead, 1.01 times b (0.33 to 3.07): too close to call, given the noise. " +
+        "noisy may be as fast too. c is slower. " +
+        `100 or more runs of each, or longer ones, would be needed to decide. ${BASIS}`,
     );
   });
 
@@ -104,7 +102,7 @@ describe("a ranking", () => {
     const writing = [1, 2, 3].map((run) => makeRow({ engine: "x", run, opsPerSec: 5 }));
     const partial = writing.map((row) => ({ ...row, partial: true }));
     expect(formatVerdict([...rows, ...partial])).toMatch(
-      /^eager was fastest, compactions included: 80.0/,
+      /^eager was the fastest of those ranked, 4\.00 times as fast .* compactions included\./,
     );
     expect(formatVerdict([...rows, ...writing])).toMatch(
       /^lazy was .* Pending compactions are not counted/,
@@ -134,7 +132,7 @@ describe("a ranking", () => {
       ...createRuns("b", [99], { target: "sim" }),
     ];
     expect(formatVerdict(rows)).toContain(
-      "not ranked: a simulated run gives different values with a different seed",
+      "b was ahead, 1.98 times a, but another seed gives other values: no verdict.",
     );
   });
 
@@ -148,7 +146,7 @@ describe("a ranking", () => {
     expect(formatVerdict(rows)).toContain("Not ranked: sqlite (ended by the time limit)");
   });
 
-  test("explains why a place below the leader is shared", () => {
+  test("has a winner, although a place below it is shared", () => {
     const rows = [
       ...createRuns("hashlog", [1000, 1010, 1020]),
       ...createRuns("a", [40, 44, 42]),
@@ -156,8 +154,8 @@ describe("a ranking", () => {
       ...createRuns("d", [2, 2, 2]),
     ];
     expect(listRanks(rows)).toEqual([["hashlog"], ["b", "a"], ["d"]]);
-    expect(formatVerdict(rows)).toMatch(
-      /\(their order is inconclusive; about \d+ runs of each would/,
+    expect(formatVerdict(rows)).toBe(
+      `hashlog was the fastest, 23.0 times as fast as b (19.8 to 26.6). ${BASIS}`,
     );
   });
 
@@ -167,7 +165,7 @@ describe("a ranking", () => {
       ...createRuns("hashlog", [100, 101].slice(0, count)),
     ];
     expect(listRanks(rows)).toEqual([]);
-    expect(formatVerdict(rows)).toContain("not ranked");
+    expect(formatVerdict(rows)).toMatch(/^hashlog was ahead, .* lmdb, but .*: no verdict\./);
     expect(formatVerdict(rows)).toContain("A ranking needs 3 runs of each store.");
     expect(formatVerdict(rows)).not.toContain("fastest");
   });
@@ -291,7 +289,9 @@ describe("an open loop", () => {
   test("is ranked by the p99 of the response time, lowest first", () => {
     const rows = [1, 2, 3].flatMap((run) => [row("slow", run, 1e7), row("quick", run, 1000)]);
     expect(listRanks(rows)).toEqual([["quick"], ["slow"]]);
-    expect(formatVerdict(rows)).toContain("quick had the lowest p99 response time");
+    expect(formatVerdict(rows)).toMatch(
+      /^quick was the fastest; the p99 of slow is \d+ times as high/,
+    );
   });
 
   test("excludes an invalid run from the ranking", () => {
@@ -316,10 +316,10 @@ describe("the verdict over several comparison sets", () => {
       ...createRunsLedBy("hashlog", "b"),
       ...createRunsLedBy("hashlog", "c"),
     ];
-    expect(formatVerdict(rows)).toBe("hashlog won all 3 ranked comparisons: a, b, c.");
+    expect(formatVerdict(rows)).toBe(`hashlog was the fastest in all three workloads. ${BASIS}`);
   });
 
-  test("counts each store's wins, and the tied and unranked sets", () => {
+  test("names each store's wins, and the tied and unranked sets", () => {
     const rows = [
       ...createRunsLedBy("hashlog", "a"),
       ...createRunsLedBy("hashlog", "b"),
@@ -331,9 +331,10 @@ describe("the verdict over several comparison sets", () => {
       ...createRuns("y", [12, 10, 12], { benchmark: "f" }),
     ];
     expect(formatVerdict(rows)).toBe(
-      "Of 5 ranked comparisons, hashlog won in 2 (a, b); lmdb in 1 (c); the best are " +
-        "equivalent (within 5 %) in 1 (d); the result is inconclusive in 1 (f); 100 or more " +
-        "runs of each, or longer ones, would be needed to decide. 1 more could not be ranked.",
+      "hashlog was the fastest in a and b, and lmdb in c; it is too close to call in f; " +
+        "x and y tied for the lead in d; e is not ranked. For f, " +
+        "100 or more runs of each, or longer ones, would be needed to " +
+        `decide. ${BASIS}`,
     );
   });
 
@@ -347,10 +348,9 @@ describe("the verdict over several comparison sets", () => {
         ...createTiedRuns("b"),
         ...createTiedRuns("c"),
       ]),
-    ).toContain("hashlog won in 1 (a)");
+    ).toContain("hashlog was the fastest in a; hashlog and z tied for the lead in b and c.");
     expect(formatVerdict([...createTiedRuns("b"), ...createTiedRuns("c")])).toBe(
-      "No store was clearly the fastest: the best are equivalent (within 5 %) in both " +
-        "ranked comparisons.",
+      `hashlog and z tied for the lead in both workloads. ${BASIS}`,
     );
   });
 
@@ -367,7 +367,7 @@ test("results from one machine are compared by label, grouped by engine", () => 
   const [verdict] = computeVerdicts(results, ["before", "after"]);
   const names = verdict!.set.groups.map((group) => group.subject.name);
   expect(names).toEqual(["hashlog · before", "hashlog · after", "lmdb · before"]);
-  expect(verdict!.text).toContain("hashlog · after was fastest");
+  expect(verdict!.text).toContain("hashlog · after was the fastest");
   expect(verdict!.text).toContain("Runs from different results were not interleaved");
 });
 
@@ -397,7 +397,7 @@ test("the summary names the comparison that the fewest runs would decide", () =>
     ],
   );
   expect(formatVerdict(rows)).toMatch(
-    /for near, about \d runs of each would decide; deciding all of them needs 100 or more runs/,
+    /too close to call\. For near, about \d runs of each would decide\. Confidence/,
   );
 });
 

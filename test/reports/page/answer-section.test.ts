@@ -4,7 +4,7 @@
 // In a choice, `starts` is the number of trials of each engine, `harness` is the throughput of the
 // no-op engine, `wishes` are the user's requirements, and `misses` are the requirements that an
 // engine does not meet. `pairs` are the pairs of engines with a known order, and the verdict "kept"
-// means that a requirement is met. In the table, "led" marks a leader with an inconclusive
+// means that a requirement is met. In the table, "ahead" marks a leader with an inconclusive
 // comparison, and "best" a conclusive leader.
 
 import { expect, test } from "vitest";
@@ -88,22 +88,20 @@ test("with several workloads, each has a table of throughputs and labels, fastes
     makeResultWithChoices({ workloada: makeChoice(), workloade: scans }),
   );
   expect(headline).toBe(
-    "lsm wins 1 of 2 workloads among the stores not ruled out; " + "1 needs more runs.",
+    "Of the engines that qualify, hashlog was ahead in YCSB A: too close to call; " +
+      "only lsm qualified in YCSB E.",
   );
-  expect(text).toContain(
-    "The leader varied with the workload: hashlog or memory for YCSB A; lsm for YCSB E. " +
-      "Other engines may be as fast in YCSB A: more trials are needed.",
-  );
-  expect(text).toMatch(/100 % reads YCSB A Inconclusive: hashlog led\. .* YCSB E lsm wins\./);
+  expect(text).toContain("100 % reads YCSB A hashlog was ahead: too close to call.");
+  expect(text).toContain("100 % reads YCSB E Recommended: lsm, the only engine that qualifies");
   expect(tables.map((rows) => rows.slice(1).map((cells) => cells.slice(0, 2).join(": ")))).toEqual([
     [
-      "hashlog led: 90.0 k",
+      "hashlog ahead: 90.0 k",
       "memory as fast: 89.0 k",
       "lsm ?: 80.0 k",
       "lmdb: 45.0 k",
       "null: 4.00 M",
     ],
-    ["lsm best: 900", "memory ruled out: 20.0", "lmdb: failed", "null: 4.00 M"],
+    ["lsm: 900", "memory ruled out: 20.0", "lmdb: failed", "null: 4.00 M"],
   ]);
 });
 
@@ -112,12 +110,10 @@ test("recommends an engine unbeaten in all workloads, unless a result is inconcl
   const inconclusive = readTop(
     makeResultWithChoices({ workloada: makeChoice(), workloadb: makeChoice() }),
   );
-  expect(inconclusive.headline).toMatch(/^No clear winner: hashlog led in both workloads/);
-  expect(inconclusive.text).toMatch(
-    /hashlog led in each of the 2 workloads, but other engines may be as fast: more trials/,
-  );
-  const { text } = readTop(makeResultWithChoices({ workloada: conclusive, workloadb: conclusive }));
-  expect(text).toMatch(/ Recommended: hashlog\. No engine was faster in any of the 2 workloads\. /);
+  expect(inconclusive.headline).toBe("hashlog was ahead in both workloads: too close to call.");
+  expect(inconclusive.text).not.toContain("Recommended");
+  const tied = readTop(makeResultWithChoices({ workloada: conclusive, workloadb: conclusive }));
+  expect(tied.headline).toMatch(/^Recommended: .*hashlog/);
 });
 
 test("shows the durability of an engine that ran at a different level", () => {
@@ -127,7 +123,10 @@ test("shows the durability of an engine that ran at a different level", () => {
   ];
   const one = readTop(makeResultWithChoices({ mix: makeChoice({ rows }) }));
   expect(one.rows[2]![0]).toBe("lmdb (group)");
-  expect(one.text).toContain("lmdb (group): slower than hashlog; runs at durability group");
+  expect(one.text).toContain("lmdb (group): slower than hashlog");
+  expect(sliceBetween(one.top, 'id="alerts"', "</ul>")).toContain(
+    "lmdb (group): runs at durability group",
+  );
   const two = readTop(
     makeResultWithChoices({ workloada: makeChoice({ rows }), workloadb: makeChoice({ rows }) }),
   );
@@ -136,13 +135,13 @@ test("shows the durability of an engine that ran at a different level", () => {
 
 test("with one workload, shows the relevant metrics first and why each engine lost", () => {
   const { text, rows } = readTop(makeResultWithChoices({ mix: makeChoice() }));
-  expect(text).toContain(
-    "Recommended: hashlog or memory. The memory engine also persists its data",
-  );
+  expect(text).toMatch(/^hashlog was ahead: too close to call\. memory and lsm may be as fast/);
+  expect(text).toContain("Recommended: hashlog or memory.");
+  expect(text).toContain("memory also persists its data");
   expect(rows[0]!.slice(0, 4)).toEqual([
     ...["Store", "Operations/s (higher is better)", "p50", "p99 (lower is better)"],
   ]);
-  expect(rows[1]!.slice(0, 4)).toEqual(["hashlog led", "90.0 k", "4.03 µs", "5.60 µs"]);
+  expect(rows[1]!.slice(0, 4)).toEqual(["hashlog ahead", "90.0 k", "4.03 µs", "5.60 µs"]);
   expect(text).toContain("Store Reads, p99 Time to reopen hashlog 4.00 µs 12.0 ms");
   const requirements = [{ wish: "read p99 < 1 ms", verdict: "kept" as const }];
   const withRequirements = makeChoice({
@@ -159,29 +158,31 @@ test("lists the failures if every engine failed", () => {
     rows: [{ engine: "lsm", failure: "disk full" }],
   });
   const { text, rows } = readTop(makeResult([], { choices: { mix: failed } }));
-  expect(text).toMatch(/^No engine could be measured\. .* lsm: excluded: disk full$/);
+  expect(text).toMatch(/^No engine could be measured\. lsm is excluded: disk full /);
   expect(rows[1]![0]).toBe("lsm");
 });
 
 test("without choices, shows the verdict computed from the runs in the same table", () => {
   const several = readTop(makeComparison(2, ["workloada", "workloadb"], 3));
-  expect(several.headline).toBe("hashlog wins both workloads.");
-  expect(several.text).toContain("hashlog won both ranked comparisons");
+  expect(several.headline).toBe("hashlog was the fastest in both workloads.");
+  expect(several.text).toContain("Most wins hashlog in 2 of 2 workloads");
   for (const rows of several.tables)
     expect(rows[1]!.slice(0, 2)).toEqual(["hashlog best", "1.23 M"]);
   const one = readTop(makeComparison(2, ["workloada"], 3));
-  expect(one.text).toContain("hashlog was fastest: 1.23 M ops/s");
+  expect(one.headline).toMatch(/^hashlog was the fastest, 1\.37 times as fast as memory /);
+  expect(one.tiles[0]).toBe("Winner hashlog 1.23 M operations/s");
   expect(one.rows[1]![0]).toBe("hashlog best");
   expect(one.rows[1]![1]).toMatch(/^1\.23 M [\d.]+ M to [\d.]+ M$/);
 });
 
 test("the tiles say which store wins, by how much, at what p99, and how sure that is", () => {
   const runs = makeRuns({ slow: [1000, 1010, 990], fast: [2000, 2030, 1970] });
-  const { headline, tiles, rows, top } = readTop(makeResult(runs));
-  expect(headline).toBe("fast is the fastest: 2.00 times as fast as slow.");
+  const { headline, tiles, rows, top, text } = readTop(makeResult(runs));
+  expect(headline).toBe("fast was the fastest, 2.00 times as fast as slow (1.98 to 2.02).");
   expect(tiles[0]).toBe("Winner fast 2.00 k operations/s");
   expect(tiles[1]).toMatch(/^Lead in throughput 2\.00× over slow; interval 1\.9\d to 2\.0\d$/);
-  expect(tiles[2]).toContain(`Its p99 latency ${rows[1]![3]!.split(" ").slice(0, 2).join(" ")} `);
+  expect(tiles[2]).toBe("Its p99 of reads 173 µs writes: 8.40 µs");
+  expect(text).toMatch(/Reads, p99 Writes, p99 .*? fast 200 MiB 118 MiB 173 µs 8\.40 µs /);
   expect(tiles[3]).toBe("How sure Conclusive 95 % confidence, 3 runs of each");
   expect(rows.slice(1).map(([name]) => name)).toEqual(["fast best", "slow"]);
   const bars = [...top.matchAll(/with-bar rate"[^>]*><div>[\s\S]*?width:([\d.]+)%/g)];
@@ -190,11 +191,14 @@ test("the tiles say which store wins, by how much, at what p99, and how sure tha
 
 test("an inconclusive lead is never presented as a win, and equivalent stores are a tie", () => {
   const noisy = readTop(makeResult(makeRuns({ a: [900, 2000, 1300], b: [1500, 800, 1200] })));
-  expect(noisy.headline).toBe("No clear winner: a led in these runs, but b may be as fast.");
-  expect(noisy.tiles[3]).toMatch(/^How sure Not yet after 3 runs of each; .* decide$/);
+  expect(noisy.headline).toBe(
+    "a was ahead, 1.18 times b (0.20 to 6.98): too close to call, given the noise.",
+  );
+  expect(noisy.tiles[3]).toBe("How sure No verdict 95 % confidence, 3 runs of each");
+  expect(noisy.text).toContain("100 or more runs of each, or longer ones, would be needed");
   expect(noisy.top).not.toMatch(/Winner|Conclusive|mark best/);
   const tied = readTop(makeResult(makeRuns({ a: [1001, 1002, 1000], b: [1000, 1000, 1001] })));
-  expect(tied.headline).toBe("a and b are the fastest, and are equivalent (within 5 %).");
+  expect(tied.headline).toBe("a and b were the fastest, and are equivalent (within 5 %).");
   expect(tied.rows.slice(1).map(([name]) => name)).toEqual(["a as fast", "b as fast"]);
 });
 
@@ -202,18 +206,21 @@ test("a store with the best median that is behind run by run is not called the l
   const { headline, rows } = readTop(
     makeResult(makeRuns({ a: [400, 1000, 1010], b: [980, 990, 995] })),
   );
-  expect(headline).toBe("No clear winner: any of b and a may be the best.");
+  expect(headline).toBe(
+    "b was about level, 1.34 times a (0.36 to 4.92): too close to call, given the noise.",
+  );
   expect(rows.slice(1).map(([name]) => name)).toEqual(["a undecided", "b undecided"]);
 });
 
 test("a lead that may be chance among many comparisons is not a win", () => {
   const marginal = makeRuns({ a: [1100, 1150, 1200], b: [1000, 1000, 1000] }, "w0");
-  expect(readTop(makeResult(marginal)).headline).toMatch(/^a is the fastest/);
+  expect(readTop(makeResult(marginal)).headline).toMatch(/^a was the fastest/);
   const others = ["w1", "w2", "w3", "w4", "w5"].flatMap((name) => {
     return makeRuns({ a: [900, 2000, 1300], b: [1500, 800, 1200] }, name);
   });
   const { headline, top } = readTop(makeResult([...marginal, ...others]));
-  expect(headline).toMatch(/^No clear winner/);
+  expect(headline).toBe("a was ahead in all six workloads: too close to call.");
+  expect(top).toContain("but that may be chance among so many comparisons: no verdict.");
   expect(top).not.toContain("mark best");
 });
 
@@ -231,7 +238,7 @@ test("gives no factor between engines at different durability levels", () => {
   const { headline, tiles } = readTop(
     makeResultWithChoices({ mix: makeChoice({ rows, answer, pairs, undecided: [] }) }),
   );
-  expect(headline).toBe("hashlog is the fastest.");
+  expect(headline).toBe("Recommended: hashlog, with 90.0 operations/s.");
   expect(tiles[1], "the lead over a slower store would overstate it").not.toMatch(/\d/);
 });
 
@@ -276,7 +283,7 @@ test("the headline counts every ranked comparison, even if they share no store",
   const first = makeRuns({ a: [2000, 2030, 1970], b: [1000, 1010, 990] }, "workloada");
   const second = makeRuns({ c: [2000, 2030, 1970], d: [1000, 1010, 990] }, "workloadc");
   expect(readTop(makeResult([...first, ...second])).headline).toBe(
-    "a wins 1 of 2 workloads and c 1.",
+    "a was the fastest in YCSB A, and c in YCSB C.",
   );
 });
 
@@ -290,14 +297,16 @@ test("a faster engine whose requirement is undecided prevents a winner", () => {
   const { headline, top, text } = readTop(
     makeResultWithChoices({ mix: makeChoice({ rows, answer }) }),
   );
-  expect(headline).toMatch(/^No clear winner: lsm meets the requirements, but memory had higher/);
+  expect(headline).toBe(
+    "lsm reached 100 operations/s, but a faster engine may qualify too: no verdict.",
+  );
   expect(top).not.toMatch(/Winner|Conclusive|mark best/);
-  expect(text).toMatch(/Required: memory &\S+; 500 MB\. .*Operations\/s/);
+  expect(text).toMatch(/lsm meets memory &\S+; 500 MB\. memory had higher .*Operations\/s/);
 });
 
 test("names a store whose runs all failed above the tables", () => {
   const runs = makeRuns({ a: [2000, 2030, 1970], b: [1000, 1010, 990] });
   const failed = makeRow({ engine: "c", benchmark: "workloadb", over: { failure: "crashed" } });
   const { text } = readTop(makeResult([...runs, failed]));
-  expect(text).toMatch(/Not compared, because every run failed: c\. .*Operations\/s/);
+  expect(text).toMatch(/excluded from comparisons: c workloadb run 1: crashed .*Operations\/s/);
 });

@@ -9,6 +9,7 @@ import { summariseResult } from "../../../reports/site/summary.ts";
 import { describeCostProfiles } from "../../../reports/text/simulated-values.ts";
 import { makeResult } from "../fixture.ts";
 import { makeQuorumRow } from "../quorum-fixture.ts";
+import { sliceBetween } from "../slice-between.ts";
 
 const ERROR = { throughput: 0.12, p50: 0.1, p99: 0.2 };
 const RATES: Record<string, number> = { ONE: 77_700, QUORUM: 33_300, ALL: 11_100 };
@@ -30,6 +31,9 @@ function makeCell(
 function makeCells(engine: string, settings?: Partial<ClusterSettings>, over?: Partial<Row>) {
   return ["ALL", "ONE", "QUORUM"].map((level) => makeCell(engine, level, settings, over));
 }
+
+/** A grid needs a second line. */
+const OTHER_LINE = makeCells("hashlog").map((row) => ({ ...row, opsPerSec: row.opsPerSec / 2 }));
 
 function toText(markup: string): string {
   const text = markup.replaceAll(/<(script|style)\b.*?<\/\1>/gs, "").replaceAll(/<[^>]*>/g, "");
@@ -66,6 +70,14 @@ describe("the grid of engines by levels", () => {
     );
   });
 
+  test("a single line is a table with a row for each setting instead", () => {
+    expect(readGrids(makeCells("lsm"))).toEqual([]);
+    const page = reportHtml([makeResult(makeCells("lsm"))]);
+    const table = sliceBetween(page, 'id="quorum-overview"', "</table>");
+    const names = table.match(/<th scope="row".*?<\/th>/gs)!.map(toText);
+    expect(names.toSorted()).toEqual(["ALL", "ONE", "QUORUM"]);
+  });
+
   test("other factors become lines", () => {
     const base = makeCells("lsm");
     expect(listLabels([...base, ...makeCells("lsm", { nodes: 6 })])).toEqual([
@@ -89,7 +101,7 @@ describe("the grid of engines by levels", () => {
   test("repeats give the median, and only a conclusive lead is marked", () => {
     const repeat = (factors: number[]) => {
       return factors.flatMap((factor, i) => {
-        return makeCells("lsm").map((row) => ({
+        return [...makeCells("lsm"), ...OTHER_LINE].map((row) => ({
           ...row,
           run: i + 1,
           opsPerSec: factor * row.opsPerSec,
@@ -111,9 +123,10 @@ describe("the grid of engines by levels", () => {
       const cluster = { nodes: 3, n: 3, reads, writes, conflicts: "lww" };
       return makeCell("cassandra", "ONE", {}, { engine: "cassandra", target: "store", cluster });
     });
-    const [head, ...lines] = readGrids(rows)[0]!;
+    const larger = rows.map((row) => ({ ...row, concurrency: 16 }));
+    const [head, ...lines] = readGrids([...rows, ...larger])[0]!;
     expect(head).toEqual(["Engine", "ONE", "ONE reads + ALL writes", "QUORUM"]);
-    expect(lines.map(([label]) => label)).toEqual(["cassandra"]);
+    expect(lines.map(([label]) => label)).toEqual(["cassandra 8 clients", "cassandra 16 clients"]);
   });
 
   test("unusable and failed cells say why, as text", () => {
@@ -121,6 +134,7 @@ describe("the grid of engines by levels", () => {
     const rows = [
       makeCell("<u>lsm", "ONE", {}, { partial: true }),
       makeCell("<u>lsm", "ALL", { costProfile: undefined }, failed),
+      makeCell("hashlog", "ONE"),
     ];
     const [label, one, all] = readGrids(rows)[0]![1]!;
     expect(label).toBe("&lt;u&gt;lsm");
@@ -136,7 +150,9 @@ describe("the grid of engines by levels", () => {
       clients: 8,
       invalid: false,
     } as const;
-    const rows = makeCells("lsm", {}, { loop }).filter(({ opsPerSec }) => opsPerSec < 40_000);
+    const rows = ["lsm", "hashlog"]
+      .flatMap((engine) => makeCells(engine, {}, { loop }))
+      .filter(({ opsPerSec }) => opsPerSec < 40_000);
     const [, quorum, all] = readGrids(rows)[0]![1]!;
     expect(quorum).toContain("p99");
     expect(all).toContain("overloaded");
@@ -165,8 +181,11 @@ describe("the grid of engines by levels", () => {
     expect(line.problems).toMatchObject({ 2: { kind: "overloaded" } });
   });
 
-  test("the throughput of a closed loop is not presented as the capacity", () => {
-    expect(toText(reportHtml([makeResult(makeCells("lsm"))]))).toMatch(
+  test.each([
+    ["a grid", [...makeCells("lsm"), ...OTHER_LINE]],
+    ["a single line", makeCells("lsm")],
+  ])("the throughput of a closed loop is not presented as the capacity in %s", (_name, rows) => {
+    expect(toText(reportHtml([makeResult(rows)]))).toMatch(
       /rate of 8 clients that wait for each response, not the capacity\..*--rate/,
     );
   });
@@ -202,7 +221,9 @@ describe("the grid of engines by levels", () => {
   });
 
   test("a guarantee names what it guarantees", () => {
-    expect(readGrids(makeCells("lsm"))[0]![1]![2]).toContain("0 % stale (guaranteed fresh)");
+    expect(readGrids([...makeCells("lsm"), ...OTHER_LINE])[0]![1]![2]).toContain(
+      "0 % stale (guaranteed fresh)",
+    );
   });
 
   test("other tables and charts also count nodes in words", () => {
@@ -214,9 +235,13 @@ describe("the grid of engines by levels", () => {
   test("lost updates are explained only under lww", () => {
     const staleness = { ...makeCell("lsm", "ALL").staleness!, lostUpdates: 7 };
     const render = (conflicts: string) =>
-      toText(reportHtml([makeResult(makeCells("lsm", { conflicts }, { staleness }))]));
-    expect(render("lww")).toMatch(/7 lost updates.*at any consistency level.*--conflicts dvv/);
-    expect(render("dvv")).not.toContain("last-write-wins");
+      toText(
+        reportHtml([
+          makeResult([...makeCells("lsm", { conflicts }, { staleness }), ...OTHER_LINE]),
+        ]),
+      );
+    expect(render("lww")).toMatch(/7 lost updates.*as it does at any level\. --conflicts dvv/);
+    expect(render("dvv")).not.toContain("lost concurrent updates");
   });
 });
 

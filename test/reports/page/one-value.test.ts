@@ -50,7 +50,7 @@ function toEarlierRelease({ aggregation: _, ...choice }: Choice): Choice {
   const means = [FAST, SLOW].map(geometricMean);
   return {
     ...choice,
-    answer: { ...choice.answer, text: choice.answer.text.replace(/71\.7.k/, formatRate(means[0])) },
+    answer: { ...choice.answer, text: `Recommended: lsm (${formatRate(means[0])} operations/s).` },
     rows: choice.rows.map((row, i) => ({
       ...row,
       opsPerSec: means[i],
@@ -86,11 +86,7 @@ describe.each([
 
   test("has one throughput in its headline, tables and charts, and on a site", () => {
     expect(toText(page)).toContain("Winner lsm 71.7 k operations/s");
-    // The stored answer of an earlier release is quoted, and says what its rate is.
-    const quoted = /Recommended: .*? That rate is the geometric mean of the trials/g;
-    const stated = toText(page)
-      .replace(quoted, "")
-      .match(/[\d.]+ k(?= operations\/s)/g);
+    const stated = toText(page).match(/[\d.]+ k(?= operations\/s)/g);
     expect(new Set(stated)).toEqual(new Set(["71.7 k"]));
     expect(readRow(page, 'class="leaderboard"')).toContain("best 71.7 k");
     expect(readRow(page, 'class="operations"')).toMatch(/ 71(\.7|,700) with compaction/);
@@ -100,8 +96,9 @@ describe.each([
     const publisher = { makerOf: [], licence: "CC0-1.0" };
     const [ranking] = summariseResult({ result, publisher, isSealed: true }).standings;
     expect(ranking!.stores[0]).toMatchObject({ median: 71_700, min: 40_000, max: 94_000 });
-    const isEarlier = result.choices!.mix!.aggregation === undefined;
-    expect(ranking!.text).toContain(isEarlier ? "is the geometric mean" : formatRate(71_700));
+    expect(ranking!.text).toMatch(
+      /^Recommended: lsm, 100 times as fast as \w+ \(97\.3 to 103\)\.$/,
+    );
   });
 
   test("has the same latencies and costs at the top as in the detailed tables", () => {
@@ -129,11 +126,26 @@ describe.each([
   });
 });
 
-test("the best median gets no lead tile if it is behind trial by trial", () => {
+test("a stored answer from before the race is quoted, and says what its rate is", () => {
+  const result = makeChosenResult(ROWS, (choice) => {
+    const { candidates: _, ...earlier } = toEarlierRelease(choice);
+    return earlier;
+  });
+  const quoted = /Recommended: lsm \(64\.6.k operations\/s\)\. That rate is the geometric mean/g;
+  const text = toText(reportHtml([result]));
+  expect(text.match(quoted)).not.toBeNull();
+  const stated = text.replace(quoted, "").match(/[\d.]+ k(?= operations\/s)/g);
+  expect(new Set(stated)).toEqual(new Set(["71.7 k"]));
+  const publisher = { makerOf: [], licence: "CC0-1.0" };
+  const [ranking] = summariseResult({ result, publisher, isSealed: true }).standings;
+  expect(ranking!.text).toContain("is the geometric mean");
+});
+
+test("the best median is given no lead if it is behind trial by trial", () => {
   const rows = [...makeTrials("a", [400, 1000, 1010]), ...makeTrials("b", [980, 990, 995])];
   const text = toText(reportHtml([makeChosenResult(rows)]));
-  expect(text).toContain("a or b. These trials decide nothing between them. Ahead in these runs a");
-  expect(text).not.toContain("Lead in throughput");
+  expect(text).toContain("a was about level, 0.75 times b (0.037 to 15.1): too close to call");
+  expect(text).toContain("Lead in throughput None the order varied between runs");
 });
 
 test("an engine with the best median is not recommended if it lost conclusively", () => {
@@ -149,7 +161,7 @@ test("an engine with the best median is not recommended if it lost conclusively"
     }));
   });
   const choice = makeChosenResult(rows).choices!.mix!;
-  expect(choice.answer.text).toMatch(/^Recommended: b \(990 operations/);
+  expect(choice.answer.text).toMatch(/^Recommended: b, 1\.97 times as fast as a /);
   expect(findChoiceContradictions("mix", choice, rows)).toEqual([]);
 });
 

@@ -47,6 +47,8 @@ function readAnswer(result: Result, start = 'id="verdict"') {
   return {
     text: toText(part),
     headline: find(/<p class="answer">(.*?)<\/p>/gs)[0],
+    /** The headline and the sentences right below it. */
+    answer: find(/<p class="answer">(.*?<\/p>(?:<p class="detail">.*?<\/p>)?)/gs)[0],
     tiles: find(/<div>(<dt>.*?)<\/div>/gs),
     marked: find(/<tr class="recommended">(.*?)<\/th>/gs),
     chart: charts.find((chart) => chart.kind === "tradeoff")!,
@@ -55,11 +57,14 @@ function readAnswer(result: Result, start = 'id="verdict"') {
 
 describe("with requirements", () => {
   test("the first screen gives the setting, its lead, its p99 and the evidence", () => {
-    const { headline, tiles, marked } = readAnswer(advise({ staleness: 0 }));
+    const { headline, answer, tiles, marked } = readAnswer(advise({ staleness: 0 }));
     // 3 + 2 ms against 2 + 4 ms.
     expect(headline).toBe(
-      "Recommended: R=3 W=1. It meets all requirements, with 17 % lower median latency than " +
-        "the runner-up. If one node is lost, it still serves writes, but reads fail. It can lose " +
+      "Recommended: R=3 W=1 with N=3, at a p99 of 30.0 ms for reads and 20.0 ms for writes.",
+    );
+    expect(answer).toBe(
+      `${headline} Its median latency is 17 % below that of R=2 W=2, the next that qualifies. ` +
+        "If one node is lost, it still serves writes, but reads fail. It can lose " +
         "acknowledged writes.",
     );
     expect(tiles).toEqual([
@@ -88,12 +93,12 @@ describe("with requirements", () => {
     expect([text, ...about, ...others].filter((line) => !shown.includes(toText(line)))).toEqual([]);
   });
 
-  test("a near tie claims no lead, and the risk of lost writes is in the headline", () => {
-    expect(readAnswer(advise({ staleness: 0 }, 1)).headline).toMatch(
-      /It is one of 3 settings that meet all requirements with the lowest median latency/,
-    );
-    expect(readAnswer(advise({ surviveNodes: 1 })).headline).toMatch(
-      /^Recommended: R=1 W=1\. .* It can lose acknowledged writes\.$/,
+  test("a near tie claims no lead, and the risk of lost writes is in the answer", () => {
+    const { answer } = readAnswer(advise({ staleness: 0 }, 1));
+    expect(answer).toContain("it is the smallest quorum within 5 % of the lowest latency.");
+    expect(answer).not.toContain("below that of");
+    expect(readAnswer(advise({ surviveNodes: 1 })).answer).toMatch(
+      /^Recommended: R=1 W=1 with N=3, .* It can lose acknowledged writes\.$/,
     );
   });
 
@@ -120,20 +125,24 @@ describe("with requirements", () => {
   });
 
   test.each<[QuorumRequirements, RegExp]>([
-    [{ p99Ns: MS }, /^No setting meets all requirements\. The closest is R=1 W=1, but p99 of /],
+    [
+      { p99Ns: MS },
+      /^No combination of R and W meets all requirements: .* The closest is R=1 W=1, but p99 of /,
+    ],
     [{ staleness: 0.0918, p99Ns: 20 * MS, readP99Ns: 10 * MS }, /^Undecided: R=1 W=1 may meet /],
   ])("for %j nothing looks recommended", (required, expected) => {
-    const { headline, marked, chart, tiles } = readAnswer(advise(required));
-    expect(headline).toMatch(expected);
-    expect(tiles[2]).toMatch(/^Stale reads 9\.18 % not guaranteed: 9,180 of 100,000 reads/);
+    const { answer, text, marked, chart, tiles } = readAnswer(advise(required));
+    expect(answer).toMatch(expected);
+    expect(tiles).toEqual([]);
+    expect(text).toMatch(/Stale reads R=1 W=1 \w+, closest [^=]* 9\.18 % R=/);
     expect(marked).toEqual([]);
     expect(chart.points.filter(({ status }) => status === "recommended")).toEqual([]);
   });
 
-  test("a result of an earlier release keeps its stored answer as the headline", () => {
+  test("a result of an earlier release begins with its stored answer", () => {
     const { quorumAdvice: _, ...result } = advise({ staleness: 0 });
-    const { headline, text, chart } = readAnswer(result);
-    expect(headline).toBe(result.answer!.text);
+    const { answer, text, chart } = readAnswer(result);
+    expect(answer).toBe(toText(result.answer!.text));
     expect(text).toContain("Required: no stale reads.");
     expect(new Set(chart.points.map(({ status }) => status))).toEqual(new Set(["measured"]));
   });
@@ -149,10 +158,8 @@ describe("without requirements", () => {
   });
 
   test("`start` leads with the setting that survives a lost node", () => {
-    const { headline, text } = readAnswer(makeStartResult(), 'id="clusters"');
-    expect(headline).toMatch(
-      /^R=2 W=2 is the only .* That loss destroys no acknowledged writes\.$/,
-    );
+    const { answer, text } = readAnswer(makeStartResult(), 'id="clusters"');
+    expect(answer).toMatch(/^R=2 W=2 is the only .* That loss destroys no acknowledged writes\.$/);
     expect(text).toMatch(/Stale reads R=2 W=2 .* Fastest overall: R=1 W=1, /);
   });
 

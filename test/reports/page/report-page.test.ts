@@ -111,9 +111,9 @@ describe("the report", () => {
 
   test("shows the findings first, then how to reproduce them", () => {
     const order = [
-      "hashlog wins both workloads.",
+      "hashlog was the fastest in both workloads.",
+      "Confidence: 95 %, from 3 runs of each.",
       '<table class="leaderboard"',
-      "hashlog won both ranked comparisons: YCSB A, YCSB B.",
       "<h3>50 % reads, 50 % updates</h3> <span>YCSB A:",
       "field updates read, merge and write",
       "<h3>Latency by percentile</h3>",
@@ -126,7 +126,7 @@ describe("the report", () => {
       "Clock resolution",
     ];
     const positions = order.map((text) => page.indexOf(text));
-    expect(positions.every((place) => place > 0)).toBe(true);
+    expect(order.filter((text) => !page.includes(text))).toEqual([]);
     expect(positions).toEqual([...positions].sort((a, b) => a - b));
   });
 
@@ -148,7 +148,8 @@ describe("the report", () => {
 
   test("explains that a single run is not ranked", () => {
     const text = reportHtml([makeComparison(2, ["workloada"], 1)]);
-    expectContains(text, "Results from 1 run of each store, not ranked");
+    expectContains(text, "but the variation of one run is unknown: no verdict.");
+    expectContains(text, "A ranking needs 3 runs of each store.");
     const verdict = sliceBetween(text, 'id="verdict"', 'id="command"');
     expectNotContains(verdict, "fastest");
     expectNotContains(verdict, "led");
@@ -170,10 +171,11 @@ describe("the report", () => {
       environment: { ...ENVIRONMENT, warnings: ["governor is powersave"] },
     });
     const text = reportHtml([result]);
-    const warnings = sliceBetween(text, 'id="warnings"', 'id="command"');
-    expectContains(warnings, "Partial result");
-    expectContains(warnings, "hashlog workloada run 1");
-    expectContains(warnings, "the generator was 3 ms late at p99");
+    const alerts = sliceBetween(text, 'id="alerts"', "</ul>");
+    expectContains(alerts, "Partial result");
+    expectContains(alerts, "hashlog workloada run 1");
+    expectContains(alerts, "the generator was 3 ms late at p99");
+    const warnings = sliceBetween(text, 'id="warnings"', "</ul>");
     expectContains(warnings, "rocksdb was skipped: its package is not installed");
     expectContains(warnings, "governor is powersave");
   });
@@ -216,7 +218,7 @@ describe("the report", () => {
       ...["all", "123", "1.50", "1.00", "2.00", "3.00", "45.6", "7,890", "7,500", "0", "os"],
       "64.0\u202fMiB",
     ]);
-    expectContains(text, "Throughput<br>k ops/s");
+    expectContains(text, "Throughput <br>k ops/s");
     expectContains(text, "Latency, µs");
   });
 

@@ -44,7 +44,7 @@ function makeClaim(claim: string, over: Partial<EvaluatedClaim> = {}): Evaluated
 test("a sweep begins with its winner, and charts throughput beside latency", () => {
   const rows = makeSweep({ lsm: [4000, 3000, 2000], hashlog: [1000, 1000, 1000] });
   const { text, charts, firstChart } = readFirstScreen(rows);
-  expect(text).toMatch(/lsm wins all 3 .* 2\.00× to 4\.00× .* p99/);
+  expect(text).toMatch(/lsm was the fastest in all three comparisons\. .* 2\.00× to 4\.00× .* p99/);
   expect(charts.map(({ title }) => title)).toEqual([
     "Throughput (higher is better)",
     "Latency, p99 (lower is better)",
@@ -62,8 +62,8 @@ test("a sweep says at which values the winner changes", () => {
 test("a sweep with noisy runs names no winner", () => {
   const rows = makeSweep({ lsm: [1200, 1200, 1200], hashlog: [1000, 1000, 1000] }, 0.3);
   const { text } = readFirstScreen(rows);
-  expect(text).toContain("No clear winner");
-  expect(text).not.toMatch(/wins|Winner/);
+  expect(text).toContain("lsm was ahead in all three comparisons: too close to call.");
+  expect(text).not.toMatch(/wins|Winner|fastest/);
 });
 
 test("a study begins with its claims, and charts their metric instead of throughput", () => {

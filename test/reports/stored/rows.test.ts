@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { addNotes, createNote, Weight } from "../../../reports/model/row-notes.ts";
-import { getStore, listRowNotes } from "../../../reports/stored/rows.ts";
+import { getStore, listNotesOfKind } from "../../../reports/stored/rows.ts";
 import { makeRow } from "../fixture.ts";
 
 const cluster = { nodes: 3, n: 3, r: 1, w: 2, conflicts: "dvv", hints: false };
@@ -34,12 +34,13 @@ test("a recorded store is used as it is", () => {
 
 test("the notes of an earlier release get their kinds from their texts", () => {
   const notes = ["trace: short", "its memtables and block cache have 192 MiB", "lsm warns: x", "y"];
-  const found = listRowNotes({ ...makeRow(), engine: "lsm", notes });
-  expect(found.map(({ kind, weight }) => [kind, weight])).toEqual([
-    ["workload", Weight.doubt],
-    ["memory-budget", Weight.critical],
-    ["rival", Weight.doubt],
-    ["description", Weight.none],
+  const row = { ...makeRow(), engine: "lsm", notes };
+  const kinds = ["workload", "memory-budget", "rival", "description"] as const;
+  expect(kinds.flatMap((kind) => listNotesOfKind([row], kind))).toEqual([
+    { kind: "workload", weight: Weight.doubt, text: notes[0] },
+    { kind: "memory-budget", weight: Weight.critical, text: notes[1] },
+    { kind: "rival", weight: Weight.doubt, text: notes[2] },
+    { kind: "description", weight: Weight.none, text: notes[3] },
   ]);
 });
 
@@ -47,5 +48,6 @@ test("in a new row, only the recorded kind counts, whatever a note says", () => 
   const typed = createNote("unchecked", "reworded");
   const row = addNotes({ ...makeRow(), store: { engine: "lsm" }, notes: [] }, ["trace: a", typed]);
   expect(row.notes).toEqual(["trace: a", "reworded"]);
-  expect(listRowNotes(row)).toEqual([createNote("description", "trace: a"), typed]);
+  expect(listNotesOfKind([row], "workload")).toEqual([]);
+  expect(listNotesOfKind([row], "unchecked")).toEqual([typed]);
 });

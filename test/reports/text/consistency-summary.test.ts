@@ -11,8 +11,8 @@
 import { expect, test } from "vitest";
 import type { Staleness } from "../../../reports/model/result.ts";
 import { summariseConsistency } from "../../../reports/text/consistency-summary.ts";
-import { listReportWarnings } from "../../../reports/text/warnings.ts";
 import { makeResult, makeRow } from "../fixture.ts";
+import { listNoteTexts } from "../list-note-texts.ts";
 
 const NO_ANOMALIES: Staleness = {
   reads: 2000,
@@ -111,9 +111,9 @@ test("runs that differ in a setting have distinct names in summaries and warning
     });
   });
   const result = makeResult(runs);
-  const names = ["calm", "killed"].map((each) => `hashlog workloada run 1, faults ${each}`);
+  const names = ["calm", "killed"].map((each) => `hashlog faults ${each} workloada run 1`);
   expect(summariseConsistency(result).map(({ name }) => name)).toEqual(names);
-  const warnings = listReportWarnings([result], ["here"]).join(" ");
+  const warnings = listNoteTexts([result], ["here"]).join(" ");
   for (const name of names) expect(warnings).toContain(name);
 });
 

@@ -1,12 +1,12 @@
 // Short names of stores, which must be the same in the report, in warnings and in the terminal. In
 // the full name of a cluster, "x3 n3" means 3 nodes and 3 replicas per key. A subject is a store
-// with particular settings. Tokens are the space-separated parts of a full name.
+// with particular settings.
 
 import { expect, test } from "vitest";
 import { listReportSubjects } from "../../../reports/analysis/groups.ts";
-import { formatOmittedTokens, shortenStoreNames } from "../../../reports/text/store-names.ts";
-import { listReportWarnings } from "../../../reports/text/warnings.ts";
+import { formatSharedTraits, shortenStoreNames } from "../../../reports/text/store-names.ts";
 import { makeResult, makeRow } from "../fixture.ts";
+import { listNoteTexts } from "../list-note-texts.ts";
 import { makeMixedRows } from "../mixed-fixture.ts";
 
 test("a cluster compared with other stores has the same name in tables and warnings", () => {
@@ -16,30 +16,37 @@ test("a cluster compared with other stores has the same name in tables and warni
   const result = makeResult(rows);
   const subjects = shortenStoreNames(listReportSubjects([result], ["label"]));
   expect(subjects.map(({ name }) => name)).toContain("cluster of lsm");
-  expect(formatOmittedTokens(subjects)).toBe("lsm x3 n3 QUORUM processes");
-  const failed = listReportWarnings([result], ["label"]).find((text) => text.includes("failed"));
+  expect(formatSharedTraits(subjects)).toBe("lsm, 3 nodes, n3, QUORUM, processes");
+  const failed = listNoteTexts([result], ["label"]).find((text) => text.includes("failed"));
   expect(failed).toMatch(/^Operations failed: cluster of lsm workloada run 1 \(1\)/);
 });
 
 test("consistency levels are spelled out, and settings common to all are omitted", () => {
-  const engines = ["memory x9 n9 rLOCAL_ONE wQUORUM lww", "memory x9 n9 rQUORUM wLOCAL_QUORUM lww"];
-  const cluster = { nodes: 9, n: 9, conflicts: "lww" };
-  const rows = engines.map((engine) => makeRow({ engine, over: { target: "sim", cluster } }));
+  const rows = [
+    ["LOCAL_ONE", "QUORUM"],
+    ["QUORUM", "LOCAL_QUORUM"],
+  ].map(([readLevel, writeLevel]) => {
+    const cluster = { nodes: 9, n: 9, conflicts: "lww", readLevel, writeLevel };
+    const engine = `memory x9 n9 r${readLevel} w${writeLevel} lww`;
+    return makeRow({ engine, over: { target: "sim", cluster } });
+  });
   const subjects = shortenStoreNames(listReportSubjects([makeResult(rows)], ["label"]));
   expect(subjects.map(({ name }) => name)).toEqual([
     "reads LOCAL_ONE writes QUORUM",
     "reads QUORUM writes LOCAL_QUORUM",
   ]);
-  expect(formatOmittedTokens(subjects)).toBe("memory x9 n9 lww");
+  expect(formatSharedTraits(subjects)).toBe("memory, 9 nodes, n9, lww, sim");
 });
 
 test("a cluster without hints is not named `hints` because all lack anti-entropy", () => {
-  const engines = ["lsm x3 n3 no anti-entropy", "lsm x3 n3 no hints no anti-entropy"];
-  const cluster = { nodes: 3, n: 3, conflicts: "dvv" };
-  const rows = engines.map((engine) => makeRow({ engine, over: { target: "processes", cluster } }));
+  const rows = [true, false].map((hints) => {
+    const cluster = { nodes: 3, n: 3, conflicts: "dvv", hints, antiEntropy: false };
+    const engine = `lsm x3 n3 ${hints ? "" : "no hints "}no anti-entropy`;
+    return makeRow({ engine, over: { target: "processes", cluster } });
+  });
   const subjects = shortenStoreNames(listReportSubjects([makeResult(rows)], ["label"]));
   expect(subjects.map(({ name }) => name)).toEqual(["with hints", "no hints"]);
-  expect(formatOmittedTokens(subjects)).toBe("lsm x3 n3 no anti-entropy");
+  expect(formatSharedTraits(subjects)).toBe("lsm, 3 nodes, n3, no anti-entropy, processes");
 });
 
 test("variants of an engine are named by the settings that differ", () => {

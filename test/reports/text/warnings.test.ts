@@ -1,17 +1,17 @@
 import { expect, test } from "vitest";
 import { reportHtml } from "../../../reports/page/report-page.ts";
-import { listReportWarnings } from "../../../reports/text/warnings.ts";
 import { makeResult, makeRow } from "../fixture.ts";
+import { listNoteTexts } from "../list-note-texts.ts";
 
 test("a durability note shared by several stores appears once, with their names", () => {
   const durabilityNote = "its syncs reach only the drive's cache";
   const engines = ["leveldb", "lmdb", "leveldb"];
   const rows = engines.map((engine) => ({ ...makeRow({ engine }), durabilityNote }));
   const result = makeResult([...rows, makeRow({ engine: "hashlog" })]);
-  const warnings = listReportWarnings([result], ["one"]).filter((text) =>
+  const warnings = listNoteTexts([result], ["one"]).filter((text) =>
     text.includes("drive's cache"),
   );
-  expect(warnings).toEqual([`leveldb, lmdb: ${durabilityNote}`]);
+  expect(warnings).toEqual([`leveldb and lmdb: ${durabilityNote}.`]);
 });
 
 // An agent is a load generator on another machine.
@@ -20,7 +20,7 @@ test("a run that lost an agent is partial, and the warning names the agent", () 
   const over = { partial: true, cores: 2, generators, lostAgents: ["b:1"] };
   const result = makeResult([makeRow({ over })], { partial: true });
   const why = "the agent at b:1 was lost";
-  expect(listReportWarnings([result], ["one"])[0]).toBe(
+  expect(listNoteTexts([result], ["one"])[0]).toBe(
     `Partial result: hashlog workloada run 1: ${why}. The ` +
       "values cover 1 of 2 load generators.",
   );
@@ -33,7 +33,7 @@ test("a run that lost an agent is partial, and the warning names the agent", () 
 test("saturated load generators are counted for each run", () => {
   const generators = [true, false].map((isBottleneck) => ({ opsPerSec: 1, busy: 1, isBottleneck }));
   const rows = [makeRow({ over: { cores: 2, generators } }), makeRow({ engine: "lsm" })];
-  const warnings = listReportWarnings([makeResult(rows)], ["one"]).filter((it) =>
+  const warnings = listNoteTexts([makeResult(rows)], ["one"]).filter((it) =>
     it.includes("were saturated"),
   );
   expect(warnings).toEqual([
@@ -44,9 +44,11 @@ test("saturated load generators are counted for each run", () => {
 
 test("a fault scheduled after the end of a run causes a warning", () => {
   const faults = [1, 1e9].map((atMs) => ({ kind: "kill", atMs, of: ["redis-1"] }));
-  const warnings = listReportWarnings([makeResult([makeRow({ over: { faults } })])], ["one"]);
+  const warnings = listNoteTexts([makeResult([makeRow({ over: { faults } })])], ["one"]);
   const late = warnings.filter((text) => text.includes("ended before"));
-  expect(late).toEqual([expect.stringMatching(/^hashlog workloada run 1 .* kill redis-1 at /)]);
+  expect(late).toEqual([
+    expect.stringMatching(/^Too short: hashlog workloada run 1: .* kill redis-1 at /),
+  ]);
 });
 
 test("short runs cause a warning, unless simulated or evaluated by `choose`", () => {
@@ -62,9 +64,7 @@ test("short runs cause a warning, unless simulated or evaluated by `choose`", ()
     undecided: [],
   };
   const result = { ...makeResult(rows), choices: { chosen: { ...choice, starts: 4 } } };
-  expect(
-    listReportWarnings([result], ["one"]).filter((text) => text.includes("too short")),
-  ).toEqual([
+  expect(listNoteTexts([result], ["one"]).filter((text) => text.includes("too short"))).toEqual([
     "1 of 3 runs took less than a quarter of a second, which is too short for stable results.",
   ]);
 });
@@ -72,7 +72,7 @@ test("short runs cause a warning, unless simulated or evaluated by `choose`", ()
 test("failed operations are counted, and the first error is quoted", () => {
   const over = { errors: 1200, errorSamples: ["127.0.0.1:1: no answer\ncame", "another"] };
   const rows = [makeRow({ over }), makeRow({ engine: "lsm", over: { errors: 1 } })];
-  const warnings = listReportWarnings([makeResult(rows)], ["one"]).filter((it) =>
+  const warnings = listNoteTexts([makeResult(rows)], ["one"]).filter((it) =>
     it.includes("failed:"),
   );
   expect(warnings).toEqual([
@@ -89,7 +89,7 @@ test("comparing compaction policies with too few flushes causes a warning", () =
       const over = { factors, stats: { writeAmplification: 1.4 }, events };
       return makeRow({ engine: `lsm compaction=${compaction}`, over });
     });
-    return listReportWarnings([makeResult(rows)], ["one"]).find((it) => it.includes("policies"));
+    return listNoteTexts([makeResult(rows)], ["one"]).find((it) => it.includes("policies"));
   };
   expect(findWarning(["leveled", "tiered"], 7)).toContain("no run had more than 7.");
   expect(findWarning(["leveled", "tiered"], 30)).toBeUndefined();

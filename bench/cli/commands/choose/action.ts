@@ -32,6 +32,7 @@ interface OutputFlags {
   readonly keep?: string;
   readonly out?: string;
   readonly json?: true;
+  readonly verbose?: true;
 }
 
 /** Reads the `choose` settings saved in a file. Flags on the command line override them. */
@@ -45,7 +46,7 @@ export function readSavedChooseCommand(file: string, command: Command): SavedCom
 }
 
 export function runChooseCommand(context: CliContext, command: Command): Promise<Exit> {
-  const { dir, keep, out, json } = command.opts<OutputFlags>();
+  const { dir, keep, out, json, verbose = false } = command.opts<OutputFlags>();
   const spec = withDefaultEngines(readSpec(command, CHOOSE_FIELDS.all));
   return runMeasuringCommand<ChooseDetails>(context, command, {
     out,
@@ -62,7 +63,8 @@ export function runChooseCommand(context: CliContext, command: Command): Promise
         saveSettings: (answered) => saveSettings(answered, command, out ?? "results"),
         onAnswer: json
           ? undefined
-          : (answered) => terminal.printLines(formatAnswer(answered, getOutputWidth(context))),
+          : (answered) =>
+              terminal.printLines(formatAnswer(answered, getOutputWidth(context), verbose)),
       };
       return prepareChoose(spec, options, session);
     },
@@ -75,7 +77,6 @@ function printOutcome(context: CliContext, outcome: Outcome<ChooseDetails>, isJs
   const { result, details, isInterrupted } = outcome;
   const { document, answers, isAllAnswered } = details;
   if (document === undefined) return Exit.inconclusive;
-  for (const warning of result.environment.warnings) context.warn(warning);
   if (isJson) context.out(`${JSON.stringify(document)}\n`);
   else printLines(context, formatAnswerTable(answers));
   if (isInterrupted) return Exit.interrupted;

@@ -7,7 +7,7 @@ import { WITH_CODE } from "../../../spec/fields.ts";
 import { type Exit, UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
 import { EXPLAIN, EXPLAIN_INLINING } from "../../flags/explain-flags.ts";
-import { addFields, DRY_RUN, KEEP, SAVE } from "../../flags/spec-flags.ts";
+import { addFields, DRY_RUN, KEEP, SAVE, VERBOSE } from "../../flags/spec-flags.ts";
 import type { NextCommand } from "../../program.ts";
 
 const EXAMPLE = `
@@ -42,6 +42,7 @@ export function createChooseCommand(
     .option(...KEEP)
     .option(...DRY_RUN)
     .option(...SAVE)
+    .option(...VERBOSE)
     .option(...EXPLAIN)
     .option(...EXPLAIN_INLINING)
     .option(WITH_CODE.flag, WITH_CODE.text)

@@ -36,7 +36,7 @@ export async function suggestAfterChoose(
   }
   if (first === undefined || first.tuning !== undefined) return suggestReportStep(finished);
   const changes = planLongerRun(finished, answers);
-  if (changes !== undefined) return suggestVariant(finished, "decide with more trials", changes);
+  if (changes !== undefined) return suggestVariant(finished, "decide", changes);
   const { defaultValue } = finished.command.options.find((each) => each.name() === "seconds")!;
   const isShort = first.asked.seconds < Number(defaultValue);
   if (isShort && answers.some(({ choice }) => decidesNothing(choice)))
@@ -76,8 +76,7 @@ function planLongerRun(
   const { setting = [] } = command.opts<{ readonly setting?: readonly string[] }>();
   const listed = new Set(local.map(({ engine }) => engine));
   return {
-    // The same engine may be listed twice, and the name of the second then ends in `#2`.
-    engines: [engines.map(({ name }) => name.replace(/#\d+$/, "")).join(",")],
+    engines: [engines.map(({ entry }) => entry).join(",")],
     setting: setting.filter((text) => {
       const selected = findSelectedEngine(SETTING_PATTERN.exec(text)![1]!, [...listed]);
       return engines.some(({ engine }) => engine === selected);

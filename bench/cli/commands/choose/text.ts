@@ -2,81 +2,101 @@
 // (`asked`), which is a combination of the listed flag values. Its `choice` holds the ranking of
 // the engines, and its `tuning` the outcome of `--try`.
 
+import { findChoiceLead } from "../../../../reports/analysis/choice-lead.ts";
+import { isUnconfirmed, mayMeetRequirements } from "../../../../reports/analysis/choice-rivals.ts";
+import { readMedian } from "../../../../reports/analysis/metrics.ts";
 import {
-  decidesNothing,
-  findRivalEngines,
-  isUnconfirmed,
-  listPossibleBest,
-  mayMeetRequirements,
-} from "../../../../reports/analysis/choice-rivals.ts";
-import { formatCommand, joinWithConjunction, quoteShellArg } from "../../../../reports/format.ts";
+  formatBytes,
+  formatCommand,
+  formatCountWithNoun,
+  formatRate,
+  formatTimes,
+  joinWithConjunction,
+  quoteShellArg,
+} from "../../../../reports/format.ts";
 import type { Choice } from "../../../../reports/model/choice.ts";
-import { findLossBound } from "../../../../reports/text/choice-candidates.ts";
-import {
-  describeCompression,
-  formatEngineLabel,
-} from "../../../../reports/text/choice-sentences.ts";
+import { toMargin } from "../../../../reports/text/choice-answer.ts";
+import { formatEngineLabel } from "../../../../reports/text/choice-sentences.ts";
+import { EQUIVALENT, formatInterval } from "../../../../reports/text/comparison-text.ts";
 import { formatTable, type TextLine } from "../../../../reports/text/table.ts";
+import { wrapText } from "../../../../reports/text/wrap.ts";
 import {
   type AnsweredQuestion,
   formatQuestionName,
-  listCaveats,
   listSettingArgs,
 } from "../../../methods/choose/answers.ts";
 import { formatChoice } from "../../../methods/choose/format-choice.ts";
 import { formatTuning, formatTuningCells } from "../../../methods/choose/format-tuning.ts";
+import { formatTitle } from "../../../methods/choose/questions.ts";
 
-export function formatAnswer(answered: AnsweredQuestion, width?: number): TextLine[] {
+export function formatAnswer(
+  answered: AnsweredQuestion,
+  width: number,
+  isVerbose: boolean,
+): TextLine[] {
   const name = formatQuestionName(answered.asked);
   const { choice, tuning } = answered;
-  const lines =
-    tuning === undefined
-      ? formatChoice(choice, width)
-      : formatTuning(tuning, explainUse(answered), width);
+  const lines = [
+    ...wrapText(describeConditions(answered), width, "  "),
+    ...(tuning === undefined
+      ? formatChoice(choice, width, isVerbose)
+      : formatTuning(tuning, explainUse(answered), width)),
+  ];
   return name === "" ? lines : [`${name}:`, ...lines, ""];
+}
+
+function describeConditions({ asked, rows, choice }: AnsweredQuestion): string {
+  const { run, bounds } = asked;
+  const meanValueBytes = readMedian(rows, { read: (row) => row.meanValueBytes });
+  const parts = [
+    formatTitle({ ...asked, ...(meanValueBytes && { meanValueBytes }) }),
+    formatCountWithNoun(run.load.clients, "client"),
+    choice.ratePerSec && `${formatRate(choice.ratePerSec)} ops/s offered`,
+    `durability ${run.durability}`,
+    bounds[0] && `memory ${formatBytes(bounds[0].memoryBytes)}`,
+  ];
+  return parts.filter(Boolean).join(" · ");
 }
 
 /** Formats the final summary table. It is empty if there is only one recommendation. */
 export function formatAnswerTable(answers: readonly AnsweredQuestion[]): TextLine[] {
   const names = Object.keys(answers[0]!.asked.factors);
   if (names.length === 0) return [];
-  const lines = answers.map(({ asked, choice, tuning }) => {
-    const cells = tuning === undefined ? describeConfidence(choice) : formatTuningCells(tuning);
+  const rows = answers.map(({ asked, choice, tuning }) => {
+    const cells = tuning === undefined ? formatChoiceCells(choice) : formatTuningCells(tuning);
     return [...Object.values(asked.factors), ...cells];
   });
-  return formatTable({ head: [...names, "answer", "confidence"], rows: lines });
+  const head = [...names, "answer", "lead"];
+  return formatTable({ head, rows, textColumns: head.map((_, i) => i) });
 }
 
-/** Returns the table cells for the best engines, and for whether another engine may be as fast. */
-function describeConfidence(choice: Choice): [engines: string, confidence: string] {
-  const { answer, rows } = choice;
-  const [best] = answer.engines;
-  if (best === undefined) {
+function formatChoiceCells(choice: Choice): [answer: string, lead: string] {
+  const { answer, rows, ratePerSec } = choice;
+  const lead = findChoiceLead(choice);
+  if (lead === undefined) {
     const isOpen =
       choice.leftOutShare !== undefined ||
       isUnconfirmed(choice) ||
       rows.some((row) => row.notMeasured || mayMeetRequirements(row));
-    return ["none", isOpen ? "undecided" : "conclusive"];
+    return [isOpen ? "undecided" : "none qualifies", ""];
   }
-  const labels = (names: readonly string[]) => names.map((name) => formatEngineLabel(name, rows));
-  const engines = joinWithConjunction(labels(answer.engines), "or");
-  if (findRivalEngines(choice, best).length > 0) {
-    const possible = joinWithConjunction(labels(listPossibleBest(choice, best)), "or");
-    if (decidesNothing(choice)) return [possible, "the trials decide nothing"];
-    const { percent, reason } = findLossBound(choice, best);
-    return [possible, reason ?? `${labels([best])} is within ${percent} % of the best`];
-  }
-  return [engines, rows.length === 1 ? "only engine measured" : "conclusive"];
+  const labels = answer.engines.map((engine) => formatEngineLabel(engine, rows));
+  if (lead.outcome === "alone") return [labels[0]!, "compared with no other engine"];
+  if (lead.outcome === "tie") return [joinWithConjunction(labels, "or"), EQUIVALENT];
+  const { ratio, interval, over } = toMargin(choice, lead) ?? {};
+  const relation = ratePerSec === undefined ? "" : " better p99 than";
+  const factor =
+    interval && `${formatTimes(ratio!)}${relation} ${over} (${formatInterval({ interval })})`;
+  if (lead.outcome === "win") return [labels[0]!, factor ?? ""];
+  return ["undecided", factor === undefined ? "" : `${labels[0]}: ${factor}`];
 }
 
 /** Returns lines that explain how to apply the recommendation. */
 function explainUse(answered: AnsweredQuestion): string[] {
-  const { asked, tuning, file } = answered;
+  const { tuning, file } = answered;
   const isBetter = tuning?.verdict === "better";
   return [
-    ...listCaveats(answered),
     ...(isBetter ? [`As flags: ${formatCommand(listSettingArgs(answered))}`] : []),
     ...(file === undefined ? [] : [`As a file: ringbench choose ${quoteShellArg(file)}`]),
-    describeCompression(asked.compressionRatio),
   ];
 }

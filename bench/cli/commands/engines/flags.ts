@@ -15,7 +15,7 @@ import { dbBenchSuite, SUITES } from "../../../methods/engines/suites.ts";
 import { WITH_CODE } from "../../../spec/fields.ts";
 import { UsageError } from "../../../system/usage.ts";
 import { EXPLAIN, EXPLAIN_INLINING } from "../../flags/explain-flags.ts";
-import { addFields, DRY_RUN, KEEP, SAVE } from "../../flags/spec-flags.ts";
+import { addFields, DRY_RUN, KEEP, SAVE, VERBOSE } from "../../flags/spec-flags.ts";
 
 /** The flags that have an effect with `--suite faults`. */
 const FAULT_FLAGS: ReadonlySet<string> = new Set([
@@ -90,6 +90,7 @@ export function defineEnginesFlags(): Command {
     .option(...KEEP)
     .option(...DRY_RUN)
     .option(...SAVE)
+    .option(...VERBOSE)
     .option(...EXPLAIN)
     .option(...EXPLAIN_INLINING)
     .option(WITH_CODE.flag, WITH_CODE.text)

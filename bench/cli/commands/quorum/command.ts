@@ -52,14 +52,14 @@ function measure(
   spec: Spec,
   { out, json, tls }: QuorumFlags,
 ): Promise<Exit> {
-  const { save, samples } = command.opts();
+  const { save, samples, verbose } = command.opts();
+  const layout = { width: getOutputWidth(context), isVerbose: verbose === true };
   const outputFlags = { out, json, save, samples };
   return runMeasuringCommand(context, command, {
     out,
     prepare: async (session, terminal) => {
       const source = tls === undefined ? undefined : await readTlsSource(tls);
-      const onAnswer = (findings: Findings) =>
-        terminal.printLines(formatAnswer(findings, getOutputWidth(context)));
+      const onAnswer = (findings: Findings) => terminal.printLines(formatAnswer(findings, layout));
       const options = { outputFlags, source, onAnswer: json ? undefined : onAnswer };
       return prepareQuorum(spec, options, session);
     },
@@ -67,7 +67,7 @@ function measure(
       if (json) context.out(`${JSON.stringify(document)}\n`);
       else if (sizings === undefined)
         printLines(context, [...describeHedging(answers), ...formatOverview(answers)]);
-      else printLines(context, formatSizings(sizings, answers, context));
+      else printLines(context, formatSizings(sizings, answers, context.program, layout));
       const exit = reportClaims(context, result, json);
       const codes =
         sizings?.map(({ document }) => EXIT_BY_STATUS[document.status]) ??

@@ -6,7 +6,7 @@ import { type Spec, WITH_CODE } from "../../../spec/fields.ts";
 import { type LatencyModel, PUBLISHED_MODELS } from "../../../staleness/latency-model.ts";
 import { UsageError } from "../../../system/usage.ts";
 import { EXPLAIN, EXPLAIN_INLINING } from "../../flags/explain-flags.ts";
-import { addFields, DRY_RUN, readSpec, SAVE } from "../../flags/spec-flags.ts";
+import { addFields, DRY_RUN, readSpec, SAVE, VERBOSE } from "../../flags/spec-flags.ts";
 
 const formatModelLine = ([name, { description }]: [string, LatencyModel]) =>
   `  ${name.padEnd(9)}  ${description}`;
@@ -74,6 +74,7 @@ export function defineQuorumFlags(): Command {
   const withCodeIndex = all.indexOf(WITH_CODE);
   const command = addFields(new Command("quorum"), all.slice(0, withCodeIndex))
     .option(...SAVE)
+    .option(...VERBOSE)
     .option(...EXPLAIN)
     .option(...EXPLAIN_INLINING);
   addFields(command, [WITH_CODE])

@@ -2,14 +2,19 @@
 // the listed flag values. A question's `survey` holds its measurements of the quorum settings.
 
 import { formatCommand, formatNanoseconds } from "../../../../reports/format.ts";
-import { explainLostUpdates } from "../../../../reports/text/lost-updates.ts";
-import { formatTable, type TextLine, withStyle } from "../../../../reports/text/table.ts";
+import { toSingleLine } from "../../../../reports/text/plain-text.ts";
+import { formatTable, type TextLine } from "../../../../reports/text/table.ts";
+import { formatAnswerLines, splitSentences, wrapText } from "../../../../reports/text/wrap.ts";
 import {
   isDurable,
   type QuorumAdvice,
   type QuorumRequirements,
 } from "../../../methods/quorum/advice.ts";
-import { formatQuorumName } from "../../../methods/quorum/answer.ts";
+import {
+  describeRequirements,
+  describeShortfalls,
+  formatQuorumName,
+} from "../../../methods/quorum/answer.ts";
 import {
   type Findings,
   formatQuestionLabel,
@@ -18,55 +23,89 @@ import {
 import { describeHedging } from "../../../methods/quorum/hedging.ts";
 import { formatSizing } from "../../../methods/quorum/result.ts";
 import type { Sizing } from "../../../methods/quorum/sizing.ts";
-import type { CliContext } from "../../context.ts";
-import { getOutputWidth } from "../../terminal/print-lines.ts";
-import { formatPartialSweep, formatSweep } from "./table.ts";
+import { listTradeoffs } from "../../../methods/quorum/tradeoffs.ts";
+import { formatSettings, formatShortTable, formatTradeoffs } from "./table.ts";
 
 const QUORUM_HINT = "For a recommendation, add limits: --p99 MS --staleness P --survive nodes=1";
 
-export function formatAnswer(
-  { question, survey, warnings, advice, answer }: Findings,
-  width: number,
-): TextLine[] {
+export interface Layout {
+  readonly width: number;
+  readonly isVerbose: boolean;
+}
+
+export function formatAnswer(findings: Findings, layout: Layout): TextLine[] {
+  const { question, answer } = findings;
   const name = formatQuestionLabel(question);
-  const runs = survey.listRuns().map(({ row }) => row);
-  const lines =
-    advice === undefined
-      ? formatPartialSweep(survey.summarize(true), survey.settings, width, runs)
-      : formatSweep(advice, warnings, width, answer, runs);
+  const text = answer && formatAnswerLines(splitSentences(answer.text), layout.width);
+  const conclusion = text ? ["", ...text, ...listTradeoffLines(findings, layout)] : [];
+  const lines = [...formatMeasurements(findings, layout), ...conclusion];
   return name === "" ? lines : [`${name}:`, ...lines, ""];
 }
 
+function formatMeasurements(findings: Findings, { width, isVerbose }: Layout): TextLine[] {
+  const { question, survey, advice, answer, warnings } = findings;
+  const runs = survey.listRuns().map(({ row }) => row);
+  if (advice === undefined) {
+    const rows = survey.summarize(true);
+    const count = `only ${rows.length} of ${survey.settings} settings were measured`;
+    const table = rows.length === 0 ? [] : [...formatSettings(rows, runs, width), ""];
+    return [...table, `${count}: too few for a recommendation`];
+  }
+  const required = describeRequirements(question.requirements).join("; ");
+  const title = [required && `Required: ${required}.`, "One run of each setting."];
+  const heading = wrapText(title.filter(Boolean).join(" "), width);
+  if (answer !== undefined && !isVerbose)
+    return [...heading, ...formatShortTable(advice, question.requirements, runs, width)];
+  const rows = advice.checked.map(({ row }) => row);
+  const table = formatSettings(rows, runs, width, answer && advice.best);
+  if (answer === undefined) return [...table, ...heading];
+  // The warnings are among the notes.
+  const about = answer.about.filter((text) => !warnings.includes(text));
+  const { best, nearest } = advice;
+  const closest = nearest && `The closest setting is ${formatQuorumName(nearest.row)}`;
+  const opening = closest
+    ? [`${closest}, but ${describeShortfalls(nearest, question.requirements)}.`]
+    : best
+      ? [`In detail, for ${formatQuorumName(best)}:`]
+      : [];
+  const details = [...opening, ...about, ...answer.others];
+  return [...table, "", ...details.map(toSingleLine)];
+}
+
+/** The answer itself names a single trade-off. */
+function listTradeoffLines({ advice, question }: Findings, { width }: Layout): TextLine[] {
+  const tradeoffs = advice ? listTradeoffs(advice, question.requirements) : [];
+  return tradeoffs.length > 1 ? formatTradeoffs(tradeoffs, question.requirements, width) : [];
+}
+
 /**
- * Formats the answers across engines and nodes, and then the combinations. Only a recommended
- * combination keeps its details, which would bury the answer if all had them.
+ * Formats the combinations of engines and nodes, and then the answers across them. Without
+ * `isVerbose`, several combinations get one line each.
  */
 export function formatSizings(
   sizings: readonly Sizing[],
   answers: readonly Findings[],
-  context: CliContext,
+  program: string,
+  layout: Layout,
 ): TextLine[] {
-  const top = sizings.flatMap(({ document }) => {
-    const { about, confirm } = document;
-    const command = confirm && `  ${context.program} ${formatCommand(confirm)}`;
-    const details = [...about, ...(command ? ["To confirm it on processes:", command] : [])];
-    return [withStyle("bold", formatSizing(document)), ...details.map((line) => `  ${line}`), ""];
-  });
+  const isSingle = answers.length === 1;
   const tables = answers.flatMap((findings) => {
-    const hasDetails =
-      answers.length === 1 || sizings.some(({ leader }) => leader?.question === findings.question);
-    const { advice, answer, warnings } = findings;
-    const best = advice?.best && `The best setting here is ${formatQuorumName(advice.best)}.`;
-    const brief = answer && { text: best ?? answer.text, about: [...warnings], others: [] };
-    const shown = hasDetails ? findings : { ...findings, answer: brief };
-    return formatAnswer(shown, getOutputWidth(context));
+    if (!isSingle && !layout.isVerbose && !findings.partial) return [];
+    const name = formatQuestionLabel(findings.question);
+    return [...(name === "" ? [] : [`${name}:`]), ...formatMeasurements(findings, layout), ""];
   });
-  // Each table names its profile, but lost updates need to be explained only once.
-  const runs = answers.map(({ survey }) => survey.listRuns().map(({ row }) => row));
-  const explanations = new Set<TextLine | undefined>(runs.map(explainLostUpdates));
-  const once = tables.filter((line, i) => !explanations.has(line) || tables.indexOf(line) === i);
-  const overview = [...formatOverview(answers), ...describeHedging(answers), ""];
-  return [...top, ...(answers.length > 1 ? overview : []), ...once];
+  const overview = isSingle ? [] : [...formatOverview(answers), ...describeHedging(answers), ""];
+  const warnings = answers.flatMap((findings) => findings.warnings);
+  const conclusions = sizings.flatMap(({ document }) => {
+    const about = document.about.filter((text) => !warnings.includes(text));
+    const { confirm } = document;
+    return [
+      ...formatAnswerLines([...splitSentences(formatSizing(document)), ...about], layout.width),
+      ...(isSingle ? listTradeoffLines(answers[0]!, layout) : []),
+      ...(confirm ? ["To confirm it on processes:", `  ${program} ${formatCommand(confirm)}`] : []),
+    ];
+  });
+  return [...tables, ...overview, ...conclusions];
 }
 
 /**

@@ -1,5 +1,4 @@
-// Prints the measured quorum settings (R and W, or consistency levels) as a table, for `quorum` and
-// `start`.
+// Prints the measured quorum settings (R and W, or consistency levels) as tables.
 
 import {
   formatDuration,
@@ -8,26 +7,25 @@ import {
   formatRate,
 } from "../../../../reports/format.ts";
 import type { QuorumRow } from "../../../../reports/model/quorum.ts";
-import type { Result, Row } from "../../../../reports/model/result.ts";
-import { explainLostUpdates } from "../../../../reports/text/lost-updates.ts";
-import { toSingleLine } from "../../../../reports/text/plain-text.ts";
+import type { Row } from "../../../../reports/model/result.ts";
+import { OVERLOADED } from "../../../../reports/text/simulated-values.ts";
 import {
-  describeCostProfiles,
-  NO_THROUGHPUT_NOTE,
-  OVERLOADED,
-  showsThroughput,
-} from "../../../../reports/text/simulated-values.ts";
-import {
-  formatLegend,
   formatTable,
   type Table,
   type TableCell,
   type TextLine,
   toPlainText,
-  withStyle,
 } from "../../../../reports/text/table.ts";
-import type { QuorumAdvice } from "../../../methods/quorum/advice.ts";
+import {
+  type CheckedQuorum,
+  isUndecided,
+  listMissed,
+  type QuorumAdvice,
+  type QuorumRequirements,
+} from "../../../methods/quorum/advice.ts";
+import { formatQuorumName } from "../../../methods/quorum/answer.ts";
 import { summarizeOutage } from "../../../methods/quorum/stored-advice.ts";
+import { describeConcession } from "../../../methods/quorum/tradeoffs.ts";
 
 interface Column {
   readonly name: string | readonly string[];
@@ -153,43 +151,88 @@ function hasFailures(rows: readonly QuorumRow[]): boolean {
   return rows.some(({ lostUpdates, availability }) => (lostUpdates ?? 0) > 0 || availability < 1);
 }
 
-/**
- * @param warnings printed before the table, unless there is an answer, which already contains them.
- * @param width the number of characters that a table may take
- * @param answer the recommendation, printed before the table with its details (`about`) and the
- *        rejected alternatives (`others`); absent if the user set no requirements.
- * @param runs the rows of the result that the table summarizes, for its notes
- */
-export function formatSweep(
+/** Formats one table with what decides the answer: the limited values, and their misses. */
+export function formatShortTable(
   { checked, best }: QuorumAdvice,
-  warnings: readonly string[],
+  required: QuorumRequirements,
+  runs: readonly Row[],
   width: number,
-  answer?: Result["answer"],
-  runs: readonly Row[] = [],
 ): TextLine[] {
   const rows = checked.map(({ row }) => row);
-  const table = [...formatSettings(rows, runs, width, answer && best), ...listNotes(runs)];
-  if (answer === undefined) return [...warnings, ...(warnings.length > 0 ? [""] : []), ...table];
-  const more = [...answer.about, ...answer.others].map((line) => `  ${line}`);
-  return [withStyle("bold", answer.text), ...more, "", ...table];
+  const missed = checked.map((each) => {
+    const text = listMissed(each).join(", ");
+    return text && isUndecided(each, required) ? `${text}?` : text;
+  });
+  const misses: Column = { name: "unmet", text: (row) => missed[rows.indexOf(row)]! };
+  const speed = selectSpeedColumns(rows, runs).filter((column) => column !== FRESHNESS_GUARANTEE);
+  const rest = [WORST_STALENESS, ...(hasFailures(rows) ? FAILURE_COLUMNS : [])];
+  const hasMisses = missed.some(Boolean);
+  const format = (columns: readonly Column[]) => {
+    const table = buildTable(rows, [...columns, ...rest, ...(hasMisses ? [misses] : [])], best);
+    const last = hasMisses ? [table.head.length - 1] : [];
+    return formatTable({ ...table, textColumns: [0, 1, ...last] }, width);
+  };
+  const tails = speed.filter(({ name }) => !name.includes("p50"));
+  const choices = [speed, tails, tails.filter(({ name }) => typeof name !== "string")].map(format);
+  return choices.find((lines) => fits(lines, width)) ?? choices.at(-1)!;
 }
 
-function listNotes(runs: readonly Row[]): string[] {
-  const model = showsThroughput(runs) ? describeCostProfiles(runs) : NO_THROUGHPUT_NOTE;
-  return [explainLostUpdates(runs), model].flatMap((note) => (note ? toSingleLine(note) : []));
-}
+/** "0 %" would look like a setting that meets a limit of 0, which only a guarantee does. */
+const WORST_STALENESS = {
+  name: ["stale", "reads"],
+  text: (row: QuorumRow): string => {
+    const { staleReadFraction: measured, withLoss, promisesFresh, farFromPrediction } = row;
+    const predicted = (farFromPrediction && row.predictedStaleFraction) || 0;
+    const worst = Math.max(measured ?? 0, withLoss?.staleReadFraction ?? 0, predicted);
+    if (worst === 0) return promisesFresh ? "never" : "possible";
+    const source = worst === measured ? "" : worst === predicted ? " predicted" : " in an outage";
+    return formatPercent(worst) + source;
+  },
+};
 
-/** Formats an interrupted sweep. `rows` are the settings whose measurement completed. */
-export function formatPartialSweep(
-  rows: readonly QuorumRow[],
-  settings: number,
+export function formatTradeoffs(
+  tradeoffs: readonly CheckedQuorum[],
+  required: QuorumRequirements,
   width: number,
-  runs: readonly Row[] = [],
 ): TextLine[] {
-  const table =
-    rows.length === 0 ? [] : [...formatSettings(rows, runs, width), ...listNotes(runs), ""];
-  const consequence = "too few for a recommendation";
-  return [...table, `only ${rows.length} of ${settings} settings were measured: ${consequence}`];
+  const rows = tradeoffs.map((checked) => {
+    const { row } = checked;
+    const { p99Ns, isOverloaded } = summarizeOutage([
+      { ...row, of: [] },
+      ...(row.duringLoss ?? []),
+    ]);
+    const isPair = row.level === null && row.readLevel !== undefined;
+    return [
+      `  ${describeConcession(checked, required)}`,
+      isPair ? `${row.readLevel} / ${row.writeLevel}` : formatQuorumName(row),
+      isOverloaded ? OVERLOADED : formatNanoseconds(p99Ns),
+      WORST_STALENESS.text(row),
+    ];
+  });
+  const hasPairs = tradeoffs.some(({ row }) => row.level === null && row.readLevel !== undefined);
+  const take = hasPairs ? "take (reads / writes)" : "take";
+  const head = ["  if you accept", take, "p99", "stale reads"];
+  return formatTable({ head, rows, textColumns: [0, 1] }, width);
+}
+
+function buildTable(
+  rows: readonly QuorumRow[],
+  columns: readonly Column[],
+  best?: QuorumRow,
+): Table {
+  const [reads, writes] = selectSettingColumns(rows) as [Column, Column];
+  return {
+    head: [reads, writes, ...columns].map(({ name }) => name),
+    rows: rows.map((row) => [
+      reads.text(row),
+      { text: writes.text(row) as string, mark: row === best ? "best" : undefined },
+      ...columns.map(({ text }) => text(row)),
+    ]),
+  };
+}
+
+function fits(lines: readonly TextLine[], width: number): boolean {
+  return lines.every((line) => toPlainText([line]).trimEnd().length <= width);
 }
 
 /**
@@ -197,33 +240,22 @@ export function formatPartialSweep(
  * the order of the settings, and only the recommended one is marked: the fastest setting is usually
  * the least consistent one, so it is not the best.
  */
-function formatSettings(
+export function formatSettings(
   rows: readonly QuorumRow[],
   runs: readonly Row[],
   width: number,
   recommended?: QuorumRow,
 ): TextLine[] {
-  const [reads, writes] = selectSettingColumns(rows) as [Column, Column];
-  const buildTable = (columns: readonly Column[]): Table => ({
-    head: [reads, writes, ...columns].map(({ name }) => name),
-    rows: rows.map((row) => [
-      reads.text(row),
-      { text: writes.text(row) as string, mark: row === recommended ? "best" : undefined },
-      ...columns.map(({ text }) => text(row)),
-    ]),
-  });
   const { hasSteps } = rows[0] ?? {};
   const speed = selectSpeedColumns(rows, runs);
   const consistency = selectConsistencyColumns(rows);
-  const single = buildTable([...speed, ...consistency]);
+  const format = (columns: readonly Column[]) => {
+    return formatTable(buildTable(rows, columns, recommended), width);
+  };
+  const single = format([...speed, ...consistency]);
   const scope = rows.some(({ withLoss }) => withLoss) ? " in the runs without an outage" : "";
-  const lines = formatTable(single, width);
-  const fits = lines.every((line) => toPlainText([line]).trimEnd().length <= width);
   return [
-    ...(fits
-      ? lines
-      : [...formatTable(buildTable(speed), width), "", ...formatTable(buildTable(consistency))]),
-    ...formatLegend([single], { best: "recommended" }),
+    ...(fits(single, width) ? single : [...format(speed), "", ...format(consistency)]),
     ...(hasFailures(rows) || hasSteps
       ? []
       : [`No operation failed and no update was lost${scope}.`]),

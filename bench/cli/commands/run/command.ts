@@ -44,7 +44,7 @@ import { listRunEntries } from "../../command-paths.ts";
 import type { CliContext } from "../../context.ts";
 import { EXPLAIN, EXPLAIN_INLINING } from "../../flags/explain-flags.ts";
 import { SavedCommand } from "../../flags/saved-command.ts";
-import { addFields, KEEP, SAVE } from "../../flags/spec-flags.ts";
+import { addFields, KEEP, SAVE, VERBOSE } from "../../flags/spec-flags.ts";
 import type { NextCommand } from "../../program.ts";
 import { runMeasuringCommand } from "../../terminal/measuring.ts";
 import { suggestAfterComparison, suggestReportStep } from "../../terminal/next-step.ts";
@@ -120,6 +120,7 @@ export function createRunCommand(
     .option(WITH_CODE.flag, WITH_CODE.text)
     .option("--allow-code", "allow the code in a result that is rerun; it is printed first")
     .option(...SAVE)
+    .option(...VERBOSE)
     .option(...EXPLAIN)
     .option(...EXPLAIN_INLINING)
     .option("--json", "print the result as one JSON document")
@@ -257,6 +258,7 @@ async function run(
       const isRepeatable = command.args[0] === file && merged === undefined;
       return isRepeatable ? suggestAfterComparison(finished) : suggestReportStep(finished);
     },
+    omitsNotes: shard !== undefined,
     print: (outcome) => {
       const exit = shard
         ? printShard(context, outcome, flags)

@@ -3,15 +3,11 @@
 import path from "node:path";
 import { Command, Option } from "commander";
 import { wallClockMs } from "../../../../engines/storage/machine.ts";
-import type { Row } from "../../../../reports/model/result.ts";
-import { adviseOnWorkloads } from "../../../../reports/text/choice-candidates.ts";
-import { type TextLine, withStyle } from "../../../../reports/text/table.ts";
-import { describeOperationMix, labelWorkload } from "../../../../reports/text/workload-names.ts";
+import { adviseOnWorkloads } from "../../../../reports/text/start-advice.ts";
+import type { TextLine } from "../../../../reports/text/table.ts";
+import { wrapText } from "../../../../reports/text/wrap.ts";
 import { formatTimestampName } from "../../../measure/result.ts";
-import { formatChoices } from "../../../methods/choose/format-choice.ts";
-import { listWarnings, ONE_RUN_NOTE } from "../../../methods/quorum/answer.ts";
-import { adviseOnStart } from "../../../methods/quorum/start-advice.ts";
-import { summarizeQuorumRuns } from "../../../methods/quorum/summary.ts";
+import { describeStartQuorums } from "../../../methods/quorum/start-advice.ts";
 import {
   prepareStart,
   type StartDetails,
@@ -19,16 +15,15 @@ import {
 } from "../../../methods/start/method.ts";
 import { START_FIELDS } from "../../../methods/start/spec.ts";
 import { WITH_CODE } from "../../../spec/fields.ts";
-import { loadLatencyModel } from "../../../spec/latency-model.ts";
-import { type Exit, UsageError } from "../../../system/usage.ts";
+import { type Exit, parseList, UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
 import { EXPLAIN, EXPLAIN_INLINING } from "../../flags/explain-flags.ts";
-import { addFields, DRY_RUN, readSpec, SAVE } from "../../flags/spec-flags.ts";
+import { addFields, DRY_RUN, readSpec, SAVE, VERBOSE } from "../../flags/spec-flags.ts";
 import { reportClaims } from "../../terminal/claims-text.ts";
 import { runMeasuringCommand } from "../../terminal/measuring.ts";
 import { findNextFolder, type NextStep } from "../../terminal/next-step.ts";
 import { getOutputWidth, printLines } from "../../terminal/print-lines.ts";
-import { formatSweep } from "../quorum/table.ts";
+import { formatComparison } from "./text.ts";
 
 const EXAMPLE = `
 Examples:
@@ -37,9 +32,7 @@ Examples:
 
 Lists of values, such as --clients 1,16, produce one comparison for each combination.`;
 
-const EXAMPLE_TRAFFIC = ["--reads", "80%", "--value", "400", "--data", "100MB", "--clients", "16"];
-
-const QUORUM_HINT = "The `quorum` command recommends a setting for your limits.";
+const EXAMPLE_TRAFFIC = ["--reads", "80%"];
 
 const KEEP_UNSUPPORTED =
   "--keep is not supported by start, whose workloads insert records, so a kept store would " +
@@ -53,6 +46,7 @@ export function createStartCommand(context: CliContext, done: (exit: Exit) => vo
     .option("--out <dir>", "folder for the report (default: results/<time>)")
     .option(...DRY_RUN)
     .option(...SAVE)
+    .option(...VERBOSE)
     .option(...EXPLAIN)
     .option(...EXPLAIN_INLINING)
     .option(WITH_CODE.flag, WITH_CODE.text)
@@ -61,51 +55,36 @@ export function createStartCommand(context: CliContext, done: (exit: Exit) => vo
 }
 
 function start(context: CliContext, command: Command): Promise<Exit> {
-  const flags = command.opts<{ readonly keep?: string; readonly out?: string }>();
+  const flags = command.opts<{ keep?: string; out?: string; verbose?: true }>();
   if (flags.keep !== undefined) throw new UsageError(KEEP_UNSUPPORTED);
   const out = flags.out ?? path.join("results", formatTimestampName(wallClockMs()));
   const width = getOutputWidth(context);
+  const tables: TextLine[] = [];
+  const onChoices: StartOptions["onChoices"] = (choices, name, rows) => {
+    tables.push(...(name === "" ? [] : [`${name}:`]), ...formatComparison(choices, rows, width));
+  };
   return runMeasuringCommand<StartDetails>(context, command, {
     out,
     printsReportPath: true,
     isBrief: true,
-    prepare: async (session, terminal, save) => {
-      // Prints the engine ranking of each workload as soon as the comparison has finished.
-      const onChoices: StartOptions["onChoices"] = (choices, name, rows) => {
-        const titled = Object.entries(choices).map(([workload, choice]) => [
-          formatTitle(workload, rows),
-          choice,
-        ]);
-        const heading = name === "" ? [] : [`${name}:`];
-        terminal.printLines([
-          ...heading,
-          "",
-          ...formatChoices(Object.fromEntries(titled), width),
-          "",
-        ]);
-      };
+    prepare: async (session, _, save) => {
       const spec = readSpec(command, START_FIELDS.all);
       const benchmark = await prepareStart(spec, { out, onChoices }, session);
-      await save({ engines: benchmark.engines.map(({ engine }) => engine) });
+      const engines = benchmark.engines.map(({ engine }) => engine);
+      await save({
+        engines: spec.engines ? parseList("--engines", String(spec.engines)) : engines,
+      });
       return benchmark;
     },
-    print: ({ result, details }) => {
-      const advice = adviseOnWorkloads(result, context.program);
-      if (advice.length > 0) printLines(context, [...advice, ""]);
-      printLines(context, formatQuorums(details.sweep, width));
-      const exit = reportClaims(context, result, false);
-      for (const warning of result.environment.warnings) context.warn(warning);
-      return exit;
+    print: ({ result, details: { sweep } }) => {
+      const advice = flags.verbose ? adviseOnWorkloads(result, context.program) : [];
+      const quorums = describeStartQuorums(sweep.rows, sweep.runs);
+      const lines = quorums.flatMap((text) => wrapText(text, width, "  "));
+      printLines(context, [...tables, ...advice, ...lines, ...(lines.length > 0 ? [""] : [])]);
+      return reportClaims(context, result, false);
     },
     suggest: () => suggestChoose(command),
   });
-}
-
-/** Returns a title such as `95 % reads, 5 % updates (YCSB B)`. */
-function formatTitle(workload: string, all: readonly Row[]): string {
-  const rows = all.filter(({ benchmark }) => benchmark === workload);
-  const mix = describeOperationMix({ groups: [{ rows }] });
-  return mix === "" ? labelWorkload(workload) : `${mix} (${labelWorkload(workload)})`;
 }
 
 function suggestChoose(command: Command): NextStep {
@@ -113,27 +92,7 @@ function suggestChoose(command: Command): NextStep {
   const sameEngines = engines === undefined ? [] : ["--engines", engines];
   const out = findNextFolder(undefined, "choose");
   return {
-    purpose: "choose an engine for your own traffic",
+    purpose: "use your traffic",
     args: ["choose", ...EXAMPLE_TRAFFIC, ...sameEngines, "--out", out],
   };
-}
-
-function formatQuorums({ runs, rows }: StartDetails["sweep"], width: number): TextLine[] {
-  const measured = runs.flatMap((run) => {
-    const row = rows[run.index];
-    return row === undefined ? [] : [{ run, row }];
-  });
-  if (measured.length === 0) return [];
-  const { description } = loadLatencyModel(runs[0]!.cluster!.latency);
-  const warnings = listWarnings(measured);
-  const { advice, answer } = adviseOnStart(summarizeQuorumRuns(rows, runs), warnings);
-  const table = formatSweep(
-    advice,
-    warnings,
-    width,
-    answer,
-    measured.map(({ row }) => row),
-  );
-  const title = `Every R and W in virtual time, with the latencies of ${description}:`;
-  return [withStyle("bold", title), ...table, ONE_RUN_NOTE, QUORUM_HINT, ""];
 }

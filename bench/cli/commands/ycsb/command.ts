@@ -123,6 +123,7 @@ function measure(
   // With -s, standard error is reserved for status lines, unless --watch is given too.
   const isQuiet = !isWatching && (client.status || context.stderr.isTTY !== true);
   return runMeasuringCommand(context, command, {
+    omitsNotes: true,
     out: flags.out,
     isQuiet,
     isWatching,

@@ -27,7 +27,9 @@ test("start reports YCSB workloads A to F in order, then each quorum pair R and 
     const outcome = await cli("start", ...args);
     expect(outcome.exit).toBe(0);
     expect(outcome.out).toContain(`report: ${path.join(out, "report.html")}\n`);
-    expect(outcome.out).toMatch(/ stale .*\nR {2}W .* reads {2}predicted/);
+    expect(outcome.out).toMatch(
+      /^Quorums of N=3, .*\nRecommended: R=2 W=2, .*\nFastest: R=1 W=1, .*, but /m,
+    );
     const text = fs.readFileSync(path.join(out, "result.json"), "utf8");
     const result = resultSchema.parse(JSON.parse(text));
     // Compares with a golden file. `isTimed` omits the operation counts, which vary in a timed run.
@@ -54,12 +56,8 @@ test("start reports YCSB workloads A to F in order, then each quorum pair R and 
       const wrote = perOperation.some(({ operation }) => /UPDATE|INSERT/.test(operation));
       expect(settled !== undefined).toBe(wrote);
     }
-    const tables = [
-      ...outcome.out.matchAll(
-        /^\d+ % .* \(YCSB (.)\)\nmemory reached .*\nengine +ops\/s +read p99.*\nmemory /gm,
-      ),
-    ].map(([, letter]) => letter!.toLowerCase());
-    expect(tables).toEqual(letters);
+    expect(outcome.out.match(/\b[A-F](?=: )/g)).toEqual([..."ABCDEF"]);
+    expect(outcome.out).toMatch(/^engine .*\nmemory( +[\d.]+){6}\n\nOnly memory was measured\.$/m);
     // The null engine only measures the harness overhead, so it is never recommended.
     expect(await cli("publish", "--check", out)).toMatchObject({ exit: 0 });
     const page = fs.readFileSync(path.join(out, "report.html"), "utf8");

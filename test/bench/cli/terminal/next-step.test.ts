@@ -17,19 +17,28 @@ const startDir = process.cwd();
 beforeEach(() => process.chdir(newDir()));
 afterEach(() => process.chdir(startDir));
 
-function runWith(options: FakeOptions, ...args: string[]): Promise<CliOutcome> {
+interface Finished extends CliOutcome {
+  /** The arguments of the command, to which a suggestion may refer. */
+  readonly args?: readonly string[];
+}
+
+async function runWith(options: FakeOptions, ...args: string[]): Promise<Finished> {
   // With the real clock, a race would have as many rounds as the machine manages.
   const { executeTrial, clock } = withOneDataSet(createFakeExecutor(options));
-  return cliWith({ executeTrial, clock }, ...args);
+  return { ...(await cliWith({ executeTrial, clock }, ...args)), args };
 }
 
 /** Returns the arguments of the only suggestion, which must be the last line of its stream. */
-function readNext({ out, err }: CliOutcome): string[] {
+function readNext({ out, err, args = [] }: Finished): string[] {
   expect(`${out}${err}`.match(/next, to /g), `${out}${err}`).toHaveLength(1);
-  const pattern = /next, to [^:]+: ringbench (.*)\n$/;
-  const [, line] = (pattern.exec(out) ?? pattern.exec(err))!;
+  const pattern = /next, to [^:]+: (ringbench|add|use) (.*)\n$/;
+  const [, kind, line] = (pattern.exec(out) ?? pattern.exec(err))!;
   const printed = execFileSync("sh", ["-c", `printf '%s\\n' ${line}`], { encoding: "utf8" });
-  return printed.trimEnd().split("\n");
+  const words = printed.trimEnd().split("\n");
+  if (kind === "ringbench") return words;
+  if (kind === "add") return [...args, ...words];
+  const isReplaced = (arg = "") => arg.startsWith("--") && words.includes(arg);
+  return [...args.filter((arg, i) => !isReplaced(arg) && !isReplaced(args[i - 1])), ...words];
 }
 
 test("too few runs lead to more runs in a new folder, and a verdict to its charts", async () => {
@@ -47,7 +56,7 @@ test("an inconclusive result leads to the number of runs that its verdict names"
     opsPerSec: ({ engine, repeat }) => (engine === "lsm" ? [100, 120, 140][repeat % 3]! : 100),
   };
   const outcome = await runWith(noisy, ...ENGINES, "--repeat", "3", "--out", "a");
-  const [, needed] = /about (\d+) runs of each would decide/.exec(outcome.out)!;
+  const [, needed] = /^About (\d+) runs of each would decide\.$/m.exec(outcome.out)!;
   expect(readNext(outcome).join(" ")).toContain(`--repeat ${needed} `);
 });
 
@@ -58,6 +67,34 @@ test("without --out, the next command writes a report; --json stays pure", async
   expect(outcome.err).toContain("and get a report: ");
   expect(await fakeCli(...readNext(outcome))).toMatchObject({ exit: 0 });
   expect(fs.existsSync("results/engines-2/report.html")).toBe(true);
+});
+
+test("a command that is too long for a line is suggested by the flags to add", async () => {
+  const first = await runWith(LSM_AHEAD, ...ENGINES);
+  expect(first.err + first.out).toMatch(
+    /next, to [^:]+ and get a report: add --repeat 3 --out results\/engines\n/,
+  );
+  const second = await runWith(LSM_AHEAD, ...readNext(first));
+  expect(second.out).toMatch(/^lsm was the fastest, /m);
+  expect(fs.existsSync("results/engines/report.html")).toBe(true);
+});
+
+test("a long command that changes a flag is suggested by the flags to use", async () => {
+  const { out, err } = await runWith(LSM_AHEAD, ...ENGINES, "--repeat", "1");
+  expect(err + out).toMatch(/next, to [^:]+: use --repeat 3 --out results\/engines\n/);
+});
+
+test("the flags to add also work on a command that has saved itself", async () => {
+  const next = readNext(await runWith(LSM_AHEAD, ...ENGINES, "--save", "a.yaml"));
+  const { exit, err } = await runWith(LSM_AHEAD, ...next);
+  expect(exit, err).toBe(0);
+});
+
+test("after --out, a long command is given in full", async () => {
+  const { out, err } = await runWith(LSM_AHEAD, ...ENGINES, "--out", "a");
+  const [line] = /next, to .*/.exec(out + err)!;
+  expect(line).toContain(`: ringbench ${ENGINES.join(" ")} `);
+  expect(line.length).toBeGreaterThan(100);
 });
 
 test("a failed run gets no suggestion", async () => {
@@ -98,9 +135,11 @@ test("an open choice leads to a longer run of its candidates, with their setting
   };
   const args = "choose --engines lsm,memory,hashlog --data 100kB --seconds 1 --growth off";
   const settings = "--setting lsm.compress=false --setting memory.fileSizeBytes=64MiB";
-  const outcome = await runWith({ opsPerSec }, ...`${args} ${settings}`.split(" "));
+  const outcome = await runWith({ opsPerSec }, ...`${args} ${settings}`.split(" "), "--json");
   const next = readNext(outcome);
-  const [, seconds] = /--seconds (\d+) would probably decide/.exec(outcome.out)!;
+  // The terminal leaves the duration to the suggestion, but the stored answer names it.
+  const { text } = JSON.parse(outcome.out).answer;
+  const [, seconds] = /--seconds (\d+) would probably decide/.exec(text)!;
   expect(next).toEqual(expect.arrayContaining(["lsm,hashlog", "lsm.compress=false", seconds]));
   expect(await fakeCli(...next, "--dry-run")).toMatchObject({ exit: 0 });
 });
@@ -118,10 +157,11 @@ test("an undecided choice leads to the default duration if useless, never to tun
 });
 
 test("quorum without limits leads to a recommendation", async () => {
-  const next = readNext(await cli(..."quorum --n 1 --operations 100 --records 100".split(" ")));
+  const args = "quorum --n 1 --operations 100 --records 100".split(" ");
+  const next = readNext({ ...(await cli(...args)), args });
   const { exit, out } = await cli(...next);
   expect(exit).toBe(0);
-  expect(out).toMatch(/^1 {2}1 \* .*\n\* recommended$/m);
+  expect(out).toMatch(/^1 {2}1 \* .*\n\nRecommended: R=1 W=1 with N=1,/m);
 });
 
 test("ycsb load leads to a run that ends, and that keeps the export of the load", async () => {

@@ -2,9 +2,11 @@
 
 import { expect, test } from "vitest";
 import { type CliContext, withSanitizedOutput } from "../../../../bench/cli/context.ts";
+import { formatNotes } from "../../../../bench/cli/terminal/note-lines.ts";
 import { printLines } from "../../../../bench/cli/terminal/print-lines.ts";
 import { printResult } from "../../../../bench/cli/terminal/print-result.ts";
 import type { Row, Staleness } from "../../../../reports/model/result.ts";
+import { listNotes } from "../../../../reports/text/notes.ts";
 import { formatTable, type Table, toPlainText } from "../../../../reports/text/table.ts";
 import { makeResult, makeRow } from "../../../reports/fixture.ts";
 import { makeQuorumRow } from "../../../reports/quorum-fixture.ts";
@@ -49,13 +51,14 @@ function createRuns(engine: string, rates: readonly number[], over: Partial<Row>
   return rates.map((opsPerSec, i) => makeRow({ opsPerSec, run: i + 1, over: { engine, ...over } }));
 }
 
+/** Returns the tables, the answer, and the notes that follow them without `--verbose`. */
 function print(rows: readonly Row[][]): string {
   let text = "";
   const context = { out: (chunk: string) => void (text += chunk) } as CliContext;
   const result = makeResult(rows.flat());
   const outcome = { result, details: {}, isInterrupted: false, failures: [], canResume: false };
   printResult(context, outcome, { json: false });
-  return text;
+  return text + toPlainText(formatNotes(listNotes([result]), Number.POSITIVE_INFINITY, false));
 }
 
 /** Returns the name, the mark and the presence of a bar for each row, in the printed order. */
@@ -124,12 +127,12 @@ test("an overloaded cluster has no latencies", () => {
     backlog: "growing",
   } as const;
   const text = print([[makeQuorumRow({ r: 1, w: 1, over: { loop } })]]);
-  expect(text).toMatch(/^memory +1 +[\d.]+ k +– +overloaded +– /m);
+  expect(text).toMatch(/^memory r1 w1 +1 +[\d.]+ k +– +overloaded +– /m);
 });
 
 test("lost updates are counted and explained", () => {
   const row = makeQuorumRow({ r: 2, w: 2, staleReads: 0 });
   const cluster = { ...row.cluster!, conflicts: "lww" };
   const text = print([[{ ...row, cluster, staleness: { ...row.staleness!, lostUpdates: 391 } }]]);
-  expect(text).toMatch(/lost.updates.* 391\n.*last-write-wins/s);
+  expect(text).toMatch(/lost.updates.* 391\n.*! Last-write-wins/s);
 });

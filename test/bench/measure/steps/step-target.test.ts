@@ -2,6 +2,7 @@ import { describe, expect, test } from "vitest";
 import { type RunOptions, runPhase } from "../../../../bench/measure/phase.ts";
 import type { Engine } from "../../../../engines/engine.ts";
 import { EngineError } from "../../../../engines/errors.ts";
+import { createNote } from "../../../../reports/model/row-notes.ts";
 import type { Store, Workload } from "../../../../workloads/steps/public.ts";
 import { StepWorkload } from "../../../../workloads/steps/step-workload.ts";
 import { MapEngine } from "../../map-engine.ts";
@@ -67,7 +68,7 @@ test.each([
   expect(update!.service!.p50 / MS).toBeCloseTo(11, 0);
   // The calls of the warm-up are not counted.
   expect(outcome.storeCalls).toMatchObject({ get: 100, put: update!.count, keysFound: 0 });
-  expect(outcome.notes).toEqual(["workload file: no read found its key"]);
+  expect(outcome.notes).toEqual([createNote("workload", "workload file: no read found its key")]);
 });
 
 test("the outcome has the mean size of the values that the steps have written", async () => {

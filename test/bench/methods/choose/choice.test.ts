@@ -9,10 +9,11 @@ import {
 import { loadEngine } from "../../../../engines/registry.ts";
 import { findRivalEngines } from "../../../../reports/analysis/choice-rivals.ts";
 import { METHOD_VERSION } from "../../../../reports/analysis/compare.ts";
-import { choiceSchema } from "../../../../reports/model/choice.ts";
+import { type Choice, choiceSchema } from "../../../../reports/model/choice.ts";
 import type { Row } from "../../../../reports/model/result.ts";
 import { toPlainText } from "../../../../reports/text/table.ts";
-import { makeRow } from "../../../reports/fixture.ts";
+import { makeResult, makeRow } from "../../../reports/fixture.ts";
+import { listNoteTexts } from "../../../reports/list-note-texts.ts";
 
 // Tests `buildChoice`, which turns the trials of several engines into a "choice": the ranking and
 // recommendation that the `choose` command prints. The stored field `starts` holds the trials,
@@ -73,6 +74,9 @@ function createRecord(
   return { ...record, supports: { ...supports, persistent } };
 }
 
+const formatVerbose = (choice: Choice) => toPlainText(formatChoice(choice, undefined, true));
+const listNotes = (mix: Choice) => listNoteTexts([makeResult([], { choices: { mix } })]);
+
 const CHOICE_OPTIONS = { workload: "mix" };
 const SLOW = createRecord("slow", [100, 101, 100, 101]);
 
@@ -82,8 +86,7 @@ test("recommends the fastest engine, and states its lead", () => {
     CHOICE_OPTIONS,
   );
   const text = expect.stringMatching(
-    "^Recommended: fast \\(201 operations/s\\)\\. " +
-      "fast was 2\\.00 times as fast as slow \\(1\\.9\\d to 2\\.0\\d\\)\\.$",
+    /^Recommended: fast, 2\.00 times as fast as slow \(1\.9\d to 2\.0\d\)\.$/,
   );
   expect(answer).toEqual({ engines: ["fast"], text, lossBoundPercent: 0 });
   expect(pairs).toHaveLength(1);
@@ -102,22 +105,27 @@ test("if another engine may be as fast, the leader is named but not recommended"
     CHOICE_OPTIONS,
   );
   expect(undecided).toEqual([["shaky", "wild"]]);
-  expect(answer.text).toMatch(/^wild or shaky\. wild is at most 71 % behind the best; /);
+  expect(answer.text).toMatch(/^wild was ahead, 1\.19 times shaky \(0\.29 to 4\.82\): too close/);
+  expect(answer.lossBoundPercent).toBe(71);
   const requirements = parseRequirements("operations < 600") as readonly Requirement[];
   const all = [shaky, wild, createRecord("over", [900, 900, 900, 900])];
   expect(buildChoice(all, { ...CHOICE_OPTIONS, requirements }).answer.text).toMatch(
-    /^wild or shaky\. wild is at most \d+ % behind the best that qualifies/,
+    /^Of those that qualify, wild was ahead, 1\.\d\d times shaky \(.*\): too close to call/,
   );
-  expect(answer.text).toContain("; last is slower.");
+  expect(answer.text).toContain(". last is slower.");
 });
 
 test("an engine at another durability is labelled with it, and gets no ratio", () => {
   const safe = createRecord("safe", [50, 51, 50, 51], { durability: "group" });
   const choice = buildChoice([SLOW, safe, createRecord("last", [10, 10, 10, 10])], CHOICE_OPTIONS);
-  expect(choice.answer.text).toContain("slow was 10.0 times as fast as last (");
-  const text = toPlainText(formatChoice(choice));
+  expect(choice.answer.text).toBe("Recommended: slow, with 101 operations/s.");
+  const text = formatVerbose(choice);
+  expect(text).toMatch(/^last: beaten .*: slow was 10\.0 times as fast \(/m);
   expect(text).toMatch(/^safe \(group\) +50\.5 /m);
-  expect(text).toMatch(/^safe \(group\): beaten .*: slower than slow; runs at durability group/m);
+  expect(text).toMatch(/^safe \(group\): beaten .*: slower than slow$/m);
+  expect(listNotes(choice)).toContainEqual(
+    expect.stringMatching(/^safe .*: runs at durability group/),
+  );
   const ahead = buildChoice(
     [SLOW, createRecord("safe", [200, 201, 200, 201], { durability: "group" })],
     CHOICE_OPTIONS,
@@ -125,18 +133,16 @@ test("an engine at another durability is labelled with it, and gets no ratio", (
   expect(ahead.answer).toEqual({
     engines: ["safe"],
     lossBoundPercent: 0,
-    text: "Recommended: safe (group) (201 operations/s).",
+    text: "Recommended: safe (group), with 201 operations/s.",
   });
-  expect(toPlainText(formatChoice(ahead))).toMatch(
-    /^slow: beaten .*: slower than safe \(group\)$/m,
-  );
+  expect(formatVerbose(ahead)).toMatch(/^slow: beaten .*: slower than safe \(group\)$/m);
 });
 
 test("a significant lead wins, even if its interval extends below the 5 % margin", () => {
   const ahead = createRecord("ahead", [107, 109, 108, 107]);
   const choice = buildChoice([SLOW, ahead], CHOICE_OPTIONS);
   expect(choice.pairs[0]!.ciPercent[0]).toBeLessThan(5);
-  expect(choice.answer.text).toMatch(/^Recommended: ahead \(108 operations\/s\)\. /);
+  expect(choice.answer.text).toMatch(/^Recommended: ahead, 1\.07 times as fast as slow \(1\.0/);
   // A choice stored by an older version of the statistical method describes such a lead as
   // doubtful, so the slower engine must still be listed as possibly as fast.
   const old = { ...choice, method: undefined, candidates: undefined };
@@ -153,7 +159,7 @@ test("an inconclusive pair has its ratio, and the trials and seconds needed to d
   });
   expect(choice.inconclusive).toMatchObject([{ startsNeeded: 8, secondsNeeded: 60 }]);
   expect(choice.answer.text).toContain("--seconds 60 would probably decide");
-  expect(toPlainText(formatChoice(choice))).toMatch(
+  expect(formatVerbose(choice)).toMatch(
     /^slow: inconclusive against near, which was 1\.11 times as fast \(0\.9\d to 1\.3\d\)$/m,
   );
   expect(buildChoice([SLOW, near], CHOICE_OPTIONS).answer.text).not.toContain("--seconds");
@@ -166,13 +172,15 @@ test("pending compactions count against an engine if the traffic writes", () => 
   expect(row).toMatchObject({ engine: "lazy", opsPerSecBusy: expect.closeTo(150, 0) });
 });
 
-test("an engine's pending compaction is shown next to its metrics", () => {
+test("an engine's pending compaction gets a note", () => {
   const choice = buildChoice(
     [SLOW, createRecord("behind", [50, 51, 50, 51], { leftBytes: 2 ** 30 })],
     CHOICE_OPTIONS,
   );
   expect(choice.rows.map((row) => row.compactionLeftBytes)).toEqual([undefined, 2 ** 30]);
-  expect(toPlainText(formatChoice(choice))).toMatch(/^behind: .*1\.00 GiB of compaction pending$/m);
+  expect(listNotes(choice)).toContainEqual(
+    expect.stringMatching(/^behind: .*1\.00\sGiB of compaction/),
+  );
 });
 
 test("an engine that fails, loses records or persists nothing is not recommended", () => {
@@ -206,7 +214,8 @@ test("the recommended engine meets the user's limits", () => {
     engines: ["slow"],
     lossBoundPercent: 0,
     text:
-      "Recommended: slow (101 operations/s). slow meets reopen < 1 s and operations < 150. fast " +
+      "Recommended: slow, the only engine that qualifies (101 operations/s). " +
+      "slow meets reopen < 1 s and operations < 150. fast " +
       "was faster in the trials, but it does not meet operations < 150: measured 200/s to 201/s.",
   });
   const twins = [SLOW, { ...SLOW, engine: { ...SLOW.engine, name: "twin" } }];
@@ -220,7 +229,7 @@ test("the recommended engine meets the user's limits", () => {
     "No engine could be measured.",
   );
   expect(rows[0]).toMatchObject({ engine: "fast", misses: ["operations < 150"] });
-  const text = toPlainText(formatChoice(buildChoice([fast], { ...CHOICE_OPTIONS, requirements })));
+  const text = formatVerbose(buildChoice([fast], { ...CHOICE_OPTIONS, requirements }));
   expect(text).toMatch(/^fast: does not meet operations < 150: measured 200\/s to 201\/s$/m);
 });
 
@@ -241,16 +250,16 @@ test("an engine that may or may not meet a limit is neither recommended nor reje
     ["undecided", undefined],
     ["broken", ["operations > 150"]],
   ]);
-  expect(toPlainText(formatChoice(open))).toMatch(
-    /^shaky: may or may not meet operations > 150: measured \d/m,
-  );
+  expect(formatVerbose(open)).toMatch(/^shaky: may or may not meet operations > 150: measured \d/m);
 
   const sure = buildChoice([createRecord("sure", [160, 161, 160, 161]), shaky], {
     ...CHOICE_OPTIONS,
     requirements,
   });
   expect(sure.answer.engines).toEqual(["sure"]);
-  expect(sure.answer.text).toMatch(/^No clear winner: sure reached/);
+  expect(sure.answer.text).toMatch(
+    /^sure reached .*, but a faster engine may qualify too: no verdict/,
+  );
   expect(sure.answer.text).toContain(
     "sure meets operations > 150. shaky had higher throughput and may also meet",
   );

@@ -1,7 +1,10 @@
 import { expect, test } from "vitest";
-import { formatChoice, formatChoices } from "../../../../bench/methods/choose/format-choice.ts";
+import { formatComparison } from "../../../../bench/cli/commands/start/text.ts";
+import { formatChoice } from "../../../../bench/methods/choose/format-choice.ts";
 import type { Choice, ChoiceRow } from "../../../../reports/model/choice.ts";
 import { toPlainText } from "../../../../reports/text/table.ts";
+import { makeResult } from "../../../reports/fixture.ts";
+import { listNoteTexts } from "../../../reports/list-note-texts.ts";
 
 /**
  * Creates a choice (the answer of the `choose` command) from four trials (`starts`), which
@@ -12,11 +15,11 @@ function createChoice(rows: ChoiceRow[]): Choice {
   return { answer, rows, pairs: [], equal: [], undecided: [], starts: 4 };
 }
 
-/** Formats the rows, and splits each line of the two tables into cells, without marks and bars. */
+/** Splits each line of the two tables of `--verbose` into cells, without bars. */
 function formatTableCells(rows: ChoiceRow[]): Record<"speed" | "costs", string[][]> {
-  const choice = { ...createChoice(rows), answer: { engines: [], text: "None." } };
-  const [, ...parts] = toPlainText(formatChoice(choice, 0)).split("\n\n");
-  const [speed = [], costs = []] = parts.slice(0, -1).map((table) => {
+  const parts = toPlainText(formatChoice(createChoice(rows), 0, true)).split("\n\n");
+  const tables = parts.filter((part) => /^Engine /m.test(part));
+  const [speed = [], costs = []] = tables.map((table) => {
     return table.split("\n").map((line) => line.trim().split(/ {2,}/));
   });
   return { speed, costs };
@@ -24,8 +27,14 @@ function formatTableCells(rows: ChoiceRow[]): Record<"speed" | "costs", string[]
 
 test("the column titles match the report, and memory and disk are the first costs", () => {
   const metrics = { opsPerSec: 90, readP99Ns: 4000, peakMemoryBytes: 2048, diskBytes: 1024 };
-  expect(formatTableCells([{ engine: "lsm", ...metrics, writeAmplification: 2 }])).toEqual({
-    speed: [["Reads,"], ["Engine", "Operations/s", "p99"], ["lsm", "90.0", "4.00 µs"]],
+  expect(
+    formatTableCells([{ engine: "lsm", trials: 4, ...metrics, writeAmplification: 2 }]),
+  ).toEqual({
+    speed: [
+      ["Reads,"],
+      ["Engine", "Operations/s", "p99", "Trials"],
+      ["lsm", "90.0", "4.00 µs", "4"],
+    ],
     costs: [
       ["Write"],
       ["Peak", "Size on", "amplification"],
@@ -35,30 +44,46 @@ test("the column titles match the report, and memory and disk are the first cost
   });
 });
 
-test("only a conclusive leader is marked as best, and the harness gets no mark or bar", () => {
-  const rows = [
-    { engine: "a", opsPerSec: 90 },
-    { engine: "b", opsPerSec: 45 },
-  ];
-  const decided = { ...createChoice(rows), harness: { engine: "null", opsPerSec: 900 } };
-  expect(toPlainText(formatChoice(decided))).toMatch(
-    /^a +90\.0 \* {2}█{24}\nb +45\.0 {4}█{12}\n\(null\) +900\n\* best, or equivalent to it$/m,
+const PAIR = [
+  { engine: "a", opsPerSec: 90_000 },
+  { engine: "b", opsPerSec: 45_000 },
+];
+
+test("the harness is shown only with --verbose, and gets no bar", () => {
+  const choice = { ...createChoice(PAIR), harness: { engine: "null", opsPerSec: 900_000 } };
+  expect(toPlainText(formatChoice(choice, undefined, true))).toMatch(
+    /^a +90\.0 k {2}█{24} +–\nb +45\.0 k {2}█{12} +–\n\(harness alone\) +900 k +–$/m,
   );
-  const open: Choice = { ...decided, undecided: [["a", "b"]] };
-  for (const lines of [formatChoice(open), formatChoices({ reads: open })]) {
-    const text = toPlainText(lines);
-    expect(text).toMatch(/^a +90\.0 \+ .*\nb +45\.0 \? /m);
-    expect(text).toContain("+ highest in these runs (not a verdict)   ? may be as fast\n");
-    expect(text).not.toContain("*");
-  }
-  const pair = { ahead: "a", behind: "b", ratio: 2, ciPercent: [-19.5, 397] as [number, number] };
-  const race = { ...open, candidates: ["a", "b"], inconclusive: [pair] };
-  expect(toPlainText(formatChoices({ reads: race }))).toMatch(/^a or b\. a is at most 20 % /m);
+  expect(toPlainText(formatChoice(choice))).toMatch(
+    /^a +90\.0 k {2}█{24}\nb +45\.0 k {2}█{12}\n\n/m,
+  );
+});
+
+test("only a conclusive leader is recommended, or marked as the fastest by start", () => {
+  const formatBoth = (choice: Choice) => {
+    return [formatChoice(choice), formatComparison({ workloadc: choice }, [], 100)].map(
+      toPlainText,
+    );
+  };
+  const [decided, decidedStart] = formatBoth(createChoice(PAIR));
+  expect(decided).toMatch(/^Recommended: a/m);
+  expect(decidedStart).toMatch(/^a +90\.0 \*\nb +45\.0\n\* shown to be the fastest$/m);
+  const [open, openStart] = formatBoth({
+    ...createChoice(PAIR),
+    undecided: [["a", "b"]],
+    candidates: ["a", "b"],
+    inconclusive: [{ ahead: "a", behind: "b", ratio: 2, ciPercent: [-19.5, 397] }],
+  });
+  expect(open).toMatch(/^a was ahead, 2\.00 times b \(0\.80 to 4\.97\): too close to call/m);
+  expect(openStart).toMatch(
+    /^a +90\.0 \+\nb +45\.0\nlead +2\.00×\n.* 0\.80–4\.97\n\+ ahead, but no verdict$/m,
+  );
+  expect(`${open}${openStart}`).not.toMatch(/\*|Recommended/);
 });
 
 test("shows 0 for no device reads, and omits columns that add no information", () => {
   // `opsPerSec` includes the time of pending compactions, and `opsPerSecBusy` does not.
-  const idle = { engine: "idle", opsPerSec: 90, opsPerSecBusy: 90, operations: 100 };
+  const idle = { engine: "idle", opsPerSec: 90, opsPerSecBusy: 90, operations: 100, trials: 4 };
   const noReads = { ...idle, deviceBytesRead: 0 };
   const someReads = { ...idle, engine: "some", deviceBytesRead: 100_000 };
   expect(formatTableCells([noReads, someReads]).costs.slice(-2)).toEqual([
@@ -68,28 +93,29 @@ test("shows 0 for no device reads, and omits columns that add no information", (
   expect(formatTableCells([noReads, { ...someReads, deviceBytesRead: 10 }]).costs).toEqual([]);
   const late = { ...noReads, engine: "late", opsPerSecBusy: 120 };
   expect(formatTableCells([late, noReads]).speed.slice(-2)).toEqual([
-    ["late", "90.0", "120"],
-    ["idle", "90.0", "90.0"],
+    ["late", "90.0", "120", "4"],
+    ["idle", "90.0", "90.0", "4"],
   ]);
 });
 
-test("a dash is explained only if the table contains one", () => {
-  const full = { engine: "full", opsPerSec: 90, diskBytes: 1024 };
+test("a value that is not available is a dash", () => {
+  const full = { engine: "full", opsPerSec: 90, peakMemoryBytes: 1024 };
   expect(toPlainText(formatChoice(createChoice([full])))).not.toContain("–");
   const text = toPlainText(formatChoice(createChoice([full, { engine: "half", opsPerSec: 80 }])));
-  expect(text).toMatch(/^half +80\.0 .*^half +–$/ms);
-  expect(text).toContain("– marks a value that is not available.");
+  expect(text).toMatch(/^half +80\.0 .* –$/m);
 });
 
 test("the note that the memory engine persists data appears only if it is recommended", () => {
   const [memory, lsm] = ["memory", "lsm"].map((engine) => ({ engine, opsPerSec: 90 }));
   const won = createChoice([memory!, lsm!]);
   const lost = createChoice([lsm!, memory!]);
-  const note = /^The memory engine also persists its data to disk; all keys stay in RAM\.$/m;
-  expect(toPlainText(formatChoice(won))).toMatch(note);
-  expect(toPlainText(formatChoice(lost))).not.toMatch(note);
-  expect(toPlainText(formatChoices({ a: lost, b: won }))).toMatch(note);
-  expect(toPlainText(formatChoices({ a: lost, b: lost }))).not.toMatch(note);
+  const note = "memory also persists its data; all keys stay in RAM.";
+  const listNotes = (choices: Record<string, Choice>) =>
+    listNoteTexts([makeResult([], { choices })]);
+  expect(listNotes({ a: won })).toContain(note);
+  expect(listNotes({ a: lost })).not.toContain(note);
+  expect(listNotes({ a: lost, b: won })).toContain(note);
+  expect(listNotes({ a: lost, b: lost })).not.toContain(note);
 });
 
 test("several memory sizes get their own table", () => {

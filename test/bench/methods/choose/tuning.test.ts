@@ -212,10 +212,8 @@ test("winning profiles are combined and reloaded; in a conflict the faster one w
   ]);
   expect(getChosenCandidate(tuning).gain!.ratio).toBeCloseTo(1.8, 1);
   expect(formatTuningAnswer(tuning).replaceAll("\u202f", " ").split(". ")).toEqual([
-    "Recommended: e x=2 y=1",
-    expect.stringMatching(
-      /^On freshly loaded stores, profiles b and c together were 1.8\d times as fast/,
-    ),
+    expect.stringMatching(/^Recommended: profiles b and c, 1.8\d times as fast as the defaults/),
+    "That is e x=2 y=1, measured again on freshly loaded stores",
     "These settings use 200 MiB of memory instead of 200 MiB, and " +
       "3.00 KiB on disk instead of 2.00 KiB.",
   ]);
@@ -229,7 +227,7 @@ test("a lead that freshly loaded stores do not reproduce is not recommended", as
   });
   expect([tuning.verdict, getChosenCandidate(tuning).settings]).toEqual(["as-good", {}]);
   expect(formatTuningAnswer(tuning)).toMatch(
-    /^Keep the defaults: no profile is 5 % faster\. On freshly loaded stores, profile a was/,
+    /^On freshly loaded stores, profile a was .*: keep the defaults, since no profile is 5 %/,
   );
 });
 
@@ -241,7 +239,7 @@ test("a significant gain below 5 % is ignored, and slower profiles are not retes
     noise: createNormalNoise(1e-4),
   });
   expect(formatTuningAnswer(small.tuning)).toMatch(
-    /^Keep the defaults: no profile is 5 % faster\. .* 1\.02 times/,
+    / was 1\.02 times .*: keep the defaults, since no profile is 5 % faster\.$/,
   );
   const slow = await simulateTuning({
     profiles: singleProfile,
@@ -259,7 +257,9 @@ test("a wide interval is inconclusive, and the answer suggests a longer run", as
   };
   const { tuning } = await simulateTuning(scenario);
   expect([tuning.verdict, findOutcome(tuning)]).toEqual(["as-good", "inconclusive"]);
-  expect(formatTuningAnswer(tuning)).toMatch(/^Inconclusive: .* --seconds \d+\. .* trials of each/);
+  expect(formatTuningAnswer(tuning)).toMatch(
+    /^[^.]* was .*: too close to call\. .* --seconds \d+\. .* trials of each/,
+  );
   expect(formatTuningCells(tuning)[0]).toBe("inconclusive");
 });
 
@@ -274,7 +274,9 @@ test("a confirmation stage without a gain does not rule out the other profiles",
     },
   });
   expect(tuning.proof!.candidates[1]!.gain!.verdict).toBe("equivalent");
-  expect(formatTuningAnswer(tuning)).toMatch(/^Inconclusive: .* would decide \(--seconds \d+\)\.$/);
+  expect(formatTuningAnswer(tuning)).toMatch(
+    /: too close to call\. .* would decide \(--seconds \d+\)\.$/,
+  );
 });
 
 test("if every profile is excluded, the answer claims nothing about their speed", async () => {
@@ -286,7 +288,7 @@ test("if every profile is excluded, the answer claims nothing about their speed"
   });
   expect([tuning.verdict, findOutcome(tuning)]).toEqual(["as-good", "no-candidate"]);
   expect(formatTuningAnswer(tuning)).toBe(
-    "Keep the defaults. No tuning profile remains to compare.",
+    "No tuning profile remains to compare: keep the defaults.",
   );
 });
 
@@ -343,7 +345,7 @@ test("if the defaults violate a limit, a slower profile that meets it is recomme
     behave: ({ a }) => (a ? { factor: 0.8 } : { diskBytes: 5000 }),
   });
   expect(formatTuningAnswer(tuning)).toMatch(
-    /^Recommended: e a=true\. The defaults do not meet disk < 2 kB\./,
+    /^Recommended: profile a, .*\. The defaults do not meet disk < 2 kB\. That is e a=true,/,
   );
 });
 

@@ -81,7 +81,7 @@ test("gate ab takes exit code 1 for wrong work, and names its base once", async 
 });
 
 test("conform is not suggested for a database", () => {
-  const rows = wrong.rows.map((row) => ({ ...row, engine: "redis" }));
+  const rows = wrong.rows.map((row) => ({ ...row, engine: "redis", store: { engine: "redis" } }));
   const { summary } = toRunSet({ ...wrong, rows }).metrics[0]!.wrongStore!;
   expect(summary).toBe("redis returned wrong results, so its speed was not compared");
 });

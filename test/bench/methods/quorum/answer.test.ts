@@ -8,8 +8,10 @@ import {
   type Shortfall,
 } from "../../../../bench/methods/quorum/advice.ts";
 import { composeAnswer, describeShortfall } from "../../../../bench/methods/quorum/answer.ts";
-import { adviseOnStart } from "../../../../bench/methods/quorum/start-advice.ts";
+import { describeStartQuorums } from "../../../../bench/methods/quorum/start-advice.ts";
+import type { PlannedRun } from "../../../../bench/plan/planned-run.ts";
 import type { QuorumRow } from "../../../../reports/model/quorum.ts";
+import { makeQuorumRow } from "../../../reports/quorum-fixture.ts";
 
 /**
  * Describes a shortfall, with ordinary spaces in place of the non-breaking ones between a value and
@@ -69,19 +71,26 @@ test("the answer names a tie and a limit that lie within the error of the model"
   const getText = (required: QuorumRequirements) => {
     return composeAnswer(recommendQuorum(ROWS, required), required, { replicas: {} }, [])!.text;
   };
-  expect(getText({ p99Ns: 25e6 })).toBe(
-    "Recommended: R=1 W=1 with N=3. Of the settings that meet all requirements, it is the " +
+  expect(getText({ p99Ns: 25e6 }).replaceAll(/\s/g, " ")).toBe(
+    "Recommended: R=1 W=1 with N=3, at a p99 of 20.0 ms for reads and 20.0 ms for writes. " +
+      "Of the settings that qualify, it is the " +
       "smallest quorum within the model's error (±10 %) of the lowest latency. If one node is " +
       "lost, it still serves reads and writes. It can lose acknowledged writes.",
   );
   expect(getText({ p99Ns: 23e6 })).toContain("model's error (20 %), so it needs confirming");
 });
 
-test("`start` leads with the setting that survives a lost node, and then lists faster ones", () => {
-  const { text, others } = adviseOnStart(ROWS, []).answer!;
-  expect(text).toMatch(/^Recommended: R=2 W=2 .* That loss destroys no acknowledged writes\.$/);
-  expect(others.map((line) => line.split(":")[0])).toEqual([
-    ...["R=1 W=1", "R=1 W=2", "R=1 W=3", "R=2 W=1"],
+test("`start` leads with the setting that survives a lost node, and then names the fastest", () => {
+  const pairs = ROWS.map(({ r, w }) => ({ r, w, staleReads: r + w > 3 ? 0 : 10_000 }));
+  const runs = pairs.map(({ r, w }, index) => {
+    const levels = { read: { count: r }, write: { count: w } };
+    const cluster = { replicas: { dc: 3 }, latency: "lnkd-ssd", ...levels };
+    return { index, target: "sim", cluster } as unknown as PlannedRun;
+  });
+  const lines = describeStartQuorums(pairs.map(makeQuorumRow), runs);
+  expect(lines.map((line) => line.replaceAll(/\s/g, " "))).toEqual([
+    expect.stringMatching(/^Quorums of N=3, simulated once each /),
+    expect.stringMatching(/^Recommended: R=2 W=2, .*; no read is stale, and it survives the loss/),
+    expect.stringMatching(/^Fastest: R=1 W=1, .* 10 % stale reads, and a lost node can/),
   ]);
-  expect(others[2]).toBe("R=1 W=3: writes fail when a replica is lost");
 });

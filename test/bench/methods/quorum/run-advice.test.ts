@@ -76,7 +76,7 @@ test("a recommendation says what the loss of a node does", () => {
   const cluster = { nodes: 3, n: 3, r: 3, w: 1, conflicts: "lww" };
   const stale = { micros: [50], stale: [5] };
   expect(getAdvice({ stale, all: { micros: [100], last: { cluster } } })).toMatch(
-    /Recommended: all, .* it still serves writes, but reads fail\. It can lose acknowledged/,
+    /Recommended: all r3 lww, .* it still serves writes, but reads fail\. It can lose acknowledged/,
   );
 });
 

@@ -76,10 +76,12 @@ test("a row whose reads found no records stays unusable after it is renamed", ()
   ]);
 });
 
-test("each answer is headed by its settings, and the summary table shows confidence", () => {
+test("each answer is headed by its settings, and the summary table shows its lead", () => {
   const none = { engines: [], text: "No engine meets the requirements." };
   const answers = [
-    createAnsweredQuestion("1", {}),
+    createAnsweredQuestion("1", {
+      pairs: [{ faster: "lsm", slower: "lmdb", ratio: 2, ciPercent: [80, 120] }],
+    }),
     createAnsweredQuestion("2", {
       candidates: ["lsm", "lmdb"],
       undecided: [["lmdb", "lsm"]],
@@ -88,13 +90,15 @@ test("each answer is headed by its settings, and the summary table shows confide
     createAnsweredQuestion("3", { rows: [{ engine: "lsm" }] }),
     createAnsweredQuestion("4", { answer: none }),
   ];
-  expect(toPlainText(formatAnswer(answers[0]!))).toMatch(/^value 1:\nRecommended: lsm\.\n/);
+  expect(toPlainText(formatAnswer(answers[0]!, 100, false))).toMatch(
+    /^value 1:\n.* 1 client · durability os\nengine .*\nlsm .*\nlmdb .*\n\nRecommended: lsm, /,
+  );
   const lines = toPlainText(formatAnswerTable(answers)).trimEnd().split("\n");
   expect(lines.map((line) => line.trim().split(/ {2,}/))).toEqual([
-    ["value", "answer", "confidence"],
-    ["1", "lsm", "conclusive"],
-    ["2", "lsm or lmdb", "lsm is within 14 % of the best"],
-    ["3", "lsm", "only engine measured"],
-    ["4", "none", "conclusive"],
+    ["value", "answer", "lead"],
+    ["1", "lsm", "2.00 times lmdb (1.80 to 2.20)"],
+    ["2", "undecided", "lsm: 1.10 times lmdb (0.86 to 1.40)"],
+    ["3", "lsm", "compared with no other engine"],
+    ["4", "none qualifies"],
   ]);
 });

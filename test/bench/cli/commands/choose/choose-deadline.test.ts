@@ -48,13 +48,13 @@ test("a deadline that is long enough changes neither the trials nor the answer",
 });
 
 test("a deadline overrides --seconds, and the verdict keeps its text and exit code", async () => {
-  const run = await choose("--engines lsm,hashlog --seconds 3600 --growth on", "60s");
+  const run = await choose("--engines lsm,hashlog --seconds 3600 --growth on --verbose", "60s");
   expect(run.exit).toBe(0);
   expect(run.err).toContain(
     "to meet --deadline 1min, the trials get less than --seconds and the smaller store is left out",
   );
   expect(run.out).toContain("Recommended: hashlog");
-  expect(run.out).toContain(
+  expect(run.out.replace(/\n +/g, " ")).toContain(
     "Cut short by --deadline 1min: lsm and hashlog had no complete sustained run; the smaller " +
       "store is left out.",
   );
@@ -83,7 +83,7 @@ test.each(["memory,lsm,hashlog", "lsm,hashlog,memory"])(
     const { answer, rows, pairs, starts } = run.json;
     expect(run.exit).toBe(0);
     expect(starts).toBeGreaterThanOrEqual(4);
-    expect(answer.text).toMatch(/^hashlog or memory\. hashlog led; .* memory was not measured/);
+    expect(answer.text).toMatch(/^hashlog was ahead, .*, but memory was not measured: no verdict/);
     expect(rows.at(-1)).toMatchObject({ engine: "memory", notMeasured: true });
     expect(pairs).toMatchObject([{ faster: "hashlog", slower: "lsm" }]);
     // Reports and sites mark a winner only if it has no rivals.
@@ -99,8 +99,8 @@ test.each([
 ])("%s is inconclusive if memory was not measured", async (args, reason) => {
   const { exit, out, err, suggested } = await choose(args, "3min", loadSlowly("memory"));
   expect(out + err).toMatch(new RegExp(`ringbench choose .*--deadline ${suggested}`));
-  expect([exit, out]).toEqual([2, expect.stringContaining(reason)]);
-  expect(out).toContain("memory: not measured: it did not load within its share");
+  expect([exit, out.replace(/\n +/g, " ")]).toEqual([2, expect.stringContaining(reason)]);
+  expect(out).toContain("! memory was not measured: it did not load within its share");
 });
 
 test.each<[string, string, TimedOptions]>([

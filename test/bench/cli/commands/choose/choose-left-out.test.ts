@@ -41,18 +41,18 @@ async function choose(...flags: string[]) {
 }
 
 const ENGINES = ["--engines", "memory,lsm"];
-const FIRST_SENTENCE = /^Inconclusive: 11\s% of the trace's data commands are left out/;
+const FIRST_SENTENCE = /\n\nInconclusive: 11\s% of the trace's data commands are left out/;
 
 test("a tenth of the data commands may be left out", async () => {
   const { exit, out, page } = await choose("--trace", writeCapture(10), ...ENGINES);
-  expect([exit, out]).toEqual([0, expect.stringMatching(/^Recommended: memory/)]);
-  expect(page).toContain("Conclusive");
+  expect([exit, out]).toEqual([0, expect.stringMatching(/^Recommended: memory/m)]);
+  expect(page).toContain("Recommended: memory");
 });
 
 test("with more, the first sentence says so, and no output recommends an engine", async () => {
   const { exit, out, page, dir } = await choose("--trace", writeCapture(11), ...ENGINES);
   expect([exit, out]).toEqual([2, expect.stringMatching(FIRST_SENTENCE)]);
-  expect(out + page).not.toMatch(/Recommended|Conclusive|is the fastest/);
+  expect(out + page).not.toMatch(/Recommended|Conclusive|Winner|(?:is|was) the fastest/);
   const published = await fakeCli("publish", dir, "--to", newDir());
   expect(published.err).not.toContain("its rows support");
 });
@@ -63,6 +63,7 @@ test("the same holds for its model, for several answers, and for --try", async (
   expect((await choose("--workload", model, ...ENGINES)).out).toMatch(FIRST_SENTENCE);
   const several = await choose("--trace", writeCapture(11), ...ENGINES, "--clients", "1,2");
   expect(several.out + several.page).not.toMatch(/Recommended|\bconclusive$|depends on the work/m);
+  expect(several.out).toMatch(/^1 +undecided\n2 +undecided$/m);
   const tuning = ["--engines", "lsm", "--try", "--profiles", "tiered,fuse"];
   const tuned = await choose("--trace", writeCapture(11), ...tuning);
   expect([tuned.exit, tuned.out]).toEqual([2, expect.stringMatching(FIRST_SENTENCE)]);

@@ -41,21 +41,16 @@ function markGeneratorLate(...engines: string[]): FakeOptions {
 
 test("ranks by p99 the engines that sustain the rate, in every output", async () => {
   const dir = newDir();
-  const { exit, out } = await choose(["--rate", "200", "--out", dir]);
+  const { exit, out } = await choose(["--rate", "200", "--out", dir, "--verbose"]);
   expect(exit).toBe(0);
-  expect(out).toContain(
-    "Recommended: lsm (a p99 response time of 100 µs at 200 operations/s). " +
-      "The p99 of hashlog was 3.00 times that of lsm",
-  );
-  expect(out).toMatch(/^lsm .*\nhashlog .*\nmemory +150 /m);
+  expect(out).toContain("Recommended: lsm; the p99 of hashlog is 3.00 times as high (");
+  expect(out).toMatch(/^lsm .* 100 µs .*\nhashlog .*\nmemory +150 /m);
   expect(out).toContain(
     "memory: does not sustain the rate: it reached 150 operations/s, and completed 75 % of",
   );
 
   const page = fs.readFileSync(path.join(dir, "report.html"), "utf8").replace(/<[^>]*>|\s/g, " ");
-  expect(page).toMatch(
-    /lsm has the lowest p99 latency among .*: hashlog takes 3\.00 times as long/,
-  );
+  expect(page).toContain("Recommended: lsm; the p99 of hashlog is 3.00 times as high (");
   expect(page).toMatch(/ memory +ruled out /);
 
   const full: Result = JSON.parse(fs.readFileSync(path.join(dir, "result.json"), "utf8"));
@@ -103,8 +98,8 @@ test("checks --need for the engines that sustain the rate", async () => {
 
 test("an engine is not recommended if a late load generator hides a rival", async () => {
   const { exit, out } = await choose(["--rate", "200"], markGeneratorLate("lsm"));
-  expect(out).toMatch(/^hashlog or lsm\. hashlog led\. No bound .* lsm was not measured/);
-  expect(out).toContain("lsm: not measured: invalid: the load generator was the bottleneck");
+  expect(out).toMatch(/^hashlog was ahead, but lsm was not measured: no verdict\.$/m);
+  expect(out).toContain("! lsm was not measured: invalid: the load generator was the bottleneck");
   expect(exit).toBe(0);
 });
 

@@ -101,6 +101,7 @@ test("parseVariant splits an engine name, which may contain spaces, from its set
   expect(parseVariant("./my engine.ts blockBytes=16KiB  compress=false mode=a=b")).toEqual({
     engine: "./my engine.ts",
     settings: { blockBytes: 16_384, compress: false, mode: "a=b" },
+    written: { blockBytes: "16KiB", compress: "false", mode: "a=b" },
   });
   expect(() => parseVariant("lsm tiered")).toThrow("name=value");
   expect(() => parseVariant("lsm a=1 a=2")).toThrow("a twice");

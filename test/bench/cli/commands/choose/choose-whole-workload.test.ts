@@ -25,7 +25,7 @@ async function choose(args: string, options: TimedOptions = {}, ...more: string[
   const run = await cliWith(timed, "choose", ...flags, ...data);
   const { choices } = JSON.parse(fs.readFileSync(path.join(folder, "result.json"), "utf8"));
   const runs = timed.trials.map(({ runs: [first] }) => first!);
-  const text = run.out.replaceAll("\u202f", " ");
+  const text = run.out.replace(/\n +/g, " ");
   return { ...run, text, folder, runs, choice: Object.values(choices)[0] as Choice };
 }
 
@@ -56,18 +56,18 @@ const ALL = "--engines lsm,hashlog,memory --seconds 120";
 
 describe("the sustained run", () => {
   test("of each of two leaders takes a sixth of the time, also if decided early", async () => {
-    const { exit, text, runs, choice } = await choose(ALL);
+    const { exit, text, runs, choice } = await choose(`${ALL} --verbose`);
     const long = runs.filter(isSustained).map(({ engine, workload }) => [engine, workload.seconds]);
     expect(long.flat()).toEqual(["memory", 20, "hashlog", 20]);
     expect([exit, choice.starts, choice.answer.engines]).toEqual([0, 4, ["memory"]]);
-    expect(text).toMatch(/memory had a sustained run of 20\.0 s without a pause at 400 .* overw/);
+    expect(text).toMatch(/memory: ran for 20\.0 s without a pause at 400 .* overw/);
     const { overwrites } = choice.rows[0]!.sustained!;
     expect(Math.abs(overwrites! / ((400 * 20) / 2 / 100) - 1)).toBeLessThan(0.3);
   });
 
   test("changes the answer if the leader's rate falls near its end", async () => {
     const { exit, text, folder } = await choose(ALL, inSustainedRun("memory", slowDown(20, 15e3)));
-    expect([exit, text]).toEqual([0, expect.stringMatching(/^Recommended: hashlog/)]);
+    expect([exit, text]).toEqual([0, expect.stringMatching(/^Recommended: hashlog/m)]);
     expect(text).toMatch(/memory was faster in the trials, but .* fell to 20(\.0)? operations/);
     expect(await cli("publish", "--check", folder)).toMatchObject({ exit: 0 });
   });
@@ -89,8 +89,8 @@ describe("the sustained run", () => {
     ["the runner-up is faster in it", "hashlog", speedUp, /hashlog was faster/],
   ])("withholds the answer if %s", async (_, engines, change, reason) => {
     const { exit, text, folder } = await choose(ALL, inSustainedRun(engines, change));
-    expect([exit, text]).toEqual([2, expect.stringMatching(/^Inconclusive/)]);
-    expect(text.split("\n\n")[0]!.replaceAll("\n", " ")).toMatch(reason);
+    expect([exit, text]).toEqual([2, expect.stringMatching(/^Inconclusive/m)]);
+    expect(text.slice(text.indexOf("\nInconclusive"))).toMatch(reason);
     expect(fs.readFileSync(path.join(folder, "report.html"), "utf8")).not.toMatch(/Recommended/);
     expect(await cli("publish", "--check", folder)).toMatchObject({ exit: 0 });
   });
@@ -99,8 +99,14 @@ describe("the sustained run", () => {
     ["fall", slowDown(20, 0)],
     ["fail", () => ({ errors: 1 })],
   ])("is also made for the third engine if both leaders %s", async (_, change) => {
-    const { exit, text, folder } = await choose(ALL, inSustainedRun("memory hashlog", change));
-    expect([exit, text]).toEqual([0, expect.stringMatching(/^Recommended: lsm .* lsm had a sust/)]);
+    const { exit, text, folder } = await choose(
+      `${ALL} --verbose`,
+      inSustainedRun("memory hashlog", change),
+    );
+    expect([exit, text]).toEqual([
+      0,
+      expect.stringMatching(/^lsm: ran for .* without a pause.*^Recommended: lsm, /ms),
+    ]);
     expect(await cli("publish", "--check", folder)).toMatchObject({ exit: 0 });
   });
 
@@ -151,12 +157,16 @@ describe("the sustained run", () => {
     };
     const options = { opsPerSec, latencyNs: () => 1000 };
     const { text } = await choose("--engines lsm,hashlog,memory --seconds 30", options, ...MAX);
-    expect(text.replaceAll("\n", " ")).toMatch(/^memory, hashlog or lsm\. These trials/);
+    expect(text).toMatch(/^memory was ahead.*\nlsm may be as fast too\.$/m);
   });
   const MAX = ["--need", "max < 1 s"];
 
   test("leaves a limit on the slowest operation undecided if the deadline cuts it", async () => {
-    const { exit, text } = await choose("--engines lsm --seconds 120 --deadline 60s", {}, ...MAX);
+    const { exit, text } = await choose(
+      "--engines lsm --seconds 120 --deadline 60s --verbose",
+      {},
+      ...MAX,
+    );
     expect([exit, text]).toEqual([2, expect.stringMatching(/sustained run/)]);
     expect(text).toMatch(/try --deadline/);
   });
@@ -171,15 +181,15 @@ describe("the sustained run", () => {
   test("is needed for a recommendation, if the deadline leaves no time for it", async () => {
     const overheadMs = (run: PlannedRun) => (isSustained(run) ? Number.POSITIVE_INFINITY : 1000);
     const { text, folder } = await choose("--engines lsm,memory --deadline 3min", { overheadMs });
-    expect(text).toMatch(/^memory led; lsm is slower\. No bound .* memory had no sustained run/);
+    expect(text).toMatch(/^memory was ahead.*, but memory had no sustained run: no verdict/m);
     const page = fs.readFileSync(path.join(folder, "report.html"), "utf8");
     expect(page).not.toMatch(/Recommended|Conclusive/);
   });
 
   test("is left out, and said to be, if --seconds is too short for it", async () => {
-    const { exit, text, runs } = await choose("--engines lsm,memory --seconds 5");
+    const { exit, text, runs } = await choose("--engines lsm,memory --seconds 5 --verbose");
     expect([exit, runs.some(isSustained)]).toEqual([0, false]);
-    expect(text.replaceAll("\n", " ")).toMatch(/--seconds 15 adds a sustained run/);
+    expect(text).toMatch(/--seconds 15 adds a sustained run/);
   });
 
   test("is made for a limit on the slowest operation, however short --seconds is", async () => {
@@ -194,7 +204,7 @@ describe("the sustained run", () => {
       return isSustained(run) && isTiered(run) ? { ...row, ...slowDown(20, 15e3)(row) } : row;
     };
     const args = "--engines lsm --try --profiles tiered --seconds 120";
-    expect((await choose(args, { opsPerSec })).text).toMatch(/^Recommended.*without a pause/s);
+    expect((await choose(args, { opsPerSec })).text).toMatch(/^Recommended.*without a pause/ms);
     expect((await choose(args, { opsPerSec, amendRow })).text).toMatch(/ruled\s+out: its rate/);
   });
 });
@@ -207,7 +217,7 @@ describe("a trial of a trace", () => {
   }
 
   test("replays whole passes if it can, and otherwise says which share it sampled", async () => {
-    const args = `--engines lsm,memory --seconds 5 --trace ${writeTrace(500)}`;
+    const args = `--engines lsm,memory --seconds 5 --verbose --trace ${writeTrace(500)}`;
     const { text, runs, choice } = await choose(args);
     const planned = runs
       .filter(({ repeat }) => repeat === 1)
@@ -219,6 +229,6 @@ describe("a trial of a trace", () => {
     ]);
     expect(planned.map(({ seconds }) => seconds)).toEqual([undefined, undefined]);
     expect(choice.rows.map(({ traceShare }) => traceShare)).toEqual([1, 0.2]);
-    expect(text.replaceAll("\n", " ")).toMatch(/evenly spaced parts of the trace: 20.0 % for lsm/);
+    expect(text).toMatch(/evenly spaced parts of the trace: 20.0 % for lsm/);
   });
 });

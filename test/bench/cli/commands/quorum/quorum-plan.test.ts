@@ -1,7 +1,8 @@
 import fs from "node:fs";
 import path from "node:path";
 import { expect, test } from "vitest";
-import { formatPartialSweep } from "../../../../../bench/cli/commands/quorum/table.ts";
+import { formatAnswer } from "../../../../../bench/cli/commands/quorum/output.ts";
+import type { Findings } from "../../../../../bench/methods/quorum/findings.ts";
 import { parseResult } from "../../../../../reports/model/result.ts";
 import { toPlainText } from "../../../../../reports/text/table.ts";
 import { expectRecordedPlan } from "../../../../promises/plans.ts";
@@ -25,9 +26,10 @@ test("a sweep has a row for each R and W, and recommends the cheapest adequate o
   // Writes are slow in this latency model, so waiting for two reads is cheaper than for two
   // writes.
   expect(document.advice).toEqual({ r: 2, w: 1 });
-  const interrupted = toPlainText(formatPartialSweep(document.rows.slice(0, 1), 4, 100)).split(
-    "\n",
-  );
+  const survey = { settings: 4, listRuns: () => [], summarize: () => [weakest] };
+  const partial = { question: { factors: {} }, survey } as unknown as Findings;
+  const layout = { width: 100, isVerbose: false };
+  const interrupted = toPlainText(formatAnswer(partial, layout)).split("\n");
   expect(interrupted).toHaveLength(7);
   expect(interrupted[5]).toBe("only 1 of 4 settings were measured: too few for a recommendation");
   const [name] = fs.readdirSync(out).filter((file) => file.endsWith(".json"));

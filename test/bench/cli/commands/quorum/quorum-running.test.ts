@@ -34,7 +34,7 @@ test("a node that is down is named before the load, and in the rows and the repo
   const { exit, out, err } = await cli("quorum", ...args).finally(() => node.stop());
   expect(exit).toBe(0);
   expect(err.split(" load ...")[0]).toContain("warning: node n2 is down or unreachable");
-  const warning = "down or unreachable at the start of 1 of 1 runs: n2 (1 of 2)";
+  const warning = "1 of 1 runs began with unreachable nodes: n2 (1 of 2)";
   expect(JSON.parse(out).warnings[0]).toContain(warning);
   expect(fs.readFileSync(path.join(report, "report.html"), "utf8")).toContain(warning);
   const [row] = JSON.parse(fs.readFileSync(path.join(report, "result.json"), "utf8")).rows;

@@ -97,9 +97,10 @@ describe("over a slow WAN link", () => {
   });
 
   test("the table shows the maximum staleness, and explains how it was measured", async () => {
-    const { out } = await cli("quorum", ...THREE_CENTRES, "--wan", "400ms", ...LEVEL_ONE, ...SMALL);
-    expect(out).toMatch(
-      /^To make the runs last 10 round trips between distant .* 6 clients that pause 40\.0\sms/,
+    const args = [...THREE_CENTRES, "--wan", "400ms", ...LEVEL_ONE, ...SMALL, "--verbose"];
+    const { out } = await cli("quorum", ...args);
+    expect(out.replace(/\n +/g, " ")).toMatch(
+      /^! To make the runs last 10 round trips between distant .* 6 clients that pause 40\.0\sms/m,
     );
     expect(out).toMatch(/for, p50 +for, max\n.* (3[5-9]\d|40\d)\sms$/m);
   });
@@ -198,10 +199,10 @@ describe("a repeated --survive", () => {
 describe("warnings about data centres", () => {
   const NO_WAN_DELAY = ["--dc", "a:1,b:1", ...LEVEL_ONE, ...SMALL];
 
-  test("a distance of 0 ms is reported first, with or without requirements", async () => {
+  test("a distance of 0 ms is the first note, with or without requirements", async () => {
     const out = path.join(dir, "near");
     const table = await cli("quorum", ...NO_WAN_DELAY, "--out", out);
-    expect(table.out.split("\n")[0]).toContain(ZERO_DISTANCE);
+    expect(/^! .*/m.exec(table.out)?.[0]).toContain(ZERO_DISTANCE);
     expect(fs.readFileSync(path.join(out, "report.html"), "utf8")).toContain(ZERO_DISTANCE);
     const { answer, warnings } = await runQuorum(...NO_WAN_DELAY, "--p99", "50");
     expect(answer.about[0]).toContain(ZERO_DISTANCE);

@@ -22,6 +22,7 @@ const ASKED = "--engine lsm,hashlog --nodes 6,3 --rate 1000 --p99 20";
 /** Latencies in ms by `engine nodes`, or by `engine nodes workload`. The default is 100. */
 type Latencies = Readonly<Record<string, number>>;
 
+const unwrap = (text: string) => text.replace(/\n +/g, " ");
 const countNodes = ({ cluster }: PlannedRun) => sumCentreCounts(cluster!.nodes);
 
 /** The profile's errors are 10 %, and 20 % in p99. */
@@ -58,7 +59,7 @@ describe("the answer", () => {
   test("says if its reads may be stale", async () => {
     const weak = SMALL.replaceAll("QUORUM", "ONE");
     const { out } = await cliWith(plant({ "lsm 3": 5 }), ...`quorum ${weak} ${ASKED}`.split(" "));
-    expect(out).toMatch(/^Recommended: lsm on 3 nodes, with ONE\..* Reads may be stale/);
+    expect(out).toMatch(/^Recommended: lsm on 3 nodes, with ONE\.\n(.+\n)*Reads may be stale/m);
   });
 
   test("names no winner within the model's error, and one beyond it", async () => {
@@ -107,7 +108,8 @@ describe("the answer", () => {
     fs.writeFileSync(costs, JSON.stringify(makeCostProfile({ frameUs: 50, messageUs: 20 })));
     const args = `quorum ${SMALL} ${line} --workload workloadb --staleness 0 --costs ${costs}`;
     const { exit, out } = await cli(...args.split(" "), "--out", newDir());
-    expect([exit, out]).toEqual([2, expect.stringMatching(`^Undecided: .*increase ${flag} for`)]);
+    const undecided = new RegExp(`^Undecided: .*increase ${flag} for`, "m");
+    expect([exit, unwrap(out)]).toEqual([2, expect.stringMatching(undecided)]);
   });
 
   test("warns of the narrow margin of a tied engine that does not lead", async () => {
@@ -118,7 +120,9 @@ describe("the answer", () => {
   test("names the setting that --durable gives, and the p99 during the loss", async () => {
     const args = `quorum ${ASKED} --operations 2000 --survive nodes=1`.split(" ");
     const { out } = await cliWith(plant({ "lsm 3": 5 }), ...args);
-    expect(out).toMatch(/^Recommended: .* --durable .* lsm on 3 nodes, with R=1 W=2\./);
+    expect(unwrap(out)).toMatch(
+      /^Recommended: (.+\n)+.*--durable .* lsm on 3 nodes, with R=1 W=2\./m,
+    );
     expect(out).toMatch(/write p99 +p99 during the loss\n(.*\n)*lsm +3 .*( +5\.\d+ ms){3}\n/);
     const plan = await cli(...args, "--dry-run");
     expect(plan.out.match(/skipped: R=1 W=3/g)).toHaveLength(1);
@@ -140,7 +144,8 @@ describe("the answer", () => {
     const line = `quorum ${SMALL} --target processes --p99 20 --n ${Math.min(9, CORES)}`;
     const run = (flags: string) => cliWith(plant({}), ...`${line} ${flags}`.split(" "));
     const { exit, out } = await run(`--nodes ${CORES}`);
-    expect([exit, out]).toEqual([2, expect.stringMatching(/^Undecided: .* cannot be confirmed/)]);
+    expect(exit).toBe(2);
+    expect(unwrap(out)).toMatch(/^Undecided: .* cannot be confirmed/m);
     expect(out).not.toContain("meets all");
     expect((await run("--engine lsm,hashlog")).exit).toBe(1);
   });
@@ -215,12 +220,12 @@ describe("the answer", () => {
     expect(one.text).toMatch(/^Nothing meets all .* closest is hashlog on 6 nodes, with QUORUM/);
   });
 
-  test("opens the output and the result", async () => {
+  test("follows the table in the output, and opens the result", async () => {
     const out = path.join(newDir(), "out");
     const args = `quorum ${SMALL} ${ASKED} --workload workloada,workloadb --out ${out}`;
     const ran = await cliWith(plant({ "lsm 6": 5 }), ...args.split(" "));
     const first = "workload workloada: Recommended: lsm on 6 nodes, with QUORUM.";
-    expect(ran.out.startsWith(first), ran.out).toBe(true);
+    expect(ran.out.split("\n\n")[1]!.split("\n")[0], ran.out).toBe(first);
     const { answer } = parseResult(fs.readFileSync(path.join(out, "result.json"), "utf8"));
     expect(answer!.about[0]).toContain(first);
     expect(answer!.about.join()).toContain("ringbench quorum --target processes");

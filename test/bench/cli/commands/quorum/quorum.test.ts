@@ -101,7 +101,7 @@ describe("a sweep over quorums", () => {
     const { advice, answer, rows } = JSON.parse(run.out);
     expect(advice).toEqual({ level: "QUORUM", r: 5, w: 5 });
     expect([answer.text, ...answer.about].join(" ")).toMatch(
-      /^Recommended: QUORUM\. .* R=5 .* W=5 of N=9 .* Guaranteed: .*any data cent/,
+      /^Recommended: QUORUM, at a p99 of .* R=5 .* W=5 of N=9 .* Guaranteed: .*any data cent/,
     );
     const localReadRow = rows.find(({ readLevel: read, writeLevel: write }: QuorumRow) => {
       return read === "LOCAL_QUORUM" && write === "QUORUM";
@@ -114,8 +114,10 @@ describe("a sweep over quorums", () => {
     // for more replicas than QUORUM, so they are not measured.
     expect(rows.length).toBeLessThan(6);
     const page = fs.readFileSync(path.join(out, "report.html"), "utf8");
-    expect(page).toContain('id="verdict"><p class="answer">Recommended: QUORUM. No other ');
-    expect(page).toContain(`<li>${answer.text}</li>`);
+    const [, headline, detail] = /^(.*?\.) (No other .*)$/.exec(answer.text)!;
+    expect(page).toContain(
+      `id="verdict"><p class="answer">${headline}</p><p class="detail">${detail}</p>`,
+    );
     expect(page).toMatch(
       /<tr class="recommended">\s*<th scope="row"><span class="subject">QUORUM</,
     );
@@ -156,14 +158,17 @@ describe("a sweep over quorums", () => {
     );
   });
 
-  test("names the closest setting and its unmet requirement if no setting qualifies", async () => {
+  test("names the conflict, and the closest settings, if no setting qualifies", async () => {
     const topology = ["--dc", "a:3,b:3", "--wan", "10ms", "--staleness", "0", "--survive", "dc=1"];
     const run = await cli("quorum", ...topology, ...SMALL);
     expect(run.exit).toBe(1);
-    const closest = "LOCAL_QUORUM for reads and EACH_QUORUM for writes";
-    const unmetRequirement = "writes can fail while a data centre is down";
-    expect(run.out).toContain(
-      `No level meets all requirements. The closest is ${closest}, but ${unmetRequirement}.\n`,
+    expect(run.out.replace(/\n +/g, " ")).toContain(
+      "No level meets all requirements: no measured setting both has reads that are fresh enough " +
+        "and survives the loss.",
+    );
+    expect(run.out).toMatch(/^ {2}stale reads +LOCAL_QUORUM .*%$/m);
+    expect(run.out).toMatch(
+      /^ {2}failed reads in an outage +EACH_QUORUM \/ LOCAL_QUORUM .*never$/m,
     );
     const json = await cli("quorum", ...TWO_REPLICAS, "--write-p99", "0.001", "--json");
     expect(json.exit).toBe(1);
@@ -174,21 +179,44 @@ describe("a sweep over quorums", () => {
     ]);
   });
 
+  test("explains the round trip in a few lines, and lists what one could give up", async () => {
+    const asked = "--dc eu:3,us:3 --wan 40ms --p99 20 --staleness 0 --survive dc=1";
+    const few = "--operations 300 --records 60 --clients 6";
+    const { exit, out } = await cli("quorum", ...`${asked} ${few}`.split(" "));
+    expect(exit).toBe(1);
+    const lines = out.trimEnd().split("\n");
+    const answer = lines.findIndex((line) => line.startsWith("No level meets"));
+    expect(lines.slice(answer, answer + 5)).toEqual([
+      expect.stringMatching(/: fresh reads need a round trip between data centres \(80\sms\)\.$/),
+      expect.stringMatching(/^ {2}if you accept +take /),
+      expect.stringMatching(/^ {2}stale reads +LOCAL_.* \d\.\d+\sms +[\d.]+\s%$/),
+      expect.stringMatching(/^ {2}slower \w+, failed \w+ in an outage .* 8\d\.\d\sms +never$/),
+      expect.stringMatching(/^\S/),
+    ]);
+    expect(lines.length, out).toBeLessThanOrEqual(25);
+    expect(lines.filter((line) => line.length > 100)).toEqual([]);
+    expect(out).not.toContain("Recommended");
+  });
+
   test("reports the levels that are impossible, and why others do not qualify", async () => {
     const few = ["--operations", "200", "--records", "100", "--clients", "4"];
     const topology = ["--dc", "a:1,b:1", "--wan", "5ms", "--survive", "dc=1"];
-    const { exit, out, err } = await cli("quorum", ...topology, ...few, "--costs", "none");
+    const args = ["quorum", ...topology, ...few, "--costs", "none"];
+    const { exit, out, err } = await cli(...args);
     expect(exit).toBe(0);
     expect(err).toContain("skipped: level THREE requires 3 replicas, but N is 2");
     expect(out).toMatch(
-      /^Recommended: ONE\. .* it is the smallest quorum within 5 % of the lowest latency/,
+      /^Recommended: ONE, .*\n.* it is the smallest quorum within 5 % of the lowest latency/m,
     );
-    expect(out).toMatch(
+    expect(out.match(/recommended/gi)).toEqual(["Recommended"]);
+    expect(out).toMatch(/^ONE +ONE +\* /m);
+    const verbose = (await cli(...args, "--verbose")).out;
+    expect(verbose).toMatch(
       /Near ties.*: ONE, LOCAL_ONE and LOCAL_QUORUM.*\n.*run-to-run variation is unknown/,
     );
-    expect(out).toMatch(/^ +stale .*\nreads +writes +reads +in a +in b /m);
-    expect(out).toMatch(/^ONE +ONE \* .*^\* recommended$/ms);
-    expect(out).toContain("No operation failed and no update was lost.");
+    expect(verbose).toMatch(/^ +stale .*\nreads +writes +reads +in a +in b /m);
+    expect(verbose).toMatch(/^ONE +ONE \* .*^Recommended: ONE, /ms);
+    expect(verbose).toContain("No operation failed and no update was lost.");
     expect(err).toContain("skipped: ALL: requests can fail while a data centre is down");
   });
 
@@ -216,7 +244,10 @@ describe("a sweep over quorums", () => {
     expect(rows.at(-1)!.factors).toEqual({ n: 2, valueBytes: 1024, r: 2, w: 2 });
     expect(answer!.about[3]).toMatch(/^n 2, valueBytes 1024: Recommended: R=/);
     expect(config).toMatchObject({ n: ["1", "2"], value: ["100", "1KiB"], clients: "2" });
-    const text = (await runQuorum()).out.trimEnd().split("\n");
+    const text = (await runQuorum()).out
+      .split(/^(?:! |\d+ notes?: )/m)[0]!
+      .trimEnd()
+      .split("\n");
     expect(text.slice(-5).map((line) => line.trim().split(/ {2,}/).slice(0, 2))).toEqual([
       ["n", "valueBytes"],
       ...[1, 2].flatMap((n) => [100, 1024].map((bytes) => [`${n}`, `${bytes}`])),

@@ -6,6 +6,7 @@ import { formatPlanDetails, formatPlanSummary } from "../../../../../bench/plan/
 import { resultSchema } from "../../../../../reports/model/result.ts";
 import { countedCli } from "../../counted-cli.ts";
 import { cli, fakeCli, inProcessCli } from "../../run-cli.ts";
+import { unwrap } from "../../unwrap.ts";
 
 const PRESETS = [
   ...[
@@ -233,7 +234,9 @@ test("recommendations are made per workload, and never suggest another workload"
   );
   const { exit, out } = await cli("run", file, "--out", path.join(dir, "skewed"));
   expect(exit).toBe(0);
-  const advice = out.split("\n").filter((line) => line.includes("among the settings "));
+  const advice = unwrap(out)
+    .split("\n")
+    .filter((line) => line.includes("among the settings "));
   expect(advice.map((line) => line.split(": ")[0]).toSorted()).toEqual([
     "workloada · requestdistribution latest",
     "workloada · requestdistribution uniform",
@@ -262,8 +265,8 @@ test("cluster results are printed with their stale reads and a recommendation", 
   expect(out).toMatch(/^cluster +runs .* max {2}stale reads$/m);
   for (const level of ["ONE", "LOCAL_QUORUM"]) expect(findLine(level)).toMatch(/ [1-9][\d.]* %$/);
   for (const level of ["QUORUM", "ALL"]) expect(findLine(level)).toMatch(/ 0 %$/);
-  expect(out).toMatch(
-    /^write-read: .* inconclusive between [^(]* QUORUM [^(]*\(.*\) and .* ALL .*: about 3 runs/m,
+  expect(unwrap(out)).toMatch(
+    /^write-read: .* inconclusive between QUORUM \(.*\) and ALL .*: about 3 runs/m,
   );
 });
 

@@ -1,54 +1,80 @@
 // Tests what users read about a race: in its answer, in the report and on a site.
 
 import { expect, test } from "vitest";
-import { formatChoices } from "../../../bench/methods/choose/format-choice.ts";
+import { formatComparison } from "../../../bench/cli/commands/start/text.ts";
+import { findLossBound } from "../../../reports/analysis/choice-lead.ts";
 import { buildComparisonSets, listReportSubjects } from "../../../reports/analysis/groups.ts";
-import type { Choice } from "../../../reports/model/choice.ts";
+import type { Choice, ChoiceRow } from "../../../reports/model/choice.ts";
 import { reportHtml } from "../../../reports/page/report-page.ts";
 import { buildRanking } from "../../../reports/site/summary.ts";
-import {
-  adviseOnWorkloads,
-  findLossBound,
-  summariseCandidates,
-} from "../../../reports/text/choice-candidates.ts";
-import {
-  listChoiceReasons,
-  listRecommendationNotes,
-} from "../../../reports/text/choice-sentences.ts";
+import { summarizeChoices } from "../../../reports/text/choice-answer.ts";
+import { listChoiceReasons } from "../../../reports/text/choice-sentences.ts";
+import { adviseOnWorkloads } from "../../../reports/text/start-advice.ts";
 import { makeResult, makeRow } from "../fixture.ts";
+import { listNoteTexts } from "../list-note-texts.ts";
 import { makeRace } from "../race-fixture.ts";
 import { sliceBetween } from "../slice-between.ts";
 
-const KNOWN =
-  "memory or hashlog. memory is at most 14 % behind the best; the other two are slower.";
+const LEAD =
+  "memory was ahead, 1.06 times hashlog (0.86 to 1.30): too close to call, given the noise.";
+const KNOWN = `${LEAD} The other two are slower.`;
 
 const toPlain = (text: string) => text.replaceAll("\u202f", " ");
 const findBound = (choice: Choice) => findLossBound(choice, "memory");
 
-test("the answer begins with the candidates and the bound, and advises on them alone", () => {
+test("the answer begins with the measured lead, and advises on the candidates alone", () => {
   const { answer } = makeRace();
   expect({ ...answer, text: toPlain(answer.text) }).toEqual({
     engines: ["memory"],
     lossBoundPercent: 14,
-    text:
-      `${KNOWN} memory reached 85.0 k operations/s; ` +
-      "with only the candidates, --seconds 200 would probably decide.",
+    text: `${KNOWN} With only the candidates, --seconds 200 would probably decide.`,
   });
 });
 
 test("a sole candidate is recommended, although only another engine has beaten the third", () => {
   const beaten = { by: "memory", round: 12 };
   const { answer } = makeRace({ candidates: ["memory"], rows: { hashlog: { beaten } } });
-  expect(answer.text).toMatch(
-    /^Recommended: memory .* 10\.9 times as fast as leveldb \(at least 1\.84\)\.$/,
-  );
+  // No pair shows the lead over hashlog, and the one over leveldb would overstate it.
+  expect(toPlain(answer.text)).toBe("Recommended: memory, with 85.0 k operations/s.");
   expect(answer.lossBoundPercent).toBe(0);
+});
+
+test("a recommendation states the margin over the next engine", () => {
+  const pairs = [
+    { faster: "memory", slower: "hashlog", ratio: 1.16, ciPercent: [8, 25] as [number, number] },
+  ];
+  const rows = { hashlog: { beaten: { by: "memory", round: 12 } } };
+  expect(makeRace({ candidates: ["memory"], pairs, rows }).answer.text).toBe(
+    "Recommended: memory, 1.16 times as fast as hashlog (1.08 to 1.25).",
+  );
+});
+
+test.each<[string, Partial<ChoiceRow>, string]>([
+  ["failed", { failure: "it crashed" }, "left, and compared with none"],
+  ["missed a limit", { misses: ["p99 < 1 ms"] }, "that qualifies"],
+])("if all others %s, the last engine is not called the best", (_, other, reason) => {
+  const rows = { hashlog: other, lsm: other, leveldb: other };
+  const choice = makeRace({
+    candidates: ["memory"],
+    pairs: [],
+    undecided: [],
+    inconclusive: [],
+    rows,
+  });
+  expect(toPlain(choice.answer.text)).toBe(
+    `Recommended: memory, the only engine ${reason} (85.0 k operations/s).`,
+  );
+  expect(readText(reportHtml([makeRaceResult(["workloada"], choice)]))).not.toMatch(
+    /conclusively|(is|was) the (best|fastest)/,
+  );
 });
 
 test("a leader without its sustained run is not recommended, but the beaten stay slower", () => {
   const rows = { hashlog: { beaten: { by: "memory", round: 12 } } };
   const { answer } = makeRace({ candidates: ["memory"], leaders: ["memory", "hashlog"], rows });
-  expect(answer.text).toMatch(/^memory led; the other three are slower\. No bound .* sustained/);
+  expect(answer.text).toMatch(
+    /^memory was ahead, .* had no sustained run: no verdict\. The other two are slower\.$/,
+  );
 });
 
 test("the line of a beaten engine names its winner and its trials, without a wide interval", () => {
@@ -68,9 +94,9 @@ test.each<[string, Parameters<typeof makeRace>[0], number]>([
   expect(findBound(makeRace(changes))).toEqual({ percent });
 });
 
-test("at a fixed rate, the bound is about the p99", () => {
+test("at a fixed rate, the lead is about the p99", () => {
   expect(makeRace({ ratePerSec: 1000 }).answer.text).toContain(
-    "The lowest p99 is at most 14 % below that of memory;",
+    "memory was ahead; the p99 of hashlog was 1.06 times as high (0.86 to 1.30): too close",
   );
 });
 
@@ -86,13 +112,13 @@ test.each<[string, Parameters<typeof makeRace>[0]]>([
     { open: { ...LAPSED, startsNeeded: undefined } },
   ],
   [
-    "memory and hashlog ran at different durability levels",
+    "memory and hashlog (group) ran at different durability levels",
     { rows: { hashlog: { durability: "group" } } },
   ],
-])("there is no bound if %s", (reason, changes) => {
+])("there is no verdict and no bound if %s", (reason, changes) => {
   const { answer } = makeRace(changes);
-  expect(answer.text).toContain(`No bound on its loss is given, because ${reason}.`);
-  expect(answer.text).not.toContain("at most");
+  expect(answer.text).toContain(`, but ${reason}: no verdict.`);
+  expect(answer.text).not.toMatch(/Recommended|fastest|too close/);
   expect(answer.lossBoundPercent).toBeUndefined();
 });
 
@@ -105,12 +131,17 @@ test.each([{ secondsNeeded: 3600 }, { startsNeeded: 100 }])("%o is not suggested
 const makeNoisyRace = (lossPercent: number) =>
   makeRace({ open: { ratio: 0.9, ciPercent: [-lossPercent, 300], startsNeeded: 100 } });
 
-test("candidates with a large bound are not called close, and 90 % is no answer", () => {
-  expect(makeNoisyRace(21).answer.text).toMatch(/21 % behind .* trials vary too much to decide/);
-  for (const percent of [90, 99.5]) {
-    expect(toPlain(makeNoisyRace(percent).answer.text)).toBe(
-      "memory or hashlog. These trials decide nothing between them; the other two are slower. " +
-        "memory reached 85.0 k operations/s.",
+test("wide intervals are blamed on noise, and a loss of 90 % allows no advice", () => {
+  expect(makeNoisyRace(21).answer.text).toMatch(
+    /given the noise\. .* trials vary too much to decide/,
+  );
+  for (const [percent, low] of [
+    [90, "0.10"],
+    [99.5, "0.005"],
+  ] as const) {
+    expect(makeNoisyRace(percent).answer.text).toBe(
+      `memory was about level, 0.90 times hashlog (${low} to 4.00): too close to call, ` +
+        "given the noise. The other two are slower.",
     );
   }
 });
@@ -119,7 +150,8 @@ test("short trials that decide nothing lead to the default duration, with the sa
   const advise = (seconds: string) => {
     const start = { engines: ["memory", "lsm"], seconds, clients: ["1", "4"] };
     const choices = { "a (1)": makeNoisyRace(95), "a (4)": makeRace({ candidates: ["memory"] }) };
-    return adviseOnWorkloads({ experiment: { start }, choices });
+    const rows = [1, 4].map((clients) => makeRow({ over: { factors: { clients } } }));
+    return adviseOnWorkloads({ experiment: { start }, choices, rows });
   };
   expect(advise("20")).toEqual([
     "These trials were short; try `ringbench start --engines memory,lsm --seconds 130 " +
@@ -143,7 +175,8 @@ test("a longer run of several workloads has all their candidates, and takes unde
     ["C", makeRace({ open: { secondsNeeded: 3000 } })],
     ["D", makeRace({ candidates: ["memory"] })],
   ]);
-  expect(adviseOnWorkloads({ experiment: START, choices: Object.fromEntries(choices) })).toEqual([
+  const result = { experiment: START, choices: Object.fromEntries(choices), rows: [] };
+  expect(adviseOnWorkloads(result)).toEqual([
     "In A and B, `ringbench start --engines memory,hashlog,lsm --seconds 300 " +
       "--quorum-operations 0` (about 5 min) would probably decide.",
     "In C, a decision needs a run of its own.",
@@ -153,7 +186,7 @@ test("a longer run of several workloads has all their candidates, and takes unde
 test("a note states the allowance for stores only if trials shared one", () => {
   const readNotes = (loadRounds: number[]) => {
     const choice = makeRace({ storeDeviation: 0.1, rows: { leveldb: { loadRounds } } });
-    return listRecommendationNotes([choice]).join(" ");
+    return listNoteTexts([makeResult([], { choices: { mix: choice } })]).join(" ");
   };
   expect(readNotes([1, 3])).toContain(
     "loaded 2 times, so the verdicts allow for 10 % of difference between one load and another.",
@@ -179,14 +212,14 @@ function readText(page: string): string {
   return toPlain(main.replace(/<[^>]*>/g, " ").replace(/\s+/g, " "));
 }
 
-test("the report leads with the candidates, and shows the numbers of trials", () => {
+test("the report begins with the lead, and shows the numbers of trials", () => {
   const page = reportHtml([makeRaceResult(["workloada"])]);
-  expect(page).toContain(`<p class="answer">${KNOWN}</p>`);
-  expect(readText(page)).toContain("You can lose At most 14 % against the best");
-  expect(readText(page)).not.toContain("Lead in");
+  expect(page).toContain(`<p class="answer">${LEAD}</p>`);
+  expect(readText(page)).toContain("Ahead in these runs memory");
+  expect(readText(page)).toContain("How sure No verdict");
   expect(page.split("99 % confidence")).toHaveLength(2);
   expect(page).toContain('<th class="n">Trials</th>');
-  expect(readText(page)).not.toMatch(/trials of each|may be as fast/);
+  expect(readText(page)).not.toMatch(/trials of each|Recommended/);
 });
 
 test("the report of start has the terminal's summary and leader, and one advice", () => {
@@ -194,25 +227,27 @@ test("the report of start has the terminal's summary and leader, and one advice"
   const choice = makeRace({ open: { ratio: 0.98 } });
   const result = { ...makeRaceResult(["workloada", "workloadb"], choice), experiment: START };
   const page = reportHtml([result]);
-  const summary =
-    "memory and hashlog can be the best in both workloads; lsm and leveldb are slower in both.";
+  const summary = "memory was ahead in both workloads: too close to call.";
   expect(page).toContain(`<p class="answer">${summary}</p>`);
-  expect(formatChoices(result.choices!)).toContainEqual([{ text: summary, style: "bold" }]);
+  expect(formatComparison(result.choices!, result.rows, 100)).toContainEqual([
+    { text: summary, style: "bold" },
+  ]);
   const text = readText(page);
-  expect(text).toContain(`YCSB B ${KNOWN}`);
-  expect(text.match(/memory led /g)).toHaveLength(2);
-  expect(text.match(/can be the best|would probably decide/g)).toHaveLength(2);
-  expect(text).not.toMatch(/`|Its lead/);
+  expect(text).toContain("YCSB B memory was about level, 0.98 times hashlog (0.86 to 1.30)");
+  expect(text.match(/memory ahead /g)).toHaveLength(2);
+  expect(text.match(/would probably decide/g)).toHaveLength(1);
+  expect(text).not.toContain("`");
 });
 
-test("the summary counts the workloads in which each engine is a candidate", () => {
+test("the summary recommends an engine only if it has won every workload", () => {
   const rows = { hashlog: { beaten: { by: "memory", round: 12 } } };
-  expect(
-    summariseCandidates([makeRace(), makeRace(), makeRace({ candidates: ["memory"], rows })]),
-  ).toBe(
-    "memory can be the best in all three workloads, hashlog in two; " +
-      "lsm and leveldb are slower in all three.",
+  const won = makeRace({ candidates: ["memory"], rows });
+  const summarize = (choices: Record<string, Choice>) =>
+    summarizeChoices(new Map(Object.entries(choices)));
+  expect(summarize({ A: makeRace(), B: makeRace(), C: won })).toBe(
+    "memory was the fastest in C; it is too close to call in A and B.",
   );
+  expect(summarize({ A: won, B: won })).toBe("Recommended: memory, the fastest in both workloads.");
 });
 
 test("a report of several results does not rank the rows of a race again", () => {
@@ -220,10 +255,10 @@ test("a report of several results does not rank the rows of a race again", () =>
   const text = readText(reportHtml([makeRaceResult(["workloada"]), other]));
   expect(text).toContain("Not ranked together, because choose and start stop beaten engines");
   expect(text).toContain(KNOWN);
-  expect(text).not.toMatch(/is the fastest|Winner/);
+  expect(text).not.toMatch(/the fastest|Winner/);
 });
 
-test("a site names the candidates and the bound, and never ranks a race again", () => {
+test("a site names the candidates, and never ranks a race again", () => {
   const result = makeRaceResult(["workloada"]);
   const rank = (rows = result.rows) => {
     const results = [{ ...result, rows }];
@@ -232,7 +267,7 @@ test("a site names the candidates and the bound, and never ranks a race again", 
   };
   expect(rank()).toMatchObject({
     leaders: ["memory", "hashlog"],
-    sure: "memory is within 14 % of the best",
+    sure: "inconclusive: with only the candidates, --seconds 200 would probably decide",
   });
   const uncovered = rank(result.rows.filter(({ engine }) => engine !== "lsm"));
   expect(uncovered).toMatchObject({ leaders: [], sure: "not ranked" });

@@ -1,0 +1,115 @@
+// Formats the end of `start`: a table of engines by workloads, one sentence, and three lines on
+// quorums. The report has the rest.
+
+import { findChoiceLead } from "../../../../reports/analysis/choice-lead.ts";
+import { isRanked } from "../../../../reports/analysis/choice-rivals.ts";
+import type { Interval } from "../../../../reports/analysis/compare.ts";
+import {
+  ABSENT,
+  formatBytes,
+  formatCount,
+  formatCountWithNoun,
+  formatDigits,
+} from "../../../../reports/format.ts";
+import type { Choice } from "../../../../reports/model/choice.ts";
+import type { Row } from "../../../../reports/model/result.ts";
+import { summarizeChoices, toMargin } from "../../../../reports/text/choice-answer.ts";
+import { formatEngineLabel } from "../../../../reports/text/choice-sentences.ts";
+import {
+  formatLegend,
+  formatTable,
+  type Mark,
+  type Table,
+  type TextLine,
+  withStyle,
+} from "../../../../reports/text/table.ts";
+import { formatAnswerLines } from "../../../../reports/text/wrap.ts";
+import { describeConfidence } from "../../../methods/choose/format-choice.ts";
+import type { Choices } from "../../../methods/start/comparison.ts";
+
+/** The letter of each workload of YCSB, and what it does. */
+const WORKLOADS: Readonly<Record<string, readonly [letter: string, ...title: string[]]>> = {
+  workloada: ["A", "50 %", "updates"],
+  workloadb: ["B", "5 %", "updates"],
+  workloadc: ["C", "only", "reads"],
+  workloadd: ["D", "5 %", "inserts"],
+  workloade: ["E", "short", "scans"],
+  workloadf: ["F", "read-", "modify"],
+};
+
+/** @param rows the trials that the choices are based on */
+export function formatComparison(
+  choices: Choices,
+  rows: readonly Row[],
+  width: number,
+): TextLine[] {
+  const table = buildTable(choices);
+  const byLetter = Object.entries(choices).map(
+    ([name, each]) => [WORKLOADS[name]![0], each] as const,
+  );
+  const all = Object.values(choices);
+  const isCompared = all.some((choice) => choice.rows.filter(isRanked).length > 1);
+  return [
+    ["Thousands of operations/s in YCSB", ...listConditions(rows[0])].join(" · "),
+    ...formatTable(table, width),
+    ...formatLegend([table], { best: "shown to be the fastest", ahead: "ahead, but no verdict" }),
+    "",
+    ...formatAnswerLines([summarizeChoices(new Map(byLetter))], width),
+    ...(isCompared ? [withStyle("dim", describeConfidence(all))] : []),
+    "",
+  ];
+}
+
+function listConditions(row: Row | undefined): string[] {
+  if (row === undefined) return [];
+  const { records, valueBytes, concurrency, durability } = row;
+  const data = `${formatCount(records)} records of ${formatBytes(valueBytes)}`;
+  return [data, formatCountWithNoun(concurrency, "client"), `durability ${durability}`];
+}
+
+function buildTable(choices: Choices): Table {
+  const all = Object.values(choices);
+  const rows = all.flatMap((choice) => choice.rows);
+  const findPlace = (engine: string, choice: Choice) => {
+    return choice.rows.findIndex((row) => row.engine === engine);
+  };
+  const sumPlaces = (engine: string) => all.reduce((sum, it) => sum + findPlace(engine, it), 0);
+  const engines = [...new Set(rows.map(({ engine }) => engine))];
+  engines.sort((a, b) => sumPlaces(a) - sumPlaces(b));
+  const values = engines.map((engine) => [
+    formatEngineLabel(engine, rows),
+    ...all.map((choice) => {
+      const { opsPerSec } = choice.rows[findPlace(engine, choice)] ?? {};
+      const text = opsPerSec === undefined ? ABSENT : formatDigits(opsPerSec / 1000);
+      return { text, mark: chooseMark(choice, engine) };
+    }),
+  ]);
+  const margins = all.map((choice) => {
+    const lead = findChoiceLead(choice);
+    return lead && toMargin(choice, lead);
+  });
+  const leads = [
+    ["lead of the first", ...margins.map((it) => (it ? `${formatDigits(it.ratio)}×` : ABSENT))],
+    ["  its interval", ...margins.map((it) => formatShortInterval(it?.interval))],
+  ];
+  const titles = Object.keys(choices).map((name) => {
+    const [letter, first, ...more] = WORKLOADS[name]!;
+    return [`${letter}: ${first}`, ...more];
+  });
+  return {
+    head: ["engine", ...titles],
+    rows: [...values, ...(margins.some(Boolean) ? leads : [])],
+  };
+}
+
+function formatShortInterval(interval: Interval | undefined): string {
+  if (interval === undefined) return "";
+  const [low, high] = interval.map(formatDigits);
+  return Number.isFinite(interval[1]) ? `${low}–${high}` : `≥ ${low}`;
+}
+
+function chooseMark(choice: Choice, engine: string): Mark | undefined {
+  const { outcome = "alone", leader } = findChoiceLead(choice) ?? {};
+  if (outcome === "inconclusive") return engine === leader ? "ahead" : undefined;
+  return outcome !== "alone" && choice.answer.engines.includes(engine) ? "best" : undefined;
+}
