@@ -20,7 +20,9 @@ async function measure(opsPerSec: (run: PlannedRun) => number, ...args: string[]
   const { exit, out, err } = await cliWith(fake, ...args);
   expect(exit, err).toBe(0);
   const closing = err.match(/^ringbench: (?:report: |next, ).*/gm) ?? [];
-  return [...out.trimEnd().split("\n"), ...closing];
+  // Other tests keep the machine busy, which must not decide this one.
+  const lines = out.trimEnd().split("\n");
+  return [...lines.filter((line) => !line.startsWith("! the machine was busy")), ...closing];
 }
 
 /** Paths and commands cannot be wrapped. */
