@@ -240,7 +240,7 @@ whenInstalled("installed by npm $npm from $source (RINGBENCH_INSTALL)", ({ npm, 
     const selection = engines === ENGINES ? "" : `--engines ${engines}`;
     const size = "--seconds 1 --quorum-operations 200 --out report";
     const { stdout } = await shell(`${INSTALL_COMMANDS.at(-1)} ${selection} ${size}`);
-    expect(stdout).toContain("(YCSB A)");
+    expect(stdout).toContain("operations/s in YCSB");
     const measured = listEngines(readFileSync(join(projectDir, "report", "result.json"), "utf8"));
     expect(measured).toEqual(expect.arrayContaining(engines));
     // The other rows are those of a cluster, at nine pairs of quorums.

@@ -62,7 +62,7 @@ const CHECKS: Record<string, readonly [what: string, check: (file: string) => Pr
       const page = await expectReport(dir);
       const top = page.slice(page.indexOf('id="verdict"'), page.indexOf("<section"));
       expect(top).toMatch(
-        /^id="verdict"><p class="answer">Results from 2 runs of each store, not ranked/,
+        /^id="verdict"><p class="answer">\w+ was ahead .*, but 2 runs are too few .*: no verdict/,
       );
       expect(top).toMatch(/fillseq[\s\S]*<table[\s\S]*hashlog[\s\S]*<\/table>/);
       const gate = await cli("gate", "compare", dir, dir, "--json");
@@ -92,7 +92,11 @@ const CHECKS: Record<string, readonly [what: string, check: (file: string) => Pr
       // `choices` has one recommendation per workload, here the workload "mix".
       const { engines, text } = choices.mix.answer;
       expect(engines).toEqual(["memory"]);
-      expect(await expectReport(dir)).toContain(text);
+      // The page words the doubt anew, as a note.
+      const [recommendation] = text.split(". ");
+      const page = await expectReport(dir);
+      expect(page).toContain(`<p class="answer">${recommendation}`);
+      expect(page.includes("adds a sustained run")).toBe(text.includes("adds a sustained run"));
     },
   ],
   "results/choose.yaml": [

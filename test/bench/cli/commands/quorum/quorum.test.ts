@@ -166,7 +166,7 @@ describe("a sweep over quorums", () => {
       "No level meets all requirements: no measured setting both has reads that are fresh enough " +
         "and survives the loss.",
     );
-    expect(run.out).toMatch(/^ {2}stale reads +LOCAL_QUORUM .*%$/m);
+    expect(run.out).toMatch(/^ {2}stale reads, lost writes in an outage +LOCAL_QUORUM .*%$/m);
     expect(run.out).toMatch(
       /^ {2}failed reads in an outage +EACH_QUORUM \/ LOCAL_QUORUM .*never$/m,
     );
@@ -189,7 +189,7 @@ describe("a sweep over quorums", () => {
     expect(lines.slice(answer, answer + 5)).toEqual([
       expect.stringMatching(/: fresh reads need a round trip between data centres \(80\sms\)\.$/),
       expect.stringMatching(/^ {2}if you accept +take /),
-      expect.stringMatching(/^ {2}stale reads +LOCAL_.* \d\.\d+\sms +[\d.]+\s%$/),
+      expect.stringMatching(/^ {2}stale reads, lost writes .* LOCAL_.* \d\.\d+\sms +[\d.]+\s%$/),
       expect.stringMatching(/^ {2}slower \w+, failed \w+ in an outage .* 8\d\.\d\sms +never$/),
       expect.stringMatching(/^\S/),
     ]);
