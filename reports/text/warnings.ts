@@ -140,6 +140,8 @@ export function describeEarlyEnd({ skipped }: Result): string {
   return `${formatNames([...failed])} failed, but nothing else is missing`;
 }
 
+const FAILURE_REASONS_MAX = 3;
+
 /** Returns one warning per reason, because a hundred runs may fail for the same reason. */
 function warnOfFailedRuns(result: Result, rowName: RowName): string[] {
   const byReason = new Map<string, string[]>();
@@ -147,9 +149,11 @@ function warnOfFailedRuns(result: Result, rowName: RowName): string[] {
     if (row.failure === undefined) continue;
     byReason.set(row.failure, [...(byReason.get(row.failure) ?? []), rowName(row)]);
   }
-  return [...byReason].map(
-    ([reason, names]) => `Failed and excluded from comparisons: ${names.join(", ")}: ${reason}`,
-  );
+  const opening = "Failed and excluded from comparisons:";
+  // Reasons that contain measured values all differ, and these notes are never hidden.
+  if (byReason.size > FAILURE_REASONS_MAX)
+    return describeRuns(result, rowName, opening, (row) => row.failure);
+  return [...byReason].map(([reason, names]) => `${opening} ${names.join(", ")}: ${reason}`);
 }
 
 function warnOfIgnoredOptions(row: Row): string[] {

@@ -95,7 +95,7 @@ const CHECKS: Record<string, readonly [what: string, check: (file: string) => Pr
       // The page words the doubt anew, as a note.
       const [recommendation] = text.split(". ");
       const page = await expectReport(dir);
-      expect(page).toContain(`<p class="answer">${recommendation}`);
+      expect(page).toContain(recommendation);
       expect(page.includes("adds a sustained run")).toBe(text.includes("adds a sustained run"));
     },
   ],

@@ -79,12 +79,22 @@ test.each(["1", "3"])("a cache trace keeps its hit ratio with %s clients", async
     return [`${key},GET,0,0`, `${key},SET,50,60`, `${key},GET,50,0`];
   });
   fs.writeFileSync(file, ["key,op,size,ttl", ...rows.flat()].join("\n"));
-  const args = ["--suite", "patterns", "--trace", file, "--warmup", "0", "--clients", clients];
+  const args = [
+    "--suite",
+    "patterns",
+    "--trace",
+    file,
+    "--warmup",
+    "0",
+    "--clients",
+    clients,
+    "--verbose",
+  ];
   const { exit, out } = await inProcessCli("engines", "--engines", "memory", ...args, "--dir", dir);
   expect(exit).toBe(0);
   expect(out).toContain("keys found: 50.0 %");
-  expect(out).toContain("Note: trace: ignored columns: ttl\n");
-  expect(out).toContain("Note: trace: gets of size 0 are replayed as misses (100 of them)");
+  expect(out).toContain("! trace: ignored columns: ttl\n");
+  expect(out).toContain("! trace: gets of size 0 are replayed as misses (100 of them)");
 });
 
 test("a row notes that only part of a long trace was replayed", async () => {

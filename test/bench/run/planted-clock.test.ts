@@ -12,7 +12,7 @@ const MAIN = path.resolve("bench/cli/main.ts");
 const SLOW_CLOCK =
   "const now = performance.now.bind(performance); performance.now = () => now() * 2 / 3;";
 const REASON =
-  /the row is invalid: the measurement's clock counted .+ passed on an independent clock/;
+  /the row is invalid:\s+the measurement's clock counted .+ passed on an independent\s+clock/;
 const SIZES = "--records 20000 --benchmarks fillrandom,readrandom --repeat 3";
 
 /** Runs a command whose processes all have a clock that loses a third of the time. */
