@@ -102,7 +102,7 @@ export function summarizeLeads(leads: readonly WorkloadLead[], noun = "workloads
 
 function composeSummary(leads: readonly WorkloadLead[], noun: string, isCounted: boolean): string {
   const list = (some: readonly WorkloadLead[], isFirst: boolean) => {
-    if (some.length === leads.length)
+    if (some.length === leads.length && some.length > 1)
       return `${some.length === 2 ? "both" : `all ${spellCount(some.length)}`} ${noun}`;
     if (!isCounted) return joinWithConjunction(some.map(({ workload }) => workload));
     return isFirst ? `${some.length} of ${leads.length} ${noun}` : `${some.length}`;

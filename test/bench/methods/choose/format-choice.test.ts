@@ -76,7 +76,7 @@ test("only a conclusive leader is recommended, or marked as the fastest by start
   });
   expect(open).toMatch(/^a was ahead, 2\.00 times b \(0\.80 to 4\.97\): too close to call/m);
   expect(openStart).toMatch(
-    /^a +90\.0 \+\nb +45\.0\nlead +2\.00×\n.* 0\.80–4\.97\n\+ ahead, but no verdict$/m,
+    /^a +90\.0 \+\nb +45\.0\nlead of the first +2\.00×\n.* 0\.80–4\.97\n\+ ahead, but no verdict$/m,
   );
   expect(`${open}${openStart}`).not.toMatch(/\*|Recommended/);
 });
