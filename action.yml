@@ -134,7 +134,8 @@ runs:
           set -- "$@" -- $COMMAND
         fi
         # The build and the benchmark inherit this environment, and may read variables of these names.
-        unset BASE BUILD COMMAND BENCHMARK FORMAT RESULT_FILE METRICS RUNS EXPLAIN
+        unset BASE BEFORE GROUP_BASE DEFAULT_BRANCH BUILD COMMAND DEFAULT_COMMAND BENCHMARK FORMAT \
+          RESULT_FILE SHARED BENCHER_JSON ACTION_JSON METRICS RUNS TOGETHER EXPLAIN FAIL_ON
         "$GITHUB_ACTION_PATH/node_modules/.bin/node" "$GITHUB_ACTION_PATH/bench/cli/main.ts" \
           gate ab "$@"
     - name: Upload the flame graph

@@ -130,6 +130,16 @@ function runAction(event: Event, givenInputs: Readonly<Record<string, string>>, 
   return { status: 0, log, verdict, summary: fs.readFileSync(summary, "utf8") };
 }
 
+test("passes none of its own variables on to the build and the benchmark", () => {
+  const node = path.join(tempDir, "stub", "node_modules", ".bin", "node");
+  fs.mkdirSync(path.dirname(node), { recursive: true });
+  fs.writeFileSync(node, "#!/bin/sh\nenv | cut -d= -f1\n", { mode: 0o755 });
+  const inherited = runAction({}, {}, path.join(tempDir, "stub")).log.split("\n");
+  const own = action.runs.steps.flatMap(({ env = {} }) => Object.keys(env));
+  expect(inherited).toContain("PATH");
+  expect(own.filter((name) => inherited.includes(name))).toEqual([]);
+});
+
 const TSC = path.join(ROOT, "node_modules/typescript/bin/tsc");
 const BUILD = `"${process.execPath}" "${TSC}" -p .`;
 /** At any other durability, each run of the gate would begin with crash tests of the engine. */
