@@ -46,6 +46,8 @@ const NAME = /Benchmark(?!\p{Ll})\S*/u;
 const NUMBER = /^[+-]?(?:(?:\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?|NaN|Inf)$/i;
 /** The iteration count and the time, with the tab that `go test` puts between them. */
 const TIMING = /(?<!\d)\d+\t *\S+ ns\/op/;
+/** The start of any result. `b.ReportMetric(0, "ns/op")` omits the time. */
+const NUMBERS = /(?<!\d)\d+\t *[+-]?[\d.]+ \S/;
 const FAILURE = /--- FAIL: |^FAIL(?:\t|$)|^panic: |^fatal error: /;
 /** What `go test` and `go run` print if their child dies, and what Go's runtime prints. */
 const CRASH =
@@ -81,8 +83,11 @@ class GoOutput {
   #trailers = 0;
   /** Whether a header of `go test` still lacks its PASS or ok. */
   #isRunning = false;
-  /** A benchmark whose own output separates its name from its numbers. */
-  #pending: { readonly name: string; readonly index: number } | undefined;
+  /**
+   * A benchmark whose own output separates its name from its numbers. `untimed` has the fields of
+   * the latest result without a time, which may still prove to be a part of that output.
+   */
+  #pending: { readonly name: string; readonly index: number; untimed?: string[] } | undefined;
   /** The other configuration lines, as they apply to the latest result. */
   #labels: ReadonlyMap<string, string> = new Map();
   /** The labels at the first result of this process. Keys that appear later end with it. */
@@ -116,7 +121,7 @@ class GoOutput {
       this.#index = index;
       this.#readLine(line);
     }
-    this.#requireNoPending();
+    this.#finishPending();
     if (this.#isRunning && (this.#hasTrailer || this.#isSingleGoTest())) {
       const last = this.#lines.findLastIndex((line) => line.trim() !== "");
       this.#refuse("the output of go test ends here, without PASS or ok", last);
@@ -172,7 +177,7 @@ class GoOutput {
     if (key !== undefined) {
       this.#readConfiguration(key, line.slice(key.length + 1).trim());
     } else if (TRAILER.test(line)) {
-      this.#requireNoPending();
+      this.#finishPending();
       this.#isRunning = false;
       this.#isVerbose = false;
       this.#trailers++;
@@ -213,7 +218,7 @@ class GoOutput {
     if (startsWithName && line === first && this.#hasTrailer) this.#isVerbose = true;
     const measurements = startsWithName ? parseResult(fields) : undefined;
     if (measurements !== undefined) {
-      this.#requireNoPending();
+      this.#finishPending();
       this.#addRun(first, fields[0], measurements);
       return;
     }
@@ -222,7 +227,7 @@ class GoOutput {
     const beforeTab = line.slice(0, Math.max(0, line.indexOf("\t")));
     const name = NAME.exec(splitFields(beforeTab).at(-1) ?? "")?.[0];
     if (name !== undefined) {
-      this.#requireNoPending();
+      this.#finishPending();
       this.#pending = { name, index: this.#index };
     }
     const timingStart = line.search(TIMING);
@@ -234,6 +239,9 @@ class GoOutput {
       this.#pending = undefined;
     } else if (name === undefined && startsWithName && resemblesResult(fields)) {
       this.#refuse("the result is damaged");
+    } else if (this.#pending !== undefined && NUMBERS.test(line)) {
+      const numbers = splitFields(line.slice(line.search(NUMBERS)));
+      if (parseResult(numbers) !== undefined) this.#pending.untimed = numbers;
     }
   }
 
@@ -293,9 +301,12 @@ class GoOutput {
     this.#firstLabels = undefined;
   }
 
-  #requireNoPending(): void {
+  #finishPending(): void {
     if (this.#pending === undefined) return;
-    this.#refuse("the benchmark has no complete result", this.#pending.index);
+    const { name, index, untimed } = this.#pending;
+    if (untimed === undefined) this.#refuse("the benchmark has no complete result", index);
+    this.#pending = undefined;
+    this.#addRun(name, untimed[0], parseResult(untimed)!);
   }
 
   #refuse(problem: string, index = this.#index): never {

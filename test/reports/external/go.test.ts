@@ -19,6 +19,20 @@ const readProcesses = (text: string) => read(text).runs.map((run) => run.process
 const readValues = (pairs: string) => read(`BenchmarkA 1 ${pairs}\n`).runs[0]?.values;
 
 describe("the reader of Go", () => {
+  it.each([
+    ["on its own line", "ready\n      10\t         3.000 keys/op\n", { "custom.keys/op": 3 }],
+    ["after the output", "ready      10\t         3.000 keys/op\n", { "custom.keys/op": 3 }],
+    ["unless one with a time follows", "ready\n7\t3 keys\n      10\t 8 ns/op\n", { time: 8 }],
+  ])("reads the result without a time of a benchmark that prints, %s", (_, rest, values) => {
+    const printing = (name: string) => `Benchmark${name}-2 \t${rest}`;
+    const { runs } = read(`${HEADER}${printing("B")}${LINE}${printing("C")}PASS\n`);
+    expect(runs.map((run) => [run.name, run.process, run.values])).toEqual([
+      ["p BenchmarkB-2", 0, values],
+      ["p BenchmarkA-2", 0, { time: 5 }],
+      ["p BenchmarkC-2", 0, values],
+    ]);
+  });
+
   it("reads each package, also where a benchmark prints between its name and numbers", () => {
     const { runs, machine } = read(PACKAGES);
     expect(machine).toEqual({ goos: "linux", goarch: "amd64", cpu: "AMD EPYC" });
