@@ -41,6 +41,8 @@ export interface CsvTable {
    * If the first row matches a known headerless format, returns the column names of that format.
    */
   readonly recognizeHeader?: (cells: readonly string[]) => readonly string[] | undefined;
+  /** Repairs a row with more cells than the header. Returns undefined if it cannot. */
+  readonly joinCells?: (cells: readonly string[]) => readonly string[] | undefined;
   /** Whether comments may also appear between rows, not only above them. */
   readonly allowsComments?: boolean;
   /** Creates the error for a line that cannot be read. */
@@ -141,6 +143,9 @@ export class CsvReader {
     while (filledCount > 0 && row.isEmpty(filledCount - 1)) filledCount--;
     if (filledCount === 0) return;
     const { header, delimiter } = this.#layout;
+    if (header !== undefined && filledCount > header.length && this.#joinCells()) {
+      filledCount = header.length;
+    }
     const isShort = row.count < this.#cellsMin;
     if (isShort && row.isUnterminated && this.#onCutOff?.(row.line)) return;
     if (isShort || (header !== undefined && filledCount > header.length)) {
@@ -171,6 +176,15 @@ export class CsvReader {
       const isIgnored = isUsed && !columnIndexes.includes(i) && !otherIndexes.includes(i);
       return isIgnored ? [header?.[i] || `column ${i + 1}`] : [];
     });
+  }
+
+  #joinCells(): boolean {
+    const row = this.#row;
+    const cells = this.#table.joinCells?.(
+      Array.from({ length: row.count }, (_, i) => row.getText(i)),
+    );
+    if (cells !== undefined) row.setCells(cells);
+    return cells !== undefined;
   }
 
   /** Returns false if the row continues on the next line. */

@@ -70,19 +70,33 @@ const TWITTER_HEADER = [
 /** The order that CacheLib's KVReplayGenerator assumes for Meta's traces without a header. */
 const META_HEADER = ["key", "op", "size", "op_count", "key_size", "ttl"];
 
+function hasColumns(cells: readonly string[], operation: number, numbers: readonly number[]) {
+  const name = cells[operation]?.toLowerCase() ?? "";
+  return (
+    (KINDS.has(name) || IN_PLACE_UPDATES.has(name)) &&
+    numbers.every((i) => /^\d+(\.0)?$/.test(cells[i] ?? ""))
+  );
+}
+
 function recognizeHeader(cells: readonly string[]): readonly string[] | undefined {
-  const hasColumns = (operation: number, numbers: readonly number[]) => {
-    const name = cells[operation]?.toLowerCase() ?? "";
-    return (
-      (KINDS.has(name) || IN_PLACE_UPDATES.has(name)) &&
-      numbers.every((i) => /^\d+(\.0)?$/.test(cells[i] ?? ""))
-    );
-  };
   const { length } = TWITTER_HEADER;
   const hasTwitterWidth = cells.length >= length && cells.slice(length).join("") === "";
-  if (hasTwitterWidth && hasColumns(5, [0, 2, 3])) return TWITTER_HEADER;
-  const isMeta = cells.length <= META_HEADER.length && hasColumns(1, [2, 3, 4]);
+  if (hasTwitterWidth && hasColumns(cells, 5, [0, 2, 3])) return TWITTER_HEADER;
+  if (joinTwitterKey(cells) !== undefined) return TWITTER_HEADER;
+  const isMeta = cells.length <= META_HEADER.length && hasColumns(cells, 1, [2, 3, 4]);
   return isMeta ? META_HEADER.slice(0, cells.length) : undefined;
+}
+
+/**
+ * Twitter's files do not quote keys with commas, so the other columns are counted from the end.
+ * Returns undefined if they do not fit, or if the row starts with a whole row, as it does where a
+ * line ending is lost.
+ */
+function joinTwitterKey(cells: readonly string[]): string[] | undefined {
+  const keyEnd = cells.findLastIndex((cell) => cell !== "") + 3 - TWITTER_HEADER.length;
+  if (keyEnd <= 2 || hasColumns(cells, 5, [0, 2, 3])) return undefined;
+  const joined = [cells[0]!, cells.slice(1, keyEnd).join(","), ...cells.slice(keyEnd)];
+  return hasColumns(joined, 5, [0, 2, 3, 4, 6]) ? joined : undefined;
 }
 
 /** The positions of the required and optional columns of TABLE. */
@@ -137,7 +151,7 @@ export class CsvTraceReader {
     this.#times = new CsvTimes(trace, layout.header ?? [], this.#isTwitter);
     this.#rows = new CsvReader(
       layout,
-      TABLE,
+      this.#isTwitter && layout.delimiter === "," ? { ...TABLE, joinCells: joinTwitterKey } : TABLE,
       (row) => this.#addRow(row),
       (line) => this.#skipCutOffLine(line),
     );

@@ -16,6 +16,18 @@ test("Twitter's rows are spread over their second, and in-place updates are left
   ]);
 });
 
+test("Twitter's keys may contain commas, also in the first row", () => {
+  const trace = parse("7,a,b,3,5,1,set,0", "8,,1,,2,5,6,1,get,0,", "9,a,b,3,5,1,get,0");
+  expect(listOperations(trace)).toEqual(["set a,b 5 @0", "get ,1,,2 6 @1", "get a,b 5 @2"]);
+});
+
+test.each(["8,a,1,5,1,get,0,more", "8,a,1,5,1,get,09,b,1,5,1,get,0"])(
+  "Twitter's row %s is not taken for a key with commas",
+  (row) => {
+    expect(() => parse("7,a,1,5,1,get,0", row)).toThrow("line 2: expected 7 columns");
+  },
+);
+
 describe("the time and the TTL", () => {
   test.each([
     ["time,ttl", "1700000000.25,-1", "1700000000.5,2", true],
