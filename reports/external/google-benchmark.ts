@@ -13,6 +13,7 @@ import {
 } from "../analysis/external-metrics.ts";
 import { OPS_PER_SEC } from "../analysis/metrics.ts";
 import { type JsonRun, parseOrRefuse, type Refuse } from "./json-documents.ts";
+import { MachineDetail } from "./machine-details.ts";
 import type { Reader } from "./reader.ts";
 import { createRepeatingReader, type RepeatedBenchmark } from "./repeating-reader.ts";
 
@@ -25,13 +26,15 @@ const READER = createRepeatingReader({
     const { context, benchmarks } = parseOrRefuse(documentSchema, value, refuse);
     const groups = Map.groupBy(benchmarks.map(identifyEntry), ({ name }) => name);
     const labels = readLabels(context ?? {});
-    const found = [...groups].flatMap(([name, entries]) =>
-      readBenchmark(name, entries, (why) => refuse(`${JSON.stringify(name)}: ${why}`)),
-    );
+    const timing = describeThreadTiming(context ?? {});
     return {
-      benchmarks: found.map((benchmark) => ({ ...benchmark, labels })),
-      // The clock rate and the host name vary between the jobs of one pool of machines.
-      machine: { cores: context?.num_cpus?.toString() },
+      benchmarks: [...groups].flatMap(([name, entries]) => {
+        const refuseBenchmark: Refuse = (why) => refuse(`${JSON.stringify(name)}: ${why}`);
+        const isThreaded = Number(/.*\/threads:(\d+)/.exec(name)?.[1]) > 1;
+        const common = { labels, ...(isThreaded && timing && { conditions: [timing] }) };
+        return readBenchmark(name, entries, refuseBenchmark).map((own) => ({ ...own, ...common }));
+      }),
+      machine: describeMachine(context ?? {}),
     };
   },
 });
@@ -70,10 +73,55 @@ const entrySchema = z.looseObject({
   skipped: z.boolean().optional(),
 });
 
+const cacheSchema = z.object({ type: z.string(), level: z.number(), size: z.number() });
+
+const contextSchema = z.looseObject({
+  num_cpus: z.number().optional(),
+  // These only describe the machine, so a file is usable if they have another form.
+  caches: z.array(cacheSchema).optional().catch(undefined),
+  library_build_type: z.string().optional().catch(undefined),
+  library_version: z.string().optional().catch(""),
+});
+
+type Context = z.infer<typeof contextSchema>;
+
 const documentSchema = z.object({
-  context: z.looseObject({ num_cpus: z.number().optional() }).optional(),
+  context: contextSchema.optional(),
   benchmarks: z.array(entrySchema),
 });
+
+/**
+ * The context has no model of the processor, so its caches stand for it. The clock rate varies from
+ * run to run, and the host name and the sharing of caches within one pool of machines.
+ */
+function describeMachine({ num_cpus, caches = [], library_build_type }: Context) {
+  const sizes = caches.map(({ type, level, size }) => {
+    const suffix = type === "Unified" ? "" : type.charAt(0).toLowerCase();
+    return `L${level}${suffix} ${Math.round(size / 1024)} KiB`;
+  });
+  return {
+    cores: num_cpus?.toString(),
+    [MachineDetail.caches]: [...new Set(sizes)].sort().join(", "),
+    [MachineDetail.libraryBuild]: library_build_type,
+  };
+}
+
+/**
+ * Up to version 1.8.5, BenchmarkRunner::DoNIterations divided the real and the manual time, and the
+ * CPU time of a whole process, by the number of threads. Pull request 1836 removed that for 1.9.0.
+ *
+ * Returns the condition of a benchmark with several threads, or undefined if it is unknown.
+ */
+function describeThreadTiming(context: Context): string | undefined {
+  // Version 1.8.4 added its own number to the context.
+  const { library_version: version = context.library_build_type && "v1.8.3" } = context;
+  const [, minor] = /^v?1\.(\d+)\./.exec(version ?? "") ?? [];
+  // A commit between the two releases may be on either side of the change.
+  if (minor === undefined || /^v?1\.8\.5-\d/.test(version!)) return undefined;
+  return Number(minor) < 9
+    ? "real time: divided by threads (library before 1.9)"
+    : "real time: undivided (library 1.9 or later)";
+}
 
 /** The texts that the reporter adds to every context, apart from the executable. */
 const STANDARD_CONTEXT = /^(?:date|host_name|library_version|library_build_type)$/;

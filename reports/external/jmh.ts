@@ -13,6 +13,7 @@ import {
 } from "../analysis/external-metrics.ts";
 import { OPS_PER_SEC } from "../analysis/metrics.ts";
 import { parseOrRefuse, type Refuse } from "./json-documents.ts";
+import { joinDetails, MachineDetail } from "./machine-details.ts";
 import { createLineError, type Reader } from "./reader.ts";
 import { createRepeatingReader, type RepeatedBenchmark } from "./repeating-reader.ts";
 
@@ -25,7 +26,7 @@ const READER = createRepeatingReader({
     if (versions.size > 1) refuse("the results come from several JDKs; keep those of one");
     return {
       benchmarks: entries.map((entry) => readBenchmark(entry, refuse)),
-      machine: { JDK: [...versions][0] },
+      machine: { JDK: [...versions][0], [MachineDetail.vm]: joinDetails(entries.map(nameVm)) },
     };
   },
 });
@@ -37,9 +38,16 @@ export const JMH: Reader = {
     const lines = text.split("\n");
     const index = lines.findIndex((line) => /<failure>$|^<forked VM failed/.test(line));
     if (index >= 0) throw createLineError(source, index, lines[index]!, "a benchmark failed");
-    return READER.read(text, source);
+    return READER.read(quoteNaN(text), source);
   },
 };
+
+/** kotlinx-benchmark prints an error that it cannot compute as NaN, without JMH's quotes. */
+function quoteNaN(text: string): string {
+  return text.replace(/"(?:[^"\\\n]|\\.)*"?|\bNaN\b/g, (token) =>
+    token === "NaN" ? '"NaN"' : token,
+  );
+}
 
 const scoreSchema = z.union([
   z.number(),
@@ -62,6 +70,8 @@ const entrySchema = z.object({
   threads: z.number().default(1),
   forks: z.number().default(1),
   jdkVersion: z.string().optional(),
+  vmName: z.string().optional(),
+  vmVersion: z.string().optional(),
   jvmArgs: z.array(z.string()).default([]),
   measurementBatchSize: z.number().default(1),
   params: z.record(z.string(), z.union([z.string(), z.number()])).default({}),
@@ -71,6 +81,11 @@ const entrySchema = z.object({
 
 type Entry = z.infer<typeof entrySchema>;
 type Values = Record<string, number>;
+
+/** Two VMs may have the same name and JDK, and differ only in their own version. */
+function nameVm({ vmName, vmVersion }: Entry): string | undefined {
+  return [vmName, vmVersion].filter(Boolean).join(" ") || undefined;
+}
 
 function readBenchmark(entry: Entry, refuseDocument: Refuse): RepeatedBenchmark {
   const { benchmark, mode, params, forks } = entry;
@@ -169,9 +184,21 @@ function computeScore({ score, rawData }: Entry["primaryMetric"], fork: number |
   return iterations.reduce((sum, value) => sum + value, 0) / iterations.length;
 }
 
-/** The names are those of TimeValue.tuToString. */
+/**
+ * The names are those of TimeValue.tuToString. kotlinx-benchmark writes this format too, but with
+ * `sec` (BenchmarkTimeUnit.toText in its CommonBenchmarkAnnotations.kt).
+ */
 const NANOSECONDS: ReadonlyMap<string | undefined, number> = new Map(
-  Object.entries({ ns: 1, us: 1e3, ms: 1e6, s: 1e9, min: 60e9, hr: 3600e9, day: 86_400e9 }),
+  Object.entries({
+    ns: 1,
+    us: 1e3,
+    ms: 1e6,
+    s: 1e9,
+    sec: 1e9,
+    min: 60e9,
+    hr: 3600e9,
+    day: 86_400e9,
+  }),
 );
 
 /** Returns the factor that converts a unit such as `us/op` to nanoseconds. */

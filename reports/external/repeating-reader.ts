@@ -2,6 +2,7 @@
 // a process, or the results of several processes.
 
 import { createJsonReader, type JsonFormat, type JsonRun, type Refuse } from "./json-documents.ts";
+import { isMachineDetail, joinDetails } from "./machine-details.ts";
 import type { ExternalRun, Reader } from "./reader.ts";
 
 export interface RepeatedBenchmark extends Omit<JsonRun, "values"> {
@@ -30,9 +31,10 @@ export function createRepeatingReader(format: RepeatingFormat): Reader {
       const readDocument = (value: unknown, refuse: Refuse) => {
         const document = format.readDocument(value, refuse);
         for (const [key, property] of Object.entries(document.machine)) {
-          if (property === undefined) continue;
-          machine[key] ??= property;
-          if (machine[key] !== property) refuse(`earlier results differ in ${key}`);
+          if (!property) continue;
+          if (isMachineDetail(key)) machine[key] = joinDetails([machine[key], property])!;
+          else if (machine[key] === undefined) machine[key] = property;
+          else if (machine[key] !== property) refuse(`earlier results differ in ${key}`);
         }
         for (const { processes, ...benchmark } of document.benchmarks) {
           const identity = JSON.stringify([benchmark.name, benchmark.conditions]);

@@ -8,6 +8,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { describeAdapterChanges } from "../../../reports/analysis/bindings.ts";
 import { OPS_PER_SEC, SETTLED_OPS_PER_SEC } from "../../../reports/analysis/metrics.ts";
+import { adoptDetails } from "../../../reports/external/machine-details.ts";
 import { formatFirstNames } from "../../../reports/format.ts";
 import type { FailedOperations } from "../../../reports/model/baseline.ts";
 import type { GateVerdict } from "../../../reports/model/gate.ts";
@@ -267,7 +268,10 @@ function describeNoOverlap(base: RunSet, head: RunSet): string {
 
 /** All differences between two sets other than the code, one per line. */
 function listDifferences(base: RunSet, head: RunSet, pairs: readonly MetricPair[]): string[] {
-  const machine = listChangedValues(base.machine, head.machine);
+  const machine = listChangedValues(
+    adoptDetails(base.machine, head.machine),
+    adoptDetails(head.machine, base.machine),
+  );
   const both = [base.configuration, head.configuration];
   const configuration = listChangedValues(alignTrace(both[0]!, both), alignTrace(both[1]!, both));
   const conditions = pairs.flatMap(({ base, head }) => [

@@ -1,8 +1,10 @@
 // Joins the results of another tool in a history to series, by the rule of external-matching.ts.
 
+import { isDeepStrictEqual } from "node:util";
 import { areCompatible, parseConditions } from "../../../reports/external/conditions.ts";
 import { removeOperation } from "../../../reports/external/db-bench.ts";
 import { removeLabels } from "../../../reports/external/identity.ts";
+import { adoptDetails } from "../../../reports/external/machine-details.ts";
 import type { StoredMetric } from "./run-history.ts";
 import { FOUND_READS, isExternalConfiguration } from "./run-set.ts";
 
@@ -20,6 +22,26 @@ interface Series {
 }
 
 const AMBIGUOUS = "no verdict, because earlier results do not show that they did the same work";
+
+/**
+ * Gives a result that lacks details of its machine, as those of earlier releases do, the first
+ * machine in the history that only adds details. An upgrade of ringbench thus continues a series,
+ * and a later change of the machine starts a new one.
+ */
+export function alignMachines(metrics: readonly StoredMetric[]): StoredMetric[] {
+  const texts = [...new Set(metrics.map(({ machine }) => machine))];
+  const machines = texts.map((text) => JSON.parse(text) as Record<string, string>);
+  const complete = (index: number): string => {
+    const own = machines[index]!;
+    const fuller = machines.findIndex(
+      (other) =>
+        !isDeepStrictEqual(own, other) && isDeepStrictEqual(adoptDetails(own, other), other),
+    );
+    return fuller < 0 ? texts[index]! : complete(fuller);
+  };
+  const completed = new Map(texts.map((text, index) => [text, complete(index)]));
+  return metrics.map((metric) => ({ ...metric, machine: completed.get(metric.machine)! }));
+}
 
 /** Gives equal subjects and conditions to the metrics of one variant, and keeps their order. */
 export function alignHistory(metrics: readonly StoredMetric[]): AlignedMetric[] {

@@ -23,7 +23,7 @@ import {
   estimateChangeRange,
 } from "../../measure/change-points.ts";
 import { listExternalDefaults } from "./external-run-set.ts";
-import { type AlignedMetric, alignHistory } from "./external-series.ts";
+import { type AlignedMetric, alignHistory, alignMachines } from "./external-series.ts";
 import { findExtremeRuns } from "./extreme-runs.ts";
 import { GateError } from "./gate-error.ts";
 import { listLabelChanges, removeLogLabels } from "./history-labels.ts";
@@ -146,7 +146,7 @@ function addDoubt(trend: Trend, doubt: string): Trend {
 }
 
 function listTrends(stored: readonly StoredMetric[], options: TrendOptions): Trend[] {
-  const metrics = alignHistory(removeLogLabels(stored));
+  const metrics = alignHistory(removeLogLabels(alignMachines(stored)));
   const newest = metrics.at(-1);
   if (newest === undefined) return [];
   const subjects = [...new Set(metrics.map(({ subject }) => subject))];

@@ -16,7 +16,12 @@ const format = (...entries: object[]) => {
 describe("the JSON of Google Benchmark", () => {
   it("has neither aggregates, complexities nor skipped benchmarks as runs", () => {
     const { runs, format, machine } = read(SAMPLE);
-    expect([format, machine]).toEqual(["google-benchmark", { cores: "2" }]);
+    expect(format).toBe("google-benchmark");
+    expect(machine).toEqual({
+      cores: "2",
+      "CPU caches": "L1d 32 KiB, L1i 32 KiB, L2 512 KiB, L3 32768 KiB",
+      "library build": "debug",
+    });
     expect(runs.map(({ name }) => name)).toEqual([
       ...Array(3).fill("BM_Get/64/repeats:3"),
       ...["BM_Put/real_time/threads:1", "BM_Put/real_time/threads:2", "BM_Sum/repeats:3"],

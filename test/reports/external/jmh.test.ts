@@ -15,7 +15,8 @@ const format = (entry: object, metric: object = {}) => {
 describe("the JSON of JMH", () => {
   it("has a benchmark for each mode, and a process for each fork", () => {
     const { runs, format, machine } = read(SAMPLE + SAMPLE);
-    expect([format, machine]).toEqual(["jmh", { JDK: "17.0.15" }]);
+    const VM = "OpenJDK 64-Bit Server VM 17.0.15+6-Debian-1deb12u1";
+    expect([format, machine]).toEqual(["jmh", { JDK: "17.0.15", VM }]);
     const processes = Map.groupBy(runs, ({ name }) => name);
     expect([...processes].map(([name, all]) => [name, all.map((run) => run.process)])).toEqual([
       ...["thrpt", "avgt", "sample", "ss"].map((mode) => {
@@ -61,6 +62,19 @@ describe("the JSON of JMH", () => {
       filterName: "a.B.get",
       conditions: ["4 threads", "batches of 9", "-Xmx1g"],
     });
+  });
+
+  it.each([
+    ["thrpt", "ops/sec", { opsPerSec: 4 }],
+    ["avgt", "sec/op", { time: 4e9 }],
+  ])("may come from kotlinx-benchmark, in the mode %s with %s", (mode, scoreUnit, values) => {
+    expect(read(format({ mode }, { scoreUnit })).runs[0]!.values).toEqual(values);
+  });
+
+  it("may have NaN without quotes, as from kotlinx-benchmark", () => {
+    const text = format({ params: { a: "x NaN" } }, { scoreError: 0, scoreConfidence: [0, 0] });
+    const [run] = read(text.replaceAll("0", "NaN")).runs;
+    expect(run).toMatchObject({ name: "a.B.get/a=x NaN/avgt", values: { time: 4 } });
   });
 
   it("is one sample without raw data", () => {

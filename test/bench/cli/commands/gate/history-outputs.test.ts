@@ -28,6 +28,16 @@ function saveNights(getTime: (night: number) => number, listNames = (_: number) 
   return { dir, db, files, history };
 }
 
+test("a series continues where results start to have details of their machine", async () => {
+  const { db, files, history } = saveNights((night) => night);
+  await history("--add", ...files);
+  const database = new DatabaseSync(db);
+  database.exec(`UPDATE results SET machine = '{"VM":"One"}' WHERE id >= ${SLOWER_FROM}`);
+  database.close();
+  const { exit, out } = await history();
+  expect([exit, out]).toEqual(REGRESSED);
+});
+
 const DAY = 86_400;
 /** The times that a copy leaves, in an order that is unrelated to the nights. */
 const shuffle = (gap: number) => (night: number) => 1000 + ((night * 7) % 16) * gap;
