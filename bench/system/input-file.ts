@@ -154,8 +154,8 @@ const SIGNATURES: readonly (readonly [magic: RegExp, message: string])[] = [
     /^.{26}66656564636166656465616462656566/,
     "is a binary trace of RocksDB; convert it with trace_analyzer -trace_path=FILE -output_dir=. " +
       "-convert_to_human_readable_trace -analyze_get -analyze_multiget -analyze_put " +
-      "-analyze_delete -analyze_single_delete, and pass the text to ringbench trace, which " +
-      "prints the last step",
+      "-analyze_delete -analyze_single_delete -analyze_range_delete -analyze_merge " +
+      "-analyze_iterator, and pass the text to ringbench trace",
   ],
 ];
 

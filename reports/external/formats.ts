@@ -3,6 +3,7 @@
 import { stripVTControlCharacters } from "node:util";
 import { ReportError } from "../model/document.ts";
 import { BENCHER } from "./bencher.ts";
+import { CASSANDRA_STRESS } from "./cassandra-stress.ts";
 import { CRITERION } from "./criterion.ts";
 import { DB_BENCH } from "./db-bench.ts";
 import { GO } from "./go.ts";
@@ -26,6 +27,7 @@ const READERS = {
   bencher: BENCHER,
   "google-benchmark": GOOGLE_BENCHMARK,
   jmh: JMH,
+  "cassandra-stress": CASSANDRA_STRESS,
 } as const satisfies Record<string, Reader>;
 
 export type Format = keyof typeof READERS;

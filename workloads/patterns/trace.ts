@@ -11,6 +11,7 @@ import {
   type OperationTrace,
   UNKNOWN_SIZE_INDEX,
 } from "../traces/operation-trace.ts";
+import { ROCKSDB_TRACE_FORMAT } from "../traces/rocksdb-reader.ts";
 import { createSampler } from "../traces/sampling.ts";
 import { type Operation, OperationKind, type Workload, type WorkloadClient } from "../workload.ts";
 
@@ -126,11 +127,12 @@ export class TraceWorkload implements Workload {
     const length = trace.kinds.length;
     this.trace = trace;
     this.isTimed = isTimed;
-    // MONITOR does not show the responses, so any read may have been a miss. A read-modify-write
-    // may create its record.
+    // MONITOR and RocksDB do not record the responses, so any read may have been a miss. A
+    // read-modify-write may create its record.
     this.expectsMisses =
       trace.missCount > 0 ||
       trace.format.includes("MONITOR") ||
+      trace.format === ROCKSDB_TRACE_FORMAT ||
       trace.kinds.includes(OperationKind.readModifyWrite);
     this.passOperations = options.passOperations;
     this.loaded = isTimed ? trace.loaded : trace.listKeysToLoad(clients, hasPasses);

@@ -5,6 +5,9 @@ import { type Line, LineSplitter } from "../lines.ts";
 import { CsvTraceReader } from "./csv-reader.ts";
 import { isMonitorOutput, MonitorReader } from "./monitor-reader.ts";
 import { createMalformedError, describeCutOff, OperationTrace } from "./operation-trace.ts";
+import { AnalyzerReader, isAnalyzerOutput } from "./rocksdb-reader.ts";
+
+type Reader = CsvTraceReader | MonitorReader | AnalyzerReader;
 
 /** The format is recognised from this many lines, or from fewer if they have this many bytes. */
 const HEAD_LINES = 1000;
@@ -16,7 +19,7 @@ export class TraceParser {
   /** The operations read so far. */
   readonly trace = new OperationTrace();
   readonly #lines = new LineSplitter((line) => this.#addLine(line));
-  #reader: CsvTraceReader | MonitorReader | undefined;
+  #reader: Reader | undefined;
   /** Copies of the lines that wait for the format to be recognised. */
   #head: Line[] = [];
   #headBytes = 0;
@@ -68,9 +71,7 @@ export class TraceParser {
 
   #startReader(): void {
     const head = Buffer.concat(this.#head.map(({ bytes }) => bytes));
-    const reader = isMonitorOutput(head)
-      ? new MonitorReader(this.trace, head)
-      : CsvTraceReader.create(this.trace, head);
+    const reader = createReader(this.trace, head);
     const isBlank = () => !this.#isHeadFull && !/[^\s,;]/.test(head.toString("latin1"));
     if (reader === undefined && !isBlank()) {
       const problem = "the file starts with nothing but comments and empty lines";
@@ -80,6 +81,11 @@ export class TraceParser {
     for (const line of this.#head) reader?.addLine(line);
     this.#head = [];
   }
+}
+
+function createReader(trace: OperationTrace, head: Buffer): Reader | undefined {
+  if (isMonitorOutput(head)) return new MonitorReader(trace, head);
+  return isAnalyzerOutput(head) ? new AnalyzerReader(trace) : CsvTraceReader.create(trace, head);
 }
 
 /** Parses a whole text; see TraceParser. */

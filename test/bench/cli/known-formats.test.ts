@@ -9,7 +9,6 @@ import { loadLatencyModel } from "../../../bench/spec/latency-model.ts";
 import { readTrace } from "../../../bench/system/trace-file.ts";
 import { readExternalOutput } from "../../../reports/external/formats.ts";
 import { describeKnownFormat } from "../../../reports/external/known-formats.ts";
-import { listOperations } from "../../workloads/traces/list-operations.ts";
 import { cli } from "./run-cli.ts";
 
 const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-known-formats-"));
@@ -28,51 +27,32 @@ function followAdvice(text: string, read: (file: string) => unknown): string {
   try {
     read(file);
   } catch (error) {
-    const command = /: ((?:awk|jq|\(echo) .*)$/.exec((error as Error).message)![1]!;
+    const command = /: (jq .*)$/.exec((error as Error).message)![1]!;
     return execFileSync("sh", ["-c", command], { cwd: dir, encoding: "utf8", stdio: "pipe" });
   }
   throw new Error("the file was not refused");
 }
 
-function expectConversion(name: string, text: string, values: object): void {
-  const read = () => readExternalOutput(text, "out");
-  expect(read).toThrow(name);
-  const { runs } = readExternalOutput(followAdvice(text, read), "out")!;
-  expect(runs.map((run) => run.values)).toEqual([values]);
-}
-
 const GO_YCSB = (rate: number) => `READ   - Takes(s): 5.0, Count: 9, OPS: ${rate}, Avg(us): 3\n`;
 
 describe("the refusal of results", () => {
-  const [rate, time] = [{ opsPerSec: 1500 }, { time: 1500 }];
-
   test.each([
-    ["go-ycsb", `${GO_YCSB(7)}Run finished, takes 5s\n${GO_YCSB(1500)}`, rate],
-    ["redis-benchmark", '"test","rps","avg_latency_ms"\n"SET","1500.00","0.3"\n', rate],
-    ["wrk", "  Thread Stats   Avg      Stdev     Max\nRequests/sec:   1500.00\n", rate],
-    ["sysbench", " total time: 2.0s\n total number of events: 3000\nThreads fairness:\n", rate],
-    ["pgbench", "tps = 9.0 (including connections)\ntps = 1500.0 (excluding connections)\n", rate],
-    ["cassandra-stress", "Op rate                   :    1,500 op/s  [READ: 1,500 op/s]\n", rate],
-    ["Catch2", '<BenchmarkResults name="a b" samples="9">\n <mean value="1.5e+03" ci="1"/>', time],
-  ])("names %s, and converts it with awk", expectConversion);
-
-  test.skipIf(!hasJq).each([
-    ["hyperfine", '{"results":[{"command":"a","mean":1.5e-6,"exit_codes":[0]}]}', time],
-    ["pytest", '{"machine_info":{},"benchmarks":[{"fullname":"a","stats":{"mean":1.5e-6}}]}', time],
-    [
-      "BenchmarkDotNet",
-      '{"HostEnvironmentInfo":{},"Benchmarks":[{"FullName":"a","Statistics":{"Mean":1500}}]}',
-      time,
-    ],
-    ["nanobench", '{"results":[{"name":"a","median(elapsed)":1.5e-6}]}', time],
-    ["memtier", '{"ALL STATS":{"Totals":{"Ops/sec":1500}}}', rate],
-    [
-      "fio",
-      '{"fio version":"3","jobs":[{"jobname":"a","read":{"iops":1000},"write":{"iops":500}}]}',
-      rate,
-    ],
-    ["go test -json", '{"Action":"output","Output":"BenchmarkA \\t 9\\t 1500 ns/op\\n"}\n', time],
-  ])("names %s, and converts it (needs jq)", expectConversion);
+    ["go-ycsb", GO_YCSB(7)],
+    ["redis-benchmark", '"test","rps","avg_latency_ms"\n"SET","1500.00","0.3"\n'],
+    ["wrk", "  Thread Stats   Avg      Stdev     Max\nRequests/sec:   1500.00\n"],
+    ["sysbench", " total number of events: 3000\nThreads fairness:\n"],
+    ["pgbench", "tps = 1500.0 (excluding connections)\n"],
+    ["Catch2", '<BenchmarkResults name="a b" samples="9">\n'],
+    ["hyperfine", '{"results":[{"command":"a","exit_codes":[0]}]}'],
+    ["pytest", '{"machine_info":{},"benchmarks":[]}'],
+    ["BenchmarkDotNet", '{"HostEnvironmentInfo":{},"Benchmarks":[]}'],
+    ["nanobench", '{"results":[{"name":"a","median(elapsed)":1.5e-6}]}'],
+    ["memtier", '{"ALL STATS":{"Totals":{"Ops/sec":1500}}}'],
+    ["fio", '{"fio version":"3","jobs":[]}'],
+  ])("names %s, and a format that is read", (name, text) => {
+    const message = new RegExp(`${name}.*; print the results as Bencher's JSON`);
+    expect(() => readExternalOutput(text, "out")).toThrow(message);
+  });
 
   test.each([
     ["benchstat", "goos: linux\ngoarch: amd64\n      │   sec/op    │\nGet-8   101.0n ± 1%\n"],
@@ -95,27 +75,6 @@ describe("the refusal of results", () => {
     expect(() => readExternalOutput(text, "out", "jmh")).toThrow(name);
   });
 
-  test.each([
-    "Thread Stats Avg Stdev\n  Non-2xx or 3xx responses: 7\nRequests/sec: 9\n",
-    "Thread Stats Avg Stdev\n  Socket errors: connect 0, read 2\nRequests/sec: 9\n",
-    `Run finished\n${GO_YCSB(9)}${GO_YCSB(9).replace("READ", "READ_ERROR")}`,
-    "Op rate   : 9 op/s\nTotal errors   : 1,200 [READ: 1,200]\n",
-    "number of failed transactions: 5 (0.5%)\ntps = 9.0\n",
-    " ignored errors:  3\n total time: 2s\n total number of events: 9\nThreads fairness:\n",
-    '<BenchmarkResults name="a">\n<mean value="9"/>\n<OverallResult success="false"/>\n',
-    ...(hasJq
-      ? [
-          '{"results":[{"command":"a","mean":1,"exit_codes":[0,1]}]}',
-          '{"fio version":"3","jobs":[{"jobname":"a","error":5}]}',
-          '{"ALL STATS":{"Totals":{"Ops/sec":9,"Connection Errors":2}}}',
-        ]
-      : []),
-  ])("has a conversion that fails for %j", (text) => {
-    expect(() => followAdvice(text, () => readExternalOutput(text, "out"))).toThrow(
-      expect.objectContaining({ stdout: "", stderr: expect.stringMatching(/failed|had errors/) }),
-    );
-  });
-
   test("suggests joining the files of a folder", async () => {
     const folder = fs.mkdtempSync(path.join(dir, "runs-"));
     fs.writeFileSync(path.join(folder, "1.json"), "{}");
@@ -128,30 +87,33 @@ describe("the refusal of results", () => {
   });
 });
 
-test.each([
-  ["proxy", "Read Latency  Write Latency  Range Latency", (us: number) => `${us} ${2 * us} 0`],
-  ["table", "SSTables  Write Latency  Read Latency", (us: number) => `1 ${2 * us} ${us}`],
-  ["table", "Read Latency  Write Latency  SSTables", (us: number) => `${us} ${2 * us} 1`],
-])("nodetool %shistograms with %s is named and converted", (name, header, formatCells) => {
-  const rows = Object.entries({ "50%": 600, "99%": 3000, Min: 100, Max: 9000 });
-  const lines = rows.map(([label, us]) => `${label}  ${formatCells(us)}\n`);
-  const text = `Percentile  ${header}\n  (micros)\n${lines.join("")}`;
-  expect(() => loadLatencyModel(save(text))).toThrow(`nodetool ${name}histograms`);
-  const converted = followAdvice(text, loadLatencyModel);
-  expect(converted).toMatch(/RS,0,0.1\nRS,0.5,0.6\nRS,0.99,3\nRS,1,9\nWA,0,0.2\n/);
-  expect(loadLatencyModel(save(converted)).description).toContain("half of the round trip");
+test.skipIf(!hasJq).each<[string, (part: string) => object, (file: string) => unknown]>([
+  ["go test -json", (Output) => ({ Action: "output", Output }), readResults],
+  ["Docker's log of results", (log) => ({ log, stream: "stdout" }), readResults],
+  ["Docker's log of a trace", (log) => ({ log, stream: "stdout" }), readTrace],
+])("the advice for %s restores the whole text (needs jq)", (name, wrap, read) => {
+  const parts = ["BenchmarkA \t", ' 9\t 15 µs/op "\\"\n', "--- FAIL: BenchmarkB\n", "\n"];
+  const events = [...(name.startsWith("go") ? [{ Action: "start" }] : []), ...parts.map(wrap)];
+  const text = events.map((event) => `${JSON.stringify(event)}\n`).join("");
+  expect(followAdvice(text, read)).toBe(parts.join(""));
 });
 
-test("the text of trace_analyzer is named and converted", () => {
-  const rows = ["0x0A 1 0 60", "0x0A 0 0 0", "0x0A 6 0 0", "0x0A 3 1 0"];
-  const text = rows.map((row, i) => `${row} 175000000${i}000000\n`).join("");
-  expect(() => readTrace(save(text))).toThrow("trace_analyzer");
-  const operations = listOperations(readTrace(save(followAdvice(text, readTrace))));
-  expect(operations.map((operation) => operation.replace(/ @.*/, ""))).toEqual([
-    "set 0:0x0A 60",
-    "get 0:0x0A",
-    "delete 1:0x0A",
-  ]);
+function readResults(file: string): unknown {
+  return readExternalOutput(fs.readFileSync(file, "utf8"), file);
+}
+
+test.each([
+  ["proxy", "Read Latency  Write Latency  Range Latency"],
+  ["table", "SSTables  Write Latency  Read Latency"],
+  ["table", "Read Latency  Write Latency  SSTables"],
+])("nodetool %shistograms with %s is named", (name, header) => {
+  const file = save(`Percentile  ${header}\n  (micros)\n50%  1  2  3\n`);
+  const message = new RegExp(`nodetool ${name}histograms.*leg,quantile,latencyMs`);
+  expect(() => loadLatencyModel(file)).toThrow(message);
+});
+
+test("the text of trace_analyzer without keys is named", () => {
+  expect(() => readTrace(save("1 0 60 1700000000000001\n"))).toThrow("without -no_key");
 });
 
 test("a trace with a bad line keeps its error, whatever its keys hold", () => {

@@ -38,7 +38,7 @@ interface TraceFlags {
 
 export function createTraceCommand(context: CliContext, done: (exit: Exit) => void): Command {
   return new Command("trace")
-    .argument("<file>", "CSV or Redis MONITOR output, also with gzip or zstd")
+    .argument("<file>", "CSV, or the output of Redis MONITOR or trace_analyzer; also gzip or zstd")
     .option("--value <bytes>", "size to assume for values of unknown size, such as 1KiB")
     .option("--save-model <file>", "save a model that --trace accepts in place of the trace")
     .option("--out <dir>", "write report.html and description.json to this directory")
