@@ -119,8 +119,8 @@ function describeThreadTiming(context: Context): string | undefined {
   // A commit between the two releases may be on either side of the change.
   if (minor === undefined || /^v?1\.8\.5-\d/.test(version!)) return undefined;
   return Number(minor) < 9
-    ? "real time: divided by threads (library before 1.9)"
-    : "real time: undivided (library 1.9 or later)";
+    ? "timing of threads: divided by their number (library before 1.9)"
+    : "timing of threads: undivided (library 1.9 or later)";
 }
 
 /** The texts that the reporter adds to every context, apart from the executable. */

@@ -38,7 +38,10 @@ const compare = (base: RunSet, head: RunSet, allowDifferent = false) =>
 function removeDetails(set: RunSet): RunSet {
   const entries = Object.entries(set.machine).filter(([key]) => key === "cores" || key === "JDK");
   const metrics = set.metrics.map((metric) => {
-    return { ...metric, conditions: metric.conditions.filter((text) => !text.startsWith("real")) };
+    return {
+      ...metric,
+      conditions: metric.conditions.filter((text) => !text.startsWith("timing")),
+    };
   });
   return { ...set, machine: Object.fromEntries(entries), metrics };
 }
