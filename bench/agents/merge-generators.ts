@@ -103,8 +103,10 @@ function mergeLoops(loops: readonly Loop[], clients: number): Loop {
     (a, b) =>
       Number(b.invalid) - Number(a.invalid) || (b.latenessNs?.p99 ?? 0) - (a.latenessNs?.p99 ?? 0),
   );
+  const late = open.find(({ generatorLatenessNs }) => generatorLatenessNs !== undefined);
   const behind = open.find(({ backlog = "steady" }) => backlog !== "steady");
   return {
+    ...(late && { generatorLatenessNs: late.generatorLatenessNs! }),
     ...worst!,
     ...(behind && { backlog: behind.backlog! }),
     clients,

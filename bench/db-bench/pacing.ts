@@ -71,7 +71,10 @@ export function toPacedRow(
   }
   const { response, service, lateness } = pacing as Required<NativePacing>;
   const latencyNs = hasLatency ? response.summary() : undefined;
-  const { note, ...verdict } = evaluateLateness({ lateness, workLateness: lateness }, latencyNs);
+  const { note, ...verdict } = evaluateLateness(
+    { lateness, workLateness: lateness },
+    { ...row, latencyNs },
+  );
   const times = latencyNs && {
     service: service.summary(),
     serviceHistogram: encodeBase64(service),

@@ -8,12 +8,13 @@
 //     on a machine with other load (on two shared cores, a thread that only reads the clock sees
 //     about 250 gaps of 100 to 500 us per second). The generator kept the rate, but cannot resolve
 //     such short response times, and the row gets a note.
-//  3. Beyond both, the generator was the bottleneck: the results describe the generator, and the
-//     run is invalid.
+//  3. Beyond both, the lateness is an uncertainty of the latencies, for which every verdict allows
+//     (reports/analysis/late-generator.ts).
+//  4. If most operations were late, or the generator fell behind by a part of the whole run, it was
+//     the bottleneck: the results describe the generator, and the run is invalid.
 //
-// A shared machine may pause a thread for over 1 % of the time, and so fail this rule at any rate.
-// Stores that are ranked side by side get those pauses alike, and their comparison allows for the
-// noise. For them, rule 3 uses the median lateness, which only a saturated generator raises.
+// Stores that are ranked side by side get the pauses of a machine alike, and their comparison
+// allows for that noise. For them, rule 3 does not apply, and rule 4 looks only at the median.
 //
 // A generator that sleeps is woken late when other processes use the core, like any client on that
 // machine. This is part of the response time and gets a note, but is not caused by the generator.
@@ -27,7 +28,8 @@
 //
 // So a generator that cannot keep the rate is detected even when its clients are always busy, and a
 // store that blocks the thread, or every client, is not blamed on the generator. Work of a store on
-// this thread outside of calls and their microtasks does count as lateness.
+// this thread outside of calls and their microtasks cannot be told from the generator's here; a
+// control run charges an engine with it (run/generator-control.ts).
 
 import { formatNanoseconds } from "../../reports/format.ts";
 import { Histogram } from "../../reports/hdr/histogram.ts";
@@ -36,9 +38,12 @@ import type { Latency } from "../../reports/model/result.ts";
 /** Largest acceptable lateness, as a fraction of the response time. */
 const LATENESS_SHARE_MAX = 0.1;
 const RESOLUTION_NS = 1e5;
+/** A generator that is behind by this fraction of the run has lowered the rate. */
+const BEHIND_SHARE_MAX = 0.05;
 
 export interface LatenessVerdict {
   readonly latenessNs?: Latency;
+  readonly generatorLatenessNs?: Latency;
   readonly invalid: boolean;
   readonly invalidReason?: string;
   /** Caveat for a valid row. */
@@ -68,12 +73,15 @@ export interface GeneratorLateness {
  * Applies the rule described at the top of this file.
  *
  * @param generator the lateness of an open loop; undefined in closed loop
- * @param response the overall response times; undefined if nothing was recorded
+ * @param run its `latencyNs` has the overall response times, unless nothing was recorded
  * @param toleratesPauses whether the store is ranked only against others that ran side by side
  */
 export function evaluateLateness(
   generator: GeneratorLateness | undefined,
-  response: Latency | undefined,
+  {
+    latencyNs: response,
+    elapsedNs,
+  }: { readonly latencyNs?: Latency | undefined; readonly elapsedNs: number },
   toleratesPauses = false,
 ): LatenessVerdict {
   if (generator === undefined || generator.lateness.totalCount === 0) return { invalid: false };
@@ -83,13 +91,17 @@ export function evaluateLateness(
   if (latenessNs.p99 / response.p99 <= LATENESS_SHARE_MAX) return { latenessNs, invalid: false };
   const workNs = workLateness.valueAtPercentile(99);
   const fraction = workNs / response.p99;
-  const decisiveNs = toleratesPauses ? workLateness.valueAtPercentile(50) : workNs;
-  if (fraction <= LATENESS_SHARE_MAX || decisiveNs <= RESOLUTION_NS) {
+  const isMostlyLate = workLateness.valueAtPercentile(50) > RESOLUTION_NS;
+  const isPause = toleratesPauses && !isMostlyLate;
+  if (isPause || !isLatenessSignificant(workNs, response.p99)) {
     const late = formatNanoseconds(latenessNs.p99);
     const note =
       `response times below about ${late} are not meaningful: that is the load generator's ` +
       "own p99 lateness, which is included in response times but not in service times";
     return { latenessNs, invalid: false, note };
+  }
+  if (!isMostlyLate && workNs <= BEHIND_SHARE_MAX * elapsedNs) {
+    return { latenessNs, generatorLatenessNs: workLateness.summary(), invalid: false };
   }
   const own = formatNanoseconds(workNs);
   const [actual, allowed] = [fraction, LATENESS_SHARE_MAX].map(
@@ -99,4 +111,9 @@ export function evaluateLateness(
     `the load generator was the bottleneck: its own lateness (p99 ${own}) is ${actual} of the ` +
     `response time (p99 ${formatNanoseconds(response.p99)}), more than ${allowed}`;
   return { latenessNs, invalid: true, invalidReason };
+}
+
+/** Whether a lateness is beyond rules 1 and 2. Both arguments are 99th percentiles. */
+export function isLatenessSignificant(latenessNs: number, responseNs: number): boolean {
+  return latenessNs > LATENESS_SHARE_MAX * responseNs && latenessNs > RESOLUTION_NS;
 }

@@ -463,11 +463,7 @@ class Phase {
     const clients = this.#clients.length;
     if (offer.kind === "closed") return { ...offer, clients };
     const { arrivals, ratePerSec, change, speed } = offer;
-    const { note, ...verdict } = evaluateLateness(
-      this.#openLoop,
-      recording.latencyNs,
-      toleratesPauses,
-    );
+    const { note, ...verdict } = evaluateLateness(this.#openLoop, recording, toleratesPauses);
     if (note !== undefined) this.#notes.push(note);
     const changing = change === undefined ? {} : { change };
     const replayed = speed === undefined ? {} : { speed };

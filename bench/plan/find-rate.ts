@@ -8,6 +8,7 @@
 // all limits hold and no operation failed. Latencies include any delay in the load generator; if
 // that delay caused a limit to be exceeded, a note is added to the row.
 
+import { isGeneratorLate } from "../../reports/analysis/late-generator.ts";
 import { findBacklogProblem } from "../../reports/analysis/overload.ts";
 import { formatNanoseconds, formatRate } from "../../reports/format.ts";
 import type { Row } from "../../reports/model/result.ts";
@@ -60,8 +61,7 @@ export async function findRate(
   }
   const limits = formatLatencyLimits(search);
   const note = `highest rate with ${limits} among those tried: ${tried.join(", ")}`;
-  // An open loop is marked invalid if the load generator could not keep to its schedule.
-  const isGeneratorBound = worst?.loop.kind === "open" && worst.loop.invalid;
+  const isGeneratorBound = worst !== undefined && isGeneratorLate(worst);
   const caveats = isGeneratorBound
     ? ["above that rate, the load generator was also a bottleneck"]
     : [];

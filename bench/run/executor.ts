@@ -2,6 +2,7 @@
 
 import type { Row } from "../../reports/model/result.ts";
 import { Random } from "../../workloads/random.ts";
+import { SILENT_PROGRESS } from "../measure/progress.ts";
 import type { PlannedRun, PlannedTrial } from "../plan/planned-run.ts";
 import { planColdRehearsal } from "../plan/protocol.ts";
 import type { MemoryGroup } from "../system/memory-group.ts";
@@ -11,6 +12,7 @@ import { DriverOverheads } from "./driver-overheads.ts";
 import { DurabilityChecks } from "./durability-check.ts";
 import { awaitSingleRow, type ExecuteRun, type TrialExecutor } from "./execute-run.ts";
 import { executeTrial, type LoadSource } from "./execute-trial.ts";
+import { chargeOwnDelays, type ExecuteControl } from "./generator-control.ts";
 import type { KeptStores } from "./kept-stores.ts";
 import type { RunObserver } from "./run-observer.ts";
 import { TimeSliceScheduler } from "./worker/time-slices.ts";
@@ -69,11 +71,17 @@ export function createExecutor(context: HostContext, options: ExecutorOptions): 
   const { onTrial } = context;
   const executeAndAnnotate: TrialExecutor = async function* (trial, observer) {
     if (trial.runs[0]!.rival) return yield* executeRivalTrial(trial, observer, options.dataParent);
+    const executeControl: ExecuteControl = (control) => {
+      const silent = { signal: observer.signal, progress: SILENT_PROGRESS };
+      const rows = execute(control, silent, { ...shared, clock, timer, timeSlices });
+      return awaitSingleRow(rows).catch(() => undefined);
+    };
     const rows: Row[] = [];
     onTrial?.({ trial, source: options.source, rows });
     for await (const measured of executeAny(trial, observer)) {
       const run = trial.runs[rows.length]!;
-      const row = overheads.addTo(durability.addTo(measured, run), run, observer);
+      const charged = await chargeOwnDelays(measured, run, trial, executeControl);
+      const row = overheads.addTo(durability.addTo(charged, run), run, observer);
       rows.push(row);
       yield row;
     }

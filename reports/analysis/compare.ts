@@ -12,6 +12,7 @@
 //  6. A lead must also exceed what the loser's driver costs it beyond the winner's.
 //  7. If repeats share a store, the interval allows for an assumed difference between stores.
 //  8. A lead of or over a simulated entry must also exceed the errors of the models.
+//  9. The interval of a latency includes what a late load generator may have added to it.
 
 import { quantileOfNormal, quantileOfT } from "./distributions.ts";
 import {
@@ -102,12 +103,26 @@ const KNOWN_VARIANCE = 1000;
 const UNBOUNDED: Interval = [0, Number.POSITIVE_INFINITY];
 
 export function compare(a: Samples, b: Samples, options: CompareOptions = {}): Comparison {
-  const comparison = compareRuns(a, b, options);
+  const comparison = allowForLateness(compareRuns(a, b, options), a, b, options);
   const { ratio, interval, runs } = comparison;
   const [low, high] = allowForModelError([ratio, ratio], a, b);
   const isWithin = low < high && low <= 1 && high >= 1;
   if (!isWithin) return comparison;
   return { verdict: "inconclusive", ratio, interval, runs, isWithinModelError: true };
+}
+
+function allowForLateness(
+  comparison: Comparison,
+  { latenessFactor: factorA = 1 }: Samples,
+  { latenessFactor: factorB = 1 }: Samples,
+  { better = "higher", margin = DEFAULT_MARGIN }: CompareOptions,
+): Comparison {
+  if (factorA * factorB === 1 || comparison.runs < 2) return comparison;
+  const { verdict, ratio, runs } = comparison;
+  const interval: Interval = [comparison.interval[0] / factorA, comparison.interval[1] * factorB];
+  if (classify(ratio, interval, better, margin) === verdict) return { ...comparison, interval };
+  // More runs do not reduce this part of the interval.
+  return { verdict: "inconclusive", ratio, interval, runs, runsNeeded: RUNS_NEEDED_MAX };
 }
 
 function compareRuns(a: Samples, b: Samples, options: CompareOptions): Comparison {
@@ -219,6 +234,11 @@ function classify(
  * is [0, Infinity] for fewer than two runs.
  */
 export function estimateInterval(samples: Samples, options: EstimateOptions = {}): Interval {
+  const [low, high] = estimateMeasuredInterval(samples, options);
+  return [low / (samples.latenessFactor ?? 1), high];
+}
+
+function estimateMeasuredInterval(samples: Samples, options: EstimateOptions): Interval {
   const { errorRate = DEFAULT_ERROR_RATE, noise } = options;
   const values = [...samples.values()];
   if (values.length < 2) return UNBOUNDED;

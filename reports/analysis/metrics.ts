@@ -13,6 +13,7 @@ import type { Direction } from "./compare.ts";
 import { COMPUTATIONS, type ComputedUnit } from "./computed.ts";
 import { computeCostMetrics } from "./costs.ts";
 import { computeSpread } from "./groups.ts";
+import { computeFloor } from "./late-generator.ts";
 import {
   computeOperationRate,
   getRowClock,
@@ -447,13 +448,16 @@ const DUPLICATE_RUN_OFFSET = 2 ** 20;
 /** Returns the values of an entry by repeat. Rows without the metric are left out. */
 export function readSamples(rows: readonly Row[], metric: Metric): Samples {
   const samples = new Map<number, number>();
+  let lateness = 0;
   for (const row of rows) {
     const value = metric.read(row);
     if (value === undefined || !Number.isFinite(value)) continue;
     let repeat = row.run;
     while (samples.has(repeat)) repeat += DUPLICATE_RUN_OFFSET;
     samples.set(repeat, value);
+    lateness += Math.log(value / computeFloor(row, metric, value)) || 0;
   }
+  if (lateness > 0) Object.assign(samples, { latenessFactor: Math.exp(lateness / samples.size) });
   if (!rows.some((row) => row.driverOverhead ?? row.cluster?.costProfile)) return samples;
   const overheadFactor = readMedian(rows, { read: (row) => readOverheadFactor(row, metric) });
   const modelError = readMedian(rows, { read: (row) => readModelError(row, metric) });

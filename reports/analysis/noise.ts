@@ -5,6 +5,8 @@
 export interface Samples extends ReadonlyMap<number, number> {
   /** For a driver: how many times better the values would be without its adapter. Default: 1. */
   readonly overheadFactor?: number;
+  /** How many times lower the values may be without the load generator's lateness. Default: 1. */
+  readonly latenessFactor?: number;
   /** For a simulation: the relative error of its model, 0 to below 1. Default: 0. */
   readonly modelError?: number;
   /** Absent if each repeat had a store of its own. */

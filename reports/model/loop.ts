@@ -39,8 +39,13 @@ export const loopSchema = z.discriminatedUnion("kind", [
      */
     speed: z.number().positive().optional(),
     clients: z.int().positive(),
-    /** How late the load generator itself was, excluding waits for a free client. */
+    /** How late operations were sent, excluding waits for a free client and for calls. */
     latenessNs: latencySchema.optional(),
+    /**
+     * How much of the response times may be the load generator's; absent if that is negligible.
+     * For an engine it is the lateness of `null` under the same load.
+     */
+    generatorLatenessNs: latencySchema.optional(),
     /** Whether the generator was the bottleneck, so that the metrics do not describe the store. */
     invalid: z.boolean(),
     invalidReason: z.string().optional(),

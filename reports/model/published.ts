@@ -99,7 +99,8 @@ export function rowsToColumns(rows: readonly Row[]): Columns {
   );
 }
 
-const SETTING_PATH = /^(?:factors|split|conditions|engineSettings|cluster|loop\/(?!latenessNs))/;
+const SETTING_PATH =
+  /^(?:factors|split|conditions|engineSettings|cluster|loop\/(?!latenessNs|generatorLatenessNs))/;
 
 function columnsToRows(columns: Columns, count: number, source: string): Fields[] {
   const rows: Fields[] = Array.from({ length: count }, () => ({}));

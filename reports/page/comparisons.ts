@@ -8,6 +8,7 @@ import {
   type Group,
   measuresHarness,
 } from "../analysis/groups.ts";
+import { LATE_GENERATOR } from "../analysis/late-generator.ts";
 import {
   formatMetric,
   listSelectableMetrics,
@@ -218,6 +219,7 @@ function readValues(group: Group, metric: Metric): ComparedValues {
   const runs = [...samples].flatMap(([run, value]) => {
     return [run, Number(toChartValue(metric, value).toPrecision(7))];
   });
-  const problem = runs.length === 0 ? undefined : findExclusionReason(group, metric);
+  const late = samples.latenessFactor === undefined ? undefined : LATE_GENERATOR;
+  const problem = runs.length === 0 ? undefined : (findExclusionReason(group, metric) ?? late);
   return problem === undefined ? [runs, overheadFactor] : [runs, overheadFactor, problem];
 }

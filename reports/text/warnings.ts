@@ -1,6 +1,7 @@
 // The notes that follow from the rows of one result: reasons why its numbers may be unreliable.
 
 import { explainPartialRow, listReportSubjects } from "../analysis/groups.ts";
+import { getGeneratorLateness } from "../analysis/late-generator.ts";
 import { isShort } from "../analysis/latencies.ts";
 import { OPS_PER_SEC } from "../analysis/metrics.ts";
 import { hasSteps } from "../analysis/steps.ts";
@@ -43,6 +44,7 @@ export function listRunNotes(result: Result): Note[] {
     ],
     ["unchecked", warnOfUncheckedRuns(result)],
     ["unchecked", describeStores(result, ({ checks }) => listOmittedChecks(checks))],
+    ["bottleneck", describeRuns(result, rowName, "The load generator was late in", explainLateRun)],
     ["bottleneck", warnOfBottlenecks(result, rowName)],
     ["errors", warnOfErrors(result, rowName)],
     ["short-run", hasShortRunNote ? [] : warnOfShortRuns(result)],
@@ -99,6 +101,11 @@ function explainInvalidRun({ loop }: Row): string | undefined {
   const { latenessNs: late, invalidReason = "the load generator was the bottleneck" } = loop;
   const lateness = late ? `. Requests were sent ${formatNanoseconds(late.p99)} late at p99` : "";
   return `${invalidReason}. The values do not reflect the store${lateness}`;
+}
+
+function explainLateRun(row: Row): string | undefined {
+  const lateness = getGeneratorLateness(row);
+  return lateness && `up to ${formatNanoseconds(lateness.p99)} of the p99 may not be the store's`;
 }
 
 function explainIncomparableRun(row: Row): string | undefined {

@@ -131,7 +131,9 @@ test("child processes use huge pages, unless the user has disabled them", () => 
 // Lateness is how long after its scheduled time an open-loop load generator sends a request.
 // `workLateness` is the part that the generator's own work causes, rather than a late wake-up.
 describe("lateness", () => {
-  const createResponseTimes = (p99: number) => ({ mean: 1, p50: 1, p95: 1, p99, p999: 1, max: 1 });
+  const createResponseTimes = (p99: number) => {
+    return { latencyNs: { mean: 1, p50: 1, p95: 1, p99, p999: 1, max: 1 }, elapsedNs: 1e9 };
+  };
   const createHistogram = (value: number) => {
     const histogram = new Histogram();
     histogram.recordCount(value, 1000);

@@ -20,6 +20,7 @@ const OMITTED_FIELDS = new Set([
   ...["unsteady", "latencyNs", "latencyHistogram", "ms", "intervals", "events", "eventsDropped"],
   ...["samples", "samplingMs", "costs", "stats", "availability", "staleness", "latencyBuckets"],
   ...["latenessNs", "invalid", "invalidReason", "busy", "isBottleneck", "logMapped", "reopenMs"],
+  "generatorLatenessNs",
   ...["service", "response", "serviceHistogram", "responseHistogram"],
   // The check of durability gives up on a slow machine.
   "checks",

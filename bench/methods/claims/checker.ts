@@ -13,11 +13,13 @@ import {
 } from "../../../reports/analysis/compare.ts";
 import { quantileOfNormal } from "../../../reports/analysis/distributions.ts";
 import { computeSpread } from "../../../reports/analysis/groups.ts";
+import { computeFloor } from "../../../reports/analysis/late-generator.ts";
 import { type EventCount, type Metric, readSamples } from "../../../reports/analysis/metrics.ts";
 import { type Noise, poolNoise, restoreSamples } from "../../../reports/analysis/noise.ts";
 import { findRowProblems, NO_COST_PROFILE } from "../../../reports/analysis/validity.ts";
 import { formatCount, formatDigits } from "../../../reports/format.ts";
 import { type ClaimCase, type ClaimVerdict, UNBOUNDED } from "../../../reports/model/claims.ts";
+import type { Row } from "../../../reports/model/result.ts";
 import {
   describeRunsNeeded,
   WITHIN_MODEL_ERROR,
@@ -173,7 +175,8 @@ export class ClaimChecker {
     const [low, high] = estimateInterval(samples, options);
     // One run can violate a limit on a maximum, but cannot show that it is met.
     if (isRunLimit && (samples.size > 1 || metric.count !== undefined || max >= region.high)) {
-      return { measured, interval: [max, Math.max(high, max)], note: "in the worst run" };
+      const floor = Math.max(...readFloors(cell.rows, metric));
+      return { measured, interval: [floor, Math.max(high, max)], note: "in the worst run" };
     }
     if (samples.size < 2) return { measured };
     return { measured, interval: [Math.min(low, measured), Math.max(high, measured)] };
@@ -307,6 +310,10 @@ function isZeroTest({ low, high }: Region): boolean {
 
 function readValues({ cell, metric }: Pick<Check, "cell" | "metric">): number[] {
   return [...readSamples(cell.rows, metric).values()];
+}
+
+function readFloors(rows: readonly Row[], metric: Metric): number[] {
+  return rows.map((row) => computeFloor(row, metric, metric.read(row)!));
 }
 
 function countAll({ rows }: Cell, metric: Metric): EventCount | undefined {

@@ -21,6 +21,7 @@ import {
   listReportSubjects,
   measuresHarness,
 } from "../../../reports/analysis/groups.ts";
+import { LATE_GENERATOR } from "../../../reports/analysis/late-generator.ts";
 import { findMetric, readSamples } from "../../../reports/analysis/metrics.ts";
 import type { Samples } from "../../../reports/analysis/noise.ts";
 import {
@@ -178,7 +179,9 @@ function readRuns(set: ComparisonSet) {
   const groups = set.groups.filter(({ subject }) => !measuresHarness(subject));
   const entries = groups.map((group): [string, Runs | string] => {
     const { subject, rows } = group;
-    const runs = [...readSamples(rows, metric)];
+    const samples = readSamples(rows, metric);
+    if (samples.latenessFactor !== undefined) return [subject.name, LATE_GENERATOR];
+    const runs = [...samples];
     if (ranked.has(group) && runs.every(([, value]) => value > 0)) {
       return [subject.name, runs.map(([run, value]) => [run, roundValue(value)])];
     }

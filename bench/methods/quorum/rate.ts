@@ -3,6 +3,7 @@
 // By Little's law, rate × latency requests are in flight, and each needs a client. The clients
 // therefore cover a latency (the horizon) well above any that could meet the limits.
 
+import { isGeneratorLate } from "../../../reports/analysis/late-generator.ts";
 import { formatCount } from "../../../reports/format.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import type { TargetKind } from "../../spec/targets.ts";
@@ -32,7 +33,7 @@ export function computeRateDefaults(ratePerSec: number, expectedMs: number, targ
 /** @param clientsNeeded the number of clients that would not limit the load */
 export function listRateWarnings(rows: readonly Row[], clientsNeeded = 0): string[] {
   const limited = rows.find((row) => row.concurrency < clientsNeeded && waitsForClients(row));
-  const late = rows.find(({ loop }) => loop.kind === "open" && loop.invalid);
+  const late = rows.find(isGeneratorLate);
   return [
     limited &&
       `Requests waited for one of the ${formatCount(limited.concurrency)} clients, so the ` +
