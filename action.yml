@@ -32,13 +32,13 @@ inputs:
     description: The maximum number of runs per version and round.
     default: "20"
   together:
-    description: If true, both versions run concurrently on one core, which compensates for noisy runners. If false, and always with `benchmark`, they alternate.
-    default: "true"
+    description: If true, both versions run at once on one core, unless that distorts a metric. By default they alternate as finely as both can. It has no effect with `benchmark`.
+    default: "false"
   explain:
     description: If true, a regression is explained by profiling both versions, and a flame graph is uploaded as an artifact. It has no effect with `benchmark`.
     default: "true"
   fail-on:
-    description: The verdict that fails the job. Use "regressed", or "insufficient" to also fail when the runs are inconclusive.
+    description: The verdict that fails the job. Use "regressed"; "insufficient" to also fail when the runs allow no verdict; or "inconclusive" to fail unless a slowdown is ruled out for every metric.
     default: regressed
   bencher-json:
     description: A file to which the results are written in the JSON format of Bencher.

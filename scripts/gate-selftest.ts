@@ -11,8 +11,9 @@ import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { DEFAULT_RULES } from "../bench/methods/gate/comparison.ts";
 import { formatGateText } from "../bench/methods/gate/evaluation-text.ts";
+import { planMeasuring } from "../bench/methods/gate/measuring-plan.ts";
 import { parseMetricRequest } from "../bench/methods/gate/metric-request.ts";
-import { createConcurrentMeasurer, runTrial } from "../bench/methods/gate/trial.ts";
+import { runTrial } from "../bench/methods/gate/trial.ts";
 import { DataDir } from "../bench/system/data-dir.ts";
 import type { GateVerdict } from "../reports/model/gate.ts";
 
@@ -29,12 +30,10 @@ const { values } = parseArgs({
     slowdown: { type: "string", default: "0.2" },
     pairs: { type: "string", default: "1" },
     runs: { type: "string", default: String(MAX_RUNS) },
-    core: { type: "string" },
   },
 });
 const pairs = Number(values.pairs);
 const maxRuns = Number(values.runs);
-const core = values.core === undefined ? undefined : Number(values.core);
 if (!(pairs >= 1 && maxRuns >= 6 && Number(values.slowdown) >= 0)) {
   process.stderr.write(
     "usage: [--slowdown FRACTION (>= 0)] [--pairs N (>= 1)] [--runs N (>= 6)]\n",
@@ -56,16 +55,15 @@ async function runGate(slowdown: string): Promise<GateVerdict> {
     const env = { RINGBENCH_SLOWDOWN: fraction };
     return { dir: ROOT, args: ARGS, env, signal: interrupt.signal };
   };
-  const measure = createConcurrentMeasurer(
+  const wanted = [parseMetricRequest("opsPerSec")!];
+  const settings = { rules: DEFAULT_RULES, wanted, allowDifferent: false };
+  const { measure, isPaired } = await planMeasuring(
     { base: createRunOptions("0"), head: createRunOptions(slowdown) },
-    core,
+    { evaluation: settings, isBaseEmpty: false },
   );
   const evaluation = await runTrial({
-    rules: { ...DEFAULT_RULES, isPaired: true },
-    // The metrics to compare.
-    wanted: [parseMetricRequest("opsPerSec")!],
-    // Both sides must have the same machine and settings.
-    allowDifferent: false,
+    ...settings,
+    rules: { ...DEFAULT_RULES, ...(isPaired && { isPaired }) },
     maxRuns,
     measure: (sides, round) => {
       runs++;

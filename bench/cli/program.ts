@@ -5,6 +5,7 @@ import { registerSelfImports } from "../../engines/conformance/self-imports.ts";
 import type { Result } from "../../reports/model/result.ts";
 import { describeUnknownName, quoteInput } from "../../workloads/nearest.ts";
 import { toFailure } from "../run/failure.ts";
+import { GateLink } from "../system/gate-link.ts";
 import { getRingbenchVersion, resolveDocPaths } from "../system/package-info.ts";
 import { Exit, UsageError } from "../system/usage.ts";
 import { getFullCommandName } from "./command-name.ts";
@@ -113,6 +114,7 @@ export async function main(
     redirectParserOutput(command, context, isFullHelp ? (text) => text : shortenHelp(command));
   }
   program.hook("preAction", (_, command) => guardCommandOutputs(command));
+  program.hook("preAction", () => GateLink.connect()?.waitForStart());
   const repeated = new RepeatedFlags(walkCommands(program));
   program.hook("preAction", async (_, command) => {
     const notes = repeated.notes();
@@ -382,7 +384,7 @@ const COMMON_FLAGS: Readonly<Record<string, readonly string[]>> = {
   ],
   "gate ab": [
     ...["--base", "--head", "--runs", "--build", "--command", "--metrics", "--summary"],
-    ...["--no-explain", "--json"],
+    ...["--no-explain", "--fail-on", "--json"],
   ],
   "gate history": [
     ...["--db", "--add", "--commit", "--format", "--metrics", "--recent", "--out", "--series"],

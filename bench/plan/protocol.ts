@@ -132,7 +132,7 @@ function applyLengths(run: PlannedRun, { warmup, stop }: Protocol): PlannedRun {
 }
 
 /** A fixed rate has a schedule, and the other settings make operations wait for the device. */
-function suitsShortSlices({ offer, cold, memoryBytes, durability }: PlannedRun): boolean {
+export function suitsShortSlices({ offer, cold, memoryBytes, durability }: PlannedRun): boolean {
   const isBuffered = durability === "memory" || durability === "os";
   return offer.kind === "closed" && !cold && memoryBytes === undefined && isBuffered;
 }

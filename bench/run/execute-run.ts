@@ -58,6 +58,7 @@ import { prepareProfiling, withProfiler } from "./profiled-run.ts";
 import type { RunObserver, StoreActivity } from "./run-observer.ts";
 import { buildRunRow, type RowContext } from "./run-row.ts";
 import { measureShape, writesAllRecords } from "./shapes.ts";
+import { measureInSlices } from "./sliced-run.ts";
 import { type Measure, type PhaseSettings, SteadyRun } from "./steady-run.ts";
 import { markRunStarted, markStoreClosed, markStoreLoaded, markStoreOpen } from "./store-state.ts";
 import { readsExistingRecords, WorkCheck } from "./work-check.ts";
@@ -367,6 +368,7 @@ class Execution {
     let statsBefore: EngineStats = {};
     const steady = this.#run.isAged ? new SteadyRun(this.#run, store, this.#observer) : undefined;
     const measure: Measure = (settings) => this.#measure(sampled, settings);
+    const slices = this.#run.allowsShortSlices ? this.#observer.slices : undefined;
     const measured = {
       target: this.#target,
       store,
@@ -375,7 +377,7 @@ class Execution {
     const outcome = await withProfiler(this.#run, measured, this.#observer, () => {
       statsBefore = store.stats();
       checked?.oracle.reset();
-      return steady ? steady.measure(measure) : measure({});
+      return steady ? steady.measure(measure) : measureInSlices(measure, this.#workload, slices);
     });
     this.failure = outcome.failure;
     this.#target.checkMemory?.();

@@ -5,6 +5,7 @@ import { Random } from "../../workloads/random.ts";
 import { SILENT_PROGRESS } from "../measure/progress.ts";
 import type { PlannedRun, PlannedTrial } from "../plan/planned-run.ts";
 import { planColdRehearsal } from "../plan/protocol.ts";
+import { GateLink, readGateOrder } from "../system/gate-link.ts";
 import type { MemoryGroup } from "../system/memory-group.ts";
 import { executeRivalTrial } from "../targets/rival-target.ts";
 import type { HostContext } from "./context.ts";
@@ -45,11 +46,13 @@ export function createExecutor(context: HostContext, options: ExecutorOptions): 
   const { clock, timer, executeTrial: execute = executeTrial } = context;
   const { seed = 0, stores, findGroup, ...shared } = options;
   const timeSlices = new TimeSliceScheduler(new Random(seed).split("turns"));
+  const gate = GateLink.connect();
+  const isChecked = readGateOrder()?.isChecked === true;
   const durability = new DurabilityChecks();
   const overheads = new DriverOverheads();
   const prepare: PreparedExecutor["prepare"] = async (runs, observer) => {
     // The checks start real processes, which a substitute for the trials is there to avoid.
-    if (execute !== executeTrial) return;
+    if (execute !== executeTrial || isChecked) return;
     await durability.check(runs, options.dataParent, observer);
     await overheads.measure(runs, options.dataParent, observer);
   };
@@ -60,6 +63,7 @@ export function createExecutor(context: HostContext, options: ExecutorOptions): 
         clock,
         timer,
         timeSlices,
+        gate,
         prepare: () => prepare(trial.runs, observer),
         group: findGroup?.(trial),
       });

@@ -25,9 +25,9 @@ export interface RunObserver {
    * Waits for the store's background work, such as compactions, before and after the measured part.
    */
   readonly settle?: Settle;
-  /** Divides the measured part of a run on an aged store (see `isAged` in `PlannedRun`). */
+  /** Divides the measured part of a run that is aged or `allowsShortSlices`. */
   readonly slices?: RunSlices;
-  /** Called after each such run. */
+  /** Called after each run on an aged store. */
   readonly onStoreActivity?: (activity: StoreActivity) => void;
   /** Receives what workers write to stdout and stderr; without it, their output is dropped. */
   readonly onOutput?: OnOutput | undefined;

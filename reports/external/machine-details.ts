@@ -30,3 +30,8 @@ export function joinDetails(values: readonly (string | undefined)[]): string | u
   const parts = values.flatMap((value) => value?.split(" + ") ?? []);
   return [...new Set(parts)].sort().join(" + ") || undefined;
 }
+
+/** Lists the details that only one side has, and that could therefore not be compared. */
+export function listUncomparedDetails(a: Machine, b: Machine): string[] {
+  return Object.values(MachineDetail).filter((key) => key in a !== key in b);
+}

@@ -46,6 +46,8 @@ export const baselineSchema = z.object({
        * All other metrics. Earlier releases ignore this field, but would reject them in `figures`.
        */
       metrics: z.record(z.string(), z.array(z.number())).default({}),
+      /** The latencies without what a late load generator may have added, where they differ. */
+      floors: z.record(z.string(), z.array(z.number().positive())).optional(),
     }),
   ),
 });

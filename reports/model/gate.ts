@@ -7,9 +7,21 @@ const stringRecordSchema = z.record(z.string(), z.string());
 const verdictSchema = z.enum(["regressed", "improved", "unchanged", "new", "insufficient"]);
 const trendVerdictSchema = verdictSchema.exclude(["new"]);
 
+const estimateSchema = z.object({
+  /** Positive when the metric rose, whether that is better or worse; null when untested. */
+  changePercent: z.number().nullable(),
+  /** Interval of the change at a confidence of 1 - alpha; null with too few runs. */
+  ciPercent: z.tuple([z.number(), z.number()]).nullable(),
+});
+
 /** The output of `gate compare`. */
 export const gateSchema = z.object({
   verdict: verdictSchema,
+  /**
+   * The metrics for which a slowdown of twice the minimum change is not ruled out, although they
+   * have not regressed. With any, the gate has not shown that head is as fast as base.
+   */
+  inconclusive: z.array(z.string()),
   metrics: z.array(
     z.object({
       name: z.string(),
@@ -17,10 +29,9 @@ export const gateSchema = z.object({
       /** Median over the runs; null without runs. */
       base: z.number().nullable(),
       head: z.number().nullable(),
-      /** Positive when the metric rose, whether that is better or worse; null when untested. */
-      changePercent: z.number().nullable(),
-      /** Interval of the change at a confidence of 1 - alpha; null with too few runs. */
-      ciPercent: z.tuple([z.number(), z.number()]).nullable(),
+      ...estimateSchema.shape,
+      /** If the other fields are of a second round of `gate ab`: the estimate of the first. */
+      firstRound: estimateSchema.optional(),
       /** Exact two-sided p; adjustedP is corrected for the number of metrics. */
       p: z.number(),
       adjustedP: z.number(),

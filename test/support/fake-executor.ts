@@ -108,7 +108,7 @@ export function createFakeExecutor(options: FakeOptions = {}): FakeExecutor {
 export const executeInProcessWithRehearsal: ExecuteTrial = async function* (trial, observer, host) {
   if (trial.runs[0]!.target !== "engine") return yield* executeTrial(trial, observer, host);
   const { timeSlices, dataParent } = host;
-  const slicer = new Slicer(trial.kept?.dir ?? dataParent, observer.signal, trial.runs[0]!.isAged);
+  const slicer = new Slicer(trial.kept?.dir ?? dataParent, observer.signal, trial.runs[0]);
   const realTimeHost = { clock: slicer.time, timer: slicer.time, dataParent };
   const rows = executeRealTimeTrial(trial, { ...observer, settle: slicer.settle }, realTimeHost);
   try {

@@ -1,7 +1,7 @@
 // Estimates the smallest slowdown that a gate can detect, from the noise between runs.
 
 import { Random } from "../../../workloads/random.ts";
-import { compareMetrics, computeMinRuns, findFamily, type GateRules } from "./comparison.ts";
+import { compareMetrics, computeMinRuns, type GateRules, groupFamilies } from "./comparison.ts";
 import { getMetric, type MetricRuns } from "./run-set.ts";
 import type { MetricPair } from "./selection.ts";
 
@@ -54,12 +54,14 @@ export function calibrate(pairs: readonly MetricPair[], rules: GateRules) {
   // Metrics that the gate would check only against a fixed limit are calibrated too.
   const metrics = pairs.map(({ isLimitOnly: _, ...pair }) => pair);
   // Bonferroni correction: a family is a set of metrics that share one false alarm rate.
-  const alpha = rules.alpha / findFamily(metrics[0]!, metrics).length;
+  const families = groupFamilies(metrics, rules);
+  const getCorrection = ({ family }: MetricPair) => families.get(family)?.correction ?? 1;
+  const alpha = rules.alpha / getCorrection(metrics[0]!);
   const counts = RUN_COUNTS.filter((runs) => runs >= computeMinRuns(alpha));
   const random = new Random(1);
   const found = metrics.map((metricPair): Calibration => {
     const metric = metricPair.base;
-    const familySize = findFamily(metricPair, metrics).length;
+    const familySize = getCorrection(metricPair);
     const stream = random.split(metric.name);
     const smallest = counts.map((runs) => {
       const samples = drawPairs(metric, runs, stream);

@@ -1,6 +1,11 @@
 // Runs the builds and benchmarks of a gate as child processes.
 
-import { spawn } from "node:child_process";
+import {
+  type ChildProcess,
+  type ChildProcessWithoutNullStreams,
+  type StdioOptions,
+  spawn,
+} from "node:child_process";
 import { stripVTControlCharacters } from "node:util";
 import { toShortLine } from "../../../reports/model/document.ts";
 import { systemTimer } from "../../measure/timer.ts";
@@ -17,6 +22,8 @@ interface ChildOptions {
    * process are killed too, because they would disturb the next run.
    */
   readonly timeoutMs?: number;
+  /** Receives the process, which then has an IPC channel. */
+  readonly onSpawn?: ((child: ChildProcess) => void) | undefined;
 }
 
 export interface ChildResult {
@@ -46,11 +53,13 @@ export function omitRepositoryVariables(env: NodeJS.ProcessEnv): NodeJS.ProcessE
 export async function runChild(
   program: string,
   args: readonly string[],
-  { cwd, env, signal, timeoutMs }: ChildOptions,
+  { cwd, env, signal, timeoutMs, onSpawn }: ChildOptions,
 ): Promise<ChildResult> {
   // A process group allows stopping the children too, which a killed shell would leave running.
   const options = { cwd, env: omitRepositoryVariables(env ?? process.env), detached: true };
-  const child = spawn(program, args, options);
+  const stdio: StdioOptions = onSpawn ? ["pipe", "pipe", "pipe", "ipc"] : "pipe";
+  const child = spawn(program, args, { ...options, stdio }) as ChildProcessWithoutNullStreams;
+  onSpawn?.(child);
   const kill = (name: NodeJS.Signals) => {
     try {
       if (child.pid !== undefined) process.kill(-child.pid, name);

@@ -35,6 +35,8 @@ export interface GateRules {
    * Whether the runs are paired, each base run having been measured at the same time as a head run.
    */
   readonly isPaired?: true;
+  /** Whether a regression counts only if two independent rounds find it (trial.ts). */
+  readonly hasTwoRounds?: true;
 }
 
 export const DEFAULT_RULES: GateRules = { alpha: 0.01, minChange: 0.05 };
@@ -66,12 +68,17 @@ export interface MetricVerdict extends MetricPair {
   readonly runsNeeded?: number;
   /** The strictest limit that head violates, and the violating value. */
   readonly violation?: { readonly limit: number; readonly value: number };
-  /** For `insufficient`: whether the runs vary too much (condition 6 at `compareMetrics`). */
+  /**
+   * For `insufficient`: whether the runs vary too much (condition 6 at `compareMetrics`), or are
+   * too few for a metric outside the main family.
+   */
   readonly isTooNoisy?: true;
   /** Whether the metric is a count without noise, which needs no test. */
   readonly isByValue?: true;
   /** The runs of head that are far worse than all of base, unless the ranks show a regression. */
   readonly extremeRuns?: ExtremeRuns;
+  /** For a metric that a second round has measured again: its estimate in the first. */
+  readonly firstRound?: MetricVerdict;
 }
 
 /**
@@ -97,10 +104,10 @@ export interface MetricVerdict extends MetricPair {
  *
  * A count of another tool that is the same in every run, such as allocations, is compared by value.
  *
- * The metrics that the gate adds for benchmarks that write are corrected as a separate family, so
- * that they do not raise the number of runs that the others need. The tests are two-sided and only
- * one side is an alarm, so each of the two families of tests has a false alarm rate of about half
- * of `alpha`.
+ * The default metrics are corrected in up to three families, so that p99 and the settled rates do
+ * not raise the number of runs that the throughput needs. The tests are two-sided and only one side
+ * is an alarm, so the main family raises false alarms at half of `alpha`, and the others share the
+ * other half. With two rounds, a family's rate is squared to a quarter, and none has to share.
  *
  * @param pairs the metrics, which must be selected without looking at their values
  * @param allBase all metrics of base, including those that are not compared
@@ -110,27 +117,25 @@ export function compareMetrics(
   rules: GateRules,
   allBase: readonly MetricRuns[] = pairs.map(({ base }) => base),
 ): MetricVerdict[] {
-  const test = rules.isPaired ? PAIRED : UNPAIRED;
-  /** A paired test needs a partner for every run. */
   const isComparable = ({ base, head, gap }: MetricPair) =>
-    gap === undefined &&
-    isTestable(base) &&
-    isTestable(head) &&
-    !(rules.isPaired && base.values.length !== head.values.length);
-  const computeP = (pair: MetricPair) => {
-    if (hasZeros(pair)) return UNPAIRED.p(pair.base.values, pair.head.values);
-    return isComparable(pair) ? test.p(pair.base.values, pair.head.values) : 1;
-  };
-  const families = Map.groupBy(pairs.filter(isTested), ({ isAdded }) => isAdded);
+    gap === undefined && isTestable(base) && isTestable(head);
+  const families = groupFamilies(pairs, rules);
   const tested = new Map<MetricPair, Pick<MetricVerdict, "p" | "adjustedP">>();
-  for (const family of families.values()) {
-    const pValues = family.map(computeP);
-    for (const [index, adjustedP] of adjustHolm(pValues).entries()) {
-      tested.set(family[index]!, { p: pValues[index]!, adjustedP });
+  for (const { members, weight, correction } of families.values()) {
+    const pValues = members.map((pair) => {
+      const test = hasZeros(pair) ? UNPAIRED : chooseTest(pair, rules, correction);
+      return hasZeros(pair) || isComparable(pair) ? test.p(pair.base.values, pair.head.values) : 1;
+    });
+    for (const [index, adjusted] of adjustHolm(pValues).entries()) {
+      tested.set(members[index]!, {
+        p: pValues[index]!,
+        adjustedP: Math.min(1, adjusted / weight),
+      });
     }
   }
   return pairs.map((pair) => {
     const { base, head } = pair;
+    const test = chooseTest(pair, rules, 1);
     const statistics: MetricStatistics = {
       ...pair,
       medians: [computeSpread(base.values)?.median, computeSpread(head.values)?.median],
@@ -138,16 +143,68 @@ export function compareMetrics(
       alpha: rules.alpha,
       ...(tested.get(pair) ?? { p: 1, adjustedP: 1 }),
     };
-    const decide = ({ length }: readonly MetricPair[]) =>
-      checkExtremeRuns(statistics, decideVerdict(statistics, rules, length), length, allBase);
+    const decide = ({ correction }: Family) =>
+      checkExtremeRuns(
+        statistics,
+        decideVerdict(statistics, rules, correction),
+        correction,
+        allBase,
+      );
     const outcome =
       checkLimits(statistics) ??
       compareByValue(statistics, rules) ??
       compareWithZeros(statistics, rules) ??
       explainUntestable(statistics) ??
-      decide(families.get(pair.isAdded)!);
+      decide(families.get(pair.family)!);
     return { ...statistics, ...outcome };
   });
+}
+
+interface Family {
+  readonly members: readonly MetricPair[];
+  /** The family's fraction of `alpha`. */
+  readonly weight: number;
+  /** The factor by which the smallest p of the family is raised. */
+  readonly correction: number;
+}
+
+export function groupFamilies(
+  pairs: readonly MetricPair[],
+  { alpha, hasTwoRounds }: GateRules,
+): Map<MetricPair["family"], Family> {
+  const groups = Map.groupBy(pairs.filter(isTested), ({ family }) => family);
+  const isShared = !hasTwoRounds && groups.has("secondary") && groups.has("settled");
+  const settled = isShared ? weighSettledRates(groups.get("settled")!, alpha) : 1;
+  const weights = { settled, secondary: isShared ? 1 - settled : 1 };
+  return new Map(
+    [...groups].map(([name, members]) => {
+      const weight = name === undefined ? 1 : weights[name];
+      return [name, { members, weight, correction: members.length / weight }];
+    }),
+  );
+}
+
+/**
+ * The settled rates get half of what they share with p99, or more if their runs are too few to show
+ * anything with half. Baselines with so few runs were made when these rates had all of it.
+ */
+function weighSettledRates(members: readonly MetricPair[], alpha: number): number {
+  const lowest = members.map(({ base, head }) =>
+    UNPAIRED.lowestP(base.values.length, head.values.length),
+  );
+  // The margin keeps rounding from undoing the test.
+  const needed = (1.001 * Math.min(...lowest) * members.length) / alpha;
+  return needed < 1 ? Math.max(0.5, needed) : 0.5;
+}
+
+/**
+ * The paired test needs a partner for every run, and more runs than the other before it can find
+ * anything. The choice depends only on the number of runs, so it adds no error.
+ */
+function chooseTest({ base, head }: MetricPair, rules: GateRules, correction: number): RankTest {
+  const runs = base.values.length;
+  const hasPairs = rules.isPaired && runs === head.values.length;
+  return hasPairs && PAIRED.lowestP(runs, runs) * correction <= rules.alpha ? PAIRED : UNPAIRED;
 }
 
 function isTested(pair: MetricPair): boolean {
@@ -183,11 +240,6 @@ function compareByValue(statistics: MetricStatistics, rules: GateRules): MetricO
   return { ...exact, verdict: isWorse(getMetric(base), before, after) ? "regressed" : "improved" };
 }
 
-/** Returns the family of tests that a metric belongs to for the multiple-comparison correction. */
-export function findFamily(pair: MetricPair, pairs: readonly MetricPair[]): MetricPair[] {
-  return pairs.filter((other) => isTested(other) && other.isAdded === pair.isAdded);
-}
-
 /** A test that compares two samples. */
 interface RankTest {
   /** Returns the two-sided p-value. */
@@ -219,9 +271,9 @@ const NO_SHIFT = { ratio: undefined, interval: undefined };
  * Returns the minimum number of runs per side with which the test can reach the significance level
  * `error`.
  */
-export function computeMinRuns(error: number, test: Pick<RankTest, "lowestP"> = UNPAIRED): number {
+export function computeMinRuns(error: number): number {
   let runs = 1;
-  while (test.lowestP(runs, runs) > error) runs++;
+  while (UNPAIRED.lowestP(runs, runs) > error) runs++;
   return runs;
 }
 
@@ -252,6 +304,11 @@ export function listUnresolved({
   readonly rules: GateRules;
 }): MetricVerdict[] {
   return metrics.filter((metric) => isUnresolved(metric, rules));
+}
+
+/** Whether the metric has not regressed, although a slowdown that matters is not ruled out. */
+export function isInconclusive(metric: MetricVerdict, rules: GateRules): boolean {
+  return metric.verdict === "insufficient" || isUnresolved(metric, rules);
 }
 
 export function isUnresolved(metric: MetricVerdict, rules: GateRules): boolean {
@@ -362,13 +419,10 @@ function explainUntestable({
   if (isNew) return { verdict, reason: "new in the head version, but has no usable run" };
   if (base.values.length === 0) return { verdict, reason: "the base version has no usable run" };
   if (head.values.length === 0) return { verdict, reason: "the head version has no usable run" };
-  if (!isTestable(base) || !isTestable(head)) {
-    return { verdict, reason: "the value is 0 in some runs, which is not a valid time or rate" };
-  }
-  return { verdict, reason: "some pairs have only one usable run" };
+  return { verdict, reason: "the value is 0 in some runs, which is not a valid time or rate" };
 }
 
-/** @param metrics number of compared metrics */
+/** @param metrics the `correction` of the metric's family */
 function decideVerdict(
   statistics: MetricStatistics,
   rules: GateRules,
@@ -377,23 +431,27 @@ function decideVerdict(
   const { base, head, ratio = 1, interval, adjustedP } = statistics;
   const minChange = getMinChange(statistics, rules);
   const { alpha } = rules;
-  const test = rules.isPaired ? PAIRED : UNPAIRED;
   const runs = Math.min(base.values.length, head.values.length);
-  const lowest = test.lowestP(base.values.length, head.values.length);
-  if (interval === undefined || lowest > alpha / metrics) {
-    const reason = `no difference, however large, can be detected with only ${formatRuns(runs)}`;
-    return { verdict: "insufficient", reason, runsNeeded: computeMinRuns(alpha / metrics, test) };
-  }
+  const lowest = chooseTest(statistics, rules, metrics).lowestP(
+    base.values.length,
+    head.values.length,
+  );
   const isLarge = Math.max(ratio, 1 / ratio) >= 1 + minChange;
   const isWorse = computeRegression(statistics, ratio) > 0;
+  const isLikelyWorse = isLarge && isWorse && adjustedP <= LIKELY_ALPHA;
+  if (interval === undefined || lowest > alpha / metrics) {
+    const reason = `no difference, however large, can be detected with only ${formatRuns(runs)}`;
+    const runsNeeded = computeMinRuns(alpha / metrics);
+    // Runs that suffice for the main family must go on passing the gate.
+    const isOptional = statistics.family !== undefined && !isLikelyWorse;
+    return { verdict: "insufficient", reason, runsNeeded, ...(isOptional && { isTooNoisy: true }) };
+  }
   const excludesNoChange = interval[0] > 1 || interval[1] < 1;
   if (isLarge && adjustedP <= alpha && excludesNoChange) {
     return { verdict: isWorse ? "regressed" : "improved" };
   }
-  if (isLarge && isWorse && adjustedP <= LIKELY_ALPHA) {
-    const reason =
-      `appears ${formatFraction(computeRegression(statistics, ratio))} worse, ` +
-      "but this may be due to chance";
+  if (isLikelyWorse) {
+    const reason = "appears worse, but this may be due to chance";
     // The width of an interval is inversely proportional to the square root of the number of runs.
     const width = Math.log(interval[1] / interval[0]) / 2;
     const runsNeeded = Math.max(runs + 1, Math.ceil(runs * (width / Math.log(ratio)) ** 2));
@@ -411,7 +469,7 @@ function decideVerdict(
 /**
  * Corrects the outcome of the rank test if head has extreme runs.
  *
- * @param metrics number of compared metrics
+ * @param metrics the `correction` of the metric's family
  */
 function checkExtremeRuns(
   { base, head, alpha }: MetricStatistics,
@@ -440,8 +498,4 @@ function checkExtremeRuns(
 
 function formatRuns(runs: number): string {
   return runs === 1 ? "1 run" : `${runs} runs`;
-}
-
-function formatFraction(fraction: number): string {
-  return `${(100 * fraction).toFixed(fraction < 0.1 ? 1 : 0)} %`;
 }

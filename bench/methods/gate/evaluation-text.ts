@@ -15,6 +15,7 @@ import { formatPlainTable, type Table } from "../../../reports/text/table.ts";
 import {
   computeRegression,
   type GateRules,
+  isInconclusive,
   isUnresolved,
   listUnresolved,
   type MetricVerdict,
@@ -41,8 +42,6 @@ const VERDICT_ICONS = {
 
 /** In a longer table, unchanged metrics would bury the changes, so they are counted or folded. */
 const ROWS_MAX = 30;
-/** The headline names at most this many benchmarks of another tool. */
-const HEADLINE_NAMES_MAX = 3;
 const VERDICT_ORDER = ["regressed", "insufficient", "improved", "new", "unchanged"] as const;
 
 /**
@@ -100,9 +99,11 @@ export function formatGateMarkdown(evaluation: ReportedEvaluation): string {
   const formatTable = (metrics: readonly MetricVerdict[]) =>
     metrics.length === 0 ? [] : [...formatMarkdownTable(buildTable(metrics, evaluation)), ""];
   const { shown, folded } = splitRows(evaluation);
+  const isOpen = evaluation.verdict !== "regressed" && listInconclusive(evaluation).length > 0;
+  const icon = VERDICT_ICONS[isOpen ? "insufficient" : evaluation.verdict];
   const summary = `<details><summary>${describeFolded(folded)}</summary>`;
   return [
-    `### ${VERDICT_ICONS[evaluation.verdict]} ${escapeMarkdownLine(formatHeadline(evaluation))}`,
+    `### ${icon} ${escapeMarkdownLine(formatHeadline(evaluation))}`,
     "",
     ...formatTable(shown),
     ...listRemarks(evaluation).map((line) => `- ${escapeMarkdownBlock(line)}`),
@@ -115,74 +116,123 @@ function buildTable(
   metrics: readonly MetricVerdict[],
   { hasNoBase, rules }: ReportedEvaluation,
 ): Table {
-  const rows = metrics.map((metric) => {
-    const { name, head, medians } = metric;
+  const rows = metrics.flatMap((metric) => {
+    const { name, head, medians, firstRound } = metric;
     const cells = hasNoBase
       ? [name, formatGateValue(head.unit, medians[1]), `${head.values.length}`]
       : formatCells(metric);
-    return [...cells, labelVerdict(metric, rules)];
+    const earlier = firstRound
+      ? [[...formatCells({ ...firstRound, name: "  in round 1" }), ""]]
+      : [];
+    return [[...cells, labelVerdict(metric, rules)], ...earlier];
   });
   return { head: hasNoBase ? ["metric", "median", "runs", "verdict"] : COLUMNS, rows };
 }
 
-/** Formats the summary line, such as `regressed: hashlog readrandom p99 +23.1 %`. */
+/** The headline names at most this many inconclusive metrics, or benchmarks of another tool. */
+const HEADLINE_NAMES_MAX = 3;
+
+/** Formats the summary line, such as `regressed: lsm readrandom p99 +23.1 % (+20.0 to +26.3)`. */
 function formatHeadline(evaluation: ReportedEvaluation): string {
-  const { verdict, hasNoBase, unpaired } = evaluation;
+  const { verdict, unpaired } = evaluation;
+  const open = listInconclusive(evaluation);
+  // A metric that is probably much worse must not look like one that is merely noisy.
+  const [worse, noisy] = [open.filter(appearsWorse), open.filter((each) => !appearsWorse(each))];
+  const names = formatFirstNames(
+    [
+      ...worse.map((each) => `${each.name} ${formatEstimate(each)}`),
+      ...noisy.map(({ name }) => name),
+    ],
+    unpaired && HEADLINE_NAMES_MAX,
+  );
+  const others = Object.entries(unpaired ?? {}).flatMap(([change, { length }]) =>
+    length === 0 ? [] : `${formatCountWithNoun(length, "benchmark")} ${change}`,
+  );
+  const formatParts = (): string[] => {
+    if (verdict === "insufficient") {
+      const cause = evaluation.hasLostRuns ? ["head has more unusable runs than base"] : [];
+      const subject = `${names} ${open.length === 1 ? "is" : "are"} inconclusive`;
+      return [`insufficient: ${[...(open.length === 0 ? [] : [subject]), ...cause].join("; ")}`];
+    }
+    const shown =
+      verdict === "unchanged" ? describeUnchanged(evaluation) : describeChanges(evaluation);
+    if (open.length === 0) return [`${verdict}: ${shown}`];
+    // Only a regression is certain whatever the other metrics would show.
+    const parts = [`inconclusive: ${names}`, ...(shown === "" ? [] : [`${verdict}: ${shown}`])];
+    return verdict === "regressed" ? parts.reverse() : parts;
+  };
+  return [...formatParts(), ...others].join("; ");
+}
+
+/** Lists the metrics for which a slowdown of twice the minimum change is not ruled out. */
+function listInconclusive(evaluation: GateEvaluation): MetricVerdict[] {
+  return sortByImportance(evaluation).filter((metric) => isInconclusive(metric, evaluation.rules));
+}
+
+function appearsWorse(metric: MetricVerdict): boolean {
+  return metric.interval?.every((end) => computeRegression(metric, end) > 0) ?? false;
+}
+
+/** Returns an empty string if no metric was shown to be unchanged. */
+function describeUnchanged({ metrics, rules, hasNoBase }: ReportedEvaluation): string {
+  if (hasNoBase || metrics.every(({ isLimitOnly }) => isLimitOnly)) return "no limit is violated";
+  const shown = metrics.filter(
+    (each) => each.verdict === "unchanged" && !each.isLimitOnly && !isUnresolved(each, rules),
+  );
+  const bounds = shown.flatMap(
+    (metric) => metric.interval?.map((end) => computeRegression(metric, end)) ?? [],
+  );
+  const worst = Math.max(0, ...bounds);
+  const bound = worst === 0 ? "" : `, none worse by more than ${formatFraction(worst)} %`;
+  return shown.length === 0 ? "" : `${formatCountWithNoun(shown.length, "metric")}${bound}`;
+}
+
+function describeChanges(evaluation: GateEvaluation): string {
+  const { verdict, unpaired } = evaluation;
   const metrics = sortByImportance(evaluation);
   const matching = metrics.filter((metric) => metric.verdict === verdict && !metric.head.wrongWork);
-  const inconclusive = metrics.filter((metric) => metric.verdict === "insufficient").length;
-  const unresolved = listNoisyNames(evaluation).length;
-  const rest = [
-    inconclusive === 0 || verdict === "insufficient" ? "" : `; ${inconclusive} inconclusive`,
-    unresolved === 0 ? "" : `; ${unresolved} too noisy to be sure`,
-    ...Object.entries(unpaired ?? {}).map(([change, { length }]) =>
-      length === 0 ? "" : `; ${formatCountWithNoun(length, "benchmark")} ${change}`,
-    ),
-  ].join("");
-  if (verdict === "unchanged" && hasNoBase) return `unchanged: no limit is violated${rest}`;
-  if (verdict === "unchanged") {
-    const bounds = matching.flatMap(
-      (metric) => metric.interval?.map((end) => computeRegression(metric, end)) ?? [],
-    );
-    const worst = Math.max(0, ...bounds);
-    const bound = worst === 0 ? "" : `, none worse by more than ${formatFraction(worst)} %`;
-    const count = matching.length === 1 ? "1 metric" : `${formatCount(matching.length)} metrics`;
-    return `unchanged: ${count}${bound}${rest}`;
-  }
   // One change often moves several metrics of a benchmark, and should not hide another benchmark.
   const named = unpaired
     ? [...Map.groupBy(matching, ({ head }) => head.of).values()]
     : matching.map((metric) => [metric]);
   const names = named.map(([first, ...others]) => {
-    const more =
-      others.length === 0 ? "" : ` (and ${others.map(({ head }) => head.metricName).join(", ")})`;
-    return `${[first!.name, describeOutcome(first!)].join(" ").trim()}${more}`;
+    const more = others.map(({ firstRound: _, ...other }) => {
+      return ` and ${other.head.metricName} ${describeOutcome(other)}`;
+    });
+    return `${first!.name} ${describeOutcome(first!)}${more.join("")}`;
   });
   const wrong = new Set(metrics.flatMap(({ head }) => head.wrongStore?.summary ?? []));
   const changes = formatFirstNames(names, unpaired ? HEADLINE_NAMES_MAX : names.length);
-  const list = [...wrong, changes].filter(Boolean).join("; ");
-  return `${verdict}: ${list || "head has more unusable runs than base"}${rest}`;
-}
-
-/** Names the metrics whose interval stayed wide. */
-function listNoisyNames(evaluation: GateEvaluation): string[] {
-  return listUnresolved(evaluation).map(({ name }) => name);
+  return [...wrong, changes].filter(Boolean).join("; ");
 }
 
 function describeOutcome(metric: MetricVerdict): string {
   const { verdict, violation, head, medians, ratio, extremeRuns } = metric;
   const format = (value: number | undefined) => formatGateValue(head.unit, value);
-  if (verdict === "insufficient") return "";
   if (verdict === "new") return format(medians[1]);
   if (violation !== undefined)
     return `${format(violation.value)}, limit ${format(violation.limit)}`;
   if (verdict === "regressed" && extremeRuns !== undefined)
     return `in ${extremeRuns.count} of ${head.values.length} runs`;
-  return ratio === undefined ? `from ${medians.map(format).join(" to ")}` : formatChange(metric);
+  return ratio === undefined ? `from ${medians.map(format).join(" to ")}` : formatEstimate(metric);
+}
+
+/** Formats a change with its interval, and with the first round's estimate if there were two. */
+export function formatEstimate(metric: MetricVerdict): string {
+  const format = (each: MetricVerdict) => {
+    const interval = formatInterval(each);
+    return `${formatChange(each)}${interval === "" ? "" : ` (${interval})`}`;
+  };
+  const { firstRound } = metric;
+  return firstRound ? `${format(metric)} after ${format(firstRound)} in round 1` : format(metric);
+}
+
+function formatInterval({ interval, isByValue }: MetricVerdict): string {
+  return isByValue ? "" : (interval?.map(formatRatioAsPercent).join(" to ") ?? "");
 }
 
 const TOO_NOISY =
-  "no change was found, but a slowdown of twice the minimum change is not ruled out; add runs, " +
+  "no change is proven, but a slowdown of twice the minimum change is not ruled out; add runs, " +
   "or use a quieter machine";
 
 /**
@@ -193,12 +243,12 @@ function listRemarks(evaluation: ReportedEvaluation): string[] {
   const { metrics, differences, notes, rules, hasNoBase } = evaluation;
   const reasons = Object.groupBy(metrics, formatReason);
   delete reasons[""];
-  const noisy = formatFirstNames(listNoisyNames(evaluation));
+  const noisy = formatFirstNames(listUnresolved(evaluation).map(({ name }) => name));
   const levels = metrics.map(({ alpha }) => Number((100 * (1 - alpha)).toFixed(3)));
   const range = new Set([Math.min(...levels), Math.max(...levels)]);
   const confidence = `${[...range].join(" to ")} % confidence interval`;
   const threshold = `changes below ${Number((100 * rules.minChange).toFixed(3))} % are ignored`;
-  const change = "The change is the median over all pairs of runs";
+  const change = "The change is the median ratio of the runs";
   const method = `${change}, with its ${confidence}; ${threshold}.`;
   return [
     ...Object.entries(reasons).map(
@@ -222,15 +272,14 @@ function formatReason({ reason, runsNeeded }: MetricVerdict): string {
 }
 
 function formatCells(metric: MetricVerdict): string[] {
-  const { base, head, medians, interval, adjustedP, isNew, isByValue } = metric;
+  const { base, head, medians, adjustedP, isNew, isByValue } = metric;
   const p = adjustedP < 0.0001 ? "<0.0001" : adjustedP.toFixed(4);
-  const ends = (isByValue ? undefined : interval)?.map((end) => formatRatioAsPercent(end));
   return [
     metric.name,
     formatGateValue(base.unit, medians[0]),
     formatGateValue(head.unit, medians[1]),
     formatChange(metric),
-    ends === undefined ? "" : ends.join(" to "),
+    formatInterval(metric),
     isNew || metric.isLimitOnly || head.wrongWork ? "" : isByValue ? "exact" : p,
     `${base.values.length}+${head.values.length}`,
   ];
@@ -243,6 +292,7 @@ function formatChange({ ratio }: MetricVerdict): string {
 function formatRatioAsPercent(ratio: number): string {
   const percent = 100 * (ratio - 1);
   const text = percent.toFixed(Math.abs(percent) < 99.95 ? 1 : 0);
+  if (Number(text) === 0) return "0.0";
   return percent > 0 ? `+${text}` : text;
 }
 
@@ -250,24 +300,23 @@ function formatFraction(fraction: number): string {
   return (100 * fraction).toFixed(fraction < 0.1 ? 1 : 0);
 }
 
-export function toGateDocument({ rules, metrics, ...evaluation }: GateEvaluation): GateDocument {
+export function toGateDocument(evaluation: GateEvaluation): GateDocument {
+  const { rules, metrics } = evaluation;
   return {
     verdict: evaluation.verdict,
+    inconclusive: listInconclusive(evaluation).map(({ name }) => name),
     metrics: metrics.map(({ medians, ratio, interval, base, head, ...metric }) => ({
       name: metric.name,
       unit: base.unit,
       base: medians[0] ?? null,
       head: medians[1] ?? null,
-      changePercent: ratio === undefined ? null : toPercentChange(ratio),
-      ciPercent:
-        interval === undefined
-          ? null
-          : [toPercentChange(interval[0]), toPercentChange(interval[1])],
+      ...toEstimate({ ratio, interval }),
       p: metric.p,
       adjustedP: metric.adjustedP,
       runs: { base: base.values.length, head: head.values.length },
       verdict: metric.verdict,
       ...(metric.isByValue && { byValue: true }),
+      ...(metric.firstRound && { firstRound: toEstimate(metric.firstRound) }),
       ...(metric.reason === undefined ? {} : { reason: metric.reason }),
       ...(metric.runsNeeded === undefined ? {} : { runsNeeded: metric.runsNeeded }),
     })),
@@ -278,16 +327,29 @@ export function toGateDocument({ rules, metrics, ...evaluation }: GateEvaluation
   };
 }
 
+function toEstimate({ ratio, interval }: Pick<MetricVerdict, "ratio" | "interval">) {
+  const ends = interval?.map(toPercentChange) as [number, number] | undefined;
+  return {
+    changePercent: ratio === undefined ? null : toPercentChange(ratio),
+    ciPercent: ends ?? null,
+  };
+}
+
 function toPercentChange(ratio: number): number {
   return Number((100 * (ratio - 1)).toFixed(3));
 }
 
-/** One test per metric. A regression is a failure, and whatever has no answer is skipped. */
-export function formatGateJunit(evaluation: GateEvaluation): string {
+/**
+ * One test per metric. A regression is a failure, and whatever has no answer is skipped.
+ *
+ * @param failsIfInconclusive whether an inconclusive metric fails the gate
+ */
+export function formatGateJunit(evaluation: GateEvaluation, failsIfInconclusive = false): string {
   const { metrics, rules } = evaluation;
   const cases = metrics.map((metric) => {
-    const isOpen = metric.verdict === "insufficient" || isUnresolved(metric, rules);
-    const outcome = metric.verdict === "regressed" ? "failure" : isOpen ? "skipped" : "ok";
+    const open = failsIfInconclusive ? "failure" : "skipped";
+    const outcome =
+      metric.verdict === "regressed" ? "failure" : isInconclusive(metric, rules) ? open : "ok";
     return { name: metric.name, outcome, text: describeMetric(metric, rules) } as const;
   });
   const skipped = listSkipped(evaluation).map(({ name, reason }) => {
@@ -340,16 +402,17 @@ export function formatGateAnnotations(evaluation: GateEvaluation): string[] {
 
 function describeMetric(metric: MetricVerdict, rules: GateRules): string {
   const { base, head, medians, ratio, adjustedP, isNew, isByValue, isLimitOnly } = metric;
-  const verdict = labelVerdict(metric, rules);
+  const label = labelVerdict(metric, rules);
+  const verdict = label === "insufficient" ? "insufficient, so inconclusive" : label;
   const reason = metric.reason ?? (isUnresolved(metric, rules) ? TOO_NOISY : undefined);
-  const change = ratio === undefined ? "" : ` (${((ratio - 1) * 100).toFixed(1)} %)`;
+  const change = ratio === undefined ? "" : `, ${formatEstimate(metric)}`;
   const [before, after] = [
     formatGateValue(base.unit, medians[0]),
     formatGateValue(head.unit, medians[1]),
   ];
   const why = reason === undefined ? "" : `: ${reason}`;
   if (head.wrongWork) return `${verdict}${why}`;
-  if (isNew || isLimitOnly) return `${verdict}: ${after}${why}`;
+  if (isNew || isLimitOnly) return `${verdict}: measured ${after}${why}`;
   const test = isByValue ? "in every run" : `p = ${adjustedP.toPrecision(2)}`;
   return `${verdict}: from ${before} to ${after}${change}, ${test}${why}`;
 }

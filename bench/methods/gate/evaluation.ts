@@ -2,13 +2,13 @@
 // caveats. "Base" is the reference version, and "head" is the version under test.
 //
 // A metric's `of` names its store and benchmark, and its `gap` describes runs in which it is
-// missing. `isAdded` marks the "settled" rate (throughput including pending compactions), which is
-// added for benchmarks that write. A set's `leftOut` describes its unusable runs.
+// missing. The "settled" rate is the throughput including pending compactions. A set's `leftOut`
+// describes its unusable runs.
 
 import { isDeepStrictEqual } from "node:util";
 import { describeAdapterChanges } from "../../../reports/analysis/bindings.ts";
 import { OPS_PER_SEC, SETTLED_OPS_PER_SEC } from "../../../reports/analysis/metrics.ts";
-import { adoptDetails } from "../../../reports/external/machine-details.ts";
+import { adoptDetails, listUncomparedDetails } from "../../../reports/external/machine-details.ts";
 import { formatFirstNames } from "../../../reports/format.ts";
 import type { FailedOperations } from "../../../reports/model/baseline.ts";
 import type { GateVerdict } from "../../../reports/model/gate.ts";
@@ -17,6 +17,7 @@ import { compareMetrics, type GateRules, type MetricVerdict } from "./comparison
 import { alignBase } from "./external-matching.ts";
 import { describeSource } from "./external-run-set.ts";
 import { GateError } from "./gate-error.ts";
+import { compareWithLateness } from "./late-runs.ts";
 import { explainInvalidMetric, type MetricRequest, parseMetricRequest } from "./metric-request.ts";
 import {
   COSTS_CONDITION,
@@ -111,7 +112,7 @@ export function evaluateRunSets(
     );
   }
   const { rules } = options;
-  const metrics = compareMetrics(pairs, rules, base.metrics).map((metric) =>
+  const metrics = compareWithLateness(pairs, rules, base.metrics).map((metric) =>
     correctForWorkDone(metric, [base, head], rules),
   );
   // Wrong work has a verdict of its own, unless the user has left its store out.
@@ -125,6 +126,7 @@ export function evaluateRunSets(
     ...describeExcludedRuns("base", base.leftOut),
     ...describeExcludedRuns("head", hasExample ? listLost(head) : head.leftOut),
     ...omissions,
+    ...describeUncomparedDetails(base, head),
     ...describeAdapterChanges(
       pairs.map((pair) => pair.head.of),
       [base.adapters ?? {}, head.adapters ?? {}],
@@ -191,6 +193,12 @@ function divideMedians({ base, head }: MetricPair): number {
   return (summarizeRuns(head) ?? Number.NaN) / (summarizeRuns(base) ?? Number.NaN);
 }
 
+function describeUncomparedDetails(base: RunSet, head: RunSet): string[] {
+  const details = listUncomparedDetails(base.machine, head.machine).join(", ");
+  const advice = "if it is a baseline of an earlier release, create it again";
+  return details === "" ? [] : [`only one version records these conditions: ${details}; ${advice}`];
+}
+
 /** Up to this many excluded runs are listed individually. */
 const MAX_LISTED_EXCLUSIONS = 5;
 
@@ -244,10 +252,9 @@ function selectDecisiveMetrics(metrics: readonly MetricVerdict[]): readonly Metr
     reason === POSTPONED_COMPACTIONS ? [base.of] : [],
   );
   return metrics.filter((metric) => {
-    if (metric.isAdded && postponing.includes(metric.base.of)) return true;
-    return (
-      metric.isTooNoisy === undefined || metric.isRequested || first.get(metric.base.of) === metric
-    );
+    if (metric.family === "settled" && postponing.includes(metric.base.of)) return true;
+    const isMain = metric.family === undefined && first.get(metric.base.of) === metric;
+    return metric.isTooNoisy === undefined || metric.isRequested || isMain;
   });
 }
 

@@ -14,6 +14,7 @@ import type { GateExplanation, GateSuspect } from "../../../reports/model/gate.t
 import { systemTimer } from "../../measure/timer.ts";
 import { type ProfiledVersion, ProfileSampler } from "./profile-sampler.ts";
 import type { Side } from "./round.ts";
+import { addTimeLimit } from "./shared-core.ts";
 import {
   type Findings,
   findSuspects,
@@ -21,7 +22,6 @@ import {
   resolveInlining,
   type SampleSet,
 } from "./suspects.ts";
-import { addTimeLimit } from "./trial.ts";
 
 const PAIRS = 8;
 const PAIRS_MAX = 12;

@@ -5,6 +5,7 @@ import path from "node:path";
 import type { Clock } from "../../../engines/storage/machine.ts";
 import { formatFirstNames, formatRoughly } from "../../../reports/format.ts";
 import { DataDir } from "../../system/data-dir.ts";
+import type { GateEvaluationOptions } from "./evaluation.ts";
 import type { ExplanationOptions } from "./explanation.ts";
 import {
   createExternalMeasurer,
@@ -12,18 +13,12 @@ import {
   findCheckoutParent,
 } from "./external-command.ts";
 import { settleLabels } from "./external-settings.ts";
+import { planMeasuring, type RunOptions } from "./measuring-plan.ts";
 import { prepareCommand } from "./pair-command.ts";
 import { prepareModules } from "./pair-modules.ts";
 import { DECISIVE_RUNS_MIN, type MeasurePair, type Side } from "./round.ts";
-import { addTimeLimit, createConcurrentMeasurer, createSequentialMeasurer } from "./trial.ts";
 import { VersionPair } from "./version-pair.ts";
-import {
-  Checkout,
-  findCheckoutRoot,
-  findRingbenchEntry,
-  type MeasuredRunOptions,
-  measureRun,
-} from "./versions.ts";
+import { Checkout, findCheckoutRoot, findRingbenchEntry } from "./versions.ts";
 
 /** The measured command is one of ringbench, or that of another tool. */
 export type Benchmark = { readonly args: readonly string[] } | ExternalCommand;
@@ -34,6 +29,7 @@ interface Setup {
   readonly env: MeasureOptions["env"];
   readonly build?: string;
   readonly together?: true;
+  readonly evaluation: GateEvaluationOptions;
   readonly maxRuns: number;
   readonly clock: Clock;
   readonly warn: (line: string) => void;
@@ -47,6 +43,8 @@ interface PreparedTrial {
   /** How to run the versions for a profile; undefined if one of them cannot be profiled. */
   readonly profiled?: ExplanationOptions["versions"] | undefined;
   readonly allowNew?: true;
+  /** Whether the runs of a pair meet the same speed of the machine. */
+  readonly isPaired?: boolean;
   readonly decidesEach?: true;
   readonly doubt?: string;
   readonly notes: readonly string[];
@@ -76,13 +74,19 @@ async function prepareRingbench(given: readonly string[], setup: Setup): Promise
     setup.warn("an engine does not exist in the base version: treating that engine as new");
   const env = { base: pair.createEnvironment("base"), head: pair.createEnvironment("head") };
   const options = { ...setup, args, baseArgs, env };
-  const sides = createRunOptions(pair.checkouts, options);
-  const measure = createPairMeasurer(sides, options);
+  const allowance = hasNewEngine ? { allowNew: true as const } : {};
+  setup.warn("measuring a first pair, to check the versions and size the runs");
+  const { measure, sides, isPaired, method } = await planMeasuring(
+    createRunOptions(pair.checkouts, options),
+    {
+      ...setup,
+      evaluation: { ...setup.evaluation, ...allowance },
+      isBaseEmpty: baseArgs === undefined,
+    },
+  );
+  if (method !== undefined) setup.warn(method);
   // The profiled runs must do the same work as the measured ones.
-  const toProfiled = (side: Side) =>
-    setup.together ? { ...sides[side], args: addTimeLimit(sides[side].args) } : sides[side];
-  const profiled = baseArgs && { base: toProfiled("base"), head: toProfiled("head") };
-  return { measure, profiled, notes: pair.notes, ...(hasNewEngine && { allowNew: true }) };
+  return { measure, isPaired, profiled: baseArgs && sides, notes: pair.notes, ...allowance };
 }
 
 async function prepareExternal(command: ExternalCommand, setup: Setup): Promise<PreparedTrial> {
@@ -112,10 +116,7 @@ interface MeasureOptions {
   readonly baseArgs: readonly string[] | undefined;
   readonly env: Readonly<Record<Side, Readonly<Record<string, string>>>>;
   readonly signal: AbortSignal;
-  readonly together?: true;
 }
-
-type RunOptions = Readonly<Record<Side, MeasuredRunOptions>>;
 
 function createRunOptions(
   versions: Readonly<Record<Side, Checkout>>,
@@ -141,21 +142,6 @@ function createRunOptions(
 /** @param program the path of ringbench's entry point in bench/cli */
 function knowsCosts(program: string): boolean {
   return fs.existsSync(path.join(program, "../../costs"));
-}
-
-function createPairMeasurer(
-  sides: RunOptions,
-  { baseArgs, together }: MeasureOptions,
-): MeasurePair {
-  const measure = together
-    ? createConcurrentMeasurer(sides)
-    : createSequentialMeasurer((side) => measureRun(sides[side]));
-  if (baseArgs !== undefined) return measure;
-  return async (order, step) => {
-    const pair = await measure(order, step);
-    // Base is reported with no metrics and no excluded runs, so all of head's metrics count as new.
-    return pair && { ...pair, base: { ...pair.head, leftOut: [], metrics: [] } };
-  };
 }
 
 /** Above this duration, the estimate comes with advice. */

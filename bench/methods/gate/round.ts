@@ -2,8 +2,8 @@
 //
 // Steps:
 //  1. Run base, head, head, base, so that gradual drift of the machine affects both equally.
-//     Alternatively, run both concurrently on one core, so that even sub-second variation affects
-//     both equally.
+//     Where possible the runs of a pair overlap (measuring-plan.ts), so that even sub-second
+//     variation affects both equally.
 //  2. Evaluate the runs in four interim analyses, the last at the maximum number of runs. Each
 //     analysis can raise a false alarm, so each gets a fraction of the allowed error. The total
 //     error then stays within the limit even though the analyses are dependent (Bonferroni), and
@@ -190,7 +190,11 @@ export class Round {
       return mergeRuns([...known, ...pairs.map((pair) => pair[side])]);
     };
     const only = toConfirm && new Set(toConfirm.map(({ name }) => name));
-    const options = { ...this.#options, rules, ...(only && { only }) };
+    const options = {
+      ...this.#options,
+      rules: { ...rules, hasTwoRounds: true as const },
+      ...(only && { only }),
+    };
     return evaluateRunSets(merge("base"), merge("head"), options);
   }
 
@@ -281,7 +285,7 @@ function decide(
   rules: GateRules,
   isAnalysis: boolean,
 ): MetricVerdict | undefined {
-  const { verdict, ratio, runsNeeded } = metric;
+  const { verdict, runsNeeded } = metric;
   if (metric.isByValue) return metric;
   // More runs cannot fill a gap.
   if (verdict === "insufficient" && metric.gap !== undefined) return metric;
@@ -289,9 +293,7 @@ function decide(
   if (metric.isLimitOnly || metric.isNew) return metric;
   // Among many metrics, a few runs cannot prove a change, but their interval can rule one out.
   if (verdict === "insufficient" && runsNeeded === undefined) return undefined;
-  const isSmall =
-    ratio === undefined || Math.max(ratio, 1 / ratio) < 1 + getMinChange(metric, rules);
-  if (!isSmall || !rulesOutSlowdown(metric, rules)) return undefined;
+  if (!isSmall(metric, rules) || !rulesOutSlowdown(metric, rules)) return undefined;
   const { reason: _, runsNeeded: __, ...rest } = metric;
   return verdict === "unchanged" ? metric : { ...rest, verdict: "unchanged" };
 }
@@ -306,8 +308,15 @@ function canStopEarly(
     if (metric.verdict === "improved" || metric.isLimitOnly || metric.isNew) return true;
     // More runs may still reveal a change, however narrow the interval of a few pairs is.
     if (metric.verdict === "insufficient") return false;
-    return rulesOutSlowdown(metric, rules);
+    // The interval of a few pairs may show a slowdown that their test cannot prove yet.
+    const isBetter = computeRegression(metric, metric.ratio ?? 1) < 0;
+    return (isBetter || isSmall(metric, rules)) && rulesOutSlowdown(metric, rules);
   });
+}
+
+function isSmall(metric: MetricVerdict, rules: GateRules): boolean {
+  const { ratio = 1 } = metric;
+  return Math.max(ratio, 1 / ratio) < 1 + getMinChange(metric, rules);
 }
 
 /**

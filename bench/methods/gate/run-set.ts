@@ -10,6 +10,7 @@ import {
   type Group,
   listReportSubjects,
 } from "../../../reports/analysis/groups.ts";
+import { computeFloor } from "../../../reports/analysis/late-generator.ts";
 import { isAllFailed, NOT_FOUND } from "../../../reports/analysis/latencies.ts";
 import {
   formatMetric,
@@ -101,6 +102,8 @@ export interface MetricRuns {
   readonly conditions: readonly string[];
   /** One finite value for each included run, in their order. */
   readonly values: readonly number[];
+  /** The values without what a late load generator may have added. Absent if they are the same. */
+  readonly floors?: readonly number[];
   /** How the values account for failed operations. Absent if no operation failed. */
   readonly failed?: FailedOperations;
   /** Why some runs are unusable for this metric only. Not stored in baselines. */
@@ -308,7 +311,11 @@ export function mergeRuns(sets: readonly RunSet[]): RunSet {
     const { problem } = all.find((runs) => runs.problem !== undefined) ?? {};
     const failed = combineFailureCounting(all.map(({ failed = "none" }) => failed));
     const worstRepeats = all.flatMap((runs) => findWorst(runs) ?? []);
-    return { ...all[0]!, values, worstRepeats, ...failed, ...(problem && { problem }) };
+    const floors = all.flatMap(
+      (runs) => summarizeRuns({ ...runs, values: runs.floors ?? runs.values }) ?? [],
+    );
+    const late = all.some((runs) => runs.floors) && { floors };
+    return { ...all[0]!, values, worstRepeats, ...late, ...failed, ...(problem && { problem }) };
   });
   return { ...sets[0]!, leftOut: sets.flatMap(({ leftOut }) => leftOut), metrics };
 }
@@ -353,12 +360,15 @@ function readGroup(subject: string, metrics: readonly Metric[], group: Group): M
     if (!isRequired && rows.every((row) => metric.read(row) === undefined)) return [];
     // The other runs of a store that did wrong work may only have escaped the sample.
     const usable = wrongWork ? [] : rows.filter((row) => !findExclusion(row, metric));
-    const values = usable.flatMap((row) => metric.read(row) ?? []).filter(Number.isFinite);
+    const measured = usable.filter((row) => Number.isFinite(metric.read(row)));
+    const values = measured.map((row) => metric.read(row)!);
+    const floors = measured.map((row, run) => computeFloor(row, metric, values[run]!));
     const [problem] = rowsWithSpeed.flatMap((row) => findExclusion(row, metric)?.reason ?? []);
     return {
       ...shared,
       ...createMetricLabels(subject, metric),
       values,
+      ...(floors.some((floor, run) => floor < values[run]!) && { floors }),
       ...(problem && { problem }),
     };
   });
@@ -477,7 +487,11 @@ export function formatBaseline(set: RunSet): string {
       );
       return Object.fromEntries(selected.map((runs) => [runs.metricName, roundValues(runs)]));
     };
-    return { of, conditions, failed, figures: list(true), metrics: list(false) };
+    const late = group!.flatMap((runs) => {
+      return runs.floors ? [[runs.metricName, roundValues({ ...runs, values: runs.floors })]] : [];
+    });
+    const floors = late.length > 0 && { floors: Object.fromEntries(late) };
+    return { of, conditions, failed, figures: list(true), metrics: list(false), ...floors };
   });
   const header = {
     kind: BASELINE_KIND,
@@ -524,11 +538,13 @@ export function parseBaseline(value: unknown, file: string): RunSet {
     return listMetrics(isOpenLoop, [...stored.keys()]).flatMap((metric): MetricRuns[] => {
       const values = stored.get(metric.name);
       if (values === undefined) return [];
+      const floors = group.floors?.[metric.name];
       return [
         {
           ...createMetricLabels(of, metric),
           conditions,
           values,
+          ...(floors?.length === values.length && { floors }),
           ...combineFailureCounting([failed]),
         },
       ];

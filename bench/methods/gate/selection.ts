@@ -4,7 +4,12 @@
 
 import { isDeepStrictEqual } from "node:util";
 import { TIME } from "../../../reports/analysis/external-metrics.ts";
-import { findMetric, OPS_PER_SEC, SETTLED_OPS_PER_SEC } from "../../../reports/analysis/metrics.ts";
+import {
+  findMetric,
+  OPS_PER_SEC,
+  P99,
+  SETTLED_OPS_PER_SEC,
+} from "../../../reports/analysis/metrics.ts";
 import { formatFirstNames } from "../../../reports/format.ts";
 import { explainStepMetric } from "../claims/step-names.ts";
 import { describeHiddenCrash, listExternalDefaults } from "./external-run-set.ts";
@@ -38,22 +43,17 @@ export interface MetricPair {
   readonly isLimitOnly?: true;
   /** Whether the store or benchmark is missing from base, which therefore has no runs. */
   readonly isNew?: true;
-  /** Whether the metric was added to the defaults because the benchmark writes. */
-  readonly isAdded?: true;
+  /**
+   * The family in which a default metric is corrected for the number of metrics, unless it is in
+   * the main one: `settled` for the rates with compactions, and `secondary` for p99 and the rest.
+   */
+  readonly family?: "settled" | "secondary";
   /**
    * Set if some runs have a usable speed but are missing this metric, and describes them. The
    * remaining runs may be a biased sample.
    */
   readonly gap?: string;
 }
-
-/**
- * The maximum number of default metrics. Each additional metric makes changes in the other metrics
- * harder to detect.
- */
-const MAX_DEFAULT_METRICS = 5;
-/** The maximum number of default metrics per store and benchmark. */
-const MAX_METRICS_PER_SUBJECT = 3;
 
 interface MetricSelection {
   readonly pairs: readonly MetricPair[];
@@ -72,9 +72,7 @@ export interface UnpairedBenchmarks {
  * would find changes in pure noise.
  *
  * @throws GateError GATE_METRIC if a requested metric is missing from both sets
- * @param wanted undefined selects the defaults: the first metric of every store and benchmark, then
- *        their next metrics, up to five in total (and up to five more for new stores and
- *        benchmarks), plus the settled rate of each benchmark that writes
+ * @param wanted undefined selects the defaults (`selectDefaults`)
  * @param allowNew whether stores and benchmarks that exist only in head are gated too
  */
 export function selectGateMetrics(
@@ -99,7 +97,7 @@ export function selectGateMetrics(
   const eligible = [...sharedSubjects, ...newSubjects];
   const { pairs: selected, notes } =
     wanted === undefined
-      ? selectDefaults(base, head, sharedSubjects, newSubjects)
+      ? selectDefaults(base, head, eligible)
       : selectRequested(base, head, eligible, wanted);
   const wrong = listWrongSubjects(head, wanted)
     .filter((subject) => !selected.some((pair) => pair.head.of === subject))
@@ -288,63 +286,59 @@ function pairMetrics(base: RunSet, head: RunSet, subject: string): MetricPair[] 
   });
 }
 
-function selectDefaults(
-  base: RunSet,
-  head: RunSet,
-  sharedSubjects: readonly string[],
-  newSubjects: readonly string[],
-): MetricSelection {
-  const listSpeed = (subject: string) => {
-    return pairMetrics(base, head, subject).filter(({ isNew, base: { metricName } }) => {
-      return (
-        isSpeedMetric(metricName) &&
-        (isNew || findPair(base, head, subject, metricName) !== undefined)
-      );
+/**
+ * Earlier releases gated this many benchmarks. Keeping the main family at this size keeps every
+ * regression of throughput that they found.
+ */
+const MAIN_FAMILY_MAX = 5;
+
+/**
+ * Selects the throughput and p99 of every subject, and its settled rate if it writes. p50 is added
+ * for a single subject, and in an open loop, where the throughput is an input.
+ */
+function selectDefaults(base: RunSet, head: RunSet, subjects: readonly string[]): MetricSelection {
+  const pairs = subjects.flatMap((subject, index) => {
+    // A set lists the speed metrics of a subject by importance, so p99 leads in an open loop.
+    const all = pairMetrics(base, head, subject).filter(({ isNew, head: { metricName } }) => {
+      return isSpeedMetric(metricName) && (isNew || findPair(base, head, subject, metricName));
     });
-  };
-  const pairs = [sharedSubjects, newSubjects].flatMap((subjects) =>
-    takeFirst(subjects.map(listSpeed)),
-  );
+    const hasMedian = subjects.length === 1 || all[0]?.head.metricName === P99.name;
+    const names = [OPS_PER_SEC.name, P99.name, ...(hasMedian ? ["p50"] : [])];
+    return all
+      .filter((pair) => names.includes(pair.head.metricName))
+      .map((pair, rank): MetricPair => {
+        return rank === 0 && index < MAIN_FAMILY_MAX ? pair : { ...pair, family: "secondary" };
+      });
+  });
   // A workload may have many steps, and each tested metric would weaken the tests of the others.
   const [step] = listSteps(head.metrics.map(({ metricName }) => metricName));
   const notes =
     step === undefined
       ? []
       : [`steps are not gated by default; select one with --metrics steps.${step}.p99`];
+  const withoutP99 = subjects.filter(
+    (subject) => !pairs.some(({ name }) => name === `${subject} p99`),
+  );
+  if (withoutP99.length > 0) {
+    notes.push(`p99 is not gated, because a version has no latencies: ${withoutP99.join(", ")}`);
+  }
   const settled = SETTLED_OPS_PER_SEC.name;
-  for (const subject of sharedSubjects.filter((candidate) =>
-    pairs.some((pair) => pair.base.of === candidate),
-  )) {
+  for (const subject of subjects.filter((each) => indexMetrics(base).has(each))) {
     // Without writes, the settled rate (which includes compactions) equals the plain rate.
     const hasWrites = [base, head].some((set) => {
-      const [settledRuns, rate] = [
-        findRuns(set, subject, settled),
-        findRuns(set, subject, OPS_PER_SEC.name),
-      ];
+      const [settledRuns, rate] = [settled, OPS_PER_SEC.name].map((name) =>
+        findRuns(set, subject, name),
+      );
       return settledRuns !== undefined && !isDeepStrictEqual(settledRuns.values, rate?.values);
     });
     if (!hasWrites) continue;
     const gap =
       describeGap("base", base, subject, settled) ?? describeGap("head", head, subject, settled);
     if (gap === undefined)
-      pairs.push({ ...findPair(base, head, subject, settled)!, isAdded: true });
+      pairs.push({ ...findPair(base, head, subject, settled)!, family: "settled" });
     else notes.push(`postponed compactions would go unnoticed in ${subject}: ${gap}`);
   }
   return { pairs, notes };
-}
-
-/**
- * Takes the first metric of each subject. Then adds the second metric of every subject, and then
- * the third, as long as the total stays within `MAX_DEFAULT_METRICS`.
- */
-function takeFirst(groups: readonly (readonly MetricPair[])[]): MetricPair[] {
-  const pairs = groups.flatMap((group) => group[0] ?? []).slice(0, MAX_DEFAULT_METRICS);
-  for (let rank = 1; rank < MAX_METRICS_PER_SUBJECT; rank++) {
-    const next = groups.flatMap((group) => group[rank] ?? []);
-    if (pairs.length + next.length > MAX_DEFAULT_METRICS) break;
-    pairs.push(...next);
-  }
-  return pairs;
 }
 
 /**
@@ -381,7 +375,10 @@ function selectRequested(
   wanted: readonly MetricRequest[],
 ): MetricSelection {
   const all = subjects.flatMap((subject) => pairMetrics(base, head, subject));
-  const selectors = wanted.map((request) => resolveMetricRequest(request, subjects));
+  const skipped = listUnpairedBenchmarks(base, head).removed;
+  const selectors = wanted.map((request) =>
+    resolveMetricRequest(request, [...subjects, ...skipped]),
+  );
   const unknown = selectors.find(({ matches }) => !all.some((pair) => matches(pair.head)));
   if (unknown !== undefined) throw new GateError("GATE_METRIC", describeUnknown(unknown, head));
   const pairs = all.flatMap((pair) => {
@@ -395,7 +392,13 @@ function selectRequested(
       (needsBase ? describeGap("base", base, subject, metricName) : undefined);
     return { ...merged, ...(gap && { gap }) };
   });
-  return { pairs, notes: selectors.flatMap(({ note }) => note ?? []) };
+  const missing = skipped
+    .flatMap((subject) => pairMetrics(base, head, subject))
+    .filter((pair) =>
+      selectors.some(({ namesSubject, matches }) => namesSubject && matches(pair.base)),
+    )
+    .map((pair): MetricPair => ({ ...pair, isRequested: true, gap: "head did not run it" }));
+  return { pairs: [...pairs, ...missing], notes: selectors.flatMap(({ note }) => note ?? []) };
 }
 
 /**
@@ -461,6 +464,8 @@ export function explainUnknownStep(
 
 interface Selector extends MetricRequest {
   matches(runs: Pick<MetricRuns, "of" | "metricName">): boolean;
+  /** Whether the request names a store or benchmark, instead of applying to all. */
+  readonly namesSubject: boolean;
   /** Explains how a token was interpreted if it names both a metric and a store or benchmark. */
   readonly note: string | undefined;
 }
@@ -502,6 +507,7 @@ export function resolveMetricRequest(wanted: MetricRequest, subjects: readonly s
         isSelected(metricName) && matchers.every((matches) => subject.split(" ").some(matches))
       );
     },
+    namesSubject: names.length > 0,
     note: isAmbiguous ? `in "${text}", ${token} was read as ${interpretation}` : undefined,
   };
 }

@@ -14,8 +14,6 @@
 // A false alarm requires an error in both rounds, so each round may use the square root of the
 // allowed error.
 
-import { spawnSync } from "node:child_process";
-import fs from "node:fs";
 import {
   computeRegression,
   type GateRules,
@@ -25,10 +23,8 @@ import {
   RESOLUTION_FACTOR,
 } from "./comparison.ts";
 import { combineVerdicts, type GateEvaluation } from "./evaluation.ts";
-import { GateError } from "./gate-error.ts";
 import { type MeasurePair, Round, type RoundPlan, type Side, type TrialOptions } from "./round.ts";
 import { getMetric, type RunSet } from "./run-set.ts";
-import { type MeasuredRunOptions, measureRun } from "./versions.ts";
 
 /**
  * The fraction of the allowed error for the round without a filter. Its metrics are selected by
@@ -48,62 +44,6 @@ export function createSequentialMeasurer(
       ? { base: firstRuns, head: secondRuns }
       : { base: secondRuns, head: firstRuns };
   };
-}
-
-/**
- * Flags that end a run by time: the number of operations is too high to be reached. They use the
- * flag names of earlier releases, because base may be such a release.
- */
-const TIME_LIMIT_ARGS = ["--operations", "100000000", "--warmup", "1000", "--max-time", "1"];
-
-/**
- * Returns a function that runs both versions concurrently on one core. The kernel switches between
- * them every few milliseconds, so that other load on the machine slows both alike.
- *
- * On a shared machine the rate of single runs varied by a factor of three within minutes, but the
- * ratio of two concurrent ones by only 4 %. Runs must end by time and not by the number of
- * operations: the slower one would otherwise finish alone on the core, and look faster than it is.
- *
- * @param core defaults to the last core that this process may use
- * @throws GateError GATE_RUN where processes cannot be bound to a core
- */
-export function createConcurrentMeasurer(
-  sides: Readonly<Record<Side, MeasuredRunOptions>>,
-  core = findLastCore(),
-): MeasurePair {
-  if (spawnSync("taskset", ["--version"]).error !== undefined || core === undefined) {
-    const advice = "remove --together, or install util-linux (Linux only)";
-    throw new GateError(
-      "GATE_RUN",
-      `cannot pin both versions to one core, because taskset is not available; ${advice}`,
-    );
-  }
-  const measure = (side: Side) => {
-    const { args, ...options } = sides[side];
-    return measureRun({ ...options, args: addTimeLimit(args), core });
-  };
-  return async () => {
-    const [base, head] = await Promise.all([measure("base"), measure("head")]);
-    return base && head && { base, head };
-  };
-}
-
-/** Adds a time limit unless the user set the length of `engines` runs. */
-export function addTimeLimit(args: readonly string[]): readonly string[] {
-  const hasLengthFlag = args.some((arg) =>
-    /^--(?:operations|warmup|time|max-time)(?:=|$)/.test(arg),
-  );
-  return args[0] !== "engines" || hasLengthFlag ? args : [...args, ...TIME_LIMIT_ARGS];
-}
-
-function findLastCore(): number | undefined {
-  try {
-    const status = fs.readFileSync("/proc/self/status", "utf8");
-    const core = /^Cpus_allowed_list:.*?(\d+)$/m.exec(status)?.[1];
-    return core === undefined ? undefined : Number(core);
-  } catch {
-    return undefined;
-  }
 }
 
 /** Returns the combined evaluation of all rounds, or undefined if interrupted. */
@@ -172,7 +112,10 @@ class Trial {
     const retests = await this.#retest(metrics, { alpha: Math.sqrt(this.#options.rules.alpha) });
     for (const retest of retests ?? []) {
       const first = metrics.find(({ name }) => name === retest.name)!;
-      this.#retests.set(retest.name, mergeRounds(first, retest));
+      this.#retests.set(retest.name, {
+        ...mergeRounds(first, retest),
+        ...(first.ratio && { firstRound: first }),
+      });
     }
     return retests !== undefined;
   }
@@ -230,7 +173,7 @@ function mergeRounds(first: MetricVerdict, second: MetricVerdict): MetricVerdict
   if (second.head.wrongWork !== undefined) return second;
   if (second.verdict === first.verdict || second.verdict === "insufficient") return second;
   if (first.extremeRuns !== undefined && second.extremeRuns !== undefined) {
-    return { ...first, verdict: "insufficient" };
+    return { ...second, verdict: "insufficient", reason: first.reason! };
   }
   const conclusion = "so attributed to chance";
   const reason = `${first.verdict} in the first round but not in the second, ${conclusion}`;

@@ -27,7 +27,11 @@ export function listUnchecked(
   return subjects.flatMap((subject): UncheckedItem[] => {
     const metrics = base.get(subject) ?? head.get(subject)!;
     if (gatedSubjects.has(subject)) {
-      if (wanted !== undefined || !isExternalSet(sets.base)) return [];
+      if (wanted !== undefined) return [];
+      if (!isExternalSet(sets.base)) {
+        const name = `${subject} p99`;
+        return gatedNames.has(name) ? [] : [{ name, reason: "a version has no latencies" }];
+      }
       const defaults = listExternalDefaults(metrics.map(({ metricName }) => metricName));
       return metrics
         .filter(({ name, metricName }) => defaults.includes(metricName) && !gatedNames.has(name))

@@ -1,5 +1,6 @@
 // Checks out and builds the versions that a gate compares, and runs them in separate processes.
 
+import type { ChildProcess } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
 import { findWrongWork } from "../../../reports/analysis/validity.ts";
@@ -8,6 +9,7 @@ import type { Result } from "../../../reports/model/result.ts";
 import { atExit } from "../../system/at-exit.ts";
 import { createChildEnvironment } from "../../system/child-environment.ts";
 import { DataDir, isRunning } from "../../system/data-dir.ts";
+import { GATE_VARIABLE, type GateOrder } from "../../system/gate-link.ts";
 import { tryRemove } from "../../system/resources.ts";
 import { createChildError, formatLastLines, runChild } from "./child.ts";
 import { GateError } from "./gate-error.ts";
@@ -240,6 +242,10 @@ export interface MeasuredRunOptions {
   readonly side?: string;
   /** Core to run on; the default is any. */
   readonly core?: number;
+  /** Whether an earlier run has checked the engines of this version. */
+  readonly isChecked?: boolean;
+  /** Receives the process, to grant it slices of time. */
+  readonly onSpawn?: (child: ChildProcess) => void;
 }
 
 /**
@@ -272,12 +278,17 @@ async function measure(
   options: MeasuredRunOptions,
   args: readonly string[],
 ): Promise<Result | undefined> {
-  const { dir, signal } = options;
-  const env = { ...createChildEnvironment(), ...options.env };
+  const { dir, signal, onSpawn, isChecked = false } = options;
+  const order: GateOrder = { pid: process.pid, isChecked };
+  const env = {
+    ...createChildEnvironment(),
+    ...options.env,
+    [GATE_VARIABLE]: JSON.stringify(order),
+  };
   const pinArgs = options.core === undefined ? [] : ["taskset", "-c", String(options.core)];
-  const program = options.program ?? path.join(import.meta.dirname, "../../cli", MAIN);
+  const program = findProgram(options);
   const command = [...pinArgs, process.execPath, program, ...args, "--json"];
-  const result = await runChild(command[0]!, command.slice(1), { cwd: dir, env, signal });
+  const result = await runChild(command[0]!, command.slice(1), { cwd: dir, env, signal, onSpawn });
   if (signal.aborted) return undefined;
   // Node also exits with 1 after a crash, but then there is no result.
   if (result.code === 0 || (result.code === 1 && /^\{.*\}$/s.test(result.out.trim()))) {
@@ -290,6 +301,16 @@ async function measure(
     `${problem}: ${formatLastLines({ ...result, out: "" })}`,
     options.side,
   );
+}
+
+function findProgram({ program }: Pick<MeasuredRunOptions, "program">): string {
+  return program ?? path.join(import.meta.dirname, "../../cli", MAIN);
+}
+
+/** Whether a version's ringbench can alternate with another in slices (system/gate-link.ts). */
+export function canInterleave(options: Pick<MeasuredRunOptions, "program">): boolean {
+  const program = findProgram(options);
+  return fs.existsSync(path.join(program, `../../system/gate-link${path.extname(program)}`));
 }
 
 /** Finds the ringbench entry point of a version: in its own source tree, or in its node_modules. */

@@ -1,4 +1,4 @@
-// Divides the measured part of a run on an aged store into short slices, and counts the operations
+// Divides the measured part of a run into short slices, and counts the operations
 // and the disturbance of each. The speed of a machine varies within a tenth of a second, so the
 // stores take turns after every slice.
 //
@@ -86,6 +86,8 @@ export class ShortSlices implements RunSlices {
   }
 
   begin(countOperations: () => number): void {
+    // A benchmark with a concurrent writer has two phases.
+    this.#cancel();
     this.#slices = [];
     this.#countOperations = countOperations;
     this.#startNs = this.#parts.time.now();

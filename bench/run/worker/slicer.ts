@@ -8,7 +8,7 @@
 //     the kernel would write back the suspended process's pages at the expense of the other stores.
 //  3. After the last slice, the store finishes its deferred background work.
 //
-// A run on an aged store is sliced by short-slices.ts instead of step 2.
+// On an aged store, or beside another version, short-slices.ts replaces step 2.
 
 import { systemClock } from "../../../engines/storage/machine.ts";
 import { describePendingCompaction } from "../../../reports/format.ts";
@@ -17,6 +17,7 @@ import type { RunProgress } from "../../measure/progress.ts";
 import type { Settle } from "../../measure/result.ts";
 import { StoppableClock } from "../../measure/stopwatch.ts";
 import { systemTimer } from "../../measure/timer.ts";
+import type { PlannedRun } from "../../plan/planned-run.ts";
 import { syncFiles } from "../../system/data-files.ts";
 import { readWrittenBytes, settle } from "../settle.ts";
 import { getDrainableDebtBytes } from "../until-idle.ts";
@@ -44,6 +45,7 @@ export class Slicer {
   readonly #dir: string;
   readonly #signal: AbortSignal;
   readonly #isKilled: boolean;
+  readonly #hasShortSlices: boolean;
   #isMeasuring = false;
   #isAlone = true;
   #cancel = () => {};
@@ -59,13 +61,18 @@ export class Slicer {
   /**
    * @param dir the directory of the measured store
    * @param signal ends the wait for background work early when it is aborted
-   * @param isKilled whether the engine will be killed rather than closed, so that all writes must
-   *        be flushed to its files
+   * @param run the first run. The engine of an aged store will be killed rather than closed, so
+   *        all its writes must be flushed to its files.
    */
-  constructor(dir: string, signal: AbortSignal, isKilled = false) {
+  constructor(
+    dir: string,
+    signal: AbortSignal,
+    run: Pick<PlannedRun, "isAged" | "allowsShortSlices"> = {},
+  ) {
     this.#dir = dir;
     this.#signal = signal;
-    this.#isKilled = isKilled;
+    this.#isKilled = run.isAged === true;
+    this.#hasShortSlices = this.#isKilled || run.allowsShortSlices === true;
   }
 
   /**
@@ -99,8 +106,8 @@ export class Slicer {
       progress.begin(label, isTimed);
       this.#reportDebt = (bytes) =>
         progress.reportSkipped(`${label}: ${describePendingCompaction(bytes)}`);
-      if (isTimed && this.#isKilled) this.slices.reset();
-      if (!isTimed || this.#isKilled) return;
+      if (isTimed && this.#hasShortSlices) this.slices.reset();
+      if (!isTimed || this.#hasShortSlices) return;
       this.#isMeasuring = true;
       this.#endAfter(0, systemClock.now() - WRITE_SLICE_NS);
     };

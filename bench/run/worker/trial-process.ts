@@ -6,7 +6,9 @@ import { sharedClock } from "../../../engines/storage/machine.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { systemTimer } from "../../measure/timer.ts";
 import type { KeptFolder, PlannedTrial } from "../../plan/planned-run.ts";
+import { suitsShortSlices } from "../../plan/protocol.ts";
 import { DataDir } from "../../system/data-dir.ts";
+import type { GateLink } from "../../system/gate-link.ts";
 import { MemoryGroup } from "../../system/memory-group.ts";
 import { evictFromPageCache } from "../cold.ts";
 import type { RunObserver } from "../run-observer.ts";
@@ -23,6 +25,8 @@ import {
 
 interface ChildProcessOptions {
   readonly timeSlices: TimeSliceScheduler;
+  /** Present if the slices also alternate with those of another version. */
+  readonly gate?: GateLink | undefined;
   readonly dataParent: string;
   /**
    * The cgroup that limits memory across all trials of the store. Default: a cgroup for this trial.
@@ -57,8 +61,10 @@ const CHILD_ENTRY = new URL("./trial-entry.ts", import.meta.url);
 export async function* executeInChildProcess(
   trial: PlannedTrial,
   observer: RunObserver,
-  { timeSlices, dataParent, group: sharedGroup, limitMs, source, prepare }: ChildProcessOptions,
+  options: ChildProcessOptions,
 ): AsyncGenerator<Row, void, undefined> {
+  const { timeSlices, dataParent, group: sharedGroup, limitMs, source, prepare } = options;
+  const gate = suitsInterleaving(trial) ? options.gate : undefined;
   const { signal, onOutput } = observer;
   const { memoryBytes, isAged } = trial.runs[0]!;
   const ownGroup =
@@ -67,7 +73,12 @@ export async function* executeInChildProcess(
   const dataDir = new DataDir(dataParent);
   if (trial.runs[0]!.store?.start !== undefined) dataDir.allowTraversal();
   const { tls, allowsCommands } = source ?? {};
-  const task: TrialTask = { start: trial, dataParent: dataDir.path, tls, allowsCommands };
+  const task: TrialTask = {
+    start: gate ? withShortSlices(trial) : trial,
+    dataParent: dataDir.path,
+    tls,
+    allowsCommands,
+  };
   const worker = new SuspendedProcess<TrialRequests>(CHILD_ENTRY, task, {
     group: sharedGroup ?? ownGroup,
     onOutput,
@@ -76,28 +87,26 @@ export async function* executeInChildProcess(
   signal.addEventListener("abort", interrupt);
   const cancel =
     limitMs === undefined ? undefined : systemTimer.after(limitMs * 1e6, () => void worker.kill());
-  // These runs are not sliced: runs that set `cores` (several load generators cannot be paused
-  // together, and a run with one generator must be comparable with them), runs on a database
-  // server, which cannot be paused, and runs that wait for compactions, which do not measure speed.
-  const isUnsliced = trial.runs.some(({ cores, store, waitForCompactions }) => {
-    return cores !== undefined || store !== undefined || waitForCompactions === true;
-  });
   const watchdog = new StepWatchdog(signal);
   const runInSlices: TimeSliceScheduler["runInSlices"] = trial.isUnmeasured
     ? async (work) => (await work(true))!
     : (work) => timeSlices.runInSlices(work);
+  const runSlice = async (isAlone: boolean, core: number | undefined) => {
+    await prepare?.();
+    const args = { isAlone: isAlone || !isSliced(trial), core };
+    return watchdog.supervise((onNote) => {
+      return worker.request("next", { ...args, sentNs: sharedClock.now() }, (note) => {
+        onNote(note as RunNote);
+        dispatchRunNote(note as RunNote, observer);
+      });
+    });
+  };
   try {
     for (let rows = 0; !isAged || rows < trial.runs.length; rows++) {
+      let slices = 0;
       const { row } = await runInSlices(async (isAlone) => {
-        await prepare?.();
-        const { core } = timeSlices;
-        const args = { isAlone: isAlone || isUnsliced || !isEngineLike(trial), core };
-        const response = await watchdog.supervise((onNote) => {
-          return worker.request("next", { ...args, sentNs: sharedClock.now() }, (note) => {
-            onNote(note as RunNote);
-            dispatchRunNote(note as RunNote, observer);
-          });
-        });
+        const response = await (gate?.runSlice(slices++ === 0, (core) => runSlice(false, core)) ??
+          runSlice(isAlone, timeSlices.core));
         if (!trial.isUnmeasured) timeSlices.core = response.core;
         return response.done;
       });
@@ -116,4 +125,26 @@ export async function* executeInChildProcess(
       await clearAbandonedSpace(trial.runs[0]!.store!, watchdog.temporarySpace, warn);
     }
   }
+}
+
+/**
+ * These runs are not sliced: runs that set `cores` (several load generators cannot be paused
+ * together, and a run with one generator must be comparable with them), runs on a database server,
+ * which cannot be paused, and runs that wait for compactions, which do not measure speed.
+ */
+function isSliced(trial: PlannedTrial): boolean {
+  return (
+    isEngineLike(trial) &&
+    trial.runs.every(({ cores, store, waitForCompactions }) => {
+      return cores === undefined && store === undefined && waitForCompactions !== true;
+    })
+  );
+}
+
+function suitsInterleaving(trial: PlannedTrial): boolean {
+  return isSliced(trial) && !trial.isUnmeasured && trial.runs.every(suitsShortSlices);
+}
+
+function withShortSlices(trial: PlannedTrial): PlannedTrial {
+  return { ...trial, runs: trial.runs.map((run) => ({ ...run, allowsShortSlices: true })) };
 }

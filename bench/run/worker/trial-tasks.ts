@@ -20,7 +20,7 @@ import {
 const { start: trial, dataParent, tls, allowsCommands = false } = readTask<TrialTask>();
 const interrupt = new AbortController();
 const { signal } = interrupt;
-const slicer = new Slicer(trial.kept?.dir ?? dataParent, signal, trial.runs[0]!.isAged);
+const slicer = new Slicer(trial.kept?.dir ?? dataParent, signal, trial.runs[0]);
 const { time, settle, slices } = slicer;
 await slicer.rehearse();
 const forwarder = createForwardingObserver(sendNote);

@@ -6,7 +6,7 @@ import { formatCountWithNoun, formatFirstNames } from "../../../../reports/forma
 import type { GateAbDocument, GateExplanation } from "../../../../reports/model/gate.ts";
 import { findBaseVersion } from "../../../methods/gate/base-version.ts";
 import type { GateEvaluation } from "../../../methods/gate/evaluation.ts";
-import { sortByImportance } from "../../../methods/gate/evaluation-text.ts";
+import { formatEstimate, sortByImportance } from "../../../methods/gate/evaluation-text.ts";
 import { formatExplanationText } from "../../../methods/gate/explanation-text.ts";
 import { type Benchmark, prepareTrial } from "../../../methods/gate/prepare-trial.ts";
 import {
@@ -70,7 +70,7 @@ interface AbFlags extends RulesFlags, OutputFlags, ExternalFlags {
 export function createGateAbCommand(context: CliContext, done: (exit: Exit) => void): Command {
   const command = new Command("ab")
     .description("compare two versions, and confirm differences in a second round")
-    .argument("[command...]", "the command to measure, after --: engines or run, with its flags")
+    .argument("[command...]", "after --: engines or run, with its flags")
     .option(
       "--base <version>",
       "old version: a folder, commit, branch or tag (default: the merge base with the " +
@@ -83,7 +83,10 @@ export function createGateAbCommand(context: CliContext, done: (exit: Exit) => v
         "that appears slower gets up to three times as many",
       "20",
     )
-    .option("--together", "run both concurrently on one core, for noisy machines (Linux only)")
+    .option(
+      "--together",
+      "run both at once on one core, unless that distorts a metric (Linux only)",
+    )
     .option(
       "--build <command>",
       "command that builds a version in its folder (default for a commit: npm ci)",
@@ -156,21 +159,18 @@ async function compareVersions(
   using resources = new DisposableStack();
   resources.defer(() => interrupt.close());
   resources.defer(() => display.clear());
-  const { clock } = context;
-  const setup = {
-    ...flags,
-    versions,
-    env,
-    maxRuns,
-    resources,
-    clock,
-    warn: display.warn,
-    signal: interrupt.signal,
-  };
-  const { notes, profiled, ...trial } = await prepareTrial(benchmark, setup);
+  const host = { resources, clock: context.clock, warn: display.warn, signal: interrupt.signal };
+  const setup = { ...flags, ...host, versions, env, maxRuns, evaluation: evaluationSettings };
+  const {
+    notes,
+    profiled,
+    isPaired = flags.together,
+    ...trial
+  } = await prepareTrial(benchmark, setup);
   const found = await runTrial({
     ...evaluationSettings,
     ...trial,
+    rules: { ...evaluationSettings.rules, ...(isPaired && { isPaired }) },
     maxRuns,
     measure: withProgress(trial.measure, display, maxRuns),
     onAnalysis: (interim) => display.warn(formatInterimResult(interim)),
@@ -224,10 +224,7 @@ function parseTrialFlags(flags: AbFlags) {
     base: parseEnv("--base-env", flags.baseEnv),
     head: parseEnv("--head-env", flags.headEnv),
   };
-  const options = parseEvaluationOptions(flags);
-  const rules = { ...options.rules, ...(flags.together && { isPaired: flags.together }) };
-  const evaluationSettings = { ...options, rules };
-  return { maxRuns, env, evaluationSettings };
+  return { maxRuns, env, evaluationSettings: parseEvaluationOptions(flags) };
 }
 
 function parseEnv(flag: string, pairs: readonly string[]): Record<string, string> {
@@ -256,21 +253,20 @@ function withProgress(
       `${prefix}${pairs} of at most ${limit} runs per version${suffix}`;
     if (step.runs === 1) display.showStatus(describe(0), 0);
     const pair = await measure(order, step, undecided);
-    display.showStep(describe(step.runs), step.runs / limit);
+    if (pair !== undefined) display.showStep(describe(step.runs), step.runs / limit);
     return pair;
   };
 }
 
 function formatInterimResult({ round, runs, evaluation }: InterimAnalysis): string {
   const compared = sortByImportance(evaluation).filter(({ isNew }) => !isNew);
-  const changes = compared.map(({ name, ratio, verdict, extremeRuns }) => {
+  const changes = compared.map((metric) => {
+    const { name, ratio, verdict, extremeRuns } = metric;
     if (extremeRuns !== undefined) return `${name} far worse in ${extremeRuns.count}`;
-    if (ratio === undefined) return `${name} ${verdict}`;
-    const percent = (100 * (ratio - 1)).toFixed(1);
-    return `${name} ${ratio > 1 ? "+" : ""}${percent} %`;
+    return `${name} ${ratio === undefined ? verdict : formatEstimate(metric)}`;
   });
   return (
     `${round === 1 ? "" : "second round, "}after ${runs} runs per version: ` +
-    (formatFirstNames(changes, evaluation.unpaired ? 3 : undefined) || "all metrics are new")
+    (formatFirstNames(changes, 2) || "all metrics are new")
   );
 }

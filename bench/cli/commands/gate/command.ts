@@ -36,7 +36,8 @@ Examples:
   $ ringbench gate ab --base main --command "go test -run xxx -bench . ./..."
   $ ringbench gate baseline base.json > baseline.json
 
-Verdicts: regressed (exit 1), improved and unchanged (0), insufficient (2: more runs are needed).
+Verdicts: regressed (exit 1); improved, unchanged and new (0); insufficient (2: more runs are
+needed). A pass is called inconclusive if a slowdown is not ruled out.
 Method, error rates, and use in CI: docs/guides/gate.md.`;
 
 const NOT_INTERLEAVED_NOTE =
@@ -82,11 +83,13 @@ function createCompareCommand(context: CliContext, done: (exit: Exit) => void): 
         return evaluateRunSets(before, after, options);
       });
       const hasNoBase = head === undefined;
-      const needsProcesses =
-        isExternalSet(evaluation.head) && evaluation.metrics.some(({ runsNeeded }) => runsNeeded);
+      const needsRuns = evaluation.metrics.some(({ runsNeeded }) => runsNeeded);
+      const advice = isExternalSet(evaluation.head)
+        ? ONE_PROCESS_NOTE
+        : "--repeat adds runs to a result";
       const notes = [
         ...evaluation.notes,
-        ...(needsProcesses ? [ONE_PROCESS_NOTE] : []),
+        ...(needsRuns ? [advice] : []),
         ...(hasNoBase ? [] : [NOT_INTERLEAVED_NOTE]),
       ];
       done(reportGateEvaluation(context, { ...evaluation, notes, hasNoBase }, flags));

@@ -53,7 +53,7 @@ const EXIT_CODES: Readonly<Record<GateVerdict, Exit>> = {
 /**
  * Values of `--fail-on`, by increasing severity. The chosen verdict and later ones fail the gate.
  */
-const FAIL_ON_VERDICTS = ["insufficient", "regressed"] as const;
+const FAIL_ON_VERDICTS = ["inconclusive", "insufficient", "regressed"] as const;
 
 const MEASURABLE_COMMANDS = ["engines", "run"];
 
@@ -74,9 +74,7 @@ export function addGateRuleFlags(command: Command): Command {
     .option(
       "--metrics <metric,...>",
       'metrics to gate: "p99 < 5 ms, memory within 20 %, errors = 0" (default: those in the ' +
-        "experiment, or else throughput, p99 and p50, at most five in total, plus " +
-        "settledOpsPerSec, the throughput including compactions, for writes; for another tool, " +
-        "the speed and allocations of every benchmark)",
+        "experiment, or else the speed of every benchmark, with its p99 or allocations)",
     )
     .option("--alpha <p>", "probability of a false alarm", String(DEFAULT_RULES.alpha))
     .option(
@@ -209,8 +207,8 @@ export function addGateOutputFlags(command: Command): Command {
     .option("--action-json <file>", "write the values of head for github-action-benchmark")
     .option(
       "--fail-on <verdict>",
-      "insufficient, or regressed (which passes when there is too little data)",
-      FAIL_ON_VERDICTS[0],
+      "regressed, insufficient, or inconclusive (the strictest)",
+      "insufficient",
     )
     .option("--json", "print the result as one JSON document");
 }
@@ -234,7 +232,8 @@ export function reportGateEvaluation(
   const document = { ...toGateDocument(evaluation), ...more };
   context.out(flags.json === true ? `${JSON.stringify(document)}\n` : formatGateText(evaluation));
   appendSummary(flags, formatGateMarkdown(evaluation));
-  if (flags.junit !== undefined) saveFile(flags.junit, formatGateJunit(evaluation));
+  const isStrict = flags.failOn === "inconclusive";
+  if (flags.junit !== undefined) saveFile(flags.junit, formatGateJunit(evaluation, isStrict));
   const { head } = evaluation;
   if (flags.bencherJson !== undefined) saveFile(flags.bencherJson, formatBencherJson(head));
   if (flags.actionJson !== undefined) saveFile(flags.actionJson, formatBenchmarkActionJson(head));
@@ -242,6 +241,8 @@ export function reportGateEvaluation(
     for (const line of formatGateAnnotations(evaluation)) context.stderr.write(`${line}\n`);
   }
   writeGithubVerdict(evaluation.verdict);
+  const isOpen = evaluation.verdict !== "regressed" && document.inconclusive.length > 0;
+  if (isStrict && isOpen) return Exit.inconclusive;
   const isPassed = evaluation.verdict === "insufficient" && flags.failOn === "regressed";
   return isPassed ? Exit.ok : EXIT_CODES[evaluation.verdict];
 }

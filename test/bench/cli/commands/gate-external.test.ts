@@ -202,7 +202,11 @@ describe("gate ab --command", () => {
     expect([exit, out]).toEqual([1, expect.stringContaining("399 unchanged metrics")]);
     const lines = fs.readFileSync(summary, "utf8").split("\n");
     expect(lines[0]).toContain("regressed: Benchmark150&lt;b&gt;\\_ time +");
-    expect(lines.slice(4, 6)).toEqual([expect.stringContaining("Benchmark150"), ""]);
+    expect(lines.slice(4, 7)).toEqual([
+      expect.stringContaining("Benchmark150"),
+      expect.stringContaining("| in round 1 |"),
+      "",
+    ]);
     expect(lines.join("") + fs.readFileSync(junit, "utf8")).not.toContain("<b>");
   });
 

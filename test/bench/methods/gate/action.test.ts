@@ -288,12 +288,12 @@ test("passes `benchmark` as one argument, with its files and without --together"
   const benchmark = "go test -run '^$' -bench \"$(echo .)\" *\necho `done`";
   const files = { "result-file": "my out", "bencher-json": "b.json", "action-json": "a.json" };
   const common = ["gate", "ab", "--base", "", "--runs", "20", "--fail-on", "regressed"];
-  expect(captureGateArgs({ benchmark, format: "go", ...files })).toEqual([
+  expect(captureGateArgs({ benchmark, format: "go", together: "true", ...files })).toEqual([
     ...[...common, "--junit", "gate.xml", "--format", "go"],
     ...Object.entries(files).flatMap(([name, file]) => [`--${name}`, file]),
     ...["--command", benchmark],
   ]);
-  expect(captureGateArgs({ command: "run a.yaml" })).toEqual([
+  expect(captureGateArgs({ command: "run a.yaml", together: "true" })).toEqual([
     ...[...common, "--junit", "gate.xml"],
     ...["--together", "--", "run", "a.yaml"],
   ]);

@@ -81,11 +81,10 @@ describe("evaluateRunSets", () => {
   });
 
   test("with too few runs, reports how many are needed", () => {
-    const few = evaluate(base, makeRunSet({ seed: 2, runs: 3, slowdown: 2 }));
+    const few = evaluate(base, makeRunSet({ seed: 2, runs: 2, slowdown: 2 }));
     expect(few.verdict).toBe("insufficient");
-    // Two metrics share the error rate of 0.01. Six runs per side can reach a p of 0.0022, but five
-    // only 0.0079.
-    expect(few.metrics[0]!.runsNeeded).toBe(6);
+    // The error rate is 0.01. Five runs per side can reach a p of 0.0079, but four only 0.029.
+    expect(few.metrics[0]!.runsNeeded).toBe(5);
   });
 
   test("runs that scatter widely give the verdict insufficient, not a pass", () => {
@@ -311,7 +310,7 @@ describe("toRunSet", () => {
     expect(() => parseBaseline(inMs, "baseline.json")).toThrow("latencies must be in ns, got ms");
   });
 
-  test("gates at most five metrics unless they are named, and lists the rest", () => {
+  test("gates the throughput and p99 of every benchmark", () => {
     const benchmarks = ["a", "b", "c", "d", "e", "f", "g"];
     const many = benchmarks.flatMap((benchmark) =>
       [1, 2].map((run) => makeRow({ benchmark, run })),
@@ -319,9 +318,9 @@ describe("toRunSet", () => {
     const set = toRunSet(makeResult(many));
     const { metrics, notes } = evaluate(set, set);
     expect(metrics.map(({ name }) => name)).toEqual(
-      ["a", "b", "c", "d", "e"].map((name) => `hashlog ${name} opsPerSec`),
+      benchmarks.flatMap((name) => [`hashlog ${name} opsPerSec`, `hashlog ${name} p99`]),
     );
-    expect(notes.join()).toContain("not gated: hashlog f, hashlog g");
+    expect(notes.join()).not.toContain("not gated");
   });
 });
 
@@ -397,7 +396,7 @@ test("a noisy row reads inconclusive, and a limit met or violated, with the same
     Array(3).fill("unchanged"),
   );
   expect(formatGateText(passed)).toMatch(/opsPerSec .* inconclusive\n.* p99 .* met\n/);
-  expect(formatGateMarkdown(passed)).toMatch(/^### ✅ unchanged: .*\| inconclusive \|/s);
+  expect(formatGateMarkdown(passed)).toMatch(/^### ❔ inconclusive: lsm readrandom opsPerSec\n/);
   expect(formatGateJunit(passed)).toContain('tests="2" failures="0" skipped="1"');
   const failed = formatGateText(evaluate(base, head, "p99 < 1 us"));
   expect(failed).toMatch(/ p99 .* violated\n.*\nregressed: /s);
@@ -414,7 +413,7 @@ test("JUnit and annotations name what was not checked", () => {
     const junit = formatGateJunit(evaluate(base, head, ...wanted));
     return Array.from(junit.matchAll(/name="([^"]*)">\s*<skipped/g), ([, name]) => name);
   };
-  expect(listSkipped()).toEqual(["lsm f", "lsm gone", "unusable runs"]);
+  expect(listSkipped()).toEqual(["lsm gone", "unusable runs"]);
   expect(listSkipped("p99 < 1 s")).toEqual(["lsm gone", "unusable runs"]);
   expect(listSkipped("a")).toEqual(["unusable runs"]);
   expect(formatGateAnnotations(evaluate(base, head))).toContain(

@@ -195,19 +195,31 @@ describe("a benchmark that writes", () => {
     [5, 7],
     [7, 7],
   ])(
-    "with %i benchmarks, settledOpsPerSec displaces no metric, and %i runs suffice",
+    "with %i benchmarks, settledOpsPerSec does not weaken the throughput, and %i runs suffice",
     (count, runs) => {
       const benchmarks = [..."abcdefg"].slice(0, count);
       const [one, two] = [1, 2].map((nowMs) => generateRunSet(nowMs, { nowMs, benchmarks, runs }));
       const before = runGate(keepSpeedMetrics(one!), keepSpeedMetrics(two!));
       const after = toGateDocument(runGate(one!, two!)).metrics;
       expect(before.verdict).toBe("regressed");
-      expect(after.slice(0, before.metrics.length)).toEqual(toGateDocument(before).metrics);
+      const listRates = (metrics: typeof after) =>
+        metrics.slice(0, 10).filter(({ name }) => name.endsWith(" opsPerSec"));
+      expect(listRates(after)).toEqual(listRates(toGateDocument(before).metrics));
       expect(after.slice(before.metrics.length).map(({ name }) => name)).toEqual(
-        benchmarks.slice(0, 5).map((name) => `db ${name} settledOpsPerSec`),
+        benchmarks.map((name) => `db ${name} settledOpsPerSec`),
       );
     },
   );
+
+  test.each([
+    [1, 5],
+    [3, 6],
+  ])("with %i benchmarks, %i runs still show a halved settled rate", (count, runs) => {
+    const benchmarks = [..."abc"].slice(0, count);
+    const [one, two] = [1, 2].map((nowMs) => generateRunSet(nowMs, { nowMs, benchmarks, runs }));
+    const settled = runGate(one!, two!).metrics.filter(({ family }) => family === "settled");
+    expect(settled.map(({ verdict }) => verdict)).toEqual(Array(count).fill("regressed"));
+  });
 
   test("a read-only benchmark is gated on opsPerSec, p99 and p50 only", () => {
     const rows = [1, 2].map((run) => ({ ...ROW, run, perOperation: [READ!] }));

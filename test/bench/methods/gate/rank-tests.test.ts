@@ -326,6 +326,6 @@ test("pairing detects a 10 % slowdown under 50 % noise that both sides share", (
     wanted: undefined,
     allowDifferent: false,
   });
-  expect(found.metrics[0]!.reason).toBe("some pairs have only one usable run");
+  expect(found.verdict, "runs without partners are not paired").toBe("insufficient");
   expect(evaluate(false).verdict).not.toBe("regressed");
 });

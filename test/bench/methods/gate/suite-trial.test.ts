@@ -206,7 +206,9 @@ describe("deciding each metric", () => {
     const names = listUnresolved(evaluation).map(({ name }) => name);
     expect(names.length).toBeGreaterThan(0);
     expect(names.filter((name) => !name.endsWith(" time"))).toEqual([]);
-    expect(formatGateText(evaluation)).toContain(`; ${names.length} too noisy to be sure\n`);
+    expect(formatGateText(evaluation)).toMatch(
+      /\ninconclusive: (Benchmark\d time(, |; )){3}unchanged: 3 metrics\n$/,
+    );
     // The allocations were decided in an earlier analysis, at another level.
     expect(formatGateText(evaluation)).toContain("with its 95 to 99 % confidence");
   });

@@ -5,7 +5,7 @@
 // test/bench/methods/gate/trial.test.ts`.
 
 import { describe, expect, test } from "vitest";
-import { DEFAULT_RULES } from "../../../../bench/methods/gate/comparison.ts";
+import { compareMetrics, DEFAULT_RULES } from "../../../../bench/methods/gate/comparison.ts";
 import type { InterimAnalysis } from "../../../../bench/methods/gate/round.ts";
 import { createSequentialMeasurer, runTrial } from "../../../../bench/methods/gate/trial.ts";
 import type { GateVerdict } from "../../../../reports/model/gate.ts";
@@ -27,7 +27,7 @@ function runSequentialTrial(
   });
 }
 
-async function countVerdicts(trials: number, noise: Noise, slowdown: number) {
+async function countVerdicts(trials: number, noise: Noise, slowdown: number, isPaired: boolean) {
   const random = new Random(1).split(`${noise.variation} ${noise.outliers} ${slowdown}`);
   const verdicts: Record<GateVerdict, number> = {
     regressed: 0,
@@ -39,24 +39,28 @@ async function countVerdicts(trials: number, noise: Noise, slowdown: number) {
   let runs = 0;
   for (let i = 0; i < trials; i++) {
     const measure = createNoisyRuns(noise, slowdown, random.split(i));
-    const evaluation = await runSequentialTrial((side) => {
-      runs++;
-      return measure(side);
+    const evaluation = await runTrial({
+      ...rules,
+      rules: { ...DEFAULT_RULES, ...(isPaired && { isPaired }) },
+      measure: createSequentialMeasurer((side) => {
+        runs++;
+        return measure(side);
+      }),
     });
     verdicts[evaluation!.verdict]++;
   }
   return { ...verdicts, runsPerSide: runs / trials / 2 };
 }
 
-describe("error rates on simulated pairs of versions", () => {
+describe.each([false, true])("error rates on simulated versions, paired: %s", (isPaired) => {
   const noises = [0.03, 0.05, 0.1, 0.15].map((variation) => ({ variation, outliers: 0.03 }));
   const [equalPairCount, slowerPairCount] = isNightly ? [5000, 2000] : [100, 50];
 
   test.each(noises)(
     "equal versions rarely raise an alarm, at variation $variation",
     async (noise) => {
-      const found = await countVerdicts(equalPairCount, noise, 1);
-      if (isNightly) console.log("same", noise.variation, JSON.stringify(found));
+      const found = await countVerdicts(equalPairCount, noise, 1, isPaired);
+      if (isNightly) console.log(isPaired, "same", noise.variation, JSON.stringify(found));
       // Regular runs simulate 100 pairs, so at most one false alarm is allowed.
       expect(found.regressed).toBeLessThanOrEqual(0.01 * equalPairCount);
       expect(found.unchanged).toBeGreaterThan(0.95 * equalPairCount);
@@ -67,13 +71,31 @@ describe("error rates on simulated pairs of versions", () => {
     "detects a slowdown by a factor of %f",
     async (slowdown) => {
       for (const noise of isNightly ? noises : [noises[1]!]) {
-        const found = await countVerdicts(slowerPairCount, noise, slowdown);
-        if (isNightly) console.log(slowdown, noise.variation, JSON.stringify(found));
+        const found = await countVerdicts(slowerPairCount, noise, slowdown, isPaired);
+        if (isNightly) console.log(isPaired, slowdown, noise.variation, JSON.stringify(found));
         if (slowdown < 1.1 || noise.variation > 0.05) continue;
         expect(found.regressed).toBeGreaterThanOrEqual(0.95 * slowerPairCount);
       }
     },
   );
+});
+
+// A large alpha makes false alarms frequent enough to count, and no minimum change hides them.
+test("three families of independent metrics stay within the allowed false alarms", () => {
+  const [random, trials, alpha] = [new Random(1), 1500, 0.2];
+  const drawRuns = (metricName: string) => {
+    const values = Array.from({ length: 12 }, () => 1 + random.nextDouble());
+    return { name: metricName, of: "", metricName, unit: "ns", conditions: [], values } as const;
+  };
+  const alarms = Array.from({ length: trials }).filter(() => {
+    const pairs = ([undefined, "secondary", "settled"] as const).map((family) => {
+      return { name: "", base: drawRuns("p99"), head: drawRuns("p99"), ...(family && { family }) };
+    });
+    const verdicts = compareMetrics(pairs, { alpha, minChange: 0 });
+    return verdicts.some(({ verdict }) => verdict === "regressed");
+  });
+  expect(alarms.length / trials).toBeLessThan(alpha);
+  expect(alarms.length / trials).toBeGreaterThan(0.7 * alpha);
 });
 
 describe("runTrial", () => {
@@ -91,17 +113,18 @@ describe("runTrial", () => {
     ]);
   });
 
-  test("continues paired runs until they can decide the three default metrics", async () => {
+  test.each([
+    [1, 20, "unchanged"],
+    [2, 6, "regressed"],
+  ])("a slowdown of %d in at most %d pairs is %s", async (slowdown, maxRuns, verdict) => {
     for (let seed = 0; seed < 20; seed++) {
-      const analyses: number[] = [];
       const found = await runTrial({
         ...rules,
         rules: { ...DEFAULT_RULES, isPaired: true },
-        measure: createSequentialMeasurer(createNoisyRuns(quiet, 1, new Random(seed))),
-        onAnalysis: ({ runs }) => analyses.push(runs),
+        measure: createSequentialMeasurer(createNoisyRuns(quiet, slowdown, new Random(seed))),
+        maxRuns,
       });
-      expect({ seed, verdict: found!.verdict }).toEqual({ seed, verdict: "unchanged" });
-      expect(analyses.slice(0, 2)).toEqual([8, 12]);
+      expect({ seed, verdict: found!.verdict }).toEqual({ seed, verdict });
     }
   });
 

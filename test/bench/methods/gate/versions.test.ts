@@ -188,7 +188,7 @@ describe("a pair of versions with fixed results", () => {
     fs.writeFileSync(path.join(pair, "result.json"), out);
   });
 
-  async function compare(headRate: number, ...flags: string[]) {
+  async function compare(headRate: number, flags: string[] = [], length = ["--operations", "100"]) {
     fs.rmSync(path.join(pair, "runs.log"), { force: true });
     const versions = ["--base", path.join(pair, "base"), "--head", path.join(pair, "head")];
     const rates = ["--base-env", "RATE=100000", "--head-env", `RATE=${headRate}`];
@@ -201,7 +201,7 @@ describe("a pair of versions with fixed results", () => {
       "--no-explain",
       ...flags,
     ];
-    const args = [...versions, ...rates, ...gateFlags, "--", ...benchmarkArgs];
+    const args = [...versions, ...rates, ...gateFlags, "--", ...benchmarkArgs, ...length];
     const { exit, out, err } = await cli("gate", "ab", ...args);
     const lines = fs.readFileSync(path.join(pair, "runs.log"), "utf8").trim().split("\n");
     const runs = lines.map((line) => JSON.parse(line) as { side: string; cores?: string });
@@ -210,6 +210,7 @@ describe("a pair of versions with fixed results", () => {
 
   test("run alternately, and a slower head is found to regress in both rounds", async () => {
     const { exit, err, runs, evaluation } = await compare(50_000);
+    expect(evaluation.metrics[0].firstRound.changePercent).toBeCloseTo(-50, 0);
     expect([exit, evaluation.verdict], err).toEqual([1, "regressed"]);
     expect(evaluation.metrics[0].changePercent).toBeCloseTo(-50, 0);
     expect(evaluation.base).toEqual({
@@ -231,11 +232,24 @@ describe("a pair of versions with fixed results", () => {
 
   const hasTaskset = hasProgram(process.env, ["taskset"]);
   const canPin = hasTaskset && hasProc();
-  test.skipIf(!canPin)("share one core with --together (needs taskset, needs /proc)", async () => {
-    const { exit, err, runs, evaluation } = await compare(50_000, "--together");
+  test.skipIf(!canPin).each([
+    ["with --together", ["--together"], undefined],
+    ["if they are too old for slices", [], []],
+  ])("share one core %s (needs taskset, needs /proc)", async (_, flags, length) => {
+    const { exit, err, runs, evaluation } = await compare(50_000, flags, length);
     expect([exit, evaluation.verdict], err).toEqual([1, "regressed"]);
     expect(new Set(runs.map(({ side }) => side)).size).toBe(2);
-    const cores = new Set(runs.map((run) => run.cores));
+    // The first pair has the machine to itself.
+    const cores = new Set(runs.slice(2).map((run) => run.cores));
     expect([...cores]).toEqual([expect.stringMatching(/^\d+$/)]);
+  });
+
+  test.skipIf(!canPin).each([
+    ["p99 < 5 s", "memory readrandom p99 has an absolute limit"],
+    ["max", "memory readrandom max would measure the wait for the core"],
+  ])("do not share a core for %s (needs taskset, needs /proc)", async (metric, reason) => {
+    const { err, runs } = await compare(100_000, ["--together", "--metrics", metric]);
+    expect(err).toContain(`; they do not share a core, because ${reason}`);
+    expect(new Set(runs.map(({ cores }) => cores)).size).toBe(1);
   });
 });

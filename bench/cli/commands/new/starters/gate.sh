@@ -8,8 +8,5 @@ build={{build}}
 # The module that is measured, relative to the root folder.
 engine={{engine}}
 
-# Both versions run concurrently on one core, so that noise affects them equally (Linux only).
-if command -v taskset >/dev/null; then set -- --together "$@"; fi
-
 ringbench gate ab --build "$build" --metrics opsPerSec,p99 --fail-on regressed "$@" -- \
   engines --engines "$engine" --benchmarks fillrandom,readrandom --records 20000

@@ -1,0 +1,133 @@
+// Decides how `gate ab` measures two versions of a command of ringbench. A first pair of runs
+// checks the engines, and shows how long the runs take and which metrics are gated. The versions
+// then alternate as finely as both allow:
+//
+//  1. in slices of some milliseconds (interleaving.ts);
+//  2. on one core (shared-core.ts), if the user asks for that or a version is too old for slices,
+//     unless that would distort a gated metric;
+//  3. run by run.
+
+import { findWrongWork } from "../../../reports/analysis/validity.ts";
+import { formatCount } from "../../../reports/format.ts";
+import type { Row } from "../../../reports/model/result.ts";
+import { evaluateRunSets, type GateEvaluationOptions } from "./evaluation.ts";
+import { type InterleavedPair, runInterleaved } from "./interleaving.ts";
+import type { MeasurePair, Side } from "./round.ts";
+import { hasOwnLength, scaleOperations } from "./run-length.ts";
+import { type RunSet, toRunSet } from "./run-set.ts";
+import {
+  addTimeLimit,
+  createConcurrentMeasurer,
+  explainDistortion,
+  findSharedCore,
+  requireSharedCore,
+} from "./shared-core.ts";
+import { canInterleave, type MeasuredRunOptions, runVersion } from "./versions.ts";
+
+export type RunOptions = Readonly<Record<Side, MeasuredRunOptions>>;
+type Pair = Readonly<Record<Side, RunSet>>;
+
+interface PlanOptions {
+  readonly together?: true;
+  readonly evaluation: GateEvaluationOptions;
+  /** Whether base has none of the engines, so that a second copy of head runs in its place. */
+  readonly isBaseEmpty: boolean;
+}
+
+export interface MeasuringPlan {
+  readonly measure: MeasurePair;
+  /** The options of each run after the first pair. */
+  readonly sides: RunOptions;
+  /** Whether the runs of a pair meet the same speed of the machine. */
+  readonly isPaired: boolean;
+  /** Says how the versions are measured; absent if the first pair has ended the gate. */
+  readonly method?: string;
+}
+
+export async function planMeasuring(
+  given: RunOptions,
+  options: PlanOptions,
+): Promise<MeasuringPlan> {
+  const core = options.together && requireSharedCore();
+  const hasSlices = canInterleave(given.base) && canInterleave(given.head);
+  const runPair = hasSlices ? runInterleaved : runSequentially;
+  // Without runs of base, all metrics of head count as new.
+  const omitBase = (pair: Pair | undefined) =>
+    pair && options.isBaseEmpty
+      ? { ...pair, base: { ...pair.head, leftOut: [], metrics: [] } }
+      : pair;
+  const createMeasurer =
+    (sides: RunOptions): MeasurePair =>
+    async (order) =>
+      omitBase(toPair(await runPair(sides, order)));
+  const results = await runPair(given, ["base", "head"]);
+  const first = omitBase(toPair(results));
+  const rows = results === undefined ? [] : [...results.base.rows, ...results.head.rows];
+  if (first === undefined || rows.some(findWrongWork)) {
+    return { measure: beginWith(first, createMeasurer(given)), sides: given, isPaired: false };
+  }
+  const { metrics } = evaluateRunSets(first.base, first.head, options.evaluation);
+  const distortion = metrics.map((metric) => explainDistortion(metric, first.head)).find(Boolean);
+  const { args } = given.head;
+  const suitsCore = !hasSlices && !hasOwnLength(args) && rows.every(isBoundByProcessor);
+  const sharedCore = core ?? (suitsCore ? findSharedCore() : undefined);
+  if (sharedCore !== undefined && distortion === undefined) {
+    const seconds = Math.ceil(Math.max(1, ...rows.map(({ elapsedNs }) => elapsedNs / 1e9)));
+    const sides = changeArgs(given, (own) => addTimeLimit(own, seconds));
+    const measureBoth = createConcurrentMeasurer(sides, sharedCore);
+    const measure: MeasurePair = async (...step) => omitBase(await measureBoth(...step));
+    return { measure, sides, isPaired: true, method: "both versions run at once on one core" };
+  }
+  const operations = hasOwnLength(args) ? undefined : scaleOperations(rows);
+  const sides = changeArgs(given, (own) =>
+    operations ? [...own, "--operations", `${operations}`] : own,
+  );
+  const measure = operations ? createMeasurer(sides) : beginWith(first, createMeasurer(sides));
+  const isPaired = results!.isInterleaved;
+  const method = [
+    `the versions alternate ${isPaired ? "in slices of milliseconds" : "run by run"}`,
+    operations === undefined ? "" : `, with --operations ${formatCount(operations)}`,
+    hasSlices ? "" : ", since one has an older ringbench",
+    sharedCore === undefined ? "" : `; they do not share a core, because ${distortion}`,
+  ].join("");
+  return { measure, sides, isPaired, method };
+}
+
+async function runSequentially(
+  sides: RunOptions,
+  order: readonly [Side, Side],
+): Promise<InterleavedPair | undefined> {
+  const first = await runVersion(sides[order[0]]);
+  const second = first && (await runVersion(sides[order[1]]));
+  if (first === undefined || second === undefined) return undefined;
+  const [base, head] = order[0] === "base" ? [first, second] : [second, first];
+  return { base, head, isInterleaved: false };
+}
+
+function toPair(results: InterleavedPair | undefined): Pair | undefined {
+  return results && { base: toRunSet(results.base), head: toRunSet(results.head) };
+}
+
+function beginWith(first: Pair | undefined, measure: MeasurePair): MeasurePair {
+  const waiting = [first];
+  return async (...step) => (waiting.length > 0 ? waiting.pop() : measure(...step));
+}
+
+function changeArgs(
+  sides: RunOptions,
+  change: (args: readonly string[]) => readonly string[],
+): RunOptions {
+  const apply = (side: Side) => ({
+    ...sides[side],
+    args: change(sides[side].args),
+    isChecked: true,
+  });
+  return { base: apply("base"), head: apply("head") };
+}
+
+/** On one core, the waits of one version for a device, a server or a schedule help the other. */
+function isBoundByProcessor({ target = "engine", cluster, loop, durability, cores }: Row): boolean {
+  const isBuffered = durability === "memory" || durability === "os";
+  const isEngine = target === "engine" && cluster === undefined;
+  return isEngine && loop.kind === "closed" && isBuffered && (cores ?? 1) === 1;
+}
