@@ -40,7 +40,7 @@ export class UsageError extends Error {
  * Up to this many choices are listed in full. For longer lists, only the closest match is
  * suggested.
  */
-const LISTED_MAX = 9;
+const LISTED_MAX = 10;
 
 /**
  * Returns `given` if it is a valid choice. Otherwise throws UsageError, listing all choices or
