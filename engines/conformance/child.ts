@@ -8,7 +8,7 @@ import { flushCompileCache } from "node:module";
 import type { Engine } from "../engine.ts";
 import { completeOptions } from "../options.ts";
 import { loadEngine } from "../registry.ts";
-import { applyToEngine } from "./crash-plan.ts";
+import { applyConcurrently } from "./crash-plan.ts";
 import { describeError, getEngineErrorCode } from "./expect.ts";
 import { sendLineToParent } from "./parent-pipe.ts";
 import type { ChildTask, EngineTask } from "./process.ts";
@@ -20,20 +20,17 @@ import { registerSelfImports } from "./self-imports.ts";
  */
 const OPERATIONS_MAX = 200_000;
 
-/** Runs `clients` writers; operations start in the order of their numbers. */
-async function write(engine: Engine, first: number, clients: number): Promise<void> {
-  let next = first;
-  const client = async (): Promise<void> => {
-    while (next < first + OPERATIONS_MAX) {
-      const n = next++;
-      const pending = applyToEngine(engine, n);
-      if (pending !== undefined) await pending;
-      sendLineToParent(String(n));
-      // Lets clients alternate even if the engine is synchronous.
-      if (pending === undefined) await undefined;
-    }
-  };
-  await Promise.all(Array.from({ length: clients }, client));
+async function write(engine: Engine, { first, last, clients, compacts }: EngineTask) {
+  const report = (n: number) => sendLineToParent(String(n));
+  if (compacts) await engine.compact();
+  await applyConcurrently(engine, { first, end: last ?? first + OPERATIONS_MAX, clients }, report);
+  if (last === undefined) return;
+  // The last operation runs alone, and the kill follows at once, so that neither another write nor
+  // a timer can save it.
+  await applyConcurrently(engine, { first: last, end: last + 1, clients: 1 }, (n) => {
+    report(n);
+    process.kill(process.pid, "SIGKILL");
+  });
 }
 
 async function holdOrWrite(task: EngineTask): Promise<void> {
@@ -47,7 +44,7 @@ async function holdOrWrite(task: EngineTask): Promise<void> {
     return;
   }
   sendLineToParent("open");
-  if (task.task === "write") await write(engine, task.first, task.clients);
+  if (task.task === "write") await write(engine, task);
   // Keeps the engine open and locked until the process is killed or the parent exits.
   process.stdin.on("end", () => void engine.close().finally(() => process.exit(0))).resume();
 }

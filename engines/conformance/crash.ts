@@ -4,53 +4,74 @@
 
 import { DURABILITIES, type Durability } from "../engine.ts";
 import type { CaseContext, ConformanceCase } from "./case.ts";
-import { expectPrefix } from "./crash-plan.ts";
+import {
+  expectPrefix,
+  findNextOperation,
+  OLD_STORE_OPERATIONS,
+  type OperationKind,
+  SINGLE_CHANGES,
+} from "./crash-plan.ts";
 import { expect } from "./expect.ts";
 import { startChild } from "./process.ts";
 
-const ROUNDS = 3;
 const CLIENTS = 16;
 
-/** Kills a writer after some acknowledgements. Returns the last acknowledged operation, or -1. */
+type Level = { readonly durability: Durability; readonly writeGrouping: "one" | "tick" };
+
+/** What a process does to the store before it is killed. */
+interface Round {
+  /** The kill directly follows an operation of this kind. By default, it comes amid the writes. */
+  readonly endsWith?: OperationKind;
+  /** With `endsWith`, the minimum number of operations before that one. Default: 0. */
+  readonly operations?: number;
+  readonly compacts?: boolean;
+}
+
+/** A later put may save a write that an engine has held back, so some rounds end without one. */
+const ROUNDS: readonly Round[] = [{}, ...SINGLE_CHANGES.map((endsWith) => ({ endsWith })), {}];
+
+/** Starts a writer at operation `first`, and kills it. Returns what it was known to have done. */
 async function writeAndKill(
   context: CaseContext,
-  dir: string,
-  durability: Durability,
-  writeGrouping: "one" | "tick",
-  first: number,
-): Promise<number> {
-  const acknowledgements = 1 + context.random.below(400);
+  { dir, overrides, first }: { dir: string; overrides: Level; first: number },
+  { endsWith, operations = 0, compacts = false }: Round,
+): Promise<{ acknowledged: number; started?: number }> {
+  const last = endsWith && findNextOperation(endsWith, first + operations);
   const child = startChild(context, {
     task: "write",
     dir,
-    overrides: { durability, writeGrouping },
+    overrides,
     first,
-    clients: writeGrouping === "tick" ? CLIENTS : 1,
+    compacts,
+    clients: overrides.writeGrouping === "tick" ? CLIENTS : 1,
+    ...(last !== undefined && { last }),
   });
   const opened = await child.nextLine();
   expect(opened === "open", () => `the writer process could not open the store: ${opened}`);
+  const acknowledgements = last === undefined ? 1 + context.random.below(400) : last - first + 1;
   for (let i = 0; i < acknowledgements; i++) await child.nextLine();
   await child.kill();
-  let last = -1;
-  for (const line of child.lines) if (line !== "open") last = Math.max(last, Number(line));
-  return last;
+  let acknowledged = -1;
+  for (const line of child.lines.slice(1)) acknowledged = Math.max(acknowledged, Number(line));
+  return { acknowledged, ...(last !== undefined && { started: last }) };
 }
 
 async function killAndReopen(
   context: CaseContext,
-  durability: Durability,
-  writeGrouping: "one" | "tick",
+  overrides: Level,
+  rounds: readonly Round[],
 ): Promise<void> {
   const dir = context.newDir();
   let first = 0;
-  for (let round = 1; round <= ROUNDS; round++) {
-    const acknowledged = await writeAndKill(context, dir, durability, writeGrouping, first);
+  for (const [i, round] of rounds.entries()) {
+    const progress = await writeAndKill(context, { dir, overrides, first }, round);
+    const kill = `${round.compacts ? "compacted, and " : ""}killed after operation`;
     const last = await expectPrefix(context, {
       dir,
-      overrides: { durability, writeGrouping },
-      acknowledged,
-      mayLoseAcknowledged: durability === "memory",
-      at: `seed ${context.seed}, round ${round}, killed after operation ${acknowledged}`,
+      overrides,
+      ...progress,
+      mayLoseAcknowledged: overrides.durability === "memory",
+      at: `seed ${context.seed}, round ${i + 1}, ${kill} ${progress.acknowledged}`,
     });
     first = last + 1;
   }
@@ -66,11 +87,34 @@ function createCrashCase(durability: Durability, writeGrouping: "one" | "tick"):
     rule: "R6",
     needs: ["persistent", "processes"],
     durability,
-    run: (context) => killAndReopen(context, durability, writeGrouping),
+    // At `memory` the last write may be lost, so its kind does not matter.
+    run: (context) =>
+      killAndReopen(
+        context,
+        { durability, writeGrouping },
+        durability === "memory" ? [{}, {}] : ROUNDS,
+      ),
   };
 }
 
-export const crashCases: readonly ConformanceCase[] = DURABILITIES.flatMap((durability) => [
-  createCrashCase(durability, "one"),
-  createCrashCase(durability, "tick"),
-]);
+/** Only at `os`: a kill cannot tell the levels apart, and so many real syncs could take minutes. */
+const OLD_STORE_CASE: ConformanceCase = {
+  name: "crash: an old store keeps all acknowledged writes through kill -9 at os",
+  rule: "R6",
+  needs: ["persistent", "processes"],
+  durability: "os",
+  run: (context) =>
+    killAndReopen(context, { durability: "os", writeGrouping: "tick" }, [
+      { endsWith: "a put", operations: OLD_STORE_OPERATIONS },
+      // Some engines replace their log only when they are told to.
+      { endsWith: "a put", operations: 20, compacts: context.supports.compact },
+    ]),
+};
+
+export const crashCases: readonly ConformanceCase[] = [
+  ...DURABILITIES.flatMap((level) => [
+    createCrashCase(level, "one"),
+    createCrashCase(level, "tick"),
+  ]),
+  OLD_STORE_CASE,
+];

@@ -11,13 +11,25 @@ import type { Durability, Engine } from "../engine.ts";
 import { listDataFiles, putFile } from "../storage/file-tree.ts";
 import type { File, FileSystem, FolderLock, OpenMode } from "../storage/filesystem.ts";
 import { encodeText, makePattern } from "./bytes.ts";
-import { type CaseContext, type ConformanceCase, expectState } from "./case.ts";
-import { applyToEngine, expectPrefix } from "./crash-plan.ts";
+import { type CaseContext, type ConformanceCase, expectState, type OpenOverrides } from "./case.ts";
+import {
+  applyConcurrently,
+  applyToEngine,
+  type CrashedStore,
+  expectPrefix,
+  findNextOperation,
+  OLD_STORE_OPERATIONS,
+  SINGLE_CHANGES,
+} from "./crash-plan.ts";
 import { expect, expectBytes, InconclusiveError } from "./expect.ts";
 import { Model } from "./model.ts";
 
 const ROUNDS = 3;
 const CLIENTS = 8;
+/** An old store is written with many clients, since an engine may delay each group commit. */
+const OLD_STORE_CLIENTS = 100;
+/** An old store loses power after this many of its first rotations, and again at the end. */
+const ROTATIONS_MAX = 2;
 const FLUSHED_WRITES = 200;
 /** The number of writes issued in one tick, each of which must get its own sync at level `sync`. */
 const WRITES_PER_TICK = 8;
@@ -33,20 +45,75 @@ function requireSimulatedDisk(disk: CrashDisk, dir: string): void {
   );
 }
 
-/** Writes until `enough` operations are acknowledged; returns the largest number among those. */
-async function writeUntil(engine: Engine, clients: number, enough: number): Promise<number> {
-  let next = 0;
-  let acknowledged = -1;
-  let count = 0;
-  const client = async (): Promise<void> => {
-    while (count < enough) {
-      const n = next++;
-      await applyToEngine(engine, n);
-      if (count++ < enough) acknowledged = Math.max(acknowledged, n);
+/**
+ * An open store on a simulated disk. A power loss only copies what would survive it, so the store
+ * can go on to further ones.
+ */
+class PoweredStore {
+  readonly disk: CrashDisk;
+  readonly engine: Engine;
+  readonly #context: CaseContext;
+  readonly #dir: string;
+  readonly #overrides: OpenOverrides;
+  readonly #losses: CrashedStore[] = [];
+  /** The number of operations so far, which have all been acknowledged. */
+  operations = 0;
+
+  private constructor(
+    context: CaseContext,
+    { dir, disk, engine }: { dir: string; disk: CrashDisk; engine: Engine },
+    overrides: OpenOverrides,
+  ) {
+    this.#context = context;
+    this.#dir = dir;
+    this.disk = disk;
+    this.engine = engine;
+    this.#overrides = overrides;
+  }
+
+  static async open(context: CaseContext, overrides: OpenOverrides): Promise<PoweredStore> {
+    const [dir, disk] = [context.newDir(), new CrashDisk(context.fileSystem)];
+    const engine = await context.open(dir, { ...overrides, fileSystem: disk });
+    return new PoweredStore(context, { dir, disk, engine }, overrides);
+  }
+
+  /** Throws InconclusiveError if the engine bypasses the simulated disk. */
+  async write(count: number, clients: number): Promise<void> {
+    const first = this.operations;
+    this.operations += count;
+    await applyConcurrently(this.engine, { first, end: this.operations, clients });
+    requireSimulatedDisk(this.disk, this.#dir);
+  }
+
+  /** Loses power right after each kind of write, before a later one can sync it. */
+  async losePowerAfterSingleChanges(label: string): Promise<void> {
+    for (const kind of SINGLE_CHANGES) {
+      await this.write(findNextOperation(kind, this.operations) + 1 - this.operations, 1);
+      this.losePower(label);
     }
-  };
-  await Promise.all(Array.from({ length: clients }, client));
-  return acknowledged;
+  }
+
+  losePower(label: string): void {
+    const [dir, acknowledged] = [this.#context.newDir(), this.operations - 1];
+    this.disk.copySurvivors(this.#dir, dir);
+    const lost = this.disk.describeUnsynced(this.#dir);
+    this.#losses.push({
+      dir,
+      overrides: this.#overrides,
+      acknowledged,
+      started: acknowledged,
+      mayLoseAcknowledged: false,
+      at:
+        `seed ${this.#context.seed}, ${label}, power lost after operation ${acknowledged}` +
+        (lost === "" ? "" : ` (${lost})`),
+    });
+  }
+
+  /** Closes the store, and checks what each power loss has left of it. */
+  async check(): Promise<void> {
+    await this.#context.close(this.engine);
+    for (const loss of this.#losses) await expectPrefix(this.#context, loss);
+  }
 }
 
 async function losePower(
@@ -55,27 +122,45 @@ async function losePower(
   writeGrouping: "one" | "tick",
 ): Promise<void> {
   for (let round = 1; round <= ROUNDS; round++) {
-    const dir = context.newDir();
-    const disk = new CrashDisk(context.fileSystem);
-    const engine = await context.open(dir, { durability, writeGrouping, fileSystem: disk });
-    const enough = 20 + context.random.below(150);
-    const clients = writeGrouping === "one" ? 1 : CLIENTS;
-    const acknowledged = await writeUntil(engine, clients, enough);
-    const survivorsDir = context.newDir();
-    disk.copySurvivors(dir, survivorsDir);
-    const lost = disk.describeUnsynced(dir);
-    requireSimulatedDisk(disk, dir);
-    await context.close(engine);
-    await expectPrefix(context, {
-      dir: survivorsDir,
-      overrides: { durability, writeGrouping },
-      acknowledged,
-      mayLoseAcknowledged: false,
-      at:
-        `seed ${context.seed}, round ${round}, power lost after operation ${acknowledged}` +
-        (lost === "" ? "" : ` (${lost})`),
-    });
+    const store = await PoweredStore.open(context, { durability, writeGrouping });
+    await store.write(20 + context.random.below(150), writeGrouping === "one" ? 1 : CLIENTS);
+    store.losePower(`round ${round}`);
+    if (round === ROUNDS) await store.losePowerAfterSingleChanges(`round ${round}`);
+    await store.check();
   }
+}
+
+async function losePowerInOldStore(context: CaseContext, durability: Durability): Promise<void> {
+  const store = await PoweredStore.open(context, { durability, writeGrouping: "tick" });
+  const { disk, engine } = store;
+  await store.write(1, 1);
+  disk.skipsRealSyncs = true;
+  let rotations = 0;
+  while (store.operations < OLD_STORE_OPERATIONS) {
+    const { createdFiles } = disk;
+    await store.write(OLD_STORE_CLIENTS, OLD_STORE_CLIENTS);
+    // Only for a while after a rotation do some engines have two logs to replay.
+    if (disk.createdFiles > createdFiles && rotations++ < ROTATIONS_MAX)
+      store.losePower("soon after a file was created");
+  }
+  store.losePower("old store");
+  // Some engines replace their log only when they are told to.
+  if (context.supports.compact) {
+    await engine.compact();
+    await store.write(20, 1);
+    store.losePower("compacted");
+  }
+  await store.check();
+}
+
+function createOldStoreCase(durability: Durability): ConformanceCase {
+  return {
+    name: `power: an old store keeps all acknowledged writes through a power loss at ${durability}`,
+    rule: "R6",
+    needs: ["persistent"],
+    durability,
+    run: (context) => losePowerInOldStore(context, durability),
+  };
 }
 
 function createPowerLossCase(
@@ -113,6 +198,7 @@ async function losePowerAfterFlush(context: CaseContext): Promise<void> {
     dir: survivorsDir,
     overrides: { durability: "os" },
     acknowledged: FLUSHED_WRITES - 1,
+    started: 2 * FLUSHED_WRITES - 1,
     mayLoseAcknowledged: false,
     mayHaveHoles: true,
     at: `power lost after ${FLUSHED_WRITES} writes, a flush, and ${FLUSHED_WRITES} more`,
@@ -241,6 +327,7 @@ export const durabilityCases: readonly ConformanceCase[] = [
     durability: "sync",
     run: expectSyncPerWrite,
   },
+  ...LEVELS.map(createOldStoreCase),
 ];
 
 /** A change of a file since its last sync. */
@@ -250,6 +337,7 @@ type Change =
 
 /** A file on the device, independent of its name. */
 interface Inode {
+  /** A view of the start of a buffer that has room to grow, and only zeros behind the view. */
   synced: Uint8Array;
   pending: Change[];
 }
@@ -277,6 +365,9 @@ class CrashDisk implements FileSystem {
   operations = 0;
   /** The number of file syncs. */
   syncs = 0;
+  createdFiles = 0;
+  /** Whether syncs take no time. A real one shows whether an engine waits for it. */
+  skipsRealSyncs = false;
   /** Whether the simulated process has been killed. */
   isDead = false;
 
@@ -334,10 +425,12 @@ class CrashDisk implements FileSystem {
     if (mode === "read") return this.#registerFile(this.#base.openSync(filePath, mode));
     const existed = this.#base.existsSync(filePath);
     if (!existed) this.#countMutation();
+    if (!existed) this.createdFiles++;
     const file = this.#registerFile(this.#base.openSync(filePath, mode));
     let inode = this.#live.get(filePath);
     if (inode === undefined || !existed) {
-      inode = { synced: existed ? this.#base.readFileSync(filePath) : NO_BYTES, pending: [] };
+      const synced = new Uint8Array(existed ? this.#base.readFileSync(filePath) : []);
+      inode = { synced, pending: [] };
     }
     this.#live.set(filePath, inode);
     return this.#trackChanges(file, inode);
@@ -360,7 +453,7 @@ class CrashDisk implements FileSystem {
 
   syncDirSync(dir: string): void {
     this.#countMutation();
-    this.#base.syncDirSync(dir);
+    if (!this.skipsRealSyncs) this.#base.syncDirSync(dir);
     const isHere = (name: string) => path.dirname(name) === path.normalize(dir);
     for (const name of this.#durable.keys()) if (isHere(name)) this.#durable.delete(name);
     for (const [name, inode] of this.#live) if (isHere(name)) this.#durable.set(name, inode);
@@ -400,7 +493,7 @@ class CrashDisk implements FileSystem {
           file.writeSync(buffer, offset, count, position);
           // Copied, since the caller reuses its buffers; `slice` of a Node buffer would only create
           // a view.
-          const bytes = Uint8Array.from(buffer.subarray(offset, offset + count));
+          const bytes = new Uint8Array(buffer.subarray(offset, offset + count));
           inode.pending.push({ kind: "write", bytes, at: position });
         };
         this.#countMutation(() => write(Math.floor(length * this.#partial)));
@@ -413,13 +506,13 @@ class CrashDisk implements FileSystem {
       },
       syncSync: () => {
         this.#countMutation();
-        file.syncSync();
+        if (!this.skipsRealSyncs) file.syncSync();
         this.#markDurable(inode, inode.pending.length);
       },
       sync: async () => {
         this.#countMutation();
         const covered = [...inode.pending];
-        await file.sync();
+        await (this.skipsRealSyncs ? undefined : file.sync());
         // A concurrent sync may already have covered some of these changes.
         const isCovered = new Set(covered);
         this.#markDurable(inode, inode.pending.filter((change) => isCovered.has(change)).length);
@@ -431,12 +524,12 @@ class CrashDisk implements FileSystem {
   #markDurable(inode: Inode, count: number): void {
     this.syncs++;
     for (const change of inode.pending.splice(0, count)) {
-      const end = change.kind === "write" ? change.at + change.bytes.length : change.sizeBytes;
-      const old = inode.synced;
-      const size = change.kind === "write" ? Math.max(old.length, end) : end;
-      inode.synced = new Uint8Array(size);
-      inode.synced.set(old.subarray(0, size));
-      if (change.kind === "write") inode.synced.set(change.bytes, change.at);
+      if (change.kind === "truncate") inode.synced = resize(inode.synced, change.sizeBytes);
+      else {
+        const end = change.at + change.bytes.length;
+        inode.synced = resize(inode.synced, Math.max(inode.synced.length, end));
+        inode.synced.set(change.bytes, change.at);
+      }
     }
   }
 
@@ -457,4 +550,11 @@ class CrashDisk implements FileSystem {
   }
 }
 
-const NO_BYTES = new Uint8Array(0);
+/** Resizes the content of an inode. Its buffer doubles, so that appends do not copy the file. */
+function resize(content: Uint8Array, sizeBytes: number): Uint8Array {
+  content.fill(0, sizeBytes);
+  if (sizeBytes <= content.buffer.byteLength) return new Uint8Array(content.buffer, 0, sizeBytes);
+  const grown = new Uint8Array(Math.max(sizeBytes, 2 * content.length));
+  grown.set(content);
+  return grown.subarray(0, sizeBytes);
+}

@@ -22,6 +22,10 @@ export interface EngineTask {
   readonly specifier: string;
   readonly options: SentOptions;
   readonly first: number;
+  /** The operation after which the writer kills itself. By default, it writes until it is killed. */
+  readonly last?: number;
+  /** Whether the writer calls `compact` before it writes. */
+  readonly compacts?: boolean;
   /** The number of concurrent writers; each waits for its own acknowledgements. */
   readonly clients: number;
 }
@@ -39,7 +43,7 @@ export interface CasesTask {
 /** The task of the child, passed as JSON in its first argument. */
 export type ChildTask = EngineTask | CasesTask;
 
-export interface ChildRequest {
+export interface ChildRequest extends Pick<EngineTask, "last" | "compacts"> {
   readonly task: EngineTask["task"];
   readonly dir: string;
   readonly overrides?: OpenOverrides;
@@ -99,11 +103,12 @@ const CHILD_PATH = fileURLToPath(
 
 /** Starts a child process that keeps the engine open, or writes until it is killed. */
 export function startChild(context: CaseContext, request: ChildRequest): Child {
-  const all = context.engineOptions(request.dir, request.overrides);
+  const { dir, overrides, ...rest } = request;
+  const all = context.engineOptions(dir, overrides);
   const { fileSystem: _, clock: __, onEvent: ___, ...options } = all;
   const { specifier, tempDir } = context.options;
-  const { task, first = 0, clients = 1 } = request;
-  const child = launchChild({ task, specifier: specifier!, options, first, clients }, tempDir);
+  const task = { specifier: specifier!, options, first: 0, clients: 1, ...rest };
+  const child = launchChild(task, tempDir);
   context.onFinish(() => void child.kill());
   return child;
 }

@@ -28,6 +28,11 @@ export const reopenCases: readonly ConformanceCase[] = [
             model.put(encodeText(`k${i}`), makePattern(i, i * 20));
           }
           await Promise.all(writes);
+          // An engine may overwrite in place if the length is the same, or smaller.
+          for (const [i, length] of [200, 100, 600].entries()) {
+            await engine.put(encodeText(`k${10 + i}`), makePattern(100 + i, length));
+            model.put(encodeText(`k${10 + i}`), makePattern(100 + i, length));
+          }
           await engine.close();
           const reopened = await context.open(dir, overrides);
           await expectState(

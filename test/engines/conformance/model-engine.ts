@@ -3,6 +3,7 @@
 // appended as one record to a single log file.
 
 import path from "node:path";
+import type { OperationKind } from "../../../engines/conformance/crash-plan.ts";
 import { Model } from "../../../engines/conformance/model.ts";
 import {
   type Batch,
@@ -272,13 +273,23 @@ export class ModelEngine implements Engine {
   }
 
   #write(operations: readonly Operation[]): void {
+    const kind = this.#classify(operations);
     for (const [key, value] of operations) {
       this.#apply(this.#toStoredKey(key), value);
       this.#userBytesWritten += key.length + (value?.length ?? 0);
     }
     if (this.#owned !== undefined && this.#bug === "writes to a shared store are not logged")
       return;
-    this.#log.write(operations, this.#state.size);
+    this.#log.write(operations, this.#state.size, kind);
+  }
+
+  #classify(operations: readonly Operation[]): OperationKind {
+    if (operations.length !== 1) return "a batch";
+    const [key, value] = operations[0]!;
+    if (value === undefined) return "a delete";
+    const old = this.#state.get(key);
+    if (old === undefined) return "a put";
+    return `an overwrite of ${old.length === value.length ? "the same" : "another"} length`;
   }
 
   #apply(key: Uint8Array, value: Uint8Array | undefined): void {

@@ -1,6 +1,7 @@
 // The log of the model engine: one record per write, prefixed with its length and checksum.
 
 import { crc32 } from "node:zlib";
+import type { OperationKind } from "../../../engines/conformance/crash-plan.ts";
 import type { Durability } from "../../../engines/engine.ts";
 import type { File } from "../../../engines/storage/filesystem.ts";
 import type { Bug } from "./bugs.ts";
@@ -11,6 +12,8 @@ const TOMBSTONE_LENGTH = 0xffff_ffff;
 
 /** The record header: a 4-byte length and a 4-byte checksum. */
 const HEADER_BYTES = 8;
+/** The size at which a real engine might begin a second log. */
+const FIRST_LOG_BYTES = 4 * 1024 * 1024;
 
 /** Encodes one log record: the header, then the two lengths, key and value of each operation. */
 function encodeRecord(operations: readonly Operation[]): Uint8Array {
@@ -70,6 +73,7 @@ export class ModelLog {
   #pending: Uint8Array[] = [];
   /** The size of the file at the last sync of an append. */
   #syncedAt = 0;
+  #isCompacted = false;
   sizeBytes = 0;
 
   constructor(file: File, durability: Durability, bug: Bug) {
@@ -83,15 +87,24 @@ export class ModelLog {
     const bytes = new Uint8Array(this.file.sizeSync());
     this.file.readSync(bytes, 0, bytes.length, 0);
     const verifiesChecksums = this.#bug !== "corrupted data is returned";
-    this.sizeBytes = decodeRecords(bytes, verifiesChecksums, visit);
+    const isCut = this.#bug === "the log is not replayed beyond 4 MiB";
+    const replayed = isCut ? bytes.subarray(0, FIRST_LOG_BYTES) : bytes;
+    this.sizeBytes = decodeRecords(replayed, verifiesChecksums, visit);
     if (this.sizeBytes < bytes.length) this.file.truncateSync(this.sizeBytes);
   }
 
   /** Logs the operations as one record. `keyCount` is the number of keys in the store. */
-  write(operations: readonly Operation[], keyCount: number): void {
+  write(operations: readonly Operation[], keyCount: number, kind: OperationKind): void {
     const isTorn = this.#bug === "batch is torn at reopen" && operations.length > 1;
     const record = encodeRecord(isTorn ? operations.slice(1) : operations);
     if (this.#bug === "deletes are lost at reopen" && operations[0]?.[1] === undefined) return;
+    const isInPlace = kind === "an overwrite of the same length";
+    if (this.#bug === "overwrites of the same length are not logged" && isInPlace) return;
+    if (this.#bug === "nothing is logged after compact" && this.#isCompacted) return;
+    if (this.#bug.endsWith("waits for the next write")) {
+      this.#writePending();
+      if (this.#bug.startsWith(kind)) return void this.#pending.push(record);
+    }
     const isBuffered =
       this.#bug === "writes are acknowledged too early" ||
       this.#bug === "last write is lost at reopen";
@@ -99,7 +112,7 @@ export class ModelLog {
       // Delays some writes, so that a crash leaves a hole in the sequence of writes.
       if (this.#bug === "writes are logged out of order" && keyCount % 7 === 3)
         this.#pending.push(record);
-      else this.#append(record);
+      else this.#append(record, this.#bug === `${kind} is not synced`);
       return;
     }
     this.#pending.push(record);
@@ -117,6 +130,7 @@ export class ModelLog {
     this.file.truncateSync(0);
     this.sizeBytes = 0;
     for (const operation of operations) this.#append(encodeRecord([operation]));
+    this.#isCompacted = true;
   }
 
   close(): void {
@@ -124,11 +138,14 @@ export class ModelLog {
     this.file.closeSync();
   }
 
-  #append(record: Uint8Array): void {
+  #append(record: Uint8Array, skipsSync = false): void {
     this.file.writeSync(record, 0, record.length, this.sizeBytes);
     this.sizeBytes += record.length;
     if (this.#durability !== "group" && this.#durability !== "sync") return;
-    if (this.#bug === "nothing is synced") return;
+    if (skipsSync || this.#bug === "nothing is synced") return;
+    if (this.#bug === "nothing is synced after compact" && this.#isCompacted) return;
+    if (this.#bug === "the log is not synced beyond 4 MiB" && this.sizeBytes > FIRST_LOG_BYTES)
+      return;
     if (this.#bug === "several writes share one sync" && this.sizeBytes <= this.#syncedAt + 100)
       return;
     this.file.syncSync();

@@ -48,7 +48,7 @@ test("each case has a unique name that starts with its topic, and a contract rul
 test("a correct engine passes every case, and every case applies to it", async () => {
   // The slow cases run only nightly here; the regular run covers them with our own engines.
   const shouldRun = ({ name }: { readonly name: string }) =>
-    isNightly || !/^(crash|rand)/.test(name);
+    isNightly || !/^(crash|rand)|old store/.test(name);
   for (const testCase of conformanceCases().filter(shouldRun)) {
     const result = await runConformanceCase(
       testCase,
@@ -109,6 +109,9 @@ test("an engine that skips log checksums is caught, even if values have their ow
   expect(nullResult).toMatchObject({ reason: "supports.persistent is false" });
 });
 
+const OLD_STORE_AT_GROUP =
+  "power: an old store keeps all acknowledged writes through a power loss at group";
+
 /**
  * For each bug, the name prefix of the cases of which at least one must fail. In the names, `os`,
  * `group` and `sync` are durability levels, and `showsWrites` means that writes are visible before
@@ -137,6 +140,17 @@ const CAUGHT_BY: Readonly<Partial<Record<Bug, string>>> = {
   "last write is lost at reopen": "reopen: all data is kept",
   "writes are logged out of order": "crash: kill -9 at os",
   "deletes are lost at reopen": "reopen: deletes",
+  "overwrites of the same length are not logged": "reopen: all data is kept",
+  "an overwrite of the same length waits for the next write": "crash: kill -9 at os",
+  "an overwrite of another length waits for the next write": "crash: kill -9 at os",
+  "a delete waits for the next write": "crash: kill -9 at os",
+  "an overwrite of the same length is not synced": "power: a power loss at sync",
+  "an overwrite of another length is not synced": "power: a power loss at sync",
+  "a delete is not synced": "power: a power loss at group",
+  "the log is not replayed beyond 4 MiB": "crash: an old store",
+  "the log is not synced beyond 4 MiB": OLD_STORE_AT_GROUP,
+  "nothing is logged after compact": "crash: an old store",
+  "nothing is synced after compact": OLD_STORE_AT_GROUP,
   "batch is torn at reopen": "batches: puts and deletes",
   "writes are acknowledged too early": "crash: kill -9 at os",
   "the folder is not locked": "locking: a second open",
@@ -184,6 +198,7 @@ describe("a planted bug is caught by the case that targets it", () => {
           outcomes.push(
             await runConformanceCase(testCase, createModelModule(bug), createOptions(bug)),
           );
+          if (outcomes.at(-1)!.outcome === "failed") break;
         }
         const messages = outcomes.flatMap((result) =>
           result.outcome === "failed" ? result.message : [],
