@@ -42,6 +42,7 @@ import {
   type ScanOptions,
   type Snapshot,
 } from "../engine.ts";
+import { createReadOnlyError, type EngineError } from "../errors.ts";
 import { createMemtableProfiles } from "../memtable-profiles.ts";
 import { completeOptions, readSettings } from "../options.ts";
 import { type ScanBounds, toScanBounds } from "../scan.ts";
@@ -230,7 +231,7 @@ class LeveldbEngine extends NativeEngine implements Engine {
     super(leveldbModule, options, folder);
     this.#store = store;
     const sync = options.durability !== "os";
-    const toError = (error: unknown): Error => this.toEngineError(error, "write");
+    const toError = (error: unknown) => this.toEngineError(error, "write");
     this.#commits = sharesCommits(options)
       ? new GroupedCommits(store, sync, toError)
       : new SingleCommits(store, sync, toError);
@@ -386,6 +387,8 @@ class LeveldbCursor implements Cursor {
 // Invariants:
 //  I1. At most one commit runs at a time.
 //  I2. Writes reach the store in call order.
+//  I3. No commit follows one that has failed. LevelDB 1.20 would append it behind the remains of the
+//      failed record (`DBImpl::Write` in db/db_impl.cc), where its recovery does not find it.
 
 export interface CommitQueue {
   put(key: Uint8Array, value: Uint8Array): Promise<void>;
@@ -395,28 +398,57 @@ export interface CommitQueue {
   settled(): Promise<void>;
 }
 
-type ErrorConverter = (error: unknown) => Error;
+type ErrorConverter = (error: unknown) => EngineError;
+
+/** Remembers the first failed commit, and refuses later ones (I3). */
+class CommitGuard {
+  readonly #toError: ErrorConverter;
+  #failure: EngineError | undefined;
+
+  constructor(toError: ErrorConverter) {
+    this.#toError = toError;
+  }
+
+  get hasFailed(): boolean {
+    return this.#failure !== undefined;
+  }
+
+  write(batch: ClassicLevelBatch, sync: boolean): Promise<void> {
+    return this.#failure === undefined ? batch.write({ sync }) : Promise.reject(this.#failure);
+  }
+
+  /** Returns the error for the caller of a commit that has failed or was refused. */
+  fail(error: unknown): EngineError {
+    if (this.#failure !== undefined) return createReadOnlyError(this.#failure);
+    this.#failure = this.#toError(error);
+    return this.#failure;
+  }
+}
 
 /** Commits each write separately. */
 export class SingleCommits implements CommitQueue {
   readonly #store: ClassicLevelStore;
   readonly #options: { readonly sync: boolean };
-  readonly #toError: ErrorConverter;
+  readonly #guard: CommitGuard;
   #last: Promise<void> | undefined;
 
   constructor(store: ClassicLevelStore, sync: boolean, toError: ErrorConverter) {
     this.#store = store;
     this.#options = { sync };
-    this.#toError = toError;
+    this.#guard = new CommitGuard(toError);
+  }
+
+  get #isIdle(): boolean {
+    return this.#last === undefined && !this.#guard.hasFailed;
   }
 
   put(key: Uint8Array, value: Uint8Array): Promise<void> {
-    if (this.#last === undefined) return this.#track(this.#store.put(key, value, this.#options));
+    if (this.#isIdle) return this.#track(this.#store.put(key, value, this.#options));
     return this.#enqueue(this.#store.batch().put(key, value));
   }
 
   delete(key: Uint8Array): Promise<void> {
-    if (this.#last === undefined) return this.#track(this.#store.del(key, this.#options));
+    if (this.#isIdle) return this.#track(this.#store.del(key, this.#options));
     return this.#enqueue(this.#store.batch().del(key));
   }
 
@@ -434,8 +466,7 @@ export class SingleCommits implements CommitQueue {
    * Queues a batch behind earlier commits. The batch already holds copies of its keys and values.
    */
   #enqueue(batch: ClassicLevelBatch): Promise<void> {
-    const { sync } = this.#options;
-    const write = (): Promise<void> => batch.write({ sync });
+    const write = (): Promise<void> => this.#guard.write(batch, this.#options.sync);
     return this.#track(this.#last === undefined ? write() : this.#last.then(write, write));
   }
 
@@ -446,7 +477,7 @@ export class SingleCommits implements CommitQueue {
       },
       (error) => {
         if (this.#last === done) this.#last = undefined;
-        throw this.#toError(error);
+        throw this.#guard.fail(error);
       },
     );
     this.#last = done;
@@ -465,14 +496,14 @@ interface Group {
 export class GroupedCommits implements CommitQueue {
   readonly #store: ClassicLevelStore;
   readonly #options: { readonly sync: boolean };
-  readonly #toError: ErrorConverter;
+  readonly #guard: CommitGuard;
   #gathering: Group | undefined;
   #committing: Promise<void> | undefined;
 
   constructor(store: ClassicLevelStore, sync: boolean, toError: ErrorConverter) {
     this.#store = store;
     this.#options = { sync };
-    this.#toError = toError;
+    this.#guard = new CommitGuard(toError);
   }
 
   put(key: Uint8Array, value: Uint8Array): Promise<void> {
@@ -519,7 +550,7 @@ export class GroupedCommits implements CommitQueue {
     const group = this.#gathering;
     if (group === undefined || this.#committing !== undefined) return;
     this.#gathering = undefined;
-    this.#committing = group.batch.write(this.#options).then(
+    this.#committing = this.#guard.write(group.batch, this.#options.sync).then(
       () => {
         this.#committing = undefined;
         group.resolve();
@@ -528,7 +559,7 @@ export class GroupedCommits implements CommitQueue {
       },
       (error) => {
         this.#committing = undefined;
-        group.reject(this.#toError(error));
+        group.reject(this.#guard.fail(error));
         queueMicrotask(this.#start);
       },
     );

@@ -2,6 +2,7 @@
 
 import { expect, test } from "vitest";
 import { WriteBatch } from "../../../engines/batch.ts";
+import type { EngineError } from "../../../engines/errors.ts";
 import {
   type ClassicLevelBatch,
   type ClassicLevelStore,
@@ -61,7 +62,7 @@ class SlowStore {
 
 const key = (n: number) => Uint8Array.of(n);
 const VALUE = Uint8Array.of(9);
-const passError = (error: unknown) => error as Error;
+const passError = (error: unknown) => error as EngineError;
 
 /** Runs pending microtasks. */
 async function settle(): Promise<void> {
@@ -92,19 +93,21 @@ test("single commits: each call is one commit, run one at a time in call order",
   expect(store.syncs).toEqual([true, true, true, true]);
 });
 
-test("single commits: a failure rejects only its own write, and the next one runs", async () => {
+test.each([SingleCommits, GroupedCommits])("%o: no commit follows a failed one", async (Queue) => {
   const store = new SlowStore();
-  const queue = new SingleCommits(store as unknown as ClassicLevelStore, false, passError);
+  const queue = new Queue(store as unknown as ClassicLevelStore, false, passError);
   const first = queue.put(key(1), VALUE);
-  const second = queue.put(key(2), VALUE);
-  first.catch(() => {});
-  store.finish(new Error("disk"));
-  await expect(first).rejects.toThrow("disk");
   await settle();
-  store.finish();
-  await second;
+  const queued = queue.put(key(2), VALUE);
+  store.finish(new Error("disk"));
+  const refusal = { code: "ENGINE_READ_ONLY" };
+  await Promise.all([
+    expect(first).rejects.toThrow(/^disk$/),
+    expect(queued).rejects.toMatchObject(refusal),
+  ]);
+  await expect(queue.delete(key(3))).rejects.toMatchObject(refusal);
   await queue.settled();
-  expect(store.commits).toEqual([["1"], ["2"]]);
+  expect(store.commits).toEqual([["1"]]);
 });
 
 test("grouped commits: writes of one tick share a commit; later ones share the next", async () => {
@@ -155,7 +158,7 @@ test("grouped commits: settled() waits for both queued and running commits", asy
   const waiting = queue.settled().then(() => {
     isSettled = true;
   });
-  store.finish(new Error("disk"));
+  store.finish();
   await settle();
   expect(isSettled).toBe(false);
   store.finish();
