@@ -21,7 +21,13 @@ import {
   type DamageName,
   type Files,
 } from "./damage.ts";
-import type { FaultCaseResult, FaultScope, StoreAfterFault } from "./messages.ts";
+import {
+  CONTROL,
+  CONTROL_STORES,
+  type FaultCaseResult,
+  type FaultScope,
+  type StoreAfterFault,
+} from "./messages.ts";
 import { type RecordedCrash, RecordedCycles, type Recorder } from "./recorded-cycles.ts";
 import {
   readFiles,
@@ -111,9 +117,11 @@ export class FaultCases {
    */
   getScope(fault: string): FaultScope {
     const { clean, killed } = this.#prepared;
+    if (fault === CONTROL) return { possible: CONTROL_STORES.length };
     if (Object.hasOwn(DAMAGES, fault)) {
       const countCases = (files: Files) => countDamageCases(fault as DamageName, files);
-      return { possible: 2 * Math.max(countCases(clean), countCases(killed)) };
+      const possible = 2 * Math.max(countCases(clean), countCases(killed));
+      return { possible, isDamage: true, isUnguarded: !this.#fixture.supports.verifiesReads };
     }
     const possible = Number.MAX_SAFE_INTEGER;
     if (fault === "kill -9") return { possible, hasExternalWriter: true };
@@ -137,11 +145,21 @@ export class FaultCases {
     if (this.#fixture.disk === undefined && RECORDED_FAULTS.has(fault)) {
       return this.#runRecorded(fault, random);
     }
+    if (fault === CONTROL) return this.#runControlCase(n);
     if (fault === "crash point") return this.#runCrashCase(n, random);
     if (fault === "power loss") return this.#runPowerLossCase(random);
     if (fault === "full disk") return this.#runFullDiskCase(random);
     if (fault === "failing disk") return this.#runFailingDiskCase(random);
     return this.#runDamageCase(fault as DamageName, n, random);
+  }
+
+  async #runControlCase(n: number): Promise<FaultCaseResult> {
+    this.#fixture.replaceFiles(n === 0 ? this.#prepared.killed : this.#prepared.clean);
+    const verdict = await this.#openAndCheck((engine) => {
+      return checkStoreState(engine, this.#states, () => false);
+    });
+    const description = `${CONTROL_STORES[n]} after write ${TOTAL_CYCLE_WRITES}`;
+    return toCaseResult(countErrorAsLoss(verdict), description);
   }
 
   async #runDamageCase(
@@ -161,8 +179,9 @@ export class FaultCases {
     const verdict = await this.#openAndCheck((engine) => {
       return checkStoreState(engine, this.#states, (write) => write >= oldest);
     });
-    const how = isClean ? "closed" : "killed";
-    return toCaseResult(verdict, `${how}, ${damage.what}`);
+    const result = toCaseResult(verdict, `${CONTROL_STORES[n % 2]}, ${damage.what}`);
+    // As in `conform`, R7 lets a log end at the damage, since no unverified byte is then returned.
+    return { ...result, isExcused: verdict.isRolledBack === true };
   }
 
   /**
@@ -210,7 +229,13 @@ export class FaultCases {
     const after = this.#isSynced ? "acknowledged" : "flushed";
     const description =
       `power lost at file operation ${at}, after write ` + `${lastRequiredWrite} was ${after}`;
-    return this.#checkLeftover(progress, lastRequiredWrite, description);
+    const files = this.#fixture.files();
+    const result = await this.#checkLeftover(progress, lastRequiredWrite, description);
+    if (this.#isSynced || result.outcome === "recovered") return result;
+    // Only our own engines promise a prefix of the writes that were not flushed (R6).
+    this.#fixture.replaceFiles(files);
+    const { outcome } = await this.#checkAnyLaterWrites(lastRequiredWrite);
+    return { ...result, isExcused: outcome === "recovered" && result.isExcused !== false };
   }
 
   async #runRecorded(fault: string, random: Random): Promise<FaultCaseResult> {
@@ -232,15 +257,17 @@ export class FaultCases {
     what: description,
   }: RecordedCrash): Promise<FaultCaseResult> {
     this.#fixture.replaceFiles(files);
-    // Any subset of the writes after the last sync may have reached the disk, not only a prefix.
+    const verdict = await this.#checkAnyLaterWrites(lastRequiredWrite);
+    return toCaseResult(countErrorAsLoss(verdict), description);
+  }
+
+  /** Any subset of the writes after the last sync may have reached the disk, not only a prefix. */
+  #checkAnyLaterWrites(lastRequiredWrite: number): Promise<Verdict> {
     const possible = this.#states[lastRequiredWrite]!.map((write, key) => [
       write,
       ...this.#states.slice(lastRequiredWrite + 1).map((state) => state[key]!),
     ]);
-    const verdict = await this.#openAndCheck((engine) => checkPossibleValues(engine, possible));
-    if (verdict.outcome === "detected")
-      return toCaseResult({ ...verdict, outcome: "missingKey" }, description);
-    return toCaseResult(verdict, description);
+    return this.#openAndCheck((engine) => checkPossibleValues(engine, possible));
   }
 
   /** Makes the disk run out of space until a randomly chosen write. */
@@ -295,10 +322,7 @@ export class FaultCases {
     const again = await this.#openAndCheck((opened) => checkPossibleValues(opened, possible));
     const isWrongData = ({ outcome }: Verdict) => outcome !== "recovered" && outcome !== "detected";
     if (isWrongData(verdictBeforeClose)) return toCaseResult(verdictBeforeClose, description);
-    const after = `${description}, then reopened`;
-    if (again.outcome === "detected")
-      return toCaseResult({ ...again, outcome: "missingKey" }, after);
-    return toCaseResult(again, after);
+    return toCaseResult(countErrorAsLoss(again), `${description}, then reopened`);
   }
 
   /** Checks a store that another process has left behind. */
@@ -358,15 +382,12 @@ export class FaultCases {
     const isFine = ["recovered", "prefix"].includes(verdict.outcome);
     if (isFine && next.outcome !== "recovered") {
       const after = `${description}, then reopened a second time`;
-      return toCaseResult({ ...next, outcome: "missingKey" }, after);
+      return { ...toCaseResult({ ...next, outcome: "missingKey" }, after), isExcused: false };
     }
     // The outcome `prefix` means that only the latest writes are missing, which is allowed here:
     // they need not have been acknowledged or durable.
     if (verdict.outcome === "prefix") return toCaseResult({ outcome: "recovered" }, description);
-    // No file was damaged, so a store that refuses to open counts as having lost its data.
-    if (verdict.outcome === "detected")
-      return toCaseResult({ ...verdict, outcome: "missingKey" }, description);
-    return toCaseResult(verdict, description);
+    return toCaseResult(countErrorAsLoss(verdict), description);
   }
 
   async #openAndCheck(check: (engine: Engine) => Promise<Verdict>): Promise<Verdict> {
@@ -381,6 +402,11 @@ export class FaultCases {
     await engine.close().catch(() => {});
     return verdict;
   }
+}
+
+/** If no file was damaged, a store that refuses to open or to read has lost its data. */
+function countErrorAsLoss(verdict: Verdict): Verdict {
+  return verdict.outcome === "detected" ? { ...verdict, outcome: "missingKey" } : verdict;
 }
 
 function usedBytes(files: Files): number {
@@ -408,7 +434,7 @@ function toCaseResult(
 
 async function prepareStore(fixture: StoreFixture): Promise<PreparedStore> {
   const sizes: ReadonlyMap<string, number>[] = [new Map()];
-  let [before, now, older]: Files[] = [new Map(), new Map(), new Map()];
+  let [before, older]: Files[] = [new Map(), new Map()];
   let activeFiles = new Set<string>();
   let killed: Files = new Map();
   fixture.replaceFiles(new Map());
@@ -417,10 +443,10 @@ async function prepareStore(fixture: StoreFixture): Promise<PreparedStore> {
       sizes.push(fixture.measureFiles());
       // Contents are read only when they are needed, since fjall's first log has 64 MiB.
       if (n === WRITES_PER_CYCLE[0]! + WRITES_PER_CYCLE[1]!) older = fixture.files();
-      if (n >= TOTAL_CYCLE_WRITES - 1) [before, now] = [now!, fixture.files()];
+      if (n === TOTAL_CYCLE_WRITES - 1) before = fixture.files();
     },
     onEnd: () => {
-      killed = now!;
+      killed = fixture.filesAfterKill();
       const isChanged = ([name, bytes]: [string, Uint8Array]) => {
         const old = before!.get(name);
         return old === undefined || Buffer.compare(old, bytes) !== 0;

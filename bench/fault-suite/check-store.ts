@@ -21,6 +21,8 @@ export interface Verdict {
   readonly seen?: string;
   /** Whether a read returned a value that was never written. */
   readonly hasUnwrittenValue?: boolean;
+  /** Whether the data is wrong only in that all writes from some point on are missing. */
+  readonly isRolledBack?: boolean;
 }
 
 /** Placeholder for the result of a read that failed with an error. */
@@ -52,7 +54,7 @@ export async function checkStoreState(
   const last = states.length - 1;
   const matchingIndex = states.findLastIndex(matchesReads);
   if (matchingIndex < last && !(matchingIndex >= 0 && allowed(matchingIndex)))
-    return findMismatchInPasses(passes, states[last]!)!;
+    return { ...findMismatchInPasses(passes, states[last]!)!, isRolledBack: matchingIndex >= 0 };
   if (error !== undefined) return createDetectedVerdict(error);
   return { outcome: matchingIndex === last ? "recovered" : "prefix" };
 }

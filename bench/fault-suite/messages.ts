@@ -1,6 +1,7 @@
 // Messages between the fault suite and its engine processes.
 
 import type { Durability, EngineOptions } from "../../engines/engine.ts";
+import type { FaultName } from "../../reports/model/fault-kinds.ts";
 import type { Outcome } from "./check-store.ts";
 import type { FaultyCycleResult } from "./write-cycles.ts";
 
@@ -51,6 +52,8 @@ export interface FaultCaseResult {
   readonly what: string;
   /** Whether a read returned a value that was never written. */
   readonly hasUnwrittenValue?: boolean;
+  /** Whether the outcome is incorrect, but breaks no guarantee that the engine declares. */
+  readonly isExcused?: boolean;
 }
 
 /**
@@ -58,6 +61,13 @@ export interface FaultCaseResult {
  * fault can run.
  */
 export type CaseResponse = FaultCaseResult | NotTried | null;
+
+/**
+ * The control of the faults that damage files. Their even cases damage the store of its case 0,
+ * which was killed, and their odd cases that of its case 1, which was closed.
+ */
+export const CONTROL = "no damage" satisfies FaultName;
+export const CONTROL_STORES = ["killed", "closed"] as const;
 
 export interface NotTried {
   readonly notTried: string;
@@ -78,4 +88,8 @@ export interface FaultScope {
    * only checks the result.
    */
   readonly hasExternalWriter?: boolean;
+  /** Whether the fault damages the stores of the control. */
+  readonly isDamage?: boolean;
+  /** Whether the engine declares no guarantee for this fault, so that any outcome is excused. */
+  readonly isUnguarded?: boolean;
 }

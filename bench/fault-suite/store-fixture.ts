@@ -3,6 +3,7 @@
 
 import fs from "node:fs";
 import path from "node:path";
+import { isDeepStrictEqual } from "node:util";
 import type { Durability, Engine, EngineModule, EngineOptions } from "../../engines/engine.ts";
 import { completeOptions } from "../../engines/options.ts";
 import { trimPadding } from "../../engines/storage/file-tree.ts";
@@ -16,6 +17,7 @@ const STORE = "/store";
 /** The subdirectory of the fixture's directory that holds a store on the real file system. */
 export const STORE_FOLDER = "store";
 const CACHE_BYTES = 256 * 1024;
+const REREADS_MAX = 20;
 
 /**
  * The smallest file sizes that the built-in engines accept, so that even a small store has several
@@ -79,6 +81,20 @@ export class StoreFixture {
       return [path.relative(STORE, name), bytes.slice()] as const;
     });
     return new Map(all);
+  }
+
+  /**
+   * Returns the files of an open store as a kill would leave them. Background threads may change
+   * them while they are read, so they are read until two results agree.
+   */
+  filesAfterKill(): Files {
+    let files = this.files();
+    for (let i = 0; i < REREADS_MAX; i++) {
+      const earlier = files;
+      files = this.files();
+      if (isDeepStrictEqual(files, earlier)) break;
+    }
+    return files;
   }
 
   /**

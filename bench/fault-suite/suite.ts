@@ -5,6 +5,9 @@
 // is divided evenly among engines and faults, so a slow engine runs fewer cases instead of taking
 // longer. An engine's startup time is charged to all its faults, and time that one fault does not
 // use passes to the following faults.
+//
+// Before any file is damaged, a control opens the same stores without damage. One that is already
+// wrong is not damaged, since its cases would blame the damage for what the kill or close has lost.
 
 import fs from "node:fs";
 import path from "node:path";
@@ -16,7 +19,15 @@ import type { FaultName } from "../../reports/model/fault-kinds.ts";
 import type { FaultRow } from "../../reports/model/fault-result.ts";
 import { EngineChild, type FaultSuiteLimits, StartTimeoutError } from "./engine-child.ts";
 import { ENGINE_PROCESS_PATH, ExternalWriterCases } from "./external-writer.ts";
-import type { CaseRequest, EngineTask, FaultCaseResult, FaultScope, NotTried } from "./messages.ts";
+import {
+  type CaseRequest,
+  CONTROL,
+  CONTROL_STORES,
+  type EngineTask,
+  type FaultCaseResult,
+  type FaultScope,
+  type NotTried,
+} from "./messages.ts";
 
 const INTERRUPTED = "the run was interrupted";
 const TIME_LIMIT_REACHED = "the time limit was reached; increase --time";
@@ -57,7 +68,7 @@ export interface FaultSuiteOptions {
   readonly clock: Clock;
   readonly signal: AbortSignal;
   /** Returns the command that reproduces a case. */
-  readonly formatReproCommand: (engine: string, fault: FaultName, n: number) => string;
+  readonly formatReproCommand: (engine: FaultSuiteEngine, fault: FaultName, n: number) => string;
   readonly onRow: (row: FaultRow) => void;
 }
 
@@ -65,8 +76,8 @@ type Counts = Pick<
   FaultRow,
   | ("cases" | "detected" | "recovered" | "prefix" | "wrongValue" | "missingKey")
   | ("resurrected" | "crash" | "hang")
->;
-type CountedOutcome = Exclude<keyof Counts, "cases">;
+> & { violations: number };
+type CountedOutcome = Exclude<keyof Counts, "cases" | "violations">;
 
 interface ObservedCase extends Omit<FaultCaseResult, "outcome"> {
   readonly outcome: CountedOutcome;
@@ -88,12 +99,18 @@ export async function runFaultSuiteOnEngine(
   try {
     if (!(await runner.ensureStarted()))
       throw new Error(`cannot create the initial store: ${TIME_LIMIT_REACHED}`);
-    for (const [i, fault] of options.faults.entries()) {
-      if (options.signal.aborted) break;
-      const row = await runner.runFault(fault, options.faults.length - i);
+    const add = (row: FaultRow) => {
       rows.push(row);
       options.onRow(row);
+    };
+    const { faults, signal } = options;
+    for (const [i, fault] of faults.entries()) {
+      if (signal.aborted) break;
+      add(await runner.runFault(fault, faults.length - i));
     }
+    // A control that has failed gets its row even if it was not selected.
+    if (runner.hasFailedControl && !faults.includes(CONTROL))
+      add(await runner.runFault(CONTROL, 1));
     return rows;
   } finally {
     await runner.close();
@@ -112,6 +129,7 @@ class Tally {
     resurrected: 0,
     crash: 0,
     hang: 0,
+    violations: 0,
   };
   /**
    * The number of skipped cases, which would change nothing or be indistinguishable from an intact
@@ -119,24 +137,24 @@ class Tally {
    */
   skipped = 0;
   example: FaultRow["example"];
-  #exampleHasUnwrittenValue = false;
+  #exampleSeverity = -1;
 
   /**
    * @param isAlwaysExample whether to keep the case as the example even if its outcome is harmless
    */
   add(
-    { outcome, what, hasUnwrittenValue = false }: ObservedCase,
+    { outcome, what, hasUnwrittenValue = false, isExcused = false }: ObservedCase,
     isAlwaysExample: boolean,
     command: () => string,
   ): void {
     this.counts.cases++;
     this.counts[outcome]++;
     if (HARMLESS.has(outcome) && !isAlwaysExample) return;
-    // Keep the first example, except that a value that was never written replaces a less serious
-    // one.
-    if (this.example !== undefined && (!hasUnwrittenValue || this.#exampleHasUnwrittenValue))
-      return;
-    this.#exampleHasUnwrittenValue = hasUnwrittenValue;
+    const isViolation = !HARMLESS.has(outcome) && !isExcused;
+    if (isViolation) this.counts.violations++;
+    const severity = 2 * Number(isViolation) + Number(hasUnwrittenValue);
+    if (severity <= this.#exampleSeverity) return;
+    this.#exampleSeverity = severity;
     this.example = { what, command: command() };
   }
 }
@@ -151,6 +169,8 @@ class EngineFaultRunner {
   readonly #endNs: number;
   #child: EngineChild | undefined;
   #scopes: Readonly<Record<string, FaultScope>> = {};
+  /** The cases of the control that have run, by number. */
+  readonly #controls = new Map<number, ObservedCase>();
 
   constructor(engine: FaultSuiteEngine, options: FaultSuiteOptions) {
     this.#engine = engine;
@@ -165,11 +185,18 @@ class EngineFaultRunner {
     );
   }
 
+  get hasFailedControl(): boolean {
+    return this.#listWrongStores().length > 0;
+  }
+
   async runFault(fault: FaultName, faultsLeft: number): Promise<FaultRow> {
-    const { clock, durability, only } = this.#options;
+    const { clock, durability, only, faults } = this.#options;
     const tally = new Tally();
     let end: string | undefined = TIME_LIMIT_REACHED;
-    if (await this.ensureStarted()) {
+    if (fault === CONTROL && !faults.includes(CONTROL)) {
+      for (const [n, seen] of this.#controls) this.#count(tally, fault, n, seen);
+      end = undefined;
+    } else if (await this.ensureStarted()) {
       const now = clock.now();
       end = await this.#runCases(fault, now + (this.#endNs - now) / faultsLeft, tally);
     }
@@ -195,30 +222,56 @@ class EngineFaultRunner {
 
   /** Returns the reason for stopping early, or undefined if all cases ran. */
   async #runCases(fault: FaultName, endNs: number, tally: Tally): Promise<string | undefined> {
-    const { clock, signal, casesMax, only, limits, formatReproCommand } = this.#options;
-    const { specifier } = this.#engine;
+    const { clock, signal, casesMax, only, limits } = this.#options;
     const { counts } = tally;
-    const { possible } = this.#scopes[fault]!;
+    const { possible, isDamage } = this.#scopes[fault]!;
     const first = only ?? 0;
     const last = only === undefined ? possible : Math.min(only + 1, possible);
     for (let n = first; n < last && counts.cases !== casesMax; n++) {
       if (signal.aborted) return INTERRUPTED;
       if (!(await this.ensureStarted()) || (n > first && clock.now() > endNs))
         return TIME_LIMIT_REACHED;
-      const seen = await this.#runCase(fault, n);
+      if (isDamage) {
+        const control = await this.#runControl(n % CONTROL_STORES.length);
+        if ("notTried" in control) return control.notTried;
+        if (this.#listWrongStores().length === CONTROL_STORES.length) return undefined;
+        if (control.outcome !== "recovered") continue;
+      }
+      const seen = await (fault === CONTROL ? this.#runControl(n) : this.#runCase(fault, n));
       if (seen === undefined) tally.skipped++;
       else if ("notTried" in seen) return seen.notTried;
-      else tally.add(seen, only !== undefined, () => formatReproCommand(specifier, fault, n));
+      else this.#count(tally, fault, n, seen);
       if (counts.crash + counts.hang < limits.failuresMax) continue;
       return `the remaining cases were skipped after ${limits.failuresMax} crashes and hangs`;
     }
     return undefined;
   }
 
+  #count(tally: Tally, fault: FaultName, n: number, seen: ObservedCase): void {
+    const { only, formatReproCommand } = this.#options;
+    const counted = this.#scopes[fault]!.isUnguarded ? { ...seen, isExcused: true } : seen;
+    tally.add(counted, only !== undefined, () => formatReproCommand(this.#engine, fault, n));
+  }
+
+  /** Runs case `n` of the control, unless it has run before. */
+  async #runControl(n: number): Promise<ObservedCase | NotTried> {
+    const seen = this.#controls.get(n) ?? (await this.#runCase(CONTROL, n))!;
+    if (!("notTried" in seen)) this.#controls.set(n, seen);
+    return seen;
+  }
+
+  #listWrongStores(): string[] {
+    return CONTROL_STORES.filter((_, n) => {
+      return (this.#controls.get(n)?.outcome ?? "recovered") !== "recovered";
+    });
+  }
+
   /** @param end the reason for stopping early, if any */
   #formatNote(fault: FaultName, { counts, skipped }: Tally, end: string | undefined): string {
-    const { how, notTried = end, possible } = this.#scopes[fault]!;
+    const { how, notTried = end, possible, isDamage } = this.#scopes[fault]!;
     const notes = [EXCLUDED_CASE_NOTES[fault]];
+    for (const store of isDamage ? this.#listWrongStores() : [])
+      notes.push(`the ${store} store was left out, because it is wrong even without damage`);
     if (counts.cases > 0) notes.unshift(how, end === TIME_LIMIT_REACHED ? undefined : end);
     else if (notTried !== undefined) notes.unshift(`not tried: ${notTried}`);
     else if (skipped > 0)

@@ -25,7 +25,7 @@ export interface SkippedEngine {
  * Parses a list of engines. Throws UsageError for a file that does not exist, and for an engine
  * that is listed twice in any spelling, since its rows would look like repeats.
  */
-export function parseEngines(flag: string, text: string): string[] {
+function parseEngines(flag: string, text: string): string[] {
   const engines = parseList(flag, text);
   for (const engine of engines) refuseSettings(flag, engine);
   const paths = engines.map(resolveEnginePath);

@@ -22,7 +22,7 @@ export interface EngineTask {
   readonly specifier: string;
   readonly options: SentOptions;
   readonly first: number;
-  /** The operation after which the writer kills itself. By default, it writes until it is killed. */
+  /** The operation after which the writer kills itself. By default, its parent kills it. */
   readonly last?: number;
   /** Whether the writer calls `compact` before it writes. */
   readonly compacts?: boolean;

@@ -387,8 +387,8 @@ class LeveldbCursor implements Cursor {
 // Invariants:
 //  I1. At most one commit runs at a time.
 //  I2. Writes reach the store in call order.
-//  I3. No commit follows one that has failed. LevelDB 1.20 would append it behind the remains of the
-//      failed record (`DBImpl::Write` in db/db_impl.cc), where its recovery does not find it.
+//  I3. No commit follows one that has failed. LevelDB 1.20 would append it behind the remains of
+//      the failed record (`DBImpl::Write` in db/db_impl.cc), where its recovery does not find it.
 
 export interface CommitQueue {
   put(key: Uint8Array, value: Uint8Array): Promise<void>;

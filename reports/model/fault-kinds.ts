@@ -9,6 +9,10 @@ interface FaultKind {
 
 /** The faults, in the order of the report's table. */
 export const FAULTS = {
+  "no damage": {
+    what: "The control: a killed and a closed store, which the next faults damage, stay intact.",
+    meaning: "Acknowledged writes are lost without any damage.",
+  },
   "changed byte": {
     what: "One byte of one file is changed, as after a disk, cable or memory error.",
     meaning: "The application keeps running with corrupt data, and copies it into its backups.",

@@ -44,11 +44,16 @@ const faultRowSchema = z.object({
   crash: countSchema,
   /** The engine stopped responding. */
   hang: countSchema,
+  /**
+   * The incorrect outcomes that break what the engine declares: its durability level, or
+   * `verifiesReads`. Absent in older results.
+   */
+  violations: countSchema.optional(),
   /** How the cases were generated, why there are none, or why not all were tried. */
   note: z.string().optional(),
   /**
-   * The first case with an incorrect outcome: its description (`what`), and the command that
-   * reproduces it.
+   * The first of the most serious cases with an incorrect outcome: its description (`what`), and
+   * the command that reproduces it.
    */
   example: z.object({ what: z.string(), command: z.string() }).optional(),
 });
@@ -80,6 +85,10 @@ export function parseDocument(text: string, source: string): Result | FaultResul
   return isFaults
     ? checkDocument(value, faultResultSchema, source)
     : checkDocument(value, resultSchema, source);
+}
+
+export function hasViolations({ violations = 0 }: FaultRow): boolean {
+  return violations > 0;
 }
 
 export function countIncorrectOutcomes(row: FaultRow): number {

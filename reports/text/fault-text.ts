@@ -5,6 +5,7 @@ import {
   countIncorrectOutcomes,
   type FaultResult,
   type FaultRow,
+  hasViolations,
   INCORRECT_OUTCOMES,
 } from "../model/fault-result.ts";
 import { formatPlainTable } from "./table.ts";
@@ -94,6 +95,18 @@ export function describeFaultVerdict(rows: readonly FaultRow[]): string {
   const rest = passing.length === 0 ? "" : ` None of these${exception}: ${joinNames(passing)}.`;
   return (
     "Crashed, hung, or returned wrong or missing data without an error: " +
-    `${joinNames(failing)}.${rest}`
+    `${joinNames(failing)}.${rest}${describeViolations(tried)}`
   );
+}
+
+/** Returns a sentence to append; empty for older results, which do not count violations. */
+function describeViolations(rows: readonly FaultRow[]): string {
+  if (rows.some(({ violations }) => violations === undefined)) return "";
+  const byEngine = Map.groupBy(rows.filter(hasViolations), ({ engine }) => engine);
+  if (byEngine.size === 0) return " No engine broke a guarantee that it declares.";
+  const engines = [...byEngine].map(([engine, broken]) => {
+    const counts = broken.map(({ fault, violations }) => `${fault}: ${formatCount(violations!)}`);
+    return `${engine} (${counts.join(", ")})`;
+  });
+  return ` Cases that break a declared guarantee: ${engines.join("; ")}.`;
 }

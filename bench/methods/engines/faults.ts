@@ -13,21 +13,24 @@ import type { FaultResult, FaultRow } from "../../../reports/model/fault-result.
 import { captureEnvironment } from "../../doctor/environment.ts";
 import { FAULT_SUITE_LIMITS } from "../../fault-suite/engine-child.ts";
 import { type FaultSuiteEngine, runFaultSuiteOnEngine } from "../../fault-suite/suite.ts";
-import { parseSettings } from "../../spec/engine-list.ts";
+import { parseLabelledEngines, parseSettings } from "../../spec/engine-list.ts";
 import type { Spec } from "../../spec/fields.ts";
 import { parseCount } from "../../spec/numbers.ts";
 import { DataDir } from "../../system/data-dir.ts";
 import { checkDataFolder } from "../../system/folders.ts";
 import { parseChoice, parseList, UsageError, type WarningSink } from "../../system/usage.ts";
-import { ENGINES_FIELDS, type EnginesSpec, FAULTS, listEngines } from "./spec.ts";
+import { ENGINES_FIELDS, type EnginesSpec, FAULTS } from "./spec.ts";
 
 /** The default time budget of the entire suite. */
 const DEFAULT_TIME_MS = 300_000;
 
+type Variant = ReturnType<typeof parseLabelledEngines>[number];
+
 interface FaultPlan {
   /** The values of `--setting`, each as the user wrote it. */
   readonly settings: readonly string[];
-  /** The engines to test: names or module paths. */
+  readonly variants: readonly Variant[];
+  /** The names or module paths of their engines, each once. */
   readonly names: readonly string[];
   readonly faults: readonly FaultName[];
   /** The value of `--case`: the number of the only case to run. */
@@ -47,18 +50,19 @@ export function planFaults(given: Spec): FaultPlan {
   if (durability.length > 1 || time.length > 1) {
     throw new UsageError("--suite faults accepts only one --durability and one --time");
   }
-  const names = listEngines(spec);
+  const variants = parseLabelledEngines(spec.engines);
   const named = spec.benchmarks && parseList("--benchmarks", spec.benchmarks);
   const faults = named ? named.map((name) => parseChoice("fault", name, FAULT_NAMES)) : FAULT_NAMES;
   const only = spec.case === undefined ? undefined : parseCount("--case", spec.case, { min: 0 });
-  if (only !== undefined && (names.length > 1 || faults.length > 1)) {
+  if (only !== undefined && (variants.length > 1 || faults.length > 1)) {
     throw new UsageError(
       "--case requires exactly one engine and one fault; select " +
         "them with --engines and --benchmarks",
     );
   }
   return {
-    names,
+    variants,
+    names: [...new Set(variants.map(({ engine }) => engine))],
     settings: spec.setting,
     faults,
     only,
@@ -77,28 +81,42 @@ function checkDurability(durability: Durability): Durability {
   );
 }
 
-/** Loads the engines that support the test, and adds the unsupported ones to `skipped`. */
+/**
+ * Loads the engines that support the test, each with its entry of `--engines`, and adds the
+ * unsupported ones to `skipped`.
+ */
 async function loadEngines(
-  { names, durability, settings }: FaultPlan,
+  { variants, names, durability, settings }: FaultPlan,
   skipped: FaultResult["skipped"],
-): Promise<FaultSuiteEngine[]> {
-  const engineSettings = parseSettings(settings, names);
-  const engines: FaultSuiteEngine[] = [];
-  for (const specifier of names) {
+): Promise<Map<FaultSuiteEngine, Variant>> {
+  const sharedSettings = parseSettings(settings, names);
+  const engines: [FaultSuiteEngine, Variant][] = [];
+  for (const variant of variants) {
+    const specifier = variant.engine;
     const module = await loadEngine(specifier);
-    const skip = (reason: string) => skipped.push({ engine: module.name, reason });
+    const name = variant.label ?? module.name;
+    const skip = (reason: string) => skipped.push({ engine: name, reason });
     if (!module.supports.persistent) skip("the engine does not persist data");
     else if (!module.supports.durability.includes(durability))
       skip(`the engine does not support durability ${durability}`);
     else {
-      const settings = engineSettings.get(specifier) ?? {};
-      engines.push({ name: module.name, specifier, module, settings });
+      const settings = { ...sharedSettings.get(specifier), ...variant.settings };
+      engines.push([{ name, specifier, module, settings }, variant]);
     }
   }
-  return engines.map((engine) => {
-    const hasUniqueName = engines.filter(({ name }) => name === engine.name).length === 1;
-    return hasUniqueName ? engine : { ...engine, name: `${engine.name} (${engine.specifier})` };
-  });
+  return new Map(
+    engines.map(([engine, variant]) => {
+      const { name, specifier } = engine;
+      const hasUniqueName = engines.filter(([other]) => other.name === name).length === 1;
+      return [hasUniqueName ? engine : { ...engine, name: `${name} (${specifier})` }, variant];
+    }),
+  );
+}
+
+/** Returns the entry of `--engines` that selects the variant. */
+function formatEntry({ label, engine, written }: Variant): string {
+  const settings = Object.entries(written).map(([name, value]) => ` ${name}=${value}`);
+  return label === undefined ? engine : `${label}=${engine}${settings.join("")}`;
 }
 
 interface FaultContext extends WarningSink {
@@ -136,7 +154,7 @@ export async function measureFaults(
   return {
     schemaVersion: 1,
     kind: "faults",
-    title: `Faults: ${plan.names.join(", ")}`,
+    title: `Faults: ${plan.variants.map(({ label, engine }) => label ?? engine).join(", ")}`,
     startedAt: new Date(startedAtMs).toISOString(),
     finishedAt: new Date(wallClockMs()).toISOString(),
     partial: context.signal.aborted,
@@ -161,7 +179,7 @@ function checkCase({ only }: FaultPlan, [row]: readonly FaultRow[]): void {
 }
 
 interface InjectionOptions {
-  readonly engines: readonly FaultSuiteEngine[];
+  readonly engines: ReadonlyMap<FaultSuiteEngine, Variant>;
   /** Receives the engines for which a store cannot be created. */
   readonly skipped: FaultResult["skipped"];
   readonly dir: string;
@@ -173,8 +191,9 @@ interface InjectionOptions {
 async function injectFaults(
   context: FaultContext,
   plan: FaultPlan,
-  { engines, skipped, dir }: InjectionOptions,
+  { engines: variants, skipped, dir }: InjectionOptions,
 ): Promise<FaultRow[]> {
+  const engines = [...variants.keys()];
   const { faults, only, durability, seconds, seed, settings } = plan;
   const { clock, signal } = context;
   const concurrency = Math.min(os.availableParallelism(), engines.length);
@@ -190,11 +209,12 @@ async function injectFaults(
     limits: FAULT_SUITE_LIMITS,
     secondsPerFault: seconds / batches / faults.length,
     ...(only === undefined ? {} : { only }),
-    formatReproCommand: (engine: string, fault: FaultName, n: number) => {
+    formatReproCommand: (engine: FaultSuiteEngine, fault: FaultName, n: number) => {
       const engineSettings = settings.filter((text) =>
-        parseSettings([text], plan.names).has(engine),
+        parseSettings([text], plan.names).has(engine.specifier),
       );
-      const caseArgs = ["--engines", engine, "--benchmarks", fault, "--case", `${n}`];
+      const entry = formatEntry(variants.get(engine)!);
+      const caseArgs = ["--engines", entry, "--benchmarks", fault, "--case", `${n}`];
       const runArgs = ["--durability", durability, "--seed", `${seed}`];
       const settingArgs = engineSettings.flatMap((text) => ["--setting", text]);
       const args = ["engines", "--suite", "faults", ...caseArgs, ...runArgs, ...settingArgs];

@@ -8,7 +8,7 @@ import { DB_BENCH } from "../../db-bench/program.ts";
 import { parseClusters, readClusterSettings } from "../../plan/parse-clusters.ts";
 import { findTimingProblem } from "../../plan/trace-timing.ts";
 import { CLUSTER_SETTINGS, type ClusterSpec } from "../../spec/cluster-fields.ts";
-import { parseEngines, parseLabelledEngines, parseSettingLists } from "../../spec/engine-list.ts";
+import { parseLabelledEngines, parseSettingLists } from "../../spec/engine-list.ts";
 import {
   type AcceptedSettings,
   type Field,
@@ -291,11 +291,6 @@ function listEngineEntries({ engines, setting }: EnginesSpec) {
   return variants.map(({ engine: name, settings, label }) => {
     return { ...shared.get(name), ...settings, name, ...(label && { as: label }) };
   });
-}
-
-/** Throws UsageError. */
-export function listEngines({ engines }: EnginesSpec): readonly string[] {
-  return typeof engines === "string" ? parseEngines("--engines", engines) : engines;
 }
 
 /** Throws UsageError for a flag that would have no effect. */

@@ -167,7 +167,7 @@ test.each(selectedBugs)("finds $what, with $fault on $engine", async ({ what, en
   const { fault, durability } = bug;
   const module = await loadEngine(engine);
   const specifier = writeEngineWithBug(root, engine, what.replaceAll(" ", "-"), bug);
-  const countViolations = async (engineSpecifier: string) => {
+  const runFault = async (engineSpecifier: string) => {
     const [row] = await runFaultSuiteOnEngine(
       { name: module.name, specifier: engineSpecifier, module, settings: {} },
       {
@@ -184,8 +184,8 @@ test.each(selectedBugs)("finds $what, with $fault on $engine", async ({ what, en
         onRow: () => {},
       },
     );
-    return countIncorrectOutcomes(row!);
+    return row!;
   };
-  expect(await countViolations(engine)).toBe(0);
-  expect(await countViolations(specifier)).toBeGreaterThan(0);
+  expect(countIncorrectOutcomes(await runFault(engine))).toBe(0);
+  expect((await runFault(specifier)).violations).toBeGreaterThan(0);
 });

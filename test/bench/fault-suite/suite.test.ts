@@ -4,6 +4,7 @@
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
+import { fileURLToPath } from "node:url";
 import { afterAll, describe, expect, test } from "vitest";
 import { FAULT_SUITE_LIMITS } from "../../../bench/fault-suite/engine-child.ts";
 import {
@@ -15,7 +16,7 @@ import type { Durability } from "../../../engines/engine.ts";
 import { loadEngine } from "../../../engines/registry.ts";
 import { systemClock } from "../../../engines/storage/machine.ts";
 import type { FaultName } from "../../../reports/model/fault-kinds.ts";
-import { countIncorrectOutcomes } from "../../../reports/model/fault-result.ts";
+import { countIncorrectOutcomes, hasViolations } from "../../../reports/model/fault-result.ts";
 import { hasProgram } from "../../skips/skips.ts";
 
 const isNightly = process.env.RINGBENCH_NIGHTLY === "1";
@@ -50,20 +51,20 @@ const OPTIONS = {
   onRow: () => {},
 } as const satisfies Partial<FaultSuiteOptions>;
 
-async function loadSuiteEngine(specifier: string): Promise<FaultSuiteEngine> {
-  const module = await loadEngine(specifier);
-  return { name: module.name, specifier, module, settings: {} };
+/** Only the child process loads the engine, since it alone can resolve "ringbench". */
+function describeEngine(specifier: string): FaultSuiteEngine {
+  return { name: specifier, specifier, module: { version: () => "1" }, settings: {} };
 }
 
 /** Runs up to `casesMax` cases of one fault. */
-async function injectFault(
+function injectFault(
   specifier: string,
   fault: FaultName,
   casesMax: number,
   durability: Durability = "os",
 ) {
   const options = { ...OPTIONS, durability, faults: [fault], casesMax };
-  return runFaultSuiteOnEngine(await loadSuiteEngine(specifier), options);
+  return runFaultSuiteOnEngine(describeEngine(specifier), options);
 }
 
 describe("an engine that hangs or dies when it opens a store that it did not create", () => {
@@ -77,17 +78,18 @@ describe("an engine that hangs or dies when it opens a store that it did not cre
     return writeModifiedEngine(name, OPENING, opening);
   }
 
-  function injectFileFaults(specifier: string, options: Partial<FaultSuiteOptions>) {
-    const module = { version: () => "1" };
-    return runFaultSuiteOnEngine(
-      { name: "tiny", specifier, module, settings: {} },
-      { ...OPTIONS, faults: ["changed byte", "cut file"], ...options },
-    );
+  /** Such an engine fails the control, so no file of its store would be damaged. */
+  function injectCrashes(specifier: string, options: Partial<FaultSuiteOptions>) {
+    return runFaultSuiteOnEngine(describeEngine(specifier), {
+      ...OPTIONS,
+      faults: ["power loss", "failing disk"],
+      ...options,
+    });
   }
 
   test("a process terminated from outside does not count against its engine", async () => {
     const action = 'process.kill(process.pid, "SIGTERM")';
-    const rows = await injectFileFaults(
+    const rows = await injectCrashes(
       writeFailingEngine("interrupted", `{ ${action}; ${HANG}; }`),
       {},
     );
@@ -101,11 +103,11 @@ describe("an engine that hangs or dies when it opens a store that it did not cre
 
   test("each hang ends its case, and the rest are skipped after several hangs", async () => {
     const limits = { ...OPTIONS.limits, hangMs: 1, failuresMax: 3 };
-    const rows = await injectFileFaults(writeFailingEngine("hanging", HANG), { limits });
+    const rows = await injectCrashes(writeFailingEngine("hanging", HANG), { limits });
     expect(rows).toHaveLength(2);
     for (const row of rows) {
-      expect(row).toMatchObject({ cases: 3, hang: 3, crash: 0 });
-      expect(row.note).toBe("the remaining cases were skipped after 3 crashes and hangs");
+      expect(row).toMatchObject({ cases: 3, hang: 3, crash: 0, violations: 3 });
+      expect(row.note).toContain("the remaining cases were skipped after 3 crashes and hangs");
       expect(row.example!.what).toContain("case 0: no response within 0.001 s");
     }
   });
@@ -117,36 +119,73 @@ describe("an engine that hangs or dies when it opens a store that it did not cre
       const pause = '["-c", "kill -STOP $PPID; sleep 3; kill -CONT $PPID"]';
       const action = `process.getBuiltinModule("node:child_process").spawnSync("sh", ${pause})`;
       const limits = { ...OPTIONS.limits, hangMs: FAULT_SUITE_LIMITS.hangMs };
-      const options = { limits, faults: ["cut file"], casesMax: 1 } as const;
-      const [row] = await injectFileFaults(writeFailingEngine("paused", action), options);
+      const options = { limits, faults: ["power loss"], casesMax: 1 } as const;
+      const [row] = await injectCrashes(writeFailingEngine("paused", action), options);
       expect(row).toMatchObject({ cases: 1, hang: 0, crash: 0 });
     },
   );
 
   test("an engine that spins hangs", async () => {
     const limits = { ...OPTIONS.limits, hangMs: 100 };
-    const options = { limits, faults: ["cut file"], casesMax: 1 } as const;
-    const [row] = await injectFileFaults(writeFailingEngine("spinning", "for (;;)"), options);
+    const options = { limits, faults: ["power loss"], casesMax: 1 } as const;
+    const [row] = await injectCrashes(writeFailingEngine("spinning", "for (;;)"), options);
     expect(row).toMatchObject({ cases: 1, hang: 1 });
   });
 
   test("the remaining cases are skipped after several crashes", async () => {
     const failuresMax = isNightly ? FAULT_SUITE_LIMITS.failuresMax : 3;
-    const [row] = await injectFileFaults(writeFailingEngine("dying", "process.exit(7)"), {
-      faults: ["cut file"],
+    const [row] = await injectCrashes(writeFailingEngine("dying", "process.exit(7)"), {
+      faults: ["power loss"],
       limits: { ...OPTIONS.limits, failuresMax },
     });
     expect(row).toMatchObject({ cases: failuresMax, hang: 0, crash: failuresMax });
-    expect(row!.note).toBe(
+    expect(row!.note).toContain(
       `the remaining cases were skipped after ${failuresMax} crashes and hangs`,
     );
     expect(row!.example!.what).toContain("exit code 7");
   });
 });
 
+test("undetected damage is a violation only if the engine declares checksums", async () => {
+  const boastful = writeModifiedEngine("boastful", "verifiesReads: false", "verifiesReads: true");
+  const [row] = await injectFault(boastful, "changed byte", 40);
+  expect(row!.violations).toBeGreaterThan(0);
+  expect(row!.example!.what).toContain("a value that was never written");
+});
+
+test("damage is not blamed for what the kill alone loses", async () => {
+  // Each line reaches the file only with the next one, or with the empty line of a close.
+  const from = "file.writeSync(line, 0, line.length, sizeBytes);";
+  const to = "file.go?.(); file.go = file.writeSync.bind(file, line, 0, line.length, sizeBytes);";
+  const rows = await injectFault(writeModifiedEngine("late", from, to), "missing file", 100);
+  expect(rows).toMatchObject([
+    { fault: "missing file", cases: 2, violations: 0 },
+    { fault: "no damage", cases: 2, recovered: 1, violations: 1 },
+  ]);
+  expect(rows[0]!.note).toBe(
+    "the killed store was left out, because it is wrong even without damage",
+  );
+  expect(rows[1]!.example!.what).toMatch(/^killed after write 120: /);
+});
+
+test.each(["os", "sync"] as const)(
+  "the example engine keeps its writes at %s",
+  async (durability) => {
+    const faults = ["no damage", "full disk", "failing disk", "crash point", "power loss"] as const;
+    const engine = describeEngine(fileURLToPath(TINY));
+    const rows = await runFaultSuiteOnEngine(engine, {
+      ...OPTIONS,
+      durability,
+      faults,
+      casesMax: 15,
+    });
+    expect(rows.filter(hasViolations)).toEqual([]);
+  },
+);
+
 test("later faults are skipped once the first ones have used up the time limit", async () => {
   let isOver = false;
-  const [first, second] = await runFaultSuiteOnEngine(await loadSuiteEngine("lsm"), {
+  const [first, second] = await runFaultSuiteOnEngine(describeEngine("lsm"), {
     ...OPTIONS,
     faults: ["changed byte", "cut file"],
     casesMax: 5,
@@ -169,10 +208,12 @@ test("faults get equal shares of the time that remains after the engine has load
   // Loading the engine takes three quarters of the time, and each clock reading takes one second.
   let seconds = 0;
   const clock = { now: () => (++seconds + (fs.existsSync(mark) ? 3000 : 0)) * 1e9 };
-  const rows = await runFaultSuiteOnEngine(
-    { name: "tiny", specifier, module: { version: () => "1" }, settings: {} },
-    { ...OPTIONS, faults: ["changed byte", "cut file"], clock, secondsPerFault: 2000 },
-  );
+  const rows = await runFaultSuiteOnEngine(describeEngine(specifier), {
+    ...OPTIONS,
+    faults: ["changed byte", "cut file"],
+    clock,
+    secondsPerFault: 2000,
+  });
   const [firstCases, secondCases] = rows.map(({ cases }) => cases) as [number, number];
   expect(firstCases).toBeGreaterThan(100);
   expect(Math.abs(firstCases - secondCases)).toBeLessThan(5);
@@ -189,6 +230,7 @@ test.each(["hashlog", "lsm", "memory", ...NATIVE])(
     expect(row!.cases).toBe(40);
     const hasUnwrittenValue = row!.example?.what.includes("that was never written") === true;
     expect(hasUnwrittenValue, row!.example?.what).toBe(!module.supports.verifiesReads);
+    expect(row!.violations, row!.example?.what).toBe(0);
   },
 );
 
@@ -300,7 +342,7 @@ describe.skipIf(!hasProgram(process.env, ["strace"]))(
         );
         const limits = { ...OPTIONS.limits, hangMs };
         const options = { ...OPTIONS, limits, faults: ["crash point"], casesMax: 2 } as const;
-        const [row] = await runFaultSuiteOnEngine(await loadSuiteEngine(fragile), options);
+        const [row] = await runFaultSuiteOnEngine(describeEngine(fragile), options);
         expect(row!.cases, row!.note).toBe(2);
         expect(row![outcome]).toBeGreaterThan(0);
       }

@@ -23,7 +23,7 @@ const SLOW_CASES = new RegExp(
 );
 /** Cases that our own engines run only nightly, because other cases cover the same behaviour. */
 const REDUNDANT_CASES =
-  /^(crash|power|randomized).*(one client|not grouped)|^crash.* at (memory|sync)|old store.* at sync/;
+  /^(crash|power|randomized).*(one client|not grouped)|^crash.* at (memory|sync)|old .* sync$/;
 const OWN_ENGINE_NAMES: readonly string[] = OWN_ENGINES.map((engine) => engine.name);
 
 /** Returns the error message if the engine's package is not installed, or else undefined. */

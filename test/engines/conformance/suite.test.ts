@@ -186,7 +186,8 @@ const CAUGHT_BY: Readonly<Partial<Record<Bug, string>>> = {
 
 describe("a planted bug is caught by the case that targets it", () => {
   for (const bug of BUGS) {
-    if (bug === "none") continue;
+    // An old store takes a second or two to write, so half of its bugs are planted only nightly.
+    if (bug === "none" || (!isNightly && bug.endsWith("after compact"))) continue;
     test(bug, async () => {
       const prefix = CAUGHT_BY[bug];
       const cases = conformanceCases().filter(({ name }) => name.startsWith(prefix!));

@@ -34,6 +34,13 @@ test("the verdict covers only engines for which cases were run", () => {
   expect(describeFaultVerdict([row, tried, losesData])).toMatch(/: z\. None of these: y\.$/);
 });
 
+test("the verdict tells wrong data that breaks a declaration from other wrong data", () => {
+  const excused = { ...row, cases: 3, missingKey: 3, violations: 0 };
+  expect(describeFaultVerdict([excused])).toMatch(/: x\. No engine broke a guarantee that it/);
+  const broken = { ...excused, engine: "y", violations: 2 };
+  expect(describeFaultVerdict([excused, broken])).toMatch(/guarantee: y \(full disk: 2\)\.$/);
+});
+
 test("the verdict mentions lost last writes, which are permitted but undetected", () => {
   const truncated = { ...row, engine: "y", cases: 3, recovered: 2, prefix: 1 };
   const exception = ", apart from the permitted loss of the last writes (prefix): y.";

@@ -3,7 +3,11 @@
 
 import type { Command } from "commander";
 import { formatCount } from "../../../../reports/format.ts";
-import { countIncorrectOutcomes, type FaultRow } from "../../../../reports/model/fault-result.ts";
+import {
+  countIncorrectOutcomes,
+  type FaultRow,
+  hasViolations,
+} from "../../../../reports/model/fault-result.ts";
 import { formatFaultResult } from "../../../../reports/text/fault-text.ts";
 import { saveFaults } from "../../../methods/engines/fault-report.ts";
 import { measureFaults, planFaults } from "../../../methods/engines/faults.ts";
@@ -44,6 +48,7 @@ export async function runFaultSuite(
         ? "not tested"
         : `${formatCount(cases)} cases, ${countIncorrectOutcomes(row)} wrong`;
     done++;
+    total = Math.max(total, done); // A control that fails gets a row even if it was not selected.
     display.showStep(`[${done}/${total}] ${engine} ${fault}: ${summary}`, done / total);
   };
   const interrupt = new Interrupt({ clock: context.clock, warn: display.warn });
@@ -57,5 +62,6 @@ export async function runFaultSuite(
   context.out(json ? `${JSON.stringify(result)}\n` : formatFaultResult(result));
   if (out !== undefined) context.warn(`report: ${saveFaults(out, result).html}`);
   if (result.partial) return Exit.interrupted;
+  if (result.rows.some(hasViolations)) return Exit.bad;
   return result.rows.some(({ cases }) => cases > 0) ? Exit.ok : Exit.inconclusive;
 }

@@ -43,6 +43,7 @@ After \`ringbench drivers build\` also: ${DRIVER_NAMES.join(", ")}.
 ${SUITES.map((suite) => `Benchmarks of ${suite.name}: ${suite.benchmarks.join(", ")}.`).join("\n")}
 ${PATTERNS.map(({ name, description }) => `  ${name}: ${description}`).join("\n")}
 Benchmarks of faults: ${FAULT_NAMES.join(", ")}.
+That suite exits with 1 if an engine breaks a guarantee that it declares.
 A benchmark can be listed twice: readrandom,readrandom runs readrandom and readrandom#2. To repeat
 all runs, use --repeat.
 Without --suite or --db-bench, only ${dbBenchSuite.defaults.join(", ")} run.

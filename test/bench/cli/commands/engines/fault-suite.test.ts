@@ -51,14 +51,19 @@ test("a planted bug is found, and the printed command reproduces it", () => {
   const result = faultResultSchema.parse(JSON.parse(bad.out));
   const [row] = result.rows;
   expect(countIncorrectOutcomes(row!)).toBe(1);
+  expect([bad.exit, row!.violations], "it declares no checksums").toEqual([0, 0]);
   expect(formatFaultResult(result)).toContain("wrong or missing data without an error");
   const { what, command } = row!.example!;
   expect(command).toContain(
     ` engines --suite faults --engines ${engineFile} --benchmarks 'changed byte' --case 14 ` +
       "--durability os --seed 1",
   );
+  const source = fs.readFileSync(engineFile, "utf8");
+  fs.writeFileSync(engineFile, source.replace("verifiesReads: false", "verifiesReads: true"));
   const again = runProgram(root, ...suiteArgs, "--benchmarks", "changed byte", "--case", "14");
   expect(again.out).toContain(what);
+  expect(again.out).toContain("Cases that break a declared guarantee: tiny (changed byte: 1).");
+  expect(again.exit).toBe(1);
   const page = fs.readFileSync(path.join(root, "out", "report.html"), "utf8");
   const { what: sentence, meaning } = FAULTS["changed byte"];
   for (const text of [sentence, meaning, "--case 14"]) expect(page.includes(text), text).toBe(true);
@@ -78,16 +83,20 @@ test("flags that have no effect and unknown faults are rejected", async () => {
   expect(other.err).toContain("--case requires --suite faults");
 });
 
+const LSM = "plain=lsm compress=false";
+
 /** Runs the fault "cut file", which truncates a file of the store, on the `lsm` engine. */
 function runCutFileFault(...args: string[]) {
-  const suite = ["engines", "--suite", "faults", "--engines", "lsm", "--dir", root];
+  const suite = ["engines", "--suite", "faults", "--engines", LSM, "--dir", root];
   return cli(...suite, "--benchmarks", "cut file", ...args);
 }
 
-test("the printed command includes the engine settings", async () => {
+test("the printed command includes the label and settings of the engine", async () => {
   const settingArgs = ["--setting", "lsm.blockBytes=512", "--setting", "lsm.level0Trigger=3"];
   const { out } = await runCutFileFault("--case", "1", ...settingArgs);
   expect(out).toContain(` --seed 1 ${settingArgs.join(" ")}\n`);
+  expect(out).toContain(` --engines '${LSM}' `);
+  expect(out).toMatch(/^plain +cut file/m);
   expect(out).toMatch(/cut file {2}1 of [\d,]+ /);
   expect(out).toContain("\nSeed: 1\n");
 });
@@ -104,7 +113,7 @@ test("an out-of-range --case is rejected with the number of cases", async () => 
   const { exit, err } = await runCutFileFault("--case", "5000000");
   expect(exit).toBe(64);
   expect(err).toMatch(
-    /--case must be from 0 to \d+, got 5000000: fault "cut file" has [\d,]+ cases for lsm/,
+    /--case must be from 0 to \d+, got 5000000: fault "cut file" has [\d,]+ cases for plain/,
   );
 });
 
