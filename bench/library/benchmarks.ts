@@ -132,7 +132,8 @@ export async function choose(
 }
 
 /**
- * Measures the latency and staleness of quorums, and recommends one, as `ringbench quorum` does.
+ * Measures the latency and staleness of quorums, and recommends one, as `ringbench quorum` does. A
+ * check that fails does not throw; the sweeps of that engine have `failedCheck` and no advice.
  *
  * @throws BenchError if the spec is invalid (before anything runs), or if a run fails
  */

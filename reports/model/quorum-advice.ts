@@ -23,7 +23,15 @@ const checkedSettingSchema = z.object({
   /** The requirements that the setting is not certain to meet. */
   misses: z.array(
     z.object({
-      kind: z.enum(["read-p99", "write-p99", "staleness", "survival", "durability", "overload"]),
+      kind: z.enum([
+        "read-p99",
+        "write-p99",
+        "staleness",
+        "survival",
+        "durability",
+        "overload",
+        "check",
+      ]),
       text: z.string(),
     }),
   ),

@@ -51,6 +51,8 @@ export const quorumRowSchema = z.object({
   faults: z.array(z.string()),
   /** How many replicas a read is sent to: `all`, or `r` for only as many as it waits for. */
   fanout: z.string(),
+  /** Why a run of this setting failed a check. Its measurements and guarantees are then void. */
+  failedCheck: z.string().optional(),
   ...speedSchema.shape,
   /** The CPU costs of the simulated nodes, and the error of that model. */
   costProfile: usedProfileSchema.optional(),

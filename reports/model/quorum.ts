@@ -49,6 +49,8 @@ const sweepSchema = z.object({
    * requirements were given.
    */
   advice: adviceSchema.nullable(),
+  /** Present if the engine failed a check in any run of the command. `advice` is then null. */
+  failedCheck: z.string().optional(),
   /**
    * If no quorum meets the requirements: the closest quorum, and the requirements that it misses.
    */
@@ -61,7 +63,7 @@ const sweepSchema = z.object({
   durableAdvice: adviceSchema.nullable().optional(),
   /** Warnings about the reliability of the measurement; absent if there are none. */
   warnings: z.array(z.string()).optional(),
-  /** The recommendation as prose; absent if no requirements were given. */
+  /** The recommendation as prose; absent without requirements, unless there can be none. */
   answer: answerSchema.optional(),
   /**
    * With `--dc`: the number of nodes in each data centre (`centres`), and the one-way latency

@@ -16,6 +16,7 @@ const MISS_LABELS: Readonly<Record<MissKind, string>> = {
   survival: "fails in an outage",
   durability: "can lose writes",
   overload: "overloaded",
+  check: "the engine failed a check",
 };
 
 /** Names what a rejected setting misses. Without a guarantee, 0 % of stale reads do not suffice. */

@@ -60,6 +60,8 @@ type RequestKind = "reads" | "writes" | "requests";
  * interval, and is present only if the lower end meets the requirement.
  */
 export type Shortfall =
+  /** The engine failed a check. Only a setting with which it did so has the `reason`. */
+  | { readonly kind: "check"; readonly reason?: string | undefined }
   | {
       readonly kind: "p99";
       readonly of: "reads" | "writes" | "steps";
@@ -109,7 +111,7 @@ export interface QuorumAdvice {
   readonly nearTies: readonly QuorumRow[];
   /**
    * The row that comes closest to the requirements. Rows that may still meet them take precedence.
-   * Undefined if `best` is set.
+   * Undefined if `best` is set, or if the engine failed a check.
    */
   readonly nearest: CheckedQuorum | undefined;
 }
@@ -128,10 +130,11 @@ export function isUndecided(
   });
 }
 
-/** A requirement that the user could give up as a whole. */
+/** A requirement that the user could give up as a whole, which a check is not. */
 export type RequirementKind = "p99" | "rate" | "staleness" | "survival" | "durability";
 
-const KIND_BY_SHORTFALL: Readonly<Record<Shortfall["kind"], RequirementKind>> = {
+const KIND_BY_SHORTFALL: Readonly<Record<Shortfall["kind"], RequirementKind | undefined>> = {
+  check: undefined,
   p99: "p99",
   overloaded: "rate",
   staleness: "staleness",
@@ -141,14 +144,19 @@ const KIND_BY_SHORTFALL: Readonly<Record<Shortfall["kind"], RequirementKind>> = 
 };
 
 export function listMissed({ shortfalls }: Pick<CheckedQuorum, "shortfalls">): RequirementKind[] {
-  return [...new Set(shortfalls.map(({ kind }) => KIND_BY_SHORTFALL[kind]))];
+  return [...new Set(shortfalls.flatMap(({ kind }) => KIND_BY_SHORTFALL[kind] ?? []))];
 }
 
-/** Recommends the row with the lowest weighted latency, or the cheapest of its near ties. */
+/**
+ * Recommends the row with the lowest weighted latency, or the cheapest of its near ties. If one row
+ * failed a check, none is recommended: a weaker setting passes only because it promises less.
+ */
 export function recommendQuorum(
   rows: readonly QuorumRow[],
   requirements: QuorumRequirements,
 ): QuorumAdvice {
+  if (rows.some(({ failedCheck }) => failedCheck !== undefined))
+    return rejectAllQuorums(rows, requirements);
   const checked = rows.map((row) => ({ row, shortfalls: findShortfalls(row, requirements) }));
   const qualifying = checked.filter(({ shortfalls }) => shortfalls.length === 0);
   const [best, ...nearTies] = listNearTies(qualifying.map(({ row }) => row));
@@ -168,6 +176,18 @@ export function recommendQuorum(
     );
   });
   return { checked, best, nearTies, nearest: closest };
+}
+
+/** Returns the advice for the rows of an engine that failed a check. */
+export function rejectAllQuorums(
+  rows: readonly QuorumRow[],
+  requirements: QuorumRequirements,
+): QuorumAdvice {
+  const checked = rows.map((row): CheckedQuorum => {
+    const failure = { kind: "check", reason: row.failedCheck } as const;
+    return { row, shortfalls: [failure, ...findShortfalls(row, requirements)] };
+  });
+  return { checked, best: undefined, nearTies: [], nearest: undefined };
 }
 
 /**
@@ -241,6 +261,7 @@ function scoreShortfall(shortfall: Shortfall, requirements: QuorumRequirements):
   const { staleness = 0, surviveNodes = 0, surviveCentres = 0 } = requirements;
   const sides = "of" in shortfall && shortfall.of === "requests" ? 2 : 1;
   switch (shortfall.kind) {
+    case "check":
     case "overloaded":
       return 2;
     case "durable":

@@ -428,6 +428,7 @@ export function formatQuorumName(
  */
 export function describeShortfall(shortfall: Shortfall, requirements: QuorumRequirements): string {
   const { staleness = 0 } = requirements;
+  if (shortfall.kind === "check") return shortfall.reason ?? "its engine failed a check";
   if (shortfall.kind === "overloaded") {
     const { failedRequests, without } = shortfall;
     const when = describeOutage(without);

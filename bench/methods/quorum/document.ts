@@ -24,7 +24,7 @@ export function createDocument(
   sizing: QuorumSizing[],
 ): QuorumDocument {
   const all = answers.map((findings) => {
-    const { question, partial, survey, leftOut, warnings, advice, answer } = findings;
+    const { question, partial, survey, leftOut, warnings, advice, answer, failedCheck } = findings;
     const { values, run, cluster, requirements, factors } = question;
     const { target, workload, dc } = values;
     // A running cluster has its own delay, which only the rows know.
@@ -40,9 +40,10 @@ export function createDocument(
       ...(advice && hasRequirements(question)
         ? summarizeChoice(advice, requirements)
         : { advice: null }),
+      ...(failedCheck !== undefined && { failedCheck }),
       ...(advice &&
         requiresLossTolerance(requirements) &&
-        (findings.isWithheld
+        (findings.isWithheld || failedCheck !== undefined
           ? { durableAdvice: null }
           : summarizeDurability(advice, requirements))),
       ...(warnings.length > 0 && { warnings: [...warnings] }),

@@ -5,8 +5,8 @@
 import { explainWithheldVerdict } from "../../../reports/text/left-out-text.ts";
 import type { ResultInputs } from "../../measure/result.ts";
 import { formatFactors } from "../../plan/format-plan.ts";
-import { type QuorumAdvice, recommendQuorum } from "./advice.ts";
-import { composeAnswer, listWarnings } from "./answer.ts";
+import { type QuorumAdvice, recommendQuorum, rejectAllQuorums } from "./advice.ts";
+import { composeAnswer, formatQuorumName, listWarnings } from "./answer.ts";
 import type { Question } from "./questions.ts";
 import { listRateWarnings } from "./rate.ts";
 import type { QuorumSurvey } from "./survey.ts";
@@ -24,10 +24,12 @@ export interface Findings {
    * best.
    */
   readonly advice: QuorumAdvice | undefined;
-  /** Undefined if there are no requirements, unless `isWithheld`. */
+  /** Undefined if there are no requirements, unless `isWithheld` or `failedCheck`. */
   readonly answer: ResultInputs["answer"];
   /** Whether too much of a trace is left out for any setting to be recommended. */
   readonly isWithheld: boolean;
+  /** A sentence, if the engine failed a check in any run of the command. */
+  readonly failedCheck?: string;
 }
 
 export function collectFindings(
@@ -54,6 +56,40 @@ export function collectFindings(
       ? composeAnswer(advice, requirements, cluster, warnings, leftOut)
       : undefined;
   return { ...findings, advice, answer, isWithheld: false };
+}
+
+/**
+ * Withdraws all advice on an engine that failed a check, also where it passed with another
+ * workload, level or number of nodes.
+ *
+ * @param all the findings of all questions so far
+ */
+export function rejectFailedEngine(findings: Findings, all: readonly Findings[]): Findings {
+  const { question, advice, warnings } = findings;
+  const sameEngine = all.filter((each) => each.question.run.engine === question.run.engine);
+  const failedCheck = [findings, ...sameEngine].map(describeFailure).find(Boolean);
+  if (failedCheck === undefined) return findings;
+  if (advice === undefined) return { ...findings, failedCheck };
+  const rows = advice.checked.map(({ row }) => row);
+  return {
+    ...findings,
+    failedCheck,
+    advice: rejectAllQuorums(rows, question.requirements),
+    answer: { text: `No setting is recommended. ${failedCheck}`, about: [...warnings], others: [] },
+    isWithheld: false,
+  };
+}
+
+function describeFailure({ question, survey }: Findings): string | undefined {
+  const failed = survey.summarize().find(({ failedCheck }) => failedCheck !== undefined);
+  if (failed === undefined) return undefined;
+  const { engine, target } = question.run;
+  // The engine of a running cluster is unknown.
+  const subject = target === "remote" ? "The cluster" : `The engine ${engine}`;
+  const { engine: _, ...factors } = question.factors;
+  const label = formatFactors(factors);
+  const setting = formatQuorumName(failed) + (label && ` (${label})`);
+  return `${subject} failed a check at ${setting}: ${failed.failedCheck}.`;
 }
 
 export function hasRequirements({ requirements }: Question): boolean {

@@ -10,7 +10,7 @@ import { getError, nameError } from "./sizing.ts";
 
 /** Returns one sentence for each pair of questions that differ only in `--hedge`. */
 export function describeHedging(answers: readonly Findings[]): string[] {
-  const complete = answers.filter(({ advice, isWithheld }) => advice && !isWithheld);
+  const complete = answers.filter((each) => each.advice && !each.isWithheld && !each.failedCheck);
   const pairs = Map.groupBy(complete, ({ question: { factors } }) => {
     const { hedge: _, ...others } = factors;
     return formatFactors(others);

@@ -3,7 +3,8 @@
 //  1. The spec is expanded into questions, one for each combination of its values (questions.ts).
 //  2. For each question, a survey measures every 1 <= R, W <= N, or pairs of consistency levels
 //     (survey.ts). All runs of a question have the same seed.
-//  3. Each question is answered as soon as its survey has ended.
+//  3. Each question is answered as soon as its survey has ended. An engine that fails a check loses
+//     all its recommendations, including earlier ones.
 //  4. Questions that differ only in the engine and the nodes get one common answer (sizing.ts).
 //
 // A survey chooses its next runs only from the rows measured so far. After an interruption it
@@ -29,7 +30,7 @@ import { CASSANDRA, describeCassandra, inspectCassandra, isCassandraAddress } fr
 import { describeSharedCores } from "./confirm.ts";
 import { withFormerCosts } from "./costs.ts";
 import { createDocument } from "./document.ts";
-import { collectFindings, type Findings, formatQuestionLabel } from "./findings.ts";
+import { collectFindings, type Findings, formatQuestionLabel, rejectFailedEngine } from "./findings.ts";
 import { describePlan, type PlannedQuestion, planQuestion } from "./plan.ts";
 import { countNodes, getSharedFactors, parseQuestions, type Question } from "./questions.ts";
 import { summarizeAnswers } from "./result.ts";
@@ -174,15 +175,16 @@ async function answerQuestions(
     session.warn(`skipped: ${reason}`);
   const groups = Map.groupBy(planned, ({ question }) => formatFactors(getSharedFactors(question)));
   const answered: Findings[][] = [];
+  const review = (findings: Findings) => rejectFailedEngine(findings, answered.flat());
   for (const [label, group] of groups) {
     if (groups.size > 1) session.warn(`measuring ${label}`);
     const tasks = group.map((each) => answerQuestion.bind(undefined, each, session.signal));
     const answers = await runWithSharedSweeps(tasks, scheduler, session, options);
     answered.push(answers);
-    for (const findings of answers) options.onAnswer?.(findings);
+    for (const findings of answers) options.onAnswer?.(review(findings));
     if (session.signal.aborted || findFailure(answers) !== undefined) break;
   }
-  return answered;
+  return answered.map((group) => group.map(review));
 }
 
 async function answerQuestion(

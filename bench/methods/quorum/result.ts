@@ -120,7 +120,10 @@ function combineAnswers(answers: readonly Findings[]): ResultInputs["answer"] {
   });
   if (texts.length === 0) return undefined;
   const { answer } = answers[0]!;
-  if (answers.every((each) => each.isWithheld && each.answer!.text === answer?.text)) return answer;
+  const isSameRefusal = (each: Findings) => {
+    return (each.isWithheld || each.failedCheck) && each.answer?.text === answer?.text;
+  };
+  if (answers.every(isSameRefusal)) return answer;
   const names = Object.keys(answers[0]!.question.factors).join(" and ");
   return { text: `The answer for each value of ${names}:`, isList: true, about: texts, others: [] };
 }

@@ -55,16 +55,32 @@ export function needsSizing(questions: readonly Question[]): boolean {
 
 /** @param group complete findings, whose questions have the same shared factors */
 export function decideSizing(group: readonly Findings[]): Sizing {
+  const failures = [...new Set(group.flatMap(({ failedCheck }) => failedCheck ?? []))];
+  const sound = group.filter(({ failedCheck }) => failedCheck === undefined);
+  const sizing =
+    sound.length > 0
+      ? compareCombinations(sound)
+      : refuseSizing(group, { status: "unmet", text: "Nothing is recommended." });
+  const text = [sizing.document.text, ...failures].join(" ");
+  return { ...sizing, document: { ...sizing.document, text } };
+}
+
+function refuseSizing(
+  group: readonly Findings[],
+  reason: Pick<QuorumSizing, "status" | "text"> & Partial<QuorumSizing>,
+): Sizing {
+  const factors = getSharedFactors(group[0]!.question);
+  return { document: { factors, engines: [], nodes: null, about: [], ...reason }, others: [] };
+}
+
+function compareCombinations(group: readonly Findings[]): Sizing {
   const factors = getSharedFactors(group[0]!.question);
   const { nodes, leader, tied } = chooseCombinations(group);
   const others = group.flatMap((each) => {
     if (tied.includes(each) || each.isWithheld) return [];
     return [`${formatAll([each])}: ${explainRejection(each, leader)}`];
   });
-  if (leader === undefined) {
-    const none = { engines: [], nodes: null, about: [] };
-    return { document: { factors, ...none, ...describeFailure(group) }, others };
-  }
+  if (leader === undefined) return { ...refuseSizing(group, describeFailure(group)), others };
   const { question } = leader;
   const obstacle = explainMissingCount(question, group);
   const hasCount = obstacle === undefined && question.run.offer.kind === "open";

@@ -73,6 +73,8 @@ function findStatus(
 
 function classifyShortfall(shortfall: Shortfall): CheckedSetting["misses"][number]["kind"] {
   switch (shortfall.kind) {
+    case "check":
+      return "check";
     case "p99":
       return shortfall.of === "reads" ? "read-p99" : "write-p99";
     case "overloaded":

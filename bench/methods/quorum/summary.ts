@@ -5,7 +5,7 @@ import { isOverloaded } from "../../../reports/analysis/overload.ts";
 import { isFarFromPrediction } from "../../../reports/analysis/quorum-candidates.ts";
 import { computeReadShare, OPERATIONS_BY_SIDE } from "../../../reports/analysis/quorum-latency.ts";
 import { hasSteps } from "../../../reports/analysis/steps.ts";
-import { isSimulatedWithoutCosts } from "../../../reports/analysis/validity.ts";
+import { findWrongWork, isSimulatedWithoutCosts } from "../../../reports/analysis/validity.ts";
 import { decodeBase64 } from "../../../reports/hdr/codec.ts";
 import { Histogram } from "../../../reports/hdr/histogram.ts";
 import type { QuorumRow } from "../../../reports/model/quorum.ts";
@@ -39,6 +39,7 @@ export function summarizeRun(row: Row, run: PlannedRun): QuorumRow {
   // An external store has its levels under these names.
   const { reads, writes } = run.store ?? {};
   const readShare = computeReadShare(row);
+  const failedCheck = findWrongWork(row);
   return {
     n: cluster!.n,
     ...computeRunGuarantees(row, run),
@@ -46,6 +47,7 @@ export function summarizeRun(row: Row, run: PlannedRun): QuorumRow {
     sloppy: cluster!.sloppy ?? false,
     faults: (row.faults ?? []).map(({ kind, of }) => `${kind} ${of.join("+")}`),
     fanout: cluster!.fanOut ?? (run.store && run.cluster?.fanOut) ?? "all",
+    ...(failedCheck !== undefined && { failedCheck }),
     ...summarizeSpeed(row),
     ...(hasSteps(row) && { hasSteps: true }),
     ...(readShare !== undefined && { readShare }),

@@ -17,6 +17,7 @@
 //     measured with the lost nodes killed.
 
 import { LEVELS, type Level } from "../../../cluster/replication/consistency.ts";
+import { findWrongWork } from "../../../reports/analysis/validity.ts";
 import type { QuorumRow } from "../../../reports/model/quorum.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
@@ -207,7 +208,8 @@ export class QuorumSurvey {
       this.#hasMissingFollowUps ||= row?.partial !== false;
       if (row === undefined) continue;
       const { setting } = planned[i]!;
-      merged[setting] = merge(merged[setting] as CompletedRun, { run, row });
+      const next = merge(merged[setting] as CompletedRun, { run, row });
+      merged[setting] = { ...next, row: mergeFailedChecks(next.row, row) };
     }
     return merged;
   }
@@ -252,6 +254,18 @@ export class QuorumSurvey {
     const decisive = ["survive", "surviveCentres", "overloaded"];
     return this.#findShortfalls(run, row).every(({ kind }) => !decisive.includes(kind));
   }
+}
+
+/** A result has only the first row of each setting, so that row takes over a later failure. */
+function mergeFailedChecks(row: Row, further: Row): Row {
+  if (findWrongWork(row) !== undefined || findWrongWork(further) === undefined) return row;
+  const lost = (further.faults ?? []).flatMap(({ of }) => of);
+  const where = lost.length === 0 ? "a further run" : `a run without ${lost.join(", ")}`;
+  const failed = Object.entries(further.checks!).flatMap(([name, check]) => {
+    if (check?.verdict !== "failed") return [];
+    return [[name, { ...check, reason: `in ${where}, ${check.reason}` }]];
+  });
+  return { ...row, checks: { ...row.checks, ...Object.fromEntries(failed) } };
 }
 
 function planPacing({ run, row }: CompletedRun): PlannedRun[] {

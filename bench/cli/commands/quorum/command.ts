@@ -69,6 +69,7 @@ function measure(
         printLines(context, [...describeHedging(answers), ...formatOverview(answers)]);
       else printLines(context, formatSizings(sizings, answers, context.program, layout));
       const exit = reportClaims(context, result, json);
+      if (answers.some(({ failedCheck }) => failedCheck !== undefined)) return Exit.bad;
       const codes =
         sizings?.map(({ document }) => EXIT_BY_STATUS[document.status]) ??
         answers.map(chooseExitCode);
@@ -97,7 +98,7 @@ function suggestAfterQuorum(
   const canGrow = rate !== undefined && dc === undefined && ["sim", "processes"].includes(target);
   if (canGrow && isOverloaded && sizings?.some(({ document }) => document.status === "unmet"))
     return suggestVariant(finished, "try more nodes", { nodes: [`${2 * nodes}`] });
-  if (answers.some(({ question, isWithheld }) => isWithheld || hasRequirements(question)))
+  if (answers.some((each) => each.isWithheld || each.failedCheck || hasRequirements(each.question)))
     return suggestReportStep(finished);
   return suggestVariant(finished, "find the fastest setting without stale reads", {
     staleness: ["0"],

@@ -5,11 +5,7 @@ import { formatCommand, formatNanoseconds } from "../../../../reports/format.ts"
 import { toSingleLine } from "../../../../reports/text/plain-text.ts";
 import { formatTable, type TextLine } from "../../../../reports/text/table.ts";
 import { formatAnswerLines, splitSentences, wrapText } from "../../../../reports/text/wrap.ts";
-import {
-  isDurable,
-  type QuorumAdvice,
-  type QuorumRequirements,
-} from "../../../methods/quorum/advice.ts";
+import { isDurable } from "../../../methods/quorum/advice.ts";
 import {
   describeRequirements,
   describeShortfalls,
@@ -116,20 +112,21 @@ export function formatOverview(answers: readonly Findings[]): TextLine[] {
   const [{ question, advice, isWithheld }] = answers as readonly [Findings];
   const names = Object.keys(question.factors);
   if (!hasRequirements(question)) {
-    if (advice === undefined || isWithheld) return [];
+    if (advice === undefined || isWithheld || answers.some((each) => each.failedCheck)) return [];
     if (names.includes("engine") || names.includes("nodes"))
       return ["One answer across engines and nodes needs at least one limit.", QUORUM_HINT];
     return names.length === 0 ? ["", QUORUM_HINT] : [QUORUM_HINT];
   }
   if (names.length === 0) return [];
   const hasLoss = answers.some(({ advice }) => advice?.best?.duringLoss);
-  const lines = answers.map(({ question: { factors, requirements }, advice }) => {
+  const lines = answers.map((findings) => {
+    const { question, advice } = findings;
     const lossP99s = (advice?.best?.duringLoss ?? []).flatMap((loss) => {
       return [loss.readLatencyNs.p99, loss.writeLatencyNs.p99];
     });
     return [
-      ...names.map((name) => String(factors[name] ?? "")),
-      formatAdvice(advice, requirements),
+      ...names.map((name) => String(question.factors[name] ?? "")),
+      formatAdvice(findings),
       formatNanoseconds(advice?.best?.readLatencyNs.p99 || undefined),
       formatNanoseconds(advice?.best?.writeLatencyNs.p99 || undefined),
       ...(hasLoss ? [formatNanoseconds(Math.max(0, ...lossP99s) || undefined)] : []),
@@ -139,9 +136,10 @@ export function formatOverview(answers: readonly Findings[]): TextLine[] {
   return formatTable({ head: [...names, "answer", ...p99s], rows: lines });
 }
 
-function formatAdvice(advice: QuorumAdvice | undefined, requirements: QuorumRequirements): string {
+function formatAdvice({ question, advice, failedCheck }: Findings): string {
+  if (failedCheck !== undefined) return "none (the engine failed a check)";
   if (advice === undefined) return "measurement incomplete";
   if (advice.best === undefined) return "none";
-  const risk = isDurable(advice.best, requirements) ? "" : " (can lose acknowledged writes)";
+  const risk = isDurable(advice.best, question.requirements) ? "" : " (can lose acknowledged writes)";
   return `${formatQuorumName(advice.best)}${risk}`;
 }

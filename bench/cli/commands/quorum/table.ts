@@ -89,7 +89,7 @@ const STALENESS_MAX: Column = {
 const FRESHNESS_GUARANTEE: Column = {
   name: "fresh reads",
   text: ({ promisesFresh, staleReadFraction }) => {
-    if (promisesFresh === true) return "guaranteed";
+    if (promisesFresh === true && !staleReadFraction) return "guaranteed";
     if (staleReadFraction === null) return "not guaranteed";
     return staleReadFraction === 0 ? "if all replicas respond" : "no";
   },
@@ -148,7 +148,9 @@ function selectConsistencyColumns(rows: readonly QuorumRow[]): readonly Column[]
 }
 
 function hasFailures(rows: readonly QuorumRow[]): boolean {
-  return rows.some(({ lostUpdates, availability }) => (lostUpdates ?? 0) > 0 || availability < 1);
+  return rows.some(({ lostUpdates, availability, failedCheck }) => {
+    return (lostUpdates ?? 0) > 0 || availability < 1 || failedCheck !== undefined;
+  });
 }
 
 /** Formats one table with what decides the answer: the limited values, and their misses. */
@@ -160,6 +162,7 @@ export function formatShortTable(
 ): TextLine[] {
   const rows = checked.map(({ row }) => row);
   const missed = checked.map((each) => {
+    if (each.row.failedCheck !== undefined) return "failed a check";
     const text = listMissed(each).join(", ");
     return text && isUndecided(each, required) ? `${text}?` : text;
   });
@@ -184,7 +187,7 @@ const WORST_STALENESS = {
     const { staleReadFraction: measured, withLoss, promisesFresh, farFromPrediction } = row;
     const predicted = (farFromPrediction && row.predictedStaleFraction) || 0;
     const worst = Math.max(measured ?? 0, withLoss?.staleReadFraction ?? 0, predicted);
-    if (worst === 0) return promisesFresh ? "never" : "possible";
+    if (worst === 0) return promisesFresh && !row.failedCheck ? "never" : "possible";
     const source = worst === measured ? "" : worst === predicted ? " predicted" : " in an outage";
     return formatPercent(worst) + source;
   },
