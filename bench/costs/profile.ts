@@ -86,13 +86,23 @@ function readProfileFile(file: string, calibrate: string): CostProfile {
   throw refuse(`${file} is not a valid cost profile: ${path.join(".")}: ${message}`);
 }
 
+/** Identifies a profile in journals and baselines. The probe has no effect on a simulation. */
+export function hashCostProfile({ probeUs: _, ...profile }: CostProfile): string {
+  return hashJsonValue(profile);
+}
+
+export function getMedianSyncUs({ syncUs }: CostProfile): number {
+  return syncUs[syncUs.length >> 1]!;
+}
+
 /** Describes the profile of a run for its row. */
 export function describeProfile(costs: string, profile: CostProfile): UsedProfile {
-  const { engine, error } = profile;
+  const { engine, cpu, error } = profile;
   const simulatedAs = findSimulatedEngine(engine);
   return {
     name: costs === "auto" ? engine : costs,
-    digest: hashJsonValue(profile).slice(0, 12),
+    digest: hashCostProfile(profile).slice(0, 12),
+    cpu,
     error,
     ...(simulatedAs !== engine && { simulatedAs }),
   };

@@ -126,7 +126,7 @@ export interface ChooseSpec {
 export interface QuorumSpec {
   /** --n <n>: replicas per key and data centre (default: 3) */
   readonly n?: OneOrMore<string | number> | undefined;
-  /** --dc <name:n,...>: nodes in each data centre; compares levels */
+  /** --dc <name:n,...>: data centres, each with its nodes or else --nodes; compares levels */
   readonly dc?: OneOrMore<string | number> | undefined;
   /** --read-level <level,...>: measure only these read levels, such as LOCAL_QUORUM */
   readonly readLevel?: OneOrMore<string | number> | undefined;
@@ -166,6 +166,11 @@ export interface QuorumSpec {
   readonly durable?: boolean | undefined;
   /** --with-code: embed your engines, policies and workloads in the result; publish shows them */
   readonly withCode?: boolean | undefined;
+  /**
+   * --durability <level>: durability of an acknowledged write on each replica: memory, os, group,
+   * sync (default: os)
+   */
+  readonly durability?: OneOrMore<string | number> | undefined;
   /**
    * --memory <bytes>: memory limit for an engine, including the page cache of its files (default:
    * none)

@@ -7,9 +7,8 @@ import { stripTypeScriptTypes } from "node:module";
 import path from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { initSync, parse } from "es-module-lexer";
-import { hashJsonValue } from "../../reports/model/digest.ts";
 import type { Result } from "../../reports/model/result.ts";
-import { loadCostProfile } from "../costs/profile.ts";
+import { hashCostProfile, loadCostProfile } from "../costs/profile.ts";
 import { computeSha256 } from "../system/package-info.ts";
 import { locateTrace } from "../system/piped-traces.ts";
 import { findMapping } from "../system/trace-source.ts";
@@ -66,7 +65,7 @@ export function hashInputs(
 function hashBuiltInProfiles(runs: readonly CodeRun[]): CodeFile[] {
   const engines = new Map(runs.map((run) => [nameBuiltInProfile(run), run.engine]));
   return [...engines].flatMap(([path, engine]) => {
-    return path ? { path, sha256: hashJsonValue(loadCostProfile("auto", engine)) } : [];
+    return path ? { path, sha256: hashCostProfile(loadCostProfile("auto", engine)!) } : [];
   });
 }
 

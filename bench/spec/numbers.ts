@@ -125,11 +125,15 @@ export function formatIndexes(indexes: readonly number[]): string {
   return parts.length === 0 ? "none" : parts.join(",");
 }
 
-/** Parses `--dc` into node counts by data centre, in the specified order. Throws UsageError. */
-export function parseDataCentres(text: string): Record<string, number> {
+/**
+ * Parses `--dc` into node counts by data centre, in the specified order. Throws UsageError.
+ *
+ * @param defaultCount for a data centre without a count, which is otherwise an error
+ */
+export function parseDataCentres(text: string, defaultCount?: number): Record<string, number> {
   const centres = new Map<string, number>();
   for (const part of parseList("--dc", text)) {
-    const [name = "", count = ""] = part.split(":");
+    const [name = "", count = `${defaultCount ?? ""}`] = part.split(":");
     if (name === "")
       throw new UsageError(`--dc ${part}: missing data centre name; use the form eu:3`);
     if (centres.has(name)) throw new UsageError(`--dc ${text}: ${name} is listed twice`);

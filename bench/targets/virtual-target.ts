@@ -15,9 +15,15 @@ import { World } from "../../cluster/simulation/world/world.ts";
 import type { Engine, EngineModule } from "../../engines/engine.ts";
 import { completeOptions } from "../../engines/options.ts";
 import type { Clock } from "../../engines/storage/machine.ts";
+import { syncsWrites } from "../../reports/analysis/model-limits.ts";
 import type { CostProfile } from "../../reports/model/cost-profile.ts";
 import { Random } from "../../workloads/random.ts";
-import { describeProfile, findSimulatedEngine, loadCostProfile } from "../costs/profile.ts";
+import {
+  describeProfile,
+  findSimulatedEngine,
+  getMedianSyncUs,
+  loadCostProfile,
+} from "../costs/profile.ts";
 import type { NonEngineStore } from "../measure/store.ts";
 import type { Timer } from "../measure/timer.ts";
 import type { PlannedRun } from "../plan/planned-run.ts";
@@ -80,7 +86,7 @@ export async function createVirtualTarget(
     const runtime = connections.attach(processors?.attachClient(plain) ?? plain);
     // `turns: "drawn"` picks each request's coordinator at random, as quorum models assume.
     const client = new ClusterClient(runtime, { ...options, dc, turns: "drawn" });
-    return new ClusterStoreClient(client, keyspace, cluster);
+    return new SizeRecordingClient(client, keyspace, cluster);
   });
   const senders = clients.filter((_, i) => run.clientCentres?.includes(centres[i]!) ?? true);
   const time = createVirtualTime(world.scheduler);
@@ -102,7 +108,7 @@ export async function createVirtualTarget(
   };
   return {
     ...time,
-    module: { ...describeSimulation(run, profile), version: engine.version.bind(engine) },
+    module: describeSimulation(run, engine, profile, clients),
     checked: createCheckedCluster(() => clients[0]!, oracle, cluster),
     ...keepStoreOpen(measured),
     close: measured.close,
@@ -154,12 +160,39 @@ function getModelInputs(legs: MessageLegs, processors: VirtualProcessors | undef
   };
 }
 
-function describeSimulation(run: PlannedRun, profile: CostProfile | undefined) {
-  const { cluster, ...names } = describeClusterForRows(run, run.cluster!);
+/** A workload file chooses its sizes as it runs, so only its requests show the largest. */
+class SizeRecordingClient extends ClusterStoreClient {
+  valueBytesMax = 0;
+
+  override put(key: Uint8Array, value: Uint8Array, context?: Uint8Array) {
+    this.valueBytesMax = Math.max(this.valueBytesMax, value.length);
+    return super.put(key, value, context);
+  }
+}
+
+function describeSimulation(
+  run: PlannedRun,
+  engine: EngineModule,
+  profile: CostProfile | undefined,
+  clients: readonly SizeRecordingClient[],
+): RunTarget["module"] {
+  const described = describeClusterForRows(run, run.cluster!);
+  const module = { ...described, version: engine.version.bind(engine) };
   const intro = "real node code in virtual time: latencies come from the simulated network";
-  if (profile === undefined) return { ...names, cluster, notes: [intro] };
-  const costProfile = describeProfile(run.cluster!.costs!, profile);
-  return { ...names, cluster: { ...cluster, costProfile }, notes: [`${intro} and processors`] };
+  if (profile === undefined) return { ...module, notes: [intro] };
+  const used = {
+    ...describeProfile(run.cluster!.costs!, profile),
+    ...(syncsWrites(run) && { syncUs: getMedianSyncUs(profile) }),
+  };
+  return {
+    ...module,
+    notes: [`${intro} and processors`],
+    // A row reads this after its run.
+    get cluster() {
+      const valueBytesMax = Math.max(...clients.map((each) => each.valueBytesMax));
+      return { ...described.cluster, costProfile: { ...used, valueBytesMax } };
+    },
+  };
 }
 
 function createWanLookup(

@@ -5,6 +5,17 @@ import { z } from "zod";
 
 export const COST_PROFILE_FORMAT = "ringbench-costs-1";
 
+/** The largest values to which a profile is fitted. */
+export const CALIBRATED_VALUE_BYTES = 4000;
+
+/** The kinds of work that a profile does not price (analysis/model-limits.ts). */
+export const unmodelledWorkSchema = z.enum([
+  "scans",
+  "large values",
+  "uncached data",
+  "native syncs",
+]);
+
 /** With larger costs, a few dozen requests at once would time out. */
 const COST_US_MAX = 10_000;
 const SYNC_US_MAX = 1e6;
@@ -26,6 +37,8 @@ export const costProfileSchema = z.object({
   engine: z.string().min(1),
   /** The model of the processor on which they ran. */
   cpu: z.string(),
+  /** The time of a fixed piece of work on that processor. Earlier releases did not measure it. */
+  probeUs: z.number().positive().optional(),
   /** The cost of sending or receiving a frame, which holds all pending messages to one peer. */
   frameUs: costSchema.positive(),
   /** The cost of a received message. */
@@ -63,11 +76,18 @@ export const usedProfileSchema = z.object({
   name: z.string(),
   /** A digest of the costs. Rows with different digests come from different models. */
   digest: z.string(),
+  /** The processor on which the costs and their error were measured; absent in earlier releases. */
+  cpu: z.string().optional(),
   error: modelErrorSchema,
+  /** The median duration of a sync; present if the nodes synced their writes. */
+  syncUs: z.number().optional(),
+  /** The size of the largest value that the nodes stored; absent in earlier releases. */
+  valueBytesMax: z.int().optional(),
   /** The engine that stored the data, if the row's own engine cannot run in virtual time. */
   simulatedAs: z.string().optional(),
 });
 
 export type CostProfile = z.infer<typeof costProfileSchema>;
 export type UsedProfile = z.infer<typeof usedProfileSchema>;
+export type UnmodelledWork = z.infer<typeof unmodelledWorkSchema>;
 export type ModelError = z.infer<typeof modelErrorSchema>;

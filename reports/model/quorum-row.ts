@@ -1,7 +1,7 @@
 // The measurements of one setting in the output of `quorum --json`.
 
 import { z } from "zod";
-import { usedProfileSchema } from "./cost-profile.ts";
+import { unmodelledWorkSchema, usedProfileSchema } from "./cost-profile.ts";
 import { costsSchema } from "./result.ts";
 
 const intervalSchema = z.tuple([z.number(), z.number()]);
@@ -56,6 +56,8 @@ export const quorumRowSchema = z.object({
   ...speedSchema.shape,
   /** The CPU costs of the simulated nodes, and the error of that model. */
   costProfile: usedProfileSchema.optional(),
+  /** Present if the run had work that the profile does not price. Its error is then unknown. */
+  unmodelledWork: z.array(unmodelledWorkSchema).optional(),
   /**
    * A further run at a rate that is higher by the model's error, during the worst loss if there is
    * one to survive. Only a setting that would be recommended has it.

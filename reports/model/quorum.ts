@@ -17,12 +17,14 @@ const adviceSchema = z.object({
 const sizingSchema = z.object({
   /** Those values, such as the workload. */
   factors: factorsSchema,
-  /** Whether some combination meets the requirements. A longer run may settle `undecided`. */
+  /** Whether some combination meets the requirements. Another run may settle `undecided`. */
   status: z.enum(["met", "undecided", "unmet"]),
   /** The recommended engine and its quorum; several if they differ by less than the error. */
   engines: z.array(z.object({ engine: z.string(), advice: adviceSchema })),
   /** The fewest nodes that meet the requirements; null if the measurements cannot show that. */
   nodes: z.int().nullable(),
+  /** With `--dc` and a count in `nodes`: how many of them each data centre has. */
+  centres: z.record(z.string(), z.int()).optional(),
   text: z.string(),
   about: z.array(z.string()),
   /** The arguments of the command that repeats a simulated answer on processes. */

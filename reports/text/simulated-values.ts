@@ -3,10 +3,16 @@
 
 import { getRowRate } from "../analysis/latencies.ts";
 import type { Metric } from "../analysis/metrics.ts";
+import { listUnmodelledWork, syncsWrites } from "../analysis/model-limits.ts";
 import { isOverloaded } from "../analysis/overload.ts";
 import { isSimulatedWithoutCosts } from "../analysis/validity.ts";
 import { joinWithConjunction } from "../format.ts";
-import type { ModelError, UsedProfile } from "../model/cost-profile.ts";
+import {
+  CALIBRATED_VALUE_BYTES,
+  type ModelError,
+  type UnmodelledWork,
+  type UsedProfile,
+} from "../model/cost-profile.ts";
 import type { Row } from "../model/result.ts";
 import { getEngineLabel } from "../stored/rows.ts";
 
@@ -59,17 +65,35 @@ export function describeCostProfiles(rows: readonly Row[]): string | undefined {
   if (used.length === 0) return hasNone ? "Simulated without a cost profile." : undefined;
   const names = new Set(used.map(({ name }) => name));
   const profiles = `${names.size > 1 ? "profiles" : "profile"} ${joinWithConjunction([...names])}`;
+  const cpus = [...new Set(used.flatMap(({ cpu }) => cpu ?? []))];
+  const origin = cpus.length === 0 ? "" : `, measured on ${joinWithConjunction(cpus)}`;
+  const intro = `Simulated with the cost ${profiles}${origin}${hasNone ? ", or with none" : ""}`;
+  const unmodelled = rows.flatMap(listUnmodelledWork);
+  const standIns = describeStandIns(rows);
+  if (unmodelled.length > 0) {
+    const omission = describeUnmodelledWork(unmodelled);
+    return `${intro}. Real nodes may be several times slower, because ${omission}.${standIns}`;
+  }
   const error = (key: keyof ModelError) => formatErrorRange(used, key);
-  const hasScans = rows.some(({ perOperation, storeCalls }) => {
-    return storeCalls?.scan || perOperation.some(({ operation }) => operation === "SCAN");
-  });
-  const scans = hasScans ? ["the engine's work in scans"] : [];
-  const omitted = joinWithConjunction(["compactions", "data beyond the cache", ...scans]);
-  return (
-    `Simulated with the cost ${profiles}${hasNone ? ", or with none" : ""} (median error: ` +
-    `throughput ${error("throughput")}, p50 ${error("p50")}, p99 ${error("p99")}). ` +
-    `The model leaves out ${omitted}.${describeStandIns(rows)}`
-  );
+  const accuracy = rows.some((row) => row.cluster?.costProfile && syncsWrites(row))
+    ? "its error with syncs is unknown"
+    : `median error${origin && " there"}: ` +
+      `throughput ${error("throughput")}, p50 ${error("p50")}, p99 ${error("p99")}`;
+  const omitted = "compactions and data beyond the cache";
+  return `${intro} (${accuracy}). The model leaves out ${omitted}.${standIns}`;
+}
+
+const WORK_NAMES: Readonly<Record<UnmodelledWork, string>> = {
+  scans: "scans",
+  "large values": `values above ${CALIBRATED_VALUE_BYTES / 1000} kB`,
+  "uncached data": "data beyond the cache",
+  "native syncs": "the syncs of an engine that cannot run in virtual time",
+};
+
+/** Returns a clause to follow "because". */
+export function describeUnmodelledWork(all: readonly UnmodelledWork[]): string {
+  const names = [...new Set(all)].map((work) => WORK_NAMES[work]);
+  return `the model does not cover ${joinWithConjunction(names)}`;
 }
 
 function formatErrorRange(profiles: readonly UsedProfile[], key: keyof ModelError): string {

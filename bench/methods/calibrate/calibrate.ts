@@ -12,9 +12,14 @@ import os from "node:os";
 import path from "node:path";
 import { type Clock, nodeFileSystem } from "../../../engines/storage/machine.ts";
 import { computeSpread } from "../../../reports/analysis/groups.ts";
-import { COST_PROFILE_FORMAT, type CostProfile } from "../../../reports/model/cost-profile.ts";
+import {
+  CALIBRATED_VALUE_BYTES,
+  COST_PROFILE_FORMAT,
+  type CostProfile,
+} from "../../../reports/model/cost-profile.ts";
 import type { MeteredStep } from "../../costs/cpu-meter.ts";
 import { NodeMeters } from "../../costs/node-meters.ts";
+import { probeProcessorUs } from "../../costs/speed-probe.ts";
 import type { Timer } from "../../measure/timer.ts";
 import { readLatencies } from "../../staleness/latency-file.ts";
 import { ClusterStoreClient } from "../../stores/cluster-client.ts";
@@ -40,7 +45,7 @@ const FITTED_LOADS: readonly QuorumLoad[] = [
   { ...QUORUM, readFraction: 0.4, clients: 24 },
   { ...QUORUM, readFraction: 0.9, clients: 96 },
   { ...QUORUM, readFraction: 0.2, clients: 96 },
-  { ...QUORUM, readFraction: 0.5, clients: 32, valueBytes: 4000 },
+  { ...QUORUM, readFraction: 0.5, clients: 32, valueBytes: CALIBRATED_VALUE_BYTES },
 ];
 const CHECKED_LOADS: readonly QuorumLoad[] = [
   { ...QUORUM, readFraction: 0.5, clients: 64 },
@@ -103,6 +108,7 @@ export async function calibrateCosts(
       format: COST_PROFILE_FORMAT,
       engine,
       cpu: os.cpus()[0]?.model.trim() ?? "unknown",
+      probeUs: probeProcessorUs(options.clock),
       ...costs,
       sleepFactor: fitFactor(slowedSteps, costs),
       error: { throughput: 0, p50: 0, p99: 0 },

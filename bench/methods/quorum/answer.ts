@@ -20,6 +20,7 @@ import type { QuorumRow } from "../../../reports/model/quorum.ts";
 import type { QuorumSpeed } from "../../../reports/model/quorum-row.ts";
 import type { Result, Row } from "../../../reports/model/result.ts";
 import { listQuorumWarnings } from "../../../reports/text/quorum-warnings.ts";
+import { describeUnmodelledWork } from "../../../reports/text/simulated-values.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
 import type { ByCentre, Losses, MeasuredCluster } from "../../stores/measured-cluster.ts";
 import {
@@ -263,10 +264,23 @@ export function describeRowNodeLoss(row: QuorumRow, required: QuorumRequirements
   return describeNodeLoss({ servesReads, servesWrites, keepsWrites }) + risk;
 }
 
+/** Returns a clause to follow "because" if the error of the row's profile does not apply to it. */
+export function explainUnknownError({
+  unmodelledWork,
+  costProfile,
+}: QuorumRow): string | undefined {
+  if (unmodelledWork !== undefined) return describeUnmodelledWork(unmodelledWork);
+  if (costProfile?.syncUs === undefined) return undefined;
+  return `the model assumes syncs of ${formatNanoseconds(1000 * costProfile.syncUs)}`;
+}
+
 export function describeNarrowMargin(
   row: QuorumRow,
   required: QuorumRequirements,
 ): string | undefined {
+  const doubt = explainUnknownError(row);
+  if (doubt !== undefined)
+    return `Its speed needs confirming with --target processes, because ${doubt}.`;
   const headroom = describeHeadroom(row);
   if (!isWithinErrorOfLimit(row, required)) return headroom;
   const percent = Math.round(100 * row.costProfile!.error.p99);

@@ -28,34 +28,45 @@ export function describeSharedCores(nodes: number): string | undefined {
  * @param tied the recommended combinations, which differ only in their engine
  */
 export function planConfirmation(tied: readonly Findings[]) {
-  const { question } = tied[0]!;
-  const { values, run } = question;
-  if (run.target !== "sim" || (run.workload.trace && isPipe(run.workload.trace))) return undefined;
   const rows = tied.map(({ advice }) => advice!.best!);
-  const engine = tied.map((each) => each.question.run.engine).join();
   const readLevel = joinLevels(rows, (row) => row.readLevel ?? findLevel(row.r, row));
   const writeLevel = joinLevels(rows, (row) => row.writeLevel ?? findLevel(row.w, row));
   // One level flag would make the command compare levels on both sides, and so skip the count.
-  const hasLevels = readLevel !== undefined && writeLevel !== undefined;
+  if (readLevel !== undefined && writeLevel !== undefined)
+    return planRealComparison(tied, { readLevel, writeLevel });
+  const planned = planRealComparison(tied);
+  const note =
+    "No level stands for the recommended count, so the command below compares every R and W.";
+  return planned && { ...planned, notes: [note, ...planned.notes] };
+}
+
+/** Like `planConfirmation`, for all of these combinations and by default all their settings. */
+export function planRealComparison(group: readonly Findings[], levels?: Spec) {
+  const questions = group.map(({ question }) => question);
+  const { values, run } = questions[0]!;
+  if (run.target !== "sim" || (run.workload.trace && isPipe(run.workload.trace))) return undefined;
+  const join = (name: "engine" | "nodes") => {
+    return [...new Set(questions.map((each) => each.values[name]))].join() || undefined;
+  };
   const flags: Partial<Spec> = {
     ...(values as unknown as Spec),
-    ...{ engine, latency: undefined, costs: undefined, target: undefined },
-    ...(hasLevels && { readLevel, writeLevel }),
+    ...{ engine: join("engine"), nodes: join("nodes") },
+    ...{ latency: undefined, costs: undefined, target: undefined },
+    ...levels,
   };
   const args = QUORUM_FIELDS.all.flatMap((field) => {
     const [flag, value] = [`--${getFlagName(field)}`, flags[getSpecName(field)]];
     if (value === undefined || value === field.default) return [];
     return value === true ? [flag] : [value].flat().flatMap((each) => [flag, each]);
   });
-  const shared = describeSharedCores(countNodes(question));
+  const nodes = Math.max(...questions.map(countNodes));
+  const shared = describeSharedCores(nodes);
   const notes = [
-    !hasLevels &&
-      "No level stands for the recommended count, so the command below compares every R and W.",
     values.latency !== "lan" &&
       `Processes have this machine's network and disk, not the latencies of ${values.latency}.`,
     shared &&
       `On processes, ${shared}, so the command below may miss the limits, and will give no node ` +
-        `count. Run it on ${countNodes(question) + 1} cores or more.`,
+        `count. Run it on ${nodes + 1} cores or more.`,
   ].filter((note) => typeof note === "string");
   // Each answer needs a folder of its own.
   const out = `results/confirm-${hashJsonValue(args).slice(0, 6)}`;

@@ -1,11 +1,18 @@
-// Decides which cost profile each engine of `quorum` is simulated with.
+// Decides which cost profile each engine of `quorum` is simulated with, and compares the machine of
+// a profile with this one.
 
 import { loadEngine } from "../../../engines/registry.ts";
+import { formatDigits, quoteShellArg } from "../../../reports/format.ts";
 import { loadCostProfile } from "../../costs/profile.ts";
+import { probeProcessorUs } from "../../costs/speed-probe.ts";
+import type { PlannedRun } from "../../plan/planned-run.ts";
 import type { Session } from "../../run/benchmark.ts";
 import { findFormerCosts } from "../../run/resume.ts";
 import type { Spec } from "../../spec/fields.ts";
 import { parseList, UsageError } from "../../system/usage.ts";
+
+/** A shared machine varies by this factor from one probe to the next. */
+const SAME_SPEED_FACTOR = 1.5;
 
 /**
  * Returns `auto`, `none` or a file for each engine. Rejects with UsageError if a file is not the
@@ -56,4 +63,31 @@ function findProfileError(costs: string | undefined, engine: string): UsageError
 export function withFormerCosts(spec: Spec, session: Session): Spec {
   const costs = (spec.target ?? "sim") === "sim" ? findFormerCosts(session) : undefined;
   return costs === undefined ? spec : { costs, ...spec };
+}
+
+/**
+ * Says whether this machine is as fast as the one for which the node counts hold. This is no part
+ * of the result, which depends only on the seed.
+ *
+ * @param runs a run of each combination that is recommended with a node count
+ */
+export function reportMachineSpeed(runs: readonly PlannedRun[], session: Session): void {
+  const profiles = runs.flatMap(({ cluster, engine }) => {
+    const profile = cluster!.costs && loadCostProfile(cluster!.costs, engine);
+    return profile && profile.probeUs !== undefined ? [profile] : [];
+  });
+  const ownUs = profiles.length === 0 ? undefined : probeProcessorUs(session.clock);
+  if (ownUs === undefined) return;
+  const machines = new Map(profiles.map((profile) => [profile.probeUs!, profile]));
+  for (const [probeUs, { cpu, engine }] of machines) {
+    const factor = Math.max(ownUs / probeUs, probeUs / ownUs);
+    const intro = `node counts hold for the ${cpu} of the profile; this machine is`;
+    if (factor <= SAME_SPEED_FACTOR) {
+      session.emit({ type: "info", message: `${intro} about as fast` });
+      continue;
+    }
+    const speed = `${formatDigits(factor)} times as ${ownUs > probeUs ? "slow" : "fast"}`;
+    const calibrate = `ringbench quorum --calibrate --engine ${quoteShellArg(engine)}`;
+    session.warn(`${intro} ${speed}, so to size for it, run \`${calibrate}\``);
+  }
 }

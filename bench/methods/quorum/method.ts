@@ -12,6 +12,7 @@
 
 import { loadEngine } from "../../../engines/registry.ts";
 import type { QuorumDocument } from "../../../reports/model/quorum.ts";
+import { findDurabilityProblem } from "../../plan/engine-limits.ts";
 import { formatFactors } from "../../plan/format-plan.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
 import { listTraces } from "../../plan/user-code.ts";
@@ -28,9 +29,14 @@ import { UsageError } from "../../system/usage.ts";
 import { redactPasswords } from "../../system/without-passwords.ts";
 import { CASSANDRA, describeCassandra, inspectCassandra, isCassandraAddress } from "./cassandra.ts";
 import { describeSharedCores } from "./confirm.ts";
-import { withFormerCosts } from "./costs.ts";
+import { reportMachineSpeed, withFormerCosts } from "./costs.ts";
 import { createDocument } from "./document.ts";
-import { collectFindings, type Findings, formatQuestionLabel, rejectFailedEngine } from "./findings.ts";
+import {
+  collectFindings,
+  type Findings,
+  formatQuestionLabel,
+  rejectFailedEngine,
+} from "./findings.ts";
 import { describePlan, type PlannedQuestion, planQuestion } from "./plan.ts";
 import { countNodes, getSharedFactors, parseQuestions, type Question } from "./questions.ts";
 import { summarizeAnswers } from "./result.ts";
@@ -92,8 +98,7 @@ export async function prepareQuorum(
     );
   }
   await session.allowMemoryLimits(representativeRuns);
-  if (target !== "sim" && !cassandra)
-    for (const { engine } of representativeRuns) await loadEngine(engine);
+  if (target !== "sim" && !cassandra) await checkEngines(representativeRuns);
   if (!session.isDryRun) checkResumableFolder(session.out);
   // A simulation has no data on disk.
   const dataParent = target === "sim" ? process.cwd() : checkDataFolder(session, "--dir", dir);
@@ -119,11 +124,19 @@ export async function prepareQuorum(
       const options = { dataParent, source, onAnswer: isSized ? undefined : onAnswer };
       const groups = await answerQuestions(planned, scheduler, session, options);
       const { config, ...summary } = summarizeGroups(values, groups, isSized);
-      const { answers } = summary.details;
+      const { answers, sizings = [] } = summary.details;
+      reportMachineSpeed(listCountedRuns(sizings), session);
       const partial = answers.length < planned.length || answers.some((each) => each.partial);
       return { ...summary, config: { ...config, ...outputFlags }, seed, partial };
     },
   };
+}
+
+async function checkEngines(runs: readonly PlannedRun[]): Promise<void> {
+  for (const { engine, durability } of runs) {
+    const problem = findDurabilityProblem(durability, (await loadEngine(engine)).supports, engine);
+    if (problem !== undefined) throw new UsageError(`${problem}; change --durability`);
+  }
 }
 
 function summarizeGroups(values: QuorumValues, groups: readonly Findings[][], isSized: boolean) {
@@ -140,6 +153,11 @@ function summarizeGroups(values: QuorumValues, groups: readonly Findings[][], is
   };
 }
 
+function listCountedRuns(sizings: readonly Sizing[]): PlannedRun[] {
+  const counted = sizings.flatMap(({ document, tied = [] }) => (document.nodes ? tied : []));
+  return counted.map(({ question }) => question.run);
+}
+
 function recordSpec(spec: Spec, questions: readonly Question[], { out }: Session) {
   const begun = readJournalPlan(out);
   const isFormer = begun !== undefined && !begun.knowsCosts && spec.costs === "none";
@@ -148,6 +166,8 @@ function recordSpec(spec: Spec, questions: readonly Question[], { out }: Session
     targets: [target],
     derived: {
       ...omitFileSizes(questions.map(({ source }) => source)),
+      // The journals of releases without this flag resume only if its default is not recorded.
+      durability: undefined,
       // Only simulated runs have a latency model.
       ...(target !== "sim" && { latency: undefined }),
       ...(target === "store" && { engine: undefined, n: undefined, conflicts: undefined }),

@@ -181,7 +181,9 @@ async function planCombination(values: QuorumValues, traces: TraceCache) {
     );
   }
   const nodes =
-    values.dc === undefined ? { [DEFAULT_CENTRE]: nodeCount } : parseDataCentres(values.dc);
+    values.dc === undefined
+      ? { [DEFAULT_CENTRE]: nodeCount }
+      : parseDataCentres(values.dc, values.nodes === undefined ? undefined : nodeCount);
   const replicas = Object.fromEntries(
     Object.entries(nodes).map(([dc, count]) => [dc, Math.min(n, count)]),
   );

@@ -4,11 +4,15 @@
 //  2. The fewest nodes with a recommendation win, since nodes are what the user pays for.
 //  3. Of the engines with that many nodes, the fastest and its near ties are named.
 //  4. So is a combination with no more nodes that fails only within the error of its values.
+//
+// Engines that failed a check are left out first. There is no answer from a simulation of work that
+// its model does not price.
 
 import { computeWeightedLatencyNs, isNearTie } from "../../../reports/analysis/quorum-latency.ts";
 import { formatCountWithNoun, formatNames } from "../../../reports/format.ts";
 import type { ModelError } from "../../../reports/model/cost-profile.ts";
 import type { QuorumRow, QuorumSizing } from "../../../reports/model/quorum.ts";
+import { describeUnmodelledWork } from "../../../reports/text/simulated-values.ts";
 import {
   type CheckedQuorum,
   getP99LimitNs,
@@ -18,6 +22,7 @@ import {
   recommendDurableQuorum,
   recommendQuorum,
   requiresLossTolerance,
+  type Shortfall,
 } from "./advice.ts";
 import {
   describeNarrowMargin,
@@ -25,7 +30,7 @@ import {
   describeShortfalls,
   formatQuorumName,
 } from "./answer.ts";
-import { describeSharedCores, planConfirmation } from "./confirm.ts";
+import { describeSharedCores, planConfirmation, planRealComparison } from "./confirm.ts";
 import { type Findings, hasRequirements } from "./findings.ts";
 import { countNodes, getSharedFactors, type Question } from "./questions.ts";
 
@@ -59,7 +64,7 @@ export function decideSizing(group: readonly Findings[]): Sizing {
   const sound = group.filter(({ failedCheck }) => failedCheck === undefined);
   const sizing =
     sound.length > 0
-      ? compareCombinations(sound)
+      ? (refuseUnmodelled(sound) ?? compareCombinations(sound))
       : refuseSizing(group, { status: "unmet", text: "Nothing is recommended." });
   const text = [sizing.document.text, ...failures].join(" ");
   return { ...sizing, document: { ...sizing.document, text } };
@@ -71,6 +76,29 @@ function refuseSizing(
 ): Sizing {
   const factors = getSharedFactors(group[0]!.question);
   return { document: { factors, engines: [], nodes: null, about: [], ...reason }, others: [] };
+}
+
+/** Returns undefined if the model covers the work, or if speed does not decide the answer. */
+function refuseUnmodelled(group: readonly Findings[]): Sizing | undefined {
+  const checked = group.flatMap(({ advice, isWithheld }) => (isWithheld ? [] : advice!.checked));
+  const work = checked.flatMap(({ row }) => row.unmodelledWork ?? []);
+  const hasRate = group[0]!.question.run.offer.kind === "open";
+  const hasEngines = new Set(group.map(({ question }) => question.run.engine)).size > 1;
+  const mayQualify = checked.some(({ row, shortfalls }) => {
+    const rest = shortfalls.filter((each) => !concernsSpeed(each));
+    return isUndecided({ row, shortfalls: rest }, group[0]!.question.requirements);
+  });
+  if (work.length === 0 || !(hasRate || hasEngines) || !mayQualify) return undefined;
+  const refusal = hasRate ? "there is no node count" : "the engines cannot be compared";
+  const text =
+    `Undecided: ${refusal}, because ${describeUnmodelledWork(work)}. ` +
+    "Measure real nodes with --target processes.";
+  const { args, notes = [] } = planRealComparison(group) ?? {};
+  return refuseSizing(group, { status: "undecided", text, about: notes, confirm: args });
+}
+
+function concernsSpeed({ kind }: Shortfall): boolean {
+  return kind === "p99" || kind === "overloaded";
 }
 
 function compareCombinations(group: readonly Findings[]): Sizing {
@@ -110,6 +138,7 @@ function compareCombinations(group: readonly Findings[]): Sizing {
   ];
   const document: QuorumSizing = {
     ...{ factors, status: "met", engines, nodes: hasCount ? nodes : null },
+    ...(hasCount && question.values.dc !== undefined && { centres: question.cluster.nodes }),
     ...{ text: text.filter(Boolean).join(" "), about },
     ...(confirmation && { confirm: confirmation.args }),
   };
@@ -166,7 +195,7 @@ function findUnconfirmed({ question, advice }: Findings): CheckedQuorum | undefi
   if (run.target !== "processes" || (values.rate ?? values.nodes) === undefined) return undefined;
   if (!advice?.nearest || !describeSharedCores(countNodes(question))) return undefined;
   const slow = advice.checked.flatMap(({ row, shortfalls }) => {
-    const rest = shortfalls.filter(({ kind }) => kind !== "p99" && kind !== "overloaded");
+    const rest = shortfalls.filter((each) => !concernsSpeed(each));
     return rest.length < shortfalls.length && isUndecided({ row, shortfalls: rest }, requirements)
       ? [row]
       : [];
@@ -214,7 +243,7 @@ function explainMissingCount(question: Question, group: readonly Findings[]): st
 
 /** Formats `lsm or rocksdb on 3 nodes, with QUORUM`, or each engine with its own setting. */
 function formatChoices(tied: readonly Findings[], hasCount: boolean): string {
-  const where = hasCount ? ` on ${formatCountWithNoun(countNodes(tied[0]!.question), "node")}` : "";
+  const where = hasCount ? ` on ${formatNodes(tied[0]!.question)}` : "";
   const bySetting = Map.groupBy(tied, ({ advice }) => formatQuorumName(advice!.best!));
   const choices = [...bySetting].map(([setting, same]) => {
     return `${formatEngines(same)}${where}, with ${setting}`;
@@ -238,10 +267,14 @@ function formatEngines(all: readonly Findings[]): string {
 
 function formatAll(all: readonly Findings[]): string {
   return formatNames(
-    all.map(({ question }) => {
-      return `${question.run.engine} on ${formatCountWithNoun(countNodes(question), "node")}`;
-    }),
+    all.map(({ question }) => `${question.run.engine} on ${formatNodes(question)}`),
   );
+}
+
+function formatNodes(question: Question): string {
+  const centres = Object.entries(question.cluster.nodes).map((entry) => entry.join(" "));
+  const total = formatCountWithNoun(countNodes(question), "node");
+  return centres.length === 1 ? total : `${total} (${centres.join(", ")})`;
 }
 
 function describeFailure(group: readonly Findings[]): Pick<QuorumSizing, "status" | "text"> {

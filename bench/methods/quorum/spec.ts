@@ -18,7 +18,7 @@ export const QUORUM_FIELDS = new SpecFields(
     { flag: "--n <n>", text: "replicas per key and data centre", default: "3" },
     {
       flag: "--dc <name:n,...>",
-      text: "nodes in each data centre; compares levels",
+      text: "data centres, each with its nodes or else --nodes; compares levels",
     },
     {
       flag: "--read-level <level,...>",
@@ -61,6 +61,7 @@ export const QUORUM_FIELDS = new SpecFields(
   ],
   {
     seed: {},
+    durability: LIST,
     memory: LIST,
     "cluster.nodes": { ...LIST, defaultDescription: "--n" },
     "cluster.costs": {},
@@ -94,6 +95,7 @@ export interface QuorumValues {
   readonly property: readonly string[];
   readonly engine: string;
   readonly nodes?: string;
+  readonly durability?: string;
   readonly costs?: string;
   readonly slow?: string;
   readonly hedge?: string;
@@ -148,14 +150,19 @@ export function completeSpec(spec: Spec): QuorumValues {
   return values;
 }
 
-function checkClusterFlags({ target, dc, engine, nodes, slow, costs }: QuorumValues): void {
-  if (nodes !== undefined && dc !== undefined)
-    throw new UsageError("--dc already sets the nodes of each data centre; remove --nodes");
+function checkClusterFlags(values: QuorumValues): void {
+  const { target, dc, engine, nodes, durability, slow, costs } = values;
+  const centres = dc === undefined ? undefined : parseList("--dc", dc);
+  if (nodes !== undefined && centres?.every((centre) => centre.includes(":"))) {
+    const names = centres.map((centre) => centre.split(":")[0]);
+    throw new UsageError(
+      `--dc already sets the nodes of each data centre; remove --nodes, or write --dc ${names}`,
+    );
+  }
   if (slow !== undefined && costs === "none")
     throw new UsageError("nodes without costs take no CPU time; remove --slow or --costs none");
   const hasEngines = parseList("--engine", engine).length > 1;
-  if (target.includes(":") && (nodes !== undefined || hasEngines)) {
-    const flag = hasEngines ? "--engine" : "--nodes";
+  const flag = (hasEngines && "--engine") || (nodes && "--nodes") || (durability && "--durability");
+  if (target.includes(":") && flag)
     throw new UsageError(`${flag} cannot change a running cluster; remove it, or --target`);
-  }
 }

@@ -1,6 +1,7 @@
 // Summarizes the run of one quorum setting as a row of `quorum --json`. A "loss" is a failure of
 // replicas or of entire data centres.
 
+import { listUnmodelledWork } from "../../../reports/analysis/model-limits.ts";
 import { isOverloaded } from "../../../reports/analysis/overload.ts";
 import { isFarFromPrediction } from "../../../reports/analysis/quorum-candidates.ts";
 import { computeReadShare, OPERATIONS_BY_SIDE } from "../../../reports/analysis/quorum-latency.ts";
@@ -40,6 +41,7 @@ export function summarizeRun(row: Row, run: PlannedRun): QuorumRow {
   const { reads, writes } = run.store ?? {};
   const readShare = computeReadShare(row);
   const failedCheck = findWrongWork(row);
+  const unmodelledWork = listUnmodelledWork(row);
   return {
     n: cluster!.n,
     ...computeRunGuarantees(row, run),
@@ -52,6 +54,7 @@ export function summarizeRun(row: Row, run: PlannedRun): QuorumRow {
     ...(hasSteps(row) && { hasSteps: true }),
     ...(readShare !== undefined && { readShare }),
     ...(costProfile && { costProfile }),
+    ...(unmodelledWork.length > 0 && { unmodelledWork }),
     ...(isSimulatedWithoutCosts(row) && { hasNoCapacity: true }),
     ...(staleness?.reads ? summarizeStaleReads(staleness) : UNCHECKED_READS),
     ...summarizeCentres(row),

@@ -37,7 +37,7 @@ import {
   requiresLossTolerance,
   type Shortfall,
 } from "./advice.ts";
-import { describeShortfalls, formatQuorumName } from "./answer.ts";
+import { describeShortfalls, explainUnknownError, formatQuorumName } from "./answer.ts";
 import { canKillNodes, planKillRuns, planPartitionRuns } from "./losses.ts";
 import { mergePacedRun, planPacedRun } from "./pacing.ts";
 import {
@@ -109,7 +109,7 @@ export class QuorumSurvey {
     if (this.isPartial() || Object.keys(requirements).length === 0) return;
     const rows = this.summarize();
     const { best } = recommendQuorum(rows, requirements);
-    if (best?.costProfile === undefined) return;
+    if (best?.costProfile === undefined || explainUnknownError(best) !== undefined) return;
     const [index, factor] = [rows.indexOf(best), 1 + best.costProfile.error.throughput];
     const { run } = this.#measured[index]!;
     if (run.offer.kind === "closed" || run.offer.speed !== undefined) return;

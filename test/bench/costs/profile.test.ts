@@ -15,7 +15,7 @@ const STORING_ENGINES = listBuiltInEngines().filter((name) => name !== "null");
 
 test.each(STORING_ENGINES)("%s has a valid built-in profile with a measured error", (engine) => {
   const profile = costProfileSchema.parse(loadCostProfile("auto", engine));
-  expect(profile.engine).toBe(engine);
+  expect(profile).toMatchObject({ engine, probeUs: expect.any(Number) });
   expect(Math.min(...Object.values(profile.error))).toBeGreaterThan(0);
 });
 
@@ -62,7 +62,9 @@ test("only our own engines run without a profile, and only built-in ones have on
   expect(() => loadCostProfile("auto", "./my engine.ts")).toThrow("--engine './my engine.ts'");
 });
 
-test("the digest in a row changes with the costs", () => {
+test("the digest in a row changes with the costs, but not with the probe", () => {
+  const probed = describeProfile("a", makeCostProfile({ probeUs: 900 }));
+  expect(probed).toEqual(describeProfile("a", makeCostProfile()));
   const getDigest = (writeUs: number) => describeProfile("a", makeCostProfile({ writeUs })).digest;
   expect(getDigest(15)).toBe(getDigest(15));
   expect(getDigest(16)).not.toBe(getDigest(15));

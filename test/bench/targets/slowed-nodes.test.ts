@@ -33,7 +33,7 @@ test("a slow node delays requests at ALL, and the warm-up is not in the row", as
 
 test("a calibration gives a valid profile, and leaves nothing behind", async () => {
   const profile = costProfileSchema.parse(await calibrateCosts({ ...CALIBRATION, signal }));
-  expect(profile.engine).toBe("memory");
+  expect(profile).toMatchObject({ engine: "memory", probeUs: expect.any(Number) });
   expect(profile.spread.at(-1)).toBeGreaterThan(profile.spread[0]!);
   expect(profile.error.throughput).toBeGreaterThan(0);
   expect(fs.readdirSync(dataParent)).toEqual([]);

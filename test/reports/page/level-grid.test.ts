@@ -254,12 +254,11 @@ describe("cost profiles", () => {
       simulatedAs: "memory",
     };
     const rocksdb = makeCell("rocksdb", "ONE", { costProfile });
-    const perOperation = [{ ...rocksdb.perOperation[0]!, operation: "SCAN" }];
-    expect(describeCostProfiles([makeCell("lsm", "ONE"), { ...rocksdb, perOperation }])).toBe(
+    const cached = [makeCell("lsm", "ONE"), rocksdb].map((row) => ({ ...row, records: 10 }));
+    expect(describeCostProfiles(cached)).toBe(
       "Simulated with the cost profiles lsm and r.json (median error: throughput 12 %, p50 10 %, " +
-        "p99 20 to 30 %). The model leaves out compactions, data beyond the cache and the " +
-        "engine's work in scans. rocksdb is simulated as memory with its own costs, so its " +
-        "settings have no effect.",
+        "p99 20 to 30 %). The model leaves out compactions and data beyond the cache. rocksdb is " +
+        "simulated as memory with its own costs, so its settings have no effect.",
     );
   });
 

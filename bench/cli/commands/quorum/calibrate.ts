@@ -6,6 +6,7 @@ import { saveFile } from "../../../../engines/storage/save-file.ts";
 import { formatDigits, quoteShellArg } from "../../../../reports/format.ts";
 import type { CostProfile } from "../../../../reports/model/cost-profile.ts";
 import { formatPlainTable } from "../../../../reports/text/table.ts";
+import { getMedianSyncUs } from "../../../costs/profile.ts";
 import { calibrateCosts } from "../../../methods/calibrate/calibrate.ts";
 import { makeFolders } from "../../../system/data-dir.ts";
 import { FILE_KINDS } from "../../../system/file-kinds.ts";
@@ -68,13 +69,14 @@ export async function runCalibration(
   }
 }
 
-function formatProfile({ engine, cpu, error, syncUs, ...costs }: CostProfile): string[] {
+function formatProfile(profile: CostProfile): string[] {
+  const { engine, cpu, error, ...costs } = profile;
   const rows = [
     ["a frame, sent or received", costs.frameUs],
     ["a received message", costs.messageUs],
     ["a write", costs.writeUs],
     ["1000 bytes, sent or received", costs.kilobyteUs],
-    ["a sync (median wait)", syncUs[syncUs.length >> 1]!],
+    ["a sync (median wait)", getMedianSyncUs(profile)],
   ] as const;
   const cells = rows.map(([text, us]) => [`  ${text}`, `${formatDigits(us)} µs`]);
   const [throughput, p50, p99] = [error.throughput, error.p50, error.p99].map((fraction) => {

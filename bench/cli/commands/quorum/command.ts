@@ -91,13 +91,16 @@ function suggestAfterQuorum(
 ): NextStep | Promise<NextStep> {
   const { dc, rate, target } = answers[0]!.question.values;
   const nodes = Math.max(...answers.map(({ question }) => countNodes(question)));
+  // With data centres, `--nodes` counts the nodes of each.
+  const listed = Math.max(...answers.map(({ question }) => Number(question.values.nodes ?? 0)));
+  const count = dc === undefined ? nodes : listed;
   const isOverloaded = answers.some(({ question, advice }) => {
     const shortfalls = countNodes(question) === nodes ? advice?.nearest?.shortfalls : undefined;
     return shortfalls?.some(({ kind }) => kind === "overloaded");
   });
-  const canGrow = rate !== undefined && dc === undefined && ["sim", "processes"].includes(target);
+  const canGrow = rate !== undefined && count > 0 && ["sim", "processes"].includes(target);
   if (canGrow && isOverloaded && sizings?.some(({ document }) => document.status === "unmet"))
-    return suggestVariant(finished, "try more nodes", { nodes: [`${2 * nodes}`] });
+    return suggestVariant(finished, "try more nodes", { nodes: [`${2 * count}`] });
   if (answers.some((each) => each.isWithheld || each.failedCheck || hasRequirements(each.question)))
     return suggestReportStep(finished);
   return suggestVariant(finished, "find the fastest setting without stale reads", {

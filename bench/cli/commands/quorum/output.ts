@@ -140,6 +140,8 @@ function formatAdvice({ question, advice, failedCheck }: Findings): string {
   if (failedCheck !== undefined) return "none (the engine failed a check)";
   if (advice === undefined) return "measurement incomplete";
   if (advice.best === undefined) return "none";
-  const risk = isDurable(advice.best, question.requirements) ? "" : " (can lose acknowledged writes)";
-  return `${formatQuorumName(advice.best)}${risk}`;
+  const risk = isDurable(advice.best, question.requirements)
+    ? ""
+    : " (can lose acknowledged writes)";
+  return `${formatQuorumName(advice.best)}${advice.best.unmodelledWork ? "?" : ""}${risk}`;
 }

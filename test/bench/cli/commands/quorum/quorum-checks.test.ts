@@ -86,7 +86,9 @@ test.each<[string, string, Selector]>([
 test("an engine that fails once is out for all workloads and nodes, and others stay", async () => {
   const line = "--engine lsm,hashlog --nodes 2,3 --workload workloadc,workloada --rate 1000";
   const { exit, out } = await runQuorum(`${line} ${ONE} --p99 50 --json`, (run) => {
-    return run.engine === "lsm" && run.workload.name === "workloada" && run.cluster!.nodes.dc1 === 3;
+    return (
+      run.engine === "lsm" && run.workload.name === "workloada" && run.cluster!.nodes.dc1 === 3
+    );
   });
   const { sizing, answers } = JSON.parse(out);
   const expected = {

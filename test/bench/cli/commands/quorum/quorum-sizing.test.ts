@@ -56,6 +56,17 @@ describe("the answer", () => {
     expect(answer.text).not.toMatch(/(less than|only within) the model's error/);
   });
 
+  test("compares the nodes of each data centre, at the given durability", async () => {
+    const line = "--engine lsm --dc eu,us,ap:3 --nodes 3,6,9 --durability group --rate 1k --p99 20";
+    const levels = new Set<string>();
+    const onRun = ({ durability }: PlannedRun) => void levels.add(durability);
+    const answer = await size(line, { "lsm 15": 5, "lsm 21": 5 }, { onRun });
+    expect(answer).toMatchObject({ exit: 0, nodes: 15, centres: { eu: 6, us: 6, ap: 3 } });
+    expect(answer.text).toContain("lsm on 15 nodes (eu 6, us 6, ap 3),");
+    expect(answer.confirm!.join(" ")).toMatch(/--dc eu,us,ap:3 .*--durability group --nodes 6 /);
+    expect([...levels]).toEqual(["group"]);
+  });
+
   test("says if its reads may be stale", async () => {
     const weak = SMALL.replaceAll("QUORUM", "ONE");
     const { out } = await cliWith(plant({ "lsm 3": 5 }), ...`quorum ${weak} ${ASKED}`.split(" "));
@@ -156,6 +167,7 @@ describe("the answer", () => {
     };
     const { out, err } = await run(ASKED);
     expect(out + err).toMatch(/next, to try more nodes.* --nodes 12 /);
+    expect((await run(`${ASKED} --dc eu,us`)).err).toMatch(/try more nodes.* --nodes 12 /);
     expect((await run("--nodes 3,6")).out).toContain("One answer across engines and nodes needs");
   });
 
