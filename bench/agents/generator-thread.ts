@@ -2,10 +2,10 @@
 
 import assert from "node:assert";
 import { parentPort } from "node:worker_threads";
-import { registerSelfImports } from "../../engines/conformance/self-imports.ts";
 import type { Engine } from "../../engines/engine.ts";
 import { type Turn, takeTurn } from "../measure/checks/thread-turns.ts";
 import { loadMeasuredEngine } from "../stores/measured-engine.ts";
+import { registerOwnImports } from "../system/own-imports.ts";
 import {
   createTakeOption,
   type GeneratorResponse,
@@ -16,7 +16,7 @@ import {
 } from "./generators.ts";
 import { PartRunner } from "./load-part.ts";
 
-registerSelfImports();
+registerOwnImports();
 
 const port = parentPort;
 assert(port !== null, "this file must be run as a worker thread");

@@ -1,11 +1,11 @@
 // The CLI driver: runs the selected command, and converts its outcome to an exit code.
 
 import { Command, CommanderError, Help, type Option } from "commander";
-import { registerSelfImports } from "../../engines/conformance/self-imports.ts";
 import type { Result } from "../../reports/model/result.ts";
 import { describeUnknownName, quoteInput } from "../../workloads/nearest.ts";
 import { toFailure } from "../run/failure.ts";
 import { GateLink } from "../system/gate-link.ts";
+import { registerOwnImports } from "../system/own-imports.ts";
 import { getRingbenchVersion, resolveDocPaths } from "../system/package-info.ts";
 import { Exit, UsageError } from "../system/usage.ts";
 import { getFullCommandName } from "./command-name.ts";
@@ -63,9 +63,7 @@ const DATA_COMMANDS: ReadonlySet<string> = new Set(["get", "scan"]);
 /** Runs the command line of this process, and sets its exit code. */
 export async function runProgram(commands: CommandTable): Promise<void> {
   watchOutput();
-  registerSelfImports({
-    "ringbench/store": new URL("../stores/served/public.ts", import.meta.url).href,
-  });
+  registerOwnImports();
   const argv = process.argv.slice(2);
   process.exitCode = await main(argv, createProcessContext(argv), commands);
 }
