@@ -56,7 +56,7 @@ test("a slice that expires in a compaction does not stop the next run's clock", 
     vi.advanceTimersByTime(20);
     await Promise.resolve();
     void slicer.run(new Promise(() => {}), true);
-    await vi.runAllTimersAsync();
+    await vi.advanceTimersByTimeAsync(10_000);
     const beforeNs = slicer.time.now();
     for (const startNs = systemClock.now(); systemClock.now() === startNs; );
     expect(slicer.time.now()).toBeGreaterThan(beforeNs);
