@@ -38,12 +38,12 @@ export function survivesNodeLoss(effect: NodeLossEffect | undefined): boolean {
 }
 
 /** Returns one or two sentences, whose "it" is the setting. */
-export function describeNodeLoss(effect: NodeLossEffect): string {
+export function describeNodeLoss(effect: NodeLossEffect, unit = "node"): string {
   const { servesReads, servesWrites, keepsWrites } = effect;
   const [served, failing] = servesReads ? ["reads", "writes"] : ["writes", "reads"];
   let requests = `it still serves ${served}, but ${failing} fail`;
   if (servesReads === servesWrites)
     requests = servesReads ? "it still serves reads and writes" : "its reads and writes fail";
   const writes = keepsWrites ? "That loss destroys no" : "It can lose";
-  return `If one node is lost, ${requests}. ${writes} acknowledged writes.`;
+  return `If one ${unit} is lost, ${requests}. ${writes} acknowledged writes.`;
 }

@@ -254,13 +254,24 @@ export function listQuorumCaveats(row: QuorumRow, required: QuorumRequirements):
   return [...(margin === undefined ? [] : [margin]), describeRowNodeLoss(row, required)];
 }
 
+const LARGER_LOSS = " It can lose acknowledged writes in a larger loss.";
+
 export function describeRowNodeLoss(row: QuorumRow, required: QuorumRequirements): string {
   const { n, r, w, readsSurvive, writesSurvive } = row;
+  if ((required.surviveCentres ?? 0) > 0 && readsSurvive && writesSurvive) {
+    const effect = {
+      servesReads: readsSurvive.centres > 0,
+      servesWrites: writesSurvive.centres > 0,
+      keepsWrites: isDurable(row, { surviveCentres: 1 }),
+    };
+    const isAtRisk = effect.keepsWrites && !isDurable(row, required);
+    return describeNodeLoss(effect, "data centre") + (isAtRisk ? LARGER_LOSS : "");
+  }
   const keepsWrites = isDurable(row, { surviveNodes: 1 });
   const servesReads = (readsSurvive?.nodes ?? n - r) > 0;
   const servesWrites = (writesSurvive?.nodes ?? n - w) > 0;
   const isAtRisk = keepsWrites && !isDurable(row, required);
-  const risk = isAtRisk ? " It can lose acknowledged writes in a larger loss." : "";
+  const risk = isAtRisk ? LARGER_LOSS : "";
   return describeNodeLoss({ servesReads, servesWrites, keepsWrites }) + risk;
 }
 

@@ -90,9 +90,16 @@ function refuseUnmodelled(group: readonly Findings[]): Sizing | undefined {
   });
   if (work.length === 0 || !(hasRate || hasEngines) || !mayQualify) return undefined;
   const refusal = hasRate ? "there is no node count" : "the engines cannot be compared";
+  const listEngines = (all: readonly Findings[]) =>
+    new Set(all.map(({ question }) => question.run.engine));
+  const uncovered = listEngines(
+    group.filter(({ advice }) => advice?.checked.some(({ row }) => row.unmodelledWork?.length)),
+  );
+  const isPartly = uncovered.size < listEngines(group).size;
+  const alternative = isPartly ? `, or leave out ${formatNames([...uncovered])}` : "";
   const text =
     `Undecided: ${refusal}, because ${describeUnmodelledWork(work)}. ` +
-    "Measure real nodes with --target processes.";
+    `Measure real nodes with --target processes${alternative}.`;
   const { args, notes = [] } = planRealComparison(group) ?? {};
   return refuseSizing(group, { status: "undecided", text, about: notes, confirm: args });
 }
@@ -184,7 +191,9 @@ function suggestDurable(group: readonly Findings[], tied: readonly Findings[], h
     return { ...each, advice: recommendDurableQuorum(measured, requirements) };
   });
   const chosen = chooseCombinations(durable).tied;
-  if (chosen.length === 0) return "--durable rules that out, but no measured setting meets it.";
+  const remedy = requirements.surviveCentres ? ", which may take another data centre" : "";
+  if (chosen.length === 0)
+    return `--durable rules that out, but no measured setting meets it${remedy}.`;
   return `--durable rules that out, and gives ${formatChoices(chosen, hasCount)}.`;
 }
 

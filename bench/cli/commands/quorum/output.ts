@@ -45,7 +45,9 @@ function formatMeasurements(findings: Findings, { width, isVerbose }: Layout): T
     const rows = survey.summarize(true);
     const count = `only ${rows.length} of ${survey.settings} settings were measured`;
     const table = rows.length === 0 ? [] : [...formatSettings(rows, runs, width), ""];
-    return [...table, `${count}: too few for a recommendation`];
+    const isCutLater = rows.length === survey.settings;
+    const reason = isCutLater ? "only the first runs of each setting were measured" : count;
+    return [...table, `${reason}: too few for a recommendation`];
   }
   const required = describeRequirements(question.requirements).join("; ");
   const title = [required && `Required: ${required}.`, "One run of each setting."];
