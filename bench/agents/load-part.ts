@@ -108,7 +108,7 @@ export class PartRunner {
     const prepared = await this.prepare(part);
     const { engine } = localOptions;
     const isElsewhere = "isElsewhere" in engine;
-    const sample = part.sample && new KeySample(part.sample, isElsewhere);
+    const sample = part.sample && new KeySample(part.sample, part.sample.isFresh !== true);
     sample?.fork();
     const before = performance.eventLoopUtilization();
     const { latencies, ...outcome } = await runPhase({

@@ -122,6 +122,8 @@ const partSchema = z.strictObject({
       mask: z.int(),
       beganEmpty: z.boolean(),
       keys: z.array(z.tuple([z.base64(), z.array(z.number())])),
+      isFresh: z.boolean().optional(),
+      reorderNs: z.number().optional(),
     })
     .optional(),
   phase: z.strictObject({

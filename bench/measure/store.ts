@@ -20,6 +20,7 @@ import { DataDir } from "../system/data-dir.ts";
 import type { KeySample } from "./checks/key-sample.ts";
 import { type ProbeOptions, probeDriver } from "./driver-probe.ts";
 import { ExtraMeasurement, type Recorder } from "./recorder.ts";
+import type { StoreClient } from "./store-client.ts";
 import {
   finishScan,
   Outcome,
@@ -47,6 +48,8 @@ export interface NonEngineStore extends OpenStore {
   /** Whether records can have a time to live. Default: false. */
   hasExpiry?(): boolean;
   newTarget(parts: TargetOptions): Target;
+  /** Returns a client for the checks after a run. Absent in virtual time. */
+  getClient?(): StoreClient;
 }
 
 export type MeasuredStore = Engine | NonEngineStore;
@@ -55,6 +58,16 @@ export type MeasuredStore = Engine | NonEngineStore;
 export type WatchedEvent = Omit<EngineEvent, "kind"> & {
   readonly kind: EngineEvent["kind"] | "node-away";
 };
+
+/** What a cluster or a database guarantees at the levels of a run, while nothing fails. */
+export interface StorePromises {
+  /** Whether a read sees every write that was acknowledged before it began. */
+  readonly hasFreshReads: boolean;
+  /** Whether a read from all replicas finds every acknowledged write that nothing has replaced. */
+  readonly keepsWrites: boolean;
+  /** Whether the clocks of the nodes decide which of two writes is kept. Default: false. */
+  readonly isOrderedByClocks?: boolean;
+}
 
 /** A store that can be opened. */
 export interface StoreModule<S extends MeasuredStore = MeasuredStore>
@@ -65,6 +78,8 @@ export interface StoreModule<S extends MeasuredStore = MeasuredStore>
   readonly store?: Store;
   /** Settings of a cluster; absent for an engine. */
   readonly cluster?: ClusterSettings;
+  /** Absent for an engine. */
+  readonly promises?: StorePromises;
   open(options: EngineOptions): Promise<S>;
 }
 
@@ -135,6 +150,8 @@ export interface TargetOptions {
   readonly replaces?: boolean;
   /** Checks the responses of a cluster or a database. */
   readonly sample?: KeySample;
+  /** Returns the client to use in place of one of a cluster or a database. */
+  readonly wrapClient?: (client: StoreClient) => StoreClient;
 }
 
 export abstract class StoreTarget implements Target {

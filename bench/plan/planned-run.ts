@@ -50,6 +50,7 @@ export interface RunWorkload {
     readonly seed: number;
     readonly writer?: { readonly seed: number; readonly opsPerSec?: number };
     readonly isSparse?: boolean;
+    readonly isContinued?: boolean;
   };
 }
 

@@ -1,5 +1,10 @@
-// Checks that a user's engine is as durable as a run says, with the kill and power-loss cases of
-// `ringbench conform`. They run in processes and folders of their own, and never on a database.
+// Checks that a user's engine is as durable as a run says, alone or in the nodes of a cluster.
+//
+//  1. Before it is measured, it must pass the kill and power-loss cases of `ringbench conform`.
+//  2. Unless these have covered it, a small store with the run's workload gets the crash check.
+//  3. After the first trial of a workload, the measured store gets that check (crash-check.ts).
+//
+// Each step is made once for an engine with its settings and a durability, and never on a database.
 
 import {
   type SupervisedReport,
@@ -11,16 +16,17 @@ import { listOmittedChecks, type RowCheck } from "../../reports/model/checks.ts"
 import type { Row } from "../../reports/model/result.ts";
 import { findDbBenchmark } from "../../workloads/db-bench/benchmarks.ts";
 import { countRowOperations } from "../measure/result.ts";
-import type { PlannedRun } from "../plan/planned-run.ts";
+import type { PlannedRun, PlannedTrial } from "../plan/planned-run.ts";
 import { DataDir } from "../system/data-dir.ts";
-import type { RunObserver } from "./run-observer.ts";
+import { selectWorse } from "./crash-check.ts";
+import type { TrialExecutor } from "./execute-run.ts";
+import type { CrashVerdict, RunObserver } from "./run-observer.ts";
 import { isExternal } from "./run-row.ts";
-import { checkSyncs } from "./sync-check.ts";
+import { checkSmallStore } from "./small-store.ts";
 
 /** A slow engine is not a wrong one, so the cases are given up before any reaches a deadline. */
 const TIMEOUT_MS = 50_000;
-/** The verdict for an engine that needs no other means than the syncs of `options.fileSystem`. */
-const PASSED_BY_FILE_SYSTEM: RowCheck = { verdict: "passed" };
+const PASSED: RowCheck = { verdict: "passed" };
 /** An engine may skip a write that changes nothing, so only this share of the syncs is required. */
 const SYNC_SHARE_MIN = 0.25;
 
@@ -30,32 +36,119 @@ const CRASHES: Readonly<Record<string, string>> = {
   crash: "killed the engine's process",
 };
 
-/** Checks each combination of an engine, its settings and a durability once. */
-export class DurabilityChecks {
-  readonly #checks = new Map<string, RowCheck>();
+/** The verdict for an engine with its settings and a durability. It can only get worse. */
+interface EngineVerdict {
+  check: RowCheck;
+  /** Whether the simulated disk of the cases has seen the engine's files, if it had to. */
+  readonly isSimulated: boolean;
+  /** The `checks` of the rows that have got it. Copies of a row share this object. */
+  readonly rowChecks: NonNullable<Row["checks"]>[];
+}
 
-  async check(runs: readonly PlannedRun[], dir: string, { signal, progress }: RunObserver) {
-    for (const run of runs) {
-      const isDue = run.target === "engine" && isExternal(run) && run.durability !== "memory";
-      if (!isDue || this.#checks.has(identify(run))) continue;
-      const durability = await checkDurability(run, dir, signal);
-      if (signal.aborted) return;
-      this.#checks.set(identify(run), durability);
-      const [omission] = listOmittedChecks({ durability });
-      if (omission !== undefined) progress.reportSkipped(`${run.engine}: ${omission}`);
+export class DurabilityChecks {
+  readonly #verdicts = new Map<string, EngineVerdict>();
+  /** The workloads whose crash check is done, on a small store and on their own. */
+  readonly #checked = { small: new Set<string>(), own: new Set<string>() };
+  readonly #dataParent: string;
+  #lastCheck = Promise.resolve();
+
+  /** @param dataParent the parent of the temporary folders */
+  constructor(dataParent: string) {
+    this.#dataParent = dataParent;
+  }
+
+  /**
+   * Makes the checks that need no measured store.
+   * @param isKept whether the user keeps the store, which must then not be written or killed
+   */
+  checkBefore(runs: readonly PlannedRun[], isKept: boolean, observer: RunObserver): Promise<void> {
+    // Simulations run in parallel, and must wait for the check that another has begun.
+    const check = () => this.#checkBefore(runs, isKept, observer);
+    this.#lastCheck = this.#lastCheck.then(check, check);
+    return this.#lastCheck;
+  }
+
+  async #checkBefore(runs: readonly PlannedRun[], isKept: boolean, observer: RunObserver) {
+    const { signal } = observer;
+    for (const run of runs.filter(isDue)) {
+      if (!this.#verdicts.has(identify(run))) {
+        const { check, isSimulated } = await checkCases(run, this.#dataParent, signal);
+        if (signal.aborted) return;
+        this.#verdicts.set(identify(run), { check: PASSED, isSimulated, rowChecks: [] });
+        this.#add({ run, check }, observer);
+      }
+      const { check, isSimulated } = this.#verdicts.get(identify(run))!;
+      const hasOwnCheck = !isKept && run.target === "engine" && isSimulated;
+      const key = identifyWorkload(run);
+      if (hasOwnCheck || check.verdict === "failed" || this.#checked.small.has(key)) continue;
+      this.#checked.small.add(key);
+      this.#add({ run, check: await checkSmallStore(run, this.#dataParent, signal) }, observer);
     }
+  }
+
+  /**
+   * Executes a trial, and has its own stores checked if it is the first of its workloads. The
+   * verdict also reaches the rows that have been yielded before it.
+   */
+  async *checkAfter(
+    trial: PlannedTrial,
+    observer: RunObserver,
+    execute: TrialExecutor,
+  ): AsyncGenerator<Row, void, undefined> {
+    const { own } = this.#checked;
+    const isOpen = (run: PlannedRun) => {
+      const { verdict } = this.#verdicts.get(identify(run))?.check ?? PASSED;
+      // The syncs that a trace of the engine alone could not see would seem to be missing in nodes.
+      const isDecided = run.target === "processes" ? verdict !== "passed" : verdict === "failed";
+      return isDue(run) && canCrash(run) && !isDecided && !own.has(identifyWorkload(run));
+    };
+    if (trial.isUnmeasured || observer.onHistory || !trial.runs.some(isOpen))
+      return yield* execute(trial, observer);
+    const onCrashCheck: RunObserver["onCrashCheck"] = (verdicts) => {
+      for (const verdict of verdicts) this.#add(verdict, observer);
+    };
+    yield* execute(trial, { ...observer, onCrashCheck });
+    for (const run of trial.runs) own.add(identifyWorkload(run));
   }
 
   addTo(row: Row, run: PlannedRun): Row {
     // An engine whose operations fail also fails the cases, but not for lack of durability.
-    const check = row.errors > 0 ? undefined : this.#checks.get(identify(run));
-    const durability = (check === PASSED_BY_FILE_SYSTEM && findMissingSyncs(row, run)) || check;
-    return durability === undefined ? row : { ...row, checks: { ...row.checks, durability } };
+    const isFailing = row.errors > 0 && run.faults.length === 0;
+    const verdict = isFailing || !isDue(run) ? undefined : this.#verdicts.get(identify(run));
+    if (verdict === undefined) return row;
+    const isCounted = verdict.isSimulated && run.target === "engine";
+    const counted = (isCounted && findMissingSyncs(row, run)) || PASSED;
+    const checks = { ...row.checks, durability: selectWorse(verdict.check, counted) };
+    verdict.rowChecks.push(checks);
+    return { ...row, checks };
+  }
+
+  #add({ run, check }: CrashVerdict, { progress, signal }: RunObserver): void {
+    const verdict = this.#verdicts.get(identify(run));
+    if (verdict === undefined || signal.aborted) return;
+    if (selectWorse(verdict.check, check) === verdict.check) return;
+    verdict.check = check;
+    for (const checks of verdict.rowChecks)
+      checks.durability = selectWorse(checks.durability!, check);
+    // The reason for a failure comes with the results.
+    const [omission] = listOmittedChecks({ durability: check });
+    const failure = `failed the check of durability ${run.durability}`;
+    progress.reportSkipped(`${run.engine}: ${omission ?? failure}`);
   }
 }
 
+function isDue(run: PlannedRun): boolean {
+  const { target, rival, durability } = run;
+  return target !== "computed" && !rival && isExternal(run) && durability !== "memory";
+}
+
+/** After a fault, a loss could not be attributed to the kill. */
+function canCrash({ target, faults, explain }: PlannedRun): boolean {
+  return target !== "sim" && faults.length === 0 && explain === undefined;
+}
+
 /**
- * The cases are short, so the run's own count of syncs is evaluated too. The engine supplies it: a
+ * The checks are short, so the run's own count of syncs is evaluated too. The engine supplies it: a
  * file system that counts would cost engines their worker threads (engines/options.ts).
  */
 function findMissingSyncs(row: Row, run: PlannedRun): RowCheck | undefined {
@@ -73,33 +166,35 @@ function findMissingSyncs(row: Row, run: PlannedRun): RowCheck | undefined {
   return { verdict: "failed", reason };
 }
 
-function identify({ target, engine, engineSettings, durability, clients }: PlannedRun): string {
-  return JSON.stringify([target, engine, engineSettings, durability, clients > 1]);
+/** Nodes group the writes of their clients, whatever their number is. */
+function isGrouped({ clients, target }: PlannedRun): boolean {
+  return clients > 1 || target !== "engine";
 }
 
-async function checkDurability(
-  run: PlannedRun,
-  dataParent: string,
-  signal: AbortSignal,
-): Promise<RowCheck> {
-  const dataDir = new DataDir(dataParent);
-  try {
-    const { results, partial } = await runCases(run, dataDir.path, signal);
-    const failed = results.find((result) => result.outcome === "failed");
-    if (failed?.outcome === "failed") {
-      const test = CRASHES[failed.name.split(":")[0]!] ?? "reopened the store";
-      const remedy = await suggestLevel(run, dataDir.path, signal);
-      return { verdict: "failed", reason: `a separate test ${test}: ${failed.message}${remedy}` };
-    }
-    if (partial) return { verdict: "not checked", reason: "it did not finish" };
-    const skip = results.findLast((result) => result.outcome === "not-applicable");
-    if (skip?.outcome !== "not-applicable") return PASSED_BY_FILE_SYSTEM;
-    // The kills come last. If they have passed, only the simulated disk was bypassed.
-    if (skip.name.startsWith("power:")) return await checkSyncs(run, dataDir.path, signal);
-    return { verdict: "not checked", reason: skip.reason };
-  } finally {
-    dataDir.close();
-  }
+function identify(run: PlannedRun): string {
+  return JSON.stringify([run.engine, run.engineSettings, run.durability, isGrouped(run)]);
+}
+
+function identifyWorkload(run: PlannedRun): string {
+  const { name, records, valueBytes, properties, trace } = run.workload;
+  return identify(run) + JSON.stringify([run.target, name, records, valueBytes, properties, trace]);
+}
+
+async function checkCases(run: PlannedRun, dataParent: string, signal: AbortSignal) {
+  using dataDir = new DataDir(dataParent);
+  const { results, partial } = await runCases(run, dataDir.path, signal);
+  const failed = results.find((result) => result.outcome === "failed");
+  const skip = results.findLast((result) => result.outcome === "not-applicable");
+  let check = PASSED;
+  if (failed?.outcome === "failed") {
+    const test = CRASHES[failed.name.split(":")[0]!] ?? "reopened the store";
+    const remedy = await suggestLevel(run, dataDir.path, signal);
+    check = { verdict: "failed", reason: `a separate test ${test}: ${failed.message}${remedy}` };
+  } else if (partial) check = { verdict: "not checked", reason: "it did not finish" };
+  // The kills come last. If they have passed, only the simulated disk was bypassed.
+  else if (skip?.outcome === "not-applicable" && !skip.name.startsWith("power:"))
+    check = { verdict: "not checked", reason: skip.reason };
+  return { check, isSimulated: skip === undefined && !partial };
 }
 
 /**
@@ -122,16 +217,19 @@ async function suggestLevel(run: PlannedRun, dir: string, signal: AbortSignal): 
 }
 
 function runCases(
-  { engine, engineSettings, durability, clients }: PlannedRun,
+  run: PlannedRun,
   tempDir: string,
   signal: AbortSignal,
 ): Promise<Pick<SupervisedReport, "results" | "partial">> {
+  const { engine, engineSettings, durability } = run;
   // Most cases exist twice: for one client, and for writes that are grouped per tick.
-  const otherGrouping = clients > 1 ? "one client" : "per tick";
+  const otherGrouping = isGrouped(run) ? "one client" : "per tick";
   const timeout = new AbortController();
   const report = superviseConformance({
     specifier: engine,
     settings: engineSettings,
+    // The small cache of the cases makes a store rotate its log, but settings may need the run's.
+    ...(Object.keys(engineSettings).length > 0 && { cacheBytes: run.cacheBytes }),
     // Runs open scratch stores (session.ts), and an engine might treat these differently.
     scratch: true,
     tempDir,
@@ -141,7 +239,9 @@ function runCases(
     onLoaded: (_, cases) =>
       cases.filter(({ name, rule, claims }) => {
         const isForLevel = rule === "R6" && claims.includes(`durability ${durability}`);
-        return isForLevel && !name.endsWith(otherGrouping);
+        // The measured store is killed in place of an old one, but it cannot lose power.
+        const isReplaced = name.startsWith("crash: an old store");
+        return isForLevel && !name.endsWith(otherGrouping) && !isReplaced;
       }),
     onBegin: () => AbortSignal.timeout(TIMEOUT_MS).addEventListener("abort", () => timeout.abort()),
     onResult() {},

@@ -11,6 +11,7 @@
 //     lost.
 //  5. The row records the measured staleness and the model's prediction.
 //  6. A sample of the results is checked, during the run and after it (work-check.ts).
+//  7. On request, the store ends with a crash, after which it is read back (crash-check.ts).
 
 import assert from "node:assert";
 import type { Engine, EngineStats } from "../../engines/engine.ts";
@@ -18,7 +19,6 @@ import type { Clock } from "../../engines/storage/machine.ts";
 import { describeMissedReads } from "../../reports/analysis/validity.ts";
 import type { Row, Staleness } from "../../reports/model/result.ts";
 import { TraceWorkload } from "../../workloads/patterns/trace.ts";
-import { Random } from "../../workloads/random.ts";
 import { StepWorkload } from "../../workloads/steps/step-workload.ts";
 import { OperationKind, type Workload, type WorkloadClient } from "../../workloads/workload.ts";
 import { GeneratorThreads } from "../agents/generators.ts";
@@ -32,11 +32,11 @@ import {
   makeWorkload,
   type SharedWorkload,
 } from "../measure/shared-workload.ts";
-import type { InsertRetry, MeasuredStore } from "../measure/store.ts";
+import type { MeasuredStore } from "../measure/store.ts";
 import type { Timer } from "../measure/timer.ts";
 import { Watch } from "../measure/watch.ts";
 import { throttleToCompactions } from "../measure/without-debt.ts";
-import type { KeptFolder, PlannedRun, PlannedTrial, RunWorkload } from "../plan/planned-run.ts";
+import type { KeptFolder, PlannedRun, PlannedTrial } from "../plan/planned-run.ts";
 import type { TargetKind } from "../spec/targets.ts";
 import { EVENTS_MAX, HistoryLog } from "../staleness/history-log.ts";
 import { DataDir } from "../system/data-dir.ts";
@@ -51,9 +51,12 @@ import {
   type RunTargetOptions,
   toSharedWorkload,
 } from "../targets/run-target.ts";
+import { findBrokenPromise } from "./broken-promises.ts";
 import { evictFromPageCache } from "./cold.ts";
+import { checkCrash } from "./crash-check.ts";
 import { runFinalReads } from "./final-reads.ts";
 import { addNetworkModel } from "./network-model.ts";
+import { createInsertRetry, splitOperations } from "./phase-settings.ts";
 import { prepareProfiling, withProfiler } from "./profiled-run.ts";
 import type { RunObserver, StoreActivity } from "./run-observer.ts";
 import { buildRunRow, type RowContext } from "./run-row.ts";
@@ -83,7 +86,7 @@ const LOADING_CLIENTS = 64;
 const LOADING_CLIENTS_MAX = 1024;
 
 /** Cluster and server targets are imported lazily, so virtual-time threads never load them. */
-const TARGETS = {
+export const TARGETS = {
   engine: createEngineTarget,
   process: async (parts) =>
     (await import("../targets/cluster-target.ts")).createInProcessTarget(parts),
@@ -176,6 +179,7 @@ async function* executeRuns(
         remaining,
         { ...observer, watch },
         folder,
+        dataDir.path,
       );
       if (folder !== undefined) markStoreClosed(folder);
       remaining = signal.aborted ? [] : remaining.slice(completedCount);
@@ -208,12 +212,15 @@ export async function awaitSingleRow(rows: AsyncIterable<Row>): Promise<Row> {
 /**
  * Executes runs on one loaded data set, stopping before the first run that needs different records.
  * Yields their rows, returns their number, and closes the store.
+ *
+ * @param tempDir a folder for the files of the crash check, which is omitted without one
  */
 export async function* executeOnSameDataSet(
   target: RunTarget,
   runs: readonly PlannedRun[],
   observer: RunObserver,
   kept?: KeptFolder,
+  tempDir?: string,
 ): AsyncGenerator<Row, number, undefined> {
   const changes = kept?.changes ?? { inserted: 0, deleted: 0 };
   const activity = { ...changes, openMs: 0 };
@@ -221,16 +228,20 @@ export async function* executeOnSameDataSet(
   try {
     await loadTraceReaders(runs.map(({ workload }) => workload));
     let heldRecords: string | undefined;
+    let count = 0;
     for (const [i, run] of runs.entries()) {
       const execution = new Execution(run, observer, target, storeState);
-      if (i > 0 && (observer.signal.aborted || !execution.canFollow(heldRecords))) return i;
+      if (i > 0 && (observer.signal.aborted || !execution.canFollow(heldRecords))) break;
       if (i === 0 && run.finds !== "empty" && target.isPreloaded !== true) await execution.load();
       const row = await execution.execute(runs[i + 1]);
       heldRecords = execution.identifyRemainingRecords(row);
       yield row;
       if (execution.failure !== undefined) throw execution.failure;
+      count++;
     }
-    return runs.length;
+    if (tempDir !== undefined)
+      await checkCrash(runs.slice(0, count), { ...storeState, target, tempDir }, observer);
+    return count;
   } catch (error) {
     // Report an exceeded memory limit first, because it is the cause of any other error.
     target.checkMemory?.();
@@ -386,8 +397,9 @@ class Execution {
     const after = await settle?.(store, next?.isUnsettled || steady?.hasOnlyRead);
     const settling = steady ? steady.charge(after, outcome.elapsedNs) : after;
     await this.#target.recover?.();
-    const unread =
-      checked === undefined ? 0 : await runFinalReads(checked, () => this.#waitForReplication());
+    const mayLag = checked?.promise?.name === "eventual" && this.#run.faults.length === 0;
+    const wait = () => this.#waitForReplication();
+    const unread = checked === undefined ? 0 : await runFinalReads(checked, wait, mayLag);
     if (checked !== undefined) onHistory?.(this.#history.events);
     const unreadField = unread === 0 ? {} : { unread };
     const staleness = checked && { ...this.#computeStaleness(checked), ...unreadField };
@@ -395,7 +407,9 @@ class Execution {
     const metadata = { statsBefore, staleness, settling, leftBytes: before?.leftBytes };
     const built = buildRunRow(this.#createRowContext(), store, outcome, metadata, unread);
     const isPartial = outcome.partial || this.#observer.signal.aborted;
-    const results = await check.end(this.#workload, isPartial);
+    const sampleCheck = await check.end(this.#workload, isPartial);
+    const broken = isPartial ? undefined : findBrokenPromise(this.#run, this.#target, staleness);
+    const results = sampleCheck?.verdict === "failed" ? sampleCheck : (broken ?? sampleCheck);
     const incomparable =
       readsExistingRecords(this.#workload, this.#run) && describeMissedReads(built);
     const checks = results && { checks: { results }, ...(incomparable && { incomparable }) };
@@ -570,31 +584,4 @@ class Execution {
     const linearizable = promise.check(this.#history);
     return { ...measured, promise: promise.name, ...kept, linearizable };
   }
-}
-
-/** Each pause lasts 0.8 to 1.2 times the mean, as in YCSB. */
-function createInsertRetry({ insertRetry, seed }: PlannedRun): {
-  readonly insertRetry?: InsertRetry;
-} {
-  if (insertRetry === undefined) return {};
-  const { limit, keepGoing, pauseSec } = insertRetry;
-  const random = new Random(seed).split("retries");
-  const delayNs = () => pauseSec * 1e9 * (0.8 + 0.4 * random.nextDouble());
-  return { insertRetry: { limit, keepGoing, delayNs } };
-}
-
-/**
- * Splits the operations between warm-up and measurement. A workload may have fewer operations than
- * requested, which shortens both in proportion.
- */
-function splitOperations(
-  { operations, warmupOperations, dbBench, core }: RunWorkload,
-  { operationCount }: Workload,
-) {
-  const all = operations + warmupOperations;
-  if (operations === 0 || operationCount >= all || dbBench || core)
-    return { operations, warmupOperations };
-  const part = Math.round((operationCount * warmupOperations) / all);
-  const warmup = Math.min(operationCount - 1, part);
-  return { operations: operationCount - warmup, warmupOperations: warmup };
 }

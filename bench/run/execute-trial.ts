@@ -48,10 +48,12 @@ export type ExecuteTrial = (
 export const executeTrial: ExecuteTrial = async function* (trial, observer, options) {
   const [first] = trial.runs as [PlannedRun];
   const { clock, timer, dataParent, source } = options;
+  const isKilled = first.target === "process" && observer.onCrashCheck !== undefined;
   // A trial on an aged store ends with `kill -9`, so it needs its own process on any target.
   if (isEngineLike(trial)) yield* executeInChildProcess(trial, observer, options);
   else if (isVirtual(first)) for (const run of trial.runs) yield executeInThread(run, observer);
-  else if (trial.runs.some(hasWorkloadFile)) yield* executeInChildProcess(trial, observer, options);
+  else if (isKilled || trial.runs.some(hasWorkloadFile))
+    yield* executeInChildProcess(trial, observer, options);
   else yield* executeRealTimeTrial(trial, observer, { ...source, clock, timer, dataParent });
 };
 

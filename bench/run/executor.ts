@@ -3,7 +3,7 @@
 import type { Row } from "../../reports/model/result.ts";
 import { Random } from "../../workloads/random.ts";
 import { SILENT_PROGRESS } from "../measure/progress.ts";
-import type { PlannedRun, PlannedTrial } from "../plan/planned-run.ts";
+import type { PlannedTrial } from "../plan/planned-run.ts";
 import { planColdRehearsal } from "../plan/protocol.ts";
 import { GateLink, readGateOrder } from "../system/gate-link.ts";
 import type { MemoryGroup } from "../system/memory-group.ts";
@@ -16,6 +16,7 @@ import { executeTrial, type LoadSource } from "./execute-trial.ts";
 import { chargeOwnDelays, type ExecuteControl } from "./generator-control.ts";
 import type { KeptStores } from "./kept-stores.ts";
 import type { RunObserver } from "./run-observer.ts";
+import { isKeptByUser } from "./store-state.ts";
 import { TimeSliceScheduler } from "./worker/time-slices.ts";
 
 export interface ExecutorOptions {
@@ -38,7 +39,7 @@ export interface ExecutorOptions {
 
 export interface PreparedExecutor extends TrialExecutor {
   /** Makes the checks that the first trial of a store would otherwise begin with. */
-  prepare(runs: readonly PlannedRun[], observer: RunObserver): Promise<void>;
+  prepare(trial: PlannedTrial, observer: RunObserver): Promise<void>;
 }
 
 /** Concurrent trials of one executor alternate in time slices, so they never run simultaneously. */
@@ -48,25 +49,31 @@ export function createExecutor(context: HostContext, options: ExecutorOptions): 
   const timeSlices = new TimeSliceScheduler(new Random(seed).split("turns"));
   const gate = GateLink.connect();
   const isChecked = readGateOrder()?.isChecked === true;
-  const durability = new DurabilityChecks();
+  const durability = new DurabilityChecks(options.dataParent);
   const overheads = new DriverOverheads();
-  const prepare: PreparedExecutor["prepare"] = async (runs, observer) => {
-    // The checks start real processes, which a substitute for the trials is there to avoid.
-    if (execute !== executeTrial || isChecked) return;
-    await durability.check(runs, options.dataParent, observer);
+  // The checks start real processes, which a substitute for the trials is there to avoid.
+  const hasChecks = execute === executeTrial && !isChecked;
+  const prepare: PreparedExecutor["prepare"] = async ({ runs, kept }, observer) => {
+    if (!hasChecks) return;
+    await durability.checkBefore(runs, stores !== undefined || isKeptByUser(kept), observer);
     await overheads.measure(runs, options.dataParent, observer);
   };
   const executeAny: TrialExecutor = (trial, observer) => {
-    const executeOne = (plannedTrial: PlannedTrial) => {
-      return execute(plannedTrial, observer, {
+    const executeObserved: TrialExecutor = (plannedTrial, ownObserver) => {
+      return execute(plannedTrial, ownObserver, {
         ...shared,
         clock,
         timer,
         timeSlices,
         gate,
-        prepare: () => prepare(trial.runs, observer),
+        prepare: () => prepare(trial, observer),
         group: findGroup?.(trial),
       });
+    };
+    const executeOne = (plannedTrial: PlannedTrial) => {
+      if (!hasChecks || isKeptByUser(plannedTrial.kept))
+        return executeObserved(plannedTrial, observer);
+      return durability.checkAfter(plannedTrial, observer, executeObserved);
     };
     if (stores === undefined || trial.runs[0]!.target !== "engine") return executeOne(trial);
     const notify = (line: string) => observer.progress.reportSkipped(line);
@@ -80,6 +87,8 @@ export function createExecutor(context: HostContext, options: ExecutorOptions): 
       const rows = execute(control, silent, { ...shared, clock, timer, timeSlices });
       return awaitSingleRow(rows).catch(() => undefined);
     };
+    // An engine is prepared in its time slice, and other targets run alone.
+    if (trial.runs[0]!.target !== "engine") await prepare(trial, observer);
     const rows: Row[] = [];
     onTrial?.({ trial, source: options.source, rows });
     for await (const measured of executeAny(trial, observer)) {

@@ -16,15 +16,17 @@ const ATTEMPTS_MAX = 3;
 /**
  * Resolves to the number of keys that could not be read.
  * @param waitBeforeRetry waits before unreadable keys are retried.
+ * @param mayLag whether a key that misses a write is retried too
  */
 export async function runFinalReads(
   store: CheckedStore,
   waitBeforeRetry: () => Promise<void>,
+  mayLag = false,
 ): Promise<number> {
   let remaining = [...store.oracle.listWrittenKeys()];
   for (let attempt = 1; remaining.length > 0 && attempt <= ATTEMPTS_MAX; attempt++) {
     if (attempt > 1) await waitBeforeRetry();
-    remaining = await readAll(store, remaining);
+    remaining = await readAll(store, remaining, mayLag && attempt < ATTEMPTS_MAX);
   }
   return remaining.length;
 }
@@ -33,13 +35,15 @@ export async function runFinalReads(
 async function readAll(
   { client, oracle }: CheckedStore,
   written: readonly KeyWrites[],
+  retriesStale: boolean,
 ): Promise<KeyWrites[]> {
   const queue = written.values();
   const unread: KeyWrites[] = [];
   const reader = async (): Promise<void> => {
     for (const writes of queue) {
       const values = await readFromAllReplicas(client, writes.key);
-      if (values === undefined) unread.push(writes);
+      if (values === undefined || (retriesStale && !oracle.isComplete(writes, values)))
+        unread.push(writes);
       else oracle.checkFinalValues(writes, values);
     }
   };

@@ -1,13 +1,15 @@
 // What the caller of a trial learns about its runs while they execute.
 
 import type { HistoryEvent } from "../../cluster/checking/history.ts";
+import type { RowCheck } from "../../reports/model/checks.ts";
 import type { RunFindings } from "../explain/run-explainer.ts";
+import type { SavedKey } from "../measure/checks/key-sample.ts";
 import type { SliceSummary } from "../measure/disturbance.ts";
 import type { RunOptions } from "../measure/phase.ts";
 import type { RunProgress } from "../measure/progress.ts";
 import type { Settle } from "../measure/result.ts";
 import type { LiveState, Watch } from "../measure/watch.ts";
-import type { RecordChanges } from "../plan/planned-run.ts";
+import type { PlannedRun, RecordChanges } from "../plan/planned-run.ts";
 import type { OnOutput } from "../system/usage.ts";
 
 /** Observes a run and can interrupt it. */
@@ -35,8 +37,28 @@ export interface RunObserver {
   readonly onFindings?: (findings: RunFindings) => void;
   /** Called when the steps of a workload file begin, and with undefined when they have ended. */
   readonly onSteps?: (limit: StepLimit | undefined) => void;
+  /** Asks for the crash check of each store of the trial, and receives its verdicts. */
+  readonly onCrashCheck?: ((verdicts: readonly CrashVerdict[]) => void) | undefined;
+  /** Kills this process, and has another read the store back. Present in a worker process. */
+  readonly crash?: (writes: LastWrites) => never;
   /** Prints the status lines of YCSB. */
   readonly status?: RunOptions["status"] | undefined;
+}
+
+/** Whether the writes of a run were durable. */
+export interface CrashVerdict {
+  readonly run: PlannedRun;
+  readonly check: RowCheck;
+}
+
+/** What a store must contain after a crash (crash-check.ts). */
+export interface LastWrites {
+  /** The verdict on the syncs of each run that was continued. */
+  readonly verdicts: readonly CrashVerdict[];
+  readonly records: readonly SavedKey[];
+  /** The folder of the store, if it was in the killed process. */
+  readonly dir: string | undefined;
+  readonly activity: StoreActivity;
 }
 
 /** Divides a measured part into slices (worker/short-slices.ts). */
@@ -59,4 +81,6 @@ export interface StepLimit {
 export interface StoreActivity extends RecordChanges {
   /** Time that it took to open the store. */
   readonly openMs: number;
+  /** Time that the crash check took to open it after the trial; absent without that check. */
+  readonly recoveryMs?: number;
 }

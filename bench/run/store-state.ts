@@ -41,6 +41,11 @@ export function readDescription(dir: string): Description | undefined {
   return JSON.parse(fs.readFileSync(file, "utf8")) as Description;
 }
 
+/** Whether the folder belongs to `--keep`, and not to a command that removes it at its end. */
+export function isKeptByUser(kept: KeptFolder | undefined): boolean {
+  return kept !== undefined && readDescription(path.dirname(kept.dir)) !== undefined;
+}
+
 export function writeDescription(dir: string, description: Description): void {
   saveFile(path.join(dir, DESCRIPTION_FILE), `${JSON.stringify(description, null, 2)}\n`);
 }

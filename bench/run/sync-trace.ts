@@ -1,66 +1,166 @@
-// Finds the writes that the writer of the crash cases acknowledged without a sync, in the output of
-// strace. The writer reports each acknowledgement with a `write`, and then begins another
-// operation. Some sync must end between the beginning of each operation and its acknowledgement.
+// Finds the writes that a store has acknowledged without a sync, in the output of strace.
 //
-// That is necessary for durability, but not sufficient: the fault suite replays a loss of power.
+// Between the call of a write and its acknowledgement, the store must write to a file and then sync
+// that file, or sync a file that it has mapped. That is necessary for durability, but not
+// sufficient: the fault suite replays a loss of power.
 
-import { LINES_FD } from "../../engines/conformance/parent-pipe.ts";
+import path from "node:path";
 import type { RowCheck } from "../../reports/model/checks.ts";
+import type { TracedWrite } from "../measure/checks/observed-writes.ts";
 import { UNSYNCED } from "../system/conform-advice.ts";
 
-/** The number of acknowledged writes that are evaluated. */
-export const TRACED_WRITES = 100;
-const SYNCS = ["fsync", "fdatasync", "msync", "sync", "syncfs"];
+const WRITES = ["write", "writev", "pwrite64", "pwritev", "pwritev2", "ftruncate"];
+const SENDS = ["sendto", "sendmsg"];
+const FILE_SYNCS = ["fsync", "fdatasync"];
+const OTHER_SYNCS = ["msync", "sync", "syncfs"];
+const OPENS = ["open", "openat", "openat2"];
+const NAME_CHANGES = ["rename", "renameat", "renameat2", "unlink", "unlinkat"];
+const ASYNCHRONOUS = ["io_submit", "io_uring_enter"];
 /** A leading `?` tells strace to ignore a call that the architecture lacks. */
 export const TRACED_CALLS = [
-  ...SYNCS,
-  "write",
-  "?open",
-  "openat",
-  "?openat2",
-  "pwritev2",
-  "connect",
-  "io_submit",
+  WRITES,
+  SENDS,
+  FILE_SYNCS,
+  OTHER_SYNCS,
+  OPENS,
+  NAME_CHANGES,
+  ASYNCHRONOUS,
+  "mmap",
 ]
-  .concat("?io_uring_setup", "?io_uring_enter")
+  .flat()
+  .map((name) => `?${name}`)
   .join();
 
-/** The end of a sync. A call that another thread interrupts ends as `<... fsync resumed>) = 0`. */
-const SYNC_END = new RegExp(`^(?:<\\.\\.\\. )?(?:${SYNCS.join("|")})\\b(?!.*MS_ASYNC).*= 0$`);
-const REPORT = new RegExp(`^write\\(${LINES_FD}, "(open|\\d+)\\\\n"`);
-/**
- * Signs that a write may be durable without a sync call: see open(2), pwritev2(2), io_submit(2) and
- * io_uring_setup(2). After `connect`, a server that is not traced may sync.
- */
-const OTHER_MEANS = /\b(?:O_D?SYNC|O_DIRECT|RWF_D?SYNC|IORING_SETUP_SQPOLL|io_submit|connect)\b/;
+/** The state of the processes when the trace began. A descriptor is named as in `20</dir/log`. */
+export interface OpenFiles {
+  /** The paths of shared, writable mappings. */
+  readonly mapped: readonly string[];
+  /** The descriptors with O_SYNC or O_DSYNC, and those with O_DIRECT. */
+  readonly synchronous: readonly string[];
+  readonly direct: readonly string[];
+  readonly hasPolledRing: boolean;
+  /** Whether they use sockets for other purposes than to reach a server that stores the data. */
+  readonly hasOwnSockets: boolean;
+}
 
-/** Evaluates the output of `strace -f`. Throws if it has too few acknowledgements. */
-export function evaluateSyncs(trace: string, clients: number): RowCheck {
-  const calls = Array.from(trace.matchAll(/^(\d+) +(.*)$/gm), ([, thread, call]) => {
-    return { thread, call: call! };
+/** A system call that has succeeded, with the positions of its beginning and end in the trace. */
+interface Call {
+  readonly name: string;
+  /** Its arguments and result, in which the bytes of paths are escaped. */
+  readonly text: string;
+  /** The first descriptor in `text`, and its path. */
+  readonly descriptor: string;
+  readonly file: string;
+  readonly begin: number;
+  readonly end: number;
+}
+
+/** Evaluates the output of `strace -f -y -xx`. */
+export function evaluateSyncs(
+  trace: string,
+  writes: readonly TracedWrite[],
+  initial: OpenFiles,
+): RowCheck {
+  const calls = parseCalls(trace);
+  const files = addOpenedFiles(initial, calls);
+  const outcomes = writes.map((write) => {
+    const during = calls.filter(({ end }) => end > write.begin && end <= write.end);
+    const isUnsynced = !isSynced(write, during, files);
+    return { ...write, isUnsynced, isUnclear: isUnsynced && maySyncUnseen(during, files) };
   });
-  // Operation n begins after the opening, or after the acknowledgement number n - clients.
-  const reportLines: number[] = [];
-  let [lastSyncLine, lastRingLine, unsyncedCount, isUnclear] = [-1, -1, 0, false];
-  for (const [line, { thread, call }] of calls.entries()) {
-    if (SYNC_END.test(call)) lastSyncLine = line;
-    // Node itself uses io_uring for epoll, so only a call during the operation is a sign.
-    if (call.includes("io_uring_enter")) lastRingLine = line;
-    isUnclear ||= OTHER_MEANS.test(call);
-    const report = thread === calls[0]!.thread ? REPORT.exec(call)?.[1] : undefined;
-    if (report === undefined) continue;
-    const beginLine = reportLines[Math.max(0, Number(report) - clients + 1)] ?? -1;
-    if (report !== "open" && lastSyncLine < beginLine) {
-      unsyncedCount++;
-      isUnclear ||= lastRingLine > beginLine;
+  for (const [kind, all] of Map.groupBy(outcomes, (each) => each.kind)) {
+    const count = all.filter(({ isUnsynced, isUnclear }) => isUnsynced && !isUnclear).length;
+    const reason = `${count} of ${all.length} ${kind} ${UNSYNCED} of their data`;
+    if (count > 0) return { verdict: "failed", reason };
+  }
+  if (!outcomes.some(({ isUnclear }) => isUnclear)) return { verdict: "passed" };
+  return { verdict: "not checked", reason: "the engine may sync by other means than fsync" };
+}
+
+function isSynced({ kind, begin }: TracedWrite, calls: readonly Call[], files: OpenFiles): boolean {
+  /** The position at which each file was first changed. */
+  const changed = new Map(files.mapped.map((file) => [file, begin]));
+  const change = (file: string, at: number) => changed.set(file, changed.get(file) ?? at);
+  let isNameChanged = false;
+  for (const call of calls) {
+    const { name, text, file, end } = call;
+    if (WRITES.includes(name) && file.startsWith("/")) {
+      if (files.synchronous.includes(call.descriptor) || /RWF_D?SYNC/.test(text)) return true;
+      change(file, end);
+    } else if (OPENS.includes(name) && /O_TRUNC|O_EXCL/.test(text))
+      change(readResultFile(text), end);
+    else if (NAME_CHANGES.includes(name)) {
+      isNameChanged = true;
+      const [from, to] = Array.from(text.matchAll(/"([^"]*)"/g), ([, each]) =>
+        path.basename(decode(each!)),
+      );
+      for (const [each, at] of [...changed])
+        if (to && path.basename(each) === from) change(path.join(path.dirname(each), to), at);
+    } else if (FILE_SYNCS.includes(name)) {
+      // A store with a file for each record deletes one by removing its name from a folder.
+      if (kind === "deletes" && isNameChanged) return true;
+      if (call.begin >= (changed.get(file) ?? Number.POSITIVE_INFINITY)) return true;
+    } else if (OTHER_SYNCS.includes(name) && call.begin >= begin) {
+      if (name === "msync" ? text.includes("MS_SYNC") : changed.size > 0) return true;
     }
-    if (reportLines.push(line) > TRACED_WRITES) break;
   }
-  if (reportLines.length <= TRACED_WRITES) throw new Error("the trace is incomplete");
-  if (unsyncedCount === 0) return { verdict: "passed" };
-  if (isUnclear) {
-    return { verdict: "not checked", reason: "the engine may sync by other means than fsync" };
+  return false;
+}
+
+/** See open(2), io_submit(2) and io_uring_setup(2). A server that is not traced may sync too. */
+function maySyncUnseen(calls: readonly Call[], files: OpenFiles): boolean {
+  const isSign = ({ name, descriptor, file }: Call) => {
+    if (ASYNCHRONOUS.includes(name)) return true;
+    if (!WRITES.includes(name) && !SENDS.includes(name)) return false;
+    // The standard streams of a worker are sockets too.
+    const isServer = file.startsWith("socket:") && Number.parseInt(descriptor, 10) > 2;
+    return (isServer && !files.hasOwnSockets) || files.direct.includes(descriptor);
+  };
+  return files.hasPolledRing || calls.some(isSign);
+}
+
+function addOpenedFiles(initial: OpenFiles, calls: readonly Call[]): OpenFiles {
+  const listOpened = (flag: RegExp) => {
+    return calls
+      .filter(({ name, text }) => OPENS.includes(name) && flag.test(text))
+      .map(({ text }) => decode(text.slice(text.lastIndexOf("= ") + 2, -1)));
+  };
+  const mappings = calls.filter(
+    ({ name, text }) => name === "mmap" && /PROT_WRITE.*MAP_SHARED/.test(text),
+  );
+  return {
+    ...initial,
+    mapped: [...initial.mapped, ...mappings.map(({ file }) => file)],
+    synchronous: [...initial.synchronous, ...listOpened(/\bO_D?SYNC\b/)],
+    direct: [...initial.direct, ...listOpened(/\bO_DIRECT\b/)],
+  };
+}
+
+/** Returns the calls in the order of their ends. Another thread may split one in two lines. */
+function parseCalls(trace: string): Call[] {
+  const calls: Call[] = [];
+  const unfinished = new Map<string, { readonly text: string; readonly begin: number }>();
+  for (const { 0: line, 1: thread, 2: rest, index } of trace.matchAll(/^(\d+) +(.*)\n/gm)) {
+    const [, second] = /^<\.\.\. \w+ resumed>(.*)/.exec(rest!) ?? [];
+    const first = second === undefined ? undefined : unfinished.get(thread!);
+    const text = first === undefined ? rest! : first.text + second;
+    const begin = first?.begin ?? index;
+    if (text.endsWith("<unfinished ...>"))
+      unfinished.set(thread!, { text: text.slice(0, -16), begin });
+    const [, name] = /^(\w+)\(.*\) += \d/.exec(text) ?? [];
+    if (name === undefined) continue;
+    const [, fd = "", escaped = ""] = /(\d+)<([^>]*)>/.exec(text) ?? [];
+    const file = decode(escaped);
+    calls.push({ name, text, descriptor: `${fd}<${file}`, file, begin, end: index + line.length });
   }
-  const reason = `${unsyncedCount} of ${TRACED_WRITES} writes ${UNSYNCED}`;
-  return { verdict: "failed", reason };
+  return calls;
+}
+
+function readResultFile(text: string): string {
+  return decode(/= \d+<([^>]*)>/.exec(text)?.[1] ?? "");
+}
+
+/** Returns one character for each byte. */
+function decode(text: string): string {
+  return text.replaceAll(/\\x(..)/g, (_, hex) => String.fromCharCode(Number.parseInt(hex, 16)));
 }

@@ -12,11 +12,14 @@ import type { Workload } from "../../workloads/workload.ts";
 import { CoreWorkload } from "../../workloads/ycsb/core-workload.ts";
 import { CheckedEngine, withSample } from "../measure/checks/checked-engine.ts";
 import { KeySample, type SavedSample } from "../measure/checks/key-sample.ts";
-import { readBack } from "../measure/checks/read-back.ts";
+import { readBack, readBackThrough } from "../measure/checks/read-back.ts";
 import { checkThreads, type TakeTurn, takeTurn } from "../measure/checks/thread-turns.ts";
+import { getReplaySpeed } from "../measure/load-model.ts";
 import type { MeasuredStore } from "../measure/store.ts";
 import { getWorkloadRequirements } from "../measure/workload-requirements.ts";
 import type { KeptFolder, PlannedRun } from "../plan/planned-run.ts";
+import { CLOCK_ERROR_NS } from "../staleness/oracle.ts";
+import { hasWorkloadFile } from "../system/workload-file.ts";
 import type { RunTarget } from "../targets/run-target.ts";
 
 /** So many of YCSB's random records are never all equal. */
@@ -45,7 +48,11 @@ export class WorkCheck {
     const saved: SavedSample = isSaved
       ? JSON.parse(fs.readFileSync(file, "utf8"))
       : { salt: run.seed, mask: 0, beganEmpty: target.beginsEmpty, keys: [] };
-    this.sample = new KeySample(saved, target.module.cluster !== undefined);
+    const reorderNs = target.module.promises?.isOrderedByClocks ? CLOCK_ERROR_NS : 0;
+    this.sample = new KeySample(
+      { ...saved, reorderNs },
+      !requiresFreshReads(target, run, saved.beganEmpty),
+    );
     this.#file = file;
   }
 
@@ -55,7 +62,11 @@ export class WorkCheck {
     if (sample === undefined) return store;
     if (this.#file !== undefined) fs.rmSync(this.#file, { force: true });
     sample.beginRun();
-    if ("newTarget" in store) return withSample(store, sample);
+    if ("newTarget" in store) {
+      const client = sample.allowsStale ? undefined : store.getClient?.();
+      this.#readBack = client && (() => readBackThrough(client, sample, this.#target.clock));
+      return withSample(store, sample);
+    }
     const checked = new CheckedEngine(store, sample);
     const startTime = sample.time;
     this.#otherThreads = [];
@@ -91,8 +102,13 @@ export class WorkCheck {
     if (sample === undefined || isPartial) return undefined;
     if (areRecordsConstant(sample, workload)) sample.example ??= "all keys returned the same value";
     const check = await this.#evaluate(sample);
-    if (this.#file !== undefined) saveFile(this.#file, JSON.stringify(sample.save()));
+    this.save();
     return check;
+  }
+
+  /** Saves the sample of a store that outlives its trial. */
+  save(): void {
+    if (this.#file !== undefined) saveFile(this.#file, JSON.stringify(this.sample!.save()));
   }
 
   async #evaluate(sample: KeySample): Promise<RowCheck> {
@@ -103,6 +119,24 @@ export class WorkCheck {
     if (!error && sample.checkedCount > 0) return { verdict: "passed" };
     return { verdict: "not checked", reason: error || "no record with known contents was read" };
   }
+}
+
+/**
+ * Whether the sample must find the last write in every read. For a cluster or a database it does so
+ * only in place of the staleness oracle, and only if nobody else writes or removes the records.
+ */
+function requiresFreshReads({ module, checked }: RunTarget, run: PlannedRun, isOwn: boolean) {
+  if (module.cluster === undefined) return true;
+  const { hasFreshReads = false, isOrderedByClocks = false } = module.promises ?? {};
+  const { properties, core } = run.workload;
+  const { expireSeconds } = getWorkloadRequirements({
+    properties: core?.core.inForce ?? properties,
+  });
+  const mayExpire = expireSeconds > 0 || getReplaySpeed(run.offer) !== undefined;
+  const hasOracle = checked !== undefined && !hasWorkloadFile(run);
+  const hasUnknownClocks = isOrderedByClocks && run.target === "remote";
+  const isPromised = hasFreshReads && !hasUnknownClocks && run.faults.length === 0;
+  return isPromised && isOwn && !mayExpire && !hasOracle;
 }
 
 /**

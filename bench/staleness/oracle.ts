@@ -60,6 +60,9 @@ interface CentreReadCounts {
   staleReads: number;
 }
 
+/** The nodes of one machine read the same clock, and so their timestamps agree within this time. */
+export const CLOCK_ERROR_NS = 1e7;
+
 /** The client ID under which the final read of every key is recorded. */
 const FINAL_READ_CLIENT = -1;
 
@@ -77,6 +80,8 @@ export class StalenessOracle {
   readonly gapsNs = new Histogram();
   /** For each stale read, the time since the oldest write that it missed was acknowledged. */
   readonly #behindNs = new Histogram();
+  /** The anomalies that remain if clocks may order two writes wrongly that are close in time. */
+  readonly beyondClocks = { staleReads: 0, lostWrites: 0 };
   #lastNumber = 0;
   #reads = 0;
   #staleReads = 0;
@@ -126,7 +131,7 @@ export class StalenessOracle {
     this.#behindNs.reset();
     this.#reads = this.#staleReads = this.#versionsBehindMax = 0;
     this.#writes = this.#writesMissed = this.#lostUpdates = 0;
-    this.#ownWritesMissed = this.#monotonicReadViolations = 0;
+    this.#ownWritesMissed = this.#monotonicReadViolations = this.beyondClocks.staleReads = 0;
     for (const centre of this.#centres) centre.reads = centre.staleReads = 0;
   }
 
@@ -223,6 +228,12 @@ export class StalenessOracle {
     this.history?.recordUnknownOutcome(client, error);
   }
 
+  /** Whether these values of a key miss none of its acknowledged writes. */
+  isComplete(writes: KeyWrites, values: readonly Uint8Array[]): boolean {
+    const found = writes.identifyWrites(values);
+    return writes.newest.every((write) => write.isLost || !this.#isMissed(write, found, writes));
+  }
+
   /** Compares the final values of a key with its writes. */
   checkFinalValues(writes: KeyWrites, values: readonly Uint8Array[]): void {
     this.history?.read(FINAL_READ_CLIENT, writes.key);
@@ -231,6 +242,7 @@ export class StalenessOracle {
     for (const write of writes.newest) {
       if (write.isLost || !this.#isMissed(write, found, writes)) continue;
       this.#markLost(write);
+      if (isLongAfter(write, found)) this.beyondClocks.lostWrites++;
       // Writes from the load phase or the warm-up are counted separately.
       if (write.ackedNs <= this.#startNs) {
         this.#goneEarlier++;
@@ -296,6 +308,8 @@ export class StalenessOracle {
     const isMissed = (write: VersionedWrite) => this.#isMissed(write, found, writes);
     if (!newest.some(isMissed)) return false;
     this.#staleReads++;
+    if (newest.some((write) => isMissed(write) && isLongAfter(write, found)))
+      this.beyondClocks.staleReads++;
     const missed = writes.listKnownWrites().filter((write) => {
       return write.ackedNs <= startNs && isCovered(write, newest) && isMissed(write);
     });
@@ -355,4 +369,11 @@ export class StalenessOracle {
     write.isLost = true;
     this.#lostUpdates++;
   }
+}
+
+/** Whether `write` began so long after the others that it must have the latest timestamp. */
+function isLongAfter({ startNs }: VersionedWrite, others: readonly VersionedWrite[]): boolean {
+  return others.every((each) => {
+    return each === PREEXISTING_WRITE || each.ackedNs + CLOCK_ERROR_NS < startNs;
+  });
 }

@@ -24,8 +24,10 @@ import {
 
 /** Creates the target that sends a workload of any kind through these clients. */
 export function createClientTarget(parts: TargetOptions, given: ClientTargetOptions): Target {
-  const { workload, sample } = parts;
-  const clients = given.clients.map((each) => (sample ? createCheckedClient(each, sample) : each));
+  const { workload, sample, wrapClient = (client) => client } = parts;
+  const clients = given.clients.map((client) => {
+    return wrapClient(sample ? createCheckedClient(client, sample) : client);
+  });
   const options = { ...given, clients };
   if (!(workload instanceof StepWorkload)) return new ClientTarget(parts, options);
   return new StepTarget(workload, parts, createClientDriver(options));

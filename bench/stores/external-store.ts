@@ -35,6 +35,7 @@ export function createExternalMeasuredStore({
     durability: supports.durability[0]!,
     hasExpiry: () => clients()[0]!.expires === true,
     newTarget: (parts) => createClientTarget(parts, { ...common, clients: clients() }),
+    getClient: () => clients()[0]!,
     /** All other statistics are available only on the servers. */
     stats: () => ({ userBytesWritten: userBytes.written, userBytesRead: userBytes.read }),
     flush: async () => {},

@@ -34,6 +34,7 @@ import type { UserBytes } from "./client-target.ts";
 import { ClusterStoreClient } from "./cluster-client.ts";
 import { CLUSTER_FORMAT, formatClusterMark, RING_NAME } from "./cluster-mark.ts";
 import {
+  computePromises,
   createMeasuredKeyspace,
   formatClusterLabel,
   formatClusterNote,
@@ -73,6 +74,7 @@ export function createClusterModule(
     supports: computeCapabilities(engine, cluster),
     notes: [formatClusterNote(engine.name, cluster)],
     cluster: toClusterSettings(cluster),
+    promises: computePromises(cluster),
     open: (options) => openCluster({ engine, cluster, timer, oracle, traceRequest }, options),
   };
 }
@@ -145,6 +147,7 @@ async function openCluster(
     const timeouts = { timeoutMs: TIMEOUT_MS, attemptTimeoutMs: TIMEOUT_MS };
     const client = new ClusterClient(runtime, { ring, keyspaces: [keyspace], ...timeouts });
     const userBytes: UserBytes = { written: 0, read: 0 };
+    const clients = [new ClusterStoreClient(client, keyspace, cluster)];
     const stop = async (): Promise<void> => {
       client.close();
       await settleAll(nodes.map((node) => node.stop())).finally(release);
@@ -156,10 +159,8 @@ async function openCluster(
       keyspace,
       durability,
       supports: computeCapabilities(module, cluster),
-      newTarget: (parts) => {
-        const clients = [new ClusterStoreClient(client, keyspace, cluster)];
-        return createClientTarget(parts, { clients, failures, userBytes, oracle });
-      },
+      newTarget: (parts) => createClientTarget(parts, { clients, failures, userBytes, oracle }),
+      getClient: () => clients[0]!,
       stats: () => sumClusterStats(engines, userBytes),
       flush: async () => {
         for (const engine of engines) await engine.flush();

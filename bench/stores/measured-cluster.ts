@@ -12,6 +12,7 @@ import type { ReadMode } from "../../cluster/wire/message.ts";
 import type { Durability } from "../../engines/engine.ts";
 import type { ClusterSettings } from "../../reports/model/result.ts";
 import { Random } from "../../workloads/random.ts";
+import type { StorePromises } from "../measure/store.ts";
 
 /** A count per data centre. */
 export type ByCentre = Readonly<Record<string, number>>;
@@ -427,6 +428,17 @@ export function quorumsAlwaysOverlap(
       });
     });
   });
+}
+
+export function computePromises(cluster: MeasuredCluster): StorePromises {
+  const { conflicts, replicas, sloppy, write } = cluster;
+  if (conflicts === "linearizable") return { hasFreshReads: true, keepsWrites: true };
+  return {
+    hasFreshReads: quorumsAlwaysOverlap(replicas, cluster),
+    // If nodes suspect each other under load, the only copies of such a write may be hints.
+    keepsWrites: !sloppy && write.level !== "ANY",
+    isOrderedByClocks: conflicts === "lww",
+  };
 }
 
 function sumRequiredNodes(perDc: QuorumRequirement["perDc"]): number {

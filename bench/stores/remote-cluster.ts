@@ -9,6 +9,7 @@ import { getRingbenchVersion } from "../system/package-info.ts";
 import { ClusterStoreClient } from "./cluster-client.ts";
 import { createExternalMeasuredStore } from "./external-store.ts";
 import {
+  computePromises,
   formatClusterLabel,
   type MeasuredCluster,
   sumCentreCounts,
@@ -55,6 +56,7 @@ export function createRemoteClusterModule(
         "process, accessed over gRPC streams",
     ],
     cluster: toClusterSettings(cluster),
+    promises: computePromises(cluster),
     open: async ({ onEvent }) => {
       // The cast is safe: the run's event listeners accept any kind of event, not only engine
       // events.

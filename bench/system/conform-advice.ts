@@ -5,7 +5,7 @@ import { formatCommand } from "../../reports/format.ts";
 import type { Row } from "../../reports/model/result.ts";
 import { getStore } from "../../reports/stored/rows.ts";
 
-/** The end of the reason that the check of system calls gives. */
+/** Part of the reason that the check of system calls gives. */
 export const UNSYNCED = "were acknowledged without a sync";
 
 /** Returns the arguments that test the syncs of an engine which opens its files itself. */
@@ -23,7 +23,7 @@ export function suggestConform(
   const isEngine = row.external || engineNames().includes(getStore(row).engine);
   if (!isEngine || row.cluster !== undefined) return "";
   // The simulated disk of `conform` does not see the files of such an engine.
-  if (row.checks?.durability?.reason?.endsWith(UNSYNCED)) {
+  if (row.checks?.durability?.reason?.includes(UNSYNCED)) {
     const command = format(listPowerLossArgs(engine, row.durability));
     return `; its writes ${UNSYNCED}, and \`${command}\` shows what a power loss destroys`;
   }

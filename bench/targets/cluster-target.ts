@@ -52,7 +52,8 @@ export async function createInProcessTarget(options: RunTargetOptions): Promise<
   const recorder = run.explain && new QuorumRecorder({ clock, timer, isThreadShared: true });
   const engine = await loadMeasuredEngine(run.engine, run.engineSettings);
   const module = createClusterModule(engine, cluster, timer, oracle, recorder?.traceRequest);
-  const opened = createSessionTarget(module, { ...options, dir: dataDir.emptyDir("run") });
+  const dir = options.kept?.dir ?? dataDir.emptyDir("run");
+  const opened = createSessionTarget(module, { ...options, dir });
   let client: StoreClient | undefined;
   return {
     ...opened,

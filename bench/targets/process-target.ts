@@ -107,6 +107,10 @@ export async function createProcessesTarget(options: RunTargetOptions): Promise<
       ...target,
       module: { ...target.module, binding, notes },
       beginsEmpty: true,
+      nodes: {
+        listProcessIds: () => started.processIds,
+        crashAndRestart: () => started.crashAndRestart(),
+      },
       // Loading is not measured, and ends with a wait for the replicas, so the two can overlap.
       fill: async (load) => void (await Promise.all([target.fill(load), warmUp()])),
       open: async (durability) => {

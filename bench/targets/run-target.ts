@@ -107,6 +107,14 @@ export interface RunTarget {
    * does not own the store's files.
    */
   closeTemporarily?(): Promise<string>;
+  /** The folder of a store that lives in this process. */
+  readonly dir?: string;
+  /** The nodes, if ringbench has started them as processes. */
+  readonly nodes?: {
+    readonly listProcessIds: () => readonly number[];
+    /** Kills all at once, and resolves when they serve again. Rejects with ClusterError. */
+    readonly crashAndRestart: () => Promise<void>;
+  };
   /** Shuts down the store and releases its data. Also called after `fill` or `open` has failed. */
   close(): Promise<void>;
   /**
@@ -274,6 +282,7 @@ export function createSessionTarget<S extends MeasuredStore>(
     checked: undefined,
     beginsEmpty: false,
     isPreloaded,
+    dir,
     fill: session.fill.bind(session),
     open: session.getEngine.bind(session),
     closeTemporarily: async () => {

@@ -242,6 +242,12 @@ export class TemporaryCluster {
     await waitForClusterReady(this.#timer, readNodeList(this.#dir), hasExited, wanMs);
   }
 
+  /** Kills all nodes at once, so that none can repair another, and starts them again. */
+  async crashAndRestart(): Promise<void> {
+    await Promise.all(this.runningNodes.map((id) => this.stopNode(id, "SIGKILL")));
+    await this.restoreAll();
+  }
+
   /** Rejects with ENGINE_UNAVAILABLE if a compaction failed on any node. */
   async checkCompactions(): Promise<void> {
     for (const address of this.addresses) {

@@ -1,6 +1,7 @@
 // The run target for a simulated cluster, which runs in virtual time with modelled message
 // latencies.
 
+import { crc32 } from "node:zlib";
 import { scaleTimeouts } from "../../cluster/client/options.ts";
 import { ClusterClient } from "../../cluster/client.ts";
 import type { Keyspace } from "../../cluster/keyspace.ts";
@@ -33,6 +34,7 @@ import { createClientTarget } from "../stores/client-backend.ts";
 import type { UserBytes } from "../stores/client-target.ts";
 import { ClusterStoreClient } from "../stores/cluster-client.ts";
 import {
+  computePromises,
   createMeasuredKeyspace,
   keepsSiblings,
   listClientCentres,
@@ -160,12 +162,15 @@ function getModelInputs(legs: MessageLegs, processors: VirtualProcessors | undef
   };
 }
 
-/** A workload file chooses its sizes as it runs, so only its requests show the largest. */
+/** A workload file chooses its sizes as it runs, so only its requests show them. */
 class SizeRecordingClient extends ClusterStoreClient {
   valueBytesMax = 0;
+  /** The size of each record that was written, with its key, by the checksum of that key. */
+  readonly recordBytes = new Map<number, number>();
 
   override put(key: Uint8Array, value: Uint8Array, context?: Uint8Array) {
     this.valueBytesMax = Math.max(this.valueBytesMax, value.length);
+    this.recordBytes.set(crc32(key), key.length + value.length);
     return super.put(key, value, context);
   }
 }
@@ -177,7 +182,8 @@ function describeSimulation(
   clients: readonly SizeRecordingClient[],
 ): RunTarget["module"] {
   const described = describeClusterForRows(run, run.cluster!);
-  const module = { ...described, version: engine.version.bind(engine) };
+  const promises = computePromises(run.cluster!);
+  const module = { ...described, promises, version: engine.version.bind(engine) };
   const intro = "real node code in virtual time: latencies come from the simulated network";
   if (profile === undefined) return { ...module, notes: [intro] };
   const used = {
@@ -190,7 +196,9 @@ function describeSimulation(
     // A row reads this after its run.
     get cluster() {
       const valueBytesMax = Math.max(...clients.map((each) => each.valueBytesMax));
-      return { ...described.cluster, costProfile: { ...used, valueBytesMax } };
+      const records = new Map(clients.flatMap((each) => [...each.recordBytes]));
+      const writtenBytes = [...records.values()].reduce((sum, bytes) => sum + bytes, 0);
+      return { ...described.cluster, costProfile: { ...used, valueBytesMax, writtenBytes } };
     },
   };
 }

@@ -63,6 +63,7 @@ export async function serveCases(
     specifier: task.specifier,
     settings: task.settings,
     scratch: task.scratch === true,
+    ...(task.cacheBytes !== undefined && { cacheBytes: task.cacheBytes }),
   };
   const subject = await tryLoadSubject(task, options, send);
   if (subject === undefined) process.exit(1);

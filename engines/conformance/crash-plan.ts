@@ -239,7 +239,7 @@ export async function expectPrefix(context: CaseContext, crashed: CrashedStore):
       (last < 0 ? "none was recovered" : `the last recovered operation is ${last}`),
   );
   const state = computeStateAfter(last, context.supports);
-  const difference = `the state differs from that after the first ${last + 1} operations`;
+  const difference = `a write among the first ${last + 1} operations was lost or changed`;
   await expectExactState(engine, state, `${at}: ${difference}`);
   await context.close(engine);
   engine = await context.open(dir, overrides);

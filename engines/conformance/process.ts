@@ -38,6 +38,7 @@ export interface CasesTask {
   readonly seed: number;
   readonly settings: EngineOptions["settings"];
   readonly scratch?: boolean;
+  readonly cacheBytes?: number;
 }
 
 /** The task of the child, passed as JSON in its first argument. */

@@ -22,6 +22,7 @@ export interface SuperviseOptions {
   /** The engine's settings. Default: none. */
   readonly settings?: CasesTask["settings"];
   readonly scratch?: boolean;
+  readonly cacheBytes?: number;
   /** An empty folder for the data of all cases. The caller removes it. */
   readonly tempDir: string;
   readonly seed: number;
@@ -93,7 +94,8 @@ async function startServer(
   options: SuperviseOptions,
 ): Promise<{ child: Child; info: SubjectInfo; cases: readonly ListedCase[] }> {
   const { specifier, tempDir, seed, deadlineMs, settings = {}, scratch = false } = options;
-  const task = { task: "cases", specifier, tempDir, seed, settings, scratch } as const;
+  const cache = options.cacheBytes !== undefined && { cacheBytes: options.cacheBytes };
+  const task = { task: "cases", specifier, tempDir, seed, settings, scratch, ...cache } as const;
   const child = launchChild(task, tempDir);
   let line: ServerLine;
   try {

@@ -15,9 +15,10 @@ const VALUE_BYTES_MAX = 1.1 * CALIBRATED_VALUE_BYTES;
 export function listUnmodelledWork(row: Row): UnmodelledWork[] {
   const { cluster, perOperation, storeCalls, records, meanValueBytes, cacheBytes } = row;
   if (cluster?.costProfile === undefined) return [];
-  const { valueBytesMax = row.valueBytes, simulatedAs } = cluster.costProfile;
+  const { valueBytesMax = row.valueBytes, writtenBytes, simulatedAs } = cluster.costProfile;
   const count = (name: string) => perOperation.find((each) => each.operation === name)?.count ?? 0;
-  const dataBytes = cluster.n * (records + count("INSERT")) * (meanValueBytes ?? valueBytesMax);
+  const estimatedBytes = (records + count("INSERT")) * (meanValueBytes ?? valueBytesMax);
+  const dataBytes = cluster.n * (writtenBytes ?? estimatedBytes);
   // `memory` has no cache to outgrow.
   const hasCache = getStore(row).engine !== "memory";
   const found: Readonly<Record<UnmodelledWork, boolean>> = {

@@ -83,6 +83,8 @@ export const usedProfileSchema = z.object({
   syncUs: z.number().optional(),
   /** The size of the largest value that the nodes stored; absent in earlier releases. */
   valueBytesMax: z.int().optional(),
+  /** The size of all records that were written, with their keys; absent in earlier releases. */
+  writtenBytes: z.int().optional(),
   /** The engine that stored the data, if the row's own engine cannot run in virtual time. */
   simulatedAs: z.string().optional(),
 });

@@ -53,6 +53,7 @@ export function listRunNotes(result: Result): Note[] {
     ["workload", listNotesOfKind(rows, "workload").map(getNoteText)],
     ["machine", listMergeWarnings(result)],
     ["method", rows.flatMap(warnOfIgnoredOptions)],
+    ["method", describePassedChecks(result)],
     ...(["memory-budget", "slow-library", "driver", "scope"] as const).map((kind) => {
       const texts = describeStores(result, (row) => listNotesOfKind([row], kind).map(getNoteText));
       return [kind, texts] as const;
@@ -65,6 +66,16 @@ export function listRunNotes(result: Result): Note[] {
   });
   const notes = byKind.flatMap(([kind, texts]) => texts.map((text) => createNote(kind, text)));
   return [...notes, ...skips];
+}
+
+/** The author of an engine wants to know that it was checked, even if nothing was found. */
+function describePassedChecks(result: Result): string[] {
+  const hasPassed = ({ checks }: Row) =>
+    checks?.results?.verdict === "passed" && checks.durability?.verdict === "passed";
+  const doubted = new Set(result.rows.filter((row) => !hasPassed(row)).map(({ engine }) => engine));
+  return describeStores(result, ({ engine }) =>
+    doubted.has(engine) ? [] : "passed the checks of its results and its durability",
+  );
 }
 
 /** Returns one sentence for each remark, with the stores that it applies to. */

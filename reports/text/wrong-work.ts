@@ -16,7 +16,7 @@ export function labelProblems(text: string, label = ""): string {
 }
 
 /** Returns the predicate of a sentence about the store of a row that failed a check. */
-export function describeFailedCheck({ checks }: Row): string {
+export function describeFailedCheck({ checks, durability }: Row): string {
   const isWrong = checks?.results?.verdict === "failed";
-  return isWrong ? "returned wrong results" : "lost acknowledged writes in a separate test";
+  return isWrong ? "returned wrong results" : `is not durable at ${durability}`;
 }

@@ -277,6 +277,10 @@ export const BANS: readonly Ban[] = [
         reason: "writes in place if there is no alternative",
       },
       {
+        path: "bench/run/worker/trial-tasks.ts",
+        reason: "a sync would give the engine time to save its last writes before the kill",
+      },
+      {
         path: "bench/stores/repair-cluster.ts",
         reason: "writes to a folder that it has just created",
       },

@@ -38,6 +38,8 @@ export interface DbBenchOptions {
   readonly compressionRatio?: number;
   /** Whether the load phase inserts only as many records as `fillrandom` leaves. Default: false. */
   readonly isSparse?: boolean;
+  /** Whether a sequential benchmark begins after its last key, with new keys. Default: false. */
+  readonly isContinued?: boolean;
 }
 
 export class DbBenchWorkload implements Workload {
@@ -56,6 +58,7 @@ export class DbBenchWorkload implements Workload {
   /** This workload does not verify the values that it reads. */
   readonly check = undefined;
   private readonly loadedCount: number;
+  private readonly firstKey: number;
   private readonly random: Random;
   private readonly keyBytes: number;
   private readonly makeValues: () => Values;
@@ -73,6 +76,7 @@ export class DbBenchWorkload implements Workload {
     this.loadedCount = Math.ceil(records * (options.isSparse ? 1 - 1 / Math.E : 1));
     this.operationCount = operations;
     this.keyCount = Math.max(1, Math.floor(records / this.benchmark.divisor));
+    this.firstKey = options.isContinued ? this.keyCount : 0;
     this.seed = seed;
     this.keyBytes = keyBytes;
     this.dataSet = `db_bench ${records} ${keyBytes} ${valueBytes}`;
@@ -141,7 +145,7 @@ export class DbBenchWorkload implements Workload {
     if (order === "sequential") {
       let position = index;
       return new DbBenchClient(run, () => {
-        const keyNumber = position % keys;
+        const keyNumber = this.firstKey + (position % keys);
         position += count;
         return keyNumber;
       });

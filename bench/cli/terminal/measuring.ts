@@ -223,7 +223,8 @@ function reportWrongWork<Details>(
     const problem = describeFailedCheck(row) + (wrong[0] ? ` in ${wrong.length} of ${total}` : "");
     const format = (args: readonly string[]) => formatCommandLine(context, args);
     const advice = suggestConform(row, findEngine(row, outcome), format);
-    context.warn(`${name} ${problem}, so its measurements mean nothing${advice}`);
+    const scope = wrong[0] ? "its" : "these";
+    context.warn(`${name} ${problem}, so ${scope} measurements mean nothing${advice}`);
   }
   return stores.size > 0;
 }

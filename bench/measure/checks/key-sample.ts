@@ -4,11 +4,15 @@
 // too large or too costly. An operation on any other key costs one hash, and allocates nothing. The
 // first write of a run clears the mask, so that enough of the keys that it writes are sampled.
 //
+// A few keys may get much of the traffic, and a store may treat them specially, as in a cache. So
+// the keys that a run has used most stay in the sample as hot keys, whatever the mask is.
+//
 // Several load generators each get a copy (`fork`). None sees the writes of the others, so a read
 // that looks wrong is only a suspect until `merge` has the writes of all.
 //
 // Invariants:
-//  I1. Every key in `#keys` passes `#mask`, so none of its writes is missed.
+//  I1. Every key in `#keys` passes `#mask` or is hot, so none of its writes is missed. A key
+//      becomes hot only while that holds for it, or before the run has written it.
 //  I2. Every key that was ever written and passes `#widestMask` has its hash in `#keys`. So in a
 //      store that began empty, other keys that pass it do not exist.
 //  I3. Writes that overlap in time may apply in any order, so `digests` has all of the last ones.
@@ -26,14 +30,23 @@ export interface SampledKey {
   pendingCount: number;
   /** The value of `KeySample.time` after a write of this key last began or ended. */
   changedAt: number;
+  /** The number of its writes and checked reads in this run. */
+  useCount: number;
 }
 
-/** A sample as plain data. Each key is in base64, followed by its possible digests. */
+/** A key in base64, and the digests that it may have. Without digests it may have any value. */
+export type SavedKey = readonly [string, readonly number[]];
+
+/** A sample as plain data. */
 export interface SavedSample {
   readonly salt: number;
   readonly mask: number;
   readonly beganEmpty: boolean;
-  readonly keys: readonly (readonly [string, readonly number[]])[];
+  readonly keys: readonly SavedKey[];
+  /** Set by `fork` if a read must return the last write. */
+  readonly isFresh?: boolean | undefined;
+  /** See `KeySample.reorderNs`. Default: 0. */
+  readonly reorderNs?: number | undefined;
 }
 
 /** The observations of one load generator since `fork`, as plain data. */
@@ -58,6 +71,14 @@ const KEYS_MIN = 16;
 const THRIFTY_MASK = 31;
 /** The mask widens after this many sampled overwrites. Each KiB of a value counts as one more. */
 const OVERWRITE_COST_MAX = 1024;
+/** With fewer writes, the hot keys cannot be told from the others. */
+const WRITES_BEFORE_WIDENING = 256;
+const HOT_KEYS_MAX = 32;
+const HOT_USES_MIN = 3;
+/** So many of the first reads are counted to find keys that are hot without being written. */
+const COUNTED_READS = 2048;
+/** The high bits of a hash index `#mayBeHot`. */
+const HOT_FILTER_BITS = 11;
 const DIGESTS_MAX = 256;
 /** After its first reads, a run checks few enough that they do not affect the 99th percentile. */
 const FIRST_READS = 1024;
@@ -68,7 +89,7 @@ const ABSENT = -1;
 const LENGTH_UNIT = 2 ** 32;
 
 /** Combines the length and the checksum of a value. */
-function computeDigest(value: Value): number {
+export function computeDigest(value: Value): number {
   if (value === undefined) return ABSENT;
   return value instanceof Uint8Array ? value.length * LENGTH_UNIT + crc32(value) : Number.NaN;
 }
@@ -82,9 +103,18 @@ export class KeySample {
   /** The digests of the records that the store had before, as the run first read them. */
   firstDigests: number[] = [];
   /** Whether a read may return any earlier value of its key, or nothing. */
-  readonly #allowsStale: boolean;
+  readonly allowsStale: boolean;
+  /** For so long after its acknowledgement, a write may win against a later one. */
+  readonly reorderNs: number;
+  /** The writes that end at a time, in the order of those times. */
+  readonly #ending: { readonly sampled: SampledKey; readonly atNs: number }[] = [];
   readonly #salt: number;
   readonly #keys = new Map<number, SampledKey>();
+  readonly #hot = new Set<number>();
+  /** Spares most other keys the look-up in `#hot`. */
+  readonly #mayBeHot = new Uint8Array(2 ** HOT_FILTER_BITS);
+  /** The first reads of the run, by the hash of their key. */
+  readonly #readCounts = new Map<number, number>();
   /** The suspects by the hash of their key. They exist while other generators use the store. */
   #suspects: Map<number, Suspect> | undefined;
   #beganEmpty: boolean;
@@ -92,17 +122,20 @@ export class KeySample {
   #widestMask = 0;
   #runStart = 0;
   #writtenCount = 0;
+  #runWrites = 0;
+  #readsToCount = 0;
   #overwriteCost = 0;
   #clearsMask = false;
   #readsToSkip = 0;
   #scansToSkip = 0;
   #scannedRows = 0;
 
-  constructor({ salt, mask, beganEmpty, keys }: SavedSample, allowsStale: boolean) {
+  constructor({ salt, mask, beganEmpty, keys, reorderNs = 0 }: SavedSample, allowsStale: boolean) {
     this.#salt = salt | 0;
+    this.reorderNs = reorderNs;
     this.#applyMask(mask);
     this.#beganEmpty = beganEmpty;
-    this.#allowsStale = allowsStale;
+    this.allowsStale = allowsStale;
     for (const [text, digests] of keys) this.#add(Buffer.from(text, "base64"), digests);
   }
 
@@ -118,7 +151,7 @@ export class KeySample {
     const saved = this.save();
     this.example = example;
     this.#suspects = new Map();
-    return saved;
+    return this.allowsStale ? saved : { ...saved, isFresh: true, reorderNs: this.reorderNs };
   }
 
   /** Ends what `fork` began. */
@@ -150,11 +183,15 @@ export class KeySample {
       this.#add(Buffer.from(text, "base64"), digests).changedAt = ++this.time;
     }
     this.#clearsMask = false;
+    const isTrackedByAll = (hash: number) => {
+      return reports.every(({ mask }, lane) => (hash & mask) === 0 || writes[lane]!.has(hash));
+    };
+    this.#setHot([...this.#hot].filter(isTrackedByAll));
     this.#applyMask(reports.reduce((all, { mask }) => all | mask, 0));
     const mayHaveWritten = (lane: number, [hash, digest]: Suspect): boolean => {
       const digests = writes[lane]!.get(hash);
       if (digests === undefined) return (hash & reports[lane]!.mask) !== 0;
-      return !this.#allowsStale || digests.length === 0 || digests.includes(digest);
+      return !this.allowsStale || digests.length === 0 || digests.includes(digest);
     };
     for (const [lane, { suspects, example }] of reports.entries()) {
       const wrong = suspects.find((suspect) => {
@@ -168,9 +205,14 @@ export class KeySample {
   /** Call while no write is in progress. */
   beginRun(): void {
     this.#runStart = this.time;
+    this.#runWrites = 0;
+    this.#setHot([]);
+    this.#readCounts.clear();
+    this.#readsToCount = this.allowsStale ? 0 : COUNTED_READS;
+    for (const sampled of this.#keys.values()) sampled.useCount = 0;
     this.#applyMask(this.#widestMask);
     while (this.#keys.size > KEYS_MAX) this.#applyMask(2 * this.#mask + 1);
-    this.#clearsMask = !this.#allowsStale;
+    this.#clearsMask = !this.allowsStale;
     this.resetBudget();
     this.checkedCount = 0;
     this.example = undefined;
@@ -193,10 +235,18 @@ export class KeySample {
     return [...this.#keys.values()].sort((a, b) => b.changedAt - a.changedAt);
   }
 
+  /** Returns the keys whose value is known, the last written first. */
+  listKnownKeys(): SavedKey[] {
+    return this.listKeys()
+      .map(saveKey)
+      .filter(([, digests]) => digests.length > 0);
+  }
+
   /** Whether a write of the key `bytes[start, end)` must be passed to `beginWrite`. */
   wantsWrite(bytes: Uint8Array, start: number, end: number): boolean {
     if (this.#clearsMask) [this.#mask, this.#clearsMask] = [0, false];
-    return (this.#hash(bytes, start, end) & this.#mask) === 0;
+    const hash = this.#hash(bytes, start, end);
+    return (hash & this.#mask) === 0 || this.#isHot(hash);
   }
 
   /** @param value undefined for a delete */
@@ -214,11 +264,14 @@ export class KeySample {
       return undefined;
     } else this.#overwriteCost += 1 + ((value?.length ?? 0) >> 10);
     if (sampled.changedAt <= this.#runStart) this.#writtenCount++;
-    if (sampled.pendingCount++ === 0 && !this.#allowsStale) sampled.digestCount = 0;
+    if (sampled.pendingCount++ === 0 && !this.allowsStale) sampled.digestCount = 0;
     if (sampled.digestCount < DIGESTS_MAX) sampled.digests[sampled.digestCount++] = digest;
     sampled.changedAt = ++this.time;
+    sampled.useCount++;
+    if (++this.#runWrites < WRITES_BEFORE_WIDENING) return sampled;
     const isCostly = this.#overwriteCost > OVERWRITE_COST_MAX && this.#mask < THRIFTY_MASK;
     if (this.#writtenCount > KEYS_MAX || (isCostly && this.#keys.size >= KEYS_MIN)) {
+      this.#setHot(this.#findMostUsed());
       this.#applyMask(2 * this.#mask + 1);
     }
     return sampled;
@@ -230,11 +283,23 @@ export class KeySample {
     sampled.changedAt = ++this.time;
   }
 
+  /** Like `endWrite`, but the write overlaps with those that begin within `reorderNs`. */
+  endWriteLater(sampled: SampledKey, nowNs: number): void {
+    this.#ending.push({ sampled, atNs: nowNs + this.reorderNs });
+  }
+
+  /** Ends the writes whose time has come. */
+  advanceTo(nowNs: number): void {
+    while (this.#ending.length > 0 && this.#ending[0]!.atNs <= nowNs)
+      this.endWrite(this.#ending.shift()!.sampled);
+  }
+
   /** Whether a read of this key should be passed to `checkRead`. */
   wantsRead(key: Uint8Array): boolean {
     if (this.#readsToSkip-- > 0) return false;
     const hash = this.#hash(key, 0, key.length);
-    if ((hash & this.#mask) !== 0) return false;
+    if (this.#readsToCount > 0) this.#countRead(hash);
+    if ((hash & this.#mask) !== 0 && !this.#isHot(hash)) return false;
     if (!(this.#keys.has(hash) || this.#isAbsent(hash) || this.#isLearnable(hash))) return false;
     this.#readsToSkip = this.checkedCount < FIRST_READS ? 0 : READS_SKIPPED;
     return true;
@@ -258,19 +323,30 @@ export class KeySample {
     const sampled = this.#keys.get(hash);
     if (sampled === undefined && this.#isLearnable(hash)) {
       const { digests } = this.#add(key, [computeDigest(value)]);
-      if (value !== undefined) this.firstDigests.push(digests[0]!);
+      if (value !== undefined && !this.#beganEmpty) this.firstDigests.push(digests[0]!);
       return;
     }
     if (sampled === undefined ? !this.#isAbsent(hash) : compareKeys(sampled.key, key) !== 0) return;
+    if (sampled !== undefined) sampled.useCount++;
     if (sampled !== undefined && !this.#isKnown(sampled, startTime)) return;
     const digest = computeDigest(value);
-    const mayBeAbsent = this.#allowsStale || sampled === undefined;
+    const mayBeAbsent = this.allowsStale || sampled === undefined;
     if ((digest === ABSENT && mayBeAbsent) || (sampled !== undefined && mayHave(sampled, digest))) {
       this.checkedCount++;
       return;
     }
     const expected = sampled === undefined ? ABSENT : sampled.digests[sampled.digestCount - 1]!;
     this.#reject([hash, digest, `${subject} ${describeDifference(digest, expected)}`]);
+  }
+
+  /**
+   * Returns the values of a response that `checkRead` must get. If reads are fresh, older siblings
+   * may accompany the last write, and no value at all is a result too.
+   */
+  selectValues(key: Uint8Array, values: readonly Uint8Array[]): readonly Value[] {
+    if (this.allowsStale || values.length === 1) return values;
+    const sampled = this.#keys.get(this.#hash(key, 0, key.length));
+    return [values.find((value) => sampled && mayHave(sampled, computeDigest(value))) ?? values[0]];
   }
 
   /** Evaluates that a scan which began at `startTime` has passed this key without returning it. */
@@ -295,20 +371,58 @@ export class KeySample {
       digestCount: Math.min(digests.length || DIGESTS_MAX, DIGESTS_MAX),
       pendingCount: 0,
       changedAt: 0,
+      useCount: 0,
     };
     this.#keys.set(this.#hash(key, 0, key.length), sampled);
     return sampled;
   }
 
-  /** In an engine that others have filled, the first read of a key says what later ones return. */
+  /**
+   * The first read of a key says what later ones return, if the key is hot or others have filled
+   * the store.
+   */
   #isLearnable(hash: number): boolean {
-    if (this.#beganEmpty || this.#allowsStale) return false;
-    return (hash & this.#mask) === 0 && this.#keys.size < KEYS_MAX / 2;
+    if (this.allowsStale || this.#isAbsent(hash)) return false;
+    if (this.#isHot(hash)) return true;
+    return !this.#beganEmpty && (hash & this.#mask) === 0 && this.#keys.size < KEYS_MAX / 2;
+  }
+
+  #isHot(hash: number): boolean {
+    return this.#mayBeHot[hash >>> (32 - HOT_FILTER_BITS)] === 1 && this.#hot.has(hash);
+  }
+
+  #setHot(hashes: readonly number[]): void {
+    this.#hot.clear();
+    this.#mayBeHot.fill(0);
+    for (const hash of hashes) this.#addHot(hash);
+  }
+
+  #addHot(hash: number): void {
+    this.#hot.add(hash);
+    this.#mayBeHot[hash >>> (32 - HOT_FILTER_BITS)] = 1;
+  }
+
+  #countRead(hash: number): void {
+    this.#readsToCount--;
+    // Otherwise a write of the key may already have been missed (I1).
+    const isEveryWriteSeen = this.#clearsMask || this.#mask === 0;
+    if (!isEveryWriteSeen || this.#hot.size >= HOT_KEYS_MAX) return;
+    const count = (this.#readCounts.get(hash) ?? 0) + 1;
+    this.#readCounts.set(hash, count);
+    if (count === HOT_USES_MIN) this.#addHot(hash);
+  }
+
+  #findMostUsed(): number[] {
+    return [...this.#keys]
+      .filter(([, { useCount }]) => useCount >= HOT_USES_MIN)
+      .sort(([, a], [, b]) => b.useCount - a.useCount)
+      .slice(0, HOT_KEYS_MAX)
+      .map(([hash]) => hash);
   }
 
   #isKnown({ digestCount, pendingCount, changedAt }: SampledKey, startTime: number): boolean {
     if (digestCount === DIGESTS_MAX) return false;
-    return this.#allowsStale ? this.#beganEmpty : pendingCount === 0 && changedAt <= startTime;
+    return this.allowsStale ? this.#beganEmpty : pendingCount === 0 && changedAt <= startTime;
   }
 
   /** Whether a key that is not in the sample cannot exist (I2). */
@@ -322,7 +436,7 @@ export class KeySample {
     this.#overwriteCost = 0;
     this.#writtenCount = 0;
     this.#keys.forEach(({ changedAt }, hash) => {
-      if ((hash & mask) !== 0) this.#keys.delete(hash);
+      if ((hash & mask) !== 0 && !this.#isHot(hash)) this.#keys.delete(hash);
       else if (changedAt > this.#runStart) this.#writtenCount++;
     });
   }
@@ -358,7 +472,7 @@ export function compareKeys(a: Uint8Array, b: Uint8Array): number {
   return a.length - b.length;
 }
 
-function describeDifference(digest: number, expected: number): string {
+export function describeDifference(digest: number, expected: number): string {
   if (Number.isNaN(digest)) return "returned something other than a Uint8Array or undefined";
   const [length, expectedLength] = [digest, expected].map((each) => Math.floor(each / LENGTH_UNIT));
   if (digest === ABSENT) return `found nothing instead of ${expectedLength} bytes`;

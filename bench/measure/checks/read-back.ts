@@ -5,6 +5,8 @@ import { isDeepStrictEqual } from "node:util";
 import type { Engine, ScanOptions } from "../../../engines/engine.ts";
 import type { Clock } from "../../../engines/storage/machine.ts";
 import { scanEngine } from "../steps/backend.ts";
+import type { StoreClient } from "../store-client.ts";
+import { getChecked } from "./checked-client.ts";
 import { CheckedEngine } from "./checked-engine.ts";
 import { compareKeys, type KeySample } from "./key-sample.ts";
 import { ROWS_MAX, ScanCheck } from "./scan-check.ts";
@@ -13,6 +15,7 @@ const KEYS_PER_CALL = 8;
 const SCAN_ROWS_MAX = 50;
 /** This many keys are read however slow the engine is, and more until the time is up. */
 const KEYS_MIN = 128;
+const REMOTE_KEYS_MIN = 8;
 const TIME_LIMIT_NS = 1e8;
 /** Likewise for the rows of a long scan. It gets more time, since few of them are sampled keys. */
 const LONG_SCAN_ROWS_MIN = 16 * ROWS_MAX;
@@ -47,6 +50,15 @@ export async function readBack(
     if (value === undefined || Buffer.compare(value, last.value) !== 0) {
       sample.example ??= "a scan and a get of one key returned different values";
     }
+  }
+}
+
+/** Like `readBack`, for a cluster or a database whose reads must be fresh. */
+export async function readBackThrough(client: StoreClient, sample: KeySample, clock: Clock) {
+  const endNs = clock.now() + TIME_LIMIT_NS;
+  for (const [i, { key }] of sample.listKeys().entries()) {
+    if (i >= REMOTE_KEYS_MIN && clock.now() > endNs) return;
+    await getChecked(client, sample, key);
   }
 }
 

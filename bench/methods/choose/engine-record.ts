@@ -32,6 +32,8 @@ export interface EngineRecord {
   group?: MemoryGroup | undefined;
   /** The records that runs have inserted and deleted; absent until the store has been loaded. */
   changes?: RecordChanges | undefined;
+  /** Whether the crash check has opened the store since its last trial. */
+  isRecovered?: boolean;
   /** The speed at which the last trial replayed a trace. */
   traceOpsPerSec?: number;
   /** The workloads that later rounds do not measure. */

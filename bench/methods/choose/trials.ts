@@ -156,7 +156,10 @@ export class SideBySide {
       const label = `loading ${i + 1} of ${this.records.length}: ${name}`;
       const trial = await this.#createTrial(record, label, shape);
       // These checks need a quiet machine, and are not part of an engine's time to load.
-      await this.#execute.prepare(trial.planned, this.#quietObserver);
+      await this.#execute.prepare(
+        { runs: trial.planned, ...(kept && { kept }) },
+        this.#quietObserver,
+      );
       trials.push(trial);
     }
     const { measuredMs, otherMs } = this.estimateRound();
@@ -495,10 +498,10 @@ export class SideBySide {
         yield rows.at(-1);
         yield* waitFor(rows.length);
       }
-      const { openMs, ...changes } = activity!;
+      const { openMs: _, recoveryMs: __, ...changes } = activity!;
       record.changes = changes;
       const trace = this.#recordPasses(record, runs[0]!, rows[0]!);
-      const addFiles = await this.#measureFiles(record, openMs, observer);
+      const addFiles = await this.#measureFiles(record, activity!, observer);
       const entries = rows.map((row) => [row.benchmark, addFiles(row)] as const);
       trial.sample = { rows: new Map(entries), ...(trace && { trace }) };
     } catch (error) {
@@ -509,15 +512,17 @@ export class SideBySide {
   /** Returns a function that adds the size of the store, and the time to reopen it, to a row. */
   async #measureFiles(
     record: EngineRecord,
-    openMs: number,
+    { openMs, recoveryMs }: StoreActivity,
     observer: RunObserver,
   ): Promise<(row: Row) => Row> {
     if (record.engine.server || this.#rounds === 0) return (row) => row;
     // The folder size includes files that an engine does not count in its own statistics.
     const diskBytes = measureDiskUsage(this.#findFolder(record));
-    let reopenMs: number | undefined = openMs;
+    // The crash check has opened the store, and so has left the next process less to recover.
+    let reopenMs = recoveryMs ?? (record.isRecovered ? undefined : openMs);
+    record.isRecovered = recoveryMs !== undefined;
     // A new store was closed, and lacks the logs and dead records that writes leave.
-    if (record.loadRounds!.at(-1) === this.#rounds) {
+    if (!record.isRecovered && record.loadRounds!.at(-1) === this.#rounds) {
       const isTimed = this.#rounds === 1 || this.#options.timesEveryReopen === true;
       reopenMs = isTimed ? await this.#timeReopen(record, observer) : undefined;
     }

@@ -6,7 +6,6 @@ import { OperationKind } from "../../../workloads/workload.ts";
 import type { CoreSettings } from "../../../workloads/ycsb/core-settings.ts";
 import { CoreWorkload } from "../../../workloads/ycsb/core-workload.ts";
 import { runPhase } from "../../measure/phase.ts";
-import type { PlannedRun } from "../../plan/planned-run.ts";
 import { DurabilityChecks } from "../../run/durability-check.ts";
 import type { EstimatedRun } from "../../run/estimate.ts";
 import { executeOnSameDataSet, stripPlanFields } from "../../run/execute-run.ts";
@@ -40,22 +39,18 @@ export async function measureRuns(
 ): Promise<MeasuredRuns> {
   const { watch } = stores;
   const opened = [first];
-  const durability = new DurabilityChecks();
-  const addDurability = async (row: Row, run: PlannedRun, observer: RunObserver) => {
-    // The processes of the check would share the limit with this one, and might be killed.
-    if (plan.memoryBytes !== undefined) return row;
-    // The folder of the store is the user's, so the check uses another.
-    if (!row.partial) await durability.check([run], os.tmpdir(), observer);
-    return durability.addTo(row, run);
-  };
+  // The folder of the store is the user's, so the checks use another.
+  const durability = new DurabilityChecks(os.tmpdir());
   const trials = plan.runs.map((planned, index): Trial => {
     return {
       runs: [describeWork(plan, index)],
       async *execute(observer) {
         const run = (opened[index] ??= await stores.open(planned));
         watch.onState = observer.onState;
+        // The processes of the checks would share this one's memory limit, and might be killed.
+        if (plan.memoryBytes === undefined) await durability.checkBefore([run.run], true, observer);
         for await (const row of executeRun(run, { ...observer, watch, status })) {
-          yield await addDurability(row, run.run, observer);
+          yield durability.addTo(row, run.run);
         }
       },
     };

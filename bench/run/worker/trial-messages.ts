@@ -1,12 +1,19 @@
 // Messages between the runner and the process or thread that executes a trial.
 
 import type { HistoryEvent } from "../../../cluster/checking/history.ts";
+import type { RowCheck } from "../../../reports/model/checks.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import type { RunFindings } from "../../explain/run-explainer.ts";
 import type { Progress } from "../../measure/progress.ts";
 import type { LiveState } from "../../measure/watch.ts";
 import type { PlannedTrial } from "../../plan/planned-run.ts";
-import type { RunObserver, StepLimit, StoreActivity } from "../run-observer.ts";
+import type {
+  CrashVerdict,
+  LastWrites,
+  RunObserver,
+  StepLimit,
+  StoreActivity,
+} from "../run-observer.ts";
 
 /** The task that the worker process is started with. */
 export interface TrialTask {
@@ -17,6 +24,8 @@ export interface TrialTask {
   readonly tls?: string | undefined;
   /** Whether faults may run user-supplied commands. */
   readonly allowsCommands?: boolean | undefined;
+  /** Asks for the crash check. The worker saves its `LastWrites` here before it kills itself. */
+  readonly crashFile?: string | undefined;
 }
 
 /**
@@ -45,6 +54,11 @@ export interface TrialRequests {
      */
     readonly answer: { readonly done?: { readonly row?: Row }; readonly core?: number | undefined };
   };
+  /** Opens the store of a killed worker instead of executing the trial, and reads it back. */
+  readonly reopen: {
+    readonly ask: LastWrites;
+    readonly answer: { readonly check: RowCheck; readonly recoveryMs: number };
+  };
 }
 
 /**
@@ -59,6 +73,7 @@ export type RunNote =
   | { readonly kind: "kept"; readonly account: StoreActivity }
   | { readonly kind: "state"; readonly state: LiveState }
   | { readonly kind: "findings"; readonly findings: RunFindings }
+  | { readonly kind: "crash"; readonly verdicts: readonly CrashVerdict[] }
   | { readonly kind: "steps"; readonly limit: StepLimit | undefined }
   | { readonly kind: "history"; readonly events: readonly HistoryEvent[] };
 
@@ -88,7 +103,7 @@ export function createForwardingObserver(
 /** Delivers a forwarded message to the real observer. */
 export function dispatchRunNote(
   note: RunNote,
-  { progress, onState, onStoreActivity, onFindings, onHistory }: RunObserver,
+  { progress, onState, onStoreActivity, onFindings, onHistory, onCrashCheck }: RunObserver,
 ): void {
   if (note.kind === "begin") progress.begin(note.label, note.timed);
   else if (note.kind === "update") progress.update(note.progress);
@@ -97,5 +112,6 @@ export function dispatchRunNote(
   else if (note.kind === "state") onState?.(note.state);
   else if (note.kind === "kept") onStoreActivity?.(note.account);
   else if (note.kind === "findings") onFindings?.(note.findings);
+  else if (note.kind === "crash") onCrashCheck?.(note.verdicts);
   else if (note.kind === "history") onHistory?.(note.events);
 }

@@ -2,6 +2,7 @@
 // earlier trials. The process alternates with concurrent trials in time slices, and is suspended in
 // between.
 
+import path from "node:path";
 import { sharedClock } from "../../../engines/storage/machine.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { systemTimer } from "../../measure/timer.ts";
@@ -13,15 +14,9 @@ import { MemoryGroup } from "../../system/memory-group.ts";
 import { evictFromPageCache } from "../cold.ts";
 import type { RunObserver } from "../run-observer.ts";
 import { StepWatchdog } from "./step-watchdog.ts";
-import { SuspendedProcess } from "./suspended-process.ts";
 import type { TimeSliceScheduler } from "./time-slices.ts";
-import {
-  dispatchRunNote,
-  isEngineLike,
-  type RunNote,
-  type TrialRequests,
-  type TrialTask,
-} from "./trial-messages.ts";
+import { dispatchRunNote, isEngineLike, type RunNote, type TrialTask } from "./trial-messages.ts";
+import { TrialWorker } from "./trial-worker.ts";
 
 interface ChildProcessOptions {
   readonly timeSlices: TimeSliceScheduler;
@@ -51,8 +46,6 @@ export function createMemoryGroup(
   return new MemoryGroup(memoryBytes);
 }
 
-const CHILD_ENTRY = new URL("./trial-entry.ts", import.meta.url);
-
 /**
  * Like `executeRealTimeTrial`, but runs in a child process. A trial on an aged store must end like
  * a crash, so the process is killed without closing the engine: immediately on an interrupt, and
@@ -65,7 +58,7 @@ export async function* executeInChildProcess(
 ): AsyncGenerator<Row, void, undefined> {
   const { timeSlices, dataParent, group: sharedGroup, limitMs, source, prepare } = options;
   const gate = suitsInterleaving(trial) ? options.gate : undefined;
-  const { signal, onOutput } = observer;
+  const { signal, onCrashCheck } = observer;
   const { memoryBytes, isAged } = trial.runs[0]!;
   const ownGroup =
     sharedGroup === undefined ? createMemoryGroup(memoryBytes, trial.kept) : undefined;
@@ -78,11 +71,9 @@ export async function* executeInChildProcess(
     dataParent: dataDir.path,
     tls,
     allowsCommands,
+    crashFile: onCrashCheck && path.join(dataDir.path, "last-writes"),
   };
-  const worker = new SuspendedProcess<TrialRequests>(CHILD_ENTRY, task, {
-    group: sharedGroup ?? ownGroup,
-    onOutput,
-  });
+  const worker = new TrialWorker(task, observer, sharedGroup ?? ownGroup);
   const interrupt = () => (isAged ? void worker.kill() : worker.interrupt());
   signal.addEventListener("abort", interrupt);
   const cancel =
@@ -95,14 +86,14 @@ export async function* executeInChildProcess(
     await prepare?.();
     const args = { isAlone: isAlone || !isSliced(trial), core };
     return watchdog.supervise((onNote) => {
-      return worker.request("next", { ...args, sentNs: sharedClock.now() }, (note) => {
+      return worker.next({ ...args, sentNs: sharedClock.now() }, (note) => {
         onNote(note as RunNote);
         dispatchRunNote(note as RunNote, observer);
       });
     });
   };
   try {
-    for (let rows = 0; !isAged || rows < trial.runs.length; rows++) {
+    for (let rows = 0; !isAged || onCrashCheck || rows < trial.runs.length; rows++) {
       let slices = 0;
       const { row } = await runInSlices(async (isAlone) => {
         const response = await (gate?.runSlice(slices++ === 0, (core) => runSlice(false, core)) ??

@@ -2,11 +2,18 @@
 // slice of a run. `isAlone` means that no other trial is waiting, and `settle` waits for the
 // engine's background work.
 
+import assert from "node:assert";
+import fs from "node:fs";
+import v8 from "node:v8";
 import { sharedClock } from "../../../engines/storage/machine.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { describeStepError } from "../../measure/steps/step-error.ts";
+import { Watch } from "../../measure/watch.ts";
+import { DataDir } from "../../system/data-dir.ts";
 import { hasWorkloadFile } from "../../system/workload-file.ts";
-import { executeRealTimeTrial } from "../execute-run.ts";
+import { compareRecords } from "../crash-check.ts";
+import { executeRealTimeTrial, TARGETS } from "../execute-run.ts";
+import type { CrashVerdict, LastWrites } from "../run-observer.ts";
 import { findCore, moveToCore } from "./same-core.ts";
 import { describeUncaughtErrors, readTask, sendNote, serveRequests } from "./serve.ts";
 import { Slicer } from "./slicer.ts";
@@ -17,7 +24,7 @@ import {
   type TrialTask,
 } from "./trial-messages.ts";
 
-const { start: trial, dataParent, tls, allowsCommands = false } = readTask<TrialTask>();
+const { start: trial, dataParent, tls, allowsCommands = false, crashFile } = readTask<TrialTask>();
 const interrupt = new AbortController();
 const { signal } = interrupt;
 const slicer = new Slicer(trial.kept?.dir ?? dataParent, signal, trial.runs[0]);
@@ -30,6 +37,15 @@ const observer = {
   progress: slicer.wrapProgress(forwarder.progress),
   // A database server's background work cannot be observed from here, so do not wait for it.
   ...(isEngineLike(trial) && trial.runs[0]!.store === undefined && { settle, slices }),
+  ...(crashFile !== undefined && {
+    onCrashCheck: (verdicts: readonly CrashVerdict[]) => sendNote({ kind: "crash", verdicts }),
+    // Both calls are synchronous, so no timer of the engine can save its writes in between.
+    crash(writes: LastWrites): never {
+      fs.writeFileSync(crashFile, v8.serialize(writes));
+      process.kill(process.pid, "SIGKILL");
+      assert.fail("the process has survived SIGKILL");
+    },
+  }),
 };
 const credentials =
   tls === undefined
@@ -52,6 +68,21 @@ serveRequests<TrialRequests>(
       const sliced = await slicer.run(next, isAlone, lateNs);
       if (sliced !== undefined) next = undefined;
       return { ...sliced, core: findCore() };
+    },
+    reopen: async (writes) => {
+      const run = writes.verdicts.at(-1)!.run;
+      const target = await TARGETS[run.target === "engine" ? "engine" : "process"]({
+        ...environment,
+        run,
+        kept: { dir: writes.dir!, changes: writes.activity },
+        dataDir: new DataDir(dataParent),
+        watch: new Watch(time),
+        warn: () => {},
+      });
+      const startNs = time.now();
+      const store = await target.open(run.durability);
+      const recoveryMs = (time.now() - startNs) / 1e6;
+      return { check: await compareRecords(store, writes.records, target), recoveryMs };
     },
   },
   () => interrupt.abort(),

@@ -55,6 +55,7 @@ export function createServedModule(
     notes,
     version: () => version,
     cluster: { nodes, n, reads: use.read, writes: use.write, conflicts: "lww" },
+    promises: { hasFreshReads: store.promise !== "eventual", keepsWrites: true },
     open: async () => {
       // Tracks whether the store has acknowledged any write.
       const acknowledged = { hasAny: isLoaded };

@@ -68,3 +68,50 @@ test("after the run a key has the last write of any thread, and no earlier one",
   ]);
   expect(read(sample, "a", "early")).toMatch(/other contents/);
 });
+
+describe.each([1, 2, 3, 4, 5])("hot keys with salt %i", (salt) => {
+  const HOT = Array.from({ length: 8 }, (_, i) => `key ${i}`);
+
+  /** Returns the sample of a loaded store, of whose keys few are sampled. */
+  function load(): KeySample {
+    const sample = new KeySample({ salt, mask: 0, beganEmpty: true, keys: [] }, false);
+    for (let i = 0; i < 20_000; i++) put(sample, `key ${i}`, "loaded");
+    sample.beginRun();
+    return sample;
+  }
+
+  function writeSkewed(sample: KeySample): void {
+    for (let i = 0; i < 20_000; i++)
+      put(sample, i % 20 === 0 ? HOT[(i / 20) % 8]! : `key ${i}`, "new");
+  }
+
+  function countCaught(sample: KeySample, value: string): number {
+    return HOT.filter((key) => {
+      sample.example = undefined;
+      return read(sample, key, value) !== undefined;
+    }).length;
+  }
+
+  test("the most written keys stay in the sample", () => {
+    const sample = load();
+    writeSkewed(sample);
+    expect([countCaught(sample, "new"), countCaught(sample, "old")]).toEqual([0, 8]);
+  });
+
+  test("the reads of the most read keys must agree, although none is written", () => {
+    const sample = load();
+    for (let i = 0; i < 40; i++)
+      if (sample.wantsRead(bytes(HOT[i % 8]!))) read(sample, HOT[i % 8]!, "loaded");
+    expect([countCaught(sample, "loaded"), countCaught(sample, "broken")]).toEqual([0, 8]);
+  });
+
+  test("a hot key is given up if another generator may have written it unseen", () => {
+    const sample = load();
+    const other = new KeySample(sample.fork(), false);
+    other.fork();
+    writeSkewed(sample);
+    for (let i = 20_000; i-- > 0; ) put(other, `key ${i}`, "other");
+    sample.merge([other.report()]);
+    expect(countCaught(sample, "other")).toBe(0);
+  });
+});

@@ -3,7 +3,6 @@ import os from "node:os";
 import path from "node:path";
 import { afterAll, expect, test, vi } from "vitest";
 import { toRunSet } from "../../../bench/methods/gate/run-set.ts";
-import { evaluateSyncs } from "../../../bench/run/sync-trace.ts";
 import { formatRowsCsv } from "../../../reports/files/csv.ts";
 import type { Result } from "../../../reports/model/result.ts";
 import { hasProgram } from "../../skips/skips.ts";
@@ -54,7 +53,7 @@ test("an engine that does not sync is unusable at sync, in reports and in a gate
   );
   expect(verdicts).toEqual(["failed", "failed"]);
   expect(text).toMatch(/not durable: a separate test simulated a loss of power: .*none was rec/);
-  expect(text).toMatch(/lost acknowledged writes in a separate test, .* conform \S+unsynced.*\n$/);
+  expect(text).toMatch(/is not durable at sync, .* conform \S+unsynced.*\n$/);
   expect(text).toContain("it survives a killed process at durability os, so compare it at that");
   expect(exit).toBe(1);
   expect(formatRowsCsv([result], ["a"])).toContain("not durable: ");
@@ -83,7 +82,7 @@ test("durability is checked in a scratch store, as it is measured", async () => 
   expect((await measure("scratchy", changes, "os")).verdicts).toEqual(["failed", "failed"]);
 }, 120_000);
 
-test("an engine that stops syncing after the short crash cases is unusable", async () => {
+test("an engine that stops syncing only in the store that the user keeps is unusable", async () => {
   const measureSyncing = async (name: string, syncedWrites: number, records: number) => {
     const open = `async (options) => {
       const engine = await memoryModule.open({ ...options, durability: "os" });
@@ -92,7 +91,8 @@ test("an engine that stops syncing after the short crash cases is unusable", asy
       for (const method of ["put", "delete", "batch"]) {
         own[method] = async (...args) => {
           await engine[method](...args);
-          if (++count <= ${syncedWrites}) await engine.flush();
+          const isKept = options.dir.endsWith("${name}");
+          if (!isKept || ++count <= ${syncedWrites}) await engine.flush();
         };
       }
       const get = (_, key) => own[key] ?? engine[key]?.bind?.(engine) ?? engine[key];
@@ -149,8 +149,9 @@ async function loadDirectly(name: string, sync: string, flags = "0") {
 test.skipIf(!hasProgram(process.env, ["strace"])).each([
   ["synced", "passed", "fs.fdatasyncSync(fd)", "0"],
   ["never", "failed", "", "0"],
+  ["folder", "failed", "fs.fsyncSync(fs.openSync(options.dir))", "0"],
   ["mostly", "failed", "if (++count % 20) fs.fsyncSync(fd)", "0"],
-  ["dsync", "not checked", "", "fs.constants.O_DSYNC"],
+  ["dsync", "passed", "", "fs.constants.O_DSYNC"],
 ])(
   "with strace, the engine %s, which uses node:fs, is %s",
   async (name, verdict, sync, flags) => {
@@ -160,31 +161,3 @@ test.skipIf(!hasProgram(process.env, ["strace"])).each([
   },
   120_000,
 );
-
-test("one sync may serve several clients, if it ends before their acknowledgements", () => {
-  const record = (call: (n: number) => string) => {
-    const writes = Array.from(
-      { length: 100 },
-      (_, n) => `${call(n)}\n7 write(3, "${n}\\n", 2) = 2`,
-    );
-    return ['7 write(3, "open\\n", 5) = 5', ...writes].join("\n");
-  };
-  const grouped = record((n) => (n % 8 === 0 ? "9 <... fdatasync resumed>) = 0" : ""));
-  expect([8, 1].map((clients) => evaluateSyncs(grouped, clients).verdict)).toEqual([
-    "passed",
-    "failed",
-  ]);
-  const evaluate = (call: string) =>
-    evaluateSyncs(
-      record(() => `9 ${call}`),
-      1,
-    ).verdict;
-  expect(evaluate("msync(0x7f00, 4096, MS_SYNC) = 0")).toBe("passed");
-  expect(evaluate("msync(0x7f00, 4096, MS_ASYNC) = 0")).toBe("failed");
-  expect(evaluate("fsync(20 <unfinished ...>")).toBe("failed");
-  expect(evaluate("io_uring_enter(20, 1, 1, IORING_ENTER_GETEVENTS, NULL, 0) = 1")).toBe(
-    "not checked",
-  );
-  expect(evaluate('openat(AT_FDCWD, "log", O_RDWR|O_DIRECT) = 20')).toBe("not checked");
-  expect(evaluate('openat(AT_FDCWD, "data", O_RDONLY|O_DIRECTORY) = 20')).toBe("failed");
-});

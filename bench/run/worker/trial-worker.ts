@@ -1,0 +1,97 @@
+// The worker processes of one trial. There is only one, unless the trial has the crash check
+// (crash-check.ts): then a worker kills itself when it is done with a store, a second one reads the
+// store back, and a third takes the remaining runs.
+
+import fs from "node:fs";
+import v8 from "node:v8";
+import type { RowCheck } from "../../../reports/model/checks.ts";
+import type { MemoryGroup } from "../../system/memory-group.ts";
+import { combineVerdicts } from "../crash-check.ts";
+import type { LastWrites, RunObserver } from "../run-observer.ts";
+import { SuspendedProcess } from "./suspended-process.ts";
+import type { TrialRequests, TrialTask } from "./trial-messages.ts";
+
+const CHILD_ENTRY = new URL("./trial-entry.ts", import.meta.url);
+
+type Next = TrialRequests["next"];
+
+export class TrialWorker {
+  readonly #task: TrialTask;
+  readonly #observer: RunObserver;
+  readonly #group: MemoryGroup | undefined;
+  #process: SuspendedProcess<TrialRequests>;
+  #rowCount = 0;
+  #isKilled = false;
+
+  constructor(task: TrialTask, observer: RunObserver, group: MemoryGroup | undefined) {
+    this.#task = task;
+    this.#observer = observer;
+    this.#group = group;
+    this.#process = this.#start();
+  }
+
+  /** Executes the next run, or a slice of it. Rejects as `SuspendedProcess.request` does. */
+  async next(ask: Next["ask"], onNote: (note: unknown) => void): Promise<Next["answer"]> {
+    try {
+      const answer = await this.#process.request("next", ask, onNote);
+      if (answer.done?.row !== undefined) this.#rowCount++;
+      return answer;
+    } catch (error) {
+      const { crashFile, start } = this.#task;
+      if (this.#isKilled || crashFile === undefined || !fs.existsSync(crashFile)) throw error;
+      const writes: LastWrites = v8.deserialize(fs.readFileSync(crashFile));
+      fs.rmSync(crashFile);
+      await this.#readBack(writes);
+      if (this.#isKilled) throw error;
+      if (this.#rowCount === start.runs.length || this.#observer.signal.aborted)
+        return { done: {} };
+      fs.rmSync(writes.dir!, { recursive: true, force: true });
+      this.#process = this.#start();
+      return this.next(ask, onNote);
+    }
+  }
+
+  interrupt(): void {
+    this.#process.interrupt();
+  }
+
+  kill(): Promise<void> {
+    this.#isKilled = true;
+    return this.#process.kill();
+  }
+
+  #start(): SuspendedProcess<TrialRequests> {
+    const { runs, rehearsal = [], ...rest } = this.#task.start;
+    const remaining = runs.slice(this.#rowCount);
+    const isAhead = (name: string) => remaining.some(({ workload }) => workload.name === name);
+    const start = {
+      ...rest,
+      runs: remaining.length > 0 ? remaining : runs,
+      rehearsal: rehearsal.filter(({ workload }) => isAhead(workload.name)),
+    };
+    const options = { group: this.#group, onOutput: this.#observer.onOutput };
+    return new SuspendedProcess(CHILD_ENTRY, { ...this.#task, start }, options);
+  }
+
+  async #readBack(writes: LastWrites): Promise<void> {
+    const { signal, onCrashCheck, onStoreActivity } = this.#observer;
+    const reader = this.#start();
+    this.#process = reader;
+    const stop = () => void reader.kill();
+    signal.addEventListener("abort", stop);
+    if (signal.aborted) stop();
+    let check: RowCheck;
+    try {
+      const { recoveryMs, check: found } = await reader.request("reopen", writes);
+      check = found;
+      onStoreActivity?.({ ...writes.activity, recoveryMs });
+    } catch (error) {
+      const reason = `the store could not be read after a kill: ${(error as Error).message}`;
+      check = { verdict: "failed", reason };
+    } finally {
+      signal.removeEventListener("abort", stop);
+      await reader.kill();
+    }
+    if (!signal.aborted && !this.#isKilled) onCrashCheck!(combineVerdicts(writes, check));
+  }
+}

@@ -1,0 +1,133 @@
+import fs from "node:fs";
+import os from "node:os";
+import path from "node:path";
+import { afterAll, expect, test } from "vitest";
+import type { Result } from "../../../reports/model/result.ts";
+import { hasProgram } from "../../skips/skips.ts";
+import { writeEngineVariant } from "../../support/changed-engine.ts";
+import { cli } from "../cli/run-cli.ts";
+
+const root = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-crash-check-"));
+afterAll(() => fs.rmSync(root, { recursive: true }));
+
+/** More writes than the cases and the small store make in one process. */
+const LATE = "++count > 3000";
+
+/** Writes a variant of `memory`. `members` may use `engine`, `options`, `count` and `held`. */
+function writeEngine(name: string, members: string, changes = "{}"): string {
+  const open = `async (options) => {
+    const engine = await memoryModule.open({ ...options, ...${changes} });
+    let count = 0;
+    const held = new Map();
+    const own = { durability: options.durability, ${members} };
+    const get = (_, key) => own[key] ?? engine[key]?.bind?.(engine) ?? engine[key];
+    return new Proxy(engine, { get });
+  }`;
+  return writeEngineVariant(root, name, `{ open: ${open} }`);
+}
+
+/** Keeps the puts for which `condition` holds in memory, where reads find them. */
+function writeHoldingEngine(name: string, condition: string): string {
+  const text = 'Buffer.from(key).toString("hex")';
+  return writeEngine(
+    name,
+    `get: (key) => held.get(${text})?.slice() ?? engine.get(key),
+    getMany: (keys) => keys.map(own.get),
+    put: (key, value) => ${condition}
+      ? void held.set(${text}, new Uint8Array(value)) : engine.put(key, value)`,
+  );
+}
+
+async function measure(...args: string[]) {
+  const { exit, out, err } = await cli(...args, "--json");
+  expect(out, err).not.toBe("");
+  const { rows } = JSON.parse(out) as Result;
+  return { exit, rows, checks: rows.map(({ checks }) => checks?.durability) };
+}
+
+const SIZES = ["--records", "4000", "--repeat", "1"];
+const LOST = /^after a kill, \d+ of \d+ sampled keys had lost their last write/;
+
+test("writes that are lost only late in a run fail every row of the engine", async () => {
+  const engine = writeHoldingEngine("late", LATE);
+  const benchmarks = ["--benchmarks", "fillseq,readrandom"];
+  const { exit, checks } = await measure("engines", "--engines", engine, ...benchmarks, ...SIZES);
+  expect(checks.map((check) => check?.reason)).toEqual([
+    expect.stringMatching(LOST),
+    expect.stringMatching(LOST),
+  ]);
+  expect(exit).toBe(1);
+}, 120_000);
+
+test("a trial goes on after each of its stores has been killed", async () => {
+  const engine = writeHoldingEngine("sound", "false");
+  const names = ["fillbatch", "fillrandom", "deleterandom", "readwhilewriting"];
+  const benchmarks = ["--benchmarks", names.join(), "--clients", "16"];
+  const { exit, rows, checks } = await measure(
+    "engines",
+    "--engines",
+    engine,
+    ...benchmarks,
+    ...SIZES,
+  );
+  expect(rows.map(({ benchmark }) => benchmark)).toEqual(names);
+  expect(checks).toEqual(names.map(() => ({ verdict: "passed" })));
+  expect(exit).toBe(0);
+}, 120_000);
+
+test.each(["process", "processes"])(
+  "the engines of a cluster on target %s are killed too",
+  async (target) => {
+    const study = path.join(root, `${target}.yaml`);
+    const engine = writeHoldingEngine(
+      target,
+      `options.dir.includes("n1") && ${LATE.replace("3000", "100")}`,
+    );
+    const workload = "workload: {name: workloada, records: 200, operations: 200}";
+    const cluster = "cluster: {nodes: 1}";
+    fs.writeFileSync(
+      study,
+      `repeat: 1\ntarget: ${target}\nengine: ${engine}\n${cluster}\n${workload}\n`,
+    );
+    const { exit, checks } = await measure("run", study, "--out", path.join(root, `${target}-out`));
+    expect(checks[0]?.reason).toMatch(LOST);
+    expect(exit).toBe(1);
+  },
+  120_000,
+);
+
+test("a small store is checked in place of one that the user keeps", async () => {
+  const engine = writeHoldingEngine("kept", "key.length > 20");
+  const store = ["--engine", engine, "--dir", path.join(root, "kept-data")];
+  const { checks, rows } = await measure("ycsb", "load", ...store, "-p", "recordcount=5");
+  expect(checks[0]?.reason).toMatch(LOST);
+  expect(rows[0]!.operations).toBe(5);
+}, 120_000);
+
+test.skipIf(!hasProgram(process.env, ["strace"]))(
+  "strace finds a rare kind of write that is no longer synced in the measured store",
+  async () => {
+    const engine = writeEngine(
+      "deletes",
+      `async put(key, value) { await engine.put(key, value); await engine.flush(); },
+      async batch(batch) { await engine.batch(batch); await engine.flush(); },
+      async delete(key) { await engine.delete(key); if (key.length !== 16) await engine.flush(); }`,
+      '{ durability: "os", scratch: false }',
+    );
+    const shares = ["readproportion=0.5", "updateproportion=0.49", "deleteproportion=0.01"];
+    const mix = ["--workload", "mix", ...shares.flatMap((share) => ["--property", share])];
+    const sizes = [
+      "--records",
+      "500",
+      "--operations",
+      "100",
+      "--repeat",
+      "1",
+      "--durability",
+      "group",
+    ];
+    const { checks } = await measure("engines", "--engines", engine, ...mix, ...sizes);
+    expect(checks[0]?.reason).toMatch(/^(\d+) of \1 deletes were acknowledged without a sync/);
+  },
+  120_000,
+);
