@@ -111,7 +111,13 @@ export class CheckedEngine implements Engine {
   }
 
   #endWrite(sampled: SampledKey | undefined, acknowledged: MaybePromise<void>): MaybePromise<void> {
-    return observe(acknowledged, () => sampled && this.#sample.endWrite(sampled));
+    if (sampled === undefined) return acknowledged;
+    if (acknowledged instanceof Promise) return this.#endWriteLater(sampled, acknowledged);
+    this.#sample.endWrite(sampled);
+  }
+
+  #endWriteLater(sampled: SampledKey, acknowledged: Promise<void>): Promise<void> {
+    return observe(acknowledged, () => this.#sample.endWrite(sampled));
   }
 
   #scanSampled(options: ScanOptions): Cursor {

@@ -32,6 +32,10 @@ export interface SampledKey {
   changedAt: number;
   /** The number of its writes and checked reads in this run. */
   useCount: number;
+  /** A copy of a hot key's value, which costs less than a checksum that is rarely needed. */
+  copy: Uint8Array | undefined;
+  /** Whether `digests[0]` has yet to be computed from `copy`. */
+  isCopied: boolean;
 }
 
 /** A key in base64, and the digests that it may have. Without digests it may have any value. */
@@ -252,10 +256,9 @@ export class KeySample {
   /** @param value undefined for a delete */
   beginWrite(key: Uint8Array, value: Value): SampledKey | undefined {
     const hash = this.#hash(key, 0, key.length);
-    const digest = computeDigest(value);
     let sampled = this.#keys.get(hash);
     if (sampled === undefined) {
-      sampled = this.#add(key, [digest]);
+      sampled = this.#add(key, []);
       sampled.digestCount = 0;
     } else if (compareKeys(sampled.key, key) !== 0) {
       // Another load generator may track this key under the same hash, so neither key is known now.
@@ -264,8 +267,14 @@ export class KeySample {
       return undefined;
     } else this.#overwriteCost += 1 + ((value?.length ?? 0) >> 10);
     if (sampled.changedAt <= this.#runStart) this.#writtenCount++;
-    if (sampled.pendingCount++ === 0 && !this.allowsStale) sampled.digestCount = 0;
-    if (sampled.digestCount < DIGESTS_MAX) sampled.digests[sampled.digestCount++] = digest;
+    const isOnlyValue = sampled.pendingCount++ === 0 && !this.allowsStale;
+    if (isOnlyValue) {
+      sampled.digestCount = 0;
+      sampled.isCopied = false;
+    }
+    if (isOnlyValue && value !== undefined && this.#isHot(hash)) copyValue(sampled, value);
+    else if (sampled.digestCount < DIGESTS_MAX)
+      sampled.digests[sampled.digestCount++] = computeDigest(value);
     sampled.changedAt = ++this.time;
     sampled.useCount++;
     if (++this.#runWrites < WRITES_BEFORE_WIDENING) return sampled;
@@ -372,6 +381,8 @@ export class KeySample {
       pendingCount: 0,
       changedAt: 0,
       useCount: 0,
+      copy: undefined,
+      isCopied: false,
     };
     this.#keys.set(this.#hash(key, 0, key.length), sampled);
     return sampled;
@@ -455,14 +466,35 @@ export class KeySample {
   }
 }
 
-function saveKey({ key, digests, digestCount, pendingCount }: SampledKey): [string, number[]] {
+function copyValue(sampled: SampledKey, value: Uint8Array): void {
+  if (sampled.copy?.length === value.length) {
+    sampled.copy.set(value);
+    sampled.isCopied = true;
+    sampled.digests[0] = ABSENT;
+  } else {
+    // Values of changing length get a checksum, since each copy would allocate.
+    sampled.copy ??= new Uint8Array(value.length);
+    sampled.digests[0] = computeDigest(value);
+  }
+  sampled.digestCount = 1;
+}
+
+function readDigests(sampled: SampledKey): readonly number[] {
+  if (sampled.isCopied) sampled.digests[0] = computeDigest(sampled.copy);
+  sampled.isCopied = false;
+  return sampled.digests;
+}
+
+function saveKey(sampled: SampledKey): [string, number[]] {
+  const { key, digestCount, pendingCount } = sampled;
+  const digests = readDigests(sampled);
   const isKnown = pendingCount === 0 && digestCount < DIGESTS_MAX;
   return [Buffer.from(key).toString("base64"), isKnown ? digests.slice(0, digestCount) : []];
 }
 
-function mayHave({ digests, digestCount }: SampledKey, digest: number): boolean {
-  const index = digests.indexOf(digest);
-  return index >= 0 && index < digestCount;
+function mayHave(sampled: SampledKey, digest: number): boolean {
+  const index = readDigests(sampled).indexOf(digest);
+  return index >= 0 && index < sampled.digestCount;
 }
 
 /** Like `Buffer.compare`, whose call into native code takes longer than comparing a short key. */
