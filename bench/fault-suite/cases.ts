@@ -180,7 +180,7 @@ export class FaultCases {
       return checkStoreState(engine, this.#states, (write) => write >= oldest);
     });
     const result = toCaseResult(verdict, `${CONTROL_STORES[n % 2]}, ${damage.what}`);
-    // As in `conform`, R7 lets a log end at the damage, since no unverified byte is then returned.
+    // Rule R7 lets a log end at the damage, since the store then returns no unverified byte.
     return { ...result, isExcused: verdict.isRolledBack === true };
   }
 

@@ -35,7 +35,7 @@ const LATENCY_METRICS = {
   "latency 99.9th percentile": "p999",
   "latency max": "max",
 };
-/** As in ycsb.ts, so few failures cannot distort the rate by much. */
+/** This share of failures cannot distort the rate by much. The reader of YCSB allows the same. */
 const FAILED_FRACTION_MAX = 0.01;
 
 export const CASSANDRA_STRESS: Reader = {
