@@ -48,10 +48,9 @@ interface OpenComponents extends Receivers {
  */
 export class MessageRouter {
   opened: OpenComponents | undefined;
-  /** Includes the requests from within the process, which the node passes on itself. */
-  clientRequestCount = 0;
   readonly #parts: MessageRouterParts;
   #malformed = 0;
+  #remoteClientRequestCount = 0;
   #replicaRequestCount = 0;
 
   constructor(parts: MessageRouterParts) {
@@ -70,6 +69,11 @@ export class MessageRouter {
   /** The number of malformed datagrams. */
   get malformed(): number {
     return this.#malformed;
+  }
+
+  /** Includes the requests from within the process. */
+  get clientRequestCount(): number {
+    return this.#remoteClientRequestCount + (this.opened?.coordinator.localRequestCount ?? 0);
   }
 
   /** The number of client requests, and of replica requests from other nodes. */
@@ -122,7 +126,7 @@ export class MessageRouter {
       case Kind.compareAndSet:
       case Kind.getMany:
       case Kind.scan:
-        if (message.attempt !== PROBE_ATTEMPT) this.clientRequestCount++;
+        if (message.attempt !== PROBE_ATTEMPT) this.#remoteClientRequestCount++;
         this.#parts.pacer.recordRequest(waitedMs ?? 0);
         opened.coordinator.receive(from, message, waitedMs);
         return;

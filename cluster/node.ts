@@ -44,6 +44,7 @@ import { Pacer } from "./repair/pacer.ts";
 import { listKeyspacePeers, type RepairPeer } from "./repair/repair-peers.ts";
 import type { ReplicaCheck, ReplicaCheckOptions } from "./repair/replica-check.ts";
 import { ZERO_HINT_COUNTERS } from "./replication/backlog.ts";
+import type { Coordinator } from "./replication/coordinator.ts";
 import { type HintLimits, resolveHintLimits } from "./replication/hint-store.ts";
 import { createNodeLimits, type NodeLimits, RequestTable } from "./replication/request-table.ts";
 import { RollbackWatch } from "./rollback/rollback-watch.ts";
@@ -84,7 +85,8 @@ export class ClusterNode {
     this.#pacer = new Pacer({ ...baseRuntime, timers: this.#timers });
     const runtime = (this.#runtime = { ...baseRuntime, timers: this.#timers, pacer: this.#pacer });
     this.#parts = parts;
-    this.#requests = new RequestTable(runtime);
+    // The table stops its only timer itself.
+    this.#requests = new RequestTable(baseRuntime);
     this.#limits = createNodeLimits(parts);
     this.#hintLimits = resolveHintLimits(parts.hints);
     const { dir, watch, cluster = DEFAULT_CLUSTER_NAME, ring, seeds = [], keyspaces } = parts;
@@ -192,13 +194,13 @@ export class ClusterNode {
 
   /** Handles a request from within this process. `done` is called once, possibly synchronously. */
   ask(message: ClientMessage, done: (answer: ClientAnswer) => void): void {
-    const router = this.#router;
-    if (router.opened === undefined) {
-      router.refuseWhileStarting(done, message);
-      return;
-    }
-    router.clientRequestCount++;
-    router.opened.coordinator.receive(done, message);
+    if (this.coordinator === undefined) this.#router.refuseWhileStarting(done, message);
+    else this.coordinator.receive(done, message);
+  }
+
+  /** The component that handles client requests; undefined until the node is open. */
+  get coordinator(): Pick<Coordinator, "receive"> | undefined {
+    return this.#router.opened?.coordinator;
   }
 
   /** Starts anti-entropy with all other nodes soon, ahead of the regular schedule. */

@@ -12,12 +12,11 @@
 //   its writes that early.
 // - File systems cache files in blocks of many pages, and the kernel counts the entire block when
 //   one of its pages changes. Written bytes are therefore capped at the bytes passed to write
-//   calls, plus one page per call. The memory-mapped writes of our own engines (mapped-tail.ts) and
+//   calls, plus one page per call. The memory-mapped writes of our own engines (`MappedTail`) and
 //   of `lmdb-native` are included in those calls; those of other engines are not.
 
 import type { FileSystem } from "../../engines/storage/filesystem.ts";
-import { nodeFileSystem } from "../../engines/storage/machine.ts";
-import { countMappedWrites } from "../../engines/storage/mapped-tail.ts";
+import { countMappedWrites, nodeFileSystem } from "../../engines/storage/machine.ts";
 import type { Row } from "../../reports/model/result.ts";
 
 export interface Costs {

@@ -39,7 +39,8 @@ import {
   JournalKind,
   JournalRecord,
   JournalWriter,
-} from "./journal-file.ts";
+  type Write,
+} from "./index-journal.ts";
 import { LEVEL_MAX, Partition } from "./key-index.ts";
 
 const TREES_FILE = "TREES";
@@ -70,12 +71,6 @@ interface Fingerprint {
   readonly digest: string;
   /** The time of the latest change of a file, which a copy cannot preserve (ctime in inode(7)). */
   readonly changedNs: bigint;
-}
-
-/** A key with the hash that a write gave it, which is NO_HASH for a removal. */
-export interface Write {
-  readonly key: Uint8Array;
-  readonly hash: number;
 }
 
 /** A clean stop saves this state of the index. */
@@ -222,6 +217,11 @@ export class IndexFolder {
     for (const name of this.#listJournals()) this.#files.removeSync(this.#locate(name));
   }
 
+  /** Returns the payload of a tree in the journal. */
+  encodeTree(tree: HashTree): Uint8Array {
+    return encodeTrees([tree]);
+  }
+
   get #journalName(): string {
     return JOURNAL_PREFIX + this.#journalNumber;
   }
@@ -311,7 +311,7 @@ export function fingerprintFiles(files: FileSystem, dir: string): Fingerprint {
   }
 }
 
-export function encodeTrees(trees: readonly HashTree[]): Uint8Array {
+function encodeTrees(trees: readonly HashTree[]): Uint8Array {
   const writer = new ByteWriter();
   let bytesMax = MAGIC.length + NUMBERS_BYTES_MAX;
   for (const { level } of trees) bytesMax += NUMBERS_BYTES_MAX + HASH_BYTES * 2 ** level;

@@ -19,8 +19,12 @@ import type { NodeProbes } from "../runtime.ts";
 import { NO_HASH, tryComputeRecordHash } from "../versioning/codec.ts";
 import type { HashTree } from "./hash-trees.ts";
 import { type ClosedIndex, decodeTrees, type IndexFolder } from "./index-folder.ts";
-import type { IndexJournal } from "./index-journal.ts";
-import { decodeChange, type JournalContent, JournalKind } from "./journal-file.ts";
+import {
+  decodeChange,
+  type IndexJournal,
+  type JournalContent,
+  JournalKind,
+} from "./index-journal.ts";
 import { type KeyHashIndex, toLatin1 } from "./key-index.ts";
 
 /** An engine that reads on other threads gets this many keys at a time. */

@@ -89,6 +89,8 @@ export class Coordinator implements ReadListener, WriteListener {
   /** Detects duplicate writes by client id, which is new each time the client starts. */
   readonly #duplicates = new DuplicateFilter<number>(DUPLICATE_WINDOW, INCARNATION_GAP);
   #isClosed = false;
+  /** The number of requests from within the process. The router counts those from the network. */
+  localRequestCount = 0;
 
   constructor(self: NodeContext, served: ReadonlyMap<string, ServedKeyspace>, limit: LoadLimit) {
     this.#node = self;
@@ -105,6 +107,7 @@ export class Coordinator implements ReadListener, WriteListener {
 
   /** @param waitedMs how long the message was queued before it was read, if known */
   receive(from: Requester, message: ClientMessage, waitedMs?: number): void {
+    if (typeof from !== "string") this.localRequestCount++;
     const isWrite = message.kind === Kind.put || message.kind === Kind.compareAndSet;
     const mayBeDuplicate = isWrite && typeof from === "string";
     if (mayBeDuplicate && this.#duplicates.isDuplicate(message.id.client, message.attempt)) return;

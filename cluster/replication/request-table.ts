@@ -151,6 +151,7 @@ export class RequestTable {
   readonly #runtime: Runtime;
   readonly #open: SlotTable<OpenRequest>;
   #isTicking = false;
+  #isStopped = false;
   #stopTicking: (() => void) | undefined;
 
   constructor(runtime: Runtime) {
@@ -174,7 +175,7 @@ export class RequestTable {
   open(request: OpenRequest): number {
     const number = this.#open.reserve();
     this.#open.set(number, request);
-    if (!this.#isTicking) this.#scheduleTick();
+    if (!this.#isTicking && !this.#isStopped) this.#scheduleTick();
     return number;
   }
 
@@ -198,6 +199,7 @@ export class RequestTable {
   }
 
   stop(): void {
+    this.#isStopped = true;
     this.#stopTicking?.();
     for (const request of this.#open.values()) request.onEnd("CLUSTER_CLOSED");
   }

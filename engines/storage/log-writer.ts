@@ -11,7 +11,7 @@
 // CommitGroups tracks the waiting writers.
 //
 // At `os` with a single client, write(2) would dominate the latency of a put. So where possible,
-// small writes to a real file go through a memory mapping instead (mapped-tail.ts).
+// small writes to a real file go through a memory mapping instead (`MappedTail`).
 //
 // A group consists of the records appended since the last successful write; its writers share one
 // promise. If its write fails, the file is truncated to the start of the group, the engine undoes

@@ -6,7 +6,7 @@ import path from "node:path";
 import { expect, test } from "vitest";
 
 const SCRIPT = path.join(import.meta.dirname, "../../scripts/path-of-a-put.ts");
-const FILES_MAX = 28;
+const FILES_MAX = 25;
 
 test("a put runs through few source files", () => {
   const { stdout, stderr } = spawnSync(process.execPath, [SCRIPT], { encoding: "utf8" });

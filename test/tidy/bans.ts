@@ -184,12 +184,8 @@ export const BANS: readonly Ban[] = [
     exemptions: [
       TESTS,
       SCRIPTS,
-      {
-        path: "engines/storage/machine.ts",
-        reason:
-          "implements the real FileSystem, and the folder lock, which is held on an open file",
-      },
-      { path: "engines/storage/mapped-tail.ts", reason: "is part of the real FileSystem" },
+      { path: "engines/storage/machine.ts", reason: "implements the real FileSystem" },
+      { path: "engines/storage/folder-lock.ts", reason: "holds a lock on an open file" },
       { path: "engines/storage/process-limits.ts", reason: "reads the limits from /proc" },
       { path: "bench/measure/thread-times.ts", reason: "reads the CPU time of threads from /proc" },
       { path: "bench/explain/wait-lines.ts", reason: "reads the source of profiled functions" },
@@ -498,7 +494,7 @@ export const BANS: readonly Ban[] = [
         reason: "uses node:ffi to test a full disk",
       },
       {
-        path: "engines/storage/machine.ts",
+        path: "engines/storage/folder-lock.ts",
         reason: "loads the optional native file lock, or its SQLite fallback",
       },
       {

@@ -19,8 +19,8 @@ import { NO_LEVEL, READ_MODE, TIMEOUT_MS_MAX } from "../../client/options.ts";
 import type { RetryInfo } from "../../consensus/request.ts";
 import { ClusterError, type ClusterErrorCode, type WriteFate } from "../../errors.ts";
 import { type Keyspace, keepsSiblings } from "../../keyspace.ts";
-import type { ClusterNode } from "../../node.ts";
 import { type Consistency, toReadConsistency } from "../../replication/consistency.ts";
+import type { Coordinator } from "../../replication/coordinator.ts";
 import type { Runtime } from "../../runtime.ts";
 import { encodeContext } from "../../versioning/codec.ts";
 import type { RequestId } from "../../versioning/dvv-set.ts";
@@ -83,8 +83,8 @@ interface KeyValueParts {
 }
 
 export class KeyValueService {
-  /** The node whose `ask` method handles the requests; undefined until it has started. */
-  node: Pick<ClusterNode, "ask"> | undefined;
+  /** Handles the requests; undefined until the node has started. */
+  coordinator: Pick<Coordinator, "receive"> | undefined;
   readonly #parts: KeyValueParts;
   /** The client id of this service. Replicas see all of its callers as one client. */
   readonly #client: number;
@@ -377,8 +377,8 @@ export class KeyValueService {
   }
 
   #tryOnce(message: ClientMessage): Promise<ClientAnswer> {
-    const { node } = this;
-    if (node === undefined) {
+    const { coordinator } = this;
+    if (coordinator === undefined) {
       throw new ClusterError(
         "CLUSTER_CLOSED",
         "the node is starting: use another node until it is ready",
@@ -391,10 +391,10 @@ export class KeyValueService {
         message.kind === Kind.scan
           ? this.#parts.runtime.timers.after(message.timeoutMs, () => reject(SCAN_TIMEOUT_ERROR))
           : undefined;
-      node.ask(message, (answer) => {
+      coordinator.receive((answer) => {
         stopWaiting?.();
         resolve(answer);
-      });
+      }, message);
     });
   }
 

@@ -7,7 +7,7 @@ import os from "node:os";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
 import { describe, expect, onTestFinished, test } from "vitest";
-import { decodeJournal } from "../../../cluster/repair/journal-file.ts";
+import { decodeJournal } from "../../../cluster/repair/index-journal.ts";
 import { splitIntoPartitions } from "../../../cluster/repair/key-index.ts";
 import type { Durability } from "../../../engines/engine.ts";
 import { EngineError } from "../../../engines/errors.ts";

@@ -51,7 +51,11 @@ function createService(responses: readonly ClientAnswer[]) {
       random: new Random(1),
     },
   });
-  service.node = { ask: (message, done) => done(responses[requests.push(message) - 1]!) };
+  service.coordinator = {
+    receive(done, message) {
+      if (typeof done !== "string") done(responses[requests.push(message) - 1]!);
+    },
+  };
   const put = (deadline = Number.POSITIVE_INFINITY) => {
     const bytes = Buffer.from("x");
     const request = {
