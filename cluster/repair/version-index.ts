@@ -84,6 +84,14 @@ interface ListLimits {
 
 type State = "new" | "building" | "complete" | "broken" | "stopped";
 
+/** What `storing` passes on to `stored`. Hashing twice would cost more than the journal itself. */
+interface AnnouncedWrite {
+  key: Uint8Array | undefined;
+  position: number;
+  oldHash: number | undefined;
+  newHash: number;
+}
+
 export class VersionIndex {
   readonly #deps: VersionIndexDeps;
   readonly #index: KeyHashIndex;
@@ -97,6 +105,7 @@ export class VersionIndex {
   #state: State = "new";
   /** Whether the data engine has ever shown a write before its commit. */
   #hasShownWrites = false;
+  readonly #write: AnnouncedWrite = { key: undefined, position: 0, oldHash: 0, newHash: 0 };
 
   constructor(deps: VersionIndexDeps) {
     const { runtime, data, engine, watch } = deps;
@@ -249,36 +258,38 @@ export class VersionIndex {
   }
 
   /**
-   * The replica calls this before it passes a record to its engine, and in the same event-loop
-   * tick, with the arguments of `stored`. If it throws EngineError, the record must not be written.
+   * The replica calls this before it passes a record to its engine. If it throws EngineError, the
+   * record must not be written.
+   * @param before The previous record, or undefined if there was none.
+   * @param after The new record, or undefined if it is removed.
    */
   storing(key: Uint8Array, before: Uint8Array | undefined, after: Uint8Array | undefined): void {
-    if (!this.#journal.isActive) return;
-    const isInDoubt = this.#mayBeUncommitted(positionOf(key)) || this.#dirtyKeys.has(key);
+    const position = positionOf(key);
     const oldHash = this.#tryComputeRecordHash(key, before);
     const newHash = this.#computeHash(key, after);
+    const write = this.#write;
+    write.key = key;
+    write.position = position;
+    write.oldHash = oldHash;
+    write.newHash = newHash;
+    if (!this.#journal.isActive) return;
+    const isInDoubt = this.#mayBeUncommitted(position) || this.#dirtyKeys.has(key);
     if (isInDoubt || oldHash === undefined) this.#journal.noteDoubt(key, oldHash, newHash);
     else if (oldHash !== newHash) this.#journal.noteChange(key, oldHash, newHash);
   }
 
   /**
-   * The replica calls this in the event-loop tick in which its engine stored or removed a record.
-   * @param before The previous record, or undefined if there was none.
-   * @param after The new record, or undefined if it was removed.
+   * The replica calls this right after its engine has taken the write that `storing` announced.
    * @param written The result of the engine's `put`, which may still fail and roll the write back.
    */
-  stored(
-    key: Uint8Array,
-    before: Uint8Array | undefined,
-    after: Uint8Array | undefined,
-    written: MaybePromise<void>,
-  ): void {
+  stored(written: MaybePromise<void>): void {
     assert(this.#state !== "stopped", "I3: the index must not change after stop");
-    const position = positionOf(key);
+    const { key, position, oldHash, newHash } = this.#write;
+    assert(key !== undefined, "`storing` must announce each write");
+    // The key may be a view of a large message.
+    this.#write.key = undefined;
     const mayBeUncommitted = this.#mayBeUncommitted(position);
     if (written !== undefined) this.#uncommitted.add(position, key, written);
-    const newHash = this.#computeHash(key, after);
-    const oldHash = this.#tryComputeRecordHash(key, before);
     if (oldHash !== newHash) this.#journal.recordWrite(key, newHash);
     if (!this.#covers(key) || this.#dirtyKeys.recordWriteIfDirty(key)) return;
     if (mayBeUncommitted || oldHash === undefined) this.#replace(position, key, newHash);

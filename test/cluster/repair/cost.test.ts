@@ -19,7 +19,8 @@ function load(
     const key = bytes(`user${String(i).padStart(12, "0")}`);
     const stored = node.data.get(key) as Uint8Array | undefined;
     const written = node.data.put(key, record(i));
-    node.index.stored(key, stored, record(i), written);
+    node.index.storing(key, stored, record(i));
+    node.index.stored(written);
   }
 }
 

@@ -24,7 +24,7 @@ if (import.meta.main) {
   await write(200, 300);
   await node.remove("k7");
   // The kill comes between the write of a record and the update of the index.
-  node.index.stored = (_key, _before, _after, written) => {
+  node.index.stored = (written) => {
     void Promise.resolve(written).then(() => process.kill(process.pid, "SIGKILL"));
   };
   await write(450, 100);

@@ -108,7 +108,8 @@ describe("a scrub", () => {
       check: (record) => {
         // Overwrite the record while the scrub is checking it.
         const key = bytes(`k${String(checked++).padStart(4, "0")}`);
-        index.stored(key, record.slice(), older, data.put(key, older));
+        index.storing(key, record.slice(), older);
+        index.stored(data.put(key, older));
       },
       onFinding: (finding) => findings.push(finding),
     });

@@ -393,7 +393,7 @@ export class EntropyNode {
       const done = record === null ? this.data.delete(key) : this.data.put(key, record);
       written = done === undefined ? undefined : Promise.resolve(done);
       written?.catch(() => {});
-      if (!skipsIndex) this.index.stored(key, stored, record ?? undefined, done);
+      if (!skipsIndex) this.index.stored(done);
     } finally {
       if (this.#locks.get(text) === held) this.#locks.delete(text);
       release();

@@ -201,11 +201,13 @@ describe("a write that races with the report of a failed write", () => {
     });
     // `stored` notifies the index of a write: the key, the old and new record, and the pending
     // commit.
-    node.index.stored(key, undefined, first, failing);
+    node.index.storing(key, undefined, first);
+    node.index.stored(failing);
     // The engine has rolled back the first write, so the next write finds no record. The index has
     // not been notified of the failure yet.
     await node.data.put(key, second);
-    node.index.stored(key, undefined, second, undefined);
+    node.index.storing(key, undefined, second);
+    node.index.stored(undefined);
     fail();
     await node.network.runUntil(node.network.sleep(10));
     await node.network.waitUntilReady(node);
@@ -217,7 +219,8 @@ describe("a write that races with the report of a failed write", () => {
     const [first, second] = await createTwoRecords(node);
     const key = bytes("k");
     await node.data.put(key, first);
-    node.index.stored(key, undefined, first, undefined);
+    node.index.storing(key, undefined, first);
+    node.index.stored(undefined);
     const get = node.data.get.bind(node.data);
     node.data.get = async (requestedKey) => {
       const found = await get(requestedKey);
@@ -228,7 +231,8 @@ describe("a write that races with the report of a failed write", () => {
     node.index.doubt(key);
     await node.network.runUntil(node.network.sleep(50));
     await node.data.put(key, second);
-    node.index.stored(key, first, second, undefined);
+    node.index.storing(key, first, second);
+    node.index.stored(undefined);
     expect(node.index.isReady).toBe(false);
     await node.network.runUntil(node.network.sleep(500));
     node.data.get = get;
