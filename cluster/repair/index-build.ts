@@ -6,7 +6,8 @@
 //  2. In one event-loop tick, put the entries of the slice, and advance the frontier to its last
 //     key. Recorded keys up to the frontier become dirty, since the scan may have read them before
 //     the write.
-//  3. Wait for the next turn of background work (pacer.ts).
+//  3. Wait until the index engine has taken these entries, since it queues stalled writes without
+//     a limit. Then wait for the next turn of background work (pacer.ts).
 //
 // Invariants:
 //  I1. Keys up to the frontier are in the index, and every write updates their entry. Keys beyond
@@ -31,6 +32,8 @@ interface IndexBuildParts {
   readonly waitUntilVisible: () => Promise<unknown> | undefined;
   /** Puts an entry for a key that has none. */
   readonly put: (position: number, key: Uint8Array, hash: number) => void;
+  /** Returns undefined if the index engine has taken all entries. */
+  readonly waitForPuts: () => Promise<unknown> | undefined;
   readonly markDirty: (key: Uint8Array) => void;
   /** Whether to stop, because the index is broken or the node is stopping. */
   readonly isCancelled: () => boolean;
@@ -80,6 +83,8 @@ export class IndexBuild {
       if (!runtime.probes.isPlanted("entropy-build-forgets")) {
         for (const key of [...this.#touched.values()]) if (this.covers(key)) markDirty(key);
       }
+      const putting = this.#parts.waitForPuts();
+      if (putting !== undefined) await putting;
       await waitForTurn(runtime);
     }
   }

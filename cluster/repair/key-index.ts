@@ -145,10 +145,11 @@ export class KeyHashIndex {
    * promise to await before calling this method again.
    */
   settled(): Promise<unknown> | undefined {
-    return this.#holdsPuts ? undefined : this.#waitForPuts();
+    return this.#holdsPuts ? undefined : this.waitForPuts();
   }
 
-  #waitForPuts(): Promise<unknown> | undefined {
+  /** Returns undefined if the engine has taken all puts. Never rejects. */
+  waitForPuts(): Promise<unknown> | undefined {
     if (this.#pendingPuts.size === 0) return undefined;
     return Promise.allSettled(Array.from(this.#pendingPuts.values(), ({ done }) => done));
   }
@@ -171,7 +172,7 @@ export class KeyHashIndex {
 
   /** Runs `scan` while the engine has all earlier puts, and none of the later ones (I3). */
   async #holdPutsDuring(scan: () => Promise<void>): Promise<void> {
-    const earlier = Promise.all([this.#lastVisit?.ended, this.#waitForPuts()]);
+    const earlier = Promise.all([this.#lastVisit?.ended, this.waitForPuts()]);
     const { promise: ended, resolve } = Promise.withResolvers<void>();
     const current: HoldingVisit = { heldPuts: [], ended };
     this.#lastVisit = current;
@@ -226,7 +227,7 @@ export class KeyHashIndex {
   async clear(): Promise<void> {
     const batch = new WriteBatch();
     for (;;) {
-      await this.#waitForPuts();
+      await this.waitForPuts();
       const cursor = this.#engine.scan({ keysOnly: true, limit: CLEAR_BATCH_KEYS });
       try {
         for (let chunk = await cursor.next(); chunk !== undefined; chunk = await cursor.next()) {
@@ -244,13 +245,13 @@ export class KeyHashIndex {
 
   /** Makes all puts durable. Throws EngineError. */
   async flush(): Promise<void> {
-    await this.#waitForPuts();
+    await this.waitForPuts();
     await this.#engine.flush();
   }
 
   /** Resolves when all earlier puts would survive a kill of the process. Throws EngineError. */
   async secure(): Promise<void> {
-    await (this.#engine.durability === "memory" ? this.flush() : this.#waitForPuts());
+    await (this.#engine.durability === "memory" ? this.flush() : this.waitForPuts());
   }
 
   #trackPut(keyString: string, hash: number, done: Promise<void>): void {

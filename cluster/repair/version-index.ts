@@ -439,6 +439,7 @@ export class VersionIndex {
       data,
       waitUntilVisible: () => this.waitUntilVisible(),
       put: (position, key, hash) => this.#apply(position, key, NO_HASH, hash),
+      waitForPuts: () => this.#index.waitForPuts(),
       markDirty: (key) => this.#dirtyKeys.add(key),
       isCancelled: () => this.#build !== build || this.#state !== "building",
     });

@@ -125,20 +125,22 @@ export class BackPressure {
   /** Retries the waiting writes in order (I3), until `write` returns "wait". */
   resume(write: (batch: WriteBatch) => MaybePromise<void> | "wait"): void {
     if (this.#waiting.length === 0) return;
-    while (this.#waiting.length > 0) {
-      const { batch, resolve, reject } = this.#waiting[0]!;
+    let ended = 0;
+    for (const { batch, resolve, reject } of this.#waiting) {
       try {
         const done = write(batch);
-        if (done === "wait") return;
+        if (done === "wait") break;
         resolve(done);
       } catch (error) {
         reject(error);
       }
-      this.#waiting.shift();
+      ended++;
       batch.clear();
       if (batch.buffer.bytes.length <= SPARE_BATCH_BYTES_MAX) this.#spareBatch = batch;
     }
-    this.#endWait();
+    // Removing each write by itself would move the rest of a long queue each time.
+    this.#waiting.splice(0, ended);
+    if (this.#waiting.length === 0) this.#endWait();
   }
 
   /** Rejects the waiting writes, because the job that they are waiting for has failed (I4). */
