@@ -8,8 +8,8 @@ import { calibrateCosts } from "../bench/methods/calibrate/calibrate.ts";
 import { listBuiltInEngines } from "../engines/registry.ts";
 import { systemClock as clock } from "../engines/storage/machine.ts";
 import { saveFile } from "../engines/storage/save-file.ts";
+import { computeSpread } from "../reports/analysis/groups.ts";
 import type { CostProfile } from "../reports/model/cost-profile.ts";
-import { alignProfiles } from "./align-profiles.ts";
 
 const FILE = fileURLToPath(new URL("../bench/costs/built-in-profiles.jsonl", import.meta.url));
 
@@ -20,9 +20,12 @@ for (const engine of listBuiltInEngines().filter((name) => name !== "null")) {
   console.error(`${engine}: a frame took ${profile.frameUs} µs`);
   measured.push(profile);
 }
-const profiles = alignProfiles(measured);
+// The probe and the syncs describe the machine, so all profiles share them.
+const probeUs = computeSpread(measured.map((profile) => profile.probeUs))?.median;
+const profiles = measured.map((profile) => ({ ...profile, probeUs, syncUs: measured[0]!.syncUs }));
 saveFile(FILE, profiles.map((profile) => `${JSON.stringify(profile)}\n`).join(""));
-for (const { engine, messageUs, writeUs, kilobyteUs, error } of profiles) {
+for (const { engine, frameUs, messageUs, writeUs, kilobyteUs, error } of profiles) {
   const errors = Object.values(error).map((fraction) => Math.round(100 * fraction));
-  console.log(`| \`${engine}\` | ${[messageUs, writeUs, kilobyteUs, ...errors].join(" | ")} |`);
+  const cells = [frameUs, messageUs, writeUs, kilobyteUs, ...errors];
+  console.log(`| \`${engine}\` | ${cells.join(" | ")} |`);
 }

@@ -1,5 +1,5 @@
 // Prints the tables of docs/results/quorums.md that compare simulated nodes with real ones:
-// `npm run -s costs:validate`. It takes ten minutes, and needs an idle machine.
+// `npm run -s costs:validate`. It takes twelve minutes, and needs an idle machine.
 //
 // Each case runs once in virtual time with the built-in profile, and twice on processes. On both
 // sides all nodes are slowed down, so that the processes behave as if each had a core.
