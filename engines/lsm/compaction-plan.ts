@@ -5,8 +5,8 @@
 //     those of level 0 are adjacent in age.
 //  2. Overlapping tables in all levels down to the output level are added to the merge. Chosen
 //     tables of level 1 or deeper are merged separately, unless they overlap the same tables.
-//  3. Tables that overlap nothing down to the output level are moved without being read. If a
-//     choice has such tables, they are moved first, and the policy is then called again.
+//  3. Tables that overlap nothing down to the output level are moved without being read: those of
+//     level 0 only all together, and others before the rest of their choice.
 //  4. The plan lists the other tables that may hold older versions of its keys. A delete is dropped
 //     only if none of these tables can hold its key.
 //
@@ -41,7 +41,7 @@ import {
   type PolicyTree,
 } from "./policy.ts";
 import type { Table } from "./table.ts";
-import { LEVELS_MAX, TreeVersion } from "./version.ts";
+import { findTableIndex, LEVELS_MAX, TreeVersion } from "./version.ts";
 
 /** The policy, and the settings that are passed to it. */
 export interface PlanSettings extends Omit<PolicyTree, "levels"> {
@@ -112,23 +112,43 @@ const SPARE_MEMTABLES = 16;
 
 /**
  * Returns the used fraction of the spare space, which is the disk space that a store may take
- * beyond its data. The result can exceed 1. The deepest level counts as the data, since it holds
- * each key only once. Returns 0 for an `onlyRuns` policy, which has no such limit.
+ * beyond its data. The result can exceed 1. The data are the tables that overlap no older one,
+ * since they replace nothing. Returns 0 for an `onlyRuns` policy, which has no such limit.
  */
 export function computeSpareUsage(version: TreeVersion, settings: SpaceSettings): number {
-  return computeSpareUsageFromLevels(version.levels.map(sumTableBytes), settings);
+  let [dataBytes, usedBytes] = [0, 0];
+  for (const [at, { tables }] of version.sortedRuns.entries()) {
+    const olderRuns = version.sortedRuns.slice(at + 1);
+    for (const { metadata } of tables) {
+      const mayReplace = olderRuns.some((run) => {
+        const next = run.tables[findTableIndex(run.tables, metadata.smallest)];
+        return next !== undefined && overlaps(next.metadata, metadata);
+      });
+      if (mayReplace) usedBytes += metadata.sizeBytes;
+      else dataBytes += metadata.sizeBytes;
+    }
+  }
+  return computeUsedFraction(dataBytes, usedBytes, settings);
 }
 
-/** Like `computeSpareUsage`, but computed from the size of each level. */
+/** Like `computeSpareUsage`, for random keys, of which only the deepest level holds the data. */
 export function computeSpareUsageFromLevels(
   levelBytes: readonly number[],
+  settings: SpaceSettings,
+): number {
+  const deepest = levelBytes.findLastIndex((bytes) => bytes > 0);
+  const dataBytes = deepest < 1 ? 0 : levelBytes[deepest]!;
+  const usedBytes = levelBytes.reduce((sum, bytes) => sum + bytes, 0) - dataBytes;
+  return computeUsedFraction(dataBytes, usedBytes, settings);
+}
+
+function computeUsedFraction(
+  dataBytes: number,
+  usedBytes: number,
   { policy, spacePercentMax, memtableBytes }: SpaceSettings,
 ): number {
   if (policy.onlyRuns) return 0;
-  const deepest = levelBytes.findLastIndex((bytes) => bytes > 0);
-  const dataBytes = deepest < 1 ? 0 : levelBytes[deepest]!;
   const spareBytes = (dataBytes * (spacePercentMax - 100)) / 100;
-  const usedBytes = levelBytes.reduce((sum, bytes) => sum + bytes, 0) - dataBytes;
   return usedBytes / Math.max(spareBytes, SPARE_MEMTABLES * memtableBytes);
 }
 
@@ -369,7 +389,7 @@ function planStep(
     }
   }
   const groups = toMergeGroups(inputs);
-  const isMove = toLevel > fromLevel && inputs.flat().length === 1;
+  const isMove = toLevel > fromLevel && inputs.flat().length === from.length && areDisjoint(from);
   const plan = { fromLevel, toLevel, groups, older, isMove, splits: true };
   const below = inputs[toLevel]!;
   const isDivided = below.length > 1 && toLevel > fromLevel && (fromLevel === 0 || from.length > 1);
@@ -489,6 +509,12 @@ function overlaps(left: KeyRange, right: KeyRange): boolean {
   return (
     compareKeys(left.smallest, right.largest) <= 0 && compareKeys(right.smallest, left.largest) <= 0
   );
+}
+
+function areDisjoint(tables: readonly Table[]): boolean {
+  const ranges = tables.map(({ metadata }) => metadata);
+  ranges.sort((left, right) => compareKeys(left.smallest, right.smallest));
+  return ranges.every((range, at) => at === 0 || !overlaps(ranges[at - 1]!, range));
 }
 
 function minKey(left: Uint8Array, right: Uint8Array): Uint8Array {

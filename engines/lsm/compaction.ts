@@ -375,13 +375,14 @@ class OlderRanges {
   readonly #at: number[];
 
   constructor(lists: readonly (readonly KeyRange[])[]) {
-    this.#lists = lists;
-    this.#at = lists.map(() => 0);
+    this.#lists = lists.filter((list) => list.length > 0);
+    this.#at = this.#lists.map(() => 0);
   }
 
   mayHold(keys: Uint8Array, start: number, length: number): boolean {
     let holds = false;
-    for (const [i, list] of this.#lists.entries()) {
+    for (let i = 0; i < this.#lists.length; i++) {
+      const list = this.#lists[i]!;
       let at = this.#at[i]!;
       while (at < list.length && compareTo(list[at]!.largest, keys, start, length) < 0) at++;
       this.#at[i] = at;

@@ -13,7 +13,7 @@ import { describeError } from "../../conformance/expect.ts";
 import type { Outcome } from "../../conformance/suite.ts";
 import {
   type CompactionPlan,
-  computeSpareUsage,
+  computeSpareUsageFromLevels,
   type PlanSettings,
   planCompaction,
 } from "../compaction-plan.ts";
@@ -202,7 +202,10 @@ class TreeGrower {
       );
     }
     // The policy is not required to merge data that another policy spread over many levels.
-    const usedFraction = this.#hasRandomShape ? 0 : computeSpareUsage(version, this.#settings);
+    const levelBytes = version.levels.map((_, level) => version.sumLevelBytes(level));
+    const usedFraction = this.#hasRandomShape
+      ? 0
+      : computeSpareUsageFromLevels(levelBytes, this.#settings);
     if (usedFraction > 1)
       throw new PolicyRuleViolation("spacePercentMax", describeSpaceViolation(usedFraction));
   }

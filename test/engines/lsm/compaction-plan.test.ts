@@ -9,6 +9,7 @@ import { describe, expect, it } from "vitest";
 import {
   type CompactionPlan,
   computeInheritedDeletesSkipped,
+  computeSpareUsage,
   DELETES_SKIPPED_MAX,
   estimateCompactionDebtBytes,
   type PlanPart,
@@ -323,6 +324,27 @@ describe("compaction plans", () => {
     expect([plan.fromLevel, plan.toLevel, plan.isMove]).toEqual([1, 2, false]);
     const alone = planCompaction(createVersion([[], [wide, narrow], below.slice(0, 2)]), settings)!;
     expect([alone.groups, alone.isMove]).toEqual([[[narrow]], true]);
+  });
+
+  it("only move sorted input", () => {
+    for (const direction of [1, -1]) {
+      const settings = { ...createLeveledSettings(4, 2000), spacePercentMax: 130 };
+      const store = new FakeStore(settings);
+      for (let i = 0; i < 100; i++) {
+        store.flush(["a", "b", "c"].map((end) => `${5000 + direction * i}${end}`));
+        expect(computeSpareUsage(store.version, settings), "new keys are no garbage").toBe(0);
+        store.settle(`direction ${direction}, flush ${i}`);
+      }
+      expect(store.moves).toBeGreaterThan(0);
+      expect(store.merges).toBe(0);
+    }
+  });
+
+  it("merge tables of level 0 that share only a boundary key", () => {
+    const level0 = [createFakeTable(["f", "h"], 9), createFakeTable(["d", "f"], 8)];
+    const settings = { ...createLeveledSettings(2, 1000), spacePercentMax: 130 };
+    expect(planCompaction(createVersion([level0]), settings)!.isMove).toBe(false);
+    expect(computeSpareUsage(createVersion([level0]), settings)).toBeGreaterThan(0);
   });
 
   it("include every table below that overlaps the inputs, even at a boundary key", () => {

@@ -20,7 +20,8 @@ const LARGE_CACHE_OPTIONS = {
 
 async function openFilledStore(fileSystem: MemoryFileSystem): Promise<Engine> {
   const engine = await openTinyLsm(fileSystem, LARGE_CACHE_OPTIONS);
-  for (let i = 0; i < KEYS; i++) await engine.put(key(i), value(i));
+  // Tables of sorted input would only be moved, and not merged into one.
+  for (let i = 0; i < 7 * KEYS; i += 7) await engine.put(key(i % KEYS), value(i % KEYS));
   await engine.compact();
   return engine;
 }
