@@ -1,7 +1,8 @@
 // Step 2 of the write path (lsm.ts): stalls writers when background work does not keep up. There
 // are three cases:
 //
-//  - Memtable full: the previous memtable is not flushed yet, so writes wait for the flush.
+//  - Memtable nearly full: the previous memtable is not flushed yet, so each step of the flush
+//    admits its share of the remaining space.
 //  - Stopped: level 0 has twice the number of tables at which pacing begins, so writes wait for a
 //    compaction.
 //  - Paced: level 0 has at least SLOW_TABLES tables and more than the policy leaves there, or about

@@ -87,6 +87,8 @@ export class Compactor {
   /** The error of the compaction policy for the current version, if it failed. */
   policyFailure: EngineError | undefined;
   #mergesSinceFlush = 0;
+  /** The part of its memtable that the running flush has processed; undefined if none runs. */
+  flushedFraction: number | undefined;
   bytesWritten = { table: 0, compaction: 0 };
   bytesRead = 0;
 
@@ -305,9 +307,13 @@ export class Compactor {
     };
     const event = this.#beginEvent("flush", `${memtable.keyCount} keys`);
     let result: JobResult | undefined;
+    this.flushedFraction = 0;
     try {
       // A flush interrupts the compaction on its thread, so paced writers must follow its steps.
-      result = await background.run(job, this.#deps.onProgress);
+      result = await background.run(job, (bytes) => {
+        this.flushedFraction! += bytes / job.endOffset;
+        this.#deps.onProgress(bytes);
+      });
       tree.installFlush(memtable, result.tables[0]!);
       this.bytesWritten.table += result.bytesWritten;
       this.#mergesSinceFlush = 0;
@@ -316,6 +322,7 @@ export class Compactor {
       this.#flushFailure = ioError(error, "cannot flush a memtable");
       this.#handleFailure(this.#flushFailure, [job.tableId]);
     } finally {
+      this.flushedFraction = undefined;
       this.#endEvent(event, result?.bytesWritten);
     }
   }

@@ -378,7 +378,9 @@ class Lsm implements Engine {
         this.#background.prepare();
         this.#background.setPace(Pace.full);
       }
-      return true;
+      // The rest of the memtable is handed out in step with the flush (back-pressure.ts).
+      const { flushedFraction } = this.#compactor;
+      return flushedFraction === undefined || this.#tree.usedReserveFraction <= flushedFraction;
     }
     if (this.#tree.sealed.length >= SEALED_MAX) return false;
     const maySpread = this.#options.spreadsWork === true && !this.#compactor.isBusy;

@@ -230,6 +230,12 @@ export class Tree {
     return this.writer.endOffset > NEARLY_FULL_FRACTION * this.#active.image.capacityBytes;
   }
 
+  /** The used part of the space that remained when the memtable became nearly full. */
+  get usedReserveFraction(): number {
+    const fraction = this.writer.endOffset / this.#active.image.capacityBytes;
+    return (fraction - NEARLY_FULL_FRACTION) / (1 - NEARLY_FULL_FRACTION);
+  }
+
   /** Seals the memtable, and starts a new one with space for at least `length` bytes. */
   rotateMemtable(length: number): void {
     this.writer.seal();

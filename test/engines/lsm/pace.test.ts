@@ -50,11 +50,12 @@ describe("the pace of lsm background work", () => {
   });
 
   it("is throttled until the next memtable is nearly full", async () => {
-    await runDuringFlush(true, (engine, pace) => {
-      for (let i = 0; i < 30; i++) engine.put(bytes(`more ${i}`), VALUE);
+    await runDuringFlush(true, async (engine, pace) => {
+      for (let i = 0; i < 44; i++) expect(engine.put(bytes(`more ${i}`), VALUE)).toBeUndefined();
       expect(pace()).toBe(Pace.spread);
-      for (let i = 0; i < 22; i++) expect(engine.put(bytes(`last ${i}`), VALUE)).toBeUndefined();
+      const last = Array.from({ length: 8 }, (_, i) => engine.put(bytes(`last ${i}`), VALUE));
       expect(pace()).toBe(Pace.full);
+      await Promise.all(last);
     });
   });
 
@@ -91,6 +92,30 @@ it("a flush gives paced writers credit for each of its steps", async () => {
     expect(credit.mock.calls.length, "about one step per 64 KiB").toBeGreaterThanOrEqual(14);
     await engine.close();
   });
+});
+
+it("the last quarter of a memtable fills in step with the flush of the previous one", async () => {
+  const phases: string[] = [];
+  const engine = await openTinyLsm(new MemoryFileSystem(), {
+    cacheBytes: 2 ** 22,
+    settings: { memtableBytes: 2 ** 20 },
+    onEvent: ({ kind, phase }) => void (kind === "flush" && phases.push(phase)),
+  });
+  /** The number of writes that each wait during the first flush was preceded by. */
+  const bursts = [0];
+  for (let i = 0; !phases.includes("end"); i++) {
+    const written = engine.put(bytes(`key ${i}`), VALUE);
+    if (phases.length > 0) bursts[bursts.length - 1]!++;
+    if (written === undefined) continue;
+    await written;
+    bursts.push(0);
+  }
+  await engine.close();
+  // A memtable holds about 1,020 writes, and its flush has 15 steps.
+  expect(bursts[0]).toBeGreaterThan(750);
+  expect(bursts[0]).toBeLessThan(780);
+  expect(bursts.length).toBeGreaterThan(4);
+  expect(Math.max(...bursts.slice(1))).toBeLessThan(100);
 });
 
 it.each([
