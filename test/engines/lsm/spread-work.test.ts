@@ -27,7 +27,7 @@ test.each([
 });
 
 test.skipIf(!hasProc()).each([true, false])(
-  "with yieldsCores %s, the priority of a worker thread is lowered or not",
+  "yieldsCores %s determines the priority of a worker thread (needs /proc)",
   async (yieldsCores) => {
     const listThreads = () => fs.readdirSync("/proc/self/task").map(Number);
     const before = listThreads();
