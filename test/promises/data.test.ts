@@ -7,6 +7,7 @@ import os from "node:os";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { hashCostProfile, loadCostProfile } from "../../bench/costs/profile.ts";
 import { captureEnvironment } from "../../bench/doctor/environment.ts";
 import { EngineError } from "../../engines/errors.ts";
 import { openEngine } from "../../engines/public.ts";
@@ -157,7 +158,8 @@ const CHECKS: Record<string, readonly [what: string, check: (file: string) => Pr
 
 /**
  * A journal that names its machine and commit resumes only there. This checks that it is refused
- * unharmed, and then replaces only that description with the current one.
+ * unharmed, and then replaces only that description, and the hashes of the commit's built-in cost
+ * profiles, with the current ones.
  */
 async function adoptJournal(out: string): Promise<void> {
   const file = path.join(out, "runs.jsonl");
@@ -167,7 +169,16 @@ async function adoptJournal(out: string): Promise<void> {
   expect(err).toContain("contains runs from another machine or version");
   expect(fs.readFileSync(file, "utf8")).toBe(recorded);
   const environment = captureEnvironment(out);
-  const adopt = (key: string, value: unknown) => (key === "environment" ? environment : value);
+  const profiles = new Map(
+    ["hashlog", "memory"].map((engine) => {
+      return [`the cost profile of ${engine}`, hashCostProfile(loadCostProfile("auto", engine)!)];
+    }),
+  );
+  const adopt = (key: string, value: { path?: string } | null) => {
+    if (key === "environment") return environment;
+    const sha256 = profiles.get(value?.path ?? "");
+    return sha256 === undefined ? value : { ...value, sha256 };
+  };
   fs.writeFileSync(
     file,
     recorded.replace(/.+/g, (line) => JSON.stringify(JSON.parse(line, adopt))),
