@@ -410,7 +410,7 @@ export class JournalWriter {
   constructor(file: File, endOffset: number) {
     this.#file = file;
     this.#endOffset = endOffset;
-    // Where the file can be mapped, an append then needs no system call.
+    // This lets the file map its tail, so that an append needs no system call.
     file.expectAppends?.(true);
   }
 

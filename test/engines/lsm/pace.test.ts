@@ -101,7 +101,7 @@ it("the last quarter of a memtable fills in step with the flush of the previous 
     settings: { memtableBytes: 2 ** 20 },
     onEvent: ({ kind, phase }) => void (kind === "flush" && phases.push(phase)),
   });
-  /** The number of writes that each wait during the first flush was preceded by. */
+  /** The numbers of writes between two waits, during the first flush. */
   const bursts = [0];
   for (let i = 0; !phases.includes("end"); i++) {
     const written = engine.put(bytes(`key ${i}`), VALUE);
