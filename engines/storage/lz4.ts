@@ -19,6 +19,7 @@ import {
   AT_MOST,
   addToLocal,
   BELOW,
+  breakIf,
   type Code,
   doWhileLoop,
   EQUAL,
@@ -33,6 +34,7 @@ import {
   LOAD_32,
   LOAD_64,
   LOAD_128,
+  NOT_EQUAL,
   OR,
   RETURN,
   SELECT,
@@ -44,9 +46,11 @@ import {
   SUBTRACT,
   set,
   TIMES,
+  TRAILING_ZEROS_64,
   tryWasm,
   when,
   whileLoop,
+  XOR_64,
 } from "./wasm.ts";
 
 // If its optional binary is missing, an `import` of this CommonJS package also causes an unhandled
@@ -57,8 +61,8 @@ interface Lz4 {
   readonly memory: { readonly buffer: ArrayBuffer; grow(pages: number): void };
   /** Returns the end of the output, or 0 if the input is not valid. */
   decode(from: number, fromEnd: number, to: number, toEnd: number): number;
-  /** Returns the end of the output. `table` is the address of `TABLE_BYTES` for the hash table. */
-  encode(from: number, fromEnd: number, to: number, table: number): number;
+  /** Returns the end of the output. `from` must be `TABLE_BYTES`: the hash table lies before it. */
+  encode(from: number, fromEnd: number, to: number): number;
 }
 
 // The indexes of the WebAssembly locals: first the parameters, then the variables.
@@ -133,13 +137,15 @@ const HASH_FACTOR = 2_654_435_761;
  * the last 5 bytes are literals.
  */
 const [MATCH_START_MIN, LITERALS_MIN] = [12, 5];
-/** The step between match attempts grows by one byte after every `1 << SKIP_BITS` failures. */
-const SKIP_BITS = 6;
+/**
+ * The step between match attempts grows by one byte after every `1 << SKIP_BITS` failures. The
+ * value is Snappy's (`CompressFragment` in snappy.cc). LZ4's 6 saves only 0.1 % more of a text.
+ */
+const SKIP_BITS = 5;
 
-// The indexes of the encoder's locals: its last parameter, and its additional variables.
-const TABLE = 3;
-const [ANCHOR, AT, MATCH, WORD, SLOT, TRIES, FOUND] = [7, 8, 9, 10, 11, 12, 13];
-const [TOKEN_AT, TOKEN, LAST_START, LAST_END] = [14, 15, 16, 17];
+// The indexes of the encoder's additional variables.
+const [ANCHOR, AT, MATCH, WORD, SLOT, TRIES] = [3, 7, 8, 9, 10, 11];
+const [TOKEN_AT, TOKEN, LAST_START, LAST_END] = [12, 13, 14, 15];
 
 /** Writes the extra bytes of a length of 15 or more. The token holds the first 15. */
 const writeLength: Code = when(
@@ -164,23 +170,21 @@ const writeLiterals: Code = [
   copy(LOAD_128, STORE_128, 16),
   set(TO, get(STOP)),
 ];
+/** Leaves AT at a match, or beyond LAST_START. Most of the encoder's time is spent in this loop. */
 const findMatch: Code = [
   set(TRIES, int(1 << SKIP_BITS)),
-  doWhileLoop(
+  whileLoop(
     [
       set(WORD, get(AT), LOAD_32),
       set(SLOT, get(WORD), int(HASH_FACTOR), TIMES, int(32 - TABLE_BITS), SHIFT_RIGHT),
-      set(SLOT, get(SLOT), int(1), SHIFT_LEFT, get(TABLE), ADD),
-      set(MATCH, get(SLOT), LOAD_16, get(FROM), ADD),
-      ...[get(SLOT), get(AT), get(FROM), SUBTRACT, STORE_16],
-      set(FOUND, get(MATCH), LOAD_32, get(WORD), EQUAL),
-      when(
-        [get(FOUND), IS_ZERO],
-        addToLocal(AT, get(TRIES), int(SKIP_BITS), SHIFT_RIGHT),
-        addToLocal(TRIES, int(1)),
-      ),
+      set(SLOT, get(SLOT), int(1), SHIFT_LEFT),
+      set(MATCH, get(SLOT), LOAD_16, int(TABLE_BYTES), ADD),
+      ...[get(SLOT), get(AT), int(TABLE_BYTES), SUBTRACT, STORE_16],
+      ...[get(MATCH), LOAD_32, get(WORD), NOT_EQUAL],
     ],
-    [get(FOUND), IS_ZERO, get(AT), get(LAST_START), AT_MOST, AND],
+    addToLocal(AT, get(TRIES), int(SKIP_BITS), SHIFT_RIGHT),
+    addToLocal(TRIES, int(1)),
+    breakIf([get(AT), get(LAST_START), ABOVE]),
   ),
 ];
 const loadPreviousByte = (local: number): Code => [get(local), int(1), SUBTRACT, LOAD_8];
@@ -191,20 +195,25 @@ const extendBack: Code = whileLoop(
   ],
   ...[addToLocal(AT, int(-1)), addToLocal(MATCH, int(-1))],
 );
-const extend = (load: Code, equal: number, bytes: number): Code =>
+/** Moves STOP past the bytes that equal those at SOURCE, but not beyond LAST_END. */
+const extendForward: Code = [
   whileLoop(
     [
-      ...[get(STOP), get(LAST_END), int(bytes), SUBTRACT, AT_MOST],
-      ...[get(STOP), load, get(SOURCE), load, equal, AND],
+      ...[get(STOP), get(LAST_END), int(8), SUBTRACT, AT_MOST],
+      ...[get(STOP), LOAD_64, get(SOURCE), LOAD_64, EQUAL_64, AND],
     ],
-    ...[addToLocal(STOP, int(bytes)), addToLocal(SOURCE, int(bytes))],
-  );
+    ...[addToLocal(STOP, int(8)), addToLocal(SOURCE, int(8))],
+  ),
+  // The lowest bit that differs lies in the first byte that differs.
+  set(LENGTH, get(STOP), LOAD_64, get(SOURCE), LOAD_64, XOR_64, TRAILING_ZEROS_64),
+  addToLocal(STOP, get(LENGTH), int(3), SHIFT_RIGHT),
+  set(STOP, get(STOP), get(LAST_END), get(STOP), get(LAST_END), BELOW, SELECT),
+];
 const writeMatch: Code = [
   ...[get(TO), get(AT), get(MATCH), SUBTRACT, STORE_16, addToLocal(TO, int(2))],
   set(SOURCE, get(MATCH), int(4), ADD),
   set(STOP, get(AT), int(4), ADD),
-  extend(LOAD_64, EQUAL_64, 8),
-  extend(LOAD_8, EQUAL, 1),
+  extendForward,
   set(LENGTH, get(STOP), get(AT), SUBTRACT, int(4), SUBTRACT),
   ...[get(TOKEN_AT), get(TOKEN), shortLength, OR, STORE_8],
   set(AT, get(STOP)),
@@ -218,7 +227,7 @@ const writeMatch: Code = [
  */
 function buildEncoder(): Code {
   return [
-    ...[get(TABLE), int(0), int(TABLE_BYTES), FILL],
+    ...[int(0), int(0), int(TABLE_BYTES), FILL],
     set(ANCHOR, get(FROM)),
     set(AT, get(FROM), int(1), ADD),
     set(LAST_START, get(FROM_END), int(MATCH_START_MIN), SUBTRACT),
@@ -227,7 +236,7 @@ function buildEncoder(): Code {
       [get(AT), get(LAST_START), AT_MOST],
       findMatch,
       when(
-        [get(FOUND)],
+        [get(AT), get(LAST_START), AT_MOST],
         extendBack,
         set(LENGTH, get(AT), get(ANCHOR), SUBTRACT),
         writeLiterals,
@@ -246,7 +255,7 @@ const PAGE_BYTES = 65_536;
 const wasm = tryWasm(() => {
   const functions = [
     { name: "decode", parameters: 4, variables: 7, code: buildDecoder() },
-    { name: "encode", parameters: 4, variables: 14, code: buildEncoder() },
+    { name: "encode", parameters: 3, variables: 13, code: buildEncoder() },
   ];
   return instantiate(functions, PAGES) as Lz4;
 });
@@ -278,7 +287,7 @@ export function compressBlock(block: Uint8Array): Uint8Array {
   bytes[start + 1] = length >>> 8;
   bytes[start + 2] = length >>> 16;
   bytes[start + 3] = 0;
-  return bytes.subarray(start, wasm.encode(TABLE_BYTES, end, start + 4, 0));
+  return bytes.subarray(start, wasm.encode(TABLE_BYTES, end, start + 4));
 }
 
 /**

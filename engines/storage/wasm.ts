@@ -22,7 +22,9 @@ export const [IS_ZERO, EQUAL, BELOW, ABOVE, AT_MOST, AT_LEAST] = [
 export const [ADD, SUBTRACT, TIMES, AND, OR] = [0x6a, 0x6b, 0x6c, 0x71, 0x72];
 export const [SHIFT_LEFT, SHIFT_RIGHT] = [0x74, 0x76];
 /** Compares two 64-bit integers for equality. */
-export const EQUAL_64 = 0x51;
+export const [NOT_EQUAL, EQUAL_64, XOR_64] = [0x47, 0x51, 0x85];
+/** Counts the trailing zero bits of an i64, and leaves the count as an i32. */
+export const TRAILING_ZEROS_64: Code = [0x7a, 0xa7];
 /** Selects one of two values by a condition. */
 export const SELECT = 0x1b;
 /** Fills a range of memory. Operands: address, byte, length. */
@@ -51,6 +53,8 @@ export const whileLoop = (condition: Code, ...steps: Code): Code => [
   ...[LOOP, NO_RESULT, when(condition, steps, BRANCH, 1)],
   END,
 ];
+/** Leaves a `whileLoop`. It must be one of the loop's own steps, and not inside a `when`. */
+export const breakIf = (condition: Code): Code => [condition, BRANCH_IF, 0];
 
 export function int(value: number): Code {
   const bytes: number[] = [];
