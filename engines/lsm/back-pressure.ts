@@ -12,6 +12,8 @@
 // Pacing needs no clock and no estimated rate: writers proceed in small steps, as the compaction
 // does. So many writes wait briefly, instead of a few waiting for a long time. The fraction falls
 // as the spare space fills up, and so converges on the rate at which merging keeps up with writing.
+// Writers below that rate save up to a memtable of credit, so they do not wait while a job syncs
+// its files, or while level 0 is on disk twice at the end of its merge.
 //
 // I3 (writes apply in call order) and I4 (no write waits for a job that has failed) refer to the
 // invariants in lsm.ts.
@@ -26,6 +28,12 @@ interface PressureGauges {
   /** The fraction of the spare space that unmerged data uses (compaction-plan.ts). */
   readonly spareUsage: number;
   readonly isCompacting: boolean;
+}
+
+interface PressureSettings {
+  readonly memtableBytes: number;
+  /** `runs` is the maximum number of tables that the policy leaves in level 0. */
+  readonly policy: { readonly runs: number };
 }
 
 const SLOW_TABLES = 12;
@@ -49,6 +57,7 @@ export class BackPressure {
   readonly #options: EngineOptions;
   readonly #nextEventId: () => number;
   readonly #slowTables: number;
+  readonly #creditBytesMax: number;
   readonly #waiting: WaitingWrite[] = [];
   /** A load in large batches would otherwise leave a buffer of garbage behind with each stall. */
   #spareBatch: WriteBatch | undefined;
@@ -64,23 +73,20 @@ export class BackPressure {
   stalls = 0;
   stallNs = 0;
 
-  /**
-   * @param runs the maximum number of sorted runs (tables) that the compaction policy leaves in
-   *        level 0
-   */
-  constructor(options: EngineOptions, nextEventId: () => number, runs: number) {
+  constructor(options: EngineOptions, nextEventId: () => number, settings: PressureSettings) {
     this.#options = options;
     this.#nextEventId = nextEventId;
-    this.#slowTables = Math.max(SLOW_TABLES, runs + 1);
+    this.#slowTables = Math.max(SLOW_TABLES, settings.policy.runs + 1);
+    this.#creditBytesMax = settings.memtableBytes;
   }
 
   get hasWaiting(): boolean {
     return this.#waiting.length > 0;
   }
 
-  /** Whether the backlog is large enough to pace writes while a compaction runs. */
+  /** Whether writes are paced, and have used up half of the credit that they can save. */
   get isBehind(): boolean {
-    return this.#pace < 1;
+    return this.#pace < 1 && this.#creditBytes < this.#creditBytesMax / 2;
   }
 
   /** Recomputes the mode and the pace from the current backlog of background work. */
@@ -95,8 +101,7 @@ export class BackPressure {
 
   /** Admits more writes, in proportion to the bytes that a job has processed. */
   credit(bytes: number): void {
-    if (this.#mode === "paced")
-      this.#creditBytes = Math.min(bytes, this.#creditBytes + bytes * this.#pace);
+    this.#creditBytes = Math.min(this.#creditBytesMax, this.#creditBytes + bytes * this.#pace);
   }
 
   /** Returns whether `length` bytes may be written now, and if so deducts them from the credit. */

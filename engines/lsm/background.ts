@@ -152,8 +152,11 @@ function hasSpaceForThread(): boolean {
  * takes a few percent of this time.
  */
 const IDLE_MS = 10_000;
-/** On two cores the second thread rarely gets a job, so it gives up its memory sooner. */
-const SECOND_IDLE_MS = 10;
+/**
+ * On two cores the second thread rarely gets a job, so it gives up its memory sooner. It outlasts
+ * the pauses between the compactions of sustained writes.
+ */
+const SECOND_IDLE_MS = 2_000;
 
 /** Above this load, the store's thread needs a core of its own. Stalled writes lower its load. */
 const BUSY_LOAD = 0.95;

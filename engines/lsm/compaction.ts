@@ -13,8 +13,8 @@
 //  2. If no other table can hold an older version of the key, and no snapshot distinguishes the
 //     versions, a delete is dropped, and the sequence number of a value is set to 0.
 //  3. An output table ends when it reaches the target size, but never between two versions of a
-//     key. Once it is half that size, it also ends at a table boundary of the next level, so that a
-//     later merge into that level involves fewer tables.
+//     key. From a quarter of that size on, it also ends at a table boundary of the next level, so
+//     that a later merge into that level involves fewer tables.
 //  4. A value in a value file that is mostly garbage is moved to the output's value file
 //     (value-file.ts).
 //  5. The number of entries read must match the tables' entry counts; a missing entry means
@@ -29,7 +29,15 @@ import { sequenceAt } from "../storage/record.ts";
 import { sortIdsByKey } from "../storage/sort-keys.ts";
 import { EntryKind } from "./block.ts";
 import { EntrySource, LastKey, MergedSources, TableFeeder } from "./entry-source.ts";
-import type { CompactionJob, FlushJob, Job, JobSteps, KeyRange, PartRange } from "./job.ts";
+import {
+  type CompactionJob,
+  type FlushJob,
+  type Job,
+  type JobSteps,
+  type KeyRange,
+  type PartRange,
+  SPLIT_FRACTION_MIN,
+} from "./job.ts";
 import { hasSequenceBetween, LogImage } from "./memtable.ts";
 import { Table } from "./table.ts";
 import type { TableMetadata } from "./table-file.ts";
@@ -352,7 +360,7 @@ class OutputSplitter {
 
   /** Returns whether the current table should end before this key. */
   shouldEndTable(output: TableOutput, keys: Uint8Array, start: number, length: number): boolean {
-    if (!output.isFull(this.#tableBytes / 2)) return false;
+    if (!output.isFull(SPLIT_FRACTION_MIN * this.#tableBytes)) return false;
     const next = this.#next;
     const before = this.#at;
     while (this.#at < next.length && compareTo(next[this.#at]!.largest, keys, start, length) < 0) {

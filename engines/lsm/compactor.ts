@@ -34,7 +34,7 @@ import {
   listRunKeysAfterFlush,
   listRunKeysAfterPlan,
 } from "./filter-bits.ts";
-import type { CompactionJob, FlushJob, JobResult } from "./job.ts";
+import { type CompactionJob, type FlushJob, type JobResult, SPLIT_FRACTION_MIN } from "./job.ts";
 import type { SnapshotList } from "./memtable.ts";
 import type { LsmSettings } from "./settings.ts";
 import { getTablePath } from "./table-file.ts";
@@ -130,6 +130,12 @@ export class Compactor {
     const plan = this.#nextPlan();
     if (plan !== undefined) this.#startCompaction(plan);
     else this.unpackNext();
+  }
+
+  /** Makes sure that a stalled write has a job to wait for, and retries a failed one (I3). */
+  scheduleForStall(): void {
+    // Running jobs schedule their successors, so planning for every stall would be wasted.
+    if (this.failure !== undefined || !this.isBusy) this.schedule();
   }
 
   /**
@@ -396,8 +402,8 @@ export class Compactor {
     const { groups, range } = part;
     const job = this.#createCompactionJob(plan, part);
     for (const id of job.outputIds) unlisted.add(id);
-    // Pin the version only for this part, because a pin keeps replaced tables on disk.
-    const pinned = tree.version.hold();
+    // A pin of the entire version would keep the inputs of finished parts on disk.
+    const pinned = tree.version.select(groups.flat()).hold();
     try {
       const result = await background.run(job, onProgress);
       const newTables = tree.files.openTables(result.tables);
@@ -438,7 +444,7 @@ export class Compactor {
       for (const { liveBytes } of metadata.valueUses)
         inputBytes += liveBytes / VALUE_FILE_SIZE_FACTOR;
     }
-    const outputs = plan.splits ? Math.ceil((2 * inputBytes) / tableBytes) + 1 : 1;
+    const outputs = plan.splits ? Math.ceil(inputBytes / (SPLIT_FRACTION_MIN * tableBytes)) + 1 : 1;
     return {
       kind: "compaction",
       dir: options.dir,

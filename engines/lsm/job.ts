@@ -37,6 +37,12 @@ export interface PartRange {
   readonly end: Uint8Array | undefined;
 }
 
+/**
+ * The fraction of `tableBytes` from which an output table may end at a table boundary of the next
+ * level. Smaller tables make smaller merges, which need less space and divide evenly among threads.
+ */
+export const SPLIT_FRACTION_MIN = 1 / 4;
+
 /** Merges tables. */
 export interface CompactionJob extends CommonJob {
   readonly kind: "compaction";

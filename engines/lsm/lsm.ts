@@ -154,7 +154,7 @@ class Lsm implements Engine {
     this.#background = background;
     let events = 0;
     const nextEventId = (): number => ++events;
-    this.#pressure = new BackPressure(options, nextEventId, settings.policy.runs);
+    this.#pressure = new BackPressure(options, nextEventId, settings);
     this.#tree = new Tree(options, settings);
     this.#syncAhead = new SyncAhead(
       (path) => options.fileSystem.openSync(path, "write"),
@@ -432,7 +432,7 @@ class Lsm implements Engine {
     if (failure !== undefined) throw createReadOnlyError(failure);
     const done = this.#pressure.wait(fill);
     this.#background.setPace(Pace.full);
-    this.#compactor.schedule();
+    this.#compactor.scheduleForStall();
     this.#rejectIfStuck();
     return done;
   }

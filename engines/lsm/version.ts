@@ -81,6 +81,12 @@ export class TreeVersion {
     return new TreeVersion(levels, this.#onObsolete);
   }
 
+  /** Returns a version with only these tables. Holding it keeps no other table on disk. */
+  select(tables: readonly Table[]): TreeVersion {
+    const levels = this.levels.map((level) => level.filter((table) => tables.includes(table)));
+    return new TreeVersion(levels, this.#onObsolete);
+  }
+
   hold(): this {
     if (this.#references++ === 0) for (const table of this.tables()) table.references++;
     return this;

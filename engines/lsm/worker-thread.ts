@@ -144,8 +144,8 @@ async function processJob({ number, job }: JobRequest): Promise<number> {
       bytes += step.value;
       unreportedBytes += step.value;
       // Paced writers proceed with each report (back-pressure.ts), and no writer waits while jobs
-      // are throttled.
-      if (bytes >= YIELD_BYTES || (job.kind !== "unpack" && pace[0] === Pace.full)) {
+      // are throttled. A compaction reports less often, since each of its bytes admits few writes.
+      if (bytes >= YIELD_BYTES || (job.kind === "flush" && pace[0] === Pace.full)) {
         if (unreportedBytes > 0) sendReport({ kind: "progress", number, bytes: unreportedBytes });
         unreportedBytes = 0;
       }

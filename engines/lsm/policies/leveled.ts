@@ -17,7 +17,7 @@ import type { CompactionPolicy, PolicyTable, PolicyTree } from "../policy.ts";
 import { createCompactionChoice, sumTableBytes } from "./tables.ts";
 
 /** The maximum number of tables that one plan picks from a level other than level 0. */
-const TABLES_PER_PLAN_MAX = 8;
+const TABLES_PER_PLAN_MAX = 16;
 /** While a deeper level needs compaction, level 0 may exceed its trigger by this many tables. */
 const LEVEL0_EXTRA_TABLES = 4;
 

@@ -14,6 +14,8 @@ const IDLE = { level0Tables: 0, spareUsage: 0, isCompacting: false };
 const SLOW = { level0Tables: 12, spareUsage: 0, isCompacting: true };
 const STOP = { level0Tables: 24, spareUsage: 0, isCompacting: true };
 
+const SETTINGS = { memtableBytes: 10_000, policy: { runs: 11 } };
+
 interface Fixture {
   readonly pressure: BackPressure;
   readonly clock: { now(): number; time: number };
@@ -27,7 +29,7 @@ function createFixture(): Fixture {
   const onEvent = ({ kind, phase, id }: EngineEvent) => void events.push(`${kind} ${phase} ${id}`);
   let lastId = 0;
   const options = completeOptions({ dir: "/store", clock, onEvent });
-  return { pressure: new BackPressure(options, () => ++lastId, 11), clock, events };
+  return { pressure: new BackPressure(options, () => ++lastId, SETTINGS), clock, events };
 }
 
 function getBatchKey(batch: Batch): string {
@@ -90,6 +92,16 @@ describe("back-pressure", () => {
     let admitted = 0;
     while (pressure.tryAdmit(100)) admitted += 100;
     expect(admitted).toBeLessThanOrEqual(10_100);
+  });
+
+  it("lets slow writers spend saved credit, and is behind only when half of it is gone", () => {
+    const { pressure } = createFixture();
+    pressure.update(IDLE);
+    for (let step = 0; step < 10; step++) pressure.credit(1000);
+    pressure.update({ ...IDLE, spareUsage: 0.6, isCompacting: true });
+    expect([pressure.tryAdmit(4000), pressure.isBehind]).toEqual([true, false]);
+    expect([pressure.tryAdmit(6000), pressure.isBehind]).toEqual([true, true]);
+    expect(pressure.tryAdmit(1)).toBe(false);
   });
 
   it("stops writes when level 0 has too many tables, regardless of credit", () => {

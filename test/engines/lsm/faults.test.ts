@@ -144,8 +144,8 @@ describe("lsm when two parts of a compaction fail", () => {
 describe("lsm when one file system call fails", () => {
   // The last column shifts the sample of failing calls, so that rows can try different calls.
   it.each<[string, EngineOptions["settings"], number]>([
-    ["ENOSPC", {}, 2],
-    ["EIO", {}, 2],
+    ["ENOSPC", {}, 4],
+    ["EIO", {}, 4],
     // The test's values have up to 2500 bytes, so this stores some in value files.
     ["EIO", { largeValueBytes: 1000 }, 7],
   ])(

@@ -4,6 +4,7 @@
 
 import { expect, it } from "vitest";
 import type { Engine } from "../../../engines/engine.ts";
+import { readManifest } from "../../../engines/storage/manifest.ts";
 import { MemoryFileSystem } from "../support/memory-filesystem.ts";
 import { createXorshift } from "../support/stores.ts";
 import { STORE_DIR } from "../support/tiny-store.ts";
@@ -80,4 +81,22 @@ it("overwrites stay within the space limit, and stall only briefly", async () =>
   expect(peak, `seed ${SEED}`).toBeLessThan(1.3);
   // Compacting the entire store would take 110 steps.
   expect(longestWait, `seed ${SEED}`).toBeLessThan(100);
+});
+
+it("the parts of a compaction do not keep each other's replaced tables on disk", async () => {
+  const disk = new MemoryFileSystem();
+  const engine = await openTinyLsm(disk, { settings: SETTINGS });
+  const everListed = new Set<string>();
+  const lingering = new Set<string>();
+  for (let i = 0; i < 2000; i++) {
+    await engine.put(encodeKey((i * 4327) % RECORDS), VALUE);
+    const listed = new Set(readManifest(disk, STORE_DIR)!.map(({ name }) => name));
+    for (const name of disk.listSync(STORE_DIR).filter((each) => each.endsWith(".sst"))) {
+      if (listed.has(name)) everListed.add(name);
+      else if (everListed.has(name)) lingering.add(name);
+    }
+  }
+  await engine.close();
+  expect(everListed.size).toBeGreaterThan(50);
+  expect([...lingering]).toEqual([]);
 });
