@@ -6,7 +6,7 @@
 //  2. Overlapping tables in all levels down to the output level are added to the merge. Chosen
 //     tables of level 1 or deeper are merged separately, unless they overlap the same tables.
 //  3. Tables that overlap nothing down to the output level are moved without being read: those of
-//     level 0 only all together, and others before the rest of their choice.
+//     level 0 only all together and without deletes, and others before the rest of their choice.
 //  4. The plan lists the other tables that may hold older versions of its keys. A delete is dropped
 //     only if none of these tables can hold its key.
 //
@@ -46,6 +46,7 @@ import { findTableIndex, LEVELS_MAX, TreeVersion } from "./version.ts";
 /** The policy, and the settings that are passed to it. */
 export interface PlanSettings extends Omit<PolicyTree, "levels"> {
   readonly policy: CompactionPolicy;
+  readonly filterBitsByRun?: boolean;
 }
 
 export interface SpaceSettings extends Pick<PlanSettings, "policy" | "memtableBytes"> {
@@ -239,10 +240,7 @@ export function planFullCompaction(
 ): CompactionPlan | undefined {
   const tables = version.tables();
   const usedLevels = version.levels.filter((level) => level.length > 0).length;
-  const hasObsoleteEntries = tables.some(
-    ({ metadata }) => metadata.deleteCount + metadata.entryCount > metadata.keyCount,
-  );
-  const hasWaste = hasObsoleteEntries || usedLevels > 1;
+  const hasWaste = tables.some(({ metadata }) => hasObsoleteEntries(metadata)) || usedLevels > 1;
   const isOneRun = version.levels[0]!.length < 2;
   if (tables.length === 0 || (!hasWaste && isOneRun)) return undefined;
   const total = sumTableBytes(tables);
@@ -374,7 +372,7 @@ function planStep(
   version: TreeVersion,
   from: readonly Table[],
   { fromLevel, toLevel }: Pick<CompactionPlan, "fromLevel" | "toLevel">,
-  { levelBaseBytes }: PlanSettings,
+  { levelBaseBytes, filterBitsByRun }: PlanSettings,
 ): CompactionPlan {
   const inputs = version.levels.map((_, level) => (level === 0 && fromLevel === 0 ? from : []));
   let { smallest, largest } = computeKeyRange(from);
@@ -389,7 +387,9 @@ function planStep(
     }
   }
   const groups = toMergeGroups(inputs);
-  const isMove = toLevel > fromLevel && inputs.flat().length === from.length && areDisjoint(from);
+  const isAlone = toLevel > fromLevel && inputs.flat().length === from.length;
+  // With `filterBitsByRun`, the filters of level 0 are too large for a deeper level.
+  const isMove = isAlone && (from.length === 1 || (!filterBitsByRun && isSortedInput(from)));
   const plan = { fromLevel, toLevel, groups, older, isMove, splits: true };
   const below = inputs[toLevel]!;
   const isDivided = below.length > 1 && toLevel > fromLevel && (fromLevel === 0 || from.length > 1);
@@ -511,10 +511,16 @@ function overlaps(left: KeyRange, right: KeyRange): boolean {
   );
 }
 
-function areDisjoint(tables: readonly Table[]): boolean {
+/** Whether merging the tables would drop nothing: they are disjoint, and have only live values. */
+function isSortedInput(tables: readonly Table[]): boolean {
   const ranges = tables.map(({ metadata }) => metadata);
+  if (ranges.some(hasObsoleteEntries)) return false;
   ranges.sort((left, right) => compareKeys(left.smallest, right.smallest));
   return ranges.every((range, at) => at === 0 || !overlaps(ranges[at - 1]!, range));
+}
+
+function hasObsoleteEntries({ deleteCount, entryCount, keyCount }: Table["metadata"]): boolean {
+  return deleteCount + entryCount > keyCount;
 }
 
 function minKey(left: Uint8Array, right: Uint8Array): Uint8Array {

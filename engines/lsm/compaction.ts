@@ -25,7 +25,7 @@ import { openCached } from "../storage/file-cache.ts";
 import type { File, FileSystem } from "../storage/filesystem.ts";
 import { compareRanges } from "../storage/keys.ts";
 import { LOG_HEADER_BYTES } from "../storage/log-file.ts";
-import { sequenceAt } from "../storage/record.ts";
+import { recordBytes, sequenceAt } from "../storage/record.ts";
 import { sortIdsByKey } from "../storage/sort-keys.ts";
 import { EntryKind } from "./block.ts";
 import { EntrySource, LastKey, MergedSources, TableFeeder } from "./entry-source.ts";
@@ -70,10 +70,17 @@ function* runFlush(job: FlushJob, fileSystem: FileSystem): JobSteps {
     let newerSequence = Number.POSITIVE_INFINITY;
     let stepBytes = 0;
     for (let i = 0; i < sorted.length; i++) {
+      if (stepBytes >= STEP_BYTES) {
+        yield stepBytes;
+        stepBytes = 0;
+      }
       if (i % PREFETCH_RECORDS === 0) image.prefetch(sorted, i, i + PREFETCH_RECORDS);
       const offset = sorted[i]!;
       const keyStart = image.keyStart(offset);
       const keyLength = image.keyLength(offset);
+      const valueLength = image.valueLength(offset);
+      // The steps add up to the size of the log, since writers follow them (back-pressure.ts).
+      stepBytes += recordBytes(keyLength, valueLength);
       const sequence = sequenceAt(buffer, offset);
       const isNewest = writer.isNewKey(bytes, keyStart, keyLength);
       const isKept = isNewest || hasSequenceBetween(job.snapshots, sequence, newerSequence);
@@ -81,7 +88,6 @@ function* runFlush(job: FlushJob, fileSystem: FileSystem): JobSteps {
       if (!isKept) continue;
       const kind = image.isPut(offset) ? EntryKind.value : EntryKind.delete;
       const valueStart = keyStart + keyLength;
-      const valueLength = image.valueLength(offset);
       writer.add(
         isNewest,
         bytes,
@@ -94,10 +100,6 @@ function* runFlush(job: FlushJob, fileSystem: FileSystem): JobSteps {
         valueStart,
         valueLength,
       );
-      stepBytes += keyLength + valueLength;
-      if (stepBytes < STEP_BYTES) continue;
-      yield stepBytes;
-      stepBytes = 0;
     }
     yield* output.finish();
     const tables = output.publish();

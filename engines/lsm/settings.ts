@@ -167,7 +167,7 @@ function createCompactionSettingSpecs(options: SettingsInput) {
       meaning:
         "maximum bytes on disk per 100 bytes of data while keys are overwritten: writes slow " +
         "down near this limit. Applies to stores of about 100 memtables or more, and not to " +
-        "large values (`largeValueBytes`)",
+        "large values (`largeValueBytes`); `lazy-leveled` can take a tenth more",
     },
     tiered: {
       kind: "boolean",

@@ -21,8 +21,9 @@ export const [IS_ZERO, EQUAL, BELOW, ABOVE, AT_MOST, AT_LEAST] = [
 ];
 export const [ADD, SUBTRACT, TIMES, AND, OR] = [0x6a, 0x6b, 0x6c, 0x71, 0x72];
 export const [SHIFT_LEFT, SHIFT_RIGHT] = [0x74, 0x76];
-/** Compares two 64-bit integers for equality. */
-export const [NOT_EQUAL, EQUAL_64, XOR_64] = [0x47, 0x51, 0x85];
+export const NOT_EQUAL = 0x47;
+/** These take two 64-bit integers. */
+export const [EQUAL_64, XOR_64] = [0x51, 0x85];
 /** Counts the trailing zero bits of an i64, and leaves the count as an i32. */
 export const TRAILING_ZEROS_64: Code = [0x7a, 0xa7];
 /** Selects one of two values by a condition. */

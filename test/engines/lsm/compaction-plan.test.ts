@@ -340,6 +340,18 @@ describe("compaction plans", () => {
     }
   });
 
+  it("merge sorted input that has deletes, or filters that are sized for level 0", () => {
+    const settings = createLeveledSettings(2, 1000);
+    const level0 = [createFakeTable(["g", "h"], 9), createFakeTable(["d", "f"], 8)];
+    const isMove = (given: PlanSettings) => planCompaction(createVersion([level0]), given)!.isMove;
+    expect([isMove(settings), isMove({ ...settings, filterBitsByRun: true })]).toEqual([
+      true,
+      false,
+    ]);
+    Object.assign(level0[0]!.metadata, { deleteCount: 1 });
+    expect(isMove(settings)).toBe(false);
+  });
+
   it("merge tables of level 0 that share only a boundary key", () => {
     const level0 = [createFakeTable(["f", "h"], 9), createFakeTable(["d", "f"], 8)];
     const settings = { ...createLeveledSettings(2, 1000), spacePercentMax: 130 };

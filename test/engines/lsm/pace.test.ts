@@ -94,29 +94,32 @@ it("a flush gives paced writers credit for each of its steps", async () => {
   });
 });
 
-it("the last quarter of a memtable fills in step with the flush of the previous one", async () => {
-  const phases: string[] = [];
-  const engine = await openTinyLsm(new MemoryFileSystem(), {
-    cacheBytes: 2 ** 22,
-    settings: { memtableBytes: 2 ** 20 },
-    onEvent: ({ kind, phase }) => void (kind === "flush" && phases.push(phase)),
-  });
-  /** The numbers of writes between two waits, during the first flush. */
-  const bursts = [0];
-  for (let i = 0; !phases.includes("end"); i++) {
-    const written = engine.put(bytes(`key ${i}`), VALUE);
-    if (phases.length > 0) bursts[bursts.length - 1]!++;
-    if (written === undefined) continue;
-    await written;
-    bursts.push(0);
-  }
-  await engine.close();
-  // A memtable holds about 1,020 writes, and its flush has 15 steps.
-  expect(bursts[0]).toBeGreaterThan(750);
-  expect(bursts[0]).toBeLessThan(780);
-  expect(bursts.length).toBeGreaterThan(4);
-  expect(Math.max(...bursts.slice(1))).toBeLessThan(100);
-});
+it.each([2000, 10])(
+  "the end of a memtable fills in step with the previous flush: %i keys",
+  async (keys) => {
+    const phases: string[] = [];
+    const engine = await openTinyLsm(new MemoryFileSystem(), {
+      cacheBytes: 2 ** 22,
+      settings: { memtableBytes: 2 ** 20 },
+      onEvent: ({ kind, phase }) => void (kind === "flush" && phases.push(phase)),
+    });
+    /** The numbers of writes between two waits, during the first flush. */
+    const bursts = [0];
+    for (let i = 0; !phases.includes("end"); i++) {
+      const written = engine.put(bytes(`key ${i % keys}`), VALUE);
+      if (phases.length > 0) bursts[bursts.length - 1]!++;
+      if (written === undefined) continue;
+      await written;
+      bursts.push(0);
+    }
+    await engine.close();
+    // A memtable holds about 1,020 writes, and its flush has 15 steps.
+    expect(bursts[0]).toBeGreaterThan(750);
+    expect(bursts[0]).toBeLessThan(780);
+    expect(bursts.length).toBeGreaterThan(4);
+    expect(Math.max(...bursts.slice(1))).toBeLessThan(100);
+  },
+);
 
 it.each([
   [1, [4, 8, 12]],
