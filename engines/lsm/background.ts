@@ -152,11 +152,10 @@ function hasSpaceForThread(): boolean {
  * takes a few percent of this time.
  */
 const IDLE_MS = 10_000;
-/**
- * On two cores the second thread rarely gets a job, so it gives up its memory sooner. It outlasts
- * the pauses between the compactions of sustained writes.
- */
-const SECOND_IDLE_MS = 2_000;
+/** On two cores the second thread rarely gets a job, so it gives up its memory sooner. */
+const SECOND_IDLE_MS = 10;
+/** A second thread that writers have needed outlasts the pauses between their compactions. */
+const NEEDED_SECOND_IDLE_MS = 2_000;
 
 /** Above this load, the store's thread needs a core of its own. Stalled writes lower its load. */
 const BUSY_LOAD = 0.95;
@@ -183,6 +182,7 @@ export class WorkerBackground implements Background {
   readonly #threads: readonly [JobThread, JobThread];
   #jobCount = 0;
   #isClosed = false;
+  #secondIdleMs = SECOND_IDLE_MS;
   #cancelIdleTimer = (): void => {};
   #cancelSecondTimer = (): void => {};
   isBehind = false;
@@ -207,6 +207,7 @@ export class WorkerBackground implements Background {
     const mayUseSecond =
       job.kind === "compaction" && this.#pace[0] === Pace.full && (isCoreFree || this.isBehind);
     const thread = mayUseSecond && first.jobCount > second.jobCount ? second : first;
+    if (thread === second && this.isBehind) this.#secondIdleMs = NEEDED_SECOND_IDLE_MS;
     this.#cancelIdleTimer();
     this.#jobCount++;
     return thread.run(job, onProgress).finally(() => {
@@ -245,8 +246,10 @@ export class WorkerBackground implements Background {
     const second = this.#threads[1];
     if (this.#hasThreeCores || this.#isClosed || isAddressSpaceScarce || !second.isStarted) return;
     this.#cancelSecondTimer();
-    this.#cancelSecondTimer = startBackgroundTimer(SECOND_IDLE_MS, () => {
-      if (!this.isBehind) void second.stopIfIdle();
+    this.#cancelSecondTimer = startBackgroundTimer(this.#secondIdleMs, () => {
+      if (this.isBehind) return;
+      this.#secondIdleMs = SECOND_IDLE_MS;
+      void second.stopIfIdle();
     });
   }
 
