@@ -138,8 +138,9 @@ const HASH_FACTOR = 2_654_435_761;
  */
 const [MATCH_START_MIN, LITERALS_MIN] = [12, 5];
 /**
- * The step between match attempts grows by one byte after every `1 << SKIP_BITS` failures. The
- * value is Snappy's (`CompressFragment` in snappy.cc). LZ4's 6 saves only 0.1 % more of a text.
+ * The step between match attempts grows by one byte after every `1 << SKIP_BITS` failures. Snappy
+ * also starts to skip after 32 (`CompressFragment` in snappy.cc). LZ4's 64 would make a compressed
+ * text only 0.15 % smaller.
  */
 const SKIP_BITS = 5;
 
