@@ -89,7 +89,10 @@ export class InlineBackground implements Background {
     await undefined;
     const steps: JobSteps = runJob(job, this.#fileSystem);
     for (let step = steps.next(); ; step = steps.next()) {
-      if (step.done === true) return step.value;
+      if (step.done === true) {
+        if (step.value.tables.length > 0) this.#fileSystem.syncDirSync(job.dir);
+        return step.value;
+      }
       if (typeof step.value !== "number") {
         syncNow(step.value, steps);
         continue;
@@ -165,14 +168,15 @@ interface PendingJob {
   readonly resolve: (result: JobResult) => void;
   readonly reject: (error: Error) => void;
   readonly onProgress: (bytes: number) => void;
+  isSyncing?: true;
 }
 
 // Runs jobs on up to two worker threads. The first thread runs all flushes, and is started before
 // the first flush is due; a compaction on that thread pauses between its steps to let a flush run.
-// The second thread is started on demand, and runs compactions, or parts of one, when the first
-// thread is busier. While jobs are throttled (`Pace.spread`), only the first thread is used.
-// The same holds on two cores while the store's own thread is busy, which a third would preempt,
-// unless compactions are behind.
+// The second thread is started on demand, and runs compactions, or parts of one, while the first
+// thread is working. If both are, a compaction waits for the one that becomes free first. While
+// jobs are throttled (`Pace.spread`), only the first thread is used. The same holds on two cores
+// while the store's own thread is busy, which a third would preempt, unless compactions are behind.
 
 export class WorkerBackground implements Background {
   readonly #pace = new Int32Array(new SharedArrayBuffer(4));
@@ -180,6 +184,7 @@ export class WorkerBackground implements Background {
   readonly #load = new EventLoopLoad();
   readonly #inline = new InlineBackground(nodeFileSystem);
   readonly #threads: readonly [JobThread, JobThread];
+  readonly #waitingForThread: (() => void)[] = [];
   #jobCount = 0;
   #isClosed = false;
   #secondIdleMs = SECOND_IDLE_MS;
@@ -195,6 +200,7 @@ export class WorkerBackground implements Background {
       new JobThread(data, (job, onProgress) => this.#runInline(job, onProgress)),
       new JobThread(data, (job, onProgress) => this.#threads[0].run(job, onProgress)),
     ];
+    for (const thread of this.#threads) thread.onSyncing = () => this.#wakeWaitingJobs();
   }
 
   get memoryBytes(): number {
@@ -202,15 +208,10 @@ export class WorkerBackground implements Background {
   }
 
   run(job: Job, onProgress: (bytes: number) => void): Promise<JobResult> {
-    const [first, second] = this.#threads;
-    const isCoreFree = this.#hasThreeCores || this.#load.measure() < BUSY_LOAD;
-    const mayUseSecond =
-      job.kind === "compaction" && this.#pace[0] === Pace.full && (isCoreFree || this.isBehind);
-    const thread = mayUseSecond && first.jobCount > second.jobCount ? second : first;
-    if (thread === second && this.isBehind) this.#secondIdleMs = NEEDED_SECOND_IDLE_MS;
     this.#cancelIdleTimer();
     this.#jobCount++;
-    return thread.run(job, onProgress).finally(() => {
+    return this.#dispatch(job, onProgress).finally(() => {
+      this.#wakeWaitingJobs();
       this.#stopSecondSoon();
       if (--this.#jobCount > 0 || this.#isClosed) return;
       this.#cancelIdleTimer = startBackgroundTimer(IDLE_MS, () => {
@@ -240,6 +241,29 @@ export class WorkerBackground implements Background {
     this.#cancelIdleTimer();
     this.#cancelSecondTimer();
     await Promise.all([this.#inline, ...this.#threads].map((runner) => runner.close()));
+  }
+
+  async #dispatch(job: Job, onProgress: (bytes: number) => void): Promise<JobResult> {
+    const [first, second] = this.#threads;
+    while (this.#mayUseSecond(job) && first.isWorking) {
+      if (!second.isWorking) {
+        if (this.isBehind) this.#secondIdleMs = NEEDED_SECOND_IDLE_MS;
+        return second.run(job, onProgress);
+      }
+      await new Promise<void>((resolve) => this.#waitingForThread.push(resolve));
+    }
+    return first.run(job, onProgress);
+  }
+
+  #mayUseSecond(job: Job): boolean {
+    const isCoreFree = this.#hasThreeCores || this.#load.measure() < BUSY_LOAD;
+    return (
+      job.kind === "compaction" && this.#pace[0] === Pace.full && (isCoreFree || this.isBehind)
+    );
+  }
+
+  #wakeWaitingJobs(): void {
+    for (const wake of this.#waitingForThread.splice(0)) wake();
   }
 
   #stopSecondSoon(): void {
@@ -281,6 +305,7 @@ class JobThread {
   /** Resolves when all threads that were stopped have exited. */
   #stopped: Promise<unknown> = Promise.resolve();
   memoryBytes = 0;
+  onSyncing = (): void => {};
 
   constructor(data: JobThreadData, fallback: Background["run"]) {
     this.#fallback = fallback;
@@ -291,8 +316,9 @@ class JobThread {
     return this.#worker !== undefined;
   }
 
-  get jobCount(): number {
-    return this.#pending.size;
+  /** Whether a job needs the thread for more than waiting for its syncs. */
+  get isWorking(): boolean {
+    return [...this.#pending.values()].some(({ isSyncing }) => !isSyncing);
   }
 
   run(job: Job, onProgress: (bytes: number) => void): Promise<JobResult> {
@@ -371,6 +397,11 @@ class JobThread {
     if (pending === undefined) return;
     if (report.kind === "progress") {
       pending.onProgress(report.bytes);
+      return;
+    }
+    if (report.kind === "syncing") {
+      pending.isSyncing = true;
+      this.onSyncing();
       return;
     }
     this.#pending.delete(report.number);

@@ -193,6 +193,12 @@ export function planNewerRunMerge(
   return choice?.toLevel === 0 ? planChoice(version, choice, settings) : undefined;
 }
 
+/** The last part leaves the other thread idle, so it should be the smallest. */
+export function listPartsLargestFirst(plan: CompactionPlan): PlanPart[] {
+  const sumBytes = ({ groups }: PlanPart) => sumTableBytes(groups.flat());
+  return (plan.parts ?? [plan]).toSorted((left, right) => sumBytes(right) - sumBytes(left));
+}
+
 /** Returns the ids of the value files that are mostly garbage. */
 export function listGarbageValueFiles(version: TreeVersion): number[] {
   const files = [...version.valueFiles];

@@ -102,7 +102,7 @@ function* runFlush(job: FlushJob, fileSystem: FileSystem): JobSteps {
       );
     }
     yield* output.finish();
-    const tables = output.publish();
+    const { tables } = output;
     return { tables, bytesRead: 0, bytesWritten: sumWrittenBytes(tables) };
   } catch (cause) {
     throw output.discard(cause);
@@ -198,7 +198,7 @@ function* merge(job: CompactionJob, inputs: Inputs, output: TableOutput): JobSte
   }
   checkEntryCount(inputs, entriesRead);
   yield* output.finish();
-  const tables = output.publish();
+  const { tables } = output;
   const bytesWritten = sumWrittenBytes(tables);
   return { tables, bytesRead: inputs.bytesRead, bytesWritten, rangeEntries };
 }

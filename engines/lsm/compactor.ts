@@ -23,6 +23,7 @@ import {
   createPolicyError,
   estimateCompactionDebtBytes,
   listGarbageValueFiles,
+  listPartsLargestFirst,
   type PlanPart,
   planCompaction,
   planFullCompaction,
@@ -358,7 +359,7 @@ export class Compactor {
     const unlisted = new Set<number>();
     let isDone = false;
     try {
-      const waiting = [...(plan.parts ?? [plan])];
+      const waiting = listPartsLargestFirst(plan);
       let rangeEntries = 0;
       const work = async (): Promise<void> => {
         for (let part = waiting.shift(); part !== undefined; part = waiting.shift()) {

@@ -73,7 +73,7 @@ export interface UnpackJob {
 export type Job = FlushJob | CompactionJob | UnpackJob;
 
 export interface JobResult {
-  /** The new tables in the order of their keys, all durable. */
+  /** The new tables in the order of their keys. */
   readonly tables: readonly TableMetadata[];
   readonly bytesRead: number;
   readonly bytesWritten: number;
@@ -84,8 +84,8 @@ export interface JobResult {
 
 /**
  * Runs a job in steps, so that urgent work can run in between. Yields the number of bytes processed
- * in each step. Also yields finished files, which the caller must sync and close before using the
- * result.
+ * in each step. Also yields finished files. Before using the result, the caller must sync and close
+ * them, and sync the directory if the result has tables.
  */
 export type JobSteps = Generator<number | File, JobResult>;
 
@@ -113,6 +113,8 @@ export interface JobRequest {
 export type JobReport =
   | { readonly kind: "loaded" }
   | { readonly kind: "progress"; readonly number: number; readonly bytes: number }
+  /** The job only waits for its syncs, so the thread can start another. */
+  | { readonly kind: "syncing"; readonly number: number }
   | {
       readonly kind: "done";
       readonly number: number;

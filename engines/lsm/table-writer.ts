@@ -115,9 +115,8 @@ export class TableOutput {
     yield file;
   }
 
-  /** Syncs the directory so that the new files are durable, and returns the tables' metadata. */
-  publish(): TableMetadata[] {
-    this.#fileSystem.syncDirSync(this.#dir);
+  /** The finished tables. They are durable once their files and the directory are synced. */
+  get tables(): TableMetadata[] {
     return this.#finished;
   }
 

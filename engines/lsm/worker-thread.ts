@@ -130,6 +130,9 @@ async function processJob({ number, job }: JobRequest): Promise<number> {
     for (let step = steps.next(); ; step = steps.next()) {
       if (step.done === true) {
         const result = step.value;
+        sendReport({ kind: "syncing", number });
+        // LevelDB also syncs a directory with fdatasync (`SyncDirIfManifest` in env_posix.cc).
+        if (result.tables.length > 0) await syncs.begin(nodeFileSystem.openSync(job.dir, "read"));
         const memoryBytes = measureMemory();
         void syncs.end().then((failure) => {
           if (failure === undefined) sendReport({ kind: "done", number, result, memoryBytes });

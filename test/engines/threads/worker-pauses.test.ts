@@ -44,7 +44,7 @@ async function detectPause(dir: string, paceOfJob: Pace): Promise<boolean> {
   });
   worker.postMessage({ number: 1, job } satisfies JobRequest);
   let hasPaused = false;
-  while (last === "progress") {
+  while (last === "progress" || last === "syncing") {
     if (Atomics.notify(pace, 0) > 0) hasPaused = true;
     await yieldToEventLoop();
   }
