@@ -4,7 +4,7 @@
 // It works on the pages and the results of the working directory. The same command resumes after an
 // interruption. docs/guides/publishing.md describes the filters.
 
-import { spawnSync } from "node:child_process";
+import { execFileSync, spawnSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
@@ -21,6 +21,7 @@ import { findPageCommands, type PageCommand, RESULT_PAGES } from "./page-command
 import { findResultFolder, type MeasuringConditions } from "./result-folders.ts";
 import { fillRegions, getEngineName, listRegions } from "./result-markdown.ts";
 import {
+  CHART,
   EXPERIMENTS,
   EXPERIMENTS_DIR,
   type ExperimentName,
@@ -36,7 +37,9 @@ const USAGE = `usage: npm run -s results:publish -- [--by NAME] [--list] [FILTER
   FILTER     a part of a heading or of a file name (default: all experiments)`;
 const SITE = "results/site";
 const MEASURED = "results/measured";
+const CHART_NAME = "throughput-over-time";
 const OWN_ENGINES = ["hashlog", "lsm", "memory"];
+const MEMORY_LIMITED: readonly ExperimentName[] = ["sustained", "uncached-gets"];
 /** An experiment file cannot set flags of Node. */
 const NODE_FLAGS: Partial<Record<ExperimentName, string>> = {
   "unmapped-log": "--no-experimental-ffi",
@@ -101,6 +104,14 @@ function findFolder(name: ExperimentName, conditions: MeasuringConditions) {
   return findResultFolder(MEASURED, name, readText(getFile(name)), conditions);
 }
 
+function drawChart(out: string): void {
+  const dir = path.join(out, "chart");
+  const flags = ["--only", CHART_NAME, "--width", "178mm", "--out", dir];
+  execFileSync(process.execPath, [MAIN, "charts", out, ...flags]);
+  const [drawn] = fs.globSync(`${dir}/${CHART_NAME}*.svg`);
+  fs.copyFileSync(drawn!, path.join(path.dirname(TABLE_PAGES[0]!), CHART.file));
+}
+
 /** Rewrites every table, so that a page never has tables of different conditions. */
 function writePages(conditions: MeasuringConditions): void {
   const results = new Map<ExperimentName, Result>();
@@ -114,6 +125,7 @@ function writePages(conditions: MeasuringConditions): void {
   }
   for (const page of TABLE_PAGES)
     fs.writeFileSync(page, fillRegions(readText(page), page, results));
+  if (results.has(CHART.experiment)) drawChart(findFolder(CHART.experiment, conditions).out);
   const missing = EXPERIMENTS.filter((name) => !results.has(name));
   if (missing.length > 0) console.log(`not measured: ${missing.join(", ")}`);
 }
@@ -132,7 +144,7 @@ function measure(name: ExperimentName, conditions: MeasuringConditions, author: 
       fs.rmSync(out, { recursive: true, force: true });
       refuse(`the sources changed while ${name} was measured; repeat this command`);
     }
-    if (exitCode === Exit.usage && name === "memory-limit" && !canLimitMemory()) return true;
+    if (exitCode === Exit.usage && MEMORY_LIMITED.includes(name) && !canLimitMemory()) return true;
   }
   if (findFolder(name, conditions).result === undefined) return false;
   // A site would rank these rows with those that had no flags.

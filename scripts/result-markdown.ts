@@ -1,5 +1,6 @@
 // Writes results into the marked regions of a page. A region lies between the lines
-// `<!-- results: NAME -->` and `<!-- end -->`; NAME is `machine` or a table of result-tables.ts.
+// `<!-- results: NAME -->` and `<!-- end -->`; NAME is `machine`, `chart` or a table of
+// result-tables.ts.
 
 import path from "node:path";
 import { findDriverShare } from "../reports/analysis/driver-share.ts";
@@ -23,6 +24,7 @@ import {
   formatDigits,
   formatNanoseconds,
 } from "../reports/format.ts";
+import { getLibraryFacts } from "../reports/model/library.ts";
 import type { Result, Row } from "../reports/model/result.ts";
 import { getKeyEngine } from "../reports/stored/store-keys.ts";
 import { formatInterval } from "../reports/text/comparison-text.ts";
@@ -30,6 +32,7 @@ import { formatDriverShare } from "../reports/text/driver-share-text.ts";
 import { formatMarkdownTable } from "../reports/text/markdown-table.ts";
 import { joinCell } from "../reports/text/table.ts";
 import {
+  CHART,
   EXPERIMENTS_DIR,
   type ExperimentName,
   RESULT_TABLES,
@@ -41,6 +44,7 @@ export type ExperimentResults = ReadonlyMap<ExperimentName, Result>;
 
 const REGION = /^<!-- results: (\S+) -->\n[\s\S]*?^<!-- end -->$/gm;
 const NOT_MEASURED = "not measured";
+const DEFAULTS = "*defaults*";
 const MARKS = { better: " ▲", worse: " ▼", equivalent: " =", inconclusive: "" };
 
 /** Lists the regions of a page, each with the heading above it. */
@@ -55,21 +59,35 @@ export function listRegions(page: string): { name: string; heading: string }[] {
 export function fillRegions(page: string, file: string, results: ExperimentResults): string {
   const dir = path.posix.relative(path.posix.dirname(file), EXPERIMENTS_DIR);
   return page.replaceAll(REGION, (_, name: string) => {
-    const text =
-      name === "machine"
-        ? describeMachine([...results.values()])
-        : formatResultTable(RESULT_TABLES[name]!, results, dir);
-    return `<!-- results: ${name} -->\n\n${text}\n\n<!-- end -->`;
+    return `<!-- results: ${name} -->\n\n${formatRegion(name, results, dir)}\n\n<!-- end -->`;
   });
 }
 
-/** Returns the name of a row's engine, without its settings. */
-export function getEngineName({ engine }: Row): string {
-  return getKeyEngine(engine);
+function formatRegion(name: string, results: ExperimentResults, dir: string): string {
+  if (name === "machine") return describeMachine([...results.values()]);
+  if (name !== "chart") return formatResultTable(RESULT_TABLES[name]!, results, dir);
+  const picture = `![The rate of overwrites of each engine over time](${CHART.file})`;
+  return results.has(CHART.experiment) ? picture : "The chart has not been measured.";
+}
+
+/** Returns the name of a row's engine, without its label and settings. */
+export function getEngineName({ engine, store }: Row): string {
+  return store?.engine ?? getKeyEngine(engine);
+}
+
+/** The experiments name a tuned store `ENGINE.PROFILE.PROFILE`. */
+function listLabelProfiles(label: string | undefined): string[] {
+  return label?.split(".").slice(1) ?? [];
 }
 
 function listDistinct(texts: readonly string[], separator: string): string {
   return [...new Set(texts)].join(separator);
+}
+
+function describeDriver(row: Row): string {
+  const version = /\d[\d.]*/.exec(row.engineVersion)?.[0] ?? "";
+  const flaw = getLibraryFacts(row)?.hasHardwareCrc === false ? " (software CRC)" : "";
+  return `${getEngineName(row)} ${version}${flaw}`;
 }
 
 function describeMachine(results: readonly Result[]): string {
@@ -83,33 +101,41 @@ function describeMachine(results: readonly Result[]): string {
   const code = (gitCommit?.slice(0, 8) ?? environment.ringbench) + (isChanged ? " (modified)" : "");
   const drivers = results
     .flatMap(({ rows }) => rows.filter(({ driverOverhead }) => driverOverhead))
-    .map((row) => `${getEngineName(row)} ${/\d[\d.]*/.exec(row.engineVersion)?.[0] ?? ""}`);
+    .map(describeDriver);
   const versions = listDistinct([`Node ${node}`, `ringbench ${code}`, ...drivers], ", ");
   return `Measured ${period} on ${machine.filter(Boolean).join(", ")}, with ${versions}.`;
 }
 
 function formatResultTable(table: ResultTable, results: ExperimentResults, dir: string): string {
-  const { columns, lines, getColumn = getEngineName } = table;
+  const { columns, lines, getColumn = getEngineName, isSummary = false } = table;
   const link = (text: string, name: string) => `[${text}](${dir}/${name}.yaml)`;
   const isMixed = new Set(lines.map(({ experiment }) => experiment)).size > 1;
   const shown: Row[] = [];
-  const body = lines.map((line) => {
+  let profiles = columns.map(() => DEFAULTS);
+  const body = lines.flatMap((line) => {
     const label = isMixed ? link(line.label, line.experiment) : line.label;
     const result = results.get(line.experiment);
-    if (result === undefined) return [label, ...columns.map((_, i) => (i ? "" : NOT_MEASURED))];
-    const rows = result.rows.filter((row) => {
-      return row.benchmark === line.benchmark && (line.where?.(row) ?? true);
-    });
+    if (result === undefined) return [[label, ...columns.map((_, i) => (i ? "" : NOT_MEASURED))]];
+    const rows = result.rows.filter(({ benchmark }) => benchmark === line.benchmark);
     const entries = columns.map((column) => rows.filter((row) => getColumn(row) === column));
     shown.push(...entries.flat());
-    return [label, ...formatCells(entries, chooseMetric(line, rows))];
+    const cells = [label, ...formatCells(entries, chooseMetric(line, rows), !isSummary)];
+    const previous = profiles;
+    profiles = entries.map((entry, i) => (entry[0] ? formatProfiles(entry[0]) : previous[i]!));
+    const hasSameProfiles = profiles.every((text, i) => text === previous[i]);
+    return isSummary || hasSameProfiles ? [cells] : [["*profiles*", ...profiles], cells];
   });
   const head = ["", ...columns.map((column) => (table.getColumn ? column : `\`${column}\``))];
-  // The cells are Markdown already, and contain no text from a result.
+  // The cells are Markdown already, and their only text is from our own experiments.
   const text = formatMarkdownTable({ head, rows: body }, (cell) => cell).join("\n");
   if (isMixed) return text;
   const { experiment } = lines[0]!;
   return `${text}\n\nFrom ${link(`${experiment}.yaml`, experiment)}${describeConditions(shown)}.`;
+}
+
+function formatProfiles({ store }: Row): string {
+  const names = listLabelProfiles(store?.label);
+  return names.length === 0 ? DEFAULTS : `*${names.join(", ")}*`;
 }
 
 function describeConditions(all: readonly Row[]): string {
@@ -143,12 +169,19 @@ function chooseMetric({ metric }: ResultLine, rows: readonly Row[]): Metric {
 /** Less memory above `null` is within the noise of `null`, which would widen every interval. */
 const COMPARED_BYTES_MIN = 10 * 2 ** 20;
 
-/** Returns each entry's median, and the comparison of the first entry with it. */
-function formatCells(entries: readonly (readonly Row[])[], metric: Metric): string[] {
+/** Returns each entry's median, and with `hasRatios` the comparison of the first entry with it. */
+function formatCells(
+  entries: readonly (readonly Row[])[],
+  metric: Metric,
+  hasRatios: boolean,
+): string[] {
+  const durability = entries.flat()[0]?.durability;
   const isMemory = metric.name === PEAK_MEMORY.name;
   const isSettled = (row: Row) => SETTLED_OPS_PER_SEC.read(row) !== undefined;
   const countsCompactions = metric === CHOICE_OPS_PER_SEC && entries.flat().some(isSettled);
   const nameProblem = (rows: readonly Row[]) => {
+    const otherLevel = rows.find((row) => row.durability !== durability)?.durability;
+    if (otherLevel !== undefined) return `durability ${otherLevel}`;
     const isUnsettled = countsCompactions && !rows.every(isSettled);
     return findProblem(rows, metric)?.kind ?? (isUnsettled ? "without compactions" : undefined);
   };
@@ -168,7 +201,8 @@ function formatCells(entries: readonly (readonly Row[])[], metric: Metric): stri
     const value = joinCell({ text, remark: formatDriverShare(findDriverShare(rows, metric)) });
     const problem = nameProblem(rows);
     if (problem !== undefined) return `${value} (${problem})`;
-    if (rows === reference || !samples.has(rows) || !samples.has(reference)) return value;
+    if (!hasRatios || rows === reference || !samples.has(rows) || !samples.has(reference))
+      return value;
     const comparison = ranking.compare(reference, rows);
     const ratio = `${formatDigits(comparison.ratio)} (${formatInterval(comparison)})`;
     return `${value}<br>${ratio}${MARKS[comparison.verdict]}`;

@@ -7,9 +7,9 @@ import {
   DISK_BYTES,
   findMetric,
   type Metric,
-  OPS_PER_SEC,
   P99,
   PEAK_MEMORY,
+  WRITE_AMPLIFICATION,
 } from "../reports/analysis/metrics.ts";
 import type { Row } from "../reports/model/result.ts";
 
@@ -18,17 +18,20 @@ export const TABLE_PAGES = ["docs/results/engines.md", "README.md"];
 
 /** The names of the files in `EXPERIMENTS_DIR`, in the order in which they are measured. */
 export const EXPERIMENTS = [
+  "sustained",
+  "uncached-gets",
   "ycsb",
-  "short-scans",
-  "small-values",
-  "ten-million",
-  "memory-limit",
   "cached",
-  "unmapped-log",
+  "ten-million",
   "large-values",
+  "small-cache",
+  "unmapped-log",
   "threads",
 ] as const;
 export type ExperimentName = (typeof EXPERIMENTS)[number];
+
+/** The throughput of this experiment over time is drawn into this file, beside the first page. */
+export const CHART = { experiment: "sustained", file: "sustained.svg" } as const;
 
 export interface ResultLine {
   readonly experiment: ExperimentName;
@@ -36,8 +39,6 @@ export interface ResultLine {
   readonly benchmark: string;
   /** `PEAK_MEMORY` is shown above that of the engine `null`. */
   readonly metric: Metric;
-  /** Selects among the rows of the benchmark. Default: all. */
-  readonly where?: (row: Row) => boolean;
 }
 
 export interface ResultTable {
@@ -46,10 +47,13 @@ export interface ResultTable {
   /** Returns the column of a row. Default: its engine. */
   readonly getColumn?: (row: Row) => string;
   readonly lines: readonly ResultLine[];
+  /** Whether a cell has only its median, and the profiles are left out. Default: false. */
+  readonly isSummary?: boolean;
 }
 
 const RATE = CHOICE_OPS_PER_SEC;
 const P999 = findMetric("p999")!;
+const LONGEST = findMetric("max")!;
 /** Rows store no p99.99, so it is read from their histograms. */
 const P9999: Metric = {
   ...P999,
@@ -59,69 +63,73 @@ const P9999: Metric = {
 
 const TREES = ["lsm", "rocksdb-native", "pebble", "fjall"];
 
-function defineLines(experiment: ExperimentName, where?: ResultLine["where"]) {
+function defineLines(experiment: ExperimentName) {
   return (label: string, benchmark: string, metric = RATE): ResultLine => {
-    return { experiment, label, benchmark, metric, ...(where && { where }) };
+    return { experiment, label, benchmark, metric };
   };
 }
 
-const hasEqualCache = (row: Row) => String(row.factors?.part).startsWith("equal-cache");
-const ycsb = defineLines("ycsb", hasEqualCache);
-const equalMemory = defineLines("ycsb", (row) => {
-  return !hasEqualCache(row) || ["lsm", "null"].includes(row.engine);
-});
-const scans = defineLines("short-scans");
-const small = defineLines("small-values");
-const isFullSpeed = (row: Row) => row.factors?.part === "full-speed";
-const tenMillion = defineLines("ten-million", (row) => !isFullSpeed(row));
-const fullSpeed = defineLines("ten-million", isFullSpeed);
-const limited = defineLines("memory-limit");
 const cached = defineLines("cached");
-const unmapped = defineLines("unmapped-log");
+const ycsb = defineLines("ycsb");
+const smallCache = defineLines("small-cache");
 const large = defineLines("large-values");
+const sustained = defineLines("sustained");
+const uncached = defineLines("uncached-gets");
+const tenMillion = defineLines("ten-million");
+const unmapped = defineLines("unmapped-log");
 const threads = defineLines("threads");
-
-function listWorkloads(line: typeof ycsb, letters: string, metric: Metric, suffix = "") {
-  return [...letters].map((letter) => {
-    return line(`${letter}${suffix}`, `workload${letter.toLowerCase()}`, metric);
-  });
-}
 
 const CACHED_LINES = [
   cached("gets", "readrandom"),
-  cached("gets of absent keys", "readmissing"),
   cached("seeks", "seekrandom"),
-  cached("records of a full scan", "readseq#2"),
   cached("memory during the gets", "readrandom", PEAK_MEMORY),
-  cached("random puts", "fillrandom"),
-  cached("p99.9 of the puts", "fillrandom", P999),
-  cached("memory during the puts", "fillrandom", PEAK_MEMORY),
-  cached("size on disk after the puts", "fillrandom", DISK_BYTES),
+  cached("size on disk", "readrandom", DISK_BYTES),
+  cached("scans of up to 1,000 records", "workloade"),
+  cached("overwrites", "overwrite"),
+  cached("their p99.9", "overwrite", P999),
+  cached("memory during the overwrites", "overwrite", PEAK_MEMORY),
+  cached("records in sorted batches", "fillbatch"),
 ];
 
 /** The tables by the names that their markers have in the pages. */
 export const RESULT_TABLES: Readonly<Record<string, ResultTable>> = {
-  "ycsb-throughput": { columns: TREES, lines: listWorkloads(ycsb, "ABCDEF", RATE) },
-  "ycsb-memory": { columns: TREES, lines: listWorkloads(ycsb, "ABCDEF", PEAK_MEMORY) },
-  "ycsb-latency": { columns: TREES, lines: listWorkloads(ycsb, "AE", P999, ", p99.9") },
-  "ycsb-equal-memory": {
-    columns: ["lsm", "rocksdb-native", "fjall"],
-    lines: [
-      ...listWorkloads(equalMemory, "ABCDEF", RATE),
-      ...listWorkloads(equalMemory, "ACE", PEAK_MEMORY, ", memory"),
-    ],
-  },
-  "short-scans-trees": { columns: TREES, lines: [scans("short scans", "workloade")] },
-  "short-scans-others": {
+  "cached-trees": { columns: TREES, lines: CACHED_LINES },
+  "cached-others": {
     columns: ["lsm", "lmdb-native", "redb", "hashlog", "memory"],
-    lines: [scans("short scans", "workloade")],
+    lines: CACHED_LINES,
   },
-  "small-values": {
-    columns: TREES,
+  "unmapped-log": {
+    columns: ["lsm", "hashlog", "memory"],
+    lines: [unmapped("overwrites", "overwrite")],
+  },
+  threads: {
+    columns: ["two threads", "one thread"],
+    getColumn: (row) => (row.generators?.length === 2 ? "two threads" : "one thread"),
+    lines: [threads("gets", "readrandom"), threads("overwrites", "overwrite")],
+  },
+  ycsb: {
+    columns: [...TREES, "lmdb-native"],
     lines: [
-      ...listWorkloads(small, "ACE", RATE),
-      ...listWorkloads(small, "AC", PEAK_MEMORY, ", memory"),
+      ycsb("A: half updates", "workloada"),
+      ycsb("its p99.9", "workloada", P999),
+      ycsb("its memory", "workloada", PEAK_MEMORY),
+      ycsb("F: read-modify-writes", "workloadf"),
+      ycsb("B: 5 % updates", "workloadb"),
+      ycsb("C: reads", "workloadc"),
+      ycsb("its memory", "workloadc", PEAK_MEMORY),
+      ycsb("D: reads of new records", "workloadd"),
+      ycsb("E: short scans", "workloade"),
+      ycsb("its p99.9", "workloade", P999),
+      ycsb("its memory", "workloade", PEAK_MEMORY),
     ],
+  },
+  "small-cache": {
+    columns: TREES,
+    lines: [smallCache("A", "workloada"), smallCache("memory", "workloada", PEAK_MEMORY)],
+  },
+  "large-values": {
+    columns: [...TREES, "hashlog"],
+    lines: [large("gets", "readrandom"), large("overwrites", "overwrite")],
   },
   "ten-million": {
     columns: ["lsm", "rocksdb-native"],
@@ -130,58 +138,35 @@ export const RESULT_TABLES: Readonly<Record<string, ResultTable>> = {
       tenMillion("p99.9", "overwrite", P999),
       tenMillion("p99.99", "overwrite", P9999),
       tenMillion("memory", "overwrite", PEAK_MEMORY),
-      tenMillion("size on disk", "overwrite", DISK_BYTES),
     ],
   },
-  "full-speed": {
-    columns: ["lsm", "rocksdb-native"],
-    lines: [fullSpeed("overwrites", "overwrite"), fullSpeed("p99.9", "overwrite", P999)],
-  },
-  "memory-limit": {
-    columns: ["lsm", "rocksdb-native", "fjall", "hashlog"],
+  sustained: {
+    columns: TREES,
     lines: [
-      limited("sequential puts", "fillseq"),
-      limited("the same, without the compactions", "fillseq", OPS_PER_SEC),
-      limited("gets", "readrandom"),
-      limited("memory during the gets", "readrandom", PEAK_MEMORY),
-      limited("size on disk", "readrandom", DISK_BYTES),
+      sustained("sequential puts", "fillseq"),
+      sustained("their write amplification", "fillseq", WRITE_AMPLIFICATION),
+      sustained("the longest", "fillseq", LONGEST),
+      sustained("overwrites", "overwrite"),
+      sustained("their p99.9", "overwrite", P999),
+      sustained("the longest", "overwrite", LONGEST),
+      sustained("memory during them", "overwrite", PEAK_MEMORY),
+      sustained("size on disk at their end", "overwrite", DISK_BYTES),
     ],
   },
-  "cached-trees": { columns: TREES, lines: CACHED_LINES },
-  "cached-others": { columns: ["lsm", "lmdb-native", "hashlog", "memory"], lines: CACHED_LINES },
-  batches: {
-    columns: [...TREES, "lmdb-native", "redb", "hashlog", "memory"],
-    lines: [cached("records", "fillbatch")],
+  "uncached-gets": {
+    columns: [...TREES, "hashlog"],
+    lines: [uncached("gets", "readrandom"), uncached("size on disk", "readrandom", DISK_BYTES)],
   },
-  "unmapped-log": {
-    columns: ["lsm", "hashlog", "memory", "fjall", "rocksdb-native"],
-    lines: [cached("default", "fillrandom"), unmapped("without the mapping", "fillrandom")],
-  },
-  "large-values": {
-    columns: ["lsm", "rocksdb-native", "hashlog"],
+  summary: {
+    columns: ["rocksdb-native", "pebble", "fjall", "lmdb-native", "lsm"],
+    isSummary: true,
     lines: [
-      large("puts", "fillrandom"),
-      large("gets", "readrandom#2"),
-      large("memory during the gets", "readrandom#2", PEAK_MEMORY),
-    ],
-  },
-  threads: {
-    columns: ["two threads", "one thread"],
-    getColumn: (row) => (row.generators?.length === 2 ? "two threads" : "one thread"),
-    lines: [threads("gets", "readrandom"), threads("puts", "overwrite")],
-  },
-  "wins-and-losses": {
-    columns: [...TREES, "lmdb-native"],
-    lines: [
-      ycsb("YCSB C: reads", "workloadc"),
-      ycsb("YCSB E: short scans", "workloade"),
-      ycsb("memory in YCSB A", "workloada", PEAK_MEMORY),
-      ycsb("p99.9 in YCSB A", "workloada", P999),
-      scans("short scans, all cached", "workloade"),
       cached("gets, all cached", "readrandom"),
-      cached("records in batches", "fillbatch"),
-      limited("sequential puts under a memory limit", "fillseq"),
-      tenMillion("p99.99 of puts at a fixed rate", "overwrite", P9999),
+      cached("scans, all cached", "workloade"),
+      cached("overwrites, all cached", "overwrite"),
+      ycsb("YCSB A, data three times the cache", "workloada"),
+      sustained("overwrites, data four times the memory", "overwrite"),
+      sustained("their p99.9", "overwrite", P999),
     ],
   },
 };

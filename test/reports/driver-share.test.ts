@@ -111,8 +111,7 @@ test("the output of ycsb", () => {
 function createResult(day: number, version = "2.1.7, adapter 2"): Result {
   const result = createSiteResult({ day, rates: { lsm: 200, pebble: 27 } });
   const rows = result.rows.map((row) => {
-    const own = { ...row, factors: { part: "equal-cache" } };
-    return row.engine === "pebble" ? addOverhead({ ...own, engineVersion: version }) : own;
+    return row.engine === "pebble" ? addOverhead({ ...row, engineVersion: version }) : row;
   });
   return { ...result, rows };
 }
@@ -122,7 +121,7 @@ test("a published site, and the tables of the docs", async () => {
   await site.run(site.save(createResult(1)));
   const tables = Object.values(site.readFiles()).flatMap((it) => findTable(it, "standing") ?? []);
   expect(tables.join()).toMatch(REMARK);
-  const page = "<!-- results: ycsb-throughput -->\n<!-- end -->";
+  const page = "<!-- results: ycsb -->\n<!-- end -->";
   const filled = fillRegions(page, "README.md", new Map([["ycsb", createResult(1)]]));
   expect(filled).toMatch(/\| 27\.0\sk\/s \(driver 73\s%\)<br>/);
   expect(filled.match(/\(driver/g)).toHaveLength(1);

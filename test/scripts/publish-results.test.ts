@@ -5,11 +5,14 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { EXPERIMENTS, EXPERIMENTS_DIR, TABLE_PAGES } from "../../scripts/result-tables.ts";
+import { readExperiment } from "../../bench/spec/experiment-input.ts";
+import { parseEngineSetting } from "../../bench/system/quantity.ts";
+import { loadEngine } from "../../engines/registry.ts";
+import { CHART, EXPERIMENTS, EXPERIMENTS_DIR, TABLE_PAGES } from "../../scripts/result-tables.ts";
 import { fakeCli } from "../bench/cli/run-cli.ts";
 
 const SCRIPT = path.resolve("scripts/publish-results.ts");
-const TINY = "engine: lsm\nworkload: {name: workloade, records: 100, operations: 100}\n";
+const TINY = "engine: lsm\nworkload: {name: overwrite, records: 100, operations: 100}\n";
 
 function createCheckout() {
   const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-results-"));
@@ -31,18 +34,20 @@ function createCheckout() {
 test("an experiment is measured once, and again after its file has changed", () => {
   const { dir, write, run, readPage } = createCheckout();
   const countPublished = () => fs.readdirSync(path.join(dir, "results/site/data")).length;
-  expect(run("short scans", "--by", "Ada")).toMatchObject({ status: 0 });
+  expect(run("sustained.yaml", "--by", "Ada")).toMatchObject({ status: 0 });
   const page = readPage();
-  expect(page).toContain("short-scans.yaml): 100 records");
-  expect(page).toContain("| A | not measured |");
+  expect(page).toContain("sustained.yaml): 100 records");
+  expect(page).toContain("| A: half updates | not measured |");
+  expect(page).toContain(`](${CHART.file})`);
+  expect(fs.readFileSync(path.join(dir, "docs/results", CHART.file), "utf8")).toContain("<svg");
 
-  const again = run("short-scans.yaml");
+  const again = run("sustained.yaml");
   expect([again.status, readPage(), countPublished()]).toEqual([0, page, 1]);
   expect(again.stdout).toContain("already measured");
 
-  write("short-scans", TINY.replace("records: 100", "records: 200"));
-  expect(run("short-scans.yaml").stdout).toContain("not using results of other");
-  expect(readPage()).toContain("short-scans.yaml): 200 records");
+  write("sustained", TINY.replace("records: 100", "records: 200"));
+  expect(run("sustained.yaml").stdout).toContain("not using results of other");
+  expect(readPage()).toContain("sustained.yaml): 200 records");
   expect(countPublished()).toBe(2);
 }, 180_000);
 
@@ -52,7 +57,9 @@ test("a missing driver of the last experiment is refused before the first one ru
   const { status, stderr } = run();
   expect(status).toBe(64);
   expect(stderr).toContain("ringbench drivers build pebble");
-  expect(run("--list").stdout).toContain(`ringbench run ${EXPERIMENTS_DIR}/ycsb.yaml`);
+  expect(run("--list", "leads YCSB").stdout).toContain(
+    `ringbench run ${EXPERIMENTS_DIR}/ycsb.yaml`,
+  );
   expect(fs.existsSync(path.join(dir, "results"))).toBe(false);
 }, 60_000);
 
@@ -64,4 +71,26 @@ test.skipIf(!process.env.RINGBENCH_DRIVERS).each(EXPERIMENTS)(
     expect(out + err).not.toMatch(/skipping|left out/i);
   },
   60_000,
+);
+
+test.skipIf(!process.env.RINGBENCH_DRIVERS).each(EXPERIMENTS)(
+  "the stores of %s.yaml have the profiles that their labels name (needs RINGBENCH_DRIVERS)",
+  async (name) => {
+    const { parts } = await readExperiment(`${EXPERIMENTS_DIR}/${name}.yaml`, {});
+    for (const { settings } of parts) {
+      for (const { name: engine, as, own } of settings.engine) {
+        const module = await loadEngine(engine);
+        const merge = module.mergeSettings ?? ((base, changes) => ({ ...base, ...changes }));
+        const offered = module.profiles?.(settings.cache[0]!) ?? [];
+        const expected = (as?.split(".").slice(1) ?? [])
+          .map((profile) => offered.find((each) => each.name === profile)!.settings)
+          .reduce((base, changes) => merge(base, changes), {});
+        const given = Object.entries(own).map(([setting, values]) => [
+          setting,
+          parseEngineSetting(setting, String(values[0])),
+        ]);
+        expect(Object.fromEntries(given), as ?? engine).toEqual(expected);
+      }
+    }
+  },
 );

@@ -18,7 +18,7 @@ function makeRuns(engine: string, rates: number[], memoryMiB = 100, over: Partia
   return rates.map((opsPerSec, i) => {
     const row = makeRow({ engine, opsPerSec, run: i + 1, operations: ["READ"], intervals: 2 });
     const costs = { ...row.costs!, peakAnonymousBytes: memoryMiB * MIB };
-    return { ...row, costs, factors: { part: "equal-cache" }, ...over };
+    return { ...row, costs, ...over };
   });
 }
 
@@ -28,7 +28,7 @@ function fill(name: string, rows: readonly Row[], file = PAGE): string {
   return filled.replaceAll(/[^\S\n]/g, " ");
 }
 
-function readCells(page: string, label = "A"): string[] {
+function readCells(page: string, label = "A: half updates"): string[] {
   const line = page.split("\n").find((each) => each.startsWith(`| ${label} |`))!;
   return line.slice(2, -2).split(" | ").slice(1);
 }
@@ -36,7 +36,7 @@ function readCells(page: string, label = "A"): string[] {
 const LSM = makeRuns("lsm", [200, 200, 200], 180);
 
 test("a cell has the median and the ratio, and a mark only if the comparison decides", () => {
-  const page = fill("ycsb-throughput", [
+  const page = fill("ycsb", [
     ...LSM,
     ...makeRuns("rocksdb-native", [100, 101, 99]),
     ...makeRuns("pebble", [900, 1000, 1100]),
@@ -53,48 +53,61 @@ test("a cell has the median and the ratio, and a mark only if the comparison dec
 
 test("memory is shown above that of null, and less of it is better", () => {
   const rows = [...LSM, ...makeRuns("rocksdb-native", [1, 1, 1], 120)];
-  const cells = readCells(fill("ycsb-memory", [...rows, ...makeRuns("null", [1, 1, 1], 60)]));
-  expect(cells).toEqual(["120 MiB", "60.0 MiB<br>2.00 (2.00 to 2.00) ▼", "–", "–"]);
-  expect(readCells(fill("ycsb-memory", rows))).toEqual(["–", "–", "–", "–"]);
+  const page = fill("ycsb", [...rows, ...makeRuns("null", [1, 1, 1], 60)]);
+  const cells = readCells(page, "its memory");
+  expect(cells).toEqual(["120 MiB", "60.0 MiB<br>2.00 (2.00 to 2.00) ▼", "–", "–", "–"]);
+  expect(readCells(fill("ycsb", rows), "its memory")).toEqual(["–", "–", "–", "–", "–"]);
 });
 
-test("unusable runs and too few runs are not compared", () => {
+test("unusable runs, too few runs and another durability are not compared", () => {
   const rows = [
     ...LSM,
     ...makeRuns("rocksdb-native", [100, 100, 100], 100, { errors: 5 }),
     ...makeRuns("pebble", [100, 100]),
     ...makeRuns("fjall", [0], 100, { failure: "crashed" }),
+    ...makeRuns("lmdb-native", [100, 100, 100], 100, { durability: "group" }),
   ];
-  const expected = ["200/s", "100/s (errors)", "100/s", "– (failed)"];
-  expect(readCells(fill("ycsb-throughput", rows))).toEqual(expected);
+  const expected = ["200/s", "100/s (errors)", "100/s", "– (failed)", "100/s (durability group)"];
+  expect(readCells(fill("ycsb", rows))).toEqual(expected);
 });
 
-test("the runs with equal cache and with equal memory stay in their own tables", () => {
-  const rows = [
-    ...LSM,
-    ...makeRuns("rocksdb-native", [100, 100, 100]),
-    ...makeRuns("rocksdb-native", [160, 160, 160], 100, { factors: { part: "equal-memory" } }),
-  ];
-  expect(readCells(fill("ycsb-throughput", rows))[1]).toContain("2.00 (");
-  expect(readCells(fill("ycsb-equal-memory", rows))[1]).toContain("1.25 (");
+const TUNED = makeRuns("r.tiered.lz4", [100, 100, 100], 100, {
+  store: { engine: "rocksdb-native", label: "r.tiered.lz4" },
 });
 
-test("a line without a result says so, and links to its experiment", () => {
-  const page = fill("wins-and-losses", LSM, "README.md");
-  expect(page).toContain(
-    "[records in batches](docs/results/experiments/cached.yaml) | not measured |",
-  );
+test("a line of profiles precedes the lines that were measured with them", () => {
+  const reads = makeRuns("rocksdb-native", [1, 1, 1], 100, { benchmark: "workloadc" });
+  const lines = fill("ycsb", [...LSM, ...TUNED, ...reads]).split("\n");
+  const named = lines.flatMap((line, i) => {
+    return line.startsWith("| *profiles*") ? [[line.split(" | ")[2], lines[i + 1]![2]]] : [];
+  });
+  expect(named).toEqual([
+    ["*tiered, lz4*", "A"],
+    ["*defaults*", "C"],
+  ]);
+});
+
+test("the summary has one number a cell, and says which lines have no result", () => {
+  const page = fill("summary", [...LSM, ...TUNED], "README.md");
+  expect(page).toContain("(docs/results/experiments/ycsb.yaml) | 100/s | – | – | – | 200/s |");
+  expect(page).toContain("[gets, all cached](docs/results/experiments/cached.yaml) | not measured");
+  expect(page).not.toContain("profiles");
 });
 
 test("one line names the date, the machine and the versions", () => {
   const driverOverhead = { operationNs: 1 } as NonNullable<Row["driverOverhead"]>;
   const page = fill("machine", makeRuns("pebble", [1], 1, { driverOverhead }));
   expect(page).toMatch(/Measured 2026-01-31 on .* cores, .*, with Node .*, pebble 1\.2\.3\.\n/);
+  const stats = {
+    library: { version: "1", sha256: "0", hasAssertions: false, hasHardwareCrc: false },
+  };
+  const slowed = makeRuns("rocksdb-native", [1], 1, { driverOverhead, stats });
+  expect(fill("machine", slowed)).toContain("rocksdb-native 1.2.3 (software CRC).");
 });
 
 test("the pages have one region for each table, and the tables use every experiment file", () => {
   const regions = TABLE_PAGES.flatMap((page) => listRegions(fs.readFileSync(page, "utf8")));
-  const expected = [...Object.keys(RESULT_TABLES), ...TABLE_PAGES.map(() => "machine")];
+  const expected = [...Object.keys(RESULT_TABLES), ...TABLE_PAGES.map(() => "machine"), "chart"];
   expect(regions.map(({ name }) => name).sort()).toEqual(expected.sort());
   const lines = Object.values(RESULT_TABLES).flatMap((table) => table.lines);
   expect(new Set(lines.map(({ experiment }) => experiment))).toEqual(new Set(EXPERIMENTS));

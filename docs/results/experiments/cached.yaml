@@ -1,20 +1,62 @@
 title: Gets, scans, puts and batches, with all data in the cache
-repeat: 3
+repeat: 5
 cache: 1GiB
 load: { clients: 1 }
 parts:
-  single:
-    engine: &all [lsm, rocksdb-native, pebble, fjall, lmdb-native, hashlog, memory, "null"]
-    # The scan fills the cache for the benchmarks that follow it.
+  gets:
     workload:
-      name: [fillbatch, compact, readseq, readrandom, readmissing, seekrandom, readseq]
+      name: [readrandom, seekrandom]
       sequence: true
-      records: &records 200k
+      records: &records 500k
       value: 100
+      time: 5s
+      # The warm-up fills the cache.
+      warmup: *records
+    engine:
+      - lsm
+      - rocksdb-native
+      - &pebble { as: pebble.large-blocks, name: pebble, blockBytes: 32KiB }
+      - fjall
+      - lmdb-native
+      - redb
+      - hashlog
+      - memory
+      - "null"
+  scans:
+    workload:
+      name: workloade
+      records: *records
+      value: 100
+      time: 5s
+      warmup: 2k
+      properties: { maxscanlength: 1000 }
+    engine:
+      - lsm
+      - as: rocksdb.large-blocks
+        name: rocksdb-native
+        options: block_based_table_factory.block_size=16384
+      - *pebble
+      - { as: fjall.large-blocks, name: fjall, blockBytes: 16KiB }
+      - lmdb-native
+      - redb
+      - hashlog
+      - memory
   puts:
-    engine: *all
-    workload: { name: fillrandom, records: *records, value: 100 }
-  # Single puts of redb would take most of the experiment's time.
+    workload: { name: overwrite, records: *records, value: 100, time: 5s }
+    engine:
+      - lsm
+      - rocksdb-native
+      - &pebble-writes
+        as: pebble.large-blocks.no-compression
+        name: pebble
+        blockBytes: 32KiB
+        compression: false
+      - fjall
+      - lmdb-native
+      - redb
+      - hashlog
+      - memory
+      - "null"
   batches:
-    engine: redb
-    workload: { name: fillbatch, records: *records, value: 100 }
+    workload: { name: fillbatch, records: 8M, value: 100 }
+    engine: [lsm, rocksdb-native, *pebble-writes, fjall, lmdb-native, redb]

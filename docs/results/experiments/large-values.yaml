@@ -1,10 +1,11 @@
-title: Values of 10 kB
-repeat: 3
+title: Values of 10 kB, with data five times the cache
+repeat: 5
 engine:
   - lsm
-  - { name: rocksdb-native, options: "enable_blob_files=true;min_blob_size=4096" }
+  - { as: rocksdb.value-separation, name: rocksdb-native, largeValueBytes: 4KiB }
+  - { as: pebble.value-separation, name: pebble, largeValueBytes: 512 }
+  - { as: fjall.value-separation, name: fjall, largeValueBytes: 1KiB }
   - hashlog
-  - "null"
-cache: 1GiB
-workload: { name: [fillrandom, readrandom, readrandom], sequence: true, records: 30k, value: 10000 }
-load: { clients: 1, recordLatency: false }
+cache: 32MiB
+workload: { name: [readrandom, overwrite], sequence: true, records: 16k, value: 10kB, time: 5s }
+load: { clients: 1 }

@@ -1,7 +1,6 @@
 title: One thread and two
-repeat: 3
+repeat: 5
 engine: lsm
 cache: 1GiB
-workload:
-  { name: [readrandom, overwrite], sequence: true, records: 200k, operations: 500k, value: 100 }
+workload: { name: [readrandom, overwrite], sequence: true, records: 200k, value: 100, time: 5s }
 load: { clients: 64, cores: [2, 1], recordLatency: false }

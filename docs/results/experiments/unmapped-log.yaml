@@ -1,8 +1,8 @@
 # results:publish runs this file with NODE_OPTIONS=--no-experimental-ffi, under which drivers do not
-# load. The settings are those of fillrandom in cached.yaml.
-title: Random puts without the memory-mapped log
-repeat: 3
+# load. The settings are those of the puts in cached.yaml.
+title: Overwrites without the memory-mapped log
+repeat: 5
 engine: [lsm, hashlog, memory]
 cache: 1GiB
-workload: { name: fillrandom, records: 200k, value: 100 }
+workload: { name: overwrite, records: 500k, value: 100, time: 5s }
 load: { clients: 1 }

@@ -1,27 +1,42 @@
-title: YCSB A to F, with data three times the cache
-repeat: 3
+title: YCSB A to F, with data three times the cache, in about equal memory
+repeat: 5
+cache: 64MiB
 load: { clients: 1 }
 parts:
-  equal-cache:
-    engine: &all [lsm, rocksdb-native, pebble, fjall, "null"]
-    cache: &cache 64MiB
+  updates:
+    workload: &updates { name: [workloada, workloadf], sequence: true, records: 200k, time: 5s }
+    engine:
+      - lsm
+      - as: rocksdb.point-lookups.large-blocks.no-compression
+        name: rocksdb-native
+        options: block_based_table_factory.data_block_index_type=kDataBlockBinaryAndHash;memtable_whole_key_filtering=true;memtable_prefix_bloom_size_ratio=0.02;block_based_table_factory.block_size=16384;compression=kNoCompression
+      - as: pebble.large-blocks.large-memtables
+        name: pebble
+        blockBytes: 32KiB
+        memtableBytes: 24MiB
+      - fjall
+      - lmdb-native
+      - "null"
+  reads:
     # D comes last, because a workload after its inserts would need a newly loaded store.
-    workload: &points
-      name: [workloada, workloadb, workloadc, workloadf, workloadd]
-      sequence: true
-      records: &records 200k
-      operations: 300k
-  equal-cache-scans:
-    engine: *all
-    cache: *cache
-    workload: &scans { name: workloade, records: *records, operations: 30k }
-  equal-memory:
-    # Pebble is left out, because its puts take the longest, mostly in its driver.
-    engine: &native [rocksdb-native, fjall]
-    # With this cache, the native LSM trees take about as much memory as lsm does above.
-    cache: &larger 120MiB
-    workload: *points
-  equal-memory-scans:
-    engine: *native
-    cache: *larger
-    workload: *scans
+    workload: { <<: *updates, name: [workloadb, workloadc, workloadd] }
+    engine:
+      - lsm
+      - as: rocksdb.point-lookups
+        name: rocksdb-native
+        options: block_based_table_factory.data_block_index_type=kDataBlockBinaryAndHash;memtable_whole_key_filtering=true;memtable_prefix_bloom_size_ratio=0.02
+      - pebble
+      - { as: fjall.point-lookups, name: fjall, hashIndexPercent: 100, expectHits: true }
+      - lmdb-native
+      - "null"
+  scans:
+    workload: { name: workloade, records: 200k, time: 5s }
+    engine:
+      - lsm
+      - as: rocksdb.large-blocks
+        name: rocksdb-native
+        options: block_based_table_factory.block_size=16384
+      - { as: pebble.large-blocks, name: pebble, blockBytes: 32KiB }
+      - { as: fjall.large-blocks.small-memtables, name: fjall, blockBytes: 16KiB, memtableBytes: 4MiB }
+      - lmdb-native
+      - "null"

@@ -1,13 +1,11 @@
-title: YCSB A, C and E, with small values and uniform keys
-repeat: 3
+title: YCSB A, with small values, uniform keys and a small cache
+repeat: 5
 engine: [lsm, rocksdb-native, pebble, fjall, "null"]
 cache: 16MiB
 workload:
-  name: [workloada, workloadc, workloade]
-  sequence: true
+  name: workloada
   records: 200k
-  operations: 200k
-  time: 1500ms
   value: 100
+  time: 5s
   properties: { requestdistribution: uniform }
 load: { clients: 1 }
