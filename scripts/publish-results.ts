@@ -18,7 +18,7 @@ import { loadEngine } from "../engines/registry.ts";
 import { formatCommand } from "../reports/format.ts";
 import type { Result } from "../reports/model/result.ts";
 import { findPageCommands, type PageCommand, RESULT_PAGES } from "./page-commands.ts";
-import { findResultFolder, type MeasuringConditions } from "./result-folders.ts";
+import { findResultFolder, type MeasuringConditions, type ResultFolder } from "./result-folders.ts";
 import { fillRegions, getEngineName, listRegions } from "./result-markdown.ts";
 import {
   CHART,
@@ -32,12 +32,13 @@ import {
 const MAIN = fileURLToPath(new URL("../bench/cli/main.ts", import.meta.url));
 const SOURCE_ROOT = fileURLToPath(new URL("..", import.meta.url));
 const USAGE = `usage: npm run -s results:publish -- [--by NAME] [--list] [FILTER...]
+Measures what has no result yet, which can take hours, and rewrites the tables of the docs.
   --by NAME  the publisher's name on the site (default: ringbench)
   --list     show the experiments, and measure nothing
   FILTER     a part of a heading or of a file name (default: all experiments)`;
 const SITE = "results/site";
 const MEASURED = "results/measured";
-const CHART_NAME = "throughput-over-time";
+const CHART_NAME = "throughput-over-time-overwrite";
 const OWN_ENGINES = ["hashlog", "lsm", "memory"];
 const MEMORY_LIMITED: readonly ExperimentName[] = ["sustained", "uncached-gets"];
 /** An experiment file cannot set flags of Node. */
@@ -104,12 +105,19 @@ function findFolder(name: ExperimentName, conditions: MeasuringConditions) {
   return findResultFolder(MEASURED, name, readText(getFile(name)), conditions);
 }
 
-function drawChart(out: string): void {
+function drawChart({ out, result }: ResultFolder): void {
   const dir = path.join(out, "chart");
+  // Only our engines report events, whose marks would cover the lines of all.
+  const rows = result!.rows.map(({ events: _, ...row }) => row);
+  const input = path.join(out, "chart-input.json");
+  fs.writeFileSync(input, JSON.stringify({ ...result, rows }));
   const flags = ["--only", CHART_NAME, "--width", "178mm", "--out", dir];
-  execFileSync(process.execPath, [MAIN, "charts", out, ...flags]);
-  const [drawn] = fs.globSync(`${dir}/${CHART_NAME}*.svg`);
-  fs.copyFileSync(drawn!, path.join(path.dirname(TABLE_PAGES[0]!), CHART.file));
+  execFileSync(process.execPath, [MAIN, "charts", input, ...flags]);
+  // A tenth of a pixel is precise enough, and halves the size of the file.
+  const svg = readText(path.join(dir, `${CHART_NAME}.svg`)).replaceAll(/ d="[^"]*"/g, (points) => {
+    return points.replaceAll(/\d+\.\d+/g, (number) => `${Number(Number(number).toFixed(1))}`);
+  });
+  fs.writeFileSync(path.join(path.dirname(TABLE_PAGES[0]!), CHART.file), `${svg}\n`);
 }
 
 /** Rewrites every table, so that a page never has tables of different conditions. */
@@ -125,7 +133,7 @@ function writePages(conditions: MeasuringConditions): void {
   }
   for (const page of TABLE_PAGES)
     fs.writeFileSync(page, fillRegions(readText(page), page, results));
-  if (results.has(CHART.experiment)) drawChart(findFolder(CHART.experiment, conditions).out);
+  if (results.has(CHART.experiment)) drawChart(findFolder(CHART.experiment, conditions));
   const missing = EXPERIMENTS.filter((name) => !results.has(name));
   if (missing.length > 0) console.log(`not measured: ${missing.join(", ")}`);
 }

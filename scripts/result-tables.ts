@@ -7,6 +7,7 @@ import {
   DISK_BYTES,
   findMetric,
   type Metric,
+  OPS_PER_SEC,
   P99,
   PEAK_MEMORY,
   WRITE_AMPLIFICATION,
@@ -61,6 +62,16 @@ const P9999: Metric = {
   read: (row) => decodeRowHistogram(row, getRowClock(row))?.valueAtPercentile(99.99),
 };
 
+/** The largest sample, or the size after the pending compactions if that is larger. */
+const PEAK_DISK_BYTES: Metric = {
+  ...PEAK_MEMORY,
+  name: "peakDiskBytes",
+  read: (row) => {
+    const sampled = (row.samples ?? []).map(({ stats }) => stats.diskBytes ?? 0);
+    return sampled.length === 0 ? undefined : Math.max(DISK_BYTES.read(row) ?? 0, ...sampled);
+  },
+};
+
 const TREES = ["lsm", "rocksdb-native", "pebble", "fjall"];
 
 function defineLines(experiment: ExperimentName) {
@@ -88,6 +99,7 @@ const CACHED_LINES = [
   cached("overwrites", "overwrite"),
   cached("their p99.9", "overwrite", P999),
   cached("memory during the overwrites", "overwrite", PEAK_MEMORY),
+  cached("size on disk after them", "overwrite", DISK_BYTES),
   cached("records in sorted batches", "fillbatch"),
 ];
 
@@ -111,6 +123,8 @@ export const RESULT_TABLES: Readonly<Record<string, ResultTable>> = {
     columns: [...TREES, "lmdb-native"],
     lines: [
       ycsb("A: half updates", "workloada"),
+      ycsb("without the final compactions and sync", "workloada", OPS_PER_SEC),
+      ycsb("its write amplification", "workloada", WRITE_AMPLIFICATION),
       ycsb("its p99.9", "workloada", P999),
       ycsb("its memory", "workloada", PEAK_MEMORY),
       ycsb("F: read-modify-writes", "workloadf"),
@@ -125,11 +139,19 @@ export const RESULT_TABLES: Readonly<Record<string, ResultTable>> = {
   },
   "small-cache": {
     columns: TREES,
-    lines: [smallCache("A", "workloada"), smallCache("memory", "workloada", PEAK_MEMORY)],
+    lines: [
+      smallCache("YCSB A: half updates", "workloada"),
+      smallCache("write amplification", "workloada", WRITE_AMPLIFICATION),
+      smallCache("memory", "workloada", PEAK_MEMORY),
+    ],
   },
   "large-values": {
     columns: [...TREES, "hashlog"],
-    lines: [large("gets", "readrandom"), large("overwrites", "overwrite")],
+    lines: [
+      large("gets", "readrandom"),
+      large("overwrites", "overwrite"),
+      large("size on disk after them", "overwrite", DISK_BYTES),
+    ],
   },
   "ten-million": {
     columns: ["lsm", "rocksdb-native"],
@@ -145,17 +167,24 @@ export const RESULT_TABLES: Readonly<Record<string, ResultTable>> = {
     lines: [
       sustained("sequential puts", "fillseq"),
       sustained("their write amplification", "fillseq", WRITE_AMPLIFICATION),
-      sustained("the longest", "fillseq", LONGEST),
+      sustained("the slowest put", "fillseq", LONGEST),
       sustained("overwrites", "overwrite"),
+      sustained("without the final compactions", "overwrite", OPS_PER_SEC),
+      sustained("their write amplification", "overwrite", WRITE_AMPLIFICATION),
+      sustained("their p99", "overwrite", P99),
       sustained("their p99.9", "overwrite", P999),
-      sustained("the longest", "overwrite", LONGEST),
-      sustained("memory during them", "overwrite", PEAK_MEMORY),
-      sustained("size on disk at their end", "overwrite", DISK_BYTES),
+      sustained("the slowest overwrite", "overwrite", LONGEST),
+      sustained("their memory", "overwrite", PEAK_MEMORY),
+      sustained("their largest size on disk", "overwrite", PEAK_DISK_BYTES),
     ],
   },
   "uncached-gets": {
     columns: [...TREES, "hashlog"],
-    lines: [uncached("gets", "readrandom"), uncached("size on disk", "readrandom", DISK_BYTES)],
+    lines: [
+      uncached("records in sorted batches", "fillbatch"),
+      uncached("gets", "readrandom"),
+      uncached("size on disk", "readrandom", DISK_BYTES),
+    ],
   },
   summary: {
     columns: ["rocksdb-native", "pebble", "fjall", "lmdb-native", "lsm"],
@@ -164,9 +193,9 @@ export const RESULT_TABLES: Readonly<Record<string, ResultTable>> = {
       cached("gets, all cached", "readrandom"),
       cached("scans, all cached", "workloade"),
       cached("overwrites, all cached", "overwrite"),
-      ycsb("YCSB A, data three times the cache", "workloada"),
+      ycsb("half reads, half updates, data three times the cache", "workloada"),
       sustained("overwrites, data four times the memory", "overwrite"),
-      sustained("their p99.9", "overwrite", P999),
+      sustained("p99.9 latency of these overwrites", "overwrite", P999),
     ],
   },
 };

@@ -19,8 +19,11 @@ parts:
         as: rocksdb.large-blocks
         name: rocksdb-native
         options: block_based_table_factory.block_size=16384
-      - &rocksdb-plain
-        { as: rocksdb.no-compression, name: rocksdb-native, options: compression=kNoCompression }
+      - &rocksdb-plain {
+          as: rocksdb.no-compression,
+          name: rocksdb-native,
+          options: compression=kNoCompression,
+        }
       - { as: rocksdb.large-memtables, name: rocksdb-native, options: write_buffer_size=25165824 }
   sustained-pebble:
     <<: *sustained
@@ -35,8 +38,12 @@ parts:
     engine:
       - fjall
       - &fjall-blocks { as: fjall.large-blocks, name: fjall, blockBytes: 16KiB }
-      - &fjall-plain
-        { as: fjall.no-compression, name: fjall, compression: none, journalCompression: false }
+      - &fjall-plain {
+          as: fjall.no-compression,
+          name: fjall,
+          compression: none,
+          journalCompression: false,
+        }
       - &fjall-small { as: fjall.small-memtables, name: fjall, memtableBytes: 4MiB }
       - { as: fjall.scaled-tables, name: fjall, tableBytes: 16MiB }
 
@@ -59,8 +66,12 @@ parts:
       - *fjall-blocks
       - *fjall-plain
       - *fjall-small
-      - &fjall-lookups
-        { as: fjall.point-lookups, name: fjall, hashIndexPercent: 100, expectHits: true }
+      - &fjall-lookups {
+          as: fjall.point-lookups,
+          name: fjall,
+          hashIndexPercent: 100,
+          expectHits: true,
+        }
 
   cached-rocksdb: &cached
     cache: 1GiB

@@ -124,7 +124,8 @@ test("a published site, and the tables of the docs", async () => {
   const page = "<!-- results: ycsb -->\n<!-- end -->";
   const filled = fillRegions(page, "README.md", new Map([["ycsb", createResult(1)]]));
   expect(filled).toMatch(/\| 27\.0\sk\/s \(driver 73\s%\)<br>/);
-  expect(filled.match(/\(driver/g)).toHaveLength(1);
+  // The table has this rate with and without the final compactions.
+  expect(filled.match(/\(driver/g)).toHaveLength(2);
 });
 
 const CHANGED = /pebble was measured with different revisions of .* driver: its defaults/;

@@ -12,7 +12,7 @@ import { CHART, EXPERIMENTS, EXPERIMENTS_DIR, TABLE_PAGES } from "../../scripts/
 import { fakeCli } from "../bench/cli/run-cli.ts";
 
 const SCRIPT = path.resolve("scripts/publish-results.ts");
-const TINY = "engine: lsm\nworkload: {name: overwrite, records: 100, operations: 100}\n";
+const TINY = "engine: lsm\nworkload: {name: [fillseq, overwrite], records: 100, operations: 100}\n";
 
 function createCheckout() {
   const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-results-"));
@@ -39,7 +39,11 @@ test("an experiment is measured once, and again after its file has changed", () 
   expect(page).toContain("sustained.yaml): 100 records");
   expect(page).toContain("| A: half updates | not measured |");
   expect(page).toContain(`](${CHART.file})`);
-  expect(fs.readFileSync(path.join(dir, "docs/results", CHART.file), "utf8")).toContain("<svg");
+  const read = (file: string) => {
+    return fs.readFileSync(path.join(dir, file), "utf8").replaceAll(/ d="[^"]*"/g, "");
+  };
+  const [drawn] = fs.globSync("results/measured/*/*/chart/*-overwrite.svg", { cwd: dir });
+  expect(read(`docs/results/${CHART.file}`)).toBe(`${read(drawn!)}\n`);
 
   const again = run("sustained.yaml");
   expect([again.status, readPage(), countPublished()]).toEqual([0, page, 1]);

@@ -59,6 +59,23 @@ test("memory is shown above that of null, and less of it is better", () => {
   expect(readCells(fill("ycsb", rows), "its memory")).toEqual(["–", "–", "–", "–", "–"]);
 });
 
+test("the largest size on disk is that of a sample, or the final one", () => {
+  const makeSized = (engine: string, sampledMiB: number[], finalMiB: number) => {
+    const samples = sampledMiB.map((size, atMs) => ({ atMs, stats: { diskBytes: size * MIB } }));
+    const stats = { diskBytes: finalMiB * MIB };
+    return makeRuns(engine, [1], 100, { benchmark: "overwrite", samples, stats });
+  };
+  const rows = [
+    ...makeSized("lsm", [100, 300, 200], 150),
+    ...makeSized("rocksdb-native", [100], 400),
+    ...makeSized("pebble", [], 400),
+  ];
+  const page = "<!-- results: sustained -->\n<!-- end -->";
+  const filled = fillRegions(page, PAGE, new Map([["sustained", makeResult(rows)]]));
+  const cells = readCells(filled.replaceAll(/[^\S\n]/g, " "), "their largest size on disk");
+  expect(cells).toEqual(["300 MiB", "400 MiB", "–", "–"]);
+});
+
 test("unusable runs, too few runs and another durability are not compared", () => {
   const rows = [
     ...LSM,

@@ -37,6 +37,11 @@ parts:
         name: rocksdb-native
         options: block_based_table_factory.block_size=16384
       - { as: pebble.large-blocks, name: pebble, blockBytes: 32KiB }
-      - { as: fjall.large-blocks.small-memtables, name: fjall, blockBytes: 16KiB, memtableBytes: 4MiB }
+      - {
+          as: fjall.large-blocks.small-memtables,
+          name: fjall,
+          blockBytes: 16KiB,
+          memtableBytes: 4MiB,
+        }
       - lmdb-native
       - "null"
