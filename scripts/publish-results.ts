@@ -113,7 +113,7 @@ function drawChart({ out, result }: ResultFolder): void {
   fs.writeFileSync(input, JSON.stringify({ ...result, rows }));
   const flags = ["--only", CHART_NAME, "--width", "178mm", "--out", dir];
   execFileSync(process.execPath, [MAIN, "charts", input, ...flags]);
-  // A tenth of a pixel is precise enough, and halves the size of the file.
+  // A tenth of a pixel is precise enough, and makes the file a third smaller.
   const svg = readText(path.join(dir, `${CHART_NAME}.svg`)).replaceAll(/ d="[^"]*"/g, (points) => {
     return points.replaceAll(/\d+\.\d+/g, (number) => `${Number(Number(number).toFixed(1))}`);
   });
