@@ -13,6 +13,7 @@
 
 import { availableParallelism } from "node:os";
 import { Worker } from "node:worker_threads";
+import type { EngineOptions } from "../engine.ts";
 import { EngineError } from "../errors.ts";
 import { trimCHeap } from "../storage/c-library.ts";
 import type { File, FileSystem } from "../storage/filesystem.ts";
@@ -67,6 +68,11 @@ export interface Background {
   readonly memoryBytes: number;
   /** Stops the running jobs as soon as possible. */
   close(): Promise<void>;
+}
+
+/** A worker thread can only use the real file system. */
+export function runsInline({ background, fileSystem }: EngineOptions): boolean {
+  return background === "inline" || fileSystem !== nodeFileSystem;
 }
 
 /**

@@ -5,7 +5,7 @@
 //      Several parts of a compaction may run concurrently. As an exception, while a compaction
 //      merges level 0 into a large level, a second compaction may merge the sorted runs (level 0
 //      tables) that were flushed since.
-//  I2. The inputs of a job are pinned until its result is installed or discarded.
+//  I2. The inputs of a job are pinned while it runs.
 //  I3. A failed job is retried with the next flush, or when a write waits for it, but never
 //      automatically, so that a full disk does not cause a retry loop.
 //  I4. The output of a job is removed only if it was not installed.
@@ -321,7 +321,7 @@ export class Compactor {
         this.flushedFraction! += bytes / job.endOffset;
         this.#deps.onProgress(bytes);
       });
-      tree.installFlush(memtable, result.tables[0]!);
+      await tree.installFlush(memtable, result.tables[0]!);
       this.bytesWritten.table += result.bytesWritten;
       this.#mergesSinceFlush = 0;
       this.#flushFailure = undefined;
@@ -343,7 +343,7 @@ export class Compactor {
       // Install the result asynchronously, like that of any other job.
       await undefined;
       try {
-        tree.installTables(
+        await tree.installTables(
           tables,
           tables.map((table) => ({ level: plan.toLevel, table })),
         );
@@ -378,7 +378,7 @@ export class Compactor {
       // manifest may list the output of the part that threw it.
       const isManifestUnknown = (error: { code?: unknown }) => error.code === "ENGINE_READ_ONLY";
       if (errors.length > 0) throw errors.find(isManifestUnknown) ?? errors[0];
-      this.#removeRangeInputs(plan, rangeEntries);
+      await this.#removeRangeInputs(plan, rangeEntries);
       this.#compactionFailure = undefined;
       isDone = true;
     } catch (error) {
@@ -406,24 +406,23 @@ export class Compactor {
     // A pin of the entire version would keep the inputs of finished parts on disk.
     const pinned = tree.version.select(groups.flat()).hold();
     try {
-      const result = await background.run(job, onProgress);
+      const result = await background.run(job, onProgress).finally(() => pinned.release());
       const newTables = tree.files.openTables(result.tables);
       for (const table of newTables)
         table.deletesSkipped = computeInheritedDeletesSkipped(plan, table);
       const added = newTables.map((table) => ({ level: plan.toLevel, table }));
-      tree.installTables(range === undefined ? groups.flat() : groups.at(-1)!, added);
+      await tree.installTables(range === undefined ? groups.flat() : groups.at(-1)!, added);
       for (const id of job.outputIds) unlisted.delete(id);
       this.bytesRead += result.bytesRead;
       this.bytesWritten.compaction += result.bytesWritten;
       return result.rangeEntries ?? 0;
     } finally {
-      pinned.release();
       if (range !== undefined) onProgress(0);
     }
   }
 
   /** After all parts are done, removes the tables that were merged range by range. */
-  #removeRangeInputs({ parts, groups }: CompactionPlan, entriesRead: number): void {
+  async #removeRangeInputs({ parts, groups }: CompactionPlan, entriesRead: number): Promise<void> {
     if (parts?.[0]?.range === undefined) return;
     const tables = groups.slice(0, -1).flat();
     if (tables.length === 0) return;
@@ -432,7 +431,7 @@ export class Compactor {
       const problem = `expected ${entries} entries in the compaction inputs, found ${entriesRead}`;
       throw corruption(tables[0]!.file.path, 0, problem);
     }
-    this.#deps.tree.installTables(tables, []);
+    await this.#deps.tree.installTables(tables, []);
   }
 
   #createCompactionJob(plan: CompactionPlan, { groups, range }: PlanPart): CompactionJob {

@@ -42,7 +42,6 @@ import type { FolderLock } from "../storage/filesystem.ts";
 import { claimFolder } from "../storage/folder.ts";
 import { countChunkGarbage } from "../storage/garbage.ts";
 import { PREFETCH_KEYS_MAX } from "../storage/key-index.ts";
-import { nodeFileSystem } from "../storage/machine.ts";
 import {
   checkLimits,
   hashKey,
@@ -53,7 +52,7 @@ import {
 import { OwnedEngine, writeEach } from "../threads/owner.ts";
 import { PACKAGE_VERSION } from "../version.ts";
 import { BackPressure } from "./back-pressure.ts";
-import { type Background, InlineBackground, WorkerBackground } from "./background.ts";
+import { type Background, InlineBackground, runsInline, WorkerBackground } from "./background.ts";
 import { computeSpareUsage, DELETES_SKIPPED_MAX } from "./compaction-plan.ts";
 import { Compactor } from "./compactor.ts";
 import { FirstRecordFinder } from "./first-record.ts";
@@ -98,9 +97,7 @@ export const lsmModule: EngineModule = {
     }
     const { fileSystem, dir, errorIfMissing } = options;
     const lock = claimFolder(fileSystem, dir, LSM_IDENTITY, errorIfMissing);
-    // A worker thread can only use the real file system.
-    const isInline = options.background === "inline" || fileSystem !== nodeFileSystem;
-    const background = isInline
+    const background = runsInline(options)
       ? new InlineBackground(fileSystem)
       : new WorkerBackground(options.spreadsWork);
     try {
@@ -373,7 +370,7 @@ class Lsm implements Engine {
     if (this.#tree.tryReserve(length)) {
       const { endOffset } = this.#tree.writer;
       if (endOffset >= this.#syncAhead.dueOffset) this.#syncAhead.start(endOffset);
-      if (!this.#isPrepared && this.#tree.isNearlyFull) {
+      if (!this.#isPrepared && this.#tree.isFlushNear) {
         this.#isPrepared = true;
         this.#background.prepare();
         this.#background.setPace(Pace.full);

@@ -15,9 +15,11 @@ import { raiseFormat } from "../storage/folder.ts";
 import { createLogFile } from "../storage/log-file.ts";
 import type { LogWriter } from "../storage/log-writer.ts";
 import { startBackgroundTimer } from "../storage/machine.ts";
-import { type ManifestEntry, writeManifest } from "../storage/manifest.ts";
+import type { ManifestEntry } from "../storage/manifest.ts";
+import { runsInline } from "./background.ts";
 import type { BlockCache } from "./block-cache.ts";
 import { CloseQueue } from "./close-queue.ts";
+import { ManifestWriter } from "./manifest-writer.ts";
 import { LogImage, Memtable } from "./memtable.ts";
 import { formatLogName, LSM_IDENTITY } from "./recovery.ts";
 import { Table, type TableCounters } from "./table.ts";
@@ -40,6 +42,7 @@ export class TreeFiles {
   readonly values: ValueFiles;
   /** A lower bound on the format version of the store's directory. */
   #format = LSM_IDENTITY.format;
+  readonly #manifest: ManifestWriter;
   readonly #closeQueue: CloseQueue;
   #isClosed = false;
   /**
@@ -62,6 +65,7 @@ export class TreeFiles {
     this.#lastId = lastId;
     this.#closeQueue = new CloseQueue(options.spreadsWork ? startBackgroundTimer : undefined);
     const { fileSystem, dir } = options;
+    this.#manifest = new ManifestWriter(fileSystem, dir);
     const open = (id: number): File => openCached(fileSystem, getValueFilePath(dir, id), "read");
     this.values = new ValueFiles(open, (bytes) => {
       counters.getBytesRead += bytes;
@@ -228,6 +232,43 @@ export class TreeFiles {
     isClosed = false,
   ): void {
     const { fileSystem, dir } = this.#options;
+    const entries = this.#listEntries(version, sealed, active, isClosed);
+    try {
+      const { format } = version;
+      if (format > this.#format) {
+        raiseFormat(fileSystem, dir, { engine: LSM_IDENTITY.engine, format });
+        this.#format = format;
+      }
+      this.#manifest.write(entries);
+    } catch (cause) {
+      const error = ioError(cause, `cannot write the manifest of ${dir}`, dir);
+      if (error.code === "ENGINE_READ_ONLY") this.#writer.stop(error);
+      throw error;
+    }
+  }
+
+  /**
+   * Calls `apply`, which must call `writeManifest`. In a store with threads, the manifest of the
+   * predicted state is first written without blocking this thread (manifest-writer.ts).
+   */
+  async changeManifest(
+    predict: () => [version: TreeVersion, sealed: readonly Memtable[], active: Memtable],
+    apply: () => void,
+  ): Promise<void> {
+    if (runsInline(this.#options)) return apply();
+    return this.#manifest.change(() => {
+      const [version, sealed, active] = predict();
+      // A new format must be recorded before a manifest lists its files.
+      return version.format > this.#format ? undefined : this.#listEntries(version, sealed, active);
+    }, apply);
+  }
+
+  #listEntries(
+    version: TreeVersion,
+    sealed: readonly Memtable[],
+    active: Memtable,
+    isClosed = false,
+  ): ManifestEntry[] {
     const entries: ManifestEntry[] = [];
     for (const [id, { fileBytes }] of version.valueFiles) {
       entries.push({ name: formatValueFileName(id), sizeBytes: fileBytes });
@@ -247,17 +288,6 @@ export class TreeFiles {
       open.every((entry) => entry === entries.at(-1)),
       "I3: only the last manifest entry may be open",
     );
-    try {
-      const { format } = version;
-      if (format > this.#format) {
-        raiseFormat(fileSystem, dir, { engine: LSM_IDENTITY.engine, format });
-        this.#format = format;
-      }
-      writeManifest(fileSystem, dir, entries);
-    } catch (cause) {
-      const error = ioError(cause, `cannot write the manifest of ${dir}`, dir);
-      if (error.code === "ENGINE_READ_ONLY") this.#writer.stop(error);
-      throw error;
-    }
+    return entries;
   }
 }

@@ -36,8 +36,10 @@ import { sumImageBufferBytes, type TableImageBuffers } from "./table-image.ts";
 import { TreeFiles } from "./tree-files.ts";
 import { type LeveledTable, TreeVersion } from "./version.ts";
 
-/** The fill fraction of the memtable at which the worker thread for the first flush is started. */
+/** The fill fraction of the memtable at which the worker thread for its flush is started. */
 const NEARLY_FULL_FRACTION = 0.75;
+/** The first thread must also compile its code, and a bulk load fills a memtable in that time. */
+const FIRST_FLUSH_NEAR_FRACTION = 0.5;
 /** Trimming the heap takes milliseconds, which is too long for a store with smaller memtables. */
 const RELEASED_BYTES_MIN = 4 * 1024 * 1024;
 /** A collection visits the whole heap of the program, which is not worth it for less memory. */
@@ -61,6 +63,7 @@ export class Tree {
   readonly #pool = new ReadPool();
   #active: Memtable;
   #sealed: Memtable[] = [];
+  #flushNearFraction = FIRST_FLUSH_NEAR_FRACTION;
   #version: TreeVersion;
   /** The sequence number of the last write. */
   sequence: number;
@@ -226,8 +229,8 @@ export class Tree {
   }
 
   /** Whether a flush is close enough that the worker thread should start loading its modules. */
-  get isNearlyFull(): boolean {
-    return this.writer.endOffset > NEARLY_FULL_FRACTION * this.#active.image.capacityBytes;
+  get isFlushNear(): boolean {
+    return this.writer.endOffset > this.#flushNearFraction * this.#active.image.capacityBytes;
   }
 
   /** The used part of the space that remained when the memtable became nearly full. */
@@ -256,6 +259,7 @@ export class Tree {
     if (full.isEmpty) this.files.removeLog(full);
     this.#sealed = sealed;
     this.#active = next;
+    this.#flushNearFraction = NEARLY_FULL_FRACTION;
     if (this.#sendUpdate !== undefined) next.share(this.#notifyReaders);
     this.#notifyReaders();
     this.#switchLog(next);
@@ -263,12 +267,19 @@ export class Tree {
     this.#chargeMemtables();
   }
 
-  /** Adds the table of a flushed memtable to level 0. If it throws, the tree is unchanged. */
-  installFlush(memtable: Memtable, metadata: TableMetadata): void {
+  /** Adds the table of a flushed memtable to level 0. If it fails, the tree is unchanged. */
+  installFlush(memtable: Memtable, metadata: TableMetadata): Promise<void> {
     assert(this.#sealed[0] === memtable, "I1: memtables must be flushed oldest first");
     const table = this.files.openTable(metadata);
     table.deletesSkipped = memtable.deletesSkipped;
-    const version = this.#version.applyEdit(new Set(), [{ level: 0, table }]);
+    const edit = () => this.#version.applyEdit(new Set(), [{ level: 0, table }]);
+    return this.files.changeManifest(
+      () => [edit(), this.#sealed.slice(1), this.#active],
+      () => this.#applyFlush(memtable, edit(), table),
+    );
+  }
+
+  #applyFlush(memtable: Memtable, version: TreeVersion, table: Table): void {
     const sealed = this.#sealed.slice(1);
     this.#install(version, sealed, [table]);
     this.#sealed = sealed;
@@ -296,18 +307,22 @@ export class Tree {
     this.#notifyReaders();
   }
 
-  /** Replaces the `removed` tables with the `added` tables. If it throws, the tree is unchanged. */
-  installTables(removed: readonly Table[], added: readonly LeveledTable[]): void {
-    const version = this.#version.applyEdit(new Set(removed), added);
+  /** Replaces the `removed` tables with the `added` tables. If it fails, the tree is unchanged. */
+  installTables(removed: readonly Table[], added: readonly LeveledTable[]): Promise<void> {
+    const edit = () => this.#version.applyEdit(new Set(removed), added);
     const kept = new Set(added.map(({ table }) => table));
     const obsolete = removed.filter((table) => !kept.has(table));
-    this.#install(version, this.#sealed, [...kept], () => {
+    const onListed = (): void => {
       for (const table of obsolete) {
         table.isObsolete = true;
         // Open cursors fall back to reading individual blocks.
         table.dropImage();
       }
-    });
+    };
+    return this.files.changeManifest(
+      () => [edit(), this.#sealed, this.#active],
+      () => this.#install(edit(), this.#sealed, [...kept], onListed),
+    );
   }
 
   /**

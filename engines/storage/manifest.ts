@@ -30,21 +30,20 @@ export interface ManifestEntry {
   readonly level?: number;
 }
 
+export function formatManifest(entries: readonly ManifestEntry[]): string {
+  const lines = entries.map(({ name, sizeBytes, level }) =>
+    [name, sizeBytes ?? "open", ...(level === undefined ? [] : [level])].join(" "),
+  );
+  const body = [FIRST_LINE, ...lines, ""].join("\n");
+  return body + formatChecksumLine(body);
+}
+
 export function writeManifest(
   fileSystem: FileSystem,
   dir: string,
   entries: readonly ManifestEntry[],
 ): void {
-  const lines = entries.map(({ name, sizeBytes, level }) =>
-    [name, sizeBytes ?? "open", ...(level === undefined ? [] : [level])].join(" "),
-  );
-  const body = [FIRST_LINE, ...lines, ""].join("\n");
-  replaceFile(
-    fileSystem,
-    dir,
-    MANIFEST_NAME,
-    new TextEncoder().encode(body + formatChecksumLine(body)),
-  );
+  replaceFile(fileSystem, dir, MANIFEST_NAME, new TextEncoder().encode(formatManifest(entries)));
 }
 
 /** Returns the entries in their order; undefined if there is no manifest yet. */
