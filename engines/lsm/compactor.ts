@@ -64,7 +64,7 @@ export interface CompactorDeps {
   readonly onProgress: (bytes: number) => void;
   readonly onFailure: (error: EngineError) => void;
   /**
-   * Whether writes are waiting that arrived after the last failure was reported, while the failed
+   * Whether writes are waiting. After a failure, these are the ones that arrived while the failed
    * job was still finishing.
    */
   readonly hasWaitingWrites: () => boolean;
@@ -321,7 +321,7 @@ export class Compactor {
         this.flushedFraction! += bytes / job.endOffset;
         this.#deps.onProgress(bytes);
       });
-      await tree.installFlush(memtable, result.tables[0]!);
+      await tree.installFlush(memtable, result.tables[0]!, this.#deps.hasWaitingWrites());
       this.bytesWritten.table += result.bytesWritten;
       this.#mergesSinceFlush = 0;
       this.#flushFailure = undefined;

@@ -291,7 +291,11 @@ class Lsm implements Engine {
 
   async verify(): Promise<VerifyReport> {
     this.#assertOpen();
-    return verifyTree(this.#tree, this.durability);
+    return verifyTree(this.#tree, this.durability).catch((error) => {
+      // `close` takes the files away, which is no damage.
+      this.#assertOpen();
+      throw error;
+    });
   }
 
   /** Copies the tables, and the logs up to their current end. */

@@ -2,14 +2,14 @@
 // tables, so a job's change is written ahead, with the syncs on other threads. The change is then
 // applied as if nothing had been prepared, and its `write` finds the manifest up to date.
 //
-// A full memtable cannot wait for that, so its `write` may come at any moment. It then supersedes
-// the manifest that was written ahead, and the job's `write` does all the work again.
+// A writer cannot wait for that, so a `write` on its behalf may come at any moment. It supersedes
+// the manifest that was written ahead, and the job's `write` then does all the work again.
 //
 // Invariants:
 //  I1. Changes are written ahead and applied one at a time.
 //  I2. A manifest that was prepared before a `write` never replaces the manifest of that `write`.
-//  I3. While the manifest may list a change that has not been applied, a failed `write` throws
-//      ENGINE_READ_ONLY, so that the files of that change are not removed.
+//  I3. If a change fails although the manifest may list it, the error is ENGINE_READ_ONLY, so that
+//      its files are not removed.
 
 import path from "node:path";
 import { EngineError } from "../errors.ts";
@@ -26,10 +26,11 @@ export class ManifestWriter {
   readonly #dir: string;
   #changes: Promise<unknown> = Promise.resolve();
   #writeCount = 0;
-  /** Whether the manifest may list a change that has not been applied. */
-  #isAhead = false;
-  /** The manifest that was written ahead, once it is durable. */
-  #durableText: string | undefined;
+  /** Present while the manifest may list a change that has not been applied. */
+  #ahead: { durableText?: string } | undefined;
+  #isApplying = false;
+  /** Resolves when all replaced manifests have been closed. Never rejects. */
+  freed: Promise<unknown> = Promise.resolve();
 
   constructor(fileSystem: FileSystem, dir: string) {
     this.#fileSystem = fileSystem;
@@ -38,18 +39,21 @@ export class ManifestWriter {
 
   /** Makes the entries durable before it returns. Throws as `replaceFile` does. */
   write(entries: readonly ManifestEntry[]): void {
-    const isWritten = this.#isAhead && this.#durableText === formatManifest(entries);
+    const ahead = this.#ahead;
+    const isWritten = ahead !== undefined && ahead.durableText === formatManifest(entries);
     this.#writeCount++;
-    this.#durableText = undefined;
     try {
       if (!isWritten) writeManifest(this.#fileSystem, this.#dir, entries);
     } catch (cause) {
-      if (!this.#isAhead) throw cause;
+      if (ahead === undefined) throw cause;
+      const wasReplaced = cause instanceof EngineError && cause.code === "ENGINE_READ_ONLY";
+      if (wasReplaced) this.#ahead = {};
+      if (wasReplaced || !this.#isApplying) throw cause;
       const file = path.join(this.#dir, MANIFEST_NAME);
-      const message = `${file} could not be replaced during a change; reopen the store`;
+      const message = `${file} was replaced, but could not be made durable; reopen the store`;
       throw new EngineError("ENGINE_READ_ONLY", message, { file, cause });
     }
-    this.#isAhead = false;
+    this.#ahead = undefined;
   }
 
   /**
@@ -62,7 +66,12 @@ export class ManifestWriter {
     const applied = this.#changes.then(async () => {
       const entries = predict();
       if (entries !== undefined) await this.#writeAhead(formatManifest(entries)).catch(() => {});
-      apply();
+      this.#isApplying = true;
+      try {
+        apply();
+      } finally {
+        this.#isApplying = false;
+      }
     });
     this.#changes = applied.catch(() => {});
     return applied;
@@ -87,12 +96,14 @@ export class ManifestWriter {
     const replaced = fileSystem.openSync(target, "read");
     try {
       fileSystem.renameSync(temporary, target);
-      this.#isAhead = true;
+      const ahead: { durableText?: string } = {};
+      this.#ahead = ahead;
       const dir = fileSystem.openSync(this.#dir, "read");
       await dir.sync().finally(() => dir.closeSync());
-      if (this.#writeCount === writeCount) this.#durableText = text;
+      ahead.durableText = text;
     } finally {
-      await (replaced.close?.() ?? replaced.closeSync());
+      const closed = replaced.close?.() ?? replaced.closeSync();
+      this.freed = Promise.allSettled([this.freed, closed]).then(() => {});
     }
   }
 }

@@ -154,8 +154,8 @@ export class TreeFiles {
   }
 
   /** Resolves when all files removed so far have been closed. Never rejects. */
-  get freed(): Promise<void> {
-    return this.#closeQueue.closed;
+  get freed(): Promise<unknown> {
+    return Promise.all([this.#closeQueue.closed, this.#manifest.freed]);
   }
 
   /** Removes a file that the manifest does not list. If that fails, the next open removes it. */

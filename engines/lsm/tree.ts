@@ -267,16 +267,23 @@ export class Tree {
     this.#chargeMemtables();
   }
 
-  /** Adds the table of a flushed memtable to level 0. If it fails, the tree is unchanged. */
-  installFlush(memtable: Memtable, metadata: TableMetadata): Promise<void> {
+  /**
+   * Adds the table of a flushed memtable to level 0. If it fails, the tree is unchanged.
+   *
+   * @param isUrgent whether to block this thread, rather than queue for libuv's busy threads
+   */
+  async installFlush(
+    memtable: Memtable,
+    metadata: TableMetadata,
+    isUrgent: boolean,
+  ): Promise<void> {
     assert(this.#sealed[0] === memtable, "I1: memtables must be flushed oldest first");
     const table = this.files.openTable(metadata);
     table.deletesSkipped = memtable.deletesSkipped;
     const edit = () => this.#version.applyEdit(new Set(), [{ level: 0, table }]);
-    return this.files.changeManifest(
-      () => [edit(), this.#sealed.slice(1), this.#active],
-      () => this.#applyFlush(memtable, edit(), table),
-    );
+    const apply = () => this.#applyFlush(memtable, edit(), table);
+    if (isUrgent) return apply();
+    return this.files.changeManifest(() => [edit(), this.#sealed.slice(1), this.#active], apply);
   }
 
   #applyFlush(memtable: Memtable, version: TreeVersion, table: Table): void {

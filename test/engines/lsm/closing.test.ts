@@ -10,6 +10,7 @@ import { fileURLToPath } from "node:url";
 import { describe, expect, it } from "vitest";
 import type { Engine, EngineEvent } from "../../../engines/engine.ts";
 import type { EngineError } from "../../../engines/errors.ts";
+import { openEngine } from "../../../engines/public.ts";
 import { nodeFileSystem } from "../../../engines/storage/machine.ts";
 import { FaultyFileSystem } from "../support/faulty-filesystem.ts";
 import { MemoryFileSystem } from "../support/memory-filesystem.ts";
@@ -189,5 +190,16 @@ describe("lsm killed while its worker compacts", () => {
         expectFilesMatchManifest(nodeFileSystem, label, dir);
       });
     }
+  });
+});
+
+it("ends a verify that a close interrupts with ENGINE_CLOSED", async () => {
+  await inTempDir(async (dir) => {
+    const engine = await openEngine("lsm", { dir, durability: "os" });
+    for (let i = 0; i < 1500; i++) await engine.put(bytes(`key ${i}`), new Uint8Array(5000));
+    await engine.compact();
+    const verified = expect(engine.verify!()).rejects.toMatchObject({ code: "ENGINE_CLOSED" });
+    await engine.close();
+    await verified;
   });
 });

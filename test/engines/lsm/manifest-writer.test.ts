@@ -28,7 +28,7 @@ function createWriter(dir: string, onSync: (kind: (typeof SYNCS)[number]) => voi
       onApply();
       writer.write(list(...getNames()));
     };
-    return writer.change(() => list(...getNames()), apply);
+    return writer.change(() => list(...getNames()), apply).finally(() => writer.freed);
   };
   const read = () => readManifest(nodeFileSystem, dir)!.map(({ name }) => name);
   return { writer, change, read, syncDirSync, renameSync };
@@ -88,6 +88,18 @@ describe("a change of the manifest", () => {
       });
       const onApply = () => expect(read()).toEqual(["old"]);
       await change(() => ["new"], onApply);
+      expect(read()).toEqual(["new"]);
+    });
+  });
+
+  it("needs no more space if a write finds the disk full during the sync of its folder", async () => {
+    await inTempDir(async (dir) => {
+      const { writer, change, read, renameSync } = createWriter(dir, (kind) => {
+        if (kind !== "folder") return;
+        renameSync.mockImplementation(failSync);
+        expect(() => writer.write(list("failed"))).toThrow("planted");
+      });
+      await change(() => ["new"]);
       expect(read()).toEqual(["new"]);
     });
   });
