@@ -9,6 +9,7 @@ import { systemTimer } from "../../measure/timer.ts";
 import type { KeptFolder, PlannedTrial } from "../../plan/planned-run.ts";
 import { suitsShortSlices } from "../../plan/protocol.ts";
 import { DataDir } from "../../system/data-dir.ts";
+import { readIntoPageCache } from "../../system/data-files.ts";
 import type { GateLink } from "../../system/gate-link.ts";
 import { MemoryGroup } from "../../system/memory-group.ts";
 import { evictFromPageCache } from "../cold.ts";
@@ -96,7 +97,9 @@ export async function* executeInChildProcess(
     for (let rows = 0; !isAged || onCrashCheck || rows < trial.runs.length; rows++) {
       let slices = 0;
       const { row } = await runInSlices(async (isAlone) => {
-        const response = await (gate?.runSlice(slices++ === 0, (core) => runSlice(false, core)) ??
+        // The measured part begins with the second slice (slicer.ts).
+        if (++slices === 2 && !gate && startsCached(trial)) readIntoPageCache(dataDir.path);
+        const response = await (gate?.runSlice(slices === 1, (core) => runSlice(false, core)) ??
           runSlice(isAlone, timeSlices.core));
         if (!trial.isUnmeasured) timeSlices.core = response.core;
         return response.done;
@@ -130,6 +133,15 @@ function isSliced(trial: PlannedTrial): boolean {
       return cores === undefined && store === undefined && waitForCompactions !== true;
     })
   );
+}
+
+/**
+ * A store that has waited for others may have lost its pages even with free memory, as under
+ * Linux's proactive reclaim (Documentation/admin-guide/mm/damon/reclaim.rst). Stores only take
+ * turns if they fit in memory together (scheduler.ts), unless they are aged.
+ */
+function startsCached({ runs }: PlannedTrial): boolean {
+  return runs.every(({ cold, memoryBytes, isAged }) => !cold && !isAged && !memoryBytes);
 }
 
 function suitsInterleaving(trial: PlannedTrial): boolean {
