@@ -92,7 +92,7 @@ describe("a change of the manifest", () => {
     });
   });
 
-  it("needs no more space if a write finds the disk full during the sync of its folder", async () => {
+  it("is kept if a write finds the disk full during the sync of its folder", async () => {
     await inTempDir(async (dir) => {
       const { writer, change, read, renameSync } = createWriter(dir, (kind) => {
         if (kind !== "folder") return;
