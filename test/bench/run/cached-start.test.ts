@@ -19,8 +19,9 @@ test.each([
 ])("of %i stores, the files of %i are read", async (stores, reads) => {
   const options = { dataParent: os.tmpdir(), timeSlices: new TimeSliceScheduler(new Random(1)) };
   const observer = { signal: new AbortController().signal, progress: SILENT_PROGRESS };
-  const run = createTestRun(createClusterSpec(1, 1), { target: "engine", engine: "lsm" });
-  const trial = { runs: [{ ...run, cluster: undefined }] };
+  const engine = { target: "engine", engine: "lsm" } as const;
+  const { cluster: _, ...run } = createTestRun(createClusterSpec(1, 1), engine);
+  const trial = { runs: [run] };
   using openSync = vi.spyOn(fs, "openSync");
   const execute = () => awaitSingleRow(executeInChildProcess(trial, observer, options));
   await Promise.all(Array.from({ length: stores }, execute));
