@@ -24,6 +24,7 @@ const RECORDS = 80;
 const FLIPS_PER_FILE = 8;
 const CORRUPTIONS_PER_LOG = 32;
 const ZEROED_BYTES = 64;
+const COPY_ATTEMPTS_MAX = 100;
 
 /** Expects that a damaged store returns no wrong data; errors are allowed. */
 async function expectNoWrongData(engine: Engine, model: Model, at: string): Promise<void> {
@@ -148,6 +149,21 @@ function readStore({ fileSystem }: CaseContext, dir: string): StoreCopy {
   return copy;
 }
 
+/**
+ * Reads a store whose background threads may remove obsolete files. The copy then starts over,
+ * since the files that it has read already may refer to the one that is gone.
+ */
+function readOpenStore(context: CaseContext, dir: string): StoreCopy {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return readStore(context, dir);
+    } catch (error) {
+      const isRemoved = (error as { code?: string }).code === "ENOENT";
+      if (!isRemoved || attempt === COPY_ATTEMPTS_MAX) throw error;
+    }
+  }
+}
+
 /** Opens a copy of the store in which `damage` has changed the file `name`. */
 async function openDamaged(
   context: CaseContext,
@@ -230,12 +246,12 @@ async function damageLog(context: CaseContext): Promise<void> {
   const keyBytes = Math.min(60, context.supports.maxKeyBytes);
   let before: StoreCopy | undefined;
   for (let i = 0; i < RECORDS; i++) {
-    if (i === RECORDS - 1) before = readStore(context, dir);
+    if (i === RECORDS - 1) before = readOpenStore(context, dir);
     const key = encodeText(`k${String(i).padStart(3, "0")}`.padEnd(keyBytes, "abcdefgh"));
     await engine.put(key, makePattern(i, 20));
     model.put(key, makePattern(i, 20));
   }
-  const killed = readStore(context, dir);
+  const killed = readOpenStore(context, dir);
   await engine.close();
   for (const [name, { bytes }] of killed.files) {
     if (sameBytes(before?.files.get(name)?.bytes, bytes)) continue;

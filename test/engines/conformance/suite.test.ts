@@ -109,6 +109,31 @@ test("an engine that skips log checksums is caught, even if values have their ow
   expect(nullResult).toMatchObject({ reason: "supports.persistent is false" });
 });
 
+test("an engine passes the damage to its log if it removes a file in the background", async () => {
+  const options = createOptions("background removal");
+  const correct = createModelModule("none");
+  let obsolete: string | undefined;
+  const open: typeof correct.open = async (engineOptions) => {
+    const engine = await correct.open(engineOptions);
+    if (obsolete !== undefined) return engine;
+    obsolete = path.join(engineOptions.dir, "obsolete");
+    fs.writeFileSync(obsolete, "");
+    return engine;
+  };
+  // The file disappears after the case has listed it.
+  const readFileSync = (file: string) => {
+    if (file === obsolete) fs.rmSync(file);
+    return nodeFileSystem.readFileSync(file);
+  };
+  const result = await runConformanceCase(
+    conformanceCases().at(-1)!,
+    { ...correct, open },
+    { ...options, fileSystem: { ...nodeFileSystem, readFileSync } },
+  );
+  expect(result).toMatchObject({ outcome: "passed" });
+  expect(fs.existsSync(obsolete!)).toBe(false);
+});
+
 const OLD_STORE_AT_GROUP =
   "power: an old store keeps all acknowledged writes through a power loss at group";
 
