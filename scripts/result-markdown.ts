@@ -147,7 +147,10 @@ function describeConditions(all: readonly Row[]): string {
     list((row) => formatBytes(row.valueBytes)),
     list((row) => formatBytes(row.cacheBytes)),
   ];
-  const runs = Math.max(...rows.map(({ run }) => run));
+  const counts = [...Map.groupBy(rows, ({ benchmark }) => benchmark).values()].map((each) => {
+    return Math.max(...each.map(({ run }) => run));
+  });
+  const runs = listDistinct([`${Math.min(...counts)}`, `${Math.max(...counts)}`], " to ");
   const times = rows.map(({ elapsedNs }) => elapsedNs);
   const lengths = [Math.min(...times), Math.max(...times)].map((ns) => formatNanoseconds(ns));
   const data = `${records} records with values of ${values}, cache ${caches}`;
@@ -169,6 +172,11 @@ function chooseMetric({ metric }: ResultLine, rows: readonly Row[]): Metric {
 /** Less memory above `null` is within the noise of `null`, which would widen every interval. */
 const COMPARED_BYTES_MIN = 10 * 2 ** 20;
 
+/** Such an engine uses the page cache as its own, so its other memory compares with nothing. */
+function isMostlyMapped({ costs }: Row): boolean {
+  return (costs?.peakSharedBytes ?? 0) > 1.5 * (costs?.peakAnonymousBytes ?? Infinity);
+}
+
 /** Returns each entry's median, and with `hasRatios` the comparison of the first entry with it. */
 function formatCells(
   entries: readonly (readonly Row[])[],
@@ -182,6 +190,7 @@ function formatCells(
   const nameProblem = (rows: readonly Row[]) => {
     const otherLevel = rows.find((row) => row.durability !== durability)?.durability;
     if (otherLevel !== undefined) return `durability ${otherLevel}`;
+    if (isMemory && rows.some(isMostlyMapped)) return "and mapped files";
     const isUnsettled = countsCompactions && !rows.every(isSettled);
     return findProblem(rows, metric)?.kind ?? (isUnsettled ? "without compactions" : undefined);
   };

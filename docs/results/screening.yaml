@@ -1,7 +1,7 @@
 # Measures the profiles of each rival, to choose those of the published experiments. Each engine
 # has its own parts, so that its profiles alternate in time slices.
 title: The profiles of three LSM trees
-repeat: 2
+repeat: 3
 load: { clients: 1 }
 cache: 64MiB
 parts:
@@ -11,8 +11,7 @@ parts:
     workload: { name: [fillbatch, overwrite], sequence: true, records: 4M, value: 400, time: 20s }
     engine:
       - rocksdb-native
-      - &rocksdb-tiered
-        as: rocksdb.tiered
+      - as: rocksdb.tiered
         name: rocksdb-native
         options: compaction_style=kCompactionStyleUniversal
       - &rocksdb-blocks
@@ -27,7 +26,7 @@ parts:
       - { as: rocksdb.large-memtables, name: rocksdb-native, options: write_buffer_size=25165824 }
   sustained-pebble:
     <<: *sustained
-    engine: &pebble
+    engine:
       - pebble
       - &pebble-blocks { as: pebble.large-blocks, name: pebble, blockBytes: 32KiB }
       - { as: pebble.few-stalls, name: pebble, level0StopWrites: 1000 }
@@ -44,38 +43,118 @@ parts:
           compression: none,
           journalCompression: false,
         }
-      - &fjall-small { as: fjall.small-memtables, name: fjall, memtableBytes: 4MiB }
+      - { as: fjall.small-memtables, name: fjall, memtableBytes: 4MiB }
       - { as: fjall.scaled-tables, name: fjall, tableBytes: 16MiB }
+  sustained-fjall-lz4:
+    <<: *sustained
+    engine:
+      - { as: fjall.scaled-tables, name: fjall, tableBytes: 16MiB }
+      - { as: fjall.scaled-tables.lz4, name: fjall, tableBytes: 16MiB, compression: lz4 }
+      - as: fjall.scaled-tables.large-blocks.lz4
+        name: fjall
+        tableBytes: 16MiB
+        blockBytes: 16KiB
+        compression: lz4
 
   ycsb-rocksdb: &ycsb
-    workload: { name: [workloada, workloadc, workloade], sequence: true, records: 200k, time: 2s }
-    engine:
+    workload:
+      name: [workloada, workloade]
+      sequence: true
+      records: 200k
+      time: 2s
+      warmup: 10k
+    engine: &rocksdb-combined
       - rocksdb-native
-      - *rocksdb-tiered
       - *rocksdb-blocks
       - *rocksdb-plain
       - &rocksdb-lookups
         as: rocksdb.point-lookups
         name: rocksdb-native
         options: block_based_table_factory.data_block_index_type=kDataBlockBinaryAndHash;memtable_whole_key_filtering=true;memtable_prefix_bloom_size_ratio=0.02
-  ycsb-pebble: { <<: *ycsb, engine: *pebble }
+      - as: rocksdb.point-lookups.no-compression
+        name: rocksdb-native
+        options: block_based_table_factory.data_block_index_type=kDataBlockBinaryAndHash;memtable_whole_key_filtering=true;memtable_prefix_bloom_size_ratio=0.02;compression=kNoCompression
+      - as: rocksdb.large-blocks.no-compression
+        name: rocksdb-native
+        options: block_based_table_factory.block_size=16384;compression=kNoCompression
+  ycsb-pebble:
+    <<: *ycsb
+    engine: &pebble-combined
+      - pebble
+      - *pebble-blocks
+      - *pebble-plain
+      - as: pebble.large-blocks.no-compression
+        name: pebble
+        blockBytes: 32KiB
+        compression: false
   ycsb-fjall:
     <<: *ycsb
-    engine:
+    engine: &fjall-combined
       - fjall
       - *fjall-blocks
       - *fjall-plain
-      - *fjall-small
       - &fjall-lookups {
           as: fjall.point-lookups,
           name: fjall,
           hashIndexPercent: 100,
           expectHits: true,
         }
+      - as: fjall.large-blocks.no-compression
+        name: fjall
+        blockBytes: 16KiB
+        compression: none
+        journalCompression: false
+
+  reads-rocksdb: &reads
+    workload: { name: workloadc, records: 200k, time: 1500ms, warmup: 60k }
+    engine: *rocksdb-combined
+  reads-pebble: { <<: *reads, engine: *pebble-combined }
+  reads-fjall: { <<: *reads, engine: *fjall-combined }
 
   cached-rocksdb: &cached
-    cache: 1GiB
-    workload: { name: overwrite, records: 500k, value: 100, time: 3s }
-    engine: [rocksdb-native, *rocksdb-tiered, *rocksdb-plain]
-  cached-pebble: { <<: *cached, engine: [pebble, *pebble-blocks, *pebble-plain] }
-  cached-fjall: { <<: *cached, engine: [fjall, *fjall-blocks, *fjall-plain] }
+    cache: 512MiB
+    workload:
+      name: [readrandom, seekrandom, overwrite]
+      sequence: true
+      records: 200k
+      value: 100
+      time: 1s
+      warmup: 50k
+    engine: *rocksdb-combined
+  cached-pebble: { <<: *cached, engine: *pebble-combined }
+  cached-fjall: { <<: *cached, engine: *fjall-combined }
+
+  batches-rocksdb: &batches
+    repeat: 2
+    cache: 512MiB
+    workload: { name: fillbatch, records: 2M, value: 100 }
+    engine: [rocksdb-native, *rocksdb-blocks, *rocksdb-plain]
+  batches-pebble: { <<: *batches, engine: *pebble-combined }
+  batches-fjall: { <<: *batches, engine: [fjall, *fjall-blocks, *fjall-plain] }
+
+  small-cache-rocksdb: &small-cache
+    cache: 16MiB
+    workload:
+      name: workloada
+      records: 200k
+      value: 100
+      time: 2s
+      properties: { requestdistribution: uniform }
+    engine: [rocksdb-native, *rocksdb-plain, *rocksdb-lookups]
+  small-cache-pebble: { <<: *small-cache, engine: [pebble, *pebble-plain] }
+  small-cache-fjall: { <<: *small-cache, engine: [fjall, *fjall-plain, *fjall-lookups] }
+
+  uncached-fjall:
+    repeat: 1
+    memory: 400MiB
+    workload:
+      { name: [fillbatch, readrandom], sequence: true, records: 1600k, value: 1000, time: 20s }
+    engine:
+      - *fjall-lookups
+      - {
+          as: fjall.point-lookups.lz4,
+          name: fjall,
+          hashIndexPercent: 100,
+          expectHits: true,
+          compression: lz4,
+        }

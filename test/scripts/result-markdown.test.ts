@@ -59,6 +59,20 @@ test("memory is shown above that of null, and less of it is better", () => {
   expect(readCells(fill("ycsb", rows), "its memory")).toEqual(["–", "–", "–", "–", "–"]);
 });
 
+test("memory gets no ratio if most of it is in mapped files", () => {
+  const mapped = makeRuns("lmdb-native", [1, 1, 1], 80).map((row) => {
+    return { ...row, costs: { ...row.costs, peakSharedBytes: 300 * MIB } };
+  });
+  const page = fill("ycsb", [...LSM, ...mapped, ...makeRuns("null", [1, 1, 1], 60)]);
+  expect(readCells(page, "its memory").at(-1)).toBe("20.0 MiB (and mapped files)");
+});
+
+test("a table names the range of the runs of its workloads", () => {
+  const scans = makeRuns("lsm", [1, 1, 1, 1, 1], 100, { benchmark: "workloade" });
+  expect(fill("ycsb", LSM)).toContain("; 3 runs each");
+  expect(fill("ycsb", [...LSM, ...scans])).toContain("; 3 to 5 runs each");
+});
+
 test("the largest size on disk is that of a sample, or the final one", () => {
   const makeSized = (engine: string, sampledMiB: number[], finalMiB: number) => {
     const samples = sampledMiB.map((size, atMs) => ({ atMs, stats: { diskBytes: size * MIB } }));

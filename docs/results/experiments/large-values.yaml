@@ -1,5 +1,5 @@
 title: Values of 10 kB, with data five times the cache
-repeat: 5
+repeat: 9
 engine:
   - lsm
   - { as: rocksdb.value-separation, name: rocksdb-native, largeValueBytes: 4KiB }

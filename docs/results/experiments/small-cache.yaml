@@ -1,11 +1,11 @@
 title: YCSB A, with small values, uniform keys and a small cache
-repeat: 5
+repeat: 12
 engine: [lsm, rocksdb-native, pebble, fjall, "null"]
 cache: 16MiB
 workload:
   name: workloada
   records: 200k
   value: 100
-  time: 5s
+  time: 6s
   properties: { requestdistribution: uniform }
 load: { clients: 1 }

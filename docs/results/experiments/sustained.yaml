@@ -9,7 +9,11 @@ parts:
       - lsm
       - rocksdb-native
       - { as: pebble.large-blocks, name: pebble, blockBytes: 32KiB }
-      - { as: fjall.scaled-tables, name: fjall, tableBytes: 16MiB }
+      - as: fjall.scaled-tables.large-blocks.lz4
+        name: fjall
+        tableBytes: 16MiB
+        blockBytes: 16KiB
+        compression: lz4
     workload: { name: [fillseq, overwrite], sequence: true, records: 4M, value: 400, time: 60s }
   # A short run shows the memory of the harness.
   harness:

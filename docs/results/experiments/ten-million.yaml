@@ -1,5 +1,5 @@
 title: Ten million keys, overwritten at a fixed rate
-repeat: 3
+repeat: 5
 cache: 64MiB
 load: { clients: 1, rate: 45k }
 parts:

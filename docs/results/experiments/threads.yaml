@@ -1,5 +1,5 @@
 title: One thread and two
-repeat: 5
+repeat: 8
 engine: lsm
 cache: 1GiB
 workload: { name: [readrandom, overwrite], sequence: true, records: 200k, value: 100, time: 5s }

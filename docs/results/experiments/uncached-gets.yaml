@@ -6,7 +6,11 @@ engine:
     name: rocksdb-native
     options: block_based_table_factory.data_block_index_type=kDataBlockBinaryAndHash;memtable_whole_key_filtering=true;memtable_prefix_bloom_size_ratio=0.02
   - pebble
-  - { as: fjall.point-lookups, name: fjall, hashIndexPercent: 100, expectHits: true }
+  - as: fjall.point-lookups.lz4
+    name: fjall
+    hashIndexPercent: 100
+    expectHits: true
+    compression: lz4
   - hashlog
 cache: 64MiB
 memory: 400MiB

@@ -1,47 +1,53 @@
 title: YCSB A to F, with data three times the cache, in about equal memory
-repeat: 5
+repeat: 12
 cache: 64MiB
 load: { clients: 1 }
 parts:
   updates:
-    workload: &updates { name: [workloada, workloadf], sequence: true, records: 200k, time: 5s }
+    workload: &updates
+      name: [workloada, workloadf]
+      sequence: true
+      records: 200k
+      time: 6s
+      warmup: 50k
     engine:
       - lsm
-      - as: rocksdb.point-lookups.large-blocks.no-compression
-        name: rocksdb-native
-        options: block_based_table_factory.data_block_index_type=kDataBlockBinaryAndHash;memtable_whole_key_filtering=true;memtable_prefix_bloom_size_ratio=0.02;block_based_table_factory.block_size=16384;compression=kNoCompression
-      - as: pebble.large-blocks.large-memtables
+      - { as: rocksdb.no-compression, name: rocksdb-native, options: compression=kNoCompression }
+      - as: pebble.large-blocks.no-compression
         name: pebble
         blockBytes: 32KiB
-        memtableBytes: 24MiB
-      - fjall
+        compression: false
+      - &fjall { as: fjall.point-lookups, name: fjall, hashIndexPercent: 100, expectHits: true }
       - lmdb-native
-      - "null"
   reads:
     # D comes last, because a workload after its inserts would need a newly loaded store.
-    workload: { <<: *updates, name: [workloadb, workloadc, workloadd] }
+    workload: { <<: *updates, name: [workloadb, workloadc, workloadd], warmup: 100k }
     engine:
       - lsm
-      - as: rocksdb.point-lookups
+      - as: rocksdb.point-lookups.no-compression
         name: rocksdb-native
-        options: block_based_table_factory.data_block_index_type=kDataBlockBinaryAndHash;memtable_whole_key_filtering=true;memtable_prefix_bloom_size_ratio=0.02
+        options: block_based_table_factory.data_block_index_type=kDataBlockBinaryAndHash;memtable_whole_key_filtering=true;memtable_prefix_bloom_size_ratio=0.02;compression=kNoCompression
       - pebble
-      - { as: fjall.point-lookups, name: fjall, hashIndexPercent: 100, expectHits: true }
+      - *fjall
       - lmdb-native
-      - "null"
   scans:
-    workload: { name: workloade, records: 200k, time: 5s }
+    workload: { name: workloade, records: 200k, time: 6s, warmup: 10k }
     engine:
       - lsm
-      - as: rocksdb.large-blocks
+      - as: rocksdb.large-blocks.no-compression
         name: rocksdb-native
-        options: block_based_table_factory.block_size=16384
-      - { as: pebble.large-blocks, name: pebble, blockBytes: 32KiB }
-      - {
-          as: fjall.large-blocks.small-memtables,
-          name: fjall,
-          blockBytes: 16KiB,
-          memtableBytes: 4MiB,
-        }
+        options: block_based_table_factory.block_size=16384;compression=kNoCompression
+      - as: pebble.large-blocks.no-compression
+        name: pebble
+        blockBytes: 32KiB
+        compression: false
+      - as: fjall.large-blocks.no-compression
+        name: fjall
+        blockBytes: 16KiB
+        compression: none
+        journalCompression: false
       - lmdb-native
-      - "null"
+  # These runs show the memory of the harness.
+  harness:
+    engine: "null"
+    workload: { <<: *updates, name: [workloada, workloadc, workloade], time: 5s }
