@@ -28,6 +28,7 @@ import {
   RESULT_TABLES,
   TABLE_PAGES,
 } from "./result-tables.ts";
+import { shortenPaths } from "./svg-paths.ts";
 
 const MAIN = fileURLToPath(new URL("../bench/cli/main.ts", import.meta.url));
 const SOURCE_ROOT = fileURLToPath(new URL("..", import.meta.url));
@@ -113,10 +114,7 @@ function drawChart({ out, result }: ResultFolder): void {
   fs.writeFileSync(input, JSON.stringify({ ...result, rows }));
   const flags = ["--only", CHART_NAME, "--width", "178mm", "--out", dir];
   execFileSync(process.execPath, [MAIN, "charts", input, ...flags]);
-  // A tenth of a pixel is precise enough, and makes the file a third smaller.
-  const svg = readText(path.join(dir, `${CHART_NAME}.svg`)).replaceAll(/ d="[^"]*"/g, (points) => {
-    return points.replaceAll(/\d+\.\d+/g, (number) => `${Number(Number(number).toFixed(1))}`);
-  });
+  const svg = shortenPaths(readText(path.join(dir, `${CHART_NAME}.svg`)));
   fs.writeFileSync(path.join(path.dirname(TABLE_PAGES[0]!), CHART.file), `${svg}\n`);
 }
 

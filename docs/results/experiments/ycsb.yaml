@@ -47,7 +47,7 @@ parts:
         compression: none
         journalCompression: false
       - lmdb-native
-  # These runs show the memory of the harness.
+  # These runs show the memory of the harness. In a sequence, each would inherit a larger heap.
   harness:
     engine: "null"
-    workload: { <<: *updates, name: [workloada, workloadc, workloade], time: 5s }
+    workload: { <<: *updates, name: [workloada, workloadc, workloade], sequence: false, time: 5s }
