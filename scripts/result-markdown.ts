@@ -46,6 +46,7 @@ const REGION = /^<!-- results: (\S+) -->\n[\s\S]*?^<!-- end -->$/gm;
 const NOT_MEASURED = "not measured";
 const DEFAULTS = "*defaults*";
 const MARKS = { better: " ▲", worse: " ▼", equivalent: " =", inconclusive: "" };
+const WITHIN_OVERHEAD_MARK = " ○";
 
 /** Lists the regions of a page, each with the heading above it. */
 export function listRegions(page: string): { name: string; heading: string }[] {
@@ -214,6 +215,7 @@ function formatCells(
       return value;
     const comparison = ranking.compare(reference, rows);
     const ratio = `${formatDigits(comparison.ratio)} (${formatInterval(comparison)})`;
-    return `${value}<br>${ratio}${MARKS[comparison.verdict]}`;
+    const mark = comparison.isWithinOverhead ? WITHIN_OVERHEAD_MARK : MARKS[comparison.verdict];
+    return `${value}<br>${ratio}${mark}`;
   });
 }

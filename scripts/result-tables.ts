@@ -62,13 +62,13 @@ const P9999: Metric = {
   read: (row) => decodeRowHistogram(row, getRowClock(row))?.valueAtPercentile(99.99),
 };
 
-/** The largest sample, or the size after the pending compactions if that is larger. */
+/** The final size is left out, since it may include files that wait for their removal. */
 const PEAK_DISK_BYTES: Metric = {
   ...PEAK_MEMORY,
   name: "peakDiskBytes",
   read: (row) => {
     const sampled = (row.samples ?? []).map(({ stats }) => stats.diskBytes ?? 0);
-    return sampled.length === 0 ? undefined : Math.max(DISK_BYTES.read(row) ?? 0, ...sampled);
+    return sampled.length === 0 ? undefined : Math.max(...sampled);
   },
 };
 
@@ -98,9 +98,11 @@ const CACHED_LINES = [
   cached("scans of up to 1,000 records", "workloade"),
   cached("overwrites", "overwrite"),
   cached("their p99.9", "overwrite", P999),
+  cached("the slowest overwrite", "overwrite", LONGEST),
   cached("memory during the overwrites", "overwrite", PEAK_MEMORY),
   cached("size on disk after them", "overwrite", DISK_BYTES),
   cached("records in sorted batches", "fillbatch"),
+  cached("p99.9 of a batch", "fillbatch", P999),
 ];
 
 /** The tables by the names that their markers have in the pages. */
@@ -149,7 +151,9 @@ export const RESULT_TABLES: Readonly<Record<string, ResultTable>> = {
     columns: [...TREES, "hashlog"],
     lines: [
       large("gets", "readrandom"),
+      large("size on disk", "readrandom", DISK_BYTES),
       large("overwrites", "overwrite"),
+      large("their p99.9", "overwrite", P999),
       large("size on disk after them", "overwrite", DISK_BYTES),
     ],
   },
@@ -167,6 +171,7 @@ export const RESULT_TABLES: Readonly<Record<string, ResultTable>> = {
     lines: [
       sustained("sequential puts", "fillseq"),
       sustained("their write amplification", "fillseq", WRITE_AMPLIFICATION),
+      sustained("their p99.9", "fillseq", P999),
       sustained("the slowest put", "fillseq", LONGEST),
       sustained("overwrites", "overwrite"),
       sustained("without the final compactions", "overwrite", OPS_PER_SEC),
@@ -192,9 +197,9 @@ export const RESULT_TABLES: Readonly<Record<string, ResultTable>> = {
     lines: [
       cached("gets, all cached", "readrandom"),
       cached("scans, all cached", "workloade"),
-      cached("overwrites, all cached", "overwrite"),
       ycsb("half reads, half updates, data three times the cache", "workloada"),
-      sustained("overwrites, data four times the memory", "overwrite"),
+      large("overwrites of 10 kB", "overwrite"),
+      sustained("overwrites, 1.6 GB in 400 MiB of memory", "overwrite"),
       sustained("p99.9 latency of these overwrites", "overwrite", P999),
     ],
   },

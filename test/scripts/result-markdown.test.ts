@@ -59,9 +59,16 @@ test("memory is shown above that of null, and less of it is better", () => {
   expect(readCells(fill("ycsb", rows), "its memory")).toEqual(["–", "–", "–", "–", "–"]);
 });
 
+test("a lead that the cost of a driver can explain has its own mark", () => {
+  const driverOverhead = { operationNs: 8e6, getNs: 0, putNs: 0, scanNs: 0, recordNs: 0 };
+  const over = { driverOverhead: { ...driverOverhead, durability: "os" } };
+  const page = fill("ycsb", [...LSM, ...makeRuns("pebble", [100, 100, 100], 100, over)]);
+  expect(readCells(page)[2]).toMatch(/2\.00 \(2\.00 to 2\.00\) ○$/);
+});
+
 test("memory gets no ratio if most of it is in mapped files", () => {
   const mapped = makeRuns("lmdb-native", [1, 1, 1], 80).map((row) => {
-    return { ...row, costs: { ...row.costs, peakSharedBytes: 300 * MIB } };
+    return { ...row, costs: { ...row.costs!, peakSharedBytes: 300 * MIB } };
   });
   const page = fill("ycsb", [...LSM, ...mapped, ...makeRuns("null", [1, 1, 1], 60)]);
   expect(readCells(page, "its memory").at(-1)).toBe("20.0 MiB (and mapped files)");
@@ -73,7 +80,7 @@ test("a table names the range of the runs of its workloads", () => {
   expect(fill("ycsb", [...LSM, ...scans])).toContain("; 3 to 5 runs each");
 });
 
-test("the largest size on disk is that of a sample, or the final one", () => {
+test("the largest size on disk is that of a sample, not the final one", () => {
   const makeSized = (engine: string, sampledMiB: number[], finalMiB: number) => {
     const samples = sampledMiB.map((size, atMs) => ({ atMs, stats: { diskBytes: size * MIB } }));
     const stats = { diskBytes: finalMiB * MIB };
@@ -87,7 +94,7 @@ test("the largest size on disk is that of a sample, or the final one", () => {
   const page = "<!-- results: sustained -->\n<!-- end -->";
   const filled = fillRegions(page, PAGE, new Map([["sustained", makeResult(rows)]]));
   const cells = readCells(filled.replaceAll(/[^\S\n]/g, " "), "their largest size on disk");
-  expect(cells).toEqual(["300 MiB", "400 MiB", "–", "–"]);
+  expect(cells).toEqual(["300 MiB", "100 MiB", "–", "–"]);
 });
 
 test("unusable runs, too few runs and another durability are not compared", () => {
