@@ -1,14 +1,21 @@
-// Prints the end of a CI run: the slowest test files, the time of each step, and the totals of
-// Vitest's JSON reports, one report per test tier.
+// Prints the end of a CI run: the slowest test files, the failed tests, the time of each step, and
+// the totals of Vitest's JSON reports, one report per test tier.
 //
 // Each of the following counts as one failure: a test file that could not be loaded, a report that
 // is missing or incomplete, a report in which no test ran, and a failed step if no test failed.
 
 import { readFileSync } from "node:fs";
+import path from "node:path";
 import { parseArgs } from "node:util";
 import type { FileTime } from "../test/tiers/tiers.ts";
 
 const SLOWEST_FILES = 30;
+
+interface TestResult {
+  readonly status: string;
+  readonly fullName: string;
+  readonly failureMessages: readonly string[];
+}
 
 interface TestRun {
   readonly success: boolean;
@@ -17,8 +24,10 @@ interface TestRun {
   readonly numPendingTests: number;
   readonly numTodoTests: number;
   readonly testResults: readonly {
+    readonly name: string;
     readonly status: string;
-    readonly assertionResults: readonly { readonly status: string }[];
+    readonly message: string;
+    readonly assertionResults: readonly TestResult[];
   }[];
   readonly fileTimes?: readonly FileTime[];
 }
@@ -28,6 +37,19 @@ interface TierSummary {
   readonly failed: number;
   readonly skipped: number;
   readonly fileTimes: readonly FileTime[];
+  readonly failures: readonly string[];
+}
+
+/** Names each failure again, since a log that is cut to its end lacks the report of its tier. */
+function listFailures({ testResults }: TestRun): string[] {
+  const failedFiles = testResults.filter(({ status }) => status === "failed");
+  return failedFiles.flatMap(({ name, message, assertionResults }) => {
+    const describe = (place: string[], error = "") =>
+      `FAILED ${[path.relative(".", name), ...place].join(" > ")}: ${error.split("\n")[0]}`;
+    const failed = assertionResults.filter(({ status }) => status === "failed");
+    if (failed.length === 0) return [describe([], message)];
+    return failed.map(({ fullName, failureMessages }) => describe([fullName], failureMessages[0]));
+  });
 }
 
 function readTier(file: string): TierSummary {
@@ -36,7 +58,7 @@ function readTier(file: string): TierSummary {
     run = JSON.parse(readFileSync(file, "utf8")) as TestRun;
   } catch (error) {
     process.stderr.write(`cannot read ${file}: ${(error as Error).message}\n`);
-    return { passed: 0, failed: 1, skipped: 0, fileTimes: [] };
+    return { passed: 0, failed: 1, skipped: 0, fileTimes: [], failures: [] };
   }
   const unloaded = run.testResults.filter(
     ({ status, assertionResults }) =>
@@ -49,7 +71,7 @@ function readTier(file: string): TierSummary {
     failed = 1;
   }
   const skipped = run.numPendingTests + run.numTodoTests;
-  return { passed, failed, skipped, fileTimes: run.fileTimes ?? [] };
+  return { passed, failed, skipped, fileTimes: run.fileTimes ?? [], failures: listFailures(run) };
 }
 
 function printTime(seconds: number, name: string): void {
@@ -92,6 +114,7 @@ function main(): void {
   }
   const tiers = files.map(readTier);
   printSlowestFiles(tiers.flatMap(({ fileTimes }) => fileTimes));
+  for (const failure of tiers.flatMap(({ failures }) => failures)) console.log(failure);
   const failedSteps = values.steps === undefined ? 0 : printSteps(values.steps);
   const sum = (key: "passed" | "failed" | "skipped"): number =>
     tiers.reduce((total, tier) => total + tier[key], 0);

@@ -19,17 +19,38 @@ function formatReport(changes: object = {}): string {
 const FAILED_TEST = formatReport({
   success: false,
   numFailedTests: 1,
-  testResults: [{ status: "failed", assertionResults: [{ status: "failed" }] }],
+  testResults: [
+    {
+      name: path.resolve("a.test.ts"),
+      status: "failed",
+      assertionResults: [
+        { status: "passed", fullName: "a get", failureMessages: [] },
+        { status: "failed", fullName: "a put", failureMessages: ["expected 1\n    at put"] },
+      ],
+    },
+  ],
 });
 const UNLOADED_FILES = formatReport({
   success: false,
-  testResults: [1, 2].map(() => ({ status: "failed", assertionResults: [] })),
+  testResults: ["b.test.ts", "c.test.ts"].map((name) => {
+    return { name, status: "failed", message: "no module", assertionResults: [] };
+  }),
 });
 
 test.each([
   ["passed", formatReport({ numPassedTests: 30 }), "35 passed, 0 failed, 4 skipped", 0],
-  ["has a failed test", FAILED_TEST, "10 passed, 1 failed, 4 skipped", 1],
-  ["could not load two files", UNLOADED_FILES, "10 passed, 2 failed, 4 skipped", 1],
+  [
+    "has a failed test",
+    FAILED_TEST,
+    "FAILED a.test.ts > a put: expected 1\n10 passed, 1 failed, 4 skipped",
+    1,
+  ],
+  [
+    "could not load two files",
+    UNLOADED_FILES,
+    "FAILED b.test.ts: no module\nFAILED c.test.ts: no module\n10 passed, 2 failed, 4 skipped",
+    1,
+  ],
   [
     "failed for another reason",
     formatReport({ success: false }),
