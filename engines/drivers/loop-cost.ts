@@ -14,17 +14,22 @@ export type LoopPair = Record<
   { readonly cpuNs: number; readonly elapsedNs: number }
 >;
 
+function findMedian(pairs: readonly LoopPair[], read: (pair: LoopPair) => number): number {
+  return pairs.map(read).sort((a, b) => a - b)[pairs.length >> 1]!;
+}
+
 export function summarizePairs(pairs: readonly LoopPair[]): LoopCost {
-  const median = (read: (pair: LoopPair) => number) => {
-    return pairs.map(read).sort((a, b) => a - b)[pairs.length >> 1]!;
-  };
-  // Other processes can disturb most pairs, but they only add time.
-  const findFastest = (loop: keyof LoopPair) =>
-    Math.min(...pairs.map((pair) => pair[loop].elapsedNs));
+  // Other processes can disturb most pairs, but they only add time. Loops are compared only within
+  // a pair, since the speed of a shared processor changes by more than the adapter costs.
+  const sumElapsedNs = ({ native, adapter }: LoopPair) => native.elapsedNs + adapter.elapsedNs;
+  const fastest = pairs.toSorted((a, b) => sumElapsedNs(a) - sumElapsedNs(b)).slice(0, 3);
   return {
-    nativeNs: median(({ native }) => native.cpuNs),
-    addedNs: median(({ native, adapter }) => adapter.cpuNs - native.cpuNs),
-    ratio: median(({ native, adapter }) => adapter.cpuNs / native.cpuNs),
-    addedElapsedNs: findFastest("adapter") - findFastest("native"),
+    nativeNs: findMedian(pairs, ({ native }) => native.cpuNs),
+    addedNs: findMedian(pairs, ({ native, adapter }) => adapter.cpuNs - native.cpuNs),
+    ratio: findMedian(pairs, ({ native, adapter }) => adapter.cpuNs / native.cpuNs),
+    addedElapsedNs: findMedian(
+      fastest,
+      ({ native, adapter }) => adapter.elapsedNs - native.elapsedNs,
+    ),
   };
 }

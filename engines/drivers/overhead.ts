@@ -3,7 +3,7 @@
 //  1. Both loops run on one store that fits in the cache, in alternating order.
 //  2. They are compared by processor time, which includes the engine's own threads but not the time
 //     that other processes take.
-//  3. The first pairs do not count, because V8 optimises the adapter during them.
+//  3. The first pairs do not count. They find the length of a loop, and warm up the adapter.
 //  4. The native loop puts 100 bytes, whatever the store holds. So does the adapter's loop, which
 //     also copies the rest of the value: the size of a put costs the adapter nothing else.
 
@@ -34,6 +34,8 @@ interface OverheadOptions {
 }
 
 const WARMUP_PAIRS = 4;
+/** Until V8 has optimised the adapter and grown its heap, a get costs up to three times more. */
+const WARMUP_GET_LOOPS = 30;
 
 /** Fills an empty store, and measures it. Resolves to undefined if it has no native loop. */
 export async function measureOverhead(
@@ -98,6 +100,7 @@ function comparePairs(
   };
   const measured: LoopPair[] = [];
   for (let pair = -WARMUP_PAIRS; pair < pairs; pair++) {
+    if (kind === "get" && pair === -1) runAdapter(count * WARMUP_GET_LOOPS, seed >>> 0);
     const before = pair % 2 === 0 ? time(runAdapter) : undefined;
     const [native, adapter] = [time(runNative), before ?? time(runAdapter)];
     if (pair >= 0) measured.push({ native, adapter });

@@ -55,3 +55,11 @@ test("other processes cannot make the overhead disappear", () => {
   const put = { ...COSTS.put, addedElapsedNs: -5 };
   expect(charge("INSERT", {}, { ...COSTS, put })).toBe(40_000);
 });
+
+test("a moment in which the processor is faster does not hide the overhead", () => {
+  const pairs = [1500, 1500, 1010, 1500, 1500].map((elapsedNs) => ({
+    native: { cpuNs: 1000, elapsedNs: 1000 },
+    adapter: { cpuNs: elapsedNs, elapsedNs },
+  }));
+  expect(summarizePairs(pairs)).toMatchObject({ addedNs: 500, addedElapsedNs: 500 });
+});
