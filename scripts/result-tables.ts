@@ -184,7 +184,7 @@ export const RESULT_TABLES: Readonly<Record<string, ResultTable>> = {
     ],
   },
   "uncached-gets": {
-    columns: [...TREES, "hashlog"],
+    columns: [...TREES, "lmdb-native", "hashlog"],
     lines: [
       uncached("records in sorted batches", "fillbatch"),
       uncached("gets", "readrandom"),

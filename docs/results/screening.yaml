@@ -158,3 +158,30 @@ parts:
           expectHits: true,
           compression: lz4,
         }
+
+  large-values-rocksdb: &large-values
+    cache: 32MiB
+    workload: { name: [readrandom, overwrite], sequence: true, records: 16k, value: 10kB, time: 2s }
+    engine:
+      - { as: rocksdb.value-separation, name: rocksdb-native, largeValueBytes: 4KiB }
+      - as: rocksdb.value-separation.no-compression
+        name: rocksdb-native
+        largeValueBytes: 4KiB
+        options: compression=kNoCompression
+  large-values-pebble:
+    <<: *large-values
+    engine:
+      - { as: pebble.value-separation, name: pebble, largeValueBytes: 512 }
+      - as: pebble.value-separation.no-compression
+        name: pebble
+        largeValueBytes: 512
+        compression: false
+  large-values-fjall:
+    <<: *large-values
+    engine:
+      - { as: fjall.value-separation, name: fjall, largeValueBytes: 1KiB }
+      - as: fjall.value-separation.no-compression
+        name: fjall
+        largeValueBytes: 1KiB
+        compression: none
+        journalCompression: false

@@ -1,11 +1,27 @@
 title: Values of 10 kB, with data five times the cache
 repeat: 9
-engine:
-  - lsm
-  - { as: rocksdb.value-separation, name: rocksdb-native, largeValueBytes: 4KiB }
-  - { as: pebble.value-separation, name: pebble, largeValueBytes: 512 }
-  - { as: fjall.value-separation, name: fjall, largeValueBytes: 1KiB }
-  - hashlog
 cache: 32MiB
-workload: { name: [readrandom, overwrite], sequence: true, records: 16k, value: 10kB, time: 5s }
 load: { clients: 1 }
+parts:
+  gets:
+    workload: &gets { name: readrandom, records: 16k, value: 10kB, time: 5s }
+    engine:
+      - lsm
+      - as: rocksdb.value-separation.no-compression
+        name: rocksdb-native
+        largeValueBytes: 4KiB
+        options: compression=kNoCompression
+      - as: pebble.value-separation.no-compression
+        name: pebble
+        largeValueBytes: 512
+        compression: false
+      - &fjall { as: fjall.value-separation, name: fjall, largeValueBytes: 1KiB }
+      - hashlog
+  puts:
+    workload: { <<: *gets, name: overwrite }
+    engine:
+      - lsm
+      - { as: rocksdb.value-separation, name: rocksdb-native, largeValueBytes: 4KiB }
+      - { as: pebble.value-separation, name: pebble, largeValueBytes: 512 }
+      - *fjall
+      - hashlog

@@ -11,9 +11,10 @@ engine:
     hashIndexPercent: 100
     expectHits: true
     compression: lz4
+  - { as: lmdb.no-read-ahead, name: lmdb-native, readAhead: false }
   - hashlog
 cache: 64MiB
 memory: 400MiB
 # The time must also suffice for the fill.
-workload: { name: [fillbatch, readrandom], sequence: true, records: 1600k, value: 1000, time: 20s }
+workload: { name: [fillbatch, readrandom], sequence: true, records: 4M, value: 400, time: 20s }
 load: { clients: 1 }
