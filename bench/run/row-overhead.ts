@@ -23,14 +23,17 @@ const [FULL_SCAN, BATCHES] = [/^read(?:seq|reverse)\b/, /^fillbatch\b/];
 export function computeRowOverhead(costs: LoopCosts, row: Row, scale = 1): DriverOverhead {
   const [getNs, putNs, scanNs, recordNs] = (["get", "put", "scan", "record"] as const).map(
     (kind) => {
-      // Other threads inflate the processor time. A time below zero was disturbed.
+      // Threads that a put waits for inflate its processor time. That of reads is steadier than
+      // their elapsed time. A time below zero was disturbed.
       const { addedNs = 0, addedElapsedNs = 0 } = costs[kind] ?? {};
       const times = [addedNs, addedElapsedNs].filter((ns) => ns > 0);
-      return times.length === 0 ? 0 : Math.round(scale * Math.min(...times));
+      if (times.length === 0) return 0;
+      return Math.round(scale * (kind === "put" ? Math.min(...times) : times[0]!));
     },
   ) as [number, number, number, number];
   const { gets, commits, scans, scanned } = countDriverCalls(row);
-  const scannedNs = Math.min(recordNs, scanNs / SCAN_RECORDS);
+  // A seek calls the driver at least once, as a get does.
+  const scannedNs = Math.min(recordNs, Math.max(0, scanNs - getNs) / SCAN_RECORDS);
   const seekNs = scanNs - SCAN_RECORDS * scannedNs;
   const totalNs = getNs * gets + putNs * commits + seekNs * scans + scannedNs * scanned;
   const operations = row.operations || 1;

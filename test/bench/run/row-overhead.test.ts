@@ -63,3 +63,11 @@ test("a moment in which the processor is faster does not hide the overhead", () 
   }));
   expect(summarizePairs(pairs)).toMatchObject({ addedNs: 500, addedElapsedNs: 500 });
 });
+
+test("noise in the cost of a record makes a seek neither free nor a whole scan", () => {
+  const stats = { userBytesWritten: 0, userBytesRead: 2000 * 100 };
+  const chargeSeek = (record: typeof COSTS.record) =>
+    charge("SCAN", { stats }, { ...COSTS, record });
+  expect(chargeSeek({ ...COSTS.record, addedElapsedNs: 8 })).toBe(2100);
+  expect(chargeSeek(createCost(150))).toBe(434);
+});
