@@ -107,7 +107,11 @@ const CACHED_LINES = [
 
 /** The tables by the names that their markers have in the pages. */
 export const RESULT_TABLES: Readonly<Record<string, ResultTable>> = {
-  "cached-trees": { columns: TREES, lines: CACHED_LINES },
+  "cached-trees": {
+    columns: TREES,
+    // A driver's cost of a seek is a difference of two measurements, too rough to prove a lead.
+    lines: CACHED_LINES.filter(({ benchmark }) => benchmark !== "seekrandom"),
+  },
   "cached-others": {
     columns: ["lsm", "lmdb-native", "redb", "hashlog", "memory"],
     lines: CACHED_LINES,
