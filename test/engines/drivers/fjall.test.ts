@@ -133,6 +133,7 @@ describe.skipIf(!process.env.RINGBENCH_DRIVERS)("tuning fjall (RINGBENCH_DRIVERS
     expect(deadBytes).toBe(10_000);
     // They are no debt. The debt is 1 while a worker that the flush woke looks for work.
     expect(compactionDebtBytes).toBeOneOf([0, 1]);
+    await expect.poll(() => engine.stats().compactionDebtBytes, { timeout: 60_000 }).toBe(0);
   });
 
   test("all profiles together survive kills and compactions", async () => {
