@@ -156,6 +156,10 @@ export interface RunOutcome extends Recording {
   readonly meanValueBytes?: number | undefined;
   /** See `Row`. */
   readonly leftOutShare?: number;
+  /** See `Row`. */
+  readonly threads?: number;
+  /** See `Row`. */
+  readonly nativeClients?: "threads" | "goroutines";
 }
 
 /**

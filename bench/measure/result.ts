@@ -209,6 +209,8 @@ export function makeRow(
     loop,
     ...(generators && { cores: generators.length + lostAgents.length, generators }),
     ...(lostAgents.length === 0 ? {} : { lostAgents }),
+    ...(outcome.threads !== undefined && { threads: outcome.threads }),
+    ...(outcome.nativeClients !== undefined && { nativeClients: outcome.nativeClients }),
     elapsedNs,
     ...(rateNs !== elapsedNs && { rateNs }),
     opsPerSec: rateNs > 0 ? (succeeded * 1e9) / rateNs : 0,

@@ -328,6 +328,13 @@ const rowSchema = z.object({
   warmup: z.object({ operations: z.int().nonnegative(), ms: z.number() }),
   /** Number of threads or processes that sent the load; the default is one. */
   cores: z.int().positive().optional(),
+  /**
+   * The number of threads that called an embedded engine, without the engine's own. It is absent
+   * for other stores, and in the rows of releases that called a driver from one thread.
+   */
+  threads: z.int().positive().optional(),
+  /** What ran a driver's clients, if no JavaScript ran between their operations. */
+  nativeClients: z.enum(["threads", "goroutines"]).optional(),
   /** Statistics for each load generator, if there were several. */
   generators: z
     .array(
