@@ -37,10 +37,10 @@ const LOCK_RETRY_NS = 200e6;
  */
 const REVISIONS: Readonly<Record<DriverName, number>> = {
   "rocksdb-native": 2,
-  "lmdb-native": 2,
+  "lmdb-native": 3,
   pebble: 2,
   fjall: 2,
-  redb: 2,
+  redb: 3,
 };
 
 /** Returns the recipe of the installed driver, if it has today's sources and runs here. */

@@ -3,12 +3,14 @@
 
 import fs from "node:fs";
 import path from "node:path";
-import { describe, expect, test } from "vitest";
+import { describe, expect, onTestFinished, test } from "vitest";
 import { DRIVER_NAMES } from "../../../engines/drivers/catalog.ts";
+import { openEngine } from "../../../engines/registry.ts";
 import type { ConformDocument } from "../../../reports/model/conform.ts";
 import type { Result } from "../../../reports/model/result.ts";
 import { newDir } from "../../bench/cli/new-dir.ts";
 import { cli } from "../../bench/cli/run-cli.ts";
+import { attachSession } from "./attach-session.ts";
 
 async function measure(...args: string[]): Promise<Result["rows"]> {
   const out = path.join(newDir(), "out");
@@ -78,6 +80,45 @@ for (const name of DRIVER_NAMES) {
       expect(row).toMatchObject({ partial: false, staleness: { gone: 0, staleReads: 0 } });
       expect(row!.staleness!.writes).toBeGreaterThan(0);
       expect(row!.recovery?.outages).toMatchObject([{ nodes: ["n2"] }]);
+    });
+  });
+}
+
+const KEY = Buffer.from("key");
+
+for (const name of ["lmdb-native", "redb"]) {
+  async function openWithSessions(count: number) {
+    const engine = await openEngine(name, { dir: newDir(), durability: "os", scratch: true });
+    const sessions = Array.from({ length: count }, () => attachSession(engine));
+    onTestFinished(async () => {
+      for (const session of sessions) session.close();
+      await engine.close();
+    });
+    return { engine, sessions };
+  }
+
+  describe.skipIf(!process.env.RINGBENCH_DRIVERS)(`sessions of ${name} (RINGBENCH_DRIVERS)`, () => {
+    test("each of a thousand writes, and the others read what it wrote", async () => {
+      const { engine, sessions } = await openWithSessions(1000);
+      expect(engine.supports.threads).toBe("all");
+      const seen = sessions.map((session, i) => {
+        session.put("key", `${i}`);
+        session.scan();
+        return [String(engine.get(KEY)), sessions[0]!.get("key")];
+      });
+      expect(seen).toEqual(sessions.map((_, i) => [`${i}`, `${i}`]));
+    });
+
+    test("idle ones keep no pages from being reused", async () => {
+      const { engine, sessions } = await openWithSessions(2);
+      const [writer, reader] = [sessions[0]!, sessions[1]!];
+      writer.put("key", "first");
+      expect([String(engine.get(KEY)), reader.get("key")]).toEqual(["first", "first"]);
+      reader.scan();
+      const before = engine.stats().diskBytes!;
+      // Each commit copies at least one page of 4 KiB.
+      for (let i = 0; i < 1000; i++) writer.put("key", `${i}`);
+      expect(engine.stats().diskBytes! - before).toBeLessThan(1_000_000);
     });
   });
 }

@@ -9,9 +9,11 @@ import type { Engine, EngineOptions } from "../../../engines/engine.ts";
 import { openEngine } from "../../../engines/registry.ts";
 import { newDir } from "../../bench/cli/new-dir.ts";
 import { hasProc, hasProgram } from "../../skips/skips.ts";
+import { type AttachedSession, attachSession } from "./attach-session.ts";
 import { conformWith } from "./conform-with.ts";
 
 const CHILD = fileURLToPath(new URL("./lmdb-child.ts", import.meta.url));
+const SYNCS_CHILD = fileURLToPath(new URL("./lmdb-syncs-child.ts", import.meta.url));
 const MIB = 2 ** 20;
 const canMap = !!process.env.RINGBENCH_DRIVERS && hasProc();
 const hasStrace = hasProgram(process.env, ["strace"]);
@@ -99,6 +101,29 @@ describe.skipIf(!canMap)("lmdb-native (RINGBENCH_DRIVERS, needs /proc)", () => {
   test("a store does without the flag if a file cannot be as long as the map", () => {
     const seen = fillUnder("sh", "-c", 'ulimit -f 1000000 && exec "$@"', "sh");
     expect(seen).toEqual({ isIntact: true, flags: "MDB_NOTLS" });
+  });
+
+  test.skipIf(!hasStrace)("a sync of one session makes the others sync (strace)", () => {
+    const log = path.join(newDir(), "syncs");
+    const trace = ["-f", "--seccomp-bpf", "-y", "-o", log, "-e", "trace=fdatasync"];
+    const dir = newDir();
+    execFileSync("strace", [...trace, process.execPath, SYNCS_CHILD, dir]);
+    const lines = fs.readFileSync(log, "utf8").split("\n");
+    const counts = ["flush", "write", "scratch"].map((store) => {
+      return lines.filter((line) => line.includes(`/${store}/data/data.mdb`)).length;
+    });
+    expect(counts).toEqual([1 + 10, 1 + 10, 2]);
+  });
+
+  test("refuses more sessions than it has slots for readers", async () => {
+    const engine = await open();
+    const sessions: AttachedSession[] = [];
+    const attachAll = () => {
+      while (sessions.length < 10_000) sessions.push(attachSession(engine));
+    };
+    const message = expect.stringContaining("all 8192 slots for readers of LMDB are taken");
+    expect(attachAll).toThrow(expect.objectContaining({ code: "ENGINE_LIMIT", message }));
+    for (const session of sessions) session.close();
   });
 
   test("mapped writes survive kills, and other threads see them", async () => {

@@ -3,6 +3,7 @@ import { WriteBatch } from "../../../engines/batch.ts";
 import type { Engine } from "../../../engines/engine.ts";
 import { loadEngine, openEngine } from "../../../engines/registry.ts";
 import { newDir } from "../../bench/cli/new-dir.ts";
+import { type AttachedSession, attachSession } from "./attach-session.ts";
 import { conformWith } from "./conform-with.ts";
 
 async function open(scratch: boolean) {
@@ -23,6 +24,19 @@ describe.skipIf(!process.env.RINGBENCH_DRIVERS)("redb (RINGBENCH_DRIVERS)", () =
     expect(await countSyncsOfPut(engine)).toBe(0);
     await engine.flush();
     expect(await countSyncsOfPut(engine)).toBe(scratch ? 0 : 1);
+  });
+
+  test.each([
+    ["a flush", (session: AttachedSession) => session.sync()],
+    ["a synced write", (session: AttachedSession) => session.put("key", "value", true)],
+  ])("%s of one session makes the others sync, unless scratch is set", async (_, sync) => {
+    for (const scratch of [false, true]) {
+      const engine = await open(scratch);
+      const session = attachSession(engine);
+      sync(session);
+      session.close();
+      expect(await countSyncsOfPut(engine)).toBe(scratch ? 0 : 1);
+    }
   });
 
   test.each(["os", "group"] as const)("the export at %s has every setting", async (durability) => {
@@ -47,7 +61,7 @@ describe.skipIf(!process.env.RINGBENCH_DRIVERS)("redb (RINGBENCH_DRIVERS)", () =
     expect([count > 0, failed]).toEqual([true, []]);
   });
 
-  test("compact shrinks the file, even after a read", async () => {
+  test("compact shrinks the file, even after reads of several sessions", async () => {
     const engine = await open(true);
     const [puts, deletes] = [new WriteBatch(), new WriteBatch()];
     for (let i = 0; i < 4000; i++) {
@@ -57,8 +71,13 @@ describe.skipIf(!process.env.RINGBENCH_DRIVERS)("redb (RINGBENCH_DRIVERS)", () =
     await engine.batch(puts);
     await engine.batch(deletes);
     expect(await engine.get(Buffer.from("key 3999"))).toHaveLength(1000);
+    const [idle, closed] = [attachSession(engine), attachSession(engine)];
+    for (const session of [idle, closed]) session.get("key 3999");
+    closed.close();
     const before = engine.stats().diskBytes!;
     await engine.compact();
+    expect(idle.get("key 3999")).toHaveLength(1000);
+    idle.close();
     expect(engine.stats().diskBytes).toBeLessThan(before / 4);
   });
 });

@@ -4,7 +4,13 @@
 // but after which a loss of power may destroy the file (lmdb.h, mdb_env_open). Hence the
 // description has `osOnceFlushed`.
 //
-// Only the first session writes: a thread that died in a write transaction would keep its lock.
+// Every session writes, and mdb_txn_begin queues them for LMDB's single writer. A write transaction
+// begins and ends within one call, so it stays on its thread, as lmdb.h requires.
+//
+// Invariants:
+//  I1. Between calls, only open cursors and snapshots have an active read transaction. So a read
+//      sees every earlier commit, and an idle session keeps no old pages from being reused.
+//  I2. Only the session that has the write transaction changes the `store`, or MDB_NOSYNC.
 
 #include "../ringbench_driver.h"
 #include "write_map.h"
@@ -19,7 +25,7 @@
 
 RB_DESCRIBE("{\"name\": \"lmdb-native\", \"description\": \"LMDB through its C API\","
             "\"version\": \"LMDB " VERSION "\","
-            "\"supports\": {\"snapshot\": true, \"threads\": \"readers\", \"minKeyBytes\": 1,"
+            "\"supports\": {\"snapshot\": true, \"threads\": \"all\", \"minKeyBytes\": 1,"
             "  \"maxKeyBytes\": 511, \"maxValueBytes\": 67108864, \"osOnceFlushed\": \"group\","
             "  \"weakSyncOn\": [\"darwin\"]},"
             "\"settings\": {\"readAhead\": {\"kind\": \"boolean\", \"default\": true,"
@@ -42,7 +48,9 @@ RB_DESCRIBE("{\"name\": \"lmdb-native\", \"description\": \"LMDB through its C A
 #define BOUND_BYTES_MAX 512
 // This is only address space; the file grows as it is filled.
 #define MAP_BYTES ((size_t)1 << 40)
+// A session takes one slot of this table for its gets, and one for each cursor and snapshot.
 #define READERS_MAX 8192
+#define EXPAND_AND_QUOTE(number) QUOTE(number)
 
 // A read transaction, which a snapshot shares with its cursors.
 typedef struct {
@@ -53,9 +61,11 @@ typedef struct {
 typedef struct {
   view *view;
   MDB_cursor *cursor;
-  // The result of the last move. If it is 0, `key` and `value` are the next record.
+  // The result of the last move. If it is 0, `key` and `value` are the cursor's record.
   int status;
   MDB_val key, value;
+  // Whether that record has been returned. The cursor moves only if another one is needed.
+  int is_consumed;
   int flags;
   // The bound at which the scan ends; its data is NULL if there is none.
   MDB_val end;
@@ -65,62 +75,94 @@ typedef struct {
 typedef struct {
   MDB_env *env;
   MDB_dbi dbi;
+  // RB_OPEN_SYNCED, RB_OPEN_SCRATCH, and whether the environment has MDB_WRITEMAP.
+  int is_synced, is_scratch, is_mapped;
+  // Whether every commit is synced, because it could otherwise destroy what an earlier sync has
+  // saved. The caller knows only of the syncs of its own session.
+  int is_guarded;
+  // Whether the environment has MDB_NOSYNC.
+  int skips_syncs;
+  write_map map;
+} store;
+
+typedef struct {
+  store *store;
+  // These repeat the store's, so that reads use no memory that writers change.
+  MDB_env *env;
+  MDB_dbi dbi;
   uint8_t *buffer;
   size_t buffer_bytes;
   int is_first;
-  // In the first session: RB_OPEN_SYNCED, and whether the environment has MDB_WRITEMAP.
-  int is_synced, is_mapped;
-  write_map map;
-  // The transaction of gets. The first session keeps it active until its next write. The others
-  // reset it after each get, since an idle thread would keep old pages from being reused.
+  // The transaction of gets, which is reset after each one (I1). Renewing it takes no lock, since
+  // it keeps its slot in the table of readers (mdb.c, mdb_txn_renew0).
   MDB_txn *reader;
-  int is_reading;
   // A closed cursor with its reset transaction, since allocating both takes as long as a seek.
   cursor *spare;
 } session;
 
+static const char READERS_FULL[] =
+    "all " EXPAND_AND_QUOTE(READERS_MAX) " slots for readers of LMDB are taken, one by each "
+    "client, cursor and snapshot; use fewer of them";
+
 static double to_error(uint8_t *buffer, int status) {
+  if (status == MDB_READERS_FULL) return rb_fail(buffer, RB_ERROR_LIMIT, READERS_FULL);
   int error = RB_ERROR;
   if (status == ENOSPC || status == EDQUOT || status == EFBIG || status == MDB_MAP_FULL) {
     error = RB_ERROR_NO_SPACE;
   } else if (status == MDB_CORRUPTED || status == MDB_PAGE_NOTFOUND || status == MDB_INVALID ||
              status == MDB_VERSION_MISMATCH) {
     error = RB_ERROR_CORRUPTION;
-  } else if (status == MDB_READERS_FULL || status == MDB_TXN_FULL) {
+  } else if (status == MDB_TXN_FULL) {
     error = RB_ERROR_LIMIT;
   }
   return rb_fail(buffer, error, mdb_strerror(status));
 }
 
-static int open_session(session *s) {
+static double open_session(store *store, int is_first, uint8_t *buffer, double buffer_bytes) {
+  session *s = malloc(sizeof *s);
+  if (s == NULL) return to_error(buffer, ENOMEM);
+  *s = (session){.store = store, .env = store->env, .dbi = store->dbi, .is_first = is_first};
+  s->buffer = buffer;
+  s->buffer_bytes = (size_t)buffer_bytes;
   int status = mdb_txn_begin(s->env, NULL, MDB_RDONLY, &s->reader);
+  if (status != 0) {
+    free(s);
+    return to_error(buffer, status);
+  }
+  mdb_txn_reset(s->reader);
+  return rb_to_handle(s);
+}
+
+static void close_env(store *store) {
+  if (store->is_mapped) close_write_map(&store->map);
+  if (store->env != NULL) mdb_env_close(store->env);
+  store->env = NULL;
+  store->is_mapped = 0;
+}
+
+// The handle of the unnamed database outlives the transaction (mdb.c, mdb_dbi_open).
+static int open_database(store *store) {
+  MDB_txn *txn = NULL;
+  int status = mdb_txn_begin(store->env, NULL, MDB_RDONLY, &txn);
   if (status != 0) return status;
-  if (s->is_first) status = mdb_dbi_open(s->reader, NULL, 0, &s->dbi);
-  if (status != 0) mdb_txn_abort(s->reader);
-  else mdb_txn_reset(s->reader);
+  status = mdb_dbi_open(txn, NULL, 0, &store->dbi);
+  mdb_txn_abort(txn);
+  store->map.dbi = store->dbi;
   return status;
 }
 
-static void close_env(session *s) {
-  if (s->is_mapped) close_write_map(&s->map);
-  if (s->env != NULL) mdb_env_close(s->env);
-  s->env = NULL;
-  s->is_mapped = 0;
-}
-
-static int open_env(session *s, const char *dir, unsigned env_flags, int is_mapped) {
-  int status = mdb_env_create(&s->env);
-  if (status == 0) status = mdb_env_set_mapsize(s->env, MAP_BYTES);
-  if (status == 0) status = mdb_env_set_maxreaders(s->env, READERS_MAX);
-  if (status == 0 && !is_mapped) status = mdb_env_open(s->env, dir, env_flags, 0644);
+static int open_env(store *store, const char *dir, unsigned env_flags, int is_mapped) {
+  int status = mdb_env_create(&store->env);
+  if (status == 0) status = mdb_env_set_mapsize(store->env, MAP_BYTES);
+  if (status == 0) status = mdb_env_set_maxreaders(store->env, READERS_MAX);
+  if (status == 0 && !is_mapped) status = mdb_env_open(store->env, dir, env_flags, 0644);
   if (status == 0 && is_mapped) {
-    s->map = (write_map){.env = s->env, .memory = s->buffer, .memory_bytes = s->buffer_bytes};
-    status = open_write_map(&s->map, dir, env_flags);
-    s->is_mapped = status == 0;
+    store->map.env = store->env;
+    status = open_write_map(&store->map, dir, env_flags);
+    store->is_mapped = status == 0;
   }
-  if (status == 0) status = open_session(s);
-  if (status != 0) close_env(s);
-  s->map.dbi = s->dbi;
+  if (status == 0) status = open_database(store);
+  if (status != 0) close_env(store);
   return status;
 }
 
@@ -138,31 +180,27 @@ double rb_open(const char *dir, const char *settings, double cache_bytes, double
                    "writeMap=on requires ext4 or tmpfs on Linux, since a full disk could otherwise "
                    "crash the process; use a folder on one of these, or writeMap=auto");
   }
-  session *s = calloc(1, sizeof *s);
-  if (s == NULL) return to_error(buffer, ENOMEM);
-  *s = (session){.buffer = buffer, .buffer_bytes = (size_t)buffer_bytes, .is_first = 1};
-  s->is_synced = is_synced;
+  store *store = calloc(1, sizeof *store);
+  if (store == NULL) return to_error(buffer, ENOMEM);
+  store->is_synced = is_synced;
+  store->is_scratch = is_scratch;
   int has_read_ahead = strcmp(rb_find_setting(settings, "readAhead"), "true") == 0;
   // Without MDB_NOTLS a thread could have only one read transaction.
   unsigned env_flags = MDB_NOTLS | (has_read_ahead ? 0 : MDB_NORDAHEAD);
-  int status = open_env(s, dir, env_flags, will_map);
+  int status = open_env(store, dir, env_flags, will_map);
   // `ulimit -f` may forbid a file as long as the map, and ext3 cannot reserve space.
-  if (status != 0 && will_map && !must_map) status = open_env(s, dir, env_flags, 0);
-  if (status == 0) return rb_to_handle(s);
-  free(s);
-  return to_error(buffer, status);
+  if (status != 0 && will_map && !must_map) status = open_env(store, dir, env_flags, 0);
+  double result =
+      status == 0 ? open_session(store, 1, buffer, buffer_bytes) : to_error(buffer, status);
+  if (result > 0) return result;
+  close_env(store);
+  free(store);
+  return result;
 }
 
 double rb_attach(double first_session, uint8_t *buffer, double buffer_bytes) {
   const session *first = rb_from_handle(first_session);
-  session *s = calloc(1, sizeof *s);
-  if (s == NULL) return to_error(buffer, ENOMEM);
-  *s = (session){.env = first->env, .dbi = first->dbi, .buffer = buffer};
-  s->buffer_bytes = (size_t)buffer_bytes;
-  int status = open_session(s);
-  if (status == 0) return rb_to_handle(s);
-  free(s);
-  return to_error(buffer, status);
+  return open_session(first->store, 0, buffer, buffer_bytes);
 }
 
 static int open_view(session *s, view **opened) {
@@ -194,62 +232,68 @@ double rb_close(double handle) {
   session *s = rb_from_handle(handle);
   free_cursor(s->spare);
   mdb_txn_abort(s->reader);
-  if (s->is_first) close_env(s);
+  if (s->is_first) {
+    close_env(s->store);
+    free(s->store);
+  }
   free(s);
   return 0;
-}
-
-static int begin_reading(session *s) {
-  int status = s->is_reading ? 0 : mdb_txn_renew(s->reader);
-  s->is_reading = status == 0;
-  return status;
-}
-
-static void end_reading(session *s) {
-  if (s->is_reading) mdb_txn_reset(s->reader);
-  s->is_reading = 0;
 }
 
 double rb_get(double handle, double key_bytes, double snapshot) {
   session *s = rb_from_handle(handle);
   const view *v = rb_from_handle(snapshot);
   MDB_val key = {(size_t)key_bytes, s->buffer}, value = {0, NULL};
-  int status = v == NULL ? begin_reading(s) : 0;
+  int status = v == NULL ? mdb_txn_renew(s->reader) : 0;
   if (status == 0) status = mdb_get(v == NULL ? s->reader : v->txn, s->dbi, &key, &value);
   if (status == 0 && value.mv_size > s->buffer_bytes) status = MDB_CORRUPTED;
   if (status == 0) memcpy(s->buffer, value.mv_data, value.mv_size);
-  if (!s->is_first) end_reading(s);
+  if (v == NULL) mdb_txn_reset(s->reader);
   if (status == 0) return (double)value.mv_size;
   return status == MDB_NOTFOUND ? RB_ABSENT : to_error(s->buffer, status);
 }
 
-static int commit(session *s, const uint8_t *bytes, const rb_write *writes, size_t count,
+// The releases 0.9 take MDB_NOSYNC only as a flag of the environment, which a commit reads (I2).
+// Every read also loads these flags, so they are written only if they change.
+static int select_syncs(store *store, int is_synced) {
+  if (is_synced && !store->is_scratch) store->is_guarded = 1;
+  int skips_syncs = !is_synced && !store->is_guarded;
+  if (skips_syncs == store->skips_syncs) return 0;
+  store->skips_syncs = skips_syncs;
+  return mdb_env_set_flags(store->env, MDB_NOSYNC, skips_syncs);
+}
+
+static int commit(store *store, const uint8_t *bytes, const rb_write *writes, size_t count,
                   int is_synced) {
-  end_reading(s);
   MDB_txn *txn = NULL;
-  int status = mdb_env_set_flags(s->env, MDB_NOSYNC, !is_synced);
-  if (status == 0) status = mdb_txn_begin(s->env, NULL, 0, &txn);
+  int status = mdb_txn_begin(store->env, NULL, 0, &txn);
   if (status != 0) return status;
-  if (s->is_mapped) begin_mapped_writes(&s->map);
+  status = select_syncs(store, is_synced);
+  write_map *map = store->is_mapped ? &store->map : NULL;
+  if (map != NULL) begin_mapped_writes(map);
   for (const rb_write *w = writes; status == 0 && w < writes + count; w++) {
     MDB_val key = {w->value_start - w->key_start, (void *)(bytes + w->key_start)};
     MDB_val value = {w->value_end - w->value_start, (void *)(bytes + w->value_start)};
     int is_delete = w->value_end == RB_DELETE;
     size_t record_bytes = is_delete ? 0 : key.mv_size + value.mv_size;
-    if (s->is_mapped && (status = reserve_mapped_write(&s->map, txn, record_bytes)) != 0) break;
-    status = is_delete ? mdb_del(txn, s->dbi, &key, NULL) : mdb_put(txn, s->dbi, &key, &value, 0);
+    if (map != NULL && (status = reserve_mapped_write(map, txn, record_bytes)) != 0) break;
+    if (is_delete) status = mdb_del(txn, store->dbi, &key, NULL);
+    else status = mdb_put(txn, store->dbi, &key, &value, 0);
     if (status == MDB_NOTFOUND) status = 0;
   }
-  if (status == 0) status = mdb_txn_commit(txn);
-  else mdb_txn_abort(txn);
-  if (status == 0 && s->is_mapped) end_mapped_writes(&s->map);
-  return status;
+  if (status != 0) {
+    mdb_txn_abort(txn);
+    return status;
+  }
+  // After the commit, the map belongs to the next writer (I2).
+  if (map != NULL) end_mapped_writes(map);
+  return mdb_txn_commit(txn);
 }
 
 double rb_batch(double handle, const uint8_t *bytes, const rb_write *writes, double count,
                 double sync) {
   session *s = rb_from_handle(handle);
-  int status = commit(s, bytes, writes, (size_t)count, sync != 0);
+  int status = commit(s->store, bytes, writes, (size_t)count, sync != 0);
   return status == 0 ? 0 : to_error(s->buffer, status);
 }
 
@@ -260,9 +304,20 @@ double rb_put(double handle, double key_bytes, double value_bytes, double sync) 
   return rb_batch(handle, s->buffer, &write, 1, sync);
 }
 
+// The transaction waits for a commit without a sync that another session may have begun.
+static int guard_flushed(store *store) {
+  MDB_txn *txn = NULL;
+  int status = mdb_txn_begin(store->env, NULL, 0, &txn);
+  if (status != 0) return status;
+  store->is_guarded = 1;
+  mdb_txn_abort(txn);
+  return 0;
+}
+
 double rb_sync(double handle) {
   session *s = rb_from_handle(handle);
-  int status = mdb_env_sync(s->env, 1);
+  int status = s->store->is_scratch ? 0 : guard_flushed(s->store);
+  if (status == 0) status = mdb_env_sync(s->env, 1);
   return status == 0 ? 0 : to_error(s->buffer, status);
 }
 
@@ -311,6 +366,7 @@ double rb_seek(double handle, double lower_bytes, double upper_bytes, double fla
   MDB_val lower = {(size_t)lower_bytes, s->buffer}, upper = {0, NULL};
   if (upper_bytes >= 0) upper = (MDB_val){(size_t)upper_bytes, s->buffer + lower.mv_size};
   c->flags = (int)flags;
+  c->is_consumed = 0;
   int is_reverse = c->flags & RB_SEEK_REVERSE;
   c->end = is_reverse ? lower : upper;
   if (c->end.mv_data != NULL) c->end.mv_data = memcpy(c->end_bytes, c->end.mv_data, c->end.mv_size);
@@ -331,12 +387,16 @@ double rb_next(double handle, double cursor_handle, double limit) {
   session *s = rb_from_handle(handle);
   cursor *c = rb_from_handle(cursor_handle);
   rb_chunk chunk = rb_chunk_begin(s->buffer, s->buffer_bytes, limit);
-  while (c->status == 0 && !rb_chunk_is_full(&chunk) && !is_past_end(s, c)) {
-    size_t value_bytes = c->flags & RB_SEEK_KEYS_ONLY ? 0 : c->value.mv_size;
+  const MDB_cursor_op step = c->flags & RB_SEEK_REVERSE ? MDB_PREV : MDB_NEXT;
+  const int is_keys_only = c->flags & RB_SEEK_KEYS_ONLY;
+  while (!rb_chunk_is_full(&chunk)) {
+    if (c->is_consumed) move(c, step);
+    c->is_consumed = c->status == 0 && !is_past_end(s, c);
+    if (!c->is_consumed) break;
+    size_t value_bytes = is_keys_only ? 0 : c->value.mv_size;
     if (!rb_chunk_append(&chunk, c->key.mv_data, c->key.mv_size, c->value.mv_data, value_bytes)) {
       return to_error(s->buffer, MDB_CORRUPTED);
     }
-    move(c, c->flags & RB_SEEK_REVERSE ? MDB_PREV : MDB_NEXT);
   }
   if (c->status != 0 && c->status != MDB_NOTFOUND) return to_error(s->buffer, c->status);
   return chunk.count;
@@ -370,8 +430,9 @@ double rb_stats(double handle) {
   const char *cache = "the kernel's page cache; cacheBytes does not apply";
   char flags[64], disk[96] = "";
   format_flags(s, flags, sizeof flags);
-  if (s->is_mapped) {
-    size_t used = measure_used_bytes(&s->map), all = s->map.reserved_pages * s->map.page_bytes;
+  if (s->store->is_mapped) {
+    const write_map *map = &s->store->map;
+    size_t used = measure_used_bytes(map), all = map->reserved_pages * map->page_bytes;
     snprintf(disk, sizeof disk, "\"diskBytes\": %zu, \"reservedDiskBytes\": %zu,", used,
              all > used ? all - used : 0);
   }
@@ -397,7 +458,8 @@ double rb_export(double handle) {
   const session *s = rb_from_handle(handle);
   char flags[64];
   format_flags(s, flags, sizeof flags);
-  const char *unsynced_advice = s->is_mapped ? MAPPED_NO_SYNC_ADVICE : NO_SYNC_ADVICE;
+  const int is_synced = s->store->is_synced, is_mapped = s->store->is_mapped;
+  const char *unsynced_advice = is_mapped ? MAPPED_NO_SYNC_ADVICE : NO_SYNC_ADVICE;
   return snprintf((char *)s->buffer, s->buffer_bytes,
                   "#include <lmdb.h>\n\n"
                   "// `map_bytes` limits the size of the store. LMDB has no cache to configure.\n"
@@ -412,9 +474,8 @@ double rb_export(double handle) {
                   "  if (status != 0) mdb_env_close(*env);\n"
                   "  return status;\n"
                   "}\n",
-                  s->is_synced ? SYNCED_ADVICE : unsynced_advice,
-                  s->is_mapped ? WRITE_MAP_ADVICE : "", flags, s->is_synced ? "" : " | MDB_NOSYNC",
-                  READERS_MAX);
+                  is_synced ? SYNCED_ADVICE : unsynced_advice, is_mapped ? WRITE_MAP_ADVICE : "",
+                  flags, is_synced ? "" : " | MDB_NOSYNC", READERS_MAX);
 }
 
 // Returns the number of records that it read from the cursor's position on.
@@ -439,7 +500,7 @@ double rb_loop(double handle, double operation, double count, double records, do
   uint32_t state = (uint32_t)seed;
   size_t done = 0;
   MDB_cursor *c = NULL;
-  int status = operation == RB_LOOP_PUT ? 0 : begin_reading(s);
+  int status = operation == RB_LOOP_PUT ? 0 : mdb_txn_renew(s->reader);
   if (status == 0 && operation >= RB_LOOP_SCAN) status = mdb_cursor_open(s->reader, s->dbi, &c);
   for (size_t i = 0; status == 0 && i < (size_t)count; i++) {
     rb_draw_key(&state, (uint32_t)records, record);
@@ -449,7 +510,7 @@ double rb_loop(double handle, double operation, double count, double records, do
       memcpy(s->buffer, value.mv_data, value.mv_size);
       done++;
     } else if (operation == RB_LOOP_PUT) {
-      status = commit(s, record, &write, 1, 0);
+      status = commit(s->store, record, &write, 1, 0);
       done++;
     } else if (operation == RB_LOOP_SCAN) {
       done += copy_records(c, key, RB_LOOP_SCAN_RECORDS, s->buffer);
@@ -458,5 +519,6 @@ double rb_loop(double handle, double operation, double count, double records, do
     }
   }
   if (c != NULL) mdb_cursor_close(c);
+  if (operation != RB_LOOP_PUT) mdb_txn_reset(s->reader);
   return status == 0 ? (double)done : to_error(s->buffer, status);
 }

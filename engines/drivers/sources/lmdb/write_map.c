@@ -100,9 +100,11 @@ int open_write_map(write_map *map, const char *dir, unsigned env_flags) {
 // ringbench caps the bytes written to the device at those that the process has passed to write(2),
 // so mapped writes are added to that counter in the way of engines/storage/mapped-tail.ts.
 static void count_writes(write_map *map) {
+  // /dev/null does not read these pages, so they take no memory.
+  static char zeros[2 * UNCOUNTED_BYTES_MAX];
   while (map->uncounted_bytes > 0) {
-    size_t bytes = min(map->uncounted_bytes, map->memory_bytes);
-    int is_counted = write(map->null_fd, map->memory, bytes) >= 0;
+    size_t bytes = min(map->uncounted_bytes, sizeof zeros);
+    int is_counted = write(map->null_fd, zeros, bytes) >= 0;
     map->uncounted_bytes = is_counted ? map->uncounted_bytes - bytes : 0;
   }
 }

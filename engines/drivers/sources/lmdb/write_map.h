@@ -9,10 +9,9 @@ typedef struct {
   MDB_env *env;
   MDB_dbi dbi;
   int fd, null_fd;
-  size_t page_bytes, reserved_pages, uncounted_bytes;
-  // Readable memory, for writes to /dev/null.
-  const void *memory;
-  size_t memory_bytes;
+  size_t page_bytes, uncounted_bytes;
+  // Statistics read it without the write transaction.
+  _Atomic size_t reserved_pages;
   // The pages of the file and of the tree when the transaction began.
   size_t used_pages, first_tree_pages;
   // The pages of the tree before its last write, and what its writes have added up to.
@@ -24,12 +23,13 @@ int can_map_writes(const char *dir);
 
 // The functions that return an int return 0, or an error of LMDB or the system.
 
-// Replaces mdb_env_open. `env`, `memory` and `memory_bytes` must be set.
+// Replaces mdb_env_open. `env` must be set.
 int open_write_map(write_map *map, const char *dir, unsigned env_flags);
 // Call it right before mdb_env_close.
 void close_write_map(write_map *map);
 
-// Call these at the start of a write transaction, before each put or delete, and after the commit.
+// Call these at the start of a write transaction, before each put or delete, and before the commit.
+// The transaction is the lock of the map.
 void begin_mapped_writes(write_map *map);
 int reserve_mapped_write(write_map *map, MDB_txn *txn, size_t record_bytes);
 void end_mapped_writes(write_map *map);

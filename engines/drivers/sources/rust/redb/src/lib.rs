@@ -1,52 +1,59 @@
 //! The driver `redb`. docs/reference/drivers/redb.md describes its settings and guarantees.
 //!
+//! Every session writes, and `begin_write` queues them for redb's single writer.
+//!
 //! Invariants:
-//!  I1. All threads read through `reader`, which each commit clears. So an idle thread keeps no old
-//!      pages from being reused.
-//!  I2. A thread that holds both locks took `reader` first.
+//!  I1. Each get, cursor and snapshot has a read transaction of its own. So a read sees every
+//!      earlier commit, and an idle session keeps no old pages from being reused.
 
 mod export;
+mod lease;
 
+use lease::{Lease, Lender};
 use redb::{BackendError, CompactionError, CompactionMode, ReadableTable, ReadableTableMetadata};
 use ringbench_driver::{Attach, Chunk, Engine, Error, Options, Range, Result, Write};
-use ringbench_stores::redb::{Records, RedbStore};
-use std::sync::atomic::Ordering::Relaxed;
-use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard};
+use ringbench_stores::redb::{Records, RedbFile, RedbStore};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
 ringbench_driver::export_driver!(Redb, include_str!("description.json"));
 
-struct Redb(Arc<Shared>);
+struct Redb {
+    shared: Arc<Shared>,
+    lease: Lease<RedbStore>,
+}
 
 struct Shared {
-    reader: RwLock<Option<Arc<Records>>>,
     /// Only a compaction needs exclusive access.
-    store: RwLock<RedbStore>,
+    store: Lender<RedbStore>,
+    file: Arc<RedbFile>,
+    is_scratch: bool,
+    /// Whether every commit is synced, because it could otherwise destroy what an earlier sync has
+    /// saved. The caller knows only of the syncs of its own session. The write transaction is the
+    /// lock of this field.
+    is_guarded: AtomicBool,
     compaction: CompactionMode,
     code: String,
 }
 
-impl Shared {
-    fn get_store(&self) -> RwLockReadGuard<'_, RedbStore> {
-        self.store.read().unwrap_or_else(PoisonError::into_inner)
+impl Redb {
+    fn new(shared: Arc<Shared>) -> Self {
+        Self { shared, lease: Lease::new() }
     }
 
-    /// Passes the current state to `work`.
-    fn read<T>(&self, work: impl FnOnce(&Arc<Records>) -> Result<T>) -> Result<T> {
-        if let Some(records) = &*self.reader.read().unwrap() {
-            return work(records);
-        }
-        let mut reader = self.reader.write().unwrap();
-        let records = Arc::new(self.get_store().begin_read().map_err(convert_error)?);
-        *reader = Some(records.clone());
-        drop(reader);
-        work(&records)
+    fn use_store<T>(&self, work: impl FnOnce(&RedbStore) -> T) -> T {
+        self.shared.store.lend(&self.lease, work)
+    }
+
+    fn begin_read(&self) -> Result<Records> {
+        self.use_store(RedbStore::begin_read).map_err(convert_error)
     }
 }
 
 impl Drop for Shared {
     /// redb commits once more when it closes, which must not put the file at risk.
     fn drop(&mut self) {
-        self.get_store().file.is_syncing.store(true, Relaxed);
+        self.file.is_syncing.store(true, Relaxed);
     }
 }
 
@@ -62,9 +69,15 @@ impl Engine for Redb {
         };
         let store = RedbStore::open(options.dir, options.cache_bytes as usize, true);
         let quick_repair = options.read_setting("quickRepair")?;
-        let store = RwLock::new(RedbStore { quick_repair, ..store.map_err(convert_error)? });
-        let code = export::format_code(options, compaction, quick_repair);
-        Ok(Self(Arc::new(Shared { reader: RwLock::default(), store, compaction, code })))
+        let store = RedbStore { quick_repair, ..store.map_err(convert_error)? };
+        Ok(Self::new(Arc::new(Shared {
+            file: store.file.clone(),
+            store: Lender::new(store),
+            is_scratch: options.scratch,
+            is_guarded: AtomicBool::new(false),
+            compaction,
+            code: export::format_code(options, compaction, quick_repair),
+        })))
     }
 
     fn get(
@@ -73,7 +86,7 @@ impl Engine for Redb {
         snapshot: Option<&Self::Snapshot>,
         found: impl FnOnce(&[u8]),
     ) -> Result<()> {
-        let get = |records: &Arc<Records>| {
+        let get = |records: &Records| {
             if let Some(value) = records.get(key).map_err(convert_error)? {
                 found(value.value());
             }
@@ -81,24 +94,30 @@ impl Engine for Redb {
         };
         match snapshot {
             Some(records) => get(records),
-            None => self.0.read(get),
+            // The lease lasts for the whole get, since a transaction would cancel a compaction.
+            None => self.use_store(|store| get(&store.begin_read().map_err(convert_error)?)),
         }
     }
 
     fn batch<'a>(&mut self, writes: impl Iterator<Item = Write<'a>>, sync: bool) -> Result<()> {
-        let result = self.0.get_store().write(sync, |records| {
-            for (key, value) in writes {
-                match value {
-                    Some(value) => records.insert(key, value)?,
-                    None => records.remove(key)?,
-                };
-            }
-            Ok(())
-        });
-        // After a failure redb starts no transaction, but the last one can still be read.
-        result.map_err(convert_error)?;
-        *self.0.reader.write().unwrap() = None;
-        Ok(())
+        let Shared { file, is_scratch, is_guarded, .. } = &*self.shared;
+        let write = |store: &RedbStore| {
+            store.write(sync, |records| {
+                if is_guarded.load(Relaxed) {
+                    file.is_syncing.store(true, Relaxed);
+                } else if sync && !is_scratch {
+                    is_guarded.store(true, Relaxed);
+                }
+                for (key, value) in writes {
+                    match value {
+                        Some(value) => records.insert(key, value)?,
+                        None => records.remove(key)?,
+                    };
+                }
+                Ok(())
+            })
+        };
+        self.use_store(write).map_err(convert_error)
     }
 
     fn seek(&mut self, range: Range, snapshot: Option<&Self::Snapshot>) -> Result<Self::Cursor> {
@@ -118,7 +137,16 @@ impl Engine for Redb {
     }
 
     fn sync(&mut self) -> Result<()> {
-        self.0.get_store().file.sync().map_err(|error| match error {
+        if !self.shared.is_scratch {
+            // This waits for a commit without a sync that another session may have begun.
+            let guard = |store: &RedbStore| {
+                let transaction = store.db.begin_write().map_err(convert_error)?;
+                self.shared.is_guarded.store(true, Relaxed);
+                transaction.abort().map_err(convert_error)
+            };
+            self.use_store(guard)?;
+        }
+        self.shared.file.sync().map_err(|error| match error {
             BackendError::Io(error) => error.into(),
             error => error.into(),
         })
@@ -126,27 +154,27 @@ impl Engine for Redb {
 
     fn stats(&mut self) -> Result<String> {
         // The counters remain available after a failure.
-        let keys = self.0.read(|records| records.len().map_err(convert_error));
+        let keys = self.begin_read().and_then(|records| records.len().map_err(convert_error));
         let keys = keys.map_or(String::new(), |keys| format!(r#""keys":{keys},"#));
-        let file = &self.0.get_store().file;
+        let file = &self.shared.file;
         let (bytes, syncs) = (file.bytes_written.load(Relaxed), file.syncs.load(Relaxed));
         Ok(format!(r#"{{{keys}"bytesWritten":{{"pages":{bytes}}},"syncs":{syncs}}}"#))
     }
 
     fn export(&mut self) -> Result<String> {
-        Ok(self.0.code.clone())
+        Ok(self.shared.code.clone())
     }
 
     fn snapshot(&mut self) -> Result<Self::Snapshot> {
-        self.0.read(|records| Ok(records.clone()))
+        self.begin_read().map(Arc::new)
     }
 
     fn compact(&mut self) -> Result<()> {
-        let mut reader = self.0.reader.write().unwrap();
-        *reader = None;
-        let mut store = self.0.store.write().unwrap();
-        store.file.is_syncing.store(true, Relaxed);
-        match store.db.compact(self.0.compaction) {
+        let result = self.shared.store.recall(|store| {
+            store.file.is_syncing.store(true, Relaxed);
+            store.db.compact(self.shared.compaction)
+        });
+        match result {
             // redb moves no page while a snapshot or a cursor is open.
             Ok(_) | Err(CompactionError::TransactionInProgress) => Ok(()),
             Err(error) => Err(convert_error(error)),
@@ -154,8 +182,8 @@ impl Engine for Redb {
     }
 
     fn share(&self) -> Option<Attach<Self>> {
-        let shared = self.0.clone();
-        Some(Box::new(move || Self(shared.clone())))
+        let shared = self.shared.clone();
+        Some(Box::new(move || Self::new(shared.clone())))
     }
 }
 
