@@ -10,8 +10,9 @@
 //  4. If clients still wait, let the microtasks run (a store that groups the writes of an
 //     event-loop tick commits them there), and then, if necessary, the event loop.
 //
-// So the store is never charged for generating keys or recording latencies. A single client needs
-// no rounds, and reads the clock twice per operation.
+// A client's latency starts when it is ready, so it includes the time for which the store held the
+// thread before the send (thread-queue.ts). The store is never charged for generating keys or
+// recording latencies. A single client needs no rounds, and reads the clock twice per operation.
 //
 // Invariant: a client is ready, waits for a promise, sleeps before a retry or its next operation,
 //     or has no operations left.
@@ -28,8 +29,26 @@ import {
 } from "./loop.ts";
 import type { ClosedRateTime } from "./rate-time.ts";
 import type { Recorder } from "./recorder.ts";
-import { isMultiStep, newOperation, type Outcome, PENDING, type Target } from "./target.ts";
-import type { Timer } from "./timer.ts";
+import { StepScheduler } from "./step-scheduler.ts";
+import {
+  isMultiStep,
+  newOperation,
+  type Outcome,
+  PENDING,
+  type Target,
+  type TargetResult,
+} from "./target.ts";
+import { ThreadQueue } from "./thread-queue.ts";
+
+/** Default length of a time slice: how long the loop sends before it yields to the event loop. */
+const SLICE_NS = 4e6;
+/**
+ * If the loop yields with no request in flight, this share of a slice is taken to be the cost of
+ * the event loop and of progress reports. Only the rest is background work of the store.
+ */
+const YIELD_SHARE = 0.025;
+/** A system timer has a resolution of a millisecond, and then the thread still has to wake up. */
+const TIMER_SLACK_NS = 2e6;
 
 export class ClosedLoop implements OperationLoop {
   readonly #clock: Clock;
@@ -41,6 +60,13 @@ export class ClosedLoop implements OperationLoop {
   readonly #takeQuota: LoopOptions["take"];
   readonly #sentNs: Float64Array;
   readonly #doneNs: Float64Array;
+  /** How long each client waited for the thread before it sent its current operation. */
+  readonly #waitedNs: Float64Array;
+  /** When the sleep of each client ends. */
+  readonly #dueNs: Float64Array;
+  /** Absent for a single client, and for a store in other processes, which holds no thread here. */
+  readonly #queue: ThreadQueue | undefined;
+  readonly #yieldNs: number;
   readonly #results: Int8Array;
   /** Set for clients that are retrying their current operation. */
   readonly #retrying: Uint8Array;
@@ -71,6 +97,8 @@ export class ClosedLoop implements OperationLoop {
     this.#quotas = Float64Array.from(options.quotas, (quota) => take?.() ?? quota);
     this.#sentNs = new Float64Array(count);
     this.#doneNs = new Float64Array(count);
+    this.#waitedNs = new Float64Array(count);
+    this.#dueNs = new Float64Array(count);
     this.#results = new Int8Array(count);
     this.#retrying = new Uint8Array(count);
     this.#ready = new Int32Array(count);
@@ -79,9 +107,20 @@ export class ClosedLoop implements OperationLoop {
     this.#thinkNs = options.thinkNs ?? 0;
     this.#rateTime = rateTime;
     this.#waiting = new WaitingClients(count, this.#onSettled);
-    const { clock, timer, sliceNs } = options;
-    const waiting = this.#waiting;
-    this.#scheduler = new StepScheduler({ clock, timer, waiting, sliceNs, run: this.#runRounds });
+    const { clock, timer, sliceNs = SLICE_NS } = options;
+    const hasQueue = count > 1 && options.target.isElsewhere !== true;
+    const slackNs = timer.slackNs ?? TIMER_SLACK_NS;
+    const queue = hasQueue ? new ThreadQueue(count, slackNs, options.readIdleNs) : undefined;
+    this.#queue = queue;
+    this.#yieldNs = YIELD_SHARE * sliceNs;
+    this.#scheduler = new StepScheduler({
+      clock,
+      timer,
+      waiting: this.#waiting,
+      sliceNs,
+      run: this.#runRounds,
+      onHeld: queue && (() => queue.hold(clock.now())),
+    });
     for (let client = 0; client < count; client++) this.#makeReady(client);
   }
 
@@ -112,11 +151,22 @@ export class ClosedLoop implements OperationLoop {
 
   readonly #runRounds = (): void => {
     try {
-      this.#sendRounds();
+      if (this.#queue === undefined) this.#sendRounds();
+      else this.#sendQueuedRounds(this.#queue);
     } catch (error) {
       this.#reject?.(error);
     }
   };
+
+  #sendQueuedRounds(queue: ThreadQueue): void {
+    const nowNs = this.#clock.now();
+    queue.acquire(nowNs);
+    this.#wakeDueClients(queue, nowNs);
+    this.#sendRounds();
+    const graceNs = this.#waiting.outstanding === 0 ? this.#yieldNs : 0;
+    const mayBeIdle = this.#sleeping.size > 0 && !this.#scheduler.isScheduled;
+    queue.release(this.#clock.now(), mayBeIdle, graceNs);
+  }
 
   /** Runs rounds until a client has to wait, the time slice ends, or no client is ready. */
   #sendRounds(): void {
@@ -175,7 +225,7 @@ export class ClosedLoop implements OperationLoop {
       if (result > 1 || operation.kind >= finishFromKind) {
         this.#quotas[0] = left;
         this.#sentNs[0] = sentNs;
-        if (!this.#conclude(0, result, doneNs)) return doneNs;
+        if (!this.#conclude(0, result, doneNs, doneNs)) return doneNs;
         left = this.#quotas[0]!;
         if (target.fatal !== undefined) break;
       } else {
@@ -198,11 +248,16 @@ export class ClosedLoop implements OperationLoop {
     this.#readyCount = 0;
     this.#generate(ready, count);
     const lastNs = this.#send(ready, count);
+    const queue = this.#queue;
     for (let i = 0; i < count; i++) {
       const client = ready[i]!;
       const result = this.#results[client]!;
-      if (result !== PENDING) this.#record(client, result as Outcome, this.#doneNs[client]!);
+      if (result === PENDING) continue;
+      const doneNs = this.#doneNs[client]!;
+      queue?.setReady(client, queue.read(doneNs));
+      this.#record(client, result as Outcome, doneNs, lastNs);
     }
+    if (queue !== undefined) this.#wakeDueClients(queue, lastNs);
     return lastNs;
   }
 
@@ -217,28 +272,32 @@ export class ClosedLoop implements OperationLoop {
   #send(ready: Int32Array, count: number): number {
     const clock = this.#clock;
     const target = this.#target;
+    const queue = this.#queue;
     let nowNs = clock.now();
+    queue?.release(nowNs, false, 0);
     for (let i = 0; i < count; i++) {
       const client = ready[i]!;
       this.#sentNs[client] = nowNs;
+      if (queue !== undefined) this.#waitedNs[client] = queue.measureWaitNs(client, nowNs);
       const result = target.start(client, this.#operations[client]!);
       this.#results[client] = result;
       if (result === PENDING) this.#waiting.add(client, target.pending);
       nowNs = clock.now();
       this.#doneNs[client] = nowNs;
     }
+    queue?.stopClock(nowNs);
     return nowNs;
   }
 
-  #record(client: number, outcome: Outcome, doneNs: number): void {
+  #record(client: number, outcome: Outcome, doneNs: number, nowNs: number): void {
     const operation = this.#operations[client]!;
-    const sentNs = this.#sentNs[client]!;
-    this.#recorder.record(operation.kind, outcome, sentNs, sentNs, doneNs);
-    if (this.#conclude(client, outcome, doneNs)) this.#makeReady(client);
+    const startNs = this.#sentNs[client]! - this.#waitedNs[client]!;
+    this.#recorder.record(operation.kind, outcome, startNs, startNs, doneNs);
+    if (this.#conclude(client, outcome, doneNs, nowNs)) this.#makeReady(client);
   }
 
   /** Processes an outcome after it was recorded. Returns whether the client can send at once. */
-  #conclude(client: number, outcome: Outcome, doneNs: number): boolean {
+  #conclude(client: number, outcome: Outcome, doneNs: number, nowNs: number): boolean {
     const operation = this.#operations[client]!;
     const sentNs = this.#sentNs[client]!;
     const target = this.#target;
@@ -246,7 +305,7 @@ export class ClosedLoop implements OperationLoop {
       const delayNs = outcome > 1 ? target.retryDelayNs(client, operation, outcome) : -1;
       if (delayNs >= 0) {
         this.#retrying[client] = 1;
-        this.#sleep(client, delayNs);
+        this.#sleep(client, delayNs, doneNs, nowNs);
         return false;
       }
       target.finish(client, operation, outcome, sentNs, sentNs, doneNs);
@@ -256,7 +315,7 @@ export class ClosedLoop implements OperationLoop {
     const hasMore = this.#hasMore(client);
     if (!hasMore || this.#stopping) this.#rateTime?.onClientFinished(doneNs, this.#thinkNs);
     if (this.#thinkNs === 0 || !hasMore) return hasMore;
-    this.#sleep(client, this.#thinkNs);
+    this.#sleep(client, this.#thinkNs, doneNs, nowNs);
     return false;
   }
 
@@ -267,12 +326,41 @@ export class ClosedLoop implements OperationLoop {
     return this.#quotas[client]! > 0;
   }
 
-  #sleep(client: number, delayNs: number): void {
+  /** The sleep counts from `doneNs`, although other clients may have held the thread since. */
+  #sleep(client: number, delayNs: number, doneNs: number, nowNs: number): void {
     if (this.#stopping) return;
-    this.#sleeping.add(client, delayNs, () => {
-      this.#makeReady(client);
+    this.#dueNs[client] = doneNs + delayNs;
+    this.#sleeping.add(client, Math.max(0, delayNs - (nowNs - doneNs)), () => {
+      if (this.#queue === undefined) this.#makeReady(client);
+      else this.#wakeByTimer(this.#queue, client);
       this.#scheduler.wake();
     });
+  }
+
+  #wakeByTimer(queue: ThreadQueue, client: number): void {
+    const nowNs = this.#clock.now();
+    // A system timer may fire early.
+    const dueNs = Math.min(nowNs, this.#dueNs[client]!);
+    const timerDelayNs = queue.computeTimerDelayNs(dueNs, nowNs);
+    queue.setAwake(client, dueNs, timerDelayNs);
+    this.#makeReady(client);
+    this.#wakeDueClients(queue, nowNs, timerDelayNs);
+  }
+
+  /**
+   * Wakes the clients whose timers could not fire because the thread was busy. Think times end in
+   * about the order in which they began; a client that is out of order is left to its timer.
+   */
+  #wakeDueClients(queue: ThreadQueue, nowNs: number, timerDelayNs?: number): void {
+    let delayNs = timerDelayNs;
+    for (let client = this.#sleeping.first; client >= 0; client = this.#sleeping.first) {
+      const dueNs = this.#dueNs[client]!;
+      if (dueNs >= nowNs) return;
+      delayNs ??= queue.computeTimerDelayNs(dueNs, nowNs);
+      this.#sleeping.cancel(client);
+      queue.setAwake(client, dueNs, delayNs);
+      this.#makeReady(client);
+    }
   }
 
   #makeReady(client: number): void {
@@ -281,106 +369,54 @@ export class ClosedLoop implements OperationLoop {
 
   readonly #onSettled = (batch: SettledBatch, value: unknown, failed: boolean): void => {
     const nowNs = this.#clock.now();
+    const queue = this.#queue;
+    const readyNs = queue?.read(nowNs) ?? 0;
+    queue?.stopClock(nowNs);
     try {
       for (let i = 0; i < batch.count; i++) {
         const client = batch.clients[i]!;
-        const operation = this.#operations[client]!;
-        const result = failed
-          ? this.#target.fail(client, operation, value)
-          : this.#target.resume(client, operation, value);
-        if (result === PENDING) this.#waiting.add(client, this.#target.pending);
-        else this.#record(client, result, isMultiStep(operation) ? this.#clock.now() : nowNs);
+        if (isMultiStep(this.#operations[client]!)) {
+          this.#continueMultiStep(client, value, failed);
+          continue;
+        }
+        const result = this.#resume(client, value, failed);
+        if (result === PENDING) continue;
+        queue?.setReady(client, readyNs);
+        this.#record(client, result, nowNs, nowNs);
       }
     } catch (error) {
       this.#reject?.(error);
     }
-    this.#scheduler.wake();
-  };
-}
-
-/** Default length of a time slice: how long the loop sends before it yields to the event loop. */
-const SLICE_NS = 4e6;
-
-/**
- * Number of microtask rounds that a store's own promise chain may need to respond within one
- * event-loop tick. A client that waits longer is waiting for the disk or the network.
- */
-const MICROTASK_HOPS = 4;
-
-interface StepSchedulerOptions {
-  readonly clock: Clock;
-  readonly timer: Timer;
-  readonly waiting: WaitingClients;
-  /** Length of a time slice, after which the loop yields to the event loop. Default: 4 ms. */
-  readonly sliceNs?: number | undefined;
-  /** Sends rounds of operations, and schedules the next step if there is more to do. */
-  readonly run: () => void;
-}
-
-/**
- * Schedules the next step of a closed loop: after the pending microtasks, or in the next event-loop
- * tick.
- *
- * Invariants:
- * I1. `#scheduled` is true exactly while a call of `#step` is queued or a chain of `#hop` runs.
- * I2. While operations are sent, the event loop runs at least once per slice plus one round.
- */
-class StepScheduler {
-  /** End of the current time slice, after which the event loop must run. */
-  sliceEndNs = 0;
-  readonly #clock: Clock;
-  readonly #timer: Timer;
-  readonly #waiting: WaitingClients;
-  readonly #run: () => void;
-  readonly #sliceNs: number;
-  #scheduled = false;
-  #hopsLeft = 0;
-
-  constructor(options: StepSchedulerOptions) {
-    this.#clock = options.clock;
-    this.#timer = options.timer;
-    this.#waiting = options.waiting;
-    this.#run = options.run;
-    this.#sliceNs = options.sliceNs ?? SLICE_NS;
-  }
-
-  /** Begins a new time slice and runs a step immediately. */
-  readonly begin = (): void => {
-    this.sliceEndNs = this.#clock.now() + this.#sliceNs;
-    this.#step();
+    if (queue === undefined) {
+      this.#scheduler.wake();
+      return;
+    }
+    const endNs = this.#clock.now();
+    queue.startClock(endNs);
+    this.#scheduler.wake(endNs);
   };
 
-  /** Schedules a step after the other batches that settle in this round of microtasks. */
-  wake(): void {
-    if (this.#scheduled) return;
-    this.#scheduled = true;
-    if (this.#clock.now() >= this.sliceEndNs) this.#timer.nextTurn(this.begin);
-    else this.#timer.microtask(this.#step);
+  /** Such an operation may call the store again when it is resumed. */
+  #continueMultiStep(client: number, value: unknown, failed: boolean): void {
+    const queue = this.#queue;
+    queue?.startClock(this.#clock.now());
+    const result = this.#resume(client, value, failed);
+    if (result === PENDING) {
+      queue?.stopClock(this.#clock.now());
+      return;
+    }
+    const doneNs = this.#clock.now();
+    queue?.stopClock(doneNs);
+    queue?.setReady(client, queue.read(doneNs));
+    this.#record(client, result, doneNs, doneNs);
   }
 
-  /** Schedules a step after the event loop has run. */
-  yieldToEventLoop(): void {
-    assert(!this.#scheduled, "a step is already queued (invariant I1)");
-    this.#scheduled = true;
-    this.#timer.nextTurn(this.begin);
+  #resume(client: number, value: unknown, failed: boolean): TargetResult {
+    const operation = this.#operations[client]!;
+    const result = failed
+      ? this.#target.fail(client, operation, value)
+      : this.#target.resume(client, operation, value);
+    if (result === PENDING) this.#waiting.add(client, this.#target.pending);
+    return result;
   }
-
-  /** Schedules a step as soon as no client is waiting, or else after the event loop has run. */
-  letMicrotasksRun(): void {
-    assert(!this.#scheduled, "a step is already queued (invariant I1)");
-    this.#scheduled = true;
-    this.#hopsLeft = MICROTASK_HOPS;
-    this.#timer.microtask(this.#hop);
-  }
-
-  readonly #step = (): void => {
-    this.#scheduled = false;
-    this.#run();
-  };
-
-  readonly #hop = (): void => {
-    if (this.#waiting.outstanding === 0) this.#step();
-    else if (--this.#hopsLeft > 0) this.#timer.microtask(this.#hop);
-    else this.#timer.nextTurn(this.begin);
-  };
 }

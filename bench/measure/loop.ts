@@ -24,6 +24,11 @@ export interface LoopOptions {
   readonly sliceNs?: number | undefined;
   /** Think time of a closed-loop client before its next operation. Default: 0. */
   readonly thinkNs?: number;
+  /**
+   * Returns the total time for which the event loop has been idle. With it, a closed loop can tell
+   * a timer that the machine delayed from one that the store's callbacks delayed.
+   */
+  readonly readIdleNs?: (() => number) | undefined;
 }
 
 /** A scheduler that drives the clients. */
@@ -152,6 +157,17 @@ export class SleepingClients {
       wake();
     });
     this.#cancels.set(client, cancel);
+  }
+
+  /** The client that began to sleep first; -1 if none sleeps. */
+  get first(): number {
+    return this.#cancels.size === 0 ? -1 : this.#cancels.keys().next().value!;
+  }
+
+  /** Cancels the sleep of a client without waking it. */
+  cancel(client: number): void {
+    this.#cancels.get(client)?.();
+    this.#cancels.delete(client);
   }
 
   /** Cancels all sleeps without waking the clients. */

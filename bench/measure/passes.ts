@@ -9,11 +9,11 @@ import { Histogram } from "../../reports/hdr/histogram.ts";
 import type { RowNote } from "../../reports/model/row-notes.ts";
 import { OperationKind, type Workload, type WorkloadClient } from "../../workloads/workload.ts";
 import type { LoadModel } from "./load-model.ts";
-import { divideOperations } from "./loop.ts";
 import { type RunOptions, type RunOutcome, runPhase } from "./phase.ts";
 import { Recorder } from "./recorder.ts";
 import { Stopwatch } from "./stopwatch.ts";
 import { newOperation, Outcome, readChunk } from "./target.ts";
+import { ThreadQueue } from "./thread-queue.ts";
 
 /** Nanoseconds between progress reports. The event loop also runs at each report. */
 const REPORT_NS = 1e8;
@@ -187,7 +187,7 @@ interface BatchPassOptions extends PassOptions {
   readonly workload: Workload;
   /** Number of logical clients, each with one batch at a time. */
   readonly clients: number;
-  /** Number of puts per batch, at least 1; the last batch of a client may have fewer. */
+  /** Number of puts per batch, at least 1; the last batch may have fewer. */
   readonly batchSize: number;
 }
 
@@ -195,21 +195,21 @@ interface BatchPassOptions extends PassOptions {
  * Writes puts in batches (db_bench's fillbatch).
  *
  * Each client repeats these steps as soon as its previous batch has completed:
- *  1. Fill a batch from the operations of the workload.
+ *  1. Fill a batch with the next operations of the workload. The clients share one sequence, so
+ *     the batches are the same for any number of clients.
  *  2. Write it.
  *  3. Record every put with the latency of the batch, which acknowledges all its puts together.
+ *     It includes the time for which the store held the thread since the client's last batch.
  *
  * A failed batch ends the run: batches are atomic, so there are no individual failures to count.
  */
 export async function runBatchPass(options: BatchPassOptions): Promise<RunOutcome> {
   const { workload, expected, batchSize } = options;
   const clients = Math.max(1, Math.min(options.clients, Math.ceil(expected / batchSize)));
-  const quotas = divideOperations(expected, clients);
-  const assignments = quotas.map((quota, i) => ({ quota, client: workload.runClient(i, clients) }));
+  const queue = clients > 1 ? new ThreadQueue(clients, 0) : undefined;
+  const shared = { source: workload.runClient(0, 1), queue, putsLeft: expected };
   const pass = new Pass(options, clients);
-  const writers = assignments.map(({ quota, client }) =>
-    writeBatches(pass, options, client, quota),
-  );
+  const writers = Array.from({ length: clients }, (_, i) => writeBatches(pass, options, shared, i));
   // Even after a failure, all writers must finish before the store is closed.
   const ended = await Promise.allSettled(
     writers.map((writer) => writer.finally(() => pass.removeClient())),
@@ -219,33 +219,64 @@ export async function runBatchPass(options: BatchPassOptions): Promise<RunOutcom
   return pass.finish(clients, [note]);
 }
 
+/** The state that the clients of a batch pass share. */
+interface BatchClients {
+  readonly source: WorkloadClient;
+  /** Absent for a single client. */
+  readonly queue: ThreadQueue | undefined;
+  putsLeft: number;
+}
+
 async function writeBatches(
   pass: Pass,
   options: BatchPassOptions,
-  client: WorkloadClient,
-  quota: number,
+  shared: BatchClients,
+  client: number,
 ): Promise<void> {
   const { clock, engine, batchSize } = options;
-  const { recorder } = pass;
+  const { source, queue } = shared;
   const operation = newOperation();
   const batch = new WriteBatch();
-  for (let left = quota; left > 0 && !pass.isOver; left -= batch.count) {
+  while (shared.putsLeft > 0 && !pass.isOver) {
+    queue?.stopClock(clock.now());
     batch.clear();
-    const size = Math.min(left, batchSize);
+    const size = Math.min(shared.putsLeft, batchSize);
+    shared.putsLeft -= size;
     for (let i = 0; i < size; i++) {
-      client.next(operation);
+      source.next(operation);
       batch.put(operation.key, operation.value);
     }
     const sentNs = clock.now();
+    queue?.release(sentNs, false, 0);
+    const startNs = sentNs - (queue?.measureWaitNs(client, sentNs) ?? 0);
     const acknowledged = engine.batch(batch);
     if (acknowledged !== undefined) await acknowledged;
     const doneNs = clock.now();
+    queue?.stopClock(doneNs);
+    queue?.setReady(client, queue.read(doneNs));
     for (let i = 0; i < size; i++) {
-      recorder.record(operation.kind, Outcome.ok, sentNs, sentNs, doneNs);
+      pass.recorder.record(operation.kind, Outcome.ok, startNs, startNs, doneNs);
     }
     const tick = pass.checkpoint(doneNs);
-    if (tick !== undefined) await tick;
+    queue?.startClock(clock.now());
+    if (tick !== undefined) await waitForTick(tick, options, queue);
+    // After a call that blocked, the other clients go first.
+    else if (acknowledged === undefined && queue !== undefined) await undefined;
   }
+}
+
+/** If a pause holds the tick back, the rest of the wait is not the store's. */
+async function waitForTick(
+  tick: Promise<void>,
+  { clock, timer }: PassOptions,
+  queue: ThreadQueue | undefined,
+): Promise<void> {
+  let isWaiting = true;
+  timer.underlying?.nextTurn(() => {
+    if (isWaiting) queue?.hold(clock.now());
+  });
+  await tick;
+  isWaiting = false;
 }
 
 const HEARTBEAT_NS = 1e8;

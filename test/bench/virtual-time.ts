@@ -66,8 +66,12 @@ export class VirtualTime implements Clock, Timer {
     });
   }
 
-  /** Runs timers until the promise settles. Throws if no work is left before then. */
-  async runUntil<T>(promise: Promise<T>): Promise<T> {
+  /**
+   * Runs timers until the promise settles. Throws if no work is left before then.
+   *
+   * @param drainMicrotasks awaited before each timer; the default suffices for short promise chains
+   */
+  async runUntil<T>(promise: Promise<T>, drainMicrotasks = drainShortChains): Promise<T> {
     let settled = false;
     const markSettled = () => {
       settled = true;
@@ -78,7 +82,7 @@ export class VirtualTime implements Clock, Timer {
       let entry = this.#takeEarliest();
       if (entry === undefined) {
         // A long chain of microtasks may still be running; a tick of the real event loop drains it.
-        await new Promise((resolve) => setImmediate(resolve));
+        await drainAllMicrotasks();
         entry = this.#takeEarliest();
       }
       if (settled) break;
@@ -112,7 +116,11 @@ export class VirtualTime implements Clock, Timer {
   }
 }
 
+export function drainAllMicrotasks(): Promise<void> {
+  return new Promise((resolve) => setImmediate(resolve));
+}
+
 /** Yields far more often than the longest promise chain in these tests requires. */
-async function drainMicrotasks(): Promise<void> {
+async function drainShortChains(): Promise<void> {
   for (let i = 0; i < 12; i++) await undefined;
 }

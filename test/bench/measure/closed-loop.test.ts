@@ -36,7 +36,7 @@ describe("closed loop", () => {
     expect(latencyNs!.max).toBeLessThan(1022);
   });
 
-  test("several clients: each sends its quota, and is timed on its own operations", async () => {
+  test("several clients: each sends its quota, and waits for the calls of the others", async () => {
     const { time, recorder, clients, loop } = setUp(7, 300, (clock) => () => {
       clock.spend(1000);
       return Outcome.ok;
@@ -45,8 +45,8 @@ describe("closed loop", () => {
     const { operations, latencyNs } = recorder.finish(time.now());
     expect(operations).toBe(2100);
     expect(clients.map((client) => client.generated)).toEqual(new Array(7).fill(300));
-    expect(latencyNs!.p50).toBeGreaterThanOrEqual(1020);
-    expect(latencyNs!.max).toBeLessThan(1022);
+    expect(latencyNs!.p50).toBeGreaterThanOrEqual(7 * 1020);
+    expect(latencyNs!.max).toBeLessThan(7 * 1022);
   });
 
   test("writes of the same tick that share a promise finish as one group", async () => {
