@@ -3,6 +3,9 @@
 // Workloads are pure and seeded: the same workload, seed and client index give the same operations,
 // regardless of the store's responses. No operation allocates. The exception is the workload of a
 // user's file (steps/), whose operations are functions.
+//
+// Neither the data nor the mix may depend on the number of clients: what they write must compress
+// alike, and together they must use the same keys as often as a single client does.
 
 import type { Store } from "./steps/public.ts";
 

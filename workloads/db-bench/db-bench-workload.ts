@@ -1,6 +1,7 @@
 // The benchmarks of RocksDB's db_bench (benchmarks.ts) as workloads.
 //
-// Keys have 16 bytes by default. Values are consecutive views into a pool of compressible bytes.
+// Keys have 16 bytes by default. Values are consecutive views into a pool of compressible bytes,
+// dealt to the clients round-robin, so that neighbouring keys differ for any number of clients.
 // Random keys are drawn with replacement from 0 .. keys - 1, so `fillrandom` leaves about 63 % of
 // the numbers in the store, and `readrandom` after it misses the rest, as in db_bench.
 
@@ -120,7 +121,7 @@ export class DbBenchWorkload implements Workload {
   loadClient(index: number, count: number): WorkloadClient {
     const permutation = new Permutation(this.recordCount);
     const { values } = this;
-    const load = { kind: OperationKind.insert, keyBytes: this.keyBytes, values };
+    const load = { kind: OperationKind.insert, keyBytes: this.keyBytes, values, index, count };
     let position = index;
     return new DbBenchClient(load, () => {
       const keyNumber = permutation.at(position % this.recordCount);
@@ -135,11 +136,12 @@ export class DbBenchWorkload implements Workload {
     const random = this.random.split("run").split(index);
     if (order === "mixgraph") {
       this.mixgraph ??= new Mixgraph(this.recordCount, this.random, this.values.getFilledPool());
-      return this.mixgraph.createClient(keyBytes, random);
+      return this.mixgraph.createClient(keyBytes, random, index);
     }
     const scanLength = shape === "scan" ? this.operationCount : 1;
     const isWrite = kind === OperationKind.insert || kind === OperationKind.update;
-    const run = { kind, keyBytes, ...(isWrite && { values: this.values }), scanLength };
+    const values = isWrite ? this.values : undefined;
+    const run = { kind, keyBytes, values, scanLength, index, count };
     const keys = this.keyCount;
     if (shape === "scan") return new DbBenchClient(run, () => (reverse ? keys - 1 : 0));
     if (order === "sequential") {
@@ -212,7 +214,7 @@ const VIEWS_MAX = 65_536;
  * of them would take longer than the run.
  */
 class Values {
-  readonly views: Uint8Array[] = [];
+  private readonly views: Uint8Array[] = [];
   private readonly pool: CompressiblePool;
   private readonly valueBytes: number;
   private readonly viewsMax: number;
@@ -234,11 +236,16 @@ class Values {
     }
   }
 
-  /** Returns the index of the next value, wrapping around after the last one. */
-  nextIndex(index: number): number {
-    if (index + 1 < this.views.length) return index + 1;
-    this.prepare(2 * this.views.length);
-    return index + 1 < this.views.length ? index + 1 : 0;
+  /** Returns the index that lies `steps` values further, wrapping around after the last one. */
+  advance(index: number, steps: number): number {
+    const next = index + steps;
+    return next < this.viewsMax ? next : next % this.viewsMax;
+  }
+
+  /** @param index a result of `advance` */
+  get(index: number): Uint8Array {
+    if (index >= this.views.length) this.prepare(2 * index + 1);
+    return this.views[index]!;
   }
 
   getFilledPool(): Uint8Array {
@@ -252,8 +259,11 @@ const EMPTY_VALUE = new Uint8Array(0);
 interface DbBenchClientOptions {
   readonly kind: OperationKind;
   readonly keyBytes: number;
-  /** The values to write; absent if the client does not write. */
-  readonly values?: Values;
+  /** The values to write; undefined if the client does not write. */
+  readonly values: Values | undefined;
+  /** The client is number `index` of `count`. */
+  readonly index: number;
+  readonly count: number;
   /** The number of records per scan. Default: 1. */
   readonly scanLength?: number;
 }
@@ -269,12 +279,15 @@ class DbBenchClient implements WorkloadClient {
   private readonly values: Values | undefined;
   private readonly nextKeyNumber: () => number;
   private readonly key: KeyBuffer;
-  private valueIndex = 0;
+  private readonly clientCount: number;
+  private valueIndex: number;
 
   constructor(options: DbBenchClientOptions, nextKeyNumber: () => number) {
     this.kind = options.kind;
     this.scanLength = options.kind === OperationKind.scan ? (options.scanLength ?? 1) : 0;
     this.values = options.values;
+    this.clientCount = options.count;
+    this.valueIndex = options.values?.advance(0, options.index) ?? 0;
     this.nextKeyNumber = nextKeyNumber;
     this.key = new KeyBuffer(options.keyBytes);
   }
@@ -291,8 +304,8 @@ class DbBenchClient implements WorkloadClient {
       operation.value = EMPTY_VALUE;
       return;
     }
-    operation.value = this.values.views[this.valueIndex]!;
-    this.valueIndex = this.values.nextIndex(this.valueIndex);
+    operation.value = this.values.get(this.valueIndex);
+    this.valueIndex = this.values.advance(this.valueIndex, this.clientCount);
   }
 }
 
@@ -312,8 +325,8 @@ class Mixgraph {
     this.values = createValuesBySize(pool, MIXGRAPH_VALUE_DISTRIBUTION.max, MIXGRAPH_VARIANTS);
   }
 
-  createClient(keyBytes: number, random: Random): WorkloadClient {
-    return new MixgraphClient({ keyBytes, keys: this.keys, values: this.values, random });
+  createClient(keyBytes: number, random: Random, index: number): WorkloadClient {
+    return new MixgraphClient({ keyBytes, keys: this.keys, values: this.values, random, index });
   }
 }
 
@@ -336,6 +349,8 @@ interface MixgraphClientOptions {
   readonly keys: MixgraphKeys;
   readonly values: ValuesBySize;
   readonly random: Random;
+  /** The number of the client. */
+  readonly index: number;
 }
 
 /** A client that draws its operations from the distributions in mixgraph.ts. */
@@ -346,11 +361,13 @@ class MixgraphClient implements WorkloadClient {
   private readonly kindRandom: Random;
   private readonly sizeRandom: Random;
   private readonly key: KeyBuffer;
-  private variant = 0;
+  private variant: number;
 
   constructor(options: MixgraphClientOptions) {
     this.keys = options.keys;
     this.values = options.values;
+    // Clients that began with the same variant would write the same bytes at the same time.
+    this.variant = options.index % MIXGRAPH_VARIANTS;
     this.keyRandom = options.random.split("keys");
     this.kindRandom = options.random.split("kinds");
     this.sizeRandom = options.random.split("sizes");

@@ -3,6 +3,7 @@
 import { WorkloadError } from "../errors.ts";
 import { quoteInput } from "../nearest.ts";
 import type { Random } from "../random.ts";
+import { type Lane, ONLY_LANE } from "../workload.ts";
 
 /** Draws integers from a distribution. */
 export interface IntegerGenerator {
@@ -37,17 +38,20 @@ export class Uniform implements IntegerGenerator {
 export class Sequential implements IntegerGenerator {
   private readonly min: number;
   private readonly items: number;
-  private counter = 0;
+  private readonly stride: number;
+  private counter: number;
 
-  /** The sequence is min, min + 1, ... max, min, ... */
-  constructor(min: number, max: number) {
+  /** The sequence is min, min + 1, ... max, min, ...; several lanes share it round-robin. */
+  constructor(min: number, max: number, lane: Lane = ONLY_LANE) {
     this.min = min;
     this.items = max - min + 1;
+    this.stride = lane.count;
+    this.counter = lane.index % this.items;
   }
 
   next(): number {
     const value = this.min + this.counter;
-    this.counter = this.counter + 1 === this.items ? 0 : this.counter + 1;
+    this.counter = (this.counter + this.stride) % this.items;
     return value;
   }
 }

@@ -4,7 +4,7 @@
 //  I1. The load phase inserts each record 0 <= r < recordCount once. Records are assigned to
 //      clients round-robin.
 //  I2. A client's operations depend only on the seed, its index, the number of clients, and the
-//      number of data centres.
+//      number of data centres; in some patterns also on the operations generated for other clients.
 
 import {
   createCompressiblePool,

@@ -9,7 +9,7 @@ import {
   textProperty,
 } from "../properties.ts";
 import type { Random } from "../random.ts";
-import { type Operation, OperationKind } from "../workload.ts";
+import { type Lane, type Operation, OperationKind } from "../workload.ts";
 import type { Chooser, Pattern, PatternKind, PatternSize } from "./pattern-workload.ts";
 
 /**
@@ -101,12 +101,13 @@ class WriteRead implements Pattern {
  * first messages with a scan that starts before the current head. In a store with tombstones, the
  * scan has to skip the tombstones of the deleted messages.
  *
- *  1. Messages are numbered in the order of their keys. Client i of n handles the numbers i, i + n,
- *     ...: the clients' sub-queues advance at the same pace and together form one queue.
+ *  1. Messages are numbered in the order of their keys. The clients share the head and the tail:
+ *     queues of their own would drift apart, and scans would then meet few tombstones. Load
+ *     generator i of n handles the numbers i, i + n, ...
  *  2. `peekproportion` of the operations are scans of `peeklength` messages, which begin
- *     `peekbehind` numbers before the client's first message. Half of the remaining operations
- *     insert the client's next message, and half delete its first one. If the queue is empty, an
- *     insert replaces the delete.
+ *     `peekbehind` numbers before the first message. Half of the remaining operations insert the
+ *     next message, and half delete the first one. If the queue is empty, an insert replaces the
+ *     delete.
  *
  * Source: Yeschenko, "Cassandra anti-patterns: Queues and queue-like datasets", DataStax, 2013.
  */
@@ -121,17 +122,17 @@ export const QUEUE: PatternKind = {
     peeklength: integerProperty("10", 1, INT_MAX),
     peekbehind: integerProperty("100", 0, INT_MAX),
   },
-  make(properties, { records }): Pattern {
+  make(properties, { records, lane: { index, count } }): Pattern {
     const peekProportion = properties.number("peekproportion");
     const peekLength = properties.number("peeklength");
     const peekBehind = properties.number("peekbehind");
     const peeks = peekProportion > 0 ? [OperationKind.scan] : [];
+    let first = index;
+    let next = index + Math.max(0, Math.ceil((records - index) / count)) * count;
     return {
       kinds: [OperationKind.insert, OperationKind.delete, ...peeks],
       ordered: true,
-      createChooser(random, index, count) {
-        let first = index;
-        let next = index + Math.max(0, Math.ceil((records - index) / count)) * count;
+      createChooser(random) {
         return {
           choose(operation) {
             if (random.nextDouble() < peekProportion) {
@@ -164,7 +165,8 @@ const SERIES_STEP = 2 ** 32;
  * sorted keys.
  *
  *  1. The key number of point t of series s is s * 2^32 + t. The load phase appends to every series
- *     in turn. Client i of n appends to the series i, i + n, ..., in turn, and queries them.
+ *     in turn, and so do the clients together, so that all series grow alike. Load generator i of
+ *     n appends to the series i, i + n, ..., and queries them.
  *  2. A query reads 1 to `pointsmax` points, drawn uniformly. `recentproportion` of the queries end
  *     at the last point of the series; the others begin at a random earlier point.
  *
@@ -193,42 +195,45 @@ class TimeSeries implements Pattern {
   private readonly insertProportion: number;
   private readonly recentProportion: number;
   private readonly pointsMax: number;
+  private readonly lane: Lane;
+  /** Number of points that the clients have appended. */
+  private appended = 0;
 
-  constructor(properties: PropertyReader<string>, { records, clients }: PatternSize) {
+  constructor(properties: PropertyReader<string>, { records, lane }: PatternSize) {
+    this.lane = lane;
     this.records = records;
     this.series = properties.number("series");
     this.insertProportion = properties.number("insertproportion");
     this.recentProportion = properties.number("recentproportion");
     this.pointsMax = properties.number("pointsmax");
-    if (clients <= this.series) return;
-    const message =
-      `time-series: ${clients} clients require at least ` + `${clients} series, got ${this.series}`;
-    throw new WorkloadError("WORKLOAD_VALUE", message);
+    if (lane.count <= this.series) return;
+    const problem = `${lane.count} load generators require at least ${lane.count} series`;
+    throw new WorkloadError("WORKLOAD_VALUE", `time-series: ${problem}, got ${this.series}`);
   }
 
   toKeyNumber(record: number): number {
     return (record % this.series) * SERIES_STEP + Math.floor(record / this.series);
   }
 
-  createChooser(random: Random, index: number, count: number): Chooser {
+  createChooser(random: Random): Chooser {
+    const { index, count } = this.lane;
     const ownedSeries = Math.ceil((this.series - index) / count);
-    let appended = 0;
     /**
-     * Returns the number of points in the client's series with this local index, including those
-     * from the load phase.
+     * Returns the number of points in the generator's series with this local index, including
+     * those from the load phase.
      */
     const countPoints = (localIndex: number) => {
       const loaded = Math.ceil((this.records - (index + localIndex * count)) / this.series);
-      return Math.max(0, loaded) + Math.ceil((appended - localIndex) / ownedSeries);
+      return Math.max(0, loaded) + Math.ceil((this.appended - localIndex) / ownedSeries);
     };
     return {
       choose: (operation: Operation) => {
         let localIndex = random.nextBelow(ownedSeries);
         let point = countPoints(localIndex);
         if (random.nextDouble() < this.insertProportion || point === 0) {
-          localIndex = appended % ownedSeries;
+          localIndex = this.appended % ownedSeries;
           point = countPoints(localIndex);
-          appended++;
+          this.appended++;
           operation.kind = OperationKind.insert;
         } else {
           const length = Math.min(point, 1 + random.nextBelow(this.pointsMax));

@@ -91,6 +91,8 @@ export class TraceWorkload implements Workload {
   private readonly makeValues: () => Uint8Array[];
   /** Created with the first client. */
   private cachedValues: readonly Uint8Array[] | undefined;
+  /** The clients of a timed replay share it, because the schedule may give them any operations. */
+  private replayValues: ValueSequence | undefined;
 
   /** Notes on how the trace was interpreted, and on whether only part of it is replayed. */
   get notes(): string[] {
@@ -164,9 +166,9 @@ export class TraceWorkload implements Workload {
     };
   }
 
-  private get values(): readonly Uint8Array[] {
+  private createValueSequence(index: number, count: number): ValueSequence {
     this.cachedValues ??= this.makeValues();
-    return this.cachedValues;
+    return new ValueSequence(this.cachedValues, this.trace.sizes.length, index, count);
   }
 
   loadCount(index: number, count: number): number {
@@ -176,7 +178,7 @@ export class TraceWorkload implements Workload {
   loadClient(index: number, count: number): WorkloadClient {
     const { firstSizes } = this.trace;
     let record = index - count;
-    return new TraceClient(this.trace, this.values, (operation) => {
+    return new TraceClient(this.trace, this.createValueSequence(index, count), (operation) => {
       record += count;
       const keyNumber = this.loaded[record]!;
       operation.kind = OperationKind.insert;
@@ -188,16 +190,17 @@ export class TraceWorkload implements Workload {
   runClient(index: number, count: number): WorkloadClient {
     const { length } = this.trace.kinds;
     const { passOperations = length } = this;
+    const values = this.createValueSequence(index, count);
     if (passOperations < length) {
       const locate = createSampler(length, passOperations, this.seed);
       let next = index - count;
-      return new TraceClient(this.trace, this.values, (operation) => {
+      return new TraceClient(this.trace, values, (operation) => {
         next += count;
         return this.selectOperation(locate(next), operation);
       });
     }
     let position = index % length;
-    return new TraceClient(this.trace, this.values, (operation) => {
+    return new TraceClient(this.trace, values, (operation) => {
       const amount = this.selectOperation(position, operation);
       position = (position + count) % length;
       return amount;
@@ -206,7 +209,8 @@ export class TraceWorkload implements Workload {
 
   createReplayClient(): ReplayClient {
     let amount = 0;
-    const client = new TraceClient(this.trace, this.values, () => amount);
+    this.replayValues ??= this.createValueSequence(0, 1);
+    const client = new TraceClient(this.trace, this.replayValues, () => amount);
     return {
       fill: (position, operation) => {
         amount = this.selectOperation(position, operation);
@@ -239,18 +243,42 @@ export class TraceWorkload implements Workload {
   }
 }
 
+/**
+ * Rotates through the prepared variants of the values. Client i of n takes the variants i, i + n,
+ * ..., since clients that took the same ones would write the same bytes under neighbouring keys.
+ */
+class ValueSequence {
+  private readonly values: readonly Uint8Array[];
+  private readonly stride: number;
+  private offset: number;
+
+  /** @param values for each variant, one value of each of `sizeCount` sizes */
+  constructor(values: readonly Uint8Array[], sizeCount: number, index: number, count: number) {
+    const variants = values.length / sizeCount;
+    this.values = values;
+    // A client must not stay on one variant, or overwriting a key would not change its bytes.
+    this.stride = (count % variants || 1) * sizeCount;
+    this.offset = (index % variants) * sizeCount;
+  }
+
+  next(sizeIndex: number): Uint8Array {
+    const value = this.values[this.offset + sizeIndex]!;
+    this.offset = (this.offset + this.stride) % this.values.length;
+    return value;
+  }
+}
+
 /** Sets kind and key number; returns the length of a scan, or the index of a value's size. */
 type Step = (operation: Operation) => number;
 
 class TraceClient implements WorkloadClient {
   private readonly trace: OperationTrace;
-  private readonly values: readonly Uint8Array[];
+  private readonly values: ValueSequence;
   private readonly step: Step;
   private readonly key: Uint8Array;
   private readonly keyViews: (Uint8Array | undefined)[] = [];
-  private variantOffset = 0;
 
-  constructor(trace: OperationTrace, values: readonly Uint8Array[], step: Step) {
+  constructor(trace: OperationTrace, values: ValueSequence, step: Step) {
     this.trace = trace;
     this.values = values;
     this.step = step;
@@ -273,9 +301,6 @@ class TraceClient implements WorkloadClient {
     operation.key = this.keyViews[length];
     operation.field = -1;
     operation.scanLength = operation.kind === OperationKind.scan ? amount : 0;
-    operation.value = EMPTY_VALUE;
-    if (!isWrite(operation.kind)) return;
-    operation.value = this.values[this.variantOffset + amount]!;
-    this.variantOffset = (this.variantOffset + this.trace.sizes.length) % this.values.length;
+    operation.value = isWrite(operation.kind) ? this.values.next(amount) : EMPTY_VALUE;
   }
 }

@@ -19,6 +19,8 @@ const COUNT_MAX = 2 ** 52;
 /** The position of `sequential`. */
 export interface Sequence {
   next: number;
+  /** The number of load generators, which share the sequence round-robin. */
+  readonly stride: number;
 }
 
 /** The functions throw RangeError for an invalid argument. */
@@ -58,7 +60,11 @@ export function createKeyDistributions(
         if (distance < count) return count - 1 - distance;
       }
     },
-    sequential: (count = records) => sequence.next++ % checkCount(count),
+    sequential: (count = records) => {
+      const keyNumber = sequence.next % checkCount(count);
+      sequence.next += sequence.stride;
+      return keyNumber;
+    },
   };
 }
 

@@ -18,7 +18,13 @@ import {
   textProperty,
 } from "../properties.ts";
 import { Random } from "../random.ts";
-import { FIRST_STEP_KIND, OperationKind, type Workload, type WorkloadClient } from "../workload.ts";
+import {
+  FIRST_STEP_KIND,
+  ONLY_LANE,
+  OperationKind,
+  type Workload,
+  type WorkloadClient,
+} from "../workload.ts";
 import { describeValue, isWeight, type WorkloadDefinition } from "./definition.ts";
 import { createKeyDistributions, type Sequence } from "./key-distributions.ts";
 import type { LoadContext, ParameterValues, Requirement, Store } from "./public.ts";
@@ -46,7 +52,7 @@ export class StepWorkload implements Workload {
   readonly #weights: readonly number[];
   readonly #compressionRatio: number;
   readonly #random: Random;
-  readonly #sequence: Sequence = { next: 0 };
+  readonly #sequence: Sequence;
   #pool: Uint8Array = new Uint8Array(0);
   /** The length after which the pool repeats; 0 until it is filled. */
   #periodBytes = 0;
@@ -71,6 +77,8 @@ export class StepWorkload implements Workload {
     this.#weights = computeWeights(file, definition, this.#parameters);
     this.#compressionRatio = options.compressionRatio ?? DEFAULT_COMPRESSION_RATIO;
     this.#random = new Random(options.seed);
+    const { lane = ONLY_LANE } = options;
+    this.#sequence = { next: lane.index, stride: lane.count };
   }
 
   loadCount(index: number, count: number): number {
@@ -83,7 +91,7 @@ export class StepWorkload implements Workload {
     let record = index - count;
     // A retry creates the context again, so that it writes the same data.
     const load = (store: Store) => {
-      const context = this.#createContext(random.split(record), { next: record });
+      const context = this.#createContext(random.split(record), { next: record, stride: 1 });
       return this.#definition.load!(store, record, context);
     };
     return {

@@ -99,7 +99,7 @@ export class CoreWorkload implements Workload {
     this.dataSet = `ycsb ${[...keys, this.recordBytesMax].join(" ")}`;
     this.makeValues = () => this.createValues(table);
     this.counter = new AcknowledgedCounter(settings.recordCount);
-    this.keys = new RequestKeys(settings, this.counter);
+    this.keys = new RequestKeys(settings, this.counter, this.lane);
     this.check = settings.dataIntegrity ? this.createIntegrityCheck() : undefined;
   }
 

@@ -23,6 +23,7 @@ import {
 import { Permutation } from "../generators/scatter.ts";
 import { Scrambled, TrueZipf, Zipfian, ZipfianShape } from "../generators/zipfian.ts";
 import type { Random } from "../random.ts";
+import type { Lane } from "../workload.ts";
 import type { CoreSettings } from "./core-settings.ts";
 
 /** The headroom that YCSB reserves for inserts, as a multiple of their expected number. */
@@ -38,11 +39,11 @@ export class RequestKeys {
   private readonly sequential: Sequential;
   private readonly latestShape: ZipfianShape | undefined;
 
-  constructor(settings: CoreSettings, counter: AcknowledgedCounter) {
+  constructor(settings: CoreSettings, counter: AcknowledgedCounter, lane?: Lane) {
     this.settings = settings;
     this.counter = counter;
     const min = settings.insertStart;
-    this.sequential = new Sequential(min, min + settings.insertCount - 1);
+    this.sequential = new Sequential(min, min + settings.insertCount - 1, lane);
     if (settings.requestDistribution === "latest" && !settings.trueZipf) {
       this.latestShape = new ZipfianShape(counter.lastValue, settings.theta);
     }

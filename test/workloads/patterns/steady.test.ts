@@ -20,10 +20,9 @@ describe("queue", () => {
         }
       }
     }
-    // All deleted messages are older than the queued ones, except that clients may be a few hundred
-    // messages apart.
+    // All deleted messages are older than the queued ones.
     const last = Math.max(...deleted);
-    expect([...queued].filter((message) => message < last).length).toBeLessThan(1000);
+    expect([...queued].filter((message) => message < last).length).toBe(0);
     expect(last).toBeGreaterThan(2500);
   });
 
@@ -77,12 +76,11 @@ describe("time-series", () => {
     points[Math.floor(keyNumber / KEYS_PER_SERIES)]!++;
   }
 
-  test("each series is appended to in order, by a single client", () => {
+  test("each series is appended to in order", () => {
     for (let client = 0; client < 8; client++) {
       for (const operation of takeClientOperations(workload.runClient(client, 8), 2500)) {
         const series = Math.floor(operation.keyNumber / KEYS_PER_SERIES);
         const point = operation.keyNumber % KEYS_PER_SERIES;
-        expect(series % 8).toBe(client);
         if (operation.kind === OperationKind.insert) {
           expect(point).toBe(points[series]);
           points[series]!++;
@@ -118,8 +116,9 @@ describe("time-series", () => {
       1,
     );
     expect(first!.kind).toBe(OperationKind.insert);
-    expect(() => createTestWorkload("time-series", { properties: { series: "7" } })).toThrow(
-      "8 clients require at least 8 series",
+    const options = { properties: { series: "7" }, lane: { index: 0, count: 8 } };
+    expect(() => createTestWorkload("time-series", options)).toThrow(
+      "8 load generators require at least 8 series",
     );
   });
 });

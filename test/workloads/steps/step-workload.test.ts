@@ -94,7 +94,7 @@ describe("parameters", () => {
 });
 
 describe("key distributions", () => {
-  const createKeys = () => createKeyDistributions(new Random(1), 1000, { next: 0 });
+  const createKeys = () => createKeyDistributions(new Random(1), 1000, { next: 0, stride: 1 });
   const drawMany = (draw: () => number) => Array.from({ length: 20_000 }, () => draw());
   const share = (draw: () => number, test: (key: number) => boolean) =>
     drawMany(draw).filter(test).length / 20_000;
