@@ -1,8 +1,10 @@
 #!/bin/sh
-# Checks the format and the warnings of the C, Rust and Go in engines/drivers/ and bench/rivals/.
+# Checks the format and the warnings of the C, Rust and Go in engines/drivers/, bench/rivals/ and
+# scripts/plain-clients/.
 set -eu
 cd "$(dirname "$0")/.."
 sources=engines/drivers/sources
+plain=scripts/plain-clients
 temp=$(mktemp -d)
 trap 'rm -rf "$temp"' EXIT
 export CARGO_TARGET_DIR="${CARGO_TARGET_DIR:-$temp/target}"
@@ -14,15 +16,15 @@ cc -fsyntax-only -Wall -Wextra -Werror -I$sources -isystem "${lmdb%/*}/lmdb/libr
   $sources/lmdb/*.c $sources/rocksdb/*.c $sources/starters/c/*.c
 
 # Without its default features, the package of the rivals does not compile RocksDB.
-for dir in $sources/rust $sources/starters/rust bench/rivals/rust; do
+for dir in $sources/rust $sources/starters/rust $plain/rust bench/rivals/rust; do
   (cd "$dir" && cargo fmt --check && cargo clippy -q --locked --no-default-features -- -D warnings)
 done
 
-unformatted=$(gofmt -l $sources bench/rivals)
+unformatted=$(gofmt -l $sources $plain bench/rivals)
 [ -z "$unformatted" ] || { echo "run gofmt -w on: $unformatted" >&2; exit 1; }
 mkdir "$temp/starter"
 cp $sources/starters/go/* $sources/pebble/glue.go "$temp/starter"
 # In the build mode of the driver, Go finds Pebble in its cache instead of compiling it again.
-for dir in $sources/pebble bench/rivals/pebble "$temp/starter"; do
+for dir in $sources/pebble $plain/go bench/rivals/pebble "$temp/starter"; do
   go vet -C "$dir" -buildmode=c-shared ./...
 done
