@@ -142,11 +142,13 @@ export const leveldbModule: EngineModule = {
   },
   async attach(handle) {
     const { ClassicLevel } = await loadClassicLevel();
-    return attachTo(handle, async () => {
+    return attachTo(handle, async (owner) => {
       const options = completeOptions(handle.options);
       const local = await openLeveldb(ClassicLevel, options, getAttachedFolder(handle));
+      // LevelDB lets concurrent writers share a sync, so at `sync` only the owner writes.
+      const writer = options.durability === "sync" ? owner : local;
       // `getMany` reads from a snapshot, so that it never sees part of another thread's batch.
-      return { local, writer: local, readsManyBySnapshot: true };
+      return { local, writer, readsManyBySnapshot: true };
     });
   },
 };

@@ -159,11 +159,12 @@ export const rocksdbModule: EngineModule = {
   async attach(handle) {
     const options = completeOptions(handle.options);
     const RocksLevel = await loadRocksLevel();
-    return attachTo(handle, async () => {
+    return attachTo(handle, async (owner) => {
       const store = new RocksLevel(handle.native as bigint, createRocksOptions(options));
       await store.open();
       const local = new AttachedRocksdb(options, getAttachedFolder(handle), store);
-      return { local, writer: local };
+      // RocksDB lets concurrent writers share a sync, so at `sync` only the owner writes.
+      return { local, writer: options.durability === "sync" ? owner : local };
     });
   },
 };
