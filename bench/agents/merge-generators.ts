@@ -41,7 +41,7 @@ export function mergeGenerators(
   { clients, operations }: Pick<RunOptions, "clients" | "operations">,
 ): MeasuredOutcome {
   const outcomes = parts.map(({ outcome }) => outcome);
-  const { cutShortOf: _, ...first } = outcomes[0]!;
+  const { cutShortOf: _, nativeClients: __, ...first } = outcomes[0]!;
   const notes = outcomes.flatMap((outcome) => outcome.notes);
   const failed = outcomes.find(({ failure }) => failure !== undefined);
   const invalidReason = outcomes.find(
@@ -62,6 +62,7 @@ export function mergeGenerators(
   });
   return {
     ...first,
+    ...mergeThreads(outcomes),
     // All generators begin measuring at the same time, and the run ends when the last one finishes.
     elapsedNs: Math.max(...outcomes.map(({ elapsedNs }) => elapsedNs)),
     rateNs: Math.max(...outcomes.map(({ elapsedNs, rateNs = elapsedNs }) => rateNs)),
@@ -93,6 +94,19 @@ export function mergeGenerators(
   };
 }
 
+type ThreadFields = Pick<RunOutcome, "threads" | "nativeClients">;
+
+/** A generator that reports no threads has called the store from its own. */
+function mergeThreads(outcomes: readonly ThreadFields[]): ThreadFields {
+  if (outcomes.every(({ threads }) => threads === undefined)) return {};
+  const { nativeClients } = outcomes[0]!;
+  const isNative = nativeClients !== undefined && outcomes.every((each) => each.nativeClients);
+  return {
+    threads: sum(outcomes.map(({ threads = 1 }) => threads)),
+    ...(isNative && { nativeClients }),
+  };
+}
+
 function mergeLoops(loops: readonly Loop[], clients: number): Loop {
   const open = loops.filter((loop) => loop.kind === "open");
   const [first] = open;
@@ -120,7 +134,8 @@ function summarizeGenerator({ outcome, busy, isElsewhere }: GeneratorPart) {
   const inStoreNs = sum(perOperation.map(({ count, service }) => count * (service?.mean ?? 0)));
   const isTimed = perOperation.some(({ service }) => service !== undefined);
   const isOutside = isElsewhere || (isTimed && inStoreNs < STORE_FRACTION_MIN * elapsedNs);
-  const isBottleneck = busy >= BUSY_MIN && isOutside;
+  // Native clients run beside their generator, and report it themselves if they wait for it.
+  const isBottleneck = outcome.nativeClients === undefined && busy >= BUSY_MIN && isOutside;
   const opsPerSec = rateNs > 0 ? (countSucceeded(outcome) * 1e9) / rateNs : 0;
   return { opsPerSec, busy, isBottleneck };
 }

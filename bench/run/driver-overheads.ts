@@ -1,5 +1,6 @@
-// Measures the overhead of each driver once per command and configuration, while nothing is timed,
-// and adds it to the driver's rows. The measurement has its own process, since a driver may crash.
+// The steps of a workload file call a driver from JavaScript. This measures the overhead of those
+// calls once per command and configuration, while nothing is timed, and adds it to the rows. The
+// measurement has its own process, since a driver may crash.
 
 import { execFile } from "node:child_process";
 import fs from "node:fs";
@@ -12,6 +13,7 @@ import type { Row } from "../../reports/model/result.ts";
 import { addNotes, createNote } from "../../reports/model/row-notes.ts";
 import type { PlannedRun } from "../plan/planned-run.ts";
 import { DataDir } from "../system/data-dir.ts";
+import { hasWorkloadFile } from "../system/workload-file.ts";
 import { listRowWarnings, warnOfOutdatedDriver } from "./driver-warnings.ts";
 import { computeRowOverhead, type LoopCosts } from "./row-overhead.ts";
 import type { RunObserver } from "./run-observer.ts";
@@ -64,7 +66,7 @@ export class DriverOverheads {
   async measure(runs: readonly PlannedRun[], dataParent: string, observer: RunObserver) {
     for (const run of runs) {
       const { target, engine, engineSettings: settings } = run;
-      if (target !== "engine" || this.#costs.has(identify(run))) continue;
+      if (target !== "engine" || !hasWorkloadFile(run) || this.#costs.has(identify(run))) continue;
       // An engine that cannot be loaded or that crashes fails in its run, with a better message.
       const module = await loadEngine(engine).catch(() => undefined);
       if (module?.isDriver !== true) return;
@@ -79,20 +81,22 @@ export class DriverOverheads {
 
   /** Adds the overhead and the warnings to a driver's row. The terminal gets each warning once. */
   addTo(row: Row, run: PlannedRun, { progress, signal }: RunObserver): Row {
-    const [isMeasured, costs] = [this.#costs.has(identify(run)), this.#costs.get(identify(run))];
+    const { storeCalls } = row;
+    const isMeasured = storeCalls !== undefined && this.#costs.has(identify(run));
+    const costs = this.#costs.get(identify(run));
     const warnings = [
       ...(isMeasured && costs === undefined && !signal.aborted ? [NOT_MEASURED] : []),
       ...(run.store === undefined ? warnOfOutdatedDriver(run.engine) : []),
-      ...(isMeasured ? listRowWarnings(row) : []),
+      ...(row.via === "driver" ? listRowWarnings(row) : []),
     ];
     for (const line of warnings.map(({ text }) => `${run.engine}: ${text}`)) {
       if (!this.#shown.has(line)) progress.reportSkipped(line);
       this.#shown.add(line);
     }
-    if (costs === undefined) return addNotes(row, warnings);
+    if (!isMeasured || costs === undefined) return addNotes(row, warnings);
     const scale = Math.max(1, run.workload.valueBytes / VALUE_BYTES_MAX);
     const driverOverhead = {
-      ...computeRowOverhead(costs, row, scale),
+      ...computeRowOverhead(costs, { ...row, storeCalls }, scale),
       durability: chooseDurability(run),
     };
     return addNotes({ ...row, driverOverhead }, warnings);

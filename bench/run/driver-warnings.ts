@@ -8,7 +8,6 @@ import { getEffectiveOptions, getLibraryFacts } from "../../reports/model/librar
 import type { Row } from "../../reports/model/result.ts";
 import { createNote, type Note } from "../../reports/model/row-notes.ts";
 import { findInstalledRecipe } from "../drivers/build.ts";
-import { isGathered } from "./row-overhead.ts";
 
 export function warnOfOutdatedDriver(engine: string): Note[] {
   if (!isBuiltInDriver(engine) || !isDriverBuilt(engine) || findInstalledRecipe(engine)) return [];
@@ -19,9 +18,7 @@ export function warnOfOutdatedDriver(engine: string): Note[] {
 }
 
 export function listRowWarnings(row: Row): Note[] {
-  const gathered = "the concurrent writes of a thread's clients were gathered into one commit";
-  const gathering = isGathered(row) ? [createNote("scope", gathered)] : [];
-  return [...gathering, ...warnOfLibrary(row), ...warnOfMemtables(row), ...warnOfAssumption(row)];
+  return [...warnOfLibrary(row), ...warnOfMemtables(row), ...warnOfAssumption(row)];
 }
 
 function warnOfLibrary(row: Row): Note[] {

@@ -81,7 +81,13 @@ export function createExecutor(context: HostContext, options: ExecutorOptions): 
   };
   const { onTrial } = context;
   const executeAndAnnotate: TrialExecutor = async function* (trial, observer) {
-    if (trial.runs[0]!.rival) return yield* executeRivalTrial(trial, observer, options.dataParent);
+    if (trial.runs[0]!.rival) {
+      for await (const row of executeRivalTrial(trial, observer, options.dataParent)) {
+        // Each client of a rival is a thread of its program.
+        yield { ...row, via: "rival", threads: row.concurrency };
+      }
+      return;
+    }
     const executeControl: ExecuteControl = (control) => {
       const silent = { signal: observer.signal, progress: SILENT_PROGRESS };
       const rows = execute(control, silent, { ...shared, clock, timer, timeSlices });

@@ -14,6 +14,7 @@ import type { PlannedRun, RecordChanges } from "../plan/planned-run.ts";
 import { isVirtual } from "../spec/targets.ts";
 import { toRowFaults } from "../targets/command-faults.ts";
 import type { RunTarget } from "../targets/run-target.ts";
+import { describeEngineCalls } from "./engine-calls.ts";
 import { hasOneClient, listFoundKeyNotes } from "./shapes.ts";
 
 const UNCHECKED_NOTE = createNote(
@@ -103,7 +104,7 @@ export function buildRunRow(
     outcome,
   );
   const full = {
-    ...row,
+    ...(target === "engine" ? describeEngineCalls(row, run, store) : row),
     ...(isEndedByTime(run, row) && { endedByTime: true }),
     target,
     engineSettings,

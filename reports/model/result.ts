@@ -172,6 +172,8 @@ const rowSchema = z.object({
   external: z.literal(true).optional(),
   /** The package through which the engine called its store. Earlier releases did not record it. */
   binding: z.string().optional(),
+  /** Set if the engine is a driver, or a rival's program. Earlier releases did not record it. */
+  via: z.enum(["driver", "rival"]).optional(),
   /** Name of the benchmark: fillrandom, readrandom, workloada, ..., or load. */
   benchmark: z.string(),
   /** 1-based number of the repeat. */

@@ -32,7 +32,10 @@ export function listChoiceNotes(result: Result): Note[] {
   return [
     // The answer of `--try` says why each profile was ruled out.
     ...(isTuning ? [] : describeExclusions(rows)),
-    ...create("durability", describeEngines(rows, describeStrongerDurability)),
+    ...create(
+      "durability",
+      describeEngines(rows, (row) => describeStrongerDurability(row, result)),
+    ),
     ...describeCaching(result),
     ...create(
       "deadline",
@@ -80,7 +83,13 @@ function describeExclusions(rows: readonly ChoiceRow[]): Note[] {
   });
 }
 
-function describeStrongerDurability({ durability }: ChoiceRow): string | undefined {
+/** No level is stronger than `sync`; the `durabilityNote` of a row explains a weaker one. */
+function describeStrongerDurability(
+  { engine, durability }: ChoiceRow,
+  { rows }: Result,
+): string | undefined {
+  const own = rows.filter((row) => row.engine === engine && row.stats.durability === durability);
+  if (own.length > 0 && own.every((row) => row.durability === "sync")) return undefined;
   const reason = "because a weaker level could lose flushed data";
   return durability && `runs at durability ${durability}, ${reason}`;
 }

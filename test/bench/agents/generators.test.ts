@@ -58,6 +58,28 @@ test("a busy generator is the bottleneck if the store is fast or remote", () => 
   expect(isBottleneck(quick, { busy: 0.5, isElsewhere: true })).toBe(false);
 });
 
+test("threads add up, and only generators that all have native clients keep that mark", () => {
+  const histogram = new Histogram();
+  histogram.record(100);
+  const { outcome } = createOutcome(histogram);
+  const merge = (...all: Partial<RunOutcome>[]) => {
+    const parts = all.map((own) => ({
+      ...BUSY,
+      outcome: { ...outcome, ...own },
+      latencies: undefined,
+    }));
+    const { threads, nativeClients, generators } = mergeGenerators(parts, {
+      clients: 7,
+      operations: 2,
+    });
+    return [threads, nativeClients, generators!.map(({ isBottleneck }) => isBottleneck)];
+  };
+  const native = { threads: 4, nativeClients: "threads" } as const;
+  expect(merge(native, { ...native, threads: 3 })).toEqual([7, "threads", [false, false]]);
+  expect(merge(native, {})).toEqual([5, undefined, [false, true]]);
+  expect(merge({}, {})).toEqual([undefined, undefined, [true, true]]);
+});
+
 test("merged histograms equal those of a single recorder with the same samples", () => {
   const random = new Random(1);
   const single = new Histogram();
@@ -146,6 +168,7 @@ test("`engines --cores 1,2` runs every operation once, and draws a scaling chart
   const run = await inProcessCli("engines", "--engines", engines, ...benchmarks, ...sizes);
   expect(run.exit).toBe(0);
   const { rows } = resultSchema.parse(JSON.parse(run.out));
+  expect(rows.map(({ threads }) => threads)).toEqual(rows.map(({ cores }) => cores));
   expect(rows.map(({ engine, benchmark, cores }) => `${engine} ${benchmark} ${cores}`)).toEqual(
     engines
       .split(",")

@@ -7,9 +7,12 @@ import type { PlannedRun } from "../../../bench/plan/planned-run.ts";
 import { DriverOverheads } from "../../../bench/run/driver-overheads.ts";
 import type { RunObserver } from "../../../bench/run/run-observer.ts";
 import { hashDriverSources } from "../../../engines/drivers/catalog.ts";
-import type { Row } from "../../../reports/model/result.ts";
+import type { Row, StoreCalls } from "../../../reports/model/result.ts";
 import { makeRow } from "../../reports/fixture.ts";
 import { newDir } from "../cli/new-dir.ts";
+
+const STEPS = { name: "./steps.ts", valueBytes: 100 };
+const storeCalls = { get: 1 } as StoreCalls;
 
 afterEach(() => vi.unstubAllEnvs());
 
@@ -27,13 +30,11 @@ async function expectNotes(over: Partial<Row>, ...patterns: RegExp[]): Promise<v
   const lines: string[] = [];
   const progress = { reportSkipped: (line: string) => void lines.push(line) };
   const observer = { signal: new AbortController().signal, progress } as RunObserver;
-  const workload = { valueBytes: 100 };
+  const workload = over.storeCalls ? STEPS : { ...STEPS, name: "workloada" };
   const run = { target: "engine", engine: "redb", engineSettings: {}, workload } as PlannedRun;
-  const row = { ...makeRow({ engine: "redb" }), concurrency: 1, notes: [], ...over };
+  const row: Row = { ...makeRow({ engine: "redb" }), via: "driver", notes: [], ...over };
   const overheads = new DriverOverheads();
-  const expected = [/overhead not measured/, ...patterns].map((each) =>
-    expect.stringMatching(each),
-  );
+  const expected = patterns.map((each) => expect.stringMatching(each));
   for (let repeat = 0; repeat < 2; repeat++) {
     await overheads.measure([run], newDir(), observer);
     expect(overheads.addTo(row, run, observer).notes).toEqual(expected);
@@ -46,7 +47,24 @@ test("a driver that was built from other sources is outdated", async () => {
   await expectNotes({}, /other sources.*ringbench drivers build redb/);
 });
 
-test("gathered writes, a slow library and memtables beyond the cache are stated", async () => {
+test("a failed measurement of the overhead is stated for a workload file", async () => {
+  installDriver();
+  await expectNotes({ storeCalls }, /overhead not measured/);
+});
+
+test("the overhead is not measured for a built-in workload", async () => {
+  installDriver();
+  const observer = { signal: new AbortController().signal } as RunObserver;
+  const workload = { ...STEPS, name: "workloada" };
+  const run = { target: "engine", engine: "redb", engineSettings: {}, workload } as PlannedRun;
+  const overheads = new DriverOverheads();
+  await overheads.measure([run], newDir(), observer);
+  // A row with steps would get the stub's failure, had it been measured.
+  const row = makeRow({ over: { storeCalls, notes: [] } });
+  expect(overheads.addTo(row, run, observer)).toEqual(row);
+});
+
+test("a slow library and memtables beyond the cache are stated", async () => {
   installDriver();
   const stats = {
     library: { version: "1", sha256: "0", hasAssertions: true, hasHardwareCrc: false },
@@ -55,7 +73,6 @@ test("gathered writes, a slow library and memtables beyond the cache are stated"
   };
   await expectNotes(
     { stats, cacheBytes: 32 * 2 ** 20, concurrency: 8, durability: "os" },
-    /one commit/,
     /assertions and software CRC.*drivers build rocksdb-native --from-source/,
     /136\sMiB.* 32\.0\sMiB/,
     /10 bits were assumed/,
@@ -73,10 +90,14 @@ test.each<[Partial<PlannedRun>, boolean]>([
     const progress = { reportSkipped: (_line: string) => {} };
     const observer = { signal: new AbortController().signal, progress } as RunObserver;
     const fields = { target: "engine", engine: "redb", engineSettings: {}, durability: "os" };
-    const run = { ...fields, workload: { valueBytes: 100 } } as PlannedRun;
+    const run = { ...fields, workload: STEPS } as PlannedRun;
     const overheads = new DriverOverheads();
     await overheads.measure([run], newDir(), observer);
-    const { notes } = overheads.addTo(makeRow(), { ...run, ...over }, observer);
+    const { notes } = overheads.addTo(
+      makeRow({ over: { storeCalls } }),
+      { ...run, ...over },
+      observer,
+    );
     // The stub fails every measurement, so this note shows that one applies to the run.
     expect(notes.join().includes("overhead not measured")).toBe(isReused);
   },

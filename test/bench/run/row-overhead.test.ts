@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { computeRowOverhead } from "../../../bench/run/row-overhead.ts";
 import { summarizePairs } from "../../../engines/drivers/loop-cost.ts";
-import type { Row } from "../../../reports/model/result.ts";
+import type { Row, StoreCalls } from "../../../reports/model/result.ts";
 import { makeRow } from "../../reports/fixture.ts";
 
 const createCost = (ns: number) => ({ nativeNs: 1, ratio: 1, addedNs: ns, addedElapsedNs: ns });
@@ -12,28 +12,22 @@ const COSTS = {
   record: createCost(100),
 };
 
-/** Returns the overhead of each of 1,000 operations, which take 100 µs by default. */
-function charge(operation: string, over: Partial<Row> = {}, costs = COSTS): number {
-  const { latencyNs: _, ...row } = makeRow({ operations: [operation] });
-  const perOperation = [{ ...row.perOperation[0]!, count: 1000 }];
-  const sizes = { operations: 1000, elapsedNs: 1e8, valueBytes: 84, concurrency: 1 };
-  const warmup = { operations: 1000, ms: 1 };
-  const plain = { ...row, ...sizes, perOperation, warmup, durability: "os" as const };
-  return computeRowOverhead(costs, { ...plain, ...over }).operationNs;
+const NO_CALLS = { get: 0, getMany: 0, put: 0, delete: 0, batch: 0, scan: 0 };
+
+/** Returns the overhead of each of 1,000 steps, which take 100 µs by default. */
+function charge(calls: Partial<StoreCalls>, over: Partial<Row> = {}, costs = COSTS): number {
+  const { latencyNs: _, ...row } = makeRow({ over: { operations: 1000, elapsedNs: 1e8 } });
+  const storeCalls = { ...NO_CALLS, keysRead: 0, keysFound: 0, keysScanned: 0, ...calls };
+  return computeRowOverhead(costs, { ...row, ...over, storeCalls }).operationNs;
 }
 
-test("writes are charged once for each call of the driver", () => {
-  const clients = { concurrency: 8, loop: { kind: "closed", clients: 8 } } as const;
-  expect(charge("INSERT")).toBe(40_000);
-  expect(charge("INSERT", { benchmark: "fillbatch" })).toBe(40);
-  expect(charge("INSERT", { benchmark: "fillbatch#2" })).toBe(40);
-  expect(charge("UPDATE", clients)).toBe(5000);
-  expect(charge("UPDATE", { ...clients, cores: 2 })).toBe(10_000);
-  expect(charge("UPDATE", { ...clients, durability: "sync" })).toBe(40_000);
+test("each call of the driver is charged, however many clients there are", () => {
+  expect(charge({ put: 500, delete: 300, batch: 200 }, { concurrency: 8 })).toBe(40_000);
+  expect(charge({ getMany: 1000, keysRead: 3000 })).toBe(900);
 });
 
 test("the overhead is never more than an operation took", () => {
-  expect(charge("INSERT", { elapsedNs: 9e6 })).toBe(9000);
+  expect(charge({ put: 1000 }, { elapsedNs: 9e6 })).toBe(9000);
 });
 
 test.each([
@@ -41,9 +35,7 @@ test.each([
   [50, 7000],
   [100, 12_000],
 ])("a scan of %s records is charged %s ns", (records, ns) => {
-  // The statistics include the warm-up.
-  const stats = { userBytesWritten: 0, userBytesRead: 2000 * 100 * records };
-  expect(charge("SCAN", { stats })).toBe(ns);
+  expect(charge({ scan: 1000, keysScanned: 1000 * records })).toBe(ns);
 });
 
 test("other processes cannot make the overhead disappear", () => {
@@ -53,7 +45,7 @@ test("other processes cannot make the overhead disappear", () => {
   }));
   expect(summarizePairs(pairs)).toMatchObject({ addedNs: 500, addedElapsedNs: 500 });
   const put = { ...COSTS.put, addedElapsedNs: -5 };
-  expect(charge("INSERT", {}, { ...COSTS, put })).toBe(40_000);
+  expect(charge({ put: 1000 }, {}, { ...COSTS, put })).toBe(40_000);
 });
 
 test("a moment in which the processor is faster does not hide the overhead", () => {
@@ -65,9 +57,8 @@ test("a moment in which the processor is faster does not hide the overhead", () 
 });
 
 test("noise in the cost of a record makes a seek neither free nor a whole scan", () => {
-  const stats = { userBytesWritten: 0, userBytesRead: 2000 * 100 };
   const chargeSeek = (record: typeof COSTS.record) =>
-    charge("SCAN", { stats }, { ...COSTS, record });
+    charge({ scan: 1000, keysScanned: 1000 }, {}, { ...COSTS, record });
   expect(chargeSeek({ ...COSTS.record, addedElapsedNs: 8 })).toBe(2100);
   expect(chargeSeek(createCost(150))).toBe(434);
 });

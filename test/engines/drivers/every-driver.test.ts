@@ -12,6 +12,8 @@ import { newDir } from "../../bench/cli/new-dir.ts";
 import { cli } from "../../bench/cli/run-cli.ts";
 import { attachSession } from "./attach-session.ts";
 
+const SHOP = path.join(import.meta.dirname, "../../../docs/examples/shop-workload.ts");
+
 async function measure(...args: string[]): Promise<Result["rows"]> {
   const out = path.join(newDir(), "out");
   const { exit, err } = await cli(...args, "--dir", newDir(), "--out", out);
@@ -28,39 +30,26 @@ for (const name of DRIVER_NAMES) {
       expect(passed).toBeGreaterThan(65);
     });
 
-    let ycsbRows: Promise<Result["rows"]> | undefined;
-    const runYcsb = () => {
+    test("does the work of YCSB from two generators, without an estimate of overhead", async () => {
       const sizes = ["--records", "2000", "--operations", "2000", "--clients", "4", "--cores", "2"];
-      ycsbRows ??= measure("engines", "--engines", name, "--suite", "ycsb", ...sizes);
-      return ycsbRows;
-    };
-
-    test("does the work of YCSB on two threads, and states its overhead", async () => {
-      const rows = await runYcsb();
+      const rows = await measure("engines", "--engines", name, "--suite", "ycsb", ...sizes);
       expect(rows.length).toBeGreaterThanOrEqual(6);
-      for (const { errors, checks, driverOverhead } of rows) {
+      for (const { errors, checks, via, driverOverhead } of rows) {
         expect([errors, checks?.results?.verdict]).toEqual([0, "passed"]);
-        expect(driverOverhead?.getNs).toBeGreaterThanOrEqual(0);
-        expect(driverOverhead?.durability).toBe("os");
+        expect([via, driverOverhead]).toEqual(["driver", undefined]);
       }
     });
 
-    if (name === "lmdb-native") {
-      test("states its overhead in the command ycsb too", async () => {
-        const flags = ["--preset", "workloada", "-p", "recordcount=200", "--dir", newDir()];
-        const { out } = await cli("ycsb", "load", "--engine", name, ...flags, "--json");
-        expect(JSON.parse(out).rows[0].driverOverhead).toMatchObject({ durability: "os" });
-      });
-    }
-
-    test("has a larger overhead for large values", async () => {
-      const sizes = ["--records", "50", "--value", "1000000", "--benchmarks", "readrandom"];
-      const largeRows = await measure("engines", "--engines", name, ...sizes);
-      const rows = [...(await runYcsb()), ...largeRows];
+    test("states its overhead for a workload file, a larger one for large values", async () => {
+      const file = path.join(newDir(), "steps.yaml");
+      const workload = { name: SHOP, records: 50, operations: 50, value: [1000, 1e6] };
+      fs.writeFileSync(file, JSON.stringify({ engine: name, repeat: 1, workload }));
+      const rows = await measure("run", file);
       const [small, large] = [1000, 1e6].map((bytes) => {
-        return rows.find(({ valueBytes }) => valueBytes === bytes)!.driverOverhead!.getNs;
+        return rows.find(({ valueBytes }) => valueBytes === bytes)!.driverOverhead!;
       });
-      expect(large).toBeGreaterThan(small!);
+      expect(small!.durability).toBe("os");
+      expect(large!.getNs).toBeGreaterThan(small!.getNs);
     });
 
     test("loses no write when one of three nodes is killed and restarted", async () => {
