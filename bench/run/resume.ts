@@ -4,6 +4,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { nodeFileSystem, wallClockMs } from "../../engines/storage/machine.ts";
+import { hasFormerClients } from "../../reports/analysis/client-method.ts";
 import type { Result, Row } from "../../reports/model/result.ts";
 import type { SeedRule } from "../plan/protocol.ts";
 import { listTraces } from "../plan/user-code.ts";
@@ -101,6 +102,23 @@ function isOwnResult(saved: Result | undefined, plan: JournalPlan, spec: object)
   return saved.partial && isDeepStrictEqual(saved.experiment, JSON.parse(toRedactedJson(spec)));
 }
 
+/**
+ * Makes the runs that an earlier release measured differently run again, unless no engine is left
+ * to be measured beside them.
+ */
+function discardFormerRows(
+  { out, journal }: OpenJournal,
+  { runs }: JournalPlan,
+  warn: Session["warn"],
+): void {
+  const former = journal.listRows().filter(hasFormerClients);
+  const isLeft = runs?.some(({ target, index }) => target === "engine" && !journal.find([index]));
+  if (former.length === 0 || isLeft === false) return;
+  journal.discard(new Set(former));
+  const problem = `--out ${out} contains runs whose clients an earlier release ran differently`;
+  warn(`${problem}; they are measured again`);
+}
+
 export class Resume {
   readonly #open: OpenJournal;
   /**
@@ -122,7 +140,7 @@ export class Resume {
    */
   static open(
     { journal: plan, plan: { runs }, engines, spec }: Benchmark<unknown>,
-    { out, earlier, defer }: Session,
+    { out, earlier, defer, warn }: Session,
     session: JournalSession,
   ): Resume | undefined {
     if (plan === undefined || out === undefined) return undefined;
@@ -145,6 +163,7 @@ export class Resume {
     if (!isOwnResult(readSavedResult(out), plan, spec)) checkReportFolder(out);
     if (plan.shard === undefined && earlier !== undefined) checkRepeatJournal(open, earlier);
     journal.beginSession(session, wallClockMs);
+    if (resume.findConflict(plan) === undefined) discardFormerRows(open, plan, warn);
     return resume;
   }
 

@@ -4,7 +4,7 @@
 //     settings).
 //  2. Rows of one subject that differ only in the run number are the repeats of one `Group`.
 //  3. Groups with the same benchmark, conditions and hardware form one `ComparisonSet`. Nothing is
-//     ever compared across sets.
+//     ever compared across sets. Rows that an earlier release measured differently get their own.
 //  4. Failed runs and rows with values computed from a model (`figures`) are not among the `rows`
 //     of any group.
 //
@@ -21,6 +21,7 @@ import {
 } from "../stored/conditions.ts";
 import { getStore } from "../stored/rows.ts";
 import { createKeyLabeller, formatStoreKey, type KeyLabels } from "../stored/store-keys.ts";
+import { listUnlikeFormerRows } from "./client-method.ts";
 import { assignSlots } from "./colour-slots.ts";
 import { isAllFailed } from "./latencies.ts";
 
@@ -108,11 +109,12 @@ export function buildComparisonSets(
     subjects.flatMap((subject) => [...subject.rows].map((row) => [row, subject])),
   );
   const sets = new Map<string, Map<string, { subject: Subject; rows: Row[] }>>();
+  const former = findUnlikeFormerRows(results);
   for (const result of results) {
     const machine = getMachineKey(result.environment);
     for (const row of result.rows) {
       if (row.failure !== undefined || row.figures !== undefined) continue;
-      const setKey = `${machine} ${getConditionsKey(row)}`;
+      const setKey = `${machine} ${getConditionsKey(row)} ${former.has(row)}`;
       const groups = sets.get(setKey) ?? new Map();
       sets.set(setKey, groups);
       const subject = subjectByRow.get(row)!;
@@ -142,9 +144,21 @@ export function buildComparisonSets(
       findDifferences(siblingSets, getEnvironment),
     ]),
   );
-  return list.map((groups, index) =>
-    toSet(groups, index, getEnvironment(groups), distinguishing.get(getBenchmark(groups))!),
-  );
+  return list.map((groups, index) => {
+    const differences = distinguishing.get(getBenchmark(groups))!;
+    const set = toSet(groups, index, getEnvironment(groups), differences);
+    const isFormer = former.has(groups[0]!.rows[0]!);
+    return isFormer ? { ...set, title: `${set.title} · earlier release` } : set;
+  });
+}
+
+/** Finds the rows of earlier releases that have the conditions of newer ones, but are unlike. */
+export function findUnlikeFormerRows(results: readonly Result[]): Set<Row> {
+  // A result never mixes them, because its journal does not.
+  if (results.length < 2) return new Set();
+  const measured = results.flatMap(({ rows }) => rows.filter((row) => row.failure === undefined));
+  const byConditions = Map.groupBy(measured, getConditionsKey);
+  return new Set([...byConditions.values()].flatMap(listUnlikeFormerRows));
 }
 
 function getBenchmark([group]: readonly Group[]): string {

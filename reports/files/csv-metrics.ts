@@ -20,12 +20,12 @@ export const METRIC_COLUMNS: readonly string[] = [
 /** In JSON, `engineCpuNs` is the total of a run. */
 const ENGINE_CPU_COLUMN = "engineCpuNsPerOperation";
 
-/** The columns of later metrics, in the order in which they were added. Append each new one. */
-const ADDED_METRIC_COLUMNS: readonly string[] = [ENGINE_CPU_COLUMN];
+/** Later columns, in the order in which they were added. Append each new one. */
+const ADDED_COLUMNS: readonly string[] = [ENGINE_CPU_COLUMN, "threads"];
 
-/** Lists the columns of all later metrics, which end a line. Unlisted ones come last. */
-export function listAddedMetricColumns(): string[] {
-  const all = new Set([...ADDED_METRIC_COLUMNS, ...listOtherMetrics().map(formatMetricColumn)]);
+/** Lists all later columns, which end a line. Those of unlisted metrics come last. */
+export function listAddedColumns(): string[] {
+  const all = new Set([...ADDED_COLUMNS, ...listOtherMetrics().map(formatMetricColumn)]);
   return [...all].filter((name) => !METRIC_COLUMNS.includes(name));
 }
 

@@ -31,7 +31,7 @@ import type {
 import { getKnownCacheBytes } from "../stored/conditions.ts";
 import { createSettingDescriber, type Setting } from "../stored/store-keys.ts";
 import { showsThroughput } from "../text/simulated-values.ts";
-import { listAddedMetricColumns, METRIC_COLUMNS, toMetricCells } from "./csv-metrics.ts";
+import { listAddedColumns, METRIC_COLUMNS, toMetricCells } from "./csv-metrics.ts";
 import { formatCsv } from "./csv-text.ts";
 
 /** The value of the `operation` column in the line that aggregates all operations. */
@@ -215,7 +215,7 @@ function toCsvWithComputed(
         ...computedColumns,
         "binding",
         ...Object.keys(toModelCells()),
-        ...listAddedMetricColumns(),
+        ...listAddedColumns(),
       ]
     : computedColumns;
   return toCsv([...lines, ...computed], [...new Set(all)]);
@@ -387,6 +387,7 @@ function buildRowLines(row: Row, label: string, result: Result): Line[] {
     engine: row.engine,
     engineVersion: row.engineVersion,
     binding: findBinding(row),
+    threads: row.threads,
     benchmark: row.benchmark,
     run: row.run,
     durability: row.durability,

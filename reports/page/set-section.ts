@@ -401,12 +401,16 @@ function renderOperationsTable(set: ComparisonSet, expectsErrors: boolean): Mark
     caption: `${set.title}: ${range}`,
     head: [
       ...["Store", "Operation", ...clock, ["Throughput", rate.name], latencies],
-      ...[...counts, "Durability", "Cache", "Runs"],
+      ...[...counts, "Durability", "Cache", ...(hasThreads(set) ? ["Threads"] : []), "Runs"],
     ],
     textColumns: [0, 1, ...(set.open ? [2] : []), durabilityColumn],
     hasRowHeaders: false,
     rows,
   });
+}
+
+function hasThreads(set: ComparisonSet): boolean {
+  return set.groups.some(({ rows }) => rows[0]!.threads !== undefined);
 }
 
 function hasRange(set: ComparisonSet): boolean {
@@ -429,7 +433,9 @@ function buildLineRow(line: Line, rowspan: number, set: ComparisonSet, rate: Uni
   const settled = rowspan > 0 ? computeSpread(rows.map(getSettledRate)) : undefined;
   const short = isTooShort(line.group) ? html`<small class="range">too short</small>` : undefined;
   const cache = formatBytes(getKnownCacheBytes(rows[0]!));
-  const shared = rowspan > 0 ? [rows[0]!.durability, cache, html`${rows.length}${short}`] : [];
+  const threads = hasThreads(set) ? [formatCount(rows[0]!.threads)] : [];
+  const runs = html`${rows.length}${short}`;
+  const shared = rowspan > 0 ? [rows[0]!.durability, cache, ...threads, runs] : [];
   const cells = [
     { text: line.operation, class: "operation" },
     ...(set.open ? [line.clock] : []),

@@ -49,8 +49,13 @@ export function renderVersionChart(
   const entries = measured
     .filter(({ ranking }) => ranking.metric === metric)
     .sort(compareByVersions);
+  // Likewise, a line has only the results whose clients ran as in the store's newest one.
+  const stores = measured.flatMap(({ ranking }) => ranking.stores);
+  const methods = new Map(stores.map(({ name, clientMethod }) => [name, clientMethod]));
   const all = entries.flatMap(({ listed, ranking }, at) => {
-    const usable = ranking.stores.filter(({ problem, placeholder }) => !problem && !placeholder);
+    const usable = ranking.stores.filter(({ name, problem, placeholder, clientMethod }) => {
+      return !problem && !placeholder && clientMethod === methods.get(name);
+    });
     return usable.map(({ name, median: value, version }) => {
       return { name, at, value, version, day: listed.startedAt.slice(0, 10) };
     });

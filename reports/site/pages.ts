@@ -2,6 +2,7 @@
 // all its results. A result's `standings` are its rankings, one per question, and `makerOf` lists
 // the stores that its publisher develops.
 
+import { describeClientChange } from "../analysis/client-method.ts";
 import { formatCommand, formatInstant, formatNanoseconds, formatRate } from "../format.ts";
 import type { SiteSettings } from "../model/publish.ts";
 import type { Result } from "../model/result.ts";
@@ -179,6 +180,15 @@ function renderRankingTable(
  */
 const TABLES_MAX = 20;
 
+function describeMixedClients(entries: readonly QuestionEntry[]): string | undefined {
+  const stores = entries.flatMap(({ ranking }) => ranking.stores);
+  const [change] = stores.flatMap(({ name, clientMethod }) => {
+    const newest = stores.find((store) => store.name === name)!;
+    return describeClientChange(clientMethod, newest.clientMethod) ?? [];
+  });
+  return change && `Not all results are comparable: ${change}.`;
+}
+
 /** @param entries the entries, newest first */
 export function renderQuestionPage(
   site: SiteSettings,
@@ -202,7 +212,8 @@ ${renderRankingTable(each.ranking, each.listed, isOld)}</section>\n`;
       notice && renderBadge(notice.correctedBy === undefined ? "withdrawn" : "corrected");
     return html`<li>${renderByline(each.listed, ROOT_PATH)}${status}</li>`;
   });
-  const body = html`<p class="meta">${formatConditions(ranking)}<br>${listed.machine}</p>
+  const mixed = renderNote(describeMixedClients(currentEntries));
+  const body = html`<p class="meta">${formatConditions(ranking)}<br>${listed.machine}</p>${mixed}
 ${tables[0]}${renderVersionChart(currentEntries.toReversed(), findChanges)}${tables.slice(1)}
 ${links.length === 0 ? "" : html`<section><h2>Other results</h2><ul>${links}</ul></section>`}`;
   return renderSitePage(site, {

@@ -17,6 +17,7 @@ import {
   listPossibleBest,
 } from "../analysis/choice-rivals.ts";
 import { computeRerunVerdict } from "../analysis/claim-verdicts.ts";
+import { type ClientMethod, getClientMethod } from "../analysis/client-method.ts";
 import { findDriverShare } from "../analysis/driver-share.ts";
 import {
   buildComparisonSets,
@@ -49,6 +50,7 @@ import {
   showsMetric,
   showsOverload,
 } from "../text/simulated-values.ts";
+import { warnOfUnequalThreads } from "../text/thread-counts.ts";
 import { type StatedVerdict, stateSetVerdict } from "../text/verdict-text.ts";
 
 export interface RankedStore extends Spread {
@@ -69,6 +71,8 @@ export interface RankedStore extends Spread {
   readonly placeholder?: string;
   /** From `findDriverShare`. */
   readonly driverShare?: number;
+  /** Values are comparable between results only if this is equal. */
+  readonly clientMethod?: ClientMethod;
 }
 
 export interface QuestionRanking {
@@ -89,7 +93,7 @@ export interface QuestionRanking {
   readonly leaders: readonly string[];
   /** The confidence in the leaders, as a short label. The field name is stored in `.built.json`. */
   readonly sure: string;
-  /** Describes the model of a simulation. */
+  /** Describes the model of a simulation, or unequal numbers of threads. */
   readonly note?: string | undefined;
   /** The full text of the verdict. */
   readonly text: string;
@@ -219,6 +223,7 @@ export function buildRanking(result: Result, unmarked: ComparisonSet): QuestionR
       problem: problem ?? store.problem,
     }));
   });
+  const rows = groups.flatMap((group) => group.rows);
   const traffic = typeof config.traffic === "string" ? config.traffic : undefined;
   return {
     question: hashJsonValue(key).slice(0, 12),
@@ -228,7 +233,7 @@ export function buildRanking(result: Result, unmarked: ComparisonSet): QuestionR
     conditions: set.conditions.replace(/^durability \w+ · /, ""),
     isLatency: set.open,
     metric: metric.title,
-    note: describeCostProfiles(groups.flatMap(({ rows }) => rows)),
+    note: describeCostProfiles(rows) ?? warnOfUnequalThreads(rows)[0],
     stores: stores.sort((a, b) => {
       return (
         Number(a.problem !== undefined) - Number(b.problem !== undefined) ||
@@ -266,7 +271,8 @@ function buildRankedStore(metric: Metric, group: Group, environment: Environment
   const placeholder = showsOverload(group.rows) ? OVERLOADED : hidden;
   const driverShare = findDriverShare(group.rows, metric);
   const measured = { ...values, p99Ns, ...(driverShare && { driverShare }) };
-  const ranked = { name, store, version, committedAt, ...measured, problem };
+  const clientMethod = getClientMethod(group.rows[0]!);
+  const ranked = { name, store, version, committedAt, ...measured, problem, clientMethod };
   return [placeholder ? { ...ranked, placeholder } : ranked];
 }
 

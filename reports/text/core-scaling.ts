@@ -78,6 +78,15 @@ export function isTooShort({ rows }: Group): boolean {
   return rows.some((row) => row.cores !== undefined && isShort(row));
 }
 
+const SAME_THREADS =
+  "More cores did not add threads, because a driver has one for each client; to see how it " +
+  "scales, vary --clients";
+
+function haveSameThreads(a: Group, b: Group): boolean {
+  const { threads } = a.rows[0]!;
+  return threads !== undefined && threads === b.rows[0]!.threads;
+}
+
 /** Key of the store and the benchmark. */
 function getStoreKey({ subject, rows }: Group): string {
   return JSON.stringify([subject.name, rows[0]!.benchmark]);
@@ -95,6 +104,7 @@ export function describeCoreScaling(sets: readonly ComparisonSet[]): string[] {
   const decided: string[] = [];
   const tooShort = new Set<string>();
   const tooFewRuns = new Set<string>();
+  const sameThreads = new Set<string>();
   const equivalent: string[] = [];
   const inconclusive = new Map<string, Comparison>();
   for (const { benchmark, store, suffix, groups } of findScalings(sets)) {
@@ -112,7 +122,8 @@ export function describeCoreScaling(sets: readonly ComparisonSet[]): string[] {
       const comparison = compare(group, fewest!);
       const base = getCores(fewest!) === 1 ? "one" : getCores(fewest!);
       const pair = `${name} (${getCores(group)} cores versus ${base})`;
-      if (both.some(isTooShort)) tooShort.add(name);
+      if (haveSameThreads(fewest!, group)) sameThreads.add(name);
+      else if (both.some(isTooShort)) tooShort.add(name);
       else if (both.some(({ rows }) => rows.length < RANKING_RUNS_MIN)) tooFewRuns.add(name);
       else if (comparison.verdict === "equivalent") equivalent.push(pair);
       else if (comparison.verdict === "inconclusive") inconclusive.set(pair, comparison);
@@ -131,6 +142,7 @@ export function describeCoreScaling(sets: readonly ComparisonSet[]): string[] {
   const needed = describeRunsNeeded([...inconclusive.values()]);
   return [
     ...decided,
+    ...formatLine(sameThreads, SAME_THREADS),
     ...formatLine(equivalent, `The rate with more cores is ${EQUIVALENT}`),
     ...formatLine(inconclusive.keys(), `The effect of more cores is inconclusive; ${needed}`),
     ...formatLine(

@@ -1,9 +1,10 @@
 // The one list of notes on results, which the terminal and the report both show.
 
-import { listReportSubjects } from "../analysis/groups.ts";
+import { findUnlikeFormerRows, listReportSubjects } from "../analysis/groups.ts";
+import { formatNames } from "../format.ts";
 import type { Result, Row } from "../model/result.ts";
 import { createNote, type Note, type NoteKind, sortNotes, Weight } from "../model/row-notes.ts";
-import { getStore, listStoredNotes } from "../stored/rows.ts";
+import { getEngineLabel, getStore, listStoredNotes } from "../stored/rows.ts";
 import { describeRowBindings } from "./bindings-text.ts";
 import { listChoiceNotes } from "./choice-notes.ts";
 import { warnOfSmallEngineShare } from "./engine-share.ts";
@@ -12,6 +13,7 @@ import { formatSettingName } from "./quorum-names.ts";
 import { describePacedRuns, warnOfStaleness } from "./quorum-warnings.ts";
 import { describeCostProfiles, NO_THROUGHPUT_NOTE, showsThroughput } from "./simulated-values.ts";
 import { isExternalDatabase, nameSubjectEngines, shortenStoreNames } from "./store-names.ts";
+import { warnOfUnequalThreads } from "./thread-counts.ts";
 import { listRunNotes } from "./warnings.ts";
 
 /** Returns the notes without duplicates, ordered by how much each can change the answer. */
@@ -32,6 +34,8 @@ export function listNotes(results: readonly Result[], labels: readonly string[] 
   const all = sortNotes([
     ...own,
     ...warnOfDifferences(results).map((text) => createNote("not-comparable", text)),
+    ...warnOfFormerClients(results).map((text) => createNote("not-comparable", text)),
+    ...warnOfUnequalThreads(rows).map((text) => createNote("threads", text)),
     ...warnOfLogMapping(results).map((text) => createNote("not-comparable", text)),
     ...describeModels(rows).map((text) => createNote("simulation", text)),
     ...describeRowBindings(rows).map((text) => createNote("binding", text)),
@@ -109,6 +113,16 @@ function explainAbbreviations(results: readonly Result[]): Note[] {
   // A single one is what the user has just typed.
   const kind = abbreviated.length > 1 ? "names" : "method";
   return abbreviated.map(([key, { name }]) => createNote(kind, `${name} is ${key}`));
+}
+
+function warnOfFormerClients(results: readonly Result[]): string[] {
+  const rows = [...findUnlikeFormerRows(results)];
+  if (rows.length === 0) return [];
+  const names = formatNames([...new Set(rows.map(getEngineLabel))]);
+  return [
+    `An earlier release ran the clients of ${names} differently, so those runs are not compared ` +
+      "with the newer ones; measure them again.",
+  ];
 }
 
 /**

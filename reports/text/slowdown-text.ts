@@ -87,6 +87,8 @@ export function describeSlowdowns(result: Result): string[] {
       .sort((a, b) => readTimeNs(a, metric) - readTimeNs(b, metric));
     return others.flatMap((group) => {
       const pair = [group, fastest!] as const;
+      // Native clients do not run on the profiled thread.
+      if (pair.some(({ rows }) => rows[0]!.nativeClients !== undefined)) return [];
       const [slower, faster] = pair.map(findProfile);
       const [a, b] = pair.map(({ subject }) => subject.engine);
       // A race stops engines early, so only its own comparisons are valid for its rows.

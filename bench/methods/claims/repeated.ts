@@ -13,6 +13,7 @@ import {
   comparePairs,
   roundValue,
 } from "../../../reports/analysis/agreement.ts";
+import { describeClientChange, getClientMethod } from "../../../reports/analysis/client-method.ts";
 import { METHOD_VERSION } from "../../../reports/analysis/compare.ts";
 import {
   buildComparisonSets,
@@ -52,9 +53,24 @@ const MACHINE_INDEPENDENT_METRICS = ["writeAmplification", "spaceAmplification",
 const PRINTABLE_MIN = 1e-4;
 
 /** Step 1. Returns the derived claims that hold for the original rows; the rest are omissions. */
-export function deriveClaims(rows: readonly Row[]): { given: GivenClaim[]; omitted: Omission[] } {
+export function deriveClaims(
+  rows: readonly Row[],
+  rerunRows: readonly Row[],
+): { given: GivenClaim[]; omitted: Omission[] } {
   const cells = groupIntoCells(rows);
-  const all = cells.flatMap((cell) => deriveValueClaims(cell, cells));
+  const all: ReturnType<typeof deriveValueClaims> = [];
+  const unlike: Omission[] = [];
+  const getKey = (row: Row) => `${row.engine} ${getConditionsKey(row)}`;
+  const reruns = new Map(rerunRows.filter((row) => !row.failure).map((row) => [getKey(row), row]));
+  for (const cell of cells) {
+    const claims = deriveValueClaims(cell, cells);
+    const row = cell.rows[0]!;
+    // Merged commits and repeated values change the amplification too.
+    const rerun = reruns.get(getKey(row)) ?? row;
+    const reason = describeClientChange(getClientMethod(row), getClientMethod(rerun));
+    if (reason === undefined) all.push(...claims);
+    else unlike.push(...claims.map(({ name }) => ({ name, reason })));
+  }
   const evaluated = evaluateClaims(
     all.map(({ given }) => given),
     cells,
@@ -69,7 +85,7 @@ export function deriveClaims(rows: readonly Row[]): { given: GivenClaim[]; omitt
       : [{ name: all[i]!.name, reason: `in the original result: ${explanation}` }];
   });
   const given = all.filter((_, i) => evaluated[i]!.verdict === "holds").map(({ given }) => given);
-  return { given, omitted };
+  return { given, omitted: [...omitted, ...unlike] };
 }
 
 function deriveValueClaims(
@@ -152,20 +168,35 @@ function matchEntries(
     const currentRuns = hasOtherMetric
       ? `ranked by ${second!.metric} instead of ${first.metric}`
       : (second?.entries.get(name) ?? "missing");
+    const change = findClientChange(name, before, now);
+    if (change !== undefined) {
+      omitted.push({ name: `${name} in ${before.title}`, reason: change });
+      return typeof originalRuns === "string" ? [] : [{ name, before: originalRuns }];
+    }
     const omit = (reason: string) => omitted.push({ name: `${name} in ${before.title}`, reason });
     if (typeof originalRuns === "string") omit(`in the original result: ${originalRuns}`);
     else if (typeof currentRuns === "string") omit(`in the rerun: ${currentRuns}`);
     if (typeof originalRuns === "string" && typeof currentRuns === "string") return [];
     const runs = typeof originalRuns === "string" ? {} : { before: originalRuns };
-    const now = typeof currentRuns === "string" ? {} : { now: currentRuns };
+    const rerun = typeof currentRuns === "string" ? {} : { now: currentRuns };
     const factors = { before: first.factors.get(name) ?? 1, now: second?.factors.get(name) ?? 1 };
     const overhead = factors.before * factors.now > 1 && { overheadFactors: factors };
     const errors = { before: first.errors.get(name) ?? 0, now: second?.errors.get(name) ?? 0 };
     const model = errors.before + errors.now > 0 && { modelErrors: errors };
-    return [{ name, ...runs, ...now, ...overhead, ...model }];
+    return [{ name, ...runs, ...rerun, ...overhead, ...model }];
   });
   if (!entries.some((entry) => entry.before !== undefined)) return { omitted };
   return { set: { title: before.title, metric: first.metric, entries }, omitted };
+}
+
+function findClientChange(
+  name: string,
+  ...sets: readonly (ComparisonSet | undefined)[]
+): string | undefined {
+  const [before, now] = sets.map((set) => {
+    return set?.groups.find(({ subject }) => subject.name === name)?.rows[0];
+  });
+  return before && now && describeClientChange(getClientMethod(before), getClientMethod(now));
 }
 
 /**

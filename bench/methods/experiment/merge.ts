@@ -8,8 +8,9 @@
 import fs from "node:fs";
 import path from "node:path";
 import { nodeFileSystem } from "../../../engines/storage/machine.ts";
+import { describeClientChange, getClientMethod } from "../../../reports/analysis/client-method.ts";
 import type { Environment, Row } from "../../../reports/model/result.ts";
-import { getMachineKey } from "../../../reports/stored/conditions.ts";
+import { getConditionsKey, getMachineKey } from "../../../reports/stored/conditions.ts";
 import { DB_BENCH } from "../../db-bench/program.ts";
 import { type Block, listBlocks, type Shard, selectBlocks } from "../../plan/blocks.ts";
 import { listFaultCommands } from "../../plan/format-plan.ts";
@@ -118,12 +119,27 @@ function checkVersions(rows: readonly Row[]): void {
   });
   for (const repeats of bySetting.values()) {
     const first = repeats[0]!;
+    checkClientMethods(repeats);
     const other = repeats.find(({ engineVersion }) => engineVersion !== first.engineVersion);
     if (other === undefined) continue;
     throw new UsageError(
       `the shards measured different versions of ${first.engine}: ${first.engineVersion} in ` +
         `repeat ${first.run}, ${other.engineVersion} in repeat ${other.run}; install one version ` +
         "on all machines, and measure the other shards again in new folders",
+    );
+  }
+}
+
+/** A machine without a C compiler calls a driver from JavaScript. */
+function checkClientMethods(rows: readonly Row[]): void {
+  for (const [first, ...others] of Map.groupBy(rows, getConditionsKey).values()) {
+    const [change] = others.flatMap((row) => {
+      return describeClientChange(getClientMethod(first!), getClientMethod(row)) ?? [];
+    });
+    if (change === undefined) continue;
+    throw new UsageError(
+      `the shards measured ${first!.engine} differently: ${change}; install a compiler on all ` +
+        "machines, and measure the other shards again in new folders",
     );
   }
 }

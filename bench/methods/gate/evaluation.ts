@@ -7,12 +7,14 @@
 
 import { isDeepStrictEqual } from "node:util";
 import { describeAdapterChanges } from "../../../reports/analysis/bindings.ts";
+import { findClientMethod } from "../../../reports/analysis/client-method.ts";
 import { OPS_PER_SEC, SETTLED_OPS_PER_SEC } from "../../../reports/analysis/metrics.ts";
 import { adoptDetails, listUncomparedDetails } from "../../../reports/external/machine-details.ts";
 import { formatFirstNames } from "../../../reports/format.ts";
 import type { FailedOperations } from "../../../reports/model/baseline.ts";
 import type { GateVerdict } from "../../../reports/model/gate.ts";
 import { labelProblems, mentionsWrongWork } from "../../../reports/text/wrong-work.ts";
+import { explainUnlikeClients } from "./client-changes.ts";
 import { compareMetrics, type GateRules, type MetricVerdict } from "./comparison.ts";
 import { alignBase } from "./external-matching.ts";
 import { describeSource } from "./external-run-set.ts";
@@ -100,7 +102,8 @@ export function evaluateRunSets(
     wanted,
     options.allowNew,
   );
-  const pairs = chosen.filter((pair) => !only || only.has(pair.name) || pair.head.wrongWork);
+  const selected = chosen.filter((pair) => !only || only.has(pair.name) || pair.head.wrongWork);
+  const pairs = options.allowDifferent ? selected : selected.map(separateUnlikeClients);
   if (chosen.length === 0) throw new GateError("GATE_INCOMPARABLE", describeNoOverlap(base, head));
   const setDifferences = listDifferences(base, head, pairs);
   if (setDifferences.length > 0 && !options.allowDifferent) {
@@ -142,6 +145,25 @@ export function evaluateRunSets(
     ...(hasLostRuns && { hasLostRuns }),
     ...(isExternalSet(head) && { unpaired: listUnpairedBenchmarks(base, head) }),
     head,
+  };
+}
+
+/**
+ * Withholds the verdict on a metric if the clients of base and head ran differently. Limits, errors
+ * and lost writes do not depend on that, and are still checked.
+ */
+function separateUnlikeClients(pair: MetricPair): MetricPair {
+  const { base, head } = pair;
+  const gap = explainUnlikeClients(base, head);
+  if (gap === undefined) return pair;
+  // Any other difference in the conditions must still be refused.
+  const others = base.conditions.filter((text) => text !== findClientMethod(base.conditions));
+  const conditions = others.concat(findClientMethod(head.conditions) ?? []);
+  const isAffected = !pair.isLimitOnly && getMetric(head).kind !== "outcome";
+  return {
+    ...pair,
+    base: { ...base, conditions },
+    ...(isAffected && { gap, isIncomparable: true }),
   };
 }
 

@@ -10,6 +10,7 @@
 import { findWrongWork } from "../../../reports/analysis/validity.ts";
 import { formatCount } from "../../../reports/format.ts";
 import type { Row } from "../../../reports/model/result.ts";
+import type { MetricVerdict } from "./comparison.ts";
 import { evaluateRunSets, type GateEvaluationOptions } from "./evaluation.ts";
 import { type InterleavedPair, runInterleaved } from "./interleaving.ts";
 import type { MeasurePair, Side } from "./round.ts";
@@ -67,7 +68,7 @@ export async function planMeasuring(
     return { measure: beginWith(first, createMeasurer(given)), sides: given, isPaired: false };
   }
   const { metrics } = evaluateRunSets(first.base, first.head, options.evaluation);
-  const distortion = metrics.map((metric) => explainDistortion(metric, first.head)).find(Boolean);
+  const distortion = explainSharingObstacle(rows, metrics, first.head);
   const { args } = given.head;
   const suitsCore = !hasSlices && !hasOwnLength(args) && rows.every(isBoundByProcessor);
   const sharedCore = core ?? (suitsCore ? findSharedCore() : undefined);
@@ -94,6 +95,17 @@ export async function planMeasuring(
     sharedCore === undefined ? "" : `; they do not share a core, because ${distortion}`,
   ].join("");
   return { measure, sides, isPaired, method };
+}
+
+function explainSharingObstacle(
+  rows: readonly Row[],
+  metrics: readonly MetricVerdict[],
+  head: RunSet,
+): string | undefined {
+  if (rows.some(({ nativeClients }) => nativeClients !== undefined)) {
+    return "a driver's clients would wait for their generator and for each other";
+  }
+  return metrics.map((metric) => explainDistortion(metric, head)).find(Boolean);
 }
 
 async function runSequentially(

@@ -304,6 +304,7 @@ function canStopEarly(
 ): boolean {
   if (metrics.some(({ verdict }) => verdict === "regressed")) return true;
   return metrics.every((metric) => {
+    if (metric.isIncomparable) return true;
     if (needsAllRuns(metric)) return false;
     if (metric.verdict === "improved" || metric.isLimitOnly || metric.isNew) return true;
     // More runs may still reveal a change, however narrow the interval of a few pairs is.

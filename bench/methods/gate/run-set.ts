@@ -3,6 +3,7 @@
 // A run set is read from a result or from a baseline file, which stores only this data.
 
 import { type AdapterRevisions, listAdapterRevisions } from "../../../reports/analysis/bindings.ts";
+import { getClientMethod } from "../../../reports/analysis/client-method.ts";
 import { findDriverShare } from "../../../reports/analysis/driver-share.ts";
 import { findAnyMetric, TIME } from "../../../reports/analysis/external-metrics.ts";
 import {
@@ -45,6 +46,7 @@ import { listRowConditions } from "../../../reports/stored/conditions.ts";
 import { listNotesOfKind } from "../../../reports/stored/rows.ts";
 import { describeFailedCheck } from "../../../reports/text/wrong-work.ts";
 import { suggestConform } from "../../system/conform-advice.ts";
+import { checkClientMethods } from "./client-changes.ts";
 import { GateError } from "./gate-error.ts";
 import { listTraceSettings } from "./traces.ts";
 import { listWorkloadFileSettings } from "./workload-files.ts";
@@ -310,6 +312,7 @@ export function mergeRuns(sets: readonly RunSet[]): RunSet {
   const metrics = [...Map.groupBy(known, ({ name }) => name).values()].map((all): MetricRuns => {
     const wrong = all.find(({ wrongWork }) => wrongWork !== undefined);
     if (wrong !== undefined) return wrong;
+    checkClientMethods(all);
     const values = all.flatMap((runs) => summarizeRuns(runs) ?? []);
     const { problem } = all.find((runs) => runs.problem !== undefined) ?? {};
     const failed = combineFailureCounting(all.map(({ failed = "none" }) => failed));
@@ -340,6 +343,7 @@ function readGroup(subject: string, metrics: readonly Metric[], group: Group): M
   const all = [...listRowConditions(rows[0]!, rows[0]!.cacheBytes), formatOperations(group)];
   const profile = rows[0]!.cluster?.costProfile;
   if (profile !== undefined) all.push(`${COSTS_CONDITION} ${profile.digest}`);
+  all.push(getClientMethod(rows[0]!) ?? "");
   const conditions = [...all.filter((text) => text !== ""), ...listLibraryConditions(rows[0]!)];
   const rowsWithSpeed = rows.filter((row) => findExclusion(row, OPS_PER_SEC) === undefined);
   const wrongWork = rows.map(findWrongWork).find(Boolean);

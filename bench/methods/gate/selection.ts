@@ -53,6 +53,8 @@ export interface MetricPair {
    * remaining runs may be a biased sample.
    */
   readonly gap?: string;
+  /** Whether more runs cannot close the gap. */
+  readonly isIncomparable?: true;
 }
 
 interface MetricSelection {

@@ -23,6 +23,7 @@ import {
   type ChangePointSettings,
   estimateChangeRange,
 } from "../../measure/change-points.ts";
+import { markNewSeries } from "./client-changes.ts";
 import { listExternalDefaults } from "./external-run-set.ts";
 import { type AlignedMetric, alignHistory, alignMachines } from "./external-series.ts";
 import { findExtremeRuns } from "./extreme-runs.ts";
@@ -171,7 +172,7 @@ function listTrends(stored: readonly StoredMetric[], options: TrendOptions): Tre
   const unmet = selectors?.filter(({ matches }) => {
     return !current.some(({ subject, metricName }) => matches({ of: subject, metricName }));
   });
-  const trends = [...bySetup.values()].flatMap((all) => {
+  const trends = markNewSeries([...bySetup.values()]).flatMap((all) => {
     const series = Map.groupBy(all, ({ metricName }) => metricName);
     const analyze = (metricName: string) => analyzeMetric(series, metricName, newest, options);
     if (selectors === undefined) return listDefaults(series, all[0]!).map(analyze);

@@ -70,3 +70,11 @@ test("runs with different client counts are compared and labelled separately", (
     expect.stringContaining("lmdb readrandom, 2 clients: 2 cores read 2.00 times as much as one"),
   ]);
 });
+
+test("more cores say nothing about a driver whose threads stay the same", () => {
+  const native = { threads: 8, nativeClients: "threads" } as const;
+  const rows = [1, 2].flatMap((cores) => createRuns(cores, [100, 101, 102], native));
+  expect(describeCoreScaling(buildSets(rows))).toEqual([
+    expect.stringMatching(/^More cores did not add threads.*--clients: lmdb readrandom\.$/),
+  ]);
+});

@@ -1,0 +1,66 @@
+// Decides whether two rows of an embedded engine were measured alike. Gates, histories, journals,
+// reports of several results, reruns and sites all ask here.
+//
+// Earlier releases, whose rows lack `threads`, called a driver from JavaScript and merged the
+// commits of its clients. With several clients in a closed loop, they also left the wait for the
+// thread out of the latencies, and wrote the same values in all clients of db_bench's workloads.
+
+import type { Row } from "../model/result.ts";
+
+/** Baselines and histories store these texts as conditions, so they cannot be reworded. */
+const NATIVE = "native clients";
+const EVENT_LOOP = "independent clients on an event loop";
+
+/** Undefined stands for the method of earlier releases, which many rows still have. */
+export type ClientMethod = typeof NATIVE | typeof EVENT_LOOP | undefined;
+
+export function getClientMethod(row: Row): ClientMethod {
+  if (row.threads === undefined || row.via === "rival") return undefined;
+  if (row.nativeClients !== undefined) return NATIVE;
+  return haveClientsChanged(row, row.via === "driver") ? EVENT_LOOP : undefined;
+}
+
+/** Returns the method among the stored conditions of a metric. */
+export function findClientMethod(conditions: readonly string[]): ClientMethod {
+  return ([NATIVE, EVENT_LOOP] as const).find((method) => conditions.includes(method));
+}
+
+/** Whether an earlier release measured the row, and this release would measure it differently. */
+export function hasFormerClients(row: Row): boolean {
+  const { target = "engine", cluster, threads, operations, driverOverhead, storeCalls } = row;
+  // A run that measured nothing has no `threads` in any release.
+  if (target !== "engine" || cluster || threads !== undefined || operations === 0) return false;
+  const isDriver = driverOverhead !== undefined;
+  // The steps of a workload file still run in JavaScript.
+  return (isDriver && storeCalls === undefined) || haveClientsChanged(row, isDriver);
+}
+
+function haveClientsChanged(row: Row, isDriver: boolean): boolean {
+  const { concurrency, loop, durability, binding, cores = 1 } = row;
+  // The threads of a binding used to share their syncs.
+  const hadSharedSyncs = binding !== undefined && durability === "sync" && cores > 1;
+  return concurrency > 1 && (loop.kind === "closed" || isDriver || hadSharedSyncs);
+}
+
+/**
+ * Returns the rows of earlier releases that must not be compared with the others.
+ *
+ * @param rows rows with equal conditions
+ */
+export function listUnlikeFormerRows(rows: readonly Row[]): Row[] {
+  if (!rows.some(getClientMethod)) return [];
+  return rows.filter((row) => {
+    if (row.threads !== undefined) return false;
+    const successor = rows.find((it) => it.threads !== undefined && it.engine === row.engine);
+    return successor ? getClientMethod(successor) !== undefined : hasFormerClients(row);
+  });
+}
+
+/** Explains why runs with these methods are not comparable; undefined if they are. */
+export function describeClientChange(before: ClientMethod, now: ClientMethod): string | undefined {
+  if (before === now) return undefined;
+  return before === NATIVE || now === NATIVE
+    ? "some runs called the driver from JavaScript, as ringbench did in earlier releases and " +
+        "does without a C compiler"
+    : "an earlier release of ringbench ran and timed several clients differently";
+}
