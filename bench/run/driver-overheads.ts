@@ -38,7 +38,7 @@ const TIMEOUT_MS = 300_000;
 const ENTRY = fileURLToPath(new URL("./worker/overhead-entry.ts", import.meta.url));
 
 /** Resolves to undefined if the engine has no native loop. Rejects if its process fails. */
-export async function measureInChild(
+async function measureInChild(
   request: OverheadRequest,
   signal?: AbortSignal,
 ): Promise<LoopCosts | undefined> {

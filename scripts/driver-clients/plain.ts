@@ -1,0 +1,45 @@
+// Builds and runs the programs of ../plain-clients/.
+
+import path from "node:path";
+import { fileURLToPath } from "node:url";
+import { computeSha256 } from "../../bench/system/package-info.ts";
+import { listProcessorFeatures } from "../../engines/drivers/build-record.ts";
+import { getDriverCacheDir } from "../../engines/drivers/catalog.ts";
+import type { ClientsWorkload, EngineName, RunValues } from "./cases.ts";
+import { runProgram } from "./program.ts";
+
+const SOURCES_DIR = fileURLToPath(new URL("../plain-clients", import.meta.url));
+/** Cargo would reuse what `target-cpu=native` gave on another kind of processor. */
+const BUILD_DIR = path.join(
+  getDriverCacheDir(),
+  "plain-clients",
+  `processor-${computeSha256(listProcessorFeatures().join()).slice(0, 8)}`,
+);
+const GO_PROGRAM = path.join(BUILD_DIR, "plain-pebble");
+const RUST_PROGRAM = path.join(BUILD_DIR, "release", "plain-rust");
+
+/** The flags are those with which bench/drivers/recipes.ts builds the drivers. */
+export function buildPlainPrograms(engines: readonly EngineName[]): void {
+  if (engines.includes("pebble")) {
+    const flags = ["-mod=readonly", "-buildvcs=false", "-o", GO_PROGRAM];
+    const command = ["go", "build", "-C", path.join(SOURCES_DIR, "go"), ...flags, "."];
+    runProgram(command, { CGO_ENABLED: "1", GOWORK: "off" });
+  }
+  if (engines.includes("fjall") || engines.includes("redb")) {
+    runProgram([
+      ...["cargo", "build", "--release", "--locked", "--target-dir", BUILD_DIR],
+      ...["--manifest-path", path.join(SOURCES_DIR, "rust", "Cargo.toml")],
+      ...["--config", 'build.rustflags=["-Ctarget-cpu=native"]'],
+    ]);
+  }
+}
+
+export function runPlainProgram(
+  { engine, records, clients, shares, warmupOperations }: ClientsWorkload,
+  seconds: number,
+  dir: string,
+): RunValues {
+  const program = engine === "pebble" ? [GO_PROGRAM] : [RUST_PROGRAM, engine];
+  const numbers = [records, clients, shares.read, warmupOperations, seconds];
+  return JSON.parse(runProgram([...program, dir, ...numbers.map(String)]));
+}
