@@ -79,6 +79,8 @@ export class ClosedLoop implements OperationLoop {
   readonly #thinkNs: number;
   readonly #rateTime: ClosedRateTime | undefined;
   readonly #scheduler: StepScheduler;
+  /** When the last call of the latest round returned. With -0, V8 stores a double at once. */
+  #roundEndNs = -0;
   #stopping = false;
   #finished = 0;
   #resolve: (() => void) | undefined;
@@ -225,7 +227,7 @@ export class ClosedLoop implements OperationLoop {
       if (result > 1 || operation.kind >= finishFromKind) {
         this.#quotas[0] = left;
         this.#sentNs[0] = sentNs;
-        if (!this.#conclude(0, result, doneNs, doneNs)) return doneNs;
+        if (!this.#conclude(0, result, doneNs)) return doneNs;
         left = this.#quotas[0]!;
         if (target.fatal !== undefined) break;
       } else {
@@ -248,16 +250,13 @@ export class ClosedLoop implements OperationLoop {
     this.#readyCount = 0;
     this.#generate(ready, count);
     const lastNs = this.#send(ready, count);
-    const queue = this.#queue;
+    this.#roundEndNs = lastNs;
     for (let i = 0; i < count; i++) {
       const client = ready[i]!;
       const result = this.#results[client]!;
-      if (result === PENDING) continue;
-      const doneNs = this.#doneNs[client]!;
-      queue?.setReady(client, queue.read(doneNs));
-      this.#record(client, result as Outcome, doneNs, lastNs);
+      if (result !== PENDING) this.#record(client, result as Outcome);
     }
-    if (queue !== undefined) this.#wakeDueClients(queue, lastNs);
+    if (this.#queue !== undefined) this.#wakeDueClients(this.#queue, lastNs);
     return lastNs;
   }
 
@@ -278,7 +277,6 @@ export class ClosedLoop implements OperationLoop {
     for (let i = 0; i < count; i++) {
       const client = ready[i]!;
       this.#sentNs[client] = nowNs;
-      if (queue !== undefined) this.#waitedNs[client] = queue.measureWaitNs(client, nowNs);
       const result = target.start(client, this.#operations[client]!);
       this.#results[client] = result;
       if (result === PENDING) this.#waiting.add(client, target.pending);
@@ -286,18 +284,20 @@ export class ClosedLoop implements OperationLoop {
       this.#doneNs[client] = nowNs;
     }
     queue?.stopClock(nowNs);
+    queue?.endRound(ready, count, this.#sentNs, this.#doneNs, this.#waitedNs);
     return nowNs;
   }
 
-  #record(client: number, outcome: Outcome, doneNs: number, nowNs: number): void {
+  #record(client: number, outcome: Outcome): void {
+    const doneNs = this.#doneNs[client]!;
     const operation = this.#operations[client]!;
     const startNs = this.#sentNs[client]! - this.#waitedNs[client]!;
     this.#recorder.record(operation.kind, outcome, startNs, startNs, doneNs);
-    if (this.#conclude(client, outcome, doneNs, nowNs)) this.#makeReady(client);
+    if (this.#conclude(client, outcome, doneNs)) this.#makeReady(client);
   }
 
   /** Processes an outcome after it was recorded. Returns whether the client can send at once. */
-  #conclude(client: number, outcome: Outcome, doneNs: number, nowNs: number): boolean {
+  #conclude(client: number, outcome: Outcome, doneNs: number): boolean {
     const operation = this.#operations[client]!;
     const sentNs = this.#sentNs[client]!;
     const target = this.#target;
@@ -305,7 +305,7 @@ export class ClosedLoop implements OperationLoop {
       const delayNs = outcome > 1 ? target.retryDelayNs(client, operation, outcome) : -1;
       if (delayNs >= 0) {
         this.#retrying[client] = 1;
-        this.#sleep(client, delayNs, doneNs, nowNs);
+        this.#sleep(client, delayNs, doneNs);
         return false;
       }
       target.finish(client, operation, outcome, sentNs, sentNs, doneNs);
@@ -315,7 +315,7 @@ export class ClosedLoop implements OperationLoop {
     const hasMore = this.#hasMore(client);
     if (!hasMore || this.#stopping) this.#rateTime?.onClientFinished(doneNs, this.#thinkNs);
     if (this.#thinkNs === 0 || !hasMore) return hasMore;
-    this.#sleep(client, this.#thinkNs, doneNs, nowNs);
+    this.#sleep(client, this.#thinkNs, doneNs);
     return false;
   }
 
@@ -327,10 +327,11 @@ export class ClosedLoop implements OperationLoop {
   }
 
   /** The sleep counts from `doneNs`, although other clients may have held the thread since. */
-  #sleep(client: number, delayNs: number, doneNs: number, nowNs: number): void {
+  #sleep(client: number, delayNs: number, doneNs: number): void {
     if (this.#stopping) return;
     this.#dueNs[client] = doneNs + delayNs;
-    this.#sleeping.add(client, Math.max(0, delayNs - (nowNs - doneNs)), () => {
+    const passedNs = Math.max(0, this.#roundEndNs - doneNs);
+    this.#sleeping.add(client, Math.max(0, delayNs - passedNs), () => {
       if (this.#queue === undefined) this.#makeReady(client);
       else this.#wakeByTimer(this.#queue, client);
       this.#scheduler.wake();
@@ -341,10 +342,12 @@ export class ClosedLoop implements OperationLoop {
     const nowNs = this.#clock.now();
     // A system timer may fire early.
     const dueNs = Math.min(nowNs, this.#dueNs[client]!);
+    queue.stopClock(nowNs);
     const timerDelayNs = queue.computeTimerDelayNs(dueNs, nowNs);
     queue.setAwake(client, dueNs, timerDelayNs);
     this.#makeReady(client);
     this.#wakeDueClients(queue, nowNs, timerDelayNs);
+    queue.startClock(this.#clock.now());
   }
 
   /**
@@ -382,7 +385,8 @@ export class ClosedLoop implements OperationLoop {
         const result = this.#resume(client, value, failed);
         if (result === PENDING) continue;
         queue?.setReady(client, readyNs);
-        this.#record(client, result, nowNs, nowNs);
+        this.#doneNs[client] = nowNs;
+        this.#record(client, result);
       }
     } catch (error) {
       this.#reject?.(error);
@@ -408,7 +412,8 @@ export class ClosedLoop implements OperationLoop {
     const doneNs = this.#clock.now();
     queue?.stopClock(doneNs);
     queue?.setReady(client, queue.read(doneNs));
-    this.#record(client, result, doneNs, doneNs);
+    this.#doneNs[client] = doneNs;
+    this.#record(client, result);
   }
 
   #resume(client: number, value: unknown, failed: boolean): TargetResult {

@@ -104,6 +104,27 @@ export class ThreadQueue {
     this.#readyNs[client] = this.#isHeld ? Math.min(readyNs, this.read(RUNNING)) : readyNs;
   }
 
+  /**
+   * Writes the waits of the first `count` of `clients` to `waitedNs`, and makes each ready as of
+   * the return of its call. The other arrays are indexed by client.
+   */
+  endRound(
+    clients: Int32Array,
+    count: number,
+    sentNs: Float64Array,
+    returnedNs: Float64Array,
+    waitedNs: Float64Array,
+  ): void {
+    const readyNs = this.#readyNs;
+    const stoppedNs = this.#stoppedNs;
+    for (let i = 0; i < count; i++) {
+      const client = clients[i]!;
+      const waitNs = sentNs[client]! - stoppedNs - readyNs[client]!;
+      waitedNs[client] = Math.max(0, waitNs);
+      readyNs[client] = returnedNs[client]! - stoppedNs;
+    }
+  }
+
   /** Returns how long a client has waited for the store when its operation is sent at `nowNs`. */
   measureWaitNs(client: number, nowNs: number): number {
     return Math.max(0, nowNs - this.#stoppedNs - this.#readyNs[client]!);
