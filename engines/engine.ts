@@ -392,6 +392,8 @@ export interface Engine {
    * `supports.threads` and the real file system.
    */
   share?(): EngineHandle;
+  /** Only ringbench sets it: the driver behind this object, which native threads can call. */
+  readonly driverEngine?: unknown;
   /**
    * Makes earlier writes durable as `flush` does, at any level, and releases the folder. Rejects
    * with the EngineError if some write may not be durable, for example after a failed sync; the

@@ -13,7 +13,7 @@ export CARGO_TARGET_DIR="${CARGO_TARGET_DIR:-$temp/target}"
 metadata=$(cargo metadata --locked --format-version=1 --manifest-path bench/rivals/rust/Cargo.toml)
 lmdb=$(echo "$metadata" | grep -o '/[^"]*/lmdb-master-sys-[^"/]*/Cargo.toml')
 cc -fsyntax-only -Wall -Wextra -Werror -I$sources -isystem "${lmdb%/*}/lmdb/libraries/liblmdb" \
-  $sources/lmdb/*.c $sources/rocksdb/*.c $sources/starters/c/*.c
+  $sources/lmdb/*.c $sources/rocksdb/*.c $sources/starters/c/*.c $sources/clients/*.c
 
 # Without its default features, the package of the rivals does not compile RocksDB.
 for dir in $sources/rust $sources/starters/rust $plain/rust bench/rivals/rust; do
@@ -23,7 +23,7 @@ done
 unformatted=$(gofmt -l $sources $plain bench/rivals)
 [ -z "$unformatted" ] || { echo "run gofmt -w on: $unformatted" >&2; exit 1; }
 mkdir "$temp/starter"
-cp $sources/starters/go/* $sources/pebble/glue.go "$temp/starter"
+cp $sources/starters/go/* $sources/pebble/glue.go $sources/pebble/client*.go "$temp/starter"
 # In the build mode of the driver, Go finds Pebble in its cache instead of compiling it again.
 for dir in $sources/pebble $plain/go bench/rivals/pebble "$temp/starter"; do
   go vet -C "$dir" -buildmode=c-shared ./...

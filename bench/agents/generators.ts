@@ -216,7 +216,7 @@ export class Generators {
       const parts = await results;
       options.sample?.merge(parts.map(({ sample }) => sample!));
       options.onThreads?.(others.map((_, i) => (turn) => this.#threads.takeTurn(i, turn)));
-      return mergeGenerators([first, ...parts], options);
+      return leaveOutGenerators(mergeGenerators([first, ...parts], options), parts);
     } catch (error) {
       stop();
       throw error;
@@ -251,6 +251,17 @@ export class Generators {
   close(): Promise<void> {
     return this.#ownsThreads ? this.#threads.end() : this.#threads.release();
   }
+}
+
+/** The first thread measures the whole process, and leaves out only its own generator. */
+function leaveOutGenerators(outcome: MeasuredOutcome, others: readonly GeneratorPart[]) {
+  if (outcome.watched?.costs === undefined) return outcome;
+  const costs = { ...outcome.watched.costs };
+  for (const { harness } of others.map((part) => part.outcome)) {
+    costs.cpuNs = Math.max(0, costs.cpuNs - (harness?.cpuNs ?? 0));
+    if (costs.peakAnonymousBytes) costs.peakAnonymousBytes -= harness?.residentBytes ?? 0;
+  }
+  return { ...outcome, watched: { ...outcome.watched, costs } };
 }
 
 interface Thread {

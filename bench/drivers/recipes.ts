@@ -6,15 +6,10 @@ import path from "node:path";
 import { inflateRawSync } from "node:zlib";
 import type { DriverName } from "../../engines/drivers/catalog.ts";
 import { computeSha256 } from "../system/package-info.ts";
+import { getToolCommand } from "../system/tool-command.ts";
 import { createChecksumError, fetchCrates } from "./crates.ts";
 import { compileRocksdb, ROCKSDB_CRATE } from "./rocksdb-source.ts";
-import {
-  describeMissingTools,
-  describeOldToolchain,
-  getToolCommand,
-  type Tool,
-  type Toolchain,
-} from "./tools.ts";
+import { describeMissingTools, describeOldToolchain, type Tool, type Toolchain } from "./tools.ts";
 import type { Workspace } from "./workspace.ts";
 
 export interface Recipe {

@@ -7,8 +7,8 @@
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
+import { getToolCommand } from "../system/tool-command.ts";
 import { fetchCrates } from "./crates.ts";
-import { getToolCommand } from "./tools.ts";
 import type { Workspace } from "./workspace.ts";
 
 export const ROCKSDB_CRATE = {

@@ -4,6 +4,7 @@ import { spawnSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
 import { DRIVER_SOURCES_DIR } from "../../engines/drivers/catalog.ts";
+import { getToolCommand } from "../system/tool-command.ts";
 
 /** Distributions often have a Go or a Rust that is too old for the engines. */
 const FIXES = {
@@ -15,12 +16,6 @@ const FIXES = {
 };
 
 export type Tool = keyof typeof FIXES;
-
-/** Returns the program and its first arguments. CC and CXX select the compilers, as in make. */
-export function getToolCommand(tool: Tool): string[] {
-  const chosen = { cc: process.env.CC, "c++": process.env.CXX }[tool as string];
-  return (chosen?.trim() || tool).split(/\s+/);
-}
 
 /** Returns what is missing and its fix, or undefined if all tools are installed. */
 export function describeMissingTools(tools: readonly Tool[]): string | undefined {

@@ -1,6 +1,6 @@
 // Measures the resources that a part of a run used on this machine: CPU time, memory, and bytes
 // read from and written to the storage device. The values cover the whole process: the store with
-// all its threads, and the harness.
+// all its threads, and the harness. Only the load generator of native clients is left out.
 //
 // - Memory comes from /proc/self/status: anonymous memory (RssAnon), and pages that are shared with
 //   files or other processes (RssFile and RssShmem, together SHR in `top`). The shared pages
@@ -42,6 +42,13 @@ export interface ProcessCounters {
   readonly files: Pick<FileSystem, "readFileSync">;
 }
 
+/** What the load generator of native clients uses, which is not the engine's. */
+export interface HarnessCosts {
+  /** Returns a counter of its CPU time. */
+  readonly readCpuNs: () => number;
+  readonly residentBytes: number;
+}
+
 const STATUS_PATH = "/proc/self/status";
 const IO_PATH = "/proc/self/io";
 
@@ -68,13 +75,15 @@ interface DeviceBytes {
 /** Measures resource usage from its construction until `end`, which may be called repeatedly. */
 export class CostMeter {
   readonly #counters: ProcessCounters;
+  readonly #harness: HarnessCosts | undefined;
   readonly #cpuAtStartNs: number;
   readonly #deviceAtStart: DeviceBytes | undefined;
   #anonymousBytes: number | undefined;
   #sharedBytes: number | undefined;
 
-  constructor(counters: ProcessCounters = ownProcessCounters) {
+  constructor(counters: ProcessCounters = ownProcessCounters, harness?: HarnessCosts) {
     this.#counters = counters;
+    this.#harness = harness;
     this.sample();
     this.#deviceAtStart = this.#readDeviceBytes();
     this.#cpuAtStartNs = this.#cpuNs();
@@ -84,12 +93,13 @@ export class CostMeter {
   sample(): void {
     const memory = parseMemory(this.#read(STATUS_PATH));
     if (memory === undefined) return;
-    this.#anonymousBytes = Math.max(this.#anonymousBytes ?? 0, memory.anonymousBytes);
+    const anonymousBytes = memory.anonymousBytes - (this.#harness?.residentBytes ?? 0);
+    this.#anonymousBytes = Math.max(this.#anonymousBytes ?? 0, anonymousBytes);
     this.#sharedBytes = Math.max(this.#sharedBytes ?? 0, memory.sharedBytes);
   }
 
   end(): Costs {
-    const cpuNs = this.#cpuNs() - this.#cpuAtStartNs;
+    const cpuNs = Math.max(0, this.#cpuNs() - this.#cpuAtStartNs);
     const device = this.#readDeviceBytes();
     this.sample();
     return { cpuNs, ...this.#getMemoryCosts(), ...computeDeviceCosts(this.#deviceAtStart, device) };
@@ -102,7 +112,7 @@ export class CostMeter {
 
   #cpuNs(): number {
     const { user, system } = this.#counters.cpuUsage();
-    return 1000 * (user + system);
+    return 1000 * (user + system) - Math.round(this.#harness?.readCpuNs() ?? 0);
   }
 
   #readDeviceBytes(): DeviceBytes | undefined {

@@ -12,7 +12,7 @@
 import assert from "node:assert";
 import type { Clock } from "../../engines/storage/machine.ts";
 import type { ReferenceClocks } from "./stopwatch.ts";
-import type { Timer } from "./timer.ts";
+import type { Pausable, Timer } from "./timer.ts";
 
 /** System timers may fire early by this many nanoseconds. */
 const EARLY_NS = 1e6;
@@ -29,6 +29,7 @@ export class PausableTime implements Clock, Timer {
   readonly #clock: Clock;
   readonly #timer: Timer;
   readonly #inFlightCounters = new Set<() => number>();
+  readonly #pausables = new Set<Pausable>();
   #heldCallbacks: (() => void)[] = [];
   #isRunning = true;
   /**
@@ -88,9 +89,14 @@ export class PausableTime implements Clock, Timer {
     };
   }
 
-  trackInFlight(countInFlight: () => number): () => void {
+  trackInFlight(countInFlight: () => number, loop?: Pausable): () => void {
     this.#inFlightCounters.add(countInFlight);
-    return () => this.#inFlightCounters.delete(countInFlight);
+    if (loop !== undefined) this.#pausables.add(loop);
+    if (!this.#isRunning) void loop?.pause();
+    return () => {
+      this.#inFlightCounters.delete(countInFlight);
+      if (loop !== undefined) this.#pausables.delete(loop);
+    };
   }
 
   /**
@@ -106,6 +112,7 @@ export class PausableTime implements Clock, Timer {
       if (generation !== this.#generation) return false;
     }
     this.#isRunning = false;
+    if (this.#pausables.size > 0) await Promise.all([...this.#pausables].map((it) => it.pause()));
     // A callback that is already queued may still send requests in the next event-loop tick.
     const startNs = this.#clock.now();
     do {
@@ -126,6 +133,7 @@ export class PausableTime implements Clock, Timer {
     if (this.#pausedAtNs !== undefined) this.#pausesNs += this.#clock.now() - this.#pausedAtNs;
     this.#pausedAtNs = undefined;
     this.#isRunning = true;
+    for (const loop of this.#pausables) loop.resume();
     const held = this.#heldCallbacks;
     this.#heldCallbacks = [];
     for (const callback of held) this.#timer.nextTurn(callback);

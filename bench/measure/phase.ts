@@ -8,6 +8,7 @@
 // 4. The recorder aggregates the metrics.
 
 import assert from "node:assert/strict";
+import type { DriverEngine } from "../../engines/drivers/driver-engine.ts";
 import type { Engine } from "../../engines/engine.ts";
 import type { Clock } from "../../engines/storage/machine.ts";
 import type { Loop as LoopResult, StoreCalls } from "../../reports/model/result.ts";
@@ -28,6 +29,14 @@ import { ClosedLoop } from "./closed-loop.ts";
 import { evaluateLateness } from "./lateness.ts";
 import { createDispatch, getReplaySpeed, type LoadModel } from "./load-model.ts";
 import { computeQuotas, divideOperations, type OperationLoop } from "./loop.ts";
+import {
+  delegateWrites,
+  estimateWriteBytes,
+  findClientHost,
+  findDriverEngine,
+  NativeClients,
+} from "./native/native-clients.ts";
+import { NativeLoop } from "./native/native-loop.ts";
 import { diffNodeCounters, type NodeCounters } from "./node-counters.ts";
 import { createRecorder } from "./observed-recorder.ts";
 import { OpenLoop } from "./open-loop.ts";
@@ -50,6 +59,8 @@ const HEARTBEAT_NS = 1e8;
 
 export interface RunOptions<S extends MeasuredStore = Engine> {
   readonly engine: S;
+  /** Whether `engine` is a wrapper that native clients must not bypass. Default: false. */
+  readonly isIntercepted?: boolean;
   /** The sample that checks `engine`, for other load generators to share. */
   readonly sample?: KeySample | undefined;
   /** Called after the phase with the other threads that have used `engine`. */
@@ -160,6 +171,8 @@ export interface RunOutcome extends Recording {
   readonly threads?: number;
   /** See `Row`. */
   readonly nativeClients?: "threads" | "goroutines";
+  /** What the generator of native clients has used, if no `watch` has left it out. */
+  readonly harness?: { readonly cpuNs: number; readonly residentBytes: number };
 }
 
 /**
@@ -167,10 +180,40 @@ export interface RunOutcome extends Recording {
  * `keepsFailed` is set.
  */
 export function runPhase(options: RunOptions<MeasuredStore>): Promise<RunOutcome> {
+  const driver = findDriverEngine(options.engine);
+  return driver === undefined ? beginPhase(options) : runOnDriver(options, driver);
+}
+
+function beginPhase(options: RunOptions<MeasuredStore>, native?: NativeClients) {
   options.onBegin?.();
-  options.watch?.begin(options.engine);
+  options.watch?.begin(options.engine, native?.harnessCosts);
   if (options.warmupOperations === 0) options.watch?.beginMeasurement();
-  return new Phase({ ...options, warmupOperations: fitWarmup(options) }).run();
+  return new Phase({ ...options, warmupOperations: fitWarmup(options) }, native).run();
+}
+
+async function runOnDriver(
+  options: RunOptions<MeasuredStore>,
+  driver: DriverEngine,
+): Promise<RunOutcome> {
+  const { engine, workload, insertRetry, lane = ONLY_LANE } = options;
+  const clients = computeQuotas(options).quotas.length;
+  const host = findClientHost(driver);
+  if ("text" in host) {
+    const outcome = await beginPhase(options);
+    return { ...outcome, notes: [...outcome.notes, host] };
+  }
+  // With `readers`, the writes of other load generators must reach the first one as messages.
+  const isForwarded = lane.count > 1 && driver.supports.threads !== "all";
+  const isRetried = (insertRetry?.limit ?? 0) > 0;
+  if (workload instanceof StepWorkload || options.isIntercepted || isRetried || isForwarded) {
+    const waits = clients > 1 && driver.syncsWrites;
+    using threads = waits ? delegateWrites(engine, clients, estimateWriteBytes(workload, 1)) : null;
+    return { ...(await beginPhase(options)), ...(threads && { threads: clients }) };
+  }
+  using native = new NativeClients(options, host, clients);
+  const outcome = await beginPhase(options, native);
+  options.onThreads?.(native.listTurnTakers());
+  return { ...outcome, ...native.fields };
 }
 
 /** Shortens a warm-up whose schedule would use up the time limit, and leave nothing to measure. */
@@ -220,8 +263,10 @@ class Phase {
   readonly #recorder: Recorder;
   readonly #target: Target;
   readonly #notes: RowNote[] = [];
+  /** Present if the clients are threads, which `#target` only serves to evaluate errors. */
+  readonly #native: NativeClients | undefined;
   #loop: OperationLoop | undefined;
-  #openLoop: OpenLoop | undefined;
+  #openLoop: OpenLoop | NativeLoop | undefined;
   /** An embedded engine has neither this nor the next. */
   #rateTime: RateTime | undefined;
   #backlog: BacklogDetector | undefined;
@@ -233,8 +278,9 @@ class Phase {
   #reported: ProgressSnapshot = { ns: 0, finished: 0, succeeded: 0 };
   #statusSnapshot: ProgressSnapshot = this.#reported;
 
-  constructor(options: RunOptions<MeasuredStore>) {
+  constructor(options: RunOptions<MeasuredStore>, native: NativeClients | undefined) {
     this.#options = options;
+    this.#native = native;
     const { workload, phase } = options;
     this.#clock = options.latency ? options.clock : new SparseClock(options.clock);
     const { total, quotas } = computeQuotas(options);
@@ -250,6 +296,7 @@ class Phase {
     this.#replay = createReplay(options, count);
     this.#clients =
       this.#replay?.clients ?? Array.from({ length: count }, (_, client) => createClient(client));
+    this.#prepareNativeLoop(options.warmupOperations);
     this.#stopwatch = new Stopwatch(options.clock, options.timer.reference);
     this.#startNs = this.#stopwatch.startNs;
     this.#recorder = createRecorder(options.watch?.profiler, {
@@ -282,7 +329,10 @@ class Phase {
     this.#options.signal.addEventListener("abort", onAbort);
     this.#reported = { ns: this.#startNs, finished: 0, succeeded: 0 };
     this.#statusSnapshot = this.#reported;
-    this.#options.onStart?.(() => this.#recorder.operations);
+    this.#options.onStart?.(() => {
+      this.#collect();
+      return this.#recorder.operations;
+    });
     if (this.#options.warmupOperations === 0) this.#nodesAtStart = this.#readNodes();
     this.#heartbeat();
     try {
@@ -295,6 +345,8 @@ class Phase {
       this.#options.signal.removeEventListener("abort", onAbort);
     }
     const outcome = this.#finish();
+    // Native clients leave their last results to `#finish`.
+    if (outcome.failure !== undefined && this.#options.keepsFailed !== true) throw outcome.failure;
     if (this.#nodesAtStart === undefined) return outcome;
     const [before, after] = [await this.#nodesAtStart, await this.#readNodes()!];
     const fields = diffNodeCounters(before, after, outcome.watched?.costs);
@@ -310,9 +362,12 @@ class Phase {
     const warmup = this.#options.warmupOperations;
     const isWarmingUp = warmup > 0 && !this.#isOver();
     if (isWarmingUp) {
+      const quotas = divideOperations(warmup, this.#clients.length);
       await this.#drive(
-        new ClosedLoop(this.#createLoopOptions(divideOperations(warmup, this.#clients.length))),
+        this.#createNativeLoop() ?? new ClosedLoop(this.#createLoopOptions(quotas)),
       );
+      this.#collect();
+      this.#prepareNativeLoop(0);
       this.#warmupFinished = this.#loop!.finished;
       this.#loop = undefined;
       if (this.#timeIsUp) this.#notes.push("the warm-up was ended by the time limit");
@@ -325,11 +380,14 @@ class Phase {
     const count = this.#clients.length;
     const rateTime = "newTarget" in engine ? new ClosedRateTime(this.#recorder, count) : undefined;
     this.#rateTime = rateTime;
-    await this.#drive(new ClosedLoop({ ...this.#createLoopOptions(this.#quotas), take }, rateTime));
+    const loopOptions = { ...this.#createLoopOptions(this.#quotas), take };
+    await this.#drive(this.#createNativeLoop() ?? new ClosedLoop(loopOptions, rateTime));
   }
 
   async #runOpen(): Promise<void> {
     if (this.#isOver()) return;
+    this.#openLoop = this.#createNativeLoop();
+    if (this.#openLoop !== undefined) return this.#drive(this.#openLoop);
     const observers = "newTarget" in this.#options.engine && {
       rateTime: new OpenRateTime(this.#recorder),
       backlog: new BacklogDetector(this.#clients.length),
@@ -338,7 +396,7 @@ class Phase {
     const loop = new OpenLoop({
       ...this.#createLoopOptions(this.#quotas),
       ...(observers && { observers }),
-      dispatch: this.#createSchedule(),
+      dispatch: this.#createSchedule(this.#options.clock.now()),
       spin: this.#options.spin === true,
       warmup: {
         operations: this.#options.warmupOperations,
@@ -349,9 +407,36 @@ class Phase {
     await this.#drive(loop);
   }
 
+  /** Prepares the first loop of a phase with this warm-up. */
+  #prepareNativeLoop(warmupOperations: number): void {
+    if (this.#native === undefined) return;
+    const measured = this.#quotas.reduce((sum, quota) => sum + quota, 0);
+    const plan =
+      this.#options.offer.kind === "closed"
+        ? { operations: warmupOperations || measured }
+        : {
+            operations: Number.POSITIVE_INFINITY,
+            dispatch: this.#createSchedule(0),
+            warmupOperations,
+          };
+    this.#native.prepare(this.#clients, plan);
+  }
+
+  #createNativeLoop(): NativeLoop | undefined {
+    const { clock, timer, signal, sliceNs, phase } = this.#options;
+    const parts = { clock, timer, signal, sliceNs, recorder: this.#recorder, target: this.#target };
+    return this.#native?.createLoop(parts, phase === "load");
+  }
+
+  /** Records the results that native clients have left so far. */
+  #collect(): void {
+    if (this.#loop instanceof NativeLoop) this.#loop.collect();
+  }
+
   async #drive(loop: OperationLoop): Promise<void> {
     this.#loop = loop;
-    const end = this.#options.timer.trackInFlight?.(() => loop.outstanding);
+    const pausable = loop instanceof NativeLoop ? loop : undefined;
+    const end = this.#options.timer.trackInFlight?.(() => loop.outstanding, pausable);
     const running = loop.run();
     await (this.#target.supervise?.(running, this.#options) ?? running).finally(end);
   }
@@ -370,13 +455,13 @@ class Phase {
     };
   }
 
-  #createSchedule(): Dispatch {
-    const { offer, workload, warmupOperations, clock, lane = ONLY_LANE } = this.#options;
+  #createSchedule(nowNs: number): Dispatch {
+    const { offer, workload, warmupOperations, lane = ONLY_LANE } = this.#options;
     assert(offer.kind === "open", "only an open loop has a schedule");
-    if (this.#replay !== undefined) return this.#replay.begin(clock.now());
+    if (this.#replay !== undefined) return this.#replay.begin(nowNs);
     const warmups = divideOperations(warmupOperations, this.#clients.length);
     const quotas = this.#quotas.map((quota, client) => quota + warmups[client]!);
-    const startNs = clock.now() + (1e9 / offer.ratePerSec) * (lane.index / lane.count);
+    const startNs = nowNs + (1e9 / offer.ratePerSec) * (lane.index / lane.count);
     return createDispatch(offer, { startNs, quotas, seed: workload.seed + lane.index });
   }
 
@@ -388,6 +473,7 @@ class Phase {
   readonly #heartbeat = (): void => {
     const nowNs = this.#options.clock.now();
     const { maxSeconds = Number.POSITIVE_INFINITY, status, onHeartbeat } = this.#options;
+    this.#collect();
     this.#recorder.onHeartbeat(nowNs);
     const { operations, writes, partStartNs } = this.#recorder;
     const isDone = onHeartbeat?.({ ns: nowNs, operations, writes });
@@ -434,6 +520,8 @@ class Phase {
   #finish(): RunOutcome {
     const nowNs = this.#stopwatch.stop();
     const interrupted = this.#options.signal.aborted;
+    this.#collect();
+    const { notes: nativeNotes = [], harness } = this.#native?.evaluate(nowNs) ?? {};
     const watched = this.#options.watch?.end();
     const recording = this.#recorder.finish(nowNs);
     if (recording.operations === 0 && this.#timeIsUp) {
@@ -467,8 +555,9 @@ class Phase {
       partial: failure !== undefined || (interrupted && unfinished),
       ...(failure === undefined ? {} : { failure }),
       ...(isCutShort ? { cutShortOf: this.#total } : {}),
-      notes: [...this.#notes, ...(this.#target.notes?.() ?? [])],
+      notes: [...this.#notes, ...nativeNotes, ...(this.#target.notes?.() ?? [])],
       watched,
+      ...(harness && watched === undefined && { harness }),
       ...(this.#target.storeCalls && { storeCalls: { ...this.#target.storeCalls } }),
       ...(meanValueBytes !== undefined && { meanValueBytes }),
       ...(leftOutShare > 0 && { leftOutShare }),

@@ -75,7 +75,7 @@ export interface StorePromises {
 
 /** A store that can be opened. */
 export interface StoreModule<S extends MeasuredStore = MeasuredStore>
-  extends Pick<EngineModule, "name" | "version" | "binding" | "supports"> {
+  extends Pick<EngineModule, "name" | "version" | "binding" | "supports" | "isDriver"> {
   /** Notes to add to each of the store's result rows. */
   readonly notes?: readonly RowNote[];
   /** The parts of `name`. Default: it is the name of the engine alone. */

@@ -4,6 +4,13 @@
 
 import { RAW_REFERENCE, type ReferenceClocks } from "./stopwatch.ts";
 
+/** A loop that sends without callbacks of a timer, so that holding them back cannot pause it. */
+export interface Pausable {
+  /** Stops sending. Resolves when no request is in flight, or when `resume` is called. */
+  pause(): Promise<void>;
+  resume(): void;
+}
+
 /** Schedules callbacks, each of which runs once. */
 export interface Timer {
   /** How late `after` may fire, in nanoseconds. The default is a little over a millisecond. */
@@ -25,7 +32,7 @@ export interface Timer {
    * the clock when there are none. A count of Infinity prevents pausing. Returns a function that
    * unregisters it.
    */
-  trackInFlight?(countInFlight: () => number): () => void;
+  trackInFlight?(countInFlight: () => number, loop?: Pausable): () => void;
 }
 
 /** 24.8 days; for longer delays `setTimeout` calls back immediately. */

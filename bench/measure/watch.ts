@@ -11,7 +11,7 @@ import type { Engine, EngineStats } from "../../engines/engine.ts";
 import type { Clock } from "../../engines/storage/machine.ts";
 import type { Row } from "../../reports/model/result.ts";
 import type { OperationKind } from "../../workloads/workload.ts";
-import { CostMeter, type Costs, type ProcessCounters } from "./costs.ts";
+import { CostMeter, type Costs, type HarnessCosts, type ProcessCounters } from "./costs.ts";
 import { ProcessCosts } from "./process-costs.ts";
 import type { Progress } from "./progress.ts";
 import type { NonEngineStore, WatchedEvent } from "./store.ts";
@@ -79,6 +79,7 @@ export class Watch {
   /** Bytes that clients had written when the measurement began. */
   #userBytesAtStart: number | undefined;
   #engine: WatchedStore | undefined;
+  #harness: HarnessCosts | undefined;
   #last: { readonly succeeded: number; readonly elapsedNs: number } | undefined;
   #stateDueNs = 0;
   /**
@@ -113,8 +114,9 @@ export class Watch {
   }
 
   /** Starts a row. */
-  begin(engine: WatchedStore): void {
+  begin(engine: WatchedStore, harness?: HarnessCosts): void {
     this.#engine = engine;
+    this.#harness = harness;
     this.#meter = undefined;
     this.#last = undefined;
     this.#lastStats = this.#samples.begin(() => engine.stats());
@@ -131,7 +133,8 @@ export class Watch {
     if (engine === undefined) return;
     this.#userBytesAtStart = readUserBytes(engine);
     if (this.processes !== undefined) this.#meter = new ProcessCosts(this.processes);
-    else if (engine.isElsewhere !== true) this.#meter = new CostMeter(this.#counters);
+    else if (engine.isElsewhere !== true)
+      this.#meter = new CostMeter(this.#counters, this.#harness);
     this.profiler?.beginMeasurement();
   }
 

@@ -5,6 +5,7 @@ import { DB_BENCH_BATCH_SIZE } from "../../workloads/db-bench/benchmarks.ts";
 import { DbBenchWorkload } from "../../workloads/db-bench/db-bench-workload.ts";
 import { StepWorkload } from "../../workloads/steps/step-workload.ts";
 import { OperationKind, type Workload, type WorkloadClient } from "../../workloads/workload.ts";
+import { delegateWrites, estimateWriteBytes } from "../measure/native/native-clients.ts";
 import { runPhase } from "../measure/phase.ts";
 import { countRowOperations } from "../measure/result.ts";
 import { makeWorkload } from "../measure/shared-workload.ts";
@@ -64,6 +65,9 @@ export class ContinuedRun {
     const workload = this.#workload;
     for (let i = this.#clients.length; i < clients; i++)
       this.#clients.push(selectWrites(workload.runClient(i, this.run.clients), workload));
+    // A driver's writes are made by threads like those of the run, whose sessions may differ.
+    const writeCount = this.#shape === "batches" ? DB_BENCH_BATCH_SIZE : 1;
+    using _threads = delegateWrites(store, clients, estimateWriteBytes(workload, writeCount));
     if (this.#shape === "batches" && !("newTarget" in store)) {
       for (let i = 0; i < BATCHES; i++) await store.batch(this.#buildBatch());
       return;
@@ -88,6 +92,7 @@ export class ContinuedRun {
       heartbeatNs: HEARTBEAT_NS,
       latency: true,
       notFoundFails: false,
+      isIntercepted: true,
     }).finally(() => onSteps?.(undefined));
     activity.inserted += countRowOperations(outcome, ["INSERT"]);
     activity.deleted += countRowOperations(outcome, ["DELETE", "EXPIRE"]);

@@ -500,7 +500,8 @@ class Execution {
     const run: RunOptions<MeasuredStore> = {
       ...this.#createPhaseOptions(engine),
       sample: this.#storeState.check.sample,
-      onThreads: this.#storeState.check.onThreads,
+      ...(!this.#target.isKeptByUser && { onThreads: this.#storeState.check.onThreads }),
+      ...(isWaiting && { isIntercepted: true }),
       phase: isLoad ? "load" : "run",
       clients,
       offer,

@@ -6,6 +6,7 @@ import { countSucceeded } from "../../reports/analysis/latencies.ts";
 import { DB_BENCH_BATCH_SIZE, findDbBenchmark } from "../../workloads/db-bench/benchmarks.ts";
 import { DbBenchWorkload } from "../../workloads/db-bench/db-bench-workload.ts";
 import type { Workload } from "../../workloads/workload.ts";
+import { delegateWrites, estimateWriteBytes } from "../measure/native/native-clients.ts";
 import {
   runBatchPass,
   runCompaction,
@@ -25,9 +26,7 @@ export function measureShape(
   const { shape, reverse } = workload.benchmark;
   const { operationCount: limit, recordCount } = workload;
   if (shape === "compaction") return runCompaction(run);
-  if (shape === "batches") {
-    return runBatchPass({ ...run, workload, expected: limit, batchSize: DB_BENCH_BATCH_SIZE });
-  }
+  if (shape === "batches") return measureBatches(run, limit);
   if (shape === "scan") {
     return runScanPass({ ...run, reverse, limit, expected: Math.min(limit, recordCount) });
   }
@@ -37,6 +36,14 @@ export function measureShape(
   const ratio = compressionRatio === undefined ? {} : { compressionRatio };
   const writer = new DbBenchWorkload({ benchmark: "overwrite", ...sizes, ...ratio, seed });
   return runWithConcurrentWriter(run, writer, opsPerSec);
+}
+
+async function measureBatches(run: RunOptions, expected: number): Promise<RunOutcome> {
+  const { engine, clients, workload } = run;
+  const batchBytes = estimateWriteBytes(workload, DB_BENCH_BATCH_SIZE);
+  using delegation = clients > 1 ? delegateWrites(engine, clients, batchBytes) : undefined;
+  const outcome = await runBatchPass({ ...run, expected, batchSize: DB_BENCH_BATCH_SIZE });
+  return { ...outcome, ...(delegation && { threads: outcome.loop.clients }) };
 }
 
 /** Returns whether the workload always uses a single client, however many were requested. */

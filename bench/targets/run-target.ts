@@ -126,6 +126,8 @@ export interface RunTarget {
    * Whether the store still holds the records of an earlier trial, so that it need not be loaded.
    */
   readonly isPreloaded?: boolean;
+  /** Whether the store is the user's own, to which no check may write. Default: false. */
+  readonly isKeptByUser?: boolean;
   /** Whether the store certainly has no records at first. Absent if its results are not checked. */
   readonly beginsEmpty?: boolean;
   /**
@@ -266,8 +268,10 @@ export function createSessionTarget<S extends MeasuredStore>(
   const { run, clock, timer, watch, dir, isPreloaded = false } = parts;
   const { durability, cacheBytes, clients, engineSettings: settings, cluster } = run;
   // "tick" commits all writes of an event-loop tick together, and "one" commits each write
-  // separately. Cluster nodes always group the writes of their clients.
-  const writeGrouping = clients > 1 || cluster !== undefined ? "tick" : "one";
+  // separately. Cluster nodes always group the writes of their clients. The clients of a driver
+  // commit by themselves, as the threads of a program do.
+  const isGrouped = cluster !== undefined || (clients > 1 && module.isDriver !== true);
+  const writeGrouping = isGrouped ? "tick" : "one";
   const sessionOptions = { durability, cacheBytes, writeGrouping, settings, watch } as const;
   const session = new StoreSession({
     module,
@@ -311,12 +315,11 @@ export function createKeptTarget(
   const fillOpen: RunTarget["fill"] = async (load) => {
     await keepStoreOpen(await rest.open(parts.run.durability)).fill(load);
   };
-  const opened = { ...rest, fill: place === undefined ? fill : fillOpen };
+  const opened = { ...rest, fill: place === undefined ? fill : fillOpen, isKeptByUser: true };
   if (parts.run.cores === undefined) return opened;
   return {
     ...opened,
-    // The threads end with the phase, and no check may write to the user's own store.
-    measure: async ({ onThreads: _, ...options }, shared, run) => {
+    measure: async (options, shared, run) => {
       const { measure, end } = await startLoadSources(
         { run, tls: parts.tls, onOutput: parts.onOutput },
         place,

@@ -1,7 +1,8 @@
 // The engine interface over one session of a driver.
 //
-// Calls block the event loop. Concurrent clients therefore reach the engine as one batch for each
-// tick (gathering-engine.ts), which lends it a group commit that it may not have itself.
+// Calls block the event loop. Each write is a commit of its own, unless `writeGrouping` is "tick",
+// as in a cluster node. The clients of a benchmark have their own threads and sessions
+// (bench/measure/native/).
 //
 // Invariants:
 //  I1. Every open cursor and snapshot is in `#readers`, so that it is released before the session.
@@ -15,17 +16,29 @@ import type {
   EngineOptions,
   EngineStats,
   ExportedSettings,
+  MaybePromise,
   ScanChunk,
   ScanOptions,
   Snapshot,
 } from "../engine.ts";
 import { EngineError } from "../errors.ts";
 import { GatheringEngine } from "../native/gathering-engine.ts";
-import { CHUNK_BYTES, CHUNK_RECORDS, type NativeFolder } from "../native/native-engine.ts";
+import {
+  CHUNK_BYTES,
+  CHUNK_RECORDS,
+  type NativeFolder,
+  sharesCommits,
+} from "../native/native-engine.ts";
 import { countChunkGarbage, countGarbage } from "../storage/garbage.ts";
 import { createRecordBuffer, type RecordBuffer } from "../storage/record.ts";
 import type { DriverDescription } from "./description.ts";
-import { ABSENT, type DriverFunctions, getThreadBuffer, readError } from "./library.ts";
+import {
+  ABSENT,
+  createDriverError,
+  type DriverFunctions,
+  getThreadBuffer,
+  readError,
+} from "./library.ts";
 
 const EMPTY = new Uint8Array(0);
 const SeekFlag = { reverse: 1, keysOnly: 2 } as const;
@@ -35,6 +48,17 @@ export interface DriverSession {
   readonly description: DriverDescription;
   readonly functions: DriverFunctions;
   readonly handle: number;
+  /** The session that opened the store, to which others attach. */
+  readonly firstHandle: number;
+}
+
+/** Makes writes on other threads. Its methods copy their arguments. */
+export interface WriteDelegate {
+  /** Whether it has space for a write or a batch of this size. */
+  canTake(bytes: number): boolean;
+  /** @param value undefined for a delete */
+  write(key: Uint8Array, value: Uint8Array | undefined): Promise<void>;
+  batch(batch: WriteBatch): Promise<void>;
 }
 
 interface Reader {
@@ -45,6 +69,10 @@ interface Reader {
 
 export class DriverEngine extends GatheringEngine implements Engine {
   readonly session: DriverSession;
+  readonly driverEngine = this;
+  writeDelegate: WriteDelegate | undefined;
+  /** Ends the sessions that were attached without the engine's knowledge. */
+  beforeClose: (() => void) | undefined;
   readonly #handle: number;
   readonly #get: DriverFunctions["get"];
   readonly #put: DriverFunctions["put"];
@@ -52,13 +80,40 @@ export class DriverEngine extends GatheringEngine implements Engine {
   /** The start of the buffer, as long as the last value. Most values have the same length. */
   #lastValue: Uint8Array = EMPTY;
   readonly #readers: Reader[] = [];
+  #isAbandoned = false;
 
   constructor(session: DriverSession, options: EngineOptions, folder: NativeFolder) {
-    super(session.description, options, folder);
+    const gathers = options.writeGrouping === "tick" && sharesCommits(options);
+    super(session.description, options, folder, gathers);
     this.session = session;
     this.#handle = session.handle;
     this.#get = session.functions.get;
     this.#put = session.functions.put;
+  }
+
+  /** Whether each write must survive a loss of power. */
+  get syncsWrites(): boolean {
+    return this.durability === "sync" || this.durability === "group" || this.#isGuarding;
+  }
+
+  override put(key: Uint8Array, value: Uint8Array): MaybePromise<void> {
+    if (!this.writeDelegate?.canTake(key.length + value.length)) return super.put(key, value);
+    this.checkAndCountWrite(key, value);
+    return this.writeDelegate.write(key, value);
+  }
+
+  override delete(key: Uint8Array): MaybePromise<void> {
+    if (!this.writeDelegate?.canTake(key.length)) return super.delete(key);
+    this.checkAndCountWrite(key, EMPTY);
+    return this.writeDelegate.write(key, undefined);
+  }
+
+  override batch(batch: Batch): MaybePromise<void> {
+    // Each write has three offsets, and up to three bytes of padding.
+    const isTaken = this.writeDelegate?.canTake(batch.byteLength + 15 * batch.count);
+    if (!isTaken || batch.count === 0) return super.batch(batch);
+    this.checkAndCountBatch(batch);
+    return this.writeDelegate!.batch(WriteBatch.of(batch));
   }
 
   scan(options: ScanOptions = {}): DriverCursor {
@@ -119,6 +174,37 @@ export class DriverEngine extends GatheringEngine implements Engine {
     throw readError(result, `engine ${this.name}: ${what}`, this.dataDir);
   }
 
+  /** Converts the negative result of another session's call to an error. */
+  createError(result: number, what: string, message: string): EngineError {
+    return createDriverError(result, `engine ${this.name}: ${what}`, message, this.dataDir);
+  }
+
+  /** Returns why a key and a value exceed the limits of the driver; undefined if they do not. */
+  describeRefusal(key: Uint8Array, value: Uint8Array): string | undefined {
+    const { minKeyBytes, maxKeyBytes, maxValueBytes } = this.supports;
+    if (key.length < minKeyBytes || key.length > maxKeyBytes) {
+      const range = `${minKeyBytes} to ${maxKeyBytes}`;
+      return `a key has ${key.length} bytes, but only ${range} are supported`;
+    }
+    if (value.length <= maxValueBytes) return undefined;
+    return `a value has ${value.length} bytes, but at most ${maxValueBytes} are supported`;
+  }
+
+  /** Adds the keys and values that other sessions have read and written to the statistics. */
+  countUserBytes(readBytes: number, writtenBytes: number): void {
+    this.userBytesRead += readBytes;
+    this.userBytesWritten += writtenBytes;
+  }
+
+  /**
+   * Gives the store up while another thread is blocked in a call. The driver is not called again,
+   * since it might block too, and the store stays open until the process ends.
+   */
+  abandon(): void {
+    this.closed = true;
+    this.#isAbandoned = true;
+  }
+
   /** Removes a cursor or snapshot from the open ones. Returns false if it was closed before. */
   removeReader(reader: Reader): boolean {
     if (reader.slot < 0) return false;
@@ -162,13 +248,16 @@ export class DriverEngine extends GatheringEngine implements Engine {
   }
 
   protected async syncStore(): Promise<void> {
+    if (this.closed) this.beforeClose?.();
+    if (this.#isAbandoned) return;
     this.commitPending();
-    if (this.#sync === 1) return;
+    if (this.syncsWrites) return;
     this.guardFlushed();
     this.check(this.session.functions.sync(this.#handle), "sync");
   }
 
   protected async closeStore(): Promise<void> {
+    if (this.#isAbandoned) return;
     while (this.#readers.length > 0) this.#readers.at(-1)!.close();
     this.check(this.session.functions.close(this.#handle), "close");
   }
@@ -183,7 +272,7 @@ export class DriverEngine extends GatheringEngine implements Engine {
   }
 
   get #sync(): number {
-    return this.durability === "sync" || this.durability === "group" || this.#isGuarding ? 1 : 0;
+    return this.syncsWrites ? 1 : 0;
   }
 
   #readText(result: number, what: string): string {

@@ -67,7 +67,8 @@ function openStore(description: DriverDescription, options: EngineOptions): Driv
   const handle = functions.open(folder.dataDir, text, cacheBytes, flags, buffer, buffer.length);
   try {
     if (handle < 0) throw readError(handle, `cannot open ${dir}`, folder.dataDir);
-    return new DriverEngine({ description, functions, handle }, options, folder);
+    const session = { description, functions, handle, firstHandle: handle };
+    return new DriverEngine(session, options, folder);
   } catch (error) {
     if (handle >= 0) functions.close(handle);
     throw handleOpenFailure(error, options, folder);
@@ -79,11 +80,16 @@ function attachStore(description: DriverDescription, shared: EngineHandle) {
   const functions = loadDriver(description);
   return attachTo(shared, (owner) => {
     const [folder, buffer] = [getAttachedFolder(shared), getThreadBuffer()];
-    const handle = functions.attach!(shared.native as number, buffer, buffer.length);
+    const firstHandle = shared.native as number;
+    const handle = functions.attach!(firstHandle, buffer, buffer.length);
     if (handle < 0) throw readError(handle, `engine ${description.name}: attach`, folder.dataDir);
     const isWriter = threads === "all";
     const options = isWriter ? completeOptions(shared.options) : createReaderOptions(shared);
-    const local = new DriverEngine({ description, functions, handle }, options, folder);
+    const local = new DriverEngine(
+      { description, functions, handle, firstHandle },
+      options,
+      folder,
+    );
     return { local, writer: isWriter ? local : owner, readsManyBySnapshot: snapshot };
   });
 }

@@ -150,6 +150,15 @@ const ERROR_CODES: Readonly<Record<number, EngineErrorCode>> = {
 export function readError(result: number, what: string, dataDir: string): EngineError {
   const text = Buffer.from(getThreadBuffer().buffer, 0, 64 * 1024);
   const message = text.toString("utf8", 0, Math.max(0, text.indexOf(0)));
+  return createDriverError(result, what, message, dataDir);
+}
+
+export function createDriverError(
+  result: number,
+  what: string,
+  message: string,
+  dataDir: string,
+): EngineError {
   const code = ERROR_CODES[result];
   if (code === undefined) return convertNativeError(new Error(message), what, dataDir);
   if (code === "ENGINE_OPTION") {

@@ -26,9 +26,10 @@ export abstract class GatheringEngine extends NativeEngine {
     module: Pick<EngineModule, "name" | "supports">,
     options: EngineOptions,
     folder: NativeFolder,
+    gathers = sharesCommits(options),
   ) {
     super(module, options, folder);
-    this.#groupCommit = sharesCommits(options)
+    this.#groupCommit = gathers
       ? new MicrotaskGroupCommit(() => this.#commitGathered())
       : undefined;
     this.#isScratch = options.scratch === true;

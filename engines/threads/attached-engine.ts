@@ -52,7 +52,7 @@ type Writer = Pick<Engine, "put" | "delete" | "batch" | "flush">;
 /** The operations that an attached engine runs in this thread. */
 type LocalEngine = Pick<
   Engine,
-  "name" | "supports" | "get" | "getMany" | "scan" | "snapshot" | "stats" | "close"
+  "name" | "supports" | "get" | "getMany" | "scan" | "snapshot" | "stats" | "close" | "driverEngine"
 >;
 
 interface AttachedEngineDeps {
@@ -89,6 +89,7 @@ class AttachedEngine implements Engine {
   readonly name: string;
   readonly supports: Capabilities;
   readonly durability: Durability;
+  readonly driverEngine: unknown;
   readonly #local: LocalEngine;
   readonly #owner: OwnerLink;
   readonly #writer: Writer;
@@ -100,6 +101,7 @@ class AttachedEngine implements Engine {
     this.name = local.name;
     this.supports = { ...local.supports, compact: false, verify: false, checkpoint: false };
     this.durability = handle.options.durability;
+    this.driverEngine = local.driverEngine;
     this.#local = local;
     this.#owner = owner;
     this.#writer = writer;

@@ -24,6 +24,7 @@ const WEIGHTS = {
   threads: Weight.critical,
   "memory-budget": Weight.critical,
   "slow-library": Weight.critical,
+  "no-threads": Weight.critical,
   "page-cache": Weight.critical,
   "unreachable-nodes": Weight.critical,
   "missed-fault": Weight.critical,

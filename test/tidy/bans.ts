@@ -54,6 +54,14 @@ const DRIVER_BUILDS: Exemption = {
   path: "bench/drivers/",
   reason: "builds drivers with the toolchains of this machine",
 };
+const CLIENT_HOST: Exemption = {
+  path: "bench/measure/native/host.ts",
+  reason: "compiles the threads that call a driver",
+};
+const CLIENT_POOL: Exemption = {
+  path: "bench/measure/native/client-pool.ts",
+  reason: "native threads wake the event loop through a pipe",
+};
 const GUARD: Exemption = {
   path: "cluster/simulation/world/guard.ts",
   reason: "blocks access to the real system during a simulation",
@@ -249,6 +257,8 @@ export const BANS: readonly Ban[] = [
       { path: "bench/stores/repair-cluster.ts", reason: "copies a damaged folder" },
       RUNNER,
       DRIVER_BUILDS,
+      CLIENT_HOST,
+      CLIENT_POOL,
       MICRO_THREADS,
       GUARD,
       { path: "reports/files/write.ts", reason: "writes reports to disk" },
@@ -332,6 +342,7 @@ export const BANS: readonly Ban[] = [
         reason: "trusts the certificate of its test server",
       },
       { path: "test/support/free-port.ts", reason: "reserves ports" },
+      CLIENT_POOL,
       GUARD,
     ],
   },
@@ -374,7 +385,7 @@ export const BANS: readonly Ban[] = [
         GATE,
         GUARD,
       ],
-      ...[FAULT_COMMANDS, SERVER_NETWORK, MICRO_THREADS, DRIVER_BUILDS],
+      ...[FAULT_COMMANDS, SERVER_NETWORK, MICRO_THREADS, DRIVER_BUILDS, CLIENT_HOST],
       {
         path: "bench/fault-suite/recorded-cycles.ts",
         reason: "traces a writing process with strace",

@@ -3,10 +3,12 @@
 // file slows down each garbage collection and each start of a child process. Vitest has such a
 // limit only for its `vm` pools (https://vitest.dev/config/vmmemorylimit).
 
-import { ForksPoolWorker, type PoolRunnerInitializer } from "vitest/node";
+import { ForksPoolWorker, type PoolRunnerInitializer, type WorkerRequest } from "vitest/node";
 
 const NAME = "bounded-forks";
 const HEAP_BYTES_MAX = 256 * 2 ** 20;
+/** This file loads a Go runtime, which cannot be unloaded and handles the process's signals. */
+const LAST_FILE = "/goroutines.test.ts";
 /**
  * Node starts a child process by `fork`, which copies the page tables of the parent. They are small
  * if malloc asks for huge pages (glibc's manual, "Memory Allocation Tunables").
@@ -18,6 +20,7 @@ class BoundedWorker extends ForksPoolWorker {
   /** Makes the process send the size of its heap after each file. */
   readonly reportMemory = true;
   #heapBytes = 0;
+  #hasRunLastFile = false;
 
   override async start(): Promise<void> {
     await super.start();
@@ -26,8 +29,14 @@ class BoundedWorker extends ForksPoolWorker {
     });
   }
 
+  override send(request: WorkerRequest): void {
+    const files = request.type === "run" ? request.context.files : [];
+    if (files.some(({ filepath }) => filepath.endsWith(LAST_FILE))) this.#hasRunLastFile = true;
+    super.send(request);
+  }
+
   canReuse(): boolean {
-    return this.#heapBytes < HEAP_BYTES_MAX;
+    return this.#heapBytes < HEAP_BYTES_MAX && !this.#hasRunLastFile;
   }
 }
 

@@ -129,7 +129,7 @@ export class RecordLayout {
     if (!fits) throw this.createMismatchError(`a record of ${record.length} bytes`);
   }
 
-  private createMismatchError(actual: string): WorkloadError {
+  createMismatchError(actual: string): WorkloadError {
     const expectedFields = `${this.fieldCount} fields of ${this.constant ? "" : "up to "}`;
     return new WorkloadError(
       "WORKLOAD_RECORD",

@@ -1,5 +1,6 @@
 // Shows the calls of an engine to a sample of keys. All workloads reach an engine through this
 // class, so none needs a check of its own. The load loops get the engine's own values and promises.
+// Native clients bypass it, and report their calls afterwards (../native/sample-replay.ts).
 
 import { WriteBatch } from "../../../engines/batch.ts";
 import type { Batch, Cursor, Engine, MaybePromise, ScanOptions } from "../../../engines/engine.ts";
@@ -24,6 +25,8 @@ export class CheckedEngine implements Engine {
   readonly name: Engine["name"];
   readonly supports: Engine["supports"];
   readonly durability: Engine["durability"];
+  readonly driverEngine: unknown;
+  readonly sample: KeySample;
   /** Whether the run has called `getMany`. */
   usesGetMany = false;
   /** The largest limit of the run's forward scans; 0 if it had none. */
@@ -31,30 +34,30 @@ export class CheckedEngine implements Engine {
   /** The run's first scan that could be too long to be checked in full. */
   longScan: ScanOptions | undefined;
   readonly #engine: Engine;
-  readonly #sample: KeySample;
   readonly #sorted: readonly SampledKey[];
 
   constructor(engine: Engine, sample: KeySample) {
     this.name = engine.name;
     this.supports = engine.supports;
     this.durability = engine.durability;
+    this.driverEngine = engine.driverEngine;
     this.#engine = engine;
-    this.#sample = sample;
+    this.sample = sample;
     this.#sorted = sample.listKeys().sort((a, b) => compareKeys(a.key, b.key));
   }
 
   get(key: Uint8Array): MaybePromise<Uint8Array | undefined> {
-    return this.#sample.wantsRead(key) ? this.#getSampled(key) : this.#engine.get(key);
+    return this.sample.wantsRead(key) ? this.#getSampled(key) : this.#engine.get(key);
   }
 
   put(key: Uint8Array, value: Uint8Array): MaybePromise<void> {
-    if (!this.#sample.wantsWrite(key, 0, key.length)) return this.#engine.put(key, value);
-    return this.#endWrite(this.#sample.beginWrite(key, value), this.#engine.put(key, value));
+    if (!this.sample.wantsWrite(key, 0, key.length)) return this.#engine.put(key, value);
+    return this.#endWrite(this.sample.beginWrite(key, value), this.#engine.put(key, value));
   }
 
   delete(key: Uint8Array): MaybePromise<void> {
-    if (!this.#sample.wantsWrite(key, 0, key.length)) return this.#engine.delete(key);
-    return this.#endWrite(this.#sample.beginWrite(key, undefined), this.#engine.delete(key));
+    if (!this.sample.wantsWrite(key, 0, key.length)) return this.#engine.delete(key);
+    return this.#endWrite(this.sample.beginWrite(key, undefined), this.#engine.delete(key));
   }
 
   batch(given: Batch): MaybePromise<void> {
@@ -65,10 +68,10 @@ export class CheckedEngine implements Engine {
     for (let i = 0; i < batch.count; i++) {
       const start = batch.keyStart(i);
       const end = start + batch.keyLength(i);
-      if (!this.#sample.wantsWrite(bytes, start, end)) continue;
+      if (!this.sample.wantsWrite(bytes, start, end)) continue;
       const value = batch.isDelete(i) ? undefined : bytes.subarray(end, end + batch.valueLength(i));
       written ??= [];
-      written.push(this.#sample.beginWrite(bytes.subarray(start, end), value));
+      written.push(this.sample.beginWrite(bytes.subarray(start, end), value));
     }
     const acknowledged = this.#engine.batch(given);
     if (written !== undefined) for (const each of written) this.#endWrite(each, acknowledged);
@@ -77,14 +80,26 @@ export class CheckedEngine implements Engine {
 
   getMany(keys: readonly Uint8Array[]): MaybePromise<(Uint8Array | undefined)[]> {
     this.usesGetMany = true;
-    for (const key of keys) if (this.#sample.wantsRead(key)) return this.#getManySampled(keys);
+    for (const key of keys) if (this.sample.wantsRead(key)) return this.#getManySampled(keys);
     return this.#engine.getMany(keys);
   }
 
   scan(options: ScanOptions = {}): Cursor {
-    const { limit = 0, reverse } = options;
+    return this.wantsScan(options) ? this.#scanSampled(options) : this.#engine.scan(options);
+  }
+
+  /** Call before each scan. Returns whether it must get a check from `beginScanCheck`. */
+  wantsScan({ limit = 0, reverse }: ScanOptions): boolean {
     if (!reverse) this.scanLimitMax = Math.max(this.scanLimitMax, limit);
-    return this.#sample.wantsScan(limit) ? this.#scanSampled(options) : this.#engine.scan(options);
+    return this.sample.wantsScan(limit);
+  }
+
+  beginScanCheck(options: ScanOptions): ScanCheck {
+    const { gte, limit = -1 } = options;
+    if (limit < 0 || limit > ROWS_MAX) {
+      this.longScan ??= { ...options, ...(gte && { gte: new Uint8Array(gte) }) };
+    }
+    return new ScanCheck(this.sample, this.#sorted, options);
   }
 
   readonly snapshot: Engine["snapshot"] = () => this.#engine.snapshot();
@@ -98,34 +113,30 @@ export class CheckedEngine implements Engine {
 
   /** This and the next methods are separate, since a function with a closure always allocates. */
   #getSampled(key: Uint8Array): MaybePromise<Uint8Array | undefined> {
-    const [copy, time] = [new Uint8Array(key), this.#sample.time];
-    const check = (value?: Uint8Array) => this.#sample.checkRead("a get", copy, value, time);
+    const [copy, time] = [new Uint8Array(key), this.sample.time];
+    const check = (value?: Uint8Array) => this.sample.checkRead("a get", copy, value, time);
     return observe(this.#engine.get(key), check);
   }
 
   #getManySampled(keys: readonly Uint8Array[]): MaybePromise<(Uint8Array | undefined)[]> {
-    const [copies, time] = [keys.map((key) => new Uint8Array(key)), this.#sample.time];
+    const [copies, time] = [keys.map((key) => new Uint8Array(key)), this.sample.time];
     return observe(this.#engine.getMany(keys), (values) => {
-      copies.forEach((key, i) => void this.#sample.checkRead("a getMany", key, values?.[i], time));
+      copies.forEach((key, i) => void this.sample.checkRead("a getMany", key, values?.[i], time));
     });
   }
 
   #endWrite(sampled: SampledKey | undefined, acknowledged: MaybePromise<void>): MaybePromise<void> {
     if (sampled === undefined) return acknowledged;
     if (acknowledged instanceof Promise) return this.#endWriteLater(sampled, acknowledged);
-    this.#sample.endWrite(sampled);
+    this.sample.endWrite(sampled);
   }
 
   #endWriteLater(sampled: SampledKey, acknowledged: Promise<void>): Promise<void> {
-    return observe(acknowledged, () => this.#sample.endWrite(sampled));
+    return observe(acknowledged, () => this.sample.endWrite(sampled));
   }
 
   #scanSampled(options: ScanOptions): Cursor {
-    const { gte, limit = -1 } = options;
-    if (limit < 0 || limit > ROWS_MAX) {
-      this.longScan ??= { ...options, ...(gte && { gte: new Uint8Array(gte) }) };
-    }
-    const check = new ScanCheck(this.#sample, this.#sorted, options);
+    const check = this.beginScanCheck(options);
     const cursor = this.#engine.scan(options);
     const addChunk = check.addChunk.bind(check);
     return { next: () => observe(cursor.next(), addChunk), close: () => cursor.close() };

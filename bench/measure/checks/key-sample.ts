@@ -85,9 +85,9 @@ const COUNTED_READS = 2048;
 const HOT_FILTER_BITS = 11;
 const DIGESTS_MAX = 256;
 /** After its first reads, a run checks few enough that they do not affect the 99th percentile. */
-const FIRST_READS = 1024;
+export const FIRST_READS = 1024;
 const FIRST_SCANNED_ROWS = 8192;
-const READS_SKIPPED = 250;
+export const READS_SKIPPED = 250;
 
 const ABSENT = -1;
 const LENGTH_UNIT = 2 ** 32;

@@ -12,7 +12,7 @@ export interface Turn {
   readonly write?: { readonly value: Value };
 }
 
-/** Calls `takeTurn` in one thread. */
+/** Calls `takeTurn` in one thread. Turns must not overlap. */
 export type TakeTurn = (turn: Turn) => Promise<Value>;
 
 const KEYS_MIN = 8;
@@ -33,7 +33,11 @@ export async function checkThreads(
   threads: readonly TakeTurn[],
   keys: readonly Uint8Array[],
 ): Promise<string | undefined> {
-  const readInAll = (key: Uint8Array) => Promise.all(threads.map((take) => take({ key })));
+  const readInAll = async (key: Uint8Array) => {
+    const values: Value[] = [];
+    for (const take of threads) values.push(await take({ key }));
+    return values;
+  };
   for (let i = 0; i < Math.max(KEYS_MIN, threads.length); i++) {
     const [key, writer] = [keys[i % keys.length]!, threads[i % threads.length]!];
     const [original] = await readInAll(key);

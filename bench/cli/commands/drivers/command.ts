@@ -7,6 +7,7 @@ import type { DriverStatus } from "../../../../reports/model/drivers.ts";
 import { buildDriver } from "../../../drivers/build.ts";
 import { getDriverStatus } from "../../../drivers/status.ts";
 import { omitRepeatedFixes } from "../../../drivers/tools.ts";
+import { buildThreadHost } from "../../../measure/native/host.ts";
 import { Exit, parseChoice, parseList } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
 import { Interrupt } from "../../terminal/interrupt.ts";
@@ -77,6 +78,8 @@ async function buildDrivers(
   } finally {
     interrupt.close();
   }
+  const hostProblem = ready.length > 0 ? buildThreadHost() : undefined;
+  if (hostProblem !== undefined) context.warn(`cannot build the client threads: ${hostProblem}`);
   context.out(formatStatuses(ready));
   const lines = omitRepeatedFixes(problems);
   const isFatal = lines.length > 0 && (named.length > 0 || ready.length === 0);

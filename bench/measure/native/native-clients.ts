@@ -1,0 +1,231 @@
+// Decides how the clients of a phase call a driver.
+//
+// Each client is a native thread with its own session, as in a program that embeds the engine, and
+// no JavaScript runs between its operations. If JavaScript must see each call, as for the steps of
+// a workload file, only the writes that wait go to these threads.
+
+import os from "node:os";
+import { DriverEngine } from "../../../engines/drivers/driver-engine.ts";
+import type { Engine } from "../../../engines/engine.ts";
+import { createNote, type Note } from "../../../reports/model/row-notes.ts";
+import { OperationKind, type Workload, type WorkloadClient } from "../../../workloads/workload.ts";
+import { CoreWorkload } from "../../../workloads/ycsb/core-workload.ts";
+import { CheckedEngine } from "../checks/checked-engine.ts";
+import type { TakeTurn } from "../checks/thread-turns.ts";
+import type { HarnessCosts } from "../costs.ts";
+import type { LoadModel } from "../load-model.ts";
+import { ClientPool } from "./client-pool.ts";
+import { DirectCalls } from "./direct-calls.ts";
+import { type ClientHost, loadClientHost } from "./host.ts";
+import { fillQueue, NativeLoop, type NativeLoopParts } from "./native-loop.ts";
+import { type FeedPlan, OperationFeed } from "./operation-feed.ts";
+import { Mode } from "./protocol.ts";
+import { SampleReplay } from "./sample-replay.ts";
+
+/** The queue holds this many records, within these bounds, to outlast a delay of the generator. */
+const QUEUE = { records: 4096, bytesMin: 1 << 20, bytesMax: 4 << 20 };
+/** So much of a sampled scan is checked. */
+const CHUNK_BYTES = 16 << 10;
+/** The queue of `delegateWrites` has space for a write of each client, within these bounds. */
+const DELEGATED_BYTES = { writeMin: 128 << 10, queueMax: 128 << 20 };
+/** A usual key, with the offsets that a batch adds. */
+const BATCHED_KEY_BYTES = 64;
+/** After a run, so many of the clients take turns to write and to read. */
+const TURN_TAKERS_MAX = 4;
+/** Beyond this share of the time, the generator or the order of keys has lowered the rate. */
+const LOST_SHARE_MAX = 0.2;
+/** A process that keeps this share of the cores busy has none to spare for the generator. */
+const SATURATED_SHARE = 0.85;
+
+const GENERATOR_NOTE = createNote(
+  "bottleneck",
+  "the load generator took over a fifth of the clients' time, so the engine is faster than shown",
+);
+const ORDER_NOTE = createNote(
+  "workload",
+  "the clients spent over a fifth of their time waiting for earlier operations on the same keys, " +
+    "which lowers the rate and is not part of the latencies",
+);
+
+/** Returns the driver behind a store and its wrappers; undefined if it has none. */
+export function findDriverEngine(store: object): DriverEngine | undefined {
+  const { driverEngine } = store as Pick<Engine, "driverEngine">;
+  return driverEngine instanceof DriverEngine ? driverEngine : undefined;
+}
+
+/** Returns the host of a driver's clients, or the note for a run without one. */
+export function findClientHost(driver: DriverEngine): ClientHost | Note {
+  const host = loadClientHost(driver.session.description);
+  if (typeof host !== "string") return host;
+  const effect = "its clients were not threads, so their calls waited for each other and for Node";
+  const fix = "install a C compiler, or set RINGBENCH_DRIVERS to a folder of `drivers build`";
+  return createNote("no-threads", `${effect}: ${host}; ${fix}`);
+}
+
+/** Returns the space for a batch of a workload's records. A workload file may write any size. */
+export function estimateWriteBytes({ recordBytesMax }: Workload, count: number): number {
+  return Math.max(count * (recordBytesMax + BATCHED_KEY_BYTES), DELEGATED_BYTES.writeMin);
+}
+
+/**
+ * Until the result is disposed, the writes of a driver return promises, and native threads make
+ * them. Returns undefined if the store is no driver, if its other threads cannot write, or if they
+ * already do.
+ *
+ * @param writeBytes a longer write is made by this thread
+ */
+export function delegateWrites(
+  store: object,
+  clients: number,
+  writeBytes: number,
+): Disposable | undefined {
+  const driver = findDriverEngine(store);
+  if (driver?.supports.threads !== "all" || driver.writeDelegate !== undefined) return undefined;
+  const host = findClientHost(driver);
+  if ("text" in host) return undefined;
+  const valueBytes = Math.min(writeBytes, DELEGATED_BYTES.queueMax / 4);
+  const isLarge = writeBytes > DELEGATED_BYTES.writeMin;
+  const queueBytes = isLarge
+    ? Math.min((clients + 2) * valueBytes, DELEGATED_BYTES.queueMax)
+    : QUEUE.bytesMax;
+  const size = { clients, valueBytes, chunkBytes: 0, queueBytes };
+  const calls = new DirectCalls(ClientPool.acquire(driver, host, size));
+  driver.writeDelegate = calls;
+  return {
+    [Symbol.dispose]() {
+      driver.writeDelegate = undefined;
+      calls[Symbol.dispose]();
+    },
+  };
+}
+
+interface NativeClientsOptions {
+  /** The driver, or its `CheckedEngine`. */
+  readonly engine: object;
+  readonly workload: Workload;
+  readonly offer: LoadModel;
+}
+
+type LoopParts = Pick<
+  NativeLoopParts,
+  "clock" | "timer" | "signal" | "recorder" | "target" | "sliceNs"
+>;
+
+/** The native clients of one phase, which may have a loop for its warm-up and one after it. */
+export class NativeClients implements Disposable {
+  readonly #options: NativeClientsOptions;
+  readonly #pool: ClientPool;
+  readonly #replay: SampleReplay | undefined;
+  #prepared: Pick<NativeLoopParts, "feed" | "plan"> | undefined;
+  #loop: NativeLoop | undefined;
+  /** The counters when the last loop was created. */
+  #before = { harnessCpuNs: 0, processCpuNs: 0, orderedNs: 0 };
+
+  /** Starts the clients, unless an earlier phase has. Throws EngineError if they cannot start. */
+  constructor(options: NativeClientsOptions, host: ClientHost, clients: number) {
+    const { engine, workload } = options;
+    const driver = findDriverEngine(engine)!;
+    const valueBytes = Math.min(workload.recordBytesMax, driver.supports.maxValueBytes);
+    const recordsBytes = isWriting(workload) ? QUEUE.records * valueBytes : 0;
+    const queueBytes = Math.max(QUEUE.bytesMin, Math.min(QUEUE.bytesMax, recordsBytes));
+    const chunkBytes = workload.kinds.includes(OperationKind.scan) ? CHUNK_BYTES : 0;
+    this.#options = options;
+    this.#pool = ClientPool.acquire(driver, host, { clients, valueBytes, chunkBytes, queueBytes });
+    this.#replay = engine instanceof CheckedEngine ? SampleReplay.of(engine) : undefined;
+  }
+
+  /** The fields of the row. */
+  get fields() {
+    return { threads: this.#pool.threadCount, nativeClients: this.#pool.host.kind };
+  }
+
+  get harnessCosts(): HarnessCosts {
+    const pool = this.#pool;
+    return { readCpuNs: () => pool.readHarnessCpuNs(), residentBytes: pool.residentBytes };
+  }
+
+  /** Draws the first operations of the next loop. Call it before the clock starts. */
+  prepare(clients: readonly WorkloadClient[], plan: FeedPlan): void {
+    const { workload, offer } = this.#options;
+    const pool = this.#pool;
+    pool.configure({
+      isOpenLoop: offer.kind === "open",
+      thinkNs: offer.kind === "closed" ? 1e6 * (offer.thinkMs ?? 0) : 0,
+      layout: workload instanceof CoreWorkload ? workload.layout : undefined,
+      ticks: this.#replay?.ticks,
+    });
+    const feed = new OperationFeed({ pool, workload, clients, replay: this.#replay }, plan);
+    fillQueue(pool, feed);
+    this.#prepared = { feed, plan };
+  }
+
+  /** Returns the loop that was prepared. */
+  createLoop(parts: LoopParts, isLoad: boolean): NativeLoop {
+    const { workload } = this.#options;
+    const pool = this.#pool;
+    const isLent =
+      pool.mode === Mode.lent || (pool.mode === Mode.readers && (isLoad || isWriting(workload)));
+    const own = { pool, workload, replay: this.#replay, isLent };
+    this.#loop = new NativeLoop({ ...parts, ...this.#prepared!, ...own });
+    this.#before = this.#readCounters();
+    return this.#loop;
+  }
+
+  /** Returns the notes on the last loop, which has just ended, and what its generator has used. */
+  evaluate(nowNs: number) {
+    const { offer } = this.#options;
+    if (this.#loop === undefined) return undefined;
+    const pool = this.#pool;
+    const now = this.#readCounters();
+    const generatorNs = now.harnessCpuNs - this.#before.harnessCpuNs;
+    const harness = { cpuNs: Math.round(generatorNs), residentBytes: pool.residentBytes };
+    // The rate of any other load is an input, and `lateness.ts` evaluates an open loop.
+    if (offer.kind === "open" || offer.thinkMs) return { notes: [], harness };
+    const elapsedNs = nowNs - this.#loop.startNs;
+    const cores = os.availableParallelism();
+    const processCpuNs = now.processCpuNs - this.#before.processCpuNs;
+    const lacksCore =
+      processCpuNs > SATURATED_SHARE * cores * elapsedNs && pool.threadCount >= cores;
+    const takenNs = pool.mode === Mode.lent ? generatorNs : lacksCore ? generatorNs / cores : 0;
+    const lostNs = Math.max(takenNs, this.#loop.starvedNs);
+    const orderedNs = (now.orderedNs - this.#before.orderedNs) / pool.threadCount;
+    const notes = [
+      ...(lostNs > LOST_SHARE_MAX * elapsedNs ? [GENERATOR_NOTE] : []),
+      ...(orderedNs > LOST_SHARE_MAX * elapsedNs ? [ORDER_NOTE] : []),
+    ];
+    return { notes, harness };
+  }
+
+  /** Returns some of the clients, for a check after the phase. */
+  listTurnTakers(): TakeTurn[] {
+    const pool = this.#pool;
+    if (pool.mode === Mode.lent) return [];
+    const count = Math.min(pool.threadCount, TURN_TAKERS_MAX);
+    const spacing = (pool.threadCount - 1) / Math.max(1, count - 1);
+    return Array.from({ length: count }, (_, i) => async ({ key, write }) => {
+      const { engine } = pool;
+      using calls = new DirectCalls(pool.retain(), Math.round(i * spacing));
+      if (write === undefined) return await calls.get(key);
+      if (pool.mode === Mode.threads) await calls.write(key, write.value);
+      else await (write.value === undefined ? engine.delete(key) : engine.put(key, write.value));
+      return undefined;
+    });
+  }
+
+  [Symbol.dispose](): void {
+    // A phase may end before a loop that was prepared has begun.
+    this.#prepared?.feed.takeBack(0);
+    this.#pool.release();
+  }
+
+  #readCounters() {
+    const { user, system } = process.cpuUsage();
+    const { orderedNs } = this.#pool;
+    const harnessCpuNs = this.#pool.readHarnessCpuNs();
+    return { harnessCpuNs, processCpuNs: 1000 * (user + system), orderedNs };
+  }
+}
+
+function isWriting({ kinds }: Workload): boolean {
+  return kinds.some((kind) => kind !== OperationKind.read && kind !== OperationKind.scan);
+}

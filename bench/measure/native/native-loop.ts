@@ -1,0 +1,235 @@
+// The generator's side of a closed or an open loop whose clients are native threads.
+//
+//  1. Before the clock starts, the queue is filled.
+//  2. Whenever the bell rings, the results are recorded and the queue is filled again. If the
+//     driver needs this thread for its calls, the loop alternates between those and that work.
+//  3. To pause or to stop, the queue is closed, and the calls in flight are awaited.
+//
+// The last results are left to `collect`, so that recording them is not part of the elapsed time.
+
+import { Histogram } from "../../../reports/hdr/histogram.ts";
+import type { OperationLoop } from "../loop.ts";
+import type { Pausable, Timer } from "../timer.ts";
+import type { ClientPool } from "./client-pool.ts";
+import type { FeedPlan, OperationFeed } from "./operation-feed.ts";
+import { Mode } from "./protocol.ts";
+import { type ReaderParts, ResultReader } from "./result-reader.ts";
+
+/** Clients that have run out of work get this many bytes of operations at a time. */
+const PUBLISHED_BYTES = 8192;
+/** How long this thread makes calls for the clients before it generates again. */
+const LENT_NS = 1e6;
+/** A timer may fire half of this late, so a shorter wait takes event-loop ticks. */
+const TIMER_WAIT_NS_MIN = 2.4e6;
+/** The bell can miss the end of a call that coincides with the closing of the queue. */
+const DRAIN_POLL_NS = 2e6;
+/** After an interrupt, a call that takes this long is abandoned. */
+const INTERRUPT_GRACE_NS = 1e9;
+
+export interface NativeLoopParts extends ReaderParts {
+  readonly feed: OperationFeed;
+  readonly plan: FeedPlan;
+  readonly timer: Timer;
+  readonly signal: AbortSignal;
+  /** Whether the driver needs this thread for some of the calls. */
+  readonly isLent: boolean;
+  readonly sliceNs?: number | undefined;
+}
+
+/** Fills the queue, which may be closed. */
+export function fillQueue({ queue }: ClientPool, feed: OperationFeed): void {
+  feed.append(queue.freeBytes);
+  queue.publish();
+}
+
+export class NativeLoop implements OperationLoop, Pausable {
+  /** How late the generator itself was with each operation of an open loop. */
+  readonly workLateness = new Histogram();
+  /** The number of due operations that were not sent when the loop was stopped. */
+  backlog = 0;
+  /** The time for which the generator has held up the clients. */
+  starvedNs = 0;
+  startNs = 0;
+  readonly #parts: NativeLoopParts;
+  readonly #pool: ClientPool;
+  readonly #reader: ResultReader;
+  /** A pause holds back the callbacks of the measurement's timer. */
+  readonly #timer: Timer;
+  readonly #ended = Promise.withResolvers<void>();
+  #state: "new" | "running" | "ended" = "new";
+  #stoppedNs: number | undefined;
+  #interruptedNs: number | undefined;
+  #paused: PromiseWithResolvers<void> | undefined;
+  /** The time that the clock has counted during pauses, while their last calls were awaited. */
+  #closedNs = 0;
+  #closedAtNs = 0;
+  #isStepQueued = false;
+  #cancelTimer: (() => void) | undefined;
+
+  constructor(parts: NativeLoopParts) {
+    const { dispatch, warmupOperations = 0 } = parts.plan;
+    this.#parts = parts;
+    this.#pool = parts.pool;
+    this.#timer = parts.timer.underlying ?? parts.timer;
+    this.#reader = new ResultReader(parts, dispatch !== undefined, warmupOperations);
+    this.workLateness.recordCount(0, parts.feed.count);
+  }
+
+  get finished(): number {
+    return this.#reader.finished;
+  }
+
+  get outstanding(): number {
+    return this.#state !== "running" || this.#pool.isIdle ? 0 : 1;
+  }
+
+  /** A client that finds no operation begins the next one at once, and so does not look late. */
+  get lateness(): Histogram {
+    const [own, { lateness }] = [this.workLateness, this.#reader];
+    return own.valueAtPercentile(99) > lateness.valueAtPercentile(99) ? own : lateness;
+  }
+
+  run(): Promise<void> {
+    this.#state = "running";
+    this.startNs = this.#parts.clock.now();
+    this.#pool.listen(this.#step);
+    this.#pool.queue.requestRefill();
+    this.#open();
+    return this.#ended.promise;
+  }
+
+  stop(): void {
+    this.#pool.queue.close();
+    this.#stoppedNs ??= this.#parts.clock.now();
+    this.#queueStep();
+  }
+
+  pause(): Promise<void> {
+    this.#pool.queue.close();
+    if (this.#paused === undefined) this.#closedAtNs = this.#parts.clock.now();
+    this.#paused ??= Promise.withResolvers();
+    if (this.#state !== "running") this.#paused.resolve();
+    this.#queueStep();
+    return this.#paused.promise;
+  }
+
+  resume(): void {
+    if (this.#paused === undefined) return;
+    this.#paused.resolve();
+    this.#paused = undefined;
+    if (this.#state !== "running") return;
+    this.#closedNs += this.#parts.clock.now() - Math.max(this.startNs, this.#closedAtNs);
+    this.#open();
+  }
+
+  collect(): void {
+    this.#reader.readAll();
+  }
+
+  get #isDraining(): boolean {
+    return this.#stoppedNs !== undefined || this.#paused !== undefined;
+  }
+
+  #open(): void {
+    if (!this.#isDraining) this.#pool.open(this.#parts.clock, this.startNs, this.#closedNs);
+    if (this.#isDraining || this.#parts.isLent || this.#pool.queue.isEmpty) this.#queueStep();
+  }
+
+  #queueStep(): void {
+    if (this.#isStepQueued || this.#state !== "running") return;
+    this.#isStepQueued = true;
+    this.#timer.nextTurn(() => {
+      this.#isStepQueued = false;
+      this.#step();
+    });
+  }
+
+  readonly #step = (): void => {
+    if (this.#state !== "running") return;
+    this.#cancelTimer?.();
+    try {
+      this.#pool.arm();
+      const { isLent, sliceNs = LENT_NS } = this.#parts;
+      const mustLend = isLent && !(this.#isDraining && this.#pool.isIdle);
+      const waitNs = mustLend ? this.#pool.lend(sliceNs) : 0;
+      this.#pool.arm();
+      if (this.#isDraining) this.#drain();
+      else if (this.#parts.feed.isExhausted && this.#pool.queue.isEmpty) this.#finishIfIdle();
+      else this.#refill();
+      if (mustLend) this.#lendAgain(waitNs);
+    } catch (error) {
+      this.#pool.queue.close();
+      this.#end();
+      this.#ended.reject(error);
+    }
+  };
+
+  #lendAgain(waitNs: number): void {
+    if (waitNs < TIMER_WAIT_NS_MIN || this.#pool.mode !== Mode.lent) this.#queueStep();
+    else this.#cancelTimer = this.#timer.after(waitNs - TIMER_WAIT_NS_MIN / 2, this.#step);
+  }
+
+  #refill(): void {
+    const { feed, target } = this.#parts;
+    const { queue } = this.#pool;
+    this.#reader.readAll();
+    if (target.fatal !== undefined) {
+      this.stop();
+      return;
+    }
+    for (let freeBytes = queue.freeBytes; freeBytes > 0 && !feed.isExhausted; ) {
+      const [dueNs, count] = [feed.nextDueNs, feed.count];
+      freeBytes -= feed.append(Math.min(freeBytes, PUBLISHED_BYTES));
+      this.#publish(dueNs, feed.count - count);
+    }
+    this.#pool.takeStarvedSinceNs();
+    if (!feed.isExhausted && !queue.requestRefill()) this.#queueStep();
+  }
+
+  #publish(firstDueNs: number, count: number): void {
+    const pool = this.#pool;
+    const starvedSinceNs = pool.takeStarvedSinceNs();
+    pool.queue.publish();
+    pool.wakeAll();
+    let lateNs = 0;
+    if (starvedSinceNs !== undefined) {
+      const nowNs = this.#parts.clock.now();
+      this.starvedNs += Math.max(0, nowNs - starvedSinceNs);
+      lateNs = Math.max(0, nowNs - this.startNs - firstDueNs);
+    }
+    if (this.#parts.plan.dispatch !== undefined) this.workLateness.recordCount(lateNs, count);
+  }
+
+  #finishIfIdle(): void {
+    if (this.#pool.isIdle) this.#finish();
+  }
+
+  #drain(): void {
+    const { clock, signal } = this.#parts;
+    if (this.#pool.isIdle) {
+      if (this.#stoppedNs === undefined) this.#paused!.resolve();
+      else this.#finish();
+      return;
+    }
+    if (signal.aborted) this.#interruptedNs ??= clock.now();
+    if (clock.now() - (this.#interruptedNs ?? Number.POSITIVE_INFINITY) > INTERRUPT_GRACE_NS) {
+      this.#pool.engine.abandon();
+      this.#finish();
+    } else this.#cancelTimer = this.#timer.after(DRAIN_POLL_NS, this.#step);
+  }
+
+  #finish(): void {
+    this.#pool.queue.close();
+    if (this.#stoppedNs !== undefined) {
+      this.backlog = this.#parts.feed.takeBack(this.#stoppedNs - this.startNs);
+    }
+    this.#end();
+    this.#ended.resolve();
+  }
+
+  #end(): void {
+    this.#state = "ended";
+    this.#pool.listen(undefined);
+    this.#paused?.resolve();
+  }
+}

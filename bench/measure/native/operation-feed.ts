@@ -1,0 +1,252 @@
+// Draws the operations of a workload ahead of the native clients, as one sequence.
+//
+//  1. The logical clients contribute in turn, and any free thread takes the next operation. So the
+//     sequence does not depend on the speed of the threads.
+//  2. An operation waits for the earlier ones on its key, if one of them changes whether the key
+//     exists. In a trace, it also does so for any write. Other operations on one key overlap, as in
+//     a service.
+//  3. An insert is acknowledged to the workload once so many later ones have been drawn as may be
+//     in flight. YCSB then reads keys of the age that its own threads would read.
+//  4. A phase leaves its unsent operations to the next phase of the same clients.
+
+import type { DriverEngine } from "../../../engines/drivers/driver-engine.ts";
+import { TraceWorkload } from "../../../workloads/patterns/trace.ts";
+import {
+  type Operation,
+  OperationKind,
+  type Workload,
+  type WorkloadClient,
+} from "../../../workloads/workload.ts";
+import type { Dispatch } from "../schedule.ts";
+import { newOperation } from "../target.ts";
+import type { ClientPool } from "./client-pool.ts";
+import {
+  createNativeOperation,
+  type NativeOperation,
+  type UnsentOperations,
+} from "./operation-queue.ts";
+import { ACTION_MASK, Action, Flag, ORDER_SLOTS, OWN_TAG_SHIFT } from "./protocol.ts";
+import type { SampleReplay } from "./sample-replay.ts";
+
+/** The generator's bits of a tag: the kind of the operation, and two flags. */
+const KIND_MASK = 7 << OWN_TAG_SHIFT;
+export const OwnFlag = { warmup: 8 << OWN_TAG_SHIFT, expiry: 16 << OWN_TAG_SHIFT } as const;
+
+export function getTagKind(tag: number): OperationKind {
+  return ((tag & KIND_MASK) >> OWN_TAG_SHIFT) as OperationKind;
+}
+
+/** The operations of one loop. */
+export interface FeedPlan {
+  /** Their number, with the warm-up; Infinity if it is unlimited, or left to the schedule. */
+  readonly operations: number;
+  /** The schedule of an open loop, which begins at the time 0. */
+  readonly dispatch?: Dispatch;
+  /** So many of the first operations get `OwnFlag.warmup`. Default: 0. */
+  readonly warmupOperations?: number;
+}
+
+/** What the phases of one set of logical clients share. */
+interface Sequence {
+  nextClient: number;
+  /** The most recently returned operations are last, and come first. */
+  readonly unsent: UnsentOperations[];
+  /** The key numbers of the inserts that were drawn last. */
+  readonly unacknowledged: number[];
+}
+
+const sequences = new WeakMap<WorkloadClient, Sequence>();
+
+const NO_BYTES = new Uint8Array(0);
+const { read, update, insert, scan, readModifyWrite, delete: remove } = OperationKind;
+/** The actions by kind. An update of one field is a merge. */
+const ACTIONS = [Action.get, Action.put, Action.put, Action.scan, Action.merge, Action.delete];
+
+interface FeedParts {
+  readonly pool: ClientPool;
+  readonly workload: Workload;
+  readonly clients: readonly WorkloadClient[];
+  readonly replay: SampleReplay | undefined;
+}
+
+export class OperationFeed {
+  /** The number of operations that were appended. */
+  count = 0;
+  readonly #parts: FeedParts;
+  readonly #engine: DriverEngine;
+  readonly #plan: FeedPlan;
+  readonly #sequence: Sequence;
+  readonly #drawn = newOperation();
+  readonly #next = createNativeOperation();
+  readonly #order: KeyOrder | undefined;
+  readonly #insertsInFlight: number;
+  #warmupLeft: number;
+
+  constructor(parts: FeedParts, plan: FeedPlan) {
+    const { pool, workload, clients } = parts;
+    this.#parts = parts;
+    this.#engine = pool.engine;
+    this.#plan = plan;
+    this.#warmupLeft = plan.warmupOperations ?? 0;
+    this.#sequence = sequences.get(clients[0]!) ?? {
+      nextClient: 0,
+      unsent: [],
+      unacknowledged: [],
+    };
+    sequences.set(clients[0]!, this.#sequence);
+    this.#order = pool.threadCount > 1 ? createKeyOrder(workload) : undefined;
+    // Clients spend nearly all their time in writes that sync, and hardly any in other ones.
+    this.#insertsInFlight = pool.engine.syncsWrites ? pool.threadCount - 1 : 0;
+  }
+
+  /** The due time of the next operation; 0 in a closed loop, and Infinity after the last one. */
+  get nextDueNs(): number {
+    const { operations, dispatch } = this.#plan;
+    if (this.count >= operations) return Number.POSITIVE_INFINITY;
+    return dispatch === undefined ? 0 : dispatch.dueNs();
+  }
+
+  get isExhausted(): boolean {
+    return this.nextDueNs === Number.POSITIVE_INFINITY;
+  }
+
+  /** Appends operations until they have at least so many bytes, or none is left. Returns those. */
+  append(wantedBytes: number): number {
+    const { queue } = this.#parts.pool;
+    const next = this.#next;
+    let bytes = 0;
+    while (bytes < wantedBytes) {
+      next.dueNs = this.nextDueNs;
+      if (next.dueNs === Number.POSITIVE_INFINITY) break;
+      if (this.#plan.dispatch === undefined) this.#takeInTurn();
+      else this.#takeScheduled(this.#plan.dispatch);
+      this.#addFlags(next);
+      bytes += queue.append(next);
+      this.count++;
+    }
+    return bytes;
+  }
+
+  /** Takes back the operations of the closed queue. Returns how many were due at that time. */
+  takeBack(elapsedNs: number): number {
+    const unsent = this.#parts.pool.queue.takeUnsent();
+    this.#sequence.unsent.push(unsent);
+    const { dispatch } = this.#plan;
+    return dispatch === undefined ? 0 : unsent.countDue(elapsedNs) + dispatch.backlog(elapsedNs);
+  }
+
+  #takeInTurn(): void {
+    const sequence = this.#sequence;
+    const { unsent } = sequence;
+    while (unsent.length > 0) {
+      if (unsent.at(-1)!.takeNext(this.#next)) {
+        this.#next.tag &= ACTION_MASK | KIND_MASK;
+        return;
+      }
+      unsent.pop();
+    }
+    const { clients } = this.#parts;
+    this.#draw(clients[sequence.nextClient]!);
+    if (++sequence.nextClient >= clients.length) sequence.nextClient = 0;
+  }
+
+  #takeScheduled(dispatch: Dispatch): void {
+    const client = dispatch.take();
+    // Only the schedule of a trace has expiries, and it chooses the operation of its client.
+    if (dispatch.isExpiry === undefined) this.#takeInTurn();
+    else this.#draw(this.#parts.clients[client]!);
+    if (dispatch.isExpiry?.(client) === true) this.#next.tag |= OwnFlag.expiry;
+    dispatch.release(client);
+  }
+
+  #draw(client: WorkloadClient): void {
+    const drawn = this.#drawn;
+    const next = this.#next;
+    client.next(drawn);
+    const { kind, key, field } = drawn;
+    const action = kind === update && field >= 0 ? Action.merge : ACTIONS[kind]!;
+    next.tag = action | (kind << OWN_TAG_SHIFT);
+    next.key = key;
+    next.value = action === Action.put || action === Action.merge ? drawn.value : NO_BYTES;
+    next.argument = kind === scan ? drawn.scanLength : field;
+    next.slot = findSlot(drawn.keyNumber);
+    if (kind === insert) this.#acknowledgeEarlier(drawn);
+    const refusal = this.#engine.describeRefusal(key, next.value);
+    if (refusal === undefined) return;
+    if (kind === scan) {
+      // A bound may have any length, and the bytes beyond the longest key do not affect the order.
+      next.key = key.subarray(0, this.#engine.supports.maxKeyBytes + 1);
+      return;
+    }
+    next.tag = Action.refuse | (kind << OWN_TAG_SHIFT);
+    next.key = NO_BYTES;
+    next.value = Buffer.from(refusal);
+  }
+
+  #acknowledgeEarlier({ keyNumber }: Operation): void {
+    const { unacknowledged } = this.#sequence;
+    unacknowledged.push(keyNumber);
+    while (unacknowledged.length > this.#insertsInFlight) {
+      this.#parts.workload.acknowledge(unacknowledged.shift()!);
+    }
+  }
+
+  #addFlags(next: NativeOperation): void {
+    const { replay, workload } = this.#parts;
+    const kind = getTagKind(next.tag);
+    if (this.#warmupLeft > 0) {
+      if ((next.tag & OwnFlag.expiry) === 0) this.#warmupLeft--;
+      next.tag |= OwnFlag.warmup | (this.#warmupLeft === 0 ? Flag.urgent : 0);
+    }
+    this.#order?.assignTicket(next, kind);
+    if ((next.tag & ACTION_MASK) === Action.refuse) return;
+    if (replay?.wants(next) === true) next.tag |= Flag.details | Flag.sampled;
+    if (workload.check !== undefined && (kind === read || kind === readModifyWrite)) {
+      next.tag |= Flag.details;
+    }
+  }
+}
+
+/** 2^32 divided by the golden ratio, which separates numbers that differ only in high bits. */
+const GOLDEN = 0x9e3779b9 | 0;
+
+/** Neighbouring numbers, such as those of concurrent inserts, never share a slot. */
+function findSlot(keyNumber: number): number {
+  return ((keyNumber | 0) + Math.imul(keyNumber / 2 ** 32, GOLDEN)) & (ORDER_SLOTS - 1);
+}
+
+function createKeyOrder(workload: Workload): KeyOrder | undefined {
+  const isTrace = workload instanceof TraceWorkload;
+  const exclusive: OperationKind[] = [
+    insert,
+    remove,
+    ...(isTrace ? [update, readModifyWrite] : []),
+  ];
+  const { kinds } = workload;
+  const isNeeded = kinds.some((kind) => exclusive.includes(kind)) && (isTrace || kinds.length > 1);
+  return isNeeded ? new KeyOrder(exclusive) : undefined;
+}
+
+/**
+ * A ticket lock for readers and writers in each slot of keys. An exclusive operation waits for all
+ * earlier ones of its slot, and any other operation for those up to the last exclusive one.
+ */
+class KeyOrder {
+  readonly #exclusiveKinds: number;
+  readonly #issued = new Int32Array(ORDER_SLOTS);
+  readonly #lastExclusive = new Int32Array(ORDER_SLOTS);
+
+  constructor(exclusive: readonly OperationKind[]) {
+    this.#exclusiveKinds = exclusive.reduce((bits: number, kind) => bits | (1 << kind), 0);
+  }
+
+  assignTicket(next: NativeOperation, kind: OperationKind): void {
+    const { slot } = next;
+    const earlier = this.#issued[slot]!;
+    const isExclusive = (this.#exclusiveKinds & (1 << kind)) !== 0;
+    next.tag |= Flag.ordered;
+    next.ticket = isExclusive ? earlier : this.#lastExclusive[slot]!;
+    this.#issued[slot] = earlier + 1;
+    if (isExclusive) this.#lastExclusive[slot] = earlier + 1;
+  }
+}

@@ -1,0 +1,159 @@
+// Shows the sampled calls of native clients to the check of results, in the order in which they
+// began and ended.
+//
+// A client takes a tick from a shared counter before and after each sampled call, so the ticks
+// order the calls of all threads without a gap. A result arrives later than its first tick, and
+// everything from that tick on waits for it.
+//
+// Operations are selected when they are drawn, which is before the earlier ones are replayed. The
+// sample only shrinks meanwhile, so no write that it needs is missed.
+
+import type { ScanChunk } from "../../../engines/engine.ts";
+import type { Workload } from "../../../workloads/workload.ts";
+import type { CheckedEngine } from "../checks/checked-engine.ts";
+import { FIRST_READS, type KeySample, READS_SKIPPED } from "../checks/key-sample.ts";
+import type { NativeOperation } from "./operation-queue.ts";
+import { ACTION_MASK, Action, ResultWord } from "./protocol.ts";
+import type { ResultDetails, ResultLane } from "./result-lane.ts";
+
+type Step = () => void;
+const NOTHING: Step = () => {};
+
+/** The steps at the beginning and at the end of a call. */
+type CallSteps = readonly [begin: Step, end: Step];
+const NO_STEPS: CallSteps = [NOTHING, NOTHING];
+
+/** A benchmark with a concurrent writer has two loops, whose calls must have one order. */
+const replays = new WeakMap<CheckedEngine, SampleReplay>();
+
+export class SampleReplay {
+  /** The counter of the ticks. A small array would be on V8's heap, and could move. */
+  readonly ticks = new Uint8Array(new ArrayBuffer(128));
+  readonly #engine: CheckedEngine;
+  readonly #sample: KeySample;
+  readonly #steps = new Map<number, Step>();
+  #nextTick = 0;
+  #selectedReads = 0;
+  #readsToSkip = 0;
+
+  static of(engine: CheckedEngine): SampleReplay {
+    if (!replays.has(engine)) replays.set(engine, new SampleReplay(engine));
+    return replays.get(engine)!;
+  }
+
+  private constructor(engine: CheckedEngine) {
+    this.#engine = engine;
+    this.#sample = engine.sample;
+  }
+
+  /** Whether the result of this operation must be passed to `add`. */
+  wants({ tag, key, argument }: NativeOperation): boolean {
+    const action = tag & ACTION_MASK;
+    if (action === Action.scan) return this.#engine.wantsScan({ gte: key, limit: argument });
+    if (action !== Action.get) return this.#sample.wantsWrite(key, 0, key.length);
+    if (this.#readsToSkip-- > 0 || !this.#sample.wantsRead(key)) return false;
+    // The sample reduces its share only once it has seen the results.
+    const isAhead = ++this.#selectedReads > FIRST_READS && this.#sample.checkedCount < FIRST_READS;
+    this.#readsToSkip = isAhead ? READS_SKIPPED : 0;
+    return true;
+  }
+
+  add(lane: ResultLane, at: number, workload: Workload): void {
+    const { words } = lane;
+    const details = lane.getDetails(at);
+    const action = words[at + ResultWord.tag]! & ACTION_MASK;
+    const hasFailed = words[at + ResultWord.status]! < -1;
+    const readBytes = words[at + ResultWord.readBytes]!;
+    const key = details.key.slice();
+    const [first, middle, last] = details.ticks as unknown as [number, number, number];
+    const isComplete = details.response.length === readBytes - key.length;
+    const found = isComplete && !hasFailed ? details.response : undefined;
+    const isRead = !hasFailed && (readBytes < 0 || isComplete);
+    let [reading, writing] = [NO_STEPS, NO_STEPS];
+    if (action === Action.scan) {
+      if (!hasFailed) reading = this.#planScan(key, details, words[at + ResultWord.rows]!);
+    } else if (isRead && (action === Action.get || action === Action.merge)) {
+      reading = this.#planRead(key, found?.slice());
+    }
+    if (words[at + ResultWord.writtenBytes]! >= 0 && this.#sample.wantsWrite(key, 0, key.length)) {
+      const isMerged = action === Action.merge && details.argument >= 0;
+      const { argument, value } = details;
+      const written = isMerged && found ? workload.mergeField(found, argument, value) : value;
+      const isKnown = !hasFailed && (!isMerged || isComplete);
+      writing = this.#planWrite(
+        key,
+        action === Action.delete ? undefined : written.slice(),
+        isKnown,
+      );
+    }
+    if (action === Action.merge) {
+      this.#steps.set(first, reading[0]).set(last, writing[1]);
+      this.#steps.set(middle, () => {
+        reading[1]();
+        writing[0]();
+      });
+    } else {
+      const [begin, end] = writing === NO_STEPS ? reading : writing;
+      this.#steps.set(first, begin).set(last, end);
+    }
+  }
+
+  /** Replays the calls up to the first one whose result is missing. */
+  advance(): void {
+    for (let step = this.#steps.get(this.#nextTick); step !== undefined; ) {
+      this.#steps.delete(this.#nextTick);
+      step();
+      this.#nextTick = (this.#nextTick + 1) | 0;
+      step = this.#steps.get(this.#nextTick);
+    }
+  }
+
+  #planRead(key: Uint8Array, value: Uint8Array | undefined): CallSteps {
+    const sample = this.#sample;
+    let startTime = 0;
+    const begin = () => {
+      startTime = sample.time;
+    };
+    return [begin, () => sample.checkRead("a get", key, value, startTime)];
+  }
+
+  /** A write whose effect is not known never ends, after which its key may have any value. */
+  #planWrite(key: Uint8Array, value: Uint8Array | undefined, isKnown: boolean): CallSteps {
+    const sample = this.#sample;
+    let sampled: ReturnType<KeySample["beginWrite"]>;
+    const begin = () => {
+      if (sample.wantsWrite(key, 0, key.length)) sampled = sample.beginWrite(key, value);
+    };
+    const end = () => {
+      if (sampled !== undefined && isKnown) sample.endWrite(sampled);
+    };
+    return [begin, end];
+  }
+
+  #planScan(gte: Uint8Array, details: ResultDetails, rows: number): CallSteps {
+    const chunk = copyChunk(details);
+    const options = { gte, limit: details.argument };
+    let check: ReturnType<CheckedEngine["beginScanCheck"]>;
+    const begin = () => {
+      check = this.#engine.beginScanCheck(options);
+    };
+    const end = () => {
+      if (chunk.count > 0) check.addChunk(chunk);
+      if (chunk.count === rows) check.addChunk(undefined);
+    };
+    return [begin, end];
+  }
+}
+
+/** Returns the records of a chunk (`rb_next` in ringbench_driver.h) that were not cut off. */
+function copyChunk({ response, chunkRows }: ResultDetails): ScanChunk {
+  const bytes = response.slice();
+  const offsets = new Uint32Array(bytes.buffer, 0, bytes.length >> 2);
+  let count = 0;
+  while (count < chunkRows && (offsets[2 * count + 2] ?? bytes.length + 1) <= bytes.length) count++;
+  return {
+    count,
+    key: (i) => bytes.subarray(offsets[2 * i], offsets[2 * i + 1]),
+    value: (i) => bytes.subarray(offsets[2 * i + 1], offsets[2 * i + 2]),
+  };
+}

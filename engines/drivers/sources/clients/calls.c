@@ -1,0 +1,188 @@
+// The calls of a driver that make up one operation.
+
+#include "pool.h"
+#include <math.h>
+#include <time.h>
+
+#define CHUNK_RECORDS 1000
+
+// Each load generator has its own pool, so the lock for durability `sync` belongs to the process.
+static pthread_mutex_t serial = PTHREAD_MUTEX_INITIALIZER;
+
+static double call_write(client *c, double session, double value_bytes) {
+  const pool *p = c->pool;
+  const operation *op = &c->op;
+  double sync = p->control->is_synced;
+  if ((op->tag & ACTION_MASK) != ACTION_BATCH) {
+    return p->put(session, op->key_bytes, value_bytes, sync);
+  }
+  const rb_write *writes = (const void *)c->request;
+  return p->batch(session, c->request + op->key_bytes, writes, op->argument, sync);
+}
+
+static double forward_write(client *c, double value_bytes) {
+  pool *p = c->pool;
+  c->value_bytes = value_bytes;
+  c->queued_ns = read_clock(p);
+  c->next_writer = NULL;
+  pthread_mutex_lock(&p->mutex);
+  c->is_queued = 1;
+  *(p->first_writer == NULL ? &p->first_writer : &p->last_writer->next_writer) = c;
+  p->last_writer = c;
+  pthread_cond_signal(&p->has_writer);
+  while (c->is_queued) pthread_cond_wait(&c->served, &p->mutex);
+  pthread_mutex_unlock(&p->mutex);
+  return c->status;
+}
+
+// Writes the key and the value in the buffer, or the batch.
+static double write_record(client *c, double value_bytes) {
+  const control *k = c->pool->control;
+  int is_batch = (c->op.tag & ACTION_MASK) == ACTION_BATCH;
+  c->result->written_bytes = (int32_t)((is_batch ? 0 : c->op.key_bytes) + fmax(value_bytes, 0));
+  if (k->mode == MODE_READERS) return forward_write(c, value_bytes);
+  if (k->is_serial) pthread_mutex_lock(&serial);
+  double status = call_write(c, c->session, value_bytes);
+  if (k->is_serial) pthread_mutex_unlock(&serial);
+  return status;
+}
+
+void keep_response(client *c, const uint8_t *bytes, size_t length) {
+  details *d = get_details(c);
+  size_t length_max = c->op.tag & FLAG_DETAILS ? c->pool->control->response_bytes : MESSAGE_BYTES;
+  d->response_bytes = (uint32_t)(length < length_max ? length : length_max);
+  memmove(c->request + align_to_8(d->key_bytes + d->value_bytes), bytes, d->response_bytes);
+}
+
+void tick(client *c, int index) {
+  if (!(c->op.tag & FLAG_SAMPLED)) return;
+  get_details(c)->ticks[index] = atomic_fetch_add(c->pool->control->ticks, 1);
+}
+
+static double get_record(client *c) {
+  double length = c->pool->get(c->session, c->op.key_bytes, 0);
+  if (length < 0) return length;
+  c->result->read_bytes = (int32_t)(c->op.key_bytes + length);
+  if (c->op.tag & FLAG_DETAILS) keep_response(c, c->buffer, (size_t)length);
+  return length;
+}
+
+static double scan_records(client *c) {
+  const pool *p = c->pool;
+  result *r = c->result;
+  double cursor = p->seek(c->session, c->op.key_bytes, -1, 0, 0), count = 0;
+  if (cursor < 0) return cursor;
+  const uint32_t *offsets = (const void *)c->buffer;
+  uint64_t bytes = 0;
+  for (int32_t left = c->op.argument; left > 0; left -= (int32_t)count) {
+    count = p->next(c->session, cursor, left < CHUNK_RECORDS ? left : CHUNK_RECORDS);
+    if (count <= 0) break;
+    uint32_t end = offsets[2 * (size_t)count];
+    if (r->rows == 0 && c->op.tag & FLAG_DETAILS) {
+      keep_response(c, c->buffer, end);
+      get_details(c)->chunk_rows = (uint32_t)count;
+    }
+    r->rows += (uint32_t)count;
+    bytes += end - offsets[0];
+  }
+  r->read_bytes = bytes < INT32_MAX ? (int32_t)bytes : INT32_MAX;
+  // The next call may overwrite the message.
+  char message[MESSAGE_BYTES];
+  if (count < 0) memcpy(message, c->buffer, sizeof message);
+  p->end(c->session, cursor);
+  if (count < 0) memcpy(c->buffer, message, sizeof message);
+  return count;
+}
+
+// Moves the record in the buffer behind its key, with one field replaced. Returns its new length.
+static double replace_field(client *c, size_t record_bytes) {
+  const control *k = c->pool->control;
+  const operation *op = &c->op;
+  uint32_t field = (uint32_t)op->argument;
+  size_t start = (size_t)field * k->field_bytes, length = k->field_bytes;
+  size_t end = (size_t)k->field_count * k->field_bytes;
+  if (k->length_bytes > 0) {
+    end = (size_t)k->field_count * k->length_bytes;
+    if (record_bytes < end) return STATUS_LAYOUT;
+    for (uint32_t i = 0; i < k->field_count; i++) {
+      // All supported processors are little-endian, like these lengths.
+      uint32_t each = 0;
+      memcpy(&each, c->buffer + (size_t)i * k->length_bytes, k->length_bytes);
+      if (i == field) {
+        start = end;
+        length = each;
+      }
+      end += each;
+    }
+  }
+  if (end != record_bytes) return STATUS_LAYOUT;
+  uint8_t *record = c->buffer + op->key_bytes;
+  memmove(record + start + op->value_bytes, c->buffer + start + length, end - start - length);
+  memmove(record, c->buffer, start);
+  memcpy(record + start, c->request + op->key_bytes, op->value_bytes);
+  memcpy(record + (size_t)field * k->length_bytes, &op->value_bytes, k->length_bytes);
+  memcpy(c->buffer, c->request, op->key_bytes);
+  return (double)(end - length + op->value_bytes);
+}
+
+static double merge_record(client *c) {
+  const operation *op = &c->op;
+  double length = get_record(c);
+  tick(c, 1);
+  c->result->middle_ns = read_clock(c->pool);
+  if (length < RB_ABSENT) return length;
+  if (op->argument < 0) {
+    memcpy(c->buffer, c->request, op->key_bytes + op->value_bytes);
+    return write_record(c, op->value_bytes);
+  }
+  if (length >= 0) length = replace_field(c, (size_t)length);
+  return length < 0 ? length : write_record(c, length);
+}
+
+double call_driver(client *c) {
+  const operation *op = &c->op;
+  switch (op->tag & ACTION_MASK) {
+  case ACTION_GET: return get_record(c);
+  case ACTION_PUT:
+  case ACTION_BATCH: return write_record(c, op->value_bytes);
+  case ACTION_DELETE: return write_record(c, -1);
+  case ACTION_SCAN: return scan_records(c);
+  case ACTION_MERGE: return merge_record(c);
+  default: c->buffer[op->value_bytes] = '\0'; return RB_ERROR_LIMIT;
+  }
+}
+
+static void serve_write(pool *p, client *c) {
+  int is_batch = (c->op.tag & ACTION_MASK) == ACTION_BATCH;
+  if (!is_batch) memcpy(p->first_buffer, c->buffer, (size_t)c->result->written_bytes);
+  c->status = call_write(c, p->first_session, c->value_bytes);
+  if (c->status < 0) memcpy(c->buffer, p->first_buffer, MESSAGE_BYTES);
+}
+
+// No client is charged for the time that ringbench's thread has spent elsewhere.
+double serve_writes(pool *p, double end_ns) {
+  pthread_mutex_lock(&p->mutex);
+  double now_ns = read_clock(p);
+  for (client *c = p->first_writer; c != NULL; c = c->next_writer) {
+    c->unserved_ns += now_ns - fmax(c->queued_ns, p->left_ns);
+  }
+  for (; now_ns < end_ns && LOAD(p->control->is_armed); now_ns = read_clock(p)) {
+    client *c = p->first_writer;
+    if (c == NULL) {
+      struct timespec until;
+      clock_gettime(CLOCK_REALTIME, &until);
+      long ns = until.tv_nsec + (long)(end_ns - now_ns);
+      until = (struct timespec){until.tv_sec + ns / 1000000000, ns % 1000000000};
+      pthread_cond_timedwait(&p->has_writer, &p->mutex, &until);
+      continue;
+    }
+    p->first_writer = c->next_writer;
+    pthread_mutex_unlock(&p->mutex);
+    serve_write(p, c);
+    pthread_mutex_lock(&p->mutex);
+    c->is_queued = 0;
+    pthread_cond_signal(&c->served);
+  }
+  pthread_mutex_unlock(&p->mutex);
+  return 0;
+}

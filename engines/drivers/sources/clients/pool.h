@@ -1,0 +1,94 @@
+// The clients of a driver as threads. protocol.h specifies the memory that they share with
+// ringbench. The exported functions take and return doubles, as those of a driver do.
+
+#ifndef POOL_H
+#define POOL_H
+
+#include "../ringbench_driver.h"
+#include "protocol.h"
+#include <pthread.h>
+#include <stdatomic.h>
+
+#define LOAD(field) atomic_load_explicit(&(field), memory_order_acquire)
+#define STORE(field, value) atomic_store_explicit(&(field), value, memory_order_release)
+
+typedef struct pool pool;
+
+typedef struct client {
+  alignas(128) pool *pool;
+  lane *lane;
+  uint32_t index;
+  double session;
+  uint8_t *buffer;
+  operation op;
+  // The result in progress, and the copy of the key and the value in its details.
+  result *result;
+  uint8_t *request;
+  // When each of the clients that this thread serves was done, and whose turn it is.
+  double *done_ns;
+  uint32_t turn, turn_count;
+  // `start_ns` and `closed_ns` at its last operation.
+  double last_start_ns, last_closed_ns;
+  // `start_ns`, if it has since slept for another reason than a closed queue.
+  double slept_start_ns;
+  pthread_t thread;
+  // In MODE_READERS, the write that waits for ringbench's thread.
+  struct client *next_writer;
+  double value_bytes, status, queued_ns, unserved_ns;
+  int is_queued;
+  pthread_cond_t served;
+} client;
+
+struct pool {
+  control *control;
+  uint8_t *queue, *first_buffer;
+  double first_session;
+  __typeof__(rb_attach) *attach;
+  __typeof__(rb_close) *close;
+  __typeof__(rb_get) *get;
+  __typeof__(rb_put) *put;
+  __typeof__(rb_batch) *batch;
+  __typeof__(rb_seek) *seek;
+  __typeof__(rb_next) *next;
+  __typeof__(rb_end) *end;
+  client *clients;
+  uint32_t thread_count, attached_count, sleeping_count;
+  double failure;
+  int bell;
+  _Atomic int is_ending;
+  _Atomic uint32_t ordered_count;
+  // When ringbench's thread last left rb_clients_lend.
+  double left_ns;
+  client *first_writer, *last_writer;
+  // `mutex` guards all three conditions. Only the holder of `leader` waits for the next due time.
+  alignas(128) pthread_mutex_t mutex, leader;
+  pthread_cond_t has_work, has_completed, has_writer;
+};
+
+RB_EXPORT double rb_clients_now(void);
+
+static inline double read_clock(const pool *p) {
+  return rb_clients_now() - LOAD(p->control->origin_ns);
+}
+
+static inline uint32_t align_to_8(uint32_t bytes) { return (bytes + 7) & ~7u; }
+
+static inline details *get_details(const client *c) { return (details *)(void *)(c->result + 1); }
+
+static inline void broadcast(pool *p, pthread_cond_t *condition) {
+  pthread_mutex_lock(&p->mutex);
+  pthread_mutex_unlock(&p->mutex);
+  pthread_cond_broadcast(condition);
+}
+
+// calls.c makes the calls of the client's operation, and returns the result of the last one.
+double call_driver(client *c);
+void keep_response(client *c, const uint8_t *bytes, size_t length);
+void tick(client *c, int index);
+double serve_writes(pool *p, double end_ns);
+
+// loop.c executes operations until the pool ends, or for MODE_LENT until `end_ns`.
+void run_operations(client *c);
+double serve_clients(pool *p, double end_ns);
+
+#endif

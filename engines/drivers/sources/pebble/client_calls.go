@@ -1,0 +1,133 @@
+// The calls that make up one operation of a client in clients.go.
+
+package main
+
+import (
+	"bytes"
+	"encoding/binary"
+	"math"
+	"unsafe"
+)
+
+func (c *poolClient) callDriver() float64 {
+	switch c.op.tag & actionMask {
+	case actionGet:
+		return c.getRecord()
+	case actionPut, actionBatch:
+		return c.writeRecord(float64(c.op.valueBytes))
+	case actionDelete:
+		return c.writeRecord(-1)
+	case actionScan:
+		return c.scanRecords()
+	case actionMerge:
+		return c.mergeRecord()
+	}
+	c.buffer[c.op.valueBytes] = 0
+	return statusLimit
+}
+
+func (c *poolClient) getRecord() float64 {
+	length := rb_get(c.session, float64(c.op.keyBytes), 0)
+	if length >= 0 {
+		c.result.readBytes = int32(c.op.keyBytes) + int32(length)
+		if c.op.tag&flagDetails != 0 {
+			c.keepResponse(c.buffer[:int(length)])
+		}
+	}
+	return length
+}
+
+func (c *poolClient) writeRecord(valueBytes float64) float64 {
+	op, sync := &c.op, float64(c.pool.isSynced)
+	if c.pool.isSerial != 0 {
+		serialWrites.Lock()
+		defer serialWrites.Unlock()
+	}
+	if op.tag&actionMask != actionBatch {
+		c.result.writtenBytes = int32(op.keyBytes) + int32(max(valueBytes, 0))
+		return rb_put(c.session, float64(op.keyBytes), valueBytes, sync)
+	}
+	c.result.writtenBytes = int32(op.valueBytes)
+	offsets := unsafe.Pointer(unsafe.SliceData(c.getRequest()))
+	data := (*byte)(unsafe.Add(offsets, op.keyBytes))
+	return rb_batch(c.session, data, (*uint32)(offsets), float64(op.argument), sync)
+}
+
+func (c *poolClient) scanRecords() float64 {
+	r := c.result
+	cursor := rb_seek(c.session, float64(c.op.keyBytes), -1, 0, 0)
+	if cursor < 0 {
+		return cursor
+	}
+	count, total := 0.0, 0
+	for left := c.op.argument; left > 0; left -= int32(count) {
+		if count = rb_next(c.session, cursor, float64(min(left, chunkRecords))); count <= 0 {
+			break
+		}
+		end := binary.NativeEndian.Uint32(c.buffer[8*int(count):])
+		if r.rows == 0 && r.tag&flagDetails != 0 {
+			c.keepResponse(c.buffer[:end])
+			r.chunkRows = uint32(count)
+		}
+		r.rows += uint32(count)
+		total += int(end - binary.NativeEndian.Uint32(c.buffer))
+	}
+	r.readBytes = int32(min(total, math.MaxInt32))
+	if count < 0 {
+		// The next call may overwrite the message.
+		message := bytes.Clone(c.buffer[:messageBytes])
+		defer copy(c.buffer, message)
+	}
+	rb_end(c.session, cursor)
+	return count
+}
+
+func (c *poolClient) mergeRecord() float64 {
+	length := c.getRecord()
+	c.tick(1)
+	c.result.middleNs = c.pool.readClock()
+	if length >= Absent && c.op.argument < 0 {
+		copy(c.buffer, c.getRequest())
+		length = float64(c.op.valueBytes)
+	} else if length >= 0 {
+		length = c.replaceField(int(length))
+	}
+	if length < 0 {
+		return length
+	}
+	return c.writeRecord(length)
+}
+
+// replaceField moves the record in the buffer behind its key, and returns its new length.
+func (c *poolClient) replaceField(recordBytes int) float64 {
+	p, request := c.pool, c.getRequest()
+	key, value := request[:c.op.keyBytes], request[c.op.keyBytes:]
+	field, count, lengthBytes := int(c.op.argument), int(p.fieldCount), int(p.lengthBytes)
+	length := int(p.fieldBytes)
+	start, end := field*length, count*length
+	var word [4]byte
+	if lengthBytes > 0 {
+		if end = count * lengthBytes; recordBytes < end {
+			return statusLayout
+		}
+		for i := range count {
+			copy(word[:lengthBytes], c.buffer[i*lengthBytes:])
+			each := int(binary.LittleEndian.Uint32(word[:]))
+			if i == field {
+				start, length = end, each
+			}
+			end += each
+		}
+	}
+	if end != recordBytes {
+		return statusLayout
+	}
+	record := c.buffer[len(key):]
+	copy(record[start+len(value):], c.buffer[start+length:end])
+	copy(record, c.buffer[:start])
+	copy(record[start:], value)
+	binary.LittleEndian.PutUint32(word[:], uint32(len(value)))
+	copy(record[field*lengthBytes:], word[:lengthBytes])
+	copy(c.buffer, key)
+	return float64(end - length + len(value))
+}

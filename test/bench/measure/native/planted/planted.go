@@ -1,0 +1,92 @@
+// The starter in Go behind a mutex, with the settings and the counters of driver.c. The test
+// renames the starter's `open` and `description`. With `stale`, all gets are stale.
+
+package main
+
+import (
+	"fmt"
+	"strconv"
+	"sync"
+	"syscall"
+	"time"
+)
+
+const integer = `{"kind": "integer", "default": 0, "min": 0, "max": 1000000, "meaning": "a fault"}`
+
+const description = `{"name": "planted", "description": "a test", "version": "1", "runtime": "go",
+  "supports": {"maxKeyBytes": 100, "threads": "all"},
+  "settings": {"writeUs": ` + integer + `, "gather": ` + integer + `, "blockAt": ` + integer + `,
+    "failEvery": ` + integer + `, "stale": ` + integer + `}}`
+
+type planted struct {
+	Store
+	mutex                              sync.Mutex
+	settings                           map[string]int
+	old                                map[string][]byte
+	puts, batches, writers, writersMax int
+}
+
+func open(config Config) (Store, error) {
+	inner, err := openStarter(config)
+	p := &planted{Store: inner, settings: map[string]int{}, old: map[string][]byte{}}
+	for name, text := range config.Settings {
+		p.settings[name], _ = strconv.Atoi(text)
+	}
+	return p, err
+}
+
+func (p *planted) Get(key, into []byte) (int, error) {
+	p.mutex.Lock()
+	defer p.mutex.Unlock()
+	if old, ok := p.old[string(key)]; ok {
+		return copy(into, old), nil
+	}
+	return p.Store.Get(key, into)
+}
+
+func (p *planted) Scan(bounds Range) (Cursor, error) {
+	p.mutex.Lock()
+	defer p.mutex.Unlock()
+	return p.Store.Scan(bounds)
+}
+
+func (p *planted) sleep(duration time.Duration) {
+	p.mutex.Unlock()
+	time.Sleep(duration)
+	p.mutex.Lock()
+}
+
+func (p *planted) Apply(writes []Write, sync bool) error {
+	p.mutex.Lock()
+	defer p.mutex.Unlock()
+	number := -1
+	if len(writes) == 1 {
+		p.puts++
+		number = p.puts
+	} else {
+		p.batches++
+	}
+	p.writers++
+	p.writersMax = max(p.writersMax, p.writers)
+	for p.puts+p.batches < p.settings["gather"] || number == p.settings["blockAt"] {
+		p.sleep(time.Millisecond)
+	}
+	p.sleep(time.Duration(p.settings["writeUs"]) * time.Microsecond)
+	p.writers--
+	if every := p.settings["failEvery"]; every > 0 && number%every == 0 {
+		return fmt.Errorf("planted: %w", syscall.ENOSPC)
+	}
+	key := string(writes[0].Key)
+	if old, ok := p.Store.(*engine).values[key]; ok && p.settings["stale"] > 0 {
+		p.old[key] = old
+	}
+	return p.Store.Apply(writes, sync)
+}
+
+func (p *planted) Stats() (map[string]any, error) {
+	p.mutex.Lock()
+	defer p.mutex.Unlock()
+	counters := map[string]int{"puts": p.puts, "batches": p.batches, "writersMax": p.writersMax}
+	counters["violations"] = 0
+	return map[string]any{"recovery": counters}, nil
+}
