@@ -36,6 +36,8 @@ const EXPLAINER_FILE = /\/bench\/(?:explain\/[\w-]+|measure\/observed-recorder)\
 /** This file wraps the sync functions of node:fs while a profiled run lasts. */
 const PROBES_FILE = /\/bench\/explain\/pause-probes\.[jt]s$/;
 
+const CLIENT_POOL_FILE = /\/bench\/measure\/native\/client-pool\.[jt]s$/;
+
 /** The functions of this file that give access to the clock and the event loop, for every layer. */
 const MACHINE_FILE = /^engines\/storage\/machine\.[jt]s$/;
 const MACHINE_FUNCTIONS = new Set(["now", "wallClockMs", "yieldToEventLoop"]);
@@ -71,6 +73,11 @@ export function renameAddonCalls(profile: CpuProfile): CpuProfile {
 export function isExplainerCode({ url, functionName }: CallFrame): boolean {
   // The sync probe only wraps a call that the store makes.
   return EXPLAINER_FILE.test(url) && functionName !== "timeSync";
+}
+
+/** Whether the function lends the generator's thread to native clients, to call the engine. */
+export function isLendingCode({ url, functionName }: CallFrame): boolean {
+  return functionName === "lend" && CLIENT_POOL_FILE.test(url);
 }
 
 export function findOrigin(frame: CallFrame, folders: Folders): Origin {

@@ -13,6 +13,7 @@ import {
   type Folders,
   findOrigin,
   isExplainerCode,
+  isLendingCode,
   nameFile,
   type Origin,
   renameAddonCalls,
@@ -31,6 +32,9 @@ const SAMPLE_COUNT_MIN = 100;
 const SAMPLE_COUNT_ADVISED = 8 * RELIABLE_SAMPLES_MIN;
 const FRAME_COUNT_MAX = 1500;
 const NATIVE_SHARE_NOTED = 0.2;
+const NATIVE_CLIENTS_NOTE =
+  "The engine's time is that of all native threads, including the clients' loops; the profile " +
+  "can neither divide it into functions nor see them wait. The harness is their load generator.";
 const TOO_SHORT = "The run is too short for a profile:";
 
 /** One call stack. In the list of a thread, a stack follows its parent. */
@@ -51,6 +55,8 @@ interface ThreadStacks {
 interface SummaryOptions {
   readonly operations: number;
   readonly hasInlining: boolean;
+  /** If so, the JavaScript threads only generate the load, and native threads run the engine. */
+  readonly hasNativeClients?: boolean;
   /** By default, the working directory and the folder of this package. */
   readonly folders?: Folders;
   readonly workloadFiles?: Folders["workloadFiles"];
@@ -76,7 +82,7 @@ export function summarizeProfiles(
       profile: renameAddonCalls(thread.profile),
     })),
   }));
-  const { operations, hasInlining, workloadFiles } = options;
+  const { operations, hasInlining, hasNativeClients = false, workloadFiles } = options;
   const folders = options.folders ?? {
     workingDir: process.cwd(),
     packageDir: getPackageDir(),
@@ -94,8 +100,12 @@ export function summarizeProfiles(
   const { note, ...advice } = checkLength(sampled[0]?.profile.samples.length ?? 0, operations);
   if (note !== undefined) notes.push(note);
   if (sampleCount < SAMPLE_COUNT_MIN) return { notes, files: [], ...advice };
-  const threads = processes.flatMap((each, index) => buildThreads(each, index === 0, folders));
-  const profile = { ...mergeThreads(threads, operations), hasInlining };
+  const threads = processes.flatMap((each, index) => {
+    return buildThreads(each, { isFirst: index === 0, hasNativeClients, folders });
+  });
+  const marks = { hasInlining, ...(hasNativeClients && { hasNativeClients }) };
+  const profile = { ...mergeThreads(threads, operations), ...marks };
+  if (hasNativeClients) notes.push(NATIVE_CLIENTS_NOTE);
   const cpuNs = sum(LAYERS.map((layer) => (layer === "waiting" ? 0 : profile.layerNs[layer])));
   if (profile.layerNs.native > NATIVE_SHARE_NOTED * cpuNs) {
     const percent = Math.round((100 * profile.layerNs.native) / cpuNs);
@@ -140,13 +150,22 @@ function createStack(name: string, layer: Layer, selfNs: number, parent?: Stack)
   return { parent, origin: { name }, layer, selfNs, totalNs: 0 };
 }
 
-function buildThreads(profile: ProcessProfile, isFirst: boolean, folders: Folders): ThreadStacks[] {
+interface ProcessOptions {
+  readonly isFirst: boolean;
+  readonly hasNativeClients: boolean;
+  readonly folders: Folders;
+}
+
+function buildThreads(profile: ProcessProfile, options: ProcessOptions): ThreadStacks[] {
+  const { isFirst, hasNativeClients, folders } = options;
   const threads = profile.threads.map((thread, index) => {
     const mainLayer = isFirst ? "harness" : "cluster";
     const stacks = buildStacks(thread, {
       folders,
       outerLayer: index === 0 ? mainLayer : undefined,
-      hasWaiting: isFirst && index === 0,
+      // No operation waits while the generator of native clients is idle.
+      hasWaiting: isFirst && index === 0 && !hasNativeClients,
+      isGenerator: hasNativeClients,
     });
     const name = nameThread(profile.name, thread.name);
     return { name, sampleCount: thread.profile.samples.length, stacks };
@@ -158,7 +177,8 @@ function buildThreads(profile: ProcessProfile, isFirst: boolean, folders: Folder
     for (const stack of running) stack.selfNs *= profile.cpuNs / (threadsNs || 1);
     return threads;
   }
-  const stacks = [createStack("(native threads)", "native", profile.cpuNs - threadsNs)];
+  const layer = hasNativeClients ? "engine" : "native";
+  const stacks = [createStack("(native threads)", layer, profile.cpuNs - threadsNs)];
   return [...threads, { name: nameThread(profile.name, "native threads"), sampleCount: 0, stacks }];
 }
 
@@ -167,6 +187,15 @@ interface StackOptions {
   /** The layer of Node's own code that has no caller; by default, the thread's largest layer. */
   readonly outerLayer: Layer | undefined;
   readonly hasWaiting: boolean;
+  /** Whether the thread serves native clients, so that all but its lent time is the harness. */
+  readonly isGenerator: boolean;
+}
+
+interface Caller {
+  readonly parent: Stack;
+  readonly callerLayer: Layer;
+  readonly isExplaining: boolean;
+  readonly isLending: boolean;
 }
 
 function buildStacks(thread: ThreadProfile, options: StackOptions): Stack[] {
@@ -183,17 +212,27 @@ function buildStacks(thread: ThreadProfile, options: StackOptions): Stack[] {
     (["engine", "harness", "cluster"] as const).reduce((largest, layer) =>
       sumLayer(layer) > sumLayer(largest) ? layer : largest,
     );
-  const program = createStack("(program)", "native", times.loopNs);
+  const program = createStack(
+    "(program)",
+    options.isGenerator ? "harness" : "native",
+    times.loopNs,
+  );
   const stacks = [program];
   const waits = [
     createStack("(idle)", "waiting", times.idleNs),
     createStack("(waiting for a core)", "waiting", times.preemptedNs),
   ];
-  const callers = new Map<number, { parent: Stack; callerLayer: Layer; isExplaining: boolean }>();
+  const callers = new Map<number, Caller>();
   for (const [node, origin] of [...origins].slice(1)) {
-    const { parent, callerLayer = outerLayer, isExplaining } = callers.get(node.id) ?? {};
+    const {
+      parent,
+      callerLayer = outerLayer,
+      isExplaining,
+      isLending,
+    } = callers.get(node.id) ?? {};
     // The probes read the scheduler's statistics, which must not count as the store's native code.
-    const layer = isExplaining ? "harness" : (origin.layer ?? callerLayer);
+    let layer = isExplaining ? "harness" : (origin.layer ?? callerLayer);
+    if (options.isGenerator) layer = isLending && isNativeCall(node) ? "engine" : "harness";
     const isProgram = parent === undefined && origin.name === program.origin.name;
     const stack = isProgram ? program : { parent, origin, layer, selfNs: 0, totalNs: 0 };
     if (!isProgram) stacks.push(stack);
@@ -206,6 +245,7 @@ function buildStacks(thread: ThreadProfile, options: StackOptions): Stack[] {
       parent: stack,
       callerLayer: layer === "native" ? callerLayer : layer,
       isExplaining: isExplaining || isExplainerCode(node.callFrame),
+      isLending: isLendingCode(node.callFrame),
     };
     for (const id of node.children ?? []) callers.set(id, caller);
   }

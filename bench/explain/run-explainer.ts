@@ -5,7 +5,7 @@ import { type EngineStats, STATS_COUNTERS } from "../../engines/engine.ts";
 import type { Clock } from "../../engines/storage/machine.ts";
 import type { Explanation } from "../../reports/model/explanation.ts";
 import type { OperationKind } from "../../workloads/workload.ts";
-import type { Recording } from "../measure/recorder.ts";
+import type { RunOutcome } from "../measure/phase.ts";
 import { computeStatsDelta } from "../measure/stats-delta.ts";
 import type { MeasuredStore, WatchedEvent } from "../measure/store.ts";
 import type { MeasurementObserver } from "../measure/watch.ts";
@@ -82,21 +82,23 @@ export class RunExplainer implements MeasurementObserver {
     this.#stats = computeStatsDelta(this.#statsBefore, this.#options.store.stats());
   }
 
-  /** Must be called even if the run fails, which is when `recording` is undefined. */
-  async stop(recording: Recording | undefined): Promise<RunFindings> {
-    const { operations = 0, elapsedNs = 0 } = recording ?? {};
+  /** Must be called even if the run fails, which is when `outcome` is undefined. */
+  async stop(outcome: RunOutcome | undefined): Promise<RunFindings> {
+    const { operations = 0, elapsedNs = 0, nativeClients } = outcome ?? {};
+    const hasNativeClients = nativeClients !== undefined;
     const { hasInlining, workloadFiles } = this.#options;
     const own = await this.#profiler.stop();
     const mainNodes = own.threads[0]?.profile.nodes ?? [];
     const hasSampledSyncs = mainNodes.some(({ callFrame }) => {
       return callFrame.url === "" && SYNC_CALL.test(callFrame.functionName);
     });
-    const slow = await this.#slowOperations.stop(hasSampledSyncs);
+    const slow = await this.#slowOperations.stop({ hasSampledSyncs, hasNativeClients });
     const nodes = await this.#options.nodes?.stop();
     const profiles = [own, ...(nodes?.profiles ?? [])];
     const { profile, notes, files, operationsNeeded } = summarizeProfiles(profiles, {
       operations,
       hasInlining,
+      hasNativeClients,
       workloadFiles,
     });
     const tailNotes = this.#hasTimedOperations ? slow.notes : [UNTIMED_NOTE];

@@ -38,6 +38,18 @@ const CONCURRENT_NOTE =
   "Operations ran concurrently, so a pause of the thread may have overlapped another wait. " +
   "Garbage collection and waiting for a core count only beyond their share of the whole run.";
 
+const NATIVE_CLIENTS_NOTE =
+  "Syncs, garbage collection and waiting for a core were not measured, because the clients are " +
+  "native threads.";
+
+/** What is known only after the run. */
+interface RunFacts {
+  /** Whether the profile of this thread contains a sync. */
+  readonly hasSampledSyncs?: boolean;
+  /** Native clients do not wait for this thread, which records their operations late. */
+  readonly hasNativeClients?: boolean;
+}
+
 export class SlowOperations {
   readonly #clock: Clock;
   readonly #store: MeasuredStore;
@@ -58,6 +70,7 @@ export class SlowOperations {
   #hasSyncs = false;
   #hasLostEvents = false;
   #startNs = 0;
+  #firstIntendedNs = Number.POSITIVE_INFINITY;
   #endNs = 0;
   #lastDoneNs = 0;
   #lastReadNs = 0;
@@ -93,7 +106,10 @@ export class SlowOperations {
     this.#isMeasuring = true;
   }
 
-  /** Call for every successful operation. Without `kind`, the operation counts as a write. */
+  /**
+   * Call for every successful operation; for native clients, at any later time and in any order.
+   * Without `kind`, the operation counts as a write.
+   */
   onOperation(intendedNs: number, sentNs: number, doneNs: number, kind?: OperationKind): void {
     const isRead = kind === OperationKind.read || kind === OperationKind.scan;
     if (!isRead) this.#awaitedSyncs.onWriteDone(sentNs);
@@ -101,9 +117,10 @@ export class SlowOperations {
     if (!isRead) this.#hasWrites = true;
     if (sentNs < this.#lastDoneNs) this.#isConcurrent = true;
     this.#kept!.add(intendedNs, sentNs, doneNs, isRead);
-    if (doneNs - this.#lastDoneNs >= GAP_NS || doneNs - this.#lastReadNs >= READ_EVERY_NS) {
-      this.#readCoreWait();
-    }
+    if (intendedNs < this.#firstIntendedNs) this.#firstIntendedNs = intendedNs;
+    // One reading serves a whole batch of operations that are recorded late.
+    const endsUnreadGap = doneNs - this.#lastDoneNs >= GAP_NS && doneNs > this.#lastReadNs;
+    if (endsUnreadGap || doneNs - this.#lastReadNs >= READ_EVERY_NS) this.#readCoreWait();
     this.#lastDoneNs = doneNs;
   }
 
@@ -128,8 +145,7 @@ export class SlowOperations {
     this.#endNs = this.#clock.now();
   }
 
-  /** @param hasSampledSyncs whether the profile of this thread contains a sync */
-  async stop(hasSampledSyncs = false): Promise<{ tail?: Tail; notes: string[] }> {
+  async stop(facts: RunFacts = {}): Promise<{ tail?: Tail; notes: string[] }> {
     this.endMeasurement();
     await this.#probes.stop();
     const kept = this.#kept;
@@ -140,10 +156,12 @@ export class SlowOperations {
       return { notes: [note] };
     }
     for (const { log, startNs } of this.#openEvents.values()) log.add(startNs, this.#endNs);
-    const { pauses, notes } = this.#collectPauses(hasSampledSyncs);
+    const { pauses, notes } = this.#collectPauses(facts);
     const background = [...this.#events].filter(([kind]) => kind !== "stall");
+    // Native clients are past their warm-up before this thread learns of it.
+    const firstNs = facts.hasNativeClients ? this.#firstIntendedNs : this.#startNs;
     const tail = attributeTail({
-      startNs: this.#startNs,
+      startNs: Math.min(this.#startNs, firstNs),
       endNs: this.#endNs,
       count: kept.count,
       slowest: kept.listSlowest(),
@@ -174,20 +192,26 @@ export class SlowOperations {
     this.#lastReadNs = nowNs;
   }
 
-  #collectPauses(hasSampledSyncs: boolean): { pauses: Pauses; notes: string[] } {
+  #collectPauses(facts: RunFacts): { pauses: Pauses; notes: string[] } {
+    const { hasSampledSyncs = false, hasNativeClients = false } = facts;
     const notes: string[] = [];
     const keep = <T>(subject: string, problem: string | undefined, value: T) => {
       if (problem === undefined) return value;
       notes.push(`${subject} not measured, because ${problem}.`);
       return undefined;
     };
-    const stalls = this.#events.get("stall")?.listIntervals() ?? [];
+    const stallTimes = this.#events.get("stall")?.listIntervals() ?? [];
+    const stalls = keep("Write stalls were", this.#findStallProblem(), stallTimes);
+    if (hasNativeClients) {
+      notes.push(NATIVE_CLIENTS_NOTE, ...describeDroppedPauses([...this.#events.values()]));
+      return { pauses: { stalls }, notes };
+    }
     const blocking = this.#blockingSyncs.listIntervals();
     const awaited = this.#asyncSyncs.listIntervals();
     const coreProblem =
       this.#coreWaitNs === undefined ? "this system does not report it" : undefined;
     const pauses = {
-      stalls: keep("Write stalls were", this.#findStallProblem(), stalls),
+      stalls,
       syncs: keep("Syncs were", this.#findSyncProblem(hasSampledSyncs), { blocking, awaited }),
       collections: this.#collections.listIntervals(),
       coreWaits: keep("Waiting for a core was", coreProblem, this.#coreWaits.listPauses()),
@@ -199,15 +223,7 @@ export class SlowOperations {
       );
     }
     const logs = [this.#collections, this.#blockingSyncs, this.#asyncSyncs, this.#coreWaits];
-    const droppedNs = Math.max(
-      ...[...logs, ...this.#events.values()].map((log) => log.droppedUpToNs),
-    );
-    if (droppedNs > 0) {
-      notes.push(
-        "The run had too many pauses to keep, so some of up to " +
-          `${formatNanoseconds(droppedNs)} are not attributed to their cause.`,
-      );
-    }
+    notes.push(...describeDroppedPauses([...logs, ...this.#events.values()]));
     return { pauses, notes };
   }
 
@@ -232,6 +248,15 @@ export class SlowOperations {
       ? "the store made none through node:fs on the thread that sends the load"
       : undefined;
   }
+}
+
+function describeDroppedPauses(logs: readonly PauseLog[]): string[] {
+  const droppedNs = Math.max(0, ...logs.map((log) => log.droppedUpToNs));
+  if (droppedNs === 0) return [];
+  return [
+    "The run had too many pauses to keep, so some of up to " +
+      `${formatNanoseconds(droppedNs)} are not attributed to their cause.`,
+  ];
 }
 
 function isElsewhere(store: MeasuredStore): boolean {

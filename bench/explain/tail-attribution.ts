@@ -29,7 +29,7 @@ export interface Pauses {
   readonly syncs?:
     | { readonly blocking: readonly Interval[]; readonly awaited: readonly Interval[] }
     | undefined;
-  readonly collections: readonly Interval[];
+  readonly collections?: readonly Interval[] | undefined;
   /** In order of time, and without overlaps. */
   readonly coreWaits?: readonly Pause[] | undefined;
 }
@@ -124,7 +124,7 @@ function createZeroTimes(): CauseTimes {
 function createDivider(pauses: Pauses): (operation: TimedOperation) => CauseTimes {
   const blocking = [
     ["sync", pauses.syncs?.blocking ?? []],
-    ["gc", pauses.collections],
+    ["gc", pauses.collections ?? []],
   ] as const;
   const readLayers = stackLayers(blocking);
   const layers = stackLayers([
@@ -153,7 +153,7 @@ function createDivider(pauses: Pauses): (operation: TimedOperation) => CauseTime
  * them for O = C + r (D - C). This returns a function that charges only C.
  */
 function createOverlapDiscount({ pauses, startNs, endNs }: ObservedRun) {
-  const collections = new IntervalSet(pauses.collections);
+  const collections = new IntervalSet(pauses.collections ?? []);
   const runNs = {
     gc: collections.measureOverlap(startNs, endNs),
     core: new CoreWaits(pauses.coreWaits ?? [], collections).measure(startNs, endNs),
@@ -199,6 +199,7 @@ export function attributeTail(run: ObservedRun): Tail {
   const sources: Partial<Record<Cause, unknown>> = {
     stall: pauses.stalls,
     sync: pauses.syncs,
+    gc: pauses.collections,
     core: pauses.coreWaits,
   };
   const observed = CAUSES.filter((cause) => !(cause in sources) || sources[cause] !== undefined);

@@ -51,6 +51,11 @@ const profileSchema = z.object({
   threads: z.array(threadSchema),
   /** Whether V8 was allowed to inline functions. */
   hasInlining: z.boolean(),
+  /**
+   * Present if the clients were native threads. `engine` is then the time of the native threads,
+   * `harness` is that of their generator, and the other layers are not measured, and zero.
+   */
+  hasNativeClients: z.literal(true).optional(),
 });
 
 /** Time by cause. A cause that this system or store cannot report is absent, not zero. */

@@ -114,9 +114,10 @@ function renderLayerBar(profile: Profile, scaleNs: number): Markup {
     const width = `width:${((100 * layerNs[layer]) / scaleNs).toFixed(2)}%`;
     return html`<span class="layer-${layer}" style="${width}" title="${describe(layer)}"></span>`;
   });
+  const waiting = profile.hasNativeClients ? "not measured" : formatNanoseconds(layerNs.waiting);
   return html`<div class="layer-bar" aria-hidden="true">${parts}</div>
 <small><b>CPU ${formatNanoseconds(sumCpuNs(profile))}</b>: ${layers.map(describe).join(", ")}.
-<b>Waiting ${formatNanoseconds(layerNs.waiting)}</b>.</small>`;
+<b>Waiting ${waiting}</b>.</small>`;
 }
 
 /** @param hasFiles false in a comparison, since profiles lie beside the report of a result. */

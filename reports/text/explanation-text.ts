@@ -42,15 +42,18 @@ export function formatExplanations(result: Result, width: number): TextLine[] {
 
 function formatLayers(explanations: readonly Explanation[], width: number): TextLine[] {
   const profiled = explanations.flatMap(({ label, profile }) => {
-    return profile === undefined ? [] : [{ label, layerNs: profile.layerNs }];
+    return profile === undefined ? [] : [{ label, ...profile }];
   });
   if (profiled.length === 0) return [];
   const hasCluster = profiled.some(({ layerNs }) => layerNs.cluster > 0);
   const layers = LAYERS.filter((layer) => layer !== "cluster" || hasCluster);
-  const rows = profiled.map(({ label, layerNs }) => {
+  const rows = profiled.map(({ label, layerNs, hasNativeClients }) => {
     const cpuNs = LAYERS.reduce((sum, layer) => sum + layerNs[layer], -layerNs.waiting);
-    const values = [cpuNs, ...layers.map((layer) => layerNs[layer])];
-    return [label, ...values.map((ns) => ({ text: formatNanoseconds(ns) }))];
+    const cells = layers.map((layer) => {
+      const isMeasured = !hasNativeClients || layer === "harness" || layer === "engine";
+      return isMeasured ? formatNanoseconds(layerNs[layer]) : "–";
+    });
+    return [label, ...[formatNanoseconds(cpuNs), ...cells].map((text) => ({ text }))];
   });
   const head = ["per operation", "CPU", ...layers.map((layer) => LAYER_TITLES[layer])];
   return formatTable({ head, rows }, width);

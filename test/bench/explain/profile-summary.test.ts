@@ -36,8 +36,8 @@ function createThread(cpuMs: number, stacks: [string[], number][], name = "main"
 }
 
 /** With a million operations, a millisecond in total is a nanosecond per operation. */
-function summarize(cpuMs: number, threads: ThreadProfile[]) {
-  const options = { operations: 1e6, hasInlining: true, folders };
+function summarize(cpuMs: number, threads: ThreadProfile[], hasNativeClients = false) {
+  const options = { operations: 1e6, hasInlining: true, hasNativeClients, folders };
   return summarizeProfiles([{ name: "", cpuNs: cpuMs * 1e6, threads, notes: [] }], options);
 }
 
@@ -57,6 +57,23 @@ describe("summarizeProfiles", () => {
       ["fdatasync", 10],
     ]);
     expect(notes).toEqual([expect.stringContaining("Native code takes 33 %")]);
+  });
+
+  it("charges native threads and lent time to the engine, and the rest to the harness", () => {
+    const lend = `lend ${OWN}/bench/measure/native/client-pool.js`;
+    const main = createThread(250, [
+      [[`stats ${OWN}/engines/drivers/driver-engine.js`, "call"], 100],
+      [["(garbage collector)"], 100],
+      [["(program)"], 100],
+      [[lend, "threadCpuUsage node:process", "threadCpuUsage"], 100],
+      [[lend, "call"], 100],
+      [["(idle)"], 400],
+    ]);
+    const { profile, notes } = summarize(1000, [main], true);
+    const unmeasured = { cluster: 0, gc: 0, native: 0, waiting: 0 };
+    expect(profile?.layerNs).toEqual({ harness: 200, engine: 800, ...unmeasured });
+    expect(profile?.hasNativeClients).toBe(true);
+    expect(notes).toEqual([expect.stringContaining("that of all native threads")]);
   });
 
   it("does not trust the name of an addon's function", () => {

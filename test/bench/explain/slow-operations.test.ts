@@ -10,7 +10,7 @@ const MS = 1e6;
 
 /** Starts a run in virtual time, with 1,000 operations of 1 ns. */
 function startRun(store: object = {}, keptMax = 100, hasScheduler = true) {
-  const machine = { nowNs: 0, waitedNs: 0, idleNs: 0, endTurn: () => {} };
+  const machine = { reads: 0, nowNs: 0, waitedNs: 0, idleNs: 0, endTurn: () => {} };
   let listener!: PauseListener;
   const slow = new SlowOperations({
     clock: { now: () => machine.nowNs },
@@ -19,7 +19,10 @@ function startRun(store: object = {}, keptMax = 100, hasScheduler = true) {
     startProbes: (_, given) => {
       listener = given;
       return {
-        readCoreWaitNs: () => (hasScheduler ? machine.waitedNs : undefined),
+        readCoreWaitNs: () => {
+          machine.reads++;
+          return hasScheduler ? machine.waitedNs : undefined;
+        },
         readIdleNs: () => machine.idleNs,
         afterTurn: (callback) => Object.assign(machine, { endTurn: callback }),
         stop: async () => {},
@@ -151,9 +154,28 @@ test("pauses count for a concurrent operation only beyond their share of the run
 });
 
 test("syncs that the profile shows and the probe missed are not measured", async () => {
-  const { tail, notes } = await startRun().slow.stop(true);
+  const { tail, notes } = await startRun().slow.stop({ hasSampledSyncs: true });
   expect(tail!.causeNs.sync).toBeUndefined();
   expect(notes).toContain(
     "Syncs were not measured, because the store keeps its own reference to fsync.",
   );
+});
+
+test("pauses of the generator's thread are no cause of a native client's latency", async () => {
+  const run = startRun({ name: "fjall" });
+  run.listener.onCollection(10 * MS, 14 * MS);
+  run.machine.waitedNs += 19 * MS;
+  run.complete(8, 10, 20);
+  const { tail, notes } = await run.slow.stop({ hasNativeClients: true });
+  expect(tail!.causeNs).toEqual({ stall: 0, queue: 2 * MS, unexplained: 10 * MS + 9 });
+  expect(notes).toEqual([expect.stringMatching(/^Syncs, garbage .* core were not measured/)]);
+});
+
+test("a late batch costs one reading of the scheduler, and is not in the warm-up", async () => {
+  const { slow, machine } = startRun();
+  Object.assign(machine, { nowNs: 50 * MS, reads: 0 });
+  for (const ms of [10, 20, 30, -2, 15, 25]) slow.onOperation(ms * MS, ms * MS, (ms + 1) * MS);
+  expect(machine.reads).toBe(1);
+  const { tail } = await slow.stop({ hasNativeClients: true });
+  expect(tail!.timeline[0]).toMatchObject({ startMs: 0, durationNs: MS });
 });

@@ -147,10 +147,23 @@ test("says that a lack of cores distorts the parts", () => {
   expect(text).toContain("the cores were busy");
 });
 
+const NATIVE = { via: "driver", nativeClients: "threads" } as const;
+
+test("layers that native clients hide are not shown as zero", () => {
+  const result = measure(PLANTED);
+  result.explanations![0]!.profile!.hasNativeClients = true;
+  const lines = toPlainText(formatExplanations(result, 100));
+  expect(lines).toMatch(/^slow +2\S*\sns( +1\S*\sns){2}( +–){3}$/m);
+  expect(lines).toMatch(/^fast .*( +0\sns){3}$/m);
+  expect(reportHtml([result]).match(/Waiting not measured/g)).toHaveLength(1);
+});
+
 test.each<[string, Store, Store?]>([
   ["an equivalent store", { micros: { ...BASE, get: 30.5 } }],
   ["a short profile", { ...PLANTED, sampleCount: 499 }],
   ["a short profile of the fastest store", PLANTED, { micros: BASE, sampleCount: 499 }],
+  ["a store with native clients", { ...PLANTED, over: NATIVE }],
+  ["a store behind one with native clients", PLANTED, { micros: BASE, over: NATIVE }],
   ["an unusable row", { ...PLANTED, over: { partial: true } }],
 ])("%s gets no sentence", (_, slow, fast) => {
   expect(describe(measure(slow, fast))).toBe("");
