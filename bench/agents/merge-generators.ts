@@ -131,13 +131,24 @@ function mergeLoops(loops: readonly Loop[], clients: number): Loop {
 
 function summarizeGenerator({ outcome, busy, isElsewhere }: GeneratorPart) {
   const { elapsedNs, rateNs = elapsedNs, perOperation } = outcome;
-  const inStoreNs = sum(perOperation.map(({ count, service }) => count * (service?.mean ?? 0)));
   const isTimed = perOperation.some(({ service }) => service !== undefined);
-  const isOutside = isElsewhere || (isTimed && inStoreNs < STORE_FRACTION_MIN * elapsedNs);
+  const isOutside =
+    isElsewhere || (isTimed && estimateStoreNs(outcome) < STORE_FRACTION_MIN * elapsedNs);
   // Native clients run beside their generator, and report it themselves if they wait for it.
   const isBottleneck = outcome.nativeClients === undefined && busy >= BUSY_MIN && isOutside;
   const opsPerSec = rateNs > 0 ? (countSucceeded(outcome) * 1e9) / rateNs : 0;
   return { opsPerSec, busy, isBottleneck };
+}
+
+/**
+ * Estimates the part of a run that the generator did not take from its clients. In a closed loop,
+ * every ready client waits while the store has the thread, so the latencies count that time once
+ * for each client. Think time is no delay by the generator either.
+ */
+function estimateStoreNs({ perOperation, loop, operations }: GeneratorPart["outcome"]): number {
+  const latenciesNs = sum(perOperation.map(({ count, service }) => count * (service?.mean ?? 0)));
+  if (loop.kind === "open") return latenciesNs;
+  return (latenciesNs + operations * 1e6 * (loop.thinkMs ?? 0)) / loop.clients;
 }
 
 /**

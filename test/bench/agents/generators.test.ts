@@ -58,6 +58,20 @@ test("a busy generator is the bottleneck if the store is fast or remote", () => 
   expect(isBottleneck(quick, { busy: 0.5, isElsewhere: true })).toBe(false);
 });
 
+test.each<[string, RunOutcome["loop"], number, boolean]>([
+  ["8 clients share a fast store", { kind: "closed", clients: 8 }, 800_000, true],
+  ["8 clients share a slow store", { kind: "closed", clients: 8 }, 7_200_000, false],
+  ["8 clients mostly think", { kind: "closed", clients: 8, thinkMs: 6 }, 1_800_000, false],
+  ["an open loop has a slow store", { kind: "open", clients: 8 } as never, 900_000, false],
+])("whether a busy generator is the bottleneck if %s", (_, loop, latencyNs, isBottleneck) => {
+  const histogram = new Histogram();
+  for (let i = 0; i < 1000; i++) histogram.record(latencyNs);
+  const outcome = { ...createOutcome(histogram).outcome, loop };
+  const parts = [{ ...BUSY, outcome, latencies: undefined }];
+  const { generators } = mergeGenerators(parts, { clients: 8, operations: 1000 });
+  expect(generators).toMatchObject([{ isBottleneck }]);
+});
+
 test("threads add up, and only generators that all have native clients keep that mark", () => {
   const histogram = new Histogram();
   histogram.record(100);
