@@ -101,7 +101,9 @@ function describeMachine(results: readonly Result[]): string {
   const isChanged = compareEnvironments(environment, { ...environment, gitChanges: {} }).length > 0;
   const code = (gitCommit?.slice(0, 8) ?? environment.ringbench) + (isChanged ? " (modified)" : "");
   const drivers = results
-    .flatMap(({ rows }) => rows.filter(({ driverOverhead }) => driverOverhead))
+    .flatMap(({ rows }) =>
+      rows.filter(({ via, driverOverhead }) => via === "driver" || driverOverhead),
+    )
     .map(describeDriver);
   const versions = listDistinct([`Node ${node}`, `ringbench ${code}`, ...drivers], ", ");
   return `Measured ${period} on ${machine.filter(Boolean).join(", ")}, with ${versions}.`;

@@ -136,6 +136,7 @@ test("one line names the date, the machine and the versions", () => {
   const driverOverhead = { operationNs: 1 } as NonNullable<Row["driverOverhead"]>;
   const page = fill("machine", makeRuns("pebble", [1], 1, { driverOverhead }));
   expect(page).toMatch(/Measured 2026-01-31 on .* cores, .*, with Node .*, pebble 1\.2\.3\.\n/);
+  expect(fill("machine", makeRuns("pebble", [1], 1, { via: "driver" }))).toBe(page);
   const stats = {
     library: { version: "1", sha256: "0", hasAssertions: false, hasHardwareCrc: false },
   };
