@@ -6,7 +6,7 @@ import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { getBaseArgs } from "../../../../bench/methods/gate/new-engines.ts";
 import { Checkout, measureRun } from "../../../../bench/methods/gate/versions.ts";
 import { hasProc, hasProgram } from "../../../skips/skips.ts";
@@ -252,4 +252,19 @@ describe("a pair of versions with fixed results", () => {
     expect(err).toContain(`; they do not share a core, because ${reason}`);
     expect(new Set(runs.map(({ cores }) => cores)).size).toBe(1);
   });
+
+  test.skipIf(!canPin)(
+    "do not share a core if the clients are native threads (needs taskset, needs /proc)",
+    async () => {
+      const file = path.join(pair, "result.json");
+      const original = fs.readFileSync(file, "utf8");
+      onTestFinished(() => fs.writeFileSync(file, original));
+      const result = JSON.parse(original);
+      for (const row of result.rows) row.nativeClients = "threads";
+      fs.writeFileSync(file, JSON.stringify(result));
+      const { err, runs } = await compare(100_000, ["--together"]);
+      expect(err).toContain("; they do not share a core, because a driver's clients would wait");
+      expect(new Set(runs.map(({ cores }) => cores)).size).toBe(1);
+    },
+  );
 });

@@ -197,6 +197,10 @@ test("the merge refuses other plans, builds, code and versions, and damaged jour
     [(text) => text.replace('"records":20', '"records":30'), "the runs differ in workload"],
     [(text) => text.replace('"build":"', '"build":"0'), "another build of ringbench"],
     [(text) => text.replaceAll('"engineVersion":"', "$&new"), "different versions of lsm"],
+    [
+      (text) => text.replaceAll('"engineVersion":', '"nativeClients":"threads",$&'),
+      "the shards measured lsm differently: some runs called the driver from JavaScript",
+    ],
     [(text) => text.replace('"row":{', '"row":'), "runs.jsonl:2: this is not a line"],
     [(text) => text.replace(/,"shard":\{.*?\}/, ""), "was written without --shard"],
   ];
