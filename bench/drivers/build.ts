@@ -38,7 +38,7 @@ const LOCK_RETRY_NS = 200e6;
 const REVISIONS: Readonly<Record<DriverName, number>> = {
   "rocksdb-native": 2,
   "lmdb-native": 3,
-  pebble: 2,
+  pebble: 3,
   fjall: 2,
   redb: 3,
 };

@@ -42,8 +42,8 @@ const GENERATOR_NOTE = createNote(
   "the load generator took over a fifth of the clients' time, so the engine is faster than shown",
 );
 const ORDER_NOTE = createNote(
-  "workload",
-  "the clients spent over a fifth of their time waiting for earlier operations on the same keys, " +
+  "bottleneck",
+  "its clients spent over a fifth of their time waiting for earlier operations on the same keys, " +
     "which lowers the rate and is not part of the latencies",
 );
 
@@ -184,14 +184,15 @@ export class NativeClients implements Disposable {
     const elapsedNs = nowNs - this.#loop.startNs;
     const cores = os.availableParallelism();
     const processCpuNs = now.processCpuNs - this.#before.processCpuNs;
-    const lacksCore =
-      processCpuNs > SATURATED_SHARE * cores * elapsedNs && pool.threadCount >= cores;
+    const isSaturated = processCpuNs > SATURATED_SHARE * cores * elapsedNs;
+    const lacksCore = isSaturated && pool.threadCount >= cores;
     const takenNs = pool.mode === Mode.lent ? generatorNs : lacksCore ? generatorNs / cores : 0;
     const lostNs = Math.max(takenNs, this.#loop.starvedNs);
     const orderedNs = (now.orderedNs - this.#before.orderedNs) / pool.threadCount;
+    // While the cores are busy, a client that waits only leaves its core to another.
     const notes = [
       ...(lostNs > LOST_SHARE_MAX * elapsedNs ? [GENERATOR_NOTE] : []),
-      ...(orderedNs > LOST_SHARE_MAX * elapsedNs ? [ORDER_NOTE] : []),
+      ...(!isSaturated && orderedNs > LOST_SHARE_MAX * elapsedNs ? [ORDER_NOTE] : []),
     ];
     return { notes, harness };
   }

@@ -7,7 +7,7 @@
 //
 // The last results are left to `collect`, so that recording them is not part of the elapsed time.
 
-import { Histogram } from "../../../reports/hdr/histogram.ts";
+import type { Histogram } from "../../../reports/hdr/histogram.ts";
 import type { OperationLoop } from "../loop.ts";
 import type { Pausable, Timer } from "../timer.ts";
 import type { ClientPool } from "./client-pool.ts";
@@ -17,6 +17,8 @@ import { type ReaderParts, ResultReader } from "./result-reader.ts";
 
 /** Clients that have run out of work get this many bytes of operations at a time. */
 const PUBLISHED_BYTES = 8192;
+/** An open loop generates this many at a time, since a long burst would delay a waking client. */
+const OPEN_REFILL_OPERATIONS = 64;
 /** How long this thread makes calls for the clients before it generates again. */
 const LENT_NS = 1e6;
 /** A timer may fire half of this late, so a shorter wait takes event-loop ticks. */
@@ -43,8 +45,6 @@ export function fillQueue({ queue }: ClientPool, feed: OperationFeed): void {
 }
 
 export class NativeLoop implements OperationLoop, Pausable {
-  /** How late the generator itself was with each operation of an open loop. */
-  readonly workLateness = new Histogram();
   /** The number of due operations that were not sent when the loop was stopped. */
   backlog = 0;
   /** The time for which the generator has held up the clients. */
@@ -72,7 +72,6 @@ export class NativeLoop implements OperationLoop, Pausable {
     this.#pool = parts.pool;
     this.#timer = parts.timer.underlying ?? parts.timer;
     this.#reader = new ResultReader(parts, dispatch !== undefined, warmupOperations);
-    this.workLateness.recordCount(0, parts.feed.count);
   }
 
   get finished(): number {
@@ -83,17 +82,20 @@ export class NativeLoop implements OperationLoop, Pausable {
     return this.#state !== "running" || this.#pool.isIdle ? 0 : 1;
   }
 
-  /** A client that finds no operation begins the next one at once, and so does not look late. */
   get lateness(): Histogram {
-    const [own, { lateness }] = [this.workLateness, this.#reader];
-    return own.valueAtPercentile(99) > lateness.valueAtPercentile(99) ? own : lateness;
+    return this.#reader.lateness;
+  }
+
+  /** A client spins until an operation is due, so no part of the lateness is a delayed wake-up. */
+  get workLateness(): Histogram {
+    return this.lateness;
   }
 
   run(): Promise<void> {
     this.#state = "running";
     this.startNs = this.#parts.clock.now();
     this.#pool.listen(this.#step);
-    this.#pool.queue.requestRefill();
+    this.#requestRefill();
     this.#open();
     return this.#ended.promise;
   }
@@ -178,26 +180,20 @@ export class NativeLoop implements OperationLoop, Pausable {
       return;
     }
     for (let freeBytes = queue.freeBytes; freeBytes > 0 && !feed.isExhausted; ) {
-      const [dueNs, count] = [feed.nextDueNs, feed.count];
       freeBytes -= feed.append(Math.min(freeBytes, PUBLISHED_BYTES));
-      this.#publish(dueNs, feed.count - count);
+      const sinceNs = this.#pool.takeStarvedSinceNs();
+      queue.publish();
+      this.#pool.wakeAll();
+      if (sinceNs !== undefined) this.starvedNs += Math.max(0, this.#parts.clock.now() - sinceNs);
     }
     this.#pool.takeStarvedSinceNs();
-    if (!feed.isExhausted && !queue.requestRefill()) this.#queueStep();
+    if (!feed.isExhausted && !this.#requestRefill()) this.#queueStep();
   }
 
-  #publish(firstDueNs: number, count: number): void {
-    const pool = this.#pool;
-    const starvedSinceNs = pool.takeStarvedSinceNs();
-    pool.queue.publish();
-    pool.wakeAll();
-    let lateNs = 0;
-    if (starvedSinceNs !== undefined) {
-      const nowNs = this.#parts.clock.now();
-      this.starvedNs += Math.max(0, nowNs - starvedSinceNs);
-      lateNs = Math.max(0, nowNs - this.startNs - firstDueNs);
-    }
-    if (this.#parts.plan.dispatch !== undefined) this.workLateness.recordCount(lateNs, count);
+  #requestRefill(): boolean {
+    const { feed, plan } = this.#parts;
+    const afterBytes = plan.dispatch && Math.ceil(OPEN_REFILL_OPERATIONS * feed.meanBytes);
+    return this.#pool.queue.requestRefill(afterBytes);
   }
 
   #finishIfIdle(): void {

@@ -70,8 +70,6 @@ interface FeedParts {
 }
 
 export class OperationFeed {
-  /** The number of operations that were appended. */
-  count = 0;
   readonly #parts: FeedParts;
   readonly #engine: DriverEngine;
   readonly #plan: FeedPlan;
@@ -81,6 +79,9 @@ export class OperationFeed {
   readonly #order: KeyOrder | undefined;
   readonly #insertsInFlight: number;
   #warmupLeft: number;
+  /** The operations that were appended, and their size. */
+  #count = 0;
+  #bytes = 0;
 
   constructor(parts: FeedParts, plan: FeedPlan) {
     const { pool, workload, clients } = parts;
@@ -100,14 +101,19 @@ export class OperationFeed {
   }
 
   /** The due time of the next operation; 0 in a closed loop, and Infinity after the last one. */
-  get nextDueNs(): number {
+  get #nextDueNs(): number {
     const { operations, dispatch } = this.#plan;
-    if (this.count >= operations) return Number.POSITIVE_INFINITY;
+    if (this.#count >= operations) return Number.POSITIVE_INFINITY;
     return dispatch === undefined ? 0 : dispatch.dueNs();
   }
 
+  /** The mean size of the operations so far. */
+  get meanBytes(): number {
+    return this.#bytes / Math.max(1, this.#count);
+  }
+
   get isExhausted(): boolean {
-    return this.nextDueNs === Number.POSITIVE_INFINITY;
+    return this.#nextDueNs === Number.POSITIVE_INFINITY;
   }
 
   /** Appends operations until they have at least so many bytes, or none is left. Returns those. */
@@ -116,14 +122,15 @@ export class OperationFeed {
     const next = this.#next;
     let bytes = 0;
     while (bytes < wantedBytes) {
-      next.dueNs = this.nextDueNs;
+      next.dueNs = this.#nextDueNs;
       if (next.dueNs === Number.POSITIVE_INFINITY) break;
       if (this.#plan.dispatch === undefined) this.#takeInTurn();
       else this.#takeScheduled(this.#plan.dispatch);
       this.#addFlags(next);
       bytes += queue.append(next);
-      this.count++;
+      this.#count++;
     }
+    this.#bytes += bytes;
     return bytes;
   }
 

@@ -96,12 +96,12 @@ export class OperationQueue {
   }
 
   /**
-   * Lets the bell ring when half of the published operations have been claimed. Returns false if
-   * that has happened meanwhile.
+   * Lets the bell ring when so many bytes of operations have been claimed, or half of the
+   * published ones. Returns false if that has happened meanwhile.
    */
-  requestRefill(): boolean {
+  requestRefill(afterBytes = Number.POSITIVE_INFINITY): boolean {
     const { head } = this;
-    const position = (head + ((this.#tail - head) >> 1)) | 0;
+    const position = (head + Math.min(afterBytes, (this.#tail - head) >> 1)) | 0;
     Atomics.store(this.#control, ControlWord.refillAt, position);
     return ((position - this.head) | 0) >= 0 && head !== this.#tail;
   }

@@ -95,7 +95,7 @@ export const ResultWord = {
   responseBytes: 22,
   chunkRows: 23,
 } as const;
-export const ResultDouble = { dueNs: 3, readyNs: 4, sentNs: 5, middleNs: 6, doneNs: 7 } as const;
+export const ResultDouble = { dueNs: 3, lateNs: 4, sentNs: 5, middleNs: 6, doneNs: 7 } as const;
 
 export const LANE_HEADER_BYTES = 256;
 export const LaneWord = { written: 0, doneBytes: 1, read: 32 } as const;

@@ -12,7 +12,6 @@ import {
 
 /** The details of a result; `details` in protocol.h. The views last until the lane is read on. */
 export interface ResultDetails {
-  readonly ticks: Int32Array;
   readonly key: Uint8Array;
   readonly value: Uint8Array;
   readonly argument: number;
@@ -77,7 +76,6 @@ export class ResultLane {
     const responseStart = alignTo8(valueEnd);
     const responseEnd = responseStart + words[at + ResultWord.responseBytes]!;
     return {
-      ticks: words.subarray(at + ResultWord.ticks, at + ResultWord.ticks + 3),
       key: this.#bytes.subarray(keyStart, keyEnd),
       value: this.#bytes.subarray(keyEnd, valueEnd),
       argument: words[at + ResultWord.argument]!,

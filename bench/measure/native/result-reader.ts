@@ -28,7 +28,7 @@ const CALL_NAMES = ["get", "put", "delete", "scan", "put", "batch", "cannot run 
 export class ResultReader implements ResultVisitor {
   /** The number of operations that have been read, without expiries. */
   finished = 0;
-  /** In an open loop, how long after it could have begun each measured operation did. */
+  /** In an open loop, the lateness of the generator and the clients after the warm-up. */
   readonly lateness = new Histogram();
   readonly #parts: ReaderParts;
   readonly #recorder: Recorder;
@@ -79,8 +79,7 @@ export class ResultReader implements ResultVisitor {
       if ((tag & OwnFlag.expiry) === 0) this.#warmupLeft--;
       this.#warmupEndNs = Math.max(this.#warmupEndNs, doneNs);
     } else if (this.#isOpenLoop) {
-      const earliestNs = Math.max(intendedNs, doubles[times + ResultDouble.readyNs]!);
-      this.lateness.record(Math.max(0, sentNs - earliestNs));
+      this.lateness.record(Math.max(0, doubles[times + ResultDouble.lateNs]!));
     }
     const status = words[at + ResultWord.status]!;
     const outcome = status === 0 ? Outcome.ok : status === -1 ? Outcome.notFound : Outcome.error;

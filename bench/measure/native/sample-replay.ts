@@ -20,8 +20,11 @@ type Step = () => void;
 const NOTHING: Step = () => {};
 
 /** The steps at the beginning and at the end of a call. */
-type CallSteps = readonly [begin: Step, end: Step];
-const NO_STEPS: CallSteps = [NOTHING, NOTHING];
+interface CallSteps {
+  readonly begin: Step;
+  readonly end: Step;
+}
+const NO_STEPS: CallSteps = { begin: NOTHING, end: NOTHING };
 
 /** A benchmark with a concurrent writer has two loops, whose calls must have one order. */
 const replays = new WeakMap<CheckedEngine, SampleReplay>();
@@ -51,6 +54,10 @@ export class SampleReplay {
     const action = tag & ACTION_MASK;
     if (action === Action.scan) return this.#engine.wantsScan({ gte: key, limit: argument });
     if (action !== Action.get) return this.#sample.wantsWrite(key, 0, key.length);
+    return this.#wantsRead(key);
+  }
+
+  #wantsRead(key: Uint8Array): boolean {
     if (this.#readsToSkip-- > 0 || !this.#sample.wantsRead(key)) return false;
     // The sample reduces its share only once it has seen the results.
     const isAhead = ++this.#selectedReads > FIRST_READS && this.#sample.checkedCount < FIRST_READS;
@@ -64,38 +71,38 @@ export class SampleReplay {
     const action = words[at + ResultWord.tag]! & ACTION_MASK;
     const hasFailed = words[at + ResultWord.status]! < -1;
     const readBytes = words[at + ResultWord.readBytes]!;
-    const key = details.key.slice();
-    const [first, middle, last] = details.ticks as unknown as [number, number, number];
-    const isComplete = details.response.length === readBytes - key.length;
-    const found = isComplete && !hasFailed ? details.response : undefined;
-    const isRead = !hasFailed && (readBytes < 0 || isComplete);
-    let [reading, writing] = [NO_STEPS, NO_STEPS];
-    if (action === Action.scan) {
-      if (!hasFailed) reading = this.#planScan(key, details, words[at + ResultWord.rows]!);
-    } else if (isRead && (action === Action.get || action === Action.merge)) {
-      reading = this.#planRead(key, found?.slice());
+    // `Buffer.from` takes its memory from a pool, which is several times as fast as `slice`.
+    const key = Buffer.from(details.key);
+    // A response may be cut off, or replaced by a message.
+    const isIntact = !hasFailed && details.response.length === readBytes - key.length;
+    const found = isIntact ? details.response : undefined;
+    let reading = NO_STEPS;
+    if (action === Action.scan && !hasFailed) {
+      reading = this.#planScan(key, details, words[at + ResultWord.rows]!);
+    } else if (isIntact || (!hasFailed && readBytes < 0)) {
+      const isChecked = action === Action.merge ? this.#wantsRead(key) : action === Action.get;
+      if (isChecked) reading = this.#planRead(key, found && Buffer.from(found));
     }
+    let writing = NO_STEPS;
     if (words[at + ResultWord.writtenBytes]! >= 0 && this.#sample.wantsWrite(key, 0, key.length)) {
-      const isMerged = action === Action.merge && details.argument >= 0;
-      const { argument, value } = details;
-      const written = isMerged && found ? workload.mergeField(found, argument, value) : value;
-      const isKnown = !hasFailed && (!isMerged || isComplete);
-      writing = this.#planWrite(
-        key,
-        action === Action.delete ? undefined : written.slice(),
-        isKnown,
-      );
+      const { argument: field, value } = details;
+      const isMerged = action === Action.merge && field >= 0;
+      const written = isMerged && found ? workload.mergeField(found, field, value) : value;
+      const copy = action === Action.delete ? undefined : Buffer.from(written);
+      writing = this.#planWrite(key, copy, isMerged ? isIntact : !hasFailed);
     }
-    if (action === Action.merge) {
-      this.#steps.set(first, reading[0]).set(last, writing[1]);
-      this.#steps.set(middle, () => {
-        reading[1]();
-        writing[0]();
-      });
-    } else {
-      const [begin, end] = writing === NO_STEPS ? reading : writing;
-      this.#steps.set(first, begin).set(last, end);
-    }
+    const ticks = at + ResultWord.ticks;
+    const isWrite = action === Action.put || action === Action.delete;
+    this.#steps.set(words[ticks]!, isWrite ? writing.begin : reading.begin);
+    this.#steps.set(
+      words[ticks + 2]!,
+      isWrite || action === Action.merge ? writing.end : reading.end,
+    );
+    if (action !== Action.merge) return;
+    this.#steps.set(words[ticks + 1]!, () => {
+      reading.end();
+      writing.begin();
+    });
   }
 
   /** Replays the calls up to the first one whose result is missing. */
@@ -114,7 +121,7 @@ export class SampleReplay {
     const begin = () => {
       startTime = sample.time;
     };
-    return [begin, () => sample.checkRead("a get", key, value, startTime)];
+    return { begin, end: () => sample.checkRead("a get", key, value, startTime) };
   }
 
   /** A write whose effect is not known never ends, after which its key may have any value. */
@@ -127,7 +134,7 @@ export class SampleReplay {
     const end = () => {
       if (sampled !== undefined && isKnown) sample.endWrite(sampled);
     };
-    return [begin, end];
+    return { begin, end };
   }
 
   #planScan(gte: Uint8Array, details: ResultDetails, rows: number): CallSteps {
@@ -141,7 +148,7 @@ export class SampleReplay {
       if (chunk.count > 0) check.addChunk(chunk);
       if (chunk.count === rows) check.addChunk(undefined);
     };
-    return [begin, end];
+    return { begin, end };
   }
 }
 

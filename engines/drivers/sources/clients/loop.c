@@ -25,7 +25,7 @@ static int is_its_turn(const client *c) {
   return (int32_t)(atomic_load(&c->pool->control->completed[c->op.slot]) - c->op.ticket) >= 0;
 }
 
-// Returns the time at which the earlier operations on the key have completed.
+// Returns the time that it has waited for the earlier operations on the key.
 static double wait_for_earlier(client *c) {
   pool *p = c->pool;
   c->slept_start_ns = LOAD(p->control->start_ns);
@@ -36,9 +36,9 @@ static double wait_for_earlier(client *c) {
   while (!is_its_turn(c)) pthread_cond_wait(&p->has_completed, &p->mutex);
   p->ordered_count--;
   pthread_mutex_unlock(&p->mutex);
-  double now_ns = read_clock(p);
-  STORE(c->lane->ordered_ns, LOAD(c->lane->ordered_ns) + now_ns - began_ns);
-  return now_ns;
+  double waited_ns = read_clock(p) - began_ns;
+  STORE(c->lane->ordered_ns, LOAD(c->lane->ordered_ns) + waited_ns);
+  return waited_ns;
 }
 
 static void publish_result(client *c, double status) {
@@ -85,20 +85,20 @@ static void execute(client *c) {
   control *k = p->control;
   const operation *op = &c->op;
   result *r = c->result;
-  double ready_ns = c->done_ns[c->turn] + LOAD(k->think_ns);
-  if (op->tag & FLAG_ORDERED && !is_its_turn(c)) ready_ns = wait_for_earlier(c);
-  *r = (result){.tag = op->tag, .read_bytes = -1, .written_bytes = -1, .ready_ns = ready_ns};
+  double ordered_ns = op->tag & FLAG_ORDERED && !is_its_turn(c) ? wait_for_earlier(c) : 0;
+  *r = (result){.tag = op->tag, .read_bytes = -1, .written_bytes = -1};
   r->due_ns = LOAD(k->start_ns) + op->due_ns;
   c->unserved_ns = 0;
   tick(c, 0);
   // Clients that share a thread wait for each other's calls, as they would for the engine's lock.
   int is_shared = c->turn_count > 1 && !LOAD(k->is_open_loop);
-  double sent_ns = is_shared ? ready_ns : read_clock(p);
+  double sent_ns = is_shared ? c->done_ns[c->turn] + LOAD(k->think_ns) : read_clock(p);
   double status = call_driver(c);
   r->done_ns = read_clock(p);
   tick(c, 2);
   r->sent_ns = sent_ns + c->unserved_ns - measure_core_wait(c, sent_ns);
   r->middle_ns += c->unserved_ns;
+  r->late_ns = sent_ns - ordered_ns + c->ideal_offset_ns - r->due_ns;
   c->done_ns[c->turn] = r->done_ns;
   if (++c->turn == c->turn_count) c->turn = 0;
   if (op->tag & FLAG_ORDERED) {
@@ -139,7 +139,7 @@ static int copy_request(client *c, const uint8_t *bytes, uint32_t read) {
   return 1;
 }
 
-static attempt try_claim(client *c) {
+static attempt try_claim(client *c, int is_open_loop) {
   pool *p = c->pool;
   control *k = p->control;
   uint32_t head = LOAD(k->head), position = head & HEAD_POSITION;
@@ -150,11 +150,15 @@ static attempt try_claim(client *c) {
   c->op = *next;
   // The copy is intact if nobody has claimed it meanwhile (I1).
   atomic_thread_fence(memory_order_acquire);
-  if (LOAD(k->head) != head) return (attempt){.outcome = RETRY};
+  if (LOAD(k->head) != head || (int)LOAD(k->is_open_loop) != is_open_loop) {
+    return (attempt){.outcome = RETRY};
+  }
   if (c->op.client != 0 && c->op.client != c->index + 1) return a;
   double think_ns = LOAD(k->think_ns);
-  if (LOAD(k->is_open_loop)) a.wait_ns = LOAD(k->start_ns) + c->op.due_ns - read_clock(p);
-  else if (think_ns > 0) a.wait_ns = c->done_ns[c->turn] + think_ns - read_clock(p);
+  if (is_open_loop) a.wait_ns = LOAD(k->start_ns) + c->op.due_ns - read_clock(p);
+  else if (think_ns > 0 && c->last_start_ns == LOAD(k->start_ns)) {
+    a.wait_ns = c->done_ns[c->turn] + think_ns - read_clock(p);
+  }
   if (a.wait_ns > 0) a.outcome = TOO_EARLY;
   else if (!copy_request(c, (const uint8_t *)(next + 1), a.read)) a.outcome = LANE_FULL;
   else if (!atomic_compare_exchange_strong(&k->head, &head, head + c->op.size)) a.outcome = RETRY;
@@ -194,7 +198,7 @@ static void spin(client *c, double duration_ns) {
 }
 
 static int claim_or_wait(client *c, int is_open_loop) {
-  attempt a = try_claim(c);
+  attempt a = try_claim(c, is_open_loop);
   if (a.outcome == LANE_FULL) ring_bell(c->pool);
   if (a.outcome == NO_WORK || a.outcome == LANE_FULL) wait_for_generator(c, a);
   if (a.outcome != TOO_EARLY) return a.outcome == CLAIMED;
@@ -204,15 +208,32 @@ static int claim_or_wait(client *c, int is_open_loop) {
   return 0;
 }
 
+// Only the time for which a free client has left a due operation in the queue is lateness. It also
+// delays the operations that have become due meanwhile.
+static void account_claim(client *c) {
+  pool *p = c->pool;
+  double start_ns = LOAD(p->control->start_ns), due_ns = start_ns + c->op.due_ns;
+  double now_ns = read_clock(p);
+  if (p->claim_start_ns != start_ns) p->claimed_ns = p->ideal_ns = p->free_since_ns = start_ns;
+  double earliest_ns = fmax(due_ns, fmax(p->free_since_ns, p->claimed_ns));
+  p->ideal_ns = fmax(due_ns, p->ideal_ns) + fmax(0, now_ns - earliest_ns);
+  p->claim_start_ns = start_ns;
+  p->claimed_ns = now_ns;
+  c->ideal_offset_ns = p->ideal_ns - now_ns;
+}
+
 // In an open loop, one free client waits for the next due time, and the others wait for their turn
 // to do so. If all of them spun, they would take the cores from the engine.
 static int claim_as_leader(client *c) {
   pool *p = c->pool;
   int is_claimed = 0;
+  if (p->free_count++ == 0) p->free_since_ns = read_clock(p);
   pthread_mutex_lock(&p->leader);
   while (!is_claimed && LOAD(p->control->is_open_loop) && !LOAD(p->is_ending)) {
     is_claimed = claim_or_wait(c, 1);
   }
+  if (is_claimed) account_claim(c);
+  p->free_count--;
   pthread_mutex_unlock(&p->leader);
   return is_claimed;
 }
@@ -233,13 +254,16 @@ double serve_clients(pool *p, double end_ns) {
     double waited_ns = isinf(*done_ns) ? 0 : fmax(0, p->left_ns - think_ns - *done_ns);
     if (*done_ns + think_ns < now_ns) *done_ns = now_ns - think_ns - waited_ns;
   }
+  int is_open_loop = (int)LOAD(p->control->is_open_loop);
   for (;;) {
-    attempt a = try_claim(c);
+    attempt a = try_claim(c, is_open_loop);
     if (a.outcome == NO_WORK || a.outcome == LANE_FULL) return a.outcome == NO_WORK ? -1 : 0;
     if (a.outcome == TOO_EARLY && a.wait_ns > SPIN_NS) return a.wait_ns;
     if (a.outcome == TOO_EARLY) spin(c, a.wait_ns);
     if (a.outcome != CLAIMED) continue;
+    if (is_open_loop) account_claim(c);
     execute(c);
+    STORE(p->free_since_ns, c->result->done_ns);
     if (c->result->done_ns >= end_ns) return 0;
   }
 }

@@ -31,6 +31,8 @@ typedef struct client {
   double last_start_ns, last_closed_ns;
   // `start_ns`, if it has since slept for another reason than a closed queue.
   double slept_start_ns;
+  // In an open loop, when the operation would have begun if calls took no time, minus the clock.
+  double ideal_offset_ns;
   pthread_t thread;
   // In MODE_READERS, the write that waits for ringbench's thread.
   struct client *next_writer;
@@ -60,6 +62,10 @@ struct pool {
   // When ringbench's thread last left rb_clients_lend.
   double left_ns;
   client *first_writer, *last_writer;
+  // In an open loop: the free clients, since when there has been one, and the last claim.
+  alignas(128) _Atomic uint32_t free_count;
+  _Atomic double free_since_ns;
+  double claim_start_ns, claimed_ns, ideal_ns;
   // `mutex` guards all three conditions. Only the holder of `leader` waits for the next due time.
   alignas(128) pthread_mutex_t mutex, leader;
   pthread_cond_t has_work, has_completed, has_writer;

@@ -134,8 +134,9 @@ typedef struct {
   uint32_t tag, rows;
   // The bytes of keys and values; -1 if nothing was found, or no write was begun.
   int32_t read_bytes, written_bytes;
-  // `ready_ns` is when the client could have begun, and `middle_ns` the end of a merge's get.
-  double due_ns, ready_ns, sent_ns, middle_ns, done_ns;
+  // `late_ns` is the delay that the operation would have in an open loop even if calls took no time
+  // (bench/measure/lateness.ts). `middle_ns` is the end of a merge's get.
+  double due_ns, late_ns, sent_ns, middle_ns, done_ns;
 } result;
 
 // These follow a result with FLAG_DETAILS or an error. Then come the key and the value, and at the

@@ -70,11 +70,11 @@ type clientOperation struct {
 
 // A clientResult is `result` and `details` of protocol.h.
 type clientResult struct {
-	size                                     uint32
-	status                                   int32
-	tag, rows                                uint32
-	readBytes, writtenBytes                  int32
-	dueNs, readyNs, sentNs, middleNs, doneNs float64
+	size                                    uint32
+	status                                  int32
+	tag, rows                               uint32
+	readBytes, writtenBytes                 int32
+	dueNs, lateNs, sentNs, middleNs, doneNs float64
 	resultDetails
 }
 
@@ -96,28 +96,31 @@ type clientLane struct {
 
 type clientPool struct {
 	*clientControl
-	queue                 unsafe.Pointer
-	bellWriter            int
-	clients               []*poolClient
-	isEnding              atomic.Bool
-	orderedCount          atomic.Int32
-	sleepingCount         int
-	mutex, leader         sync.Mutex
-	hasWork, hasCompleted sync.Cond
-	running               sync.WaitGroup
+	queue                            unsafe.Pointer
+	bellWriter                       int
+	clients                          []*poolClient
+	isEnding                         atomic.Bool
+	orderedCount                     atomic.Int32
+	sleepingCount                    int
+	mutex, leader                    sync.Mutex
+	hasWork, hasCompleted            sync.Cond
+	running                          sync.WaitGroup
+	freeCount                        atomic.Int32
+	freeSinceNs                      atomicFloat
+	claimStartNs, claimedNs, idealNs float64
 }
 
 type poolClient struct {
-	pool                                    *clientPool
-	lane                                    *clientLane
-	index                                   uint32
-	session                                 float64
-	buffer                                  []byte
-	op                                      clientOperation
-	result                                  *clientResult
-	doneNs                                  float64
-	lastStartNs, lastClosedNs, sleptStartNs float64
-	_                                       [128]byte
+	pool                                                   *clientPool
+	lane                                                   *clientLane
+	index                                                  uint32
+	session                                                float64
+	buffer                                                 []byte
+	op                                                     clientOperation
+	result                                                 *clientResult
+	doneNs                                                 float64
+	lastStartNs, lastClosedNs, sleptStartNs, idealOffsetNs float64
+	_                                                      [128]byte
 }
 
 var (
@@ -240,20 +243,43 @@ func (c *poolClient) run() {
 	p := c.pool
 	defer p.running.Done()
 	for !p.isEnding.Load() {
-		isClaimed := false
-		if p.isOpenLoop.Load() == 0 {
-			isClaimed = c.claimOrWait(false)
-		} else {
-			p.leader.Lock()
-			for !isClaimed && p.isOpenLoop.Load() != 0 && !p.isEnding.Load() {
-				isClaimed = c.claimOrWait(true)
-			}
-			p.leader.Unlock()
-		}
-		if isClaimed {
+		if p.isOpenLoop.Load() == 0 && c.claimOrWait(false) || c.claimAsLeader() {
 			c.execute()
 		}
 	}
+}
+
+func (c *poolClient) claimAsLeader() bool {
+	p := c.pool
+	if p.isOpenLoop.Load() == 0 {
+		return false
+	}
+	if p.freeCount.Add(1) == 1 {
+		p.freeSinceNs.Store(p.readClock())
+	}
+	p.leader.Lock()
+	defer p.leader.Unlock()
+	defer p.freeCount.Add(-1)
+	for p.isOpenLoop.Load() != 0 && !p.isEnding.Load() {
+		if c.claimOrWait(true) {
+			c.accountClaim()
+			return true
+		}
+	}
+	return false
+}
+
+func (c *poolClient) accountClaim() {
+	p := c.pool
+	startNs, nowNs := p.startNs.Load(), p.readClock()
+	dueNs := startNs + c.op.dueNs
+	if p.claimStartNs != startNs {
+		p.claimedNs, p.idealNs = startNs, startNs
+		p.freeSinceNs.Store(startNs)
+	}
+	earliestNs := max(dueNs, p.freeSinceNs.Load(), p.claimedNs)
+	p.idealNs = max(dueNs, p.idealNs) + max(0, nowNs-earliestNs)
+	p.claimStartNs, p.claimedNs, c.idealOffsetNs = startNs, nowNs, p.idealNs-nowNs
 }
 
 func (c *poolClient) claimOrWait(isOpenLoop bool) bool {
@@ -272,6 +298,9 @@ func (c *poolClient) claimOrWait(isOpenLoop bool) bool {
 	c.op = *(*clientOperation)(next)
 	// Go has no fence, and a load could be reordered with the copy on ARM.
 	if runtime.GOARCH != "amd64" && p.head.Add(0) != head || p.head.Load() != head {
+		return false
+	}
+	if isOpenLoop != (p.isOpenLoop.Load() != 0) {
 		return false
 	}
 	if c.op.client != 0 && c.op.client != c.index+1 {
@@ -316,13 +345,10 @@ func (p *clientPool) waitForGenerator(wants *atomic.Uint32, isEmpty bool, isUnch
 func (c *poolClient) waitUntilDue(isOpenLoop bool) bool {
 	p := c.pool
 	dueNs, earlyNs := c.doneNs+p.thinkNs.Load(), 0.0
-	if p.isOpenLoop.Load() != 0 {
-		dueNs = p.startNs.Load() + c.op.dueNs
-	} else if dueNs <= c.doneNs {
-		return false
-	}
 	if isOpenLoop {
-		earlyNs = spinNs
+		dueNs, earlyNs = p.startNs.Load()+c.op.dueNs, spinNs
+	} else if dueNs <= c.doneNs || c.lastStartNs != p.startNs.Load() {
+		return false
 	}
 	waitNs := dueNs - p.readClock()
 	if waitNs > earlyNs {
@@ -404,15 +430,17 @@ func (c *poolClient) tick(index int) {
 func (c *poolClient) execute() {
 	p, op, r := c.pool, &c.op, c.result
 	r.tag, r.rows, r.readBytes, r.writtenBytes = op.tag, 0, -1, -1
-	r.dueNs, r.readyNs = p.startNs.Load()+op.dueNs, c.doneNs+p.thinkNs.Load()
+	r.dueNs = p.startNs.Load() + op.dueNs
+	orderedNs := 0.0
 	if op.tag&flagOrdered != 0 && !c.isItsTurn() {
-		r.readyNs, c.sleptStartNs = c.waitForEarlier(), p.startNs.Load()
+		orderedNs, c.sleptStartNs = c.waitForEarlier(), p.startNs.Load()
 	}
 	c.tick(0)
 	r.sentNs = p.readClock()
 	status := c.callDriver()
 	r.doneNs = p.readClock()
 	c.tick(2)
+	r.lateNs = r.sentNs - orderedNs + c.idealOffsetNs - r.dueNs
 	r.sentNs -= c.measureCoreWait(r.sentNs)
 	c.doneNs = r.doneNs
 	if op.tag&flagOrdered != 0 {
@@ -452,9 +480,9 @@ func (c *poolClient) waitForEarlier() float64 {
 	}
 	p.orderedCount.Add(-1)
 	p.mutex.Unlock()
-	nowNs := p.readClock()
-	c.lane.orderedNs.Store(c.lane.orderedNs.Load() + nowNs - beganNs)
-	return nowNs
+	waitedNs := p.readClock() - beganNs
+	c.lane.orderedNs.Store(c.lane.orderedNs.Load() + waitedNs)
+	return waitedNs
 }
 
 func (c *poolClient) publishResult(status float64) {
