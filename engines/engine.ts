@@ -122,7 +122,7 @@ export interface EngineOptions {
   /**
    * `one`: at `os` and `memory` a write is complete when the call returns. `tick`: all writes made
    * in one run of the microtask queue go to the kernel together and share a promise, which suits
-   * many concurrent clients.
+   * many concurrent clients. A driver merges writes only with `tick`, also at `group`.
    */
   readonly writeGrouping: "one" | "tick";
   /**

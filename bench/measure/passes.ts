@@ -2,13 +2,14 @@
 // batched writes, a compaction, and reads with a concurrent writer.
 
 import { WriteBatch } from "../../engines/batch.ts";
-import type { Cursor } from "../../engines/engine.ts";
+import type { Cursor, ScanChunk } from "../../engines/engine.ts";
 import { formatCount, formatRate } from "../../reports/format.ts";
 import { encodeBase64 } from "../../reports/hdr/codec.ts";
 import { Histogram } from "../../reports/hdr/histogram.ts";
 import type { RowNote } from "../../reports/model/row-notes.ts";
 import { OperationKind, type Workload, type WorkloadClient } from "../../workloads/workload.ts";
 import type { LoadModel } from "./load-model.ts";
+import { findDriverEngine } from "./native/native-clients.ts";
 import { type RunOptions, type RunOutcome, runPhase } from "./phase.ts";
 import { Recorder } from "./recorder.ts";
 import { Stopwatch } from "./stopwatch.ts";
@@ -141,7 +142,10 @@ interface ScanPassOptions extends PassOptions {
 export async function runScanPass(options: ScanPassOptions): Promise<RunOutcome> {
   const { clock, engine, reverse, limit } = options;
   const pass = new Pass(options, 1);
-  const reader = new Reader(engine.scan({ reverse, limit }));
+  const reader = new Reader(
+    engine.scan({ reverse, limit }),
+    findDriverEngine(engine) ? countChunk : readChunk,
+  );
   try {
     while (!pass.isOver) {
       const sentNs = clock.now();
@@ -162,13 +166,18 @@ export async function runScanPass(options: ScanPassOptions): Promise<RunOutcome>
   return pass.finish(1, [note]);
 }
 
+/** A driver has already copied each record, and a native program would create no views of it. */
+function countChunk({ count }: ScanChunk): number {
+  return count;
+}
+
 class Reader {
   readonly #cursor: Cursor;
-  readonly #count = (chunk: Parameters<typeof readChunk>[0] | undefined): number =>
-    chunk === undefined ? 0 : readChunk(chunk);
+  readonly #count: (chunk: ScanChunk | undefined) => number;
 
-  constructor(cursor: Cursor) {
+  constructor(cursor: Cursor, read: (chunk: ScanChunk) => number) {
     this.#cursor = cursor;
+    this.#count = (chunk) => (chunk === undefined ? 0 : read(chunk));
   }
 
   /** Returns the number of records that were read; 0 at the end. */

@@ -104,7 +104,7 @@ export function buildRunRow(
     outcome,
   );
   const full = {
-    ...(target === "engine" ? describeEngineCalls(row, run, store) : row),
+    ...(target === "engine" ? describeEngineCalls(row, run) : row),
     ...(isEndedByTime(run, row) && { endedByTime: true }),
     target,
     engineSettings,

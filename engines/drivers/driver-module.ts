@@ -90,6 +90,8 @@ function attachStore(description: DriverDescription, shared: EngineHandle) {
       options,
       folder,
     );
-    return { local, writer: isWriter ? local : owner, readsManyBySnapshot: snapshot };
+    // Concurrent writers may share a sync, so at `sync` only the owner writes.
+    const writer = isWriter && options.durability !== "sync" ? local : owner;
+    return { local, writer, readsManyBySnapshot: snapshot };
   });
 }

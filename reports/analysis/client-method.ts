@@ -27,16 +27,16 @@ export function findClientMethod(conditions: readonly string[]): ClientMethod {
 
 /** Whether an earlier release measured the row, and this release would measure it differently. */
 export function hasFormerClients(row: Row): boolean {
-  const { target = "engine", cluster, threads, operations, driverOverhead, storeCalls } = row;
+  const { target = "engine", cluster, threads, operations, driverOverhead } = row;
   // A run that measured nothing has no `threads` in any release.
   if (target !== "engine" || cluster || threads !== undefined || operations === 0) return false;
-  const isDriver = driverOverhead !== undefined;
-  // The steps of a workload file still run in JavaScript.
-  return (isDriver && storeCalls === undefined) || haveClientsChanged(row, isDriver);
+  return haveClientsChanged(row, driverOverhead !== undefined);
 }
 
 function haveClientsChanged(row: Row, isDriver: boolean): boolean {
-  const { concurrency, loop, durability, binding, cores = 1 } = row;
+  const { concurrency, loop, durability, binding, cores = 1, storeCalls } = row;
+  // The steps of a workload file still run in JavaScript.
+  if (isDriver && storeCalls === undefined) return true;
   // The threads of a binding used to share their syncs.
   const hadSharedSyncs = binding !== undefined && durability === "sync" && cores > 1;
   return concurrency > 1 && (loop.kind === "closed" || isDriver || hadSharedSyncs);
@@ -62,5 +62,5 @@ export function describeClientChange(before: ClientMethod, now: ClientMethod): s
   return before === NATIVE || now === NATIVE
     ? "some runs called the driver from JavaScript, as ringbench did in earlier releases and " +
         "does without a C compiler"
-    : "an earlier release of ringbench ran and timed several clients differently";
+    : "an earlier release of ringbench ran and timed the clients differently";
 }
