@@ -442,10 +442,11 @@ class Phase {
   }
 
   #createLoopOptions(quotas: readonly number[]) {
-    const { offer } = this.#options;
+    const { offer, timer } = this.#options;
     return {
       clock: this.#clock,
-      timer: this.#options.timer,
+      timer,
+      readIdleNs: (timer.underlying ?? timer).readIdleNs,
       target: this.#target,
       recorder: this.#recorder,
       clients: this.#clients,

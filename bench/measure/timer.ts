@@ -17,6 +17,8 @@ export interface Timer {
   readonly slackNs?: number;
   /** Real-time clocks against which measurements check their own clock; absent in virtual time. */
   readonly reference?: ReferenceClocks | undefined;
+  /** Returns the total time for which the event loop has been idle; absent in virtual time. */
+  readonly readIdleNs?: (() => number) | undefined;
   /** For a timer that can be paused, the timer that keeps running. */
   readonly underlying?: Timer;
   /** Runs the callback in this event-loop tick, after the microtasks that are already queued. */
@@ -44,6 +46,7 @@ const resolvedPromise = Promise.resolve();
 
 export const systemTimer: Timer = {
   reference: RAW_REFERENCE,
+  readIdleNs: () => 1e6 * performance.nodeTiming.idleTime,
   microtask(callback: () => void): void {
     void resolvedPromise.then(callback);
   },
