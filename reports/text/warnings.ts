@@ -21,6 +21,16 @@ import { warnOfUnreachableNodes } from "./unreachable-nodes.ts";
 
 type RowName = ReturnType<typeof createRunNamer>;
 
+/** A row's notes of these kinds are about its store, and are shown with the store's name. */
+const STORE_NOTE_KINDS: readonly NoteKind[] = [
+  "memory-budget",
+  "slow-library",
+  "no-threads",
+  "bottleneck",
+  "driver",
+  "scope",
+];
+
 export function listRunNotes(result: Result): Note[] {
   const { rows, skipped, choices = {}, typedNotes = [] } = result;
   const rowName = createRunNamer(result);
@@ -54,7 +64,7 @@ export function listRunNotes(result: Result): Note[] {
     ["machine", listMergeWarnings(result)],
     ["method", rows.flatMap(warnOfIgnoredOptions)],
     ["method", describePassedChecks(result)],
-    ...(["memory-budget", "slow-library", "driver", "scope"] as const).map((kind) => {
+    ...STORE_NOTE_KINDS.map((kind) => {
       const texts = describeStores(result, (row) => listNotesOfKind([row], kind).map(getNoteText));
       return [kind, texts] as const;
     }),

@@ -129,6 +129,7 @@ export function evaluateRunSets(
     ...describeExcludedRuns("base", base.leftOut),
     ...describeExcludedRuns("head", hasExample ? listLost(head) : head.leftOut),
     ...omissions,
+    ...new Set([base, head].flatMap(({ warnings = [] }) => warnings)),
     ...describeUncomparedDetails(base, head),
     ...describeAdapterChanges(
       pairs.map((pair) => pair.head.of),

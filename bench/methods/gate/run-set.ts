@@ -72,6 +72,8 @@ export interface RunSet {
   readonly metrics: readonly MetricRuns[];
   /** The assumptions about the conditions, one per line. Not stored in baselines. */
   readonly assumptions?: readonly string[];
+  /** What every evaluation of these runs must mention. Not stored in baselines. */
+  readonly warnings?: readonly string[];
   /** The output of another tool, if it has labels. Not stored in baselines. */
   readonly output?: ExternalOutput;
 }
@@ -296,7 +298,11 @@ export function toRunSet(result: Result): RunSet {
   if (result.partial && leftOut.length === 0) leftOut.push("the runs after an interrupt");
   const metadata = { title, startedAt, ...commit, machine, configuration, ...(gate && { gate }) };
   const adapters = listAdapterRevisions(result);
-  return { ...metadata, ...(Object.keys(adapters).length > 0 && { adapters }), leftOut, metrics };
+  const set = { ...metadata, ...(Object.keys(adapters).length > 0 && { adapters }) };
+  const warnings = result.rows.flatMap((row) => {
+    return listNotesOfKind([row], "no-threads").map(({ text }) => `${row.engine}: ${text}`);
+  });
+  return { ...set, leftOut, metrics, ...(warnings.length > 0 && { warnings }) };
 }
 
 /**
@@ -487,7 +493,7 @@ export function isBaseline(value: unknown): boolean {
  * version. In each group, `figures` holds the speed metrics and `metrics` holds the rest.
  */
 export function formatBaseline(set: RunSet): string {
-  const { metrics, assumptions: _, output: __, ...metadata } = set;
+  const { metrics, assumptions: _, output: __, warnings: ___, ...metadata } = set;
   const groups = Object.entries(Object.groupBy(metrics, ({ of }) => of)).map(([of, group]) => {
     const [{ conditions, failed = "none" }] = group as [MetricRuns];
     const list = (isSpeedGroup: boolean) => {

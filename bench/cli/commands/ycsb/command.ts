@@ -4,7 +4,6 @@ import { Command } from "commander";
 import { DRIVER_NAMES } from "../../../../engines/drivers/catalog.ts";
 import { engineNames } from "../../../../engines/registry.ts";
 import { wallClockMs } from "../../../../engines/storage/machine.ts";
-import { listNotes } from "../../../../reports/text/notes.ts";
 import type { ClientProperties } from "../../../../workloads/ycsb/core-settings.ts";
 import { prepareYcsb, type YcsbOptions } from "../../../methods/ycsb/method.ts";
 import { planYcsb, type YcsbPlan } from "../../../methods/ycsb/plan.ts";
@@ -150,8 +149,6 @@ function measure(
         context.warn(toFailure(error).line);
       }
       for (const line of details.findings) context.warn(line);
-      // The output is YCSB's, which has no notes, but this one can reverse a comparison.
-      for (const { kind, text } of listNotes([result])) if (kind === "threads") context.warn(text);
       if (command.name() === "load" && flags.store !== undefined)
         context.warn(describeLoadedRecords(context, plan, flags.store));
       return reportClaims(context, result, isJson);
