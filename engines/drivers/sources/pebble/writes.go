@@ -6,7 +6,7 @@
 //   - At `os`, it would also wait for the goroutine that writes the log. The caller makes that
 //     goroutine's write(2) itself, unless the batch ends a block of the log.
 //
-// All other commits go through `guard.run`.
+// All other commits go through `guard.run`. So do concurrent ones at `os`, which Pebble groups.
 //
 // Invariants:
 //  I1. A direct commit holds `gate`: shared at `memory`, and exclusively at `os`.
@@ -62,7 +62,7 @@ func (e *engine) Apply(writes []Write, sync bool) error {
 		return e.commitBuffered(batch)
 	case batch.Len() > logBlockBytes/2:
 		// These are rarely direct, and threads can insert them into the memtable in parallel.
-		return e.runBesideWrites(func() error { return commit(batch, pebble.Sync) })
+		return e.commitBesideWrites(batch)
 	}
 	return e.commitWritten(batch)
 }
@@ -74,12 +74,21 @@ func commit(batch *pebble.Batch, options *pebble.WriteOptions) error {
 func (e *engine) commitSynced(batch *pebble.Batch) error {
 	e.syncers.Add(1)
 	defer e.syncers.Add(-1)
+	return e.commitBesideWrites(batch)
+}
+
+func (e *engine) commitBesideWrites(batch *pebble.Batch) error {
 	return e.runBesideWrites(func() error { return commit(batch, pebble.Sync) })
 }
 
 // commitWritten returns once the kernel has the batch.
 func (e *engine) commitWritten(batch *pebble.Batch) error {
-	e.gate.Lock()
+	if !e.gate.TryLock() {
+		return e.commitBesideWrites(batch)
+	} else if e.others > 0 {
+		e.gate.Unlock()
+		return e.commitBesideWrites(batch)
+	}
 	defer e.gate.Unlock()
 	if e.reserveRoom(batch) {
 		if e.block == nil {
