@@ -4,7 +4,9 @@
 
 import fs from "node:fs";
 import v8 from "node:v8";
+import { isDriverEngine } from "../../../engines/registry.ts";
 import type { RowCheck } from "../../../reports/model/checks.ts";
+import { systemTimer } from "../../measure/timer.ts";
 import type { MemoryGroup } from "../../system/memory-group.ts";
 import { combineVerdicts } from "../crash-check.ts";
 import type { LastWrites, RunObserver } from "../run-observer.ts";
@@ -12,6 +14,9 @@ import { SuspendedProcess } from "./suspended-process.ts";
 import type { TrialRequests, TrialTask } from "./trial-messages.ts";
 
 const CHILD_ENTRY = new URL("./trial-entry.ts", import.meta.url);
+
+/** A call of a driver that blocks the worker's own thread keeps it from seeing an interrupt. */
+const INTERRUPT_GRACE_NS = 5e9;
 
 type Next = TrialRequests["next"];
 
@@ -22,6 +27,7 @@ export class TrialWorker {
   #process: SuspendedProcess<TrialRequests>;
   #rowCount = 0;
   #isKilled = false;
+  #cancelKill: (() => void) | undefined;
 
   constructor(task: TrialTask, observer: RunObserver, group: MemoryGroup | undefined) {
     this.#task = task;
@@ -53,10 +59,14 @@ export class TrialWorker {
 
   interrupt(): void {
     this.#process.interrupt();
+    const { target, engine } = this.#task.start.runs[0]!;
+    if (target !== "engine" || !isDriverEngine(engine)) return;
+    this.#cancelKill ??= systemTimer.after(INTERRUPT_GRACE_NS, () => void this.kill());
   }
 
   kill(): Promise<void> {
     this.#isKilled = true;
+    this.#cancelKill?.();
     return this.#process.kill();
   }
 
