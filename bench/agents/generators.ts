@@ -18,6 +18,7 @@ import {
   getWorkerExecArgv,
 } from "../../engines/threads/worker-entry.ts";
 import type { Turn } from "../measure/checks/thread-turns.ts";
+import { needsOneGenerator } from "../measure/native/native-clients.ts";
 import type { RunOptions } from "../measure/phase.ts";
 import type { Progress } from "../measure/progress.ts";
 import {
@@ -183,8 +184,9 @@ export class Generators {
   async run(options: RunOptions, shared: SharedWorkload): Promise<MeasuredOutcome> {
     const { engine, clock, timer, signal, watch } = options;
     const handle = engine.share!();
-    const control: RunControl = createRunControl(options, shared, this.#cores);
-    const [firstPart, ...others] = divideLoad(options, shared, this.#cores);
+    const count = needsOneGenerator(engine) ? 1 : this.#cores;
+    const control: RunControl = createRunControl(options, shared, count);
+    const [firstPart, ...others] = divideLoad(options, shared, count);
     // The engine of this thread is checked already.
     const own = { ...firstPart!, sample: undefined };
     const threads = others.map((part, i) => {
@@ -216,7 +218,8 @@ export class Generators {
       const parts = await results;
       options.sample?.merge(parts.map(({ sample }) => sample!));
       options.onThreads?.(others.map((_, i) => (turn) => this.#threads.takeTurn(i, turn)));
-      return leaveOutGenerators(mergeGenerators([first, ...parts], options), parts);
+      const merged = leaveOutGenerators(mergeGenerators([first, ...parts], options), parts);
+      return { ...merged, cores: this.#cores };
     } catch (error) {
       stop();
       throw error;

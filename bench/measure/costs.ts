@@ -46,7 +46,7 @@ export interface ProcessCounters {
 export interface HarnessCosts {
   /** Returns a counter of its CPU time. */
   readonly readCpuNs: () => number;
-  readonly residentBytes: number;
+  readonly readResidentBytes: () => number;
 }
 
 const STATUS_PATH = "/proc/self/status";
@@ -93,7 +93,7 @@ export class CostMeter {
   sample(): void {
     const memory = parseMemory(this.#read(STATUS_PATH));
     if (memory === undefined) return;
-    const anonymousBytes = memory.anonymousBytes - (this.#harness?.residentBytes ?? 0);
+    const anonymousBytes = memory.anonymousBytes - (this.#harness?.readResidentBytes() ?? 0);
     this.#anonymousBytes = Math.max(this.#anonymousBytes ?? 0, anonymousBytes);
     this.#sharedBytes = Math.max(this.#sharedBytes ?? 0, memory.sharedBytes);
   }

@@ -195,17 +195,15 @@ async function runOnDriver(
   options: RunOptions<MeasuredStore>,
   driver: DriverEngine,
 ): Promise<RunOutcome> {
-  const { engine, workload, insertRetry, lane = ONLY_LANE } = options;
+  const { engine, workload, insertRetry } = options;
   const clients = computeQuotas(options).quotas.length;
   const host = findClientHost(driver);
   if ("text" in host) {
     const outcome = await beginPhase(options);
     return { ...outcome, notes: [...outcome.notes, host] };
   }
-  // With `readers`, the writes of other load generators must reach the first one as messages.
-  const isForwarded = lane.count > 1 && driver.supports.threads !== "all";
   const isRetried = (insertRetry?.limit ?? 0) > 0;
-  if (workload instanceof StepWorkload || options.isIntercepted || isRetried || isForwarded) {
+  if (workload instanceof StepWorkload || options.isIntercepted || isRetried) {
     const waits = clients > 1 && driver.syncsWrites;
     using threads = waits ? delegateWrites(engine, clients, estimateWriteBytes(workload, 1)) : null;
     return { ...(await beginPhase(options)), ...(threads && { threads: clients }) };
@@ -346,7 +344,7 @@ class Phase {
     }
     const outcome = this.#finish();
     // Native clients leave their last results to `#finish`.
-    if (outcome.failure !== undefined && this.#options.keepsFailed !== true) throw outcome.failure;
+    if (this.#native && outcome.failure && !this.#options.keepsFailed) throw outcome.failure;
     if (this.#nodesAtStart === undefined) return outcome;
     const [before, after] = [await this.#nodesAtStart, await this.#readNodes()!];
     const fields = diffNodeCounters(before, after, outcome.watched?.costs);

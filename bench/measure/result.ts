@@ -178,7 +178,7 @@ function describeDurability(
 
 export function makeRow(
   inputs: RowInputs,
-  outcome: RunOutcome & Pick<Row, "generators" | "lostAgents">,
+  outcome: RunOutcome & Pick<Row, "cores" | "generators" | "lostAgents">,
   platform: string = process.platform,
 ): Row {
   const { elapsedNs, rateNs = elapsedNs, operations, loop, generators, lostAgents = [] } = outcome;
@@ -207,7 +207,10 @@ export function makeRow(
     cacheBytes: inputs.cacheBytes,
     ...(inputs.module.cluster === undefined ? {} : { cluster: inputs.module.cluster }),
     loop,
-    ...(generators && { cores: generators.length + lostAgents.length, generators }),
+    ...(generators && {
+      cores: outcome.cores ?? generators.length + lostAgents.length,
+      generators,
+    }),
     ...(lostAgents.length === 0 ? {} : { lostAgents }),
     ...(outcome.threads !== undefined && { threads: outcome.threads }),
     ...(outcome.nativeClients !== undefined && { nativeClients: outcome.nativeClients }),

@@ -36,7 +36,7 @@ export type SharedWorkload =
 
 /** The outcome of a phase, measured by one or several load generators. */
 export type MeasuredOutcome = RunOutcome &
-  Pick<Row, "generators" | "lostAgents"> & {
+  Pick<Row, "cores" | "generators" | "lostAgents"> & {
     /**
      * Length of the gap-free prefix of inserted record numbers, if several generators inserted
      * records. Each of n generators uses every nth number, and they advance at different speeds.

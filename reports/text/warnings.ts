@@ -26,7 +26,6 @@ const STORE_NOTE_KINDS: readonly NoteKind[] = [
   "memory-budget",
   "slow-library",
   "no-threads",
-  "bottleneck",
   "driver",
   "scope",
 ];
@@ -55,6 +54,7 @@ export function listRunNotes(result: Result): Note[] {
     ["unchecked", warnOfUncheckedRuns(result)],
     ["unchecked", describeStores(result, ({ checks }) => listOmittedChecks(checks))],
     ["bottleneck", describeRuns(result, rowName, "The load generator was late in", explainLateRun)],
+    ["bottleneck", describeRuns(result, rowName, "The rate is too low in", explainHeldUpClients)],
     ["bottleneck", warnOfBottlenecks(result, rowName)],
     ["errors", warnOfErrors(result, rowName)],
     ["short-run", hasShortRunNote ? [] : warnOfShortRuns(result)],
@@ -115,6 +115,10 @@ function describeRuns(
       others.length === 0 ? "" : ` and ${formatCountWithNoun(others.length, "other run")}`;
     return `${opening} ${rowName(row!)}${more}: ${explain(row!)}.`;
   });
+}
+
+function explainHeldUpClients(row: Row): string | undefined {
+  return listNotesOfKind([row], "bottleneck")[0]?.text;
 }
 
 function explainInvalidRun({ loop }: Row): string | undefined {

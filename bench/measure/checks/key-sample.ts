@@ -66,7 +66,18 @@ export interface SampleReport {
 /** A read that is wrong unless another load generator wrote its key. */
 type Suspect = readonly [hash: number, digest: number, example: string];
 
-type Value = Uint8Array | undefined;
+/** Stands for a value that is too large to be kept until it is checked. */
+export class DigestedValue {
+  readonly length: number;
+  readonly digest: number;
+
+  constructor(value: Uint8Array) {
+    this.length = value.length;
+    this.digest = computeDigest(value);
+  }
+}
+
+type Value = Uint8Array | DigestedValue | undefined;
 
 /** The sample has half as many to this many of the loaded keys, and of those that a run writes. */
 const KEYS_MAX = 1024;
@@ -95,6 +106,7 @@ const LENGTH_UNIT = 2 ** 32;
 /** Combines the length and the checksum of a value. */
 export function computeDigest(value: Value): number {
   if (value === undefined) return ABSENT;
+  if (value instanceof DigestedValue) return value.digest;
   return value instanceof Uint8Array ? value.length * LENGTH_UNIT + crc32(value) : Number.NaN;
 }
 
@@ -272,7 +284,7 @@ export class KeySample {
       sampled.digestCount = 0;
       sampled.isCopied = false;
     }
-    if (isOnlyValue && value !== undefined && this.#isHot(hash)) copyValue(sampled, value);
+    if (isOnlyValue && value instanceof Uint8Array && this.#isHot(hash)) copyValue(sampled, value);
     else if (sampled.digestCount < DIGESTS_MAX)
       sampled.digests[sampled.digestCount++] = computeDigest(value);
     sampled.changedAt = ++this.time;
@@ -352,7 +364,10 @@ export class KeySample {
    * Returns the values of a response that `checkRead` must get. If reads are fresh, older siblings
    * may accompany the last write, and no value at all is a result too.
    */
-  selectValues(key: Uint8Array, values: readonly Uint8Array[]): readonly Value[] {
+  selectValues(
+    key: Uint8Array,
+    values: readonly Uint8Array[],
+  ): readonly (Uint8Array | undefined)[] {
     if (this.allowsStale || values.length === 1) return values;
     const sampled = this.#keys.get(this.#hash(key, 0, key.length));
     return [values.find((value) => sampled && mayHave(sampled, computeDigest(value))) ?? values[0]];

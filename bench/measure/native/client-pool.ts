@@ -63,6 +63,7 @@ const LANE_BYTES_MIN = 16 << 10;
 const LANE_BYTES_MAX_FOR_DETAILS = 256 << 10;
 const CACHE_LINES_BYTES = 128;
 const CALIBRATIONS = 8;
+const LENT_NS_MAX = 5e7;
 /** Waking the clients takes less than this, unless they must wait for each other's cores. */
 const WAKE_NS_MAX = 2e6;
 
@@ -77,8 +78,6 @@ export class ClientPool {
   readonly mode: Mode;
   readonly queue: OperationQueue;
   readonly host: ClientHost;
-  /** The memory that the queue and the lanes occupy from the start. */
-  readonly residentBytes: number;
   readonly #size: PoolSize;
   readonly #memory: Uint8Array;
   readonly #control: Views;
@@ -89,6 +88,7 @@ export class ClientPool {
   readonly #clockOffsetNs: number;
   #onBell: (() => void) | undefined;
   #isInUse = false;
+  #harnessCpuAtLendNs = Number.POSITIVE_INFINITY;
 
   /** Returns a pool for the caller alone. Throws EngineError if the clients cannot start. */
   static acquire(engine: DriverEngine, host: ClientHost, size: PoolSize): ClientPool {
@@ -129,7 +129,6 @@ export class ClientPool {
       views.bytes.fill(0, 0, LANE_HEADER_BYTES + laneBytes);
       return new ResultLane(views, laneBytes);
     });
-    this.residentBytes = queueBytes + laneCount * laneBytes;
     words.set([this.mode, size.clients, queueBytes, laneBytes, layout.responseBytes, -1]);
     const offsets = [CONTROL_BYTES, lanesOffset, laneStride, getThreadBuffer().length];
     doubles.set(offsets, ControlDouble.queueOffset);
@@ -155,6 +154,11 @@ export class ClientPool {
     let doneBytes = 0;
     for (const lane of this.#lanes) doneBytes = (doneBytes + lane.doneBytes) | 0;
     return doneBytes === this.queue.head;
+  }
+
+  /** The memory that the queue and the lanes occupy. */
+  get residentBytes(): number {
+    return this.#lanes.reduce((sum, lane) => sum + lane.touchedBytes, this.queue.touchedBytes);
   }
 
   /** The time that all clients together have waited for earlier operations on their keys. */
@@ -221,18 +225,14 @@ export class ClientPool {
     doubles[ControlDouble.starvedSinceNs] = 0;
     this.arm();
     this.queue.open();
-    this.wakeAll();
+    this.wake(true);
   }
 
-  /** Wakes the clients that wait for operations. */
-  wakeAll(): void {
+  /** Wakes a client that waits for operations. It wakes the next one if there are more. */
+  wake(wakesAll = false): void {
     // Go delays a call from C until one of its threads is free, so none is made without need.
     const isWanted = Atomics.exchange(this.#control.words, ControlWord.wantsWork, 0) === 1;
-    if (isWanted) this.host.wake(this.#handle, 1);
-  }
-
-  wakeOne(): void {
-    this.host.wake(this.#handle, 0);
+    if (isWanted || wakesAll) this.host.wake(this.#handle, Number(wakesAll));
   }
 
   /** Returns since when the clients have waited for the generator, and resets that time. */
@@ -250,9 +250,15 @@ export class ClientPool {
     if (isWanted) this.host.wake(this.#handle, 1);
   }
 
-  /** Makes the calls that need this thread. See `rb_clients_lend` in pool.c. */
-  lend(durationNs: number): number {
+  /**
+   * Makes the calls that need this thread; see `rb_clients_lend` in pool.c. They get at least half
+   * of the thread, even if it also generates the load of faster clients.
+   */
+  lend(durationNsMin: number): number {
     const beforeNs = readOwnThreadCpuNs();
+    const awayNs = beforeNs - lentCpuNs - this.#harnessCpuAtLendNs;
+    this.#harnessCpuAtLendNs = beforeNs - lentCpuNs;
+    const durationNs = Math.max(durationNsMin, Math.min(awayNs, LENT_NS_MAX));
     const waitNs = this.host.lend!(this.#handle, durationNs);
     lentCpuNs += readOwnThreadCpuNs() - beforeNs;
     return waitNs;

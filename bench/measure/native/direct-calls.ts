@@ -93,8 +93,7 @@ export class DirectCalls implements WriteDelegate, ResultVisitor, Disposable {
     operation.value = value;
     pool.queue.append(operation);
     pool.queue.publish();
-    if (operation.client === 0) pool.wakeOne();
-    else pool.wakeAll();
+    pool.wake(operation.client !== 0);
     const call = { name, ...Promise.withResolvers<Value>() };
     this.#pending.set(id, call);
     return call.promise;

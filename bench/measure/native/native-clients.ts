@@ -39,11 +39,12 @@ const SATURATED_SHARE = 0.85;
 
 const GENERATOR_NOTE = createNote(
   "bottleneck",
-  "the load generator took over a fifth of the clients' time, so the engine is faster than shown",
+  "the load generator took over a fifth of the clients' time, so the engine is faster than " +
+    "shown; if the machine has idle cores, add generators with --cores",
 );
 const ORDER_NOTE = createNote(
   "bottleneck",
-  "its clients spent over a fifth of their time waiting for earlier operations on the same keys, " +
+  "the clients spent over a fifth of their time waiting for earlier operations on the same keys, " +
     "which lowers the rate and is not part of the latencies",
 );
 
@@ -53,12 +54,18 @@ export function findDriverEngine(store: object): DriverEngine | undefined {
   return driverEngine instanceof DriverEngine ? driverEngine : undefined;
 }
 
+/** Whether the clients of a store are threads whose writes one load generator must make. */
+export function needsOneGenerator(store: object): boolean {
+  const driver = findDriverEngine(store);
+  return driver?.supports.threads === "readers" && !("text" in findClientHost(driver));
+}
+
 /** Returns the host of a driver's clients, or the note for a run without one. */
 export function findClientHost(driver: DriverEngine): ClientHost | Note {
   const host = loadClientHost(driver.session.description);
   if (typeof host !== "string") return host;
-  const effect = "its clients were not threads, so their calls waited for each other and for Node";
-  const fix = "install a C compiler, or set RINGBENCH_DRIVERS to a folder of `drivers build`";
+  const effect = "the clients were not threads, so their calls waited for each other and for Node";
+  const fix = "install a C compiler, or use drivers that this release has built elsewhere";
   return createNote("no-threads", `${effect}: ${host}; ${fix}`);
 }
 
@@ -119,7 +126,7 @@ export class NativeClients implements Disposable {
   #prepared: Pick<NativeLoopParts, "feed" | "plan"> | undefined;
   #loop: NativeLoop | undefined;
   /** The counters when the last loop was created. */
-  #before = { harnessCpuNs: 0, processCpuNs: 0, orderedNs: 0 };
+  #before = { harnessCpuNs: 0, processCpuNs: 0 };
 
   /** Starts the clients, unless an earlier phase has. Throws EngineError if they cannot start. */
   constructor(options: NativeClientsOptions, host: ClientHost, clients: number) {
@@ -141,7 +148,10 @@ export class NativeClients implements Disposable {
 
   get harnessCosts(): HarnessCosts {
     const pool = this.#pool;
-    return { readCpuNs: () => pool.readHarnessCpuNs(), residentBytes: pool.residentBytes };
+    return {
+      readCpuNs: () => pool.readHarnessCpuNs(),
+      readResidentBytes: () => pool.residentBytes,
+    };
   }
 
   /** Draws the first operations of the next loop. Call it before the clock starts. */
@@ -188,7 +198,7 @@ export class NativeClients implements Disposable {
     const lacksCore = isSaturated && pool.threadCount >= cores;
     const takenNs = pool.mode === Mode.lent ? generatorNs : lacksCore ? generatorNs / cores : 0;
     const lostNs = Math.max(takenNs, this.#loop.starvedNs);
-    const orderedNs = (now.orderedNs - this.#before.orderedNs) / pool.threadCount;
+    const { orderedNs } = this.#loop;
     // While the cores are busy, a client that waits only leaves its core to another.
     const notes = [
       ...(lostNs > LOST_SHARE_MAX * elapsedNs ? [GENERATOR_NOTE] : []),
@@ -221,9 +231,8 @@ export class NativeClients implements Disposable {
 
   #readCounters() {
     const { user, system } = process.cpuUsage();
-    const { orderedNs } = this.#pool;
     const harnessCpuNs = this.#pool.readHarnessCpuNs();
-    return { harnessCpuNs, processCpuNs: 1000 * (user + system), orderedNs };
+    return { harnessCpuNs, processCpuNs: 1000 * (user + system) };
   }
 }
 

@@ -40,7 +40,7 @@ export interface NativeLoopParts extends ReaderParts {
 
 /** Fills the queue, which may be closed. */
 export function fillQueue({ queue }: ClientPool, feed: OperationFeed): void {
-  feed.append(queue.freeBytes);
+  feed.append(feed.wantedBytes);
   queue.publish();
 }
 
@@ -53,10 +53,13 @@ export class NativeLoop implements OperationLoop, Pausable {
   readonly #parts: NativeLoopParts;
   readonly #pool: ClientPool;
   readonly #reader: ResultReader;
+  readonly #orderedBeforeNs: number;
   /** A pause holds back the callbacks of the measurement's timer. */
   readonly #timer: Timer;
   readonly #ended = Promise.withResolvers<void>();
   #state: "new" | "running" | "ended" = "new";
+  /** An error of the generator, which is thrown once no call is in flight. */
+  #failure: { readonly error: unknown } | undefined;
   #stoppedNs: number | undefined;
   #interruptedNs: number | undefined;
   #paused: PromiseWithResolvers<void> | undefined;
@@ -70,12 +73,18 @@ export class NativeLoop implements OperationLoop, Pausable {
     const { dispatch, warmupOperations = 0 } = parts.plan;
     this.#parts = parts;
     this.#pool = parts.pool;
+    this.#orderedBeforeNs = parts.pool.orderedNs;
     this.#timer = parts.timer.underlying ?? parts.timer;
     this.#reader = new ResultReader(parts, dispatch !== undefined, warmupOperations);
   }
 
   get finished(): number {
     return this.#reader.finished;
+  }
+
+  /** The mean time for which a client has waited for earlier operations on its keys. */
+  get orderedNs(): number {
+    return (this.#pool.orderedNs - this.#orderedBeforeNs) / this.#pool.threadCount;
   }
 
   get outstanding(): number {
@@ -95,7 +104,6 @@ export class NativeLoop implements OperationLoop, Pausable {
     this.#state = "running";
     this.startNs = this.#parts.clock.now();
     this.#pool.listen(this.#step);
-    this.#requestRefill();
     this.#open();
     return this.#ended.promise;
   }
@@ -133,8 +141,10 @@ export class NativeLoop implements OperationLoop, Pausable {
   }
 
   #open(): void {
+    // A ring during a pause has not led to a refill.
+    const hasWork = this.#requestRefill();
     if (!this.#isDraining) this.#pool.open(this.#parts.clock, this.startNs, this.#closedNs);
-    if (this.#isDraining || this.#parts.isLent || this.#pool.queue.isEmpty) this.#queueStep();
+    if (this.#isDraining || this.#parts.isLent || !hasWork) this.#queueStep();
   }
 
   #queueStep(): void {
@@ -160,9 +170,8 @@ export class NativeLoop implements OperationLoop, Pausable {
       else this.#refill();
       if (mustLend) this.#lendAgain(waitNs);
     } catch (error) {
-      this.#pool.queue.close();
-      this.#end();
-      this.#ended.reject(error);
+      this.#failure ??= { error };
+      this.stop();
     }
   };
 
@@ -179,11 +188,15 @@ export class NativeLoop implements OperationLoop, Pausable {
       this.stop();
       return;
     }
-    for (let freeBytes = queue.freeBytes; freeBytes > 0 && !feed.isExhausted; ) {
+    // By Little's law, over the time in which the clients did not wait for each other.
+    const activeNs = this.#parts.clock.now() - this.startNs - this.orderedNs;
+    if (this.#reader.insertNs > 0)
+      feed.setInsertsInFlight(this.#reader.insertNs / Math.max(1, activeNs));
+    for (let freeBytes = feed.wantedBytes; freeBytes > 0 && !feed.isExhausted; ) {
       freeBytes -= feed.append(Math.min(freeBytes, PUBLISHED_BYTES));
       const sinceNs = this.#pool.takeStarvedSinceNs();
       queue.publish();
-      this.#pool.wakeAll();
+      this.#pool.wake();
       if (sinceNs !== undefined) this.starvedNs += Math.max(0, this.#parts.clock.now() - sinceNs);
     }
     this.#pool.takeStarvedSinceNs();
@@ -219,13 +232,10 @@ export class NativeLoop implements OperationLoop, Pausable {
     if (this.#stoppedNs !== undefined) {
       this.backlog = this.#parts.feed.takeBack(this.#stoppedNs - this.startNs);
     }
-    this.#end();
-    this.#ended.resolve();
-  }
-
-  #end(): void {
     this.#state = "ended";
     this.#pool.listen(undefined);
     this.#paused?.resolve();
+    if (this.#failure === undefined) this.#ended.resolve();
+    else this.#ended.reject(this.#failure.error);
   }
 }

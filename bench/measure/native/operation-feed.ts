@@ -3,13 +3,14 @@
 //  1. The logical clients contribute in turn, and any free thread takes the next operation. So the
 //     sequence does not depend on the speed of the threads.
 //  2. An operation waits for the earlier ones on its key, if one of them changes whether the key
-//     exists. In a trace, it also does so for any write. Other operations on one key overlap, as in
-//     a service.
-//  3. An insert is acknowledged to the workload once so many later ones have been drawn as may be
-//     in flight. YCSB then reads keys of the age that its own threads would read.
+//     exists. In a trace and in `write-read`, it also does so for any write. Other operations on
+//     one key overlap, as in a service.
+//  3. An insert is acknowledged to the workload once so many later ones have been drawn as are
+//     in flight on average. YCSB then reads keys as old as its own threads would, and rarely waits.
 //  4. A phase leaves its unsent operations to the next phase of the same clients.
 
 import type { DriverEngine } from "../../../engines/drivers/driver-engine.ts";
+import { WRITE_READ } from "../../../workloads/patterns/steady.ts";
 import { TraceWorkload } from "../../../workloads/patterns/trace.ts";
 import {
   type Operation,
@@ -17,6 +18,7 @@ import {
   type Workload,
   type WorkloadClient,
 } from "../../../workloads/workload.ts";
+import { CoreWorkload } from "../../../workloads/ycsb/core-workload.ts";
 import type { Dispatch } from "../schedule.ts";
 import { newOperation } from "../target.ts";
 import type { ClientPool } from "./client-pool.ts";
@@ -49,14 +51,18 @@ export interface FeedPlan {
 /** What the phases of one set of logical clients share. */
 interface Sequence {
   nextClient: number;
+  drawnBytes: number;
   /** The most recently returned operations are last, and come first. */
   readonly unsent: UnsentOperations[];
   /** The key numbers of the inserts that were drawn last. */
   readonly unacknowledged: number[];
+  /** The mean number of inserts in flight; undefined before it has been measured. */
+  insertsInFlight?: number;
 }
 
 const sequences = new WeakMap<WorkloadClient, Sequence>();
 
+const FIRST_BYTES = 32 << 10;
 const NO_BYTES = new Uint8Array(0);
 const { read, update, insert, scan, readModifyWrite, delete: remove } = OperationKind;
 /** The actions by kind. An update of one field is a merge. */
@@ -77,7 +83,8 @@ export class OperationFeed {
   readonly #drawn = newOperation();
   readonly #next = createNativeOperation();
   readonly #order: KeyOrder | undefined;
-  readonly #insertsInFlight: number;
+  /** Whether the operations depend on the acknowledgements of inserts. */
+  readonly #followsInserts: boolean;
   #warmupLeft: number;
   /** The operations that were appended, and their size. */
   #count = 0;
@@ -91,13 +98,14 @@ export class OperationFeed {
     this.#warmupLeft = plan.warmupOperations ?? 0;
     this.#sequence = sequences.get(clients[0]!) ?? {
       nextClient: 0,
+      drawnBytes: 0,
       unsent: [],
       unacknowledged: [],
     };
     sequences.set(clients[0]!, this.#sequence);
     this.#order = pool.threadCount > 1 ? createKeyOrder(workload) : undefined;
-    // Clients spend nearly all their time in writes that sync, and hardly any in other ones.
-    this.#insertsInFlight = pool.engine.syncsWrites ? pool.threadCount - 1 : 0;
+    const isMixed = workload.kinds.includes(insert) && this.#order !== undefined;
+    this.#followsInserts = isMixed && workload instanceof CoreWorkload;
   }
 
   /** The due time of the next operation; 0 in a closed loop, and Infinity after the last one. */
@@ -116,6 +124,20 @@ export class OperationFeed {
     return this.#nextDueNs === Number.POSITIVE_INFINITY;
   }
 
+  /** The bytes to append now. Few are drawn ahead until the inserts in flight are known. */
+  get wantedBytes(): number {
+    const { freeBytes } = this.#parts.pool.queue;
+    if (!this.#followsInserts) return freeBytes;
+    return Math.min(freeBytes, Math.max(FIRST_BYTES, this.#sequence.drawnBytes));
+  }
+
+  /** @param count the mean number of inserts in flight so far, if no client had waited */
+  setInsertsInFlight(count: number): void {
+    const { threadCount } = this.#parts.pool;
+    if (this.#followsInserts)
+      this.#sequence.insertsInFlight = Math.min(Math.floor(count), threadCount - 1);
+  }
+
   /** Appends operations until they have at least so many bytes, or none is left. Returns those. */
   append(wantedBytes: number): number {
     const { queue } = this.#parts.pool;
@@ -131,6 +153,7 @@ export class OperationFeed {
       this.#count++;
     }
     this.#bytes += bytes;
+    this.#sequence.drawnBytes += bytes;
     return bytes;
   }
 
@@ -191,9 +214,9 @@ export class OperationFeed {
   }
 
   #acknowledgeEarlier({ keyNumber }: Operation): void {
-    const { unacknowledged } = this.#sequence;
+    const { unacknowledged, insertsInFlight = 0 } = this.#sequence;
     unacknowledged.push(keyNumber);
-    while (unacknowledged.length > this.#insertsInFlight) {
+    while (unacknowledged.length > insertsInFlight) {
       this.#parts.workload.acknowledge(unacknowledged.shift()!);
     }
   }
@@ -223,14 +246,15 @@ function findSlot(keyNumber: number): number {
 }
 
 function createKeyOrder(workload: Workload): KeyOrder | undefined {
-  const isTrace = workload instanceof TraceWorkload;
+  const ordersUpdates = workload instanceof TraceWorkload || workload.name === WRITE_READ.name;
   const exclusive: OperationKind[] = [
     insert,
     remove,
-    ...(isTrace ? [update, readModifyWrite] : []),
+    ...(ordersUpdates ? [update, readModifyWrite] : []),
   ];
   const { kinds } = workload;
-  const isNeeded = kinds.some((kind) => exclusive.includes(kind)) && (isTrace || kinds.length > 1);
+  const isNeeded =
+    kinds.some((kind) => exclusive.includes(kind)) && (ordersUpdates || kinds.length > 1);
   return isNeeded ? new KeyOrder(exclusive) : undefined;
 }
 

@@ -4,6 +4,7 @@
 //  I1. head <= tail <= `#end`, as positions that wrap. Clients see the operations before the tail.
 //  I2. `#end` is never more than the capacity ahead of the head.
 
+import { discardPages } from "../../../engines/storage/c-library.ts";
 import {
   alignTo8,
   ControlWord,
@@ -39,6 +40,8 @@ export function createNativeOperation(): NativeOperation {
 export class OperationQueue {
   /** The most bytes of key and value that one operation may have. */
   readonly requestBytesMax: number;
+  /** The capacity, and as much of the space after it as operations have used. */
+  touchedBytes: number;
   readonly #control: Int32Array;
   readonly #memory: Views;
   readonly #capacity: number;
@@ -48,6 +51,7 @@ export class OperationQueue {
   /** @param memory has the capacity, a power of two, and then space for the longest operation */
   constructor(control: Int32Array, memory: Views, capacity: number) {
     this.requestBytesMax = memory.bytes.length - capacity - OPERATION_BYTES;
+    this.touchedBytes = capacity;
     this.#control = control;
     this.#memory = memory;
     this.#capacity = capacity;
@@ -86,6 +90,7 @@ export class OperationQueue {
     doubles[(at >> 1) + OperationDouble.dueNs] = dueNs;
     bytes.set(key, offset + OPERATION_BYTES);
     if (value.length > 0) bytes.set(value, offset + OPERATION_BYTES + key.length);
+    if (offset + size > this.touchedBytes) this.touchedBytes = offset + size;
     this.#end = (this.#end + size) | 0;
     return size;
   }
@@ -163,7 +168,11 @@ export class UnsentOperations {
 
   /** Fills in the tag, the bytes, the argument and the slot. Returns false if none is left. */
   takeNext(operation: NativeOperation): boolean {
-    if (this.#offset === this.#bytes.length) return false;
+    if (this.#offset === this.#bytes.length) {
+      // Until the next collection, this memory would count as the engine's.
+      discardPages(this.#bytes);
+      return false;
+    }
     const words = this.#words;
     const at = this.#offset >> 2;
     const keyStart = this.#offset + OPERATION_BYTES;

@@ -28,6 +28,8 @@ const CALL_NAMES = ["get", "put", "delete", "scan", "put", "batch", "cannot run 
 export class ResultReader implements ResultVisitor {
   /** The number of operations that have been read, without expiries. */
   finished = 0;
+  /** The sum of the service times of the inserts. */
+  insertNs = 0;
   /** In an open loop, the lateness of the generator and the clients after the warm-up. */
   readonly lateness = new Histogram();
   readonly #parts: ReaderParts;
@@ -90,6 +92,7 @@ export class ResultReader implements ResultVisitor {
       this.#recorder.record(kind, outcome, intendedNs, sentNs, doneNs);
       this.finished++;
     } else this.#recorder.recordExtra(ExtraMeasurement.expire, outcome, intendedNs, sentNs, doneNs);
+    if (kind === OperationKind.insert) this.insertNs += doneNs - sentNs;
     if (kind === OperationKind.readModifyWrite) this.#recordSteps(lane, at, outcome);
     if (kind === OperationKind.scan && outcome === Outcome.ok) {
       this.#recordScan(words[at + ResultWord.rows]!, intendedNs, sentNs, doneNs);

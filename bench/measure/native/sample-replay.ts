@@ -11,10 +11,14 @@
 import type { ScanChunk } from "../../../engines/engine.ts";
 import type { Workload } from "../../../workloads/workload.ts";
 import type { CheckedEngine } from "../checks/checked-engine.ts";
-import { FIRST_READS, type KeySample, READS_SKIPPED } from "../checks/key-sample.ts";
+import { DigestedValue, FIRST_READS, type KeySample, READS_SKIPPED } from "../checks/key-sample.ts";
 import type { NativeOperation } from "./operation-queue.ts";
 import { ACTION_MASK, Action, ResultWord } from "./protocol.ts";
 import type { ResultDetails, ResultLane } from "./result-lane.ts";
+
+type KeptValue = Uint8Array | DigestedValue;
+/** A shorter value is copied faster than its checksum is computed, which is rarely needed. */
+const COPIED_BYTES_MAX = 2048;
 
 type Step = () => void;
 const NOTHING: Step = () => {};
@@ -81,14 +85,14 @@ export class SampleReplay {
       reading = this.#planScan(key, details, words[at + ResultWord.rows]!);
     } else if (isIntact || (!hasFailed && readBytes < 0)) {
       const isChecked = action === Action.merge ? this.#wantsRead(key) : action === Action.get;
-      if (isChecked) reading = this.#planRead(key, found && Buffer.from(found));
+      if (isChecked) reading = this.#planRead(key, found && keepValue(found));
     }
     let writing = NO_STEPS;
     if (words[at + ResultWord.writtenBytes]! >= 0 && this.#sample.wantsWrite(key, 0, key.length)) {
       const { argument: field, value } = details;
       const isMerged = action === Action.merge && field >= 0;
       const written = isMerged && found ? workload.mergeField(found, field, value) : value;
-      const copy = action === Action.delete ? undefined : Buffer.from(written);
+      const copy = action === Action.delete ? undefined : keepValue(written);
       writing = this.#planWrite(key, copy, isMerged ? isIntact : !hasFailed);
     }
     const ticks = at + ResultWord.ticks;
@@ -115,7 +119,7 @@ export class SampleReplay {
     }
   }
 
-  #planRead(key: Uint8Array, value: Uint8Array | undefined): CallSteps {
+  #planRead(key: Uint8Array, value: KeptValue | undefined): CallSteps {
     const sample = this.#sample;
     let startTime = 0;
     const begin = () => {
@@ -125,7 +129,7 @@ export class SampleReplay {
   }
 
   /** A write whose effect is not known never ends, after which its key may have any value. */
-  #planWrite(key: Uint8Array, value: Uint8Array | undefined, isKnown: boolean): CallSteps {
+  #planWrite(key: Uint8Array, value: KeptValue | undefined, isKnown: boolean): CallSteps {
     const sample = this.#sample;
     let sampled: ReturnType<KeySample["beginWrite"]>;
     const begin = () => {
@@ -163,4 +167,8 @@ function copyChunk({ response, chunkRows }: ResultDetails): ScanChunk {
     key: (i) => bytes.subarray(offsets[2 * i], offsets[2 * i + 1]),
     value: (i) => bytes.subarray(offsets[2 * i + 1], offsets[2 * i + 2]),
   };
+}
+
+function keepValue(value: Uint8Array): KeptValue {
+  return value.length > COPIED_BYTES_MAX ? new DigestedValue(value) : Buffer.from(value);
 }

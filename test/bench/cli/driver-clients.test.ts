@@ -23,12 +23,13 @@ describe.skipIf(!hasProgram(process.env, ["cc"]))("a driver with 16 clients (nee
   beforeAll(() => {
     dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-planted-"));
     buildPlantedInC(dir, "all");
+    buildPlantedInC(dir, "readers");
   });
 
   afterAll(() => fs.rmSync(dir, { recursive: true, force: true }));
 
-  function runEngines(args: readonly string[], variables: NodeJS.ProcessEnv = {}) {
-    const command = [MAIN, "engines", "--engines", "./all.so", ...SMALL, ...args, "--json"];
+  function runEngines(args: readonly string[], variables = {}, driver = "./all.so") {
+    const command = [MAIN, "engines", "--engines", driver, ...SMALL, ...args, "--json"];
     const options = { cwd: dir, env: { ...process.env, ...variables }, encoding: "utf8" } as const;
     const { stdout, stderr, status } = spawnSync(process.execPath, command, options);
     const { rows }: Result = JSON.parse(stdout);
@@ -54,6 +55,12 @@ describe.skipIf(!hasProgram(process.env, ["cc"]))("a driver with 16 clients (nee
     expect(row.driverOverhead).toBeUndefined();
   });
 
+  test("has one load generator if only its first session can write", () => {
+    const { row } = runEngines(["--workload", "workloada", "--cores", "2"], {}, "./readers.so");
+    expect(row).toMatchObject({ cores: 2, threads: 16, nativeClients: "threads", errors: 0 });
+    expect(row.stats.recovery).toMatchObject({ violations: 0 });
+  });
+
   test("makes the synced writes of a workload file on their clients' threads", () => {
     fs.writeFileSync(path.join(dir, "updates.mjs"), UPDATES);
     const { row } = runEngines(["--workload", "./updates.mjs", "--durability", "group"]);
@@ -65,6 +72,6 @@ describe.skipIf(!hasProgram(process.env, ["cc"]))("a driver with 16 clients (nee
     const variables = { CC: path.join(dir, "missing"), XDG_CACHE_HOME: newDir() };
     const { row, stderr } = runEngines(["--workload", "workloada"], variables);
     expect(row).toMatchObject({ threads: 1, errors: 0, stats: { recovery: { batches: 0 } } });
-    expect(stderr).toMatch(/! planted: its clients were not threads.*install a C compiler/s);
+    expect(stderr).toMatch(/! planted: the clients were not threads.*install a C compiler/s);
   });
 });

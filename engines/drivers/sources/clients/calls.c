@@ -30,7 +30,7 @@ static double forward_write(client *c, double value_bytes) {
   *(p->first_writer == NULL ? &p->first_writer : &p->last_writer->next_writer) = c;
   p->last_writer = c;
   pthread_cond_signal(&p->has_writer);
-  while (c->is_queued) pthread_cond_wait(&c->served, &p->mutex);
+  while (c->is_queued) pthread_cond_wait(&c->signal, &p->mutex);
   pthread_mutex_unlock(&p->mutex);
   return c->status;
 }
@@ -63,7 +63,6 @@ static double get_record(client *c) {
   double length = c->pool->get(c->session, c->op.key_bytes, 0);
   if (length < 0) return length;
   c->result->read_bytes = (int32_t)(c->op.key_bytes + length);
-  if (c->op.tag & FLAG_DETAILS) keep_response(c, c->buffer, (size_t)length);
   return length;
 }
 
@@ -128,6 +127,7 @@ static double replace_field(client *c, size_t record_bytes) {
 static double merge_record(client *c) {
   const operation *op = &c->op;
   double length = get_record(c);
+  if (length >= 0 && op->tag & FLAG_DETAILS) keep_response(c, c->buffer, (size_t)length);
   tick(c, 1);
   c->result->middle_ns = read_clock(c->pool);
   if (length < RB_ABSENT) return length;
@@ -181,7 +181,7 @@ double serve_writes(pool *p, double end_ns) {
     serve_write(p, c);
     pthread_mutex_lock(&p->mutex);
     c->is_queued = 0;
-    pthread_cond_signal(&c->served);
+    pthread_cond_signal(&c->signal);
   }
   pthread_mutex_unlock(&p->mutex);
   return 0;

@@ -32,13 +32,29 @@ static double wait_for_earlier(client *c) {
   double began_ns = read_clock(p);
   while (!is_its_turn(c) && read_clock(p) - began_ns < ORDER_SPIN_NS) continue;
   pthread_mutex_lock(&p->mutex);
-  p->ordered_count++;
-  while (!is_its_turn(c)) pthread_cond_wait(&p->has_completed, &p->mutex);
-  p->ordered_count--;
+  c->next_ordered = p->first_ordered;
+  p->first_ordered = c;
+  p->ordered_counts[c->op.slot % ORDERED_COUNTS]++;
+  while (!is_its_turn(c)) pthread_cond_wait(&c->signal, &p->mutex);
+  p->ordered_counts[c->op.slot % ORDERED_COUNTS]--;
+  client **link = &p->first_ordered;
+  while (*link != c) link = &(*link)->next_ordered;
+  *link = c->next_ordered;
   pthread_mutex_unlock(&p->mutex);
   double waited_ns = read_clock(p) - began_ns;
   STORE(c->lane->ordered_ns, LOAD(c->lane->ordered_ns) + waited_ns);
   return waited_ns;
+}
+
+// Wakes only the clients whose turn this operation has brought.
+static void complete_in_order(pool *p, uint32_t slot) {
+  uint32_t completed = ++p->control->completed[slot];
+  if (p->ordered_counts[slot % ORDERED_COUNTS] == 0) return;
+  pthread_mutex_lock(&p->mutex);
+  for (client *c = p->first_ordered; c != NULL; c = c->next_ordered) {
+    if (c->op.slot == slot && c->op.ticket == completed) pthread_cond_signal(&c->signal);
+  }
+  pthread_mutex_unlock(&p->mutex);
 }
 
 static void publish_result(client *c, double status) {
@@ -48,6 +64,8 @@ static void publish_result(client *c, double status) {
   const details *d = get_details(c);
   int has_failed = status < RB_ABSENT;
   if (has_failed) keep_response(c, c->buffer, strnlen((char *)c->buffer, MESSAGE_BYTES));
+  int is_value = (r->tag & (ACTION_MASK | FLAG_DETAILS)) == (ACTION_GET | FLAG_DETAILS);
+  if (is_value && status >= 0) keep_response(c, c->buffer, (size_t)status);
   r->status = status < 0 ? (int32_t)status : 0;
   r->size = sizeof *r;
   if (has_failed || r->tag & FLAG_DETAILS) {
@@ -101,10 +119,7 @@ static void execute(client *c) {
   r->late_ns = sent_ns - ordered_ns + c->ideal_offset_ns - r->due_ns;
   c->done_ns[c->turn] = r->done_ns;
   if (++c->turn == c->turn_count) c->turn = 0;
-  if (op->tag & FLAG_ORDERED) {
-    k->completed[op->slot]++;
-    if (p->ordered_count > 0) broadcast(p, &p->has_completed);
-  }
+  if (op->tag & FLAG_ORDERED) complete_in_order(p, op->slot);
   publish_result(c, status);
 }
 
@@ -182,8 +197,9 @@ static void wait_for_generator(client *c, attempt a) {
     int is_starved = is_empty || (is_full && is_last_awake);
     if (is_starved && k->starved_since_ns == 0) k->starved_since_ns = read_clock(p);
     pthread_cond_wait(&p->has_work, &p->mutex);
+    c->was_woken = 1;
   }
-  p->sleeping_count--;
+  if (--p->sleeping_count > 0) k->wants_work = 1;
   pthread_mutex_unlock(&p->mutex);
 }
 
@@ -197,8 +213,17 @@ static void spin(client *c, double duration_ns) {
   STORE(c->lane->spun_ns, LOAD(c->lane->spun_ns) + spun_ns);
 }
 
+// The generator wakes one client, and each wakes the next while there is work. Waking a thousand
+// for a few operations would leave no core to the generator.
+static void wake_next(client *c) {
+  const control *k = c->pool->control;
+  c->was_woken = 0;
+  if ((k->head & HEAD_POSITION) != k->tail) rb_clients_wake(rb_to_handle(c->pool), 0);
+}
+
 static int claim_or_wait(client *c, int is_open_loop) {
   attempt a = try_claim(c, is_open_loop);
+  if (c->was_woken && (a.outcome == CLAIMED || a.outcome == TOO_EARLY)) wake_next(c);
   if (a.outcome == LANE_FULL) ring_bell(c->pool);
   if (a.outcome == NO_WORK || a.outcome == LANE_FULL) wait_for_generator(c, a);
   if (a.outcome != TOO_EARLY) return a.outcome == CLAIMED;

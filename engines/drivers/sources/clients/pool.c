@@ -52,7 +52,7 @@ static void *run_client(void *argument) {
   pthread_mutex_lock(&p->mutex);
   if (c->session < 0) record_failure(p, c->session, message);
   p->attached_count++;
-  pthread_cond_signal(&p->has_completed);
+  pthread_cond_signal(&p->has_attached);
   pthread_mutex_unlock(&p->mutex);
   if (c->session >= 0) {
     run_operations(c);
@@ -73,7 +73,7 @@ static void start_threads(pool *p) {
     int error = pthread_create(&c->thread, &attributes, run_client, c);
     if (error != 0) record_failure(p, RB_ERROR_LIMIT, strerror(error));
     else p->thread_count++;
-    while (p->attached_count < p->thread_count) pthread_cond_wait(&p->has_completed, &p->mutex);
+    while (p->attached_count < p->thread_count) pthread_cond_wait(&p->has_attached, &p->mutex);
     if (p->failure < 0) p->control->client_count = p->thread_count - (error == 0);
   }
   pthread_mutex_unlock(&p->mutex);
@@ -126,7 +126,7 @@ RB_EXPORT double rb_clients_start(uint8_t *memory, double first_session, uint8_t
   p->first_buffer = first_buffer;
   p->clients = (client *)(void *)own;
   p->mutex = p->leader = (pthread_mutex_t)PTHREAD_MUTEX_INITIALIZER;
-  p->has_work = p->has_completed = p->has_writer = (pthread_cond_t)PTHREAD_COND_INITIALIZER;
+  p->has_work = p->has_attached = p->has_writer = (pthread_cond_t)PTHREAD_COND_INITIALIZER;
   for (uint32_t i = 0; i < count; i++) {
     client *c = &p->clients[i];
     *c = (client){.pool = p, .index = i, .session = first_session, .buffer = first_buffer};
@@ -134,7 +134,7 @@ RB_EXPORT double rb_clients_start(uint8_t *memory, double first_session, uint8_t
     c->turn_count = k->client_count / count;
     // Each thread's time has its own cache line.
     c->done_ns = (double *)(void *)(p->clients + count) + 16 * i;
-    c->served = (pthread_cond_t)PTHREAD_COND_INITIALIZER;
+    c->signal = (pthread_cond_t)PTHREAD_COND_INITIALIZER;
     for (uint32_t turn = 0; turn < c->turn_count; turn++) c->done_ns[turn] = -INFINITY;
   }
   find_functions(p, driver);
@@ -156,9 +156,13 @@ RB_EXPORT double rb_clients_wake(double handle, double wakes_all) {
 // must be called again, or -1 if the queue has no work.
 RB_EXPORT double rb_clients_lend(double handle, double duration_ns) {
   pool *p = rb_from_handle(handle);
-  double end_ns = read_clock(p) + duration_ns;
+  // The calls of another pool, such as a concurrent writer's, do make these clients wait.
+  static _Thread_local double lent_ns;
+  double began_ns = read_clock(p), end_ns = began_ns + duration_ns;
+  p->left_ns = fmin(began_ns, p->left_ns + lent_ns - p->lent_ns);
   int is_lent = p->control->mode == MODE_LENT;
   double wait_ns = is_lent ? serve_clients(p, end_ns) : serve_writes(p, end_ns);
   p->left_ns = read_clock(p);
+  p->lent_ns = lent_ns += p->left_ns - began_ns;
   return wait_ns;
 }

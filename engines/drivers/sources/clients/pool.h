@@ -12,6 +12,8 @@
 #define LOAD(field) atomic_load_explicit(&(field), memory_order_acquire)
 #define STORE(field, value) atomic_store_explicit(&(field), value, memory_order_release)
 
+#define ORDERED_COUNTS 1024
+
 typedef struct pool pool;
 
 typedef struct client {
@@ -38,7 +40,10 @@ typedef struct client {
   struct client *next_writer;
   double value_bytes, status, queued_ns, unserved_ns;
   int is_queued;
-  pthread_cond_t served;
+  // The client waits on `signal` for that write, or for earlier operations on its key.
+  struct client *next_ordered;
+  pthread_cond_t signal;
+  int was_woken;
 } client;
 
 struct pool {
@@ -58,20 +63,23 @@ struct pool {
   double failure;
   int bell;
   _Atomic int is_ending;
-  _Atomic uint32_t ordered_count;
-  // When ringbench's thread last left rb_clients_lend.
-  double left_ns;
+  // The clients that wait for earlier operations, and their number by the low bits of the slot.
+  client *first_ordered;
+  _Atomic uint32_t ordered_counts[ORDERED_COUNTS];
+  // When ringbench's thread last left rb_clients_lend, and how long it had been lent by then.
+  double left_ns, lent_ns;
   client *first_writer, *last_writer;
   // In an open loop: the free clients, since when there has been one, and the last claim.
   alignas(128) _Atomic uint32_t free_count;
   _Atomic double free_since_ns;
   double claim_start_ns, claimed_ns, ideal_ns;
-  // `mutex` guards all three conditions. Only the holder of `leader` waits for the next due time.
+  // `mutex` guards the lists and conditions. The holder of `leader` waits for the next due time.
   alignas(128) pthread_mutex_t mutex, leader;
-  pthread_cond_t has_work, has_completed, has_writer;
+  pthread_cond_t has_work, has_attached, has_writer;
 };
 
 RB_EXPORT double rb_clients_now(void);
+RB_EXPORT double rb_clients_wake(double handle, double wakes_all);
 
 static inline double read_clock(const pool *p) {
   return rb_clients_now() - LOAD(p->control->origin_ns);

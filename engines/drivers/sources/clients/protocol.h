@@ -75,7 +75,7 @@ typedef struct {
   _Atomic uint32_t refill_at;
 
   alignas(128) _Atomic uint32_t is_armed;
-  // A client sets one before it sleeps. The generator clears it, and then wakes the clients.
+  // A client sets one before it sleeps. The generator clears it, and then wakes clients.
   _Atomic uint32_t wants_work, wants_space;
   // Since when the generator has held up the clients, or 0. The generator clears it.
   _Atomic double starved_since_ns;

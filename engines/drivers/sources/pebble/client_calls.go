@@ -30,9 +30,6 @@ func (c *poolClient) getRecord() float64 {
 	length := rb_get(c.session, float64(c.op.keyBytes), 0)
 	if length >= 0 {
 		c.result.readBytes = int32(c.op.keyBytes) + int32(length)
-		if c.op.tag&flagDetails != 0 {
-			c.keepResponse(c.buffer[:int(length)])
-		}
 	}
 	return length
 }
@@ -84,6 +81,9 @@ func (c *poolClient) scanRecords() float64 {
 
 func (c *poolClient) mergeRecord() float64 {
 	length := c.getRecord()
+	if length >= 0 && c.op.tag&flagDetails != 0 {
+		c.keepResponse(c.buffer[:int(length)])
+	}
 	c.tick(1)
 	c.result.middleNs = c.pool.readClock()
 	if length >= Absent && c.op.argument < 0 {

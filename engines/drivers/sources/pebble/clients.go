@@ -13,6 +13,7 @@ import (
 	"bytes"
 	"math"
 	"runtime"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -100,10 +101,11 @@ type clientPool struct {
 	bellWriter                       int
 	clients                          []*poolClient
 	isEnding                         atomic.Bool
-	orderedCount                     atomic.Int32
+	orderedCounts                    [1024]atomic.Int32
+	ordered                          []*poolClient
 	sleepingCount                    int
 	mutex, leader                    sync.Mutex
-	hasWork, hasCompleted            sync.Cond
+	hasWork                          sync.Cond
 	running                          sync.WaitGroup
 	freeCount                        atomic.Int32
 	freeSinceNs                      atomicFloat
@@ -120,6 +122,8 @@ type poolClient struct {
 	result                                                 *clientResult
 	doneNs                                                 float64
 	lastStartNs, lastClosedNs, sleptStartNs, idealOffsetNs float64
+	signal                                                 sync.Cond
+	wasWoken                                               bool
 	_                                                      [128]byte
 }
 
@@ -141,7 +145,7 @@ func rb_clients_start(memory *byte, first float64, firstBuffer *byte, driver *C.
 	base := unsafe.Pointer(memory)
 	p := &clientPool{clientControl: (*clientControl)(base)}
 	p.queue = unsafe.Add(base, int(p.queueOffset))
-	p.hasWork.L, p.hasCompleted.L = &p.mutex, &p.mutex
+	p.hasWork.L = &p.mutex
 	var ends [2]int
 	if err := syscall.Pipe(ends[:]); err != nil {
 		copy(p.message[:messageBytes-1], err.Error())
@@ -190,6 +194,7 @@ func (p *clientPool) addClient(own *clientLane, first float64) float64 {
 	}
 	c := &poolClient{pool: p, lane: own, session: session, buffer: buffer, doneNs: math.Inf(-1)}
 	c.index, p.clients = uint32(len(p.clients)), append(p.clients, c)
+	c.signal.L = &p.mutex
 	p.running.Add(1)
 	go c.run()
 	return session
@@ -291,7 +296,7 @@ func (c *poolClient) claimOrWait(isOpenLoop bool) bool {
 		if c.sleptStartNs = math.NaN(); head&headClosed == 0 {
 			c.sleptStartNs = p.startNs.Load()
 		}
-		p.waitForGenerator(&p.wantsWork, head&headClosed == 0, isUnchanged)
+		c.waitForGenerator(&p.wantsWork, head&headClosed == 0, isUnchanged)
 		return false
 	}
 	next := unsafe.Add(p.queue, position&(p.queueBytes-1))
@@ -304,8 +309,11 @@ func (c *poolClient) claimOrWait(isOpenLoop bool) bool {
 		return false
 	}
 	if c.op.client != 0 && c.op.client != c.index+1 {
-		p.waitForGenerator(&p.wantsWork, false, isUnchanged)
+		c.waitForGenerator(&p.wantsWork, false, isUnchanged)
 		return false
+	}
+	if c.wasWoken && p.thinkNs.Load() > 0 {
+		c.wakeNext()
 	}
 	if c.waitUntilDue(isOpenLoop) {
 		return false
@@ -314,7 +322,7 @@ func (c *poolClient) claimOrWait(isOpenLoop bool) bool {
 	if !c.copyRequest(request[:c.op.keyBytes+c.op.valueBytes], read) {
 		p.ringBell()
 		c.sleptStartNs = p.startNs.Load()
-		p.waitForGenerator(&p.wantsSpace, false, func() bool { return c.lane.read.Load() == read })
+		c.waitForGenerator(&p.wantsSpace, false, func() bool { return c.lane.read.Load() == read })
 		return false
 	}
 	if !p.head.CompareAndSwap(head, head+c.op.size) {
@@ -323,10 +331,21 @@ func (c *poolClient) claimOrWait(isOpenLoop bool) bool {
 	if p.refillAt.Load()-position < c.op.size {
 		p.ringBell()
 	}
+	if c.wasWoken {
+		c.wakeNext()
+	}
 	return true
 }
 
-func (p *clientPool) waitForGenerator(wants *atomic.Uint32, isEmpty bool, isUnchanged func() bool) {
+func (c *poolClient) wakeNext() {
+	c.wasWoken = false
+	if p := c.pool; p.head.Load()&headPosition != p.tail.Load() {
+		p.notify(p.hasWork.Signal)
+	}
+}
+
+func (c *poolClient) waitForGenerator(wants *atomic.Uint32, isEmpty bool, isUnchanged func() bool) {
+	p := c.pool
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
 	wants.Store(1)
@@ -337,8 +356,11 @@ func (p *clientPool) waitForGenerator(wants *atomic.Uint32, isEmpty bool, isUnch
 			p.starvedSinceNs.Store(p.readClock())
 		}
 		p.hasWork.Wait()
+		c.wasWoken = true
 	}
-	p.sleepingCount--
+	if p.sleepingCount--; p.sleepingCount > 0 {
+		p.wantsWork.Store(1)
+	}
 }
 
 // waitUntilDue reports whether it had to wait, after which the operation may be another one.
@@ -444,9 +466,7 @@ func (c *poolClient) execute() {
 	r.sentNs -= c.measureCoreWait(r.sentNs)
 	c.doneNs = r.doneNs
 	if op.tag&flagOrdered != 0 {
-		if p.completed[op.slot].Add(1); p.orderedCount.Load() > 0 {
-			p.notify(p.hasCompleted.Broadcast)
-		}
+		p.completeInOrder(op.slot)
 	}
 	c.publishResult(status)
 }
@@ -474,15 +494,36 @@ func (c *poolClient) waitForEarlier() float64 {
 	p := c.pool
 	beganNs := p.readClock()
 	p.mutex.Lock()
-	p.orderedCount.Add(1)
+	count := p.getOrderedCount(c.op.slot)
+	p.ordered = append(p.ordered, c)
+	count.Add(1)
 	for !c.isItsTurn() {
-		p.hasCompleted.Wait()
+		c.signal.Wait()
 	}
-	p.orderedCount.Add(-1)
+	count.Add(-1)
+	p.ordered = slices.DeleteFunc(p.ordered, func(each *poolClient) bool { return each == c })
 	p.mutex.Unlock()
 	waitedNs := p.readClock() - beganNs
 	c.lane.orderedNs.Store(c.lane.orderedNs.Load() + waitedNs)
 	return waitedNs
+}
+
+func (p *clientPool) getOrderedCount(slot uint32) *atomic.Int32 {
+	return &p.orderedCounts[int(slot)%len(p.orderedCounts)]
+}
+
+func (p *clientPool) completeInOrder(slot uint32) {
+	completed := p.completed[slot].Add(1)
+	if p.getOrderedCount(slot).Load() == 0 {
+		return
+	}
+	p.mutex.Lock()
+	defer p.mutex.Unlock()
+	for _, c := range p.ordered {
+		if c.op.slot == slot && c.op.ticket == completed {
+			c.signal.Signal()
+		}
+	}
 }
 
 func (c *poolClient) publishResult(status float64) {
@@ -491,6 +532,8 @@ func (c *poolClient) publishResult(status float64) {
 	if hasFailed {
 		message, _, _ := bytes.Cut(c.buffer[:messageBytes], []byte{0})
 		c.keepResponse(message)
+	} else if status >= 0 && r.tag&(actionMask|flagDetails) == actionGet|flagDetails {
+		c.keepResponse(c.buffer[:int(status)])
 	}
 	r.status, r.size = int32(min(status, 0)), resultBytes
 	if hasFailed || r.tag&flagDetails != 0 {

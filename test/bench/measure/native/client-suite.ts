@@ -115,8 +115,9 @@ function testWorkloads(getFile: () => string, threads: ThreadSupport): void {
     const { plain, engine, sample } = await load(getFile(), workload, { writeUs: 1 });
     const outcome = await run(engine, workload, { clients: 8 });
     expect(countReturns(outcome)).toEqual(expected.returns);
-    // Only a trace keeps the order of the updates of a key.
-    const select = (contents: string[][]) => contents.map((it) => (name === "trace" ? it : it[0]));
+    // The other workloads do not keep the order of the updates of a key.
+    const ordersUpdates = name === "trace" || name === "write-read";
+    const select = (contents: string[][]) => contents.map((it) => (ordersUpdates ? it : it[0]));
     expect(select(await readContents(plain))).toEqual(select(expected.contents));
     expect([outcome.threads, sample.example]).toEqual([threads === "none" ? 1 : 8, undefined]);
     expect(readCounters(plain).violations).toBe(0);
@@ -272,6 +273,13 @@ function testFailures(getFile: () => string, threads: ThreadSupport): void {
     expect(await checkThreads(takers, [sample.listKeys()[0]!.key])).toMatch(/did not return/);
   });
 
+  test("stale reads of values that are too large to be kept fail the check", async () => {
+    const workload = createWorkload("workloada", { valueBytes: 5000 });
+    const { engine, sample } = await load(getFile(), workload, { stale: 1 });
+    await run(engine, workload, { clients: 16 });
+    expect(sample.example).toMatch(/^a get returned 5,?000 bytes with other contents/);
+  });
+
   test("a thousand clients work", async () => {
     const workload = createWorkload("workloada", { clients: 1000 });
     const { engine, sample } = await load(getFile(), workload);
@@ -298,6 +306,14 @@ function testConcurrentWrites(getFile: () => string): void {
     const engine = await openForTest(getFile(), { writeUs: 100 }, "sync");
     await run(engine, createFill("fillrandom", 50), { clients: 16 });
     expect(readCounters(engine)).toMatchObject({ puts: 50, writersMax: 1 });
+  });
+
+  test("the updates of one key in write-read do not overlap", async () => {
+    const workload = createWorkload("write-read", { records: 1, operations: 200, clients: 1 });
+    const { plain, engine } = await load(getFile(), workload, { writeUs: 100 });
+    const runClients = Array.from({ length: 8 }, () => workload.runClient(0, 1));
+    await run(engine, workload, { clients: 8, runClients });
+    expect(readCounters(plain).writersMax).toBe(1);
   });
 
   test("the synced writes that JavaScript makes go to the threads of its clients", async () => {
