@@ -224,8 +224,11 @@ export async function runBatchPass(options: BatchPassOptions): Promise<RunOutcom
     writers.map((writer) => writer.finally(() => pass.removeClient())),
   );
   for (const writer of ended) if (writer.status === "rejected") throw writer.reason;
-  const note = `${batchSize} puts per batch; each put is recorded with the latency of its batch`;
-  return pass.finish(clients, [note]);
+  return pass.finish(clients, [describeBatches(batchSize)]);
+}
+
+export function describeBatches(batchSize: number): string {
+  return `${batchSize} puts per batch; each put is recorded with the latency of its batch`;
 }
 
 /** The state that the clients of a batch pass share. */

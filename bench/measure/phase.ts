@@ -29,6 +29,7 @@ import { ClosedLoop } from "./closed-loop.ts";
 import { evaluateLateness } from "./lateness.ts";
 import { createDispatch, getReplaySpeed, type LoadModel } from "./load-model.ts";
 import { computeQuotas, divideOperations, type OperationLoop } from "./loop.ts";
+import type { BatchSize } from "./native/batch-source.ts";
 import {
   delegateWrites,
   estimateWriteBytes,
@@ -61,6 +62,8 @@ export interface RunOptions<S extends MeasuredStore = Engine> {
   readonly engine: S;
   /** Whether `engine` is a wrapper that native clients must not bypass. Default: false. */
   readonly isIntercepted?: boolean;
+  /** If present, the native clients of a driver write the workload's puts in such batches. */
+  readonly nativeBatch?: BatchSize;
   /** The sample that checks `engine`, for other load generators to share. */
   readonly sample?: KeySample | undefined;
   /** Called after the phase with the other threads that have used `engine`. */

@@ -6,14 +6,19 @@ import { countSucceeded } from "../../reports/analysis/latencies.ts";
 import { DB_BENCH_BATCH_SIZE, findDbBenchmark } from "../../workloads/db-bench/benchmarks.ts";
 import { DbBenchWorkload } from "../../workloads/db-bench/db-bench-workload.ts";
 import type { Workload } from "../../workloads/workload.ts";
-import { delegateWrites, estimateWriteBytes } from "../measure/native/native-clients.ts";
 import {
+  delegateWrites,
+  estimateWriteBytes,
+  sizeNativeBatch,
+} from "../measure/native/native-clients.ts";
+import {
+  describeBatches,
   runBatchPass,
   runCompaction,
   runScanPass,
   runWithConcurrentWriter,
 } from "../measure/passes.ts";
-import type { RunOptions, RunOutcome } from "../measure/phase.ts";
+import { type RunOptions, type RunOutcome, runPhase } from "../measure/phase.ts";
 import type { RunWorkload } from "../plan/planned-run.ts";
 
 /** Measures a benchmark that `runPhase` cannot run. Returns undefined for all other benchmarks. */
@@ -26,7 +31,7 @@ export function measureShape(
   const { shape, reverse } = workload.benchmark;
   const { operationCount: limit, recordCount } = workload;
   if (shape === "compaction") return runCompaction(run);
-  if (shape === "batches") return measureBatches(run, limit);
+  if (shape === "batches") return measureBatches(run, workload);
   if (shape === "scan") {
     return runScanPass({ ...run, reverse, limit, expected: Math.min(limit, recordCount) });
   }
@@ -38,8 +43,24 @@ export function measureShape(
   return runWithConcurrentWriter(run, writer, opsPerSec);
 }
 
-async function measureBatches(run: RunOptions, expected: number): Promise<RunOutcome> {
-  const { engine, clients, workload } = run;
+async function measureBatches(run: RunOptions, workload: DbBenchWorkload): Promise<RunOutcome> {
+  const { engine, clients } = run;
+  const { operationCount: expected, keyBytes, recordBytesMax } = workload;
+  const nativeBatch = sizeNativeBatch(engine, DB_BENCH_BATCH_SIZE, keyBytes, recordBytesMax);
+  if (nativeBatch !== undefined && !run.isIntercepted) {
+    const count = Math.max(1, Math.min(clients, Math.ceil(expected / nativeBatch.puts)));
+    const outcome = await runPhase({
+      ...run,
+      nativeBatch,
+      phase: "run",
+      offer: { kind: "closed" },
+      clients: count,
+      runClients: new Array(count).fill(workload.runClient(0, 1)),
+      operations: expected,
+      warmupOperations: 0,
+    });
+    return { ...outcome, notes: [describeBatches(nativeBatch.puts), ...outcome.notes] };
+  }
   const batchBytes = estimateWriteBytes(workload, DB_BENCH_BATCH_SIZE);
   using delegation = clients > 1 ? delegateWrites(engine, clients, batchBytes) : undefined;
   const outcome = await runBatchPass({ ...run, expected, batchSize: DB_BENCH_BATCH_SIZE });

@@ -22,6 +22,7 @@ import { checkAgreement } from "../../bench/publish/validate-agreement.ts";
 import { getClientMethod, hasFormerClients } from "../../reports/analysis/client-method.ts";
 import { buildComparisonSets, listReportSubjects } from "../../reports/analysis/groups.ts";
 import type { Result, Row } from "../../reports/model/result.ts";
+import { createNote } from "../../reports/model/row-notes.ts";
 import { makeResult, makeRow } from "../reports/fixture.ts";
 import { listNoteTexts } from "../reports/list-note-texts.ts";
 import { createFakeExecutor } from "../support/fake-executor.ts";
@@ -92,6 +93,12 @@ describe("the gate", () => {
       },
     ]);
     expect(evaluateRunSets(toBaseline(NEW), toRunSet(NEW), OPTIONS).verdict).toBe("unchanged");
+  });
+
+  test("says if the clients of a driver were not threads", () => {
+    const typedNotes = [createNote("no-threads", "no compiler")];
+    const head = toRunSet(createResult(true, 28, { notes: ["no compiler"], typedNotes }));
+    expect(evaluateRunSets(toBaseline(NEW), head, OPTIONS).notes).toContain("pebble: no compiler");
   });
 
   test("still checks limits and other conditions, and obeys --allow-different", () => {

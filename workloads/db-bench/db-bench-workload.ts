@@ -61,7 +61,7 @@ export class DbBenchWorkload implements Workload {
   private readonly loadedCount: number;
   private readonly firstKey: number;
   private readonly random: Random;
-  private readonly keyBytes: number;
+  readonly keyBytes: number;
   private readonly makeValues: () => Values;
   /** Created lazily for the first client that writes, because that takes tens of milliseconds. */
   private cachedValues: Values | undefined;

@@ -5,7 +5,7 @@ import type { WriteBatch } from "../../../engines/batch.ts";
 import type { WriteDelegate } from "../../../engines/drivers/driver-engine.ts";
 import { systemClock } from "../../../engines/storage/machine.ts";
 import type { ClientPool } from "./client-pool.ts";
-import { createNativeOperation } from "./operation-queue.ts";
+import { createNativeOperation, setBatch } from "./operation-queue.ts";
 import { Action, Flag, OWN_TAG_SHIFT, ResultWord } from "./protocol.ts";
 import type { ResultLane, ResultVisitor } from "./result-lane.ts";
 
@@ -58,13 +58,9 @@ export class DirectCalls implements WriteDelegate, ResultVisitor, Disposable {
   }
 
   batch(batch: WriteBatch): Promise<void> {
-    const { offsets, count } = batch;
-    const table = new Uint8Array(offsets.buffer, offsets.byteOffset, 12 * count);
-    const last = count - 1;
-    const end = batch.keyStart(last) + batch.keyLength(last) + batch.valueLength(last);
-    this.#operation.argument = count;
-    const result = this.#call("batch", Action.batch, table, batch.buffer.bytes.subarray(0, end));
-    return result as Promise<void>;
+    const operation = this.#operation;
+    setBatch(operation, batch);
+    return this.#call("batch", Action.batch, operation.key, operation.value) as Promise<void>;
   }
 
   visit(lane: ResultLane, at: number): boolean {

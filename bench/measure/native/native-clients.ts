@@ -14,6 +14,7 @@ import { CheckedEngine } from "../checks/checked-engine.ts";
 import type { TakeTurn } from "../checks/thread-turns.ts";
 import type { HarnessCosts } from "../costs.ts";
 import type { LoadModel } from "../load-model.ts";
+import { type BatchSize, BatchSource } from "./batch-source.ts";
 import { ClientPool } from "./client-pool.ts";
 import { DirectCalls } from "./direct-calls.ts";
 import { type ClientHost, loadClientHost } from "./host.ts";
@@ -30,6 +31,8 @@ const CHUNK_BYTES = 16 << 10;
 const DELEGATED_BYTES = { writeMin: 128 << 10, queueMax: 128 << 20 };
 /** A usual key, with the offsets that a batch adds. */
 const BATCHED_KEY_BYTES = 64;
+/** The queue holds three batches, and each client a copy of one. */
+const BATCH_BYTES_MAX = 128 << 20;
 /** After a run, so many of the clients take turns to write and to read. */
 const TURN_TAKERS_MAX = 4;
 /** Beyond this share of the time, the generator or the order of keys has lowered the rate. */
@@ -37,11 +40,9 @@ const LOST_SHARE_MAX = 0.2;
 /** A process that keeps this share of the cores busy has none to spare for the generator. */
 const SATURATED_SHARE = 0.85;
 
-const GENERATOR_NOTE = createNote(
-  "bottleneck",
-  "the load generator took over a fifth of the clients' time, so the engine is faster than " +
-    "shown; if the machine has idle cores, add generators with --cores",
-);
+const SLOW_GENERATOR =
+  "the load generator took over a fifth of the clients' time, so the engine is faster than shown";
+const MORE_GENERATORS = "; if the machine has idle cores, add generators with --cores";
 const ORDER_NOTE = createNote(
   "bottleneck",
   "the clients spent over a fifth of their time waiting for earlier operations on the same keys, " +
@@ -72,6 +73,22 @@ export function findClientHost(driver: DriverEngine): ClientHost | Note {
 /** Returns the space for a batch of a workload's records. A workload file may write any size. */
 export function estimateWriteBytes({ recordBytesMax }: Workload, count: number): number {
   return Math.max(count * (recordBytesMax + BATCHED_KEY_BYTES), DELEGATED_BYTES.writeMin);
+}
+
+/** Returns the size of a batch of such puts; undefined if no native client can write it. */
+export function sizeNativeBatch(
+  store: object,
+  puts: number,
+  keyBytes: number,
+  valueBytes: number,
+): BatchSize | undefined {
+  const driver = findDriverEngine(store);
+  if (driver === undefined || "text" in findClientHost(driver)) return undefined;
+  const { maxKeyBytes, maxValueBytes } = driver.supports;
+  // Each put has three offsets, and up to three bytes of padding.
+  const bytes = puts * (keyBytes + valueBytes + 15);
+  const fits = keyBytes <= maxKeyBytes && valueBytes <= maxValueBytes && bytes <= BATCH_BYTES_MAX;
+  return fits ? { puts, bytes } : undefined;
 }
 
 /**
@@ -111,6 +128,9 @@ interface NativeClientsOptions {
   readonly engine: object;
   readonly workload: Workload;
   readonly offer: LoadModel;
+  readonly nativeBatch?: BatchSize | undefined;
+  /** Present if the phase has a concurrent writer. */
+  readonly sliceNs?: number;
 }
 
 type LoopParts = Pick<
@@ -123,6 +143,7 @@ export class NativeClients implements Disposable {
   readonly #options: NativeClientsOptions;
   readonly #pool: ClientPool;
   readonly #replay: SampleReplay | undefined;
+  readonly #batches: BatchSource | undefined;
   #prepared: Pick<NativeLoopParts, "feed" | "plan"> | undefined;
   #loop: NativeLoop | undefined;
   /** The counters when the last loop was created. */
@@ -130,15 +151,18 @@ export class NativeClients implements Disposable {
 
   /** Starts the clients, unless an earlier phase has. Throws EngineError if they cannot start. */
   constructor(options: NativeClientsOptions, host: ClientHost, clients: number) {
-    const { engine, workload } = options;
+    const { engine, workload, nativeBatch } = options;
     const driver = findDriverEngine(engine)!;
-    const valueBytes = Math.min(workload.recordBytesMax, driver.supports.maxValueBytes);
+    const valueBytes =
+      nativeBatch?.bytes ?? Math.min(workload.recordBytesMax, driver.supports.maxValueBytes);
     const recordsBytes = isWriting(workload) ? QUEUE.records * valueBytes : 0;
     const queueBytes = Math.max(QUEUE.bytesMin, Math.min(QUEUE.bytesMax, recordsBytes));
     const chunkBytes = workload.kinds.includes(OperationKind.scan) ? CHUNK_BYTES : 0;
     this.#options = options;
     this.#pool = ClientPool.acquire(driver, host, { clients, valueBytes, chunkBytes, queueBytes });
-    this.#replay = engine instanceof CheckedEngine ? SampleReplay.of(engine) : undefined;
+    const checked = engine instanceof CheckedEngine ? engine : undefined;
+    this.#replay = checked && SampleReplay.of(checked);
+    this.#batches = nativeBatch && new BatchSource(nativeBatch, checked?.sample);
   }
 
   /** The fields of the row. */
@@ -164,7 +188,8 @@ export class NativeClients implements Disposable {
       layout: workload instanceof CoreWorkload ? workload.layout : undefined,
       ticks: this.#replay?.ticks,
     });
-    const feed = new OperationFeed({ pool, workload, clients, replay: this.#replay }, plan);
+    const parts = { pool, workload, clients, replay: this.#replay, batches: this.#batches };
+    const feed = new OperationFeed(parts, plan);
     fillQueue(pool, feed);
     this.#prepared = { feed, plan };
   }
@@ -175,7 +200,7 @@ export class NativeClients implements Disposable {
     const pool = this.#pool;
     const isLent =
       pool.mode === Mode.lent || (pool.mode === Mode.readers && (isLoad || isWriting(workload)));
-    const own = { pool, workload, replay: this.#replay, isLent };
+    const own = { pool, workload, replay: this.#replay, batches: this.#batches, isLent };
     this.#loop = new NativeLoop({ ...parts, ...this.#prepared!, ...own });
     this.#before = this.#readCounters();
     return this.#loop;
@@ -201,7 +226,7 @@ export class NativeClients implements Disposable {
     const { orderedNs } = this.#loop;
     // While the cores are busy, a client that waits only leaves its core to another.
     const notes = [
-      ...(lostNs > LOST_SHARE_MAX * elapsedNs ? [GENERATOR_NOTE] : []),
+      ...(lostNs > LOST_SHARE_MAX * elapsedNs ? [this.#createGeneratorNote()] : []),
       ...(!isSaturated && orderedNs > LOST_SHARE_MAX * elapsedNs ? [ORDER_NOTE] : []),
     ];
     return { notes, harness };
@@ -227,6 +252,12 @@ export class NativeClients implements Disposable {
     // A phase may end before a loop that was prepared has begun.
     this.#prepared?.feed.takeBack(0);
     this.#pool.release();
+  }
+
+  #createGeneratorNote(): Note {
+    const { nativeBatch, sliceNs } = this.#options;
+    const canAdd = this.#pool.mode === Mode.threads && !nativeBatch && sliceNs === undefined;
+    return createNote("bottleneck", canAdd ? SLOW_GENERATOR + MORE_GENERATORS : SLOW_GENERATOR);
   }
 
   #readCounters() {

@@ -21,6 +21,7 @@ import {
 import { CoreWorkload } from "../../../workloads/ycsb/core-workload.ts";
 import type { Dispatch } from "../schedule.ts";
 import { newOperation } from "../target.ts";
+import type { BatchSource } from "./batch-source.ts";
 import type { ClientPool } from "./client-pool.ts";
 import {
   createNativeOperation,
@@ -73,6 +74,8 @@ interface FeedParts {
   readonly workload: Workload;
   readonly clients: readonly WorkloadClient[];
   readonly replay: SampleReplay | undefined;
+  /** Present if all operations are puts in batches, which only the first client draws. */
+  readonly batches: BatchSource | undefined;
 }
 
 export class OperationFeed {
@@ -146,11 +149,8 @@ export class OperationFeed {
     while (bytes < wantedBytes) {
       next.dueNs = this.#nextDueNs;
       if (next.dueNs === Number.POSITIVE_INFINITY) break;
-      if (this.#plan.dispatch === undefined) this.#takeInTurn();
-      else this.#takeScheduled(this.#plan.dispatch);
-      this.#addFlags(next);
+      this.#count += this.#takeNext();
       bytes += queue.append(next);
-      this.#count++;
     }
     this.#bytes += bytes;
     this.#sequence.drawnBytes += bytes;
@@ -163,6 +163,17 @@ export class OperationFeed {
     this.#sequence.unsent.push(unsent);
     const { dispatch } = this.#plan;
     return dispatch === undefined ? 0 : unsent.countDue(elapsedNs) + dispatch.backlog(elapsedNs);
+  }
+
+  /** Returns the number of the workload's operations that it has taken. */
+  #takeNext(): number {
+    const { batches, clients } = this.#parts;
+    const { operations, dispatch } = this.#plan;
+    if (batches) return batches.draw(clients[0]!, operations - this.#count, this.#next);
+    if (dispatch === undefined) this.#takeInTurn();
+    else this.#takeScheduled(dispatch);
+    this.#addFlags(this.#next);
+    return 1;
   }
 
   #takeInTurn(): void {

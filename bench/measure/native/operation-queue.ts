@@ -4,6 +4,7 @@
 //  I1. head <= tail <= `#end`, as positions that wrap. Clients see the operations before the tail.
 //  I2. `#end` is never more than the capacity ahead of the head.
 
+import type { WriteBatch } from "../../../engines/batch.ts";
 import { discardPages } from "../../../engines/storage/c-library.ts";
 import {
   alignTo8,
@@ -35,6 +36,16 @@ const HEAD_OPENINGS = 6;
 export function createNativeOperation(): NativeOperation {
   const numbers = { tag: 0, argument: 0, slot: 0, ticket: 0, client: 0, dueNs: Number.NaN };
   return { key: NO_BYTES, value: NO_BYTES, ...numbers };
+}
+
+/** Gives an operation the offsets and the bytes of a batch, which must not be empty. */
+export function setBatch(operation: NativeOperation, batch: WriteBatch): void {
+  const { offsets, count } = batch;
+  const last = count - 1;
+  const end = batch.keyStart(last) + batch.keyLength(last) + batch.valueLength(last);
+  operation.key = new Uint8Array(offsets.buffer, offsets.byteOffset, 12 * count);
+  operation.value = batch.buffer.bytes.subarray(0, end);
+  operation.argument = count;
 }
 
 export class OperationQueue {

@@ -6,6 +6,7 @@ import { OperationKind, type Workload } from "../../../workloads/workload.ts";
 import { CoreWorkload } from "../../../workloads/ycsb/core-workload.ts";
 import { ExtraMeasurement, type Recorder } from "../recorder.ts";
 import { newOperation, Outcome, type Target } from "../target.ts";
+import type { BatchSource } from "./batch-source.ts";
 import type { ClientPool } from "./client-pool.ts";
 import { getTagKind, OwnFlag } from "./operation-feed.ts";
 import { ACTION_MASK, Action, Flag, ResultDouble, ResultWord, STATUS_LAYOUT } from "./protocol.ts";
@@ -16,6 +17,7 @@ export interface ReaderParts {
   readonly pool: ClientPool;
   readonly workload: Workload;
   readonly replay: SampleReplay | undefined;
+  readonly batches: BatchSource | undefined;
   readonly clock: Clock;
   readonly recorder: Recorder;
   /** It decides which errors end the run. */
@@ -85,6 +87,10 @@ export class ResultReader implements ResultVisitor {
     }
     const status = words[at + ResultWord.status]!;
     const outcome = status === 0 ? Outcome.ok : status === -1 ? Outcome.notFound : Outcome.error;
+    if ((tag & ACTION_MASK) === Action.batch) {
+      this.#recordBatch(lane, at, outcome, sentNs, doneNs);
+      return true;
+    }
     this.#readBytes += Math.max(0, words[at + ResultWord.readBytes]!);
     this.#writtenBytes += Math.max(0, words[at + ResultWord.writtenBytes]!);
     const kind = getTagKind(tag);
@@ -101,6 +107,17 @@ export class ResultReader implements ResultVisitor {
     else if ((tag & Flag.details) !== 0) this.#verify(lane, at, kind);
     if ((tag & Flag.sampled) !== 0) this.#parts.replay!.add(lane, at, this.#parts.workload);
     return true;
+  }
+
+  /** Each put has the latency of its batch, which acknowledges all of them together. */
+  #recordBatch(lane: ResultLane, at: number, outcome: Outcome, sentNs: number, doneNs: number) {
+    const tag = lane.words[at + ResultWord.tag]!;
+    const { puts, userBytes } = this.#parts.batches!.complete(tag, outcome === Outcome.ok);
+    const kind = getTagKind(tag);
+    for (let i = 0; i < puts; i++) this.#recorder.record(kind, outcome, sentNs, sentNs, doneNs);
+    this.finished += puts;
+    this.#writtenBytes += userBytes;
+    if (outcome === Outcome.error) this.#recordError(lane, at);
   }
 
   #recordSteps({ words, doubles }: ResultLane, at: number, outcome: Outcome): void {

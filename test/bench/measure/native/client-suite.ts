@@ -78,6 +78,7 @@ async function runSerially(workload: Workload, clients: number) {
 
 export function testNativeClients(getFile: () => string, threads: ThreadSupport): void {
   testWorkloads(getFile, threads);
+  testBatches(getFile);
   testLoads(getFile);
   testPauses(getFile);
   testFailures(getFile, threads);
@@ -141,6 +142,37 @@ function testWorkloads(getFile: () => string, threads: ThreadSupport): void {
     );
     const listKeys = (contents: string[][]) => contents.map(([key]) => key);
     expect(listKeys(await readContents(plain))).toEqual(listKeys(expected.contents));
+  });
+}
+
+function testBatches(getFile: () => string): void {
+  test.each([1, 3])("batches equal those of JavaScript (clients: %i)", async (clients) => {
+    async function fill(name: string, faults: Faults = {}) {
+      const sizes = { records: 40_500, operations: 40_500, valueBytes: 101, seed: 1 };
+      const plain = await openForTest(name, faults);
+      const sample = new KeySample({ salt: 1, mask: 0, beganEmpty: true, keys: [] }, false);
+      const workload = new DbBenchWorkload({ benchmark: "fillbatch", ...sizes });
+      const phase = createPhase(new CheckedEngine(plain, sample), workload, { clients });
+      const outcome = await measureShape(phase, {} as Parameters<typeof measureShape>[1])!;
+      return { plain, sample, outcome };
+    }
+    const [expected, { plain, sample, outcome }] = [await fill("lsm"), await fill(getFile())];
+    expect(outcome.nativeClients).toBeDefined();
+    expect(countReturns(outcome)).toEqual(countReturns(expected.outcome));
+    expect(readCounters(plain)).toMatchObject({ puts: 0, batches: 41, violations: 0 });
+    expect(plain.stats().userBytesWritten).toBe(expected.plain.stats().userBytesWritten);
+    expect(await readContents(plain)).toEqual(await readContents(expected.plain));
+    sample.checkRead("a get", sample.listKeys()[0]!.key, undefined, sample.time);
+    expect(sample.example).toMatch(/^a get /);
+  });
+
+  test("each put of a failed batch is an error", async () => {
+    const engine = await openForTest(getFile(), { failEvery: 2 });
+    const sizes = { records: 4000, operations: 4000, seed: 1 };
+    const phase = createPhase(engine, new DbBenchWorkload({ benchmark: "fillbatch", ...sizes }));
+    const outcome = await measureShape(phase, {} as Parameters<typeof measureShape>[1])!;
+    expect(countReturns(outcome).INSERT).toEqual({ OK: 2000, ERROR: 2000 });
+    expect(outcome.errorSamples).toEqual([expect.stringMatching(/batch: planted/)]);
   });
 }
 

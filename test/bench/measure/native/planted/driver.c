@@ -168,7 +168,8 @@ double rb_put(double handle, double key_bytes, double value_bytes, double sync) 
 double rb_batch(double handle, const uint8_t *bytes, const rb_write *writes, double count,
                 double sync) {
   session *s = rb_from_handle(handle);
-  delay_write(s, -(++s->shared->batches));
+  int has_failed = delay_write(s, -(++s->shared->batches));
+  if (has_failed) return rb_fail(s->buffer, RB_ERROR_NO_SPACE, "planted");
   return leave(handle, starter_batch(enter(handle), bytes, writes, count, sync));
 }
 

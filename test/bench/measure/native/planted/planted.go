@@ -59,12 +59,13 @@ func (p *planted) sleep(duration time.Duration) {
 func (p *planted) Apply(writes []Write, sync bool) error {
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
-	number := -1
+	var number int
 	if len(writes) == 1 {
 		p.puts++
 		number = p.puts
 	} else {
 		p.batches++
+		number = -p.batches
 	}
 	p.writers++
 	p.writersMax = max(p.writersMax, p.writers)
