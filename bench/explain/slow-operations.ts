@@ -42,7 +42,7 @@ const NATIVE_CLIENTS_NOTE =
   "Syncs, garbage collection and waiting for a core were not measured, because the clients are " +
   "native threads.";
 
-/** What is known only after the run. */
+/** The facts that are known only after the run. */
 interface RunFacts {
   /** Whether the profile of this thread contains a sync. */
   readonly hasSampledSyncs?: boolean;

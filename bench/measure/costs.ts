@@ -42,7 +42,7 @@ export interface ProcessCounters {
   readonly files: Pick<FileSystem, "readFileSync">;
 }
 
-/** What the load generator of native clients uses, which is not the engine's. */
+/** The CPU time and memory of the native clients' generator, which are not the engine's. */
 export interface HarnessCosts {
   /** Returns a counter of its CPU time. */
   readonly readCpuNs: () => number;

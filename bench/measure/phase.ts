@@ -174,7 +174,7 @@ export interface RunOutcome extends Recording {
   readonly threads?: number;
   /** See `Row`. */
   readonly nativeClients?: "threads" | "goroutines";
-  /** What the generator of native clients has used, if no `watch` has left it out. */
+  /** The costs of the native clients' generator, for callers that have no `watch`. */
   readonly harness?: { readonly cpuNs: number; readonly residentBytes: number };
 }
 

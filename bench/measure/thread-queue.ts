@@ -1,22 +1,22 @@
 // Measures how long the ready clients of a closed loop wait for the thread that they share.
 //
-// The waits are read from a clock of their own, the store clock. It stands still while the loop
+// The queue measures the waits with a clock that it can stop. That clock stops while the loop
 // generates and records operations, and while a pause holds the loop back. It runs during the
 // store's calls, and between two steps of the loop, when the store's callbacks have the thread.
 //
 // Invariants:
-// I1. The store clock is stopped exactly while `#stoppedAtNs` is finite.
-// I2. The store clock is stopped throughout a step, except while the store is called.
+// I1. The clock is stopped exactly while `#stoppedAtNs` is finite.
+// I2. The clock is stopped throughout a step, except while the store is called.
 
 const RUNNING = Number.POSITIVE_INFINITY;
 
 export class ThreadQueue {
-  /** When each client became ready, on the store clock. */
+  /** When each client became ready, on the queue's clock. */
   readonly #readyNs: Float64Array;
   readonly #timerSlackNs: number;
   readonly #readIdleNs: (() => number) | undefined;
   #stoppedAtNs = 0;
-  /** The total time for which the store clock stood still. With -0, V8 stores a double at once. */
+  /** The total time for which the clock was stopped. With -0, V8 stores a double at once. */
   #stoppedNs = -0;
   /** When the last round or step gave the thread away, and `#stoppedNs` at that time. */
   #releasedAtNs = -0;
@@ -33,7 +33,7 @@ export class ThreadQueue {
     this.#timerSlackNs = timerSlackNs;
   }
 
-  /** Converts a time to the store clock. The clock must not have been started since that time. */
+  /** Converts a time to the queue's clock, which must not have been started since that time. */
   read(timeNs: number): number {
     return Math.min(timeNs, this.#stoppedAtNs) - this.#stoppedNs;
   }
@@ -77,7 +77,7 @@ export class ThreadQueue {
     this.#stoppedAtNs = Math.max(endNs - this.#graceNs, Math.min(endNs, this.#releasedAtNs));
   }
 
-  /** @param readyNs a time on the store clock */
+  /** @param readyNs a time on the queue's clock */
   setReady(client: number, readyNs: number): void {
     this.#readyNs[client] = readyNs;
   }

@@ -335,7 +335,7 @@ const rowSchema = z.object({
    * for other stores, and in the rows of releases that called a driver from one thread.
    */
   threads: z.int().positive().optional(),
-  /** What ran a driver's clients, if no JavaScript ran between their operations. */
+  /** The kind of a driver's clients; absent if JavaScript ran between their operations. */
   nativeClients: z.enum(["threads", "goroutines"]).optional(),
   /** Statistics for each load generator, if there were several. */
   generators: z

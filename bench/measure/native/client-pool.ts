@@ -332,7 +332,7 @@ function computeLayout({ supports }: DriverEngine, size: PoolSize, laneCount: nu
   return { ...queue, responseBytes, laneBytes, laneStride, lanesOffset, laneCount };
 }
 
-/** Of several readings, the one that took the least time is the most exact. */
+/** Returns the offset from the fastest of several readings, which has the smallest error. */
 function measureClockOffset(host: ClientHost): number {
   const readings = Array.from({ length: CALIBRATIONS }, () => {
     const beforeNs = systemClock.now();

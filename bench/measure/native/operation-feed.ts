@@ -49,7 +49,7 @@ export interface FeedPlan {
   readonly warmupOperations?: number;
 }
 
-/** What the phases of one set of logical clients share. */
+/** The state that the phases of one set of logical clients share. */
 interface Sequence {
   nextClient: number;
   drawnBytes: number;

@@ -72,7 +72,7 @@ export interface RunSet {
   readonly metrics: readonly MetricRuns[];
   /** The assumptions about the conditions, one per line. Not stored in baselines. */
   readonly assumptions?: readonly string[];
-  /** What every evaluation of these runs must mention. Not stored in baselines. */
+  /** The notes that every evaluation of these runs must show. Baselines do not store them. */
   readonly warnings?: readonly string[];
   /** The output of another tool, if it has labels. Not stored in baselines. */
   readonly output?: ExternalOutput;

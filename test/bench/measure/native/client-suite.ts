@@ -370,7 +370,7 @@ function testConcurrentWrites(getFile: () => string): void {
     const abort = new AbortController();
     const own = { clients: 4, operations: 0, signal: abort.signal };
     const running = run(engine, createFill("overwrite", 100), own);
-    // That is more than the queue holds.
+    // The queue holds fewer puts than this, so it must be refilled while the client is blocked.
     while (readCounters(engine).puts < 10_000) await sleep(1e7);
     abort.abort();
     expect(await running).toMatchObject({ partial: true, errors: 0 });
