@@ -2,11 +2,11 @@
 // resume without reopening once space is freed. Method: fill a small disk, in memory and (if
 // mounting is permitted) as a real mount, and then free some space.
 
+import { setImmediate } from "node:timers/promises";
 import { describe, expect, it } from "vitest";
 import { WriteBatch } from "../../../engines/batch.ts";
-import type { Durability, Engine, EngineModule } from "../../../engines/engine.ts";
+import type { Durability, Engine, EngineEvent, EngineModule } from "../../../engines/engine.ts";
 import { EngineError } from "../../../engines/errors.ts";
-import { nodeFileSystem } from "../../../engines/storage/machine.ts";
 import { createSmallMemoryDisk, type Disk, mountSmallDisk } from "../support/disk.ts";
 import {
   bytes,
@@ -109,10 +109,26 @@ class Writer {
   }
 }
 
+/** Counts the flushes and compactions that are running. */
+class JobCounter {
+  #running = 0;
+
+  readonly onEvent = ({ kind, phase }: EngineEvent): void => {
+    if (kind === "flush" || kind === "compaction") this.#running += phase === "begin" ? 1 : -1;
+  };
+
+  async waitUntilIdle(): Promise<void> {
+    do await setImmediate();
+    while (this.#running > 0);
+  }
+}
+
 async function fillDiskAndResume(module: EngineModule, durability: Durability, disk: Disk) {
   const { dir, fileSystem } = disk;
   const settings = getSmallFileSettings(module);
-  const options = { durability, fileSystem, settings, cacheBytes: 256 * 1024 };
+  const jobs = new JobCounter();
+  const { onEvent } = jobs;
+  const options = { durability, fileSystem, settings, cacheBytes: 256 * 1024, onEvent };
   const writer = new Writer(await open(module, dir, options), new Map());
   await writer.fill();
   await writer.check("full");
@@ -122,14 +138,12 @@ async function fillDiskAndResume(module: EngineModule, durability: Durability, d
   );
   await writer.check("full, after trying to compact");
   await writer.fill();
+  // A job on a worker thread could otherwise report a failure from before the space was freed.
+  await jobs.waitUntilIdle();
   disk.free();
   const before = writer.rejections;
   for (let i = 0; i < 20; i++) await writer.write();
-  // A worker thread may still report a failure from before the space was freed. The in-memory disk
-  // uses no worker.
-  const lateFailuresMax = disk.fileSystem === nodeFileSystem ? 1 : 0;
-  const rejected = writer.rejections - before;
-  expect(rejected, "writes rejected after space was freed").toBeLessThanOrEqual(lateFailuresMax);
+  expect(writer.rejections - before, "writes rejected after space was freed").toBe(0);
   await writer.check("after freeing space");
   await writer.fill();
   await writer.attempt(

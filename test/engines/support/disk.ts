@@ -13,7 +13,7 @@ export interface Disk {
   readonly fileSystem: FileSystem;
   /** The folder in which to create a store. */
   readonly dir: string;
-  /** Frees an eighth of the disk's total size. May be called twice. */
+  /** Frees enough space for the pending work of a store. */
   free(): void;
   remove(): void;
 }
@@ -29,22 +29,23 @@ export function createSmallMemoryDisk(sizeBytes: number): Disk {
 
 /** Mounts a tmpfs. Returns undefined if mounting is not permitted. */
 export function mountSmallDisk(sizeBytes: number): Disk | undefined {
+  let capacityBytes = (sizeBytes / 8) * 6;
   const mountPoint = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-disk-"));
   try {
-    const options = ["-t", "tmpfs", "-o", `size=${sizeBytes}`, "tmpfs", mountPoint];
+    const options = ["-t", "tmpfs", "-o", `size=${capacityBytes}`, "tmpfs", mountPoint];
     execFileSync("mount", options, { stdio: "ignore" });
   } catch {
     fs.rmdirSync(mountPoint);
     return undefined;
   }
-  const ballast = ["one", "two"].map((name) => path.join(mountPoint, name));
-  for (const name of ballast) fs.writeFileSync(name, new Uint8Array(sizeBytes / 8));
   return {
     fileSystem: nodeFileSystem,
     dir: path.join(mountPoint, "store"),
     free: () => {
-      const name = ballast.pop();
-      if (name !== undefined) fs.rmSync(name);
+      // On a real disk flushes and compactions overlap, and their temporary files can be as large
+      // as the store.
+      capacityBytes += sizeBytes;
+      execFileSync("mount", ["-o", `remount,size=${capacityBytes}`, mountPoint]);
     },
     remove: () => {
       execFileSync("umount", ["-l", mountPoint]);

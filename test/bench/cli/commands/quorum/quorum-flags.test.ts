@@ -56,10 +56,10 @@ describe("at a rate", () => {
     ["--rate 20k --workload workloada --target processes", { operations: 100_000 }],
     ["--rate 100", { clients: 64, operations: 20_000, records: 1000 }],
     ["--rate 20k --threads 5 --operations 7", { clients: 5, operations: 7 }],
-    // Each client of these workloads owns records, or a series.
+    ["--rate 20k --workload time-series", { clients: 2000, records: 1000 }],
+    // Each client of the default workload owns records.
     ["--rate 20k", { clients: 2000, records: 2000 }],
     ["--rate 20k --records 1000", { clients: 1000, records: 1000 }],
-    ["--rate 20k --workload time-series", { clients: 64, records: 1000 }],
   ])("%s has enough clients and operations", async (line, expected) => {
     const [{ clients, workload }] = (await plan(line)) as [PlannedRun];
     expect({ clients, ...workload }).toMatchObject(expected);
