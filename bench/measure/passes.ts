@@ -160,11 +160,12 @@ export async function runScanPass(options: ScanPassOptions): Promise<RunOutcome>
   } finally {
     await reader.close();
   }
-  const note =
-    "each scanned record counts as one operation; its latency is the latency of its chunk " +
-    "divided by the number of records in the chunk";
-  return pass.finish(1, [note]);
+  return pass.finish(1, [SCAN_NOTE]);
 }
+
+export const SCAN_NOTE =
+  "each scanned record counts as one operation; its latency is the latency of its chunk " +
+  "divided by the number of records in the chunk";
 
 /** A driver has already copied each record, and a native program would create no views of it. */
 function countChunk({ count }: ScanChunk): number {

@@ -38,6 +38,7 @@ import {
   NativeClients,
 } from "./native/native-clients.ts";
 import { NativeLoop } from "./native/native-loop.ts";
+import type { ScanSource } from "./native/scan-source.ts";
 import { diffNodeCounters, type NodeCounters } from "./node-counters.ts";
 import { createRecorder } from "./observed-recorder.ts";
 import { OpenLoop } from "./open-loop.ts";
@@ -64,6 +65,8 @@ export interface RunOptions<S extends MeasuredStore = Engine> {
   readonly isIntercepted?: boolean;
   /** If present, the native clients of a driver write the workload's puts in such batches. */
   readonly nativeBatch?: BatchSize;
+  /** If present, the only native client of a driver makes this scan. */
+  readonly nativeScan?: ScanSource;
   /** The sample that checks `engine`, for other load generators to share. */
   readonly sample?: KeySample | undefined;
   /** Called after the phase with the other threads that have used `engine`. */

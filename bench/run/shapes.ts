@@ -7,16 +7,19 @@ import { DB_BENCH_BATCH_SIZE, findDbBenchmark } from "../../workloads/db-bench/b
 import { DbBenchWorkload } from "../../workloads/db-bench/db-bench-workload.ts";
 import type { Workload } from "../../workloads/workload.ts";
 import {
+  canScanNatively,
   delegateWrites,
   estimateWriteBytes,
   sizeNativeBatch,
 } from "../measure/native/native-clients.ts";
+import { ScanSource } from "../measure/native/scan-source.ts";
 import {
   describeBatches,
   runBatchPass,
   runCompaction,
   runScanPass,
   runWithConcurrentWriter,
+  SCAN_NOTE,
 } from "../measure/passes.ts";
 import { type RunOptions, type RunOutcome, runPhase } from "../measure/phase.ts";
 import type { RunWorkload } from "../plan/planned-run.ts";
@@ -28,19 +31,40 @@ export function measureShape(
 ): Promise<RunOutcome> | undefined {
   const { workload } = run;
   if (!(workload instanceof DbBenchWorkload)) return undefined;
-  const { shape, reverse } = workload.benchmark;
+  const { shape } = workload.benchmark;
   const { operationCount: limit, recordCount } = workload;
   if (shape === "compaction") return runCompaction(run);
   if (shape === "batches") return measureBatches(run, workload);
-  if (shape === "scan") {
-    return runScanPass({ ...run, reverse, limit, expected: Math.min(limit, recordCount) });
-  }
+  if (shape === "scan") return measureScan(run, workload);
   if (dbBench?.writer === undefined) return undefined;
   const { seed, opsPerSec } = dbBench.writer;
   const sizes = { records: recordCount, operations: limit, valueBytes: workload.recordBytesMax };
   const ratio = compressionRatio === undefined ? {} : { compressionRatio };
   const writer = new DbBenchWorkload({ benchmark: "overwrite", ...sizes, ...ratio, seed });
   return runWithConcurrentWriter(run, writer, opsPerSec);
+}
+
+async function measureScan(run: RunOptions, workload: DbBenchWorkload): Promise<RunOutcome> {
+  const { operationCount: limit, recordCount, keyBytes, recordBytesMax, benchmark } = workload;
+  const { reverse } = benchmark;
+  const expected = Math.min(limit, recordCount);
+  if (run.isIntercepted || !canScanNatively(run.engine)) {
+    return runScanPass({ ...run, reverse, limit, expected });
+  }
+  const recordBytes = keyBytes + recordBytesMax;
+  const nativeScan = new ScanSource(run.engine, { reverse, limit, recordBytes });
+  const outcome = await runPhase({
+    ...run,
+    nativeScan,
+    phase: "run",
+    offer: { kind: "closed" },
+    clients: 1,
+    runClients: [workload.runClient(0, 1)],
+    operations: expected,
+    warmupOperations: 0,
+  });
+  if (nativeScan.failure !== undefined) throw nativeScan.failure;
+  return { ...outcome, notes: [SCAN_NOTE, ...outcome.notes] };
 }
 
 async function measureBatches(run: RunOptions, workload: DbBenchWorkload): Promise<RunOutcome> {

@@ -41,7 +41,7 @@ import {
 } from "./library.ts";
 
 const EMPTY = new Uint8Array(0);
-const SeekFlag = { reverse: 1, keysOnly: 2 } as const;
+export const SeekFlag = { reverse: 1, keysOnly: 2 } as const;
 const NO_CURSOR = 0;
 
 export interface DriverSession {

@@ -46,13 +46,24 @@ export class ScanCheck {
     const examined = Math.min(count, Math.max(0, rowsMax - this.#rowCount));
     for (let i = 0; i < examined; i++) this.#addRow(chunk, i, true);
     if (examined < count) this.#addRow(chunk, count - 1, false);
+    this.skipRows(count);
+  }
+
+  /** Counts rows of which at most the last key is known. */
+  skipRows(count: number, lastKey?: Uint8Array): void {
+    if (lastKey !== undefined) this.#addKey(new Uint8Array(lastKey), false);
     this.#rowCount += count;
     if (this.#rowCount > this.#limit) this.#fail(`returned more than ${this.#limit} rows`);
   }
 
-  /** @param isNext whether the row directly follows the last one that was examined */
   #addRow(chunk: ScanChunk, i: number, isNext: boolean): void {
     const key = new Uint8Array(chunk.key(i));
+    this.#addKey(key, isNext);
+    this.#sample.checkRead("a scan", key, chunk.value(i), this.#startTime);
+  }
+
+  /** @param isNext whether the key directly follows the last one that was examined */
+  #addKey(key: Uint8Array, isNext: boolean): void {
     if (this.#last !== undefined && this.#direction * compareKeys(key, this.#last) <= 0) {
       this.#fail("returned keys out of order, or one key twice");
     } else if (this.#from !== undefined && compareKeys(key, this.#from) < 0) {
@@ -60,7 +71,6 @@ export class ScanCheck {
     }
     this.#last = key;
     this.#advanceTo(key, isNext);
-    this.#sample.checkRead("a scan", key, chunk.value(i), this.#startTime);
   }
 
   /** Passes the sampled keys up to `key`, or all remaining ones. */

@@ -97,12 +97,12 @@ export class ClientPool {
     if (!poolsByEngine.has(engine)) {
       poolsByEngine.set(engine, pools);
       engine.beforeClose = () => {
-        for (const pool of pools) pool.#stop();
+        for (const pool of pools) pool.stop();
       };
     }
     const free = [...pools].filter((pool) => !pool.#isInUse);
     let pool = free.find((each) => isDeepStrictEqual(each.#size, size));
-    if (pool === undefined) for (const each of free) each.#stop();
+    if (pool === undefined) for (const each of free) each.stop();
     pool ??= new ClientPool(engine, host, size);
     pools.add(pool);
     return pool.retain();
@@ -278,7 +278,8 @@ export class ClientPool {
     this.engine.abandon();
   }
 
-  #stop(): void {
+  /** Ends the threads, their sessions and their cursors. */
+  stop(): void {
     if (this.#isInUse) this.release();
     if (this.#isInUse) return;
     poolsByEngine.get(this.engine)!.delete(this);

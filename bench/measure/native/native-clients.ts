@@ -22,6 +22,7 @@ import { fillQueue, NativeLoop, type NativeLoopParts } from "./native-loop.ts";
 import { type FeedPlan, OperationFeed } from "./operation-feed.ts";
 import { Mode } from "./protocol.ts";
 import { SampleReplay } from "./sample-replay.ts";
+import type { ScanSource } from "./scan-source.ts";
 
 /** The queue holds this many records, within these bounds, to outlast a delay of the generator. */
 const QUEUE = { records: 4096, bytesMin: 1 << 20, bytesMax: 4 << 20 };
@@ -68,6 +69,12 @@ export function findClientHost(driver: DriverEngine): ClientHost | Note {
   const effect = "the clients were not threads, so their calls waited for each other and for Node";
   const fix = "install a C compiler, or use drivers that this release has built elsewhere";
   return createNote("no-threads", `${effect}: ${host}; ${fix}`);
+}
+
+/** Whether a native client can scan the whole store. */
+export function canScanNatively(store: object): boolean {
+  const driver = findDriverEngine(store);
+  return driver?.supports.scan === true && !("text" in findClientHost(driver));
 }
 
 /** Returns the space for a batch of a workload's records. A workload file may write any size. */
@@ -129,6 +136,7 @@ interface NativeClientsOptions {
   readonly workload: Workload;
   readonly offer: LoadModel;
   readonly nativeBatch?: BatchSize | undefined;
+  readonly nativeScan?: ScanSource | undefined;
   /** Present if the phase has a concurrent writer. */
   readonly sliceNs?: number;
 }
@@ -151,13 +159,14 @@ export class NativeClients implements Disposable {
 
   /** Starts the clients, unless an earlier phase has. Throws EngineError if they cannot start. */
   constructor(options: NativeClientsOptions, host: ClientHost, clients: number) {
-    const { engine, workload, nativeBatch } = options;
+    const { engine, workload, nativeBatch, nativeScan } = options;
     const driver = findDriverEngine(engine)!;
     const valueBytes =
       nativeBatch?.bytes ?? Math.min(workload.recordBytesMax, driver.supports.maxValueBytes);
     const recordsBytes = isWriting(workload) ? QUEUE.records * valueBytes : 0;
     const queueBytes = Math.max(QUEUE.bytesMin, Math.min(QUEUE.bytesMax, recordsBytes));
-    const chunkBytes = workload.kinds.includes(OperationKind.scan) ? CHUNK_BYTES : 0;
+    const keyBytes = nativeScan ? driver.supports.maxKeyBytes : 0;
+    const chunkBytes = workload.kinds.includes(OperationKind.scan) ? CHUNK_BYTES + keyBytes : 0;
     this.#options = options;
     this.#pool = ClientPool.acquire(driver, host, { clients, valueBytes, chunkBytes, queueBytes });
     const checked = engine instanceof CheckedEngine ? engine : undefined;
@@ -180,7 +189,7 @@ export class NativeClients implements Disposable {
 
   /** Draws the first operations of the next loop. Call it before the clock starts. */
   prepare(clients: readonly WorkloadClient[], plan: FeedPlan): void {
-    const { workload, offer } = this.#options;
+    const { workload, offer, nativeScan } = this.#options;
     const pool = this.#pool;
     pool.configure({
       isOpenLoop: offer.kind === "open",
@@ -188,8 +197,9 @@ export class NativeClients implements Disposable {
       layout: workload instanceof CoreWorkload ? workload.layout : undefined,
       ticks: this.#replay?.ticks,
     });
-    const parts = { pool, workload, clients, replay: this.#replay, batches: this.#batches };
-    const feed = new OperationFeed(parts, plan);
+    // A store may have more records than the phase expects.
+    const operations = nativeScan?.limit ?? plan.operations;
+    const feed = new OperationFeed({ ...this.#ownParts, clients }, { ...plan, operations });
     fillQueue(pool, feed);
     this.#prepared = { feed, plan };
   }
@@ -200,8 +210,7 @@ export class NativeClients implements Disposable {
     const pool = this.#pool;
     const isLent =
       pool.mode === Mode.lent || (pool.mode === Mode.readers && (isLoad || isWriting(workload)));
-    const own = { pool, workload, replay: this.#replay, batches: this.#batches, isLent };
-    this.#loop = new NativeLoop({ ...parts, ...this.#prepared!, ...own });
+    this.#loop = new NativeLoop({ ...parts, ...this.#prepared!, ...this.#ownParts, isLent });
     this.#before = this.#readCounters();
     return this.#loop;
   }
@@ -235,7 +244,7 @@ export class NativeClients implements Disposable {
   /** Returns some of the clients, for a check after the phase. */
   listTurnTakers(): TakeTurn[] {
     const pool = this.#pool;
-    if (pool.mode === Mode.lent) return [];
+    if (pool.mode === Mode.lent || this.#options.nativeScan) return [];
     const count = Math.min(pool.threadCount, TURN_TAKERS_MAX);
     const spacing = (pool.threadCount - 1) / Math.max(1, count - 1);
     return Array.from({ length: count }, (_, i) => async ({ key, write }) => {
@@ -251,12 +260,19 @@ export class NativeClients implements Disposable {
   [Symbol.dispose](): void {
     // A phase may end before a loop that was prepared has begun.
     this.#prepared?.feed.takeBack(0);
-    this.#pool.release();
+    // Only the client can end the cursor of an unfinished scan.
+    if (this.#options.nativeScan) this.#pool.stop();
+    else this.#pool.release();
+  }
+
+  get #ownParts() {
+    const { workload, nativeScan: scan } = this.#options;
+    return { pool: this.#pool, workload, replay: this.#replay, batches: this.#batches, scan };
   }
 
   #createGeneratorNote(): Note {
-    const { nativeBatch, sliceNs } = this.#options;
-    const canAdd = this.#pool.mode === Mode.threads && !nativeBatch && sliceNs === undefined;
+    const { nativeBatch, nativeScan, sliceNs } = this.#options;
+    const canAdd = this.#pool.mode === Mode.threads && !(nativeBatch ?? nativeScan ?? sliceNs);
     return createNote("bottleneck", canAdd ? SLOW_GENERATOR + MORE_GENERATORS : SLOW_GENERATOR);
   }
 

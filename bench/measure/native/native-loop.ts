@@ -181,10 +181,10 @@ export class NativeLoop implements OperationLoop, Pausable {
   }
 
   #refill(): void {
-    const { feed, target } = this.#parts;
+    const { feed, target, scan } = this.#parts;
     const { queue } = this.#pool;
     this.#reader.readAll();
-    if (target.fatal !== undefined) {
+    if (target.fatal !== undefined || scan?.hasEnded) {
       this.stop();
       return;
     }

@@ -30,6 +30,7 @@ import {
 } from "./operation-queue.ts";
 import { ACTION_MASK, Action, Flag, ORDER_SLOTS, OWN_TAG_SHIFT } from "./protocol.ts";
 import type { SampleReplay } from "./sample-replay.ts";
+import type { ScanSource } from "./scan-source.ts";
 
 /** The generator's bits of a tag: the kind of the operation, and two flags. */
 const KIND_MASK = 7 << OWN_TAG_SHIFT;
@@ -76,6 +77,8 @@ interface FeedParts {
   readonly replay: SampleReplay | undefined;
   /** Present if all operations are puts in batches, which only the first client draws. */
   readonly batches: BatchSource | undefined;
+  /** Present if the only client scans the whole store. */
+  readonly scan: ScanSource | undefined;
 }
 
 export class OperationFeed {
@@ -167,9 +170,10 @@ export class OperationFeed {
 
   /** Returns the number of the workload's operations that it has taken. */
   #takeNext(): number {
-    const { batches, clients } = this.#parts;
+    const { clients } = this.#parts;
     const { operations, dispatch } = this.#plan;
-    if (batches) return batches.draw(clients[0]!, operations - this.#count, this.#next);
+    const source = this.#parts.batches ?? this.#parts.scan;
+    if (source) return source.draw(clients[0]!, operations - this.#count, this.#next);
     if (dispatch === undefined) this.#takeInTurn();
     else this.#takeScheduled(dispatch);
     this.#addFlags(this.#next);

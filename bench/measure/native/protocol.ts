@@ -58,6 +58,7 @@ export const Action = {
   merge: 4,
   batch: 5,
   refuse: 6,
+  continueScan: 7,
 } as const;
 export const ACTION_MASK = 7;
 export const Flag = { details: 8, sampled: 16, ordered: 32, urgent: 64 } as const;

@@ -12,12 +12,14 @@ import { getTagKind, OwnFlag } from "./operation-feed.ts";
 import { ACTION_MASK, Action, Flag, ResultDouble, ResultWord, STATUS_LAYOUT } from "./protocol.ts";
 import type { ResultLane, ResultVisitor } from "./result-lane.ts";
 import type { SampleReplay } from "./sample-replay.ts";
+import type { ScanSource } from "./scan-source.ts";
 
 export interface ReaderParts {
   readonly pool: ClientPool;
   readonly workload: Workload;
   readonly replay: SampleReplay | undefined;
   readonly batches: BatchSource | undefined;
+  readonly scan: ScanSource | undefined;
   readonly clock: Clock;
   readonly recorder: Recorder;
   /** It decides which errors end the run. */
@@ -92,6 +94,10 @@ export class ResultReader implements ResultVisitor {
       return true;
     }
     this.#readBytes += Math.max(0, words[at + ResultWord.readBytes]!);
+    if ((tag & ACTION_MASK) === Action.continueScan) {
+      this.#recordChunk(lane, at, sentNs, doneNs);
+      return true;
+    }
     this.#writtenBytes += Math.max(0, words[at + ResultWord.writtenBytes]!);
     const kind = getTagKind(tag);
     if ((tag & OwnFlag.expiry) === 0) {
@@ -118,6 +124,17 @@ export class ResultReader implements ResultVisitor {
     this.finished += puts;
     this.#writtenBytes += userBytes;
     if (outcome === Outcome.error) this.#recordError(lane, at);
+  }
+
+  /** Each record counts as an operation, with its share of the time. */
+  #recordChunk(lane: ResultLane, at: number, sentNs: number, doneNs: number): void {
+    const { pool, scan } = this.#parts;
+    const status = lane.words[at + ResultWord.status]!;
+    const rows = lane.words[at + ResultWord.rows]!;
+    if (status === 0) scan!.complete(lane.getDetails(at), rows);
+    else scan!.fail(pool.engine.createError(status, "scan", lane.getMessage(at)));
+    if (rows > 0) this.#recorder.recordShared(OperationKind.scan, rows, sentNs, doneNs);
+    this.finished += rows;
   }
 
   #recordSteps({ words, doubles }: ResultLane, at: number, outcome: Outcome): void {

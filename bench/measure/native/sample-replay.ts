@@ -157,7 +157,7 @@ export class SampleReplay {
 }
 
 /** Returns the records of a chunk (`rb_next` in ringbench_driver.h) that were not cut off. */
-function copyChunk({ response, chunkRows }: ResultDetails): ScanChunk {
+export function copyChunk({ response, chunkRows }: ResultDetails): ScanChunk {
   const bytes = response.slice();
   const offsets = new Uint32Array(bytes.buffer, 0, bytes.length >> 2);
   let count = 0;

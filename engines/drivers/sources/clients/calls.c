@@ -66,31 +66,64 @@ static double get_record(client *c) {
   return length;
 }
 
-static double scan_records(client *c) {
-  const pool *p = c->pool;
+// Returns the result of the last `rb_next`.
+static double read_records(client *c, double cursor, int is_first) {
   result *r = c->result;
-  double cursor = p->seek(c->session, c->op.key_bytes, -1, 0, 0), count = 0;
-  if (cursor < 0) return cursor;
   const uint32_t *offsets = (const void *)c->buffer;
   uint64_t bytes = 0;
+  double count = 0;
   for (int32_t left = c->op.argument; left > 0; left -= (int32_t)count) {
-    count = p->next(c->session, cursor, left < CHUNK_RECORDS ? left : CHUNK_RECORDS);
+    count = c->pool->next(c->session, cursor, left < CHUNK_RECORDS ? left : CHUNK_RECORDS);
     if (count <= 0) break;
-    uint32_t end = offsets[2 * (size_t)count];
-    if (r->rows == 0 && c->op.tag & FLAG_DETAILS) {
-      keep_response(c, c->buffer, end);
+    const uint32_t *last = offsets + 2 * ((size_t)count - 1);
+    if (c->op.tag & FLAG_DETAILS && !is_first) {
+      keep_response(c, c->buffer + last[0], last[1] - last[0]);
+    } else if (c->op.tag & FLAG_DETAILS && r->rows == 0) {
+      keep_response(c, c->buffer, last[2]);
       get_details(c)->chunk_rows = (uint32_t)count;
     }
     r->rows += (uint32_t)count;
-    bytes += end - offsets[0];
+    bytes += last[2] - offsets[0];
   }
   r->read_bytes = bytes < INT32_MAX ? (int32_t)bytes : INT32_MAX;
-  // The next call may overwrite the message.
-  char message[MESSAGE_BYTES];
-  if (count < 0) memcpy(message, c->buffer, sizeof message);
-  p->end(c->session, cursor);
-  if (count < 0) memcpy(c->buffer, message, sizeof message);
   return count;
+}
+
+// Keeps the message of an error, which `rb_end` may overwrite.
+static void end_cursor(client *c, double cursor, double status) {
+  char message[MESSAGE_BYTES];
+  if (status < 0) memcpy(message, c->buffer, sizeof message);
+  c->pool->end(c->session, cursor);
+  if (status < 0) memcpy(c->buffer, message, sizeof message);
+}
+
+static double scan_records(client *c) {
+  double cursor = c->pool->seek(c->session, c->op.key_bytes, -1, 0, 0);
+  if (cursor < 0) return cursor;
+  double status = read_records(c, cursor, 1);
+  end_cursor(c, cursor, status);
+  return status;
+}
+
+static double continue_scan(client *c) {
+  int is_first = c->scan_state == SCAN_UNOPENED;
+  double status = 0;
+  if (is_first) {
+    status = c->scan_cursor = c->pool->seek(c->session, 0, -1, c->buffer[0], 0);
+    c->scan_state = status < 0 ? SCAN_ENDED : SCAN_OPEN;
+  }
+  if (c->scan_state == SCAN_OPEN) {
+    status = read_records(c, c->scan_cursor, is_first);
+    if (status > 0) return status;
+    end_cursor(c, c->scan_cursor, status);
+    c->scan_state = SCAN_ENDED;
+  }
+  c->pool->control->head |= HEAD_CLOSED;
+  return status;
+}
+
+void end_scan(client *c) {
+  if (c->scan_state == SCAN_OPEN) end_cursor(c, c->scan_cursor, 0);
 }
 
 // Moves the record in the buffer behind its key, with one field replaced. Returns its new length.
@@ -147,6 +180,7 @@ double call_driver(client *c) {
   case ACTION_BATCH: return write_record(c, op->value_bytes);
   case ACTION_DELETE: return write_record(c, -1);
   case ACTION_SCAN: return scan_records(c);
+  case ACTION_CONTINUE_SCAN: return continue_scan(c);
   case ACTION_MERGE: return merge_record(c);
   default: c->buffer[op->value_bytes] = '\0'; return RB_ERROR_LIMIT;
   }

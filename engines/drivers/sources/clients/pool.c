@@ -56,6 +56,7 @@ static void *run_client(void *argument) {
   pthread_mutex_unlock(&p->mutex);
   if (c->session >= 0) {
     run_operations(c);
+    end_scan(c);
     p->close(c->session);
   }
   if (c->buffer != NULL) munmap(c->buffer, (size_t)buffer_bytes);
@@ -86,6 +87,7 @@ RB_EXPORT double rb_clients_stop(double handle) {
   p->is_ending = 1;
   broadcast(p, &p->has_work);
   for (uint32_t i = 0; i < p->thread_count; i++) pthread_join(p->clients[i].thread, NULL);
+  if (p->control->mode == MODE_LENT) end_scan(p->clients);
   close(p->bell);
   munmap(p->clients, (size_t)((uint8_t *)(p + 1) - (uint8_t *)p->clients));
   return 0;

@@ -44,6 +44,8 @@ typedef struct client {
   struct client *next_ordered;
   pthread_cond_t signal;
   int was_woken;
+  enum { SCAN_UNOPENED, SCAN_OPEN, SCAN_ENDED } scan_state;
+  double scan_cursor;
 } client;
 
 struct pool {
@@ -99,6 +101,7 @@ static inline void broadcast(pool *p, pthread_cond_t *condition) {
 double call_driver(client *c);
 void keep_response(client *c, const uint8_t *bytes, size_t length);
 void tick(client *c, int index);
+void end_scan(client *c);
 double serve_writes(pool *p, double end_ns);
 
 // loop.c executes operations until the pool ends, or for MODE_LENT until `end_ns`.

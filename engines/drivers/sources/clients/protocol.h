@@ -99,6 +99,10 @@ enum {
   ACTION_BATCH = 5,
   // Fails with RB_ERROR_LIMIT, and the value as its message.
   ACTION_REFUSE = 6,
+  // Reads the next `argument` records of one scan over the store. The key is one byte with the
+  // flags of `rb_seek`. The response is the scan's first chunk, and later the last key that was
+  // read. At the end or after an error, the client closes the queue. A pool serves one such scan.
+  ACTION_CONTINUE_SCAN = 7,
   ACTION_MASK = 7,
   // The result includes the key, the value and what was read.
   FLAG_DETAILS = 8,

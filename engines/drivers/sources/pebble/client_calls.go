@@ -19,6 +19,8 @@ func (c *poolClient) callDriver() float64 {
 		return c.writeRecord(-1)
 	case actionScan:
 		return c.scanRecords()
+	case actionContinueScan:
+		return c.continueScan()
 	case actionMerge:
 		return c.mergeRecord()
 	}
@@ -50,33 +52,63 @@ func (c *poolClient) writeRecord(valueBytes float64) float64 {
 	return rb_batch(c.session, data, (*uint32)(offsets), float64(op.argument), sync)
 }
 
-func (c *poolClient) scanRecords() float64 {
+// readRecords returns the result of the last rb_next.
+func (c *poolClient) readRecords(cursor float64, isFirst bool) float64 {
 	r := c.result
-	cursor := rb_seek(c.session, float64(c.op.keyBytes), -1, 0, 0)
-	if cursor < 0 {
-		return cursor
-	}
+	getOffset := func(i int) uint32 { return binary.NativeEndian.Uint32(c.buffer[4*i:]) }
 	count, total := 0.0, 0
 	for left := c.op.argument; left > 0; left -= int32(count) {
 		if count = rb_next(c.session, cursor, float64(min(left, chunkRecords))); count <= 0 {
 			break
 		}
-		end := binary.NativeEndian.Uint32(c.buffer[8*int(count):])
-		if r.rows == 0 && r.tag&flagDetails != 0 {
-			c.keepResponse(c.buffer[:end])
+		last := 2 * (int(count) - 1)
+		if r.tag&flagDetails != 0 && !isFirst {
+			c.keepResponse(c.buffer[getOffset(last):getOffset(last+1)])
+		} else if r.tag&flagDetails != 0 && r.rows == 0 {
+			c.keepResponse(c.buffer[:getOffset(last+2)])
 			r.chunkRows = uint32(count)
 		}
 		r.rows += uint32(count)
-		total += int(end - binary.NativeEndian.Uint32(c.buffer))
+		total += int(getOffset(last+2) - getOffset(0))
 	}
 	r.readBytes = int32(min(total, math.MaxInt32))
-	if count < 0 {
-		// The next call may overwrite the message.
+	return count
+}
+
+// endCursor keeps the message of an error, which rb_end may overwrite.
+func (c *poolClient) endCursor(cursor, status float64) {
+	if status < 0 {
 		message := bytes.Clone(c.buffer[:messageBytes])
 		defer copy(c.buffer, message)
 	}
 	rb_end(c.session, cursor)
-	return count
+}
+
+func (c *poolClient) scanRecords() float64 {
+	cursor := rb_seek(c.session, float64(c.op.keyBytes), -1, 0, 0)
+	if cursor < 0 {
+		return cursor
+	}
+	status := c.readRecords(cursor, true)
+	c.endCursor(cursor, status)
+	return status
+}
+
+func (c *poolClient) continueScan() float64 {
+	isFirst, status := !c.hasScanBegun, 0.0
+	if isFirst {
+		status = rb_seek(c.session, 0, -1, float64(c.buffer[0]), 0)
+		c.hasScanBegun, c.isScanOpen, c.scanCursor = true, status >= 0, status
+	}
+	if c.isScanOpen {
+		if status = c.readRecords(c.scanCursor, isFirst); status > 0 {
+			return status
+		}
+		c.endCursor(c.scanCursor, status)
+		c.isScanOpen = false
+	}
+	c.pool.head.Or(headClosed)
+	return status
 }
 
 func (c *poolClient) mergeRecord() float64 {

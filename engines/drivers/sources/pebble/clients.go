@@ -27,6 +27,7 @@ const (
 	chunkRecords             = 1000
 
 	actionGet, actionPut, actionDelete, actionScan, actionMerge, actionBatch = 0, 1, 2, 3, 4, 5
+	actionContinueScan                                                       = 7
 	actionMask, flagDetails, flagSampled, flagOrdered, flagUrgent            = 7, 8, 16, 32, 64
 
 	statusError, statusLimit, statusLayout = -2, -6, -100
@@ -123,7 +124,8 @@ type poolClient struct {
 	doneNs                                                 float64
 	lastStartNs, lastClosedNs, sleptStartNs, idealOffsetNs float64
 	signal                                                 sync.Cond
-	wasWoken                                               bool
+	wasWoken, hasScanBegun, isScanOpen                     bool
+	scanCursor                                             float64
 	_                                                      [128]byte
 }
 
@@ -211,6 +213,9 @@ func (p *clientPool) stop() {
 	p.notify(p.hasWork.Broadcast)
 	p.running.Wait()
 	for _, c := range p.clients {
+		if c.isScanOpen {
+			c.endCursor(c.scanCursor, 0)
+		}
 		rb_close(c.session)
 		syscall.Munmap(c.buffer)
 	}

@@ -79,6 +79,7 @@ async function runSerially(workload: Workload, clients: number) {
 export function testNativeClients(getFile: () => string, threads: ThreadSupport): void {
   testWorkloads(getFile, threads);
   testBatches(getFile);
+  testFullScans(getFile);
   testLoads(getFile);
   testPauses(getFile);
   testFailures(getFile, threads);
@@ -173,6 +174,43 @@ function testBatches(getFile: () => string): void {
     const outcome = await measureShape(phase, {} as Parameters<typeof measureShape>[1])!;
     expect(countReturns(outcome).INSERT).toEqual({ OK: 2000, ERROR: 2000 });
     expect(outcome.errorSamples).toEqual([expect.stringMatching(/batch: planted/)]);
+  });
+}
+
+function testFullScans(getFile: () => string): void {
+  const RECORDS = 5000;
+
+  async function scan(name: string, benchmark: string, operations: number, faults: Faults = {}) {
+    const workload = new DbBenchWorkload({ benchmark, records: RECORDS, operations, seed: 1 });
+    const { plain, sample, engine } = await load(name, workload, faults);
+    const phase = createPhase(engine, workload);
+    const outcome = await measureShape(phase, {} as Parameters<typeof measureShape>[1])!;
+    return { plain, sample, outcome };
+  }
+
+  test.each([
+    ["readseq", RECORDS],
+    ["readseq", 1e9],
+    ["readreverse", 1234],
+  ])("%s with a limit of %i equals the scan of JavaScript", async (benchmark, limit) => {
+    const expected = await scan("lsm", benchmark, limit);
+    const { plain, sample, outcome } = await scan(getFile(), benchmark, limit);
+    expect(outcome).toMatchObject({ threads: 1, nativeClients: expect.any(String) });
+    expect(countReturns(outcome)).toEqual({ SCAN: { OK: Math.min(limit, RECORDS) } });
+    expect(plain.stats().userBytesRead).toBe(expected.plain.stats().userBytesRead);
+    expect(readCounters(plain)).toMatchObject({ cursors: 0, violations: 0 });
+    expect(sample.checkedCount).toBeGreaterThan(0);
+    expect(sample.example).toBeUndefined();
+  });
+
+  test.each(["readseq", "readreverse"])("the check finds that %s ends early", async (name) => {
+    const { sample } = await scan(getFile(), name, RECORDS, { endAfter: 2000 });
+    expect(sample.example).toMatch(/^a scan /);
+  });
+
+  test("a failed scan ends the run", async () => {
+    const running = scan(getFile(), "readseq", RECORDS, { failAfter: 2000 });
+    await expect(running).rejects.toThrow(/scan: planted/);
   });
 }
 

@@ -37,9 +37,9 @@ export function buildPlantedInGo(dir: string): string {
   return path.join(dir, "planted.so");
 }
 
-export type Faults = Partial<
-  Record<"writeUs" | "gather" | "blockAt" | "failEvery" | "stale" | "sessionsMax", number>
->;
+type WriteFault = "writeUs" | "gather" | "blockAt" | "failEvery";
+type ReadFault = "stale" | "endAfter" | "failAfter";
+export type Faults = Partial<Record<WriteFault | ReadFault | "sessionsMax", number>>;
 
 export async function openForTest(
   name: string,
@@ -51,7 +51,8 @@ export async function openForTest(
   return engine;
 }
 
-type Counter = "sessions" | "violations" | "puts" | "batches" | "writersMax" | "attachedWrites";
+type WriteCounter = "puts" | "batches" | "writersMax" | "attachedWrites";
+type Counter = WriteCounter | "sessions" | "cursors" | "violations";
 
 export function readCounters(engine: Engine): Record<Counter, number> {
   return engine.stats().recovery as Record<Counter, number>;

@@ -11,11 +11,13 @@
 
 // `writeUs` delays each write before it applies, and the first `gather` writes wait for each other.
 // The write with the number `blockAt` never returns, and every `failEvery`-th one fails. With
-// `stale`, attached sessions read the value before the last write.
+// `stale`, attached sessions read the value before the last write. Scans end after `endAfter`
+// records, and fail after `failAfter`.
 RB_DESCRIBE("{\"name\": \"planted\", \"description\": \"a test\", \"version\": \"1\","
             "\"supports\": {\"scanIsolation\": false, \"maxKeyBytes\": 100, \"threads\": \"" THREADS
             "\"}, \"settings\": {" INTEGER("writeUs") "," INTEGER("gather") "," INTEGER("blockAt")
-            "," INTEGER("failEvery") "," INTEGER("stale") "," INTEGER("sessionsMax") "}}");
+            "," INTEGER("failEvery") "," INTEGER("stale") "," INTEGER("sessionsMax")
+            "," INTEGER("endAfter") "," INTEGER("failAfter") "}}");
 
 #undef RB_DESCRIBE
 #define RB_DESCRIBE(json) enum { UNUSED }
@@ -45,7 +47,8 @@ enum { OLD_SLOTS = 65536 };
 typedef struct {
   store *inner;
   pthread_mutex_t mutex;
-  int write_us, gather, block_at, fail_every, stale, sessions_max;
+  int write_us, gather, block_at, fail_every, stale, sessions_max, end_after, fail_after;
+  atomic_int cursors, scanned;
   atomic_int sessions, violations, puts, batches, writing, writing_max, attached_writes;
   record *old[OLD_SLOTS];
 } shared;
@@ -96,6 +99,8 @@ double rb_open(const char *dir, const char *settings, double cache_bytes, double
   all->fail_every = atoi(rb_find_setting(settings, "failEvery"));
   all->stale = atoi(rb_find_setting(settings, "stale"));
   all->sessions_max = atoi(rb_find_setting(settings, "sessionsMax"));
+  all->end_after = atoi(rb_find_setting(settings, "endAfter"));
+  all->fail_after = atoi(rb_find_setting(settings, "failAfter"));
   return add_session(all, buffer, 1);
 }
 
@@ -174,14 +179,24 @@ double rb_batch(double handle, const uint8_t *bytes, const rb_write *writes, dou
 }
 
 double rb_seek(double handle, double lower, double upper, double flags, double snapshot) {
+  find_session(handle)->shared->cursors++;
   return leave(handle, starter_seek(enter(handle), lower, upper, flags, snapshot));
 }
 
 double rb_next(double handle, double cursor, double limit) {
-  return leave(handle, starter_next(enter(handle), cursor, limit));
+  const session *s = find_session(handle);
+  shared *all = s->shared;
+  if (all->end_after > 0 && all->scanned >= all->end_after) return 0;
+  if (all->fail_after > 0 && all->scanned >= all->fail_after) {
+    return rb_fail(s->buffer, RB_ERROR, "planted");
+  }
+  double count = leave(handle, starter_next(enter(handle), cursor, limit));
+  all->scanned += (int)count;
+  return count;
 }
 
 double rb_end(double handle, double cursor) {
+  find_session(handle)->shared->cursors--;
   return leave(handle, starter_end(enter(handle), cursor));
 }
 
@@ -192,7 +207,7 @@ double rb_stats(double handle) {
   shared *all = s->shared;
   return sprintf((char *)s->buffer,
                  "{\"recovery\": {\"sessions\": %d, \"violations\": %d, \"puts\": %d, "
-                 "\"batches\": %d, \"writersMax\": %d, \"attachedWrites\": %d}}",
+                 "\"batches\": %d, \"writersMax\": %d, \"attachedWrites\": %d, \"cursors\": %d}}",
                  all->sessions, all->violations, all->puts, all->batches, all->writing_max,
-                 all->attached_writes);
+                 all->attached_writes, all->cursors);
 }

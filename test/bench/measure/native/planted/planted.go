@@ -4,7 +4,9 @@
 package main
 
 import (
+	"errors"
 	"fmt"
+	"io"
 	"strconv"
 	"sync"
 	"syscall"
@@ -16,7 +18,8 @@ const integer = `{"kind": "integer", "default": 0, "min": 0, "max": 1000000, "me
 const description = `{"name": "planted", "description": "a test", "version": "1", "runtime": "go",
   "supports": {"maxKeyBytes": 100, "threads": "all"},
   "settings": {"writeUs": ` + integer + `, "gather": ` + integer + `, "blockAt": ` + integer + `,
-    "failEvery": ` + integer + `, "stale": ` + integer + `}}`
+    "failEvery": ` + integer + `, "stale": ` + integer + `, "endAfter": ` + integer + `,
+    "failAfter": ` + integer + `}}`
 
 type planted struct {
 	Store
@@ -24,6 +27,7 @@ type planted struct {
 	settings                           map[string]int
 	old                                map[string][]byte
 	puts, batches, writers, writersMax int
+	cursors, scanned                   int
 }
 
 func open(config Config) (Store, error) {
@@ -47,7 +51,35 @@ func (p *planted) Get(key, into []byte) (int, error) {
 func (p *planted) Scan(bounds Range) (Cursor, error) {
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
-	return p.Store.Scan(bounds)
+	p.cursors++
+	inner, err := p.Store.Scan(bounds)
+	return plantedCursor{inner, p}, err
+}
+
+type plantedCursor struct {
+	Cursor
+	store *planted
+}
+
+func (c plantedCursor) Next() (key, value []byte, err error) {
+	p := c.store
+	p.mutex.Lock()
+	defer p.mutex.Unlock()
+	if limit := p.settings["endAfter"]; limit > 0 && p.scanned >= limit {
+		return nil, nil, io.EOF
+	}
+	if limit := p.settings["failAfter"]; limit > 0 && p.scanned >= limit {
+		return nil, nil, errors.New("planted")
+	}
+	p.scanned++
+	return c.Cursor.Next()
+}
+
+func (c plantedCursor) Close() error {
+	c.store.mutex.Lock()
+	defer c.store.mutex.Unlock()
+	c.store.cursors--
+	return c.Cursor.Close()
 }
 
 func (p *planted) sleep(duration time.Duration) {
@@ -88,6 +120,6 @@ func (p *planted) Stats() (map[string]any, error) {
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
 	counters := map[string]int{"puts": p.puts, "batches": p.batches, "writersMax": p.writersMax}
-	counters["violations"] = 0
+	counters["violations"], counters["cursors"] = 0, p.cursors
 	return map[string]any{"recovery": counters}, nil
 }
