@@ -4,6 +4,7 @@ import type { Row, Staleness } from "../../reports/model/result.ts";
 import { createNote } from "../../reports/model/row-notes.ts";
 import { formatRowFault } from "../../reports/stored/conditions.ts";
 import { isSteadyWorkload } from "../../workloads/catalogue.ts";
+import { DbBenchWorkload } from "../../workloads/db-bench/db-bench-workload.ts";
 import { TraceWorkload } from "../../workloads/patterns/trace.ts";
 import type { Workload } from "../../workloads/workload.ts";
 import { computeAvailability, makeRow, type Settling, stampMeasuredAt } from "../measure/result.ts";
@@ -21,6 +22,12 @@ const UNCHECKED_NOTE = createNote(
   "unchecked",
   "lost writes and stale reads were not checked: the load came from agents or load.cores",
 );
+
+/** See `Row.sharedData`. */
+function hasSharedData(workload: Workload): boolean {
+  if (workload instanceof DbBenchWorkload || workload instanceof TraceWorkload) return true;
+  return workload.name === "queue" || workload.name === "time-series";
+}
 
 /** The run that a row describes, and the store that it ran on. */
 export interface RowContext {
@@ -105,6 +112,7 @@ export function buildRunRow(
   );
   const full = {
     ...(target === "engine" ? describeEngineCalls(row, run) : row),
+    ...(row.concurrency > 1 && hasSharedData(context.workload) && { sharedData: true }),
     ...(isEndedByTime(run, row) && { endedByTime: true }),
     target,
     engineSettings,

@@ -1,28 +1,32 @@
-// Decides whether two rows of an embedded engine were measured alike. Gates, histories, journals,
+// Decides whether two rows were measured alike. Gates, histories, journals,
 // reports of several results, reruns and sites all ask here.
 //
 // Earlier releases, whose rows lack `threads`, called a driver from JavaScript and merged the
 // commits of its clients. With several clients in a closed loop, they also left the wait for the
-// thread out of the latencies, and wrote the same values in all clients of db_bench's workloads.
+// thread out of the latencies. On any store, the data of some workloads depended on the number of
+// clients; new rows of those have `sharedData`.
 
 import type { Row } from "../model/result.ts";
 
 /** Baselines and histories store these texts as conditions, so they cannot be reworded. */
 const NATIVE = "native clients";
 const EVENT_LOOP = "independent clients on an event loop";
+const SHARED_DATA = "clients that share their data";
+const METHODS = [NATIVE, EVENT_LOOP, SHARED_DATA] as const;
 
 /** Undefined stands for the method of earlier releases, which many rows still have. */
-export type ClientMethod = typeof NATIVE | typeof EVENT_LOOP | undefined;
+export type ClientMethod = (typeof METHODS)[number] | undefined;
 
 export function getClientMethod(row: Row): ClientMethod {
-  if (row.threads === undefined || row.via === "rival") return undefined;
+  if (row.via === "rival") return undefined;
   if (row.nativeClients !== undefined) return NATIVE;
-  return haveClientsChanged(row, row.via === "driver") ? EVENT_LOOP : undefined;
+  if (row.threads !== undefined && haveClientsChanged(row, row.via === "driver")) return EVENT_LOOP;
+  return row.sharedData ? SHARED_DATA : undefined;
 }
 
 /** Returns the method among the stored conditions of a metric. */
 export function findClientMethod(conditions: readonly string[]): ClientMethod {
-  return ([NATIVE, EVENT_LOOP] as const).find((method) => conditions.includes(method));
+  return METHODS.find((method) => conditions.includes(method));
 }
 
 /** Whether an earlier release measured the row, and this release would measure it differently. */
@@ -49,9 +53,10 @@ function haveClientsChanged(row: Row, isDriver: boolean): boolean {
  */
 export function listUnlikeFormerRows(rows: readonly Row[]): Row[] {
   if (!rows.some(getClientMethod)) return [];
+  const isCurrent = (row: Row) => row.threads !== undefined || row.sharedData === true;
   return rows.filter((row) => {
-    if (row.threads !== undefined) return false;
-    const successor = rows.find((it) => it.threads !== undefined && it.engine === row.engine);
+    if (isCurrent(row)) return false;
+    const successor = rows.find((it) => isCurrent(it) && it.engine === row.engine);
     return successor ? getClientMethod(successor) !== undefined : hasFormerClients(row);
   });
 }
@@ -62,5 +67,5 @@ export function describeClientChange(before: ClientMethod, now: ClientMethod): s
   return before === NATIVE || now === NATIVE
     ? "some runs called the driver from JavaScript, as ringbench did in earlier releases and " +
         "does without a C compiler"
-    : "an earlier release of ringbench ran and timed the clients differently";
+    : "an earlier release of ringbench ran the clients differently";
 }

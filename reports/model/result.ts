@@ -335,6 +335,10 @@ const rowSchema = z.object({
    * for other stores, and in the rows of releases that called a driver from one thread.
    */
   threads: z.int().positive().optional(),
+  /**
+   * Set if several clients ran a workload whose data depended on their number in earlier releases.
+   */
+  sharedData: z.literal(true).optional(),
   /** The kind of a driver's clients; absent if JavaScript ran between their operations. */
   nativeClients: z.enum(["threads", "goroutines"]).optional(),
   /** Statistics for each load generator, if there were several. */

@@ -19,7 +19,11 @@ import {
 import { findTrends, formatTrendHeadline } from "../../bench/methods/gate/trend.ts";
 import { runTrial } from "../../bench/methods/gate/trial.ts";
 import { checkAgreement } from "../../bench/publish/validate-agreement.ts";
-import { getClientMethod, hasFormerClients } from "../../reports/analysis/client-method.ts";
+import {
+  getClientMethod,
+  hasFormerClients,
+  listUnlikeFormerRows,
+} from "../../reports/analysis/client-method.ts";
 import { buildComparisonSets, listReportSubjects } from "../../reports/analysis/groups.ts";
 import type { Result, Row } from "../../reports/model/result.ts";
 import { createNote } from "../../reports/model/row-notes.ts";
@@ -60,6 +64,16 @@ test("rivals and clusters are measured as before", () => {
   expect(getClientMethod({ ...ROW, via: "rival", threads: 8 })).toBeUndefined();
   expect(hasFormerClients({ ...ROW, target: "processes" })).toBe(false);
 });
+
+test.each<Partial<Row>>([{ target: "processes" }, { ...OPEN, threads: 1 }])(
+  "rows whose data depended on the number of clients are not compared: %o",
+  (over) => {
+    const { threads: _, ...former } = { ...ROW, ...over };
+    const current: Row = { ...ROW, ...over, sharedData: true };
+    expect(getClientMethod(current)).not.toBe(getClientMethod(former));
+    expect(listUnlikeFormerRows([former, current])).toEqual([former]);
+  },
+);
 
 /** One client on lsm and on pebble. Only pebble has changed, and is half as fast in new rows. */
 function createResult(isNew: boolean, day = isNew ? 28 : 1, over: Partial<Row> = {}): Result {
