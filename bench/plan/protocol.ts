@@ -177,8 +177,13 @@ function planRehearsal(
   return operations === 0 ? [] : runs.map((run) => shrink(run, operations));
 }
 
+/** Returns the trial of a run that has been planned by itself. */
+export function planSingleRun(run: PlannedRun): PlannedTrial {
+  return { runs: [run], rehearsal: run.cold ? [planColdRehearsal(run)] : [] };
+}
+
 /** A cold run has no warm-up, but a rehearsal leaves the measured store cold. */
-export function planColdRehearsal({ cold: _, ...run }: PlannedRun): PlannedRun {
+function planColdRehearsal({ cold: _, ...run }: PlannedRun): PlannedRun {
   const count = Math.min(run.workload.records, REHEARSAL_OPERATIONS_MAX);
   return { ...shrink(run, count), clients: Math.min(run.clients, count) };
 }

@@ -4,14 +4,15 @@ import type { Row } from "../../reports/model/result.ts";
 import { Random } from "../../workloads/random.ts";
 import { SILENT_PROGRESS } from "../measure/progress.ts";
 import type { PlannedTrial } from "../plan/planned-run.ts";
-import { planColdRehearsal } from "../plan/protocol.ts";
+import { planSingleRun } from "../plan/protocol.ts";
 import { GateLink, readGateOrder } from "../system/gate-link.ts";
 import type { MemoryGroup } from "../system/memory-group.ts";
 import { executeRivalTrial } from "../targets/rival-target.ts";
+import type { RunTarget } from "../targets/run-target.ts";
 import type { HostContext } from "./context.ts";
 import { DriverOverheads } from "./driver-overheads.ts";
 import { DurabilityChecks } from "./durability-check.ts";
-import { awaitSingleRow, type ExecuteRun, type TrialExecutor } from "./execute-run.ts";
+import { awaitSingleRow, type ExecuteRun, executeOnSameDataSet, type TrialExecutor } from "./execute-run.ts";
 import { executeTrial, type LoadSource } from "./execute-trial.ts";
 import { chargeOwnDelays, type ExecuteControl } from "./generator-control.ts";
 import type { KeptStores } from "./kept-stores.ts";
@@ -37,7 +38,21 @@ export interface ExecutorOptions {
   readonly limitMs?: number;
 }
 
-export interface PreparedExecutor extends TrialExecutor {
+/** A store that the caller has opened in this process. */
+export interface OpenedStore {
+  readonly target: RunTarget;
+  /** Whether this process has a memory limit, which those of the checks would share. */
+  readonly isLimited: boolean;
+}
+
+/** Measures a trial, with the checks before and after it. */
+export type Executor = (
+  trial: PlannedTrial,
+  observer: RunObserver,
+  opened?: OpenedStore,
+) => ReturnType<TrialExecutor>;
+
+export interface PreparedExecutor extends Executor {
   /** Makes the checks that the first trial of a store would otherwise begin with. */
   prepare(trial: PlannedTrial, observer: RunObserver): Promise<void>;
 }
@@ -53,9 +68,10 @@ export function createExecutor(context: HostContext, options: ExecutorOptions): 
   const overheads = new DriverOverheads();
   // The checks start real processes, which a substitute for the trials is there to avoid.
   const hasChecks = execute === executeTrial && !isChecked;
-  const prepare: PreparedExecutor["prepare"] = async ({ runs, kept }, observer) => {
+  const prepare = async ({ runs, kept }: PlannedTrial, observer: RunObserver, isUsers = false) => {
     if (!hasChecks) return;
-    await durability.checkBefore(runs, stores !== undefined || isKeptByUser(kept), observer);
+    const isKept = isUsers || stores !== undefined || isKeptByUser(kept);
+    await durability.checkBefore(runs, isKept, observer);
     await overheads.measure(runs, options.dataParent, observer);
   };
   const executeAny: TrialExecutor = (trial, observer) => {
@@ -80,24 +96,24 @@ export function createExecutor(context: HostContext, options: ExecutorOptions): 
     return stores.executeOnKeptStore(trial, { seed, notify }, executeOne);
   };
   const { onTrial } = context;
-  const executeAndAnnotate: TrialExecutor = async function* (trial, observer) {
-    if (trial.runs[0]!.rival) {
-      for await (const row of executeRivalTrial(trial, observer, options.dataParent)) {
-        // Each client of a rival is a thread of its program.
-        yield { ...row, via: "rival", threads: row.concurrency };
-      }
-      return;
-    }
-    const executeControl: ExecuteControl = (control) => {
+  const executeAndAnnotate: Executor = async function* (trial, observer, opened) {
+    if (trial.runs[0]!.rival) return yield* executeRival(trial, observer, options.dataParent);
+    const mayStartProcesses = opened?.isLimited !== true;
+    const executeControl: ExecuteControl = async (control) => {
+      if (!mayStartProcesses) return undefined;
       const silent = { signal: observer.signal, progress: SILENT_PROGRESS };
       const rows = execute(control, silent, { ...shared, clock, timer, timeSlices });
       return awaitSingleRow(rows).catch(() => undefined);
     };
-    // An engine is prepared in its time slice, and other targets run alone.
-    if (trial.runs[0]!.target !== "engine") await prepare(trial, observer);
+    // An engine in its own process is prepared in its time slice, and other stores run alone.
+    const runsAlone = opened !== undefined || trial.runs[0]!.target !== "engine";
+    if (runsAlone && mayStartProcesses) await prepare(trial, observer, opened !== undefined);
     const rows: Row[] = [];
     onTrial?.({ trial, source: options.source, rows });
-    for await (const measured of executeAny(trial, observer)) {
+    const measuring = opened
+      ? executeOnSameDataSet(opened.target, trial.runs, observer)
+      : executeAny(trial, observer);
+    for await (const measured of measuring) {
       const run = trial.runs[rows.length]!;
       const charged = await chargeOwnDelays(measured, run, trial, executeControl);
       const row = overheads.addTo(durability.addTo(charged, run), run, observer);
@@ -108,11 +124,15 @@ export function createExecutor(context: HostContext, options: ExecutorOptions): 
   return Object.assign(executeAndAnnotate, { prepare });
 }
 
+async function* executeRival(trial: PlannedTrial, observer: RunObserver, dataParent: string) {
+  for await (const row of executeRivalTrial(trial, observer, dataParent)) {
+    // Each client of a rival is a thread of its program.
+    yield { ...row, via: "rival", threads: row.concurrency } satisfies Row;
+  }
+}
+
 /** Like `createExecutor`, but for trials with a single run. */
 export function createRunExecutor(context: HostContext, options: ExecutorOptions): ExecuteRun {
   const execute = createExecutor(context, options);
-  return (run, observer) => {
-    const rehearsal = run.cold ? [planColdRehearsal(run)] : [];
-    return awaitSingleRow(execute({ runs: [run], rehearsal }, observer));
-  };
+  return (run, observer) => awaitSingleRow(execute(planSingleRun(run), observer));
 }

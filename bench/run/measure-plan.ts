@@ -12,16 +12,15 @@ import { getStore, listNotesOfKind } from "../../reports/stored/rows.ts";
 import { getKeyEngine } from "../../reports/stored/store-keys.ts";
 import type { Configuration } from "../plan/configurations.ts";
 import { isDbBenchRun } from "../plan/db-bench-runs.ts";
-import { findRate } from "../plan/find-rate.ts";
 import { withFactors } from "../plan/format-plan.ts";
 import type { ExperimentPlan, ExperimentRun, ExperimentTrial } from "../plan/plan.ts";
-import type { PlannedRun, PlannedTrial } from "../plan/planned-run.ts";
 import { createEmptyRow } from "../targets/empty-row.ts";
-import { awaitSingleRow, type TrialExecutor } from "./execute-run.ts";
+import type { TrialExecutor } from "./execute-run.ts";
 import { markFoundKeys } from "./found-keys.ts";
 import type { TrialKey } from "./journal.ts";
 import type { RunObserver } from "./run-observer.ts";
-import { type Demand, estimateDemand, type Scheduler, type Trial } from "./scheduler.ts";
+import { type Demand, estimateDemand, type Scheduler } from "./scheduler.ts";
+import { driveTrials, type TrialRequest } from "./trial-driver.ts";
 
 export interface MeasuredRow {
   readonly run: ExperimentRun;
@@ -61,10 +60,11 @@ export async function measurePlan(
   options: PlanOptions,
 ): Promise<PlanOutcome> {
   const failed = new Set<Configuration>();
-  const trials = plan.trials.map((trial) => createTrial(trial, plan, options, failed));
-  const { results, failure } = await scheduler.run({ planRound: () => trials });
-  const measured = results.flatMap(({ trial: { planned }, rows }) => {
-    const { runs, configuration } = planned;
+  const trials = plan.trials.map((trial) => requestTrial(trial, plan, options, failed));
+  const schedule = { planRound: () => trials };
+  const { results, failure } = await driveTrials(scheduler, options.execute, schedule);
+  const measured = results.flatMap(({ trial: { request }, rows }) => {
+    const { runs, configuration } = request.trial;
     return rows.map((row, i) => ({ run: runs[i]!, row, configuration }));
   });
   const complete = results.filter(({ isComplete, rows }) => isComplete && rows.length > 0);
@@ -78,8 +78,9 @@ export async function measurePlan(
     const incomparable = `the store failed after ${length} of ${configuration.repeat} runs`;
     return { run, row: { ...row, incomparable } };
   });
-  const haveOthersFinished = trials.every((trial) => {
-    return failed.has(trial.planned.configuration) || complete.some((each) => each.trial === trial);
+  const haveOthersFinished = trials.every((request) => {
+    const isComplete = complete.some(({ trial }) => trial.request === request);
+    return isComplete || failed.has(request.trial.configuration);
   });
   return {
     ...(failed.size > 0 && haveOthersFinished && { haveOthersFinished }),
@@ -118,43 +119,41 @@ export function listRivalWarnings(rows: readonly Row[]): string[] {
   return listNotesOfKind(rows, "rival").map(({ text }) => text);
 }
 
-function createTrial(
-  planned: ExperimentTrial,
+function requestTrial(
+  trial: ExperimentTrial,
   { protocol: { stop } }: ExperimentPlan,
-  { execute, identify = identifyByIndexes, label = labelByFactors, onFailure }: PlanOptions,
+  { identify = identifyByIndexes, label = labelByFactors, onFailure }: PlanOptions,
   failed: Set<Configuration>,
-): Trial & { readonly planned: ExperimentTrial } {
-  const { runs, configuration } = planned;
-  const { settings, factors } = configuration;
+): TrialRequest & { readonly trial: ExperimentTrial } {
+  const { runs, rehearsal = [], configuration } = trial;
+  const { settings, factors, search } = configuration;
+  const plain = runs.map(({ factors: _, split: __, search: ___, ...run }) => run);
   return {
-    planned,
-    runs: settings.rival === undefined ? runs : [],
-    key: identify(planned),
-    demand: findDemand(planned),
-    async *execute(given) {
-      if (failed.has(configuration)) return;
-      const progress = withFactors(given.progress, { engine: settings.engine, factors });
-      const observer = { ...given, progress };
-      let count = 0;
-      try {
-        for await (const row of executeRuns(planned, execute, observer)) {
-          // An interrupted run may have no metrics.
-          if (row.operations > 0 || !row.partial) yield label(row, runs[count++]!, planned);
-        }
-      } catch (error) {
-        if (stop.after === "repeats" && stop.retriesFailed) {
-          if (observer.signal.aborted) return;
-          for (const [i, run] of runs.slice(count).entries()) {
-            const cause = i === 0 ? "" : "an earlier workload of the sequence failed: ";
-            const failure = `${cause}${formatError(error)}`;
-            yield label({ ...createEmptyRow(run), failure }, run, planned);
-          }
-          return;
-        }
+    trial,
+    planned: { runs: plain, rehearsal },
+    search,
+    estimated: settings.rival === undefined ? runs : [],
+    key: identify(trial),
+    demand: findDemand(trial),
+    isCancelled: () => failed.has(configuration),
+    observe(observer) {
+      const progress = withFactors(observer.progress, { engine: settings.engine, factors });
+      return { ...observer, progress };
+    },
+    // An interrupted run may have no metrics.
+    label: (row, i) => (row.operations === 0 && row.partial ? undefined : label(row, runs[i]!, trial)),
+    onFailure(error, rowCount, observer) {
+      if (stop.after !== "repeats" || !stop.retriesFailed) {
         failed.add(configuration);
-        onFailure?.(error as Error, planned, observer);
+        onFailure?.(error as Error, trial, observer);
         throw error;
       }
+      if (observer.signal.aborted) return [];
+      return runs.slice(rowCount).map((run, i) => {
+        const cause = i === 0 ? "" : "an earlier workload of the sequence failed: ";
+        const failure = `${cause}${formatError(error)}`;
+        return label({ ...createEmptyRow(run), failure }, run, trial);
+      });
     },
   };
 }
@@ -165,45 +164,6 @@ function findDemand({ runs: [first], configuration }: ExperimentTrial): Demand |
   if (settings.target !== "engine" || settings.rival || search) return undefined;
   const { repeat, split, sequence } = first!;
   return estimateDemand(settings, JSON.stringify([repeat, split, sequence?.workloads]));
-}
-
-async function* executeRuns(
-  { runs, rehearsal = [], configuration: { search } }: ExperimentTrial,
-  execute: TrialExecutor,
-  observer: RunObserver,
-): AsyncGenerator<Row, void, undefined> {
-  const plain = runs.map(({ factors: _, split: __, search: ___, ...run }) => run);
-  const [first] = plain as [PlannedRun];
-  const { offer } = first;
-  if (search === undefined || offer.kind === "closed") {
-    return yield* skipUnsupported({ runs: plain, rehearsal }, execute, observer);
-  }
-  yield findRate(search, (ratePerSec) => {
-    const run = { ...first, offer: { ...offer, ratePerSec } };
-    return awaitSingleRow(execute({ runs: [run], rehearsal }, observer));
-  });
-}
-
-/** Some databases refuse scans only when asked. The rest of a sequence then gets a new store. */
-async function* skipUnsupported(
-  trial: PlannedTrial,
-  execute: TrialExecutor,
-  observer: RunObserver,
-): AsyncGenerator<Row, void, undefined> {
-  let count = 0;
-  try {
-    for await (const row of execute(trial, observer)) {
-      count++;
-      yield row;
-    }
-  } catch (error) {
-    const { code, message } = error as Error & { readonly code?: string };
-    const [run, ...runs] = trial.runs.slice(count);
-    if (code !== "STORE_UNSUPPORTED" || run?.sequence === undefined) throw error;
-    observer.progress.reportSkipped(`skipping ${run.engine} ${run.workload.name}: ${message}`);
-    yield { ...createEmptyRow(run), skipped: message };
-    if (runs.length > 0) yield* skipUnsupported({ runs }, execute, observer);
-  }
 }
 
 function labelByFactors(row: Row, { factors, split, workload, as }: ExperimentRun): Row {

@@ -2,7 +2,6 @@
 
 import type { Capabilities } from "../../../engines/engine.ts";
 import type { Row } from "../../../reports/model/result.ts";
-import type { RecordChanges } from "../../plan/planned-run.ts";
 import type { MemoryGroup } from "../../system/memory-group.ts";
 import type { ComparedEngine } from "./experiment.ts";
 
@@ -30,10 +29,6 @@ export interface EngineRecord {
   notMeasured?: true;
   /** The cgroup that limits the engine's memory, if there is a limit. */
   group?: MemoryGroup | undefined;
-  /** The records that runs have inserted and deleted; absent until the store has been loaded. */
-  changes?: RecordChanges | undefined;
-  /** Whether the crash check has opened the store since its last trial. */
-  isRecovered?: boolean;
   /** The speed at which the last trial replayed a trace. */
   traceOpsPerSec?: number;
   /** The workloads that later rounds do not measure. */

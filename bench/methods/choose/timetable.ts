@@ -10,7 +10,8 @@ import { formatDeadlineFlag, parseDeadlineSeconds } from "./deadline.ts";
 import { estimateLoadMs, formatTime } from "./estimate.ts";
 import { buildDeadlineNote, explainDuration, explainFit, formatDuration } from "./format-timing.ts";
 import { estimateShortestMs, estimateTotalMs, fitQuestions, hasTailLimit } from "./timing.ts";
-import { isLocal, type LoadDelay } from "./trials.ts";
+import type { LoadDelay } from "./load-watch.ts";
+import { isLocal } from "./trials.ts";
 import { PROOF_ROUNDS_MAX } from "./tuning.ts";
 
 /** The announced total is corrected once the expected one exceeds it by both of these. */

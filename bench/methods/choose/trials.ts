@@ -1,7 +1,7 @@
 // Runs engines side by side in rounds. A trial is one process of one engine, and yields one sample:
 // two processes with the same engine and data differ in speed for as long as they run.
 //
-//  1. Another process loads the store (store-loader.ts).
+//  1. Another process loads the store (run/stores/aged-store.ts).
 //  2. Equally loaded stores differ too, so each round has new ones. If that takes longer than the
 //     trials, or a store is kept, each trial continues the store of the last one instead.
 //  3. The trials of a round run the first workload in interleaved time slices, then the second.
@@ -15,31 +15,28 @@ import type { Row } from "../../../reports/model/result.ts";
 import type { OperationTrace } from "../../../workloads/traces/operation-trace.ts";
 import { sum } from "../../agents/merge-generators.ts";
 import { type RunProgress, SILENT_PROGRESS } from "../../measure/progress.ts";
-import { InvalidRowError } from "../../measure/result.ts";
-import type { KeptFolder, PlannedRun, PlannedTrial } from "../../plan/planned-run.ts";
+import type { PlannedRun, PlannedTrial } from "../../plan/planned-run.ts";
 import type { TrialShape } from "../../plan/protocol.ts";
 import { planPasses } from "../../plan/trace-passes.ts";
 import type { BenchContext, HostContext } from "../../run/context.ts";
-import { type Deadline, UNKNOWN_FRACTION } from "../../run/deadline.ts";
+import type { Deadline } from "../../run/deadline.ts";
 import { stripPlanFields } from "../../run/execute-run.ts";
 import { createExecutor, type PreparedExecutor } from "../../run/executor.ts";
-import type { RunObserver, StoreActivity } from "../../run/run-observer.ts";
+import type { RunObserver } from "../../run/run-observer.ts";
 import {
   type Demand,
   type Scheduler,
   type StoppingRule,
   stopAfter,
-  type Trial,
 } from "../../run/scheduler.ts";
+import { AgedStore } from "../../run/stores/aged-store.ts";
+import { driveTrials, type TrialRequest } from "../../run/trial-driver.ts";
 import { createMemoryGroup } from "../../run/worker/trial-process.ts";
-import { measureDiskUsage } from "../../system/data-files.ts";
 import { startLoading } from "./deadline.ts";
 import { type EngineRecord, type TrialSample, withDiskBytes } from "./engine-record.ts";
 import {
-  estimateLoadMs,
   estimateSustainedOverheadMs,
   estimateTrialMs,
-  formatTime,
   RELOAD_SPEEDUP,
   ROUNDS_MIN,
   type RoundEstimate,
@@ -53,7 +50,7 @@ import {
   type TrialSettings,
 } from "./experiment.ts";
 import { describeDisturbance, formatInterimTable } from "./interim.ts";
-import { StoreLoader } from "./store-loader.ts";
+import { type LoadDelay, watchLoad } from "./load-watch.ts";
 import { SUSTAINED_SECONDS_MIN } from "./sustained-run.ts";
 import { toRepeatable } from "./workload.ts";
 
@@ -79,31 +76,19 @@ export interface SideBySideOptions extends TrialSettings {
   readonly onLoad?: (delay: LoadDelay) => void;
 }
 
-export interface LoadDelay {
-  readonly engine: ComparedEngine;
-  /** How much longer than its estimate the load takes; negative if it is faster. */
-  readonly excessMs: number;
-  /** The number of engines that load after this one. */
-  readonly laterLoads: number;
-}
-
 /**
  * Schedules all trials of a round together, regardless of data size, because engines are comparable
  * only if they run during the same period.
  */
 const SAME_ROUND_DEMAND: Demand = { group: "round", bytes: 0 };
 
-interface EngineTrial extends Trial {
+interface EngineTrial extends TrialRequest {
   readonly record: EngineRecord;
-  readonly planned: readonly PlannedRun[];
   /** Present once the trial has completed. */
   sample?: TrialSample;
 }
 
 const BRIEF_SHAPE: TrialShape = { warmupSeconds: 0, seconds: 0.01 };
-
-/** The speed of a load is extrapolated only after this time, since its start is not typical. */
-const LOAD_SAMPLE_MS = 5000;
 
 export class SideBySide {
   readonly records: readonly EngineRecord[];
@@ -113,7 +98,7 @@ export class SideBySide {
   readonly #options: SideBySideOptions;
   readonly #execute: PreparedExecutor;
   readonly #trace: OperationTrace | undefined;
-  readonly #loaders: ReadonlyMap<EngineRecord, StoreLoader>;
+  readonly #stores: ReadonlyMap<EngineRecord, AgedStore>;
   #rounds = 0;
   /** The measured time of each workload in the next round. */
   #seconds: number;
@@ -141,7 +126,15 @@ export class SideBySide {
       return this.records.find((record) => this.#findFolder(record) === kept?.dir)?.group;
     };
     this.#execute = createExecutor(session, { dataParent: dir, seed, findGroup });
-    this.#loaders = new Map(this.records.map((each) => [each, new StoreLoader(this.#execute)]));
+    const createStore = (record: EngineRecord) => {
+      const folder = { ...record.engine.kept, dir: this.#findFolder(record) };
+      return new AgedStore(folder, this.#execute, () => this.#planBriefRun(record));
+    };
+    this.#stores = new Map(this.records.map((record) => [record, createStore(record)]));
+  }
+
+  getStore(record: EngineRecord): AgedStore {
+    return this.#stores.get(record)!;
   }
 
   /** Loads the stores of the first round. */
@@ -151,27 +144,32 @@ export class SideBySide {
     const trials: EngineTrial[] = [];
     for (const [i, record] of this.records.entries()) {
       const { kept } = record.engine;
-      record.changes = kept?.changes;
       // The first trial of a trace needs the speed of a warm engine.
-      if (record.changes !== undefined && this.#trace === undefined) continue;
+      if (kept?.changes !== undefined && this.#trace === undefined) continue;
       const label = `loading ${i + 1} of ${this.records.length}: ${getTitle(record.engine)}`;
       const trial = await this.#createTrial(record, label, shape);
       // These checks need a quiet machine, and are not part of an engine's time to load.
-      await this.#execute.prepare(
-        { runs: trial.planned, ...(kept && { kept }) },
-        this.#quietObserver,
-      );
+      await this.#execute.prepare({ ...trial.planned, ...(kept && { kept }) }, this.#quietObserver);
       trials.push(trial);
     }
     const { measuredMs, otherMs } = this.estimateRound();
     const loading = deadline && startLoading(deadline, ROUNDS_MIN * (measuredMs + otherMs));
-    const supervised = trials.map((trial, i): EngineTrial => {
+    const loads = trials.map((trial, i): EngineTrial => {
+      const store = this.getStore(trial.record);
       const laterLoads = trials.length - 1 - i;
-      const demand = { group: `loads ${Math.floor(i / parallelLoads)}`, bytes: 0 };
-      const execute = (observer: RunObserver) => this.#load(trial, observer, loading, laterLoads);
-      return { ...trial, demand, execute };
+      return {
+        ...trial,
+        ...(this.#trace === undefined && { planned: { runs: [] } }),
+        demand: { group: `loads ${Math.floor(i / parallelLoads)}`, bytes: 0 },
+        observe: (observer) => {
+          return watchLoad(trial.record, trial.observe!(observer), this.#options, loading, laterLoads);
+        },
+        prepare: async (observer) => {
+          if (store.changes === undefined) await store.load(observer);
+        },
+      };
     });
-    await scheduler.run({ planRound: () => supervised });
+    await driveTrials(scheduler, this.#execute, { planRound: () => loads });
     const loadsMs = listRemaining(this.records).map(({ engine, loadMs }) => {
       return (engine.kept ?? engine.server) ? Number.POSITIVE_INFINITY : loadMs!;
     });
@@ -217,7 +215,7 @@ export class SideBySide {
       if (length < SUSTAINED_SECONDS_MIN || session.signal.aborted) continue;
       const label = `sustained run ${i + 1} of ${leaders.length}: ${getTitle(record.engine)}`;
       const trial = await this.#createTrial(record, label, { ...shape, seconds: length }, true);
-      const { results } = await scheduler.run({
+      const { results } = await driveTrials(scheduler, this.#execute, {
         planRound: () => [trial],
         deadline: this.deadline,
       });
@@ -284,7 +282,7 @@ export class SideBySide {
   }
 
   async #closeLoaders(): Promise<void> {
-    await Promise.all([...this.#loaders.values()].map((loader) => loader.close()));
+    await Promise.all([...this.#stores.values()].map((store) => store.closeLoader()));
   }
 
   get #quietObserver(): RunObserver {
@@ -316,7 +314,7 @@ export class SideBySide {
     onSample: (record: EngineRecord, sample: TrialSample) => void,
   ): Promise<void> {
     const { scheduler, session } = this.#options;
-    await scheduler.run({
+    await driveTrials<EngineTrial>(scheduler, this.#execute, {
       rule,
       deadline,
       roundsMin: ROUNDS_MIN,
@@ -324,109 +322,35 @@ export class SideBySide {
         this.#rounds++;
         const [startNs, beforeMs] = [session.clock.now(), this.reloadsMs];
         const trials = this.#listRacing(records).map(async (record) => {
-          record.changes ??= { inserted: 0, deleted: 0 };
+          const store = this.getStore(record);
+          store.changes ??= { inserted: 0, deleted: 0 };
           const label = `trial ${this.#rounds}: ${getTitle(record.engine)}`;
           const shape = { ...this.#options.shape, seconds: this.#seconds };
           const trial = await this.#createTrial(record, label, shape);
-          const { execute } = trial;
-          const reload = async (observer: RunObserver): Promise<undefined> => {
+          const prepare = async (observer: RunObserver): Promise<void> => {
             if (!this.#reloads || record.starts.length === 0) return;
-            await this.#reload(record, observer);
+            await store.load({ ...observer, progress: SILENT_PROGRESS });
+            record.loadRounds!.push(this.#rounds);
             this.reloadsMs = beforeMs + (session.clock.now() - startNs) / 1e6;
           };
-          return Object.assign(trial, {
-            demand: SAME_ROUND_DEMAND,
-            async *execute(observer: RunObserver) {
-              // No engine is measured before all have taken this step.
-              yield await reload(observer);
-              yield* execute(observer);
-            },
-          });
+          return Object.assign(trial, { demand: SAME_ROUND_DEMAND, prepare });
         });
         return Promise.all(trials);
       },
       onRound: (results) => {
         // Samples are compared in pairs, so an interrupted round counts for no engine.
         if (session.signal.aborted) return;
-        for (const { trial } of results) if (trial.sample) onSample(trial.record, trial.sample);
+        for (const { record, sample } of results.map(({ trial }) => trial.request)) {
+          if (sample !== undefined) onSample(record, sample);
+        }
       },
     });
   }
 
-  async #reload(record: EngineRecord, observer: RunObserver): Promise<void> {
-    if (record.failure !== undefined) return;
-    try {
-      await this.#loadStore(record, { ...observer, progress: SILENT_PROGRESS });
-      record.loadRounds!.push(this.#rounds);
-    } catch (error) {
-      if (!observer.signal.aborted) record.failure = (error as Error).message;
-    }
-  }
-
-  async #loadStore(record: EngineRecord, observer: RunObserver): Promise<void> {
-    const run = await this.#planBriefRun(record);
-    record.changes = undefined;
-    const kept = this.#describeFolder(record);
-    record.changes = await this.#loaders.get(record)!.load(run, kept, observer);
-  }
-
-  /** Resolves to the time that a new process takes to open the store. */
-  async #timeReopen(record: EngineRecord, observer: RunObserver): Promise<number> {
-    const trial = { runs: [await this.#planBriefRun(record)], kept: this.#describeFolder(record) };
-    let reopenMs = 0;
-    const onStoreActivity = ({ openMs, ...changes }: StoreActivity) => {
-      [reopenMs, record.changes] = [openMs, changes];
-    };
-    const silent = { ...observer, progress: SILENT_PROGRESS, onStoreActivity };
-    for await (const row of this.#execute(trial, silent)) {
-      if (row.invalid) throw new InvalidRowError(row);
-    }
-    return reopenMs;
-  }
-
-  /** Plans the run of a process that only has to load or to open a store. */
   async #planBriefRun({ engine }: EngineRecord): Promise<PlannedRun> {
     const settings = { ...this.#options, ...this.#memory, shape: BRIEF_SHAPE };
     const [run] = (await planRound(settings, engine, 0)) as [PlannedRun];
     return { ...run, workload: { ...run.workload, operations: run.clients } };
-  }
-
-  /**
-   * Executes a load, and reports how slow it is. It gets an equal share of
-   * `loading` among itself and the later loads.
-   */
-  async *#load(
-    { record, execute }: EngineTrial,
-    observer: RunObserver,
-    loading: Deadline | undefined,
-    laterLoads: number,
-  ): AsyncGenerator<Row | undefined, void, undefined> {
-    const { session, workloads, onLoad } = this.#options;
-    const loadMs = estimateLoadMs(workloads[0]!);
-    const share = loading?.startPart(loading.remainingMs / (1 + laterLoads));
-    using expiry = share?.watch();
-    const startNs = session.clock.now();
-    const getElapsedMs = () => (session.clock.now() - startNs) / 1e6;
-    const report = (ms: number) => {
-      onLoad?.({ engine: record.engine, excessMs: ms - loadMs, laterLoads });
-    };
-    let expectedMs: number | undefined;
-    const update: RunProgress["update"] = (state) => {
-      observer.progress.update(state);
-      // Only the load has a total.
-      if (state.total === 0 || state.finished === 0) return;
-      const loadingMs = state.elapsedNs / 1e6;
-      expectedMs = getElapsedMs() + loadingMs * (state.total / state.finished - 1);
-      if (loadingMs > LOAD_SAMPLE_MS) report(expectedMs);
-    };
-    const progress = { ...observer.progress, update };
-    yield* stopOn(expiry?.signal, execute)({ ...observer, progress });
-    record.loadMs = getElapsedMs();
-    if (!expiry?.signal.aborted || record.failure !== undefined) return report(record.loadMs);
-    const limit = `its share of the deadline, about ${formatTime(share!.totalMs)}`;
-    record.failure = `it did not load within ${limit}`;
-    record.notMeasured = true;
-    share!.recordCut(Math.max(expectedMs ?? 0, getElapsedMs() / UNKNOWN_FRACTION));
   }
 
   async #createTrial(
@@ -435,7 +359,7 @@ export class SideBySide {
     shape: TrialShape,
     isSustained = false,
   ): Promise<EngineTrial> {
-    const { engine, changes, stopped, traceOpsPerSec } = record;
+    const { engine, stopped, traceOpsPerSec } = record;
     const { stage } = this.#options;
     const isLoad = this.#rounds === 0;
     record.supports = await findCapabilities(engine);
@@ -453,80 +377,46 @@ export class SideBySide {
       return [];
     });
     const racing = all.filter(({ workload }) => isSustained || !stopped?.has(workload.name));
-    const planned = isLoad ? racing.slice(0, 1) : racing;
+    const runs = isLoad ? racing.slice(0, 1) : racing;
+    const store = this.getStore(record);
+    const names = this.#options.workloads.map(({ name }) => name);
     const trial: EngineTrial = {
       record,
-      planned,
-      runs: toEstimatedRuns(planned, shape, changes !== undefined),
-      execute: (observer) => {
-        const progress = labelPhases(observer.progress, label, stage, !isLoad);
-        return this.#executeTrial(trial, isLoad, { ...observer, progress });
+      store,
+      planned: { runs },
+      estimated: toEstimatedRuns(runs, shape, store.changes !== undefined),
+      positions: runs.map(({ workload }) => names.indexOf(workload.name)),
+      rejectsInvalid: true,
+      isCancelled: () => record.failure !== undefined,
+      observe: (observer) => {
+        return { ...observer, progress: labelPhases(observer.progress, label, stage, !isLoad) };
+      },
+      label: (row) => {
+        const { name, store: named = row.store } = engine;
+        return { ...stripPlanFields(row), engine: name, ...(named && { store: named }) };
+      },
+      onRows: async (rows, observer) => {
+        const trace = this.#recordPasses(record, runs[0]!, rows[0]!);
+        const addFiles = await this.#measureFiles(record, observer);
+        const entries = rows.map((row) => [row.benchmark, addFiles(row)] as const);
+        trial.sample = { rows: new Map(entries), ...(trace && { trace }) };
+      },
+      // An error excludes only its own engine from the rest of the comparison.
+      onFailure: (error, _rowCount, { signal }) => {
+        if (!signal.aborted) record.failure = (error as Error).message;
+        return [];
       },
     };
     return trial;
   }
 
-  /** An error excludes only its own engine from the rest of the comparison. */
-  async *#executeTrial(
-    trial: EngineTrial,
-    isLoad: boolean,
-    observer: RunObserver,
-  ): AsyncGenerator<Row | undefined, void, undefined> {
-    const { record, planned: runs } = trial;
-    if (record.failure !== undefined) return;
-    const rows: Row[] = [];
-    let activity: StoreActivity | undefined;
-    const recordActivity = (reported: StoreActivity) => {
-      activity = reported;
-    };
-    // An engine waits while the others run a workload that it lacks, so that all run the next one
-    // during the same period.
-    const names = this.#options.workloads.map(({ name }) => name);
-    const steps = runs.map(({ workload }) => names.indexOf(workload.name));
-    const waitFor = (i: number) => {
-      return Array.from({ length: (steps[i] ?? 0) - (steps[i - 1] ?? -1) - 1 }, () => undefined);
-    };
-    try {
-      if (record.changes === undefined && isLoad) await this.#loadStore(record, observer);
-      if (isLoad && this.#trace === undefined) return;
-      yield* waitFor(0);
-      const planned = { runs, kept: this.#describeFolder(record) };
-      const counted = { ...observer, onStoreActivity: recordActivity };
-      for await (const measured of this.#execute(planned, counted)) {
-        if (measured.invalid) throw new InvalidRowError(measured);
-        const { name: engine, store = measured.store } = record.engine;
-        rows.push({ ...stripPlanFields(measured), engine, ...(store && { store }) });
-        yield rows.at(-1);
-        yield* waitFor(rows.length);
-      }
-      const { openMs: _, recoveryMs: __, ...changes } = activity!;
-      record.changes = changes;
-      const trace = this.#recordPasses(record, runs[0]!, rows[0]!);
-      const addFiles = await this.#measureFiles(record, activity!, observer);
-      const entries = rows.map((row) => [row.benchmark, addFiles(row)] as const);
-      trial.sample = { rows: new Map(entries), ...(trace && { trace }) };
-    } catch (error) {
-      if (!observer.signal.aborted) record.failure = (error as Error).message;
-    }
-  }
-
   /** Returns a function that adds the size of the store, and the time to reopen it, to a row. */
-  async #measureFiles(
-    record: EngineRecord,
-    { openMs, recoveryMs }: StoreActivity,
-    observer: RunObserver,
-  ): Promise<(row: Row) => Row> {
+  async #measureFiles(record: EngineRecord, observer: RunObserver): Promise<(row: Row) => Row> {
     if (record.engine.server || this.#rounds === 0) return (row) => row;
-    // The folder size includes files that an engine does not count in its own statistics.
-    const diskBytes = measureDiskUsage(this.#findFolder(record));
-    // The crash check has opened the store, and so has left the next process less to recover.
-    let reopenMs = recoveryMs ?? (record.isRecovered ? undefined : openMs);
-    record.isRecovered = recoveryMs !== undefined;
-    // A new store was closed, and lacks the logs and dead records that writes leave.
-    if (!record.isRecovered && record.loadRounds!.at(-1) === this.#rounds) {
-      const isTimed = this.#rounds === 1 || this.#options.timesEveryReopen === true;
-      reopenMs = isTimed ? await this.#timeReopen(record, observer) : undefined;
-    }
+    const isNew = record.loadRounds!.at(-1) === this.#rounds;
+    const isTimed = this.#rounds === 1 || this.#options.timesEveryReopen === true;
+    const reopening = !isNew ? "by-trial" : isTimed ? "extra" : "skip";
+    const { diskBytes, reopenMs } = await this.getStore(record).measureFiles(reopening, observer);
     const reopened = reopenMs !== undefined && { reopenMs };
     return (row) => withDiskBytes({ ...row, ...reopened }, diskBytes);
   }
@@ -540,12 +430,6 @@ export class SideBySide {
     return { passOperations, share: passOperations / length, keyCount: table.count };
   }
 
-  #describeFolder(record: EngineRecord): KeptFolder {
-    const { changes: _, ...kept } = record.engine.kept ?? {};
-    const { changes } = record;
-    return { ...kept, dir: this.#findFolder(record), ...(changes && { changes }) };
-  }
-
   #findFolder(record: EngineRecord): string {
     const { name, kept } = record.engine;
     const sanitized = name.replaceAll(/[^\w.-]+/g, "_");
@@ -553,15 +437,6 @@ export class SideBySide {
     const folder = sanitized.length > 200 ? `${this.records.indexOf(record)}` : sanitized;
     return kept?.dir ?? path.join(this.#options.dir, folder);
   }
-}
-
-/** Makes a trial end at `expiry` as it does at an interrupt. */
-function stopOn(expiry: AbortSignal | undefined, execute: Trial["execute"]): Trial["execute"] {
-  if (expiry === undefined) return execute;
-  return async function* (observer) {
-    if (expiry.aborted) return;
-    yield* execute({ ...observer, signal: AbortSignal.any([observer.signal, expiry]) });
-  };
 }
 
 export function isLocal({ server }: ComparedEngine): boolean {

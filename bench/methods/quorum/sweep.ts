@@ -2,13 +2,13 @@
 
 import { hashJsonValue } from "../../../reports/model/digest.ts";
 import type { Row } from "../../../reports/model/result.ts";
-import { InvalidRowError } from "../../measure/result.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
 import type { Session } from "../../run/benchmark.ts";
-import type { ExecuteRun } from "../../run/execute-run.ts";
+import { planSingleRun } from "../../plan/protocol.ts";
 import type { LoadSource } from "../../run/execute-trial.ts";
-import { createRunExecutor } from "../../run/executor.ts";
-import type { Scheduler, Trial } from "../../run/scheduler.ts";
+import { createExecutor } from "../../run/executor.ts";
+import type { Scheduler } from "../../run/scheduler.ts";
+import { driveTrials, type TrialRequest } from "../../run/trial-driver.ts";
 import { checkDataFolder } from "../../system/folders.ts";
 import { toRedactedJson } from "../../system/without-passwords.ts";
 
@@ -56,14 +56,15 @@ async function measureSweeps(
   const dataParent =
     options.dataParent ??
     (first.target === "sim" ? "" : checkDataFolder(session, "--dir", undefined));
-  const execute = createRunExecutor(session, { dataParent, source: options.source });
-  const all = sweeps.map(({ runs, scope }) => runs.map((run) => createTrial(run, execute, scope)));
-  const planRound = () => all.flat();
-  const { results, failure } = await scheduler.run({ planRound, stopsAtError: true });
-  return all.map((trials) => {
-    const rows: (Row | undefined)[] = trials.map(() => undefined);
-    for (const { trial, rows: measured } of results)
-      if (trials.includes(trial)) rows[trial.run.index] = measured[0];
+  const execute = createExecutor(session, { dataParent, source: options.source });
+  const all = sweeps.map(({ runs, scope }) => runs.map((run) => requestTrial(run, scope)));
+  const schedule = { planRound: () => all.flat(), stopsAtError: true };
+  const { results, failure } = await driveTrials(scheduler, execute, schedule);
+  return all.map((requests) => {
+    const rows: (Row | undefined)[] = requests.map(() => undefined);
+    for (const { trial, rows: measured } of results) {
+      if (requests.includes(trial.request)) rows[trial.request.planned.runs[0]!.index] = measured[0];
+    }
     return { rows, ...(failure !== undefined && { failure }) };
   });
 }
@@ -105,19 +106,6 @@ export function identifyRun({ index: _, ...settings }: PlannedRun, scope = ""): 
   return `quorum ${hashJsonValue([scope, toRedactedJson(settings)])}`;
 }
 
-function createTrial(
-  run: PlannedRun,
-  execute: ExecuteRun,
-  scope: string | undefined,
-): Trial & { readonly run: PlannedRun } {
-  return {
-    run,
-    runs: [run],
-    key: identifyRun(run, scope),
-    async *execute(observer) {
-      const row = await execute(run, observer);
-      if (row.invalid) throw new InvalidRowError(row);
-      yield row;
-    },
-  };
+function requestTrial(run: PlannedRun, scope: string | undefined): TrialRequest {
+  return { planned: planSingleRun(run), key: identifyRun(run, scope), rejectsInvalid: true };
 }

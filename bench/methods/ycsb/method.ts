@@ -84,10 +84,8 @@ export async function prepareYcsb(
         stores,
         first,
         status,
+        session,
       });
-      for (const [i, row] of rows.entries()) {
-        session.onTrial?.({ trial: { runs: [opened[i]!.run] }, rows: [row] });
-      }
       const isIncomplete = failure !== undefined || rows.length < runs.length;
       return {
         kind: "ycsb",

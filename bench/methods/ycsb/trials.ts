@@ -1,4 +1,4 @@
-// Turns the runs of a plan into trials. Each opens the store, measures one run, and closes it.
+// Requests a trial for each run of a plan. It opens the user's store, measures, and closes it.
 
 import os from "node:os";
 import type { Row } from "../../../reports/model/result.ts";
@@ -6,17 +6,20 @@ import { OperationKind } from "../../../workloads/workload.ts";
 import type { CoreSettings } from "../../../workloads/ycsb/core-settings.ts";
 import { CoreWorkload } from "../../../workloads/ycsb/core-workload.ts";
 import { runPhase } from "../../measure/phase.ts";
-import { DriverOverheads } from "../../run/driver-overheads.ts";
-import { DurabilityChecks } from "../../run/durability-check.ts";
+import type { HostContext } from "../../run/context.ts";
 import type { EstimatedRun } from "../../run/estimate.ts";
-import { executeOnSameDataSet, stripPlanFields } from "../../run/execute-run.ts";
+import { stripPlanFields } from "../../run/execute-run.ts";
+import { createExecutor, type Executor } from "../../run/executor.ts";
 import type { RunObserver } from "../../run/run-observer.ts";
-import type { Scheduler, Trial } from "../../run/scheduler.ts";
+import type { Scheduler } from "../../run/scheduler.ts";
+import type { TrialStore } from "../../run/stores/trial-store.ts";
+import { driveTrials, type TrialRequest } from "../../run/trial-driver.ts";
 import type { YcsbPlan } from "./plan.ts";
 import type { OpenedRun, YcsbStores } from "./stores.ts";
 
 interface TrialOptions extends Pick<RunObserver, "status"> {
   readonly stores: YcsbStores;
+  readonly session: HostContext;
   /** The first run, whose store is open already. */
   readonly first: OpenedRun;
 }
@@ -36,31 +39,25 @@ interface MeasuredRuns {
 export async function measureRuns(
   plan: YcsbPlan,
   scheduler: Scheduler,
-  { stores, first, status }: TrialOptions,
+  { stores, first, status, session }: TrialOptions,
 ): Promise<MeasuredRuns> {
-  const { watch } = stores;
   const opened = [first];
-  // The folder of the store is the user's, so the checks use another.
-  const durability = new DurabilityChecks(os.tmpdir());
-  const overheads = new DriverOverheads();
-  const trials = plan.runs.map((planned, index): Trial => {
-    return {
-      runs: [describeWork(plan, index)],
-      async *execute(observer) {
+  const requests = plan.runs.map((planned, index): TrialRequest => {
+    const store: TrialStore = {
+      async *execute(_trial, observer, execute) {
         const run = (opened[index] ??= await stores.open(planned));
+        const { watch } = stores;
         watch.onState = observer.onState;
-        // The processes of the checks would share this one's memory limit, and might be killed.
-        if (plan.memoryBytes === undefined) {
-          await durability.checkBefore([run.run], true, observer);
-          await overheads.measure([run.run], os.tmpdir(), observer);
-        }
-        for await (const row of executeRun(run, { ...observer, watch, status })) {
-          yield overheads.addTo(durability.addTo(row, run.run), run.run, observer);
-        }
+        const isLimited = plan.memoryBytes !== undefined;
+        yield* executeRun(run, isLimited, { ...observer, watch, status }, execute);
       },
     };
+    return { planned: { runs: [planned.run] }, store, estimated: [describeWork(plan, index)] };
   });
-  const { results, failure } = await scheduler.run({ planRound: () => trials, stopsAtError: true });
+  // The folder of the store is the user's, so the checks use another.
+  const executor = createExecutor(session, { dataParent: os.tmpdir() });
+  const schedule = { planRound: () => requests, stopsAtError: true };
+  const { results, failure } = await driveTrials(scheduler, executor, schedule);
   const rows = results.flatMap((result) => result.rows);
   if (failure !== undefined && rows.length === 0) throw failure;
   return { rows, opened, failure };
@@ -90,11 +87,16 @@ const OVERWRITTEN_NOTE =
   "the inserts overwrote those of an earlier run; to add new records, set recordcount to the " +
   "number of records in the store";
 
-async function* executeRun(opened: OpenedRun, observer: RunObserver): AsyncGenerator<Row> {
+async function* executeRun(
+  opened: OpenedRun,
+  isLimited: boolean,
+  observer: RunObserver,
+  execute: Executor,
+): AsyncGenerator<Row> {
   const { target, run, factors } = opened;
   const isReplacing = !run.isLoad && (await hasFirstInsert(opened, observer.signal));
   const hasFactors = Object.keys(factors).length > 0;
-  for await (const row of executeOnSameDataSet(target, [run], observer)) {
+  for await (const row of execute({ runs: [run] }, observer, { target, isLimited })) {
     const notes = isReplacing ? [...row.notes, OVERWRITTEN_NOTE] : row.notes;
     yield { ...stripPlanFields(row), notes, ...(hasFactors && { factors }) };
   }

@@ -64,7 +64,7 @@ afterAll(async () => {
 test("each trial finds the records that the previous trial wrote before kill -9", async () => {
   const [hashlog] = run.records;
   expect(hashlog!.failure).toBeUndefined();
-  expect(hashlog!.changes!.inserted).toBeGreaterThan(0);
+  expect(run.getStore(hashlog!).changes!.inserted).toBeGreaterThan(0);
   for (const { rows } of hashlog!.starts) {
     const { errors, perOperation } = rows.get("mix")!;
     expect(errors).toBe(0);

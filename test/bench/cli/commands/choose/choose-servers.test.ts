@@ -91,7 +91,7 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
       await run.load();
       await run.runRounds(stopAfter(2));
       run.close();
-      expect(run.records[0]!.changes!.inserted).toBeGreaterThan(0);
+      expect(run.getStore(run.records[0]!).changes!.inserted).toBeGreaterThan(0);
       const [redis] = buildChoice(run.records, { workload: "mix" }).rows;
       expect(redis).toMatchObject({ address: servers.address, opsPerSec: expect.any(Number) });
       const unmeasured = ["cpuNsPerOperation", "peakMemoryBytes", "diskBytes", "reopenMs"];

@@ -1,0 +1,102 @@
+// A store that outlives its trials. Another process loads it, each trial ends with `kill -9`, and
+// the next one reopens it.
+
+import { SILENT_PROGRESS } from "../../measure/progress.ts";
+import { InvalidRowError } from "../../measure/result.ts";
+import type { Row } from "../../../reports/model/result.ts";
+import type {
+  KeptFolder,
+  PlannedRun,
+  PlannedTrial,
+  RecordChanges,
+} from "../../plan/planned-run.ts";
+import { measureDiskUsage } from "../../system/data-files.ts";
+import type { Executor } from "../executor.ts";
+import type { RunObserver, StoreActivity } from "../run-observer.ts";
+import { StoreLoader } from "./store-loader.ts";
+import type { TrialStore } from "./trial-store.ts";
+
+export interface StoreFiles {
+  /** The size of the folder, which includes files that an engine does not count itself. */
+  readonly diskBytes: number;
+  /** The time that a new process takes to open the store after a kill, if it was measured. */
+  readonly reopenMs: number | undefined;
+}
+
+export class AgedStore implements TrialStore {
+  /** The records that runs have inserted and deleted; undefined until the store is loaded. */
+  changes: RecordChanges | undefined;
+  readonly #folder: Omit<KeptFolder, "changes">;
+  readonly #execute: Executor;
+  readonly #planBriefRun: () => Promise<PlannedRun>;
+  readonly #loader: StoreLoader;
+  #activity: StoreActivity | undefined;
+  /** Whether the crash check has opened the store since its last trial. */
+  #isRecovered = false;
+
+  /** @param planBriefRun plans the run of a process that only has to load or to open the store */
+  constructor(
+    { changes, ...folder }: KeptFolder,
+    execute: Executor,
+    planBriefRun: () => Promise<PlannedRun>,
+  ) {
+    this.changes = changes;
+    this.#folder = folder;
+    this.#execute = execute;
+    this.#planBriefRun = planBriefRun;
+    this.#loader = new StoreLoader(execute);
+  }
+
+  get kept(): KeptFolder {
+    const { changes } = this;
+    return { ...this.#folder, ...(changes && { changes }) };
+  }
+
+  /** Replaces the store with a newly loaded one. */
+  async load(observer: RunObserver): Promise<void> {
+    const run = await this.#planBriefRun();
+    this.changes = undefined;
+    this.changes = await this.#loader.load(run, this.kept, observer);
+  }
+
+  /** Ends the process that waits for further loads. */
+  closeLoader(): Promise<void> {
+    return this.#loader.close();
+  }
+
+  async *execute(trial: PlannedTrial, observer: RunObserver): AsyncGenerator<Row> {
+    const onStoreActivity = (activity: StoreActivity) => {
+      this.#activity = activity;
+      this.changes = { inserted: activity.inserted, deleted: activity.deleted };
+    };
+    yield* this.#execute({ ...trial, kept: this.kept }, { ...observer, onStoreActivity });
+  }
+
+  /**
+   * Call it after a trial.
+   *
+   * @param reopening `skip` and `extra` are for a new store. It was closed before the trial, and
+   *        lacked the logs and dead records that writes leave, so only an extra process can time it.
+   */
+  async measureFiles(
+    reopening: "by-trial" | "extra" | "skip",
+    observer: RunObserver,
+  ): Promise<StoreFiles> {
+    const diskBytes = measureDiskUsage(this.#folder.dir);
+    const { openMs, recoveryMs } = this.#activity!;
+    // The crash check has opened the store, and so has left the next process less to recover.
+    const wasRecovered = this.#isRecovered;
+    this.#isRecovered = recoveryMs !== undefined;
+    if (this.#isRecovered) return { diskBytes, reopenMs: recoveryMs };
+    if (reopening === "extra") return { diskBytes, reopenMs: await this.#timeReopen(observer) };
+    return { diskBytes, reopenMs: reopening === "skip" || wasRecovered ? undefined : openMs };
+  }
+
+  async #timeReopen(observer: RunObserver): Promise<number> {
+    const trial = { runs: [await this.#planBriefRun()] };
+    for await (const row of this.execute(trial, { ...observer, progress: SILENT_PROGRESS })) {
+      if (row.invalid) throw new InvalidRowError(row);
+    }
+    return this.#activity!.openMs;
+  }
+}
