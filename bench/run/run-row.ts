@@ -23,12 +23,6 @@ const UNCHECKED_NOTE = createNote(
   "lost writes and stale reads were not checked: the load came from agents or load.cores",
 );
 
-/** See `Row.sharedData`. */
-function hasSharedData(workload: Workload): boolean {
-  if (workload instanceof DbBenchWorkload || workload instanceof TraceWorkload) return true;
-  return workload.name === "queue" || workload.name === "time-series";
-}
-
 /** The run that a row describes, and the store that it ran on. */
 export interface RowContext {
   readonly run: PlannedRun;
@@ -67,7 +61,7 @@ export function buildRunRow(
   { staleness, ...metadata }: RunMetadata,
   unread: number,
 ): Row {
-  const { run, storeState } = context;
+  const { run } = context;
   const { repeat, workload, clients, target, faults, engineSettings } = run;
   const { cacheBytes, memoryBytes } = run;
   // A trace defines its own value sizes.
@@ -112,7 +106,6 @@ export function buildRunRow(
   );
   const full = {
     ...(target === "engine" ? describeEngineCalls(row, run) : row),
-    ...(row.concurrency > 1 && hasSharedData(context.workload) && { sharedData: true }),
     ...(isEndedByTime(run, row) && { endedByTime: true }),
     target,
     engineSettings,
@@ -123,13 +116,22 @@ export function buildRunRow(
     ...(memoryBytes !== undefined && { memoryBytes }),
     ...(run.waitForCompactions === true && { waitForCompactions: true }),
     ...mergeConditions(run),
-    ...getDataBytes(storeState),
+    ...describeData(context, row),
     ...(faults.length === 0 ? {} : { faults: reportedFaults, ...getRecovery(context.target) }),
     ...(row.operations === 0 ? {} : { availability: computeAvailability(outcome) }),
     ...(staleness === undefined ? {} : { staleness }),
   } as Row;
   const isModelled = run.waitForCompactions === true && run.engine === "lsm";
   return isModelled ? { ...full, model: predictTree(full, isUniform(run)) } : full;
+}
+
+/** See `Row.sharedData` for these workloads. */
+function describeData({ workload, storeState }: RowContext, { concurrency }: Row) {
+  const isShared =
+    workload instanceof DbBenchWorkload ||
+    workload instanceof TraceWorkload ||
+    ["queue", "time-series"].includes(workload.name);
+  return { ...getDataBytes(storeState), ...(isShared && concurrency > 1 && { sharedData: true }) };
 }
 
 function getRecovery(target: RunTarget): Pick<Row, "recovery"> {

@@ -2,8 +2,8 @@
 // resume without reopening once space is freed. Method: fill a small disk, in memory and (if
 // mounting is permitted) as a real mount, and then free some space.
 
-import { setImmediate } from "node:timers/promises";
 import { describe, expect, it } from "vitest";
+import { systemTimer } from "../../../bench/measure/timer.ts";
 import { WriteBatch } from "../../../engines/batch.ts";
 import type { Durability, Engine, EngineEvent, EngineModule } from "../../../engines/engine.ts";
 import { EngineError } from "../../../engines/errors.ts";
@@ -118,7 +118,7 @@ class JobCounter {
   };
 
   async waitUntilIdle(): Promise<void> {
-    do await setImmediate();
+    do await new Promise<void>((resolve) => systemTimer.nextTurn(resolve));
     while (this.#running > 0);
   }
 }
