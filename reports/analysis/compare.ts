@@ -7,7 +7,7 @@
 //  3. The runs of one repeat were measured close together, so a comparison pairs them. That removes
 //     the drift of the machine.
 //  4. The interval is that of Student's t. Other entries of the experiment add degrees of freedom,
-//     but can only raise the variance of a pair (`estimateVariance`).
+//     but outside a race they can only raise the variance of a pair (`estimateVariance`).
 //  5. A value of zero has no logarithm. Such samples get Fieller's interval of the ratio of means.
 //  6. A lead must also exceed what the loser's driver costs it beyond the winner's.
 //  7. If repeats share a store, the interval allows for an assumed difference between stores.
@@ -21,6 +21,7 @@ import {
   computeStoreVariance,
   mean,
   type Noise,
+  poolVariances,
   type Samples,
   type Variance,
 } from "./noise.ts";
@@ -38,7 +39,7 @@ export const DEFAULT_MARGIN = 0.05;
  * `method`; if that field is absent, the version is 1. Increase it for any change that can alter a
  * verdict. `publish` checks each verdict with the version that produced it.
  */
-export const METHOD_VERSION = 4;
+export const METHOD_VERSION = 5;
 /** Later versions changed only recommendations, so claims and repeats are as in version 2. */
 export const CLAIMS_METHOD_VERSION_MIN = 2;
 
@@ -61,9 +62,11 @@ export interface CompareOptions extends EstimateOptions {
   readonly better?: Direction;
   /** The equivalence margin, as a non-negative fraction. Default: `DEFAULT_MARGIN`. */
   readonly margin?: number;
+  /** Whether the variance of the pair is shrunk toward `noise`. Default: false. */
+  readonly isModerated?: boolean;
   /**
-   * The interval is at least as wide as the pair's own variance requires for this error rate. That
-   * bounds the errors of an entry that is far noisier than `noise`. Default: no such bound.
+   * For races up to method 4: the interval is at least as wide as the pair's own variance requires
+   * for this error rate. Default: no such bound.
    */
   readonly unpooledErrorRate?: number;
   /**
@@ -141,7 +144,9 @@ function compareRuns(a: Samples, b: Samples, options: CompareOptions): Compariso
   if (runs < 2 || (hasZero && Math.min(...left, ...right) < 0))
     return { verdict: "inconclusive", ratio, interval: UNBOUNDED, runs };
   const pooled = hasZero ? undefined : options.noise?.pairedDifference;
-  const estimate = estimateVariance(logs, pooled, deviationMax !== undefined);
+  const estimate = options.isModerated
+    ? moderateVariance(logs, pooled)
+    : estimateVariance(logs, pooled, deviationMax !== undefined);
   const storeVariance = computeStoreVariance(a, repeats) + computeStoreVariance(b, repeats);
   const computeHalfWidth = ({ variance, degreesOfFreedom }: Variance, rate: number) => {
     const byRuns = quantileOfT(rate, degreesOfFreedom) * Math.sqrt(variance / runs);
@@ -284,6 +289,27 @@ function estimateVariance(
     variance: Math.max(sample.variance, (sample.variance + pooled.variance) / 2),
     degreesOfFreedom: limitDegreesOfFreedom(pooled.degreesOfFreedom, values.length),
   };
+}
+
+/**
+ * The prior has at most so many degrees of freedom, and this multiple of the pooled variance. In
+ * simulated races (test/calibration/race.test.ts), a heavier or a smaller one let an entry with
+ * five times the noise of the others raise the error rate above 2.5 %.
+ */
+const PRIOR = { degreesOfFreedom: 3, varianceFactor: 1.3 };
+
+/**
+ * Shrinks the variance toward the pooled one, as in the moderated t-test of G. K. Smyth, "Linear
+ * Models and Empirical Bayes Methods for Assessing Differential Expression in Microarray
+ * Experiments", 2004. A few entries are too few to estimate the weight of the prior.
+ */
+function moderateVariance(values: readonly number[], pooled: Variance | undefined): Variance {
+  const sample = computeSampleVariance(values);
+  const others = (pooled?.degreesOfFreedom ?? 0) - sample.degreesOfFreedom;
+  if (pooled === undefined || others <= 0) return sample;
+  const variance = PRIOR.varianceFactor * pooled.variance;
+  const degreesOfFreedom = Math.min(PRIOR.degreesOfFreedom, others);
+  return poolVariances([sample, { variance, degreesOfFreedom }]);
 }
 
 function limitDegreesOfFreedom(pooled: number, runs: number): number {

@@ -114,7 +114,7 @@ function computeResidualVariance(block: readonly (readonly number[])[]): Varianc
   return { variance: degreesOfFreedom === 0 ? 0 : sum / (block.length - 1), degreesOfFreedom };
 }
 
-function poolVariances(estimates: readonly Variance[]): Variance {
+export function poolVariances(estimates: readonly Variance[]): Variance {
   const degreesOfFreedom = estimates.reduce((sum, estimate) => sum + estimate.degreesOfFreedom, 0);
   const squares = estimates.reduce(
     (sum, estimate) => sum + estimate.variance * estimate.degreesOfFreedom,

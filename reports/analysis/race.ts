@@ -14,7 +14,13 @@
 // The outcome depends only on the arguments. If an entry is ruled out later, the race is evaluated
 // again without it, and the entries that only it had beaten remain.
 
-import { type Comparison, compare, type Direction, METHOD_VERSION } from "./compare.ts";
+import {
+  type CompareOptions,
+  type Comparison,
+  compare,
+  type Direction,
+  METHOD_VERSION,
+} from "./compare.ts";
 import { poolNoise, type Samples, selectRepeats } from "./noise.ts";
 import { geometricMean } from "./ranking.ts";
 
@@ -50,7 +56,7 @@ export interface Race {
   compare(a: string, b: string): Comparison;
 }
 
-/** The trials of an engine are assumed to vary by at most this, unless they show more. */
+/** Method 4 assumed that the trials of an engine vary by at most this, unless they show more. */
 const DEVIATION_MAX = 0.55;
 
 type ComparePair = (a: string, b: string) => Comparison;
@@ -110,9 +116,7 @@ function createComparer(
     const comparison = compare(seen.get(a)!, seen.get(b)!, {
       better,
       errorRate: errorRate / pairs,
-      // All pairs of a very noisy entry err together, so they share a part of the error rate.
-      unpooledErrorRate: errorRate / Math.min(3, method > 3 ? Math.max(1, count - 1) : pairs),
-      deviationMax: method > 3 ? DEVIATION_MAX : undefined,
+      ...(method > 4 ? { isModerated: true } : createFormerGuard(method, errorRate, count)),
       noise: a === noisiest || b === noisiest ? noise : usual,
     });
     const [winner, loser] = comparison.verdict === "better" ? [a, b] : [b, a];
@@ -120,6 +124,15 @@ function createComparer(
       ["better", "worse"].includes(comparison.verdict) &&
       hasFallenBehind(entries.get(winner)!, seen.get(loser)!, better, method);
     return isOutdated ? { ...comparison, verdict: "inconclusive" } : comparison;
+  };
+}
+
+/** Up to method 4, a lead also had to exceed the pair's own noise. */
+function createFormerGuard(method: number, errorRate: number, count: number): CompareOptions {
+  const sharers = Math.max(1, method > 3 ? count - 1 : (count * (count - 1)) / 2);
+  return {
+    unpooledErrorRate: errorRate / Math.min(3, sharers),
+    deviationMax: method > 3 ? DEVIATION_MAX : undefined,
   };
 }
 

@@ -52,7 +52,10 @@ function findProblems(choice: Choice, rows = ROWS): string {
 }
 
 test("a choice is checked by the method version that produced it", () => {
-  expect(CURRENT.undecided).toContainEqual(["wild", "b"]);
+  expect(CURRENT.candidates).toEqual(["wild"]);
+  expect(findProblems({ ...CURRENT, method: 4 })).toContain(
+    "do not show that wild is faster than b",
+  );
   expect([findProblems(OLD), findProblems(CURRENT)]).toEqual(["", ""]);
   expect(findProblems({ ...OLD, method: 2 })).toContain("do not show that wild is faster than b");
 });
@@ -66,8 +69,9 @@ test("a choice from a later method version is rejected, with advice to update", 
 });
 
 test("the ratio of an inconclusive pair must follow from the rows", () => {
-  const inconclusive = CURRENT.inconclusive!.map((pair) => ({ ...pair, ratio: 9 }));
-  expect(findProblems({ ...CURRENT, inconclusive })).toContain(
+  const choice = buildChoice(RECORDS.slice(0, 2), { workload: "mix" });
+  const inconclusive = choice.inconclusive!.map((pair) => ({ ...pair, ratio: 9 }));
+  expect(findProblems({ ...choice, inconclusive })).toContain(
     "wild is listed as 9 times as fast as b, but the rows give 1.32",
   );
 });

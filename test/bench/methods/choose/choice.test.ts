@@ -105,8 +105,8 @@ test("if another engine may be as fast, the leader is named but not recommended"
     CHOICE_OPTIONS,
   );
   expect(undecided).toEqual([["shaky", "wild"]]);
-  expect(answer.text).toMatch(/^wild was ahead, 1\.19 times shaky \(0\.29 to 4\.82\): too close/);
-  expect(answer.lossBoundPercent).toBe(71);
+  expect(answer.text).toMatch(/^wild was ahead, 1\.19 times shaky \(0\.33 to 4\.24\): too close/);
+  expect(answer.lossBoundPercent).toBe(67);
   const requirements = parseRequirements("operations < 600") as readonly Requirement[];
   const all = [shaky, wild, createRecord("over", [900, 900, 900, 900])];
   expect(buildChoice(all, { ...CHOICE_OPTIONS, requirements }).answer.text).toMatch(
