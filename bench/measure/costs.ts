@@ -1,6 +1,7 @@
 // Measures the resources that a part of a run used on this machine: CPU time, memory, and bytes
 // read from and written to the storage device. The values cover the whole process: the store with
-// all its threads, and the harness. Only the load generator of native clients is left out.
+// all its threads and helper processes, and the harness. Only the load generator of native clients
+// is left out.
 //
 // - Memory comes from /proc/self/status: anonymous memory (RssAnon), and pages that are shared with
 //   files or other processes (RssFile and RssShmem, together SHR in `top`). The shared pages
@@ -18,6 +19,7 @@
 import type { FileSystem } from "../../engines/storage/filesystem.ts";
 import { countMappedWrites, nodeFileSystem } from "../../engines/storage/machine.ts";
 import type { Row } from "../../reports/model/result.ts";
+import { listDescendants, readProcFile } from "../system/process-tree.ts";
 
 export interface Costs {
   /** Processor time of the process with all its threads, user and system, in nanoseconds. */
@@ -40,6 +42,8 @@ export interface ProcessCounters {
   /** User and system time in microseconds, as `process.cpuUsage` returns them. */
   cpuUsage(): { readonly user: number; readonly system: number };
   readonly files: Pick<FileSystem, "readFileSync">;
+  /** Returns the processes whose memory and I/O count too. Default: none. */
+  listHelpers?(): readonly number[];
 }
 
 /** The CPU time and memory of the native clients' generator, which are not the engine's. */
@@ -49,11 +53,10 @@ export interface HarnessCosts {
   readonly readResidentBytes: () => number;
 }
 
-const STATUS_PATH = "/proc/self/status";
 const IO_PATH = "/proc/self/io";
 
 /** The counters of this process, including the memory-mapped writes of this thread. */
-export const ownProcessCounters: ProcessCounters = {
+const ownProcessCounters: ProcessCounters = {
   cpuUsage: () => process.cpuUsage(),
   files: {
     readFileSync: (path) => {
@@ -62,6 +65,46 @@ export const ownProcessCounters: ProcessCounters = {
     },
   },
 };
+
+/** The unit of /proc/PID/stat, USER_HZ, is 1/100 s on all platforms that Node supports. */
+const TICK_US = 1e4;
+
+/** The counters of this process and all its descendants, which make up an engine. */
+export const processTreeCounters: ProcessCounters = {
+  files: ownProcessCounters.files,
+  listHelpers: listDescendants,
+  cpuUsage() {
+    let { user, system } = process.cpuUsage();
+    for (const pid of [process.pid, ...listDescendants()]) {
+      // Fields 14 to 17 of proc_pid_stat(5) are the times of the process and of its ended children.
+      // Field 2 ends with the last parenthesis.
+      const fields = readProcFile(`${pid}/stat`).split(")").at(-1)!.split(" ").slice(12, 16);
+      const [ownUser = 0, ownSystem = 0, endedUser = 0, endedSystem = 0] = fields.map(Number);
+      const isHelper = pid !== process.pid;
+      user += TICK_US * (endedUser + (isHelper ? ownUser : 0));
+      system += TICK_US * (endedSystem + (isHelper ? ownSystem : 0));
+    }
+    return { user, system };
+  },
+};
+
+/**
+ * Returns a function that sums a field of `/proc/self/NAME` over the process and its helpers. Its
+ * result is undefined if the system does not report the field.
+ */
+export function readTreeFile({ files, listHelpers }: ProcessCounters, name: "status" | "io") {
+  const texts = ["self", ...(listHelpers?.() ?? [])].map((pid) => {
+    try {
+      return new TextDecoder().decode(files.readFileSync(`/proc/${pid}/${name}`));
+    } catch {
+      return undefined;
+    }
+  });
+  return (field: string): number | undefined => {
+    const [own, ...others] = texts.map((text) => parseField(text, field));
+    return own === undefined ? undefined : others.reduce((sum: number, n = 0) => sum + n, own);
+  };
+}
 
 const PAGE_BYTES = 4096;
 
@@ -91,7 +134,7 @@ export class CostMeter {
 
   /** Updates the peak memory. Call it about ten times per second; it takes about 30 µs. */
   sample(): void {
-    const memory = parseMemory(this.#read(STATUS_PATH));
+    const memory = toResidentMemory(readTreeFile(this.#counters, "status"));
     if (memory === undefined) return;
     const anonymousBytes = memory.anonymousBytes - (this.#harness?.readResidentBytes() ?? 0);
     this.#anonymousBytes = Math.max(this.#anonymousBytes ?? 0, anonymousBytes);
@@ -116,25 +159,16 @@ export class CostMeter {
   }
 
   #readDeviceBytes(): DeviceBytes | undefined {
-    const text = this.#read(IO_PATH);
-    const read = parseField(text, "read_bytes");
-    const written = parseField(text, "write_bytes");
-    const cancelled = parseField(text, "cancelled_write_bytes");
+    const readField = readTreeFile(this.#counters, "io");
+    const read = readField("read_bytes");
+    const written = readField("write_bytes");
+    const cancelled = readField("cancelled_write_bytes");
     if (read === undefined || written === undefined || cancelled === undefined) return undefined;
-    const writeCallBytes = parseField(text, "wchar");
-    const calls = parseField(text, "syscw");
+    const writeCallBytes = readField("wchar");
+    const calls = readField("syscw");
     const isKnown = writeCallBytes !== undefined && calls !== undefined;
     const writtenMax = isKnown ? writeCallBytes + PAGE_BYTES * calls : undefined;
     return { read, written: written - cancelled, writtenMax };
-  }
-
-  /** Returns undefined if the file does not exist, as on macOS, or is not readable. */
-  #read(path: string): string | undefined {
-    try {
-      return new TextDecoder().decode(this.#counters.files.readFileSync(path));
-    } catch {
-      return undefined;
-    }
   }
 }
 
@@ -147,9 +181,15 @@ export interface ResidentMemory {
  * Parses /proc/PID/status. Returns undefined if it has no memory fields, as for an exited process.
  */
 export function parseMemory(status: string | undefined): ResidentMemory | undefined {
-  const anonymous = parseField(status, "RssAnon");
-  const file = parseField(status, "RssFile");
-  const shared = parseField(status, "RssShmem");
+  return toResidentMemory((field) => parseField(status, field));
+}
+
+function toResidentMemory(
+  readField: (name: string) => number | undefined,
+): ResidentMemory | undefined {
+  const anonymous = readField("RssAnon");
+  const file = readField("RssFile");
+  const shared = readField("RssShmem");
   if (anonymous === undefined || file === undefined || shared === undefined) return undefined;
   return { anonymousBytes: 1024 * anonymous, sharedBytes: 1024 * (file + shared) };
 }

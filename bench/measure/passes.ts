@@ -22,7 +22,8 @@ const REPORT_NS = 1e8;
 interface PassOptions
   extends Pick<
     RunOptions,
-    "engine" | "clock" | "timer" | "signal" | "latency" | "maxSeconds" | "onProgress" | "watch"
+    | ("engine" | "clock" | "timer" | "signal" | "latency" | "maxSeconds")
+    | ("onProgress" | "onStart" | "watch")
   > {
   /** Expected number of operations, used to report progress and to detect an early end. */
   readonly expected: number;
@@ -65,6 +66,7 @@ class Pass {
     this.#reportNs = startNs + REPORT_NS;
     const { latency } = options;
     this.recorder = new Recorder({ latency, openLoop: false, startNs, notFoundFails: false });
+    options.onStart?.(() => this.recorder.operations);
   }
 
   /**

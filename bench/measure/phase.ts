@@ -124,7 +124,7 @@ export interface RunOptions<S extends MeasuredStore = Engine> {
   readonly heartbeatNs?: number;
   /** Called with each report; returns true to end the phase as the time limit does. */
   readonly onHeartbeat?: (counts: WarmupCounts) => boolean;
-  /** Called when the clock has started, with a function that counts the finished operations. */
+  /** Called when the measured part begins, with a function that counts its operations. */
   readonly onStart?: (countOperations: () => number) => void;
   /**
    * Awaited between warm-up and measurement in closed loop, as a barrier for several generators.
@@ -317,6 +317,7 @@ class Phase {
         options.watch?.beginMeasurement();
         this.#nodesAtStart ??= this.#readNodes();
         options.onMeasurement?.();
+        options.onStart?.(this.#countOperations);
       },
     });
     const parts = { workload, clients: count, clock: this.#clock, recorder: this.#recorder };
@@ -333,10 +334,7 @@ class Phase {
     this.#options.signal.addEventListener("abort", onAbort);
     this.#reported = { ns: this.#startNs, finished: 0, succeeded: 0 };
     this.#statusSnapshot = this.#reported;
-    this.#options.onStart?.(() => {
-      this.#collect();
-      return this.#recorder.operations;
-    });
+    if (this.#options.warmupOperations === 0) this.#options.onStart?.(this.#countOperations);
     if (this.#options.warmupOperations === 0) this.#nodesAtStart = this.#readNodes();
     this.#heartbeat();
     try {
@@ -431,6 +429,11 @@ class Phase {
     const parts = { clock, timer, signal, sliceNs, recorder: this.#recorder, target: this.#target };
     return this.#native?.createLoop(parts, phase === "load");
   }
+
+  readonly #countOperations = (): number => {
+    this.#collect();
+    return this.#recorder.operations;
+  };
 
   /** Records the results that native clients have left so far. */
   #collect(): void {

@@ -183,7 +183,7 @@ export interface PlannedRun extends PlannedLoad {
   /** The state in which the run expects to find the store. Default: filled. */
   readonly finds?: InitialStoreState;
   /**
-   * Whether the run stands for a long one (run/steady-run.ts). Its store outlives the trial, which
+   * Whether the run stands for a long one (run/measurement/). Its store outlives the trial, which
    * ends with `kill -9`. Default: false.
    */
   readonly isAged?: boolean;

@@ -20,9 +20,10 @@ import { describeMissedReads } from "../../reports/analysis/validity.ts";
 import type { Row, Staleness } from "../../reports/model/result.ts";
 import { TraceWorkload } from "../../workloads/patterns/trace.ts";
 import { StepWorkload } from "../../workloads/steps/step-workload.ts";
-import { OperationKind, type Workload, type WorkloadClient } from "../../workloads/workload.ts";
+import { OperationKind, type Workload } from "../../workloads/workload.ts";
 import { GeneratorThreads } from "../agents/generators.ts";
 import { checkCompactions } from "../measure/background-failure.ts";
+import { processTreeCounters } from "../measure/costs.ts";
 import { loadInBatches } from "../measure/load.ts";
 import { type RunOptions, runPhase } from "../measure/phase.ts";
 import { type Progress, SILENT_PROGRESS } from "../measure/progress.ts";
@@ -55,14 +56,15 @@ import { findBrokenPromise } from "./broken-promises.ts";
 import { evictFromPageCache } from "./cold.ts";
 import { checkCrash } from "./crash-check.ts";
 import { runFinalReads } from "./final-reads.ts";
+import type { Measure, Measurement, PhaseSettings } from "./measurement/measurement.ts";
+import { PlainRun } from "./measurement/plain-run.ts";
+import { SteadyRun } from "./measurement/steady-run.ts";
 import { addNetworkModel } from "./network-model.ts";
 import { createInsertRetry, splitOperations } from "./phase-settings.ts";
 import { prepareProfiling, withProfiler } from "./profiled-run.ts";
 import type { RunObserver, StoreActivity } from "./run-observer.ts";
 import { buildRunRow, type RowContext } from "./run-row.ts";
 import { measureShape, writesAllRecords } from "./shapes.ts";
-import { measureInSlices } from "./sliced-run.ts";
-import { type Measure, type PhaseSettings, SteadyRun } from "./steady-run.ts";
 import { markRunStarted, markStoreClosed, markStoreLoaded, markStoreOpen } from "./store-state.ts";
 import { readsExistingRecords, WorkCheck } from "./work-check.ts";
 
@@ -142,7 +144,7 @@ async function* executeRuns(
   { clock, timer, dataParent, allowsCommands = false, ...loadSource }: RealTimeEnvironment,
 ): AsyncGenerator<Row, void, undefined> {
   const { signal, progress, onOutput } = observer;
-  const watch = new Watch(clock);
+  const watch = new Watch(clock, runs[0]?.target === "engine" ? processTreeCounters : undefined);
   watch.onState = observer.onState;
   const dataDir = new DataDir(dataParent);
   const warn = (line: string) => progress.reportSkipped(line);
@@ -281,8 +283,6 @@ class Execution {
   readonly #workload: Workload;
   readonly #history: HistoryLog;
   readonly #storeState: StoreState;
-  /** The clients created for the warm-up, which the measured part continues to use. */
-  #clients: readonly WorkloadClient[] | undefined;
   /** Notes for the row on what happened to the store before the run. */
   readonly #notes: string[] = [];
   /** The fatal error that ended the run, if its row is kept. */
@@ -369,33 +369,26 @@ class Execution {
     const opened = await this.#target.open(this.#run.durability);
     const isFirst = this.#storeState.activity.openMs === 0;
     this.#storeState.activity.openMs ||= (clock.now() - startNs) / 1e6;
-    // Each run on an aged store has waited for its own work.
-    const isSettled = this.#run.isAged === true && !isFirst;
-    const before = await settle?.(opened, isSettled || this.#run.isUnsettled);
-    const store = await this.#reopenIfCold(opened);
+    const measurement = this.#createMeasurement(next, isFirst, () => store);
+    const before = await settle?.(opened, measurement.skipsSettlingBefore);
+    const store: MeasuredStore = await this.#reopenIfCold(opened);
     await this.#injectFaultsEarly();
     const sampled = check.begin(store);
     progress.begin(this.#label, true);
     let statsBefore: EngineStats = {};
-    const steady = this.#run.isAged ? new SteadyRun(this.#run, store, this.#observer) : undefined;
     const measure: Measure = (settings) => this.#measure(sampled, settings);
-    const slices = this.#run.allowsShortSlices ? this.#observer.slices : undefined;
-    const measured = {
-      target: this.#target,
-      store,
-      warmUp: () => this.#warmUp(steady, measure, isFirst),
-    };
+    const measured = { target: this.#target, store, warmUp: () => measurement.warmUp(measure) };
     const outcome = await withProfiler(this.#run, measured, this.#observer, () => {
       statsBefore = store.stats();
       checked?.oracle.reset();
-      return steady ? steady.measure(measure) : measureInSlices(measure, this.#workload, slices);
+      return measurement.measure(measure);
     });
     this.failure = outcome.failure;
     this.#target.checkMemory?.();
     // A run that has already failed produces a partial row with its own reason.
     if (outcome.failure === undefined) checkCompactions(store.stats());
-    const after = await settle?.(store, next?.isUnsettled || steady?.hasOnlyRead);
-    const settling = steady ? steady.charge(after, outcome.elapsedNs) : after;
+    const after = await settle?.(store, measurement.skipsSettlingAfter);
+    const settling = measurement.charge(after, outcome.elapsedNs);
     await this.#target.recover?.();
     const mayLag = checked?.promise?.name === "eventual" && this.#run.faults.length === 0;
     const wait = () => this.#waitForReplication();
@@ -403,7 +396,7 @@ class Execution {
     if (checked !== undefined) onHistory?.(this.#history.events);
     const unreadField = unread === 0 ? {} : { unread };
     const staleness = checked && { ...this.#computeStaleness(checked), ...unreadField };
-    if (steady) this.#observer.onStoreActivity?.({ ...this.#storeState.activity });
+    this.#observer.onStoreActivity?.({ ...this.#storeState.activity });
     const metadata = { statsBefore, staleness, settling, leftBytes: before?.leftBytes };
     const built = buildRunRow(this.#createRowContext(), store, outcome, metadata, unread);
     const isPartial = outcome.partial || this.#observer.signal.aborted;
@@ -413,7 +406,7 @@ class Execution {
     const incomparable =
       readsExistingRecords(this.#workload, this.#run) && describeMissedReads(built);
     const checks = results && { checks: { results }, ...(incomparable && { incomparable }) };
-    const row = { ...built, ...steady?.fields, ...checks };
+    const row = { ...built, ...measurement.fields, ...checks };
     progress.end(row);
     return row;
   }
@@ -483,12 +476,14 @@ class Execution {
     });
   }
 
-  /** Runs the time-based warm-up, if the run has one. */
-  async #warmUp(steady: SteadyRun | undefined, measure: Measure, isFirst: boolean): Promise<void> {
-    const { clients, workload } = this.#run;
-    if (steady === undefined || !workload.warmupSeconds) return;
-    this.#clients = Array.from({ length: clients }, (_, i) => this.#workload.runClient(i, clients));
-    await steady.warmUp(measure, isFirst);
+  #createMeasurement(
+    next: PlannedRun | undefined,
+    isFirst: boolean,
+    getStore: () => MeasuredStore,
+  ): Measurement {
+    const observer = this.#observer;
+    if (!this.#run.isAged) return new PlainRun(this.#run, next, this.#workload, observer.slices);
+    return new SteadyRun(this.#run, { workload: this.#workload, getStore, observer, isFirst });
   }
 
   async #measure(store: MeasuredStore, own: PhaseSettings): Promise<MeasuredOutcome> {
@@ -509,13 +504,11 @@ class Execution {
       ...splitOperations(workload, this.#workload),
       onBegin: () => this.#target.injectFaults(this.#run.detectionMs ? [] : this.#run.faults),
       getDemandNs: this.#target.getDemandNs,
-      ...(this.#clients && { runClients: this.#clients }),
       ...(workload.seconds !== undefined && { maxSeconds: workload.seconds }),
       ...own,
       ...(isLoad && createInsertRetry(this.#run)),
       ...(keepsFailed && { keepsFailed }),
       ...(spin && { spin }),
-      ...(this.#run.isAged && { toleratesPauses: true }),
       ...(status && { status }),
     };
     // Only engines support special benchmark shapes (shapes.ts) or several load generators.
@@ -557,8 +550,7 @@ class Execution {
       notFoundFails:
         this.#run.workload.dbBench === undefined &&
         !kinds.includes(OperationKind.delete) &&
-        !(this.#workload instanceof TraceWorkload && this.#workload.expectsMisses) &&
-        !this.#run.isAged,
+        !(this.#workload instanceof TraceWorkload && this.#workload.expectsMisses),
       onProgress: (now: Progress) => progress.update(withoutCosts ? { ...now, withoutCosts } : now),
       onMeasurement: () => this.#target.checked?.oracle.reset(),
       ...(watch && { watch }),

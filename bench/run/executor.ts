@@ -12,13 +12,18 @@ import type { RunTarget } from "../targets/run-target.ts";
 import type { HostContext } from "./context.ts";
 import { DriverOverheads } from "./driver-overheads.ts";
 import { DurabilityChecks } from "./durability-check.ts";
-import { awaitSingleRow, type ExecuteRun, executeOnSameDataSet, type TrialExecutor } from "./execute-run.ts";
+import {
+  awaitSingleRow,
+  type ExecuteRun,
+  executeOnSameDataSet,
+  type TrialExecutor,
+} from "./execute-run.ts";
 import { executeTrial, type LoadSource } from "./execute-trial.ts";
 import { chargeOwnDelays, type ExecuteControl } from "./generator-control.ts";
 import type { KeptStores } from "./kept-stores.ts";
 import type { RunObserver } from "./run-observer.ts";
+import { TimeSliceScheduler } from "./slices/time-slices.ts";
 import { isKeptByUser } from "./store-state.ts";
-import { TimeSliceScheduler } from "./worker/time-slices.ts";
 
 export interface ExecutorOptions {
   /** The parent of the temporary data directories. */
@@ -69,7 +74,8 @@ export function createExecutor(context: HostContext, options: ExecutorOptions): 
   // The checks start real processes, which a substitute for the trials is there to avoid.
   const hasChecks = execute === executeTrial && !isChecked;
   const prepare = async ({ runs, kept }: PlannedTrial, observer: RunObserver, isUsers = false) => {
-    if (!hasChecks) return;
+    // No substitute replaces a store that the caller has opened.
+    if (!hasChecks && !isUsers) return;
     const isKept = isUsers || stores !== undefined || isKeptByUser(kept);
     await durability.checkBefore(runs, isKept, observer);
     await overheads.measure(runs, options.dataParent, observer);

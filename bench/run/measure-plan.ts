@@ -141,7 +141,8 @@ function requestTrial(
       return { ...observer, progress };
     },
     // An interrupted run may have no metrics.
-    label: (row, i) => (row.operations === 0 && row.partial ? undefined : label(row, runs[i]!, trial)),
+    label: (row, i) =>
+      row.operations === 0 && row.partial ? undefined : label(row, runs[i]!, trial),
     onFailure(error, rowCount, observer) {
       if (stop.after !== "repeats" || !stop.retriesFailed) {
         failed.add(configuration);

@@ -4,13 +4,13 @@ import type { HistoryEvent } from "../../cluster/checking/history.ts";
 import type { RowCheck } from "../../reports/model/checks.ts";
 import type { RunFindings } from "../explain/run-explainer.ts";
 import type { SavedKey } from "../measure/checks/key-sample.ts";
-import type { SliceSummary } from "../measure/disturbance.ts";
 import type { RunOptions } from "../measure/phase.ts";
 import type { RunProgress } from "../measure/progress.ts";
 import type { Settle } from "../measure/result.ts";
 import type { LiveState, Watch } from "../measure/watch.ts";
 import type { PlannedRun, RecordChanges } from "../plan/planned-run.ts";
 import type { OnOutput } from "../system/usage.ts";
+import type { UnpausedCheck } from "./slices/unpaused-check.ts";
 
 /** Observes a run and can interrupt it. */
 export interface RunObserver {
@@ -27,9 +27,9 @@ export interface RunObserver {
    * Waits for the store's background work, such as compactions, before and after the measured part.
    */
   readonly settle?: Settle;
-  /** Divides the measured part of a run that is aged or `allowsShortSlices`. */
+  /** Lets the measured part of a run alternate with other stores. */
   readonly slices?: RunSlices;
-  /** Called after each run on an aged store. */
+  /** Called after each run. */
   readonly onStoreActivity?: (activity: StoreActivity) => void;
   /** Receives what workers write to stdout and stderr; without it, their output is dropped. */
   readonly onOutput?: OnOutput | undefined;
@@ -61,12 +61,16 @@ export interface LastWrites {
   readonly activity: StoreActivity;
 }
 
-/** Divides a measured part into slices (worker/short-slices.ts). */
+/** Divides a measured part into slices (slices/slicer.ts). */
 export interface RunSlices {
-  /** Resolves when the measured part may begin. `isShort` asks to alternate with other stores. */
+  /** Whether no other store is waiting, so that the run needs no slices. */
+  readonly isAlone: boolean;
+  /** Resolves when all stores are ready. `isShort` asks for slices of milliseconds. */
   prepare(isShort: boolean, isWriting: boolean): Promise<void>;
-  begin(countOperations: () => number): void;
-  end(elapsedNs: number): SliceSummary;
+  /** Without a check, every slice ends with a pause. */
+  begin(countOperations: () => number, check?: UnpausedCheck): void;
+  /** Returns the number of slices. */
+  end(): number;
 }
 
 /** The workload file whose steps are running, and the time that one step may take. */

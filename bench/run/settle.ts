@@ -4,7 +4,7 @@
 import type { Engine, MaybePromise } from "../../engines/engine.ts";
 import { systemClock } from "../../engines/storage/machine.ts";
 import { checkCompactions } from "../measure/background-failure.ts";
-import { CostMeter, ownProcessCounters } from "../measure/costs.ts";
+import { CostMeter, processTreeCounters, readTreeFile } from "../measure/costs.ts";
 import type { Settling } from "../measure/result.ts";
 import { systemTimer } from "../measure/timer.ts";
 import { syncFiles } from "../system/data-files.ts";
@@ -27,7 +27,7 @@ const PROCESS_COUNTERS: ProcessCounters = {
   timer: systemTimer,
   writtenBytes: readWrittenBytes,
   cpuNs() {
-    const { user, system } = ownProcessCounters.cpuUsage();
+    const { user, system } = processTreeCounters.cpuUsage();
     return 1000 * (user + system);
   },
 };
@@ -39,7 +39,7 @@ export async function settle({
   shouldStop = () => false,
   onDebt = () => {},
 }: SettleOptions): Promise<Settling> {
-  const meter = new CostMeter();
+  const meter = new CostMeter(processTreeCounters);
   const startNs = systemClock.now();
   syncFiles(dir);
   const syncedNs = systemClock.now();
@@ -61,14 +61,9 @@ export async function settle({
 }
 
 /**
- * Returns the bytes that this process has written so far; undefined if the system does not report
- * them.
+ * Returns the bytes that this process and its helpers have written so far; undefined if the system
+ * does not report them.
  */
 export function readWrittenBytes(): number | undefined {
-  try {
-    const text = new TextDecoder().decode(ownProcessCounters.files.readFileSync("/proc/self/io"));
-    return Number(/^wchar: (\d+)/m.exec(text)![1]);
-  } catch {
-    return undefined;
-  }
+  return readTreeFile(processTreeCounters, "io")("wchar");
 }

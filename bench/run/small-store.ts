@@ -8,7 +8,7 @@ import type { SharedCoreWorkload } from "../measure/shared-workload.ts";
 import type { PlannedRun } from "../plan/planned-run.ts";
 import { selectWorse } from "./crash-check.ts";
 import type { RunObserver } from "./run-observer.ts";
-import { TimeSliceScheduler } from "./worker/time-slices.ts";
+import { TimeSliceScheduler } from "./slices/time-slices.ts";
 import { executeInChildProcess } from "./worker/trial-process.ts";
 
 const RECORDS_MAX = 1000;

@@ -23,7 +23,7 @@ export interface SliceRequest {
   readonly stage: number;
   /** Whether nothing is timed, so that both versions may run at once. */
   readonly isUntimed: boolean;
-  /** The core on which the last slice ended (worker/same-core.ts). */
+  /** The core on which the last slice ended (slices/same-core.ts). */
   readonly core?: number | undefined;
 }
 

@@ -35,13 +35,6 @@ export const systemClock: Clock = {
   },
 };
 
-/** A monotonic clock with the same origin in all processes of a machine (`uv_hrtime`). */
-export const sharedClock: Clock = {
-  now(): number {
-    return Number(process.hrtime.bigint());
-  },
-};
-
 /** A second monotonic clock on a different API, used to cross-check `systemClock`. */
 export const rawClock: Clock = {
   now(): number {

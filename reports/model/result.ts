@@ -27,6 +27,7 @@ import { latencySchema, loopSchema } from "./loop.ts";
 import { protocolSchema } from "./protocol.ts";
 import { quorumAdviceSchema } from "./quorum-advice.ts";
 import { recoverySchema } from "./recovery.ts";
+import { slicesSchema } from "./slices.ts";
 import { noteSchema, storeSchema } from "./store.ts";
 import { traceIdentitySchema } from "./trace.ts";
 import { treeModelSchema } from "./tree-model.ts";
@@ -278,12 +279,12 @@ const rowSchema = z.object({
   elapsedNs: z.number(),
   /**
    * The time on which the throughput is based. For a cluster or database it leaves out the wait for
-   * the last responses; with dropped slices it is what all operations take at the speed of the
-   * other slices. Absent if it is `elapsedNs`, as in all rows of earlier releases.
+   * the last responses; if slices do not count, it is what all operations take at the speed of
+   * the rest. Absent if it is `elapsedNs`, as in all rows of earlier releases.
    */
   rateNs: z.number().positive().optional(),
-  /** In `choose` and `start`: the time slices, and how many of them other programs disturbed. */
-  slices: z.object({ count: z.int(), dropped: z.int() }).optional(),
+  /** Present if the run alternated with other stores. */
+  slices: slicesSchema.optional(),
   /** In `choose` and `start`: the warm-up, and whether its rate became steady, if that is known. */
   timedWarmup: z.object({ ms: z.number(), steady: z.boolean().optional() }).optional(),
   /** Successful operations per second; the warm-up is excluded. */
@@ -335,9 +336,7 @@ const rowSchema = z.object({
    * for other stores, and in the rows of releases that called a driver from one thread.
    */
   threads: z.int().positive().optional(),
-  /**
-   * Set if several clients ran a workload whose data depended on their number in earlier releases.
-   */
+  /** Set if several clients ran a workload whose data once depended on their number. */
   sharedData: z.literal(true).optional(),
   /** The kind of a driver's clients; absent if JavaScript ran between their operations. */
   nativeClients: z.enum(["threads", "goroutines"]).optional(),

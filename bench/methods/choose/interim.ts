@@ -2,11 +2,10 @@
 
 import { findDriverShare } from "../../../reports/analysis/driver-share.ts";
 import { P99, readMedian } from "../../../reports/analysis/metrics.ts";
-import { formatCount, formatNanoseconds, formatRate } from "../../../reports/format.ts";
+import { formatNanoseconds, formatRate } from "../../../reports/format.ts";
 import { formatDriverShare } from "../../../reports/text/driver-share-text.ts";
 import { formatPlainTable } from "../../../reports/text/table.ts";
 import { labelWorkload } from "../../../reports/text/workload-names.ts";
-import { sum } from "../../agents/merge-generators.ts";
 import { getTrialMetric } from "./choice.ts";
 import type { EngineRecord } from "./engine-record.ts";
 import { getTitle } from "./experiment.ts";
@@ -31,17 +30,4 @@ export function formatInterimTable(
   const columns = workloads.length === 1 ? ["median"] : workloads.map(labelWorkload);
   const heading = [`${metric === P99 ? "p99" : "ops/s"} so far`, ...columns, "trials"];
   return formatPlainTable({ head: heading, rows: lines });
-}
-
-/** On a quiet machine, rounding alone drops about this fraction of the slices. */
-const DROPPED_FRACTION_MIN = 0.02;
-
-/** Returns undefined if hardly any slice was dropped. */
-export function describeDisturbance(records: readonly EngineRecord[]): string | undefined {
-  const rows = records.flatMap(({ starts }) => starts.flatMap(({ rows }) => [...rows.values()]));
-  const dropped = sum(rows.map(({ slices }) => slices?.dropped ?? 0));
-  const count = sum(rows.map(({ slices }) => slices?.count ?? 0));
-  if (dropped <= DROPPED_FRACTION_MIN * count) return undefined;
-  const slices = `${formatCount(dropped)} of ${formatCount(count)} time slices`;
-  return `other programs disturbed ${slices}, which do not count for the rates`;
 }

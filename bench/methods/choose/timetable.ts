@@ -9,8 +9,8 @@ import type { Cuts, PreparedQuestion } from "./answers.ts";
 import { formatDeadlineFlag, parseDeadlineSeconds } from "./deadline.ts";
 import { estimateLoadMs, formatTime } from "./estimate.ts";
 import { buildDeadlineNote, explainDuration, explainFit, formatDuration } from "./format-timing.ts";
-import { estimateShortestMs, estimateTotalMs, fitQuestions, hasTailLimit } from "./timing.ts";
 import type { LoadDelay } from "./load-watch.ts";
+import { estimateShortestMs, estimateTotalMs, fitQuestions, hasTailLimit } from "./timing.ts";
 import { isLocal } from "./trials.ts";
 import { PROOF_ROUNDS_MAX } from "./tuning.ts";
 

@@ -23,12 +23,7 @@ import type { Deadline } from "../../run/deadline.ts";
 import { stripPlanFields } from "../../run/execute-run.ts";
 import { createExecutor, type PreparedExecutor } from "../../run/executor.ts";
 import type { RunObserver } from "../../run/run-observer.ts";
-import {
-  type Demand,
-  type Scheduler,
-  type StoppingRule,
-  stopAfter,
-} from "../../run/scheduler.ts";
+import { type Demand, type Scheduler, type StoppingRule, stopAfter } from "../../run/scheduler.ts";
 import { AgedStore } from "../../run/stores/aged-store.ts";
 import { driveTrials, type TrialRequest } from "../../run/trial-driver.ts";
 import { createMemoryGroup } from "../../run/worker/trial-process.ts";
@@ -49,9 +44,10 @@ import {
   planRound,
   type TrialSettings,
 } from "./experiment.ts";
-import { describeDisturbance, formatInterimTable } from "./interim.ts";
+import { formatInterimTable } from "./interim.ts";
 import { type LoadDelay, watchLoad } from "./load-watch.ts";
 import { SUSTAINED_SECONDS_MIN } from "./sustained-run.ts";
+import { findContradiction, useStretches } from "./unpaused.ts";
 import { toRepeatable } from "./workload.ts";
 
 export interface SideBySideOptions extends TrialSettings {
@@ -99,6 +95,8 @@ export class SideBySide {
   readonly #execute: PreparedExecutor;
   readonly #trace: OperationTrace | undefined;
   readonly #stores: ReadonlyMap<EngineRecord, AgedStore>;
+  /** The workloads whose time slices have been contradicted. */
+  readonly #unsliced = new Set<string>();
   #rounds = 0;
   /** The measured time of each workload in the next round. */
   #seconds: number;
@@ -162,7 +160,13 @@ export class SideBySide {
         ...(this.#trace === undefined && { planned: { runs: [] } }),
         demand: { group: `loads ${Math.floor(i / parallelLoads)}`, bytes: 0 },
         observe: (observer) => {
-          return watchLoad(trial.record, trial.observe!(observer), this.#options, loading, laterLoads);
+          return watchLoad(
+            trial.record,
+            trial.observe!(observer),
+            this.#options,
+            loading,
+            laterLoads,
+          );
         },
         prepare: async (observer) => {
           if (store.changes === undefined) await store.load(observer);
@@ -277,8 +281,6 @@ export class SideBySide {
   async close(): Promise<void> {
     await this.#closeLoaders();
     for (const { group } of this.records) group?.close();
-    const note = this.#options.hidesInterimTable ? undefined : describeDisturbance(this.records);
-    if (note !== undefined) this.#options.session.warn(note);
   }
 
   async #closeLoaders(): Promise<void> {
@@ -343,8 +345,22 @@ export class SideBySide {
         for (const { record, sample } of results.map(({ trial }) => trial.request)) {
           if (sample !== undefined) onSample(record, sample);
         }
+        this.#checkSlices();
       },
     });
+  }
+
+  #checkSlices(): void {
+    const { workloads, session } = this.#options;
+    for (const { name } of workloads.filter(({ name }) => !this.#unsliced.has(name))) {
+      const cause = findContradiction(listRemaining(this.records), name);
+      if (cause === undefined) continue;
+      this.#unsliced.add(name);
+      for (const record of this.records) useStretches(record, name);
+      session.warn(
+        `measuring ${workloads.length > 1 ? `${name} ` : ""}without time slices: ${cause}`,
+      );
+    }
   }
 
   async #planBriefRun({ engine }: EngineRecord): Promise<PlannedRun> {
@@ -377,7 +393,9 @@ export class SideBySide {
       return [];
     });
     const racing = all.filter(({ workload }) => isSustained || !stopped?.has(workload.name));
-    const runs = isLoad ? racing.slice(0, 1) : racing;
+    const runs = (isLoad ? racing.slice(0, 1) : racing).map((run) => {
+      return this.#unsliced.has(run.workload.name) ? { ...run, allowsShortSlices: false } : run;
+    });
     const store = this.getStore(record);
     const names = this.#options.workloads.map(({ name }) => name);
     const trial: EngineTrial = {

@@ -13,7 +13,7 @@ import type { Row } from "../../../reports/model/result.ts";
 import type { MetricVerdict } from "./comparison.ts";
 import { evaluateRunSets, type GateEvaluationOptions } from "./evaluation.ts";
 import { type InterleavedPair, runInterleaved } from "./interleaving.ts";
-import type { MeasurePair, Side } from "./round.ts";
+import type { MeasurePair, Side, TrialOptions } from "./round.ts";
 import { hasOwnLength, scaleOperations } from "./run-length.ts";
 import { type RunSet, toRunSet } from "./run-set.ts";
 import {
@@ -23,6 +23,7 @@ import {
   findSharedCore,
   requireSharedCore,
 } from "./shared-core.ts";
+import { UnpausedStretches } from "./unpaused-stretches.ts";
 import { canInterleave, type MeasuredRunOptions, runVersion } from "./versions.ts";
 
 export type RunOptions = Readonly<Record<Side, MeasuredRunOptions>>;
@@ -35,7 +36,7 @@ interface PlanOptions {
   readonly isBaseEmpty: boolean;
 }
 
-export interface MeasuringPlan {
+export interface MeasuringPlan extends Pick<TrialOptions, "fallback"> {
   readonly measure: MeasurePair;
   /** The options of each run after the first pair. */
   readonly sides: RunOptions;
@@ -51,16 +52,21 @@ export async function planMeasuring(
 ): Promise<MeasuringPlan> {
   const core = options.together && requireSharedCore();
   const hasSlices = canInterleave(given.base) && canInterleave(given.head);
-  const runPair = hasSlices ? runInterleaved : runSequentially;
+  const stretches = new UnpausedStretches();
+  const runPair: typeof runInterleaved = async (sides, order) => {
+    const pair = await (hasSlices ? runInterleaved : runSequentially)(sides, order);
+    if (pair !== undefined) stretches.add(pair);
+    return pair;
+  };
   // Without runs of base, all metrics of head count as new.
   const omitBase = (pair: Pair | undefined) =>
     pair && options.isBaseEmpty
       ? { ...pair, base: { ...pair.head, leftOut: [], metrics: [] } }
       : pair;
   const createMeasurer =
-    (sides: RunOptions): MeasurePair =>
+    (sides: RunOptions, run = runPair): MeasurePair =>
     async (order) =>
-      omitBase(toPair(await runPair(sides, order)));
+      omitBase(toPair(await run(sides, order)));
   const results = await runPair(given, ["base", "head"]);
   const first = omitBase(toPair(results));
   const rows = results === undefined ? [] : [...results.base.rows, ...results.head.rows];
@@ -94,7 +100,9 @@ export async function planMeasuring(
     hasSlices ? "" : ", since one has an older ringbench",
     sharedCore === undefined ? "" : `; they do not share a core, because ${distortion}`,
   ].join("");
-  return { measure, sides, isPaired, method };
+  const measurePlainly = keepDriverShares(first, createMeasurer(sides, runSequentially));
+  const fallback = isPaired && { fallback: { stretches, measure: measurePlainly } };
+  return { measure, sides, isPaired, method, ...fallback };
 }
 
 function explainSharingObstacle(

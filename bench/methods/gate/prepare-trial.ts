@@ -16,7 +16,7 @@ import { settleLabels } from "./external-settings.ts";
 import { planMeasuring, type RunOptions } from "./measuring-plan.ts";
 import { prepareCommand } from "./pair-command.ts";
 import { prepareModules } from "./pair-modules.ts";
-import { DECISIVE_RUNS_MIN, type MeasurePair, type Side } from "./round.ts";
+import { DECISIVE_RUNS_MIN, type MeasurePair, type Side, type TrialOptions } from "./round.ts";
 import { VersionPair } from "./version-pair.ts";
 import { Checkout, findCheckoutRoot, findRingbenchEntry } from "./versions.ts";
 
@@ -38,7 +38,7 @@ interface Setup {
   readonly signal: AbortSignal;
 }
 
-interface PreparedTrial {
+interface PreparedTrial extends Pick<TrialOptions, "fallback"> {
   readonly measure: MeasurePair;
   /** How to run the versions for a profile; undefined if one of them cannot be profiled. */
   readonly profiled?: ExplanationOptions["versions"] | undefined;
@@ -76,7 +76,7 @@ async function prepareRingbench(given: readonly string[], setup: Setup): Promise
   const options = { ...setup, args, baseArgs, env };
   const allowance = hasNewEngine ? { allowNew: true as const } : {};
   setup.warn("measuring a first pair, to check the versions and size the runs");
-  const { measure, sides, isPaired, method } = await planMeasuring(
+  const { sides, method, ...trial } = await planMeasuring(
     createRunOptions(pair.checkouts, options),
     {
       ...setup,
@@ -86,7 +86,7 @@ async function prepareRingbench(given: readonly string[], setup: Setup): Promise
   );
   if (method !== undefined) setup.warn(method);
   // The profiled runs must do the same work as the measured ones.
-  return { measure, isPaired, profiled: baseArgs && sides, notes: pair.notes, ...allowance };
+  return { ...trial, profiled: baseArgs && sides, notes: pair.notes, ...allowance };
 }
 
 async function prepareExternal(command: ExternalCommand, setup: Setup): Promise<PreparedTrial> {

@@ -35,6 +35,7 @@ import {
   type GateEvaluationOptions,
 } from "./evaluation.ts";
 import { getMetric, mergeRuns, type RunSet } from "./run-set.ts";
+import type { UnpausedStretches } from "./unpaused-stretches.ts";
 
 /**
  * The interim analyses: when each happens, as a fraction of the maximum runs, and its fraction of
@@ -81,6 +82,8 @@ export interface TrialOptions extends GateEvaluationOptions {
   readonly decidesEach?: true;
   /** Why both sides may be one version, in which case no comparison can pass. */
   readonly doubt?: string;
+  /** If the versions are interleaved: their stretches, and how to measure them run by run. */
+  readonly fallback?: { readonly stretches: UnpausedStretches; readonly measure: MeasurePair };
   readonly onAnalysis?: (analysis: InterimAnalysis) => void;
 }
 

@@ -10,6 +10,8 @@
 //     other benchmarks.
 //  3. A benchmark may be slow only after another has run, which a filter omits. If one appeared
 //     slower before the filter was applied, and has not regressed, run a round without the filter.
+//  4. If nothing has regressed in time slices, but head was worse in its stretches without a pause,
+//     start again with versions that alternate run by run.
 //
 // A false alarm requires an error in both rounds, so each round may use the square root of the
 // allowed error.
@@ -51,12 +53,19 @@ export async function runTrial(options: TrialOptions): Promise<GateEvaluation | 
   const trial = new Trial(options);
   if (!(await trial.run())) return undefined;
   const evaluation = trial.combineRounds();
-  const { doubt: reason } = options;
+  const { doubt: reason, fallback, rules, ...rest } = options;
+  const contradicted = fallback?.stretches.findContradicted(rules.minChange);
+  if (contradicted !== undefined && evaluation.verdict !== "regressed") {
+    const { isPaired: _, ...unpaired } = rules;
+    const again = await runTrial({ ...rest, rules: unpaired, measure: fallback!.measure });
+    const note = `measured again run by run: time slices favoured head in ${contradicted}`;
+    return again && { ...again, notes: [note, ...again.notes] };
+  }
   if (reason === undefined) return evaluation;
   const metrics = evaluation.metrics.map((metric): MetricVerdict => {
     if (hasRegressed(metric) || metric.isLimitOnly || metric.isNew) return metric;
-    const { runsNeeded: _, isTooNoisy: __, ...rest } = metric;
-    return { ...rest, verdict: "insufficient", reason };
+    const { runsNeeded: _, isTooNoisy: __, ...kept } = metric;
+    return { ...kept, verdict: "insufficient", reason };
   });
   return { ...evaluation, metrics, verdict: combineVerdicts(metrics, !!evaluation.hasLostRuns) };
 }

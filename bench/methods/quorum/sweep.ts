@@ -3,8 +3,8 @@
 import { hashJsonValue } from "../../../reports/model/digest.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
-import type { Session } from "../../run/benchmark.ts";
 import { planSingleRun } from "../../plan/protocol.ts";
+import type { Session } from "../../run/benchmark.ts";
 import type { LoadSource } from "../../run/execute-trial.ts";
 import { createExecutor } from "../../run/executor.ts";
 import type { Scheduler } from "../../run/scheduler.ts";
@@ -63,7 +63,8 @@ async function measureSweeps(
   return all.map((requests) => {
     const rows: (Row | undefined)[] = requests.map(() => undefined);
     for (const { trial, rows: measured } of results) {
-      if (requests.includes(trial.request)) rows[trial.request.planned.runs[0]!.index] = measured[0];
+      if (requests.includes(trial.request))
+        rows[trial.request.planned.runs[0]!.index] = measured[0];
     }
     return { rows, ...(failure !== undefined && { failure }) };
   });

@@ -8,6 +8,7 @@ import { EngineError } from "../../../engines/errors.ts";
 import { OperationKind } from "../../../workloads/workload.ts";
 import type { CoreWorkload } from "../../../workloads/ycsb/core-workload.ts";
 import { createSingleThreadError, supportsThreads } from "../../agents/generators.ts";
+import { processTreeCounters } from "../../measure/costs.ts";
 import type { StoreModule } from "../../measure/store.ts";
 import { Watch } from "../../measure/watch.ts";
 import {
@@ -56,7 +57,8 @@ export class YcsbStores {
 
   /** The stores are closed with the session. */
   constructor(plan: YcsbPlan, options: StoreOptions, session: Session) {
-    this.watch = new Watch(session.clock);
+    const isEngine = plan.runs[0].run.target === "engine";
+    this.watch = new Watch(session.clock, isEngine ? processTreeCounters : undefined);
     this.#plan = plan;
     this.#options = options;
     this.#session = session;

@@ -1,9 +1,9 @@
 // A store that outlives its trials. Another process loads it, each trial ends with `kill -9`, and
 // the next one reopens it.
 
+import type { Row } from "../../../reports/model/result.ts";
 import { SILENT_PROGRESS } from "../../measure/progress.ts";
 import { InvalidRowError } from "../../measure/result.ts";
-import type { Row } from "../../../reports/model/result.ts";
 import type {
   KeptFolder,
   PlannedRun,
@@ -76,7 +76,8 @@ export class AgedStore implements TrialStore {
    * Call it after a trial.
    *
    * @param reopening `skip` and `extra` are for a new store. It was closed before the trial, and
-   *        lacked the logs and dead records that writes leave, so only an extra process can time it.
+   *        lacked the logs and dead records that writes leave, so only an extra process can
+   *        time it.
    */
   async measureFiles(
     reopening: "by-trial" | "extra" | "skip",

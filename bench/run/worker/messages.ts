@@ -29,5 +29,5 @@ export interface SerializedError {
 
 export type WorkerResponse =
   | { readonly kind: "note"; readonly note: unknown }
-  | { readonly kind: "done"; readonly answer: object }
+  | { readonly kind: "done"; readonly answer: object; readonly helpers: readonly number[] }
   | { readonly kind: "failed"; readonly error: SerializedError };

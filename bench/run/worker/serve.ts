@@ -26,10 +26,14 @@ export function readTask<Task>(): Task {
   return task;
 }
 
-/** @param onInterrupt called to end the current request early */
+/**
+ * @param onInterrupt called to end the current request early
+ * @param listHelpers returns the processes that are to be suspended with this one
+ */
 export function serveRequests<Requests extends RequestMap<Requests>>(
   handlers: Handlers<Requests>,
   onInterrupt: () => void = () => {},
+  listHelpers: () => readonly number[] = () => [],
 ): void {
   process.on("message", async (request: WorkerRequest) => {
     if (request.kind === "interrupt") {
@@ -39,7 +43,8 @@ export function serveRequests<Requests extends RequestMap<Requests>>(
     let response: WorkerResponse;
     try {
       const { kind, ask: args } = request as { readonly kind: keyof Requests; readonly ask: never };
-      response = { kind: "done", answer: await handlers[kind](args) };
+      const answer = await handlers[kind](args);
+      response = { kind: "done", answer, helpers: listHelpers() };
     } catch (error) {
       const { name, code, message, file, offset } = error as Error & Record<string, never>;
       response = { kind: "failed", error: { name, code, message, file, offset } };

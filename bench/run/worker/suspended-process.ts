@@ -1,9 +1,10 @@
 // The runner's side of a worker process that is suspended except while it serves a request.
 //
 // Invariants:
-//  I1. After its first request, the process is stopped (SIGSTOP), including all threads of its
-//      engine, whenever no request is in progress.
+//  I1. After its first request, the process is stopped (SIGSTOP), including all threads and helper
+//      processes of its engine, whenever no request is in progress.
 //  I2. However the process ends, the current request and all later requests are settled.
+//  I3. The helpers end with the process.
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { fileURLToPath } from "node:url";
@@ -12,7 +13,8 @@ import { EngineError, type EngineErrorCode } from "../../../engines/errors.ts";
 import { WorkloadError, type WorkloadErrorCode } from "../../../workloads/errors.ts";
 import { createChildEnvironment } from "../../system/child-environment.ts";
 import type { MemoryGroup } from "../../system/memory-group.ts";
-import { killOnExit } from "../../system/reaper.ts";
+import { listDescendantsOf, signalAll } from "../../system/process-tree.ts";
+import { killOnExit, removeOnExit } from "../../system/reaper.ts";
 import type { OnOutput } from "../../system/usage.ts";
 import {
   type RequestMap,
@@ -35,12 +37,16 @@ interface SuspendedProcessOptions {
   /** The cgroup that limits the process's memory. Default: no limit. */
   readonly group?: MemoryGroup | undefined;
   readonly onOutput?: OnOutput | undefined;
+  /** Whether the processes that it starts are its helpers, unlike servers. Default: false. */
+  readonly hasHelpers?: boolean;
 }
 
 export class SuspendedProcess<Requests extends RequestMap<Requests>> {
   readonly #child: ChildProcess;
   readonly #options: SuspendedProcessOptions;
   readonly #exited: Promise<void>;
+  /** The helpers at the last response, each with the function that cancels its removal. */
+  readonly #helpers = new Map<number, () => void>();
   #onResponse: (response: WorkerResponse) => void = () => {};
   #exitError: Error | undefined;
   #stderrTail = "";
@@ -70,6 +76,10 @@ export class SuspendedProcess<Requests extends RequestMap<Requests>> {
       options.onOutput?.("stderr", text);
     });
     child.on("message", (response: WorkerResponse) => this.#onResponse(response));
+    child.on("exit", () => {
+      if (options.hasHelpers) this.#signal("SIGKILL");
+      this.#setHelpers([]);
+    });
     child.on("error", (error) => this.#fail(error.message));
     this.#exited = new Promise((resolve) => {
       child.on("close", (code, signal) => {
@@ -89,10 +99,11 @@ export class SuspendedProcess<Requests extends RequestMap<Requests>> {
     onNote: (note: unknown) => void = () => {},
   ): Promise<Requests[Kind]["answer"]> {
     if (this.#exitError !== undefined) throw this.#exitError;
-    this.#child.kill("SIGCONT");
+    this.#signal("SIGCONT");
     try {
       return await new Promise((resolve, reject) => {
         this.#onResponse = (response) => {
+          if (response.kind === "done") this.#setHelpers(response.helpers);
           if (response.kind === "note") onNote(response.note);
           else if (response.kind === "done") resolve(response.answer);
           else reject(restoreError(response.error));
@@ -105,7 +116,7 @@ export class SuspendedProcess<Requests extends RequestMap<Requests>> {
       });
     } finally {
       this.#onResponse = () => {};
-      if (this.#exitError === undefined) this.#child.kill("SIGSTOP");
+      if (this.#exitError === undefined) this.#signal("SIGSTOP");
     }
   }
 
@@ -116,9 +127,31 @@ export class SuspendedProcess<Requests extends RequestMap<Requests>> {
 
   /** Kills the process as a crash would. Resolves when it has exited. */
   kill(): Promise<void> {
+    const { pid, exitCode, signalCode } = this.#child;
+    const isRunning = pid !== undefined && exitCode === null && signalCode === null;
+    // The current request may have started further helpers.
+    if (isRunning && this.#options.hasHelpers) this.#setHelpers(listDescendantsOf(pid));
     if (this.#exitError === undefined) this.#finish("the worker process was killed");
     this.#child.kill("SIGKILL");
     return this.#exited;
+  }
+
+  /** The process group has the helpers, except those that have left it, as a daemon does. */
+  #signal(signal: NodeJS.Signals): void {
+    const { pid } = this.#child;
+    if (pid === undefined) return;
+    signalAll(this.#options.hasHelpers ? [-pid, ...this.#helpers.keys()] : [pid], signal);
+  }
+
+  #setHelpers(pids: readonly number[]): void {
+    for (const [pid, cancel] of this.#helpers) {
+      if (pids.includes(pid)) continue;
+      cancel();
+      this.#helpers.delete(pid);
+    }
+    for (const pid of pids) {
+      if (!this.#helpers.has(pid)) this.#helpers.set(pid, removeOnExit({ kind: "process", pid }));
+    }
   }
 
   #fail(cause: string): void {

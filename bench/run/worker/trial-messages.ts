@@ -41,13 +41,9 @@ export interface TrialRequests {
   readonly next: {
     /**
      * The arguments. If `isAlone`, no other trial is waiting, so the run may finish in this slice.
-     * `core` is the one on which the last slice of any trial ended. `sentNs` is of `sharedClock`.
+     * `core` is the one on which the last slice of any trial ended.
      */
-    readonly ask: {
-      readonly isAlone: boolean;
-      readonly core?: number | undefined;
-      readonly sentNs: number;
-    };
+    readonly ask: { readonly isAlone: boolean; readonly core?: number | undefined };
     /**
      * The response. Without `done`, the run continues in the next slice. With `done` but without a
      * row, the trial has finished.

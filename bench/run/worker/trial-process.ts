@@ -3,7 +3,6 @@
 // between.
 
 import path from "node:path";
-import { sharedClock } from "../../../engines/storage/machine.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { systemTimer } from "../../measure/timer.ts";
 import type { KeptFolder, PlannedTrial } from "../../plan/planned-run.ts";
@@ -14,8 +13,8 @@ import type { GateLink } from "../../system/gate-link.ts";
 import { MemoryGroup } from "../../system/memory-group.ts";
 import { evictFromPageCache } from "../cold.ts";
 import type { RunObserver } from "../run-observer.ts";
+import type { TimeSliceScheduler } from "../slices/time-slices.ts";
 import { StepWatchdog } from "./step-watchdog.ts";
-import type { TimeSliceScheduler } from "./time-slices.ts";
 import { dispatchRunNote, isEngineLike, type RunNote, type TrialTask } from "./trial-messages.ts";
 import { TrialWorker } from "./trial-worker.ts";
 
@@ -87,7 +86,7 @@ export async function* executeInChildProcess(
     await prepare?.();
     const args = { isAlone: isAlone || !isSliced(trial), core };
     return watchdog.supervise((onNote) => {
-      return worker.next({ ...args, sentNs: sharedClock.now() }, (note) => {
+      return worker.next(args, (note) => {
         onNote(note as RunNote);
         dispatchRunNote(note as RunNote, observer);
       });

@@ -5,18 +5,18 @@
 import assert from "node:assert";
 import fs from "node:fs";
 import v8 from "node:v8";
-import { sharedClock } from "../../../engines/storage/machine.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { describeStepError } from "../../measure/steps/step-error.ts";
 import { Watch } from "../../measure/watch.ts";
 import { DataDir } from "../../system/data-dir.ts";
+import { adoptOrphans, listDescendants, signalAll } from "../../system/process-tree.ts";
 import { hasWorkloadFile } from "../../system/workload-file.ts";
 import { compareRecords } from "../crash-check.ts";
 import { executeRealTimeTrial, TARGETS } from "../execute-run.ts";
 import type { CrashVerdict, LastWrites } from "../run-observer.ts";
-import { findCore, moveToCore } from "./same-core.ts";
+import { findCore, moveToCore } from "../slices/same-core.ts";
+import { Slicer } from "../slices/slicer.ts";
 import { describeUncaughtErrors, readTask, sendNote, serveRequests } from "./serve.ts";
-import { Slicer } from "./slicer.ts";
 import {
   createForwardingObserver,
   isEngineLike,
@@ -28,7 +28,9 @@ const { start: trial, dataParent, tls, allowsCommands = false, crashFile } = rea
 const interrupt = new AbortController();
 const { signal } = interrupt;
 const slicer = new Slicer(trial.kept?.dir ?? dataParent, signal, trial.runs[0]);
-const { time, settle, slices } = slicer;
+const { time, settle } = slicer;
+const isEngine = trial.runs[0]!.target === "engine";
+if (isEngine) adoptOrphans();
 await slicer.rehearse();
 const forwarder = createForwardingObserver(sendNote);
 const observer = {
@@ -36,13 +38,13 @@ const observer = {
   signal,
   progress: slicer.wrapProgress(forwarder.progress),
   // A database server's background work cannot be observed from here, so do not wait for it.
-  ...(isEngineLike(trial) && trial.runs[0]!.store === undefined && { settle, slices }),
+  ...(isEngineLike(trial) && trial.runs[0]!.store === undefined && { settle, slices: slicer }),
   ...(crashFile !== undefined && {
     onCrashCheck: (verdicts: readonly CrashVerdict[]) => sendNote({ kind: "crash", verdicts }),
-    // Both calls are synchronous, so no timer of the engine can save its writes in between.
+    // These calls are synchronous, so no timer of the engine can save its writes in between.
     crash(writes: LastWrites): never {
       fs.writeFileSync(crashFile, v8.serialize(writes));
-      process.kill(process.pid, "SIGKILL");
+      signalAll([...(isEngine ? listDescendants() : []), process.pid], "SIGKILL");
       assert.fail("the process has survived SIGKILL");
     },
   }),
@@ -61,11 +63,10 @@ let next: Promise<{ readonly row?: Row }> | undefined;
 
 serveRequests<TrialRequests>(
   {
-    next: async ({ isAlone, core, sentNs }) => {
-      const lateNs = sharedClock.now() - sentNs;
+    next: async ({ isAlone, core }) => {
       if (!isAlone) moveToCore(core);
       next ??= rows.next().then(({ value }) => (value === undefined ? {} : { row: value }));
-      const sliced = await slicer.run(next, isAlone, lateNs);
+      const sliced = await slicer.run(next, isAlone);
       if (sliced !== undefined) next = undefined;
       return { ...sliced, core: findCore() };
     },
@@ -86,4 +87,5 @@ serveRequests<TrialRequests>(
     },
   },
   () => interrupt.abort(),
+  isEngine ? listDescendants : undefined,
 );

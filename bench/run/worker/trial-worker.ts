@@ -79,7 +79,8 @@ export class TrialWorker {
       runs: remaining.length > 0 ? remaining : runs,
       rehearsal: rehearsal.filter(({ workload }) => isAhead(workload.name)),
     };
-    const options = { group: this.#group, onOutput: this.#observer.onOutput };
+    const hasHelpers = runs[0]!.target === "engine";
+    const options = { group: this.#group, onOutput: this.#observer.onOutput, hasHelpers };
     return new SuspendedProcess(CHILD_ENTRY, { ...this.#task, start }, options);
   }
 

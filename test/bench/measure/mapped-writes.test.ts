@@ -7,7 +7,7 @@ import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
 import { createProcessCounters } from "../../../bench/measure/process-costs.ts";
 import { readWrittenBytes } from "../../../bench/run/settle.ts";
-import { Slicer } from "../../../bench/run/worker/slicer.ts";
+import { Slicer } from "../../../bench/run/slices/slicer.ts";
 import { waitForFirstLine } from "../../../bench/stores/process-cluster.ts";
 import { openEngine } from "../../../engines/public.ts";
 import { nodeFileSystem } from "../../../engines/storage/machine.ts";

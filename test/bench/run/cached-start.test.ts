@@ -6,7 +6,7 @@ import path from "node:path";
 import { expect, test, vi } from "vitest";
 import { SILENT_PROGRESS } from "../../../bench/measure/progress.ts";
 import { awaitSingleRow } from "../../../bench/run/execute-run.ts";
-import { TimeSliceScheduler } from "../../../bench/run/worker/time-slices.ts";
+import { TimeSliceScheduler } from "../../../bench/run/slices/time-slices.ts";
 import { executeInChildProcess } from "../../../bench/run/worker/trial-process.ts";
 import { readIntoPageCache } from "../../../bench/system/data-files.ts";
 import { Random } from "../../../workloads/random.ts";

@@ -6,7 +6,7 @@ import { SILENT_PROGRESS } from "../../../bench/measure/progress.ts";
 import { systemTimer } from "../../../bench/measure/timer.ts";
 import type { PlannedRun } from "../../../bench/plan/planned-run.ts";
 import { awaitSingleRow } from "../../../bench/run/execute-run.ts";
-import { TimeSliceScheduler } from "../../../bench/run/worker/time-slices.ts";
+import { TimeSliceScheduler } from "../../../bench/run/slices/time-slices.ts";
 import { executeInChildProcess } from "../../../bench/run/worker/trial-process.ts";
 import { canLimitMemory } from "../../../bench/system/memory-group.ts";
 import { systemClock } from "../../../engines/storage/machine.ts";

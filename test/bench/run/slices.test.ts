@@ -51,7 +51,10 @@ beforeAll(() => {
 
 afterAll(() => fs.rmSync(dir, { recursive: true, force: true }));
 
-/** Expects that reads never overlapped. Returns the number of switches between engines. */
+/**
+ * Expects that reads never overlapped. Returns the number of switches between engines, which is 1
+ * without slices. A disturbed run may have only two slices (slices/unpaused-check.ts).
+ */
 function countEngineSwitches(): number {
   const lines = fs.readFileSync(log, "utf8").trim().split("\n");
   fs.rmSync(log);
@@ -80,7 +83,7 @@ test("`engines` alternates between engines, and never runs two at once", async (
     // Each engine is timed only during its own slices.
     expect(elapsedNs).toBeGreaterThan(OPERATIONS * READ_MS * 1e6);
   }
-  expect(countEngineSwitches()).toBeGreaterThanOrEqual(4);
+  expect(countEngineSwitches()).toBeGreaterThan(1);
 });
 
 test("`run` alternates between engines, and never runs two at once", async () => {
@@ -91,7 +94,7 @@ test("`run` alternates between engines, and never runs two at once", async () =>
   fs.writeFileSync(file, `engine: ${engines}\ndurability: memory\nworkload: ${workload}\n`);
   const { exit } = await cli("run", file, "--out", path.join(dir, "out"), "--json");
   expect(exit).toBe(0);
-  expect(countEngineSwitches()).toBeGreaterThanOrEqual(4);
+  expect(countEngineSwitches()).toBeGreaterThan(1);
 });
 
 test("an engine whose process dies is reported, and the other engines continue", async () => {

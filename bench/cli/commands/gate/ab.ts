@@ -164,6 +164,7 @@ async function compareVersions(
   const {
     notes,
     profiled,
+    fallback,
     isPaired = flags.together,
     ...trial
   } = await prepareTrial(benchmark, setup);
@@ -173,6 +174,9 @@ async function compareVersions(
     rules: { ...evaluationSettings.rules, ...(isPaired && { isPaired }) },
     maxRuns,
     measure: withProgress(trial.measure, display, maxRuns),
+    ...(fallback && {
+      fallback: { ...fallback, measure: withProgress(fallback.measure, display, maxRuns) },
+    }),
     onAnalysis: (interim) => display.warn(formatInterimResult(interim)),
   });
   display.clear();

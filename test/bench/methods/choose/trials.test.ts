@@ -135,7 +135,7 @@ test("progress names the engine that is loaded, and then each trial", () => {
 });
 
 test("reuses a store that an earlier command kept, without loading it again", async () => {
-  const { changes } = run.records[0]!;
+  const { changes } = run.getStore(run.records[0]!);
   const kept = { dir: path.join(dir, "hashlog"), changes: changes! };
   const shown: string[] = [];
   const later = new SideBySide({

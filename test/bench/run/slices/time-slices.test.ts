@@ -1,7 +1,7 @@
 // Goal: measurements that share a machine get fair time slices, in no fixed order.
 
 import { expect, test } from "vitest";
-import { TimeSliceScheduler } from "../../../../bench/run/worker/time-slices.ts";
+import { TimeSliceScheduler } from "../../../../bench/run/slices/time-slices.ts";
 import { yieldToEventLoop } from "../../../../engines/storage/machine.ts";
 import { Random } from "../../../../workloads/random.ts";
 

@@ -3,12 +3,12 @@
 //
 //  1. The first slice ends when the measured part begins, so that all stores have loaded their
 //     records before any store is measured.
-//  2. Later slices are short, because the speed of a machine varies within a tenth of a second. A
-//     slice with writes is longer and ends with a sync, which is charged to that store. Otherwise
-//     the kernel would write back the suspended process's pages at the expense of the other stores.
-//  3. After the last slice, the store finishes its deferred background work.
-//
-// On an aged store, or beside another version, short-slices.ts replaces step 2.
+//  2. Later slices are short, because the speed of a machine varies within a tenth of a second.
+//     Unless they last only milliseconds, a slice with writes ends with a sync, which is charged to
+//     that store. Otherwise the kernel would write back the suspended process's pages at the
+//     expense of the other stores.
+//  3. A run skips the pauses that its check forbids (unpaused-check.ts).
+//  4. After the last slice, the store finishes its deferred background work.
 
 import { systemClock } from "../../../engines/storage/machine.ts";
 import { describePendingCompaction } from "../../../reports/format.ts";
@@ -19,16 +19,31 @@ import { StoppableClock } from "../../measure/stopwatch.ts";
 import { systemTimer } from "../../measure/timer.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
 import { syncFiles } from "../../system/data-files.ts";
+import { readProcFile } from "../../system/process-tree.ts";
+import type { RunSlices } from "../run-observer.ts";
 import { readWrittenBytes, settle } from "../settle.ts";
 import { getDrainableDebtBytes } from "../until-idle.ts";
-import { ShortSlices } from "./short-slices.ts";
+import type { Counts, UnpausedCheck } from "./unpaused-check.ts";
 
-const READ_SLICE_NS = 2e8;
-const WRITE_SLICE_NS = 2e9;
+const LONG_SLICE_NS = { reading: 2e8, writing: 2e9 };
+/**
+ * Shorter slices are more precise, but each costs an engine with background threads about 5 ms. A
+ * load loop adds up to 8 ms before it pauses.
+ */
+const SHORT_SLICE_NS = { reading: 7e6, writing: 25e6 };
+/** Linux writes pages back after 30 s (`dirty_expire_centisecs`), in whichever slice that falls. */
+const DIRTY_NS_MAX = 20e9;
 /** A store that only reads may still write a few lines to its own log. */
 const WRITTEN_BYTES_MIN = 4096;
 
-export class Slicer {
+/** The measured part of a run. */
+interface SlicedPart {
+  readonly readCounts: () => Counts;
+  readonly check: UnpausedCheck | undefined;
+  sliceCount: number;
+}
+
+export class Slicer implements RunSlices {
   /**
    * Reference clocks that give a lower and an upper bound for the time measured by `time`. `lower`
    * stops just before `time` pauses and starts just after it resumes, and `upper` does the
@@ -37,19 +52,17 @@ export class Slicer {
   readonly #reference = { lower: new StoppableClock(), upper: new StoppableClock() };
   /** The measurement's clock and timer, which are paused between slices. */
   readonly time = new PausableTime(systemClock, systemTimer, this.#reference);
-  readonly slices = new ShortSlices({
-    time: this.time,
-    isAlone: () => this.#isAlone,
-    pause: (onPaused) => this.#pause(onPaused),
-  });
+  isAlone = true;
   readonly #dir: string;
   readonly #signal: AbortSignal;
   readonly #isKilled: boolean;
-  readonly #hasShortSlices: boolean;
-  #isMeasuring = false;
-  #isAlone = true;
+  /** Undefined for long slices. */
+  #shortSliceNs: number | undefined;
+  #part: SlicedPart | undefined;
   #cancel = () => {};
   #onPaused = () => {};
+  #sliceStartNs = 0;
+  #syncedNs = systemClock.now();
   /** The bytes that the process had written at the start of the slice. */
   #sliceFromBytes: number | undefined;
   /** The bytes that the process had written after the last `settle`. */
@@ -64,33 +77,23 @@ export class Slicer {
    * @param run the first run. The engine of an aged store will be killed rather than closed, so
    *        all its writes must be flushed to its files.
    */
-  constructor(
-    dir: string,
-    signal: AbortSignal,
-    run: Pick<PlannedRun, "isAged" | "allowsShortSlices"> = {},
-  ) {
+  constructor(dir: string, signal: AbortSignal, run: Pick<PlannedRun, "isAged"> = {}) {
     this.#dir = dir;
     this.#signal = signal;
     this.#isKilled = run.isAged === true;
-    this.#hasShortSlices = this.#isKilled || run.allowsShortSlices === true;
   }
 
   /**
    * Lets the work run for one slice, or to completion if no other store is waiting (`isAlone`).
    * Resolves to undefined if the work is not finished yet.
    */
-  run<T>(
-    work: Promise<T>,
-    isAlone: boolean,
-    lateNs = 0,
-  ): Promise<{ readonly done: T } | undefined> {
-    this.#isAlone = isAlone;
+  run<T>(work: Promise<T>, isAlone: boolean): Promise<{ readonly done: T } | undefined> {
+    this.isAlone = isAlone;
     const paused = new Promise<undefined>((resolve) => {
       this.#onPaused = () => resolve(undefined);
     });
     this.#resume();
-    this.slices.resume(lateNs);
-    if (this.#isMeasuring) this.#endAfter(READ_SLICE_NS, systemClock.now());
+    if (this.#part !== undefined) this.#beginSlice(this.#part);
     return Promise.race([work.then((done) => ({ done })), paused]);
   }
 
@@ -100,16 +103,32 @@ export class Slicer {
     this.#resume();
   }
 
-  /** Wraps `progress` so that the slicer is notified when a measured part begins. */
+  async prepare(isShort: boolean, isWriting: boolean): Promise<void> {
+    this.#shortSliceNs = isShort ? SHORT_SLICE_NS[isWriting ? "writing" : "reading"] : undefined;
+    await this.#pause(() => this.#isWritebackNear());
+    await new Promise<void>((resolve) => this.time.nextTurn(resolve));
+  }
+
+  begin(countOperations: () => number, check?: UnpausedCheck): void {
+    const startNs = this.time.now();
+    const readCounts = () => ({ operations: countOperations(), ns: this.time.now() - startNs });
+    this.#part = { readCounts, check, sliceCount: 0 };
+    this.#beginSlice(this.#part);
+  }
+
+  end(): number {
+    const count = this.#part?.sliceCount ?? 0;
+    this.#part = undefined;
+    this.#resume();
+    return count;
+  }
+
+  /** Wraps `progress` so that a long wait for compactions is reported under the run's label. */
   wrapProgress(progress: RunProgress): RunProgress {
     const begin: RunProgress["begin"] = (label, isTimed) => {
       progress.begin(label, isTimed);
       this.#reportDebt = (bytes) =>
         progress.reportSkipped(`${label}: ${describePendingCompaction(bytes)}`);
-      if (isTimed && this.#hasShortSlices) this.slices.reset();
-      if (!isTimed || this.#hasShortSlices) return;
-      this.#isMeasuring = true;
-      this.#endAfter(0, systemClock.now() - WRITE_SLICE_NS);
     };
     return { ...progress, begin };
   }
@@ -119,7 +138,6 @@ export class Slicer {
    * next run. Call after loading and after each measured part.
    */
   readonly settle: Settle = async (engine, isUnsettled = false) => {
-    this.#isMeasuring = false;
     this.#resume();
     // At durability `memory`, an engine may not have written anything yet.
     const isInMemory = this.#isKilled && engine.durability === "memory";
@@ -136,6 +154,7 @@ export class Slicer {
     });
     const syncNs = this.#syncNs + settling.syncNs;
     this.#syncNs = 0;
+    this.#syncedNs = systemClock.now();
     this.#settledBytes = readWrittenBytes();
     return { ...settling, syncNs };
   };
@@ -151,20 +170,43 @@ export class Slicer {
     this.#reference.lower.start();
   }
 
-  #endAfter(delayNs: number, startNs: number): void {
-    if (this.#isAlone) return;
-    this.#sliceFromBytes = readWrittenBytes();
-    this.#cancel = systemTimer.after(delayNs, () => void this.#end(startNs));
+  #beginSlice(part: SlicedPart): void {
+    part.sliceCount++;
+    this.#sliceStartNs = systemClock.now();
+    if (this.#shortSliceNs === undefined) this.#sliceFromBytes = readWrittenBytes();
+    this.#scheduleEnd(part);
   }
 
-  async #end(startNs: number): Promise<void> {
-    const remainingNs = startNs + WRITE_SLICE_NS - systemClock.now();
-    const isWriting = hasWrittenSince(this.#sliceFromBytes);
-    if (isWriting && remainingNs > 0) {
-      this.#cancel = systemTimer.after(remainingNs, () => void this.#end(startNs));
+  #scheduleEnd(part: SlicedPart): void {
+    const delayNs = this.#shortSliceNs ?? LONG_SLICE_NS.reading;
+    this.#cancel = systemTimer.after(delayNs, () => void this.#endSlice(part));
+  }
+
+  async #endSlice(part: SlicedPart): Promise<void> {
+    const { check, readCounts } = part;
+    const isLong = this.#shortSliceNs === undefined;
+    const isWriting = isLong && hasWrittenSince(this.#sliceFromBytes);
+    const isOver = !isWriting || systemClock.now() - this.#sliceStartNs >= LONG_SLICE_NS.writing;
+    const mayPause = check?.mayPause(readCounts()) ?? true;
+    if (!isOver || !mayPause) {
+      this.#scheduleEnd(part);
       return;
     }
-    await this.#pause(() => isWriting);
+    await this.#pause(() => {
+      check?.onPause(readCounts());
+      return isLong ? isWriting : this.#isWritebackNear();
+    });
+  }
+
+  /**
+   * Returns whether the kernel will soon write dirty pages, which would slow a rival down while
+   * this process is suspended. The names are those of mm/vmstat.c.
+   */
+  #isWritebackNear(): boolean {
+    if (systemClock.now() - this.#syncedNs > DIRTY_NS_MAX) return true;
+    const text = readProcFile("vmstat");
+    const read = (name: string) => Number(new RegExp(`^${name} (\\d+)`, "m").exec(text)?.[1]);
+    return read("nr_dirty") > 0.75 * read("nr_dirty_background_threshold");
   }
 
   async #pause(shouldSync: () => boolean): Promise<void> {
@@ -178,7 +220,8 @@ export class Slicer {
   #sync(): void {
     const startNs = systemClock.now();
     syncFiles(this.#dir);
-    this.#syncNs += systemClock.now() - startNs;
+    this.#syncedNs = systemClock.now();
+    this.#syncNs += this.#syncedNs - startNs;
   }
 }
 

@@ -1,8 +1,7 @@
 import fs from "node:fs";
 import path from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { SILENT_PROGRESS } from "../../../../bench/measure/progress.ts";
-import { Slicer } from "../../../../bench/run/worker/slicer.ts";
+import { Slicer } from "../../../../bench/run/slices/slicer.ts";
 import { memoryModule } from "../../../../engines/memory/memory.ts";
 import { systemClock } from "../../../../engines/storage/machine.ts";
 import { inTempDir } from "../../../engines/support/stores.ts";
@@ -16,7 +15,7 @@ test("syncs between slices count towards the store's settling time", async () =>
   await inTempDir(async (dir) => {
     const slicer = new Slicer(dir, AbortSignal.abort());
     const slice = slicer.run(new Promise(() => {}), false);
-    slicer.wrapProgress(SILENT_PROGRESS).begin("run", true);
+    slicer.begin(() => 0);
     fs.writeFileSync(path.join(dir, "log"), new Uint8Array(8192));
     const sync = vi.spyOn(fs, "fdatasyncSync").mockImplementationOnce(() => {
       const endNs = systemClock.now() + SYNC_NS;
@@ -44,9 +43,10 @@ test("a slice that expires in a compaction does not stop the next run's clock", 
     const compaction = Promise.withResolvers<void>();
     const first = slicer.run(compaction.promise, false);
     const stopTracking = slicer.time.trackInFlight(() => Number.POSITIVE_INFINITY);
-    slicer.wrapProgress(SILENT_PROGRESS).begin("compact", true);
-    await vi.advanceTimersByTimeAsync(100);
+    slicer.begin(() => 0);
+    await vi.advanceTimersByTimeAsync(300);
     stopTracking();
+    slicer.end();
     const { supports } = memoryModule;
     await slicer.settle({ supports, durability: "os", stats: () => ({}), flush: () => {} }, true);
     compaction.resolve();

@@ -1,6 +1,6 @@
 import fs from "node:fs";
 import { expect, test } from "vitest";
-import { findCore, moveToCore } from "../../../../bench/run/worker/same-core.ts";
+import { findCore, moveToCore } from "../../../../bench/run/slices/same-core.ts";
 import { hasProc } from "../../../skips/skips.ts";
 
 function readStatus(name: string): string {

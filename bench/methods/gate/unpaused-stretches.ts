@@ -1,0 +1,37 @@
+// Checks what interleaved versions have measured against their stretches without a pause. A single
+// run finds only a large contradiction (run/slices/unpaused-check.ts), but all pairs together also
+// find a small one.
+
+import { compare } from "../../../reports/analysis/compare.ts";
+import { geometricMean } from "../../../reports/analysis/ranking.ts";
+import type { Result } from "../../../reports/model/result.ts";
+import { LIKELY_ALPHA } from "./comparison.ts";
+
+type Side = "base" | "head";
+
+export class UnpausedStretches {
+  /** By benchmark and side: the rate without a pause over the reported one, in each pair. */
+  readonly #ratios = new Map<string, Record<Side, Map<number, number>>>();
+  #pairCount = 0;
+
+  add(pair: Readonly<Record<Side, Pick<Result, "rows">>>): void {
+    this.#pairCount++;
+    for (const side of ["base", "head"] as const) {
+      const rows = pair[side].rows.filter((row) => row.slices?.unpausedOpsPerSec && row.opsPerSec);
+      for (const [name, repeats] of Map.groupBy(rows, (it) => `${it.engine} ${it.benchmark}`)) {
+        const ratios = this.#ratios.get(name) ?? { base: new Map(), head: new Map() };
+        this.#ratios.set(name, ratios);
+        const values = repeats.map((row) => row.slices!.unpausedOpsPerSec! / row.opsPerSec);
+        ratios[side].set(this.#pairCount, geometricMean(values));
+      }
+    }
+  }
+
+  /** Returns a benchmark in which head is worse without a pause than the slices have shown. */
+  findContradicted(minChange: number): string | undefined {
+    const options = { margin: minChange, errorRate: LIKELY_ALPHA / this.#ratios.size };
+    return [...this.#ratios].find(([, { base, head }]) => {
+      return compare(head, base, options).verdict === "worse";
+    })?.[0];
+  }
+}

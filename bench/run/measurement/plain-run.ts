@@ -1,0 +1,76 @@
+// Measures a run in one phase, which includes its warm-up, and charges it for all postponed work.
+
+import { formatRate } from "../../../reports/format.ts";
+import type { Row } from "../../../reports/model/result.ts";
+import { createNote } from "../../../reports/model/row-notes.ts";
+import { OperationKind, type Workload } from "../../../workloads/workload.ts";
+import type { Settling } from "../../measure/result.ts";
+import type { MeasuredOutcome } from "../../measure/shared-workload.ts";
+import type { PlannedRun } from "../../plan/planned-run.ts";
+import { splitOperations } from "../phase-settings.ts";
+import type { RunSlices } from "../run-observer.ts";
+import { computeOpsPerSec, UnpausedCheck } from "../slices/unpaused-check.ts";
+import type { Measure, Measurement } from "./measurement.ts";
+
+export class PlainRun implements Measurement {
+  readonly fields: Pick<Row, "slices"> = {};
+  readonly skipsSettlingBefore: boolean;
+  readonly skipsSettlingAfter: boolean;
+  readonly #run: PlannedRun;
+  readonly #workload: Workload;
+  readonly #slices: RunSlices | undefined;
+
+  /** @param next the following run, which may need to start with compactions in progress */
+  constructor(
+    run: PlannedRun,
+    next: PlannedRun | undefined,
+    workload: Workload,
+    slices: RunSlices | undefined,
+  ) {
+    this.skipsSettlingBefore = run.isUnsettled === true;
+    this.skipsSettlingAfter = next?.isUnsettled === true;
+    this.#run = run;
+    this.#workload = workload;
+    this.#slices = slices;
+  }
+
+  async warmUp(): Promise<void> {}
+
+  async measure(measure: Measure): Promise<MeasuredOutcome> {
+    const slices = this.#slices;
+    if (slices === undefined || slices.isAlone) return measure({});
+    const { workload, allowsShortSlices } = this.#run;
+    const { read, scan } = OperationKind;
+    const isWriting = this.#workload.kinds.some((kind) => kind !== read && kind !== scan);
+    await slices.prepare(allowsShortSlices === true, isWriting);
+    const check = new UnpausedCheck({
+      ns: 1e9 * (workload.seconds ?? Number.POSITIVE_INFINITY),
+      operations: splitOperations(workload, this.#workload).operations || Number.POSITIVE_INFINITY,
+    });
+    const outcome = await measure({ onStart: (count) => slices.begin(count, check) });
+    const count = slices.end();
+    if (count < 2) return outcome;
+    const { elapsedNs: ns, operations } = outcome;
+    const { sliced, unpaused, counted } = check.end({ ns, operations });
+    if (sliced.operations <= 0 || sliced.ns <= 0) return outcome;
+    const slicedOpsPerSec = computeOpsPerSec(sliced);
+    const rates = { slicedOpsPerSec, unpausedOpsPerSec: computeOpsPerSec(unpaused) };
+    this.fields.slices = { count, dropped: 0, ...rates, ...(counted && { contradicted: true }) };
+    // The rate of an open loop is an input, and the stretches show in its latencies.
+    if (counted === undefined || counted.operations <= 0 || outcome.loop.kind === "open") {
+      return outcome;
+    }
+    const text =
+      `its time slices do not count: it made ${formatRate(slicedOpsPerSec)} operations/s in ` +
+      "them, but not without a pause";
+    return {
+      ...outcome,
+      rateNs: Math.round((counted.ns * operations) / counted.operations),
+      notes: [...outcome.notes, createNote("method", text)],
+    };
+  }
+
+  charge(settling: Settling | undefined): Settling | undefined {
+    return settling;
+  }
+}

@@ -1,0 +1,158 @@
+// Checks the time slices of a run against stretches without a pause. Whatever follows the clock,
+// such as a rate limiter or a timer, recovers or falls due while its process is suspended, so only
+// the stretches show what a plain program would get.
+//
+//  1. The run begins with a stretch, and has more, so that they last a quarter of its slices.
+//  2. The slices that follow a stretch are compared with it, over a window of the same length.
+//  3. If they differ, the run goes on without a pause until such a window agrees with them. The
+//     noise of the machine and the phases of an engine end this soon.
+//  4. If none agrees, the slices are contradicted, and do not count for the rate.
+
+/**
+ * Slices agree with a stretch unless they are faster or slower by these factors. Any store is
+ * somewhat slower in short slices, which begin with cold processor caches.
+ */
+export const AGREEMENT_FACTORS = { faster: 1.15, slower: 1.4 };
+/** The time without a pause is at least this fraction of the time in slices. */
+export const UNPAUSED_FRACTION = 1 / 4;
+/** A long run has this many stretches, since an engine may begin to throttle late. */
+const STRETCHES_MAX = 3;
+/** The unpaused time is not divided into shorter stretches than this. */
+const STRETCH_NS_MIN = 5e8;
+
+/** The time and the operations of a run so far, or those of a part of it. */
+export interface Counts {
+  readonly ns: number;
+  readonly operations: number;
+}
+
+/** A run ends at the first of these limits; either may be infinite. */
+export type RunLength = Counts;
+
+export interface CheckedSlices {
+  readonly sliced: Counts;
+  readonly unpaused: Counts;
+  /** Present if the slices were contradicted: the parts of the run that count for its rate. */
+  readonly counted?: Counts;
+}
+
+/** A window of slices that no unpaused window has agreed with yet. */
+interface Suspect {
+  readonly window: Counts;
+  /** 1 if the slices were faster than the stretch, and -1 if they were slower. */
+  readonly sign: number;
+  readonly since: Counts;
+  /** The first moments without a pause, in which credit from the slices may be left. */
+  leadIn?: Counts;
+}
+
+const ZERO: Counts = { ns: 0, operations: 0 };
+
+export class UnpausedCheck {
+  readonly #length: RunLength;
+  #isUnpaused = true;
+  /** The counts when the run last changed between slices and a stretch. */
+  #changedAt = ZERO;
+  #windowFrom = ZERO;
+  #sliced = ZERO;
+  /** The stretch that has not been compared with slices yet. */
+  #stretch: Counts | undefined;
+  #suspect: Suspect | undefined;
+  /** Whether the current stretch has served only to clear a suspect. */
+  #isCleared = false;
+
+  constructor(length: RunLength) {
+    this.#length = length;
+  }
+
+  /** Call it at the end of each slice, and as often during a stretch. */
+  mayPause(now: Counts): boolean {
+    if (this.#suspect !== undefined) return this.#testSuspect(this.#suspect, now);
+    const remainingNs = this.#estimateRemainingNs(now);
+    const current = subtractCounts(now, this.#changedAt);
+    if (this.#isUnpaused) return this.#isCleared || current.ns >= sizeStretch(now.ns + remainingNs);
+    // At least half of the remaining time is left for the unpaused windows.
+    if (this.#stretch !== undefined && current.ns >= Math.min(this.#stretch.ns, remainingNs)) {
+      const sign = compareRates(current, this.#stretch);
+      if (sign !== 0) this.#suspect = { window: current, sign, since: now };
+      this.#stretch = undefined;
+    }
+    const slicedNs = this.#sliced.ns + current.ns;
+    const isStretchDue = now.ns - slicedNs <= UNPAUSED_FRACTION * slicedNs;
+    if (this.#suspect === undefined && !isStretchDue) return true;
+    this.#sliced = addCounts(this.#sliced, current);
+    this.#isUnpaused = true;
+    this.#changedAt = now;
+    return false;
+  }
+
+  onPause(now: Counts): void {
+    if (!this.#isUnpaused) return;
+    this.#stretch = this.#isCleared ? undefined : subtractCounts(now, this.#changedAt);
+    this.#isUnpaused = false;
+    this.#isCleared = false;
+    this.#changedAt = now;
+  }
+
+  end(now: Counts): CheckedSlices {
+    const current = subtractCounts(now, this.#changedAt);
+    const sliced = this.#isUnpaused ? this.#sliced : addCounts(this.#sliced, current);
+    const parts = { sliced, unpaused: subtractCounts(now, sliced) };
+    if (this.#suspect === undefined) return parts;
+    const { window, sign, leadIn = ZERO } = this.#suspect;
+    // The run may have ended during the lead-in or the first window.
+    const hasWindow = current.ns - leadIn.ns >= leadIn.ns;
+    const skipped = hasWindow ? leadIn : ZERO;
+    if (compareRates(window, subtractCounts(current, skipped)) !== sign) return parts;
+    return { ...parts, counted: subtractCounts(now, addCounts(window, skipped)) };
+  }
+
+  #testSuspect(suspect: Suspect, now: Counts): boolean {
+    if (suspect.leadIn === undefined) {
+      const leadIn = subtractCounts(now, suspect.since);
+      if (leadIn.ns >= suspect.window.ns / 2) suspect.leadIn = leadIn;
+      this.#windowFrom = now;
+      return false;
+    }
+    const window = subtractCounts(now, this.#windowFrom);
+    if (window.ns < suspect.window.ns) return false;
+    this.#windowFrom = now;
+    if (compareRates(suspect.window, window) === suspect.sign) return false;
+    this.#suspect = undefined;
+    this.#isCleared = true;
+    return true;
+  }
+
+  #estimateRemainingNs({ ns, operations }: Counts): number {
+    const byOperations = (ns * (this.#length.operations - operations)) / Math.max(1, operations);
+    return Math.max(0, Math.min(this.#length.ns - ns, byOperations));
+  }
+}
+
+function sizeStretch(totalNs: number): number {
+  if (totalNs === Number.POSITIVE_INFINITY) return STRETCH_NS_MIN;
+  const unpausedNs = (totalNs * UNPAUSED_FRACTION) / (1 + UNPAUSED_FRACTION);
+  return Math.max(unpausedNs / STRETCHES_MAX, Math.min(unpausedNs, STRETCH_NS_MIN));
+}
+
+/** Returns 1 if the slices are clearly faster, -1 if they are clearly slower, and otherwise 0. */
+function compareRates(sliced: Counts, unpaused: Counts): number {
+  // An operation may belong to either side of a window's end.
+  const isFaster = (a: Counts, b: Counts, factor: number) => {
+    return (a.operations - 1) * b.ns > factor * (b.operations + 1) * a.ns;
+  };
+  if (isFaster(sliced, unpaused, AGREEMENT_FACTORS.faster)) return 1;
+  return isFaster(unpaused, sliced, AGREEMENT_FACTORS.slower) ? -1 : 0;
+}
+
+export function computeOpsPerSec({ ns, operations }: Counts): number {
+  return (1e9 * operations) / ns;
+}
+
+function addCounts(a: Counts, b: Counts): Counts {
+  return { ns: a.ns + b.ns, operations: a.operations + b.operations };
+}
+
+export function subtractCounts(a: Counts, b: Counts): Counts {
+  return { ns: a.ns - b.ns, operations: a.operations - b.operations };
+}

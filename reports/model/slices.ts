@@ -1,0 +1,14 @@
+// What a row records about its time slices.
+
+import { z } from "zod";
+
+export const slicesSchema = z.object({
+  count: z.int(),
+  /** The slices that earlier releases left out of the rate as disturbed; now always 0. */
+  dropped: z.int(),
+  /** The rates in the slices and in the stretches without a pause, with failed operations. */
+  slicedOpsPerSec: z.number().optional(),
+  unpausedOpsPerSec: z.number().optional(),
+  /** Set if the stretches contradicted the slices, which then do not count for the rate. */
+  contradicted: z.literal(true).optional(),
+});

@@ -1,0 +1,97 @@
+// Goal: the check finds slices that give a store another rate than it has alone, and rarely others.
+// Method: simulate stores in virtual time, with the slicer's calls, and compare with a plain run.
+
+import { expect, test } from "vitest";
+import { computeOpsPerSec, UnpausedCheck } from "../../../../bench/run/slices/unpaused-check.ts";
+import { Random } from "../../../../workloads/random.ts";
+import { drawNormal } from "../../../reports/analysis/samples.ts";
+
+/** Returns the operations of a millisecond, given the real time and the store's own. */
+type Store = (realMs: number, ownMs: number) => number;
+
+interface Schedule {
+  readonly totalMs: number;
+  readonly sliceMs: number;
+  /** The time that the other stores take between two slices. */
+  readonly pauseMs: number;
+}
+
+const SHORT = { totalMs: 1000, sliceMs: 7, pauseMs: 21 };
+const LONG = { totalMs: 6000, sliceMs: 2000, pauseMs: 4000 };
+
+function simulate(store: Store, { totalMs, sliceMs, pauseMs }: Schedule) {
+  const check = new UnpausedCheck({ ns: 1e6 * totalMs, operations: Number.POSITIVE_INFINITY });
+  let realMs = 0;
+  let now = { ns: 0, operations: 0 };
+  for (let ownMs = 1; ownMs <= totalMs; ownMs++) {
+    now = { ns: 1e6 * ownMs, operations: now.operations + store(++realMs, ownMs) };
+    if (ownMs === totalMs || ownMs % sliceMs !== 0 || !check.mayPause(now)) continue;
+    check.onPause(now);
+    realMs += pauseMs;
+  }
+  const checked = check.end(now);
+  return { ...checked, opsPerSec: computeOpsPerSec(checked.counted ?? now) };
+}
+
+/** Makes 100 operations in a millisecond, but earns the right to only 30. */
+function createLimiter(bucketMs: number, fromMs = 0): Store {
+  let tokens = 0;
+  let filledMs = 0;
+  return (realMs, ownMs) => {
+    if (ownMs < fromMs) return 30;
+    tokens = Math.min(30 * bucketMs, tokens + 30 * (realMs - (filledMs || realMs - 1)));
+    filledMs = realMs;
+    const operations = Math.min(100, tokens);
+    tokens -= operations;
+    return operations;
+  };
+}
+
+/** A timer blocks for 3 ms in every 20 of real time, and falls due during a pause. */
+function createTimer(): Store {
+  let dueMs = 0;
+  let blockedMs = 0;
+  return (realMs) => {
+    if (realMs >= dueMs) [dueMs, blockedMs] = [realMs + 20, 3];
+    return blockedMs-- > 0 ? 0 : 100;
+  };
+}
+
+test.each([
+  ["a limiter in short slices", () => createLimiter(100), SHORT],
+  ["a limiter in long slices", () => createLimiter(1e6), LONG],
+  ["a limiter that begins late", () => createLimiter(100, 4000), { ...SHORT, totalMs: 10_000 }],
+  ["a timer that falls due in every slice", createTimer, SHORT],
+])("%s gets about the rate of a plain run", (_, create, schedule) => {
+  const plain = simulate(create(), { ...schedule, pauseMs: 0 });
+  const { counted, opsPerSec } = simulate(create(), schedule);
+  expect(plain.counted).toBeUndefined();
+  expect(counted).toBeDefined();
+  expect(Math.abs(Math.log(opsPerSec / plain.opsPerSec))).toBeLessThan(0.15);
+});
+
+test.each([SHORT, LONG, { ...SHORT, totalMs: 60_000 }, { ...LONG, totalMs: 60_000 }])(
+  "a steady store runs without a pause for a quarter of its slices, and has those: %j",
+  (schedule) => {
+    const { sliced, unpaused, counted } = simulate(() => 100, schedule);
+    expect(counted).toBeUndefined();
+    expect(unpaused.ns / sliced.ns).toBeGreaterThanOrEqual(0.249);
+    expect(sliced.ns).toBeGreaterThan(unpaused.ns);
+  },
+);
+
+test.each<[string, Store]>([
+  ["slows down", (_, ownMs) => 1e5 / (200 + ownMs)],
+  ["speeds up", (_, ownMs) => 20 + ownMs / 10],
+])("all slices count for a store that %s by itself", (_, store) => {
+  expect(simulate(store, SHORT).counted).toBeUndefined();
+});
+
+test("a speed that varies by 15 % every 50 ms contradicts the slices in under 3 % of runs", () => {
+  const contradicted = Array.from({ length: 500 }, (_, seed) => {
+    const random = new Random(seed);
+    const speeds = Array.from({ length: 21 }, () => 100 * Math.exp(0.15 * drawNormal(random)));
+    return simulate((_, ownMs) => speeds[Math.floor(ownMs / 50)]!, SHORT).counted && seed;
+  }).filter((seed) => seed !== undefined);
+  expect(contradicted.length, `seeds ${contradicted}`).toBeLessThan(15);
+});
