@@ -168,8 +168,11 @@ export class SideBySide {
             laterLoads,
           );
         },
+        // The progress counts all loads, also that of an engine that could not be planned.
+        isCancelled: () => false,
         prepare: async (observer) => {
-          if (store.changes === undefined) await store.load(observer);
+          const isDue = trial.record.failure === undefined && store.changes === undefined;
+          if (isDue) await store.load(observer);
         },
       };
     });
