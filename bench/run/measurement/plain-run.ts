@@ -52,7 +52,7 @@ export class PlainRun implements Measurement {
     if (count < 2) return outcome;
     const { elapsedNs: ns, operations } = outcome;
     const { sliced, unpaused, counted } = check.end({ ns, operations });
-    if (sliced.operations <= 0 || sliced.ns <= 0) return outcome;
+    if (Math.min(sliced.operations, sliced.ns, unpaused.ns) <= 0) return outcome;
     const slicedOpsPerSec = computeOpsPerSec(sliced);
     const rates = { slicedOpsPerSec, unpausedOpsPerSec: computeOpsPerSec(unpaused) };
     this.fields.slices = { count, dropped: 0, ...rates, ...(counted && { contradicted: true }) };

@@ -2,9 +2,10 @@
 // such as a rate limiter or a timer, recovers or falls due while its process is suspended, so only
 // the stretches show what a plain program would get.
 //
-//  1. The run begins with a stretch, and has more, so that they last a quarter of its slices.
-//  2. The slices that follow a stretch are compared with it, over a window of the same length.
-//  3. If they differ, the run goes on without a pause until such a window agrees with them. The
+//  1. Stretches last a quarter of the time in slices. Each lies between slices, since the start of
+//     a run is slow while its code is compiled.
+//  2. A stretch is compared with the slices before it, and with a window of those after it.
+//  3. If both differ, the run goes on without a pause until such a window agrees with them. The
 //     noise of the machine and the phases of an engine end this soon.
 //  4. If none agrees, the slices are contradicted, and do not count for the rate.
 
@@ -12,7 +13,7 @@
  * Slices agree with a stretch unless they are faster or slower by these factors. Any store is
  * somewhat slower in short slices, which begin with cold processor caches.
  */
-export const AGREEMENT_FACTORS = { faster: 1.15, slower: 1.4 };
+export const AGREEMENT_FACTORS = { faster: 1.25, slower: 1.4 };
 /** The time without a pause is at least this fraction of the time in slices. */
 export const UNPAUSED_FRACTION = 1 / 4;
 /** A long run has this many stretches, since an engine may begin to throttle late. */
@@ -36,12 +37,17 @@ export interface CheckedSlices {
   readonly counted?: Counts;
 }
 
-/** A window of slices that no unpaused window has agreed with yet. */
+/** Slices that no unpaused window has agreed with yet. */
 interface Suspect {
-  readonly window: Counts;
+  /** The slices on both sides of the stretch. */
+  readonly slices: Counts;
+  /** Those on the side that differs less from the stretch. */
+  readonly closer: Counts;
+  /** The stretch, if it may have begun with credit from the slices. */
+  readonly stretch: Counts;
   /** 1 if the slices were faster than the stretch, and -1 if they were slower. */
   readonly sign: number;
-  readonly since: Counts;
+  readonly windowNs: number;
   /** The first moments without a pause, in which credit from the slices may be left. */
   leadIn?: Counts;
 }
@@ -50,11 +56,14 @@ const ZERO: Counts = { ns: 0, operations: 0 };
 
 export class UnpausedCheck {
   readonly #length: RunLength;
-  #isUnpaused = true;
+  #hasPaused = false;
+  #isUnpaused = false;
   /** The counts when the run last changed between slices and a stretch. */
   #changedAt = ZERO;
   #windowFrom = ZERO;
   #sliced = ZERO;
+  /** The slices before the last stretch; undefined if it had no pause before it. */
+  #before: Counts | undefined;
   /** The stretch that has not been compared with slices yet. */
   #stretch: Counts | undefined;
   #suspect: Suspect | undefined;
@@ -69,24 +78,26 @@ export class UnpausedCheck {
   mayPause(now: Counts): boolean {
     if (this.#suspect !== undefined) return this.#testSuspect(this.#suspect, now);
     const remainingNs = this.#estimateRemainingNs(now);
+    const stretchNs = sizeStretch(now.ns + remainingNs);
     const current = subtractCounts(now, this.#changedAt);
-    if (this.#isUnpaused) return this.#isCleared || current.ns >= sizeStretch(now.ns + remainingNs);
+    if (this.#isUnpaused) return this.#isCleared || current.ns >= stretchNs;
     // At least half of the remaining time is left for the unpaused windows.
     if (this.#stretch !== undefined && current.ns >= Math.min(this.#stretch.ns, remainingNs)) {
-      const sign = compareRates(current, this.#stretch);
-      if (sign !== 0) this.#suspect = { window: current, sign, since: now };
+      this.#suspect = findSuspect(this.#before, this.#stretch, current);
       this.#stretch = undefined;
     }
     const slicedNs = this.#sliced.ns + current.ns;
-    const isStretchDue = now.ns - slicedNs <= UNPAUSED_FRACTION * slicedNs;
+    const isStretchDue = UNPAUSED_FRACTION * slicedNs >= now.ns - slicedNs + stretchNs / 2;
     if (this.#suspect === undefined && !isStretchDue) return true;
-    this.#sliced = addCounts(this.#sliced, current);
+    this.#before = this.#hasPaused ? current : undefined;
+    this.#sliced = addCounts(this.#sliced, this.#before ?? ZERO);
     this.#isUnpaused = true;
     this.#changedAt = now;
     return false;
   }
 
   onPause(now: Counts): void {
+    this.#hasPaused = true;
     if (!this.#isUnpaused) return;
     this.#stretch = this.#isCleared ? undefined : subtractCounts(now, this.#changedAt);
     this.#isUnpaused = false;
@@ -99,25 +110,26 @@ export class UnpausedCheck {
     const sliced = this.#isUnpaused ? this.#sliced : addCounts(this.#sliced, current);
     const parts = { sliced, unpaused: subtractCounts(now, sliced) };
     if (this.#suspect === undefined) return parts;
-    const { window, sign, leadIn = ZERO } = this.#suspect;
-    // The run may have ended during the lead-in or the first window.
-    const hasWindow = current.ns - leadIn.ns >= leadIn.ns;
-    const skipped = hasWindow ? leadIn : ZERO;
-    if (compareRates(window, subtractCounts(current, skipped)) !== sign) return parts;
-    return { ...parts, counted: subtractCounts(now, addCounts(window, skipped)) };
+    const { slices, stretch, closer, sign, leadIn } = this.#suspect;
+    // The run may have ended during the lead-in, or too soon after it.
+    const hasRest = leadIn !== undefined && current.ns >= 1.5 * leadIn.ns;
+    const rest = hasRest ? subtractCounts(current, leadIn) : current;
+    if (compareRates(closer, rest) !== sign) return parts;
+    const omitted = hasRest ? [slices, stretch, leadIn].reduce(addCounts) : slices;
+    return { ...parts, counted: subtractCounts(now, omitted) };
   }
 
   #testSuspect(suspect: Suspect, now: Counts): boolean {
     if (suspect.leadIn === undefined) {
-      const leadIn = subtractCounts(now, suspect.since);
-      if (leadIn.ns >= suspect.window.ns / 2) suspect.leadIn = leadIn;
+      const leadIn = subtractCounts(now, this.#changedAt);
+      if (leadIn.ns >= suspect.windowNs / 2) suspect.leadIn = leadIn;
       this.#windowFrom = now;
       return false;
     }
     const window = subtractCounts(now, this.#windowFrom);
-    if (window.ns < suspect.window.ns) return false;
+    if (window.ns < suspect.windowNs) return false;
     this.#windowFrom = now;
-    if (compareRates(suspect.window, window) === suspect.sign) return false;
+    if (compareRates(suspect.closer, window) === suspect.sign) return false;
     this.#suspect = undefined;
     this.#isCleared = true;
     return true;
@@ -127,6 +139,19 @@ export class UnpausedCheck {
     const byOperations = (ns * (this.#length.operations - operations)) / Math.max(1, operations);
     return Math.max(0, Math.min(this.#length.ns - ns, byOperations));
   }
+}
+
+function findSuspect(
+  before: Counts | undefined,
+  stretch: Counts,
+  after: Counts,
+): Suspect | undefined {
+  const sides = before === undefined ? [after] : [before, after];
+  const sign = compareRates(after, stretch);
+  if (sign === 0 || sides.some((side) => compareRates(side, stretch) !== sign)) return undefined;
+  const [closer] = sides.toSorted((a, b) => sign * (computeOpsPerSec(a) - computeOpsPerSec(b)));
+  const parts = { slices: sides.reduce(addCounts), stretch: before ? stretch : ZERO };
+  return { ...parts, closer: closer!, sign, windowNs: after.ns };
 }
 
 function sizeStretch(totalNs: number): number {

@@ -22,11 +22,15 @@ const LONG = { totalMs: 6000, sliceMs: 2000, pauseMs: 4000 };
 function simulate(store: Store, { totalMs, sliceMs, pauseMs }: Schedule) {
   const check = new UnpausedCheck({ ns: 1e6 * totalMs, operations: Number.POSITIVE_INFINITY });
   let realMs = 0;
+  let resumedMs = 0;
   let now = { ns: 0, operations: 0 };
   for (let ownMs = 1; ownMs <= totalMs; ownMs++) {
     now = { ns: 1e6 * ownMs, operations: now.operations + store(++realMs, ownMs) };
-    if (ownMs === totalMs || ownMs % sliceMs !== 0 || !check.mayPause(now)) continue;
+    // The slicer also asks during a long slice.
+    if (ownMs === totalMs || ownMs % Math.min(sliceMs, 200) !== 0) continue;
+    if (!check.mayPause(now) || ownMs - resumedMs < sliceMs) continue;
     check.onPause(now);
+    resumedMs = ownMs;
     realMs += pauseMs;
   }
   const checked = check.end(now);
@@ -82,9 +86,12 @@ test.each([SHORT, LONG, { ...SHORT, totalMs: 60_000 }, { ...LONG, totalMs: 60_00
 
 test.each<[string, Store]>([
   ["slows down", (_, ownMs) => 1e5 / (200 + ownMs)],
+  ["starts at a third of its speed", (_, ownMs) => (ownMs < 250 ? 30 : 100)],
   ["speeds up", (_, ownMs) => 20 + ownMs / 10],
 ])("all slices count for a store that %s by itself", (_, store) => {
-  expect(simulate(store, SHORT).counted).toBeUndefined();
+  const { counted, sliced } = simulate(store, SHORT);
+  expect(counted).toBeUndefined();
+  expect(sliced.ns).toBeGreaterThan(0.75e6 * SHORT.totalMs);
 });
 
 test("a speed that varies by 15 % every 50 ms contradicts the slices in under 3 % of runs", () => {
