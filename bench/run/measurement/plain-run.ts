@@ -55,11 +55,12 @@ export class PlainRun implements Measurement {
     if (Math.min(sliced.operations, sliced.ns, unpaused.ns) <= 0) return outcome;
     const slicedOpsPerSec = computeOpsPerSec(sliced);
     const rates = { slicedOpsPerSec, unpausedOpsPerSec: computeOpsPerSec(unpaused) };
-    this.fields.slices = { count, dropped: 0, ...rates, ...(counted && { contradicted: true }) };
+    this.fields.slices = { count, dropped: 0, ...rates };
     // The rate of an open loop is an input, and the stretches show in its latencies.
     if (counted === undefined || counted.operations <= 0 || outcome.loop.kind === "open") {
       return outcome;
     }
+    this.fields.slices.contradicted = true;
     const text =
       `its time slices do not count: it made ${formatRate(slicedOpsPerSec)} operations/s in ` +
       "them, but not without a pause";
