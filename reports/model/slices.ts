@@ -1,4 +1,4 @@
-// What a row records about its time slices.
+// This schema describes the time slices of a row.
 
 import { z } from "zod";
 

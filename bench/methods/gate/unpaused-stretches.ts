@@ -10,7 +10,7 @@ import { LIKELY_ALPHA } from "./comparison.ts";
 type Side = "base" | "head";
 
 export class UnpausedStretches {
-  /** By benchmark and side: the rate without a pause over the reported one, in each pair. */
+  /** Each benchmark and side has one ratio per pair: its unpaused rate over its reported rate. */
   readonly #ratios = new Map<string, Record<Side, Map<number, number>>>();
   #pairCount = 0;
 

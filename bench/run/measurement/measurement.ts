@@ -18,7 +18,7 @@ export type PhaseSettings = Partial<
 export type Measure = (settings: PhaseSettings) => Promise<MeasuredOutcome>;
 
 export interface Measurement {
-  /** What the row records about the warm-up and the slices. */
+  /** The row gets these fields, which describe the warm-up and the slices. */
   readonly fields: Pick<Row, "timedWarmup" | "slices">;
   /** Whether the run begins without a wait for the store's background work. */
   readonly skipsSettlingBefore: boolean;

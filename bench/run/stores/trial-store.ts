@@ -1,5 +1,5 @@
-// Where the data of a trial come from: a new store, one that earlier trials have aged
-// (aged-store.ts), or the user's (methods/ycsb/trials.ts).
+// A trial takes its data from a new store, from one that earlier trials have aged (aged-store.ts),
+// or from the user's (methods/ycsb/trials.ts).
 
 import type { Row } from "../../../reports/model/result.ts";
 import type { PlannedTrial } from "../../plan/planned-run.ts";

@@ -96,7 +96,7 @@ export async function* executeInChildProcess(
     for (let rows = 0; !isAged || onCrashCheck || rows < trial.runs.length; rows++) {
       let slices = 0;
       const { row } = await runInSlices(async (isAlone) => {
-        // The measured part begins with the second slice (slicer.ts).
+        // The measured part begins with the second slice (slices/slicer.ts).
         if (++slices === 2 && !gate && startsCached(trial)) readIntoPageCache(dataDir.path);
         const response = await (gate?.runSlice(slices === 1, (core) => runSlice(false, core)) ??
           runSlice(isAlone, timeSlices.core));
