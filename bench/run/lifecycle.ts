@@ -21,6 +21,7 @@ import { listLatencyInputs, listTraces } from "../plan/user-code.ts";
 import { collectModules, hashTraces } from "../plan/user-modules.ts";
 import { guardOutputs } from "../system/outputs.ts";
 import { holdPipedTraces } from "../system/piped-traces.ts";
+import { excludeCurrentChildren } from "../system/process-tree.ts";
 import { BENCHMARK_ENTRIES, JOURNAL_ENTRIES } from "../system/report-entries.ts";
 import { UsageError } from "../system/usage.ts";
 import type {
@@ -113,6 +114,7 @@ function createSession(
   isDryRun: boolean,
 ): Session {
   resources.use(holdPipedTraces());
+  excludeCurrentChildren();
   return {
     ...context,
     isDryRun,

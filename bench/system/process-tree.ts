@@ -26,12 +26,21 @@ export function adoptOrphans(): void {
   getLibrary()?.prctl(PR_SET_CHILD_SUBREAPER, 1n, 0n, 0n, 0n);
 }
 
+/** The children that belong to the program that has called ringbench. */
+let callersChildren = new Set<number>();
+
+/** Leaves out the children so far, since a store in this process cannot have started them. */
+export function excludeCurrentChildren(): void {
+  callersChildren = new Set(listChildren(process.pid));
+}
+
 /** Takes a microsecond if there is no child, however many threads this process has. */
 export function listDescendants(): number[] {
   // The call fails with ECHILD if there is none, and otherwise changes nothing (waitid(2)).
   const flags = WAIT.noHang | WAIT.exited | WAIT.noWait;
   if (getLibrary()?.waitid(P_ALL, 0, SIGINFO, flags) === -1) return [];
-  return listDescendantsOf(process.pid);
+  const children = listChildren(process.pid).filter((pid) => !callersChildren.has(pid));
+  return children.flatMap((pid) => [pid, ...listDescendantsOf(pid)]);
 }
 
 export function listDescendantsOf(root: number): number[] {

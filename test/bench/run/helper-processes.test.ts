@@ -1,9 +1,12 @@
 // Goal: the processes that an engine starts are part of its store. Method: a planted engine starts
 // a helper that holds memory, and records each time that it is continued.
 
+import { spawn } from "node:child_process";
+import { once } from "node:events";
 import fs from "node:fs";
 import path from "node:path";
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
+import { listDescendants } from "../../../bench/system/process-tree.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { hasProc } from "../../skips/skips.ts";
 import { newDir } from "../cli/new-dir.ts";
@@ -73,3 +76,18 @@ test.skipIf(!hasProc())(
     await expect.poll(() => files.filter((name) => isRunning(name.slice(7)))).toEqual([]);
   },
 );
+
+test.skipIf(!hasProc())("the caller's own processes are not helpers (needs /proc)", async () => {
+  const start = async () => {
+    const child = spawn("cat");
+    onTestFinished(() => void child.kill());
+    await once(child, "spawn");
+    return child.pid;
+  };
+  const callers = await start();
+  const { exit, err } = await cli("engines", "--engines", "memory", "--dry-run");
+  expect(exit, err).toBe(0);
+  const helper = await start();
+  expect(listDescendants()).toContain(helper);
+  expect(listDescendants()).not.toContain(callers);
+});
