@@ -1,8 +1,8 @@
 // Makes a run of a few seconds stand for a long one, in `choose` and `start`.
 //
 //  1. The warm-up lasts until the rate is steady (measure/warmup.ts).
-//  2. Before short time slices, it goes on for a quarter of their time. The method compares the
-//     rate of this unpaused stretch with that of the slices (methods/choose/unpaused.ts).
+//  2. Before short time slices, its last quarter goes on until it has a quarter of their time. The
+//     method compares this unpaused stretch with the slices (methods/choose/unpaused.ts).
 //  3. The measurement follows without a wait for compactions, so they overlap it as in real use.
 //  4. The run is charged for the work that it has postponed, but not for a backlog that any run
 //     ends with, however long it is.
@@ -27,6 +27,8 @@ import type { Measure, Measurement, PhaseSettings } from "./measurement.ts";
 
 const HEARTBEAT_NS = { warmup: 3e7, measured: 5e7 };
 const FIRST_PHASE_NS = 2e7;
+/** The stretch begins at this fraction of the warm-up, after which the rate was found steady. */
+const STRETCH_START_FRACTION = 3 / 4;
 /** The stretch ends sooner, unless the store has stopped answering. */
 const STRETCH_SECONDS_MAX = 10;
 
@@ -89,16 +91,17 @@ export class SteadyRun implements Measurement {
     // At a fixed rate, the rate is steady long before the latencies are.
     const isChecked = offer.kind === "closed" && this.#hasOneGenerator;
     const limitNs = 1e9 * workload.warmupSeconds;
-    let startNs: number | undefined;
-    let warm: Counts | undefined;
+    const heartbeats: Counts[] = [];
+    let stretchStart: Counts | undefined;
     const onHeartbeat: PhaseSettings["onHeartbeat"] = (counts) => {
-      startNs ??= counts.ns;
       if (check.isLongEnough) this.#sampleTasks();
-      if (warm === undefined && (check.add(counts) || counts.ns - startNs >= limitNs))
-        warm = counts;
-      return (
-        warm !== undefined && (!this.#isSliced || this.#endStretch(subtractCounts(counts, warm)))
-      );
+      if (stretchStart === undefined) {
+        heartbeats.push({ ns: counts.ns, operations: counts.operations });
+        const isWarm = check.add(counts) || counts.ns - heartbeats[0]!.ns >= limitNs;
+        if (!isWarm) return false;
+        stretchStart = heartbeats[Math.floor(STRETCH_START_FRACTION * heartbeats.length)]!;
+      }
+      return !this.#isSliced || this.#endStretch(subtractCounts(counts, stretchStart));
     };
     // V8 discards code that was compiled for a single phase, or before any phase had ended.
     const first = await measure({ maxSeconds: FIRST_PHASE_NS / 1e9, heartbeatNs: FIRST_PHASE_NS });
