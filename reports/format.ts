@@ -100,7 +100,8 @@ export function formatRoughly(ms: number): string {
   if (!Number.isFinite(ms)) return ABSENT;
   const seconds = 5 * Math.max(1, Math.ceil(ms / 5000));
   if (seconds <= 90) return `${seconds}${THIN_SPACE}s`;
-  const minutes = Math.round(seconds / 60);
+  // Below five minutes, whole ones could be off by a quarter.
+  const minutes = seconds < 270 ? Math.round(seconds / 30) / 2 : Math.round(seconds / 60);
   if (minutes <= 90) return `${minutes}${THIN_SPACE}min`;
   return `${(minutes / 60).toFixed(1)}${THIN_SPACE}h`;
 }

@@ -8,6 +8,7 @@ import { findDbBenchmark } from "../../workloads/db-bench/benchmarks.ts";
 import { OperationKind } from "../../workloads/workload.ts";
 import { computeOfferedRate } from "../measure/load-model.ts";
 import { SILENT_PROGRESS } from "../measure/progress.ts";
+import { planNodeWarmup } from "../plan/node-warmup.ts";
 import type { ExperimentRun } from "../plan/plan.ts";
 import type { PlannedRun, RunWorkload } from "../plan/planned-run.ts";
 import type { Computation } from "../spec/computed.ts";
@@ -28,8 +29,8 @@ interface TargetSpeed {
 const TARGET_SPEEDS: Readonly<Record<Exclude<TargetKind, "computed">, TargetSpeed>> = {
   engine: { opsPerSec: 150_000, startMs: 400 },
   process: { opsPerSec: 45_000, startMs: 500 },
-  sim: { opsPerSec: 6000, startMs: 1500 },
-  processes: { opsPerSec: 12_000, startMs: 5000 },
+  sim: { opsPerSec: 20_000, startMs: 1000 },
+  processes: { opsPerSec: 24_000, startMs: 4000 },
   remote: { opsPerSec: 12_000, startMs: 500 },
   store: { opsPerSec: 30_000, startMs: 1500 },
 };
@@ -84,9 +85,16 @@ export function estimatePhases(
   // The warm-up has a time limit of its own.
   const isTimed = target !== "sim" && measured === seconds;
   const warmup = isTimed ? warmupOperations / Math.min(clientOpsPerSec, offered) : 0;
-  const loaded = isLoaded || finds === "empty" ? 0 : records / clientOpsPerSec;
+  const loaded = finds === "empty" ? 0 : records / clientOpsPerSec;
   const measureMs = 1000 * (measured + Math.min(seconds, warmup));
-  return { loadMs: (isLoaded ? 0 : startMs) + 1000 * loaded, measureMs };
+  // Nodes are warmed up while the records are loaded.
+  const nodesMs = target === "processes" ? estimateNodeWarmupMs(workload, clientOpsPerSec) : 0;
+  return { loadMs: isLoaded ? 0 : startMs + Math.max(nodesMs, 1000 * loaded), measureMs };
+}
+
+function estimateNodeWarmupMs(workload: RunWorkload, opsPerSec: number): number {
+  const { operationsMax, durationMsMax } = planNodeWarmup(workload);
+  return Math.min(durationMsMax, (1000 * operationsMax) / opsPerSec);
 }
 
 function isAlreadyLoaded({ isLoaded, sequence }: EstimatedRun): boolean {

@@ -8,15 +8,12 @@ import { ClusterError } from "../../cluster/errors.ts";
 import type { Keyspace } from "../../cluster/keyspace.ts";
 import type { Connection } from "../../cluster/transport/grpc/connect.ts";
 import type { Clock } from "../../engines/storage/machine.ts";
+import { planNodeWarmup } from "../plan/node-warmup.ts";
 import type { PlannedRun } from "../plan/planned-run.ts";
 import { ClusterStoreClient } from "../stores/cluster-client.ts";
 import { createMeasuredKeyspace } from "../stores/measured-cluster.ts";
 import { runPlainLoad } from "../stores/plain-load.ts";
 
-const OPERATIONS_MAX = 200_000;
-/** A short run gets a shorter warm-up. After 40,000 requests, a node is still a fifth slower. */
-const OPERATIONS_PER_MEASURED_MAX = 10;
-const DURATION_MS_MAX = 10_000;
 const VALUE_BYTES_MAX = 1000;
 const CLIENTS = 64;
 
@@ -30,21 +27,18 @@ export async function warmUpNodes(
   run: PlannedRun,
   { clock }: { readonly clock: Clock },
 ): Promise<string> {
-  const { operations, valueBytes } = run.workload;
   const client = new ClusterStoreClient(
     connection!.client,
     createWarmupKeyspace(run),
     run.cluster!,
   );
-  const wanted = OPERATIONS_PER_MEASURED_MAX * operations || OPERATIONS_MAX;
   try {
     const outcome = await runPlainLoad(client, {
       clock,
       clients: CLIENTS,
       readFraction: 0.5,
-      valueBytes: Math.min(VALUE_BYTES_MAX, valueBytes),
-      operationsMax: Math.min(OPERATIONS_MAX, wanted),
-      durationMsMax: DURATION_MS_MAX,
+      valueBytes: Math.min(VALUE_BYTES_MAX, run.workload.valueBytes),
+      ...planNodeWarmup(run.workload),
     });
     const count = outcome.operations.toLocaleString("en");
     return `the nodes were warmed up with ${count} requests to another keyspace`;

@@ -92,6 +92,6 @@ describe("human-readable formatting", () => {
 test("formatRoughly rounds an estimate to coarse steps, and never to zero", () => {
   const seconds = [0, 0.001, 1.77, 5.1, 90, 91, 253, 5400, 9000];
   const texts = seconds.map((each) => formatRoughly(1000 * each).replace("\u202f", " "));
-  expect(texts.join(", ")).toBe("5 s, 5 s, 5 s, 10 s, 90 s, 2 min, 4 min, 90 min, 2.5 h");
+  expect(texts.join(", ")).toBe("5 s, 5 s, 5 s, 10 s, 90 s, 1.5 min, 4.5 min, 90 min, 2.5 h");
   expect(formatRoughly(Number.POSITIVE_INFINITY)).toBe("–");
 });

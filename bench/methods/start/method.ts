@@ -176,10 +176,11 @@ async function describePlan(
   }, 0);
   const { engines, workloads } = comparisons[0]!.settings;
   const listNames = (all: readonly { readonly name: string }[]) => all.map(({ name }) => name);
+  const estimatedMs = enginesMs + (await scheduler.estimateMs(sweep));
   const quorumSuffix = sweep.length === 0 ? "" : ", then the quorums";
   return {
-    estimatedMs: enginesMs + (await scheduler.estimateMs(sweep)),
-    summary: [`about ${formatRoughly(enginesMs)} for the engines${quorumSuffix}`],
+    estimatedMs,
+    summary: [`about ${formatRoughly(estimatedMs)} in total for the engines${quorumSuffix}`],
     details: [
       `engines: ${listNames(engines).join(", ")}`,
       `workloads: ${listNames(workloads).toSorted().join(", ")}`,
