@@ -26,6 +26,7 @@ import {
   estimateStages,
   hasCurve,
   hasGrowth,
+  planRace,
 } from "./timing.ts";
 import { listRemaining, listResultRows, SideBySide, type SideBySideOptions } from "./trials.ts";
 
@@ -79,6 +80,7 @@ async function measureAnswer(
   const { seconds, requirements, leftOutShare } = question;
   const { trialSeconds, sustainedSeconds } = divideSeconds(question, question.seconds);
   const { sustainedMs, harnessMs, curveMs, growthMs } = estimateStages(question);
+  const { trialsMs, roundsMin } = planRace(question);
   const laterMs = harnessMs + curveMs + growthMs;
   const workload = question.workload.name;
   const ratePerSec = getFixedRate(question);
@@ -91,9 +93,9 @@ async function measureAnswer(
     signal: session.signal,
     warn: session.warn,
     asked: [asked],
-    seconds: trialSeconds,
-    // Four trials need a lead that is half as large again as six do.
-    overrunFactor: 1.5,
+    // If the plan was shortened for a deadline, the race may still use what is left.
+    seconds: Math.max(trialSeconds, trialsMs / 1000),
+    roundsMin,
     reservedMs: sustainedMs + laterMs,
     sustained: hasSustainedRuns ? { seconds: sustainedSeconds, reservedMs: laterMs } : undefined,
   });

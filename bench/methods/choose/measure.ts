@@ -12,7 +12,7 @@ import { listRemaining, SideBySide, type SideBySideOptions } from "./trials.ts";
 /** The bounds of a part of a trial, in seconds, and its fraction of the time that it depends on. */
 const READING = { min: 0.2, max: 2, fraction: 1 / 2 / ROUNDS_PLANNED };
 /** A rate with writes rises and falls with each compaction, so a trial must include several. */
-const WRITING = { min: 1, max: 4, fraction: 0.9 / ROUNDS_MIN };
+const WRITING = { min: 1, max: 4, fraction: 1 / ROUNDS_MIN };
 const READING_WARMUP = { ...READING, min: 0.1, max: 4 };
 /** A cold start favours some engines, so this warm-up is not shortened for a larger field. */
 const WRITING_WARMUP = { ...READING_WARMUP, fraction: 4 / 30 };
@@ -36,6 +36,11 @@ export function chooseShape(
   const trial = isWriting ? WRITING : READING;
   const warmupSeconds = writingWarmup || take(READING_WARMUP, seconds.own);
   return { warmupSeconds, seconds: take(trial, seconds.own), secondsMax: trial.max };
+}
+
+/** Whether the user's time suffices only for trials of the least length. */
+export function isShortest(isWriting: boolean, { seconds, secondsMax }: TrialShape): boolean {
+  return secondsMax === undefined || seconds <= (isWriting ? WRITING : READING).min;
 }
 
 const HARNESS = { durability: "memory", stage: "harness", hidesInterimTable: true } as const;
@@ -73,8 +78,6 @@ export interface MeasureOptions {
   readonly firstLook?: number;
   /** The time budget without the loads. The minimum number of rounds may exceed it. */
   readonly seconds: number;
-  /** The multiple of `seconds` that the rounds may take to reach `ROUNDS_PLANNED`. Default: 1. */
-  readonly overrunFactor?: number | undefined;
   /** Default: `ROUNDS_MIN`. */
   readonly roundsMin?: number;
   /** The part of the deadline that rounds beyond the minimum leave for later work. Default: 0. */
@@ -97,7 +100,7 @@ const LOOK_GROWTH_MIN = 1 / 2;
 /** Runs rounds until the time is up or a look has decided. */
 export async function measureRounds(run: Rounds, options: MeasureOptions): Promise<Measured> {
   const { spend, isDecided, seconds, roundsMin = ROUNDS_MIN, firstLook = ROUNDS_MIN } = options;
-  const { overrunFactor = 1, reservedMs = 0 } = options;
+  const { reservedMs = 0 } = options;
   const { records, deadline } = run;
   const allowedMs = (deadline?.remainingMs ?? Number.POSITIVE_INFINITY) - reservedMs;
   const done = { rounds: 0, ms: 0, measuredMs: 0, otherMs: 0, spent: 0 };
@@ -125,9 +128,7 @@ export async function measureRounds(run: Rounds, options: MeasureOptions): Promi
     const countLeft = (totalMs: number, least: number) => {
       return Math.max(least - done.rounds, Math.floor((totalMs - done.ms) / nextMs + 1e-9));
     };
-    const possible = done.rounds + countLeft(overrunFactor * getBudgetMs(), 0);
-    const least = Math.max(roundsMin, Math.min(ROUNDS_PLANNED, possible));
-    const wanted = listRemaining(records).length === 0 ? 0 : countLeft(getBudgetMs(), least);
+    const wanted = listRemaining(records).length === 0 ? 0 : countLeft(getBudgetMs(), roundsMin);
     isComplete = wanted <= 0;
     return isComplete ? 0 : Math.min(wanted, countLeft(allowedMs, ROUNDS_MIN));
   };

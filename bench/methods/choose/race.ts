@@ -37,7 +37,7 @@ export interface RaceOutcome extends Pick<Measured, "isShortened"> {
 export async function raceEngines(run: SideBySide, options: RaceOptions): Promise<RaceOutcome> {
   await run.load();
   const race = new EngineRace(run, options);
-  const first = await race.runStage(options.seconds);
+  const first = await race.runStage(options.seconds, options.roundsMin);
   const trials = run.records.reduce((sum, { starts }) => sum + starts.length, 0);
   const trialSeconds = first.seconds / Math.max(1, trials) + run.spareSeconds;
   let { isShortened } = first;
@@ -67,7 +67,7 @@ class EngineRace {
     this.#options = options;
   }
 
-  async runStage(seconds: number): Promise<Measured> {
+  async runStage(seconds: number, roundsMin = ROUNDS_MIN): Promise<Measured> {
     const spent = this.looks.reduce((sum, { errorRate }) => sum + errorRate, 0);
     const errorRate = STAGE_ERROR_FRACTION * (CHOICE_ERROR_RATE - spent);
     const { records } = this.#run;
@@ -75,6 +75,7 @@ class EngineRace {
     const measured = await measureRounds(this.#run, {
       ...this.#options,
       seconds,
+      roundsMin,
       spend: spendInRace,
       firstLook: FIRST_LOOK,
       onRound: (rounds) => {

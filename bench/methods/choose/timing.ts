@@ -12,10 +12,11 @@ import {
   estimateRoundsMs,
   estimateSustainedOverheadMs,
   estimateTrialMs,
+  ROUNDS_MIN,
   ROUNDS_PLANNED,
 } from "./estimate.ts";
 import { GROWTH_DATA_BYTES_MIN, GROWTH_ROUNDS, SMALLER_STORE_FRACTION } from "./growth.ts";
-import { CURVE_ROUNDS, chooseShape } from "./measure.ts";
+import { CURVE_ROUNDS, chooseShape, isShortest } from "./measure.ts";
 import { getFixedRate } from "./questions.ts";
 import { isTailMetric } from "./requirements.ts";
 import { LEADERS_MAX, SUSTAINED_FRACTION, SUSTAINED_SECONDS_MIN } from "./sustained-run.ts";
@@ -136,13 +137,37 @@ const HARNESS_TRIAL_MS = 2000;
 const REOPENED_BYTES_PER_MS = 500_000;
 
 /** Estimates a trial of one store, including its reopening and its deferred work. */
-function estimateStoreTrialMs(
+export function estimateStoreTrialMs(
   question: PreparedQuestion,
   shape = chooseQuestionShape(question),
 ): number {
   const { traffic, dataBytes } = question;
   const extraMs = dataBytes / REOPENED_BYTES_PER_MS + (traffic.isWriting ? SETTLING_MS : 0);
   return estimateTrialMs(shape) + extraMs;
+}
+
+/** The time of a race allows this many engines to remain until its last round. */
+const CONTENDERS_MAX = 3;
+
+/**
+ * Plans the rounds of a comparison without `--try`. The race fills `trialsMs` unless it is decided
+ * sooner, so a faster machine has more trials in the same time.
+ */
+export function planRace(question: PreparedQuestion) {
+  const [stores, trialMs] = [countStores(question), estimateStoreTrialMs(question)];
+  // A single engine without limits leaves nothing to decide.
+  if (stores === 1 && question.requirements.length === 0) {
+    return { roundsMin: ROUNDS_MIN, trialsMs: ROUNDS_MIN * trialMs };
+  }
+  // Four trials need a lead that is half as large again as six do.
+  const isBrief = isShortest(question.traffic.isWriting, chooseQuestionShape(question));
+  const closeTrials = isBrief ? 0 : ROUNDS_PLANNED * Math.min(stores, CONTENDERS_MAX);
+  const trials = Math.max(ROUNDS_MIN * stores, closeTrials);
+  const { trialSeconds } = divideSeconds(question);
+  return {
+    roundsMin: Math.floor(trials / stores),
+    trialsMs: Math.max(1000 * trialSeconds, trials * trialMs),
+  };
 }
 
 /** The estimated duration of each stage of a question; 0 for a stage that it does not have. */
@@ -171,18 +196,18 @@ export function estimateStages(question: PreparedQuestion, proofRounds = PROOF_R
   const local = engines.filter(isLocal).length;
   const smallerStoreMs = SMALLER_STORE_FRACTION * loadMs + GROWTH_ROUNDS * trialMs;
   const harnessTrials = (profiles ? 0 : 1) + (bounds.length > 0 ? 1 : 0);
-  const firstSeconds = profiles ? SCREENING_TIME_FRACTION * seconds : seconds;
+  const screeningSeconds = SCREENING_TIME_FRACTION * seconds;
+  const screeningRoundMs = stores * estimateStoreTrialMs(question, chooseScreeningShape(question));
   const proofTrialsMs = estimateRoundsMs(
-    seconds - firstSeconds,
+    seconds - screeningSeconds,
     proofStores * trialMs,
     isTunedRace(question) ? ROUNDS_PLANNED : proofRounds,
   );
   return {
     loadMs: countLoads(question) * estimateAllLoadsMs(loadMs, trialMs),
-    trialsMs: estimateRoundsMs(
-      firstSeconds,
-      stores * estimateStoreTrialMs(question, chooseScreeningShape(question)),
-    ),
+    trialsMs: profiles
+      ? estimateRoundsMs(screeningSeconds, screeningRoundMs)
+      : planRace(question).trialsMs,
     sustainedMs: sustainedSeconds === 0 ? 0 : 1000 * sustainedSeconds + overheadMs,
     harnessMs: harnessTrials * (getFixedRate(question) ? trialMs : HARNESS_TRIAL_MS),
     curveMs: hasCurve(question) ? (bounds.length - 1) * CURVE_ROUNDS * local * trialMs : 0,

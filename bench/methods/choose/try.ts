@@ -14,14 +14,9 @@ import type { AnsweredQuestion, Cuts, OwnedProfile, PreparedQuestion } from "./a
 import type { ComparedEngine } from "./experiment.ts";
 import { listSustainedCuts } from "./format-timing.ts";
 import { assignKeptStores } from "./kept-engines.ts";
+import { ScreeningBudget } from "./screening-budget.ts";
 import type { ChooseSpec } from "./spec.ts";
-import {
-  chooseScreeningShape,
-  countStores,
-  divideSeconds,
-  estimateStages,
-  isTunedRace,
-} from "./timing.ts";
+import { chooseScreeningShape, divideSeconds, estimateStages, isTunedRace } from "./timing.ts";
 import { listResultRows, SideBySide, type SideBySideOptions } from "./trials.ts";
 import { type TunedRace, tuneAndRace } from "./tuned-race.ts";
 import { listNotMeasuredProfiles, type Tuning, type TuningTask, tune } from "./tuning.ts";
@@ -157,9 +152,7 @@ function createStoreProvider(
   options: Options,
   stores: KeptStores | undefined,
 ): TuningTask["withStores"] {
-  const { loadMs, trialsMs, proofMs, sustainedMs } = estimateStages(question);
-  const storeMs = (loadMs + trialsMs) / countStores(question);
-  let leftMs = loadMs + trialsMs + proofMs + sustainedMs;
+  const budget = options.deadline && new ScreeningBudget(question, options.deadline);
   return async (stage, candidates, use) => {
     const isProof = stage === "proof";
     const engines = await assignKeptStores(options.session, isProof ? undefined : stores, {
@@ -167,15 +160,17 @@ function createStoreProvider(
       engines: candidates,
     });
     using dataDir = new DataDir(question.dataParent);
-    // A screening must leave time for the others and the proof, without which there is no answer.
-    const fraction = isProof ? 1 : (storeMs * candidates.length) / leftMs;
-    leftMs -= storeMs * candidates.length;
-    const deadline = options.deadline?.startPart(fraction * options.deadline.remainingMs);
+    const part = isProof ? undefined : budget?.startScreening(candidates.length);
+    const deadline = part?.deadline ?? options.deadline?.startPart();
     // Only an old store shows that a profile lets its files grow without a bound.
     const own = { engines, continuesStores: question.traffic.isWriting, dir: dataDir.path };
     try {
       const shape = isProof ? options.shape : chooseScreeningShape(question);
       await using run = new SideBySide({ ...options, ...own, shape, stage, deadline });
+      for (const record of run.records.slice(part?.stores ?? engines.length)) {
+        record.failure = "the deadline leaves no time for it";
+        record.notMeasured = true;
+      }
       return await use(run);
     } finally {
       for (const { kept } of engines) if (kept !== undefined) stores?.release(kept);

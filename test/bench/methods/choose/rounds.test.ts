@@ -125,14 +125,14 @@ test("spare time makes trials longer, and only then more", async () => {
 });
 
 test.each([
-  { isDecided: false, overrunFactor: 1, rounds: 4 },
-  { isDecided: false, overrunFactor: 1.5, rounds: 6 },
-  { isDecided: true, overrunFactor: 1.5, rounds: 4 },
-])("only an open race overruns its time: %j", async ({ isDecided, overrunFactor, rounds }) => {
+  { isDecided: false, roundsMin: 4, rounds: 4 },
+  { isDecided: false, roundsMin: 6, rounds: 6 },
+  { isDecided: true, roundsMin: 6, rounds: 4 },
+])("only an open race overruns its time: %j", async ({ isDecided, roundsMin, rounds }) => {
   const run = createComparison(createTimedExecutor({ overheadMs: () => 500 }));
   await run.load();
   const looks = { spend: (progress: number) => progress, isDecided: () => isDecided };
-  const measured = await measureRounds(run, { seconds: 9, overrunFactor, ...looks });
+  const measured = await measureRounds(run, { seconds: 9, roundsMin, ...looks });
   expect(measured.rounds).toBe(rounds);
 });
 

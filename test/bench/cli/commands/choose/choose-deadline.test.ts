@@ -154,6 +154,36 @@ test("--try leaves time to confirm its winner", async () => {
   expect([exit, json.verdict, json.settings]).toEqual([0, "better", { compaction: "tiered" }]);
 });
 
+test("--try screens only the profiles that leave time for the confirmation", async () => {
+  const { json } = await choose("--engines lsm --try --json", "150s", TIERED_WINS);
+  expect([json.verdict, json.settings]).toEqual(["better", { compaction: "tiered" }]);
+  expect(json.deadline.text).toContain("small-memtables were not measured");
+});
+
+test("--try without time to confirm gives the table of its screening", async () => {
+  const { json } = await choose("--engines lsm --try --json", "1min", TIERED_WINS);
+  expect(json.verdict).toBe("not-proved");
+});
+
+test.each([
+  [2, 100],
+  [3, 1000],
+  [7, 100],
+  [7, 1000],
+])("an open race of %i engines takes the announced time; overhead %i ms", async (count, ms) => {
+  const names = Array.from({ length: count }, (_, i) => `lsm_blockBytes=${1024 * (i + 1)}`);
+  const engines = names.join().replaceAll("_", "\t");
+  // Equal engines with a little noise stay in the race.
+  const opsPerSec = ({ repeat, engineSettings }: PlannedRun) => {
+    return 100 + 30 * Math.sin(repeat * Number(engineSettings!.blockBytes));
+  };
+  const flags = `--engines ${engines} --reads 50% --seconds 60`;
+  const { err, seconds } = await choose(flags, undefined, { opsPerSec, overheadMs: () => ms });
+  const announced = 60 * Number(/about ([\d.]+) min in total/.exec(err)![1]);
+  expect(seconds / announced).toBeGreaterThan(0.75);
+  expect(seconds / announced).toBeLessThan(1.25);
+});
+
 test.each(["load", "trials"])(
   "--try recommends nothing if the deadline cuts the confirmation's %s",
   async (part) => {

@@ -14,22 +14,22 @@ async function describePlan(args: string): Promise<string[]> {
 test("the total covers every stage, and the reason for exceeding --seconds is given", async () => {
   const args = "--engines lsm,hashlog,memory --seconds 30 --memory 1GB,500MB";
   expect(await describePlan(`${args} --compression-ratio 0.5,1`)).toEqual([
-    "about 10 min in total for 2 configurations x 3 engines: 65 s to load, 3 min of " +
-      "trials, 55 s of sustained runs, 2 min for the other memory limits, 3 min for a smaller " +
+    "about 11 min in total for 2 configurations x 3 engines: 65 s to load, 5 min of " +
+      "trials, 55 s of sustained runs, 1.5 min for the other memory limits, 2.5 min for a smaller " +
       "store, which shows how costs grow",
-    "--seconds 30 is what one comparison aims to measure; --deadline limits the total",
+    "--seconds 30 is what one comparison aims to measure; a clear lead ends it sooner, and --deadline limits the total",
   ]);
 });
 
 test("the load time is estimated separately from the requested time", async () => {
   expect(await describePlan("--engines lsm --seconds 60 --data 1GB --growth off")).toEqual([
-    "about 2 min in total for 1 engine: 20 s to load, 50 s of trials, 30 s of sustained runs",
-    "--seconds 60 is what one comparison aims to measure; --deadline limits the total",
+    "about 1.5 min in total for 1 engine: 20 s to load, 50 s of trials, 30 s of sustained runs",
+    "--seconds 60 is what one comparison aims to measure; a clear lead ends it sooner, and --deadline limits the total",
   ]);
 });
 
 test("a total close to --seconds needs no explanation", async () => {
-  const lines = await describePlan("--engines lsm --seconds 300 --data 1MB");
+  const lines = await describePlan("--engines lsm,hashlog --seconds 300 --data 1MB");
   expect(lines[0]).toMatch(/^about 5 min in total/);
   expect(lines[1]).not.toContain("--seconds");
 });
@@ -38,7 +38,7 @@ test("the total of --try includes a confirmation that depends on the noise", asy
   const [total] = await describePlan("--engines lsm --try --data 1MB");
   expect(total).toBe(
     "about 8 min in total for 8 tuning profiles and a confirmation run: 20 s to load, " +
-      "4 min of trials, 60 s of sustained runs, 2 min to confirm; up to 12 min on a " +
+      "5 min of trials, 60 s of sustained runs, 2 min to confirm; up to 12 min on a " +
       "noisy machine",
   );
 });
