@@ -5,7 +5,8 @@
 //
 // - Memory comes from /proc/self/status: anonymous memory (RssAnon), and pages that are shared with
 //   files or other processes (RssFile and RssShmem, together SHR in `top`). The shared pages
-//   include the file that lmdb maps, and the Node executable itself.
+//   include the file that lmdb maps, and the Node executable itself. Anonymous pages that forked
+//   helpers share count once.
 // - Device bytes come from /proc/self/io, where the kernel counts complete pages. A write is
 //   counted when it dirties a clean page, although the page reaches the device later. If the file
 //   is deleted first, the page is never written, and the kernel reports it in
@@ -92,7 +93,10 @@ export const processTreeCounters: ProcessCounters = {
  * Returns a function that sums a field of `/proc/self/NAME` over the process and its helpers. Its
  * result is undefined if the system does not report the field.
  */
-export function readTreeFile({ files, listHelpers }: ProcessCounters, name: "status" | "io") {
+export function readTreeFile(
+  { files, listHelpers }: ProcessCounters,
+  name: "status" | "io" | "smaps_rollup",
+) {
   const texts = ["self", ...(listHelpers?.() ?? [])].map((pid) => {
     try {
       return new TextDecoder().decode(files.readFileSync(`/proc/${pid}/${name}`));
@@ -123,6 +127,8 @@ export class CostMeter {
   readonly #deviceAtStart: DeviceBytes | undefined;
   #anonymousBytes: number | undefined;
   #sharedBytes: number | undefined;
+  /** The anonymous memory that the processes count more than once, and the helpers at that time. */
+  #forked = { helpers: "", bytes: 0 };
 
   constructor(counters: ProcessCounters = ownProcessCounters, harness?: HarnessCosts) {
     this.#counters = counters;
@@ -136,7 +142,8 @@ export class CostMeter {
   sample(): void {
     const memory = toResidentMemory(readTreeFile(this.#counters, "status"));
     if (memory === undefined) return;
-    const anonymousBytes = memory.anonymousBytes - (this.#harness?.readResidentBytes() ?? 0);
+    const harnessBytes = this.#harness?.readResidentBytes() ?? 0;
+    const anonymousBytes = memory.anonymousBytes - this.#getForkedBytes() - harnessBytes;
     this.#anonymousBytes = Math.max(this.#anonymousBytes ?? 0, anonymousBytes);
     this.#sharedBytes = Math.max(this.#sharedBytes ?? 0, memory.sharedBytes);
   }
@@ -144,8 +151,24 @@ export class CostMeter {
   end(): Costs {
     const cpuNs = Math.max(0, this.#cpuNs() - this.#cpuAtStartNs);
     const device = this.#readDeviceBytes();
+    // Writes since the fork have copied pages.
+    this.#forked = { helpers: "", bytes: 0 };
     this.sample();
     return { cpuNs, ...this.#getMemoryCosts(), ...computeDeviceCosts(this.#deviceAtStart, device) };
+  }
+
+  /**
+   * `Pss_Anon` divides each page among the processes that map it (proc_pid_smaps(5)). Reading it
+   * walks all page tables, so that is done only when the helpers have changed.
+   */
+  #getForkedBytes(): number {
+    const helpers = this.#counters.listHelpers?.().join() ?? "";
+    if (helpers === this.#forked.helpers) return this.#forked.bytes;
+    const readField = readTreeFile(this.#counters, "smaps_rollup");
+    const [all, once] = [readField("Anonymous"), readField("Pss_Anon")];
+    const bytes = all === undefined || once === undefined ? 0 : 1024 * (all - once);
+    this.#forked = { helpers, bytes };
+    return bytes;
   }
 
   #getMemoryCosts(): Pick<Costs, "peakAnonymousBytes" | "peakSharedBytes"> {

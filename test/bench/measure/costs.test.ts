@@ -61,3 +61,16 @@ test("measures the costs of the real process", () => {
   expect(costs.peakAnonymousBytes).toBeGreaterThan(1e6);
   expect(costs.peakSharedBytes).toBeGreaterThan(1e6);
 });
+
+test("memory that a forked helper shares counts once", () => {
+  const texts: Record<string, string> = {
+    status: "RssAnon: 1000 kB\nRssFile: 0 kB\nRssShmem: 0 kB\n",
+    smaps_rollup: "Pss_Anon: 600 kB\nAnonymous: 1000 kB\n",
+  };
+  const meter = new CostMeter({
+    cpuUsage: () => ({ user: 0, system: 0 }),
+    files: { readFileSync: (file) => Buffer.from(texts[file.split("/").at(-1)!] ?? "") },
+    listHelpers: () => [2],
+  });
+  expect(meter.end().peakAnonymousBytes).toBe(1200 * 1024);
+});
