@@ -132,9 +132,17 @@ function describeOpenChoice(choice: AnsweredChoice, lead: ChoiceLead, best: Choi
   const isAhead = rivals.every((rival) => order.indexOf(rival) > order.indexOf(leader));
   const named = [leader, lead.margin?.slower];
   const open = [...answer.engines, ...rivals].filter((engine) => !named.includes(engine));
-  const slower = rows.filter(
+  const losers = rows.filter(
     ({ engine, beaten }) => beaten && ![...named, ...open].includes(engine),
   );
+  // An engine that another has beaten cannot be the best, but may be as fast as the leader.
+  const slower = losers.filter(({ engine, beaten }) => {
+    const isBehind = choice.pairs.some((pair) => pair.faster === leader && pair.slower === engine);
+    return isBehind || beaten!.by === leader;
+  });
+  const defeats = losers
+    .filter((row) => !slower.includes(row))
+    .map(({ engine, beaten }) => `${label(engine)} is slower than ${label(beaten!.by)}.`);
   const total = rows.filter(({ engine }) => !named.includes(engine)).length;
   const scope = rows.slice(0, rows.indexOf(best)).some(isRuledOut) ? "Of those that qualify, " : "";
   return [
@@ -145,6 +153,7 @@ function describeOpenChoice(choice: AnsweredChoice, lead: ChoiceLead, best: Choi
       total,
       margin !== undefined,
     ),
+    ...defeats,
   ];
 }
 

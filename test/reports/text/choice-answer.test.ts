@@ -17,7 +17,8 @@ import { sliceBetween } from "../slice-between.ts";
 
 const LEAD =
   "memory was ahead, 1.06 times hashlog (0.86 to 1.30): too close to call, given the noise.";
-const KNOWN = `${LEAD} The other two are slower.`;
+const OTHERS = "leveldb is slower. lsm is slower than hashlog.";
+const KNOWN = `${LEAD} ${OTHERS}`;
 
 const toPlain = (text: string) => text.replaceAll("\u202f", " ");
 const findBound = (choice: Choice) => findLossBound(choice, "memory");
@@ -73,7 +74,7 @@ test("a leader without its sustained run is not recommended, but the beaten stay
   const rows = { hashlog: { beaten: { by: "memory", round: 12 } } };
   const { answer } = makeRace({ candidates: ["memory"], leaders: ["memory", "hashlog"], rows });
   expect(answer.text).toMatch(
-    /^memory was ahead, .* had no sustained run: no verdict\. The other two are slower\.$/,
+    /^memory was ahead, .* had no sustained run: no verdict\. leveldb is slower\. lsm is /,
   );
 });
 
@@ -141,7 +142,7 @@ test("wide intervals are blamed on noise, and a loss of 90 % allows no advice", 
   ] as const) {
     expect(makeNoisyRace(percent).answer.text).toBe(
       `memory was about level, 0.90 times hashlog (${low} to 4.00): too close to call, ` +
-        "given the noise. The other two are slower.",
+        `given the noise. ${OTHERS}`,
     );
   }
 });
