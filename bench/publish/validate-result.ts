@@ -91,8 +91,8 @@ function checkRow(row: Row): string[] {
     found.push(`${name} is ${stored}, but ${done} is ${Math.round(expected)} per second`);
   };
   const claimedNs = row.rateNs ?? elapsedNs;
-  const omitsSlices = Boolean(row.slices?.dropped || row.slices?.contradicted);
-  const rateNs = omitsSlices ? claimedNs : Math.min(elapsedNs, claimedNs);
+  const omitsPart = Boolean(row.slices?.dropped || row.slices?.unpausedOpsPerSec);
+  const rateNs = omitsPart ? claimedNs : Math.min(elapsedNs, claimedNs);
   checkRate("opsPerSec", opsPerSec, rateNs);
   if (settled) checkRate("settled.opsPerSec", settled.opsPerSec, rateNs + settled.ms * 1e6);
   const { writeAmplification: stored, userBytesWritten, bytesWritten } = stats;

@@ -27,13 +27,16 @@ interface TargetSpeed {
  * with one process per node, and `store` is an external database.
  */
 const TARGET_SPEEDS: Readonly<Record<Exclude<TargetKind, "computed">, TargetSpeed>> = {
-  engine: { opsPerSec: 150_000, startMs: 400 },
+  engine: { opsPerSec: 150_000, startMs: 900 },
   process: { opsPerSec: 45_000, startMs: 500 },
   sim: { opsPerSec: 20_000, startMs: 1000 },
   processes: { opsPerSec: 24_000, startMs: 4000 },
   remote: { opsPerSec: 12_000, startMs: 500 },
   store: { opsPerSec: 30_000, startMs: 1500 },
 };
+
+/** With large values, their bytes limit the speed. */
+const VALUE_BYTES_PER_SEC = 60 * 2 ** 20;
 
 /** Operations per virtual second of a client in closed loop. */
 const VIRTUAL_OPS_PER_CLIENT = 300;
@@ -73,7 +76,8 @@ export function estimatePhases(
   const { opsPerSec, startMs } = TARGET_SPEEDS[target];
   const { records, operations, warmupOperations, seconds = Number.POSITIVE_INFINITY } = workload;
   const replicas = Object.values(cluster?.replicas ?? {}).reduce((sum, n) => sum + n, 0);
-  const clientOpsPerSec = (rate ?? opsPerSec) / Math.max(1, replicas);
+  const assumedOpsPerSec = Math.min(opsPerSec, VALUE_BYTES_PER_SEC / workload.valueBytes);
+  const clientOpsPerSec = (rate ?? assumedOpsPerSec) / Math.max(1, replicas);
   const requested = operations === 0 ? Number.POSITIVE_INFINITY : operations + warmupOperations;
   const offered = computeOfferedRate(offer, clients);
   // A simulation takes as long as the machine needs to compute its operations.

@@ -10,7 +10,7 @@ import type { Settle } from "../measure/result.ts";
 import type { LiveState, Watch } from "../measure/watch.ts";
 import type { PlannedRun, RecordChanges } from "../plan/planned-run.ts";
 import type { OnOutput } from "../system/usage.ts";
-import type { UnpausedCheck } from "./slices/unpaused-check.ts";
+import type { PauseRule } from "./slices/unpaused-check.ts";
 
 /** Observes a run and can interrupt it. */
 export interface RunObserver {
@@ -68,7 +68,7 @@ export interface RunSlices {
   /** Resolves when all stores are ready. `isShort` asks for slices of milliseconds. */
   prepare(isShort: boolean, isWriting: boolean): Promise<void>;
   /** Without a check, every slice ends with a pause. */
-  begin(countOperations: () => number, check?: UnpausedCheck): void;
+  begin(countOperations: () => number, check?: PauseRule): void;
   /** Returns the number of slices. */
   end(): number;
 }

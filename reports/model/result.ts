@@ -279,8 +279,8 @@ const rowSchema = z.object({
   elapsedNs: z.number(),
   /**
    * The time on which the throughput is based. For a cluster or database it leaves out the wait for
-   * the last responses; if slices do not count, it is what all operations take at the speed of
-   * the rest. Absent if it is `elapsedNs`, as in all rows of earlier releases.
+   * the last responses; if slices or stretches do not count, it is what all operations take at the
+   * speed of the rest. Absent if it is `elapsedNs`, as in all rows of earlier releases.
    */
   rateNs: z.number().positive().optional(),
   /** Present if the run alternated with other stores. */

@@ -29,6 +29,7 @@ export function listChoiceNotes(result: Result): Note[] {
   const unconfirmed = choices.some(
     ({ leaders, answer }) => leaders?.length === 0 && answer.engines[0],
   );
+  const isUnsliced = result.rows.some(({ slices }) => slices?.contradicted);
   return [
     // The answer of `--try` says why each profile was ruled out.
     ...(isTuning ? [] : describeExclusions(rows)),
@@ -47,7 +48,7 @@ export function listChoiceNotes(result: Result): Note[] {
     ),
     ...create("workload", isTuning ? [] : choices.flatMap(({ rows }) => describeTraceShares(rows))),
     ...create("unsteady", describeUnsteady(choices)),
-    ...create("short-run", [unconfirmed && NO_SUSTAINED_RUN]),
+    ...create("short-run", [isUnsliced && NO_SLICES, unconfirmed && NO_SUSTAINED_RUN]),
     ...create("scope", describeEngines(rows, describeBacklog)),
     // The name of the `memory` engine wrongly suggests that it persists nothing.
     ...create("scope", [isMemory && "memory also persists its data; all keys stay in RAM."]),
@@ -55,6 +56,10 @@ export function listChoiceNotes(result: Result): Note[] {
     ...create("method", [describeSharedStores(choices)]),
   ];
 }
+
+const NO_SLICES =
+  "Time slices changed an engine's rate, as they do with a rate limiter or a timer; " +
+  "only what was measured without a pause counts, which is less precise.";
 
 const NO_SUSTAINED_RUN =
   "The trials were too short to show a late slowdown; " +

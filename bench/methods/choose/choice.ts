@@ -279,7 +279,9 @@ export function buildChoiceRow(record: EngineRecord, workload: string): ChoiceRo
   const { deviceBytesRead, deviceBytesWritten } = mergeCosts(
     rows.flatMap((row) => row.costs ?? []),
   );
-  const medians = summarizeRuns(rows);
+  // A trial whose slices were contradicted still has their latencies.
+  const trusted = rows.filter(({ slices }) => !slices?.contradicted);
+  const medians = summarizeRuns(trusted.length > 0 ? trusted : rows);
   const { changing, hasEnoughData } = checkTrialSteadiness(starts, workload, record.loadRounds);
   return omitUndefined({
     ...name,

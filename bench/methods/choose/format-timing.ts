@@ -61,8 +61,8 @@ const NOTICEABLE_FACTOR = 1.1;
 export function explainDuration(questions: readonly PreparedQuestion[]): string[] {
   const { seconds } = questions[0]!;
   if (estimateTotalMs(questions) <= NOTICEABLE_FACTOR * 1000 * seconds) return [];
-  const meaning = `--seconds ${seconds} is what one comparison aims to measure`;
-  return [`${meaning}; a clear lead ends it sooner, and --deadline limits the total`];
+  const meaning = `--seconds ${seconds} sizes the trials, without their warm-ups`;
+  return [`${meaning}; a clear lead ends them sooner, and --deadline limits the total`];
 }
 
 export const CURVE_CUT = "the other memory limits are left out";

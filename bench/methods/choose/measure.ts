@@ -80,7 +80,9 @@ export interface MeasureOptions {
   readonly seconds: number;
   /** Default: `ROUNDS_MIN`. */
   readonly roundsMin?: number;
-  /** The part of the deadline that rounds beyond the minimum leave for later work. Default: 0. */
+  /** The rounds without which the later work would be useless. Default: `ROUNDS_MIN`. */
+  readonly roundsNeeded?: number;
+  /** The part of the deadline that rounds beyond those leave for later work. Default: 0. */
   readonly reservedMs?: number;
 }
 
@@ -100,7 +102,7 @@ const LOOK_GROWTH_MIN = 1 / 2;
 /** Runs rounds until the time is up or a look has decided. */
 export async function measureRounds(run: Rounds, options: MeasureOptions): Promise<Measured> {
   const { spend, isDecided, seconds, roundsMin = ROUNDS_MIN, firstLook = ROUNDS_MIN } = options;
-  const { reservedMs = 0 } = options;
+  const { roundsNeeded = ROUNDS_MIN, reservedMs = 0 } = options;
   const { records, deadline } = run;
   const allowedMs = (deadline?.remainingMs ?? Number.POSITIVE_INFINITY) - reservedMs;
   const done = { rounds: 0, ms: 0, measuredMs: 0, otherMs: 0, spent: 0 };
@@ -130,7 +132,7 @@ export async function measureRounds(run: Rounds, options: MeasureOptions): Promi
     };
     const wanted = listRemaining(records).length === 0 ? 0 : countLeft(getBudgetMs(), roundsMin);
     isComplete = wanted <= 0;
-    return isComplete ? 0 : Math.min(wanted, countLeft(allowedMs, ROUNDS_MIN));
+    return isComplete ? 0 : Math.min(wanted, countLeft(allowedMs, roundsNeeded));
   };
   const rule: StoppingRule = ({ rounds, roundMs }) => {
     Object.assign(done, { rounds, ms: rounds * roundMs });

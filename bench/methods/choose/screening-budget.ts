@@ -1,7 +1,7 @@
 // Divides a deadline between the screenings of `choose --try` and the proof that follows them.
 //
 //  1. The proof gets the time that it needs, since nothing is recommended without it.
-//  2. A screening measures only as many profiles as can have two trials in its part of the rest.
+//  2. A screening measures only as many profiles as can have three trials in its part of the rest.
 //  3. If that would be none, the screening of a single engine gets all the time. Its table is then
 //     the best answer. Several engines are compared with their defaults instead.
 
@@ -19,6 +19,8 @@ import {
 
 /** The defaults and one profile. */
 const STORES_MIN = 2;
+/** The spare round allows for a slower machine. */
+const SCREENING_ROUNDS = ANSWER_ROUNDS_MIN + 1;
 
 export class ScreeningBudget {
   readonly #question: PreparedQuestion;
@@ -35,7 +37,7 @@ export class ScreeningBudget {
   startScreening(stores: number): { readonly deadline: Deadline; readonly stores: number } {
     const question = this.#question;
     const trialMs = estimateStoreTrialMs(question, chooseScreeningShape(question));
-    const storeMs = estimateLoadMs(question.workload) + ANSWER_ROUNDS_MIN * trialMs;
+    const storeMs = estimateLoadMs(question.workload) + SCREENING_ROUNDS * trialMs;
     const shareMs = (this.#computeScreeningsMs() * stores) / this.#storesLeft;
     this.#storesLeft -= stores;
     const takesAll = shareMs < STORES_MIN * storeMs && !isTunedRace(question);

@@ -3,8 +3,8 @@
 //  1. A run has a problem if its rate is below what the noise of the trials allows for one further
 //     run, either overall or at its end. A mean alone would hide a fall that began late.
 //  2. It also has one if an operation stalled for much longer than any in the trials.
-//  3. The trials no longer describe the order of the leaders if the other one was clearly faster in
-//     its sustained run, or was faster even after its fall.
+//  3. The trials no longer describe the order of the leaders if the other one was faster in its
+//     sustained run, and clearly more so than in the trials, or was faster even after its fall.
 
 import { DEFAULT_MARGIN, predictInterval } from "../../../reports/analysis/compare.ts";
 import { countSucceeded } from "../../../reports/analysis/latencies.ts";
@@ -14,6 +14,7 @@ import {
   type Metric,
   OPS_PER_SEC,
   P99,
+  readMedian,
   readSamples,
 } from "../../../reports/analysis/metrics.ts";
 import { poolNoise } from "../../../reports/analysis/noise.ts";
@@ -75,12 +76,14 @@ export function evaluateSustainedRuns(
     const problem = findStall(leader) ?? describeShortfall(run) ?? fall?.text;
     const speed = isOpen ? 1 / P99.read(run)! : (fall?.opsPerSec ?? rateMetric.read(run)!);
     const { factor } = predict(trials, isOpen ? P99 : rateMetric);
-    return { name, speed, factor, summary: summarize(leader, rateMetric), problem };
+    const trialSpeed = isOpen ? 1 / readMedian(trials, P99)! : readMedian(trials, rateMetric)!;
+    return { name, speed, trialSpeed, factor, summary: summarize(leader, rateMetric), problem };
   });
   return new Map(
-    evaluated.map(({ name, speed, factor, summary, problem }) => {
+    evaluated.map(({ name, speed, trialSpeed, factor, summary, problem }) => {
       const outrunBy = evaluated.find((other) => {
-        return other.speed > (other.problem === undefined ? factor : 1) * speed;
+        const needed = Math.max(1, factor * Math.min(1, other.trialSpeed / trialSpeed));
+        return other.speed > (other.problem === undefined ? needed : 1) * speed;
       })?.name;
       return [name, { ...summary, ...(problem && { problem }), ...(outrunBy && { outrunBy }) }];
     }),

@@ -68,6 +68,8 @@ export interface SideBySideOptions extends TrialSettings {
   readonly timesEveryReopen?: boolean;
   /** Whether the engines' rates so far are of no interest to the user. Default: false. */
   readonly hidesInterimTable?: boolean;
+  /** Whether no workload is measured in time slices. Default: false. */
+  readonly isUnsliced?: boolean;
   /** Called as a long load progresses, and when a load has ended. */
   readonly onLoad?: (delay: LoadDelay) => void;
 }
@@ -95,8 +97,8 @@ export class SideBySide {
   readonly #execute: PreparedExecutor;
   readonly #trace: OperationTrace | undefined;
   readonly #stores: ReadonlyMap<EngineRecord, AgedStore>;
-  /** The workloads whose time slices have been contradicted. */
-  readonly #unsliced = new Set<string>();
+  /** The workloads that are measured without time slices. */
+  readonly #unsliced: Set<string>;
   #rounds = 0;
   /** The measured time of each workload in the next round. */
   #seconds: number;
@@ -106,6 +108,7 @@ export class SideBySide {
   constructor(options: SideBySideOptions) {
     this.#options = options;
     this.deadline = options.deadline;
+    this.#unsliced = new Set(options.isUnsliced ? options.workloads.map(({ name }) => name) : []);
     this.#seconds = options.shape.seconds;
     const { session, dir, seed, memoryBytes, cacheBytes } = options;
     this.#memory = { memoryBytes, cacheBytes };
@@ -141,6 +144,7 @@ export class SideBySide {
     const { scheduler, shape, workloads, parallelLoads = 1, continuesStores } = this.#options;
     const trials: EngineTrial[] = [];
     for (const [i, record] of this.records.entries()) {
+      if (record.notMeasured) continue;
       const { kept } = record.engine;
       // The first trial of a trace needs the speed of a warm engine.
       if (kept?.changes !== undefined && this.#trace === undefined) continue;

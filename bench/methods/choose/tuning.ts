@@ -294,7 +294,10 @@ async function measureStage(
     const ended = await measureRounds(run, {
       ...plan,
       spend: spendHalfway,
-      reservedMs: (stage === "proof" && task.sustained?.reservedMs) || 0,
+      ...(stage === "proof" && {
+        roundsNeeded: PROOF_ROUNDS_MIN,
+        reservedMs: task.sustained?.reservedMs ?? 0,
+      }),
       isDecided: (all, errorFraction) =>
         evaluateStage(task, entries, all, errorFraction).candidates.every(isDecided),
       onRound: (rounds) => {

@@ -1,13 +1,13 @@
-// Checks the time slices of each engine against the unpaused stretch that precedes them in every
+// Checks the time slices of each engine against the unpaused stretch in the middle of every
 // trial (run/measurement/steady-run.ts). One stretch is too short to decide, so the trials are
-// compared together.
+// compared together. Slices may cost all engines a little, but must not favour one over another.
 //
 // If the stretches of one engine contradict its slices, all engines do without slices in that
 // workload, since a rate without a pause is not comparable with one in slices. Their trials so far
 // get the rates of their stretches.
 
 import { compare } from "../../../reports/analysis/compare.ts";
-import { poolNoise } from "../../../reports/analysis/noise.ts";
+import { type Noise, poolNoise, type Samples } from "../../../reports/analysis/noise.ts";
 import { formatDigits } from "../../../reports/format.ts";
 import { CHOICE_ERROR_RATE } from "../../../reports/model/choice.ts";
 import type { Row } from "../../../reports/model/result.ts";
@@ -27,7 +27,7 @@ export function findContradiction(
   workload: string,
 ): string | undefined {
   const ratios = records.map((record) => readRatios(record, workload));
-  const { singleRun } = poolNoise(ratios);
+  const { singleRun, pairedDifference } = poolNoise(ratios);
   const noise = { singleRun, pairedDifference: singleRun };
   const errorRate = CHOICE_ERROR_RATE;
   for (const [i, own] of ratios.entries()) {
@@ -38,6 +38,24 @@ export function findContradiction(
     if (!isFaster && !isSlower) continue;
     const title = getTitle(records[i]!.engine);
     return `in them ${title} had ${formatDigits(ratio)} times the rate that it has without a pause`;
+  }
+  return findFavoured(records, ratios, { singleRun, pairedDifference });
+}
+
+function findFavoured(
+  records: readonly EngineRecord[],
+  ratios: readonly Samples[],
+  noise: Noise,
+): string | undefined {
+  const pairs = Math.max(1, (ratios.length * (ratios.length - 1)) / 2);
+  const options = { errorRate: CHOICE_ERROR_RATE / pairs, noise, isModerated: true };
+  for (const [i, own] of ratios.entries()) {
+    for (const [k, other] of ratios.entries()) {
+      const { verdict, ratio } = compare(own, other, options);
+      if (verdict !== "better") continue;
+      const [favoured, rival] = [i, k].map((index) => getTitle(records[index]!.engine));
+      return `they favoured ${favoured} over ${rival} by a factor of ${formatDigits(ratio)}`;
+    }
   }
   return undefined;
 }

@@ -39,14 +39,17 @@ export class PlainRun implements Measurement {
   async measure(measure: Measure): Promise<MeasuredOutcome> {
     const slices = this.#slices;
     if (slices === undefined || slices.isAlone) return measure({});
-    const { workload, allowsShortSlices } = this.#run;
+    const { workload, offer, allowsShortSlices = false } = this.#run;
     const { read, scan } = OperationKind;
     const isWriting = this.#workload.kinds.some((kind) => kind !== read && kind !== scan);
-    await slices.prepare(allowsShortSlices === true, isWriting);
-    const check = new UnpausedCheck({
+    await slices.prepare(allowsShortSlices, isWriting);
+    // At a fixed rate, credit from a pause keeps a backlog from forming, and no rate would show it.
+    if (offer.kind === "open") return measure({});
+    const length = {
       ns: 1e9 * (workload.seconds ?? Number.POSITIVE_INFINITY),
       operations: splitOperations(workload, this.#workload).operations || Number.POSITIVE_INFINITY,
-    });
+    };
+    const check = new UnpausedCheck(length, allowsShortSlices ? "short" : "long");
     const outcome = await measure({ onStart: (count) => slices.begin(count, check) });
     const count = slices.end();
     if (count < 2) return outcome;
@@ -56,10 +59,7 @@ export class PlainRun implements Measurement {
     const slicedOpsPerSec = computeOpsPerSec(sliced);
     const rates = { slicedOpsPerSec, unpausedOpsPerSec: computeOpsPerSec(unpaused) };
     this.fields.slices = { count, dropped: 0, ...rates };
-    // The rate of an open loop is an input, and the stretches show in its latencies.
-    if (counted === undefined || counted.operations <= 0 || outcome.loop.kind === "open") {
-      return outcome;
-    }
+    if (counted === undefined || counted.operations <= 0) return outcome;
     this.fields.slices.contradicted = true;
     const text =
       `its time slices do not count: it made ${formatRate(slicedOpsPerSec)} operations/s in ` +

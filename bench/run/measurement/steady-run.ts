@@ -1,9 +1,9 @@
 // Makes a run of a few seconds stand for a long one, in `choose` and `start`.
 //
 //  1. The warm-up lasts until the rate is steady (measure/warmup.ts).
-//  2. Before short time slices, its last quarter goes on until it has a quarter of their time. The
-//     method compares this unpaused stretch with the slices (methods/choose/unpaused.ts).
-//  3. The measurement follows without a wait for compactions, so they overlap it as in real use.
+//  2. The measurement follows without a wait for compactions, so they overlap it as in real use.
+//  3. Short time slices have an unpaused stretch in their middle, which does not count for the
+//     rate. The method compares it with the slices (methods/choose/unpaused.ts).
 //  4. The run is charged for the work that it has postponed, but not for a backlog that any run
 //     ends with, however long it is.
 
@@ -16,21 +16,13 @@ import type { MeasuredOutcome } from "../../measure/shared-workload.ts";
 import { WarmupCheck } from "../../measure/warmup.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
 import type { RunObserver } from "../run-observer.ts";
-import {
-  type Counts,
-  computeOpsPerSec,
-  subtractCounts,
-  UNPAUSED_FRACTION,
-} from "../slices/unpaused-check.ts";
+import { MiddleStretch } from "../slices/middle-stretch.ts";
+import { computeOpsPerSec } from "../slices/unpaused-check.ts";
 import { getDrainableDebtBytes } from "../until-idle.ts";
 import type { Measure, Measurement, PhaseSettings } from "./measurement.ts";
 
 const HEARTBEAT_NS = { warmup: 3e7, measured: 5e7 };
 const FIRST_PHASE_NS = 2e7;
-/** The stretch begins at this fraction of the warm-up, after which the rate was found steady. */
-const STRETCH_START_FRACTION = 3 / 4;
-/** The stretch ends sooner, unless the store has stopped answering. */
-const STRETCH_SECONDS_MAX = 10;
 
 interface SteadyRunParts {
   readonly workload: Workload;
@@ -48,7 +40,6 @@ export class SteadyRun implements Measurement {
   #settings: PhaseSettings = { notFoundFails: false, toleratesPauses: true };
   /** The compaction debt during the measured part, if the engine writes and reports it. */
   readonly #debts: number[] = [];
-  #unpausedOpsPerSec: number | undefined;
   #warmupWrites = 0;
   #writes = 0;
   /** Whether the engine has been without a background task, and whether it has one now. */
@@ -73,9 +64,11 @@ export class SteadyRun implements Measurement {
     return this.#run.cores === undefined;
   }
 
+  /** The phases of a trace differ in speed, so no part of it could check the others. */
   get #isSliced(): boolean {
+    const { allowsShortSlices = false, workload } = this.#run;
     const isShared = this.#parts.observer.slices?.isAlone === false;
-    return isShared && this.#run.allowsShortSlices === true && this.#hasOneGenerator;
+    return isShared && allowsShortSlices && workload.trace === undefined;
   }
 
   async warmUp(measurePhase: Measure): Promise<void> {
@@ -90,37 +83,19 @@ export class SteadyRun implements Measurement {
     const check = new WarmupCheck(workload.records, this.#parts.isFirst);
     // At a fixed rate, the rate is steady long before the latencies are.
     const isChecked = offer.kind === "closed" && this.#hasOneGenerator;
-    const limitNs = 1e9 * workload.warmupSeconds;
-    const heartbeats: Counts[] = [];
-    let stretchStart: Counts | undefined;
     const onHeartbeat: PhaseSettings["onHeartbeat"] = (counts) => {
       if (check.isLongEnough) this.#sampleTasks();
-      if (stretchStart === undefined) {
-        heartbeats.push({ ns: counts.ns, operations: counts.operations });
-        const isWarm = check.add(counts) || counts.ns - heartbeats[0]!.ns >= limitNs;
-        if (!isWarm) return false;
-        stretchStart = heartbeats[Math.floor(STRETCH_START_FRACTION * heartbeats.length)]!;
-      }
-      return !this.#isSliced || this.#endStretch(subtractCounts(counts, stretchStart));
+      return check.add(counts);
     };
     // V8 discards code that was compiled for a single phase, or before any phase had ended.
     const first = await measure({ maxSeconds: FIRST_PHASE_NS / 1e9, heartbeatNs: FIRST_PHASE_NS });
     const outcome = await measure({
-      maxSeconds: workload.warmupSeconds + (this.#isSliced ? STRETCH_SECONDS_MAX : 0),
+      maxSeconds: workload.warmupSeconds,
       ...(isChecked && { heartbeatNs: HEARTBEAT_NS.warmup, onHeartbeat }),
     });
     this.#warmupWrites = countWrites(first) + countWrites(outcome);
     const steady = check.isLongEnough && { steady: check.wasSteady };
     this.fields.timedWarmup = { ms: (first.elapsedNs + outcome.elapsedNs) / 1e6, ...steady };
-  }
-
-  /** Records the stretch so far, and returns whether it is long enough. */
-  #endStretch(stretch: Counts): boolean {
-    if (stretch.ns > 0) this.#unpausedOpsPerSec = computeOpsPerSec(stretch);
-    const { seconds, operations, passOperations = 1 } = this.#run.workload;
-    if (seconds !== undefined) return stretch.ns >= UNPAUSED_FRACTION * 1e9 * seconds;
-    // The phases of a trace differ in speed, so its stretch has at least one pass.
-    return stretch.operations >= Math.max(passOperations, UNPAUSED_FRACTION * operations);
   }
 
   async measure(measurePhase: Measure): Promise<MeasuredOutcome> {
@@ -141,14 +116,20 @@ export class SteadyRun implements Measurement {
     };
     if (!this.#isSliced) return measure(sampling);
     await slices!.prepare(true, this.#warmupWrites > 0);
-    const outcome = await measure({ ...sampling, onStart: (count) => slices!.begin(count) });
-    this.fields.slices = {
-      count: slices!.end(),
-      dropped: 0,
-      slicedOpsPerSec: computeOpsPerSec({ ns: outcome.elapsedNs, operations: outcome.operations }),
-      unpausedOpsPerSec: this.#unpausedOpsPerSec,
-    };
-    return outcome;
+    const stretch = new MiddleStretch(this.#run.workload.seconds!);
+    const outcome = await measure({
+      ...sampling,
+      maxSeconds: stretch.totalSeconds,
+      onStart: (count) => slices!.begin(count, stretch),
+    });
+    this.fields.slices = { count: slices!.end(), dropped: 0 };
+    const { elapsedNs: ns, operations } = outcome;
+    const parts = stretch.end({ ns, operations });
+    if (parts === undefined) return outcome;
+    const slicedOpsPerSec = computeOpsPerSec(parts.sliced);
+    const unpausedOpsPerSec = computeOpsPerSec(parts.unpaused);
+    Object.assign(this.fields.slices, { slicedOpsPerSec, unpausedOpsPerSec });
+    return { ...outcome, rateNs: Math.round((1e9 * operations) / slicedOpsPerSec) };
   }
 
   charge(settling: Settling | undefined, elapsedNs: number): Settling | undefined {

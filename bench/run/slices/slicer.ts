@@ -23,7 +23,7 @@ import { readProcFile } from "../../system/process-tree.ts";
 import type { RunSlices } from "../run-observer.ts";
 import { readWrittenBytes, settle } from "../settle.ts";
 import { getDrainableDebtBytes } from "../until-idle.ts";
-import type { Counts, UnpausedCheck } from "./unpaused-check.ts";
+import type { Counts, PauseRule } from "./unpaused-check.ts";
 
 const LONG_SLICE_NS = { reading: 2e8, writing: 2e9 };
 /**
@@ -39,7 +39,7 @@ const WRITTEN_BYTES_MIN = 4096;
 /** The measured part of a run. */
 interface SlicedPart {
   readonly readCounts: () => Counts;
-  readonly check: UnpausedCheck | undefined;
+  readonly check: PauseRule | undefined;
   sliceCount: number;
 }
 
@@ -109,7 +109,7 @@ export class Slicer implements RunSlices {
     await new Promise<void>((resolve) => this.time.nextTurn(resolve));
   }
 
-  begin(countOperations: () => number, check?: UnpausedCheck): void {
+  begin(countOperations: () => number, check?: PauseRule): void {
     const startNs = this.time.now();
     const readCounts = () => ({ operations: countOperations(), ns: this.time.now() - startNs });
     this.#part = { readCounts, check, sliceCount: 0 };

@@ -2,8 +2,8 @@
 // such as a rate limiter or a timer, recovers or falls due while its process is suspended, so only
 // the stretches show what a plain program would get.
 //
-//  1. Stretches last a quarter of the time in slices. Each lies between slices, since the start of
-//     a run is slow while its code is compiled.
+//  1. Stretches last at least a quarter of the time in slices. Each lies between slices, since the
+//     start of a run is slow while its code is compiled.
 //  2. A stretch is compared with the slices before it, and with a window of those after it.
 //  3. If both differ, the run goes on without a pause until such a window agrees with them. The
 //     noise of the machine and the phases of an engine end this soon.
@@ -18,8 +18,14 @@ export const AGREEMENT_FACTORS = { faster: 1.25, slower: 1.4 };
 export const UNPAUSED_FRACTION = 1 / 4;
 /** A long run has this many stretches, since an engine may begin to throttle late. */
 const STRETCHES_MAX = 3;
-/** The unpaused time is not divided into shorter stretches than this. */
-const STRETCH_NS_MIN = 5e8;
+/**
+ * A stretch lasts at least `ns`, or this fraction of a short run. It must outlast the credit of a
+ * pause, and the pauses between long slices last seconds.
+ */
+const STRETCH_MIN = {
+  short: { ns: 5e8, fraction: UNPAUSED_FRACTION / (1 + UNPAUSED_FRACTION) },
+  long: { ns: 2e9, fraction: 1 / 2 },
+};
 
 /** The time and the operations of a run so far, or those of a part of it. */
 export interface Counts {
@@ -29,6 +35,13 @@ export interface Counts {
 
 /** A run ends at the first of these limits; either may be infinite. */
 export type RunLength = Counts;
+
+/** Decides which pauses a run skips. */
+export interface PauseRule {
+  /** Call it at the end of each slice, and as often during a stretch. */
+  mayPause(now: Counts): boolean;
+  onPause(now: Counts): void;
+}
 
 export interface CheckedSlices {
   readonly sliced: Counts;
@@ -54,8 +67,9 @@ interface Suspect {
 
 const ZERO: Counts = { ns: 0, operations: 0 };
 
-export class UnpausedCheck {
+export class UnpausedCheck implements PauseRule {
   readonly #length: RunLength;
+  readonly #slices: keyof typeof STRETCH_MIN;
   #hasPaused = false;
   #isUnpaused = false;
   /** The counts when the run last changed between slices and a stretch. */
@@ -70,15 +84,16 @@ export class UnpausedCheck {
   /** Whether the current stretch has served only to clear a suspect. */
   #isCleared = false;
 
-  constructor(length: RunLength) {
+  constructor(length: RunLength, slices: keyof typeof STRETCH_MIN) {
+    this.#slices = slices;
     this.#length = length;
   }
 
-  /** Call it at the end of each slice, and as often during a stretch. */
   mayPause(now: Counts): boolean {
     if (this.#suspect !== undefined) return this.#testSuspect(this.#suspect, now);
     const remainingNs = this.#estimateRemainingNs(now);
-    const stretchNs = sizeStretch(now.ns + remainingNs);
+    const totalNs = now.ns + remainingNs;
+    const stretchNs = this.#sizeStretch(totalNs);
     const current = subtractCounts(now, this.#changedAt);
     if (this.#isUnpaused) return this.#isCleared || current.ns >= stretchNs;
     // At least half of the remaining time is left for the unpaused windows.
@@ -87,7 +102,8 @@ export class UnpausedCheck {
       this.#stretch = undefined;
     }
     const slicedNs = this.#sliced.ns + current.ns;
-    const isStretchDue = UNPAUSED_FRACTION * slicedNs >= now.ns - slicedNs + stretchNs / 2;
+    const fraction = Math.max(UNPAUSED_FRACTION, stretchNs / (totalNs - stretchNs));
+    const isStretchDue = fraction * slicedNs >= now.ns - slicedNs + stretchNs / 2;
     if (this.#suspect === undefined && !isStretchDue) return true;
     this.#before = this.#hasPaused ? current : undefined;
     this.#sliced = addCounts(this.#sliced, this.#before ?? ZERO);
@@ -135,6 +151,13 @@ export class UnpausedCheck {
     return true;
   }
 
+  #sizeStretch(totalNs: number): number {
+    const { ns, fraction } = STRETCH_MIN[this.#slices];
+    if (totalNs === Number.POSITIVE_INFINITY) return ns;
+    const unpausedNs = (totalNs * UNPAUSED_FRACTION) / (1 + UNPAUSED_FRACTION);
+    return Math.max(unpausedNs / STRETCHES_MAX, Math.min(fraction * totalNs, ns));
+  }
+
   #estimateRemainingNs({ ns, operations }: Counts): number {
     const byOperations = (ns * (this.#length.operations - operations)) / Math.max(1, operations);
     return Math.max(0, Math.min(this.#length.ns - ns, byOperations));
@@ -152,12 +175,6 @@ function findSuspect(
   const [closer] = sides.toSorted((a, b) => sign * (computeOpsPerSec(a) - computeOpsPerSec(b)));
   const parts = { slices: sides.reduce(addCounts), stretch: before ? stretch : ZERO };
   return { ...parts, closer: closer!, sign, windowNs: after.ns };
-}
-
-function sizeStretch(totalNs: number): number {
-  if (totalNs === Number.POSITIVE_INFINITY) return STRETCH_NS_MIN;
-  const unpausedNs = (totalNs * UNPAUSED_FRACTION) / (1 + UNPAUSED_FRACTION);
-  return Math.max(unpausedNs / STRETCHES_MAX, Math.min(unpausedNs, STRETCH_NS_MIN));
 }
 
 /** Returns 1 if the slices are clearly faster, -1 if they are clearly slower, and otherwise 0. */

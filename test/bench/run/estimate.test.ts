@@ -26,7 +26,7 @@ test("estimates use each engine's probed rate, or a default if the probe fails",
   const seconds = Object.fromEntries(
     runs.map((run) => [run.engine, Math.round(estimatePlanMs([run], 1, getRate) / 1000)]),
   );
-  expect(seconds).toMatchObject({ lsm: 202, hashlog: 21 });
+  expect(seconds).toMatchObject({ lsm: 203, hashlog: 21 });
   expect(seconds.memory).toBe(Math.round(estimatePlanMs([runs[0]!], 1, () => undefined) / 1000));
   expect(Math.max(...probed)).toBeLessThanOrEqual(200);
 });

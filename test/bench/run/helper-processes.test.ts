@@ -62,7 +62,7 @@ test.skipIf(!hasProc())(
     fs.writeFileSync(path.join(dir, "helper.mjs"), HELPER);
     fs.writeFileSync(path.join(dir, "helped.mjs"), ENGINE);
     const engines = `${path.join(dir, "helped.mjs")},memory`;
-    const flags = "--benchmarks readrandom --records 100 --time 2s --rate 100 --warmup 0 --json";
+    const flags = "--benchmarks readrandom --records 100 --time 1s --warmup 0 --json";
     const args = ["--engines", engines, "--durability", "memory", ...flags.split(" ")];
     const { out, err, exit } = await cli("engines", ...args);
     expect(exit, err).toBe(0);

@@ -246,7 +246,7 @@ describe("plain-text progress output", () => {
   test("corrects a wrong estimate once", async () => {
     // These runs are too short to print progress lines, which would also contain the estimate.
     const { corrections } = await traceRounds(10, { load: 4, measure: 1 });
-    expect(corrections).toEqual(["about 2 min left"]);
+    expect(corrections).toEqual(["about 2.5 min left"]);
   });
 
   test("derives no estimate from trials that were not planned", async () => {

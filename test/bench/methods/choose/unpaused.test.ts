@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import type { PlannedRun } from "../../../../bench/plan/planned-run.ts";
 import type { Row } from "../../../../reports/model/result.ts";
-import { runFakeRace } from "./fake-race.ts";
+import { isSustained, runFakeRace } from "./fake-race.ts";
 
 /** `memory` makes 3,000 operations per second in time slices, and so many without a pause. */
 function runRace(unpausedOpsPerSec: number) {
@@ -39,8 +39,24 @@ test("an engine that time slices harm has none in its later trials", async () =>
   expect(own.at(-1)!.slices).toBeUndefined();
 });
 
-test("a small difference leaves the slices in place", async () => {
-  const { choice, rows } = await runRace(2800);
+test("slices that favour one engine by a tenth do not count", async () => {
+  const { rows } = await runRace(2700);
+  const own = rows.filter(({ engine }) => engine === "memory");
+  for (const { opsPerSec } of own) expect(opsPerSec).toBeLessThan(2800);
+});
+
+test("a difference within the margin leaves the slices in place", async () => {
+  const { choice, rows } = await runRace(2900);
   expect(choice.candidates).toEqual(["memory"]);
   expect(rows.filter(({ slices }) => slices?.contradicted)).toEqual([]);
+});
+
+test("a lead that the sustained runs reverse is not recommended", async () => {
+  const { choice } = await runFakeRace({
+    speeds: { memory: 2300, lsm: 2000 },
+    changeSpeed: (run) => (isSustained(run) ? (run.engine === "lsm" ? 2200 : 2150) : undefined),
+    hasSustainedRuns: true,
+  });
+  expect(choice.rows[0]!.sustained).toMatchObject({ outrunBy: "lsm" });
+  expect(choice.answer.text).not.toContain("Recommended");
 });

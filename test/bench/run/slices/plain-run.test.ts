@@ -22,10 +22,11 @@ async function measureLimited(kind: "closed" | "open") {
     },
     end: () => 60,
   };
-  const run = { workload: { seconds: 1, operations: 0, warmupOperations: 0 } } as PlannedRun;
+  const workload = { seconds: 1, operations: 0, warmupOperations: 0 };
+  const run = { workload, offer: { kind }, allowsShortSlices: true } as PlannedRun;
   const plain = new PlainRun(run, undefined, createWorkloadByName("workloadc", SIZES), slices);
   const outcome = await plain.measure(async ({ onStart }) => {
-    onStart!(() => now.operations);
+    onStart?.(() => now.operations);
     const counts = { elapsedNs: now.ns, operations: now.operations };
     return { ...counts, loop: { kind }, notes: [] } as unknown as MeasuredOutcome;
   });
@@ -38,7 +39,8 @@ test("a closed loop with contradicted slices gets its rate without a pause", asy
   expect((1e9 * outcome.operations) / outcome.rateNs!).toBeCloseTo(30_000, 0);
 });
 
-test("an open loop keeps its rate, and does not say that its slices were left out", async () => {
+test("an open loop never pauses", async () => {
   const { outcome, slices } = await measureLimited("open");
-  expect([slices.contradicted, outcome.rateNs]).toEqual([undefined, undefined]);
+  // The fake makes operations only if the run begins its slices.
+  expect([slices, outcome.operations]).toEqual([undefined, 0]);
 });

@@ -18,9 +18,11 @@ interface Schedule {
 
 const SHORT = { totalMs: 1000, sliceMs: 7, pauseMs: 21 };
 const LONG = { totalMs: 6000, sliceMs: 2000, pauseMs: 4000 };
+const READING = { totalMs: 4000, sliceMs: 200, pauseMs: 400 };
 
 function simulate(store: Store, { totalMs, sliceMs, pauseMs }: Schedule) {
-  const check = new UnpausedCheck({ ns: 1e6 * totalMs, operations: Number.POSITIVE_INFINITY });
+  const length = { ns: 1e6 * totalMs, operations: Number.POSITIVE_INFINITY };
+  const check = new UnpausedCheck(length, sliceMs < 200 ? "short" : "long");
   let realMs = 0;
   let resumedMs = 0;
   let now = { ns: 0, operations: 0 };
@@ -64,6 +66,7 @@ function createTimer(): Store {
 test.each([
   ["a limiter in short slices", () => createLimiter(100), SHORT],
   ["a limiter in long slices", () => createLimiter(1e6), LONG],
+  ["a limiter with credit for 0.7 s", () => createLimiter(1700), READING],
   ["a limiter that begins late", () => createLimiter(100, 4000), { ...SHORT, totalMs: 10_000 }],
   ["a timer that falls due in every slice", createTimer, SHORT],
 ])("%s gets about the rate of a plain run", (_, create, schedule) => {
@@ -80,7 +83,8 @@ test.each([SHORT, LONG, { ...SHORT, totalMs: 60_000 }, { ...LONG, totalMs: 60_00
     const { sliced, unpaused, counted } = simulate(() => 100, schedule);
     expect(counted).toBeUndefined();
     expect(unpaused.ns / sliced.ns).toBeGreaterThanOrEqual(0.249);
-    expect(sliced.ns).toBeGreaterThan(unpaused.ns);
+    // The stretch of a short run ends with a long slice.
+    expect(unpaused.ns).toBeLessThanOrEqual(Math.max(4e9, sliced.ns));
   },
 );
 

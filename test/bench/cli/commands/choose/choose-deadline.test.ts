@@ -145,6 +145,20 @@ test("configurations share the deadline, and those without an answer are named",
   expect(some.err).toContain("no answer for value 200; value 300: --deadline 50s is too short");
 });
 
+test.each([
+  ["p99<1s", false],
+  ["errors=0", true],
+])("with the limit %s, trials have time slices: %s", async (need, isSliced) => {
+  const allowed = new Set<boolean | undefined>();
+  const onRun = (run: PlannedRun) => {
+    if (run.repeat === 2) allowed.add(run.allowsShortSlices);
+  };
+  await choose(`--engines lsm,memory --reads 100% --seconds 5 --need ${need}`, undefined, {
+    onRun,
+  });
+  expect([...allowed]).toEqual([isSliced]);
+});
+
 const TRY = "--engines lsm --try --profiles tiered,fuse --json";
 const isTiered = ({ engineSettings }: PlannedRun) => engineSettings?.compaction === "tiered";
 const TIERED_WINS: TimedOptions = { opsPerSec: (run) => (isTiered(run) ? 200 : 100) };

@@ -6,6 +6,10 @@ import { newDir } from "../../new-dir.ts";
 import { withOneDataSet } from "../../one-data-set.ts";
 import { cliWith, fakeCli } from "../../run-cli.ts";
 
+const EXPLANATION =
+  "sizes the trials, without their warm-ups; a clear lead ends them sooner, and --deadline " +
+  "limits the total";
+
 async function describePlan(args: string): Promise<string[]> {
   const { out } = await fakeCli("choose", ...args.split(" "), "--dir", newDir(), "--dry-run");
   return out.split("\n").slice(0, 2);
@@ -15,16 +19,16 @@ test("the total covers every stage, and the reason for exceeding --seconds is gi
   const args = "--engines lsm,hashlog,memory --seconds 30 --memory 1GB,500MB";
   expect(await describePlan(`${args} --compression-ratio 0.5,1`)).toEqual([
     "about 11 min in total for 2 configurations x 3 engines: 65 s to load, 5 min of " +
-      "trials, 55 s of sustained runs, 1.5 min for the other memory limits, 2.5 min for a smaller " +
-      "store, which shows how costs grow",
-    "--seconds 30 is what one comparison aims to measure; a clear lead ends it sooner, and --deadline limits the total",
+      "trials, 55 s of sustained runs, 1.5 min for the other memory limits, 2.5 min for a " +
+      "smaller store, which shows how costs grow",
+    `--seconds 30 ${EXPLANATION}`,
   ]);
 });
 
 test("the load time is estimated separately from the requested time", async () => {
   expect(await describePlan("--engines lsm --seconds 60 --data 1GB --growth off")).toEqual([
     "about 1.5 min in total for 1 engine: 20 s to load, 50 s of trials, 30 s of sustained runs",
-    "--seconds 60 is what one comparison aims to measure; a clear lead ends it sooner, and --deadline limits the total",
+    `--seconds 60 ${EXPLANATION}`,
   ]);
 });
 
