@@ -147,16 +147,13 @@ test("configurations share the deadline, and those without an answer are named",
 
 test.each([
   ["p99<1s", false],
-  ["errors=0", true],
+  ["operations>1", true],
 ])("with the limit %s, trials have time slices: %s", async (need, isSliced) => {
-  const allowed = new Set<boolean | undefined>();
-  const onRun = (run: PlannedRun) => {
-    if (run.repeat === 2) allowed.add(run.allowsShortSlices);
-  };
-  await choose(`--engines lsm,memory --reads 100% --seconds 5 --need ${need}`, undefined, {
-    onRun,
-  });
-  expect([...allowed]).toEqual([isSliced]);
+  const flags = `--engines lsm,memory --reads 100% --seconds 5 --need ${need}`;
+  const { trials, err } = await choose(flags, undefined);
+  const runs = trials.flatMap((trial) => trial.runs).filter(({ repeat }) => repeat === 2);
+  const allowed = new Set(runs.map(({ allowsShortSlices }) => allowsShortSlices));
+  expect([...allowed], err).toEqual([isSliced]);
 });
 
 const TRY = "--engines lsm --try --profiles tiered,fuse --json";

@@ -18,8 +18,8 @@ async function describePlan(args: string): Promise<string[]> {
 test("the total covers every stage, and the reason for exceeding --seconds is given", async () => {
   const args = "--engines lsm,hashlog,memory --seconds 30 --memory 1GB,500MB";
   expect(await describePlan(`${args} --compression-ratio 0.5,1`)).toEqual([
-    "about 11 min in total for 2 configurations x 3 engines: 65 s to load, 5 min of " +
-      "trials, 55 s of sustained runs, 1.5 min for the other memory limits, 2.5 min for a " +
+    "about 12 min in total for 2 configurations x 3 engines: 65 s to load, 5 min of " +
+      "trials, 55 s of sustained runs, 2 min for the other memory limits, 3 min for a " +
       "smaller store, which shows how costs grow",
     `--seconds 30 ${EXPLANATION}`,
   ]);
