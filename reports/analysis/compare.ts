@@ -292,11 +292,11 @@ function estimateVariance(
 }
 
 /**
- * The prior has half of the other entries' degrees of freedom within these bounds, and this
- * multiple of the pooled variance. In simulated races (test/calibration/race.test.ts), a heavier or
- * a smaller one let an entry with five times the others' noise raise the error rate above 2.5 %.
+ * The prior has at most so many degrees of freedom, and this multiple of the pooled variance. In
+ * simulated races (test/calibration/race.test.ts), a heavier or a smaller one let an entry with
+ * five times the noise of the others raise the error rate above 2.5 %.
  */
-const PRIOR = { degreesOfFreedomMin: 3, degreesOfFreedomMax: 5, varianceFactor: 1.3 };
+const PRIOR = { degreesOfFreedom: 3, varianceFactor: 1.3 };
 
 /**
  * Shrinks the variance toward the pooled one, as in the moderated t-test of G. K. Smyth, "Linear
@@ -308,10 +308,7 @@ function moderateVariance(values: readonly number[], pooled: Variance | undefine
   const others = (pooled?.degreesOfFreedom ?? 0) - sample.degreesOfFreedom;
   if (pooled === undefined || others <= 0) return sample;
   const variance = PRIOR.varianceFactor * pooled.variance;
-  const half = Math.max(PRIOR.degreesOfFreedomMin, Math.floor(others / 2));
-  // With very few values, the prior would hide how much noisier the entry is.
-  const most = Math.min(PRIOR.degreesOfFreedomMax, values.length + 1, others);
-  const degreesOfFreedom = Math.min(half, most);
+  const degreesOfFreedom = Math.min(PRIOR.degreesOfFreedom, others);
   return poolVariances([sample, { variance, degreesOfFreedom }]);
 }
 

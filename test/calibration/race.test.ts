@@ -16,14 +16,13 @@ test.each(Object.keys(TRUTHS))("a race of two engines rarely errs: %s", async (t
   expect(Math.max(bestBeaten, boundWrong)).toBeLessThanOrEqual(2);
 });
 
-// The second limit is the one that docs/concepts/statistics.md states.
-test.each([
-  ["all equal, 4 rounds", 1.2],
-  ["one 5 times as noisy, 4 rounds", 2.5],
-])("a race of seven engines rarely errs: %s", async (title, percentMax) => {
-  const { bestBeaten } = await simulateRaces(TRUTHS[title]!, 7, 1500);
-  expect(bestBeaten).toBeLessThanOrEqual(percentMax);
-});
+test.each(["all equal, 4 rounds", "one 5 times as noisy, 4 rounds"])(
+  "a race of seven engines rarely errs: %s",
+  async (title) => {
+    const { bestBeaten } = await simulateRaces(TRUTHS[title]!, 7, 1500);
+    expect(bestBeaten).toBeLessThanOrEqual(1.2);
+  },
+);
 
 test("with 56 trials, the race names the best of seven more often than method 2 did", async () => {
   const truth = createLead(0.05, 8);
