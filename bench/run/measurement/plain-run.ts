@@ -49,7 +49,7 @@ export class PlainRun implements Measurement {
       ns: 1e9 * (workload.seconds ?? Number.POSITIVE_INFINITY),
       operations: splitOperations(workload, this.#workload).operations || Number.POSITIVE_INFINITY,
     };
-    const check = new UnpausedCheck(length, allowsShortSlices ? "short" : "long");
+    const check = new UnpausedCheck(length, allowsShortSlices || isWriting ? "short" : "long");
     const outcome = await measure({ onStart: (count) => slices.begin(count, check) });
     const count = slices.end();
     if (count < 2) return outcome;

@@ -20,7 +20,7 @@ export const UNPAUSED_FRACTION = 1 / 4;
 const STRETCHES_MAX = 3;
 /**
  * A stretch lasts at least `ns`, or this fraction of a short run. It must outlast the credit of a
- * pause, and the pauses between long slices last seconds.
+ * pause, which is large between long slices. Those with writes already make it last seconds.
  */
 const STRETCH_MIN = {
   short: { ns: 5e8, fraction: UNPAUSED_FRACTION / (1 + UNPAUSED_FRACTION) },
@@ -69,7 +69,7 @@ const ZERO: Counts = { ns: 0, operations: 0 };
 
 export class UnpausedCheck implements PauseRule {
   readonly #length: RunLength;
-  readonly #slices: keyof typeof STRETCH_MIN;
+  readonly #stretchKind: keyof typeof STRETCH_MIN;
   #hasPaused = false;
   #isUnpaused = false;
   /** The counts when the run last changed between slices and a stretch. */
@@ -84,8 +84,8 @@ export class UnpausedCheck implements PauseRule {
   /** Whether the current stretch has served only to clear a suspect. */
   #isCleared = false;
 
-  constructor(length: RunLength, slices: keyof typeof STRETCH_MIN) {
-    this.#slices = slices;
+  constructor(length: RunLength, stretchKind: keyof typeof STRETCH_MIN) {
+    this.#stretchKind = stretchKind;
     this.#length = length;
   }
 
@@ -152,7 +152,7 @@ export class UnpausedCheck implements PauseRule {
   }
 
   #sizeStretch(totalNs: number): number {
-    const { ns, fraction } = STRETCH_MIN[this.#slices];
+    const { ns, fraction } = STRETCH_MIN[this.#stretchKind];
     if (totalNs === Number.POSITIVE_INFINITY) return ns;
     const unpausedNs = (totalNs * UNPAUSED_FRACTION) / (1 + UNPAUSED_FRACTION);
     return Math.max(unpausedNs / STRETCHES_MAX, Math.min(fraction * totalNs, ns));
