@@ -91,8 +91,11 @@ function checkRow(row: Row): string[] {
     found.push(`${name} is ${stored}, but ${done} is ${Math.round(expected)} per second`);
   };
   const claimedNs = row.rateNs ?? elapsedNs;
-  const omitsPart = Boolean(row.slices?.dropped || row.slices?.unpausedOpsPerSec);
-  const rateNs = omitsPart ? claimedNs : Math.min(elapsedNs, claimedNs);
+  const { dropped, contradicted, slicedOpsPerSec } = row.slices ?? {};
+  // A trial of `choose` has the rate of its slices, without its unpaused stretch.
+  const slicedNs = slicedOpsPerSec ? (1e9 * operations) / slicedOpsPerSec : 0;
+  const longestNs = Math.max(elapsedNs, slicedNs);
+  const rateNs = dropped || contradicted ? claimedNs : Math.min(longestNs, claimedNs);
   checkRate("opsPerSec", opsPerSec, rateNs);
   if (settled) checkRate("settled.opsPerSec", settled.opsPerSec, rateNs + settled.ms * 1e6);
   const { writeAmplification: stored, userBytesWritten, bytesWritten } = stats;
