@@ -74,7 +74,7 @@ test("a leader without its sustained run is not recommended, but the beaten stay
   const rows = { hashlog: { beaten: { by: "memory", round: 12 } } };
   const { answer } = makeRace({ candidates: ["memory"], leaders: ["memory", "hashlog"], rows });
   expect(answer.text).toMatch(
-    /^memory was ahead, .* had no sustained run: no verdict\. leveldb is slower\. lsm is /,
+    new RegExp(`^memory was ahead, .* had no sustained run: no verdict\\. ${OTHERS}$`),
   );
 });
 
