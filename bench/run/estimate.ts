@@ -36,7 +36,7 @@ const TARGET_SPEEDS: Readonly<Record<Exclude<TargetKind, "computed">, TargetSpee
 };
 
 /** With large values, their bytes limit the speed. */
-const VALUE_BYTES_PER_SEC = 60 * 2 ** 20;
+export const VALUE_BYTES_PER_SEC = 60 * 2 ** 20;
 
 /** Operations per virtual second of a client in closed loop. */
 const VIRTUAL_OPS_PER_CLIENT = 300;

@@ -3,7 +3,7 @@
 import { formatRoughly } from "../../../reports/format.ts";
 import type { PlannedRun, RunWorkload } from "../../plan/planned-run.ts";
 import type { TrialShape } from "../../plan/protocol.ts";
-import type { EstimatedRun } from "../../run/estimate.ts";
+import { type EstimatedRun, VALUE_BYTES_PER_SEC } from "../../run/estimate.ts";
 
 /** Fewer rounds are not enough to estimate the variance between trials. */
 export const ROUNDS_MIN = 4;
@@ -21,7 +21,7 @@ export interface RoundEstimate {
 const OPENING_SECONDS = 1;
 
 /** Typical load speed, including compactions, on two slow cores. */
-const LOADED_PER_SEC = { records: 150_000, bytes: 60 * 2 ** 20 };
+const LOADED_PER_SEC = { records: 150_000, bytes: VALUE_BYTES_PER_SEC };
 
 /** Estimates the duration of one trial of one engine. */
 export function estimateTrialMs(shape: TrialShape, workloads = 1): number {
