@@ -3,6 +3,7 @@
 // otherwise a stricter method would invalidate every older site.
 
 import { METHOD_VERSION } from "../../reports/analysis/compare.ts";
+import { listRowsAsEvaluated } from "../../reports/analysis/disk-size.ts";
 import { formatDigits } from "../../reports/format.ts";
 import type { ClaimCase, EvaluatedClaim } from "../../reports/model/claims.ts";
 import type { Result } from "../../reports/model/result.ts";
@@ -12,7 +13,9 @@ import { evaluateStoredClaims } from "../methods/claims/reevaluate.ts";
 import { evaluateByMethod1 } from "./method-1/claims.ts";
 
 /** Returns one message for each claim that the result's rows contradict. */
-export function findClaimContradictions({ claims = [], rows }: Result): string[] {
+export function findClaimContradictions(result: Result): string[] {
+  const { claims = [] } = result;
+  const rows = listRowsAsEvaluated(result);
   return [...Map.groupBy(claims, ({ method = 1 }) => method)].flatMap(([method, stored]) => {
     if (method > METHOD_VERSION) {
       return [`its claims were evaluated by a newer method (${method}): update ringbench`];

@@ -12,6 +12,7 @@ import type { Latency, Row } from "../model/result.ts";
 import type { Direction } from "./compare.ts";
 import { COMPUTATIONS, type ComputedUnit } from "./computed.ts";
 import { computeCostMetrics, computeEngineCpuNs } from "./costs.ts";
+import { computeMeanDiskBytes } from "./disk-size.ts";
 import { computeSpread } from "./groups.ts";
 import { computeFloor } from "./late-generator.ts";
 import {
@@ -582,12 +583,8 @@ function readFalseReads({ stats }: Row): number | undefined {
  * and its outputs. If the size of the data is unknown, returns what the engine reported at the end.
  */
 function readSpaceAmplification(row: Row): number | undefined {
-  const { dataBytes, stats, samples = [] } = row;
+  const { dataBytes } = row;
   if (dataBytes === undefined) return readStat(row, "spaceAmplification");
-  const sizes = [...samples.map((sample) => sample.stats), stats].map(
-    (snapshot) => snapshot.diskBytes,
-  );
-  const known = sizes.filter((size) => typeof size === "number");
-  if (known.length === 0) return undefined;
-  return known.reduce((sum, size) => sum + size, 0) / known.length / dataBytes;
+  const sizeBytes = computeMeanDiskBytes(row);
+  return sizeBytes === undefined ? undefined : sizeBytes / dataBytes;
 }

@@ -2,6 +2,7 @@
 
 import { findClaimMetric } from "../analysis/claim-verdicts.ts";
 import { NOT_FOUND } from "../analysis/latencies.ts";
+import { listRowsAsEvaluated } from "../analysis/disk-size.ts";
 import { SPACE_AMPLIFICATION } from "../analysis/metrics.ts";
 import { hasSteps } from "../analysis/steps.ts";
 import type { Choice } from "../model/choice.ts";
@@ -38,7 +39,7 @@ export function serializeResult(
 
 function trimResult({ explanations: _profiles, ...result }: Result, hasDetails: boolean): Result {
   const { gitChanges: _, ...environment } = result.environment;
-  const { rows, choices, claims = [] } = result;
+  const { choices, claims = [] } = result;
   const claimedStats = claims.flatMap(({ claim }) => [...claim.matchAll(/\bstats\.(\w+)/g)]);
   const stats = [
     ...STATS,
@@ -50,7 +51,7 @@ function trimResult({ explanations: _profiles, ...result }: Result, hasDetails: 
   return {
     ...result,
     environment,
-    rows: rows.map((row) => trimRow(row, stats, hasDetails)),
+    rows: listRowsAsEvaluated(result).map((row) => trimRow(row, stats, hasDetails)),
     ...(choices && { choices: Object.fromEntries(trimmed) }),
   };
 }

@@ -3,7 +3,9 @@ import { groupIntoCells } from "../../../bench/methods/claims/cells.ts";
 import { evaluateClaims } from "../../../bench/methods/claims/evaluate-claims.ts";
 import { updateClaims } from "../../../bench/methods/claims/reevaluate.ts";
 import { findClaimContradictions } from "../../../bench/publish/validate-claims.ts";
+import { formatPublishedResult } from "../../../reports/files/published-text.ts";
 import type { EvaluatedClaim } from "../../../reports/model/claims.ts";
+import { parsePublished } from "../../../reports/model/published.ts";
 import { makeResult, makeRow } from "../../reports/fixture.ts";
 
 /** One simulated run for each of two engines and two value sizes. */
@@ -69,4 +71,20 @@ test("a claim that cannot be evaluated does not stop the others from being check
   expect(findProblems(claims.map((claim) => ({ ...claim, method: 2 })))).toEqual([
     'the claim "errors > 0" has the verdict "holds", but its rows give "fails"',
   ]);
+});
+
+test("a claim about space is checked and published with the mean that its method used", () => {
+  const samples = [100, 400].map((diskBytes, i) => {
+    return { atMs: i, stats: { diskBytes, userBytesWritten: i } };
+  });
+  const rows = [{ ...ROWS[0]!, samples, dataBytes: 100, stats: { diskBytes: 400 } }];
+  const countProblems = (method: number, measured: number) => {
+    const claim = { claim: "space < 4", verdict: "holds", unit: "times" } as const;
+    const result = makeResult(rows, { claims: [{ ...claim, method, measured }] });
+    const text = formatPublishedResult(result, { makerOf: [], licence: "CC0-1.0" });
+    const published = parsePublished(text, "published.json").result;
+    return [result, published].flatMap(findClaimContradictions).length;
+  };
+  expect([countProblems(4, 3), countProblems(5, 2.5)]).toEqual([0, 0]);
+  expect([countProblems(4, 2.5), countProblems(5, 3)]).toEqual([2, 2]);
 });

@@ -52,6 +52,17 @@ describe("the table of metrics", () => {
     expect(texts).toEqual(["4.00x", "1.50x", "1.00 %"]);
   });
 
+  test("space amplification does not depend on when a stall lets a sample fall", () => {
+    const read = (...written: readonly number[]) => {
+      const samples = written.map((userBytesWritten, i) => {
+        return { atMs: 1000 * i, stats: { userBytesWritten, diskBytes: 100 + userBytesWritten } };
+      });
+      const stats = { diskBytes: 300 };
+      return SPACE_AMPLIFICATION.read({ ...writeRow, samples, dataBytes: 100, stats });
+    };
+    expect([read(0, 200), read(0, 10, 200), read(0, 190, 190, 200)]).toEqual([2, 2, 2]);
+  });
+
   test("keeps rows with the same run number as separate samples", () => {
     expect(readSamples([readRow, { ...readRow, opsPerSec: 1 }], OPS_PER_SEC).size).toBe(2);
   });
