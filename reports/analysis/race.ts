@@ -109,7 +109,7 @@ function createComparer(
     [...entries].map(([name, samples]) => [name, selectRepeats(samples, (at) => at <= round)]),
   );
   const noise = poolNoise(seen.values());
-  const noisiest = findNoisyEntry(seen);
+  const noisiest = findNoisyEntry(seen, method);
   const usual = poolNoise([...seen].flatMap(([name, each]) => (name === noisiest ? [] : [each])));
   return (count) => (a, b) => {
     const pairs = Math.max(1, (count * (count - 1)) / 2);
@@ -153,21 +153,31 @@ function hasFallenBehind(
 
 /** With fewer entries, the variance of one cannot be told from that of the others. */
 const POOLED_ENTRIES_MIN = 4;
-/** An entry is left out of the others' noise if it multiplies their pooled variance by this. */
+/**
+ * The noisiest of that many entries is left out of the others' noise if it multiplies their pooled
+ * variance by this. The variance of more entries is better known, so since method 5 they need less.
+ */
 const NOISY_FACTOR = 3;
+/** Larger races have not been simulated (test/calibration/race.test.ts). */
+const MORE_ENTRIES_MAX = 3;
 
 /** Returns the entry whose noise would widen the intervals of all others, if there is one. */
-function findNoisyEntry(entries: ReadonlyMap<string, Samples>): string | undefined {
+function findNoisyEntry(entries: ReadonlyMap<string, Samples>, method: number): string | undefined {
   if (entries.size < POOLED_ENTRIES_MIN) return undefined;
   const poolWithout = (left?: string) => {
     const others = [...entries].flatMap(([name, samples]) => (name === left ? [] : [samples]));
     return poolNoise(others).pairedDifference;
   };
   const all = poolWithout();
-  return [...entries.keys()].find((name) => {
-    const { variance, degreesOfFreedom } = poolWithout(name);
-    return degreesOfFreedom >= all.degreesOfFreedom / 2 && NOISY_FACTOR * variance < all.variance;
-  });
+  const moreEntries = method > 4 ? entries.size - POOLED_ENTRIES_MIN : 0;
+  const factor = 1 + (NOISY_FACTOR - 1) / (1 + Math.min(moreEntries, MORE_ENTRIES_MAX));
+  const noisy = [...entries.keys()]
+    .map((name) => ({ name, ...poolWithout(name) }))
+    .filter(({ variance, degreesOfFreedom }) => {
+      return degreesOfFreedom >= all.degreesOfFreedom / 2 && factor * variance < all.variance;
+    });
+  if (method > 4) noisy.sort((a, b) => a.variance - b.variance);
+  return noisy[0]?.name;
 }
 
 /** Returns the rival that is better than the entry by the largest factor, if any is better. */

@@ -100,3 +100,22 @@ test("a single engine has no pairs", () => {
     undecided: [],
   });
 });
+
+test("one noisy engine of seven does not hide a steady lead between two others", () => {
+  // These are the rates of a run of `start`, in which LMDB alternated between two speeds.
+  const rates = {
+    memory: [107.3, 113.1, 108, 113.9],
+    hashlog: [59.7, 54.1, 52.6, 58.8],
+    lmdb: [53.2, 23.1, 54.6, 25.3],
+    lsm: [30.5, 36.4, 50.3, 49.1],
+    sqlite: [35.4, 35.3, 29.9, 28.1],
+    leveldb: [21, 24.6],
+    rocksdb: [15.8, 19.7],
+  };
+  const entries = Object.entries(rates).map(
+    ([name, all]) => [name, new Map(all.entries())] as const,
+  );
+  const looks = [0.0009, 0.002, 0.0056].map((errorRate, i) => ({ round: i + 1, errorRate }));
+  const { defeats } = evaluateRace(new Map(entries), { looks, better: "higher" });
+  expect(defeats.get("hashlog")).toMatchObject({ by: "memory" });
+});
