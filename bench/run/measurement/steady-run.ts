@@ -116,7 +116,7 @@ export class SteadyRun implements Measurement {
     };
     if (!this.#isSliced) return measure(sampling);
     await slices!.prepare(true, this.#warmupWrites > 0);
-    const stretch = new MiddleStretch(this.#run.workload.seconds!);
+    const stretch = new MiddleStretch(this.#run.workload.seconds!, this.#run.repeat);
     const outcome = await measure({
       ...sampling,
       maxSeconds: stretch.totalSeconds,

@@ -3,8 +3,8 @@ import { MiddleStretch } from "../../../../bench/run/slices/middle-stretch.ts";
 import { computeOpsPerSec } from "../../../../bench/run/slices/unpaused-check.ts";
 
 /** Runs slices of 10 ms for a second. `count` returns the operations of one. */
-function simulate(count: (ms: number, hasPaused: boolean) => number) {
-  const stretch = new MiddleStretch(1);
+function simulate(count: (ms: number, hasPaused: boolean) => number, repeat = 3) {
+  const stretch = new MiddleStretch(1, repeat);
   let now = { ns: 0, operations: 0 };
   for (let ms = 10, hasPaused = false; ms <= 1000 * stretch.totalSeconds; ms += 10) {
     now = { ns: 1e6 * ms, operations: now.operations + count(ms, hasPaused) };
@@ -33,4 +33,10 @@ test("credit from the pauses shows in the ratio", () => {
 
 test("a store that stalls for the whole stretch has no ratio", () => {
   expect(simulate((ms) => (ms > 500 && ms <= 750 ? 0 : 1))).toBeUndefined();
+});
+
+test("a flush at the same point of every trial falls into one stretch of three", () => {
+  const count = (ms: number) => (ms > 600 && ms <= 700 ? 0 : 1);
+  const stretches = [1, 2, 3].map((repeat) => simulate(count, repeat)!.unpaused.operations);
+  expect(stretches).toEqual([25, 25, 15]);
 });
