@@ -1,8 +1,8 @@
 // Serialises a result in the compact form that a results site stores (model/published.ts).
 
 import { findClaimMetric } from "../analysis/claim-verdicts.ts";
-import { NOT_FOUND } from "../analysis/latencies.ts";
 import { listRowsAsEvaluated } from "../analysis/disk-size.ts";
+import { NOT_FOUND } from "../analysis/latencies.ts";
 import { SPACE_AMPLIFICATION } from "../analysis/metrics.ts";
 import { hasSteps } from "../analysis/steps.ts";
 import type { Choice } from "../model/choice.ts";

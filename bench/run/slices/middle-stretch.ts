@@ -10,8 +10,8 @@ import {
 } from "./unpaused-check.ts";
 
 /**
- * The part of the slices that precedes the stretch, by trial. An engine flushes at the same point of
- * every trial, so a stretch in a fixed place could always include that flush, or always miss it.
+ * The part of the slices that precedes the stretch, by trial. An engine flushes at the same point
+ * of every trial, so a stretch in a fixed place could always include that flush, or always miss it.
  */
 const PLACES = [1 / 2, 1 / 4, 3 / 4];
 
