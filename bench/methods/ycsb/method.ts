@@ -3,6 +3,7 @@
 
 import assert from "node:assert";
 import { findWrongWork } from "../../../reports/analysis/validity.ts";
+import { formatRoughly } from "../../../reports/format.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { type CompressionRatios, measureCompression } from "../../../workloads/compression.ts";
 import { getWorkloadRequirements } from "../../measure/workload-requirements.ts";
@@ -16,7 +17,7 @@ import { checkReportFolder } from "../../system/folders.ts";
 import type { YcsbPlan, YcsbRun } from "./plan.ts";
 import { isServer, type PhaseName, YCSB_FIELDS } from "./spec.ts";
 import { checkSupport, type OpenedRun, type StoreOptions, YcsbStores } from "./stores.ts";
-import { measureRuns } from "./trials.ts";
+import { estimateFixedMs, measureRuns } from "./trials.ts";
 
 export interface YcsbOptions extends StoreOptions, Pick<RunObserver, "status"> {
   /** Called before the first run, with a label such as `hashlog workloada`. */
@@ -56,6 +57,7 @@ export async function prepareYcsb(
   for (const warning of first.resolved.warnings) session.warn(warning);
   const cores = runs.map(({ run }) => run.cores ?? 1);
   warnIfTooFewCores(session, cores);
+  const totalMs = estimateFixedMs(plan);
   return {
     dataParent: spec.dir ?? process.cwd(),
     spec: YCSB_FIELDS[phase].record(plan.spec, {
@@ -65,13 +67,11 @@ export async function prepareYcsb(
     engines: runs.map((ycsbRun) => describeEngine(ycsbRun, first)),
     withCode: spec.withCode,
     plan: { runs: runs.map(({ run }) => run), leftOut: [] },
-    // No estimate is made, because calibrating the engine would open a second store in addition to
-    // the user's.
     describe: async () => ({
       estimatedMs: 0,
       // A single run is not numbered.
       runs: runs.length > 1 ? runs.length : undefined,
-      summary: [],
+      summary: totalMs === undefined ? [] : [`about ${formatRoughly(totalMs)} in total`],
       details: [],
     }),
     async measure(scheduler) {

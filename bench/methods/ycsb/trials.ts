@@ -7,7 +7,7 @@ import type { CoreSettings } from "../../../workloads/ycsb/core-settings.ts";
 import { CoreWorkload } from "../../../workloads/ycsb/core-workload.ts";
 import { runPhase } from "../../measure/phase.ts";
 import type { HostContext } from "../../run/context.ts";
-import type { EstimatedRun } from "../../run/estimate.ts";
+import { type EstimatedRun, estimatePhases, estimatePlanMs } from "../../run/estimate.ts";
 import { stripPlanFields } from "../../run/execute-run.ts";
 import { createExecutor, type Executor } from "../../run/executor.ts";
 import type { RunObserver } from "../../run/run-observer.ts";
@@ -61,6 +61,24 @@ export async function measureRuns(
   const rows = results.flatMap((result) => result.rows);
   if (failure !== undefined && rows.length === 0) throw failure;
   return { rows, opened, failure };
+}
+
+/** A shorter command would be over before its total is of use. */
+const ANNOUNCED_MS_MIN = 10_000;
+const FAST_OPS_PER_SEC = 2e6;
+
+/**
+ * Returns the duration of the runs, if their time limits or rates decide it. A probe of the speed
+ * would open a second store beside the user's.
+ */
+export function estimateFixedMs(plan: YcsbPlan): number | undefined {
+  const runs = plan.runs.map((_, index) => describeWork(plan, index));
+  const isFixed = runs.every((run) => {
+    const [usual, fast] = [undefined, FAST_OPS_PER_SEC].map((rate) => estimatePhases(run, rate));
+    return usual!.measureMs === fast!.measureMs;
+  });
+  const totalMs = estimatePlanMs(runs, 1, () => undefined);
+  return isFixed && totalMs >= ANNOUNCED_MS_MIN ? totalMs : undefined;
 }
 
 /**

@@ -5,6 +5,7 @@ import { afterAll, expect, test } from "vitest";
 import { prepareYcsb } from "../../../../bench/methods/ycsb/method.ts";
 import { planYcsb } from "../../../../bench/methods/ycsb/plan.ts";
 import type { PhaseName } from "../../../../bench/methods/ycsb/spec.ts";
+import { estimateFixedMs } from "../../../../bench/methods/ycsb/trials.ts";
 import type { Method } from "../../../../bench/run/benchmark.ts";
 import type { BenchEvent } from "../../../../bench/run/events.ts";
 import { runBenchmark } from "../../../../bench/run/lifecycle.ts";
@@ -85,4 +86,15 @@ test("an interrupt before the first run yields a partial result and closes the s
   expect(result).toMatchObject({ partial: true, rows: [], config: { phase: "load" } });
   // If the store were still open, it would be locked, and this second call would fail.
   await expect(measure("load", spec, interruptAtOnce)).resolves.toMatchObject({ failures: [] });
+});
+
+test.each<[string, Spec, number | undefined]>([
+  ["time limits", { p: ["operationcount=0", "maxexecutiontime=60"], cache: "8MiB,16MiB" }, 120],
+  ["a rate", { p: ["operationcount=3000", "target=100"] }, 30],
+  ["the speed of the store", { p: ["operationcount=10000000"] }, undefined],
+])("the total is known only if settings decide it: %s", (_, spec, seconds) => {
+  const totalMs = estimateFixedMs(
+    planYcsb("run", { engine: "null", preset: "workloadc", ...spec }),
+  );
+  expect(totalMs && Math.round(totalMs / 1000)).toBe(seconds);
 });
