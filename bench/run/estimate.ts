@@ -3,6 +3,7 @@
 // estimate ignores the background work of large stores, so it is corrected while the plan runs
 // (remaining-time.ts).
 
+import { isBuiltInEngine } from "../../engines/registry.ts";
 import type { Row } from "../../reports/model/result.ts";
 import { findDbBenchmark } from "../../workloads/db-bench/benchmarks.ts";
 import { OperationKind } from "../../workloads/workload.ts";
@@ -18,7 +19,7 @@ import type { ExecuteRun } from "./execute-run.ts";
 interface TargetSpeed {
   /** Operations per second of a cluster with one replica per key. */
   readonly opsPerSec: number;
-  /** Time to start and stop the store. */
+  /** Time to start and stop the store, with a cluster's waits for its replicas. */
   readonly startMs: number;
 }
 
@@ -28,7 +29,7 @@ interface TargetSpeed {
  */
 const TARGET_SPEEDS: Readonly<Record<Exclude<TargetKind, "computed">, TargetSpeed>> = {
   engine: { opsPerSec: 150_000, startMs: 900 },
-  process: { opsPerSec: 45_000, startMs: 500 },
+  process: { opsPerSec: 45_000, startMs: 1800 },
   sim: { opsPerSec: 20_000, startMs: 1000 },
   processes: { opsPerSec: 24_000, startMs: 4000 },
   remote: { opsPerSec: 12_000, startMs: 500 },
@@ -89,7 +90,9 @@ export function estimatePhases(
   // The warm-up has a time limit of its own.
   const isTimed = target !== "sim" && measured === seconds;
   const warmup = isTimed ? warmupOperations / Math.min(clientOpsPerSec, offered) : 0;
-  const loaded = finds === "empty" ? 0 : records / clientOpsPerSec;
+  // An engine is loaded in batches, whose speed a probe of single operations does not show.
+  const loadedPerSec = target === "engine" ? assumedOpsPerSec : clientOpsPerSec;
+  const loaded = finds === "empty" ? 0 : records / loadedPerSec;
   const measureMs = 1000 * (measured + Math.min(seconds, warmup));
   // Nodes are warmed up while the records are loaded.
   const nodesMs = target === "processes" ? estimateNodeWarmupMs(workload, clientOpsPerSec) : 0;
@@ -128,8 +131,10 @@ function estimateComputationMs(computed: Computation): number {
 
 // Probe runs
 
-/** A plan with a shorter estimate is not probed. */
-const PROBE_THRESHOLD_MS = 30_000;
+/** A plan is not probed if it is this short with engines of the usual speed, and with slow ones. */
+const PROBE_THRESHOLD_MS = { usual: 30_000, slow: 60_000 };
+/** Nothing is known about the speed of a user's engine, nor about that of the device's syncs. */
+const SLOW_OPS_PER_SEC = { known: 15_000, unknown: 500 };
 const PROBES_MAX = 10;
 const PROBE_SECONDS = 0.2;
 const PROBE_WARMUP_OPERATIONS = 5000;
@@ -155,7 +160,10 @@ export async function probeEngineRates(
 ): Promise<RateLookup> {
   const rows = new Map<string, Row | undefined>();
   const rowsByEngine = new Map<string, Row | undefined>();
-  if (estimatePlanMs(runs, 1, () => undefined) < PROBE_THRESHOLD_MS) return () => undefined;
+  const isShort =
+    estimatePlanMs(runs, 1, () => undefined) < PROBE_THRESHOLD_MS.usual &&
+    estimatePlanMs(runs, 1, assumeSlowRate) < PROBE_THRESHOLD_MS.slow;
+  if (isShort) return () => undefined;
   const engines = runs.filter((run) => {
     if (run.target !== "engine" || run.rival !== undefined) return false;
     // The db_bench benchmarks share one probe per durability level.
@@ -175,6 +183,12 @@ export async function probeEngineRates(
     const row = rows.has(key) ? rows.get(key) : rowsByEngine.get(run.engine);
     return row && computeRate(run, row);
   };
+}
+
+function assumeSlowRate({ target, engine, durability }: PlannedRun): number | undefined {
+  if (target !== "engine") return undefined;
+  const isKnown = isBuiltInEngine(engine) && (durability === "memory" || durability === "os");
+  return SLOW_OPS_PER_SEC[isKnown ? "known" : "unknown"];
 }
 
 /** Half reads and half writes, so that one probe gives the latency of both. */

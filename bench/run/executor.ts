@@ -41,6 +41,8 @@ export interface ExecutorOptions {
   readonly findGroup?: (trial: PlannedTrial) => MemoryGroup | undefined;
   /** After this time an engine's process is killed and its trial fails. Default: no limit. */
   readonly limitMs?: number;
+  /** Whether the rows serve only an estimate, so that their stores need no checks. */
+  readonly skipsChecks?: boolean;
 }
 
 /** A store that the caller has opened in this process. */
@@ -65,14 +67,14 @@ export interface PreparedExecutor extends Executor {
 /** Concurrent trials of one executor alternate in time slices, so they never run simultaneously. */
 export function createExecutor(context: HostContext, options: ExecutorOptions): PreparedExecutor {
   const { clock, timer, executeTrial: execute = executeTrial } = context;
-  const { seed = 0, stores, findGroup, ...shared } = options;
+  const { seed = 0, stores, findGroup, skipsChecks, ...shared } = options;
   const timeSlices = new TimeSliceScheduler(new Random(seed).split("turns"));
   const gate = GateLink.connect();
   const isChecked = readGateOrder()?.isChecked === true;
   const durability = new DurabilityChecks(options.dataParent);
   const overheads = new DriverOverheads();
   // The checks start real processes, which a substitute for the trials is there to avoid.
-  const hasChecks = execute === executeTrial && !isChecked;
+  const hasChecks = execute === executeTrial && !isChecked && !skipsChecks;
   const prepare = async ({ runs, kept }: PlannedTrial, observer: RunObserver, isUsers = false) => {
     // No substitute replaces a store that the caller has opened.
     if (!hasChecks && !isUsers) return;

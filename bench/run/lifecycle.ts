@@ -141,7 +141,7 @@ function createScheduler(
     clock,
     signal,
     emit,
-    probe: createRunExecutor(session, { dataParent, limitMs: PROBE_MS_MAX }),
+    probe: createRunExecutor(session, { dataParent, limitMs: PROBE_MS_MAX, skipsChecks: true }),
     parallelSimulations: os.availableParallelism(),
     findCapacityBytes: () => computeCapacityBytes(dataParent),
   });

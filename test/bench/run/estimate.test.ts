@@ -40,6 +40,17 @@ test("engines are not probed for a short plan", async () => {
   expect((await probeEngineRates(runs, { execute, signal }))(runs[0]!)).toBeUndefined();
 });
 
+test.each([
+  ["engine: lsm", "1200k"],
+  ["durability: sync", "40k"],
+])("a plan that is short only if its store is fast is probed: %s", async (line, operations) => {
+  const workload = `workload: {name: workloada, value: 100, operations: ${operations}}`;
+  const { runs } = await planYamlLines(line, workload, "repeat: 1");
+  expect(estimatePlanMs(runs, 1, () => undefined)).toBeLessThan(10_000);
+  const execute: ExecuteRun = async () => ({ operations: 1, opsPerSec: 300 }) as Row;
+  expect((await probeEngineRates(runs, { execute, signal }))(runs[0]!)).toBe(300);
+});
+
 test("db_bench benchmarks share one probe per durability level", async () => {
   const names = "name: [fillsync, readrandom, overwrite]";
   const { runs } = await planYamlLines(`workload: {${names}, sequence: true, records: 1e7}`);

@@ -16,7 +16,7 @@ const BASE = createTestRun(createClusterSpec(1, 1));
 const REAL: EstimatedRun = {
   ...BASE,
   target: "process",
-  workload: { ...BASE.workload, records: 22_500, operations: 120_000 },
+  workload: { ...BASE.workload, records: 3000, operations: 120_000 },
 };
 const VIRTUAL: EstimatedRun = { ...BASE, workload: { ...BASE.workload, operations: 40_000 } };
 
