@@ -19,6 +19,7 @@ import { makeResult, type ResultInputs } from "../measure/result.ts";
 import { collectEngineDefaults } from "../plan/engine-defaults.ts";
 import { listLatencyInputs, listTraces } from "../plan/user-code.ts";
 import { collectModules, hashTraces } from "../plan/user-modules.ts";
+import { readGateOrder } from "../system/gate-link.ts";
 import { guardOutputs } from "../system/outputs.ts";
 import { holdPipedTraces } from "../system/piped-traces.ts";
 import { excludeCurrentChildren } from "../system/process-tree.ts";
@@ -136,12 +137,14 @@ function createScheduler(
   recording?: Pick<SchedulerOptions, "environment" | "journal" | "onState">,
 ): Scheduler {
   const { clock, signal, emit } = session;
+  const probing = { dataParent, limitMs: PROBE_MS_MAX, skipsChecks: true };
   return new Scheduler({
     ...recording,
     clock,
     signal,
     emit,
-    probe: createRunExecutor(session, { dataParent, limitMs: PROBE_MS_MAX, skipsChecks: true }),
+    // A gate shows no estimate of its runs, and would pay for the probes in each of them.
+    probe: readGateOrder() ? undefined : createRunExecutor(session, probing),
     parallelSimulations: os.availableParallelism(),
     findCapacityBytes: () => computeCapacityBytes(dataParent),
   });

@@ -101,8 +101,8 @@ export interface ScheduleOutcome<T extends Trial> {
 
 export interface SchedulerOptions extends Pick<BenchContext, "signal" | "emit" | "onState"> {
   readonly clock: Clock;
-  /** Executes the short probe runs that estimate the speed of the engines. */
-  readonly probe: ExecuteRun;
+  /** Executes the short probe runs that estimate the speed of the engines, if any are wanted. */
+  readonly probe: ExecuteRun | undefined;
   /** The number of concurrent trials in virtual time, at least 1. */
   readonly parallelSimulations: number;
   /** Returns the total bytes that concurrent trials may use. */
@@ -131,6 +131,7 @@ export class Scheduler {
   /** Estimates the duration of the runs. For a long plan, first probes the engines briefly. */
   async estimateMs(runs: readonly EstimatedRun[]): Promise<number> {
     const { signal, probe, emit } = this.#options;
+    if (probe === undefined) return this.#meter.estimateMs(runs);
     const message = "running each engine briefly to estimate the total time";
     const onBegin = () => emit({ type: "warning", message });
     this.#meter.getRate = await probeEngineRates(runs, { signal, execute: probe, onBegin });

@@ -1,5 +1,5 @@
 // The method of `npm start`: recommends an engine for each of YCSB's core workloads, and measures
-// the quorums of a cluster, in about three minutes.
+// the quorums of a cluster, in three to four minutes.
 //
 //  1. The `first-look` preset defines the engines, workloads and quorums.
 //  2. The engines are measured side by side (choose/trials.ts), on data larger than their caches.
