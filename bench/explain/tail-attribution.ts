@@ -161,7 +161,9 @@ function createOverlapDiscount({ pauses, startNs, endNs }: ObservedRun) {
   return (times: CauseTimes, latencyNs: number): CauseTimes => {
     for (const cause of ["gc", "core"] as const) {
       const share = runNs[cause] / (endNs - startNs);
-      const causedNs = share < 1 ? Math.max(0, times[cause] - share * latencyNs) / (1 - share) : 0;
+      const excessNs = share < 1 ? Math.max(0, times[cause] - share * latencyNs) / (1 - share) : 0;
+      // Rounding can lift it above the overlap if the operation lies within a pause.
+      const causedNs = Math.min(excessNs, times[cause]);
       times.unexplained += times[cause] - causedNs;
       times[cause] = causedNs;
     }

@@ -153,6 +153,18 @@ test("pauses count for a concurrent operation only beyond their share of the run
   expect(await run.stopInMs()).toEqual({ gc: 5, unexplained: 100 });
 });
 
+test("rounding leaves no cause with a negative time, which no result could hold", async () => {
+  for (let ms = 1; ms < 50; ms++) {
+    const run = startRun();
+    run.listener.onCollection(MS, (1 + ms / 7) * MS);
+    run.complete(1, 1, 1 + ms / 9);
+    run.complete(0, 0, 100);
+    const { timeline } = (await run.slow.stop()).tail!;
+    const times = timeline.flatMap(({ causeNs }) => Object.values(causeNs));
+    expect(Math.min(...times), `${ms}`).toBe(0);
+  }
+});
+
 test("syncs that the profile shows and the probe missed are not measured", async () => {
   const { tail, notes } = await startRun().slow.stop({ hasSampledSyncs: true });
   expect(tail!.causeNs.sync).toBeUndefined();
