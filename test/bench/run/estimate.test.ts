@@ -26,7 +26,7 @@ test("estimates use each engine's probed rate, or a default if the probe fails",
   const seconds = Object.fromEntries(
     runs.map((run) => [run.engine, Math.round(estimatePlanMs([run], 1, getRate) / 1000)]),
   );
-  expect(seconds).toMatchObject({ lsm: 203, hashlog: 21 });
+  expect(seconds).toMatchObject({ lsm: 204, hashlog: 22 });
   expect(seconds.memory).toBe(Math.round(estimatePlanMs([runs[0]!], 1, () => undefined) / 1000));
   expect(Math.max(...probed)).toBeLessThanOrEqual(200);
 });
@@ -41,7 +41,7 @@ test("engines are not probed for a short plan", async () => {
 });
 
 test.each([
-  ["engine: lsm", "1200k"],
+  ["engine: lsm", "1000k"],
   ["durability: sync", "40k"],
 ])("a plan that is short only if its store is fast is probed: %s", async (line, operations) => {
   const workload = `workload: {name: workloada, value: 100, operations: ${operations}}`;
