@@ -4,6 +4,8 @@ import type { Result, Row } from "../model/result.ts";
 
 /** The first statistical method whose claims weight the samples by their writes. */
 const WEIGHTED_METHOD_MIN = 5;
+/** This is a small part of the 10 % by which a rerun may differ. */
+const MEANS_DIFFERENCE_MAX = 0.03;
 
 /**
  * Returns the mean over the run's writes, by the trapezoidal rule. Samples are taken by the clock,
@@ -37,6 +39,21 @@ export function listRowsAsEvaluated({ rows, claims = [] }: Result): readonly Row
     const sizeBytes = computePlainMean(row);
     if (dataBytes === undefined || sizeBytes === undefined) return row;
     return { ...others, stats: { ...row.stats, spaceAmplification: sizeBytes / dataBytes } };
+  });
+}
+
+/**
+ * Returns whether the rows of a rerun can be held to the space amplification of the original. What
+ * an earlier release has published keeps only the plain mean, which stands for the mean over the
+ * writes only in a run that is long enough for them to agree.
+ */
+export function canCompareSpace(original: Result, row: Row, reruns: readonly Row[]): boolean {
+  const { claims = [], protocols } = original;
+  const isWeighted = claims.every(({ method = 1 }) => method >= WEIGHTED_METHOD_MIN);
+  if (row.dataBytes !== undefined || (isWeighted && protocols !== undefined)) return true;
+  return reruns.every((rerun) => {
+    const ratio = (computeMeanDiskBytes(rerun) ?? 1) / (computePlainMean(rerun) ?? 1);
+    return !(Math.abs(ratio - 1) > MEANS_DIFFERENCE_MAX);
   });
 }
 

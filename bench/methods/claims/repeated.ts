@@ -15,6 +15,7 @@ import {
 } from "../../../reports/analysis/agreement.ts";
 import { describeClientChange, getClientMethod } from "../../../reports/analysis/client-method.ts";
 import { METHOD_VERSION } from "../../../reports/analysis/compare.ts";
+import { canCompareSpace } from "../../../reports/analysis/disk-size.ts";
 import {
   buildComparisonSets,
   type ComparisonSet,
@@ -49,27 +50,34 @@ interface Omission {
 /** Measured metrics that are the same on any machine. */
 const MACHINE_INDEPENDENT_METRICS = ["writeAmplification", "spaceAmplification", "staleReads"];
 
+const OTHER_MEAN = "the original averaged it over time, and not over the writes";
+
 /** Smaller fractions would be formatted as 0.00 %. */
 const PRINTABLE_MIN = 1e-4;
 
 /** Step 1. Returns the derived claims that hold for the original rows; the rest are omissions. */
 export function deriveClaims(
-  rows: readonly Row[],
+  original: Result,
   rerunRows: readonly Row[],
 ): { given: GivenClaim[]; omitted: Omission[] } {
-  const cells = groupIntoCells(rows);
+  const cells = groupIntoCells(original.rows);
   const all: ReturnType<typeof deriveValueClaims> = [];
   const unlike: Omission[] = [];
   const getKey = (row: Row) => `${row.engine} ${getConditionsKey(row)}`;
-  const reruns = new Map(rerunRows.filter((row) => !row.failure).map((row) => [getKey(row), row]));
+  const completed = rerunRows.filter((row) => !row.failure);
+  const rerunsByKey = Map.groupBy(completed, getKey);
   for (const cell of cells) {
-    const claims = deriveValueClaims(cell, cells);
     const row = cell.rows[0]!;
+    const reruns = rerunsByKey.get(getKey(row)) ?? [row];
     // Merged commits and repeated values change the amplification too.
-    const rerun = reruns.get(getKey(row)) ?? row;
-    const reason = describeClientChange(getClientMethod(row), getClientMethod(rerun));
-    if (reason === undefined) all.push(...claims);
-    else unlike.push(...claims.map(({ name }) => ({ name, reason })));
+    const change = describeClientChange(getClientMethod(row), getClientMethod(reruns.at(-1)!));
+    for (const claim of deriveValueClaims(cell, cells)) {
+      const isSpace = claim.metricName === "spaceAmplification";
+      const isOtherMean = isSpace && !canCompareSpace(original, row, reruns);
+      const reason = change ?? (isOtherMean ? OTHER_MEAN : undefined);
+      if (reason === undefined) all.push(claim);
+      else unlike.push({ name: claim.name, reason });
+    }
   }
   const evaluated = evaluateClaims(
     all.map(({ given }) => given),
@@ -91,7 +99,7 @@ export function deriveClaims(
 function deriveValueClaims(
   cell: Cell,
   cells: readonly Cell[],
-): { name: string; given: GivenClaim }[] {
+): { name: string; metricName: string; given: GivenClaim }[] {
   return Object.keys(cell.rows[0]!.figures ?? {})
     .concat(MACHINE_INDEPENDENT_METRICS)
     .flatMap((metricName) => {
@@ -109,7 +117,7 @@ function deriveValueClaims(
             ? `within 10 % of ${text}`
             : `< ${isFraction ? "0.01 %" : "0.1"}`;
       const name = [...listSelectors(cell, cells), metricName].join(" ");
-      return [{ name, given: { claim: `${name} ${test}`, published: text } }];
+      return [{ name, metricName, given: { claim: `${name} ${test}`, published: text } }];
     });
 }
 

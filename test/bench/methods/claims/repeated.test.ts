@@ -5,6 +5,7 @@ import {
 } from "../../../../bench/cli/terminal/claims-text.ts";
 import { evaluateReproduction } from "../../../../bench/methods/claims/reevaluate.ts";
 import { findAgreement } from "../../../../bench/methods/claims/repeated.ts";
+import { EXPERIMENT_PROTOCOL } from "../../../../bench/plan/protocol.ts";
 import { checkAgreement } from "../../../../bench/publish/validate-agreement.ts";
 import type { Result, Row } from "../../../../reports/model/result.ts";
 import { Random } from "../../../../workloads/random.ts";
@@ -172,4 +173,21 @@ test("the check before publishing detects an edited outcome, claim or value", ()
   expect(checkAgreement({ ...result, rows: makeRows({ a: 100, b: 200 }) })).toEqual([
     expect.stringContaining("values of b in workloada"),
   ]);
+});
+
+test("a published mean of the space over time is compared only if the writes give the same", () => {
+  const makeRuns = (sizes: readonly number[]) => {
+    const samples = sizes.map((diskBytes, i) => {
+      return { atMs: i, stats: { diskBytes, userBytesWritten: i } };
+    });
+    return makeRows({ a: 100 }, () => ({ samples, dataBytes: 100, stats: { diskBytes: 400 } }));
+  };
+  const published = makeRows({ a: 100 }, () => ({ stats: { spaceAmplification: 3 } }));
+  const listVerdicts = ({ claims }: Pick<Result, "claims">) => claims!.map((it) => it.verdict);
+  const short = evaluateRerun(published, makeRuns([100, 400]));
+  expect(listVerdicts(short)).toEqual([]);
+  expect(formatTable(short)).toContain("averaged it over time");
+  expect(listVerdicts(evaluateRerun(published, makeRuns([400, 400])))).toEqual(["fails"]);
+  const current = makeResult(published, { protocols: [EXPERIMENT_PROTOCOL] });
+  expect(listVerdicts(evaluateReproduction(current, makeRuns([100, 400])))).toEqual(["fails"]);
 });
