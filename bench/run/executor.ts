@@ -22,6 +22,7 @@ import { executeTrial, type LoadSource } from "./execute-trial.ts";
 import { chargeOwnDelays, type ExecuteControl } from "./generator-control.ts";
 import type { KeptStores } from "./kept-stores.ts";
 import type { RunObserver } from "./run-observer.ts";
+import { PlainFallback, type Sharing } from "./slices/plain-fallback.ts";
 import { TimeSliceScheduler } from "./slices/time-slices.ts";
 import { isKeptByUser } from "./store-state.ts";
 
@@ -69,7 +70,7 @@ export function createExecutor(context: HostContext, options: ExecutorOptions): 
   const { clock, timer, executeTrial: execute = executeTrial } = context;
   const { seed = 0, stores, findGroup, skipsChecks, ...shared } = options;
   const timeSlices = new TimeSliceScheduler(new Random(seed).split("turns"));
-  const gate = GateLink.connect();
+  const fallback = new PlainFallback({ timeSlices, gate: GateLink.connect() });
   const isChecked = readGateOrder()?.isChecked === true;
   const durability = new DurabilityChecks(options.dataParent);
   const overheads = new DriverOverheads();
@@ -82,14 +83,13 @@ export function createExecutor(context: HostContext, options: ExecutorOptions): 
     await durability.checkBefore(runs, isKept, observer);
     await overheads.measure(runs, options.dataParent, observer);
   };
-  const executeAny: TrialExecutor = (trial, observer) => {
+  const executeShared = (trial: PlannedTrial, observer: RunObserver, sharing: Sharing) => {
     const executeObserved: TrialExecutor = (plannedTrial, ownObserver) => {
       return execute(plannedTrial, ownObserver, {
         ...shared,
+        ...sharing,
         clock,
         timer,
-        timeSlices,
-        gate,
         prepare: () => prepare(trial, observer),
         group: findGroup?.(trial),
       });
@@ -120,7 +120,7 @@ export function createExecutor(context: HostContext, options: ExecutorOptions): 
     onTrial?.({ trial, source: options.source, rows });
     const measuring = opened
       ? executeOnSameDataSet(opened.target, trial.runs, observer)
-      : executeAny(trial, observer);
+      : fallback.execute(trial, observer, (...args) => executeShared(trial, ...args));
     for await (const measured of measuring) {
       const run = trial.runs[rows.length]!;
       const charged = await chargeOwnDelays(measured, run, trial, executeControl);

@@ -71,6 +71,11 @@ export class GateLink {
     }
   }
 
+  /** Counts a run that was made without slices, to stay in step with the other version. */
+  skipRun(): void {
+    this.#finishedRuns++;
+  }
+
   /** Without a gate there is nothing to wait for. */
   #request(request: SliceRequest): Promise<SliceGrant> {
     return new Promise((resolve) => {

@@ -9,6 +9,6 @@ export const slicesSchema = z.object({
   /** The rates in the slices and in the stretches without a pause, with failed operations. */
   slicedOpsPerSec: z.number().optional(),
   unpausedOpsPerSec: z.number().optional(),
-  /** Set if the stretches contradicted the slices, which then do not count for the rate. */
+  /** Set if the stretches contradicted the slices, so that the row was measured without them. */
   contradicted: z.literal(true).optional(),
 });

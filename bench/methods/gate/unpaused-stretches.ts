@@ -17,7 +17,9 @@ export class UnpausedStretches {
   add(pair: Readonly<Record<Side, Pick<Result, "rows">>>): void {
     this.#pairCount++;
     for (const side of ["base", "head"] as const) {
-      const rows = pair[side].rows.filter((row) => row.slices?.unpausedOpsPerSec && row.opsPerSec);
+      const rows = pair[side].rows.filter(({ slices, opsPerSec }) => {
+        return slices?.unpausedOpsPerSec && !slices.contradicted && opsPerSec;
+      });
       for (const [name, repeats] of Map.groupBy(rows, (it) => `${it.engine} ${it.benchmark}`)) {
         const ratios = this.#ratios.get(name) ?? { base: new Map(), head: new Map() };
         this.#ratios.set(name, ratios);

@@ -1,8 +1,6 @@
 // Measures a run in one phase, which includes its warm-up, and charges it for all postponed work.
 
-import { formatRate } from "../../../reports/format.ts";
 import type { Row } from "../../../reports/model/result.ts";
-import { createNote } from "../../../reports/model/row-notes.ts";
 import { OperationKind, type Workload } from "../../../workloads/workload.ts";
 import type { Settling } from "../../measure/result.ts";
 import type { MeasuredOutcome } from "../../measure/shared-workload.ts";
@@ -54,21 +52,13 @@ export class PlainRun implements Measurement {
     const count = slices.end();
     if (count < 2) return outcome;
     const { elapsedNs: ns, operations } = outcome;
-    const { sliced, unpaused, counted } = check.end({ ns, operations });
+    const { sliced, unpaused, isContradicted } = check.end({ ns, operations });
     if (Math.min(sliced.operations, sliced.ns, unpaused.ns) <= 0) return outcome;
     const slicedOpsPerSec = computeOpsPerSec(sliced);
     const rates = { slicedOpsPerSec, unpausedOpsPerSec: computeOpsPerSec(unpaused) };
     this.fields.slices = { count, dropped: 0, ...rates };
-    if (counted === undefined || counted.operations <= 0) return outcome;
-    this.fields.slices.contradicted = true;
-    const text =
-      `its time slices do not count: it made ${formatRate(slicedOpsPerSec)} operations/s in ` +
-      "them, but not without a pause";
-    return {
-      ...outcome,
-      rateNs: Math.round((counted.ns * operations) / counted.operations),
-      notes: [...outcome.notes, createNote("method", text)],
-    };
+    if (isContradicted) this.fields.slices.contradicted = true;
+    return outcome;
   }
 
   charge(settling: Settling | undefined): Settling | undefined {

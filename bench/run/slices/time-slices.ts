@@ -15,8 +15,6 @@ interface Participant {
 export class TimeSliceScheduler {
   /** The core on which the last slice ended (same-core.ts). */
   core: number | undefined;
-  /** The runs whose slices were contradicted. Their later repeats run without a pause. */
-  readonly unsliced = new Set<string>();
   readonly #random: Random;
   readonly #participants = new Set<Participant>();
   #isSliceRunning = false;

@@ -7,7 +7,7 @@
 //  2. A stretch is compared with the slices before it, and with a window of those after it.
 //  3. If both differ, the run goes on without a pause until such a window agrees with them. The
 //     noise of the machine and the phases of an engine end this soon.
-//  4. If none agrees, the slices are contradicted, and do not count for the rate.
+//  4. If none agrees, the slices are contradicted (plain-fallback.ts).
 
 /**
  * Slices agree with a stretch unless they are faster or slower by these factors. Any store is
@@ -46,18 +46,12 @@ export interface PauseRule {
 export interface CheckedSlices {
   readonly sliced: Counts;
   readonly unpaused: Counts;
-  /** Present if the slices were contradicted: the parts of the run that count for its rate. */
-  readonly counted?: Counts;
 }
 
 /** Slices that no unpaused window has agreed with yet. */
 interface Suspect {
-  /** The slices on both sides of the stretch. */
-  readonly slices: Counts;
-  /** Those on the side that differs less from the stretch. */
+  /** The slices on the side of the stretch that differs less from it. */
   readonly closer: Counts;
-  /** The stretch, if it may have begun with credit from the slices. */
-  readonly stretch: Counts;
   /** 1 if the slices were faster than the stretch, and -1 if they were slower. */
   readonly sign: number;
   readonly windowNs: number;
@@ -121,18 +115,16 @@ export class UnpausedCheck implements PauseRule {
     this.#changedAt = now;
   }
 
-  end(now: Counts): CheckedSlices {
+  end(now: Counts): CheckedSlices & { readonly isContradicted: boolean } {
     const current = subtractCounts(now, this.#changedAt);
     const sliced = this.#isUnpaused ? this.#sliced : addCounts(this.#sliced, current);
     const parts = { sliced, unpaused: subtractCounts(now, sliced) };
-    if (this.#suspect === undefined) return parts;
-    const { slices, stretch, closer, sign, leadIn } = this.#suspect;
+    if (this.#suspect === undefined) return { ...parts, isContradicted: false };
+    const { closer, sign, leadIn } = this.#suspect;
     // The run may have ended during the lead-in, or too soon after it.
     const hasRest = leadIn !== undefined && current.ns >= 1.5 * leadIn.ns;
     const rest = hasRest ? subtractCounts(current, leadIn) : current;
-    if (compareRates(closer, rest) !== sign) return parts;
-    const omitted = hasRest ? [slices, stretch, leadIn].reduce(addCounts) : slices;
-    return { ...parts, counted: subtractCounts(now, omitted) };
+    return { ...parts, isContradicted: compareRates(closer, rest) === sign };
   }
 
   #testSuspect(suspect: Suspect, now: Counts): boolean {
@@ -173,8 +165,7 @@ function findSuspect(
   const sign = compareRates(after, stretch);
   if (sign === 0 || sides.some((side) => compareRates(side, stretch) !== sign)) return undefined;
   const [closer] = sides.toSorted((a, b) => sign * (computeOpsPerSec(a) - computeOpsPerSec(b)));
-  const parts = { slices: sides.reduce(addCounts), stretch: before ? stretch : ZERO };
-  return { ...parts, closer: closer!, sign, windowNs: after.ns };
+  return { closer: closer!, sign, windowNs: after.ns };
 }
 
 /** Returns 1 if the slices are clearly faster, -1 if they are clearly slower, and otherwise 0. */

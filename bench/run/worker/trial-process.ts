@@ -5,7 +5,7 @@
 import path from "node:path";
 import type { Row } from "../../../reports/model/result.ts";
 import { systemTimer } from "../../measure/timer.ts";
-import type { KeptFolder, PlannedRun, PlannedTrial } from "../../plan/planned-run.ts";
+import type { KeptFolder, PlannedTrial } from "../../plan/planned-run.ts";
 import { suitsShortSlices } from "../../plan/protocol.ts";
 import { DataDir } from "../../system/data-dir.ts";
 import { readIntoPageCache } from "../../system/data-files.ts";
@@ -94,18 +94,16 @@ export async function* executeInChildProcess(
   };
   try {
     for (let rows = 0; !isAged || onCrashCheck || rows < trial.runs.length; rows++) {
-      const key = getRepeatsKey(trial.runs[rows]);
       let slices = 0;
       const { row } = await runInSlices(async (isAlone) => {
         // The measured part begins with the second slice (slices/slicer.ts).
         if (++slices === 2 && !gate && startsCached(trial)) readIntoPageCache(dataDir.path);
         const response = await (gate?.runSlice(slices === 1, (core) => runSlice(false, core)) ??
-          runSlice(isAlone || timeSlices.unsliced.has(key), timeSlices.core));
+          runSlice(isAlone, timeSlices.core));
         if (!trial.isUnmeasured) timeSlices.core = response.core;
         return response.done;
       });
       if (row === undefined) return;
-      if (row.slices?.contradicted) timeSlices.unsliced.add(key);
       yield row;
     }
   } finally {
@@ -120,11 +118,6 @@ export async function* executeInChildProcess(
       await clearAbandonedSpace(trial.runs[0]!.store!, watchdog.temporarySpace, warn);
     }
   }
-}
-
-/** Returns a key that the repeats of a run have in common. */
-function getRepeatsKey(run: PlannedRun | undefined): string {
-  return JSON.stringify({ ...run, index: 0, repeat: 0, seed: 0 });
 }
 
 /**

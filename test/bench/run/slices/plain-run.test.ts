@@ -33,10 +33,9 @@ async function measureLimited(kind: "closed" | "open") {
   return { outcome, slices: plain.fields.slices! };
 }
 
-test("a closed loop with contradicted slices gets its rate without a pause", async () => {
-  const { outcome, slices } = await measureLimited("closed");
+test("a closed loop that is faster after each pause has contradicted slices", async () => {
+  const { slices } = await measureLimited("closed");
   expect(slices.contradicted).toBe(true);
-  expect((1e9 * outcome.operations) / outcome.rateNs!).toBeCloseTo(30_000, 0);
 });
 
 test("an open loop never pauses", async () => {

@@ -2,7 +2,7 @@
 // Method: simulate stores in virtual time, with the slicer's calls, and compare with a plain run.
 
 import { expect, test } from "vitest";
-import { computeOpsPerSec, UnpausedCheck } from "../../../../bench/run/slices/unpaused-check.ts";
+import { UnpausedCheck } from "../../../../bench/run/slices/unpaused-check.ts";
 import { Random } from "../../../../workloads/random.ts";
 import { drawNormal } from "../../../reports/analysis/samples.ts";
 
@@ -35,8 +35,7 @@ function simulate(store: Store, { totalMs, sliceMs, pauseMs }: Schedule) {
     resumedMs = ownMs;
     realMs += pauseMs;
   }
-  const checked = check.end(now);
-  return { ...checked, opsPerSec: computeOpsPerSec(checked.counted ?? now) };
+  return check.end(now);
 }
 
 /** Makes 100 operations in a millisecond, but earns the right to only 30. */
@@ -69,19 +68,16 @@ test.each([
   ["a limiter with credit for 0.7 s", () => createLimiter(1700), READING],
   ["a limiter that begins late", () => createLimiter(100, 4000), { ...SHORT, totalMs: 10_000 }],
   ["a timer that falls due in every slice", createTimer, SHORT],
-])("%s gets about the rate of a plain run", (_, create, schedule) => {
-  const plain = simulate(create(), { ...schedule, pauseMs: 0 });
-  const { counted, opsPerSec } = simulate(create(), schedule);
-  expect(plain.counted).toBeUndefined();
-  expect(counted).toBeDefined();
-  expect(Math.abs(Math.log(opsPerSec / plain.opsPerSec))).toBeLessThan(0.15);
+])("%s contradicts its slices, unless they have no pauses", (_, create, schedule) => {
+  expect(simulate(create(), { ...schedule, pauseMs: 0 }).isContradicted).toBe(false);
+  expect(simulate(create(), schedule).isContradicted).toBe(true);
 });
 
 test.each([SHORT, LONG, { ...SHORT, totalMs: 60_000 }, { ...LONG, totalMs: 60_000 }])(
   "a steady store runs without a pause for a quarter of its slices, and has those: %j",
   (schedule) => {
-    const { sliced, unpaused, counted } = simulate(() => 100, schedule);
-    expect(counted).toBeUndefined();
+    const { sliced, unpaused, isContradicted } = simulate(() => 100, schedule);
+    expect(isContradicted).toBe(false);
     expect(unpaused.ns / sliced.ns).toBeGreaterThanOrEqual(0.249);
     expect(sliced.ns).toBeGreaterThan(unpaused.ns);
   },
@@ -92,8 +88,8 @@ test.each<[string, Store]>([
   ["starts at a third of its speed", (_, ownMs) => (ownMs < 250 ? 30 : 100)],
   ["speeds up", (_, ownMs) => 20 + ownMs / 10],
 ])("all slices count for a store that %s by itself", (_, store) => {
-  const { counted, sliced } = simulate(store, SHORT);
-  expect(counted).toBeUndefined();
+  const { isContradicted, sliced } = simulate(store, SHORT);
+  expect(isContradicted).toBe(false);
   expect(sliced.ns).toBeGreaterThan(0.75e6 * SHORT.totalMs);
 });
 
@@ -101,7 +97,8 @@ test("a speed that varies by 15 % every 50 ms contradicts the slices in under 3 
   const contradicted = Array.from({ length: 500 }, (_, seed) => {
     const random = new Random(seed);
     const speeds = Array.from({ length: 21 }, () => 100 * Math.exp(0.15 * drawNormal(random)));
-    return simulate((_, ownMs) => speeds[Math.floor(ownMs / 50)]!, SHORT).counted && seed;
+    const { isContradicted } = simulate((_, ownMs) => speeds[Math.floor(ownMs / 50)]!, SHORT);
+    return isContradicted ? seed : undefined;
   }).filter((seed) => seed !== undefined);
   expect(contradicted.length, `seeds ${contradicted}`).toBeLessThan(15);
 });
