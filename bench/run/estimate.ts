@@ -132,7 +132,7 @@ function estimateComputationMs(computed: Computation): number {
 // Probe runs
 
 /** A plan is not probed if it is this short with engines of the usual speed, and with slow ones. */
-const PROBE_THRESHOLD_MS = 30_000;
+const PROBE_THRESHOLD_MS = { usual: 30_000, slow: 60_000 };
 /** Nothing is known about the speed of a user's engine, nor about that of the device's syncs. */
 const SLOW_OPS_PER_SEC = { known: 15_000, unknown: 500 };
 const PROBES_MAX = 10;
@@ -160,9 +160,9 @@ export async function probeEngineRates(
 ): Promise<RateLookup> {
   const rows = new Map<string, Row | undefined>();
   const rowsByEngine = new Map<string, Row | undefined>();
-  const isShort = [() => undefined, assumeSlowRate].every((getRate) => {
-    return estimatePlanMs(runs, 1, getRate) < PROBE_THRESHOLD_MS;
-  });
+  const isShort =
+    estimatePlanMs(runs, 1, () => undefined) < PROBE_THRESHOLD_MS.usual &&
+    estimatePlanMs(runs, 1, assumeSlowRate) < PROBE_THRESHOLD_MS.slow;
   if (isShort) return () => undefined;
   const engines = runs.filter((run) => {
     if (run.target !== "engine" || run.rival !== undefined) return false;
