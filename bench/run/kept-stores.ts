@@ -69,6 +69,8 @@ export class KeptStores {
   readonly #lock: FolderLock;
   /** The directories of the stores that are in use. */
   readonly #inUse = new Set<string>();
+  /** The directory of each trial that began on a fresh store. */
+  readonly #freshDirs = new WeakMap<PlannedTrial, string>();
 
   /**
    * Creates the directory if necessary. Throws UsageError if it contains foreign files or is in use
@@ -171,7 +173,11 @@ export class KeptStores {
   ): AsyncGenerator<Row, void, undefined> {
     const [first] = trial.runs;
     // `finds` is the state that the run requires of the store at its start.
-    const kept = first?.finds === "empty" ? undefined : await this.take(first!, command);
+    const needsOwn = first?.finds === "empty" || this.#hasUpdatedFreshStore(trial);
+    const kept = needsOwn ? undefined : await this.take(first!, command);
+    if (kept !== undefined && !kept.notes?.includes(NOT_FRESH)) {
+      this.#freshDirs.set(trial, path.dirname(kept.dir));
+    }
     try {
       yield* execute(kept === undefined ? trial : { ...trial, kept });
     } finally {
@@ -191,6 +197,12 @@ export class KeptStores {
     const bytes = formatBytes(measureDiskUsage(this.#dir)).replaceAll("\u202f", " ");
     const count = loaded.length === 1 ? "1 store" : `${loaded.length} stores`;
     return `${this.#dir} contains ${count}, ${bytes}`;
+  }
+
+  /** A trial that starts again (slices/plain-fallback.ts) must find what its rivals have found. */
+  #hasUpdatedFreshStore(trial: PlannedTrial): boolean {
+    const dir = this.#freshDirs.get(trial);
+    return dir !== undefined && readDescription(dir)?.state === "updated";
   }
 
   #listStores(): FoundStore[] {

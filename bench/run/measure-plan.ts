@@ -160,10 +160,12 @@ function requestTrial(
 }
 
 /** Engines with the same workloads share the machine in time slices. Other stores run alone. */
-function findDemand({ runs: [first], configuration }: ExperimentTrial): Demand | undefined {
+function findDemand({ runs, configuration }: ExperimentTrial): Demand | undefined {
   const { settings, search } = configuration;
   if (settings.target !== "engine" || settings.rival || search) return undefined;
-  const { repeat, split, sequence } = first!;
+  // At a fixed rate, credit from a pause keeps a backlog from forming, and no rate would show it.
+  if (runs.some(({ offer }) => offer.kind === "open")) return undefined;
+  const { repeat, split, sequence } = runs[0]!;
   return estimateDemand(settings, JSON.stringify([repeat, split, sequence?.workloads]));
 }
 

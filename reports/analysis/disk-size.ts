@@ -47,10 +47,8 @@ export function listRowsAsEvaluated({ rows, claims = [] }: Result): readonly Row
  * an earlier release has published keeps only the plain mean, which stands for the mean over the
  * writes only in a run that is long enough for them to agree.
  */
-export function canCompareSpace(original: Result, row: Row, reruns: readonly Row[]): boolean {
-  const { claims = [], protocols } = original;
-  const isWeighted = claims.every(({ method = 1 }) => method >= WEIGHTED_METHOD_MIN);
-  if (row.dataBytes !== undefined || (isWeighted && protocols !== undefined)) return true;
+export function canCompareSpace(original: Row, reruns: readonly Row[]): boolean {
+  if (original.dataBytes !== undefined || original.stats.spaceMean === "writes") return true;
   return reruns.every((rerun) => {
     const ratio = (computeMeanDiskBytes(rerun) ?? 1) / (computePlainMean(rerun) ?? 1);
     return !(Math.abs(ratio - 1) > MEANS_DIFFERENCE_MAX);

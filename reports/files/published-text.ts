@@ -72,8 +72,9 @@ function trimRow(row: Row, names: readonly string[], hasDetails: boolean): Row {
   const debts = [row, ...samples].flatMap(({ stats }) => stats.compactionDebtBytes ?? []);
   const stats = {
     ...Object.fromEntries(names.map((name) => [name, row.stats[name]])),
-    // These two values replace the samples: the mean space amplification and the peak debt.
+    // These values replace the samples: the mean space amplification, its kind, and the peak debt.
     spaceAmplification: SPACE_AMPLIFICATION.read(row),
+    spaceMean: dataBytes === undefined ? row.stats.spaceMean : "writes",
     compactionDebtBytes: debts.length === 0 ? undefined : Math.max(...debts.map(Number)),
   };
   const perOperation = row.perOperation.map(({ operation, count, returns, service, response }) => {

@@ -45,6 +45,7 @@ const WEIGHTS = {
   simulation: Weight.scope,
   "lost-updates": Weight.scope,
   scope: Weight.scope,
+  unsliced: Weight.scope,
   method: Weight.detail,
   description: Weight.none,
 } as const;

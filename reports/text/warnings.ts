@@ -28,6 +28,7 @@ const STORE_NOTE_KINDS: readonly NoteKind[] = [
   "no-threads",
   "driver",
   "scope",
+  "unsliced",
 ];
 
 export function listRunNotes(result: Result): Note[] {

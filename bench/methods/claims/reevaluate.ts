@@ -23,7 +23,7 @@ export function evaluateReproduction(
 ): { claims: EvaluatedClaim[]; agreement: Agreement } {
   const cells = groupIntoCells(rerunRows);
   const source = `${RESULT_SOURCE_PREFIX}${original.startedAt.slice(0, 10)}`;
-  const { given, omitted } = deriveClaims(original, rerunRows);
+  const { given, omitted } = deriveClaims(original.rows, rerunRows);
   const sourced = given.map((each) => ({ ...each, source }));
   const values = evaluateValidClaims(sourced, cells, (claim) => findClaimError(claim, cells));
   const agreement = findAgreement(original, rerunRows, omitted);

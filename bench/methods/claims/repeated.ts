@@ -57,10 +57,10 @@ const PRINTABLE_MIN = 1e-4;
 
 /** Step 1. Returns the derived claims that hold for the original rows; the rest are omissions. */
 export function deriveClaims(
-  original: Result,
+  rows: readonly Row[],
   rerunRows: readonly Row[],
 ): { given: GivenClaim[]; omitted: Omission[] } {
-  const cells = groupIntoCells(original.rows);
+  const cells = groupIntoCells(rows);
   const all: ReturnType<typeof deriveValueClaims> = [];
   const unlike: Omission[] = [];
   const getKey = (row: Row) => `${row.engine} ${getConditionsKey(row)}`;
@@ -73,7 +73,7 @@ export function deriveClaims(
     const change = describeClientChange(getClientMethod(row), getClientMethod(reruns.at(-1)!));
     for (const claim of deriveValueClaims(cell, cells)) {
       const isSpace = claim.metricName === "spaceAmplification";
-      const isOtherMean = isSpace && !canCompareSpace(original, row, reruns);
+      const isOtherMean = isSpace && !canCompareSpace(row, reruns);
       const reason = change ?? (isOtherMean ? OTHER_MEAN : undefined);
       if (reason === undefined) all.push(claim);
       else unlike.push({ name: claim.name, reason });

@@ -37,17 +37,16 @@ export class PlainRun implements Measurement {
   async measure(measure: Measure): Promise<MeasuredOutcome> {
     const slices = this.#slices;
     if (slices === undefined || slices.isAlone) return measure({});
-    const { workload, offer, allowsShortSlices = false } = this.#run;
+    const { workload, allowsShortSlices = false } = this.#run;
     const { read, scan } = OperationKind;
     const isWriting = this.#workload.kinds.some((kind) => kind !== read && kind !== scan);
     await slices.prepare(allowsShortSlices, isWriting);
-    // At a fixed rate, credit from a pause keeps a backlog from forming, and no rate would show it.
-    if (offer.kind === "open") return measure({});
     const length = {
       ns: 1e9 * (workload.seconds ?? Number.POSITIVE_INFINITY),
       operations: splitOperations(workload, this.#workload).operations || Number.POSITIVE_INFINITY,
     };
-    const check = new UnpausedCheck(length, allowsShortSlices || isWriting ? "short" : "long");
+    const longKind = isWriting ? "writing" : "reading";
+    const check = new UnpausedCheck(length, allowsShortSlices ? "short" : longKind);
     const outcome = await measure({ onStart: (count) => slices.begin(count, check) });
     const count = slices.end();
     if (count < 2) return outcome;

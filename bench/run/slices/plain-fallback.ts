@@ -26,6 +26,11 @@ export interface Sharing {
 type Rows = AsyncGenerator<Row, void, undefined>;
 type ExecuteShared = (observer: RunObserver, sharing: Sharing) => Rows;
 
+const NOTE = createNote(
+  "unsliced",
+  "measured alone, because its rate in time slices differed from its rate without pauses",
+);
+
 export class PlainFallback {
   readonly #sharing: Sharing;
   readonly #unsliced = new Set<string>();
@@ -37,21 +42,16 @@ export class PlainFallback {
   async *execute(trial: PlannedTrial, observer: RunObserver, execute: ExecuteShared): Rows {
     const key = getRepeatsKey(trial);
     if (this.#unsliced.has(key)) return yield* this.#executeAlone(observer, execute, 0);
-    const progress = hideContradicted(observer.progress);
-    let rowCount = 0;
-    let slices: Row["slices"];
-    for await (const row of execute({ ...observer, progress }, this.#sharing)) {
-      rowCount++;
-      slices = row.slices;
-      if (slices?.contradicted) break;
-      yield row;
-    }
-    if (!slices?.contradicted || observer.signal.aborted) return;
-    const { engine, workload } = trial.runs[rowCount - 1]!;
-    const sliced = formatRate(slices.slicedOpsPerSec!);
-    const cause = `it made ${sliced} operations/s in them, but not without a pause`;
-    progress.reportSkipped(`${engine} ${workload.name}: measuring without time slices: ${cause}`);
-    const repeated = { ...observer, progress: markRepeated(progress, rowCount) };
+    const contradiction = yield* this.#executeSliced(observer, execute);
+    if (contradiction === undefined || observer.signal.aborted) return;
+    const { row: discarded, rowCount } = contradiction;
+    const slices = discarded.slices!;
+    observer.progress.reportSkipped(
+      `${discarded.engine} ${discarded.benchmark}: ${formatRate(slices.slicedOpsPerSec!)} ops/s ` +
+        `in time slices, but ${formatRate(slices.unpausedOpsPerSec!)} without pauses; ` +
+        "measuring it again, alone",
+    );
+    const repeated = { ...observer, progress: markRepeated(observer.progress, rowCount) };
     let index = 0;
     for await (const row of this.#executeAlone(repeated, execute, rowCount)) {
       if (++index > rowCount) yield row;
@@ -59,9 +59,25 @@ export class PlainFallback {
       const ratio = slices.slicedOpsPerSec! / row.opsPerSec;
       const { faster, slower } = AGREEMENT_FACTORS;
       if (ratio > faster || 1 / ratio > slower) this.#unsliced.add(key);
-      const note = createNote("method", `it was measured again without time slices: ${cause}`);
-      yield addNotes({ ...row, slices }, [note]);
+      yield { ...row, slices };
     }
+  }
+
+  /** Yields the rows before the first contradicted one, and returns that with its 1-based place. */
+  async *#executeSliced(observer: RunObserver, execute: ExecuteShared) {
+    // An interrupt closes the store, whereas the end of this loop would kill it. It may be kept.
+    const stop = new AbortController();
+    const signal = AbortSignal.any([observer.signal, stop.signal]);
+    const progress = hideContradicted(observer.progress);
+    let contradiction: { readonly row: Row; readonly rowCount: number } | undefined;
+    let rowCount = 0;
+    for await (const row of execute({ ...observer, signal, progress }, this.#sharing)) {
+      rowCount++;
+      if (row.slices?.contradicted) contradiction ??= { row, rowCount };
+      if (contradiction === undefined) yield row;
+      else stop.abort();
+    }
+    return contradiction;
   }
 
   /**
@@ -83,7 +99,7 @@ export class PlainFallback {
     });
     for (const [index, row] of rows.entries()) {
       if (index >= slicedCount) gate?.skipRun();
-      yield row;
+      yield addNotes(row, [NOTE]);
     }
     if (errors.length > 0) throw errors[0];
   }
@@ -95,8 +111,19 @@ function getRepeatsKey({ runs }: PlannedTrial): string {
   return JSON.stringify(runs, (name, value) => (varying.includes(name) ? undefined : value));
 }
 
+/** Hides a contradicted row, and whatever the trial does until it has stopped. */
 function hideContradicted(progress: RunProgress): RunProgress {
-  return { ...progress, end: (row) => progress.end(row?.slices?.contradicted ? undefined : row) };
+  let isHidden = false;
+  return {
+    ...progress,
+    begin(label, isMeasured) {
+      if (!isHidden) progress.begin(label, isMeasured);
+    },
+    end(row) {
+      isHidden ||= row?.slices?.contradicted === true;
+      progress.end(isHidden ? undefined : row);
+    },
+  };
 }
 
 /** The first `runCount` runs have been counted, and all but the last have shown their rows. */

@@ -8,12 +8,19 @@
 //  3. If both differ, the run goes on without a pause until such a window agrees with them. The
 //     noise of the machine and the phases of an engine end this soon.
 //  4. If none agrees, the slices are contradicted (plain-fallback.ts).
+//  5. Long slices are also contradicted if all of them together are faster than the stretches. A
+//     run has so few that it may end before step 3, or outlast its rivals and so its pauses.
 
 /**
  * Slices agree with a stretch unless they are faster or slower by these factors. Any store is
  * somewhat slower in short slices, which begin with cold processor caches.
  */
 export const AGREEMENT_FACTORS = { faster: 1.25, slower: 1.4 };
+/**
+ * In step 5, the factor is as low as this if the stretches are steady, like those of a rate
+ * limiter. It grows by a multiple of the relative range of the rates within them.
+ */
+const STEADY_AGREEMENT = { factor: 1.05, rangeMultiple: 3, ratesMin: 3 };
 /** The time without a pause is at least this fraction of the time in slices. */
 export const UNPAUSED_FRACTION = 1 / 4;
 /** A long run has this many stretches, since an engine may begin to throttle late. */
@@ -26,6 +33,9 @@ const STRETCH_MIN = {
   short: { ns: 5e8, fraction: UNPAUSED_FRACTION / (1 + UNPAUSED_FRACTION) },
   long: { ns: 2e9, fraction: 1 / 2 },
 };
+
+/** Slices last milliseconds, or else as long as those of a run that reads or writes. */
+export type SliceKind = "short" | "reading" | "writing";
 
 /** The time and the operations of a run so far, or those of a part of it. */
 export interface Counts {
@@ -63,7 +73,7 @@ const ZERO: Counts = { ns: 0, operations: 0 };
 
 export class UnpausedCheck implements PauseRule {
   readonly #length: RunLength;
-  readonly #stretchKind: keyof typeof STRETCH_MIN;
+  readonly #kind: SliceKind;
   #hasPaused = false;
   #isUnpaused = false;
   /** The counts when the run last changed between slices and a stretch. */
@@ -77,13 +87,20 @@ export class UnpausedCheck implements PauseRule {
   #suspect: Suspect | undefined;
   /** Whether the current stretch has served only to clear a suspect. */
   #isCleared = false;
+  /** The counts at the last call of `mayPause`. */
+  #askedAt = ZERO;
+  /** The rates between such calls within the stretches. */
+  readonly #unpausedRates: number[] = [];
 
-  constructor(length: RunLength, stretchKind: keyof typeof STRETCH_MIN) {
-    this.#stretchKind = stretchKind;
+  constructor(length: RunLength, kind: SliceKind) {
+    this.#kind = kind;
     this.#length = length;
   }
 
   mayPause(now: Counts): boolean {
+    const recent = subtractCounts(now, this.#askedAt);
+    if (this.#isUnpaused) this.#unpausedRates.push(computeOpsPerSec(recent));
+    this.#askedAt = now;
     if (this.#suspect !== undefined) return this.#testSuspect(this.#suspect, now);
     const remainingNs = this.#estimateRemainingNs(now);
     const totalNs = now.ns + remainingNs;
@@ -119,12 +136,25 @@ export class UnpausedCheck implements PauseRule {
     const current = subtractCounts(now, this.#changedAt);
     const sliced = this.#isUnpaused ? this.#sliced : addCounts(this.#sliced, current);
     const parts = { sliced, unpaused: subtractCounts(now, sliced) };
-    if (this.#suspect === undefined) return { ...parts, isContradicted: false };
+    const isFavoured =
+      this.#kind !== "short" && isFaster(sliced, parts.unpaused, this.#findAgreementFactor());
+    return { ...parts, isContradicted: isFavoured || this.#isStillSuspect(current) };
+  }
+
+  #isStillSuspect(current: Counts): boolean {
+    if (this.#suspect === undefined) return false;
     const { closer, sign, leadIn } = this.#suspect;
     // The run may have ended during the lead-in, or too soon after it.
     const hasRest = leadIn !== undefined && current.ns >= 1.5 * leadIn.ns;
-    const rest = hasRest ? subtractCounts(current, leadIn) : current;
-    return { ...parts, isContradicted: compareRates(closer, rest) === sign };
+    return compareRates(closer, hasRest ? subtractCounts(current, leadIn) : current) === sign;
+  }
+
+  #findAgreementFactor(): number {
+    const { factor, rangeMultiple, ratesMin } = STEADY_AGREEMENT;
+    const rates = this.#unpausedRates.toSorted((a, b) => a - b);
+    if (rates.length < ratesMin || rates[0] === 0) return AGREEMENT_FACTORS.faster;
+    const range = rates.at(-1)! / rates[0]! - 1;
+    return Math.min(AGREEMENT_FACTORS.faster, factor + rangeMultiple * range);
   }
 
   #testSuspect(suspect: Suspect, now: Counts): boolean {
@@ -144,7 +174,7 @@ export class UnpausedCheck implements PauseRule {
   }
 
   #sizeStretch(totalNs: number): number {
-    const { ns, fraction } = STRETCH_MIN[this.#stretchKind];
+    const { ns, fraction } = STRETCH_MIN[this.#kind === "reading" ? "long" : "short"];
     if (totalNs === Number.POSITIVE_INFINITY) return ns;
     const unpausedNs = (totalNs * UNPAUSED_FRACTION) / (1 + UNPAUSED_FRACTION);
     return Math.max(unpausedNs / STRETCHES_MAX, Math.min(fraction * totalNs, ns));
@@ -170,12 +200,13 @@ function findSuspect(
 
 /** Returns 1 if the slices are clearly faster, -1 if they are clearly slower, and otherwise 0. */
 function compareRates(sliced: Counts, unpaused: Counts): number {
-  // An operation may belong to either side of a window's end.
-  const isFaster = (a: Counts, b: Counts, factor: number) => {
-    return (a.operations - 1) * b.ns > factor * (b.operations + 1) * a.ns;
-  };
   if (isFaster(sliced, unpaused, AGREEMENT_FACTORS.faster)) return 1;
   return isFaster(unpaused, sliced, AGREEMENT_FACTORS.slower) ? -1 : 0;
+}
+
+function isFaster(a: Counts, b: Counts, factor: number): boolean {
+  // An operation may belong to either side of a window's end.
+  return (a.operations - 1) * b.ns > factor * (b.operations + 1) * a.ns;
 }
 
 export function computeOpsPerSec({ ns, operations }: Counts): number {

@@ -2,6 +2,7 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
+import { SILENT_PROGRESS } from "../../../bench/measure/progress.ts";
 import { systemTimer } from "../../../bench/measure/timer.ts";
 import type { PlannedRun, RunWorkload } from "../../../bench/plan/planned-run.ts";
 import { executeRealTimeTrial } from "../../../bench/run/execute-run.ts";
@@ -300,4 +301,24 @@ test("a reused store keeps its sample, unless an earlier release has used it sin
   // Every release rewrites the description when it opens the store.
   restoreSample(1);
   expect(await findVerdict()).toBe("passed");
+});
+
+test.each([
+  ["reuses the store that it has only read", READS, [true, true]],
+  ["gets a new store if it has updated a fresh one", UPDATES, [true, false]],
+])("a trial that starts again %s", async (_, run, expected) => {
+  const stores = new KeptStores(dir);
+  const trial = { runs: [run] };
+  const observer = { signal: new AbortController().signal, progress: SILENT_PROGRESS };
+  const real = { clock: systemClock, timer: systemTimer, dataParent: parent };
+  const areKept: boolean[] = [];
+  for (const _ of expected) {
+    const rows = stores.executeOnKeptStore(trial, { seed: 1, notify() {} }, (given) => {
+      areKept.push(given.kept !== undefined);
+      return executeRealTimeTrial(given, observer, real);
+    });
+    await Array.fromAsync(rows);
+  }
+  stores.close();
+  expect(areKept).toEqual(expected);
 });

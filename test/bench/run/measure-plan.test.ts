@@ -218,6 +218,22 @@ test("simulated runs come last, run concurrently, and can be interrupted", async
   }
 });
 
+test.each([
+  ["load: {clients: 1}", 2],
+  ["load: {rate: 100}", 1],
+])("with %s, %i engines share the machine", async (load, expected) => {
+  const plan = await planYamlLines("engine: [lsm, memory]", "workload: workloada", load);
+  let [openCount, openCountMax] = [0, 0];
+  const execute: ExecuteRun = async (run) => {
+    openCountMax = Math.max(openCountMax, ++openCount);
+    await yieldToEventLoop();
+    openCount--;
+    return createRow(run);
+  };
+  await runExperiment({ plan, disk: new MemoryDisk(), execute });
+  expect(openCountMax).toBe(expected);
+});
+
 test("a row that cannot be saved ends the experiment with the error", async () => {
   const disk = new MemoryDisk();
   const plan = await planYamlLines(...EXPERIMENT_LINES);

@@ -5,8 +5,9 @@ import {
 } from "../../../../bench/cli/terminal/claims-text.ts";
 import { evaluateReproduction } from "../../../../bench/methods/claims/reevaluate.ts";
 import { findAgreement } from "../../../../bench/methods/claims/repeated.ts";
-import { EXPERIMENT_PROTOCOL } from "../../../../bench/plan/protocol.ts";
 import { checkAgreement } from "../../../../bench/publish/validate-agreement.ts";
+import { formatPublishedResult } from "../../../../reports/files/published-text.ts";
+import { parsePublished } from "../../../../reports/model/published.ts";
 import type { Result, Row } from "../../../../reports/model/result.ts";
 import { Random } from "../../../../workloads/random.ts";
 import { drawNormal } from "../../../reports/analysis/samples.ts";
@@ -188,6 +189,8 @@ test("a published mean of the space over time is compared only if the writes giv
   expect(listVerdicts(short)).toEqual([]);
   expect(formatTable(short)).toContain("averaged it over time");
   expect(listVerdicts(evaluateRerun(published, makeRuns([400, 400])))).toEqual(["fails"]);
-  const current = makeResult(published, { protocols: [EXPERIMENT_PROTOCOL] });
-  expect(listVerdicts(evaluateReproduction(current, makeRuns([100, 400])))).toEqual(["fails"]);
+  const publisher = { makerOf: [], licence: "CC0-1.0" } as const;
+  const text = formatPublishedResult(makeResult(makeRuns([100, 400])), publisher);
+  const current = parsePublished(text, "published.json").result;
+  expect(listVerdicts(evaluateReproduction(current, makeRuns([100, 400])))).toEqual(["holds"]);
 });

@@ -10,19 +10,23 @@ import { createExecutor } from "../../../../bench/run/executor.ts";
 import { emitPhases } from "../../../../bench/run/phase-events.ts";
 import { GateLink } from "../../../../bench/system/gate-link.ts";
 import type { Row } from "../../../../reports/model/result.ts";
-import { makeRow } from "../../../reports/fixture.ts";
+import { listRunNotes } from "../../../../reports/text/warnings.ts";
+import { makeResult, makeRow } from "../../../reports/fixture.ts";
 import { createClusterSpec, createTestRun } from "../runs.ts";
 
 const { cluster: _, ...RUN } = createTestRun(createClusterSpec(1, 1), { target: "engine" });
 const NAMES = ["first", "second", "third"];
-const SLICES = { count: 2, dropped: 0, slicedOpsPerSec: 900, contradicted: true } as const;
+const RATES = { slicedOpsPerSec: 900, unpausedOpsPerSec: 400 };
+const SLICES = { count: 2, dropped: 0, ...RATES, contradicted: true } as const;
 
 /** The slices of the second run of `limited` are contradicted. */
 function createBench(plainRate: number, failsAloneAt?: string) {
   const steps: string[] = [];
   const events: BenchEvent[] = [];
-  const executeTrial: ExecuteTrial = async function* ({ runs }, { progress }, { timeSlices }) {
+  const executeTrial: ExecuteTrial = async function* ({ runs }, observer, { timeSlices }) {
+    const { progress, signal } = observer;
     for (const { engine, workload } of runs) {
+      if (signal.aborted) return void steps.push(`${engine} closes`);
       const isAlone = await timeSlices.runInSlices(async (isAlone) => isAlone);
       if (isAlone && workload.name === failsAloneAt) throw new Error("the store is full");
       steps.push(`${engine} ${workload.name}${isAlone ? " alone" : ""}`);
@@ -59,8 +63,10 @@ test("the trial starts again alone, and keeps its earlier rows", async () => {
   await runRepeat(1);
   expect(rows.map(({ opsPerSec }) => opsPerSec)).toEqual([900, 300, 300]);
   expect(rows[1]!.slices).toEqual(SLICES);
-  expect(rows[1]!.notes.at(-1)).toMatch(/measured again without time slices: it made 900/);
+  const notes = listRunNotes(makeResult(rows)).map(({ text }) => text);
+  expect(notes).toContainEqual(expect.stringContaining("measured alone, because its rate"));
   const from = steps.indexOf("limited first alone");
+  expect(steps.slice(0, from)).toContain("limited closes");
   expect(steps.slice(from, from + 3)).toEqual(NAMES.map((name) => `limited ${name} alone`));
 });
 

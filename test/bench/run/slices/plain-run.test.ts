@@ -8,7 +8,7 @@ import { createWorkloadByName } from "../../../../workloads/catalogue.ts";
 const SIZES = { records: 10, operations: 0, valueBytes: 10, seed: 1, clients: 1 };
 
 /** The store makes 1,000 operations in 10 ms after a pause, and 300 otherwise. */
-async function measureLimited(kind: "closed" | "open") {
+async function measureLimited() {
   let now = { ns: 0, operations: 0 };
   const slices: RunSlices = {
     isAlone: false,
@@ -23,23 +23,17 @@ async function measureLimited(kind: "closed" | "open") {
     end: () => 60,
   };
   const workload = { seconds: 1, operations: 0, warmupOperations: 0 };
-  const run = { workload, offer: { kind }, allowsShortSlices: true } as PlannedRun;
+  const run = { workload, allowsShortSlices: true } as PlannedRun;
   const plain = new PlainRun(run, undefined, createWorkloadByName("workloadc", SIZES), slices);
-  const outcome = await plain.measure(async ({ onStart }) => {
+  await plain.measure(async ({ onStart }) => {
     onStart?.(() => now.operations);
     const counts = { elapsedNs: now.ns, operations: now.operations };
-    return { ...counts, loop: { kind }, notes: [] } as unknown as MeasuredOutcome;
+    return { ...counts, notes: [] } as unknown as MeasuredOutcome;
   });
-  return { outcome, slices: plain.fields.slices! };
+  return plain.fields.slices!;
 }
 
 test("a closed loop that is faster after each pause has contradicted slices", async () => {
-  const { slices } = await measureLimited("closed");
+  const slices = await measureLimited();
   expect(slices.contradicted).toBe(true);
-});
-
-test("an open loop never pauses", async () => {
-  const { outcome, slices } = await measureLimited("open");
-  // The fake makes operations only if the run begins its slices.
-  expect([slices, outcome.operations]).toEqual([undefined, 0]);
 });

@@ -2,7 +2,7 @@
 // Method: simulate stores in virtual time, with the slicer's calls, and compare with a plain run.
 
 import { expect, test } from "vitest";
-import { UnpausedCheck } from "../../../../bench/run/slices/unpaused-check.ts";
+import { type SliceKind, UnpausedCheck } from "../../../../bench/run/slices/unpaused-check.ts";
 import { Random } from "../../../../workloads/random.ts";
 import { drawNormal } from "../../../reports/analysis/samples.ts";
 
@@ -10,19 +10,22 @@ import { drawNormal } from "../../../reports/analysis/samples.ts";
 type Store = (realMs: number, ownMs: number) => number;
 
 interface Schedule {
+  readonly kind: SliceKind;
   readonly totalMs: number;
   readonly sliceMs: number;
   /** The time that the other stores take between two slices. */
   readonly pauseMs: number;
+  /** The store's own time at which the others have finished. */
+  readonly aloneFromMs?: number;
 }
 
-const SHORT = { totalMs: 1000, sliceMs: 7, pauseMs: 21 };
-const LONG = { totalMs: 6000, sliceMs: 2000, pauseMs: 4000 };
-const READING = { totalMs: 4000, sliceMs: 200, pauseMs: 400 };
+const SHORT: Schedule = { kind: "short", totalMs: 1000, sliceMs: 7, pauseMs: 21 };
+const LONG: Schedule = { kind: "writing", totalMs: 6000, sliceMs: 2000, pauseMs: 4000 };
+const READING: Schedule = { kind: "reading", totalMs: 4000, sliceMs: 200, pauseMs: 400 };
 
-function simulate(store: Store, { totalMs, sliceMs, pauseMs }: Schedule) {
+function simulate(store: Store, { kind, totalMs, sliceMs, pauseMs, aloneFromMs }: Schedule) {
   const length = { ns: 1e6 * totalMs, operations: Number.POSITIVE_INFINITY };
-  const check = new UnpausedCheck(length, sliceMs === READING.sliceMs ? "long" : "short");
+  const check = new UnpausedCheck(length, kind);
   let realMs = 0;
   let resumedMs = 0;
   let now = { ns: 0, operations: 0 };
@@ -33,7 +36,7 @@ function simulate(store: Store, { totalMs, sliceMs, pauseMs }: Schedule) {
     if (!check.mayPause(now) || ownMs - resumedMs < sliceMs) continue;
     check.onPause(now);
     resumedMs = ownMs;
-    realMs += pauseMs;
+    if (ownMs < (aloneFromMs ?? totalMs)) realMs += pauseMs;
   }
   return check.end(now);
 }
@@ -67,6 +70,9 @@ test.each([
   ["a limiter in long slices", () => createLimiter(1e6), LONG],
   ["a limiter with credit for 0.7 s", () => createLimiter(1700), READING],
   ["a limiter that begins late", () => createLimiter(100, 4000), { ...SHORT, totalMs: 10_000 }],
+  ["a limiter whose rivals end early", () => createLimiter(200), { ...READING, aloneFromMs: 900 }],
+  ["a limiter in a run of a few slices", () => createLimiter(200), { ...READING, totalMs: 700 }],
+  ["a limiter that gains only a fifth", () => createLimiter(40), READING],
   ["a timer that falls due in every slice", createTimer, SHORT],
 ])("%s contradicts its slices, unless they have no pauses", (_, create, schedule) => {
   expect(simulate(create(), { ...schedule, pauseMs: 0 }).isContradicted).toBe(false);
