@@ -317,7 +317,7 @@ test.each([
       areKept.push(given.kept !== undefined);
       return executeRealTimeTrial(given, observer, real);
     });
-    await Array.fromAsync(rows);
+    for await (const { errors } of rows) expect(errors).toBe(0);
   }
   stores.close();
   expect(areKept).toEqual(expected);

@@ -189,7 +189,7 @@ test("a published mean of the space over time is compared only if the writes giv
   expect(listVerdicts(short)).toEqual([]);
   expect(formatTable(short)).toContain("averaged it over time");
   expect(listVerdicts(evaluateRerun(published, makeRuns([400, 400])))).toEqual(["fails"]);
-  const publisher = { makerOf: [], licence: "CC0-1.0" } as const;
+  const publisher = { makerOf: [], licence: "CC0-1.0" };
   const text = formatPublishedResult(makeResult(makeRuns([100, 400])), publisher);
   const current = parsePublished(text, "published.json").result;
   expect(listVerdicts(evaluateReproduction(current, makeRuns([100, 400])))).toEqual(["holds"]);
