@@ -112,6 +112,8 @@ export class Round {
   readonly #analyses: typeof INTERIM_ANALYSES;
   readonly #pairs: Pair[] = [];
   readonly #decided = new Map<string, MetricVerdict>();
+  /** The metrics that a second round has judged, which can no longer end this one. */
+  #retested: ReadonlySet<string> = new Set();
   #undecided: ReadonlySet<string> | undefined;
   #evaluation: GateEvaluation | undefined;
   #isOver = false;
@@ -155,6 +157,17 @@ export class Round {
   /** Ends the round if it has reached the maximum number of runs. */
   skipExtraAnalyses(): void {
     if (this.#pairs.length >= this.#options.maxRuns) this.#isOver = true;
+  }
+
+  /**
+   * Continues a round that has stopped early for a regression which was not confirmed. Returns
+   * false if no other metric needs more runs.
+   */
+  reopen(retested: Iterable<string>): boolean {
+    if (this.#options.decidesEach || this.#pairs.length >= this.#options.maxRuns) return false;
+    this.#retested = new Set(retested);
+    this.#isOver = this.#canStopEarly(this.evaluation);
+    return !this.#isOver;
   }
 
   /** Measures until the next analysis or the end of the round. Returns false if interrupted. */
@@ -203,10 +216,15 @@ export class Round {
 
   #decideAll(latest: GateEvaluation): void {
     const hasAllRuns = this.#pairs.length >= this.#options.maxRuns;
-    const stopsEarly = !hasAllRuns && canStopEarly(latest, this.#needsAllRuns);
+    const stopsEarly = !hasAllRuns && this.#canStopEarly(latest);
     this.#isOver = hasAllRuns || stopsEarly;
     const metrics = stopsEarly ? latest.metrics.map(markStoppedEarly) : latest.metrics;
     this.#evaluation = { ...latest, metrics };
+  }
+
+  #canStopEarly(evaluation: GateEvaluation): boolean {
+    const metrics = evaluation.metrics.filter(({ name }) => !this.#retested.has(name));
+    return canStopEarly({ ...evaluation, metrics }, this.#needsAllRuns);
   }
 
   #decideEach(latest: GateEvaluation, analysis: (typeof INTERIM_ANALYSES)[0] | undefined): void {

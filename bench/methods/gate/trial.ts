@@ -90,9 +90,11 @@ class Trial {
       if (first.isOver) break;
       if (!(await this.#confirm(first.listDecided().filter(hasRegressed)))) return false;
       // Extra runs cannot change the verdict of a gate that has failed.
-      if ([...this.#retests.values()].some(hasRegressed)) first.skipExtraAnalyses();
+      if (this.#hasFailed()) first.skipExtraAnalyses();
     }
-    return (await this.#confirm(first.listDecided())) && this.#retestUnfiltered();
+    if (!(await this.#confirm(first.listDecided()))) return false;
+    if (!this.#hasFailed() && first.reopen(this.#retests.keys())) return this.run();
+    return this.#retestUnfiltered();
   }
 
   combineRounds(): GateEvaluation {
@@ -110,6 +112,10 @@ class Trial {
     const verdict = combineVerdicts(metrics, hasLostRuns);
     const { rules } = rounds.at(-1)!;
     return { ...first, metrics, notes, verdict, rules, ...(hasLostRuns && { hasLostRuns }) };
+  }
+
+  #hasFailed(): boolean {
+    return [...this.#retests.values()].some(hasRegressed);
   }
 
   /** Confirms the differences that have had no second round. Returns false if interrupted. */

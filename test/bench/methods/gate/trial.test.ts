@@ -161,6 +161,24 @@ describe("runTrial", () => {
     );
   });
 
+  test("decides the other metrics if the one that ended the first round was chance", async () => {
+    for (let seed = 0; seed < 20; seed++) {
+      const measure = createNoisyRuns({ variation: 0.1, outliers: 0 }, 1, new Random(seed));
+      let runs = 0;
+      const found = await runSequentialTrial(async (side) => {
+        const run = await measure(side);
+        // Only the first analysis sees a slow p50.
+        const factor = runs++ < 16 && side === "head" ? 2 : 1;
+        const metrics = run.metrics.map((metric) => {
+          if (metric.metricName !== "p50") return metric;
+          return { ...metric, values: [factor * 8000 + runs] };
+        });
+        return { ...run, metrics };
+      });
+      expect({ seed, verdict: found!.verdict }).toEqual({ seed, verdict: "unchanged" });
+    }
+  });
+
   test("does not let an improved metric hide a regressed one", async () => {
     const verdicts = new Map<string, number>();
     for (let seed = 0; seed < 20; seed++) {
