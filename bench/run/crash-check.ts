@@ -143,9 +143,11 @@ type Time = Pick<RunTarget, "clock" | "timer">;
 /** Evaluates a store that was reopened after a crash. Rejects with the errors of an engine. */
 export async function compareRecords(
   store: MeasuredStore,
-  expected: readonly SavedKey[],
+  records: readonly SavedKey[],
   time: Time,
 ): Promise<RowCheck> {
+  // A key of the sample may also be among those that were written last.
+  const expected = [...new Map(records)];
   const keys = expected.map(([text]) => Buffer.from(text, "base64"));
   const found = new Map(await readRecords(store, keys, time));
   const wrong = expected.flatMap(([key, digests]) => {

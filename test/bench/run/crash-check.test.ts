@@ -2,6 +2,11 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterAll, expect, test } from "vitest";
+import { computeDigest, type SavedKey } from "../../../bench/measure/checks/key-sample.ts";
+import type { MeasuredStore } from "../../../bench/measure/store.ts";
+import { systemTimer } from "../../../bench/measure/timer.ts";
+import { compareRecords } from "../../../bench/run/crash-check.ts";
+import { systemClock } from "../../../engines/storage/machine.ts";
 import type { Result } from "../../../reports/model/result.ts";
 import { hasProgram } from "../../skips/skips.ts";
 import { writeEngineVariant } from "../../support/changed-engine.ts";
@@ -83,7 +88,8 @@ test.each(["process", "processes"])(
       target,
       `options.dir.includes("n1") && ${LATE.replace("3000", "100")}`,
     );
-    const workload = "workload: {name: workloada, records: 200, operations: 200}";
+    // The run itself must make over 100 writes, since a busy machine makes few after it.
+    const workload = "workload: {name: workloada, records: 200, operations: 400}";
     const cluster = "cluster: {nodes: 1}";
     fs.writeFileSync(
       study,
@@ -95,6 +101,14 @@ test.each(["process", "processes"])(
   },
   120_000,
 );
+
+test("a key that was both written and sampled is counted once", async () => {
+  const emptyStore = { get: () => undefined } as unknown as MeasuredStore;
+  const saved: SavedKey = ["a2V5", [computeDigest(Buffer.from("value"))]];
+  const time = { clock: systemClock, timer: systemTimer };
+  const { reason } = await compareRecords(emptyStore, [saved, saved], time);
+  expect(reason).toContain("1 of 1 sampled keys");
+});
 
 test("a small store is checked in place of one that the user keeps", async () => {
   const engine = writeHoldingEngine("kept", "key.length > 20");
