@@ -163,8 +163,10 @@ function requestTrial(
 function findDemand({ runs, configuration }: ExperimentTrial): Demand | undefined {
   const { settings, search } = configuration;
   if (settings.target !== "engine" || settings.rival || search) return undefined;
-  // At a fixed rate, credit from a pause keeps a backlog from forming, and no rate would show it.
-  if (runs.some(({ offer }) => offer.kind === "open")) return undefined;
+  // A wait for other trials is a pause too. These runs have no slices, and so no check that would
+  // show what an engine gains from it.
+  const isUnsliced = runs.some(({ offer, cores }) => offer.kind === "open" || cores !== undefined);
+  if (isUnsliced) return undefined;
   const { repeat, split, sequence } = runs[0]!;
   return estimateDemand(settings, JSON.stringify([repeat, split, sequence?.workloads]));
 }

@@ -221,6 +221,7 @@ test("simulated runs come last, run concurrently, and can be interrupted", async
 test.each([
   ["load: {clients: 1}", 2],
   ["load: {rate: 100}", 1],
+  ["load: {clients: 1, cores: 1}", 1],
 ])("with %s, %i engines share the machine", async (load, expected) => {
   const plan = await planYamlLines("engine: [lsm, memory]", "workload: workloada", load);
   let [openCount, openCountMax] = [0, 0];

@@ -1,8 +1,11 @@
+import { execFile } from "node:child_process";
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
+import { promisify } from "node:util";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { formatPlanDetails, formatPlanSummary } from "../../../../../bench/plan/format-plan.ts";
+import { GATE_VARIABLE, type GateOrder } from "../../../../../bench/system/gate-link.ts";
 import { resultSchema } from "../../../../../reports/model/result.ts";
 import { countedCli } from "../../counted-cli.ts";
 import { cli, fakeCli, inProcessCli } from "../../run-cli.ts";
@@ -82,6 +85,18 @@ test("a dry run of a long plan times each engine briefly, and leaves no files", 
   expect(outcome).toMatchObject({ exit: 0, out: expect.stringMatching(SUMMARY) });
   expect(outcome.err).toContain("running each engine briefly");
   expect(fs.readdirSync(dir).filter((each) => !each.endsWith(".yaml"))).toEqual([]);
+});
+
+test("a version that a gate has started does not time its engines for an estimate", async () => {
+  const order: GateOrder = { pid: process.pid, isChecked: false };
+  const args = [path.resolve("bench/cli/main.ts"), "run", "first-look", "--dry-run"];
+  const { stdout, stderr } = await promisify(execFile)(
+    process.execPath,
+    [...args, "--repeat", "2", "--out", dir],
+    { env: { ...process.env, [GATE_VARIABLE]: JSON.stringify(order) } },
+  );
+  expect(stdout).toMatch(SUMMARY);
+  expect(stderr).not.toContain("running each engine briefly");
 });
 
 test("progress lines show the settings that the run's label does not include", async () => {
