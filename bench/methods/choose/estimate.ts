@@ -11,6 +11,9 @@ export const ROUNDS_MIN = 4;
 /** The rounds that get the time of a comparison, unless that makes their trials too long. */
 export const ROUNDS_PLANNED = 6;
 
+/** A trial that only reads need not span a compaction, so more and shorter ones fit in the time. */
+export const READING_ROUNDS_PLANNED = 8;
+
 /** The expected duration of a round, in two parts. */
 export interface RoundEstimate {
   readonly measuredMs: number;

@@ -6,11 +6,11 @@ import type { Deadline } from "../../run/deadline.ts";
 import { type StoppingRule, stopAfter } from "../../run/scheduler.ts";
 import { buildChoiceRow, toCurvePoints } from "./choice.ts";
 import type { EngineRecord } from "./engine-record.ts";
-import { ROUNDS_MIN, ROUNDS_PLANNED } from "./estimate.ts";
+import { READING_ROUNDS_PLANNED, ROUNDS_MIN, ROUNDS_PLANNED } from "./estimate.ts";
 import { listRemaining, SideBySide, type SideBySideOptions } from "./trials.ts";
 
 /** The bounds of a part of a trial, in seconds, and its fraction of the time that it depends on. */
-const READING = { min: 0.2, max: 2, fraction: 1 / 2 / ROUNDS_PLANNED };
+const READING = { min: 0.2, max: 2, fraction: 1 / 2 / READING_ROUNDS_PLANNED };
 /** A rate with writes rises and falls with each compaction, so a trial must include several. */
 const WRITING = { min: 1, max: 4, fraction: 1 / ROUNDS_MIN };
 const READING_WARMUP = { ...READING, min: 0.1, max: 4 };

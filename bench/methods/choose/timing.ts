@@ -13,6 +13,7 @@ import {
   estimateRoundsMs,
   estimateSustainedOverheadMs,
   estimateTrialMs,
+  READING_ROUNDS_PLANNED,
   ROUNDS_MIN,
   ROUNDS_PLANNED,
 } from "./estimate.ts";
@@ -162,8 +163,10 @@ export function planRace(question: PreparedQuestion) {
     return { roundsMin: ROUNDS_MIN, trialsMs: ROUNDS_MIN * trialMs };
   }
   // Four trials need a lead that is half as large again as six do.
-  const isBrief = isShortest(question.traffic.isWriting, chooseQuestionShape(question));
-  const closeTrials = isBrief ? 0 : ROUNDS_PLANNED * Math.min(stores, CONTENDERS_MAX);
+  const { isWriting } = question.traffic;
+  const isBrief = isShortest(isWriting, chooseQuestionShape(question));
+  const closeRounds = isWriting ? ROUNDS_PLANNED : READING_ROUNDS_PLANNED;
+  const closeTrials = isBrief ? 0 : closeRounds * Math.min(stores, CONTENDERS_MAX);
   const trials = Math.max(ROUNDS_MIN * stores, closeTrials);
   const { trialSeconds } = divideSeconds(question);
   return {

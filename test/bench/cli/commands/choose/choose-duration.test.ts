@@ -1,6 +1,7 @@
 // Tests what `choose` says about its duration. Loads and trials take virtual time.
 
 import { expect, test } from "vitest";
+import type { PlannedRun } from "../../../../../bench/plan/planned-run.ts";
 import { createTimedExecutor } from "../../../../support/timed-executor.ts";
 import { newDir } from "../../new-dir.ts";
 import { withOneDataSet } from "../../one-data-set.ts";
@@ -45,6 +46,19 @@ test("the total of --try includes a confirmation that depends on the noise", asy
       "5 min of trials, 60 s of sustained runs, 2 min to confirm; up to 12 min on a " +
       "noisy machine",
   );
+});
+
+test.each([
+  ["100%", 8],
+  ["50%", 6],
+])("a close race with --reads %s has %i trials", async (reads, expected) => {
+  const opsPerSec = ({ engine, repeat }: PlannedRun) =>
+    (engine.length + repeat) % 2 === 0 ? 100 : 130;
+  const timed = withOneDataSet(createTimedExecutor({ opsPerSec }));
+  const args = ["--engines", "lsm,hashlog,memory", "--reads", reads, "--seconds", "30"];
+  const rest = ["--data", "100kB", "--dir", newDir(), "--json"];
+  const { out } = await cliWith(timed, "choose", ...args, ...rest);
+  expect(JSON.parse(out).starts).toBe(expected);
 });
 
 test.each([
