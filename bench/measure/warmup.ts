@@ -34,7 +34,8 @@ export class WarmupCheck {
   #startNs: number | undefined;
   /** The logarithm of the rate in each window. */
   readonly #rates: number[] = [];
-  #last: WarmupCounts | undefined;
+  /** The counts at the start of the first window, and at the end of each. */
+  readonly #counts: WarmupCounts[] = [];
 
   constructor(records: number, isNewProcess: boolean) {
     this.#windowsMin = isNewProcess ? NEW_PROCESS_WINDOWS_MIN : WINDOWS_MIN;
@@ -46,9 +47,9 @@ export class WarmupCheck {
   add(counts: WarmupCounts): boolean {
     const { ns, operations, writes } = counts;
     this.#startNs ??= ns;
-    const last = this.#last;
+    const last = this.#counts.at(-1);
     if (last !== undefined && operations === last.operations) return false;
-    this.#last = counts;
+    this.#counts.push(counts);
     if (last === undefined) return false;
     this.#rates.push(Math.log((operations - last.operations) / (ns - last.ns)));
     const isWriting = writes >= WRITE_FRACTION_MIN * operations;
@@ -56,6 +57,15 @@ export class WarmupCheck {
     const isSteady = isCompiled && this.isLongEnough && hasLevelledOff(this.#rates);
     this.wasSteady ||= isSteady;
     return isSteady && (!isWriting || writes >= WRITES_PER_RECORD_MIN * this.#records);
+  }
+
+  /** The rate in the last third of the windows; undefined if there is none. */
+  get finalOpsPerSec(): number | undefined {
+    const windows = this.#rates.length;
+    if (windows === 0) return undefined;
+    const from = this.#counts[windows - Math.ceil(windows / 3)]!;
+    const to = this.#counts[windows]!;
+    return (1e9 * (to.operations - from.operations)) / (to.ns - from.ns);
   }
 
   /** Whether the warm-up was long enough to tell if its rate was steady. */

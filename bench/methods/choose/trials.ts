@@ -47,7 +47,7 @@ import {
 import { formatInterimTable } from "./interim.ts";
 import { type LoadDelay, watchLoad } from "./load-watch.ts";
 import { SUSTAINED_SECONDS_MIN } from "./sustained-run.ts";
-import { findContradiction, useStretches } from "./unpaused.ts";
+import { findContradiction, needsPlainRound, usePlainRates } from "./unpaused.ts";
 import { toRepeatable } from "./workload.ts";
 
 export interface SideBySideOptions extends TrialSettings {
@@ -363,11 +363,12 @@ export class SideBySide {
       const cause = findContradiction(listRemaining(this.records), name);
       if (cause === undefined) continue;
       this.#unsliced.add(name);
-      for (const record of this.records) useStretches(record, name);
       session.warn(
         `measuring ${workloads.length > 1 ? `${name} ` : ""}without time slices: ${cause}`,
       );
     }
+    // Each trial without slices says more about the earlier ones.
+    for (const name of this.#unsliced) for (const each of this.records) usePlainRates(each, name);
   }
 
   async #planBriefRun({ engine }: EngineRecord): Promise<PlannedRun> {
@@ -401,7 +402,10 @@ export class SideBySide {
     });
     const racing = all.filter(({ workload }) => isSustained || !stopped?.has(workload.name));
     const runs = (isLoad ? racing.slice(0, 1) : racing).map((run) => {
-      return this.#unsliced.has(run.workload.name) ? { ...run, allowsShortSlices: false } : run;
+      const { name } = run.workload;
+      const isPlain =
+        this.#unsliced.has(name) || needsPlainRound(listRemaining(this.records), name);
+      return isPlain ? { ...run, allowsShortSlices: false } : run;
     });
     const store = this.getStore(record);
     const names = this.#options.workloads.map(({ name }) => name);

@@ -3,7 +3,7 @@
 //  1. The warm-up lasts until the rate is steady (measure/warmup.ts).
 //  2. The measurement follows without a wait for compactions, so they overlap it as in real use.
 //  3. Short time slices have an unpaused stretch in their middle, which does not count for the
-//     rate. The method compares it with the slices (methods/choose/unpaused.ts).
+//     rate. The method compares it and the warm-up with the slices (methods/choose/unpaused.ts).
 //  4. The run is charged for the work that it has postponed, but not for a backlog that any run
 //     ends with, however long it is.
 
@@ -40,6 +40,7 @@ export class SteadyRun implements Measurement {
   #settings: PhaseSettings = { notFoundFails: false, toleratesPauses: true };
   /** The compaction debt during the measured part, if the engine writes and reports it. */
   readonly #debts: number[] = [];
+  #warmupOpsPerSec: number | undefined;
   #warmupWrites = 0;
   #writes = 0;
   /** Whether the engine has been without a background task, and whether it has one now. */
@@ -94,6 +95,7 @@ export class SteadyRun implements Measurement {
       ...(isChecked && { heartbeatNs: HEARTBEAT_NS.warmup, onHeartbeat }),
     });
     this.#warmupWrites = countWrites(first) + countWrites(outcome);
+    this.#warmupOpsPerSec = check.finalOpsPerSec;
     const steady = check.isLongEnough && { steady: check.wasSteady };
     this.fields.timedWarmup = { ms: (first.elapsedNs + outcome.elapsedNs) / 1e6, ...steady };
   }
@@ -128,7 +130,8 @@ export class SteadyRun implements Measurement {
     if (parts === undefined) return outcome;
     const slicedOpsPerSec = computeOpsPerSec(parts.sliced);
     const unpausedOpsPerSec = computeOpsPerSec(parts.unpaused);
-    Object.assign(this.fields.slices, { slicedOpsPerSec, unpausedOpsPerSec });
+    const warmup = this.#warmupOpsPerSec && { warmupOpsPerSec: this.#warmupOpsPerSec };
+    Object.assign(this.fields.slices, { slicedOpsPerSec, unpausedOpsPerSec, ...warmup });
     return { ...outcome, rateNs: Math.round((1e9 * operations) / slicedOpsPerSec) };
   }
 
