@@ -61,7 +61,7 @@ test.each([2600, 6000])("a warm-up that ends at %i leaves the slices in place", 
 
 test("a sound engine with a slow warm-up costs one round without slices", async () => {
   const { choice, rows } = await runRace(3000, { warmup: 1500, rival: 2990 });
-  expect(choice.rows[0]!.opsPerSec / 3000).toBeCloseTo(1, 1);
+  expect(choice.rows[0]!.opsPerSec! / 3000).toBeCloseTo(1, 1);
   expect(rows.filter(({ slices }) => slices?.contradicted)).toEqual([]);
   const plain = rows.filter(({ engine, slices }) => engine === "memory" && slices === undefined);
   expect(plain.map(({ run }) => run)).toEqual([3]);
