@@ -126,29 +126,6 @@ export function createSizedViews(
   });
 }
 
-const CODE_ZERO = 48;
-const TWO_POW_32 = 2 ** 32;
-
-/**
- * A reusable buffer for keys in db_bench's format: the number in eight bytes, big-endian, padded
- * with the character "0". Keys sort like their numbers.
- */
-export class KeyBuffer {
-  readonly bytes: Uint8Array;
-  private readonly view: DataView;
-
-  /** @param keyBytes at least 8. */
-  constructor(keyBytes: number) {
-    this.bytes = new Uint8Array(keyBytes).fill(CODE_ZERO);
-    this.view = new DataView(this.bytes.buffer);
-  }
-
-  set(keyNumber: number): void {
-    this.view.setUint32(0, Math.floor(keyNumber / TWO_POW_32));
-    this.view.setUint32(4, keyNumber);
-  }
-}
-
 /** Longer views are not cached: creating one costs little compared with copying its bytes. */
 const CACHED_LENGTH_MAX = 65_536;
 

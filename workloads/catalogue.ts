@@ -1,12 +1,13 @@
 // Looks up workloads by name: YCSB's core workloads, and patterns that YCSB does not cover.
 
+import { createSettingError } from "./access.ts";
 import { DEFAULT_COMPRESSION_RATIO } from "./buffers.ts";
 import { DB_BENCHMARK_NAMES, findDbBenchmark } from "./db-bench/benchmarks.ts";
 import { DbBenchWorkload } from "./db-bench/db-bench-workload.ts";
 import { WorkloadError } from "./errors.ts";
 import { describeUnknownName } from "./nearest.ts";
 import { DIURNAL, FLASH_CROWD, HOTSPOT_SHIFT } from "./patterns/changing.ts";
-import { MIX } from "./patterns/mix.ts";
+import { FEED, MIX } from "./patterns/mix.ts";
 import {
   type PatternKind,
   PatternWorkload,
@@ -47,6 +48,7 @@ const KINDS: readonly PatternKind[] = [
   TIME_SERIES,
   LARGE_VALUES,
   MIX,
+  FEED,
 ];
 
 /** db_bench's mixgraph, which is also available as a pattern workload. */
@@ -156,7 +158,9 @@ function createYcsbWorkload(name: string, options: WorkloadOptions): CoreWorkloa
     `ringbench.seed=${options.seed}`,
     ...given.map(([property, value]) => `${property}=${value}`),
   ];
-  // The lane is this load generator's position among several generators.
-  const { lane } = options;
-  return new CoreWorkload(resolveProperties([], overrides), { name, ...(lane && { lane }) });
+  if ((options.keyShape ?? "padded") !== "padded") {
+    const fix = "remove the key shape, or use the workload mix";
+    throw createSettingError("keyShape", `${name} has YCSB's own keys; ${fix}`);
+  }
+  return new CoreWorkload(resolveProperties([], overrides), { ...options, name });
 }

@@ -39,7 +39,10 @@ export const FIRST_STEP_KIND = 9;
  */
 export interface Operation {
   kind: OperationKind;
-  /** The number from which the key is derived. For an insert, pass it to `Workload.acknowledge`. */
+  /**
+   * The number from which the key is derived; negative for a key that is meant to be absent. For an
+   * insert, pass it to `Workload.acknowledge`.
+   */
   keyNumber: number;
   key: Uint8Array;
   /**
@@ -52,10 +55,48 @@ export interface Operation {
   field: number;
   /** Number of records to scan; 0 for the other kinds. */
   scanLength: number;
+  /** Present if one call has several keys. It then replaces `key`, `keyNumber` and `value`. */
+  group?: KeyGroup | undefined;
+  /** Present for a scan that does more than read records from `key` upwards. */
+  range?: ScanRange | undefined;
   /** For a trace that is replayed in time, the TTL of a written record; 0 for none. */
   expireSeconds?: number;
   /** For a workload file, the function to run. Only `kind` and `keyNumber` apply then. */
   step?: ((store: Store) => unknown) | undefined;
+}
+
+/** The keys of a batch or a multi-get. Only the first `count` entries of its lists are valid. */
+export interface KeyGroup {
+  count: number;
+  readonly keyNumbers: number[];
+  /** Those of a multi-get have no further entries. */
+  readonly keys: Uint8Array[];
+  readonly values: Uint8Array[];
+}
+
+/** See `ScanOptions` of an engine. */
+export interface ScanRange {
+  readonly gte: Uint8Array;
+  readonly lt: Uint8Array | undefined;
+  readonly limit: number;
+  readonly reverse: boolean;
+  readonly keysOnly: boolean;
+}
+
+export interface ScanMode {
+  readonly isByPrefix: boolean;
+  readonly reverse: boolean;
+  readonly keysOnly: boolean;
+}
+
+/** The `AccessOptions` (access.ts) that apply to the kinds of a workload. */
+export interface Access {
+  readonly batch: number;
+  readonly multiGet: number;
+  readonly misses: number;
+  readonly scanMode: ScanMode | undefined;
+  /** The expected number of keys in a call. A scan counts as one. */
+  readonly keysPerCall: number;
 }
 
 /** The operations of one logical client. */
@@ -97,6 +138,8 @@ export interface Workload {
   readonly seed: number;
   /** Kinds of operation in the run phase. */
   readonly kinds: readonly OperationKind[];
+  /** Present if the operations of the run phase may have a `group`, a `range` or absent keys. */
+  readonly access?: Access | undefined;
   /** For a workload file, the names of the kinds from FIRST_STEP_KIND upwards. */
   readonly stepNames?: readonly string[];
   /**
@@ -105,6 +148,8 @@ export interface Workload {
   readonly dataSet: string;
   /** Size of the largest record in bytes. */
   readonly recordBytesMax: number;
+  /** The part of a mean record that a `padded` key fills with one character. Default: 0. */
+  readonly paddingShare?: number;
   /** Number of fields in a record. */
   readonly fieldCount: number;
   /** The inserts of client `index` of `count`; call next() exactly `loadCount` times. */

@@ -6,7 +6,7 @@ import { encodeBase64 } from "../../reports/hdr/codec.ts";
 import type { Lane, Workload, WorkloadClient } from "../../workloads/workload.ts";
 import { withSample } from "../measure/checks/checked-engine.ts";
 import { KeySample, type SavedSample } from "../measure/checks/key-sample.ts";
-import type { LoadModel } from "../measure/load-model.ts";
+import { scaleLoadModel } from "../measure/load-model.ts";
 import { divideOperations } from "../measure/loop.ts";
 import { type RunOptions, runPhase } from "../measure/phase.ts";
 import { makeWorkload, type SharedWorkload } from "../measure/shared-workload.ts";
@@ -66,13 +66,6 @@ export function divideLoad(
       },
     };
   });
-}
-
-function scaleLoadModel(model: LoadModel, fraction: number): LoadModel {
-  if (model.kind === "closed") return model;
-  const { ratePerSec, change } = model;
-  const changing = change && { change: { ...change, toPerSec: change.toPerSec * fraction } };
-  return { ...model, ratePerSec: ratePerSec * fraction, ...changing };
 }
 
 type LocalRunOptions = Pick<RunOptions<MeasuredStore>, "engine"> &

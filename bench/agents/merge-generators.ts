@@ -48,8 +48,9 @@ export function mergeGenerators(
     (outcome) => outcome.invalidReason !== undefined,
   )?.invalidReason;
   const done = sum(outcomes.map((outcome) => outcome.operations));
+  const calls = sum(outcomes.map((outcome) => outcome.calls ?? outcome.operations));
   const isCutShort =
-    done < operations && outcomes.some((outcome) => outcome.cutShortOf !== undefined);
+    calls < operations && outcomes.some((outcome) => outcome.cutShortOf !== undefined);
   const all: Histogram = mergeHistograms(parts.map(({ latencies }) => latencies));
   const costs = outcomes.flatMap(({ watched }) => watched?.costs ?? []);
   const warmups = outcomes.map(({ warmup }) => warmup);
@@ -67,6 +68,7 @@ export function mergeGenerators(
     elapsedNs: Math.max(...outcomes.map(({ elapsedNs }) => elapsedNs)),
     rateNs: Math.max(...outcomes.map(({ elapsedNs, rateNs = elapsedNs }) => rateNs)),
     operations: done,
+    ...(calls < done && { calls }),
     errors: sum(outcomes.map(({ errors }) => errors)),
     failedNs: sum(outcomes.map(({ failedNs = 0 }) => failedNs)),
     errorSamples: [...new Set(outcomes.flatMap(({ errorSamples }) => errorSamples))],
@@ -145,10 +147,14 @@ function summarizeGenerator({ outcome, busy, isElsewhere }: GeneratorPart) {
  * every ready client waits while the store has the thread, so the latencies count that time once
  * for each client. Think time is no delay by the generator either.
  */
-function estimateStoreNs({ perOperation, loop, operations }: GeneratorPart["outcome"]): number {
-  const latenciesNs = sum(perOperation.map(({ count, service }) => count * (service?.mean ?? 0)));
+function estimateStoreNs(outcome: GeneratorPart["outcome"]): number {
+  const { perOperation, loop, operations, calls, latencyNs } = outcome;
+  const latenciesNs =
+    calls === undefined
+      ? sum(perOperation.map(({ count, service }) => count * (service?.mean ?? 0)))
+      : calls * (latencyNs?.mean ?? 0);
   if (loop.kind === "open") return latenciesNs;
-  return (latenciesNs + operations * 1e6 * (loop.thinkMs ?? 0)) / loop.clients;
+  return (latenciesNs + (calls ?? operations) * 1e6 * (loop.thinkMs ?? 0)) / loop.clients;
 }
 
 /**

@@ -8,6 +8,7 @@
 // any request with `failed`.
 
 import { z } from "zod";
+import { KEY_SHAPES } from "../../workloads/keys.ts";
 import type { Progress } from "../measure/progress.ts";
 import type { MeasuredCluster } from "../stores/measured-cluster.ts";
 import type { StoreUse } from "../stores/served/served-store.ts";
@@ -104,6 +105,8 @@ const partSchema = z.strictObject({
       // Number of data centres.
       centres: count.optional(),
       compressionRatio: z.number().min(0).max(1).optional(),
+      misses: z.number().min(0).max(1).optional(),
+      keyShape: z.enum(KEY_SHAPES).optional(),
       properties: z
         .record(z.string(), z.string())
         .refine(

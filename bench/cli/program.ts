@@ -363,7 +363,7 @@ const COMMON_FLAGS: Readonly<Record<string, readonly string[]>> = {
   ],
   choose: [
     ...["--reads", "--updates", "--inserts", "--scans", "--value", "--data", "--memory"],
-    ...["--clients", "--durability", "--workload", "--need", "--engines"],
+    ...["--batch", "--clients", "--durability", "--workload", "--need", "--engines"],
     ...["--seconds", "--deadline"],
     ...["--try", "--dry-run", "--out", "--json"],
   ],

@@ -104,3 +104,10 @@ function createArrivals(model: OpenLoadModel, startNs: number, seed: number): Ar
   // ChangingArrivals expects.
   return new ChangingArrivals(createAtRate(0, 1e9), startNs, ratePerSec, change);
 }
+
+export function scaleLoadModel(model: LoadModel, fraction: number): LoadModel {
+  if (model.kind === "closed") return model;
+  const { ratePerSec, change } = model;
+  const changing = change && { change: { ...change, toPerSec: change.toPerSec * fraction } };
+  return { ...model, ratePerSec: ratePerSec * fraction, ...changing };
+}

@@ -1,20 +1,18 @@
-// The db_bench benchmarks that do not fit the usual operation loop: a scan of the entire store,
-// batched writes, a compaction, and reads with a concurrent writer.
+// The db_bench benchmarks that do not fit the usual operation loop: a scan of the entire store, a
+// compaction, and reads with a concurrent writer.
 
-import { WriteBatch } from "../../engines/batch.ts";
 import type { Cursor, ScanChunk } from "../../engines/engine.ts";
 import { formatCount, formatRate } from "../../reports/format.ts";
 import { encodeBase64 } from "../../reports/hdr/codec.ts";
 import { Histogram } from "../../reports/hdr/histogram.ts";
 import type { RowNote } from "../../reports/model/row-notes.ts";
-import { OperationKind, type Workload, type WorkloadClient } from "../../workloads/workload.ts";
+import { OperationKind, type Workload } from "../../workloads/workload.ts";
 import type { LoadModel } from "./load-model.ts";
 import { findDriverEngine } from "./native/native-clients.ts";
 import { type RunOptions, type RunOutcome, runPhase } from "./phase.ts";
 import { Recorder } from "./recorder.ts";
 import { Stopwatch } from "./stopwatch.ts";
-import { newOperation, Outcome, readChunk } from "./target.ts";
-import { ThreadQueue } from "./thread-queue.ts";
+import { readChunk } from "./target.ts";
 
 /** Nanoseconds between progress reports. The event loop also runs at each report. */
 const REPORT_NS = 1e8;
@@ -30,14 +28,10 @@ interface PassOptions
 }
 
 /**
- * Provides the recorder, progress reports and the time limit for benchmarks that have their own
- * loop.
+ * Provides the recorder, progress reports and the time limit for a benchmark with its own loop.
  *
- * Invariants:
- * I1. `checkpoint` is called after every step, and lets the event loop run at least every
- *     REPORT_NS.
- * I2. `#yielding` is the number of clients that are waiting for `#nextTick`. Every other client has
- *     a step in progress.
+ * Invariant: `checkpoint` is called after every step, and lets the event loop run at least every
+ * REPORT_NS. A step is in progress unless the client waits for that.
  */
 class Pass {
   readonly recorder: Recorder;
@@ -45,20 +39,13 @@ class Pass {
   readonly #stopwatch: Stopwatch;
   #reportNs: number;
   #timeIsUp = false;
-  #clients: number;
-  #yielding = 0;
-  #nextTick: Promise<void> | undefined;
+  #isYielding = false;
   readonly #untrack: (() => void) | undefined;
 
-  /**
-   * Starts the measurement.
-   *
-   * @param clients number of clients that call `checkpoint`
-   */
-  constructor(options: PassOptions, clients: number) {
+  /** Starts the measurement. */
+  constructor(options: PassOptions) {
     this.#options = options;
-    this.#clients = clients;
-    this.#untrack = options.timer.trackInFlight?.(() => this.#clients - this.#yielding);
+    this.#untrack = options.timer.trackInFlight?.(() => (this.#isYielding ? 0 : 1));
     options.watch?.begin(options.engine);
     options.watch?.beginMeasurement();
     this.#stopwatch = new Stopwatch(options.clock, options.timer.reference);
@@ -78,19 +65,12 @@ class Pass {
 
   /** Call after each step. If it returns a promise, await it to let the event loop run. */
   checkpoint(nowNs: number): Promise<void> | undefined {
-    if (this.#nextTick === undefined && nowNs < this.#reportNs) return undefined;
-    this.#yielding++;
-    this.#nextTick ??= this.#report(nowNs);
-    return this.#nextTick;
-  }
-
-  /** Call when a client has no further steps. */
-  removeClient(): void {
-    this.#clients--;
+    return nowNs < this.#reportNs ? undefined : this.#report(nowNs);
   }
 
   async #report(nowNs: number): Promise<void> {
     const { expected, maxSeconds, onProgress, watch, timer } = this.#options;
+    this.#isYielding = true;
     this.#reportNs = nowNs + REPORT_NS;
     this.recorder.onHeartbeat(nowNs);
     const elapsedNs = nowNs - this.#stopwatch.startNs;
@@ -101,12 +81,11 @@ class Pass {
     watch?.onHeartbeat(nowNs, progress, () => this.recorder.getRecentP99Ns());
     if (maxSeconds !== undefined && elapsedNs >= maxSeconds * 1e9) this.#timeIsUp = true;
     await new Promise<void>((resolve) => timer.nextTurn(resolve));
-    this.#nextTick = undefined;
-    this.#yielding = 0;
+    this.#isYielding = false;
   }
 
   /** Ends the measurement and returns its outcome. */
-  finish(clients: number, notes: readonly RowNote[]): RunOutcome {
+  finish(notes: readonly RowNote[]): RunOutcome {
     const { expected, signal, watch } = this.#options;
     this.#untrack?.();
     const endNs = this.#stopwatch.stop();
@@ -119,7 +98,7 @@ class Pass {
     return {
       ...recording,
       ...this.#stopwatch.check(recording),
-      loop: { kind: "closed", clients },
+      loop: { kind: "closed", clients: 1 },
       partial: signal.aborted && isShort,
       // `cutShortOf` records the requested number of operations.
       ...(isCutShort ? { cutShortOf: expected } : {}),
@@ -131,6 +110,7 @@ class Pass {
 
 interface ScanPassOptions extends PassOptions {
   readonly reverse: boolean;
+  readonly keysOnly?: boolean;
   /** Maximum number of records to read. */
   readonly limit: number;
 }
@@ -142,10 +122,10 @@ interface ScanPassOptions extends PassOptions {
  * is the time of its chunk divided by the number of records; the result row has a note about this.
  */
 export async function runScanPass(options: ScanPassOptions): Promise<RunOutcome> {
-  const { clock, engine, reverse, limit } = options;
-  const pass = new Pass(options, 1);
+  const { clock, engine, reverse, keysOnly, limit } = options;
+  const pass = new Pass(options);
   const reader = new Reader(
-    engine.scan({ reverse, limit }),
+    engine.scan({ reverse, limit, ...(keysOnly && { keysOnly }) }),
     findDriverEngine(engine) ? countChunk : readChunk,
   );
   try {
@@ -162,7 +142,7 @@ export async function runScanPass(options: ScanPassOptions): Promise<RunOutcome>
   } finally {
     await reader.close();
   }
-  return pass.finish(1, [SCAN_NOTE]);
+  return pass.finish([SCAN_NOTE]);
 }
 
 export const SCAN_NOTE =
@@ -192,106 +172,6 @@ class Reader {
   async close(): Promise<void> {
     await this.#cursor.close();
   }
-}
-
-interface BatchPassOptions extends PassOptions {
-  /** The workload must issue only inserts and full-record updates. */
-  readonly workload: Workload;
-  /** Number of logical clients, each with one batch at a time. */
-  readonly clients: number;
-  /** Number of puts per batch, at least 1; the last batch may have fewer. */
-  readonly batchSize: number;
-}
-
-/**
- * Writes puts in batches (db_bench's fillbatch).
- *
- * Each client repeats these steps as soon as its previous batch has completed:
- *  1. Fill a batch with the next operations of the workload. The clients share one sequence, so
- *     the batches are the same for any number of clients.
- *  2. Write it.
- *  3. Record every put with the latency of the batch, which acknowledges all its puts together.
- *     It includes the time for which the store held the thread since the client's last batch.
- *
- * A failed batch ends the run: batches are atomic, so there are no individual failures to count.
- */
-export async function runBatchPass(options: BatchPassOptions): Promise<RunOutcome> {
-  const { workload, expected, batchSize } = options;
-  const clients = Math.max(1, Math.min(options.clients, Math.ceil(expected / batchSize)));
-  const queue = clients > 1 ? new ThreadQueue(clients, 0) : undefined;
-  const shared = { source: workload.runClient(0, 1), queue, putsLeft: expected };
-  const pass = new Pass(options, clients);
-  const writers = Array.from({ length: clients }, (_, i) => writeBatches(pass, options, shared, i));
-  // Even after a failure, all writers must finish before the store is closed.
-  const ended = await Promise.allSettled(
-    writers.map((writer) => writer.finally(() => pass.removeClient())),
-  );
-  for (const writer of ended) if (writer.status === "rejected") throw writer.reason;
-  return pass.finish(clients, [describeBatches(batchSize)]);
-}
-
-export function describeBatches(batchSize: number): string {
-  return `${batchSize} puts per batch; each put is recorded with the latency of its batch`;
-}
-
-/** The state that the clients of a batch pass share. */
-interface BatchClients {
-  readonly source: WorkloadClient;
-  /** Absent for a single client. */
-  readonly queue: ThreadQueue | undefined;
-  putsLeft: number;
-}
-
-async function writeBatches(
-  pass: Pass,
-  options: BatchPassOptions,
-  shared: BatchClients,
-  client: number,
-): Promise<void> {
-  const { clock, engine, batchSize } = options;
-  const { source, queue } = shared;
-  const operation = newOperation();
-  const batch = new WriteBatch();
-  while (shared.putsLeft > 0 && !pass.isOver) {
-    queue?.stopClock(clock.now());
-    batch.clear();
-    const size = Math.min(shared.putsLeft, batchSize);
-    shared.putsLeft -= size;
-    for (let i = 0; i < size; i++) {
-      source.next(operation);
-      batch.put(operation.key, operation.value);
-    }
-    const sentNs = clock.now();
-    queue?.release(sentNs, false, 0);
-    const startNs = sentNs - (queue?.measureWaitNs(client, sentNs) ?? 0);
-    const acknowledged = engine.batch(batch);
-    if (acknowledged !== undefined) await acknowledged;
-    const doneNs = clock.now();
-    queue?.stopClock(doneNs);
-    queue?.setReady(client, queue.read(doneNs));
-    for (let i = 0; i < size; i++) {
-      pass.recorder.record(operation.kind, Outcome.ok, startNs, startNs, doneNs);
-    }
-    const tick = pass.checkpoint(doneNs);
-    queue?.startClock(clock.now());
-    if (tick !== undefined) await waitForTick(tick, options, queue);
-    // After a call that blocked, the other clients go first.
-    else if (acknowledged === undefined && queue !== undefined) await undefined;
-  }
-}
-
-/** If a pause holds the tick back, the rest of the wait is not the store's. */
-async function waitForTick(
-  tick: Promise<void>,
-  { clock, timer }: PassOptions,
-  queue: ThreadQueue | undefined,
-): Promise<void> {
-  let isWaiting = true;
-  timer.underlying?.nextTurn(() => {
-    if (isWaiting) queue?.hold(clock.now());
-  });
-  await tick;
-  isWaiting = false;
 }
 
 const HEARTBEAT_NS = 1e8;

@@ -26,6 +26,7 @@ import type { KeySample } from "./checks/key-sample.ts";
 import type { TakeTurn } from "./checks/thread-turns.ts";
 import { SparseClock } from "./clock.ts";
 import { ClosedLoop } from "./closed-loop.ts";
+import { GroupTarget } from "./group-target.ts";
 import { evaluateLateness } from "./lateness.ts";
 import { createDispatch, getReplaySpeed, type LoadModel } from "./load-model.ts";
 import { computeQuotas, divideOperations, type OperationLoop } from "./loop.ts";
@@ -88,8 +89,8 @@ export interface RunOptions<S extends MeasuredStore = Engine> {
    */
   readonly lane?: Lane;
   /**
-   * Number of measured operations, or 0 to run until `maxSeconds`. The load phase ignores it and
-   * inserts all records.
+   * Number of measured calls, or 0 to run until `maxSeconds`. The load phase ignores it and inserts
+   * all records.
    */
   readonly operations: number;
   /**
@@ -209,9 +210,13 @@ async function runOnDriver(
     return { ...outcome, notes: [...outcome.notes, host] };
   }
   const isRetried = (insertRetry?.limit ?? 0) > 0;
-  if (workload instanceof StepWorkload || options.isIntercepted || isRetried) {
+  const { batch = 1, multiGet = 1, scanMode } = workload.access ?? {};
+  const isNative = batch === 1 && multiGet === 1 && scanMode === undefined;
+  if (workload instanceof StepWorkload || options.isIntercepted || isRetried || !isNative) {
     const waits = clients > 1 && driver.syncsWrites;
-    using threads = waits ? delegateWrites(engine, clients, estimateWriteBytes(workload, 1)) : null;
+    using threads = waits
+      ? delegateWrites(engine, clients, estimateWriteBytes(workload, batch))
+      : null;
     return { ...(await beginPhase(options)), ...(threads && { threads: clients }) };
   }
   using native = new NativeClients(options, host, clients);
@@ -230,6 +235,7 @@ function fitWarmup({ offer, maxSeconds, warmupOperations }: RunOptions<MeasuredS
 /** Creates the target that drives the store. */
 function createStoreDriver(store: MeasuredStore, parts: TargetOptions): Target {
   if ("newTarget" in store) return store.newTarget(parts);
+  if ((parts.workload.access?.keysPerCall ?? 1) > 1) return new GroupTarget(store, parts);
   if (!(parts.workload instanceof StepWorkload)) return new EngineTarget(store, parts);
   return new StepTarget(parts.workload, parts, createEngineDriver(store));
 }
@@ -535,11 +541,11 @@ class Phase {
     if (recording.operations === 0 && this.#timeIsUp) {
       this.#notes.push("the time limit was reached during the warm-up, so nothing was measured");
     }
-    const isCutShort = this.#timeIsUp && !interrupted && recording.operations < this.#total;
+    const { calls = recording.operations } = recording;
+    const isCutShort = this.#timeIsUp && !interrupted && calls < this.#total;
     if (isCutShort && recording.operations > 0) {
-      this.#notes.push(
-        `stopped at the time limit after ${recording.operations} of ${this.#total} operations`,
-      );
+      const noun = recording.calls === undefined ? "operations" : "calls";
+      this.#notes.push(`stopped at the time limit after ${calls} of ${this.#total} ${noun}`);
     }
     const backlog = this.#openLoop?.backlog ?? 0;
     if (backlog > 0) {
@@ -551,7 +557,7 @@ class Phase {
     const loop = this.#createLoopResult(recording);
     const rateNs = this.#rateTime?.computeNs(recording.elapsedNs) ?? recording.elapsedNs;
     const failure = this.#target.fatal;
-    const unfinished = this.#total === 0 || recording.operations < this.#total;
+    const unfinished = this.#total === 0 || calls < this.#total;
     const { workload } = this.#options;
     const { meanValueBytes } = workload instanceof TraceWorkload ? workload : this.#target;
     const leftOutShare = workload instanceof TraceWorkload ? workload.trace.leftOutShare : 0;

@@ -9,7 +9,7 @@
 // I1. The metrics of the result row cover exactly the intervals that are not marked as warm-up.
 // I2. A workload operation is counted once in `operations`, and causes at most one counted error.
 //     Its steps (the read and update within a read-modify-write) and extras (value checks) are
-//     recorded in addition.
+//     recorded in addition. A call with several keys has one latency, and counts each of its keys.
 // I3. A completed interval is either raw, or encoded and included in the totals. The raw intervals
 //     are the newest, at most RAW_INTERVALS_MAX.
 // I4. The overall latencies exclude failed operations: a rejection may be immediate and a timeout
@@ -80,6 +80,8 @@ const RAW_INTERVALS_MAX = 32;
 export interface Recording {
   readonly elapsedNs: number;
   readonly operations: number;
+  /** Absent unless there were fewer calls than operations. */
+  readonly calls?: number;
   readonly errors: number;
   /** Time that clients spent in operations that failed; absent if none did. */
   readonly failedNs?: number;
@@ -115,6 +117,8 @@ export class Recorder {
   #intervalOperations = 0;
   #intervalErrors = 0;
   #operations = 0;
+  /** The operations that `addKeys` has counted. */
+  #addedKeys = 0;
   #errors = 0;
   #failedNs = 0;
   /** Number of operations that succeeded up to the last rotation, including the warm-up. */
@@ -162,6 +166,15 @@ export class Recorder {
     const series = this.#series[index] ?? this.#newSeries(this.#series, index, isInOverall);
     series.service.record(doneNs - sentNs);
     if (this.#openLoop) series.response!.record(doneNs - intendedNs);
+  }
+
+  /** Counts further keys of the call that was just recorded. */
+  addKeys(kind: OperationKind, outcome: Outcome, count: number): void {
+    const index = kind * OUTCOME_COUNT + outcome;
+    this.#returns[index] = this.#returns[index]! + count;
+    this.#intervalOperations += count;
+    this.#addedKeys += count;
+    if (outcome >= Outcome.error) this.#intervalErrors += count;
   }
 
   /**
@@ -216,6 +229,7 @@ export class Recorder {
     this.#isWarmingUp = false;
     this.#warmup = { operations: this.#operations, ms: (nowNs - this.#startNs) / 1e6 };
     this.#operations = 0;
+    this.#addedKeys = 0;
     this.#errors = 0;
     this.#failedNs = 0;
     this.#returns.fill(0);
@@ -288,6 +302,7 @@ export class Recorder {
     return {
       elapsedNs: nowNs - this.#measuredFromNs,
       operations: this.#operations,
+      ...(this.#addedKeys > 0 && { calls: this.#operations - this.#addedKeys }),
       errors: this.#errors,
       ...(this.#failedNs > 0 && { failedNs: this.#failedNs }),
       errorSamples: this.#errorSamples,

@@ -30,6 +30,7 @@ import {
   readChunk,
   type Target,
   type TargetResult,
+  toScanOptions,
 } from "./target.ts";
 import {
   checkWorkloadRequirements,
@@ -177,7 +178,7 @@ export interface TargetOptions {
 
 export abstract class StoreTarget implements Target {
   pending: Promise<unknown> = NEVER_SETTLED;
-  readonly finishFromKind: number;
+  finishFromKind: number;
   fatal: unknown;
   protected readonly workload: Workload;
   /** The optional features that the workload requires, such as compare-and-set. */
@@ -433,7 +434,7 @@ export class EngineTarget extends StoreTarget {
   }
 
   #scan(client: number, operation: Operation): TargetResult {
-    const cursor = this.#engine.scan({ gte: operation.key, limit: operation.scanLength });
+    const cursor = this.#engine.scan(toScanOptions(operation));
     let rows = 0;
     try {
       for (;;) {

@@ -1,6 +1,6 @@
 // The interface between the load loops and stores, and the outcomes of operations.
 
-import type { Cursor, ScanChunk } from "../../engines/engine.ts";
+import type { Cursor, ScanChunk, ScanOptions } from "../../engines/engine.ts";
 import type { Clock } from "../../engines/storage/machine.ts";
 import type { StoreCalls } from "../../reports/model/result.ts";
 import type { RowNote } from "../../reports/model/row-notes.ts";
@@ -100,12 +100,22 @@ export function newOperation(): Operation {
     value: NO_BYTES,
     field: -1,
     scanLength: 0,
+    group: undefined,
+    range: undefined,
   };
 }
 
 /** Whether the operation may need several requests: a read, and a write of the merged record. */
 export function isMultiStep(operation: Operation): boolean {
   return operation.kind === OperationKind.readModifyWrite || operation.field >= 0;
+}
+
+export function toScanOptions({ key, scanLength, range }: Operation): ScanOptions {
+  if (range === undefined) return { gte: key, limit: scanLength };
+  const { gte, lt, limit, reverse, keysOnly } = range;
+  return lt === undefined
+    ? { gte, limit, reverse, keysOnly }
+    : { gte, lt, limit, reverse, keysOnly };
 }
 
 /** Continues a scan from a pending chunk to its end. Resolves to the total number of records. */

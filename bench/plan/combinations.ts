@@ -24,6 +24,7 @@ import { hasEffect } from "../spec/unused-settings.ts";
 import type { ByCentre, MeasuredCluster } from "../stores/measured-cluster.ts";
 import { parseScheme } from "../stores/served/scheme.ts";
 import { parseEngineSetting } from "../system/quantity.ts";
+import { omitDefaultAccess } from "./access.ts";
 import type {
   Conditions,
   PlannedLoad,
@@ -412,7 +413,7 @@ function buildWorkload(combination: Combination): RunWorkload {
   const isDefault =
     compressionRatio === undefined || compressionRatio === getDefaultCompressionRatio(name);
   const applicable = keepApplicable(target, "workload", {
-    ...more,
+    ...omitDefaultAccess(name, more),
     ...(!isDefault && { compressionRatio }),
   });
   const { trace: __, ...conditions } = applicable;

@@ -30,6 +30,7 @@ import {
 } from "../stores/served/start-local.ts";
 import { UsageError } from "../system/usage.ts";
 import { hasWorkloadFile, loadWorkloadFiles } from "../system/workload-file.ts";
+import { findAccessProblem } from "./access.ts";
 import type { Combination, RunSettings } from "./combinations.ts";
 import { isDbBenchRun } from "./db-bench-runs.ts";
 import {
@@ -272,6 +273,8 @@ function checkOperations(
   if (batchProblem !== undefined) {
     return { ...refuse("atomic batches"), reason: `${batchProblem}, which ${name} requires` };
   }
+  const accessProblem = findAccessProblem(run, created, supports, store);
+  if (accessProblem !== undefined) return accessProblem;
   const { shape, synced } = isDbBenchmark(name) ? findDbBenchmark(name) : {};
   if (shape === "compaction" && !supports.compact) return refuse("compaction");
   if (synced && !supports.durability.includes("sync")) return refuse("durability sync");

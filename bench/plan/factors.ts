@@ -3,6 +3,7 @@
 import { hasEffect } from "../spec/unused-settings.ts";
 import { toClusterFactors } from "../stores/measured-cluster.ts";
 import { redactPasswords } from "../system/without-passwords.ts";
+import { pickAccess } from "./access.ts";
 import { type Combination, NAMED_GROUPS, type RunSettings } from "./combinations.ts";
 import { formatLatencyLimits } from "./find-rate.ts";
 
@@ -96,6 +97,7 @@ function collectFactors(run: RunSettings, combination: Combination): Factors {
     ...(requested.compressionRatio !== undefined && {
       compressionRatio: requested.compressionRatio,
     }),
+    ...(pickAccess(requested) as Factors),
     ...(warmup === undefined ? {} : { warmupOperations }),
     ...properties,
     ...getEffectiveFactors(run, others),

@@ -1,7 +1,7 @@
 // Operation proportions are weights, as in YCSB, so changing one of them also changes the effective
 // share of the others. These warnings report the effective mix, and how to get the intended one.
 
-import { MIX } from "../../workloads/patterns/mix.ts";
+import { findMix } from "../../workloads/patterns/mix.ts";
 import { PRESETS } from "../../workloads/ycsb/presets.ts";
 import type { RunWorkload } from "./planned-run.ts";
 import { formatOperationMix, TRAFFIC_KINDS } from "./traffic.ts";
@@ -35,7 +35,8 @@ function createMixWarning({ name, properties }: RunWorkload): string | undefined
 function findDefaultProportions(
   name: string,
 ): ((property: string) => string | undefined) | undefined {
-  if (name === MIX.name) return (property) => MIX.properties[property]?.default;
+  const mix = findMix(name);
+  if (mix !== undefined) return (property) => mix.properties[property]?.default;
   const preset = PRESETS.find((each) => each.name === name);
   return preset && ((property) => preset.properties[property] ?? "0");
 }

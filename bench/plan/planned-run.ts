@@ -4,6 +4,8 @@
 
 import type { Durability, EngineOptions } from "../../engines/engine.ts";
 import type { RowNote } from "../../reports/model/row-notes.ts";
+import type { AccessOptions } from "../../workloads/access.ts";
+import type { KeyShape } from "../../workloads/keys.ts";
 import type { BenchmarkProgram } from "../db-bench/program.ts";
 import type { LoadModel } from "../measure/load-model.ts";
 import type { SharedCoreWorkload } from "../measure/shared-workload.ts";
@@ -16,7 +18,12 @@ import type { ModelDraw } from "../system/trace-source.ts";
 /** Settings without a dedicated row field, keyed by their names in experiment files. */
 export type Conditions = Readonly<Record<string, string | number | boolean>>;
 
-export interface RunWorkload {
+/** The settings of spec/access.ts. Each is absent at its default. */
+export interface RunAccess extends AccessOptions {
+  readonly keyShape?: KeyShape | undefined;
+}
+
+export interface RunWorkload extends RunAccess {
   /** Name as given by the user: workloada, write-read, hotspot-shift, ... */
   readonly name: string;
   readonly records: number;

@@ -4,10 +4,12 @@
 import { isDbBenchmark } from "../../workloads/db-bench/benchmarks.ts";
 import { PACING_ADVICE } from "../db-bench/pacing.ts";
 import { DB_BENCH, findDbBench, findRival, readDbBenchCacheBytes } from "../db-bench/program.ts";
+import { ACCESS_SETTING_NAMES } from "../spec/access.ts";
 import type { SkippedEngine } from "../spec/engine-list.ts";
 import { parseBytes } from "../spec/numbers.ts";
 import type { PartSettings } from "../spec/table.ts";
 import { UsageError } from "../system/usage.ts";
+import { formatAccessFlag } from "./access.ts";
 import type { RunSettings } from "./combinations.ts";
 import type { PlannedRival } from "./planned-run.ts";
 import type { Incompatibility } from "./settings-validator.ts";
@@ -77,6 +79,9 @@ function findRivalProblem(run: RunSettings): string | undefined {
   if (!isDbBenchmark(workload.name))
     return `runs only the benchmarks of db_bench, not ${workload.name}`;
   if (Object.keys(workload.properties).length > 0) return "does not accept properties";
+  const setting = ACCESS_SETTING_NAMES.find((name) => workload[name] !== undefined);
+  if (setting !== undefined) return `does not accept ${formatAccessFlag(setting)}`;
+  if (workload.name === "multireadrandom") return "cannot be told how many keys a read gets";
   if (cold) return "cannot start on a cold store";
   if (waitForCompactions) return "cannot make its writes wait for compactions";
   if (offer.kind === "closed") {

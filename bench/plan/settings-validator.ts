@@ -19,6 +19,7 @@ import { sumCentreCounts } from "../stores/measured-cluster.ts";
 import { readModelSize, TraceCache } from "../system/trace-source.ts";
 import { UsageError } from "../system/usage.ts";
 import { createFileWorkload, isWorkloadFile } from "../system/workload-file.ts";
+import { pickAccess } from "./access.ts";
 import type { Combination, RunSettings } from "./combinations.ts";
 import { isDbBenchRun } from "./db-bench-runs.ts";
 import { findTimingProblem, fitToTrace, withModelDraw } from "./trace-timing.ts";
@@ -125,6 +126,7 @@ export class SettingsValidator {
       name,
       properties,
       compressionRatio,
+      pickAccess(workload),
       clients > records,
       cores > 1,
       isDbBenchRun(run),
@@ -186,7 +188,7 @@ function tryWorkload(run: RunSettings, trace: OperationTrace | undefined): Workl
   try {
     if (isDbBenchRun(run)) {
       const sizes = { records, operations: operations || 1, valueBytes };
-      return new DbBenchWorkload({ benchmark: name, ...sizes, seed: 1 });
+      return new DbBenchWorkload({ benchmark: name, ...sizes, ...pickAccess(workload), seed: 1 });
     }
     return create(name, {
       records: Math.min(records, VALIDATION_RECORDS_MAX),
@@ -199,6 +201,7 @@ function tryWorkload(run: RunSettings, trace: OperationTrace | undefined): Workl
       lane: { index: 0, count: cores },
       trace,
       compressionRatio: workload.compressionRatio,
+      ...pickAccess(workload),
     });
   } catch (error) {
     if (!(error instanceof WorkloadError)) throw error;
@@ -209,7 +212,7 @@ function tryWorkload(run: RunSettings, trace: OperationTrace | undefined): Workl
         : describeUnknownName("workload", name, known);
       return { reason, at: "name", error };
     }
-    const at = error.code === "WORKLOAD_VALUE" ? "records" : (error.property ?? "name");
+    const at = error.property ?? (error.code === "WORKLOAD_VALUE" ? "records" : "name");
     return { reason: error.message, at, error };
   }
 }

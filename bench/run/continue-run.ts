@@ -1,7 +1,5 @@
 // Continues the workload of a finished run without measuring it, to make a few more of its writes.
 
-import { WriteBatch } from "../../engines/batch.ts";
-import { DB_BENCH_BATCH_SIZE } from "../../workloads/db-bench/benchmarks.ts";
 import { DbBenchWorkload } from "../../workloads/db-bench/db-bench-workload.ts";
 import { StepWorkload } from "../../workloads/steps/step-workload.ts";
 import { OperationKind, type Workload, type WorkloadClient } from "../../workloads/workload.ts";
@@ -10,7 +8,6 @@ import { runPhase } from "../measure/phase.ts";
 import { countRowOperations } from "../measure/result.ts";
 import { makeWorkload } from "../measure/shared-workload.ts";
 import type { MeasuredStore } from "../measure/store.ts";
-import { newOperation } from "../measure/target.ts";
 import type { PlannedRun, RunWorkload } from "../plan/planned-run.ts";
 import { type RunTarget, toSharedWorkload } from "../targets/run-target.ts";
 import type { RunObserver } from "./run-observer.ts";
@@ -19,7 +16,9 @@ const { read, scan, insert, delete: remove } = OperationKind;
 /** A kind of write that is rarer than one in this many operations may be missed. */
 const SKIPPED_MAX = 1000;
 const CLIENTS_MAX = 16;
-const BATCHES = 3;
+/** Large batches are fewer, so that the continuation hardly changes the store. */
+const KEYS_MAX = 4000;
+const BATCHES_MIN = 4;
 /** strace stops the process at each system call, which must not make a step exceed its time. */
 const TRACING_SLOWDOWN = 50;
 const HEARTBEAT_NS = 1e7;
@@ -66,12 +65,8 @@ export class ContinuedRun {
     for (let i = this.#clients.length; i < clients; i++)
       this.#clients.push(selectWrites(workload.runClient(i, this.run.clients), workload));
     // A driver's writes are made by threads like those of the run, whose sessions may differ.
-    const writeCount = this.#shape === "batches" ? DB_BENCH_BATCH_SIZE : 1;
-    using _threads = delegateWrites(store, clients, estimateWriteBytes(workload, writeCount));
-    if (this.#shape === "batches" && !("newTarget" in store)) {
-      for (let i = 0; i < BATCHES; i++) await store.batch(this.#buildBatch());
-      return;
-    }
+    const batch = workload.access?.batch ?? 1;
+    using _threads = delegateWrites(store, clients, estimateWriteBytes(workload, batch));
     const { target, activity } = this.#store;
     const { signal, onSteps } = this.#observer;
     if (workload instanceof StepWorkload)
@@ -86,7 +81,7 @@ export class ContinuedRun {
       offer: this.run.offer,
       clients,
       runClients: this.#clients,
-      operations,
+      operations: Math.min(operations, Math.max(BATCHES_MIN, Math.ceil(KEYS_MAX / batch))),
       warmupOperations: 0,
       maxSeconds: seconds,
       heartbeatNs: HEARTBEAT_NS,
@@ -96,15 +91,6 @@ export class ContinuedRun {
     }).finally(() => onSteps?.(undefined));
     activity.inserted += countRowOperations(outcome, ["INSERT"]);
     activity.deleted += countRowOperations(outcome, ["DELETE", "EXPIRE"]);
-  }
-
-  #buildBatch(): WriteBatch {
-    const [batch, operation] = [new WriteBatch(), newOperation()];
-    while (batch.count < DB_BENCH_BATCH_SIZE) {
-      this.#clients[0]!.next(operation);
-      batch.put(operation.key, operation.value);
-    }
-    return batch;
   }
 }
 

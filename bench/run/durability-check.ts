@@ -14,8 +14,8 @@ import type { Durability } from "../../engines/engine.ts";
 import { loadEngine } from "../../engines/registry.ts";
 import { listOmittedChecks, type RowCheck } from "../../reports/model/checks.ts";
 import type { Row } from "../../reports/model/result.ts";
-import { findDbBenchmark } from "../../workloads/db-bench/benchmarks.ts";
 import { countRowOperations } from "../measure/result.ts";
+import { pickAccess } from "../plan/access.ts";
 import type { PlannedRun, PlannedTrial } from "../plan/planned-run.ts";
 import { DataDir } from "../system/data-dir.ts";
 import { selectWorse } from "./crash-check.ts";
@@ -152,14 +152,13 @@ function canCrash({ target, faults, explain }: PlannedRun): boolean {
  * file system that counts would cost engines their worker threads (engines/options.ts).
  */
 function findMissingSyncs(row: Row, run: PlannedRun): RowCheck | undefined {
-  const { durability, clients, cores, workload } = run;
+  const { durability, clients, cores } = run;
   const { syncs } = row.stats;
-  // A batch needs one sync for many writes, and other threads may have counters of their own.
-  const isBatched =
-    row.storeCalls || (workload.dbBench && findDbBenchmark(workload.name).shape === "batches");
-  if (durability === "os" || typeof syncs !== "number" || isBatched || cores !== undefined)
+  // A step may write a batch of any size, and other threads may have counters of their own.
+  if (durability === "os" || typeof syncs !== "number" || row.storeCalls || cores !== undefined)
     return undefined;
-  const writes = countRowOperations(row, ["INSERT", "UPDATE"]);
+  const keys = countRowOperations(row, ["INSERT", "UPDATE"]);
+  const writes = Math.floor(keys / (row.keysPerCall?.write ?? 1));
   const needed = durability === "sync" ? writes : writes / clients;
   if (syncs >= Math.floor(SYNC_SHARE_MIN * needed)) return undefined;
   const reason = `stats().syncs counted only ${syncs} syncs for the run's ${writes} writes`;
@@ -177,7 +176,8 @@ function identify(run: PlannedRun): string {
 
 function identifyWorkload(run: PlannedRun): string {
   const { name, records, valueBytes, properties, trace } = run.workload;
-  return identify(run) + JSON.stringify([run.target, name, records, valueBytes, properties, trace]);
+  const settings = [name, records, valueBytes, properties, trace, pickAccess(run.workload)];
+  return identify(run) + JSON.stringify([run.target, ...settings]);
 }
 
 async function checkCases(run: PlannedRun, dataParent: string, signal: AbortSignal) {

@@ -23,6 +23,7 @@ import { StepWorkload } from "../../workloads/steps/step-workload.ts";
 import { OperationKind, type Workload } from "../../workloads/workload.ts";
 import { GeneratorThreads } from "../agents/generators.ts";
 import { checkCompactions } from "../measure/background-failure.ts";
+import { measureInCalls } from "../measure/calls.ts";
 import { processTreeCounters } from "../measure/costs.ts";
 import { loadInBatches } from "../measure/load.ts";
 import { type RunOptions, runPhase } from "../measure/phase.ts";
@@ -511,11 +512,15 @@ class Execution {
       ...(spin && { spin }),
       ...(status && { status }),
     };
-    // Only engines support special benchmark shapes (shapes.ts) or several load generators.
-    const engineRun = run as unknown as RunOptions;
-    const outcome: MeasuredOutcome = await (measureShape(engineRun, workload) ??
-      this.#target.measure?.(engineRun, this.#shared, this.#run) ??
-      this.#runPhase(run));
+    const outcome = await measureInCalls(run, (inCalls): Promise<MeasuredOutcome> => {
+      // Only engines support special benchmark shapes (shapes.ts) or several load generators.
+      const engineRun = inCalls as unknown as RunOptions;
+      return (
+        measureShape(engineRun, workload) ??
+        this.#target.measure?.(engineRun, this.#shared, this.#run) ??
+        this.#runPhase(inCalls)
+      );
+    });
     const { activity } = this.#storeState;
     // Count only consecutive inserts: later runs insert the keys after a gap again.
     activity.inserted += outcome.contiguousInserts ?? countRowOperations(outcome, ["INSERT"]);
@@ -549,6 +554,7 @@ class Execution {
       // some traces) or that may have been deleted.
       notFoundFails:
         this.#run.workload.dbBench === undefined &&
+        this.#run.workload.misses === undefined &&
         !kinds.includes(OperationKind.delete) &&
         !(this.#workload instanceof TraceWorkload && this.#workload.expectsMisses),
       onProgress: (now: Progress) => progress.update(withoutCosts ? { ...now, withoutCosts } : now),

@@ -107,7 +107,7 @@ export class KeptStores {
     }
     await loadTraceReaders([run.workload]);
     const workload = makeWorkload(toSharedWorkload({ ...run, seed }));
-    const { compressionRatio } = run.workload;
+    const { compressionRatio, keyShape } = run.workload;
     const code = [...hashCode([run]), ...hashOptionsFiles([run])];
     const requested = {
       contents: {
@@ -120,6 +120,7 @@ export class KeptStores {
         seed,
         // Absent at the default, as in the stores of earlier releases.
         ...(compressionRatio !== undefined && { "compression ratio": compressionRatio }),
+        ...(keyShape !== undefined && { "key shape": keyShape }),
         // An edited engine or policy may write other files.
         ...(code.length > 0 && { code: combineHashes(code).slice(0, 10) }),
       },

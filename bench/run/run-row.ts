@@ -1,7 +1,7 @@
 import type { Engine, EngineStats } from "../../engines/engine.ts";
 import { isBuiltInEngine } from "../../engines/registry.ts";
 import type { Row, Staleness } from "../../reports/model/result.ts";
-import { createNote } from "../../reports/model/row-notes.ts";
+import { createNote, type Note } from "../../reports/model/row-notes.ts";
 import { formatRowFault } from "../../reports/stored/conditions.ts";
 import { isSteadyWorkload } from "../../workloads/catalogue.ts";
 import { DbBenchWorkload } from "../../workloads/db-bench/db-bench-workload.ts";
@@ -74,6 +74,7 @@ export function buildRunRow(
   if (workload.dbBench !== undefined) notes.push(...listFoundKeyNotes(context.workload, outcome));
   if (context.workload instanceof TraceWorkload)
     notes.push(...context.workload.notes.map((text) => createNote("workload", text)));
+  notes.push(...warnOfPadding(run, context.workload));
   if (unread > 0) notes.push(`${unread} keys could not be read after the run`);
   if (isCheckOmitted(context)) notes.push(UNCHECKED_NOTE);
   if (run.waitForCompactions) notes.push(...listWaitNotes(store as Engine, metadata.statsBefore));
@@ -116,6 +117,7 @@ export function buildRunRow(
     ...(memoryBytes !== undefined && { memoryBytes }),
     ...(run.waitForCompactions === true && { waitForCompactions: true }),
     ...mergeConditions(run),
+    ...describeCalls(context.workload),
     ...describeData(context, row),
     ...(faults.length === 0 ? {} : { faults: reportedFaults, ...getRecovery(context.target) }),
     ...(row.operations === 0 ? {} : { availability: computeAvailability(outcome) }),
@@ -132,6 +134,22 @@ function describeData({ workload, storeState }: RowContext, { concurrency }: Row
     workload instanceof TraceWorkload ||
     ["queue", "time-series"].includes(workload.name);
   return { ...getDataBytes(storeState), ...(isShared && concurrency > 1 && { sharedData: true }) };
+}
+
+function describeCalls({ access }: Workload): Pick<Row, "keysPerCall"> {
+  if (access === undefined || access.keysPerCall === 1) return {};
+  const { batch, multiGet, keysPerCall } = access;
+  return { keysPerCall: { write: batch, read: multiGet, expected: keysPerCall } };
+}
+
+/** From this share of a record on, padding changes which store seems smallest or fastest. */
+const PADDING_SHARE_MIN = 0.15;
+
+function warnOfPadding({ workload }: PlannedRun, { paddingShare = 0 }: Workload): Note[] {
+  if (workload.keyShape !== undefined || paddingShare < PADDING_SHARE_MIN) return [];
+  const problem = `${Math.round(100 * paddingShare)} % of each record is padding in its key`;
+  const fix = "for keys like hashes or timestamps, use --key-shape random or rising";
+  return [createNote("workload", `${problem}, which compresses to nothing; ${fix}`)];
 }
 
 function getRecovery(target: RunTarget): Pick<Row, "recovery"> {

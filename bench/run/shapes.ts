@@ -3,19 +3,12 @@
 // a concurrent writer.
 
 import { countSucceeded } from "../../reports/analysis/latencies.ts";
-import { DB_BENCH_BATCH_SIZE, findDbBenchmark } from "../../workloads/db-bench/benchmarks.ts";
+import { findDbBenchmark } from "../../workloads/db-bench/benchmarks.ts";
 import { DbBenchWorkload } from "../../workloads/db-bench/db-bench-workload.ts";
 import type { Workload } from "../../workloads/workload.ts";
-import {
-  canScanNatively,
-  delegateWrites,
-  estimateWriteBytes,
-  sizeNativeBatch,
-} from "../measure/native/native-clients.ts";
+import { canScanNatively } from "../measure/native/native-clients.ts";
 import { ScanSource } from "../measure/native/scan-source.ts";
 import {
-  describeBatches,
-  runBatchPass,
   runCompaction,
   runScanPass,
   runWithConcurrentWriter,
@@ -27,32 +20,39 @@ import type { RunWorkload } from "../plan/planned-run.ts";
 /** Measures a benchmark that `runPhase` cannot run. Returns undefined for all other benchmarks. */
 export function measureShape(
   run: RunOptions,
-  { dbBench, compressionRatio }: RunWorkload,
+  { dbBench, compressionRatio, keyShape }: RunWorkload,
 ): Promise<RunOutcome> | undefined {
   const { workload } = run;
   if (!(workload instanceof DbBenchWorkload)) return undefined;
   const { shape } = workload.benchmark;
   const { operationCount: limit, recordCount } = workload;
   if (shape === "compaction") return runCompaction(run);
-  if (shape === "batches") return measureBatches(run, workload);
+  if (shape === "batches") return runPhase({ ...run, offer: { kind: "closed" } });
   if (shape === "scan") return measureScan(run, workload);
   if (dbBench?.writer === undefined) return undefined;
   const { seed, opsPerSec } = dbBench.writer;
   const sizes = { records: recordCount, operations: limit, valueBytes: workload.recordBytesMax };
   const ratio = compressionRatio === undefined ? {} : { compressionRatio };
-  const writer = new DbBenchWorkload({ benchmark: "overwrite", ...sizes, ...ratio, seed });
+  const writer = new DbBenchWorkload({
+    benchmark: "overwrite",
+    ...sizes,
+    ...ratio,
+    keyShape,
+    seed,
+  });
   return runWithConcurrentWriter(run, writer, opsPerSec);
 }
 
 async function measureScan(run: RunOptions, workload: DbBenchWorkload): Promise<RunOutcome> {
   const { operationCount: limit, recordCount, keyBytes, recordBytesMax, benchmark } = workload;
   const { reverse } = benchmark;
+  const keysOnly = workload.access?.scanMode?.keysOnly === true;
   const expected = Math.min(limit, recordCount);
   if (run.isIntercepted || !canScanNatively(run.engine)) {
-    return runScanPass({ ...run, reverse, limit, expected });
+    return runScanPass({ ...run, reverse, keysOnly, limit, expected });
   }
   const recordBytes = keyBytes + recordBytesMax;
-  const nativeScan = new ScanSource(run.engine, { reverse, limit, recordBytes });
+  const nativeScan = new ScanSource(run.engine, { reverse, keysOnly, limit, recordBytes });
   const outcome = await runPhase({
     ...run,
     nativeScan,
@@ -65,30 +65,6 @@ async function measureScan(run: RunOptions, workload: DbBenchWorkload): Promise<
   });
   if (nativeScan.failure !== undefined) throw nativeScan.failure;
   return { ...outcome, notes: [SCAN_NOTE, ...outcome.notes] };
-}
-
-async function measureBatches(run: RunOptions, workload: DbBenchWorkload): Promise<RunOutcome> {
-  const { engine, clients } = run;
-  const { operationCount: expected, keyBytes, recordBytesMax } = workload;
-  const nativeBatch = sizeNativeBatch(engine, DB_BENCH_BATCH_SIZE, keyBytes, recordBytesMax);
-  if (nativeBatch !== undefined && !run.isIntercepted) {
-    const count = Math.max(1, Math.min(clients, Math.ceil(expected / nativeBatch.puts)));
-    const outcome = await runPhase({
-      ...run,
-      nativeBatch,
-      phase: "run",
-      offer: { kind: "closed" },
-      clients: count,
-      runClients: new Array(count).fill(workload.runClient(0, 1)),
-      operations: expected,
-      warmupOperations: 0,
-    });
-    return { ...outcome, notes: [describeBatches(nativeBatch.puts), ...outcome.notes] };
-  }
-  const batchBytes = estimateWriteBytes(workload, DB_BENCH_BATCH_SIZE);
-  using delegation = clients > 1 ? delegateWrites(engine, clients, batchBytes) : undefined;
-  const outcome = await runBatchPass({ ...run, expected, batchSize: DB_BENCH_BATCH_SIZE });
-  return { ...outcome, ...(delegation && { threads: outcome.loop.clients }) };
 }
 
 /** Returns whether the workload always uses a single client, however many were requested. */

@@ -7,7 +7,7 @@ import fs from "node:fs";
 import type { Engine } from "../../engines/engine.ts";
 import { saveFile } from "../../engines/storage/save-file.ts";
 import type { RowCheck } from "../../reports/model/checks.ts";
-import { MIX } from "../../workloads/patterns/mix.ts";
+import { findMix } from "../../workloads/patterns/mix.ts";
 import type { Workload } from "../../workloads/workload.ts";
 import { CoreWorkload } from "../../workloads/ycsb/core-workload.ts";
 import { CheckedEngine, withSample } from "../measure/checks/checked-engine.ts";
@@ -154,6 +154,7 @@ function areRecordsConstant({ firstDigests }: KeySample, workload: Workload): bo
  * or a database, nor of a store that another command has loaded.
  */
 export function readsExistingRecords(workload: Workload, run: PlannedRun): boolean {
-  if (!(workload instanceof CoreWorkload)) return run.workload.name === MIX.name;
+  if ((workload.access?.misses ?? 0) > 0) return false;
+  if (!(workload instanceof CoreWorkload)) return findMix(run.workload.name) !== undefined;
   return getWorkloadRequirements(workload).expireSeconds === 0;
 }

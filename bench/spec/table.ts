@@ -9,6 +9,7 @@ import { LEVELS } from "../../cluster/replication/consistency.ts";
 import { DURABILITIES } from "../../engines/engine.ts";
 import { TRACE } from "../../workloads/patterns/trace.ts";
 import { BYTE_UNITS, explainSeparators, isAmbiguous } from "../system/quantity.ts";
+import { ACCESS_SETTINGS } from "./access.ts";
 import { detection, placement, staleness } from "./computed.ts";
 import { rival, store } from "./external-stores.ts";
 import { timeline } from "./faults.ts";
@@ -249,6 +250,7 @@ const workload = settings({
     text: "Compressed size / original size of values, from 0 to 1 (incompressible).",
     default: "0.5; YCSB workloads use YCSB's random bytes",
   }),
+  ...ACCESS_SETTINGS,
   trace: setting(oneOrMore(z.string()).exactOptional(), {
     flag: "--trace <file>",
     text:

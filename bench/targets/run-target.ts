@@ -8,7 +8,7 @@ import type { Clock } from "../../engines/storage/machine.ts";
 import type { Recovery } from "../../reports/model/recovery.ts";
 import type { Linearizable, StorePromise } from "../../reports/model/result.ts";
 import type { Store } from "../../reports/model/store.ts";
-import { MIX } from "../../workloads/patterns/mix.ts";
+import { findMix } from "../../workloads/patterns/mix.ts";
 import type { Agents } from "../agents/agents.ts";
 import type { GeneratorThreads } from "../agents/generators.ts";
 import type { LoadDestination } from "../agents/protocol.ts";
@@ -20,6 +20,7 @@ import type { MeasuredStore, StoreModule } from "../measure/store.ts";
 import type { StoreClient } from "../measure/store-client.ts";
 import type { Timer } from "../measure/timer.ts";
 import type { Watch } from "../measure/watch.ts";
+import { pickAccess } from "../plan/access.ts";
 import type {
   KeptFolder,
   PlannedRun,
@@ -183,7 +184,8 @@ export function toSharedWorkload(
 ) {
   const { workload, seed, clients } = run;
   const { name, operations, warmupOperations, valueBytes, compressionRatio } = workload;
-  const values = { valueBytes, ...(compressionRatio !== undefined && { compressionRatio }) };
+  const ratio = compressionRatio !== undefined && { compressionRatio };
+  const values = { valueBytes, ...ratio, ...pickAccess(workload) };
   if (workload.core !== undefined) return workload.core;
   if (workload.dbBench !== undefined) {
     // The inserts of a db_bench benchmark may overwrite existing records, so `changes` is ignored.
@@ -212,7 +214,7 @@ function applyRecordChanges(
   { inserted, deleted }: RecordChanges,
 ): Pick<RunWorkload, "records" | "properties"> {
   if (inserted + deleted === 0) return { records, properties };
-  if (name !== MIX.name) return { records: records + inserted, properties };
+  if (findMix(name) === undefined) return { records: records + inserted, properties };
   const history = { inserted: String(inserted), deleted: String(deleted) };
   return { records, properties: { ...properties, ...history } };
 }

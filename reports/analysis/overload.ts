@@ -2,6 +2,7 @@
 // evidence.
 
 import type { Row } from "../model/result.ts";
+import { countRowCalls, getOfferedOpsPerSec } from "./calls.ts";
 
 /** Whether the rate was beyond capacity, so that latencies depend on the length of the run. */
 export function isOverloaded(row: Row): boolean {
@@ -20,9 +21,11 @@ const KEPT_FRACTION_MIN = 0.95;
 const POISSON_DEVIATIONS = 4;
 
 /** Decides for the rows of embedded engines and of earlier releases, which have only totals. */
-function isShortOfRate({ loop, operations, opsPerSec, latencyNs }: Row, ratePerSec: number) {
+function isShortOfRate(row: Row, givenRatePerSec: number) {
+  const { loop, operations, opsPerSec, latencyNs } = row;
+  const ratePerSec = getOfferedOpsPerSec(row, givenRatePerSec);
   const isPoisson = loop.kind === "open" && loop.arrivals === "poisson";
-  const chance = isPoisson ? POISSON_DEVIATIONS / Math.sqrt(operations) : 0;
+  const chance = isPoisson ? POISSON_DEVIATIONS / Math.sqrt(countRowCalls(row)) : 0;
   if (operations === 0 || opsPerSec >= (KEPT_FRACTION_MIN - chance) * ratePerSec) return false;
   // A growing backlog would have delayed the median operation by half of the excess time.
   const excessNs = 1e9 * operations * (1 / opsPerSec - 1 / ratePerSec);

@@ -245,7 +245,10 @@ function formatSetting(name: string, value: string | number | undefined): string
 const SETTING_LABELS: Readonly<Record<string, string>> = {
   cacheBytes: "cache",
   compressionRatio: "compression ratio",
+  keyShape: "key shape",
   memoryBytes: "memory limit",
+  multiGet: "keys per multi-get",
+  scanMode: "scan mode",
   rate: "offered operations per second",
   thinkMs: "think time",
   valueBytes: "value size",

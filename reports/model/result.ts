@@ -199,6 +199,13 @@ const rowSchema = z.object({
    * older rows, whose throughput and latencies include failed operations.
    */
   succeeded: z.int().nonnegative().optional(),
+  /**
+   * Present if calls had several keys. Counts of operations and rates are then in keys, and
+   * latencies are those of calls. `expected` is the mean over all calls, by the workload's shares.
+   */
+  keysPerCall: z
+    .object({ write: z.int().positive(), read: z.int().positive(), expected: z.number().min(1) })
+    .optional(),
   concurrency: z.int().positive(),
   /** The size of a value. For a trace it is the largest, and for a workload file the default. */
   valueBytes: z.int().nonnegative(),

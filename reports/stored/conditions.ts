@@ -35,6 +35,8 @@ const TARGETS: Readonly<Record<string, string>> = {
  */
 export function listRowConditions(row: Row, cacheBytes = getKnownCacheBytes(row)): string[] {
   const { cluster } = row;
+  const settings = { ...row.conditions, ...omitListedFactors(row.split) };
+  const others = Object.entries(settings).filter(([name]) => !ACCESS_TEXTS.has(name));
   return [
     `durability ${row.durability}`,
     row.concurrency === 1 ? "1 client" : `${formatCount(row.concurrency)} clients`,
@@ -51,9 +53,27 @@ export function listRowConditions(row: Row, cacheBytes = getKnownCacheBytes(row)
     row.cold ? "cold store" : "",
     row.waitForCompactions ? "writes wait for compactions" : "",
     row.memoryBytes === undefined ? "" : `memory ${formatBytes(row.memoryBytes)}`,
-    formatSettings({ ...row.conditions, ...omitListedFactors(row.split) }),
+    formatSettings(Object.fromEntries(others)),
     ...listModelConditions(row),
+    ...listAccessConditions(row.conditions),
   ];
+}
+
+type ConditionValue = NonNullable<Row["conditions"]>[string];
+
+const ACCESS_TEXTS = new Map<string, (value: ConditionValue) => string>([
+  ["keyShape", (shape) => `${shape} keys`],
+  ["batch", (keys) => `batches of ${formatCount(Number(keys))}`],
+  ["multiGet", (keys) => `multi-gets of ${formatCount(Number(keys))}`],
+  ["misses", (share) => `${Number((100 * Number(share)).toPrecision(12))} % misses`],
+  ["scanMode", (mode) => `scan mode ${mode}`],
+]);
+
+/** Lists how the operations reached the store, with "" for each default. */
+export function listAccessConditions(conditions: Row["conditions"] = {}): string[] {
+  return [...ACCESS_TEXTS].map(([name, format]) => {
+    return conditions[name] === undefined ? "" : format(conditions[name]);
+  });
 }
 
 /** The factors that the name of a benchmark or one of its other conditions already shows. */

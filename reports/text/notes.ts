@@ -6,6 +6,7 @@ import type { Result, Row } from "../model/result.ts";
 import { createNote, type Note, type NoteKind, sortNotes, Weight } from "../model/row-notes.ts";
 import { getEngineLabel, getStore, listStoredNotes } from "../stored/rows.ts";
 import { describeRowBindings } from "./bindings-text.ts";
+import { explainCallSizes, warnOfUnusedSettings } from "./call-sizes.ts";
 import { listChoiceNotes } from "./choice-notes.ts";
 import { warnOfSmallEngineShare } from "./engine-share.ts";
 import { explainLostUpdates } from "./lost-updates.ts";
@@ -31,6 +32,7 @@ export function listNotes(results: readonly Result[], labels: readonly string[] 
   });
   const rows = results.flatMap((result) => result.rows);
   const lostUpdates = explainLostUpdates(rows);
+  const callSizes = explainCallSizes(rows);
   const all = sortNotes([
     ...own,
     ...warnOfDifferences(results).map((text) => createNote("not-comparable", text)),
@@ -40,6 +42,8 @@ export function listNotes(results: readonly Result[], labels: readonly string[] 
     ...describeModels(rows).map((text) => createNote("simulation", text)),
     ...describeRowBindings(rows).map((text) => createNote("binding", text)),
     ...(lostUpdates === undefined ? [] : [createNote("lost-updates", lostUpdates)]),
+    ...warnOfUnusedSettings(rows).map((text) => createNote("workload", text)),
+    ...(callSizes === undefined ? [] : [createNote("method", callSizes)]),
     ...explainAbbreviations(results),
     ...describeSharedSettings(rows).map((text) => createNote("names", text)),
   ]);

@@ -1,5 +1,6 @@
 // Names a workload by what it does, because names such as `workloadb` mean nothing to most readers.
 
+import { getKeysPerCall } from "../analysis/calls.ts";
 import type { ComparisonSet, Group } from "../analysis/groups.ts";
 import { countMeasuredOperations } from "../analysis/latencies.ts";
 import { countStepErrors, hasSteps, listStepNames } from "../analysis/steps.ts";
@@ -21,6 +22,7 @@ const DB_BENCH = new Map([
   ["overwrite", "Random overwrites"],
   ["readafterwrites", "Random reads right after writes"],
   ["readrandom", "Random reads"],
+  ["multireadrandom", "Random reads of several keys"],
   ["readmissing", "Reads of absent keys"],
   ["readseq", "Scan in key order"],
   ["readreverse", "Scan in reverse order"],
@@ -95,13 +97,16 @@ export function describeOperationMix({
     for (const [name] of OPERATION_LABELS) {
       const netCount =
         countOperations(name) - (name === "READ" || name === "UPDATE" ? doubleCounted : 0);
-      counts.set(name, (counts.get(name) ?? 0) + Math.max(0, netCount));
+      counts.set(name, (counts.get(name) ?? 0) + Math.max(0, netCount) / getKeysPerCall(row, name));
     }
   }
   const all = [...counts.values()].reduce((total, count) => total + count, 0);
   const defined = YCSB_SHARES.get(rows[0]?.benchmark ?? "") ?? [];
   // Runs may share their seed, so only the longest one counts as a sample.
-  const sampleSize = Math.max(1, ...rows.map(countMeasuredOperations));
+  const sampleSize = Math.max(
+    1,
+    ...rows.map((row) => countMeasuredOperations(row) / (row.keysPerCall?.expected ?? 1)),
+  );
   const shares = OPERATION_LABELS.map(([name, text]) => {
     const measured = counts.get(name)! / all;
     const isNear = (p: number) => (p - measured) ** 2 <= (9 * p * (1 - p)) / sampleSize;

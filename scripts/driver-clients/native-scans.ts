@@ -5,8 +5,8 @@ import { WriteBatch } from "../../engines/batch.ts";
 import { DriverEngine } from "../../engines/drivers/driver-engine.ts";
 import { openEngine } from "../../engines/registry.ts";
 import { systemClock } from "../../engines/storage/machine.ts";
-import { KeyBuffer } from "../../workloads/buffers.ts";
 import { Permutation } from "../../workloads/generators/scatter.ts";
+import { KeyBuffer } from "../../workloads/keys.ts";
 import type { ClientsWorkload, RunValues } from "./cases.ts";
 
 /** These are RB_LOOP_SCAN and RB_LOOP_KEY_BYTES of ringbench_driver.h. */

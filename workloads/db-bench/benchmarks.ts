@@ -12,7 +12,7 @@ export interface DbBenchmark {
    * - `operations`: many single-key operations.
    * - `scan`: the client issues a single scan over the store, and each record counts as an
    *   operation.
-   * - `batches`: puts in batches of DB_BENCH_BATCH_SIZE; each put counts as an operation.
+   * - `batches`: puts in batches, by default of DB_BENCH_BATCH_SIZE, which run at full speed.
    * - `compaction`: the only operation is compacting the store; the clients issue no operations.
    */
   readonly shape: "operations" | "scan" | "batches" | "compaction";
@@ -47,6 +47,7 @@ export const DB_BENCHMARK_NAMES = [
   "overwrite",
   "readafterwrites",
   "readrandom",
+  "multireadrandom",
   "readmissing",
   "readseq",
   "readreverse",
@@ -60,6 +61,15 @@ export type DbBenchmarkName = (typeof DB_BENCHMARK_NAMES)[number];
 
 /** Number of puts in a batch of `fillbatch`. */
 export const DB_BENCH_BATCH_SIZE = 1000;
+
+/** Returns the keys in a call of a benchmark, unless they are specified. */
+export function getDefaultCallSizes(name: string): { batch: number; multiGet: number } {
+  return {
+    batch: name === "fillbatch" ? DB_BENCH_BATCH_SIZE : 1,
+    // RocksDB looks this many keys up together (`MultiGetContext::MAX_BATCH_SIZE`).
+    multiGet: name === "multireadrandom" ? 32 : 1,
+  };
+}
 
 const COMMON = {
   shape: "operations",
@@ -112,6 +122,11 @@ const BENCHMARKS: Readonly<Record<DbBenchmarkName, Omit<DbBenchmark, "name">>> =
     unsettled: true,
   },
   readrandom: { ...COMMON, description: "gets of random keys", kind: OperationKind.read },
+  multireadrandom: {
+    ...COMMON,
+    description: "gets of random keys, 32 per call",
+    kind: OperationKind.read,
+  },
   readmissing: {
     ...COMMON,
     description: "gets of random keys that do not exist",

@@ -5,22 +5,37 @@
 // Random keys are drawn with replacement from 0 .. keys - 1, so `fillrandom` leaves about 63 % of
 // the numbers in the store, and `readrandom` after it misses the rest, as in db_bench.
 
-import { CompressiblePool, DEFAULT_COMPRESSION_RATIO, KeyBuffer } from "../buffers.ts";
+import {
+  type AccessOptions,
+  applyAccess,
+  createSettingError,
+  planAccess,
+  type RepeatingClient,
+  refusePrefixes,
+} from "../access.ts";
+import { CompressiblePool, DEFAULT_COMPRESSION_RATIO } from "../buffers.ts";
 import { checkInteger, WorkloadError } from "../errors.ts";
 import { Permutation } from "../generators/scatter.ts";
+import { computePaddingShare, KeyBuffer, type KeyShape } from "../keys.ts";
 import { Random } from "../random.ts";
-import { type Operation, OperationKind, type Workload, type WorkloadClient } from "../workload.ts";
-import { type DbBenchmark, findDbBenchmark } from "./benchmarks.ts";
+import {
+  type Access,
+  type Operation,
+  OperationKind,
+  type Workload,
+  type WorkloadClient,
+} from "../workload.ts";
+import { type DbBenchmark, findDbBenchmark, getDefaultCallSizes } from "./benchmarks.ts";
 import {
   drawMixgraphKind,
   drawMixgraphScanLength,
   drawMixgraphValueBytes,
-  MIXGRAPH_KINDS,
   MIXGRAPH_VALUE_DISTRIBUTION,
+  MIXGRAPH_WEIGHTS,
   MixgraphKeys,
 } from "./mixgraph.ts";
 
-export interface DbBenchOptions {
+export interface DbBenchOptions extends AccessOptions {
   /** One of DB_BENCHMARK_NAMES. */
   readonly benchmark: string;
   /**
@@ -35,6 +50,8 @@ export interface DbBenchOptions {
   readonly valueBytes?: number;
   /** Size of keys, at least 8; the default is 16. */
   readonly keyBytes?: number;
+  /** In every shape, keys sort like their numbers. Default: `padded`. */
+  readonly keyShape?: KeyShape | undefined;
   /** Approximate ratio to which values compress, 0 to 1; the default is 0.5. */
   readonly compressionRatio?: number;
   /** Whether the load phase inserts only as many records as `fillrandom` leaves. Default: false. */
@@ -53,8 +70,10 @@ export class DbBenchWorkload implements Workload {
   readonly properties: Readonly<Record<string, string>>;
   readonly seed: number;
   readonly kinds: readonly OperationKind[];
+  readonly access: Access | undefined;
   readonly dataSet: string;
   readonly recordBytesMax: number;
+  readonly paddingShare: number;
   readonly fieldCount = 1;
   /** This workload does not verify the values that it reads. */
   readonly check = undefined;
@@ -62,6 +81,7 @@ export class DbBenchWorkload implements Workload {
   private readonly firstKey: number;
   private readonly random: Random;
   readonly keyBytes: number;
+  readonly keyShape: KeyShape;
   private readonly makeValues: () => Values;
   /** Created lazily for the first client that writes, because that takes tens of milliseconds. */
   private cachedValues: Values | undefined;
@@ -80,7 +100,10 @@ export class DbBenchWorkload implements Workload {
     this.firstKey = options.isContinued ? this.keyCount : 0;
     this.seed = seed;
     this.keyBytes = keyBytes;
-    this.dataSet = `db_bench ${records} ${keyBytes} ${valueBytes}`;
+    this.keyShape = options.keyShape ?? "padded";
+    this.paddingShare = computePaddingShare(keyBytes, valueBytes);
+    const shapeSuffix = this.keyShape === "padded" ? "" : ` ${this.keyShape}`;
+    this.dataSet = `db_bench ${records} ${keyBytes} ${valueBytes}${shapeSuffix}`;
     this.properties = {
       benchmark: this.benchmark.name,
       num: String(records),
@@ -102,7 +125,12 @@ export class DbBenchWorkload implements Workload {
     };
     const { kind, order } = this.benchmark;
     const isMixgraph = order === "mixgraph";
-    this.kinds = isMixgraph ? MIXGRAPH_KINDS : [kind];
+    const weights = isMixgraph ? MIXGRAPH_WEIGHTS : [{ value: kind, weight: 1 }];
+    this.kinds = weights.map(({ value }) => value);
+    const accessOptions = { ...getDefaultCallSizes(this.name), ...options };
+    const hasCalls = this.benchmark.shape !== "compaction";
+    this.access = hasCalls ? planAccess(this.name, accessOptions, weights) : undefined;
+    checkAccess(this.benchmark, this.access);
     this.recordBytesMax = isMixgraph
       ? Math.max(valueBytes, MIXGRAPH_VALUE_DISTRIBUTION.max)
       : valueBytes;
@@ -117,42 +145,49 @@ export class DbBenchWorkload implements Workload {
     return Math.max(0, Math.ceil((this.loadedCount - index) / count));
   }
 
-  /** Inserts every record once in scattered order, since some stores load sorted keys faster. */
+  /** Inserts every record once. Only rising keys come in order, in which some stores load faster. */
   loadClient(index: number, count: number): WorkloadClient {
-    const permutation = new Permutation(this.recordCount);
+    const permutation = this.keyShape === "rising" ? undefined : new Permutation(this.recordCount);
     const { values } = this;
-    const load = { kind: OperationKind.insert, keyBytes: this.keyBytes, values, index, count };
-    let position = index;
-    return new DbBenchClient(load, () => {
-      const keyNumber = permutation.at(position % this.recordCount);
-      position += count;
-      return keyNumber;
+    const load = { kind: OperationKind.insert, key: this.createKey(0), values, index, count };
+    return new DbBenchClient(load, (position) => {
+      const record = position % this.recordCount;
+      return permutation === undefined ? record : permutation.at(record);
     });
   }
 
   runClient(index: number, count: number): WorkloadClient {
-    const { kind, shape, order, reverse, extraKeyBytes } = this.benchmark;
-    const keyBytes = this.keyBytes + extraKeyBytes;
     const random = this.random.split("run").split(index);
+    const client = this.createRunClient(random, index, count);
+    return applyAccess(client, this.access, () => random.split("misses"));
+  }
+
+  private createRunClient(random: Random, index: number, count: number): RepeatingClient {
+    const { kind, shape, order, reverse, extraKeyBytes } = this.benchmark;
+    const key = this.createKey(extraKeyBytes);
     if (order === "mixgraph") {
       this.mixgraph ??= new Mixgraph(this.recordCount, this.random, this.values.getFilledPool());
-      return this.mixgraph.createClient(keyBytes, random, index);
+      return this.mixgraph.createClient(key, random, index);
     }
     const scanLength = shape === "scan" ? this.operationCount : 1;
     const isWrite = kind === OperationKind.insert || kind === OperationKind.update;
     const values = isWrite ? this.values : undefined;
-    const run = { kind, keyBytes, values, scanLength, index, count };
+    const calls = { size: this.access?.keysPerCall ?? 1, keys: this.operationCount };
+    const run = { kind, key, values, scanLength, index, count, calls };
     const keys = this.keyCount;
     if (shape === "scan") return new DbBenchClient(run, () => (reverse ? keys - 1 : 0));
     if (order === "sequential") {
-      let position = index;
-      return new DbBenchClient(run, () => {
-        const keyNumber = this.firstKey + (position % keys);
-        position += count;
-        return keyNumber;
-      });
+      return new DbBenchClient(run, (position) => this.firstKey + (position % keys));
     }
     return new DbBenchClient(run, () => random.nextBelow(keys));
+  }
+
+  private createKey(extraBytes: number): DbBenchKey {
+    const buffer = new KeyBuffer(this.keyBytes + extraBytes, this.keyShape);
+    if (this.keyShape !== "random") return buffer;
+    // A continued fill uses the numbers up to twice the count.
+    const bits = Math.ceil(Math.log2(2 * this.recordCount));
+    return { bytes: buffer.bytes, set: (keyNumber) => buffer.setSpread(keyNumber, bits) };
   }
 
   /** Does nothing: the operations do not depend on acknowledgements. */
@@ -161,6 +196,20 @@ export class DbBenchWorkload implements Workload {
   /** Returns `value`, since a record has a single field. */
   mergeField(_record: Uint8Array, _field: number, value: Uint8Array): Uint8Array {
     return value;
+  }
+}
+
+type DbBenchKey = Pick<KeyBuffer, "bytes" | "set">;
+
+function checkAccess({ name, shape, extraKeyBytes }: DbBenchmark, access: Access | undefined) {
+  refusePrefixes(name, access);
+  if (shape === "scan" && access?.scanMode?.reverse) {
+    const fix = "use readreverse, and remove reverse from the scan mode";
+    throw createSettingError("scanMode", `${name} has its own direction; ${fix}`);
+  }
+  if (extraKeyBytes > 0 && (access?.misses ?? 0) > 0) {
+    const fix = "use readrandom, or remove misses";
+    throw createSettingError("misses", `all reads of ${name} miss; ${fix}`);
   }
 }
 
@@ -236,14 +285,9 @@ class Values {
     }
   }
 
-  /** Returns the index that lies `steps` values further, wrapping around after the last one. */
-  advance(index: number, steps: number): number {
-    const next = index + steps;
-    return next < this.viewsMax ? next : next % this.viewsMax;
-  }
-
-  /** @param index a result of `advance` */
-  get(index: number): Uint8Array {
+  /** Wraps around after the last value. */
+  get(position: number): Uint8Array {
+    const index = position < this.viewsMax ? position : position % this.viewsMax;
     if (index >= this.views.length) this.prepare(2 * index + 1);
     return this.views[index]!;
   }
@@ -258,7 +302,7 @@ const EMPTY_VALUE = new Uint8Array(0);
 
 interface DbBenchClientOptions {
   readonly kind: OperationKind;
-  readonly keyBytes: number;
+  readonly key: DbBenchKey;
   /** The values to write; undefined if the client does not write. */
   readonly values: Values | undefined;
   /** The client is number `index` of `count`. */
@@ -266,6 +310,8 @@ interface DbBenchClientOptions {
   readonly count: number;
   /** The number of records per scan. Default: 1. */
   readonly scanLength?: number;
+  /** The keys in one call, and in those of all clients, or 0 if unlimited. Default: single keys. */
+  readonly calls?: { readonly size: number; readonly keys: number };
 }
 
 /**
@@ -273,39 +319,52 @@ interface DbBenchClientOptions {
  *
  * I1. Operations are views of this client's key and of prepared values, so none allocates.
  */
-class DbBenchClient implements WorkloadClient {
+class DbBenchClient implements RepeatingClient {
   private readonly kind: OperationKind;
   private readonly scanLength: number;
   private readonly values: Values | undefined;
-  private readonly nextKeyNumber: () => number;
-  private readonly key: KeyBuffer;
-  private readonly clientCount: number;
-  private valueIndex: number;
+  private readonly chooseKeyNumber: (position: number) => number;
+  private readonly key: DbBenchKey;
+  private readonly stride: number;
+  private readonly keyCount: number;
+  /** The calls of the clients take turns in one sequence of keys. These are positions in it. */
+  private nextCallPosition: number;
+  private position = 0;
 
-  constructor(options: DbBenchClientOptions, nextKeyNumber: () => number) {
+  constructor(options: DbBenchClientOptions, chooseKeyNumber: (position: number) => number) {
+    const { size, keys } = options.calls ?? { size: 1, keys: 0 };
     this.kind = options.kind;
     this.scanLength = options.kind === OperationKind.scan ? (options.scanLength ?? 1) : 0;
     this.values = options.values;
-    this.clientCount = options.count;
-    this.valueIndex = options.values?.advance(0, options.index) ?? 0;
-    this.nextKeyNumber = nextKeyNumber;
-    this.key = new KeyBuffer(options.keyBytes);
+    this.stride = size * options.count;
+    this.keyCount = keys;
+    this.nextCallPosition = size * options.index;
+    this.chooseKeyNumber = chooseKeyNumber;
+    this.key = options.key;
   }
 
   next(operation: Operation): void {
-    const keyNumber = this.nextKeyNumber();
+    this.position = this.nextCallPosition;
+    this.nextCallPosition += this.stride;
+    this.fill(operation);
+  }
+
+  repeat(operation: Operation): boolean {
+    // The last batch of a fill has only the remaining keys.
+    if (++this.position === this.keyCount && this.kind !== OperationKind.read) return false;
+    this.fill(operation);
+    return true;
+  }
+
+  private fill(operation: Operation): void {
+    const keyNumber = this.chooseKeyNumber(this.position);
     this.key.set(keyNumber);
     operation.kind = this.kind;
     operation.keyNumber = keyNumber;
     operation.key = this.key.bytes;
     operation.field = -1;
     operation.scanLength = this.scanLength;
-    if (this.values === undefined) {
-      operation.value = EMPTY_VALUE;
-      return;
-    }
-    operation.value = this.values.get(this.valueIndex);
-    this.valueIndex = this.values.advance(this.valueIndex, this.clientCount);
+    operation.value = this.values === undefined ? EMPTY_VALUE : this.values.get(this.position);
   }
 }
 
@@ -325,8 +384,8 @@ class Mixgraph {
     this.values = createValuesBySize(pool, MIXGRAPH_VALUE_DISTRIBUTION.max, MIXGRAPH_VARIANTS);
   }
 
-  createClient(keyBytes: number, random: Random, index: number): WorkloadClient {
-    return new MixgraphClient({ keyBytes, keys: this.keys, values: this.values, random, index });
+  createClient(key: DbBenchKey, random: Random, index: number): RepeatingClient {
+    return new MixgraphClient({ key, keys: this.keys, values: this.values, random, index });
   }
 }
 
@@ -345,7 +404,7 @@ function createValuesBySize(pool: Uint8Array, largest: number, variantCount: num
 }
 
 interface MixgraphClientOptions {
-  readonly keyBytes: number;
+  readonly key: DbBenchKey;
   readonly keys: MixgraphKeys;
   readonly values: ValuesBySize;
   readonly random: Random;
@@ -354,13 +413,13 @@ interface MixgraphClientOptions {
 }
 
 /** A client that draws its operations from the distributions in mixgraph.ts. */
-class MixgraphClient implements WorkloadClient {
+class MixgraphClient implements RepeatingClient {
   private readonly keys: MixgraphKeys;
   private readonly values: ValuesBySize;
   private readonly keyRandom: Random;
   private readonly kindRandom: Random;
   private readonly sizeRandom: Random;
-  private readonly key: KeyBuffer;
+  private readonly key: DbBenchKey;
   private variant: number;
 
   constructor(options: MixgraphClientOptions) {
@@ -371,20 +430,25 @@ class MixgraphClient implements WorkloadClient {
     this.keyRandom = options.random.split("keys");
     this.kindRandom = options.random.split("kinds");
     this.sizeRandom = options.random.split("sizes");
-    this.key = new KeyBuffer(options.keyBytes);
+    this.key = options.key;
   }
 
   next(operation: Operation): void {
+    operation.kind = drawMixgraphKind(this.kindRandom);
+    this.repeat(operation);
+  }
+
+  repeat(operation: Operation): boolean {
+    const { kind } = operation;
     const keyNumber = this.keys.next(this.keyRandom);
     this.key.set(keyNumber);
-    const kind = drawMixgraphKind(this.kindRandom);
-    operation.kind = kind;
     operation.keyNumber = keyNumber;
     operation.key = this.key.bytes;
     operation.field = -1;
     operation.scanLength =
       kind === OperationKind.scan ? drawMixgraphScanLength(this.sizeRandom) : 0;
     operation.value = kind === OperationKind.update ? this.nextValue() : EMPTY_VALUE;
+    return true;
   }
 
   private nextValue(): Uint8Array {

@@ -102,14 +102,14 @@ export class MixgraphKeys {
   }
 }
 
-/** Kinds of operations that mixgraph issues. */
-export const MIXGRAPH_KINDS = [
-  OperationKind.read,
-  OperationKind.update,
-  OperationKind.scan,
-] as const;
+/** The kinds of operation that mixgraph issues, with their shares. */
+export const MIXGRAPH_WEIGHTS = [
+  { value: OperationKind.read, weight: MIXGRAPH_PROPORTIONS.get },
+  { value: OperationKind.update, weight: MIXGRAPH_PROPORTIONS.put },
+  { value: OperationKind.scan, weight: 1 - MIXGRAPH_PROPORTIONS.get - MIXGRAPH_PROPORTIONS.put },
+];
 
-/** Draws the kind of the next operation from `MIXGRAPH_KINDS`. */
+/** Draws the kind of the next operation from `MIXGRAPH_WEIGHTS`. */
 export function drawMixgraphKind(random: Random): OperationKind {
   const draw = random.nextDouble();
   if (draw < MIXGRAPH_PROPORTIONS.get) return OperationKind.read;

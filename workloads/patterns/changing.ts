@@ -3,7 +3,7 @@
 import { YCSB_THETA, Zipfian, ZipfianShape } from "../generators/zipfian.ts";
 import { integerProperty, numberProperty } from "../properties.ts";
 import { OperationKind } from "../workload.ts";
-import type { Pattern, PatternKind } from "./pattern-workload.ts";
+import { type Pattern, type PatternKind, weighReadsAndUpdates } from "./pattern-workload.ts";
 
 /**
  * Diurnal: reads by day, writes by night. Only the operation mix changes during the run; the rate
@@ -35,7 +35,7 @@ export const DIURNAL: PatternKind = {
     const dayOperations = getPeriod(operations) / properties.number("days");
     const shape = new ZipfianShape(records, YCSB_THETA);
     return {
-      kinds: [OperationKind.read, OperationKind.update],
+      weights: weighReadsAndUpdates(day + swing / 2),
       ordered: false,
       createChooser(random, index, count) {
         const timeline = new Timeline(index, count);
@@ -93,7 +93,7 @@ export const HOTSPOT_SHIFT: PatternKind = {
       ? properties.number("shiftoperations")
       : Math.ceil(getPeriod(operations) / SHIFTS);
     return {
-      kinds: [OperationKind.read, OperationKind.update],
+      weights: weighReadsAndUpdates(writeProportion),
       ordered: false,
       createChooser(random, index, count) {
         const timeline = new Timeline(index, count);
@@ -146,7 +146,7 @@ export const FLASH_CROWD: PatternKind = {
     const period = getPeriod(operations);
     const shape = new ZipfianShape(records, YCSB_THETA);
     return {
-      kinds: [OperationKind.read, OperationKind.update],
+      weights: weighReadsAndUpdates(writeProportion),
       ordered: false,
       createChooser(random, index, count) {
         const timeline = new Timeline(index, count);

@@ -1,7 +1,9 @@
 // A mix of operations in user-specified proportions, for `ringbench choose`.
 
+import type { KindWeights } from "../access.ts";
 import { WorkloadError } from "../errors.ts";
 import { Discrete, type RankGenerator } from "../generators/generators.ts";
+import { Permutation } from "../generators/scatter.ts";
 import { TrueZipf } from "../generators/zipfian.ts";
 import {
   choiceProperty,
@@ -29,6 +31,7 @@ const KEY_NUMBERS = 2 ** 40;
  *     one slot per initial record: a new record inherits the slot, and thus the rank, of a deleted
  *     one.
  *  4. As in YCSB, all clients share the key numbers of the newest and the oldest record.
+ *  5. For scans by prefix, the records are dealt to the prefixes in turn.
  */
 export const MIX: PatternKind = {
   name: "mix",
@@ -51,6 +54,30 @@ export const MIX: PatternKind = {
   make: (properties, size) => new Mix(properties, size),
 };
 
+/** Feed: the keys are a user and a rising number, and a scan reads the newest ten of a user. */
+export const FEED: PatternKind = {
+  name: "feed",
+  description: "80 % scans of a user's newest ten records, 20 % inserts; keys begin with the user",
+  properties: {
+    ...MIX.properties,
+    readproportion: numberProperty("0", 0),
+    updateproportion: numberProperty("0", 0),
+    insertproportion: numberProperty("0.2", 0),
+    scanproportion: numberProperty("0.8", 0),
+    scanlength: integerProperty("10", 1, INT_MAX),
+  },
+  scanMode: "prefix+reverse",
+  make: MIX.make,
+};
+
+/** Returns the pattern of this name, if it has the properties and the operations of `MIX`. */
+export function findMix(name: string): PatternKind | undefined {
+  return [MIX, FEED].find((kind) => kind.name === name);
+}
+
+/** The load phase gives each prefix this many records. */
+const RECORDS_PER_PREFIX = 100;
+
 const PROPORTIONS: readonly { readonly name: string; readonly kind: OperationKind }[] = [
   { name: "readproportion", kind: OperationKind.read },
   { name: "updateproportion", kind: OperationKind.update },
@@ -63,8 +90,11 @@ const PROPORTIONS: readonly { readonly name: string; readonly kind: OperationKin
 class Mix implements Pattern {
   readonly ordered = false;
   readonly keyNumbers = KEY_NUMBERS;
-  readonly kinds: readonly OperationKind[];
-  private readonly weights: readonly { readonly value: OperationKind; readonly weight: number }[];
+  readonly weights: KindWeights;
+  readonly prefixCount: number | undefined;
+  /** Present if neighbouring key numbers have neighbouring keys, which popular ones must not. */
+  private readonly scattering: Permutation | undefined;
+  private readonly records: number;
   private readonly scanLength: number;
   private readonly isLatest: boolean;
   private readonly skew: number;
@@ -80,7 +110,8 @@ class Mix implements Pattern {
   /** The first key number that this run inserts. */
   private readonly loaded: number;
 
-  constructor(properties: PropertyReader<string>, { records, lane }: PatternSize) {
+  constructor(properties: PropertyReader<string>, size: PatternSize) {
+    const { records, lane, keyShape, hasPrefixes } = size;
     const all = PROPORTIONS.map(({ name, kind }) => ({
       value: kind,
       weight: properties.number(name),
@@ -92,11 +123,13 @@ class Mix implements Pattern {
         "mix: at least one proportion must be greater than 0",
       );
     }
-    this.kinds = this.weights.map(({ value }) => value);
+    this.records = records;
+    this.prefixCount = hasPrefixes ? Math.ceil(records / RECORDS_PER_PREFIX) : undefined;
+    this.scattering = keyShape === "rising" || hasPrefixes ? new Permutation(records) : undefined;
     this.scanLength = properties.number("scanlength");
     this.isLatest = properties.text("requestdistribution") === "latest";
     this.skew = properties.number("skew");
-    this.slotCount = this.kinds.includes(OperationKind.delete) ? records : 0;
+    this.slotCount = properties.number("deleteproportion") > 0 ? records : 0;
     this.oldest = properties.number("deleted");
     this.next = records + properties.number("inserted");
     this.lane = lane;
@@ -116,31 +149,41 @@ class Mix implements Pattern {
   createChooser(random: Random): Chooser {
     const kinds = new Discrete(random, this.weights);
     const ranks = createRankGenerator(random.split("ranks"), this.next - this.oldest, this.skew);
+    // Never delete the last record, because the other operations need at least one.
+    const isPossible = (kind: number) =>
+      kind !== OperationKind.delete || this.next - this.oldest > 1;
     return {
       choose: (operation: Operation) => {
-        let kind = kinds.next() as OperationKind;
-        // Never delete the last record, because the other operations need at least one.
-        if (kind === OperationKind.delete && this.next - this.oldest === 1) {
-          kind = OperationKind.update;
-        }
-        operation.kind = kind;
-        if (kind === OperationKind.insert) operation.keyNumber = this.next++;
-        else if (kind === OperationKind.delete) operation.keyNumber = this.oldest++;
-        else operation.keyNumber = this.drawKeyNumber(ranks);
-        operation.keyNumber = toGlobalKeyNumber(operation.keyNumber, this.loaded, this.lane);
-        if (kind === OperationKind.scan) operation.scanLength = this.scanLength;
+        const kind = kinds.next() as OperationKind;
+        operation.kind = isPossible(kind) ? kind : OperationKind.update;
+        this.chooseKey(operation, ranks);
+      },
+      repeat: (operation: Operation) => {
+        if (!isPossible(operation.kind)) return false;
+        this.chooseKey(operation, ranks);
+        return true;
       },
     };
+  }
+
+  private chooseKey(operation: Operation, ranks: RankGenerator): void {
+    const { kind } = operation;
+    if (kind === OperationKind.insert) operation.keyNumber = this.next++;
+    else if (kind === OperationKind.delete) operation.keyNumber = this.oldest++;
+    else operation.keyNumber = this.drawKeyNumber(ranks);
+    operation.keyNumber = toGlobalKeyNumber(operation.keyNumber, this.loaded, this.lane);
+    if (kind === OperationKind.scan) operation.scanLength = this.scanLength;
   }
 
   private drawKeyNumber(ranks: RankGenerator): number {
     const count = this.next - this.oldest;
     const rank = ranks.nextRank(count);
     if (this.isLatest) return this.next - 1 - rank;
-    if (this.slotCount === 0) return rank;
-    const { slotCount } = this;
+    const { slotCount, scattering } = this;
+    const place = scattering !== undefined && rank < this.records ? scattering.at(rank) : rank;
+    if (slotCount === 0) return place;
     const first = this.next - slotCount;
-    const slot = rank % slotCount;
+    const slot = place % slotCount;
     const number = first + ((((slot - first) % slotCount) + slotCount) % slotCount);
     return number < this.oldest ? this.oldest + rank : number;
   }

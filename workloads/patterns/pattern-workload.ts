@@ -7,13 +7,19 @@
 //      number of data centres; in some patterns also on the operations generated for other clients.
 
 import {
-  createCompressiblePool,
-  createSizedViews,
-  DEFAULT_COMPRESSION_RATIO,
-  KeyBuffer,
-} from "../buffers.ts";
+  type AccessOptions,
+  applyAccess,
+  createSettingError,
+  type KindWeights,
+  parseScanMode,
+  planAccess,
+  type RepeatingClient,
+  refusePrefixes,
+} from "../access.ts";
+import { createCompressiblePool, createSizedViews, DEFAULT_COMPRESSION_RATIO } from "../buffers.ts";
 import { checkInteger } from "../errors.ts";
 import { Permutation } from "../generators/scatter.ts";
+import { computePaddingShare, KEY_NUMBER_BYTES, type KeyShape } from "../keys.ts";
 import {
   numberProperty,
   type Properties,
@@ -23,6 +29,7 @@ import {
 } from "../properties.ts";
 import { Random } from "../random.ts";
 import {
+  type Access,
   type Lane,
   ONLY_LANE,
   type Operation,
@@ -30,11 +37,12 @@ import {
   type Workload,
   type WorkloadClient,
 } from "../workload.ts";
+import { PatternKeys, type PatternKeysOptions } from "./pattern-keys.ts";
 import { createSizeTable, SIZE_COUNT } from "./size-distribution.ts";
 
 export interface Pattern {
-  /** Kinds of operation that the pattern issues. */
-  readonly kinds: readonly OperationKind[];
+  /** The kinds of operation that the pattern issues, with their mean shares. */
+  readonly weights: KindWeights;
   /**
    * Whether keys sort in the order of their key numbers. Otherwise they are scattered over the key
    * space.
@@ -45,6 +53,8 @@ export interface Pattern {
    * records than the load phase.
    */
   readonly keyNumbers?: number;
+  /** Present if the keys have prefixes; see `PatternKeysOptions`. */
+  readonly prefixCount?: number | undefined;
   /** Maps a record of the load phase to its key number; by default they are equal. */
   toKeyNumber?(record: number): number;
   /** Creates the chooser of client `index` of `count`. */
@@ -62,6 +72,8 @@ export interface PatternKind {
    * requested, so that the total number of bytes stays the same.
    */
   readonly sameBytes?: true;
+  /** The parts of a scan mode that its scans always have. */
+  readonly scanMode?: string;
   /** Creates the pattern; throws WORKLOAD_VALUE for an unsupported size. */
   make(properties: PropertyReader<string>, size: PatternSize): Pattern;
 }
@@ -78,15 +90,30 @@ export interface PatternSize {
   readonly centres: number;
   /** This load generator's position among several. */
   readonly lane: Lane;
+  readonly keyShape: KeyShape;
+  /** Whether its keys should have prefixes. */
+  readonly hasPrefixes: boolean;
 }
 
 /** Chooses the operations of one logical client. */
 export interface Chooser {
   /** Sets `kind`, `keyNumber` and, for a scan, `scanLength`; the caller fills in the rest. */
   choose(operation: Operation): void;
+  /** See `RepeatingClient`. A pattern needs it only if a key number depends on the kind. */
+  repeat?(operation: Operation): boolean;
 }
 
-export interface PatternWorkloadOptions {
+/** Returns the weights of a pattern that only reads and updates. */
+export function weighReadsAndUpdates(updateFraction: number): KindWeights {
+  return [
+    { value: OperationKind.read, weight: 1 - updateFraction },
+    { value: OperationKind.update, weight: updateFraction },
+  ];
+}
+
+export interface PatternWorkloadOptions extends AccessOptions {
+  /** Default: `padded`. */
+  readonly keyShape?: KeyShape | undefined;
   /** Number of records, at least 1. */
   readonly records: number;
   /** Number of operations; 0 means until a time limit. */
@@ -101,7 +128,6 @@ export interface PatternWorkloadOptions {
   readonly lane?: Lane;
 }
 
-const KEY_BYTES_MIN = 8;
 const KEY_BYTES_MAX = 65_534;
 const VALUE_BYTES_MAX = 2 ** 30;
 
@@ -138,8 +164,10 @@ export class PatternWorkload implements Workload {
   readonly properties: Readonly<Record<string, string>>;
   readonly seed: number;
   readonly kinds: readonly OperationKind[];
+  readonly access: Access | undefined;
   readonly dataSet: string;
   readonly recordBytesMax: number;
+  readonly paddingShare: number;
   readonly fieldCount = 1;
   /** This workload does not verify the values that it reads. */
   readonly check = undefined;
@@ -154,12 +182,19 @@ export class PatternWorkload implements Workload {
   /** Throws WORKLOAD_PROPERTY_UNKNOWN or _VALUE, and WORKLOAD_VALUE for numbers out of range. */
   constructor(kind: PatternKind, options: PatternWorkloadOptions, given: Properties) {
     checkOptions(options);
-    const { valueBytes, seed, clients, centres = 1, lane = ONLY_LANE } = options;
+    const {
+      valueBytes,
+      seed,
+      clients,
+      centres = 1,
+      lane = ONLY_LANE,
+      keyShape = "padded",
+    } = options;
     const reader = new PropertyReader<string>(given, { ...COMMON_PROPERTIES, ...kind.properties });
     const valueDistribution = reader.text("valuesize") ?? String(valueBytes);
     const valueSizes = createSizeTable("valuesize", valueDistribution, 0, VALUE_BYTES_MAX);
     const keyDistribution = reader.text("keysize")!;
-    const keySizes = createSizeTable("keysize", keyDistribution, KEY_BYTES_MIN, KEY_BYTES_MAX);
+    const keySizes = createSizeTable("keysize", keyDistribution, KEY_NUMBER_BYTES, KEY_BYTES_MAX);
     const scale = kind.sameBytes ? Math.min(1, valueBytes / computeMean(valueSizes)) : 1;
     const records = Math.max(1, Math.round(options.records * scale));
     const operations = Math.ceil(options.operations * scale);
@@ -169,16 +204,30 @@ export class PatternWorkload implements Workload {
     this.properties = { ...reader.getEffectiveValues(), valuesize: valueDistribution };
     this.seed = seed;
     this.clients = clients;
-    this.pattern = kind.make(reader, { records, operations, clients, centres, lane });
-    this.kinds = this.pattern.kinds;
+    const scanMode = [kind.scanMode, options.scanMode].join("+");
+    const keyLayout = { keyShape, hasPrefixes: parseScanMode(scanMode).isByPrefix };
+    this.pattern = kind.make(reader, { records, operations, clients, centres, lane, ...keyLayout });
+    this.kinds = this.pattern.weights.map(({ value }) => value);
+    this.access = planAccess(kind.name, { ...options, scanMode }, this.pattern.weights);
     this.recordBytesMax = valueSizes.at(-1)!;
-    const { ordered, keyNumbers = records } = this.pattern;
+    this.paddingShare = computePaddingShare(computeMean(keySizes), computeMean(valueSizes));
+    const { ordered, keyNumbers = records, prefixCount } = this.pattern;
+    if (prefixCount === undefined) refusePrefixes(kind.name, this.access);
+    if (ordered && keyShape === "random") {
+      const problem = `${kind.name} depends on the order of its keys, which cannot be random`;
+      throw createSettingError("keyShape", `${problem}; use the key shape padded or rising`);
+    }
     const range = keyNumbers === records ? "" : ` over ${keyNumbers}`;
     const keyOrder = ordered
       ? `${kind.name} ${JSON.stringify(reader.getEffectiveValues())}`
       : `scattered${range}`;
-    this.dataSet = `${keyOrder} ${records} ${keyDistribution} ${valueDistribution}`;
-    this.keys = { scattered: ordered ? undefined : keyNumbers, sizes: keySizes };
+    this.dataSet = [
+      `${keyOrder} ${records} ${keyDistribution} ${valueDistribution}`,
+      ...(keyShape === "padded" ? [] : [keyShape]),
+      ...(prefixCount === undefined ? [] : [`${prefixCount} prefixes`]),
+    ].join(" ");
+    const scattered = ordered ? undefined : keyNumbers;
+    this.keys = { shape: keyShape, scattered, prefixCount, sizes: keySizes };
     this.random = new Random(seed);
     this.makeValues = () => {
       const ratio = reader.number("compressionratio");
@@ -213,10 +262,12 @@ export class PatternWorkload implements Workload {
     if (count > this.clients)
       throw new RangeError(`this workload supports at most ${this.clients} clients, got ${count}`);
     const random = this.random.split("run").split(index);
-    return this.createClient(
-      this.pattern.createChooser(random.split("choices"), index, count),
-      random,
-    );
+    const chooser = this.pattern.createChooser(random.split("choices"), index, count);
+    const { shape, scattered } = this.keys;
+    // Rising keys are in the order of their numbers, so the popular ones would be neighbours.
+    const isClustered = shape === "rising" && scattered === this.recordCount;
+    const client = this.createClient(isClustered ? scatter(chooser, scattered) : chooser, random);
+    return applyAccess(client, this.access, () => random.split("misses"));
   }
 
   /** Does nothing: the operations do not depend on acknowledgements (I2). */
@@ -227,14 +278,37 @@ export class PatternWorkload implements Workload {
     return value;
   }
 
-  private createClient(chooser: Chooser, random: Random): WorkloadClient {
+  private createClient(chooser: Chooser, random: Random): RepeatingClient {
     this.values ??= this.makeValues();
     const keys = new PatternKeys(this.keys);
     return new PatternClient(chooser, keys, this.values, random.split("values"));
   }
 }
 
-class PatternClient implements WorkloadClient {
+function chooseAgain(chooser: Chooser, operation: Operation): boolean {
+  if (chooser.repeat !== undefined) return chooser.repeat(operation);
+  const { kind } = operation;
+  chooser.choose(operation);
+  operation.kind = kind;
+  return true;
+}
+
+function scatter(chooser: Chooser, records: number): Chooser {
+  const permutation = new Permutation(records);
+  return {
+    choose(operation) {
+      chooser.choose(operation);
+      operation.keyNumber = permutation.at(operation.keyNumber);
+    },
+    repeat(operation) {
+      if (!chooseAgain(chooser, operation)) return false;
+      operation.keyNumber = permutation.at(operation.keyNumber);
+      return true;
+    },
+  };
+}
+
+class PatternClient implements RepeatingClient {
   private readonly chooser: Chooser;
   private readonly keys: PatternKeys;
   private readonly values: readonly Uint8Array[];
@@ -250,6 +324,16 @@ class PatternClient implements WorkloadClient {
   next(operation: Operation): void {
     operation.scanLength = 0;
     this.chooser.choose(operation);
+    this.fill(operation);
+  }
+
+  repeat(operation: Operation): boolean {
+    if (!chooseAgain(this.chooser, operation)) return false;
+    this.fill(operation);
+    return true;
+  }
+
+  private fill(operation: Operation): void {
     operation.key = this.keys.write(operation.keyNumber);
     operation.field = -1;
     operation.value = isWrite(operation.kind)
@@ -276,45 +360,4 @@ function checkOptions(options: PatternWorkloadOptions): void {
 
 function computeMean(sizes: Float64Array): number {
   return sizes.reduce((sum, size) => sum + size, 0) / sizes.length;
-}
-
-interface PatternKeysOptions {
-  /**
-   * The size of the range over which key numbers are scattered; if undefined, keys stay in order.
-   */
-  readonly scattered: number | undefined;
-  /** `SIZE_COUNT` sizes of keys in ascending order, each at least 8 bytes. */
-  readonly sizes: Float64Array;
-}
-
-/** 2^32 / golden ratio: multiplying by it spreads neighbouring numbers evenly over a table. */
-const GOLDEN = 0x9e3779b9 | 0;
-const TABLE_SHIFT = 32 - Math.log2(SIZE_COUNT);
-
-/**
- * Writes the keys of one client: a number, padded to a size from a distribution. Each key is valid
- * until the next call.
- *
- *  I1. The bytes and the length of a key depend only on its number, not on the client or the time.
- *  I2. Different numbers have different keys: the first eight bytes differ.
- */
-class PatternKeys {
-  private readonly permutation: Permutation | undefined;
-  private readonly sizes: Float64Array;
-  private readonly buffer: KeyBuffer;
-  private readonly views: (Uint8Array | undefined)[] = [];
-
-  constructor({ scattered, sizes }: PatternKeysOptions) {
-    this.permutation = scattered === undefined ? undefined : new Permutation(scattered);
-    this.sizes = sizes;
-    this.buffer = new KeyBuffer(sizes.at(-1)!);
-  }
-
-  write(keyNumber: number): Uint8Array {
-    const position = this.permutation === undefined ? keyNumber : this.permutation.at(keyNumber);
-    this.buffer.set(position);
-    const size = this.sizes[Math.imul(position | 0, GOLDEN) >>> TABLE_SHIFT]!;
-    this.views[size] ??= this.buffer.bytes.subarray(0, size);
-    return this.views[size];
-  }
 }

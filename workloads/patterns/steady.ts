@@ -1,5 +1,6 @@
 // Patterns that do not change during a run. Each exposes a specific weakness of stores.
 
+import type { KindWeights } from "../access.ts";
 import { WorkloadError } from "../errors.ts";
 import {
   INT_MAX,
@@ -10,7 +11,13 @@ import {
 } from "../properties.ts";
 import type { Random } from "../random.ts";
 import { type Lane, type Operation, OperationKind } from "../workload.ts";
-import type { Chooser, Pattern, PatternKind, PatternSize } from "./pattern-workload.ts";
+import {
+  type Chooser,
+  type Pattern,
+  type PatternKind,
+  type PatternSize,
+  weighReadsAndUpdates,
+} from "./pattern-workload.ts";
 
 /**
  * Write-read: every client reads back its own recent writes, on keys that no other client writes. A
@@ -46,7 +53,7 @@ export const WRITE_READ: PatternKind = {
 
 class WriteRead implements Pattern {
   readonly ordered = false;
-  readonly kinds = [OperationKind.read, OperationKind.update];
+  readonly weights: KindWeights;
   private readonly records: number;
   private readonly centres: number;
   /** Number of writes so far, by client. */
@@ -63,6 +70,7 @@ class WriteRead implements Pattern {
     this.records = records;
     this.centres = centres;
     this.writeProportion = properties.number("writeproportion");
+    this.weights = weighReadsAndUpdates(this.writeProportion);
     this.writesBack = properties.number("writesback");
   }
 
@@ -73,26 +81,29 @@ class WriteRead implements Pattern {
     const group = index - (index % centres);
     const groupSize = Math.min(centres, count - group);
     written[index] = 0;
-    return {
-      choose: (operation: Operation) => {
+    const repeat = (operation: Operation): boolean => {
+      if (operation.kind === OperationKind.update) {
         const ownWriteCount = written[index]!;
-        if (ownWriteCount === 0 || random.nextDouble() < this.writeProportion) {
-          operation.kind = OperationKind.update;
-          operation.keyNumber = index + (ownWriteCount % countOwnedKeys(index)) * count;
-          written[index] = ownWriteCount + 1;
-          return;
-        }
-        operation.kind = OperationKind.read;
-        let writer = groupSize === 1 ? index : group + random.nextBelow(groupSize);
-        if (!written[writer]) writer = index;
-        const owned = countOwnedKeys(writer);
-        const last = written[writer]!;
-        const back = Math.floor(Math.log(1 - random.nextDouble()) / logQ);
-        // A geometric draw modulo n follows the same distribution, truncated to n values.
-        const writeIndex = last - 1 - (back % Math.min(last, owned));
-        operation.keyNumber = writer + (writeIndex % owned) * count;
-      },
+        operation.keyNumber = index + (ownWriteCount % countOwnedKeys(index)) * count;
+        written[index] = ownWriteCount + 1;
+        return true;
+      }
+      let writer = groupSize === 1 ? index : group + random.nextBelow(groupSize);
+      if (!written[writer]) writer = index;
+      const owned = countOwnedKeys(writer);
+      const last = written[writer]!;
+      const back = Math.floor(Math.log(1 - random.nextDouble()) / logQ);
+      // A geometric draw modulo n follows the same distribution, truncated to n values.
+      const writeIndex = last - 1 - (back % Math.min(last, owned));
+      operation.keyNumber = writer + (writeIndex % owned) * count;
+      return true;
     };
+    const choose = (operation: Operation): void => {
+      const isWrite = written[index] === 0 || random.nextDouble() < this.writeProportion;
+      operation.kind = isWrite ? OperationKind.update : OperationKind.read;
+      repeat(operation);
+    };
+    return { choose, repeat };
   }
 }
 
@@ -126,31 +137,39 @@ export const QUEUE: PatternKind = {
     const peekProportion = properties.number("peekproportion");
     const peekLength = properties.number("peeklength");
     const peekBehind = properties.number("peekbehind");
-    const peeks = peekProportion > 0 ? [OperationKind.scan] : [];
+    const peeks = peekProportion > 0 ? [{ value: OperationKind.scan, weight: peekProportion }] : [];
+    const weight = (1 - peekProportion) / 2;
+    const writes = [OperationKind.insert, OperationKind.delete].map((value) => ({ value, weight }));
     let first = index;
     let next = index + Math.max(0, Math.ceil((records - index) / count)) * count;
+    const repeat = (operation: Operation): boolean => {
+      if (operation.kind === OperationKind.insert) {
+        operation.keyNumber = next;
+        next += count;
+        return true;
+      }
+      if (first === next) return false;
+      operation.keyNumber = first;
+      first += count;
+      return true;
+    };
     return {
-      kinds: [OperationKind.insert, OperationKind.delete, ...peeks],
+      weights: [...writes, ...peeks],
       ordered: true,
-      createChooser(random) {
-        return {
-          choose(operation) {
-            if (random.nextDouble() < peekProportion) {
-              operation.kind = OperationKind.scan;
-              operation.keyNumber = Math.max(0, first - peekBehind);
-              operation.scanLength = peekLength;
-            } else if (first === next || random.nextDouble() < 0.5) {
-              operation.kind = OperationKind.insert;
-              operation.keyNumber = next;
-              next += count;
-            } else {
-              operation.kind = OperationKind.delete;
-              operation.keyNumber = first;
-              first += count;
-            }
-          },
-        };
-      },
+      createChooser: (random) => ({
+        choose(operation) {
+          if (random.nextDouble() < peekProportion) {
+            operation.kind = OperationKind.scan;
+            operation.keyNumber = Math.max(0, first - peekBehind);
+            operation.scanLength = peekLength;
+            return;
+          }
+          const isInsert = first === next || random.nextDouble() < 0.5;
+          operation.kind = isInsert ? OperationKind.insert : OperationKind.delete;
+          repeat(operation);
+        },
+        repeat,
+      }),
     };
   },
 };
@@ -189,7 +208,7 @@ export const TIME_SERIES: PatternKind = {
 
 class TimeSeries implements Pattern {
   readonly ordered = true;
-  readonly kinds = [OperationKind.insert, OperationKind.scan];
+  readonly weights: KindWeights;
   private readonly records: number;
   private readonly series: number;
   private readonly insertProportion: number;
@@ -204,6 +223,10 @@ class TimeSeries implements Pattern {
     this.records = records;
     this.series = properties.number("series");
     this.insertProportion = properties.number("insertproportion");
+    this.weights = [
+      { value: OperationKind.insert, weight: this.insertProportion },
+      { value: OperationKind.scan, weight: 1 - this.insertProportion },
+    ];
     this.recentProportion = properties.number("recentproportion");
     this.pointsMax = properties.number("pointsmax");
     if (lane.count <= this.series) return;
@@ -226,25 +249,28 @@ class TimeSeries implements Pattern {
       const loaded = Math.ceil((this.records - (index + localIndex * count)) / this.series);
       return Math.max(0, loaded) + Math.ceil((this.appended - localIndex) / ownedSeries);
     };
-    return {
-      choose: (operation: Operation) => {
-        let localIndex = random.nextBelow(ownedSeries);
-        let point = countPoints(localIndex);
-        if (random.nextDouble() < this.insertProportion || point === 0) {
-          localIndex = this.appended % ownedSeries;
-          point = countPoints(localIndex);
-          this.appended++;
-          operation.kind = OperationKind.insert;
-        } else {
-          const length = Math.min(point, 1 + random.nextBelow(this.pointsMax));
-          const isRecent = random.nextDouble() < this.recentProportion;
-          operation.kind = OperationKind.scan;
-          operation.scanLength = length;
-          point = isRecent ? point - length : random.nextBelow(point - length + 1);
-        }
-        operation.keyNumber = (index + localIndex * count) * SERIES_STEP + point;
-      },
+    const append = (operation: Operation): boolean => {
+      const localIndex = this.appended % ownedSeries;
+      operation.kind = OperationKind.insert;
+      operation.keyNumber = (index + localIndex * count) * SERIES_STEP + countPoints(localIndex);
+      this.appended++;
+      return true;
     };
+    const choose = (operation: Operation): void => {
+      const localIndex = random.nextBelow(ownedSeries);
+      const points = countPoints(localIndex);
+      if (random.nextDouble() < this.insertProportion || points === 0) {
+        append(operation);
+        return;
+      }
+      const length = Math.min(points, 1 + random.nextBelow(this.pointsMax));
+      const isRecent = random.nextDouble() < this.recentProportion;
+      const point = isRecent ? points - length : random.nextBelow(points - length + 1);
+      operation.kind = OperationKind.scan;
+      operation.scanLength = length;
+      operation.keyNumber = (index + localIndex * count) * SERIES_STEP + point;
+    };
+    return { choose, repeat: append };
   }
 }
 
@@ -275,7 +301,7 @@ export const LARGE_VALUES: PatternKind = {
   make(properties, { records }): Pattern {
     const writeProportion = properties.number("writeproportion");
     return {
-      kinds: [OperationKind.read, OperationKind.update],
+      weights: weighReadsAndUpdates(writeProportion),
       ordered: false,
       createChooser: (random) => ({
         choose(operation) {

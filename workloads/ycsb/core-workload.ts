@@ -8,6 +8,14 @@
 //  earlier inserts and acknowledgements.
 
 import {
+  type AccessOptions,
+  applyAccess,
+  createSettingError,
+  planAccess,
+  type RepeatingClient,
+  refusePrefixes,
+} from "../access.ts";
+import {
   Discrete,
   type HistogramTable,
   type IntegerGenerator,
@@ -18,6 +26,7 @@ import { YCSB_THETA, Zipfian, ZipfianShape } from "../generators/zipfian.ts";
 import { createPropertyValueError } from "../properties.ts";
 import { Random } from "../random.ts";
 import {
+  type Access,
   type Lane,
   ONLY_LANE,
   type Operation,
@@ -37,7 +46,7 @@ interface Values {
   createSource(random: Random): ValueSource;
 }
 
-export interface CoreWorkloadOptions {
+export interface CoreWorkloadOptions extends AccessOptions {
   /** Name in rows and reports: "workloada", the name of a file, ... */
   readonly name: string;
   /** Content of `CoreSettings.fieldLengthHistogramFile`, if there is one. */
@@ -54,6 +63,7 @@ export class CoreWorkload implements Workload {
   readonly properties: Readonly<Record<string, string>>;
   readonly seed: number;
   readonly kinds: readonly OperationKind[];
+  readonly access: Access | undefined;
   readonly dataSet: string;
   readonly recordBytesMax: number;
   readonly fieldCount: number;
@@ -82,6 +92,8 @@ export class CoreWorkload implements Workload {
     this.properties = resolved.inForce;
     this.seed = settings.seed;
     this.kinds = settings.proportions.filter(({ weight }) => weight > 0).map((each) => each.value);
+    this.access = planAccess(this.name, options, settings.proportions);
+    checkAccess(this.name, this.access, settings);
     this.fieldCount = settings.fieldCount;
     this.random = new Random(settings.seed);
     const table = readHistogramTable(settings, options.fieldLengthHistogram);
@@ -119,13 +131,16 @@ export class CoreWorkload implements Workload {
 
   runClient(index: number, _count: number): WorkloadClient {
     const random = this.random.split("run").split(index);
-    return new CoreRunClient(random, {
-      settings: this.settings,
+    // A batch cannot read the other fields of a record, so it replaces them all.
+    const isBatched = (this.access?.batch ?? 1) > 1;
+    const client = new CoreRunClient(random, {
+      settings: isBatched ? { ...this.settings, writeAllFields: true } : this.settings,
       keys: this.keys.createGenerator(random.split("keys")),
       values: this.values.createSource(random.split("values")),
       counter: this.counter,
       lane: this.lane,
     });
+    return applyAccess(client, this.access, () => random.split("misses"));
   }
 
   acknowledge(keyNumber: number): void {
@@ -151,6 +166,15 @@ export class CoreWorkload implements Workload {
     const expected = new IntegritySource(this.layout, this.settings.fieldNamePrefix);
     return (_keyNumber, key, value) => Buffer.compare(expected.record(key), value) === 0;
   }
+}
+
+function checkAccess(name: string, access: Access | undefined, settings: CoreSettings): void {
+  refusePrefixes(name, access);
+  if (access === undefined || !settings.dataIntegrity) return;
+  if (access.misses === 0 && access.multiGet === 1) return;
+  const setting = access.misses > 0 ? "misses" : "multiGet";
+  const problem = "dataintegrity verifies single reads of existing records";
+  throw createSettingError(setting, `${problem}; remove it, or ${setting}`);
 }
 
 function readHistogramTable(
@@ -207,7 +231,8 @@ interface CoreRunClientDeps {
 }
 
 /** Chooses operation kinds by weight, and keys from those that exist. */
-class CoreRunClient implements WorkloadClient {
+class CoreRunClient implements RepeatingClient {
+  readonly reusesValues: boolean;
   private readonly kinds: IntegerGenerator;
   private readonly keys: IntegerGenerator;
   private readonly fields: IntegerGenerator;
@@ -239,17 +264,22 @@ class CoreRunClient implements WorkloadClient {
       hashed: settings.hashedInserts,
       zeroPadding: settings.zeroPadding,
     });
+    this.reusesValues = settings.dataIntegrity || settings.fieldLengthDistribution !== "constant";
     this.readsField = !settings.readAllFields;
     // A single field is the whole record, so writing it requires no read.
     this.writesField = !settings.writeAllFields && settings.fieldCount > 1;
   }
 
   next(operation: Operation): void {
-    const kind = this.kinds.next() as OperationKind;
+    operation.kind = this.kinds.next() as OperationKind;
+    this.repeat(operation);
+  }
+
+  repeat(operation: Operation): boolean {
+    const { kind } = operation;
     const insert = kind === OperationKind.insert;
     const keyNumber = insert ? this.counter.next() : this.keys.next();
     const key = this.keyWriter.write(toGlobalKeyNumber(keyNumber, this.loaded, this.lane));
-    operation.kind = kind;
     operation.keyNumber = keyNumber;
     operation.key = key;
     operation.scanLength = 0;
@@ -265,5 +295,6 @@ class CoreRunClient implements WorkloadClient {
       operation.value = this.values.field(key, field);
       operation.field = field;
     }
+    return true;
   }
 }

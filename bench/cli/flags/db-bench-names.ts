@@ -27,7 +27,7 @@ const DB_BENCH_FLAGS: ReadonlyMap<string, string | null> = new Map(
     sync: "--durability sync",
     disable_wal: "--durability memory",
     use_direct_reads: "--cold (which empties the page cache, but does not bypass it)",
-    batch_size: "--benchmarks fillbatch (1,000 puts per batch)",
+    batch_size: "--batch (for writes) or --multi-get (for multireadrandom)",
     readwritepercent: "--property readproportion=P (for the mix benchmark of --suite patterns)",
     seek_nexts: "--property scanlength=N (for the mix benchmark of --suite patterns)",
     benchmark_read_rate_limit: "--rate",

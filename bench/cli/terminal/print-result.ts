@@ -12,6 +12,7 @@ import { METRICS } from "../../../reports/analysis/metrics.ts";
 import { describeProblems } from "../../../reports/analysis/problems.ts";
 import { findDoubtfulLeads, findSetLead } from "../../../reports/analysis/verdict.ts";
 import type { Result } from "../../../reports/model/result.ts";
+import { explainCallSizes } from "../../../reports/text/call-sizes.ts";
 import { summariseConsistency } from "../../../reports/text/consistency-summary.ts";
 import { describeCoreScaling } from "../../../reports/text/core-scaling.ts";
 import { summarizeMixedStores } from "../../../reports/text/mixed-stores.ts";
@@ -119,6 +120,7 @@ function formatResult(fullResult: Result, width: number): TextLine[] {
   const captions = [
     shared && `All clusters: ${shared}`,
     describeSimulatedRecovery(outages.flat().length > 0 ? result.rows : []),
+    explainCallSizes(result.rows),
     hasOpenLoop && "Latencies are response times, measured from each operation's intended start.",
   ];
   const checkLines = summariseConsistency(result).flatMap(({ name, text, example }) => {

@@ -5,8 +5,20 @@
 import { WriteBatch } from "../../../engines/batch.ts";
 import type { Batch, Cursor, Engine, MaybePromise, ScanOptions } from "../../../engines/engine.ts";
 import type { MeasuredStore } from "../store.ts";
+import { beginBatch } from "./batch-writes.ts";
 import { compareKeys, type KeySample, type SampledKey } from "./key-sample.ts";
 import { ROWS_MAX, ScanCheck } from "./scan-check.ts";
+
+const RANGE_SCANS_MAX = 32;
+
+function copyBounds(options: ScanOptions): ScanOptions {
+  const { gte, lt } = options;
+  return {
+    ...options,
+    ...(gte && { gte: new Uint8Array(gte) }),
+    ...(lt && { lt: new Uint8Array(lt) }),
+  };
+}
 
 /** Returns `result`, and calls `use` with it before the caller can change it, unless it fails. */
 export function observe<T>(result: T, use: (value: Awaited<T>) => void): T {
@@ -27,9 +39,11 @@ export class CheckedEngine implements Engine {
   readonly durability: Engine["durability"];
   readonly driverEngine: unknown;
   readonly sample: KeySample;
-  /** Whether the run has called `getMany`. */
-  usesGetMany = false;
-  /** The largest limit of the run's forward scans; 0 if it had none. */
+  /** The most keys that the run has passed to `getMany`; 0 if it has not called it. */
+  getManyKeysMax = 0;
+  /** The first scans of the run that have an end, go backwards or read only keys. */
+  readonly rangeScans: ScanOptions[] = [];
+  /** The largest limit of the run's other scans; 0 if it had none. */
   scanLimitMax = 0;
   /** The run's first scan that could be too long to be checked in full. */
   longScan: ScanOptions | undefined;
@@ -61,27 +75,21 @@ export class CheckedEngine implements Engine {
   }
 
   batch(given: Batch): MaybePromise<void> {
-    // `forEach` would allocate two views for each write.
-    const batch = WriteBatch.of(given);
-    const { bytes } = batch.buffer;
-    let written: (SampledKey | undefined)[] | undefined;
-    for (let i = 0; i < batch.count; i++) {
-      const start = batch.keyStart(i);
-      const end = start + batch.keyLength(i);
-      if (!this.sample.wantsWrite(bytes, start, end)) continue;
-      const value = batch.isDelete(i) ? undefined : bytes.subarray(end, end + batch.valueLength(i));
-      written ??= [];
-      written.push(this.sample.beginWrite(bytes.subarray(start, end), value));
-    }
+    const written = beginBatch(this.sample, WriteBatch.of(given));
     const acknowledged = this.#engine.batch(given);
     if (written !== undefined) for (const each of written) this.#endWrite(each, acknowledged);
     return acknowledged;
   }
 
   getMany(keys: readonly Uint8Array[]): MaybePromise<(Uint8Array | undefined)[]> {
-    this.usesGetMany = true;
-    for (const key of keys) if (this.sample.wantsRead(key)) return this.#getManySampled(keys);
-    return this.#engine.getMany(keys);
+    if (keys.length > this.getManyKeysMax) this.getManyKeysMax = keys.length;
+    let wanted: number[] | undefined;
+    for (let i = 0; i < keys.length; i++) {
+      if (!this.sample.wantsRead(keys[i]!)) continue;
+      wanted ??= [];
+      wanted.push(i);
+    }
+    return wanted === undefined ? this.#engine.getMany(keys) : this.#getManySampled(keys, wanted);
   }
 
   scan(options: ScanOptions = {}): Cursor {
@@ -89,16 +97,17 @@ export class CheckedEngine implements Engine {
   }
 
   /** Call before each scan. Returns whether it must get a check from `beginScanCheck`. */
-  wantsScan({ limit = 0, reverse }: ScanOptions): boolean {
-    if (!reverse) this.scanLimitMax = Math.max(this.scanLimitMax, limit);
+  wantsScan(options: ScanOptions): boolean {
+    const { limit = 0, lt, reverse, keysOnly } = options;
+    if (lt === undefined && !reverse && !keysOnly) {
+      this.scanLimitMax = Math.max(this.scanLimitMax, limit);
+    } else if (this.rangeScans.length < RANGE_SCANS_MAX) this.rangeScans.push(copyBounds(options));
     return this.sample.wantsScan(limit);
   }
 
   beginScanCheck(options: ScanOptions): ScanCheck {
-    const { gte, limit = -1 } = options;
-    if (limit < 0 || limit > ROWS_MAX) {
-      this.longScan ??= { ...options, ...(gte && { gte: new Uint8Array(gte) }) };
-    }
+    const { limit = -1 } = options;
+    if (limit < 0 || limit > ROWS_MAX) this.longScan ??= copyBounds(options);
     return new ScanCheck(this.sample, this.#sorted, options);
   }
 
@@ -118,10 +127,13 @@ export class CheckedEngine implements Engine {
     return observe(this.#engine.get(key), check);
   }
 
-  #getManySampled(keys: readonly Uint8Array[]): MaybePromise<(Uint8Array | undefined)[]> {
-    const [copies, time] = [keys.map((key) => new Uint8Array(key)), this.sample.time];
+  #getManySampled(keys: readonly Uint8Array[], indexes: readonly number[]) {
+    const copies = indexes.map((index) => new Uint8Array(keys[index]!));
+    const { time } = this.sample;
     return observe(this.#engine.getMany(keys), (values) => {
-      copies.forEach((key, i) => void this.sample.checkRead("a getMany", key, values?.[i], time));
+      for (const [i, key] of copies.entries()) {
+        this.sample.checkRead("a getMany", key, values?.[indexes[i]!], time);
+      }
     });
   }
 

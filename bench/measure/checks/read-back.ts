@@ -9,9 +9,12 @@ import type { StoreClient } from "../store-client.ts";
 import { getChecked } from "./checked-client.ts";
 import { CheckedEngine } from "./checked-engine.ts";
 import { compareKeys, type KeySample } from "./key-sample.ts";
+import { checkRange } from "./range-check.ts";
 import { ROWS_MAX, ScanCheck } from "./scan-check.ts";
 
-const KEYS_PER_CALL = 8;
+/** At least so many calls of `getMany` are made, each as large as the largest of the run. */
+const GET_MANY_CALLS = 8;
+const RANGE_SCANS_MIN = 8;
 const SCAN_ROWS_MAX = 50;
 /** This many keys are read however slow the engine is, and more until the time is up. */
 const KEYS_MIN = 128;
@@ -25,18 +28,23 @@ const LONG_SCAN_TIME_LIMIT_NS = 5e8;
 export async function readBack(
   plain: Engine,
   sample: KeySample,
-  { usesGetMany, scanLimitMax, longScan }: CheckedEngine,
+  { getManyKeysMax, rangeScans, scanLimitMax, longScan }: CheckedEngine,
   clock: Clock,
 ): Promise<void> {
   if (longScan !== undefined) await repeatScan(plain, sample, longScan, clock);
+  const rangesEndNs = clock.now() + TIME_LIMIT_NS;
+  for (const [i, scan] of rangeScans.entries()) {
+    if (i < RANGE_SCANS_MIN || clock.now() < rangesEndNs) await checkRange(plain, sample, scan);
+  }
   const engine = new CheckedEngine(plain, sample);
   const keys = sample.listKeys().map(({ key }) => key);
+  if (getManyKeysMax > 0 && keys.length > 0)
+    await repeatGetMany(plain, sample, keys, getManyKeysMax);
   const endNs = clock.now() + TIME_LIMIT_NS;
   for (const [i, key] of keys.entries()) {
     if (i >= KEYS_MIN && clock.now() > endNs) return;
     sample.checkRead("a get", key, await plain.get(key), sample.time);
     sample.resetBudget();
-    if (usesGetMany && i < KEYS_MIN) await engine.getMany(keys.slice(i, i + KEYS_PER_CALL));
     if (scanLimitMax === 0 || i >= KEYS_MIN) continue;
     // In a large store few rows are sampled keys, so the others are compared with a second scan
     // that starts one row later, and the last one with a get.
@@ -59,6 +67,24 @@ export async function readBackThrough(client: StoreClient, sample: KeySample, cl
   for (const [i, { key }] of sample.listKeys().entries()) {
     if (i >= REMOTE_KEYS_MIN && clock.now() > endNs) return;
     await getChecked(client, sample, key);
+  }
+}
+
+async function repeatGetMany(
+  engine: Engine,
+  sample: KeySample,
+  keys: readonly Uint8Array[],
+  size: number,
+): Promise<void> {
+  const calls = Math.max(GET_MANY_CALLS, Math.ceil(KEYS_MIN / size));
+  for (let call = 0; call < calls; call++) {
+    const asked = Array.from(
+      { length: size },
+      (_, i) => keys[(call * (size + 1) + i) % keys.length]!,
+    );
+    const values = await engine.getMany(asked);
+    for (const [i, key] of asked.entries())
+      sample.checkRead("a getMany", key, values?.[i], sample.time);
   }
 }
 

@@ -16,24 +16,34 @@ export class ScanCheck {
   readonly #direction: number;
   readonly #limit: number;
   readonly #from: Uint8Array | undefined;
+  readonly #below: Uint8Array | undefined;
+  readonly #hasValues: boolean;
+  /** The sampled keys within the bounds have the indexes from `#first` to below `#end`. */
+  readonly #first: number;
+  readonly #end: number;
   /** The index in `#sorted` of the next key that the scan must reach. */
   #next: number;
   #last: Uint8Array | undefined;
   #rowCount = 0;
 
-  /** No workload sets other options than these, nor `gte` together with `reverse`. */
+  /** No workload sets other options than these. */
   constructor(
     sample: KeySample,
     sorted: readonly SampledKey[],
-    { gte, limit = -1, reverse = false }: Pick<ScanOptions, "gte" | "limit" | "reverse">,
+    options: Pick<ScanOptions, "gte" | "lt" | "limit" | "reverse" | "keysOnly">,
   ) {
+    const { gte, lt, limit = -1, reverse = false, keysOnly = false } = options;
     this.#sample = sample;
     this.#startTime = sample.time;
     this.#sorted = sorted;
     this.#direction = reverse ? -1 : 1;
     this.#limit = limit < 0 ? Number.POSITIVE_INFINITY : limit;
     this.#from = gte && new Uint8Array(gte);
-    this.#next = reverse ? sorted.length - 1 : findFirst(sorted, gte);
+    this.#below = lt && new Uint8Array(lt);
+    this.#hasValues = !keysOnly;
+    this.#first = gte === undefined ? 0 : findFirst(sorted, gte);
+    this.#end = lt === undefined ? sorted.length : findFirst(sorted, lt);
+    this.#next = reverse ? this.#end - 1 : this.#first;
   }
 
   /** @param chunk undefined at the end of the scan */
@@ -59,7 +69,7 @@ export class ScanCheck {
   #addRow(chunk: ScanChunk, i: number, isNext: boolean): void {
     const key = new Uint8Array(chunk.key(i));
     this.#addKey(key, isNext);
-    this.#sample.checkRead("a scan", key, chunk.value(i), this.#startTime);
+    if (this.#hasValues) this.#sample.checkRead("a scan", key, chunk.value(i), this.#startTime);
   }
 
   /** @param isNext whether the key directly follows the last one that was examined */
@@ -67,7 +77,9 @@ export class ScanCheck {
     if (this.#last !== undefined && this.#direction * compareKeys(key, this.#last) <= 0) {
       this.#fail("returned keys out of order, or one key twice");
     } else if (this.#from !== undefined && compareKeys(key, this.#from) < 0) {
-      this.#fail("returned a key before its start");
+      this.#fail(`returned a key ${this.#direction > 0 ? "before its start" : "beyond its end"}`);
+    } else if (this.#below !== undefined && compareKeys(key, this.#below) >= 0) {
+      this.#fail(`returned a key ${this.#direction > 0 ? "beyond its end" : "before its start"}`);
     }
     this.#last = key;
     this.#advanceTo(key, isNext);
@@ -75,7 +87,7 @@ export class ScanCheck {
 
   /** Passes the sampled keys up to `key`, or all remaining ones. */
   #advanceTo(key: Uint8Array | undefined, isNext: boolean): void {
-    for (; this.#next >= 0 && this.#next < this.#sorted.length; this.#next += this.#direction) {
+    for (; this.#next >= this.#first && this.#next < this.#end; this.#next += this.#direction) {
       const sampled = this.#sorted[this.#next]!;
       const order = key === undefined ? -1 : this.#direction * compareKeys(sampled.key, key);
       if (order > 0) return;
@@ -89,11 +101,11 @@ export class ScanCheck {
 }
 
 /** Returns the index of the first key that is not below `from`. */
-function findFirst(sorted: readonly SampledKey[], from: Uint8Array | undefined): number {
-  let [low, high] = [0, from === undefined ? 0 : sorted.length];
+function findFirst(sorted: readonly SampledKey[], from: Uint8Array): number {
+  let [low, high] = [0, sorted.length];
   while (low < high) {
     const middle = (low + high) >> 1;
-    if (compareKeys(sorted[middle]!.key, from!) < 0) low = middle + 1;
+    if (compareKeys(sorted[middle]!.key, from) < 0) low = middle + 1;
     else high = middle;
   }
   return low;

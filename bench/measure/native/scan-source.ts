@@ -17,6 +17,7 @@ const TAG = Action.continueScan | Flag.details | (OperationKind.scan << OWN_TAG_
 
 export interface ScanPlan {
   readonly reverse: boolean;
+  readonly keysOnly?: boolean;
   readonly limit: number;
   /** The usual size of a key and its value. */
   readonly recordBytes: number;
@@ -36,13 +37,16 @@ export class ScanSource {
   #isCheckCurrent = true;
 
   /** @param engine the driver, or its `CheckedEngine` */
-  constructor(engine: object, { reverse, limit, recordBytes }: ScanPlan) {
+  constructor(engine: object, { reverse, keysOnly = false, limit, recordBytes }: ScanPlan) {
     this.limit = limit;
-    this.#flags = Uint8Array.of(reverse ? SeekFlag.reverse : 0);
+    this.#flags = Uint8Array.of(
+      (reverse ? SeekFlag.reverse : 0) | (keysOnly ? SeekFlag.keysOnly : 0),
+    );
     const fitting = Math.floor(CHUNK_BYTES / (recordBytes + OFFSETS_BYTES));
     this.#chunkRecords = Math.max(1, Math.min(CHUNK_RECORDS, fitting));
-    const isChecked = engine instanceof CheckedEngine && engine.wantsScan({ reverse, limit });
-    this.#check = isChecked ? engine.beginScanCheck({ reverse, limit }) : undefined;
+    const options = { reverse, keysOnly, limit };
+    const isChecked = engine instanceof CheckedEngine && engine.wantsScan(options);
+    this.#check = isChecked ? engine.beginScanCheck(options) : undefined;
   }
 
   /** Fills in `next`, and returns the number of records that it asks for. */

@@ -7,6 +7,7 @@
 //  3. The operations completed in that time must be those that were due, within a tolerance.
 //  4. If the load generator was late, only an engine that is too slow by itself is to blame.
 
+import { countRowCalls, getOfferedOpsPerSec } from "../../../reports/analysis/calls.ts";
 import { countSucceeded, getTotalLatencies } from "../../../reports/analysis/latencies.ts";
 import { CHOICE_OPS_PER_SEC, OPS_PER_SEC, readMedian } from "../../../reports/analysis/metrics.ts";
 import { findRowProblems } from "../../../reports/analysis/validity.ts";
@@ -26,9 +27,12 @@ export function findShortfall(trials: readonly Row[]): string | undefined {
   const { loop } = trials[0]!;
   if (loop.kind !== "open") return undefined;
   const completed = sum(trials.map(countSucceeded));
-  const countDue = (read: (row: Row) => number) => (loop.ratePerSec * sum(trials.map(read))) / 1e9;
+  const countDue = (readNs: (row: Row) => number) => {
+    return sum(trials.map((row) => getOfferedOpsPerSec(row, loop.ratePerSec) * readNs(row))) / 1e9;
+  };
   const due = countDue(({ elapsedNs }) => elapsedNs);
-  const chance = loop.arrivals === "poisson" ? POISSON_DEVIATIONS * Math.sqrt(due) : 0;
+  const deviation = Math.sqrt(due * (trials[0]!.keysPerCall?.expected ?? 1));
+  const chance = loop.arrivals === "poisson" ? POISSON_DEVIATIONS * deviation : 0;
   const isShortOf = (count: number) => completed < (1 - SHORTFALL_FRACTION_MAX) * count - chance;
   const describe = (rate: number | undefined) => `it reached ${formatRate(rate)} operations/s`;
   const reached = describe(readMedian(trials, OPS_PER_SEC));
@@ -49,7 +53,7 @@ export function findShortfall(trials: readonly Row[]): string | undefined {
 
 /** Returns the time for which an average client waited for the engine. */
 function computeBusyNs(row: Row): number {
-  return ((getTotalLatencies(row).service?.mean ?? 0) * row.operations) / row.concurrency;
+  return ((getTotalLatencies(row).service?.mean ?? 0) * countRowCalls(row)) / row.concurrency;
 }
 
 /** Returns the time of a trial's deferred work that counts against its rate (step 2). */

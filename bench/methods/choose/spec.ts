@@ -47,7 +47,7 @@ const OWN_FIELDS: readonly Field[] = [
   { flag: "--data <bytes>", text: "total size of keys and values (default: 256MB)" },
   {
     flag: "--need <limit,...>",
-    text: 'limits to meet, such as "read p99 < 1 ms, memory < 500 MB" (default: none)',
+    text: 'limits, such as "read p99 < 1 ms" (default: none)',
   },
   {
     flag: "--scale-to <bytes>",

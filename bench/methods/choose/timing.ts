@@ -104,7 +104,11 @@ export function chooseQuestionShape(question: PreparedQuestion): TrialShape {
   }
   const own = profiles ? Math.max(TUNING_SECONDS_MIN, SCREENING_TIME_FRACTION * seconds) : seconds;
   const all = Math.max(getPlannedSeconds(question), profiles ? 2 * own : 0);
-  return chooseShape(traffic.isWriting, { own, all }, getFixedRate(question));
+  const ratePerSec = getFixedRate(question);
+  const { batch = 1, multiGet = 1 } = question.workload;
+  // The rate counts keys, so there are at least this many calls.
+  const callsPerSec = ratePerSec && ratePerSec / Math.max(batch, multiGet);
+  return chooseShape(traffic.isWriting, { own, all }, callsPerSec);
 }
 
 /** A screening compares an engine only with itself, so a cold start favours none of its stores. */

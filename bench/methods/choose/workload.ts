@@ -14,7 +14,10 @@ import { UsageError } from "../../system/usage.ts";
 import { toSharedWorkload } from "../../targets/run-target.ts";
 import type { ComparedWorkload } from "./experiment.ts";
 
-const STEADY_DB_BENCHMARKS = ["readrandom", "readmissing", "seekrandom", "overwrite"];
+const STEADY_DB_BENCHMARKS = [
+  ...["readrandom", "multireadrandom", "readmissing"],
+  ...["seekrandom", "overwrite"],
+];
 const CHANGING_PATTERNS = ["hotspot-shift", "diurnal", "flash-crowd"];
 const POSITIONED_PATTERNS = ["queue", "time-series"];
 

@@ -40,7 +40,7 @@ const DB_BENCH_BENCHMARKS: ReadonlyMap<string, string> = new Map(
       "that does not follow a fill loads every key itself",
     "compact0 compact1": `${NO_EQUIVALENT}; compact compacts the entire store`,
     deleteseq: `${NO_EQUIVALENT}; deleterandom deletes in random order`,
-    "multireadrandom readrandomfast": `${NO_EQUIVALENT}; readrandom gets one key at a time`,
+    readrandomfast: "use --benchmarks readrandom",
     seekrandomwhilewriting:
       `${NO_EQUIVALENT}; seekrandom seeks without a concurrent writer, ` +
       "and readwhilewriting has a writer but does not seek",

@@ -3,6 +3,7 @@
 
 import { PATTERNS } from "../../../workloads/catalogue.ts";
 import { DB_BENCHMARK_NAMES } from "../../../workloads/db-bench/benchmarks.ts";
+import { FEED } from "../../../workloads/patterns/mix.ts";
 import { PRESETS } from "../../../workloads/ycsb/presets.ts";
 
 export interface Suite {
@@ -37,9 +38,15 @@ function createWorkloadSuite(name: string, workloads: readonly { readonly name: 
 /** The suite of a comparison whose benchmarks are all workload files. No flag selects it. */
 export const FILES_SUITE = createWorkloadSuite("workload files", []);
 
+/** `feed` runs only on request, since clusters cannot run it and earlier baselines lack it. */
+const patternsSuite: Suite = {
+  ...createWorkloadSuite("patterns", PATTERNS),
+  defaults: PATTERNS.flatMap(({ name }) => (name === FEED.name ? [] : name)),
+};
+
 /** All suites, in the order of `--help`. */
 export const SUITES: readonly Suite[] = [
   dbBenchSuite,
   createWorkloadSuite("ycsb", PRESETS),
-  createWorkloadSuite("patterns", PATTERNS),
+  patternsSuite,
 ];

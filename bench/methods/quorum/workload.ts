@@ -5,6 +5,7 @@ import { WorkloadError } from "../../../workloads/errors.ts";
 import { WRITE_READ } from "../../../workloads/patterns/steady.ts";
 import { OperationKind } from "../../../workloads/workload.ts";
 import { makeWorkload } from "../../measure/shared-workload.ts";
+import { findAccessProblem } from "../../plan/access.ts";
 import { getSingleCombination, getSingleRun } from "../../plan/combinations.ts";
 import { findBatchProblem } from "../../plan/engine-limits.ts";
 import { withModelDraw } from "../../plan/trace-timing.ts";
@@ -75,6 +76,9 @@ async function planWithDefaults(
   const sample = makeWorkload(toSharedWorkload({ ...baseRun, seed }), undefined, traces.open);
   const problem = findBatchProblem({ target }, sample, { atomicBatch: false }, "a cluster");
   if (problem !== undefined) throw new UsageError(`${problem}, which ${given} requires`);
+  const planned = { ...baseRun, target };
+  const refusal = findAccessProblem(planned, sample, { atomicBatch: false }, "a cluster");
+  if (refusal !== undefined) throw new UsageError(refusal.reason);
   if (target === "store" && sample.kinds.includes(OperationKind.scan))
     throw new UsageError(`Cassandra cannot scan keys in order, which ${given} requires`);
   const unused = `${given}: quorum ignores target and maxexecutiontime; --operations ends its runs`;

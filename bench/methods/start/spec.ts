@@ -1,6 +1,7 @@
 // The fields of the spec of `start`.
 
 import { START_SECONDS } from "../../../reports/text/start-advice.ts";
+import { WITHOUT_ACCESS_SETTINGS } from "../../spec/access.ts";
 import { SpecFields, WITH_CODE } from "../../spec/fields.ts";
 import { SIDE_BY_SIDE_SETTINGS } from "../choose/spec.ts";
 
@@ -26,6 +27,7 @@ export const START_FIELDS = new SpecFields(
   ],
   {
     ...SIDE_BY_SIDE_SETTINGS,
+    ...WITHOUT_ACCESS_SETTINGS,
     "cluster.costs": {},
     workload: LIST,
     load: LIST,

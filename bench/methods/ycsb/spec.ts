@@ -2,6 +2,7 @@
 
 import { listBuiltInEngines } from "../../../engines/registry.ts";
 import { PRESETS } from "../../../workloads/ycsb/presets.ts";
+import { WITHOUT_ACCESS_SETTINGS } from "../../spec/access.ts";
 import { declareAddressFields } from "../../spec/address-fields.ts";
 import { CLUSTER_SETTINGS, type ClusterSpec } from "../../spec/cluster-fields.ts";
 import { type AcceptedSettings, type Field, SpecFields, WITH_CODE } from "../../spec/fields.ts";
@@ -53,6 +54,7 @@ const SHARED_SETTINGS: AcceptedSettings = {
   "workload.operations": false,
   "workload.time": false,
   "workload.properties": false,
+  ...WITHOUT_ACCESS_SETTINGS,
 };
 const PHASE_SETTINGS: Readonly<Record<PhaseName, AcceptedSettings>> = {
   load: { ...SHARED_SETTINGS, "workload.cold": false },

@@ -3,7 +3,6 @@
 
 import { describe, expect, test } from "vitest";
 import { ClosedLoop } from "../../../bench/measure/closed-loop.ts";
-import { runBatchPass } from "../../../bench/measure/passes.ts";
 import { PausableTime } from "../../../bench/measure/pausable-time.ts";
 import { type RunOptions, runPhase } from "../../../bench/measure/phase.ts";
 import { Recorder, type Recording } from "../../../bench/measure/recorder.ts";
@@ -14,7 +13,7 @@ import { nullModule } from "../../../engines/null/null.ts";
 import { createWorkloadByName } from "../../../workloads/catalogue.ts";
 import { DbBenchWorkload } from "../../../workloads/db-bench/db-bench-workload.ts";
 import { StepWorkload } from "../../../workloads/steps/step-workload.ts";
-import type { Operation, Workload } from "../../../workloads/workload.ts";
+import type { Operation } from "../../../workloads/workload.ts";
 import { type Behaviour, createCountingClients, FakeTarget } from "../fake-target.ts";
 import { drainAllMicrotasks, VirtualTime } from "../virtual-time.ts";
 import { simulate } from "./simulate.ts";
@@ -139,8 +138,8 @@ describe.each([2, 32])("rate times mean latency is the number of clients, %i", (
     const options = createRunOptions(time, createEngine(time, "blocks", put, 1e6), clients);
     const expected = 200 * clients;
     const sizes = { records: expected, operations: expected, seed: 1 };
-    const workload = new DbBenchWorkload({ benchmark: "fillbatch", ...sizes });
-    const pass = runBatchPass({ ...options, workload, expected, batchSize: 2 });
+    const workload = new DbBenchWorkload({ benchmark: "fillbatch", batch: 2, ...sizes });
+    const pass = runPhase({ ...options, workload, operations: expected / 2 });
     expectWaitingClients(await complete(time, pass), 2 * clients);
   });
 
@@ -271,22 +270,25 @@ describe("a client does not wait", () => {
   });
 });
 
-test("the clients of a batch pass wait neither for the generator nor for a pause", async () => {
+test("clients that write batches wait neither for the generator nor for a pause", async () => {
   const time = new VirtualTime(0);
   const pausable = new PausableTime(time, time);
   let batches = 0;
   const batch = () => (batches++ === 0 ? time.promiseAt(5e8, undefined) : time.spend(CALL_NS));
-  const options = createRunOptions(time, { batch } as unknown as Engine, 4);
-  const source = options.workload.loadClient(0, 1);
+  const engine = { batch, supports: { persistent: true } } as unknown as Engine;
+  const options = createRunOptions(time, engine, 4);
+  const sizes = { records: 800, operations: 800, seed: 1 };
+  const workload = new DbBenchWorkload({ benchmark: "fillbatch", batch: 2, ...sizes });
+  const source = workload.runClient(0, 1);
   const next = (operation: Operation) => {
     time.spend(1e6);
     source.next(operation);
   };
-  const workload = { runClient: () => ({ next }) } as unknown as Workload;
+  const runClients = new Array(4).fill({ next });
   time.at(1e6, () => void pausable.pause());
   time.at(1e9, () => pausable.resume());
-  const pass = { ...options, clock: pausable, timer: pausable, workload, expected: 400 };
-  const run = await complete(time, runBatchPass({ ...pass, batchSize: 1 }));
+  const pass = { ...options, clock: pausable, timer: pausable, workload, runClients };
+  const run = await complete(time, runPhase({ ...pass, operations: 400 }));
   expect(run.elapsedNs).toBeGreaterThan(5e8);
   expect(run.latencyNs!.p99).toBeLessThan(10 * CALL_NS);
 });

@@ -1,41 +1,17 @@
-// Tests the measurements that run outside the closed and open loops: batched writes, scans,
-// compaction, and reads with a concurrent writer.
+// Tests the measurements that run outside the closed and open loops: scans, compaction,
+// and reads with a concurrent writer.
 
 import { describe, expect, test } from "vitest";
 import {
-  runBatchPass,
   runCompaction,
   runScanPass,
   runWithConcurrentWriter,
 } from "../../../bench/measure/passes.ts";
-import type { Batch, Engine, MaybePromise } from "../../../engines/engine.ts";
+import type { Engine } from "../../../engines/engine.ts";
 import { EngineError } from "../../../engines/errors.ts";
 import { DbBenchWorkload } from "../../../workloads/db-bench/db-bench-workload.ts";
 import { MapEngine } from "../map-engine.ts";
 import { VirtualTime } from "../virtual-time.ts";
-
-const BATCH_NS = 50_000;
-
-/** Creates an engine that takes BATCH_NS per batch, and records the batch sizes and keys. */
-function createBatchEngine(
-  time: VirtualTime,
-  promises: boolean,
-  failAt = Number.POSITIVE_INFINITY,
-) {
-  const sizes: number[] = [];
-  const keys = new Set<string>();
-  const batch = (batch: Batch): MaybePromise<void> => {
-    if (sizes.length === failAt) throw new EngineError("ENGINE_NO_SPACE", "full");
-    sizes.push(batch.count);
-    batch.forEach((key) => {
-      keys.add(Buffer.from(key).toString("hex"));
-    });
-    if (promises) return time.promiseAt(time.currentNs + BATCH_NS, undefined);
-    time.spend(BATCH_NS);
-    return undefined;
-  };
-  return { sizes, keys, engine: { batch, stats: () => ({}) } as unknown as Engine };
-}
 
 function createPassOptions(time: VirtualTime, engine: Engine, expected: number) {
   const signal = new AbortController().signal;
@@ -45,61 +21,6 @@ function createPassOptions(time: VirtualTime, engine: Engine, expected: number) 
 function createWorkload(benchmark: string, records: number) {
   return new DbBenchWorkload({ benchmark, records, operations: records, seed: 1 });
 }
-
-describe("batches", () => {
-  test.each([false, true])(
-    "writes every key once, with a short last batch (promises: %s)",
-    async (promises) => {
-      const time = new VirtualTime();
-      const { sizes, keys, engine } = createBatchEngine(time, promises);
-      const fill = { workload: createWorkload("fillbatch", 2500), clients: 1, batchSize: 1000 };
-      const run = runBatchPass({ ...createPassOptions(time, engine, 2500), ...fill });
-      const outcome = await time.runUntil(run);
-      expect(sizes).toEqual([1000, 1000, 500]);
-      expect(keys.size).toBe(2500);
-      expect(outcome.operations).toBe(2500);
-      expect(outcome.perOperation).toMatchObject([{ operation: "INSERT", returns: { OK: 2500 } }]);
-      // The latency of a put is that of its batch.
-      expect(outcome.latencyNs!.p50).toBeGreaterThanOrEqual(BATCH_NS);
-      expect(outcome.latencyNs!.p50).toBeLessThan(1.2 * BATCH_NS);
-    },
-  );
-
-  test("several clients share the puts, each with one batch in flight", async () => {
-    const time = new VirtualTime();
-    const { sizes, keys, engine } = createBatchEngine(time, true);
-    const fill = { workload: createWorkload("fillbatch", 4000), clients: 4, batchSize: 500 };
-    const run = runBatchPass({ ...createPassOptions(time, engine, 4000), ...fill });
-    const outcome = await time.runUntil(run);
-    expect(sizes).toEqual(new Array(8).fill(500));
-    expect(keys.size).toBe(4000);
-    expect(outcome.loop).toEqual({ kind: "closed", clients: 4 });
-    // Four batches are in flight at a time, so the eight batches take two rounds.
-    expect(outcome.elapsedNs).toBeLessThan(4 * BATCH_NS);
-  });
-
-  test("a batch that fails ends the run with its error", async () => {
-    const time = new VirtualTime();
-    const { engine } = createBatchEngine(time, false, 1);
-    const fill = { workload: createWorkload("fillbatch", 3000), clients: 2, batchSize: 1000 };
-    const run = runBatchPass({ ...createPassOptions(time, engine, 3000), ...fill });
-    await expect(time.runUntil(run)).rejects.toMatchObject({ code: "ENGINE_NO_SPACE" });
-  });
-
-  test("a time limit ends the pass, and the outcome records the planned count", async () => {
-    const time = new VirtualTime();
-    const { engine } = createBatchEngine(time, false);
-    const fill = { workload: createWorkload("fillbatch", 1_000_000), clients: 1, batchSize: 100 };
-    const common = { ...createPassOptions(time, engine, 1_000_000), maxSeconds: 0.2 };
-    const outcome = await time.runUntil(runBatchPass({ ...common, ...fill }));
-    // `cutShortOf` is the planned number of operations, if the time limit ended the pass early.
-    expect(outcome.cutShortOf).toBe(1_000_000);
-    expect(outcome.partial).toBe(false);
-    expect(outcome.operations).toBeGreaterThan(100_000);
-    expect(outcome.operations).toBeLessThan(600_000);
-    expect(outcome.notes.join()).toContain("time limit");
-  });
-});
 
 describe("a scan pass", () => {
   const chunk = { count: 10, key: () => new Uint8Array(1), value: () => new Uint8Array(1) };

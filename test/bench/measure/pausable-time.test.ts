@@ -2,11 +2,11 @@
 // without the pause.
 
 import { describe, expect, test } from "vitest";
-import { runBatchPass } from "../../../bench/measure/passes.ts";
 import { PausableTime } from "../../../bench/measure/pausable-time.ts";
 import { type RunOptions, type RunOutcome, runPhase } from "../../../bench/measure/phase.ts";
 import type { Batch, Engine } from "../../../engines/engine.ts";
 import { createWorkloadByName } from "../../../workloads/catalogue.ts";
+import { DbBenchWorkload } from "../../../workloads/db-bench/db-bench-workload.ts";
 import { VirtualTime } from "../virtual-time.ts";
 
 const STEP_NS = 200_000;
@@ -82,9 +82,9 @@ const MEASUREMENTS: readonly (readonly [string, boolean, StartMeasurement])[] = 
     "batched writes by several clients",
     true,
     (common) => {
-      const { workload, clients } = phase;
-      const pass = { workload, clients, expected: 4000, batchSize: 2, latency: true };
-      return runBatchPass({ ...common, ...pass });
+      const sizes = { records: 4000, operations: 4000, seed: 1 };
+      const workload = new DbBenchWorkload({ benchmark: "fillbatch", batch: 2, ...sizes });
+      return runPhase({ ...common, ...phase, workload, operations: 2000 });
     },
   ],
 ];

@@ -2,12 +2,13 @@
 // an independent clock.
 
 import { describe, expect, test } from "vitest";
-import { runBatchPass, runCompaction, runScanPass } from "../../../bench/measure/passes.ts";
+import { runCompaction, runScanPass } from "../../../bench/measure/passes.ts";
 import { type RunOptions, type RunOutcome, runPhase } from "../../../bench/measure/phase.ts";
 import { Stopwatch } from "../../../bench/measure/stopwatch.ts";
 import type { Timer } from "../../../bench/measure/timer.ts";
 import type { Engine } from "../../../engines/engine.ts";
 import { createWorkloadByName } from "../../../workloads/catalogue.ts";
+import { DbBenchWorkload } from "../../../workloads/db-bench/db-bench-workload.ts";
 import { VirtualTime } from "../virtual-time.ts";
 
 const STEP_NS = 200_000;
@@ -55,11 +56,19 @@ function measureWith(measure: Measure, readClock: (trueNs: number) => number): P
   return time.runUntil(measure({ engine, clock, timer, signal, latency: true }));
 }
 
+const BATCHES = new DbBenchWorkload({
+  benchmark: "fillbatch",
+  batch: 2,
+  records: 1000,
+  operations: 0,
+  seed: 1,
+});
+
 describe.each<[string, Measure]>([
   ["a closed loop", (common) => runPhase({ ...common, ...phase })],
   ["a loop with a warm-up", (common) => runPhase({ ...common, ...phase, warmupOperations: 500 })],
   ["an open loop", (common) => runPhase({ ...common, ...phase, offer: OPEN })],
-  ["batches", (common) => runBatchPass({ ...common, ...phase, expected: 1000, batchSize: 2 })],
+  ["batches", (common) => runPhase({ ...common, ...phase, workload: BATCHES })],
   ["a scan", (common) => runScanPass({ ...common, expected: 1, limit: 1, reverse: false })],
   ["a compaction", runCompaction],
 ])("%s", (_, measure) => {

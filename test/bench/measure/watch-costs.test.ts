@@ -2,7 +2,7 @@
 // `Watch` records. Each operation of the test store takes 1 ms of CPU time and writes one page.
 
 import { expect, test } from "vitest";
-import { runBatchPass, runCompaction, runScanPass } from "../../../bench/measure/passes.ts";
+import { runCompaction, runScanPass } from "../../../bench/measure/passes.ts";
 import { type RunOptions, type RunOutcome, runPhase } from "../../../bench/measure/phase.ts";
 import type { MeasuredStore } from "../../../bench/measure/store.ts";
 import { Watch } from "../../../bench/measure/watch.ts";
@@ -135,8 +135,6 @@ test("costs are recorded for scans, batches and compactions", async () => {
   expect((await measureCosts(runScanPass({ ...common, ...limits })))!.cpuNs).toBeGreaterThanOrEqual(
     5 * MS,
   );
-  const batches = { ...common, workload, clients: 1, expected: 30, batchSize: 10 };
-  expect(await measureCosts(runBatchPass(batches))).toMatchObject({ cpuNs: 3 * MS });
   expect(await measureCosts(runCompaction(common))).toMatchObject({ cpuNs: MS });
 });
 

@@ -11,7 +11,7 @@ import { DataDir } from "../../../bench/system/data-dir.ts";
 import { loadWorkloadFiles } from "../../../bench/system/workload-file.ts";
 import { createEngineTarget } from "../../../bench/targets/run-target.ts";
 import { WriteBatch } from "../../../engines/batch.ts";
-import type { Cursor, Engine, ScanOptions } from "../../../engines/engine.ts";
+import type { Cursor, Engine, ScanChunk, ScanOptions } from "../../../engines/engine.ts";
 import { systemClock } from "../../../engines/storage/machine.ts";
 import { OPS_PER_SEC } from "../../../reports/analysis/metrics.ts";
 import { findRowProblems } from "../../../reports/analysis/validity.ts";
@@ -119,6 +119,79 @@ const mix = (properties: Record<string, string>) => ({ name: "mix", properties }
 const CHURN = mix({ insertproportion: "0.2", deleteproportion: "0.2", scanproportion: "0.1" });
 const [READS, UPDATES, SCANS] = [{ name: "workloadc" }, { name: "workloada" }, bench("seekrandom")];
 const RANGES = { name: "workloade" };
+
+const FEED = { name: "feed" };
+const BATCHES = { ...mix({}), batch: 50, operations: 20_000 };
+
+function changeScanOptions(change: (options: ScanOptions) => ScanOptions): Fault {
+  return (engine) => ({ scan: (options = {}) => engine.scan(change(options)) });
+}
+
+function changeBatches(change: (writes: [Uint8Array, Uint8Array][]) => void): Fault {
+  return (engine) => ({
+    batch(given) {
+      const writes: [Uint8Array, Uint8Array][] = [];
+      given.forEach((key, value) => void writes.push([key, value!]));
+      change(writes);
+      const batch = new WriteBatch();
+      for (const [key, value] of writes) batch.put(key, value);
+      return engine.batch(batch);
+    },
+  });
+}
+
+describe("with batches, multi-gets and scan modes", () => {
+  const ignoreEnd = changeScanOptions(({ lt, ...others }) =>
+    others.reverse ? { lt: lt!, ...others } : others,
+  );
+  const ignoreStart = changeScanOptions(({ gte, ...others }) =>
+    others.reverse ? others : { gte: gte!, ...others },
+  );
+  const skipNewest: Fault = (engine) => ({
+    scan(options = {}) {
+      if (!options.reverse) return engine.scan(options);
+      const cursor = engine.scan({ ...options, limit: 1 });
+      const lt = Buffer.from((cursor.next() as ScanChunk).key(0));
+      cursor.close();
+      return engine.scan({ ...options, lt });
+    },
+  });
+  const dropLastKey: Fault = (engine) => ({
+    getMany: (keys) => (engine.getMany(keys) as (Uint8Array | undefined)[]).with(-1, undefined),
+  });
+  const PREFIXES = { ...mix({ scanproportion: "1", scanlength: "5" }), scanMode: "prefix+keys" };
+  const cases: [string, Partial<RunWorkload>, Fault, RegExp][] = [
+    ["drops the last write of a batch", BATCHES, changeBatches((all) => all.pop()), /a get/],
+    ["applies a batch backwards", BATCHES, changeBatches((all) => all.reverse()), /other contents/],
+    ["scans the wrong way", FEED, changeScanOptions((all) => ({ ...all, reverse: false })), /scan/],
+    [
+      "skips the newest record",
+      { ...FEED, records: 60_000 },
+      skipNewest,
+      /left out|different rows/,
+    ],
+    ["overruns a prefix backwards", FEED, ignoreStart, /beyond its end/],
+    ["overruns a prefix forwards", PREFIXES, ignoreEnd, /beyond its end/],
+    ["omits the last key of a multi-get", { ...mix({}), multiGet: 100 }, dropLastKey, /a getMany/],
+    [
+      "finds absent keys",
+      { ...mix({ skew: "0" }), misses: 0.5 },
+      (engine) => ({ get: (key) => engine.get(key.subarray(0, 16)) }),
+      /a key that does not exist/,
+    ],
+  ];
+
+  test.each(cases)("an engine that %s is unusable", async (_, workload, fault, example) => {
+    const { checks } = await measure(workload, { fault });
+    expect(checks?.results).toEqual({ verdict: "failed", reason: expect.stringMatching(example) });
+  });
+
+  test.each([...new Set(cases.map(([, workload]) => workload))])("%j passes", async (workload) => {
+    const row = await measure(workload, { clients: 4, engine: "lsm" });
+    expect(row.checks?.results).toEqual({ verdict: "passed" });
+    expect(findRowProblems(row, OPS_PER_SEC)).toEqual([]);
+  });
+});
 
 describe("an engine that is wrong in 5 % of one kind of operation is unusable", () => {
   const cases: [string, Partial<RunWorkload>, Fault, RegExp][] = [

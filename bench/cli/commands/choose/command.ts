@@ -16,6 +16,8 @@ Examples:
   $ ringbench choose --workload workloada --engines lsm,rocksdb --seconds 60
   $ ringbench choose --reads 95% --need "read p99 < 1 ms, memory < 500 MB" --json
   $ ringbench choose --reads 90% --rate 20k --clients 16
+  $ ringbench choose --inserts 50% --deletes 50% --batch 64 --key-shape rising --durability sync
+  $ ringbench choose --scans 80% --inserts 20% --scan-mode prefix+reverse --scan-length 10
   $ ringbench choose --value 400,4KiB --clients 1,16
   $ ringbench choose --engines "lsm,lsm compaction=tiered,rocksdb memtableBytes=64MiB"
   $ ringbench choose --engines lsm --try --reads 20% --data 100MB

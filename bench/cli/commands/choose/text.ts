@@ -15,6 +15,8 @@ import {
   quoteShellArg,
 } from "../../../../reports/format.ts";
 import type { Choice } from "../../../../reports/model/choice.ts";
+import { listAccessConditions } from "../../../../reports/stored/conditions.ts";
+import { explainCallSizes } from "../../../../reports/text/call-sizes.ts";
 import { toMargin } from "../../../../reports/text/choice-answer.ts";
 import { formatEngineLabel } from "../../../../reports/text/choice-sentences.ts";
 import { buildTuningTable, listTuningReasons } from "../../../../reports/text/choice-tunings.ts";
@@ -41,8 +43,10 @@ export function formatAnswer(
 ): TextLine[] {
   const name = formatQuestionName(answered.asked);
   const { choice, tuning } = answered;
+  const callSizes = explainCallSizes(answered.rows);
   const lines = [
     ...wrapText(describeConditions(answered), width, "  "),
+    ...(callSizes === undefined ? [] : [withStyle("dim", callSizes)]),
     ...(tuning === undefined
       ? [
           ...formatTunings(choice, width, isVerbose),
@@ -69,6 +73,7 @@ function describeConditions({ asked, rows, choice }: AnsweredQuestion): string {
   const meanValueBytes = readMedian(rows, { read: (row) => row.meanValueBytes });
   const parts = [
     formatTitle({ ...asked, ...(meanValueBytes && { meanValueBytes }) }),
+    ...listAccessConditions(asked.workload.conditions),
     formatCountWithNoun(run.load.clients, "client"),
     choice.ratePerSec && `${formatRate(choice.ratePerSec)} ops/s offered`,
     `durability ${run.durability}`,

@@ -1,0 +1,66 @@
+// Repeats scans of a run that had an end, went backwards or read only keys, and compares each with
+// a plain scan. Few of their rows are sampled keys, and a limit often ends them before their bound.
+
+import { isDeepStrictEqual } from "node:util";
+import type { Engine, ScanOptions } from "../../../engines/engine.ts";
+import { compareKeys, type KeySample } from "./key-sample.ts";
+import { ScanCheck } from "./scan-check.ts";
+
+/** A repeated scan has at most this many rows, which reach the end of a usual prefix. */
+const ROWS_MAX = 256;
+/** With large values it has fewer. */
+const BYTES_MAX = 4 << 20;
+const NO_BYTES = new Uint8Array(0);
+
+interface ScannedRow {
+  readonly key: Uint8Array;
+  readonly value: Uint8Array;
+}
+
+/** Call while no write is in progress. Rejects with the errors of the engine. */
+export async function checkRange(engine: Engine, sample: KeySample, scan: ScanOptions) {
+  const { limit = -1, reverse, keysOnly, lt } = scan;
+  for (const rowsMax of new Set([limit < 0 ? ROWS_MAX : Math.min(limit, ROWS_MAX), ROWS_MAX])) {
+    const options = { ...scan, limit: rowsMax };
+    const rows = await readRows(engine, options, new ScanCheck(sample, [], options));
+    if (rows === undefined || sample.example !== undefined) return;
+    const isComplete = rows.length < rowsMax;
+    if (reverse) rows.reverse();
+    const gte = (reverse && !isComplete ? rows[0]?.key : scan.gte) ?? NO_BYTES;
+    // One more row shows whether the scan has left out the last one before its bound.
+    const plain = await readRows(engine, {
+      gte,
+      limit: rows.length + (reverse || isComplete ? 1 : 0),
+    });
+    if (plain === undefined) return;
+    const expected = plain.filter(({ key }) => lt === undefined || compareKeys(key, lt) < 0);
+    const select = (all: ScannedRow[]) => (keysOnly ? all.map(({ key }) => key) : all);
+    if (isDeepStrictEqual(select(rows), select(expected))) continue;
+    const kind = reverse ? "reverse scan" : keysOnly ? "scan of keys" : "scan with an end";
+    sample.example ??= `a ${kind} and a plain scan of one range returned different rows`;
+  }
+}
+
+/** Resolves to undefined if the rows are too large to be kept. */
+async function readRows(engine: Engine, options: ScanOptions, check?: ScanCheck) {
+  const rows: ScannedRow[] = [];
+  let bytes = 0;
+  const cursor = engine.scan(options);
+  try {
+    // An engine that ignores the limit has failed the check by then.
+    while (rows.length <= options.limit!) {
+      const chunk = await cursor.next();
+      if (chunk === undefined) break;
+      check?.addChunk(chunk);
+      for (let i = 0; i < chunk.count; i++) {
+        const row = { key: new Uint8Array(chunk.key(i)), value: new Uint8Array(chunk.value(i)) };
+        bytes += row.value.length;
+        if (bytes > BYTES_MAX) return undefined;
+        rows.push(row);
+      }
+    }
+    return rows;
+  } finally {
+    await cursor.close();
+  }
+}

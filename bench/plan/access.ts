@@ -1,0 +1,76 @@
+// Plans the settings that change how operations reach a store (spec/access.ts), and refuses them
+// where they cannot apply. None is ever ignored for one store, which would then do other work.
+
+import type { Capabilities } from "../../engines/engine.ts";
+import { getDefaultCallSizes } from "../../workloads/db-bench/benchmarks.ts";
+import { TraceWorkload } from "../../workloads/patterns/trace.ts";
+import { StepWorkload } from "../../workloads/steps/step-workload.ts";
+import type { Workload } from "../../workloads/workload.ts";
+import { ACCESS_SETTING_NAMES, type AccessSetting } from "../spec/access.ts";
+import type { PlannedRun, RunAccess } from "./planned-run.ts";
+
+export interface AccessProblem {
+  readonly reason: string;
+  readonly at: AccessSetting | "name";
+  /** Present if another store may be able to run the workload. */
+  readonly missing?: string;
+}
+
+/** Returns the settings that are present. */
+export function pickAccess(settings: RunAccess): RunAccess {
+  const present = ACCESS_SETTING_NAMES.filter((name) => settings[name] !== undefined);
+  return Object.fromEntries(present.map((name) => [name, settings[name]]));
+}
+
+/** A run with a default must equal one without the setting, as in the plans of earlier releases. */
+export function omitDefaultAccess<Settings extends RunAccess>(name: string, settings: Settings) {
+  const defaults = {
+    ...getDefaultCallSizes(name),
+    misses: 0,
+    keyShape: "padded",
+    scanMode: "plain",
+  };
+  const isDefault = ([key, value]: [string, unknown]) => defaults[key as AccessSetting] === value;
+  return Object.fromEntries(
+    Object.entries(settings).filter((each) => !isDefault(each)),
+  ) as Settings;
+}
+
+/** Returns the name of a setting as users know it from the command line. */
+export function formatAccessFlag(name: AccessSetting): string {
+  return `--${name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`;
+}
+
+/** @param store the subject of the message, such as the name of the engine */
+export function findAccessProblem(
+  { target, workload: settings }: Pick<PlannedRun, "target" | "workload">,
+  workload: Workload,
+  supports: Pick<Capabilities, "atomicBatch">,
+  store: string,
+): AccessProblem | undefined {
+  const given = ACCESS_SETTING_NAMES.find((name) => settings[name] !== undefined);
+  const isOwn = workload instanceof TraceWorkload || workload instanceof StepWorkload;
+  if (isOwn && given !== undefined) {
+    const source = settings.trace ?? settings.name;
+    const reason = `${source} defines its own keys and calls; remove ${formatAccessFlag(given)}`;
+    return { reason, at: given };
+  }
+  const refuse = (setting: AccessSetting, missing: string): AccessProblem => {
+    const isGiven = settings[setting] !== undefined;
+    const cause = isGiven ? formatAccessFlag(setting) : settings.name;
+    const reason = `${cause} requires ${missing}, which ${store} does not support`;
+    return { reason, at: isGiven ? setting : "name", missing };
+  };
+  const { batch = 1, multiGet = 1, scanMode } = workload.access ?? {};
+  // Only an engine gets several keys in one call; other stores get one request per key.
+  const isEngine = target === "engine";
+  const isAtomic = isEngine && supports.atomicBatch;
+  // By default, fillbatch also runs on engines whose batches are not atomic.
+  if (batch > 1 && settings.batch !== undefined && !isAtomic)
+    return refuse("batch", "atomic batches");
+  if (multiGet > 1 && !isEngine) return refuse("multiGet", "reads of several keys");
+  if (scanMode !== undefined && !isEngine) {
+    return refuse("scanMode", "scans by prefix, in reverse or of keys only");
+  }
+  return undefined;
+}

@@ -1,0 +1,41 @@
+// Says what the numbers of a table count if a call had several keys, and which of the settings
+// for calls had no effect.
+
+import { formatCount } from "../format.ts";
+import type { Row } from "../model/result.ts";
+
+/** Returns a phrase such as "batches of 100"; empty if each call had one key. */
+function describeCallSizes({ write = 1, read = 1 }: Partial<Row["keysPerCall"]> = {}) {
+  const sizes = [
+    ...(write > 1 ? [`batches of ${formatCount(write)}`] : []),
+    ...(read > 1 ? [`multi-gets of ${formatCount(read)}`] : []),
+  ];
+  return sizes.join(" and ");
+}
+
+export function explainCallSizes(rows: readonly Row[]): string | undefined {
+  const sizes = new Set(rows.map(({ keysPerCall }) => describeCallSizes(keysPerCall)));
+  sizes.delete("");
+  if (sizes.size === 0) return undefined;
+  const subject = sizes.size === 1 ? [...sizes][0]! : "several keys in a call";
+  return `With ${subject}, rates count keys; latencies and shares count calls.`;
+}
+
+/** The operations to which each setting applies. */
+const SETTING_USES = [
+  { name: "batch", flag: "--batch", noun: "writes", operations: ["UPDATE", "INSERT", "DELETE"] },
+  { name: "multiGet", flag: "--multi-get", noun: "reads", operations: ["READ"] },
+  { name: "misses", flag: "--misses", noun: "reads", operations: ["READ"] },
+  { name: "scanMode", flag: "--scan-mode", noun: "scans", operations: ["SCAN"] },
+];
+
+/** A setting may suit only some workloads of a result, but one that suits none is a mistake. */
+export function warnOfUnusedSettings(rows: readonly Row[]): string[] {
+  const measured = rows.filter(({ operations }) => operations > 0);
+  return SETTING_USES.flatMap(({ name, flag, noun, operations }) => {
+    const given = measured.filter(({ conditions }) => conditions?.[name] !== undefined);
+    const names = given.flatMap(({ perOperation }) => perOperation.map((each) => each.operation));
+    if (given.length === 0 || names.some((each) => operations.includes(each))) return [];
+    return `${flag} had no effect, because it applies to ${noun}, and the workload has none.`;
+  });
+}
