@@ -5,7 +5,7 @@
 
 import { describeUnknownName } from "../../workloads/nearest.ts";
 import { mergeProperties } from "../../workloads/properties.ts";
-import { COUNT_UNITS, isNumberWithComma, parseQuantity } from "../system/quantity.ts";
+import { COUNT_UNITS, isNumberWithComma, parseQuantity, parseTime } from "../system/quantity.ts";
 import { UsageError } from "../system/usage.ts";
 import { redactCommand } from "../system/without-passwords.ts";
 import { explainIssues } from "./explain.ts";
@@ -322,8 +322,9 @@ function isInEffect({ path }: Setting, spec: Values, targets: readonly TargetKin
 
 /** Appends the unit that a legacy flag implied, if the text is a bare number. */
 function withUnit(text: string, unit: string | undefined): string {
+  const hasUnit = !Number.isNaN(parseTime(text));
   const value = parseQuantity(text, COUNT_UNITS);
-  return unit === undefined || Number.isNaN(value) ? text : `${value}${unit}`;
+  return unit === undefined || hasUnit || Number.isNaN(value) ? text : `${value}${unit}`;
 }
 
 function setPath(part: Record<string, unknown>, path: string, value: unknown): void {

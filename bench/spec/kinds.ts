@@ -9,7 +9,12 @@ import {
   COUNT_UNITS,
   explainSeparators,
   parseAmount,
+  parseCountText,
+  parsePerSecond,
   parseQuantity,
+  parseSize,
+  parseTime,
+  removeRateSuffix,
   TIME_UNITS,
   type Units,
 } from "../system/quantity.ts";
@@ -77,19 +82,22 @@ interface Range {
 /** An integer: 1000000, 1e6 or 1M. */
 export function count(range: Range) {
   const text = "an integer, such as 5000 or 1M";
-  return quantity({ units: COUNT_UNITS, text, example: "1M", isInteger: true, ...range });
+  const syntax = { units: COUNT_UNITS, parse: parseCountText };
+  return quantity({ ...syntax, text, example: "1M", isInteger: true, ...range });
 }
 
 /** Bytes: 1000 or 1KiB. */
 export function size(range: Range) {
   const text = "a size, such as 1000 or 1KiB";
-  return quantity({ units: BYTE_UNITS, text, example: "1KiB", isInteger: true, ...range });
+  const syntax = { units: BYTE_UNITS, parse: parseSize };
+  return quantity({ ...syntax, text, example: "1KiB", isInteger: true, ...range });
 }
 
 /** Operations per second, above 0. */
 export function rate() {
   const text = "a rate in operations per second, such as 5000 or 5k";
-  return quantity({ units: COUNT_UNITS, text, example: "5k", isInteger: false, min: 0.001 });
+  const syntax = { units: COUNT_UNITS, parse: parsePerSecond, removeSuffix: removeRateSuffix };
+  return quantity({ ...syntax, text, example: "5k", isInteger: false, min: 0.001 });
 }
 
 /** How many times as fast as it was recorded a trace is replayed. */
@@ -136,11 +144,16 @@ export function compressionRatio() {
 /** Milliseconds, written with a unit: 200ms, 5s, 2min, 1h. */
 export function duration(range: Range) {
   const text = "a duration with a unit, such as 200ms, 5s, 2min or 1h";
-  return quantity({ units: TIME_UNITS, text, example: "5s", isInteger: false, ...range });
+  const syntax = { units: TIME_UNITS, parse: parseTime };
+  return quantity({ ...syntax, text, example: "5s", isInteger: false, ...range });
 }
 
 interface Quantity extends Range {
   readonly units: Units;
+  /** Returns NaN for an invalid text. By default, the text is one number with one of `units`. */
+  readonly parse?: (text: string) => number;
+  /** Removes what may follow the number and its unit. */
+  readonly removeSuffix?: (text: string) => string;
   /** Description of valid values with examples. */
   readonly text: string;
   readonly example: string;
@@ -149,6 +162,8 @@ interface Quantity extends Range {
 
 function quantity({
   units,
+  parse = (input) => parseAmount(input, units),
+  removeSuffix = (input) => input,
   text,
   example,
   isInteger,
@@ -161,17 +176,15 @@ function quantity({
     ? z.union([z.number(), z.string()], expected)
     : z.string(expected);
   return given.meta({ examples: [example] }).transform((input, context) => {
-    const parse = unitless ? parseAmount : parseQuantity;
-    const value = typeof input === "number" ? input : parse(input, units);
+    const value = typeof input === "number" ? input : parse(input);
     const reject = (message: string) => {
       context.issues.push({ code: "custom", message, input });
       return z.NEVER;
     };
     const shown = typeof input === "number" ? String(input) : quoteInput(input);
     if (Number.isNaN(value) || (isInteger && !Number.isInteger(value))) {
-      return reject(
-        explainSeparators(String(input), units, isInteger) ?? `${shown} is not ${text}`,
-      );
+      const signs = explainSeparators(removeSuffix(String(input)), units, isInteger);
+      return reject(signs ?? `${shown} is not ${text}`);
     }
     if (value >= min && value <= max) return value;
     const unit = unitless ? "" : " ms";

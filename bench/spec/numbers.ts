@@ -1,5 +1,5 @@
 // Parses numbers as people type them: 1000000, 1_000_000, 1e6, 1M; bytes as 33554432, 32MiB, 32 MB;
-// times as 30, 30s, 2min; lists of indices as 0,3-7,12, or "none"; nodes by data centre as
+// times as 30, 30s, 2m30s; lists of indices as 0,3-7,12, or "none"; nodes by data centre as
 // eu:3,us:2.
 
 import { quoteInput } from "../../workloads/nearest.ts";
@@ -8,8 +8,13 @@ import {
   COUNT_UNITS,
   explainSeparators,
   isNumberWithComma,
-  parseAmount,
+  parseCountText,
+  parsePerSecond,
   parseQuantity,
+  parseSize,
+  parseTime,
+  parseTimeWithDefault,
+  removeRateSuffix,
   TIME_UNITS,
   type Units,
 } from "../system/quantity.ts";
@@ -29,12 +34,16 @@ export function parseValues(flag: string, text: string): string[] {
 
 /** Parses an integer. Throws UsageError if the text is not an integer or is out of range. */
 export function parseCount(flag: string, text: string, range: Range): number {
-  return validateNumber(flag, text, parseAmount(text, COUNT_UNITS), range, COUNT_UNITS);
+  return validateNumber(flag, text, parseCountText(text), range, COUNT_UNITS);
 }
 
 /** Parses a rate in operations per second, which may be fractional. */
 export function parseRate(flag: string, text: string, range: Range): number {
-  return validateNumber(flag, text, parseAmount(text, COUNT_UNITS), range);
+  const rate = parsePerSecond(text);
+  if (!Number.isNaN(rate)) return validateNumber(flag, text, rate, range);
+  const signs = explainSeparators(removeRateSuffix(text), COUNT_UNITS, false);
+  const problem = `${quoteInput(text)} is not a rate, such as 5000 or 5k/s`;
+  throw new UsageError(`${flag} ${signs ?? problem}`);
 }
 
 /** Parses a number that may be fractional, such as a ratio. Use `parseRate` for rates. */
@@ -43,12 +52,12 @@ export function parseNumber(flag: string, text: string, range: Range): number {
 }
 
 export function parseBytes(flag: string, text: string, range: Range): number {
-  return validateNumber(flag, text, parseAmount(text, BYTE_UNITS), range, BYTE_UNITS);
+  return validateNumber(flag, text, parseSize(text), range, BYTE_UNITS);
 }
 
 /** Parses a duration. Both the result and `range` are in milliseconds. */
 export function parseDuration(flag: string, text: string, range: Range): number {
-  const valueMs = parseQuantity(text, TIME_UNITS);
+  const valueMs = parseTime(text);
   if (!Number.isNaN(valueMs)) return validateNumber(flag, text, valueMs, range);
   const problem = `${quoteInput(text)} is not a duration with a unit, such as 200ms, 5s or 2min`;
   throw new UsageError(`${flag} ${explainSeparators(text, TIME_UNITS, false) ?? problem}`);
@@ -64,10 +73,7 @@ export function parseTimeIn(
   text: string,
   range: Range,
 ): number {
-  const unitMs = TIME_UNITS[unit];
-  // A bare number may have a count suffix: 1k means 1,000 of `unit`.
-  const counts = Object.entries(COUNT_UNITS).map(([name, n]) => [name, n * unitMs]);
-  const value = parseQuantity(text, { ...Object.fromEntries(counts), ...TIME_UNITS }) / unitMs;
+  const value = parseTimeWithDefault(text, unit);
   if (!Number.isNaN(value)) return validateNumber(flag, text, value, range);
   const problem = `${quoteInput(text)} is not a duration, such as 5, 5${unit} or 1h`;
   throw new UsageError(`${flag} ${explainSeparators(text, TIME_UNITS, false) ?? problem}`);

@@ -2,7 +2,7 @@
 
 import { quoteInput } from "../../../workloads/nearest.ts";
 import type { Deadline } from "../../run/deadline.ts";
-import { parseQuantity, TIME_UNITS } from "../../system/quantity.ts";
+import { parseTime } from "../../system/quantity.ts";
 import { UsageError } from "../../system/usage.ts";
 
 /** The bounds of the fraction of a comparison's time that loading must leave for trials. */
@@ -24,7 +24,7 @@ const SECONDS = { min: 1, max: 7 * 86_400 };
 
 /** Requires a unit, since 5 could mean seconds or minutes. Throws UsageError. */
 export function parseDeadlineSeconds(text: string): number {
-  const seconds = parseQuantity(text, TIME_UNITS) / 1000;
+  const seconds = parseTime(text) / 1000;
   if (seconds >= SECONDS.min && seconds <= SECONDS.max) return seconds;
   throw new UsageError(
     `--deadline ${quoteInput(text)} is not a duration from 1s to 168h; write it with a unit, ` +

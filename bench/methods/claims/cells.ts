@@ -4,7 +4,7 @@
 import type { Row } from "../../../reports/model/result.ts";
 import { getKeyEngine } from "../../../reports/stored/store-keys.ts";
 import { describeUnknownName } from "../../../workloads/nearest.ts";
-import { BYTE_UNITS, parseQuantity, TIME_UNITS } from "../../system/quantity.ts";
+import { parsePerSecond, parseSize, parseTime } from "../../system/quantity.ts";
 
 type Value = string | number;
 
@@ -137,7 +137,9 @@ function resolveNamedValue(given: string, text: string, cells: readonly Cell[]):
   const name = resolveSettingName(given, cells);
   if (typeof name !== "string") return name.error;
   const values = new Set(cells.flatMap(({ settings }) => settings.get(name) ?? []));
-  const value = [...values].find((each) => matchesValue(each, text));
+  const value =
+    [...values].find((each) => matchesValue(each, text)) ??
+    [...values].find((each) => Number(each) === parsePerSecond(text));
   if (value !== undefined) return { name, value };
   const engine = name === "engine" ? resolveEngineFile(text, cells) : undefined;
   return engine ?? describeUnknownName(`value of ${given}`, text, [...values].map(String).sort());
@@ -176,7 +178,9 @@ function matchesValue(value: Value, text: string): boolean {
   if (normalize(String(value)) === normalize(text)) return true;
   const number = Number(value);
   if (Number.isNaN(number)) return false;
-  return [BYTE_UNITS, TIME_UNITS].some((units) => parseQuantity(text, units) === number);
+  // The kind of the setting is unknown here, so 1M must not match the 60,000 ms of a minute.
+  const sizeBytes = parseSize(text);
+  return number === (Number.isNaN(sizeBytes) ? parseTime(text) : sizeBytes);
 }
 
 export function matchesSelectors({ settings }: Cell, selectors: readonly Selector[]): boolean {

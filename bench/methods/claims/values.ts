@@ -6,13 +6,15 @@ import {
   COUNT_UNITS,
   explainSeparators,
   parseAmount,
-  parseQuantity,
+  parsePerSecond,
+  parseTime,
+  removeRateSuffix,
   type Units,
 } from "../../system/quantity.ts";
 
 const UNITS: Readonly<Record<MetricUnit, Units>> = {
   "ops/s": COUNT_UNITS,
-  ns: { ns: 1, us: 1e3, µs: 1e3, ms: 1e6, s: 1e9, min: 60e9 },
+  ns: { ns: 1, us: 1e3, µs: 1e3, ms: 1e6, s: 1e9, min: 60e9, h: 3600e9 },
   bytes: BYTE_UNITS,
   share: { "": 1 },
   times: { "": 1, x: 1 },
@@ -32,15 +34,21 @@ export function parseMetricValue(
   unitAdvice = "",
 ): number | string {
   const isPercent = unit === "share" && text.endsWith("%");
-  // Accept both the Greek letter mu and the micro sign.
-  const plain = text.replace(isPercent ? /\s*%$/ : /\s*(?:ops)?\/s$/, "").replace("μ", "µ");
-  // Latencies often have three decimals, which must not be rejected as a thousands separator.
-  const value = unit === "ns" ? parseQuantity(plain, UNITS.ns) : parseAmount(plain, UNITS[unit]);
+  const plain = text.replace(isPercent ? /\s*%$/ : /\s*(?:ops)?\/s$/, "");
+  const value = parseInUnit(plain, unit);
   if (!Number.isNaN(value)) return isPercent ? value / 100 : value;
   const known = unit === "share" ? "%" : Object.keys(UNITS[unit]).filter(Boolean).join(", ");
-  const separatorError = explainSeparators(plain, UNITS[unit], false);
+  const separatorError = explainSeparators(removeRateSuffix(plain), UNITS[unit], false);
   const advice = `the supported units are ${known}${unitAdvice}`;
   return separatorError ?? `${text} is not a valid value for ${name}; ${advice}`;
+}
+
+/** A size is not rounded here, because a mean such as the bytes per operation has fractions. */
+function parseInUnit(text: string, unit: MetricUnit): number {
+  // Latencies often have three decimals, which must not be rejected as a thousands separator.
+  if (unit === "ns") return parseTime(text, UNITS.ns);
+  const isRate = unit === "ops/s" || unit === "bytes/s";
+  return isRate ? parsePerSecond(text, UNITS[unit]) : parseAmount(text, UNITS[unit]);
 }
 
 /** Returns a warning for a limit such as `staleReads < 1`, whose author probably means 1 %. */

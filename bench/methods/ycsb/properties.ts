@@ -11,6 +11,7 @@ import {
 } from "../../../workloads/ycsb/core-settings.ts";
 import { findPreset, PRESETS, toPresetOverrides } from "../../../workloads/ycsb/presets.ts";
 import { readInput } from "../../system/input-file.ts";
+import { parseCountText, parsePerSecond } from "../../system/quantity.ts";
 import { UsageError } from "../../system/usage.ts";
 import { RUN_SETTINGS, type YcsbSpec } from "./spec.ts";
 
@@ -21,6 +22,12 @@ export type ExplainProperty = (property: string) => string | undefined;
 export function readPropertyTexts({ preset, P: files }: YcsbSpec): string[] {
   const lines = preset === undefined ? [] : toPresetOverrides(findPreset(preset));
   return [lines.join("\n"), ...files.map(readPropertyFile)];
+}
+
+/** YCSB's properties have no units. An invalid text is kept, for the error of its property. */
+function toDigits(text: string, parse: (text: string) => number): string {
+  const value = parse(text);
+  return Number.isNaN(value) ? text : String(Number(value.toPrecision(15)));
 }
 
 /**
@@ -34,8 +41,10 @@ export function resolveSpecProperties(
   explain: ExplainProperty,
 ): ResolvedProperties {
   const overrides = [...spec.p];
-  if (spec.threads !== undefined) overrides.push(`threadcount=${spec.threads}`);
-  if (spec.target !== undefined) overrides.push(`target=${spec.target}`);
+  if (spec.threads !== undefined) {
+    overrides.push(`threadcount=${toDigits(spec.threads, parseCountText)}`);
+  }
+  if (spec.target !== undefined) overrides.push(`target=${toDigits(spec.target, parsePerSecond)}`);
   if (spec.compressionRatio !== undefined) {
     overrides.push(`ringbench.compressionratio=${readCompressionRatio(spec)}`);
   }

@@ -47,8 +47,8 @@ test.each<[string[], string]>([
     "2:39: expected a duration with a unit, such as 200ms, 5s, 2min or 1h",
   ],
   [
-    [WORKLOAD_A, "cluster: {wan: 40sec}"],
-    '2:16: "40sec" is not a duration with a unit, such as 200ms, 5s, 2min or 1h',
+    [WORKLOAD_A, "cluster: {wan: 40secz}"],
+    '2:16: "40secz" is not a duration with a unit, such as 200ms, 5s, 2min or 1h',
   ],
   [
     ["workload: {name: workloada, value: 1KiBB}"],

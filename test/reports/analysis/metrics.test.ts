@@ -73,7 +73,11 @@ describe("the table of metrics", () => {
     ["50k/s", "ops", 50e3],
     ["1 MiB", "memory", 2 ** 20],
     ["2 %", "staleReads", 0.02],
-    ["5", "p99", "5 is not a valid value for p99; the supported units are ns, us, µs, ms, s, min"],
+    [
+      "5",
+      "p99",
+      "5 is not a valid value for p99; the supported units are ns, us, µs, ms, s, min, h",
+    ],
   ])("parses %s as a value of %s", (text, name, value) => {
     expect(parseMetricValue(text, findMetric(name)!)).toBe(value);
   });

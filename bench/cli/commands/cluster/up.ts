@@ -21,6 +21,7 @@ import {
   parseCount,
   parseDataCentres,
   parseDuration,
+ parseRate,
   parseTimeIn,
 } from "../../../spec/numbers.ts";
 import { ActivityReader } from "../../../stores/activity-channel.ts";
@@ -314,7 +315,7 @@ function parseAutoscale({ autoscale, nodeRequests }: UpFlags) {
     min: parseCount("the minimum of --autoscale", min, range),
     max: parseCount("the maximum of --autoscale", max, range),
   };
-  const requestsPerSecond = parseCount("--node-requests", nodeRequests, { min: 1 });
+  const requestsPerSecond = parseRate("--node-requests", nodeRequests, { min: 1 });
   const times = { intervalMs: 1000, smoothingMs: 5000, coolDownMs: 15_000 };
   return { autoscale: { ...limits, requestsPerSecond, ...times } };
 }

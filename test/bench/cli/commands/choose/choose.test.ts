@@ -121,7 +121,7 @@ test.each([
   ["--need cheap", "expected one of operations, read p99"],
   ["--skew steep", '--skew "steep"; expected zipfian, uniform, latest, or an exponent'],
   ["--deadline 5", "write it with a unit, such as 90s, 5min or 1h"],
-  ["--deadline 5m", '--deadline "5m" is not a duration'],
+  ["--deadline 5m30", '--deadline "5m30" is not a duration'],
   ["--deadline 0s", "from 1s to 168h"],
   ["--deadline 1min,2min", "is not a duration"],
   ["--ttl 1h", "no engine expires keys; model expiry as deletes"],
