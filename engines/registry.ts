@@ -17,6 +17,7 @@ import {
   importUserModule,
   isInstalledPackage,
   isLibrary,
+  normaliseModuleName,
   toAbsoluteSpecifier,
 } from "./user-module.ts";
 
@@ -46,6 +47,12 @@ export function isBuiltInEngine(name: string): boolean {
   return Object.hasOwn(BUILT_IN_ENGINES, name) || isBuiltInDriver(name);
 }
 
+/** Returns `rocksdb` for `RocksDB`. Paths and the names of users' packages are unchanged. */
+export function normaliseEngineName(specifier: string): string {
+  const name = normaliseModuleName(specifier, listBuiltInEngines());
+  return isBuiltInEngine(name) ? name : specifier;
+}
+
 /** A user's package wins, because releases without drivers loaded it under that name. */
 export function isBuiltInDriver(name: string): name is DriverName {
   return isDriverName(name) && !isInstalledPackage(name);
@@ -60,18 +67,17 @@ export function isDriverEngine(name: string): boolean {
  * Loads the module of an engine: one of `engineNames()`; a driver that `ringbench drivers build`
  * has built; a path (`./mine.ts`, `./mine.so`, `/abs/mine.js`, a `file:` URL), relative to the
  * working directory; or a package that is installed there. A user's module exports an EngineModule
- * as `default` or as `engine`.
+ * as `default` or as `engine`. Built-in names may be in any letter case.
  *
  * Throws ENGINE_UNKNOWN when the name is unknown, or the module exports no EngineModule; and
  * ENGINE_UNAVAILABLE when the module fails to load, or the driver is not built. Pass the error's
  * `cause` to `findErrorPosition` for the source location.
  */
 export async function loadEngine(nameOrPathOrPackage: string): Promise<EngineModule> {
-  const builtIn = Object.hasOwn(BUILT_IN_ENGINES, nameOrPathOrPackage)
-    ? BUILT_IN_ENGINES[nameOrPathOrPackage]
-    : undefined;
-  if (builtIn !== undefined) return loadBuiltIn(nameOrPathOrPackage, builtIn);
-  if (isBuiltInDriver(nameOrPathOrPackage)) return loadBuiltInDriver(nameOrPathOrPackage);
+  const name = normaliseEngineName(nameOrPathOrPackage);
+  const builtIn = Object.hasOwn(BUILT_IN_ENGINES, name) ? BUILT_IN_ENGINES[name] : undefined;
+  if (builtIn !== undefined) return loadBuiltIn(name, builtIn);
+  if (isBuiltInDriver(name)) return loadBuiltInDriver(name);
   if (isLibrary(nameOrPathOrPackage)) return loadLibrary(nameOrPathOrPackage);
   const exports = await importUserModule(nameOrPathOrPackage, (cause, message) => {
     if (/\.(?:c|cc|cpp|cxx|h|go|rs)$/.test(nameOrPathOrPackage)) {

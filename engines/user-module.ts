@@ -78,13 +78,31 @@ export function isInstalledPackage(name: string): boolean {
   return resolveModule(name) !== undefined;
 }
 
+/**
+ * Returns the built-in name that `specifier` spells in another letter case. Returns `specifier` if
+ * there is none, or if the user has installed a package with exactly this name.
+ *
+ * @param builtInNames in lower case
+ */
+export function normaliseModuleName(specifier: string, builtInNames: readonly string[]): string {
+  const name = specifier.toLowerCase();
+  if (name === specifier || !builtInNames.includes(name)) return specifier;
+  // Resolving is not enough: where file names ignore case, LMDB resolves to the package lmdb.
+  const folders = createLocalRequire().resolve.paths(specifier) ?? [];
+  const isListed = (folder: string) => nodeFileSystem.listSync(folder).includes(specifier);
+  return isInstalledPackage(specifier) && folders.some(isListed) ? specifier : name;
+}
+
+function createLocalRequire(): NodeJS.Require {
+  return createRequire(path.join(process.cwd(), "package.json"));
+}
+
 /** The URL to import; undefined when the specifier is neither a path nor an installed package. */
 function resolveModule(specifier: string): string | undefined {
   if (specifier.startsWith("file:")) return specifier;
   if (isPath(specifier)) return pathToFileURL(path.resolve(specifier)).href;
   try {
-    const fromHere = createRequire(path.join(process.cwd(), "package.json"));
-    return pathToFileURL(fromHere.resolve(specifier)).href;
+    return pathToFileURL(createLocalRequire().resolve(specifier)).href;
   } catch {
     return undefined;
   }

@@ -1,9 +1,15 @@
-// Suggests the closest valid name for a mistyped one.
+// Finds a valid name in any letter case, and suggests the closest one for a mistyped name.
 
 /** Quotes user input on one line, truncated to 60 characters. */
 export function quoteInput(text: string): string {
   const shortened = text.length > 60 ? `${text.slice(0, 57)}...` : text;
   return JSON.stringify(shortened);
+}
+
+/** Returns the name that differs from `text` at most in letter case, or else `text`. */
+export function normaliseName(text: string, names: readonly string[]): string {
+  if (names.includes(text)) return text;
+  return names.find((name) => name.toLowerCase() === text.toLowerCase()) ?? text;
 }
 
 /** Up to this many candidates are listed when none is similar. */

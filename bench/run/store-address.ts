@@ -9,7 +9,7 @@ import type { PartSettings } from "../spec/table.ts";
 import { createServedModule, VALUE_BYTES_MAX } from "../stores/served/measured-store.ts";
 import { claimSpace, type ServedKind } from "../stores/served/served-store.ts";
 import { parseStoreAddress } from "../stores/served/store-kinds.ts";
-import { parseChoice, UsageError } from "../system/usage.ts";
+import { parseExactChoice, UsageError } from "../system/usage.ts";
 import { redactPasswords } from "../system/without-passwords.ts";
 import type { KeptStore } from "../targets/run-target.ts";
 import type { HostContext } from "./context.ts";
@@ -103,12 +103,12 @@ export function describeDurabilityMismatch(
 
 function resolveLevels({ reads, writes }: StoreAddressFlags, kind: ServedKind) {
   return {
-    read: parseChoice(
+    read: parseExactChoice(
       `read consistency level for ${kind.name}`,
       reads ?? kind.reads[0]!,
       kind.reads,
     ),
-    write: parseChoice(
+    write: parseExactChoice(
       `write consistency level for ${kind.name}`,
       writes ?? kind.writes[0]!,
       kind.writes,

@@ -11,9 +11,8 @@ import { loadFfi } from "../../engines/storage/c-library.ts";
 import { isInstalledPackage } from "../../engines/user-module.ts";
 import { joinWithConjunction } from "../../reports/format.ts";
 import { UsageError } from "../system/usage.ts";
+import { NATIVE } from "./engine-list.ts";
 import type { Spec } from "./fields.ts";
-
-const NATIVE = "native";
 
 /** Lists the drivers that are built, and that this Node can load. */
 function listUsableDrivers(): DriverName[] {

@@ -4,7 +4,7 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
-import { isBuiltInEngine } from "../../engines/registry.ts";
+import { isBuiltInEngine, normaliseEngineName } from "../../engines/registry.ts";
 import { isPath } from "../../engines/user-module.ts";
 import {
   BYTE_UNITS,
@@ -13,8 +13,11 @@ import {
   parseEngineSetting,
 } from "../system/quantity.ts";
 import type { WarningSink } from "../system/usage.ts";
-import { parseChoice, parseList, UsageError } from "../system/usage.ts";
+import { parseExactChoice, parseList, UsageError } from "../system/usage.ts";
 import { parseValues } from "./numbers.ts";
+
+/** In `--engines`, this name stands for all drivers that are built. */
+export const NATIVE = "native";
 
 export interface SkippedEngine {
   readonly engine: string;
@@ -214,14 +217,15 @@ function parseSettingValues(
   return hasText && !isBuiltIn ? [text] : values;
 }
 
-export function findSelectedEngine(name: string, engines: readonly string[]): string {
+export function findSelectedEngine(given: string, engines: readonly string[]): string {
+  const name = normaliseEngineName(given);
   if (!engines.includes(name) && isBuiltInEngine(name)) {
     throw new UsageError(
       `--setting refers to ${name}, which is not in this run; the selected engines are ` +
         `${engines.join(", ")}`,
     );
   }
-  return parseChoice("engine", name, engines);
+  return parseExactChoice("engine", name, engines);
 }
 
 /** Sorts and deduplicates the core counts. Throws UsageError if a count exceeds `clients`. */

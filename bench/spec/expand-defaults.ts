@@ -8,7 +8,7 @@ import { hasEffect } from "./unused-settings.ts";
 type Raw = Readonly<Record<string, unknown>>;
 
 /** For each group, the setting that a bare string stands for, as in `consistency: QUORUM`. */
-const SHORTHAND_KEYS: Readonly<Record<string, string>> = {
+export const SHORTHAND_KEYS: Readonly<Record<string, string>> = {
   engine: "name",
   store: "address",
   rival: "command",

@@ -8,6 +8,7 @@ import { expandDefaults } from "./expand-defaults.ts";
 import { ExperimentError, type Path, type Position } from "./experiment-error.ts";
 import { explainIssues, type SettingProblem } from "./explain.ts";
 import { fileSchema, SAVED_COMMANDS } from "./file.ts";
+import { normaliseExperiment } from "./names.ts";
 import { type PartSettings, partSchema } from "./table.ts";
 import type { TargetKind } from "./targets.ts";
 import { findUnusedSettings, hasEffect } from "./unused-settings.ts";
@@ -72,7 +73,8 @@ export function parseExperiment(text: string, store?: string, costs: CostOptions
     const message = "the file contains no settings; start with `workload: workloada`";
     throw new ExperimentError([{ position: source.findPosition([]), message }]);
   }
-  const file = fileSchema.safeParse(source.data, { reportInput: true });
+  const normalised = normaliseExperiment(source.data);
+  const file = fileSchema.safeParse(normalised, { reportInput: true });
   if (!file.success) {
     throw createExperimentError(source, explainIssues(file.error.issues));
   }
@@ -85,7 +87,7 @@ export function parseExperiment(text: string, store?: string, costs: CostOptions
     split: _split,
     parts: named,
     ...common
-  } = source.data as RawSettings;
+  } = normalised;
   const applyOverrides = (data: RawSettings) =>
     store === undefined ? withCosts(costs, data) : withStore(store, data);
   const parts =

@@ -3,7 +3,7 @@
 import { z } from "zod";
 import { choice, duration, factor, name, settings } from "./kinds.ts";
 
-const FAULTS = [
+export const TIMELINE_FAULTS = [
   ...(["kill", "restart", "pause", "partition", "slow", "dc-loss"] as const),
   ...(["disk-loss", "join", "leave", "promote", "command"] as const),
 ] as const;
@@ -24,7 +24,7 @@ const command = z
   );
 
 const fault = settings({
-  kind: choice("fault", FAULTS),
+  kind: choice("fault", TIMELINE_FAULTS),
   of: z
     .union([name, z.array(name).min(1)], "expected a name such as n2, or a list of names")
     .transform((given) => (Array.isArray(given) ? given : [given]))

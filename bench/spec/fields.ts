@@ -9,6 +9,7 @@ import { COUNT_UNITS, isNumberWithComma, parseQuantity, parseTime } from "../sys
 import { UsageError } from "../system/usage.ts";
 import { redactCommand } from "../system/without-passwords.ts";
 import { explainIssues } from "./explain.ts";
+import { normaliseFlag } from "./names.ts";
 import { parseValues } from "./numbers.ts";
 import type { Setting } from "./setting.ts";
 import { COMMAND_SETTINGS, type CommandSettings, commandSettingsSchema } from "./table.ts";
@@ -27,6 +28,8 @@ export interface Field {
   /** The description in the help. */
   readonly text: string;
   readonly default?: string;
+  /** The fixed names among its values, which are accepted in any letter case. */
+  readonly choices?: readonly string[];
   /** Whether the flag may be repeated to collect several values. The default is then empty. */
   readonly isRepeatable?: true;
   /** Whether the help omits it. */
@@ -130,7 +133,7 @@ export class SpecFields {
         );
       }
       const parsed = value === undefined ? undefined : parseValue(field, value);
-      return parsed === undefined ? [] : [[name, parsed]];
+      return parsed === undefined ? [] : [[name, normaliseField(field, parsed)]];
     });
     return Object.fromEntries(entries);
   }
@@ -243,6 +246,14 @@ export function getSpecName(field: Pick<Field, "flag">): string {
   return getFlagName(field).replace(/-(\w)/g, (_, letter: string) => letter.toUpperCase());
 }
 
+/** Rewrites the built-in names in the value of a field to their canonical letter case. */
+export function normaliseField(field: Field, value: Spec[string]): Spec[string] {
+  if (typeof value === "boolean") return value;
+  const choices = field.flag.endsWith("<on|off>") ? ["on", "off"] : field.choices;
+  const normalise = (text: string) => normaliseFlag(getFlagName(field), text, choices);
+  return typeof value === "string" ? normalise(value) : value.map(normalise);
+}
+
 /**
  * Converts a value passed to the library to flag text; undefined for a boolean flag that is off.
  */
@@ -290,7 +301,7 @@ export function toFileValue(values: readonly string[], isRepeatable: boolean): F
 }
 
 function declareSetting(setting: Setting, override: Override): Field[] {
-  const { older = [] } = setting;
+  const { older = [], choices } = setting;
   const flag = setting.flag!;
   const shown = override.defaultDescription ?? override.default ?? setting.default;
   const [value = ""] = /<.*>/.exec(flag) ?? [];
@@ -298,7 +309,7 @@ function declareSetting(setting: Setting, override: Override): Field[] {
   const summary = sentence!.replace(/^[A-Z](?=[a-z])/, (letter) => letter.toLowerCase());
   const text = shown === undefined ? summary : `${summary} (default: ${shown})`;
   return [
-    { flag, text, ...(value === "<name=value>" && { isRepeatable: true }) },
+    { flag, text, choices, ...(value === "<name=value>" && { isRepeatable: true }) },
     ...older.map((each) => ({ flag: `${each} ${value}`, text: "", isHidden: true as const })),
   ];
 }

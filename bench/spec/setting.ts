@@ -26,6 +26,8 @@ export interface Setting extends SettingInfo {
   readonly isGroup: boolean;
   /** The default value, in file syntax. */
   readonly value?: unknown;
+  /** The fixed names among its valid values. */
+  readonly choices: readonly string[];
 }
 
 const SETTING_INFO = z.registry<SettingInfo & Pick<Setting, "value">>();
@@ -52,6 +54,14 @@ function formatDefault(schema: z.ZodType): string | undefined {
   return typeof value === "number" ? formatCount(value) : String(value);
 }
 
+function listChoices(schema: z.core.$ZodType): string[] {
+  if (schema instanceof z.ZodEnum) return schema.options.map(String);
+  if (schema instanceof z.ZodUnion) return schema.options.flatMap(listChoices);
+  if (schema instanceof z.ZodPipe) return listChoices(schema.in);
+  const isWrapper = schema instanceof z.ZodPrefault || schema instanceof z.ZodExactOptional;
+  return isWrapper ? listChoices(schema.unwrap()) : [];
+}
+
 type Shape = Readonly<Record<string, z.ZodType>>;
 
 /** @param groups the schemas of those entries of `part` that are groups of settings */
@@ -67,8 +77,11 @@ export function describeSettings(
     );
     const children = members.map(([key, member]) => {
       const { targets = own.targets, ...info } = SETTING_INFO.get(member)!;
-      return { ...info, ...(targets && { targets }), path: `${name}.${key}`, isGroup: false };
+      const path = `${name}.${key}`;
+      const choices = listChoices(member);
+      return { ...info, ...(targets && { targets }), path, isGroup: false, choices };
     });
-    return [{ ...own, path: name, isGroup: children.length > 0 }, ...children];
+    const choices = listChoices(schema);
+    return [{ ...own, path: name, isGroup: children.length > 0, choices }, ...children];
   });
 }

@@ -40,13 +40,15 @@ export interface WorkloadSource {
   readonly warnings: readonly string[];
 }
 
-const NAMES: readonly string[] = [...new Set([...WORKLOAD_NAMES, ...DB_BENCHMARK_NAMES])];
+export const BUILT_IN_WORKLOADS: readonly string[] = [
+  ...new Set([...WORKLOAD_NAMES, ...DB_BENCHMARK_NAMES]),
+];
 /** A larger file without the extension of a script can only be a trace. */
 const INSPECTED_BYTES_MAX = 2 ** 20;
 
 /** Never throws, and never executes the file. An unknown name has the kind `name`. */
 export function findWorkloadKind(given: string): WorkloadKind {
-  if (NAMES.includes(given)) return "name";
+  if (BUILT_IN_WORKLOADS.includes(given)) return "name";
   if (/\.[cm]?[jt]s$/.test(given)) return "code";
   // Node also imports a script without an extension.
   const mayBeCode = isWorkloadFile(given) && path.extname(given) === "";
@@ -96,14 +98,18 @@ export function parseWorkloadFlag(given: string, overrides: readonly string[]): 
   if (given === TRACE.name) {
     throw new UsageError("--workload takes the trace itself, such as --workload monitor.log");
   }
-  if (source.kind === "name" && !NAMES.includes(given)) {
+  if (source.kind === "name" && !BUILT_IN_WORKLOADS.includes(given)) {
     const files = "the path of a YCSB file, workload file, trace or model is also accepted";
-    throw new UsageError(`${describeUnknownName("workload", given, NAMES)} (${files})`);
+    throw new UsageError(
+      `${describeUnknownName("workload", given, BUILT_IN_WORKLOADS)} (${files})`,
+    );
   }
   if (source.kind === "name" || fs.existsSync(given)) return source;
   // A command copied from YCSB's documentation refers to a file in YCSB's own folder.
   const name = path.basename(given);
-  const hint = NAMES.includes(name) ? `; for the built-in workload, use --workload ${name}` : "";
+  const hint = BUILT_IN_WORKLOADS.includes(name)
+    ? `; for the built-in workload, use --workload ${name}`
+    : "";
   throw new UsageError(`--workload: cannot read ${given}: no such file${hint}`);
 }
 
@@ -115,7 +121,7 @@ export function explainWorkloadArgument(given: string, command: string): string 
   const kind = findWorkloadKind(given);
   const text = readSmallFile(given);
   const isWorkload = {
-    name: NAMES.includes(given) && given !== TRACE.name && text === "",
+    name: BUILT_IN_WORKLOADS.includes(given) && given !== TRACE.name && text === "",
     code: /\bexports?\b/.test(text),
     ycsb: /^\s*(workload|recordcount|\w+proportion)\s*=/m.test(text),
     trace: /\.(csv|log)(\.\w+)?$/.test(given) && fs.existsSync(given),

@@ -1,7 +1,7 @@
 // Exit codes and usage errors. A usage error is one line that states the problem and suggests valid
 // choices.
 
-import { describeUnknownName, quoteInput } from "../../workloads/nearest.ts";
+import { describeUnknownName, normaliseName, quoteInput } from "../../workloads/nearest.ts";
 
 /** Exit codes, shared by all commands. */
 export const Exit = {
@@ -42,11 +42,20 @@ export class UsageError extends Error {
  */
 const LISTED_MAX = 10;
 
+/** Like `parseExactChoice`, but accepts any letter case. Returns the choice as it is listed. */
+export function parseChoice<T extends string>(
+  label: string,
+  given: string,
+  choices: readonly T[],
+): T {
+  return parseExactChoice(label, normaliseName(given, choices), choices);
+}
+
 /**
  * Returns `given` if it is a valid choice. Otherwise throws UsageError, listing all choices or
- * suggesting the closest.
+ * suggesting the closest. Use it for names that users define, whose letter case matters.
  */
-export function parseChoice<T extends string>(
+export function parseExactChoice<T extends string>(
   label: string,
   given: string,
   choices: readonly T[],

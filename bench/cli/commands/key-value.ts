@@ -24,7 +24,7 @@ import type {
 import { readClientCredentials } from "../../run/credentials.ts";
 import { parseCount } from "../../spec/numbers.ts";
 import { createRuntimeWithoutNetwork } from "../../stores/real-runtime.ts";
-import { Exit, parseChoice, UsageError } from "../../system/usage.ts";
+import { Exit, parseChoice, parseExactChoice, UsageError } from "../../system/usage.ts";
 import type { CliContext } from "../context.ts";
 import { connectToCluster } from "../flags/cluster-connection.ts";
 import { getOutputWidth, printLines } from "../terminal/print-lines.ts";
@@ -211,14 +211,14 @@ async function withClient<T>(
   try {
     const { client, keyspaces } = connection;
     const names = keyspaces.map((each) => each.name);
-    const keyspace = parseChoice("keyspace", flags.keyspace ?? names[0]!, names);
+    const keyspace = parseExactChoice("keyspace", flags.keyspace ?? names[0]!, names);
     const { conflicts } = keyspaces.find((each) => each.name === keyspace)!;
     const isLinearizable = conflicts === "linearizable";
     const { consistency } = flags;
     const options =
       consistency === undefined
         ? {}
-        : { consistency: { level: parseChoice("level", consistency.toUpperCase(), LEVELS) } };
+        : { consistency: { level: parseChoice("level", consistency, LEVELS) } };
     return await run({ client, keyspace, options, isLinearizable });
   } finally {
     connection.close();

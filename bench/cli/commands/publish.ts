@@ -26,7 +26,7 @@ import { type CodeFlags, listCodePaths, requireCode, selectCode } from "../../pu
 import { createInvalidResultError, Site } from "../../publish/site.ts";
 import { findResultGaps } from "../../publish/validate-result.ts";
 import { checkFolder, resolveResultFile } from "../../system/folders.ts";
-import { Exit, parseChoice, parseList, UsageError } from "../../system/usage.ts";
+import { Exit, parseExactChoice, parseList, UsageError } from "../../system/usage.ts";
 import type { CliContext } from "../context.ts";
 import { ProgressDisplay } from "../terminal/progress-display.ts";
 
@@ -275,7 +275,7 @@ function acceptResults(
   };
   const ownStores = flags.makerOf === undefined ? [] : parseList("--maker-of", flags.makerOf);
   for (const store of ownStores)
-    parseChoice("store", store, [...new Set(contributions.flatMap(listStores))]);
+    parseExactChoice("store", store, [...new Set(contributions.flatMap(listStores))]);
   return contributions.map((contribution) => {
     const { file, result } = contribution;
     const address = getResultAddress(result);
@@ -328,7 +328,7 @@ function resolveNoticeTarget(
   given: string,
   replacement: AddedResult | undefined,
 ): string {
-  const address = parseChoice("result", path.parse(given).name, site.listAddresses());
+  const address = parseExactChoice("result", path.parse(given).name, site.listAddresses());
   const notices = site.readNotices();
   if (notices.has(address))
     throw new UsageError(`${address} has already been corrected or withdrawn`);

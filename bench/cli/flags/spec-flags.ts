@@ -2,7 +2,7 @@
 // into a spec.
 
 import { type Command, Option } from "commander";
-import { type Field, getSpecName, type Spec } from "../../spec/fields.ts";
+import { type Field, getSpecName, normaliseField, type Spec } from "../../spec/fields.ts";
 
 export const DRY_RUN = ["--dry-run", "print the plan and an estimate of its duration"] as const;
 export const KEEP = [
@@ -36,5 +36,9 @@ export function readSpec(command: Command, fields: readonly Field[]): Spec {
   const given = Object.keys(command.opts()).filter((name) => {
     return names.includes(name) && command.getOptionValueSource(name) === "cli";
   });
-  return Object.fromEntries(given.map((name) => [name, command.getOptionValue(name)]));
+  const entries = given.map((name) => {
+    const field = fields[names.indexOf(name)]!;
+    return [name, normaliseField(field, command.getOptionValue(name))];
+  });
+  return Object.fromEntries(entries);
 }

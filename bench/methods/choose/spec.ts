@@ -41,6 +41,7 @@ const OWN_FIELDS: readonly Field[] = [
   {
     flag: "--skew <n>",
     text: "uniform, latest, or a Zipf exponent (default: zipfian, which is 0.99)",
+    choices: ["zipfian", "uniform", "latest"],
   },
   { flag: "--like <workload>", text: "start from a YCSB mix: workloada to workloadf" },
   { flag: "--trace <file>", text: "replay your own traffic: CSV, Redis MONITOR or a model" },

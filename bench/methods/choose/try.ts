@@ -55,8 +55,9 @@ export async function findProfiles(
   }
   const names = [...new Set(tunable.flatMap(({ declared }) => declared.map(({ name }) => name)))];
   const requested =
-    spec.profiles === undefined ? undefined : parseList("--profiles", spec.profiles);
-  for (const each of requested ?? []) parseChoice("profile", each, names);
+    spec.profiles === undefined
+      ? undefined
+      : parseList("--profiles", spec.profiles).map((each) => parseChoice("profile", each, names));
   const profiles = tunable.flatMap(({ base, module }) => {
     return selectProfiles(base, module, cacheBytes, requested);
   });

@@ -41,7 +41,12 @@ export const SUITE_FIELDS: readonly Field[] = [
     default: "hashlog,lsm,memory,leveldb,rocksdb,lmdb,sqlite",
   },
   WORKLOAD,
-  { flag: "--suite <name>", text: [...SUITE_NAMES, FAULTS].join(", "), default: "db_bench" },
+  {
+    flag: "--suite <name>",
+    text: [...SUITE_NAMES, FAULTS].join(", "),
+    default: "db_bench",
+    choices: [...SUITE_NAMES, FAULTS],
+  },
   { flag: "--benchmarks <name,...>", text: "benchmarks or workload files (default: the suite's)" },
 ];
 
@@ -61,6 +66,7 @@ export const DETAIL_FIELDS: readonly Field[] = [
   {
     flag: "--db-bench-cache <size,...>",
     text: "db_bench's cache sizes: same (as --cache), default (its own) or bytes (default: same)",
+    choices: ["same", "default"],
   },
   {
     flag: "--rival <command>",

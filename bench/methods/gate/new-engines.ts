@@ -13,7 +13,7 @@ import { spawnSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
-import { isBuiltInEngine } from "../../../engines/registry.ts";
+import { isBuiltInEngine, normaliseEngineName } from "../../../engines/registry.ts";
 import { runChild } from "./child.ts";
 import { GateError, UNKNOWN_ENGINE } from "./gate-error.ts";
 
@@ -61,7 +61,9 @@ function listMeasuredNames(args: readonly string[]): readonly string[] {
   if (args[0] === "run") return args.slice(1).filter((arg) => /\.[a-z]\w*$/i.test(arg));
   const list = args[findEngineListIndex(args)] ?? "";
   const names = list.replace("--engines=", "").split(",");
-  return names.map((name) => name.trim()).filter((name) => !isBuiltInEngine(name));
+  return names
+    .map((name) => normaliseEngineName(name.trim()))
+    .filter((name) => !isBuiltInEngine(name));
 }
 
 /**

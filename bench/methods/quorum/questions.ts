@@ -303,7 +303,7 @@ function parseLoss(
       `--survive accepts one loss at a time, got "${survive}"; use ${separate.join(" ")}`,
     );
   }
-  const [, kind, digits] = /^(nodes|dc)=(\d+)$/.exec(survive) ?? [];
+  const [, kind, digits] = /^(nodes|dc)=(\d+)$/.exec(survive.toLowerCase()) ?? [];
   const count = Number(digits);
   const counts = Object.values(replicas);
   const totalReplicas = sumCentreCounts(replicas);

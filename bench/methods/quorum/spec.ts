@@ -33,6 +33,7 @@ export const QUORUM_FIELDS = new SpecFields(
       flag: "--target <target>",
       text: "sim (virtual time), process, processes, HOST:PORT,..., or cassandra://HOST:PORT",
       default: "sim",
+      choices: ["sim", "process", "processes"],
     },
     {
       flag: "--latency <name|file>",
@@ -46,7 +47,12 @@ export const QUORUM_FIELDS = new SpecFields(
       text: "engine of the nodes, or a list",
       default: "memory",
     },
-    { flag: "--conflicts <mode>", text: "lww, dvv or vector-clock", default: "lww" },
+    {
+      flag: "--conflicts <mode>",
+      text: "lww, dvv or vector-clock",
+      default: "lww",
+      choices: ["lww", "dvv", "vector-clock", "linearizable"],
+    },
     { flag: "--p99 <ms>", text: "limit for the 99th percentile of reads and writes" },
     { flag: "--read-p99 <ms>", text: "the same limit, for reads only" },
     { flag: "--write-p99 <ms>", text: "the same limit, for writes only" },

@@ -9,7 +9,7 @@ import { checkNodeEngine } from "../../../../cluster/node-engine.ts";
 import type { LoopbackServer } from "../../../../cluster/server/routes.ts";
 import { WAN_MS_MAX } from "../../../../cluster/transport/wan.ts";
 import { DURABILITIES } from "../../../../engines/engine.ts";
-import { loadEngine } from "../../../../engines/registry.ts";
+import { loadEngine, normaliseEngineName } from "../../../../engines/registry.ts";
 import type { FolderLock } from "../../../../engines/storage/filesystem.ts";
 import { MARKER_NAME } from "../../../../engines/storage/folder.ts";
 import { quoteShellArg } from "../../../../reports/format.ts";
@@ -21,7 +21,7 @@ import {
   parseCount,
   parseDataCentres,
   parseDuration,
- parseRate,
+  parseRate,
   parseTimeIn,
 } from "../../../spec/numbers.ts";
 import { ActivityReader } from "../../../stores/activity-channel.ts";
@@ -148,7 +148,7 @@ function parseClusterLayout(flags: UpFlags): ProcessClusterLayout {
   const conflicts = parseChoice("value of --conflicts", flags.conflicts, CONFLICTS);
   return {
     cluster: "ringbench",
-    engine: flags.engine,
+    engine: normaliseEngineName(flags.engine),
     cacheBytes: parseBytes("--cache-bytes", flags.cacheBytes, { min: 0 }),
     ...(flags.nodeCacheBytes !== undefined && {
       nodeCacheBytes: parseBytes("--node-cache-bytes", flags.nodeCacheBytes, { min: 0 }),

@@ -8,7 +8,7 @@ import {
   superviseConformance,
 } from "../../../../engines/conformance/supervisor.ts";
 import { EngineError } from "../../../../engines/errors.ts";
-import { isDriverEngine, loadEngine } from "../../../../engines/registry.ts";
+import { isDriverEngine, loadEngine, normaliseEngineName } from "../../../../engines/registry.ts";
 import {
   formatCommand,
   formatCount,
@@ -69,7 +69,7 @@ export function createConformCommand(context: CliContext, done: (exit: Exit) => 
     .action(async (module: string | undefined, flags: ConformFlags) => {
       if (module === undefined)
         throw new UsageError("conform requires <module>, the engine or policy to test");
-      done(await conform(context, module, flags));
+      done(await conform(context, normaliseEngineName(module), flags));
     });
 }
 

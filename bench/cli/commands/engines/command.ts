@@ -14,9 +14,9 @@ import { printResult } from "../../terminal/print-result.ts";
 import { checkFaultFlags, defineEnginesFlags, type EnginesFlags } from "./flags.ts";
 
 export function createEnginesCommand(context: CliContext, done: (exit: Exit) => void): Command {
-  return defineEnginesFlags().action(async (flags: EnginesFlags, command: Command) => {
+  return defineEnginesFlags().action(async (_flags: EnginesFlags, command: Command) => {
     const spec = readSpec(command, ENGINES_FIELDS.all);
-    if (flags.suite === FAULTS) {
+    if (spec.suite === FAULTS) {
       checkFaultFlags(command);
       const { runFaultSuite } = await import("./fault-suite.ts");
       done(await runFaultSuite(context, command, spec));

@@ -214,8 +214,12 @@ export function addGateOutputFlags(command: Command): Command {
 }
 
 /** Checks the flag before a long measurement. */
-export function checkFailOn({ failOn }: OutputFlags): void {
-  parseChoice("verdict for --fail-on", failOn, FAIL_ON_VERDICTS);
+export function checkFailOn(flags: OutputFlags): void {
+  parseFailOn(flags);
+}
+
+function parseFailOn({ failOn }: OutputFlags): string {
+  return parseChoice("verdict for --fail-on", failOn, FAIL_ON_VERDICTS);
 }
 
 /**
@@ -232,7 +236,8 @@ export function reportGateEvaluation(
   const document = { ...toGateDocument(evaluation), ...more };
   context.out(flags.json === true ? `${JSON.stringify(document)}\n` : formatGateText(evaluation));
   appendSummary(flags, formatGateMarkdown(evaluation));
-  const isStrict = flags.failOn === "inconclusive";
+  const failOn = parseFailOn(flags);
+  const isStrict = failOn === "inconclusive";
   if (flags.junit !== undefined) saveFile(flags.junit, formatGateJunit(evaluation, isStrict));
   const { head } = evaluation;
   if (flags.bencherJson !== undefined) saveFile(flags.bencherJson, formatBencherJson(head));
@@ -243,7 +248,7 @@ export function reportGateEvaluation(
   writeGithubVerdict(evaluation.verdict);
   const isOpen = evaluation.verdict !== "regressed" && document.inconclusive.length > 0;
   if (isStrict && isOpen) return Exit.inconclusive;
-  const isPassed = evaluation.verdict === "insufficient" && flags.failOn === "regressed";
+  const isPassed = evaluation.verdict === "insufficient" && failOn === "regressed";
   return isPassed ? Exit.ok : EXIT_CODES[evaluation.verdict];
 }
 

@@ -50,8 +50,10 @@ export function createRepairCommand(context: CliContext, done: (exit: Exit) => v
     .action(async (dir: string | undefined, flags: RepairFlags) => {
       if (dir === undefined) throw new UsageError("repair requires <dir>, a data folder");
       if (flags.out === undefined) throw new UsageError("repair requires --out, a new folder");
-      if (flags.engine !== undefined) parseChoice("engine for repair", flags.engine, ENGINES);
-      done(await repair(context, dir, flags.out, flags));
+      const named = flags.engine !== undefined && {
+        engine: parseChoice("engine for repair", flags.engine, ENGINES),
+      };
+      done(await repair(context, dir, flags.out, { ...flags, ...named }));
     });
 }
 

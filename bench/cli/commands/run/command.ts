@@ -38,6 +38,7 @@ import {
   readExperiment,
 } from "../../../spec/experiment-input.ts";
 import { SpecFields, WITH_CODE } from "../../../spec/fields.ts";
+import { normaliseCosts } from "../../../spec/names.ts";
 import { type Exit, UsageError } from "../../../system/usage.ts";
 import { guardCommandOutputs } from "../../command-outputs.ts";
 import { listRunEntries } from "../../command-paths.ts";
@@ -276,7 +277,7 @@ async function loadExperiment(file: string, flags: RunFlags, earlier: EarlierRes
   const experiment = await readExperiment(file, {
     ...(flags.repeat === undefined ? {} : { repeat }),
     store: flags.store,
-    costs: flags.costs,
+    costs: flags.costs && normaliseCosts(flags.costs),
     defaultCosts: findFormerCosts({ earlier, out: flags.out }),
     ...(earlier && { text: await restoreExperiment(earlier) }),
   });

@@ -15,6 +15,7 @@ import type { ChangedDefaults } from "../../../plan/engine-defaults.ts";
 import { listSettingCode, listUserCode } from "../../../plan/user-code.ts";
 import { isLocalStoreName } from "../../../run/started-servers.ts";
 import { parseVariant, SETTING_PATTERN } from "../../../spec/engine-list.ts";
+import { normaliseFlag } from "../../../spec/names.ts";
 import { findWorkloadKind } from "../../../spec/workload-source.ts";
 import { YamlSource } from "../../../spec/yaml-source.ts";
 import { UsageError } from "../../../system/usage.ts";
@@ -152,7 +153,9 @@ function refusePrograms(
   { allowCode, allowCommands }: Permissions,
 ): void {
   if (allowCode !== true) {
-    const variants = splitLists(engines, engine).map(parseVariant);
+    const variants = splitLists(engines, engine).map((entry) => {
+      return parseVariant(normaliseFlag("engines", entry));
+    });
     const code = variants.flatMap((each) => listUserCode(each.engine, each.settings));
     const listNames = (list: unknown) => splitLists(list).map((name) => name.trim());
     const files = [
@@ -169,7 +172,8 @@ function refusePrograms(
 
 /** Lists the user-supplied modules that `--setting` refers to. */
 function findSettingModules(setting: unknown): string[] {
-  const texts = [setting ?? []].flat().map(String);
+  // The command will read LSM.compaction as lsm.compaction, and load its module.
+  const texts = [setting ?? []].flat().map((text) => normaliseFlag("setting", String(text)));
   return texts.flatMap((text) => {
     const [, engine, name, values] = SETTING_PATTERN.exec(text) ?? [];
     return engine === undefined ? [] : listSettingCode(engine, { [name!]: splitLists(values) });
