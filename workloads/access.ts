@@ -29,7 +29,7 @@ export interface AccessOptions {
 export const SCAN_MODE_PARTS = ["prefix", "reverse", "keys"] as const;
 
 /** In a workload with prefixes, they are the first bytes of a key. */
-export const PREFIX_BYTES = 4;
+const PREFIX_BYTES = 4;
 
 /** How often each kind of operation is drawn. The weights need not add up to 1. */
 export type KindWeights = readonly { readonly value: OperationKind; readonly weight: number }[];
@@ -70,7 +70,7 @@ export function planAccess(
   const { read, update, insert, scan, readModifyWrite, delete: remove } = OperationKind;
   if ((options.batch ?? 1) > 1 && sumWeights(readModifyWrite) > 0) {
     const problem = `${name} has read-modify-writes, which a batch cannot hold`;
-    throw createSettingError("batch", `${problem}; remove batch, or use another workload`);
+    throw createSettingError("batch", `${problem}; remove --batch, or use another workload`);
   }
   const reads = sumWeights(read);
   const writes = sumWeights(update, insert, remove);

@@ -159,7 +159,7 @@ function createYcsbWorkload(name: string, options: WorkloadOptions): CoreWorkloa
     ...given.map(([property, value]) => `${property}=${value}`),
   ];
   if ((options.keyShape ?? "padded") !== "padded") {
-    const fix = "remove the key shape, or use the workload mix";
+    const fix = "remove --key-shape, or use the workload mix";
     throw createSettingError("keyShape", `${name} has YCSB's own keys; ${fix}`);
   }
   return new CoreWorkload(resolveProperties([], overrides), { ...options, name });

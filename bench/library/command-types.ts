@@ -31,9 +31,7 @@ export interface ChooseSpec {
   readonly trace?: OneOrMore<string | number> | undefined;
   /** --data <bytes>: total size of keys and values (default: 256MB) */
   readonly data?: OneOrMore<string | number> | undefined;
-  /**
-   * --need <limit,...>: limits to meet, such as "read p99 < 1 ms, memory < 500 MB" (default: none)
-   */
+  /** --need <limit,...>: limits, such as "read p99 < 1 ms" (default: none) */
   readonly need?: OneOrMore<string | number> | undefined;
   /** --scale-to <bytes>: scale the data down to this size, and --memory in proportion */
   readonly scaleTo?: OneOrMore<string | number> | undefined;
@@ -91,6 +89,22 @@ export interface ChooseSpec {
    * (incompressible) (default: 0.5)
    */
   readonly compressionRatio?: OneOrMore<string | number> | undefined;
+  /** --batch <n>: keys that each write commits atomically (default: 1) */
+  readonly batch?: OneOrMore<string | number> | undefined;
+  /** --multi-get <n>: keys that each read gets in one call (default: 1) */
+  readonly multiGet?: OneOrMore<string | number> | undefined;
+  /** --misses <share>: share of the keys of reads that do not exist, such as 90% (default: 0%) */
+  readonly misses?: OneOrMore<string | number> | undefined;
+  /**
+   * --key-shape <shape>: keys are padded numbers, random like hashes, or rising like timestamps:
+   * padded, random, rising (default: padded)
+   */
+  readonly keyShape?: OneOrMore<string | number> | undefined;
+  /**
+   * --scan-mode <mode>: scans stay within a prefix, go backwards, or read only keys: prefix,
+   * reverse, keys, or several, such as prefix+reverse (default: plain)
+   */
+  readonly scanMode?: OneOrMore<string | number> | undefined;
   /**
    * --property <name=value>: workload properties, using YCSB's names, or the parameters of a
    * workload file
@@ -203,6 +217,22 @@ export interface QuorumSpec {
    * (incompressible) (default: 0.5; YCSB workloads use YCSB's random bytes)
    */
   readonly compressionRatio?: OneOrMore<string | number> | undefined;
+  /** --batch <n>: keys that each write commits atomically (default: 1) */
+  readonly batch?: OneOrMore<string | number> | undefined;
+  /** --multi-get <n>: keys that each read gets in one call (default: 1) */
+  readonly multiGet?: OneOrMore<string | number> | undefined;
+  /** --misses <share>: share of the keys of reads that do not exist, such as 90% (default: 0%) */
+  readonly misses?: OneOrMore<string | number> | undefined;
+  /**
+   * --key-shape <shape>: keys are padded numbers, random like hashes, or rising like timestamps:
+   * padded, random, rising (default: padded)
+   */
+  readonly keyShape?: OneOrMore<string | number> | undefined;
+  /**
+   * --scan-mode <mode>: scans stay within a prefix, go backwards, or read only keys: prefix,
+   * reverse, keys, or several, such as prefix+reverse (default: plain)
+   */
+  readonly scanMode?: OneOrMore<string | number> | undefined;
   /**
    * --property <name=value>: workload properties, using YCSB's names, or the parameters of a
    * workload file

@@ -253,6 +253,28 @@ interface WorkloadSettings {
    */
   readonly compressionRatio?: OneOrMore<number | string> | undefined;
   /**
+   * Keys that each write commits atomically. Shares and latencies count calls; rates and
+   * `operations` count keys. Requires a single engine. Default: 1.
+   */
+  readonly batch?: OneOrMore<number | string> | undefined;
+  /**
+   * Keys that each read gets in one call. They count as in a batch. Needs a single engine.
+   * Default: 1.
+   */
+  readonly multiGet?: OneOrMore<number | string> | undefined;
+  /** Share of the keys of reads that do not exist, such as 90%. Default: 0%. */
+  readonly misses?: OneOrMore<number | string> | undefined;
+  /**
+   * Keys are padded numbers, random like hashes, or rising like timestamps: padded, random,
+   * rising. YCSB, traces and workload files have their own keys. Default: padded.
+   */
+  readonly keyShape?: OneOrMore<"padded" | "random" | "rising"> | undefined;
+  /**
+   * Scans stay within a prefix, go backwards, or read only keys: prefix, reverse, keys, or
+   * several, such as prefix+reverse. Requires a single engine. Default: plain.
+   */
+  readonly scanMode?: OneOrMore<string> | undefined;
+  /**
    * CSV, Redis MONITOR output or model that the trace workload replays (docs/guides/traces.md).
    * The entire file is replayed unless `operations` or `time` sets a limit.
    */

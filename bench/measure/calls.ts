@@ -7,7 +7,7 @@ import type { RunOptions, RunOutcome } from "./phase.ts";
 type Amounts = Pick<RunOptions, "workload" | "operations" | "warmupOperations" | "offer">;
 
 /** Returns the number of calls that is expected to have so many keys. */
-export function countCalls({ access }: Workload, keys: number): number {
+function countCalls({ access }: Workload, keys: number): number {
   // The tolerance keeps a rounding error in the mean from adding a call.
   return Math.max(0, Math.ceil(keys / (access?.keysPerCall ?? 1) - 1e-9));
 }

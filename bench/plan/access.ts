@@ -6,8 +6,17 @@ import { getDefaultCallSizes } from "../../workloads/db-bench/benchmarks.ts";
 import { TraceWorkload } from "../../workloads/patterns/trace.ts";
 import { StepWorkload } from "../../workloads/steps/step-workload.ts";
 import type { Workload } from "../../workloads/workload.ts";
-import { ACCESS_SETTING_NAMES, type AccessSetting } from "../spec/access.ts";
-import type { PlannedRun, RunAccess } from "./planned-run.ts";
+import type { PlannedRun, RunAccess, RunWorkload } from "./planned-run.ts";
+
+type AccessSetting = keyof RunAccess;
+
+export const ACCESS_SETTING_NAMES: readonly AccessSetting[] = [
+  "batch",
+  "multiGet",
+  "misses",
+  "keyShape",
+  "scanMode",
+];
 
 export interface AccessProblem {
   readonly reason: string;
@@ -41,19 +50,29 @@ export function formatAccessFlag(name: AccessSetting): string {
   return `--${name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`;
 }
 
+type WorkloadSettings = RunAccess & Pick<RunWorkload, "name" | "trace">;
+
+/** Refuses any of the settings for a trace or a workload file. */
+export function findOwnCallsProblem(settings: WorkloadSettings): AccessProblem | undefined {
+  const given = ACCESS_SETTING_NAMES.find((name) => settings[name] !== undefined);
+  if (given === undefined) return undefined;
+  const source = settings.trace ?? settings.name;
+  const reason = `${source} defines its own keys and calls; remove ${formatAccessFlag(given)}`;
+  return { reason, at: given };
+}
+
 /** @param store the subject of the message, such as the name of the engine */
 export function findAccessProblem(
-  { target, workload: settings }: Pick<PlannedRun, "target" | "workload">,
+  {
+    target,
+    workload: settings,
+  }: Pick<PlannedRun, "target"> & { readonly workload: WorkloadSettings },
   workload: Workload,
   supports: Pick<Capabilities, "atomicBatch">,
   store: string,
 ): AccessProblem | undefined {
-  const given = ACCESS_SETTING_NAMES.find((name) => settings[name] !== undefined);
-  const isOwn = workload instanceof TraceWorkload || workload instanceof StepWorkload;
-  if (isOwn && given !== undefined) {
-    const source = settings.trace ?? settings.name;
-    const reason = `${source} defines its own keys and calls; remove ${formatAccessFlag(given)}`;
-    return { reason, at: given };
+  if (workload instanceof TraceWorkload || workload instanceof StepWorkload) {
+    return findOwnCallsProblem(settings);
   }
   const refuse = (setting: AccessSetting, missing: string): AccessProblem => {
     const isGiven = settings[setting] !== undefined;

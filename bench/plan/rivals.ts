@@ -4,12 +4,11 @@
 import { isDbBenchmark } from "../../workloads/db-bench/benchmarks.ts";
 import { PACING_ADVICE } from "../db-bench/pacing.ts";
 import { DB_BENCH, findDbBench, findRival, readDbBenchCacheBytes } from "../db-bench/program.ts";
-import { ACCESS_SETTING_NAMES } from "../spec/access.ts";
 import type { SkippedEngine } from "../spec/engine-list.ts";
 import { parseBytes } from "../spec/numbers.ts";
 import type { PartSettings } from "../spec/table.ts";
 import { UsageError } from "../system/usage.ts";
-import { formatAccessFlag } from "./access.ts";
+import { ACCESS_SETTING_NAMES, formatAccessFlag } from "./access.ts";
 import type { RunSettings } from "./combinations.ts";
 import type { PlannedRival } from "./planned-run.ts";
 import type { Incompatibility } from "./settings-validator.ts";

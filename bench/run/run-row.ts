@@ -1,7 +1,7 @@
 import type { Engine, EngineStats } from "../../engines/engine.ts";
 import { isBuiltInEngine } from "../../engines/registry.ts";
 import type { Row, Staleness } from "../../reports/model/result.ts";
-import { createNote, type Note } from "../../reports/model/row-notes.ts";
+import { createNote, type Note, type RowNote } from "../../reports/model/row-notes.ts";
 import { formatRowFault } from "../../reports/stored/conditions.ts";
 import { isSteadyWorkload } from "../../workloads/catalogue.ts";
 import { DbBenchWorkload } from "../../workloads/db-bench/db-bench-workload.ts";
@@ -71,10 +71,7 @@ export function buildRunRow(
   const valueBytes = isTrace || hasOwnSizes ? context.workload.recordBytesMax : workload.valueBytes;
   const { module, durability = run.durability } = context.target;
   const notes = [...(module.notes ?? []), ...(run.notes ?? []), ...context.storeNotes];
-  if (workload.dbBench !== undefined) notes.push(...listFoundKeyNotes(context.workload, outcome));
-  if (context.workload instanceof TraceWorkload)
-    notes.push(...context.workload.notes.map((text) => createNote("workload", text)));
-  notes.push(...warnOfPadding(run, context.workload));
+  notes.push(...listWorkloadNotes(context, outcome));
   if (unread > 0) notes.push(`${unread} keys could not be read after the run`);
   if (isCheckOmitted(context)) notes.push(UNCHECKED_NOTE);
   if (run.waitForCompactions) notes.push(...listWaitNotes(store as Engine, metadata.statsBefore));
@@ -125,6 +122,15 @@ export function buildRunRow(
   } as Row;
   const isModelled = run.waitForCompactions === true && run.engine === "lsm";
   return isModelled ? { ...full, model: predictTree(full, isUniform(run)) } : full;
+}
+
+function listWorkloadNotes({ run, workload }: RowContext, outcome: MeasuredOutcome): RowNote[] {
+  const own = workload instanceof TraceWorkload ? workload.notes : [];
+  return [
+    ...(run.workload.dbBench === undefined ? [] : listFoundKeyNotes(workload, outcome)),
+    ...own.map((text) => createNote("workload", text)),
+    ...warnOfPadding(run, workload),
+  ];
 }
 
 /** See `Row.sharedData` for these workloads. */

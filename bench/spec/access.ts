@@ -49,7 +49,7 @@ export const ACCESS_SETTINGS = {
   }),
   multiGet: setting(oneOrMore(count(KEYS_PER_CALL)).exactOptional(), {
     flag: "--multi-get <n>",
-    text: "Keys that each read gets in one call. They count as in a batch. Requires a single engine.",
+    text: "Keys that each read gets in one call. They count as in a batch. Needs a single engine.",
     default: "1",
   }),
   misses: setting(oneOrMore(share).exactOptional(), {
@@ -73,11 +73,7 @@ export const ACCESS_SETTINGS = {
   }),
 };
 
-export type AccessSetting = keyof typeof ACCESS_SETTINGS;
-
-export const ACCESS_SETTING_NAMES = Object.keys(ACCESS_SETTINGS) as readonly AccessSetting[];
-
 /** Removes the flags from a command that runs only YCSB's workloads, as YCSB does. */
 export const WITHOUT_ACCESS_SETTINGS = Object.fromEntries(
-  ACCESS_SETTING_NAMES.map((name) => [`workload.${name}`, false as const]),
+  Object.keys(ACCESS_SETTINGS).map((name) => [`workload.${name}`, false as const]),
 );

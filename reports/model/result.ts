@@ -23,6 +23,7 @@ import {
 } from "./document.ts";
 import { driverOverheadSchema } from "./driver-overhead.ts";
 import { explanationSchema } from "./explanation.ts";
+import { faultSchema } from "./fault.ts";
 import { latencySchema, loopSchema } from "./loop.ts";
 import { protocolSchema } from "./protocol.ts";
 import { quorumAdviceSchema } from "./quorum-advice.ts";
@@ -149,18 +150,6 @@ export const costsSchema = z.object({
   deviceSource: z.string().optional(),
   /** Bytes of keys and values written during the measured phase, if the engine counts them. */
   userBytesWritten: z.number().nonnegative().optional(),
-});
-
-/** A fault that was injected into a cluster. */
-const faultSchema = z.object({
-  /** kill, restart, pause, partition, slow, dc-loss, disk-loss, join, leave, promote, command. */
-  kind: z.string(),
-  /** Offset from the start of the row, in milliseconds. */
-  atMs: z.number(),
-  /** Duration in milliseconds; absent when the fault lasted to the end of the run. */
-  forMs: z.number().optional(),
-  /** The affected nodes or data centres. For `command`, the command line without passwords. */
-  of: z.array(z.string()),
 });
 
 /** The measurements of one run of one benchmark on one engine. */

@@ -60,7 +60,7 @@ export const DB_BENCHMARK_NAMES = [
 export type DbBenchmarkName = (typeof DB_BENCHMARK_NAMES)[number];
 
 /** Number of puts in a batch of `fillbatch`. */
-export const DB_BENCH_BATCH_SIZE = 1000;
+const DB_BENCH_BATCH_SIZE = 1000;
 
 /** Returns the keys in a call of a benchmark, unless they are specified. */
 export function getDefaultCallSizes(name: string): { batch: number; multiGet: number } {

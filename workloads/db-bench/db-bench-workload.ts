@@ -145,7 +145,7 @@ export class DbBenchWorkload implements Workload {
     return Math.max(0, Math.ceil((this.loadedCount - index) / count));
   }
 
-  /** Inserts every record once. Only rising keys come in order, in which some stores load faster. */
+  /** Inserts every record once. Only rising keys come in order, which some stores load faster. */
   loadClient(index: number, count: number): WorkloadClient {
     const permutation = this.keyShape === "rising" ? undefined : new Permutation(this.recordCount);
     const { values } = this;

@@ -5,6 +5,7 @@ import path from "node:path";
 import { LOGGED_VALUE_BYTES_MAX } from "../../../engines/storage/record.ts";
 import { LEFT_OUT_SHARE_MAX } from "../../../reports/analysis/left-out.ts";
 import { formatBytes } from "../../../reports/format.ts";
+import { listAccessConditions } from "../../../reports/stored/conditions.ts";
 import { namePipedTrace } from "../../../reports/text/trace-name.ts";
 import { DEFAULT_COMPRESSION_RATIO } from "../../../workloads/buffers.ts";
 import { YCSB_THETA } from "../../../workloads/generators/zipfian.ts";
@@ -33,7 +34,14 @@ import { type ComparedEngine, listComparedEngines } from "./experiment.ts";
 import { type SizedQuestion, scaleQuestion } from "./limits.ts";
 import { parseRequirements } from "./requirements.ts";
 import { CHOOSE_FIELDS, type ChooseSpec } from "./spec.ts";
-import { createSample, hasWrites, measureLoad, selectWorkload, toRepeatable } from "./workload.ts";
+import {
+  checkAccess,
+  createSample,
+  hasWrites,
+  measureLoad,
+  selectWorkload,
+  toRepeatable,
+} from "./workload.ts";
 
 /** Fields that apply to all questions, and are not expanded even if they contain commas. */
 const UNEXPANDED_FIELDS: ReadonlySet<string> = new Set([
@@ -72,6 +80,7 @@ export function listQuestions(given: Spec, dataParent: string): Question[] {
     const question = { ...settings, factors, ambiguities: [...explainBareOnes(spec), ...limits] };
     checkTryOptions(spec, question);
     checkRateOptions(spec, question);
+    checkAccess(question, source);
     const { scaleTo } = spec;
     return scaleTo === undefined
       ? question
@@ -429,7 +438,10 @@ export function formatTitle(question: QuestionSettings): string {
     workload,
     meanValueBytes: valueBytes = workload.valueBytes,
   } = question;
-  return `${traffic.text}, ${formatBytes(dataBytes)} in values of ${formatBytes(valueBytes)}`;
+  const data = `${formatBytes(dataBytes)} in values of ${formatBytes(valueBytes)}`;
+  return [traffic.text, data, ...listAccessConditions(workload.conditions)]
+    .filter(Boolean)
+    .join(", ");
 }
 
 /** Returns the user's settings, for display in the report. */

@@ -9,6 +9,7 @@ import type { OperationTrace } from "../../../workloads/traces/operation-trace.t
 import { OperationKind, type Workload } from "../../../workloads/workload.ts";
 import { makeWorkload } from "../../measure/shared-workload.ts";
 import { newOperation } from "../../measure/target.ts";
+import { findAccessProblem, findOwnCallsProblem } from "../../plan/access.ts";
 import type { WorkloadSource } from "../../spec/workload-source.ts";
 import { UsageError } from "../../system/usage.ts";
 import { toSharedWorkload } from "../../targets/run-target.ts";
@@ -74,6 +75,28 @@ export function createSample(workload: ComparedWorkload, clients: number): Workl
   const dbBench = STEADY_DB_BENCHMARKS.includes(workload.name) && { dbBench: { seed: 1 } };
   const unlimited = { ...workload, ...dbBench, operations: 0, warmupOperations: 0 };
   return makeWorkload(toSharedWorkload({ workload: unlimited, seed: 1, clients }));
+}
+
+/** Refuses `--batch` and its like if the workload or a database cannot take them. */
+export function checkAccess(
+  {
+    workload,
+    servers,
+  }: { readonly workload: ComparedWorkload; readonly servers: readonly unknown[] },
+  source: WorkloadSource | undefined,
+): void {
+  const hasOwnCalls = workload.trace !== undefined || source?.kind === "code";
+  const own = hasOwnCalls ? findOwnCallsProblem(workload) : undefined;
+  if (own !== undefined) throw new UsageError(own.reason);
+  if (hasOwnCalls || servers.length === 0) return;
+  const run = { target: "store", workload } as const;
+  const refusal = findAccessProblem(
+    run,
+    createSample(workload, 1),
+    { atomicBatch: false },
+    "a database",
+  );
+  if (refusal !== undefined) throw new UsageError(`${refusal.reason}; remove --store`);
 }
 
 export function hasWrites(kinds: readonly OperationKind[]): boolean {

@@ -23,7 +23,7 @@ import { readModelSize, TraceCache } from "../../system/trace-source.ts";
 import { parseChoice, parseList, UsageError } from "../../system/usage.ts";
 import { isWorkloadFile } from "../../system/workload-file.ts";
 import { COUNT_FLAGS, explainDbBenchBenchmarks, isInteger } from "./db-bench-names.ts";
-import { dbBenchSuite, FILES_SUITE, SUITES, type Suite } from "./suites.ts";
+import { dbBenchSuite, FILES_SUITE, listEntireSuite, SUITES, type Suite } from "./suites.ts";
 
 const SUITE_NAMES = SUITES.map(({ name }) => name);
 /**
@@ -182,7 +182,11 @@ export function parseSuiteRequest(given: Spec): SuiteRequest {
   const isEntireSuite = isDbBenchRequested(spec) || given.suite !== undefined;
   const named =
     spec.benchmarks === undefined
-      ? listDefaultBenchmarks(spec.trace, suite, isEntireSuite ? suite.benchmarks : suite.defaults)
+      ? listDefaultBenchmarks(
+          spec.trace,
+          suite,
+          isEntireSuite ? listEntireSuite(suite) : suite.defaults,
+        )
       : parseBenchmarks(spec.benchmarks, suite);
   checkCountFields(spec);
   if (spec.arrivals !== undefined && spec.rate === undefined) {

@@ -38,15 +38,17 @@ function createWorkloadSuite(name: string, workloads: readonly { readonly name: 
 /** The suite of a comparison whose benchmarks are all workload files. No flag selects it. */
 export const FILES_SUITE = createWorkloadSuite("workload files", []);
 
-/** `feed` runs only on request, since clusters cannot run it and earlier baselines lack it. */
-const patternsSuite: Suite = {
-  ...createWorkloadSuite("patterns", PATTERNS),
-  defaults: PATTERNS.flatMap(({ name }) => (name === FEED.name ? [] : name)),
-};
+/** Adding these to a suite would change the seeds of its other benchmarks, and its baselines. */
+const ON_REQUEST = ["multireadrandom", FEED.name];
+
+/** Returns the benchmarks that `--suite` runs. */
+export function listEntireSuite({ benchmarks }: Suite): string[] {
+  return benchmarks.filter((name) => !ON_REQUEST.includes(name));
+}
 
 /** All suites, in the order of `--help`. */
 export const SUITES: readonly Suite[] = [
   dbBenchSuite,
   createWorkloadSuite("ycsb", PRESETS),
-  patternsSuite,
+  createWorkloadSuite("patterns", PATTERNS),
 ];

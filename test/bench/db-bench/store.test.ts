@@ -7,11 +7,13 @@ import os from "node:os";
 import path from "node:path";
 import { afterAll, afterEach, beforeEach, describe, expect, test } from "vitest";
 import { findDbBench, readDbBenchCacheBytes } from "../../../bench/db-bench/program.ts";
+import { dbBenchSuite, listEntireSuite } from "../../../bench/methods/engines/suites.ts";
 import { type Result, resultSchema } from "../../../reports/model/result.ts";
-import { DB_BENCHMARK_NAMES } from "../../../workloads/db-bench/benchmarks.ts";
 import { hasProgram } from "../../skips/skips.ts";
 import { inProcessCli } from "../cli/run-cli.ts";
 import { type FakeDbBench, installFakeDbBench } from "./fake-db-bench.ts";
+
+const ENTIRE_SUITE = listEntireSuite(dbBenchSuite);
 
 const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-native-"));
 afterAll(() => fs.rmSync(dir, { recursive: true, force: true }));
@@ -108,9 +110,9 @@ describe("a fake db_bench", () => {
     const { result } = await compare("--db-bench");
     const listBenchmarks = (engine: string) =>
       result.rows.filter((row) => row.engine === engine).map(({ benchmark }) => benchmark);
-    expect(listBenchmarks("db_bench")).toEqual(DB_BENCHMARK_NAMES);
+    expect(listBenchmarks("db_bench")).toEqual(ENTIRE_SUITE);
     // The null engine has nothing to compact.
-    const withoutCompact = DB_BENCHMARK_NAMES.filter((name) => name !== "compact");
+    const withoutCompact = ENTIRE_SUITE.filter((name) => name !== "compact");
     expect(listBenchmarks("null")).toEqual(withoutCompact);
     const { result: suiteResult } = await compare("--suite", "db_bench");
     expect(suiteResult.rows.map(({ benchmark }) => benchmark)).toEqual(withoutCompact);
@@ -208,7 +210,7 @@ describe.skipIf(!hasProgram(process.env, ["db_bench"]))(
       const { result, exit } = await compare("--db-bench", "--records", "4000");
       expect(exit).toBe(0);
       const rows = result.rows.filter(({ engine }) => engine === "db_bench");
-      expect(rows.map(({ benchmark }) => benchmark)).toEqual(DB_BENCHMARK_NAMES);
+      expect(rows.map(({ benchmark }) => benchmark)).toEqual(ENTIRE_SUITE);
       for (const row of rows) {
         const { benchmark, latencyNs, operations, opsPerSec } = row;
         const minOperations = { fillsync: 4, compact: 1, readseq: 2000, readreverse: 2000 }[

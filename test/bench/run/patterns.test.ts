@@ -28,7 +28,9 @@ async function runPatterns(engine: string, ...more: string[]) {
 
 test("every operation of every pattern succeeds and finds its key", async () => {
   const { rows } = await runPatterns("memory", "--concurrency", "4", "--value-size", "100");
-  const names = PATTERNS.map(({ name }) => name).filter((name) => name !== "trace");
+  const names = PATTERNS.map(({ name }) => name).filter(
+    (name) => !["trace", "feed"].includes(name),
+  );
   expect(rows.map(({ benchmark }) => benchmark)).toEqual(names);
   for (const row of rows) {
     expect(row.errors, row.benchmark).toBe(0);

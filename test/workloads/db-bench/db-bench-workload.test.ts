@@ -140,10 +140,9 @@ describe("db_bench", () => {
   });
 
   test("fillbatch writes in key order", () => {
-    const keys = takeClientOperations(createWorkload("fillbatch").runClient(0, 1), 5).map(
-      (put) => put.keyNumber,
-    );
-    expect(keys).toEqual([0, 1, 2, 3, 4]);
+    const operation = createBlankOperation();
+    createWorkload("fillbatch").runClient(0, 1).next(operation);
+    expect(operation.group!.keyNumbers).toEqual(Array.from({ length: 1000 }, (_, i) => i));
   });
 
   test("the benchmark list starts with the fills and ends with deleterandom", () => {

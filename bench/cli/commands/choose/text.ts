@@ -15,7 +15,6 @@ import {
   quoteShellArg,
 } from "../../../../reports/format.ts";
 import type { Choice } from "../../../../reports/model/choice.ts";
-import { listAccessConditions } from "../../../../reports/stored/conditions.ts";
 import { explainCallSizes } from "../../../../reports/text/call-sizes.ts";
 import { toMargin } from "../../../../reports/text/choice-answer.ts";
 import { formatEngineLabel } from "../../../../reports/text/choice-sentences.ts";
@@ -73,7 +72,6 @@ function describeConditions({ asked, rows, choice }: AnsweredQuestion): string {
   const meanValueBytes = readMedian(rows, { read: (row) => row.meanValueBytes });
   const parts = [
     formatTitle({ ...asked, ...(meanValueBytes && { meanValueBytes }) }),
-    ...listAccessConditions(asked.workload.conditions),
     formatCountWithNoun(run.load.clients, "client"),
     choice.ratePerSec && `${formatRate(choice.ratePerSec)} ops/s offered`,
     `durability ${run.durability}`,
