@@ -48,7 +48,8 @@ test("a fixed rate is kept if its calls had fewer keys than expected", async () 
     { ...read!, count: 300 },
     { ...update!, count: 10_000 },
   ];
-  const loop = { kind: "open", arrivals: "constant", ratePerSec: 5050, clients: 1 } as const;
+  const offer = { kind: "open", arrivals: "constant", ratePerSec: 5050 } as const;
+  const loop = { ...offer, clients: 1, invalid: false };
   const paced = { ...row!, loop, perOperation, operations: 10_300, opsPerSec: 10_300 / 4 };
   expect(isOverloaded(paced)).toBe(false);
   expect(isOverloaded({ ...paced, opsPerSec: 10_300 / 8 })).toBe(true);
