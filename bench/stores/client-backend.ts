@@ -5,11 +5,12 @@
 // key. Without such a read it reads first, as the updates of other workloads do.
 
 import type { StoreCalls } from "../../reports/model/result.ts";
+import { WorkloadError } from "../../workloads/errors.ts";
 import type { Entry } from "../../workloads/steps/public.ts";
 import { StepWorkload } from "../../workloads/steps/step-workload.ts";
 import { selectForClient } from "../measure/centres.ts";
 import { createCheckedClient } from "../measure/checks/checked-client.ts";
-import type { KeyWrite, StepBackend, StepDriver } from "../measure/steps/backend.ts";
+import type { KeyWrite, ScanRequest, StepBackend, StepDriver } from "../measure/steps/backend.ts";
 import { StepTarget } from "../measure/steps/step-target.ts";
 import type { TargetOptions } from "../measure/store.ts";
 import type { StoreClient } from "../measure/store-client.ts";
@@ -41,16 +42,18 @@ interface SharedState {
   readonly failures: readonly unknown[];
   hasSiblings: boolean;
   hasReadsForContext: boolean;
+  hasBoundedScans: boolean;
 }
 
 function createClientDriver(options: ClientTargetOptions): StepDriver {
   const { clients, userBytes, failures = [], acknowledged = { hasAny: false } } = options;
-  const flags = { hasSiblings: false, hasReadsForContext: false };
+  const flags = { hasSiblings: false, hasReadsForContext: false, hasBoundedScans: false };
   const shared: SharedState = { userBytes, acknowledged, failures, ...flags };
   return {
     isElsewhere: options.isElsewhere ?? false,
     createBackend: (client) => new ClientBackend(selectForClient(clients, client), shared),
-    isFatal: (error) => isFatalClientError(error, clients[0]!, acknowledged),
+    isFatal: (error) =>
+      error instanceof WorkloadError || isFatalClientError(error, clients[0]!, acknowledged),
     listNotes: (calls) => listNotes(calls, shared),
   };
 }
@@ -61,6 +64,8 @@ function listNotes({ getMany, batch }: StoreCalls, shared: SharedState): string[
     `stale reads and lost writes were not checked ${where}`,
     getMany > 0 && `${where}, getMany sent one concurrent request per key`,
     batch > 0 && `${where}, batch sent one concurrent request per key, and was not atomic`,
+    shared.hasBoundedScans &&
+      `${where}, a scan read up to its limit, and the client dropped the rows beyond its end`,
     shared.hasReadsForContext &&
       "with vector clocks, a write first read its key, unless the step had already read it",
     shared.hasSiblings && "some reads found siblings, and returned the bytewise greatest",
@@ -111,13 +116,17 @@ class ClientBackend implements StepBackend {
     await awaitAll(requests);
   }
 
-  async scan(start: Uint8Array, limit: number): Promise<Entry[]> {
+  async scan({ gte, lt, limit, reverse, keysOnly }: ScanRequest): Promise<Entry[]> {
+    if (reverse || keysOnly) throw createScanOptionError(reverse ? "reverse" : "keysOnly");
     this.#checkFailures();
     const entries: Entry[] = [];
-    let from: Uint8Array | undefined = Buffer.from(start);
+    const end = lt && Buffer.from(lt);
+    if (end !== undefined) this.#shared.hasBoundedScans = true;
+    let from: Uint8Array | undefined = Buffer.from(gte ?? []);
     while (from !== undefined && entries.length < limit) {
       const page = await this.#client.scan(from, limit - entries.length);
       for (const { key, values } of page.entries) {
+        if (end !== undefined && Buffer.compare(key, end) >= 0) return entries;
         const value = this.#resolveSiblings(key, values);
         if (value !== undefined) entries.push({ key, value });
       }
@@ -160,6 +169,12 @@ class ClientBackend implements StepBackend {
   #checkFailures(): void {
     if (this.#shared.failures.length > 0) throw this.#shared.failures[0];
   }
+}
+
+function createScanOptionError(option: string): WorkloadError {
+  const problem = `clusters and databases do not support the option ${option} of scan`;
+  const fix = "remove it from the workload file, or measure a single engine";
+  return new WorkloadError("WORKLOAD_MODULE", `${problem}; ${fix}`);
 }
 
 function toMapKey(key: Uint8Array): string {

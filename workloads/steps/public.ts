@@ -14,6 +14,18 @@ export interface Entry {
   readonly value: Uint8Array;
 }
 
+/** Clusters and databases refuse `reverse` and `keysOnly`. Any other name is an error. */
+export interface ScanOptions {
+  /** Goes downwards, starting at the greatest key that is not above `from`. Default: false. */
+  readonly reverse?: boolean | undefined;
+  /** The scan stops before this key, in its own direction: it is exclusive. Default: none. */
+  readonly end?: Bytes | undefined;
+  /** Returns only keys that begin with these bytes. Default: all keys. */
+  readonly prefix?: Bytes | undefined;
+  /** Reads no values, so the `value` of each entry is empty. Default: false. */
+  readonly keysOnly?: boolean | undefined;
+}
+
 /**
  * The store under test, valid until the step returns. It copies all arguments, so the caller may
  * reuse its buffers at once. All bytes that it returns are Node's Buffers.
@@ -23,12 +35,17 @@ export interface Store {
   get(key: Bytes): Promise<Uint8Array | undefined>;
   /** Resolves to the values in the order of the keys. */
   getMany(keys: readonly Bytes[]): Promise<(Uint8Array | undefined)[]>;
+  /** It has no options: the run's `durability` decides whether it syncs. */
   put(key: Bytes, value: Bytes): Promise<void>;
   delete(key: Bytes): Promise<void>;
   /** The last write to a key wins. Add `atomicBatch` to `requires` if the batch must be atomic. */
   batch(writes: readonly BatchWrite[]): Promise<void>;
-  /** Reads up to `limit` records in key order, starting at `from`. Add `scan` to `requires`. */
-  scan(from: Bytes, limit: number): Promise<Entry[]>;
+  /**
+   * Reads up to `limit` records in key order, starting at `from`, inclusive. With undefined, it
+   * starts at the first key of the prefix or of the store, or in reverse at the last one. Add
+   * `scan` to `requires`.
+   */
+  scan(from: Bytes | undefined, limit: number, options?: ScanOptions): Promise<Entry[]>;
 }
 
 /** Each function draws an integer 0 <= x < count. The default count is the number of records. */

@@ -2,7 +2,7 @@
 // Clusters and databases implement it in bench/stores/client-backend.ts.
 
 import { WriteBatch } from "../../../engines/batch.ts";
-import type { Engine, MaybePromise, ScanChunk } from "../../../engines/engine.ts";
+import type { Engine, MaybePromise, ScanChunk, ScanOptions } from "../../../engines/engine.ts";
 import type { StoreCalls } from "../../../reports/model/result.ts";
 import type { Entry } from "../../../workloads/steps/public.ts";
 import { isFatalEngineError } from "../store.ts";
@@ -13,6 +13,11 @@ export interface KeyWrite {
   readonly value: Uint8Array | undefined;
 }
 
+/** The only options of an engine's scan that the check of results knows (checks/scan-check.ts). */
+export type ScanRequest = Pick<ScanOptions, "gte" | "lt" | "reverse" | "keysOnly"> & {
+  readonly limit: number;
+};
+
 /** The store of one client. Each method must copy its arguments before it returns. */
 export interface StepBackend {
   /** Called before each step. */
@@ -22,7 +27,7 @@ export interface StepBackend {
   put(key: Uint8Array, value: Uint8Array): MaybePromise<void>;
   delete(key: Uint8Array): MaybePromise<void>;
   batch(writes: readonly KeyWrite[]): MaybePromise<void>;
-  scan(from: Uint8Array, limit: number): Promise<Entry[]>;
+  scan(request: ScanRequest): Promise<Entry[]>;
 }
 
 export interface StepDriver {
@@ -50,7 +55,7 @@ export function createEngineDriver(engine: Engine): StepDriver {
       }
       return engine.batch(batch);
     },
-    scan: (from, limit) => scanEngine(engine, from, limit),
+    scan: (request) => readEntries(engine, request),
   };
   return {
     isElsewhere: false,
@@ -60,9 +65,13 @@ export function createEngineDriver(engine: Engine): StepDriver {
   };
 }
 
-export async function scanEngine(engine: Engine, gte: Uint8Array, limit: number): Promise<Entry[]> {
+export function scanEngine(engine: Engine, gte: Uint8Array, limit: number): Promise<Entry[]> {
+  return readEntries(engine, { gte, limit });
+}
+
+async function readEntries(engine: Engine, request: ScanRequest): Promise<Entry[]> {
   const entries: Entry[] = [];
-  const cursor = engine.scan({ gte, limit });
+  const cursor = engine.scan(request);
   try {
     for (;;) {
       // Awaiting a chunk that is already there would let other clients run within this call.

@@ -6,6 +6,7 @@ import type { StoreCalls } from "../../../reports/model/result.ts";
 import { describeValue } from "../../../workloads/steps/definition.ts";
 import type { BatchWrite, Bytes, Entry, Store } from "../../../workloads/steps/public.ts";
 import type { KeyWrite, StepBackend } from "./backend.ts";
+import { refusePutOptions, toBytes, toScanRequest } from "./step-arguments.ts";
 
 type Value = Uint8Array | undefined;
 
@@ -35,6 +36,7 @@ interface Method<First, Second, Result> {
 }
 
 const NEVER_SETTLED: Promise<never> = new Promise(() => {});
+const NO_VALUE = Buffer.alloc(0);
 
 export class StepStore {
   readonly #options: StepStoreOptions;
@@ -68,8 +70,10 @@ export class StepStore {
           undefined,
         );
       },
-      put: (key, value) =>
-        this.#call(lease, methods.put, borrowKey(key), toBytes("a value", value)),
+      put: (key, value, options?: unknown) => {
+        if (options !== undefined) refusePutOptions(options);
+        return this.#call(lease, methods.put, borrowKey(key), toBytes("a value", value));
+      },
       delete: (key) => this.#call(lease, methods.delete, borrowKey(key), undefined),
       batch: (writes) => {
         return this.#call(
@@ -79,9 +83,11 @@ export class StepStore {
           undefined,
         );
       },
-      scan: (from, limit) => {
+      scan: (from, limit, options) => {
         checkScan();
-        return this.#call(lease, methods.scan, toKey(from), checkLimit(limit));
+        const request = toScanRequest(from, limit, options);
+        const method = request.keysOnly ? methods.scanKeys : methods.scan;
+        return this.#call(lease, method, request, undefined);
       },
     };
   }
@@ -170,6 +176,10 @@ function createMethods({ backend, calls, values = { count: 0, bytes: 0 } }: Step
       value: toBuffer(countValue(value)),
     }));
   };
+  const finishScanOfKeys = (entries: Entry[]): Entry[] => {
+    calls.keysScanned += entries.length;
+    return entries.map(({ key }) => ({ key: toBuffer(key), value: NO_VALUE }));
+  };
   const finishWrite = (): void => {};
   return {
     get: define("get", backend.get, finishRead),
@@ -178,6 +188,7 @@ function createMethods({ backend, calls, values = { count: 0, bytes: 0 } }: Step
     delete: define("delete", backend.delete, finishWrite),
     batch: define("batch", batch, finishWrite),
     scan: define("scan", backend.scan, finishScan),
+    scanKeys: define("scan", backend.scan, finishScanOfKeys),
   };
 }
 
@@ -216,12 +227,6 @@ function borrowKey(given: Bytes): Uint8Array {
   return KEY_VIEWS[given.length]!;
 }
 
-function toBytes(subject: string, given: Bytes): Uint8Array {
-  if (typeof given === "string") return Buffer.from(given);
-  if (given instanceof Uint8Array) return given;
-  throw new TypeError(`${subject} must be a string or a Uint8Array, got ${describeValue(given)}`);
-}
-
 function toWrite(write: BatchWrite): KeyWrite {
   if (write?.type !== "put" && write?.type !== "delete") {
     const type = describeValue((write as { readonly type?: unknown } | undefined)?.type);
@@ -234,10 +239,4 @@ function toWrite(write: BatchWrite): KeyWrite {
 function checkArray<T>(method: string, given: readonly T[]): readonly T[] {
   if (Array.isArray(given)) return given;
   throw new TypeError(`${method} takes an array, got ${describeValue(given)}`);
-}
-
-function checkLimit(limit: number): number {
-  if (Number.isSafeInteger(limit) && limit >= 1) return limit;
-  const expected = "an integer of at least 1";
-  throw new RangeError(`the limit of a scan must be ${expected}, got ${describeValue(limit)}`);
 }

@@ -10,7 +10,7 @@
 import type { WorkloadOptions } from "../../../workloads/catalogue.ts";
 import { WorkloadError } from "../../../workloads/errors.ts";
 import type { WorkloadClient } from "../../../workloads/workload.ts";
-import type { KeyWrite } from "../../measure/steps/backend.ts";
+import type { KeyWrite, ScanRequest } from "../../measure/steps/backend.ts";
 import { describeStepError } from "../../measure/steps/step-error.ts";
 import { StepStore } from "../../measure/steps/step-store.ts";
 import { createStoreCalls } from "../../measure/steps/step-target.ts";
@@ -107,9 +107,12 @@ async function execute(
     batch(writes: readonly KeyWrite[]) {
       for (const { key, value } of writes) value === undefined ? remove(key) : put(key, value);
     },
-    async scan(from: Uint8Array, limit: number) {
-      const start = use("read", from);
-      const keys = [...store.keys()].filter((key) => key >= start).sort();
+    async scan({ gte = new Uint8Array(0), lt, limit, reverse }: ScanRequest) {
+      const start = use("read", gte);
+      const end = lt && use("read", lt);
+      const isInRange = (key: string) => key >= start && (end === undefined || key < end);
+      const keys = [...store.keys()].filter(isInRange).sort();
+      if (reverse) keys.reverse();
       const toEntry = (key: string) => ({
         key: Buffer.from(key, "latin1"),
         value: store.get(key)!,
