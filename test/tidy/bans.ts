@@ -406,6 +406,7 @@ export const BANS: readonly Ban[] = [
       },
       RUNNER,
       RESTART,
+      { path: "bench/system/worker/", reason: "runs engines in processes of their own" },
       { path: "bench/system/reaper.ts", reason: "only another process can clean up after kill -9" },
     ],
   },

@@ -14,7 +14,10 @@ const PROCESS_MEMBERS = ["stdout", "stderr", "exit", "exitCode", "abort", "chdir
 
 /** Code that is exempt because it runs only in child processes that ringbench starts. */
 export const HOST_EXEMPTIONS: readonly Exemption[] = [
-  { path: "bench/run/worker/serve.ts", reason: "a worker exits when its parent process is gone" },
+  {
+    path: "bench/system/worker/serve.ts",
+    reason: "a worker exits when its parent process is gone",
+  },
   { path: "bench/methods/gate/known-engine.ts", reason: "returns its result as an exit code" },
   { path: "bench/fault-suite/engine-process.ts", reason: "exits without closing its engine" },
 ];

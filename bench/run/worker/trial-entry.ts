@@ -1,6 +1,6 @@
 // The entry point of the worker processes that execute trials.
 
-import { initWorkerProcess } from "./suspended-entry.ts";
+import { initWorkerProcess } from "../../system/worker/suspended-entry.ts";
 
 initWorkerProcess();
 await import("./trial-tasks.ts");

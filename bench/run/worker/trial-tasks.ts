@@ -10,13 +10,18 @@ import { describeStepError } from "../../measure/steps/step-error.ts";
 import { Watch } from "../../measure/watch.ts";
 import { DataDir } from "../../system/data-dir.ts";
 import { adoptOrphans, listDescendants, signalAll } from "../../system/process-tree.ts";
+import {
+  describeUncaughtErrors,
+  readTask,
+  sendNote,
+  serveRequests,
+} from "../../system/worker/serve.ts";
 import { hasWorkloadFile } from "../../system/workload-file.ts";
 import { compareRecords } from "../crash-check.ts";
 import { executeRealTimeTrial, TARGETS } from "../execute-run.ts";
 import type { CrashVerdict, LastWrites } from "../run-observer.ts";
 import { findCore, moveToCore } from "../slices/same-core.ts";
 import { Slicer } from "../slices/slicer.ts";
-import { describeUncaughtErrors, readTask, sendNote, serveRequests } from "./serve.ts";
 import {
   createForwardingObserver,
   isEngineLike,

@@ -8,9 +8,9 @@ import { isDriverEngine } from "../../../engines/registry.ts";
 import type { RowCheck } from "../../../reports/model/checks.ts";
 import { systemTimer } from "../../measure/timer.ts";
 import type { MemoryGroup } from "../../system/memory-group.ts";
+import { SuspendedProcess } from "../../system/worker/suspended-process.ts";
 import { combineVerdicts } from "../crash-check.ts";
 import type { LastWrites, RunObserver } from "../run-observer.ts";
-import { SuspendedProcess } from "./suspended-process.ts";
 import type { TrialRequests, TrialTask } from "./trial-messages.ts";
 
 const CHILD_ENTRY = new URL("./trial-entry.ts", import.meta.url);

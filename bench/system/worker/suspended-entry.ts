@@ -1,8 +1,8 @@
 // Prepares a worker process before it imports anything else.
 
 import module from "node:module";
-import { registerOwnImports } from "../../system/own-imports.ts";
-import { disableReaper } from "../../system/reaper.ts";
+import { registerOwnImports } from "../own-imports.ts";
+import { disableReaper } from "../reaper.ts";
 
 export function initWorkerProcess(): void {
   // An engine's process is started many times, and compilation takes most of the startup time.

@@ -11,11 +11,11 @@ import { fileURLToPath } from "node:url";
 import { ClusterError, type ClusterErrorCode } from "../../../cluster/errors.ts";
 import { EngineError, type EngineErrorCode } from "../../../engines/errors.ts";
 import { WorkloadError, type WorkloadErrorCode } from "../../../workloads/errors.ts";
-import { createChildEnvironment } from "../../system/child-environment.ts";
-import type { MemoryGroup } from "../../system/memory-group.ts";
-import { listDescendantsOf, signalAll } from "../../system/process-tree.ts";
-import { killOnExit, removeOnExit } from "../../system/reaper.ts";
-import type { OnOutput } from "../../system/usage.ts";
+import { createChildEnvironment } from "../child-environment.ts";
+import type { MemoryGroup } from "../memory-group.ts";
+import { listDescendantsOf, signalAll } from "../process-tree.ts";
+import { killOnExit, removeOnExit } from "../reaper.ts";
+import type { OnOutput } from "../usage.ts";
 import {
   type RequestMap,
   type SerializedError,
