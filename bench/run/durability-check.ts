@@ -5,6 +5,7 @@
 //  3. After the first trial of a workload, the measured store gets that check (crash-check.ts).
 //
 // Each step is made once for an engine with its settings and a durability, and never on a database.
+// Runs with batches also get the check of these before they are measured (batch-checks.ts).
 
 import {
   type SupervisedReport,
@@ -18,6 +19,7 @@ import { countRowOperations } from "../measure/result.ts";
 import { pickAccess } from "../plan/access.ts";
 import type { PlannedRun, PlannedTrial } from "../plan/planned-run.ts";
 import { DataDir } from "../system/data-dir.ts";
+import { BatchChecks } from "./batch-checks.ts";
 import { selectWorse } from "./crash-check.ts";
 import type { TrialExecutor } from "./execute-run.ts";
 import type { CrashVerdict, RunObserver } from "./run-observer.ts";
@@ -49,12 +51,14 @@ export class DurabilityChecks {
   readonly #verdicts = new Map<string, EngineVerdict>();
   /** The workloads whose crash check is done, on a small store and on their own. */
   readonly #checked = { small: new Set<string>(), own: new Set<string>() };
+  readonly #batches: BatchChecks;
   readonly #dataParent: string;
   #lastCheck = Promise.resolve();
 
   /** @param dataParent the parent of the temporary folders */
   constructor(dataParent: string) {
     this.#dataParent = dataParent;
+    this.#batches = new BatchChecks(dataParent);
   }
 
   /**
@@ -84,6 +88,7 @@ export class DurabilityChecks {
       this.#checked.small.add(key);
       this.#add({ run, check: await checkSmallStore(run, this.#dataParent, signal) }, observer);
     }
+    for (const run of runs) await this.#batches.check(run, observer);
   }
 
   /**
@@ -111,14 +116,17 @@ export class DurabilityChecks {
     for (const run of trial.runs) own.add(identifyWorkload(run));
   }
 
-  addTo(row: Row, run: PlannedRun): Row {
+  addTo(measured: Row, run: PlannedRun): Row {
+    const row = this.#batches.addTo(measured, run);
     // An engine whose operations fail also fails the cases, but not for lack of durability.
     const isFailing = row.errors > 0 && run.faults.length === 0;
     const verdict = isFailing || !isDue(run) ? undefined : this.#verdicts.get(identify(run));
     if (verdict === undefined) return row;
     const isCounted = verdict.isSimulated && run.target === "engine";
     const counted = (isCounted && findMissingSyncs(row, run)) || PASSED;
-    const checks = { ...row.checks, durability: selectWorse(verdict.check, counted) };
+    const ofBatches = row.checks?.durability ?? PASSED;
+    const durability = selectWorse(ofBatches, selectWorse(verdict.check, counted));
+    const checks = { ...row.checks, durability };
     verdict.rowChecks.push(checks);
     return { ...row, checks };
   }

@@ -13,6 +13,7 @@ import {
 import type { WorkloadOptions } from "../../workloads/catalogue.ts";
 import { WorkloadError } from "../../workloads/errors.ts";
 import { checkDefinition, type WorkloadDefinition } from "../../workloads/steps/definition.ts";
+import type { Requirement } from "../../workloads/steps/public.ts";
 import { StepWorkload } from "../../workloads/steps/step-workload.ts";
 
 const definitions = new Map<string, WorkloadDefinition>();
@@ -45,6 +46,11 @@ export async function loadWorkloadFiles(names: readonly string[]): Promise<void>
     }
     definitions.set(toAbsoluteSpecifier(file), checkDefinition(file, workload));
   }
+}
+
+/** Returns none for a file that has not been loaded. */
+export function getFileRequirements(file: string): readonly Requirement[] {
+  return definitions.get(toAbsoluteSpecifier(file))?.requires ?? [];
 }
 
 /** Throws like the constructor of StepWorkload. */
