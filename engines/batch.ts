@@ -11,6 +11,7 @@
 import assert from "node:assert";
 import { checkBatch, checkBytes } from "./check-bytes.ts";
 import { type Batch, type BatchVisitor, KEY_BYTES_MAX } from "./engine.ts";
+import { EngineError } from "./errors.ts";
 import {
   checkLimits,
   createRecordBuffer,
@@ -21,6 +22,8 @@ import {
 } from "./storage/record.ts";
 
 const DELETE_MARK = 0xffff_ffff;
+/** The records of a batch must fit one buffer of a log, whose size is a signed 32-bit integer. */
+const BUFFER_BYTES_MAX = 2 ** 30;
 const EMPTY = new Uint8Array(0);
 /** Keys up to this length are copied by a loop, longer ones by `TypedArray.set`. */
 const LOOP_BYTES_MAX = 64;
@@ -31,6 +34,7 @@ export interface PackedBatch<Memory extends ArrayBufferLike = ArrayBuffer> {
   readonly ends: Uint32Array<Memory>;
 }
 
+/** `put` and `delete` throw ENGINE_LIMIT beyond 1 GiB, with up to 3 bytes of padding per write. */
 export class WriteBatch implements Batch {
   #buffer = createRecordBuffer(1024);
   #usedBytes = 0;
@@ -181,15 +185,9 @@ export class WriteBatch implements Batch {
   /** Reserves space for the operation, copies its key, and stores where key and value start. */
   #append(key: Uint8Array, valueLength: number): void {
     checkBytes("key", key);
-    // Rounds up by adding: masking the offset would give a negative number from 2 GiB on.
     const start = this.#usedBytes + (-this.#usedBytes & 3);
     const needed = start + key.length + valueLength;
-    assert(needed < DELETE_MARK, "I2: a batch stays below 4 GiB");
-    if (needed > this.#buffer.bytes.length) {
-      const larger = createRecordBuffer(Math.max(needed, this.#buffer.bytes.length * 2));
-      larger.bytes.set(this.#buffer.bytes.subarray(0, this.#usedBytes));
-      this.#buffer = larger;
-    }
+    if (needed > this.#buffer.bytes.length) this.#grow(needed);
     if (this.#count * 3 === this.#ends.length) {
       const longer = new Uint32Array(this.#ends.length * 2);
       longer.set(this.#ends);
@@ -204,5 +202,16 @@ export class WriteBatch implements Batch {
     this.#byteLength += key.length;
     if (key.length > this.#keyBytesMax) this.#keyBytesMax = key.length;
     this.#count++;
+  }
+
+  #grow(neededBytes: number): void {
+    if (neededBytes > BUFFER_BYTES_MAX) {
+      const problem = `a batch must be at most ${BUFFER_BYTES_MAX} bytes, got ${neededBytes}`;
+      throw new EngineError("ENGINE_LIMIT", problem);
+    }
+    const doubled = Math.min(BUFFER_BYTES_MAX, this.#buffer.bytes.length * 2);
+    const larger = createRecordBuffer(Math.max(neededBytes, doubled));
+    larger.bytes.set(this.#buffer.bytes.subarray(0, this.#usedBytes));
+    this.#buffer = larger;
   }
 }

@@ -4,7 +4,13 @@
 // A user's module may have an unrelated field named `settings` or `profiles`. Only a function
 // counts as a declaration, so always read them through this file.
 
-import type { EngineModule, EngineOptions, EngineProfile, SettingSpecs } from "./engine.ts";
+import type {
+  Capabilities,
+  EngineModule,
+  EngineOptions,
+  EngineProfile,
+  SettingSpecs,
+} from "./engine.ts";
 import { firstLine } from "./user-module.ts";
 
 type Settings = EngineOptions["settings"];
@@ -49,6 +55,15 @@ export function findMalformedDeclaration(
         `"${firstLine(error)}"; it must accept any cache size`
       );
     }
+  }
+  return findBatchLimitProblem(module.supports);
+}
+
+export function findBatchLimitProblem(supports: Capabilities): string | undefined {
+  for (const name of ["maxBatchWrites", "maxBatchBytes"] as const) {
+    const limit = supports[name];
+    if (limit === undefined || (Number.isInteger(limit) && limit >= 1)) continue;
+    return `\`supports.${name}\` must be an integer of at least 1, or absent`;
   }
   return undefined;
 }

@@ -104,6 +104,13 @@ export interface Capabilities {
   readonly maxKeyBytes: number;
   /** The longest supported value, in bytes, inclusive. */
   readonly maxValueBytes: number;
+  /** The most writes in a batch, inclusive. More throw ENGINE_LIMIT. Default: no limit. */
+  readonly maxBatchWrites?: number;
+  /**
+   * The largest `byteLength` of a batch, inclusive. A larger one throws ENGINE_LIMIT. Default: all
+   * that a WriteBatch can hold.
+   */
+  readonly maxBatchBytes?: number;
 }
 
 /** All options and external dependencies of an engine. */

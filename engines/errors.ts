@@ -14,7 +14,7 @@ import { findErrnoAdvice, LOCK_ADVICE } from "./errno-advice.ts";
  * - `ENGINE_READ_ONLY`: a failed sync or a failed clean-up after a failed write; reopen to write
  *   again.
  * - `ENGINE_IO`: any other failure of the file system, with its cause.
- * - `ENGINE_LIMIT`: a key or value that is too long, or too many open snapshots and cursors;
+ * - `ENGINE_LIMIT`: a key, value or batch that is too large, or too many snapshots and cursors;
  *   nothing was changed.
  * - `ENGINE_TYPE`: a key, value or bound that is not a Uint8Array, or a batch that is not a Batch;
  *   nothing was changed.

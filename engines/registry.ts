@@ -159,7 +159,12 @@ async function loadBuiltIn(name: string, load: () => Promise<EngineModule>): Pro
  */
 type RequiredCapability = Exclude<
   keyof Capabilities,
-  "osOnceFlushed" | "weakSyncOn" | "compactsOnWrites" | "threads"
+  | "osOnceFlushed"
+  | "weakSyncOn"
+  | "compactsOnWrites"
+  | "threads"
+  | "maxBatchWrites"
+  | "maxBatchBytes"
 >;
 
 const CAPABILITY_TYPES: Readonly<Record<RequiredCapability, "boolean" | "number" | "object">> = {

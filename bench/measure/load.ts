@@ -30,15 +30,28 @@ export async function loadInBatches({
   const startNs = clock.now();
   let reported = { ns: startNs, finished: 0 };
   let bytes = 0;
+  const { maxBatchWrites = BATCH_RECORDS, maxBatchBytes = Number.POSITIVE_INFINITY } =
+    engine.supports;
+  const recordsMax = Math.min(BATCH_RECORDS, maxBatchWrites);
+  const commit = async () => {
+    if (batch.count > 0) await engine.batch(batch);
+    bytes += batch.byteLength;
+    batch.clear();
+  };
   watch?.begin(engine);
   for (let finished = 1; finished <= total && !signal.aborted; finished++) {
     client.next(operation);
-    batch.put(operation.key, operation.value);
-    const isFull = batch.count >= BATCH_RECORDS || batch.byteLength >= BATCH_BYTES;
-    if (!isFull && finished < total) continue;
-    await engine.batch(batch);
-    bytes += batch.byteLength;
-    batch.clear();
+    const { key, value } = operation;
+    const recordBytes = key.length + value.length;
+    if (batch.byteLength + recordBytes > maxBatchBytes) await commit();
+    if (recordBytes <= maxBatchBytes) batch.put(key, value);
+    else {
+      await engine.put(key, value);
+      bytes += recordBytes;
+    }
+    const isFull = batch.count >= recordsMax || batch.byteLength >= BATCH_BYTES;
+    if (batch.count > 0 && !isFull && finished < total) continue;
+    await commit();
     const ns = clock.now();
     if (ns - reported.ns < REPORT_NS) continue;
     const opsPerSec = ((finished - reported.finished) * 1e9) / (ns - reported.ns);

@@ -6,6 +6,7 @@ import { getDefaultCallSizes } from "../../workloads/db-bench/benchmarks.ts";
 import { TraceWorkload } from "../../workloads/patterns/trace.ts";
 import { StepWorkload } from "../../workloads/steps/step-workload.ts";
 import type { Workload } from "../../workloads/workload.ts";
+import { type BatchLimits, type CallExcess, type CallLoad, findCallExcess } from "./call-limits.ts";
 import type { PlannedRun, RunAccess, RunWorkload } from "./planned-run.ts";
 
 type AccessSetting = keyof RunAccess;
@@ -23,6 +24,7 @@ export interface AccessProblem {
   readonly at: AccessSetting | "name";
   /** Present if another store may be able to run the workload. */
   readonly missing?: string;
+  readonly isTooLarge?: true;
 }
 
 /** Returns the settings that are present. */
@@ -63,14 +65,12 @@ export function findOwnCallsProblem(settings: WorkloadSettings): AccessProblem |
 
 /** @param store the subject of the message, such as the name of the engine */
 export function findAccessProblem(
-  {
-    target,
-    workload: settings,
-  }: Pick<PlannedRun, "target"> & { readonly workload: WorkloadSettings },
+  run: Pick<PlannedRun, "target"> & { readonly workload: WorkloadSettings } & CallLoad,
   workload: Workload,
-  supports: Pick<Capabilities, "atomicBatch">,
+  supports: Pick<Capabilities, "atomicBatch"> & BatchLimits,
   store: string,
 ): AccessProblem | undefined {
+  const { target, workload: settings } = run;
   if (workload instanceof TraceWorkload || workload instanceof StepWorkload) {
     return findOwnCallsProblem(settings);
   }
@@ -91,5 +91,17 @@ export function findAccessProblem(
   if (scanMode !== undefined && !isEngine) {
     return refuse("scanMode", "scans by prefix, in reverse or of keys only");
   }
-  return undefined;
+  const excess = findCallExcess(run, workload, supports, store);
+  return excess && describeExcess(excess, settings);
+}
+
+function describeExcess(excess: CallExcess, settings: RunWorkload): AccessProblem {
+  const { setting, missing, limit, sizeMax, isShared } = excess;
+  const flag = formatAccessFlag(setting);
+  const isGiven = settings[setting] !== undefined;
+  const cause = isGiven ? `${flag} ${settings[setting]}` : settings.name;
+  const smaller = sizeMax > 1 ? `${flag} ${sizeMax} or less` : `${flag} 1`;
+  const fix = `use ${smaller}${isShared ? ", or fewer clients" : ""}`;
+  const reason = `${cause} makes ${missing}, but ${limit}; ${fix}`;
+  return { reason, at: isGiven ? setting : "name", missing, isTooLarge: true };
 }

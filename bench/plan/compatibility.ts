@@ -75,7 +75,8 @@ export async function findIncompatibility(
     (run.cluster === undefined ? undefined : checkCluster(run.cluster, run)) ??
     (faults === undefined ? undefined : checkFaults(run, faults.path)) ??
     (await validator.openEngine(run)) ??
-    checkOperations(run, validator.makeWorkload(run) as Workload, server ?? supports, !!server)
+    checkOperations(run, validator.makeWorkload(run) as Workload, server ?? supports, !!server) ??
+    (await validator.probeBatches(run))
   );
 }
 

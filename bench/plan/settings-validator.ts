@@ -3,7 +3,7 @@
 import { EngineError } from "../../engines/errors.ts";
 import { createNote } from "../../reports/model/row-notes.ts";
 import { createWorkloadByName, PATTERNS } from "../../workloads/catalogue.ts";
-import { DB_BENCHMARK_NAMES } from "../../workloads/db-bench/benchmarks.ts";
+import { DB_BENCHMARK_NAMES, getDefaultCallSizes } from "../../workloads/db-bench/benchmarks.ts";
 import { DbBenchWorkload } from "../../workloads/db-bench/db-bench-workload.ts";
 import { WorkloadError } from "../../workloads/errors.ts";
 import { describeUnknownName } from "../../workloads/nearest.ts";
@@ -11,15 +11,19 @@ import { hasTtls, TRACE } from "../../workloads/patterns/trace.ts";
 import type { OperationTrace } from "../../workloads/traces/operation-trace.ts";
 import type { Workload } from "../../workloads/workload.ts";
 import { PRESETS } from "../../workloads/ycsb/presets.ts";
+import { describeShape, findRefusedBatch } from "../measure/batches/check.ts";
+import type { BatchTask } from "../measure/batches/messages.ts";
 import { getReplaySpeed } from "../measure/load-model.ts";
 import { probeEngine } from "../measure/store.ts";
 import type { Path } from "../spec/experiment-error.ts";
 import { hasEffect } from "../spec/unused-settings.ts";
 import { sumCentreCounts } from "../stores/measured-cluster.ts";
+import { readGateOrder } from "../system/gate-link.ts";
 import { readModelSize, TraceCache } from "../system/trace-source.ts";
 import { UsageError } from "../system/usage.ts";
 import { createFileWorkload, isWorkloadFile } from "../system/workload-file.ts";
 import { pickAccess } from "./access.ts";
+import { identifyBatchTask, toBatchTask } from "./batch-task.ts";
 import type { Combination, RunSettings } from "./combinations.ts";
 import { isDbBenchRun } from "./db-bench-runs.ts";
 import { findTimingProblem, fitToTrace, withModelDraw } from "./trace-timing.ts";
@@ -40,6 +44,8 @@ export interface Incompatibility {
   readonly alternativeCause?: string;
   /** The operation that the store lacks, if it could run other workloads: `scans`. */
   readonly missing?: string;
+  /** Whether the calls exceed a limit. `reason` then names it and the fix, unlike `missing`. */
+  readonly isTooLarge?: true;
   /** The error of the workload, trace or engine that refused the settings, if one did. */
   readonly error?: Error;
 }
@@ -63,6 +69,7 @@ export class SettingsValidator {
   readonly #dataParent: string;
   readonly #workloads = new Map<string, WorkloadCheck>();
   readonly #engines = new Map<string, EngineCheck>();
+  readonly #batches = new Map<string, EngineCheck>();
   readonly #traceProblems = new Map<string, Incompatibility>();
 
   /** @param dataParent parent of a temporary folder for the engines' data. */
@@ -120,9 +127,12 @@ export class SettingsValidator {
 
   makeWorkload(run: RunSettings): WorkloadCheck {
     const { workload, clients, cores = 1 } = run;
-    // The remaining sizes are valid for every workload, so they are not part of the cache key.
+    // The remaining sizes are valid for every workload, so they are not part of the cache key,
+    // except that the size of values decides whether a call of several keys is too large.
     const { name, properties, compressionRatio, records, trace: file = "" } = workload;
+    const { batch = 1, multiGet = 1 } = { ...getDefaultCallSizes(name), ...pickAccess(workload) };
     const key = JSON.stringify([
+      batch > 1 || multiGet > 1 ? workload.valueBytes : undefined,
       name,
       properties,
       compressionRatio,
@@ -148,6 +158,35 @@ export class SettingsValidator {
     const known = this.#engines.get(key) ?? this.#open(engine, engineSettings, options);
     this.#engines.set(key, known);
     return known;
+  }
+
+  /** Finds out whether a user's engine throws ENGINE_LIMIT for the run's batches. */
+  async probeBatches(run: RunSettings): EngineCheck {
+    const task = toBatchTask(run);
+    // An earlier process of the gate has made the checks of this version.
+    if (task === undefined || readGateOrder()?.isChecked === true) return undefined;
+    const key = identifyBatchTask(task);
+    if (!this.#batches.has(key)) {
+      // Runs are planned concurrently, but an engine may not expect to be opened twice.
+      const earlier = Promise.allSettled(this.#batches.values());
+      const probing = earlier.then(() => this.#probe(task));
+      this.#batches.set(key, probing);
+    }
+    return this.#batches.get(key);
+  }
+
+  async #probe(task: BatchTask): EngineCheck {
+    const refused = await findRefusedBatch(task, this.#dataParent);
+    if (refused === undefined) return undefined;
+    const { engine, workloadName, workloadOptions } = task;
+    const missing = `batches of ${describeShape(refused.shape)}`;
+    const fix = isWorkloadFile(workloadName)
+      ? `write smaller ones in ${workloadName}`
+      : "use a smaller --batch";
+    const cause = `ENGINE_LIMIT: ${refused.error.message}`;
+    const reason = `${engine} refuses ${missing} with ${cause}; ${fix}`;
+    const at = workloadOptions.batch === undefined ? "name" : "batch";
+    return { reason, at, missing, isTooLarge: true };
   }
 
   #tryTrace(file: string): OperationTrace | Incompatibility {

@@ -134,9 +134,11 @@ export const batchesCases: readonly ConformanceCase[] = [
       let engine = await context.open(dir);
       const batch = new WriteBatch();
       const model = new Model();
-      for (let i = 0; i < 20_000; i++) {
+      const { maxBatchWrites = Infinity, maxBatchBytes = Infinity } = context.supports;
+      for (let i = 0; i < Math.min(20_000, maxBatchWrites); i++) {
         const key = encodeText(`key ${String(i).padStart(8, "0")}`);
         const value = makePattern(i, 200);
+        if (batch.byteLength + key.length + value.length > maxBatchBytes) break;
         batch.put(key, value);
         model.put(key, value);
       }

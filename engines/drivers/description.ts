@@ -1,6 +1,7 @@
 // Reads the description that a driver contains (sources/ringbench_driver.h), without loading it.
 
 import { createHash } from "node:crypto";
+import { findBatchLimitProblem } from "../declarations.ts";
 import {
   type Capabilities,
   type EngineProfile,
@@ -59,7 +60,14 @@ const DEFAULT_CAPABILITIES: Capabilities = {
   maxValueBytes: VALUE_BYTES_MIN_SUPPORTED,
 };
 
-const OPTIONAL_CAPABILITIES = ["osOnceFlushed", "weakSyncOn", "compactsOnWrites", "threads"];
+const OPTIONAL_CAPABILITIES = [
+  "osOnceFlushed",
+  "weakSyncOn",
+  "compactsOnWrites",
+  "threads",
+  "maxBatchWrites",
+  "maxBatchBytes",
+];
 const FIELDS = [
   "name",
   "description",
@@ -133,6 +141,8 @@ export function readDescription(file: string): DriverDescription {
     const limits = `keys to ${KEY_BYTES_MAX} bytes, and values to ${NATIVE_VALUE_BYTES_MAX}`;
     throw createError(`its description must limit ${limits}`);
   }
+  const limitProblem = findBatchLimitProblem(supports);
+  if (limitProblem !== undefined) throw createError(`in its description, ${limitProblem}`);
   return { settings: {}, profiles: [], ...fields, supports, file } as DriverDescription;
 }
 

@@ -72,7 +72,8 @@ export async function findCapabilities({ engine, server }: ComparedEngine): Prom
 
 /**
  * Returns the configuration of an engine, with the workloads that it supports. Rejects with
- * ENGINE_UNSUPPORTED if there are none, or with the error of an invalid workload or setting.
+ * ENGINE_UNSUPPORTED if there are none, with ENGINE_LIMIT if their calls are too large, or with the
+ * error of an invalid workload or setting.
  */
 export async function planEngine(settings: ExperimentSettings, compared: ComparedEngine) {
   const supports = await findCapabilities(compared);
@@ -82,8 +83,8 @@ export async function planEngine(settings: ExperimentSettings, compared: Compare
   const listed = await listConfigurations(parts, { capabilities }, settings.validator);
   const [configuration] = listed.configurations;
   if (configuration !== undefined) return configuration;
-  const { reason, error } = listed.rejections[0]!.incompatibility;
-  throw error ?? new EngineError("ENGINE_UNSUPPORTED", reason);
+  const { reason, error, isTooLarge } = listed.rejections[0]!.incompatibility;
+  throw error ?? new EngineError(isTooLarge ? "ENGINE_LIMIT" : "ENGINE_UNSUPPORTED", reason);
 }
 
 /**

@@ -48,7 +48,7 @@ export async function findInstalled(
       const { code, message } = error as Error & { readonly code?: string };
       const isBuiltIn = isBuiltInEngine(compared.engine);
       const isSkippable = code === "ENGINE_UNAVAILABLE" || code === "ENGINE_UNSUPPORTED";
-      if (!isBuiltIn || !isSkippable) throw error;
+      if (code !== "ENGINE_LIMIT" && !(isBuiltIn && isSkippable)) throw error;
       context.warn(`skipping engine ${compared.name}: ${message}`);
       skipped.push({ engine: compared.name, reason: message });
     }

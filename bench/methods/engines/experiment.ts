@@ -14,7 +14,7 @@ import {
   type Rejection,
 } from "../../plan/configurations.ts";
 import { findRivals } from "../../plan/rivals.ts";
-import { SettingsValidator } from "../../plan/settings-validator.ts";
+import { type Incompatibility, SettingsValidator } from "../../plan/settings-validator.ts";
 import type { SkippedEngine } from "../../spec/engine-list.ts";
 import { probeEngines } from "../../spec/experiment-input.ts";
 import type { CommandSettings, PartSettings } from "../../spec/table.ts";
@@ -74,7 +74,7 @@ export async function listComparedStores(
   };
   const others = [...absent, ...missingRivals, ...(served?.skipped ?? [])];
   const omissions = rejections.flatMap(({ settings, workload, incompatibility }) => {
-    const reason = `it does not support ${incompatibility.missing}`;
+    const reason = describeIncompatibility(incompatibility);
     return workload ? `skipping ${getName(settings)} ${workload}: ${reason}` : [];
   });
   const skipped = listSkipped(listed, absent.length);
@@ -144,6 +144,10 @@ function listSkipped(
   return [...new Map(skipped.map((each) => [`${each.engine} ${each.reason}`, each])).values()];
 }
 
+function describeIncompatibility({ reason, missing, isTooLarge }: Incompatibility): string {
+  return missing === undefined || isTooLarge ? reason : `it does not support ${missing}`;
+}
+
 function toSkipped(
   { settings, incompatibility }: Rejection,
   running: readonly Configuration[],
@@ -153,8 +157,7 @@ function toSkipped(
   const hasVariant = running.some(({ settings: other }) => {
     return other.engine === engine && !isDeepStrictEqual(other.engineSettings, engineSettings);
   });
-  const { missing } = incompatibility;
-  const reason = missing ? `it does not support ${missing}` : incompatibility.reason;
+  const reason = describeIncompatibility(incompatibility);
   return {
     engine: hasVariant ? withSettings(name, engineSettings) : name,
     // Every message about a skipped store begins with its name.
