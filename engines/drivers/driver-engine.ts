@@ -36,6 +36,7 @@ import {
   ABSENT,
   createDriverError,
   type DriverFunctions,
+  ERROR_LIMIT,
   getThreadBuffer,
   readError,
 } from "./library.ts";
@@ -80,6 +81,8 @@ export class DriverEngine extends GatheringEngine implements Engine {
   /** The start of the buffer, as long as the last value. Most values have the same length. */
   #lastValue: Uint8Array = EMPTY;
   readonly #readers: Reader[] = [];
+  /** The keys of the last `getMany`, which a driver takes in the layout of a batch. */
+  readonly #keys = new WriteBatch();
   #isAbandoned = false;
 
   constructor(session: DriverSession, options: EngineOptions, folder: NativeFolder) {
@@ -94,6 +97,21 @@ export class DriverEngine extends GatheringEngine implements Engine {
   /** Whether each write must survive a loss of power. */
   get syncsWrites(): boolean {
     return this.durability === "sync" || this.durability === "group" || this.#isGuarding;
+  }
+
+  /** Reads one state of the store, unless the driver has neither `rb_get_many` nor snapshots. */
+  override getMany(keys: readonly Uint8Array[], snapshot?: Snapshot): (Uint8Array | undefined)[] {
+    if (keys.length < 2) return super.getMany(keys, snapshot);
+    const values = this.#getTogether(keys, snapshot);
+    if (values !== undefined) return values;
+    if (snapshot !== undefined || !this.supports.snapshot) return super.getMany(keys, snapshot);
+    // Like a get, this does not commit the writes that are being gathered.
+    const own = this.#takeSnapshot();
+    try {
+      return super.getMany(keys, own);
+    } finally {
+      own.close();
+    }
   }
 
   override put(key: Uint8Array, value: Uint8Array): MaybePromise<void> {
@@ -137,8 +155,7 @@ export class DriverEngine extends GatheringEngine implements Engine {
   snapshot(): Snapshot {
     if (this.closed || !this.supports.snapshot) throw this.createUnsupportedError("snapshot");
     this.commitPending();
-    const handle = this.check(this.session.functions.snapshot!(this.#handle), "snapshot");
-    return this.#addReader(new DriverSnapshot(this, handle));
+    return this.#takeSnapshot();
   }
 
   override async compact(): Promise<void> {
@@ -273,6 +290,34 @@ export class DriverEngine extends GatheringEngine implements Engine {
 
   get #sync(): number {
     return this.syncsWrites ? 1 : 0;
+  }
+
+  #takeSnapshot(): DriverSnapshot {
+    const handle = this.check(this.session.functions.snapshot!(this.#handle), "snapshot");
+    return this.#addReader(new DriverSnapshot(this, handle));
+  }
+
+  /** Checks the keys. Returns undefined if the driver cannot get all their values in one call. */
+  #getTogether(keys: readonly Uint8Array[], snapshot: Snapshot | undefined) {
+    for (const key of keys) this.checkKey(key);
+    const { get_many: getMany } = this.session.functions;
+    if (getMany === undefined) return undefined;
+    const packed = this.#keys;
+    packed.clear();
+    for (const key of keys) packed.delete(key);
+    const state = this.#getSnapshotHandle(snapshot);
+    const result = getMany(this.#handle, packed.buffer.bytes, packed.offsets, keys.length, state);
+    if (result === ERROR_LIMIT) return undefined;
+    countGarbage(this.check(result, "getMany"));
+    const lengths = new Int32Array(this.#buffer.buffer, 0, keys.length);
+    let end = lengths.byteLength;
+    return keys.map((key, i) => {
+      const length = lengths[i]!;
+      if (length === ABSENT) return undefined;
+      end += length;
+      this.userBytesRead += key.length + length;
+      return Buffer.from(this.#buffer.subarray(end - length, end));
+    });
   }
 
   #readText(result: number, what: string): string {

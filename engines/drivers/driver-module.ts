@@ -76,7 +76,7 @@ function openStore(description: DriverDescription, options: EngineOptions): Driv
 }
 
 function attachStore(description: DriverDescription, shared: EngineHandle) {
-  const { threads, snapshot } = description.supports;
+  const { threads } = description.supports;
   const functions = loadDriver(description);
   return attachTo(shared, (owner) => {
     const [folder, buffer] = [getAttachedFolder(shared), getThreadBuffer()];
@@ -92,6 +92,6 @@ function attachStore(description: DriverDescription, shared: EngineHandle) {
     );
     // Concurrent writers may share a sync, so at `sync` only the owner writes.
     const writer = isWriter && options.durability !== "sync" ? local : owner;
-    return { local, writer, readsManyBySnapshot: snapshot };
+    return { local, writer };
   });
 }

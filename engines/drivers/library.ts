@@ -8,6 +8,7 @@ import { firstLine } from "../user-module.ts";
 import type { DriverDescription } from "./description.ts";
 
 export const ABSENT = -1;
+export const ERROR_LIMIT = -6;
 
 export interface DriverFunctions {
   open(
@@ -32,6 +33,13 @@ export interface DriverFunctions {
   next(session: number, cursor: number, limit: number): number;
   end(session: number, cursor: number): number;
   sync(session: number): number;
+  get_many?(
+    session: number,
+    bytes: Uint8Array,
+    keys: Uint32Array,
+    count: number,
+    snapshot: number,
+  ): number;
   stats?(session: number): number;
   export?(session: number): number;
   snapshot?(session: number): number;
@@ -54,6 +62,7 @@ const ARGUMENTS: Readonly<Record<keyof DriverFunctions, readonly ArgumentType[]>
   next: numbers(3),
   end: numbers(2),
   sync: numbers(1),
+  get_many: ["f64", "buffer", "buffer", "f64", "f64"],
   stats: numbers(1),
   export: numbers(1),
   snapshot: numbers(1),
@@ -93,6 +102,7 @@ export function loadDriver(description: DriverDescription): DriverFunctions {
     throw createError(`${firstLine(cause)}; build the driver on this machine`, cause);
   }
   const isOptional: Partial<Record<string, boolean>> = {
+    get_many: true,
     stats: true,
     loop: true,
     export: exportExtension === undefined,
@@ -143,7 +153,7 @@ const ERROR_CODES: Readonly<Record<number, EngineErrorCode>> = {
   [-3]: "ENGINE_CORRUPTION",
   [-4]: "ENGINE_NO_SPACE",
   [-5]: "ENGINE_OPTION",
-  [-6]: "ENGINE_LIMIT",
+  [ERROR_LIMIT]: "ENGINE_LIMIT",
 };
 
 /** Converts the negative result of the last call, and its message in the buffer, to an error. */

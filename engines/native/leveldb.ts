@@ -147,8 +147,7 @@ export const leveldbModule: EngineModule = {
       const local = await openLeveldb(ClassicLevel, options, getAttachedFolder(handle));
       // LevelDB lets concurrent writers share a sync, so at `sync` only the owner writes.
       const writer = options.durability === "sync" ? owner : local;
-      // `getMany` reads from a snapshot, so that it never sees part of another thread's batch.
-      return { local, writer, readsManyBySnapshot: true };
+      return { local, writer };
     });
   },
 };
@@ -270,9 +269,15 @@ class LeveldbEngine extends NativeEngine implements Engine {
     return this.#commits.batch(batch);
   }
 
+  /** Batches commit on another thread, so only a snapshot never shows part of one. */
   getMany(keys: readonly Uint8Array[], snapshot?: Snapshot): (Uint8Array | undefined)[] {
     this.assertOpen();
-    return keys.map((key) => this.get(key, snapshot));
+    const own = snapshot === undefined && keys.length > 1 ? this.snapshot() : undefined;
+    try {
+      return keys.map((key) => this.get(key, snapshot ?? own));
+    } finally {
+      own?.close();
+    }
   }
 
   scan(options: ScanOptions = {}): Cursor {

@@ -131,8 +131,7 @@ export const sqliteModule: EngineModule = {
       tuneConnection(database, cacheBytes / 2);
       const threadOptions = { ...options, cacheBytes: cacheBytes * 2 };
       const local = new SqliteEngine({ options: threadOptions, folder, sqlitePackage, database });
-      // `getMany` reads from a snapshot, so that it never sees part of another thread's batch.
-      return { local, writer: owner, readsManyBySnapshot: true };
+      return { local, writer: owner };
     });
   },
 };
@@ -205,6 +204,7 @@ class SqliteEngine extends GatheringEngine implements Engine {
   readonly #writer: RecordsWriter;
   readonly #delete: StatementSync;
   readonly #begin: StatementSync;
+  readonly #beginRead: StatementSync;
   readonly #commit: StatementSync;
   readonly #rollback: StatementSync;
   readonly #readers = new Set<SqliteReader>();
@@ -220,8 +220,21 @@ class SqliteEngine extends GatheringEngine implements Engine {
     this.#writer = new RecordsWriter(database);
     this.#delete = database.prepare("DELETE FROM records WHERE key = ?");
     this.#begin = database.prepare("BEGIN IMMEDIATE");
+    this.#beginRead = database.prepare("BEGIN");
     this.#commit = database.prepare("COMMIT");
     this.#rollback = database.prepare("ROLLBACK");
+  }
+
+  /** One transaction never shows part of another thread's batch, and takes the locks only once. */
+  override getMany(keys: readonly Uint8Array[], snapshot?: Snapshot): (Uint8Array | undefined)[] {
+    if (snapshot !== undefined || keys.length < 2) return super.getMany(keys, snapshot);
+    this.assertOpen();
+    this.#beginRead.run();
+    try {
+      return super.getMany(keys);
+    } finally {
+      if (this.#database.isTransaction) this.#rollback.run();
+    }
   }
 
   scan(options: ScanOptions = {}): Cursor {

@@ -61,8 +61,6 @@ interface AttachedEngineDeps {
   readonly local: LocalEngine;
   readonly owner: OwnerLink;
   readonly writer: Writer;
-  /** Whether `getMany` reads key by key, and so needs a snapshot to see a batch atomically. */
-  readonly readsManyBySnapshot?: boolean;
 }
 
 type OpenedEngine = Omit<AttachedEngineDeps, "handle" | "owner">;
@@ -93,11 +91,9 @@ class AttachedEngine implements Engine {
   readonly #local: LocalEngine;
   readonly #owner: OwnerLink;
   readonly #writer: Writer;
-  readonly #readsManyBySnapshot: boolean;
   #closing: Promise<void> | undefined;
 
-  constructor({ handle, local, owner, writer, ...options }: AttachedEngineDeps) {
-    this.#readsManyBySnapshot = options.readsManyBySnapshot === true;
+  constructor({ handle, local, owner, writer }: AttachedEngineDeps) {
     this.name = local.name;
     this.supports = { ...local.supports, compact: false, verify: false, checkpoint: false };
     this.durability = handle.options.durability;
@@ -113,14 +109,7 @@ class AttachedEngine implements Engine {
   }
 
   getMany(keys: readonly Uint8Array[], snapshot?: Snapshot) {
-    if (snapshot !== undefined || !this.#readsManyBySnapshot) {
-      return this.#local.getMany(keys, snapshot);
-    }
-    const temporarySnapshot = this.#local.snapshot();
-    const values = this.#local.getMany(keys, temporarySnapshot);
-    if (values instanceof Promise) return values.finally(() => temporarySnapshot.close());
-    temporarySnapshot.close();
-    return values;
+    return this.#local.getMany(keys, snapshot);
   }
 
   scan(options?: ScanOptions): Cursor {

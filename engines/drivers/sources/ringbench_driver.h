@@ -147,6 +147,15 @@ RB_EXPORT double rb_export(double session);
 RB_EXPORT double rb_snapshot(double session);
 RB_EXPORT double rb_release(double session, double snapshot);
 
+// For an engine with a multi-get of its own: reads at least one key from one state of the store.
+// The keys are laid out as the writes of a batch, whose `value_end` means nothing here. They are in
+// any order, and may repeat. Fills the buffer with `count` lengths as int32_t, RB_ABSENT for an
+// absent key, and then the values without gaps. Returns the size of all this, or RB_ERROR_LIMIT if
+// it does not fit. Then, and without this function, ringbench calls rb_get for each key, under one
+// snapshot if the driver has snapshots.
+RB_EXPORT double rb_get_many(double session, const uint8_t *bytes, const rb_write *keys,
+                             double count, double snapshot);
+
 // For `supports.compact`: reclaims all dead space.
 RB_EXPORT double rb_compact(double session);
 

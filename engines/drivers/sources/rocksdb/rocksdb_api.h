@@ -47,6 +47,8 @@
   X(void, writeoptions_destroy, (void *))                                                          \
   X(void, writeoptions_set_sync, (void *, unsigned char))                                          \
   X(void *, get_pinned, (void *, void *, const void *, size_t, char **))                           \
+  X(void, multi_get,                                                                               \
+    (void *, void *, size_t, const void **, const size_t *, void **, size_t *, char **))           \
   X(const char *, pinnableslice_value, (void *, size_t *))                                         \
   X(void, pinnableslice_destroy, (void *))                                                         \
   X(void, put, (void *, void *, const void *, size_t, const void *, size_t, char **))              \
@@ -79,6 +81,10 @@
 
 // These are NULL for a library that is too old to have them.
 #define ROCKSDB_OPTIONAL(X)                                                                        \
+  X(void, batched_multi_get_cf,                                                                    \
+    (void *, void *, void *, size_t, const void **, const size_t *, void **, char **, bool))       \
+  X(void *, get_default_column_family_handle, (void *))                                            \
+  X(void, column_family_handle_destroy, (void *))                                                  \
   X(void *, cache_create_hyper_clock, (size_t, size_t))                                            \
   X(void, writebatch_iterate_cf, (void))                                                           \
   X(void *, write_buffer_manager_create_with_cache, (size_t, void *, bool))                        \
