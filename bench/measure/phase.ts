@@ -30,12 +30,12 @@ import { GroupTarget } from "./group-target.ts";
 import { evaluateLateness } from "./lateness.ts";
 import { createDispatch, getReplaySpeed, type LoadModel } from "./load-model.ts";
 import { computeQuotas, divideOperations, type OperationLoop } from "./loop.ts";
-import type { BatchSize } from "./native/batch-source.ts";
 import {
   delegateWrites,
   estimateWriteBytes,
   findClientHost,
   findDriverEngine,
+  fitsNativeQueue,
   NativeClients,
 } from "./native/native-clients.ts";
 import { NativeLoop } from "./native/native-loop.ts";
@@ -64,8 +64,6 @@ export interface RunOptions<S extends MeasuredStore = Engine> {
   readonly engine: S;
   /** Whether `engine` is a wrapper that native clients must not bypass. Default: false. */
   readonly isIntercepted?: boolean;
-  /** If present, the native clients of a driver write the workload's puts in such batches. */
-  readonly nativeBatch?: BatchSize;
   /** If present, the only native client of a driver makes this scan. */
   readonly nativeScan?: ScanSource;
   /** The sample that checks `engine`, for other load generators to share. */
@@ -204,15 +202,15 @@ async function runOnDriver(
 ): Promise<RunOutcome> {
   const { engine, workload, insertRetry } = options;
   const clients = computeQuotas(options).quotas.length;
-  const host = findClientHost(driver);
+  const host = findClientHost(driver, workload);
   if ("text" in host) {
     const outcome = await beginPhase(options);
     return { ...outcome, notes: [...outcome.notes, host] };
   }
   const isRetried = (insertRetry?.limit ?? 0) > 0;
-  const { batch = 1, multiGet = 1, scanMode } = workload.access ?? {};
-  const isNative = batch === 1 && multiGet === 1 && scanMode === undefined;
-  if (workload instanceof StepWorkload || options.isIntercepted || isRetried || !isNative) {
+  const batch = workload.access?.batch ?? 1;
+  const isTooLarge = !fitsNativeQueue(workload, driver);
+  if (workload instanceof StepWorkload || options.isIntercepted || isRetried || isTooLarge) {
     const waits = clients > 1 && driver.syncsWrites;
     using threads = waits
       ? delegateWrites(engine, clients, estimateWriteBytes(workload, batch))

@@ -315,10 +315,10 @@ export class KeySample {
       this.endWrite(this.#ending.shift()!.sampled);
   }
 
-  /** Whether a read of this key should be passed to `checkRead`. */
-  wantsRead(key: Uint8Array): boolean {
+  /** Whether a read of the key `bytes[start, end)` should be passed to `checkRead`. */
+  wantsRead(bytes: Uint8Array, start = 0, end = bytes.length): boolean {
     if (this.#readsToSkip-- > 0) return false;
-    const hash = this.#hash(key, 0, key.length);
+    const hash = this.#hash(bytes, start, end);
     if (this.#readsToCount > 0) this.#countRead(hash);
     if ((hash & this.#mask) !== 0 && !this.#isHot(hash)) return false;
     if (!(this.#keys.has(hash) || this.#isAbsent(hash) || this.#isLearnable(hash))) return false;

@@ -41,7 +41,9 @@ export interface PoolSize {
   readonly clients: number;
   /** The longest value that a client writes or returns. */
   readonly valueBytes: number;
-  /** The bytes of a scan that a client returns beyond one value; 0 without scans. */
+  /** The most bytes of a call with several keys or bounds. Default: `valueBytes`. */
+  readonly callBytes?: number;
+  /** The bytes of a scan or a multi-get that a client returns beyond one value; 0 without them. */
   readonly chunkBytes: number;
   /** The least capacity of the queue. */
   readonly queueBytes: number;
@@ -101,7 +103,7 @@ export class ClientPool {
       };
     }
     const free = [...pools].filter((pool) => !pool.#isInUse);
-    let pool = free.find((each) => isDeepStrictEqual(each.#size, size));
+    let pool = free.find((each) => each.host === host && isDeepStrictEqual(each.#size, size));
     if (pool === undefined) for (const each of free) each.stop();
     pool ??= new ClientPool(engine, host, size);
     pools.add(pool);
@@ -130,6 +132,7 @@ export class ClientPool {
       return new ResultLane(views, laneBytes);
     });
     words.set([this.mode, size.clients, queueBytes, laneBytes, layout.responseBytes, -1]);
+    words[ControlWord.hasSnapshots] = Number(engine.supports.snapshot);
     const offsets = [CONTROL_BYTES, lanesOffset, laneStride, getThreadBuffer().length];
     doubles.set(offsets, ControlDouble.queueOffset);
     const { firstHandle, description } = engine.session;
@@ -314,15 +317,13 @@ function roundUpToPowerOfTwo(bytes: number): number {
 /** The queue and each lane end with space for their longest record, which is rarely touched. */
 function computeLayout({ supports }: DriverEngine, size: PoolSize, laneCount: number) {
   const alignToLines = (bytes: number) => CACHE_LINES_BYTES * Math.ceil(bytes / CACHE_LINES_BYTES);
-  const requestBytes = alignTo8(supports.maxKeyBytes + size.valueBytes + MESSAGE_BYTES);
+  const { callBytes = size.valueBytes } = size;
+  const requestBytes = alignTo8(supports.maxKeyBytes + callBytes + MESSAGE_BYTES);
   const responseBytes = alignTo8(size.valueBytes + size.chunkBytes + MESSAGE_BYTES);
   const operationBytes = OPERATION_BYTES + requestBytes;
   const queueBytes = roundUpToPowerOfTwo(Math.max(size.queueBytes, 3 * operationBytes));
   const queueMemoryBytes = queueBytes + operationBytes;
-  const twoResultsBytes = Math.min(
-    2 * (size.valueBytes + responseBytes),
-    LANE_BYTES_MAX_FOR_DETAILS,
-  );
+  const twoResultsBytes = Math.min(2 * (callBytes + responseBytes), LANE_BYTES_MAX_FOR_DETAILS);
   const laneBytes = roundUpToPowerOfTwo(
     Math.max(LANES_BYTES / laneCount, LANE_BYTES_MIN, twoResultsBytes),
   );

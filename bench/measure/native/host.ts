@@ -13,6 +13,8 @@ import { getToolCommand } from "../../system/tool-command.ts";
 
 export interface ClientHost {
   readonly kind: "threads" | "goroutines";
+  /** `CLIENTS_REVISION` in protocol.h. A Go driver has that of the release which built it. */
+  readonly revision: number;
   start(memory: Uint8Array, firstSession: number, firstBuffer: Uint8Array, driver: string): number;
   stop(pool: number): number;
   wake(pool: number, wakesAll: number): number;
@@ -32,16 +34,27 @@ const ARGUMENTS = {
 const SOURCES_DIR = path.join(DRIVER_SOURCES_DIR, "clients");
 const COMPILE_TIMEOUT_MS = 120_000;
 
-/** The hosts by the file of their driver. A string says why there is none. */
-const hosts = new Map<string, ClientHost | string>();
+/** The hosts that drivers contain, by the file of the driver. */
+const ownHosts = new Map<string, ClientHost | undefined>();
+/** The C library for each driver that has needed it. A string says why there is none. */
+const threadHosts = new Map<string, ClientHost | string>();
 
-/** Returns the host for the clients of a loaded driver, or the reason why it has none. */
-export function loadClientHost({ file, supports }: DriverDescription): ClientHost | string {
-  let host = hosts.get(file);
-  host ??= supports.threads === "all" ? bindHost(file, "goroutines") : undefined;
-  host ??= loadThreadHost();
-  hosts.set(file, host);
-  return host;
+/**
+ * Returns the host for the clients of a loaded driver, or the reason why it has none.
+ *
+ * @param revisionMin the driver's own host is passed over if it is older
+ */
+export function loadClientHost(
+  { file, supports }: DriverDescription,
+  revisionMin = 1,
+): ClientHost | string {
+  if (!ownHosts.has(file)) {
+    ownHosts.set(file, supports.threads === "all" ? bindHost(file, "goroutines") : undefined);
+  }
+  const own = ownHosts.get(file);
+  if (own !== undefined && own.revision >= revisionMin) return own;
+  if (!threadHosts.has(file)) threadHosts.set(file, loadThreadHost());
+  return threadHosts.get(file)!;
 }
 
 /**
@@ -113,8 +126,18 @@ function bindHost(file: string, kind: ClientHost["kind"]): ClientHost | undefine
       return [name, library.getFunction(`rb_clients_${name}`, { return: "f64", arguments: types })];
     });
     // The reference keeps the library from being collected and unloaded.
-    return { kind, library, ...Object.fromEntries(functions) };
+    return { kind, library, revision: readRevision(library), ...Object.fromEntries(functions) };
   } catch {
     return undefined;
+  }
+}
+
+type Library = InstanceType<NonNullable<ReturnType<typeof loadFfi>>["DynamicLibrary"]>;
+
+function readRevision(library: Library): number {
+  try {
+    return library.getFunction("rb_clients_revision", { return: "f64", arguments: [] })() as number;
+  } catch {
+    return 1;
   }
 }

@@ -8,32 +8,32 @@ import os from "node:os";
 import { DriverEngine } from "../../../engines/drivers/driver-engine.ts";
 import type { Engine } from "../../../engines/engine.ts";
 import { createNote, type Note } from "../../../reports/model/row-notes.ts";
+import { DbBenchWorkload } from "../../../workloads/db-bench/db-bench-workload.ts";
 import { OperationKind, type Workload, type WorkloadClient } from "../../../workloads/workload.ts";
 import { CoreWorkload } from "../../../workloads/ycsb/core-workload.ts";
 import { CheckedEngine } from "../checks/checked-engine.ts";
 import type { TakeTurn } from "../checks/thread-turns.ts";
 import type { HarnessCosts } from "../costs.ts";
 import type { LoadModel } from "../load-model.ts";
-import { type BatchSize, BatchSource } from "./batch-source.ts";
+import { CALL_BYTES_MAX, computeCallBytes } from "./call-sizes.ts";
 import { ClientPool } from "./client-pool.ts";
 import { DirectCalls } from "./direct-calls.ts";
 import { type ClientHost, loadClientHost } from "./host.ts";
+import { needsKeyOrder } from "./key-order.ts";
 import { fillQueue, NativeLoop, type NativeLoopParts } from "./native-loop.ts";
 import { type FeedPlan, OperationFeed } from "./operation-feed.ts";
-import { Mode } from "./protocol.ts";
+import { EXTENDED_REVISION, Mode } from "./protocol.ts";
 import { SampleReplay } from "./sample-replay.ts";
 import type { ScanSource } from "./scan-source.ts";
 
 /** The queue holds this many records, within these bounds, to outlast a delay of the generator. */
 const QUEUE = { records: 4096, bytesMin: 1 << 20, bytesMax: 4 << 20 };
-/** So much of a sampled scan is checked. */
+/** So much of a sampled scan or multi-get is checked. */
 const CHUNK_BYTES = 16 << 10;
 /** The queue of `delegateWrites` has space for a write of each client, within these bounds. */
 const DELEGATED_BYTES = { writeMin: 128 << 10, queueMax: 128 << 20 };
 /** A usual key, with the offsets that a batch adds. */
 const BATCHED_KEY_BYTES = 64;
-/** The queue holds three batches, and each client a copy of one. */
-const BATCH_BYTES_MAX = 128 << 20;
 /** After a run, so many of the clients take turns to write and to read. */
 const TURN_TAKERS_MAX = 4;
 /** Beyond this share of the time, the generator or the order of keys has lowered the rate. */
@@ -62,9 +62,14 @@ export function needsOneGenerator(store: object): boolean {
   return driver?.supports.threads === "readers" && !("text" in findClientHost(driver));
 }
 
-/** Returns the host of a driver's clients, or the note for a run without one. */
-export function findClientHost(driver: DriverEngine): ClientHost | Note {
-  const host = loadClientHost(driver.session.description);
+/**
+ * Returns the host of a driver's clients, or the note for a run without one.
+ *
+ * @param workload one whose calls the host must know; by default it makes only plain ones
+ */
+export function findClientHost(driver: DriverEngine, workload?: Workload): ClientHost | Note {
+  const revisionMin = workload !== undefined && hasExtendedCalls(workload) ? EXTENDED_REVISION : 1;
+  const host = loadClientHost(driver.session.description, revisionMin);
   if (typeof host !== "string") return host;
   const effect = "the clients were not threads, so their calls waited for each other and for Node";
   const fix = "install a C compiler, or use drivers that this release has built elsewhere";
@@ -82,20 +87,9 @@ export function estimateWriteBytes({ recordBytesMax }: Workload, count: number):
   return Math.max(count * (recordBytesMax + BATCHED_KEY_BYTES), DELEGATED_BYTES.writeMin);
 }
 
-/** Returns the size of a batch of such puts; undefined if no native client can write it. */
-export function sizeNativeBatch(
-  store: object,
-  puts: number,
-  keyBytes: number,
-  valueBytes: number,
-): BatchSize | undefined {
-  const driver = findDriverEngine(store);
-  if (driver === undefined || "text" in findClientHost(driver)) return undefined;
-  const { maxKeyBytes, maxValueBytes } = driver.supports;
-  // Each put has three offsets, and up to three bytes of padding.
-  const bytes = puts * (keyBytes + valueBytes + 15);
-  const fits = keyBytes <= maxKeyBytes && valueBytes <= maxValueBytes && bytes <= BATCH_BYTES_MAX;
-  return fits ? { puts, bytes } : undefined;
+/** Whether each call of a workload fits in the queue of native clients. */
+export function fitsNativeQueue(workload: Workload, { supports }: DriverEngine): boolean {
+  return computeCallBytes(workload, supports) <= CALL_BYTES_MAX;
 }
 
 /**
@@ -135,7 +129,6 @@ interface NativeClientsOptions {
   readonly engine: object;
   readonly workload: Workload;
   readonly offer: LoadModel;
-  readonly nativeBatch?: BatchSize | undefined;
   readonly nativeScan?: ScanSource | undefined;
   /** Present if the phase has a concurrent writer. */
   readonly sliceNs?: number;
@@ -151,7 +144,6 @@ export class NativeClients implements Disposable {
   readonly #options: NativeClientsOptions;
   readonly #pool: ClientPool;
   readonly #replay: SampleReplay | undefined;
-  readonly #batches: BatchSource | undefined;
   #prepared: Pick<NativeLoopParts, "feed" | "plan"> | undefined;
   #loop: NativeLoop | undefined;
   /** The counters when the last loop was created. */
@@ -159,19 +151,21 @@ export class NativeClients implements Disposable {
 
   /** Starts the clients, unless an earlier phase has. Throws EngineError if they cannot start. */
   constructor(options: NativeClientsOptions, host: ClientHost, clients: number) {
-    const { engine, workload, nativeBatch, nativeScan } = options;
+    const { engine, workload, nativeScan } = options;
     const driver = findDriverEngine(engine)!;
-    const valueBytes =
-      nativeBatch?.bytes ?? Math.min(workload.recordBytesMax, driver.supports.maxValueBytes);
-    const recordsBytes = isWriting(workload) ? QUEUE.records * valueBytes : 0;
+    const valueBytes = Math.min(workload.recordBytesMax, driver.supports.maxValueBytes);
+    const callBytes = computeCallBytes(workload, driver.supports);
+    const recordsBytes = isWriting(workload) ? QUEUE.records * callBytes : 0;
     const queueBytes = Math.max(QUEUE.bytesMin, Math.min(QUEUE.bytesMax, recordsBytes));
     const keyBytes = nativeScan ? driver.supports.maxKeyBytes : 0;
-    const chunkBytes = workload.kinds.includes(OperationKind.scan) ? CHUNK_BYTES + keyBytes : 0;
+    const readsMany =
+      workload.kinds.includes(OperationKind.scan) || (workload.access?.multiGet ?? 1) > 1;
+    const chunkBytes = readsMany ? CHUNK_BYTES + keyBytes : 0;
+    const size = { clients, valueBytes, callBytes, chunkBytes, queueBytes };
     this.#options = options;
-    this.#pool = ClientPool.acquire(driver, host, { clients, valueBytes, chunkBytes, queueBytes });
+    this.#pool = ClientPool.acquire(driver, host, size);
     const checked = engine instanceof CheckedEngine ? engine : undefined;
     this.#replay = checked && SampleReplay.of(checked);
-    this.#batches = nativeBatch && new BatchSource(nativeBatch, checked?.sample);
   }
 
   /** The fields of the row. */
@@ -267,12 +261,14 @@ export class NativeClients implements Disposable {
 
   get #ownParts() {
     const { workload, nativeScan: scan } = this.#options;
-    return { pool: this.#pool, workload, replay: this.#replay, batches: this.#batches, scan };
+    return { pool: this.#pool, workload, replay: this.#replay, scan };
   }
 
   #createGeneratorNote(): Note {
-    const { nativeBatch, nativeScan, sliceNs } = this.#options;
-    const canAdd = this.#pool.mode === Mode.threads && !(nativeBatch ?? nativeScan ?? sliceNs);
+    const { workload, nativeScan, sliceNs } = this.#options;
+    const isFillbatch =
+      workload instanceof DbBenchWorkload && workload.benchmark.shape === "batches";
+    const canAdd = this.#pool.mode === Mode.threads && !isFillbatch && !(nativeScan ?? sliceNs);
     return createNote("bottleneck", canAdd ? SLOW_GENERATOR + MORE_GENERATORS : SLOW_GENERATOR);
   }
 
@@ -281,6 +277,11 @@ export class NativeClients implements Disposable {
     const harnessCpuNs = this.#pool.readHarnessCpuNs();
     return { harnessCpuNs, processCpuNs: 1000 * (user + system) };
   }
+}
+
+function hasExtendedCalls(workload: Workload): boolean {
+  const { batch = 1, multiGet = 1, scanMode } = workload.access ?? {};
+  return multiGet > 1 || scanMode !== undefined || (batch > 1 && needsKeyOrder(workload));
 }
 
 function isWriting({ kinds }: Workload): boolean {

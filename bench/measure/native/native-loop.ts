@@ -18,7 +18,7 @@ import { type ReaderParts, ResultReader } from "./result-reader.ts";
 /** Clients that have run out of work get this many bytes of operations at a time. */
 const PUBLISHED_BYTES = 8192;
 /** An open loop generates this many at a time, since a long burst would delay a waking client. */
-const OPEN_REFILL_OPERATIONS = 64;
+const OPEN_REFILL_KEYS = 64;
 /** How long this thread makes calls for the clients before it generates again. */
 const LENT_NS = 1e6;
 /** A timer may fire half of this late, so a shorter wait takes event-loop ticks. */
@@ -29,7 +29,6 @@ const DRAIN_POLL_NS = 2e6;
 const INTERRUPT_GRACE_NS = 1e9;
 
 export interface NativeLoopParts extends ReaderParts {
-  readonly feed: OperationFeed;
   readonly plan: FeedPlan;
   readonly timer: Timer;
   readonly signal: AbortSignal;
@@ -204,8 +203,9 @@ export class NativeLoop implements OperationLoop, Pausable {
   }
 
   #requestRefill(): boolean {
-    const { feed, plan } = this.#parts;
-    const afterBytes = plan.dispatch && Math.ceil(OPEN_REFILL_OPERATIONS * feed.meanBytes);
+    const { feed, plan, workload } = this.#parts;
+    const calls = Math.max(1, OPEN_REFILL_KEYS / (workload.access?.keysPerCall ?? 1));
+    const afterBytes = plan.dispatch && Math.ceil(calls * feed.meanBytes);
     return this.#pool.queue.requestRefill(afterBytes);
   }
 

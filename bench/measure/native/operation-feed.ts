@@ -4,16 +4,15 @@
 //     sequence does not depend on the speed of the threads.
 //  2. An operation waits for the earlier ones on its key, if one of them changes whether the key
 //     exists. In a trace and in `write-read`, it also does so for any write. Other operations on
-//     one key overlap, as in a service.
+//     one key overlap, as in a service. This holds for each key of a batch or a multi-get.
 //  3. An insert is acknowledged to the workload once so many later ones have been drawn as are
 //     in flight on average. YCSB then reads keys as old as its own threads would, and rarely waits.
 //  4. A phase leaves its unsent operations to the next phase of the same clients.
 
+import assert from "node:assert/strict";
 import type { DriverEngine } from "../../../engines/drivers/driver-engine.ts";
-import { WRITE_READ } from "../../../workloads/patterns/steady.ts";
-import { TraceWorkload } from "../../../workloads/patterns/trace.ts";
 import {
-  type Operation,
+  type KeyGroup,
   OperationKind,
   type Workload,
   type WorkloadClient,
@@ -21,24 +20,20 @@ import {
 import { CoreWorkload } from "../../../workloads/ycsb/core-workload.ts";
 import type { Dispatch } from "../schedule.ts";
 import { newOperation } from "../target.ts";
-import type { BatchSource } from "./batch-source.ts";
 import type { ClientPool } from "./client-pool.ts";
+import { GroupCalls } from "./group-calls.ts";
+import { KeyOrder, NO_SLOT, needsKeyOrder, SlotChooser } from "./key-order.ts";
 import {
   createNativeOperation,
   type NativeOperation,
+  setRefusal,
   type UnsentOperations,
 } from "./operation-queue.ts";
-import { ACTION_MASK, Action, Flag, ORDER_SLOTS, OWN_TAG_SHIFT } from "./protocol.ts";
+import { getTagKind, KIND_MASK, OwnFlag } from "./own-tag.ts";
+import { ACTION_MASK, Action, Flag, OWN_TAG_SHIFT } from "./protocol.ts";
+import { RangeEncoder } from "./range-scans.ts";
 import type { SampleReplay } from "./sample-replay.ts";
 import type { ScanSource } from "./scan-source.ts";
-
-/** The generator's bits of a tag: the kind of the operation, and two flags. */
-const KIND_MASK = 7 << OWN_TAG_SHIFT;
-export const OwnFlag = { warmup: 8 << OWN_TAG_SHIFT, expiry: 16 << OWN_TAG_SHIFT } as const;
-
-export function getTagKind(tag: number): OperationKind {
-  return ((tag & KIND_MASK) >> OWN_TAG_SHIFT) as OperationKind;
-}
 
 /** The operations of one loop. */
 export interface FeedPlan {
@@ -58,15 +53,18 @@ interface Sequence {
   readonly unsent: UnsentOperations[];
   /** The key numbers of the inserts that were drawn last. */
   readonly unacknowledged: number[];
-  /** The mean number of inserts in flight; undefined before it has been measured. */
+  /** The mean number of inserted keys in flight; undefined before it has been measured. */
   insertsInFlight?: number;
+  readonly slots: SlotChooser;
 }
 
 const sequences = new WeakMap<WorkloadClient, Sequence>();
 
 const FIRST_BYTES = 32 << 10;
 const NO_BYTES = new Uint8Array(0);
-const { read, update, insert, scan, readModifyWrite, delete: remove } = OperationKind;
+/** The bits of a tag that an unsent operation keeps for the next loop. */
+const LASTING_BITS = ACTION_MASK | Flag.extended | KIND_MASK | OwnFlag.group;
+const { read, update, insert, scan, readModifyWrite } = OperationKind;
 /** The actions by kind. An update of one field is a merge. */
 const ACTIONS = [Action.get, Action.put, Action.put, Action.scan, Action.merge, Action.delete];
 
@@ -75,13 +73,12 @@ interface FeedParts {
   readonly workload: Workload;
   readonly clients: readonly WorkloadClient[];
   readonly replay: SampleReplay | undefined;
-  /** Present if all operations are puts in batches, which only the first client draws. */
-  readonly batches: BatchSource | undefined;
   /** Present if the only client scans the whole store. */
   readonly scan: ScanSource | undefined;
 }
 
 export class OperationFeed {
+  readonly groups: GroupCalls;
   readonly #parts: FeedParts;
   readonly #engine: DriverEngine;
   readonly #plan: FeedPlan;
@@ -89,6 +86,7 @@ export class OperationFeed {
   readonly #drawn = newOperation();
   readonly #next = createNativeOperation();
   readonly #order: KeyOrder | undefined;
+  readonly #ranges: RangeEncoder;
   /** Whether the operations depend on the acknowledgements of inserts. */
   readonly #followsInserts: boolean;
   #warmupLeft: number;
@@ -97,7 +95,7 @@ export class OperationFeed {
   #bytes = 0;
 
   constructor(parts: FeedParts, plan: FeedPlan) {
-    const { pool, workload, clients } = parts;
+    const { pool, workload, clients, replay } = parts;
     this.#parts = parts;
     this.#engine = pool.engine;
     this.#plan = plan;
@@ -107,9 +105,14 @@ export class OperationFeed {
       drawnBytes: 0,
       unsent: [],
       unacknowledged: [],
+      slots: new SlotChooser(workload),
     };
     sequences.set(clients[0]!, this.#sequence);
-    this.#order = pool.threadCount > 1 ? createKeyOrder(workload) : undefined;
+    const isOrdered = pool.threadCount > 1 && needsKeyOrder(workload);
+    this.#order = isOrdered ? new KeyOrder(workload) : undefined;
+    const { slots } = this.#sequence;
+    this.groups = new GroupCalls({ engine: pool.engine, replay, slots, order: this.#order });
+    this.#ranges = new RangeEncoder(pool.engine.supports.maxKeyBytes);
     const isMixed = workload.kinds.includes(insert) && this.#order !== undefined;
     this.#followsInserts = isMixed && workload instanceof CoreWorkload;
   }
@@ -137,11 +140,12 @@ export class OperationFeed {
     return Math.min(freeBytes, Math.max(FIRST_BYTES, this.#sequence.drawnBytes));
   }
 
-  /** @param count the mean number of inserts in flight so far, if no client had waited */
+  /** @param count the mean number of inserting calls in flight so far, if no client had waited */
   setInsertsInFlight(count: number): void {
-    const { threadCount } = this.#parts.pool;
-    if (this.#followsInserts)
-      this.#sequence.insertsInFlight = Math.min(Math.floor(count), threadCount - 1);
+    if (!this.#followsInserts) return;
+    const { pool, workload } = this.#parts;
+    const calls = Math.min(Math.floor(count), pool.threadCount - 1);
+    this.#sequence.insertsInFlight = calls * (workload.access?.batch ?? 1);
   }
 
   /** Appends operations until they have at least so many bytes, or none is left. Returns those. */
@@ -164,16 +168,16 @@ export class OperationFeed {
   takeBack(elapsedNs: number): number {
     const unsent = this.#parts.pool.queue.takeUnsent();
     this.#sequence.unsent.push(unsent);
+    // No later insert may come to acknowledge these.
+    this.#acknowledgeOldest(0);
     const { dispatch } = this.#plan;
     return dispatch === undefined ? 0 : unsent.countDue(elapsedNs) + dispatch.backlog(elapsedNs);
   }
 
   /** Returns the number of the workload's operations that it has taken. */
   #takeNext(): number {
-    const { clients } = this.#parts;
     const { operations, dispatch } = this.#plan;
-    const source = this.#parts.batches ?? this.#parts.scan;
-    if (source) return source.draw(clients[0]!, operations - this.#count, this.#next);
+    if (this.#parts.scan) return this.#parts.scan.draw(operations - this.#count, this.#next);
     if (dispatch === undefined) this.#takeInTurn();
     else this.#takeScheduled(dispatch);
     this.#addFlags(this.#next);
@@ -185,7 +189,7 @@ export class OperationFeed {
     const { unsent } = sequence;
     while (unsent.length > 0) {
       if (unsent.at(-1)!.takeNext(this.#next)) {
-        this.#next.tag &= ACTION_MASK | KIND_MASK;
+        this.#next.tag &= LASTING_BITS;
         return;
       }
       unsent.pop();
@@ -208,14 +212,22 @@ export class OperationFeed {
     const drawn = this.#drawn;
     const next = this.#next;
     client.next(drawn);
-    const { kind, key, field } = drawn;
+    const { kind, key, field, group, range } = drawn;
+    if (group !== undefined) {
+      this.#encodeGroup(kind, group);
+      return;
+    }
     const action = kind === update && field >= 0 ? Action.merge : ACTIONS[kind]!;
     next.tag = action | (kind << OWN_TAG_SHIFT);
     next.key = key;
     next.value = action === Action.put || action === Action.merge ? drawn.value : NO_BYTES;
     next.argument = kind === scan ? drawn.scanLength : field;
-    next.slot = findSlot(drawn.keyNumber);
-    if (kind === insert) this.#acknowledgeEarlier(drawn);
+    next.slot = this.#sequence.slots.choose(kind, drawn.keyNumber);
+    if (kind === insert) this.#acknowledgeLater(drawn.keyNumber);
+    if (range !== undefined) {
+      this.#ranges.encode(range, next);
+      return;
+    }
     const refusal = this.#engine.describeRefusal(key, next.value);
     if (refusal === undefined) return;
     if (kind === scan) {
@@ -223,15 +235,27 @@ export class OperationFeed {
       next.key = key.subarray(0, this.#engine.supports.maxKeyBytes + 1);
       return;
     }
-    next.tag = Action.refuse | (kind << OWN_TAG_SHIFT);
-    next.key = NO_BYTES;
-    next.value = Buffer.from(refusal);
+    setRefusal(next, refusal);
   }
 
-  #acknowledgeEarlier({ keyNumber }: Operation): void {
+  #encodeGroup(kind: OperationKind, group: KeyGroup): void {
+    const next = this.#next;
+    this.groups.encode(kind, group, next);
+    const { requestBytesMax } = this.#parts.pool.queue;
+    assert(next.key.length + next.value.length <= requestBytesMax, "the queue fits every call");
+    if (kind !== insert) return;
+    for (let i = 0; i < group.count; i++) this.#acknowledgeLater(group.keyNumbers[i]!);
+  }
+
+  #acknowledgeLater(keyNumber: number): void {
     const { unacknowledged, insertsInFlight = 0 } = this.#sequence;
     unacknowledged.push(keyNumber);
-    while (unacknowledged.length > insertsInFlight) {
+    this.#acknowledgeOldest(insertsInFlight);
+  }
+
+  #acknowledgeOldest(keptCount: number): void {
+    const { unacknowledged } = this.#sequence;
+    while (unacknowledged.length > keptCount) {
       this.#parts.workload.acknowledge(unacknowledged.shift()!);
     }
   }
@@ -243,56 +267,18 @@ export class OperationFeed {
       if ((next.tag & OwnFlag.expiry) === 0) this.#warmupLeft--;
       next.tag |= OwnFlag.warmup | (this.#warmupLeft === 0 ? Flag.urgent : 0);
     }
-    this.#order?.assignTicket(next, kind);
+    if ((next.tag & OwnFlag.group) !== 0) {
+      this.groups.register(next);
+      return;
+    }
+    if (this.#order !== undefined && next.slot !== NO_SLOT) {
+      next.tag |= Flag.ordered;
+      next.ticket = this.#order.issueTicket(kind, next.slot);
+    }
     if ((next.tag & ACTION_MASK) === Action.refuse) return;
     if (replay?.wants(next) === true) next.tag |= Flag.details | Flag.sampled;
     if (workload.check !== undefined && (kind === read || kind === readModifyWrite)) {
       next.tag |= Flag.details;
     }
-  }
-}
-
-/** 2^32 divided by the golden ratio, which separates numbers that differ only in high bits. */
-const GOLDEN = 0x9e3779b9 | 0;
-
-/** Neighbouring numbers, such as those of concurrent inserts, never share a slot. */
-function findSlot(keyNumber: number): number {
-  return ((keyNumber | 0) + Math.imul(keyNumber / 2 ** 32, GOLDEN)) & (ORDER_SLOTS - 1);
-}
-
-function createKeyOrder(workload: Workload): KeyOrder | undefined {
-  const ordersUpdates = workload instanceof TraceWorkload || workload.name === WRITE_READ.name;
-  const exclusive: OperationKind[] = [
-    insert,
-    remove,
-    ...(ordersUpdates ? [update, readModifyWrite] : []),
-  ];
-  const { kinds } = workload;
-  const isNeeded =
-    kinds.some((kind) => exclusive.includes(kind)) && (ordersUpdates || kinds.length > 1);
-  return isNeeded ? new KeyOrder(exclusive) : undefined;
-}
-
-/**
- * A ticket lock for readers and writers in each slot of keys. An exclusive operation waits for all
- * earlier ones of its slot, and any other operation for those up to the last exclusive one.
- */
-class KeyOrder {
-  readonly #exclusiveKinds: number;
-  readonly #issued = new Int32Array(ORDER_SLOTS);
-  readonly #lastExclusive = new Int32Array(ORDER_SLOTS);
-
-  constructor(exclusive: readonly OperationKind[]) {
-    this.#exclusiveKinds = exclusive.reduce((bits: number, kind) => bits | (1 << kind), 0);
-  }
-
-  assignTicket(next: NativeOperation, kind: OperationKind): void {
-    const { slot } = next;
-    const earlier = this.#issued[slot]!;
-    const isExclusive = (this.#exclusiveKinds & (1 << kind)) !== 0;
-    next.tag |= Flag.ordered;
-    next.ticket = isExclusive ? earlier : this.#lastExclusive[slot]!;
-    this.#issued[slot] = earlier + 1;
-    if (isExclusive) this.#lastExclusive[slot] = earlier + 1;
   }
 }

@@ -7,6 +7,8 @@
 import type { WriteBatch } from "../../../engines/batch.ts";
 import { discardPages } from "../../../engines/storage/c-library.ts";
 import {
+  ACTION_MASK,
+  Action,
   alignTo8,
   ControlWord,
   HEAD_CLOSED,
@@ -46,6 +48,13 @@ export function setBatch(operation: NativeOperation, batch: WriteBatch): void {
   operation.key = new Uint8Array(offsets.buffer, offsets.byteOffset, 12 * count);
   operation.value = batch.buffer.bytes.subarray(0, end);
   operation.argument = count;
+}
+
+/** Makes an operation fail with ENGINE_LIMIT without reaching the driver. */
+export function setRefusal(operation: NativeOperation, message: string): void {
+  operation.tag = (operation.tag & ~ACTION_MASK) | Action.refuse;
+  operation.key = NO_BYTES;
+  operation.value = Buffer.from(message);
 }
 
 export class OperationQueue {

@@ -21,6 +21,7 @@ export const ControlWord = {
   head: 32,
   tail: 64,
   refillAt: 65,
+  hasSnapshots: 66,
   isArmed: 96,
   wantsWork: 97,
   wantsSpace: 98,
@@ -61,7 +62,14 @@ export const Action = {
   continueScan: 7,
 } as const;
 export const ACTION_MASK = 7;
-export const Flag = { details: 8, sampled: 16, ordered: 32, urgent: 64 } as const;
+export const Flag = { details: 8, sampled: 16, ordered: 32, urgent: 64, extended: 128 } as const;
+/** The first revision of the clients that knows `Flag.extended`. */
+export const EXTENDED_REVISION = 2;
+/** The words of an `rb_write` and of a `key_ticket`. */
+export const WRITE_WORDS = 3;
+export const TICKET_WORDS = 2;
+/** The last word of an `rb_write` for a delete, and for a key whose value a multi-get returns. */
+export const ValueEnd = { delete: 0xffff_ffff, returned: 0 } as const;
 /** The bits of a tag from this one on are the generator's. */
 export const OWN_TAG_SHIFT = 8;
 

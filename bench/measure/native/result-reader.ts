@@ -6,9 +6,9 @@ import { OperationKind, type Workload } from "../../../workloads/workload.ts";
 import { CoreWorkload } from "../../../workloads/ycsb/core-workload.ts";
 import { ExtraMeasurement, type Recorder } from "../recorder.ts";
 import { newOperation, Outcome, type Target } from "../target.ts";
-import type { BatchSource } from "./batch-source.ts";
 import type { ClientPool } from "./client-pool.ts";
-import { getTagKind, OwnFlag } from "./operation-feed.ts";
+import type { OperationFeed } from "./operation-feed.ts";
+import { getTagKind, OwnFlag } from "./own-tag.ts";
 import { ACTION_MASK, Action, Flag, ResultDouble, ResultWord, STATUS_LAYOUT } from "./protocol.ts";
 import type { ResultLane, ResultVisitor } from "./result-lane.ts";
 import type { SampleReplay } from "./sample-replay.ts";
@@ -18,7 +18,7 @@ export interface ReaderParts {
   readonly pool: ClientPool;
   readonly workload: Workload;
   readonly replay: SampleReplay | undefined;
-  readonly batches: BatchSource | undefined;
+  readonly feed: OperationFeed;
   readonly scan: ScanSource | undefined;
   readonly clock: Clock;
   readonly recorder: Recorder;
@@ -30,7 +30,7 @@ export interface ReaderParts {
 const CALL_NAMES = ["get", "put", "delete", "scan", "put", "batch", "cannot run an operation"];
 
 export class ResultReader implements ResultVisitor {
-  /** The number of operations that have been read, without expiries. */
+  /** The number of calls that have been read, without expiries. */
   finished = 0;
   /** The sum of the service times of the inserts. */
   insertNs = 0;
@@ -89,22 +89,22 @@ export class ResultReader implements ResultVisitor {
     }
     const status = words[at + ResultWord.status]!;
     const outcome = status === 0 ? Outcome.ok : status === -1 ? Outcome.notFound : Outcome.error;
-    if ((tag & ACTION_MASK) === Action.batch) {
-      this.#recordBatch(lane, at, outcome, sentNs, doneNs);
-      return true;
-    }
     this.#readBytes += Math.max(0, words[at + ResultWord.readBytes]!);
     if ((tag & ACTION_MASK) === Action.continueScan) {
       this.#recordChunk(lane, at, sentNs, doneNs);
       return true;
     }
-    this.#writtenBytes += Math.max(0, words[at + ResultWord.writtenBytes]!);
     const kind = getTagKind(tag);
     if ((tag & OwnFlag.expiry) === 0) {
       this.#recorder.record(kind, outcome, intendedNs, sentNs, doneNs);
       this.finished++;
     } else this.#recorder.recordExtra(ExtraMeasurement.expire, outcome, intendedNs, sentNs, doneNs);
     if (kind === OperationKind.insert) this.insertNs += doneNs - sentNs;
+    if ((tag & OwnFlag.group) !== 0) {
+      this.#recordGroup(lane, at, outcome);
+      return true;
+    }
+    this.#writtenBytes += Math.max(0, words[at + ResultWord.writtenBytes]!);
     if (kind === OperationKind.readModifyWrite) this.#recordSteps(lane, at, outcome);
     if (kind === OperationKind.scan && outcome === Outcome.ok) {
       this.#recordScan(words[at + ResultWord.rows]!, intendedNs, sentNs, doneNs);
@@ -115,15 +115,21 @@ export class ResultReader implements ResultVisitor {
     return true;
   }
 
-  /** Each put has the latency of its batch, which acknowledges all of them together. */
-  #recordBatch(lane: ResultLane, at: number, outcome: Outcome, sentNs: number, doneNs: number) {
+  /** The call has been recorded as one operation, and its other keys are counted here. */
+  #recordGroup(lane: ResultLane, at: number, outcome: Outcome): void {
+    const { feed, replay } = this.#parts;
     const tag = lane.words[at + ResultWord.tag]!;
-    const { puts, userBytes } = this.#parts.batches!.complete(tag, outcome === Outcome.ok);
     const kind = getTagKind(tag);
-    for (let i = 0; i < puts; i++) this.#recorder.record(kind, outcome, sentNs, sentNs, doneNs);
-    this.finished += puts;
-    this.#writtenBytes += userBytes;
+    const { keyCount, writtenBytes, sampled } = feed.groups.get(tag);
+    const isFound = kind === OperationKind.read && outcome === Outcome.ok;
+    const absent = isFound ? keyCount - lane.words[at + ResultWord.rows]! : 0;
+    this.#recorder.addKeys(kind, outcome, keyCount - absent - 1);
+    this.#recorder.addKeys(kind, Outcome.notFound, absent);
+    this.#writtenBytes += writtenBytes;
     if (outcome === Outcome.error) this.#recordError(lane, at);
+    if (sampled !== undefined) replay!.addBatch(lane, at, sampled);
+    else if ((tag & Flag.sampled) !== 0) replay!.addMultiGet(lane, at);
+    feed.groups.release(tag);
   }
 
   /** Each record counts as an operation, with its share of the time. */
@@ -175,7 +181,8 @@ export class ResultReader implements ResultVisitor {
       error = workload.layout.createMismatchError("a record that was read");
     } else {
       const action = tag & ACTION_MASK;
-      const call = action === Action.merge && !hasWritten ? "get" : CALL_NAMES[action]!;
+      let call = action === Action.merge && !hasWritten ? "get" : CALL_NAMES[action]!;
+      if (action === Action.get && (tag & Flag.extended) !== 0) call = "getMany";
       error = pool.engine.createError(status, call, lane.getMessage(at));
     }
     target.fail(0, operation, error);

@@ -8,12 +8,15 @@
 // Operations are selected when they are drawn, which is before the earlier ones are replayed. The
 // sample only shrinks meanwhile, so no write that it needs is missed.
 
+import { WriteBatch } from "../../../engines/batch.ts";
 import type { ScanChunk } from "../../../engines/engine.ts";
 import type { Workload } from "../../../workloads/workload.ts";
+import { beginBatch } from "../checks/batch-writes.ts";
 import type { CheckedEngine } from "../checks/checked-engine.ts";
 import { DigestedValue, FIRST_READS, type KeySample, READS_SKIPPED } from "../checks/key-sample.ts";
 import type { NativeOperation } from "./operation-queue.ts";
-import { ACTION_MASK, Action, ResultWord } from "./protocol.ts";
+import { ACTION_MASK, Action, ResultWord, ValueEnd, WRITE_WORDS } from "./protocol.ts";
+import { decodeScan } from "./range-scans.ts";
 import type { ResultDetails, ResultLane } from "./result-lane.ts";
 
 type KeptValue = Uint8Array | DigestedValue;
@@ -54,15 +57,52 @@ export class SampleReplay {
   }
 
   /** Whether the result of this operation must be passed to `add`. */
-  wants({ tag, key, argument }: NativeOperation): boolean {
+  wants({ tag, key, value, argument }: NativeOperation): boolean {
     const action = tag & ACTION_MASK;
-    if (action === Action.scan) return this.#engine.wantsScan({ gte: key, limit: argument });
+    if (action === Action.scan) return this.#engine.wantsScan(decodeScan(key, value, argument));
     if (action !== Action.get) return this.#sample.wantsWrite(key, 0, key.length);
     return this.#wantsRead(key);
   }
 
-  #wantsRead(key: Uint8Array): boolean {
-    if (this.#readsToSkip-- > 0 || !this.#sample.wantsRead(key)) return false;
+  /**
+   * Returns a copy of the writes of a batch that `addBatch` must get; undefined if there are none.
+   *
+   * @param words the offsets of the batch
+   */
+  selectWrites({ value: bytes, argument }: NativeOperation, words: Uint32Array) {
+    let selected: WriteBatch | undefined;
+    for (let at = 0; at < WRITE_WORDS * argument; at += WRITE_WORDS) {
+      const keyEnd = words[at + 1]!;
+      if (!this.#sample.wantsWrite(bytes, words[at]!, keyEnd)) continue;
+      const key = bytes.subarray(words[at]!, keyEnd);
+      const valueEnd = words[at + 2]!;
+      selected ??= new WriteBatch();
+      if (valueEnd === ValueEnd.delete) selected.delete(key);
+      else selected.put(key, bytes.subarray(keyEnd, valueEnd));
+    }
+    return selected;
+  }
+
+  /**
+   * Marks the keys of a multi-get whose values are checked. Returns whether its result must be
+   * passed to `addMultiGet`.
+   *
+   * @param words the offsets of the keys
+   */
+  markReads({ value: bytes, argument }: NativeOperation, words: Uint32Array): boolean {
+    const engine = this.#engine;
+    engine.getManyKeysMax = Math.max(engine.getManyKeysMax, argument);
+    let isSampled = false;
+    for (let at = 0; at < WRITE_WORDS * argument; at += WRITE_WORDS) {
+      const isWanted = this.#wantsRead(bytes, words[at]!, words[at + 1]!);
+      words[at + 2] = isWanted ? ValueEnd.returned : ValueEnd.delete;
+      isSampled ||= isWanted;
+    }
+    return isSampled;
+  }
+
+  #wantsRead(bytes: Uint8Array, start = 0, end = bytes.length): boolean {
+    if (this.#readsToSkip-- > 0 || !this.#sample.wantsRead(bytes, start, end)) return false;
     // The sample reduces its share only once it has seen the results.
     const isAhead = ++this.#selectedReads > FIRST_READS && this.#sample.checkedCount < FIRST_READS;
     this.#readsToSkip = isAhead ? READS_SKIPPED : 0;
@@ -109,6 +149,34 @@ export class SampleReplay {
     });
   }
 
+  /** @param writes the result of `selectWrites` */
+  addBatch({ words }: ResultLane, at: number, writes: WriteBatch): void {
+    const sample = this.#sample;
+    const hasFailed = words[at + ResultWord.status]! < -1;
+    let begun: ReturnType<typeof beginBatch>;
+    this.#steps.set(words[at + ResultWord.ticks]!, () => {
+      begun = beginBatch(sample, writes);
+    });
+    // A failed batch may still apply, so its writes never end.
+    this.#steps.set(words[at + ResultWord.ticks + 2]!, () => {
+      if (!hasFailed) for (const each of begun ?? []) sample.endWrite(each);
+    });
+  }
+
+  addMultiGet(lane: ResultLane, at: number): void {
+    const { words } = lane;
+    const sample = this.#sample;
+    const hasFailed = words[at + ResultWord.status]! < -1;
+    const reads = hasFailed ? [] : copyMarkedReads(lane.getDetails(at));
+    let startTime = 0;
+    this.#steps.set(words[at + ResultWord.ticks]!, () => {
+      startTime = sample.time;
+    });
+    this.#steps.set(words[at + ResultWord.ticks + 2]!, () => {
+      for (const { key, value } of reads) sample.checkRead("a getMany", key, value, startTime);
+    });
+  }
+
   /** Replays the calls up to the first one whose result is missing. */
   advance(): void {
     for (let step = this.#steps.get(this.#nextTick); step !== undefined; ) {
@@ -143,7 +211,7 @@ export class SampleReplay {
 
   #planScan(gte: Uint8Array, details: ResultDetails, rows: number): CallSteps {
     const chunk = copyChunk(details);
-    const options = { gte, limit: details.argument };
+    const options = decodeScan(gte, Buffer.from(details.value), details.argument);
     let check: ReturnType<CheckedEngine["beginScanCheck"]>;
     const begin = () => {
       check = this.#engine.beginScanCheck(options);
@@ -167,6 +235,22 @@ export function copyChunk({ response, chunkRows }: ResultDetails): ScanChunk {
     key: (i) => bytes.subarray(offsets[2 * i], offsets[2 * i + 1]),
     value: (i) => bytes.subarray(offsets[2 * i + 1], offsets[2 * i + 2]),
   };
+}
+
+/** Returns the marked keys of a multi-get, as far as its response has their values. */
+function copyMarkedReads({ key: offsets, value: keys, argument, response }: ResultDetails) {
+  const words = new Uint32Array(offsets.buffer, offsets.byteOffset, WRITE_WORDS * argument);
+  const view = new DataView(response.buffer, response.byteOffset, response.length);
+  const reads: { readonly key: Uint8Array; readonly value: KeptValue | undefined }[] = [];
+  for (let at = 0, end = 0; at < words.length && end < response.length; at += WRITE_WORDS) {
+    if (words[at + 2] !== ValueEnd.returned) continue;
+    const length = view.getInt32(end, true);
+    const start = end + 4;
+    end = start + Math.max(0, length);
+    const key = Buffer.from(keys.subarray(words[at]!, words[at + 1]!));
+    reads.push({ key, value: length < 0 ? undefined : keepValue(response.subarray(start, end)) });
+  }
+  return reads;
 }
 
 function keepValue(value: Uint8Array): KeptValue {

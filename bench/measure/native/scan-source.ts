@@ -3,7 +3,7 @@
 
 import { SeekFlag } from "../../../engines/drivers/driver-engine.ts";
 import { CHUNK_BYTES, CHUNK_RECORDS } from "../../../engines/native/native-engine.ts";
-import { OperationKind, type WorkloadClient } from "../../../workloads/workload.ts";
+import { OperationKind } from "../../../workloads/workload.ts";
 import { CheckedEngine } from "../checks/checked-engine.ts";
 import type { ScanCheck } from "../checks/scan-check.ts";
 import type { NativeOperation } from "./operation-queue.ts";
@@ -50,7 +50,7 @@ export class ScanSource {
   }
 
   /** Fills in `next`, and returns the number of records that it asks for. */
-  draw(_client: WorkloadClient, recordsMax: number, next: NativeOperation): number {
+  draw(recordsMax: number, next: NativeOperation): number {
     next.tag = TAG;
     next.key = this.#flags;
     next.argument = Math.min(recordsMax, this.#chunkRecords);

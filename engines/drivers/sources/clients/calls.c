@@ -51,7 +51,7 @@ void keep_response(client *c, const uint8_t *bytes, size_t length) {
   details *d = get_details(c);
   size_t length_max = c->op.tag & FLAG_DETAILS ? c->pool->control->response_bytes : MESSAGE_BYTES;
   d->response_bytes = (uint32_t)(length < length_max ? length : length_max);
-  memmove(c->request + align_to_8(d->key_bytes + d->value_bytes), bytes, d->response_bytes);
+  memmove(get_response(c), bytes, d->response_bytes);
 }
 
 void tick(client *c, int index) {
@@ -89,16 +89,85 @@ static double read_records(client *c, double cursor, int is_first) {
   return count;
 }
 
-// Keeps the message of an error, which `rb_end` may overwrite.
-static void end_cursor(client *c, double cursor, double status) {
+// Keeps the message of an error, which `rb_end` or `rb_release` may overwrite.
+static void end_reader(client *c, __typeof__(rb_end) *end, double handle, double status) {
   char message[MESSAGE_BYTES];
   if (status < 0) memcpy(message, c->buffer, sizeof message);
-  c->pool->end(c->session, cursor);
+  end(c->session, handle);
   if (status < 0) memcpy(c->buffer, message, sizeof message);
 }
 
+static void end_cursor(client *c, double cursor, double status) {
+  end_reader(c, c->pool->end, cursor, status);
+}
+
+// Counts one key of a multi-get. Returns whether the response may take further values.
+static int add_value(client *c, const rb_write *key, const uint8_t *value, int32_t length,
+                     int is_returning) {
+  result *r = c->result;
+  uint32_t value_bytes = length < 0 ? 0 : (uint32_t)length;
+  if (length >= 0) {
+    int64_t total = (int64_t)r->read_bytes + key->value_start - key->key_start + length;
+    r->read_bytes = total < INT32_MAX ? (int32_t)total : INT32_MAX;
+    r->rows++;
+  }
+  if (!is_returning || key->value_end != KEY_RETURNED) return is_returning;
+  details *d = get_details(c);
+  if (sizeof length + value_bytes > c->pool->control->response_bytes - d->response_bytes) return 0;
+  uint8_t *into = get_response(c) + d->response_bytes;
+  memcpy(into, &length, sizeof length);
+  memcpy(into + sizeof length, value, value_bytes);
+  d->response_bytes += sizeof length + value_bytes;
+  return 1;
+}
+
+static double get_together(client *c, const uint8_t *bytes, const rb_write *keys) {
+  double status = c->pool->get_many(c->session, bytes, keys, c->op.argument, 0);
+  if (status < 0) return status;
+  const int32_t *lengths = (const void *)c->buffer;
+  const uint8_t *value = (const void *)(lengths + c->op.argument);
+  int is_returning = c->op.tag & FLAG_DETAILS;
+  for (int32_t i = 0; i < c->op.argument; i++) {
+    is_returning = add_value(c, &keys[i], value, lengths[i], is_returning);
+    if (lengths[i] > 0) value += lengths[i];
+  }
+  return 0;
+}
+
+static double get_each(client *c, const uint8_t *bytes, const rb_write *keys) {
+  const pool *p = c->pool;
+  double snapshot = p->control->has_snapshots ? p->snapshot(c->session) : 0;
+  if (snapshot < 0) return snapshot;
+  double status = 0;
+  int is_returning = c->op.tag & FLAG_DETAILS;
+  for (const rb_write *key = keys; status == 0 && key < keys + c->op.argument; key++) {
+    uint32_t key_bytes = key->value_start - key->key_start;
+    memcpy(c->buffer, bytes + key->key_start, key_bytes);
+    double length = p->get(c->session, key_bytes, snapshot);
+    if (length < RB_ABSENT) status = length;
+    else is_returning = add_value(c, key, c->buffer, (int32_t)length, is_returning);
+  }
+  if (snapshot > 0) end_reader(c, p->release, snapshot, status);
+  return status;
+}
+
+static double get_records(client *c) {
+  const rb_write *keys = (const void *)c->request;
+  const uint8_t *bytes = c->request + c->op.key_bytes;
+  c->result->read_bytes = 0;
+  double status = c->pool->get_many != NULL ? get_together(c, bytes, keys) : RB_ERROR_LIMIT;
+  if (status == RB_ERROR_LIMIT) status = get_each(c, bytes, keys);
+  return status == 0 && c->result->rows == 0 ? RB_ABSENT : status;
+}
+
 static double scan_records(client *c) {
-  double cursor = c->pool->seek(c->session, c->op.key_bytes, -1, 0, 0);
+  const operation *op = &c->op;
+  double upper_bytes = -1, flags = 0;
+  if (op->tag & FLAG_EXTENDED) {
+    if (op->value_bytes > 1) upper_bytes = op->value_bytes - 1;
+    flags = c->buffer[op->key_bytes + op->value_bytes - 1];
+  }
+  double cursor = c->pool->seek(c->session, op->key_bytes, upper_bytes, flags, 0);
   if (cursor < 0) return cursor;
   double status = read_records(c, cursor, 1);
   end_cursor(c, cursor, status);
@@ -175,7 +244,7 @@ static double merge_record(client *c) {
 double call_driver(client *c) {
   const operation *op = &c->op;
   switch (op->tag & ACTION_MASK) {
-  case ACTION_GET: return get_record(c);
+  case ACTION_GET: return op->tag & FLAG_EXTENDED ? get_records(c) : get_record(c);
   case ACTION_PUT:
   case ACTION_BATCH: return write_record(c, op->value_bytes);
   case ACTION_DELETE: return write_record(c, -1);

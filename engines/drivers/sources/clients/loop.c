@@ -57,6 +57,33 @@ static void complete_in_order(pool *p, uint32_t slot) {
   pthread_mutex_unlock(&p->mutex);
 }
 
+// Makes one ticket of an extended batch or get the operation's own. Returns 0 after the last.
+static int select_ticket(client *c, uint32_t index) {
+  size_t offset = (size_t)c->op.argument * sizeof(rb_write) + index * sizeof(key_ticket);
+  if (offset >= c->op.key_bytes) return 0;
+  const key_ticket *selected = (const void *)(c->request + offset);
+  c->op.slot = selected->slot;
+  c->op.ticket = selected->ticket;
+  return 1;
+}
+
+static int has_tickets(const operation *op) { return op->tag & FLAG_EXTENDED && has_many_keys(op); }
+
+// Returns the time that it has waited.
+static double wait_for_turn(client *c) {
+  if (!has_tickets(&c->op)) return is_its_turn(c) ? 0 : wait_for_earlier(c);
+  double waited_ns = 0;
+  for (uint32_t i = 0; select_ticket(c, i); i++) {
+    if (!is_its_turn(c)) waited_ns += wait_for_earlier(c);
+  }
+  return waited_ns;
+}
+
+static void end_turn(client *c) {
+  if (!has_tickets(&c->op)) complete_in_order(c->pool, c->op.slot);
+  else for (uint32_t i = 0; select_ticket(c, i); i++) complete_in_order(c->pool, c->op.slot);
+}
+
 static void publish_result(client *c, double status) {
   pool *p = c->pool;
   control *k = p->control;
@@ -64,7 +91,8 @@ static void publish_result(client *c, double status) {
   const details *d = get_details(c);
   int has_failed = status < RB_ABSENT;
   if (has_failed) keep_response(c, c->buffer, strnlen((char *)c->buffer, MESSAGE_BYTES));
-  int is_value = (r->tag & (ACTION_MASK | FLAG_DETAILS)) == (ACTION_GET | FLAG_DETAILS);
+  uint32_t form = r->tag & (ACTION_MASK | FLAG_DETAILS | FLAG_EXTENDED);
+  int is_value = form == (ACTION_GET | FLAG_DETAILS);
   if (is_value && status >= 0) keep_response(c, c->buffer, (size_t)status);
   r->status = status < 0 ? (int32_t)status : 0;
   r->size = sizeof *r;
@@ -103,7 +131,7 @@ static void execute(client *c) {
   control *k = p->control;
   const operation *op = &c->op;
   result *r = c->result;
-  double ordered_ns = op->tag & FLAG_ORDERED && !is_its_turn(c) ? wait_for_earlier(c) : 0;
+  double ordered_ns = op->tag & FLAG_ORDERED ? wait_for_turn(c) : 0;
   *r = (result){.tag = op->tag, .read_bytes = -1, .written_bytes = -1};
   r->due_ns = LOAD(k->start_ns) + op->due_ns;
   c->unserved_ns = 0;
@@ -119,7 +147,7 @@ static void execute(client *c) {
   r->late_ns = sent_ns - ordered_ns + c->ideal_offset_ns - r->due_ns;
   c->done_ns[c->turn] = r->done_ns;
   if (++c->turn == c->turn_count) c->turn = 0;
-  if (op->tag & FLAG_ORDERED) complete_in_order(p, op->slot);
+  if (op->tag & FLAG_ORDERED) end_turn(c);
   publish_result(c, status);
 }
 
@@ -135,8 +163,8 @@ static int copy_request(client *c, const uint8_t *bytes, uint32_t read) {
   const control *k = c->pool->control;
   const operation *op = &c->op;
   uint32_t action = op->tag & ACTION_MASK, length = op->key_bytes + op->value_bytes;
-  int has_details = op->tag & FLAG_DETAILS;
-  int is_kept = has_details || action == ACTION_MERGE || action == ACTION_BATCH;
+  int has_details = op->tag & FLAG_DETAILS, is_group = has_many_keys(op);
+  int is_kept = has_details || action == ACTION_MERGE || is_group;
   uint32_t needed = sizeof(result) + sizeof(details) + (is_kept ? align_to_8(length) : 0) +
                     (has_details ? k->response_bytes : MESSAGE_BYTES);
   uint32_t written = (uint32_t)LOAD(c->lane->progress);
@@ -145,12 +173,12 @@ static int copy_request(client *c, const uint8_t *bytes, uint32_t read) {
   details *d = get_details(c);
   *d = (details){.argument = op->argument};
   c->request = (uint8_t *)(d + 1);
-  if (has_details) {
+  if (has_details && action != ACTION_BATCH) {
     d->key_bytes = op->key_bytes;
     d->value_bytes = op->value_bytes;
   }
   if (is_kept) memcpy(c->request, bytes, length);
-  if (action != ACTION_BATCH) memcpy(c->buffer, bytes, length);
+  if (!is_group) memcpy(c->buffer, bytes, length);
   return 1;
 }
 

@@ -24,6 +24,8 @@ RB_EXPORT double rb_clients_now(void) {
   return 1e9 * (double)time.tv_sec + (double)time.tv_nsec;
 }
 
+RB_EXPORT double rb_clients_revision(void) { return CLIENTS_REVISION; }
+
 // The memory is only address space until it is touched. A huge page would touch 2 MiB at once.
 static void *map_memory(size_t bytes) {
   int flags = MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE;
@@ -102,6 +104,7 @@ static void find_functions(pool *p, const char *driver) {
   }
 #define FIND(name) p->name = (__typeof__(p->name))dlsym(library, "rb_" #name)
   FIND(attach), FIND(close), FIND(get), FIND(put), FIND(batch), FIND(seek), FIND(next), FIND(end);
+  FIND(get_many), FIND(snapshot), FIND(release);
 #undef FIND
 }
 

@@ -60,6 +60,10 @@ struct pool {
   __typeof__(rb_seek) *seek;
   __typeof__(rb_next) *next;
   __typeof__(rb_end) *end;
+  // These are NULL if the driver lacks them.
+  __typeof__(rb_get_many) *get_many;
+  __typeof__(rb_snapshot) *snapshot;
+  __typeof__(rb_release) *release;
   client *clients;
   uint32_t thread_count, attached_count, sleeping_count;
   double failure;
@@ -90,6 +94,16 @@ static inline double read_clock(const pool *p) {
 static inline uint32_t align_to_8(uint32_t bytes) { return (bytes + 7) & ~7u; }
 
 static inline details *get_details(const client *c) { return (details *)(void *)(c->result + 1); }
+
+static inline uint8_t *get_response(const client *c) {
+  const details *d = get_details(c);
+  return c->request + align_to_8(d->key_bytes + d->value_bytes);
+}
+
+static inline int has_many_keys(const operation *op) {
+  uint32_t action = op->tag & ACTION_MASK;
+  return action == ACTION_BATCH || (action == ACTION_GET && op->tag & FLAG_EXTENDED);
+}
 
 static inline void broadcast(pool *p, pthread_cond_t *condition) {
   pthread_mutex_lock(&p->mutex);

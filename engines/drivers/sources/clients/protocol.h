@@ -9,7 +9,8 @@
 // the end. Times are nanoseconds on the clock of the measurement.
 //
 // A Go driver contains its clients, so this layout is frozen. A change needs new names for the
-// exported functions, after which drivers with the old ones run on C threads.
+// exported functions, after which drivers with the old ones run on C threads. An addition needs
+// only a higher CLIENTS_REVISION, and then just the workloads that use it move to C threads.
 //
 // Invariants:
 //  I1. A client copies an operation before it claims it by advancing `head`. So the generator may
@@ -24,6 +25,9 @@
 #include <stdalign.h>
 #include <stddef.h>
 #include <stdint.h>
+
+// The result of `rb_clients_revision`. Clients without that function do not know FLAG_EXTENDED.
+#define CLIENTS_REVISION 2
 
 // Who calls the driver. A session belongs to one thread, and ringbench's own has the first.
 enum {
@@ -73,6 +77,8 @@ typedef struct {
   alignas(128) _Atomic uint32_t tail;
   // The client that claims the operation at this position rings the bell.
   _Atomic uint32_t refill_at;
+  // Whether the driver supports snapshots. It is set before the clients start.
+  uint32_t has_snapshots;
 
   alignas(128) _Atomic uint32_t is_armed;
   // A client sets one before it sleeps. The generator clears it, and then wakes clients.
@@ -95,7 +101,8 @@ enum {
   // Gets the key, and then puts the value. Unless `argument` is -1, the value replaces only that
   // field of the record, which must exist.
   ACTION_MERGE = 4,
-  // The key is `argument` times `rb_write`, and the value has their bytes.
+  // The key is `argument` times `rb_write`, and the value has their bytes. Since revision 2, its
+  // details have neither.
   ACTION_BATCH = 5,
   // Fails with RB_ERROR_LIMIT, and the value as its message.
   ACTION_REFUSE = 6,
@@ -112,7 +119,22 @@ enum {
   FLAG_ORDERED = 32,
   // The result rings the bell.
   FLAG_URGENT = 64,
+  // Changes three of the actions:
+  //  - A batch has any number of `key_ticket` after its writes. With FLAG_ORDERED, they replace the
+  //    operation's own slot and ticket. No two have the same slot.
+  //  - A get has `argument` keys, laid out like such a batch, and `rows` counts those that it finds.
+  //    For each key whose `value_end` is KEY_RETURNED, the response has an int32_t with the length
+  //    of its value or RB_ABSENT, and then the value. It ends before the first that does not fit.
+  //  - A scan's value is its upper bound, and then one byte with the flags of `rb_seek`. Without
+  //    that bound the value is only the byte.
+  FLAG_EXTENDED = 128,
 };
+
+#define KEY_RETURNED 0
+
+typedef struct {
+  uint32_t slot, ticket;
+} key_ticket;
 
 // The key and the value follow it.
 typedef struct {

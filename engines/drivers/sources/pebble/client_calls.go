@@ -9,9 +9,36 @@ import (
 	"unsafe"
 )
 
+// The sizes of `rb_write` and `key_ticket`, and KEY_RETURNED.
+const writeBytes, ticketBytes, keyReturned = 12, 8, 0
+
+func (op *clientOperation) hasManyKeys() bool {
+	action := op.tag & actionMask
+	return action == actionBatch || action == actionGet && op.tag&flagExtended != 0
+}
+
+// selectTicket makes one of the operation's tickets its own. It returns false after the last.
+func (c *poolClient) selectTicket(index int) bool {
+	op := &c.op
+	if op.tag&flagExtended == 0 || !op.hasManyKeys() {
+		return index == 0
+	}
+	offset := writeBytes*int(op.argument) + ticketBytes*index
+	if offset >= int(op.keyBytes) {
+		return false
+	}
+	selected := c.getRequest()[offset:]
+	op.slot = binary.NativeEndian.Uint32(selected)
+	op.ticket = binary.NativeEndian.Uint32(selected[4:])
+	return true
+}
+
 func (c *poolClient) callDriver() float64 {
 	switch c.op.tag & actionMask {
 	case actionGet:
+		if c.op.tag&flagExtended != 0 {
+			return c.getRecords()
+		}
 		return c.getRecord()
 	case actionPut, actionBatch:
 		return c.writeRecord(float64(c.op.valueBytes))
@@ -34,6 +61,60 @@ func (c *poolClient) getRecord() float64 {
 		c.result.readBytes = int32(c.op.keyBytes) + int32(length)
 	}
 	return length
+}
+
+// getRecords makes a multi-get. An engine in Go has no rb_get_many.
+func (c *poolClient) getRecords() float64 {
+	snapshot := 0.0
+	if c.pool.hasSnapshots != 0 {
+		if snapshot = rb_snapshot(c.session); snapshot < 0 {
+			return snapshot
+		}
+	}
+	status := c.getEach(snapshot)
+	if snapshot > 0 {
+		c.endReader(rb_release, snapshot, status)
+	}
+	if status == 0 && c.result.rows == 0 {
+		return Absent
+	}
+	return status
+}
+
+func (c *poolClient) getEach(snapshot float64) float64 {
+	r, request := c.result, c.getRequest()
+	offsets := unsafe.Slice((*[3]uint32)(unsafe.Pointer(&request[0])), c.op.argument)
+	keys := request[c.op.keyBytes:]
+	isReturning, total := r.tag&flagDetails != 0, 0
+	for _, at := range offsets {
+		keyBytes := copy(c.buffer, keys[at[0]:at[1]])
+		length := rb_get(c.session, float64(keyBytes), snapshot)
+		if length < Absent {
+			return length
+		}
+		if length >= 0 {
+			r.rows++
+			total += keyBytes + int(length)
+		}
+		if isReturning && at[2] == keyReturned {
+			isReturning = c.returnValue(int32(length))
+		}
+	}
+	r.readBytes = int32(min(total, math.MaxInt32))
+	return 0
+}
+
+// returnValue appends the value in the buffer to the response, and reports whether it has fitted.
+func (c *poolClient) returnValue(length int32) bool {
+	r, value := c.result, c.buffer[:max(length, 0)]
+	response := c.getDetailBytes(alignTo8(r.keyBytes+r.valueBytes), c.pool.responseBytes)
+	into := response[r.responseBytes:]
+	if 4+len(value) > len(into) {
+		return false
+	}
+	binary.NativeEndian.PutUint32(into, uint32(length))
+	r.responseBytes += uint32(4 + copy(into[4:], value))
+	return true
 }
 
 func (c *poolClient) writeRecord(valueBytes float64) float64 {
@@ -75,17 +156,26 @@ func (c *poolClient) readRecords(cursor float64, isFirst bool) float64 {
 	return count
 }
 
-// endCursor keeps the message of an error, which rb_end may overwrite.
-func (c *poolClient) endCursor(cursor, status float64) {
+// endReader keeps the message of an error, which rb_end or rb_release may overwrite.
+func (c *poolClient) endReader(end func(session, handle float64) float64, handle, status float64) {
 	if status < 0 {
 		message := bytes.Clone(c.buffer[:messageBytes])
 		defer copy(c.buffer, message)
 	}
-	rb_end(c.session, cursor)
+	end(c.session, handle)
 }
 
+func (c *poolClient) endCursor(cursor, status float64) { c.endReader(rb_end, cursor, status) }
+
 func (c *poolClient) scanRecords() float64 {
-	cursor := rb_seek(c.session, float64(c.op.keyBytes), -1, 0, 0)
+	op, upperBytes, flags := &c.op, -1.0, 0.0
+	if op.tag&flagExtended != 0 {
+		if op.valueBytes > 1 {
+			upperBytes = float64(op.valueBytes - 1)
+		}
+		flags = float64(c.buffer[op.keyBytes+op.valueBytes-1])
+	}
+	cursor := rb_seek(c.session, float64(op.keyBytes), upperBytes, flags, 0)
 	if cursor < 0 {
 		return cursor
 	}

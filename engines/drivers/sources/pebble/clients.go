@@ -29,6 +29,7 @@ const (
 	actionGet, actionPut, actionDelete, actionScan, actionMerge, actionBatch = 0, 1, 2, 3, 4, 5
 	actionContinueScan                                                       = 7
 	actionMask, flagDetails, flagSampled, flagOrdered, flagUrgent            = 7, 8, 16, 32, 64
+	flagExtended                                                             = 128
 
 	statusError, statusLimit, statusLayout = -2, -6, -100
 
@@ -55,7 +56,8 @@ type clientControl struct {
 	head                                                     atomic.Uint32
 	_                                                        [124]byte
 	tail, refillAt                                           atomic.Uint32
-	_                                                        [120]byte
+	hasSnapshots                                             uint32
+	_                                                        [116]byte
 	isArmed, wantsWork, wantsSpace                           atomic.Uint32
 	starvedSinceNs                                           atomicFloat
 	_                                                        [104]byte
@@ -137,6 +139,9 @@ var (
 
 //export rb_clients_now
 func rb_clients_now() float64 { return float64(time.Since(clockOrigin)) }
+
+//export rb_clients_revision
+func rb_clients_revision() float64 { return 2 }
 
 func (p *clientPool) readClock() float64 { return rb_clients_now() - p.originNs.Load() }
 
@@ -401,7 +406,8 @@ func (c *poolClient) spin(durationNs float64) {
 func (c *poolClient) copyRequest(request []byte, read uint32) bool {
 	p, op := c.pool, &c.op
 	action, hasDetails := op.tag&actionMask, op.tag&flagDetails != 0
-	isKept := hasDetails || action == actionMerge || action == actionBatch
+	isGroup := op.hasManyKeys()
+	isKept := hasDetails || action == actionMerge || isGroup
 	needed := resultBytes + detailsBytes + c.getResponseBytesMax()
 	if isKept {
 		needed += alignTo8(uint32(len(request)))
@@ -413,13 +419,13 @@ func (c *poolClient) copyRequest(request []byte, read uint32) bool {
 	offset := laneHeaderBytes + written&(p.laneBytes-1)
 	c.result = (*clientResult)(unsafe.Add(unsafe.Pointer(c.lane), offset))
 	c.result.resultDetails = resultDetails{argument: op.argument}
-	if hasDetails {
+	if hasDetails && action != actionBatch {
 		c.result.keyBytes, c.result.valueBytes = op.keyBytes, op.valueBytes
 	}
 	if isKept {
 		copy(c.getRequest(), request)
 	}
-	if action != actionBatch {
+	if !isGroup {
 		copy(c.buffer, request)
 	}
 	return true
@@ -459,8 +465,8 @@ func (c *poolClient) execute() {
 	r.tag, r.rows, r.readBytes, r.writtenBytes = op.tag, 0, -1, -1
 	r.dueNs = p.startNs.Load() + op.dueNs
 	orderedNs := 0.0
-	if op.tag&flagOrdered != 0 && !c.isItsTurn() {
-		orderedNs, c.sleptStartNs = c.waitForEarlier(), p.startNs.Load()
+	if op.tag&flagOrdered != 0 {
+		orderedNs = c.waitForTurn()
 	}
 	c.tick(0)
 	r.sentNs = p.readClock()
@@ -471,7 +477,7 @@ func (c *poolClient) execute() {
 	r.sentNs -= c.measureCoreWait(r.sentNs)
 	c.doneNs = r.doneNs
 	if op.tag&flagOrdered != 0 {
-		p.completeInOrder(op.slot)
+		c.endTurn()
 	}
 	c.publishResult(status)
 }
@@ -495,8 +501,25 @@ func (c *poolClient) isItsTurn() bool {
 	return int32(c.pool.completed[c.op.slot].Load()-c.op.ticket) >= 0
 }
 
+// waitForTurn returns the time that it has waited.
+func (c *poolClient) waitForTurn() (waitedNs float64) {
+	for i := 0; c.selectTicket(i); i++ {
+		if !c.isItsTurn() {
+			waitedNs += c.waitForEarlier()
+		}
+	}
+	return waitedNs
+}
+
+func (c *poolClient) endTurn() {
+	for i := 0; c.selectTicket(i); i++ {
+		c.pool.completeInOrder(c.op.slot)
+	}
+}
+
 func (c *poolClient) waitForEarlier() float64 {
 	p := c.pool
+	c.sleptStartNs = p.startNs.Load()
 	beganNs := p.readClock()
 	p.mutex.Lock()
 	count := p.getOrderedCount(c.op.slot)
@@ -537,7 +560,7 @@ func (c *poolClient) publishResult(status float64) {
 	if hasFailed {
 		message, _, _ := bytes.Cut(c.buffer[:messageBytes], []byte{0})
 		c.keepResponse(message)
-	} else if status >= 0 && r.tag&(actionMask|flagDetails) == actionGet|flagDetails {
+	} else if status >= 0 && r.tag&(actionMask|flagDetails|flagExtended) == actionGet|flagDetails {
 		c.keepResponse(c.buffer[:int(status)])
 	}
 	r.status, r.size = int32(min(status, 0)), resultBytes

@@ -1,17 +1,12 @@
 // The tests that native clients must pass in C and in Go.
 
 import { expect, test } from "vitest";
-import { CheckedEngine } from "../../../../bench/measure/checks/checked-engine.ts";
-import { KeySample } from "../../../../bench/measure/checks/key-sample.ts";
 import { checkThreads, type TakeTurn } from "../../../../bench/measure/checks/thread-turns.ts";
-import { loadInBatches } from "../../../../bench/measure/load.ts";
 import { PausableTime } from "../../../../bench/measure/pausable-time.ts";
-import type { RunOptions, RunOutcome } from "../../../../bench/measure/phase.ts";
-import { scanEngine } from "../../../../bench/measure/steps/backend.ts";
-import { newOperation } from "../../../../bench/measure/target.ts";
+import type { RunOptions } from "../../../../bench/measure/phase.ts";
 import { systemTimer } from "../../../../bench/measure/timer.ts";
 import { measureShape } from "../../../../bench/run/shapes.ts";
-import type { Engine, ThreadSupport } from "../../../../engines/engine.ts";
+import type { ThreadSupport } from "../../../../engines/engine.ts";
 import { systemClock } from "../../../../engines/storage/machine.ts";
 import {
   createWorkloadByName,
@@ -22,7 +17,9 @@ import { DbBenchWorkload } from "../../../../workloads/db-bench/db-bench-workloa
 import { Random } from "../../../../workloads/random.ts";
 import { OperationTrace } from "../../../../workloads/traces/operation-trace.ts";
 import { OperationKind, type Workload } from "../../../../workloads/workload.ts";
+import { testAccess } from "./access-suite.ts";
 import { createPhase, type Faults, openForTest, readCounters, run } from "./planted.ts";
+import { countReturns, load, readContents, runSerially } from "./witness.ts";
 
 const SIZES = { records: 300, operations: 1200, valueBytes: 100, seed: 7, clients: 8 };
 const CHANGING_MIX = {
@@ -48,37 +45,9 @@ function createTrace(): OperationTrace {
   return trace;
 }
 
-function countReturns({ perOperation }: RunOutcome) {
-  return Object.fromEntries(perOperation.map(({ operation, returns }) => [operation, returns]));
-}
-
-async function readContents(engine: Engine): Promise<string[][]> {
-  const entries = await scanEngine(engine, new Uint8Array(0), 1e6);
-  return entries.map(({ key, value }) => [key, value].map((it) => Buffer.from(it).toString("hex")));
-}
-
-/** Returns a store with the workload's records, and the sample that checks it. */
-async function load(name: string, workload: Workload, faults: Faults = {}) {
-  const plain = await openForTest(name, faults);
-  const sample = new KeySample({ salt: 1, mask: 0, beganEmpty: true, keys: [] }, false);
-  await loadInBatches(createPhase(new CheckedEngine(plain, sample), workload));
-  sample.beginRun();
-  return { plain, sample, engine: new CheckedEngine(plain, sample) };
-}
-
-/** The witness: the loop in JavaScript makes the clients' operations one at a time on `lsm`. */
-async function runSerially(workload: Workload, clients: number) {
-  const { plain, engine } = await load("lsm", workload);
-  const all = Array.from({ length: clients }, (_, i) => workload.runClient(i, clients));
-  let count = 0;
-  const inTurn = { next: (operation = newOperation()) => all[count++ % clients]!.next(operation) };
-  const outcome = await run(engine, workload, { runClients: [inTurn] });
-  return { returns: countReturns(outcome), contents: await readContents(plain), plain };
-}
-
 export function testNativeClients(getFile: () => string, threads: ThreadSupport): void {
   testWorkloads(getFile, threads);
-  testBatches(getFile);
+  testAccess(getFile, threads);
   testFullScans(getFile);
   testLoads(getFile);
   testPauses(getFile);
@@ -143,37 +112,6 @@ function testWorkloads(getFile: () => string, threads: ThreadSupport): void {
     );
     const listKeys = (contents: string[][]) => contents.map(([key]) => key);
     expect(listKeys(await readContents(plain))).toEqual(listKeys(expected.contents));
-  });
-}
-
-function testBatches(getFile: () => string): void {
-  test.each([1, 3])("batches equal those of JavaScript (clients: %i)", async (clients) => {
-    async function fill(name: string, faults: Faults = {}) {
-      const sizes = { records: 40_500, operations: 40_500, valueBytes: 101, seed: 1 };
-      const plain = await openForTest(name, faults);
-      const sample = new KeySample({ salt: 1, mask: 0, beganEmpty: true, keys: [] }, false);
-      const workload = new DbBenchWorkload({ benchmark: "fillbatch", ...sizes });
-      const phase = createPhase(new CheckedEngine(plain, sample), workload, { clients });
-      const outcome = await measureShape(phase, {} as Parameters<typeof measureShape>[1])!;
-      return { plain, sample, outcome };
-    }
-    const [expected, { plain, sample, outcome }] = [await fill("lsm"), await fill(getFile())];
-    expect(outcome.nativeClients).toBeDefined();
-    expect(countReturns(outcome)).toEqual(countReturns(expected.outcome));
-    expect(readCounters(plain)).toMatchObject({ puts: 0, batches: 41, violations: 0 });
-    expect(plain.stats().userBytesWritten).toBe(expected.plain.stats().userBytesWritten);
-    expect(await readContents(plain)).toEqual(await readContents(expected.plain));
-    sample.checkRead("a get", sample.listKeys()[0]!.key, undefined, sample.time);
-    expect(sample.example).toMatch(/^a get /);
-  });
-
-  test("each put of a failed batch is an error", async () => {
-    const engine = await openForTest(getFile(), { failEvery: 2 });
-    const sizes = { records: 4000, operations: 4000, seed: 1 };
-    const phase = createPhase(engine, new DbBenchWorkload({ benchmark: "fillbatch", ...sizes }));
-    const outcome = await measureShape(phase, {} as Parameters<typeof measureShape>[1])!;
-    expect(countReturns(outcome).INSERT).toEqual({ OK: 2000, ERROR: 2000 });
-    expect(outcome.errorSamples).toEqual([expect.stringMatching(/batch: planted/)]);
   });
 }
 
@@ -393,14 +331,6 @@ function testConcurrentWrites(getFile: () => string): void {
     expect(readCounters(engine)).toMatchObject({ puts: 200, batches: 0, writersMax: 16 });
     expect([outcome.threads, outcome.nativeClients]).toEqual([16, undefined]);
     expect(await readContents(engine)).toHaveLength(200);
-  });
-
-  test("the batches of several clients are concurrent", async () => {
-    const engine = await openForTest(getFile(), { gather: 3 });
-    const phase = createPhase(engine, createFill("fillbatch", 6000), { clients: 3 });
-    await measureShape(phase, {} as Parameters<typeof measureShape>[1]);
-    expect(readCounters(engine)).toMatchObject({ puts: 0, batches: 6, writersMax: 3 });
-    expect(await readContents(engine)).toHaveLength(6000);
   });
 
   test("a blocked client holds up no other, and an interrupt abandons it", async () => {

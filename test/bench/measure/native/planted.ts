@@ -15,11 +15,15 @@ import { newDir } from "../../cli/new-dir.ts";
 
 const SOURCES_DIR = path.join(import.meta.dirname, "planted");
 
-export function buildPlantedInC(dir: string, threads: ThreadSupport): string {
+/** Each variant has another way to make a multi-get. */
+const FEATURES = { all: ["-DGET_MANY", "-DSNAPSHOTS"], readers: ["-DSNAPSHOTS"], none: [] };
+
+/** @param more further arguments of the compiler */
+export function buildPlantedInC(dir: string, threads: ThreadSupport, more: string[] = []): string {
   const file = path.join(dir, `${threads}.so`);
   const flags = ["-O1", "-shared", "-fPIC", "-fvisibility=hidden", "-pthread"];
   const source = [`-DTHREADS="${threads}"`, `-I${DRIVER_SOURCES_DIR}`, `${SOURCES_DIR}/driver.c`];
-  execFileSync("cc", [...flags, ...source, "-o", file]);
+  execFileSync("cc", [...flags, ...FEATURES[threads], ...source, ...more, "-o", file]);
   return file;
 }
 
@@ -38,8 +42,10 @@ export function buildPlantedInGo(dir: string): string {
 }
 
 type WriteFault = "writeUs" | "gather" | "blockAt" | "failEvery";
-type ReadFault = "stale" | "endAfter" | "failAfter";
-export type Faults = Partial<Record<WriteFault | ReadFault | "sessionsMax", number>>;
+type BatchFault = "dropsLast" | "reverses";
+type ReadFault = "stale" | "hides" | "endAfter" | "failAfter" | "overruns" | "forwards";
+type Limit = "sessionsMax" | "getManyMax";
+export type Faults = Partial<Record<WriteFault | BatchFault | ReadFault | Limit, number>>;
 
 export async function openForTest(
   name: string,
@@ -52,7 +58,8 @@ export async function openForTest(
 }
 
 type WriteCounter = "puts" | "batches" | "writersMax" | "attachedWrites";
-type Counter = WriteCounter | "sessions" | "cursors" | "violations";
+type ReadCounter = "getManys" | "snapshots" | "openSnapshots" | "snapshotGets";
+type Counter = WriteCounter | ReadCounter | "sessions" | "cursors" | "violations";
 
 export function readCounters(engine: Engine): Record<Counter, number> {
   return engine.stats().recovery as Record<Counter, number>;

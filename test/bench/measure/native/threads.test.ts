@@ -2,6 +2,7 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { DRIVER_SOURCES_DIR } from "../../../../engines/drivers/catalog.ts";
 import { createWorkloadByName } from "../../../../workloads/catalogue.ts";
 import { hasProgram } from "../../../skips/skips.ts";
 import { testNativeClients } from "./client-suite.ts";
@@ -9,6 +10,46 @@ import { buildPlantedInC, openForTest, readCounters, run } from "./planted.ts";
 
 const SIZES = { records: 100, operations: 200, valueBytes: 100, seed: 1, clients: 16 };
 const UPDATES = { ...SIZES, properties: { readproportion: "0" } };
+
+describe.skipIf(!hasProgram(process.env, ["cc"]))("a driver with old clients (needs cc)", () => {
+  let dir = "";
+  let file = "";
+
+  beforeAll(() => {
+    dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-planted-"));
+    // It stands for a driver in Go, of which a process can load only one.
+    const clients = fs.globSync(path.join(DRIVER_SOURCES_DIR, "clients", "*.c"));
+    file = buildPlantedInC(dir, "all", ["-Drb_clients_revision=unused", ...clients, "-ldl", "-lm"]);
+  });
+
+  afterAll(() => fs.rmSync(dir, { recursive: true, force: true }));
+
+  test("only the calls that they do not know move to C threads", async () => {
+    const engine = await openForTest(file);
+    const findHost = async (name: string, access: object) => {
+      const workload = createWorkloadByName(name, { ...SIZES, ...access });
+      return (await run(engine, workload, { clients: 2 })).nativeClients;
+    };
+    expect(await findHost("mix", { batch: 5, misses: 0.5 })).toBe("goroutines");
+    expect(await findHost("mix", { multiGet: 5 })).toBe("threads");
+    expect(await findHost("queue", { batch: 5 })).toBe("threads");
+    expect(await findHost("feed", {})).toBe("threads");
+    expect(await findHost("queue", {})).toBe("goroutines");
+  });
+
+  test.each([false, true])(
+    "rb_get_many is used, unless it refuses the call (in JavaScript: %s)",
+    async (isIntercepted) => {
+      const engine = await openForTest(file, { getManyMax: 5 });
+      for (const multiGet of [5, 6]) {
+        const properties = { updateproportion: "0" };
+        const workload = createWorkloadByName("mix", { ...SIZES, properties, multiGet });
+        expect((await run(engine, workload, { isIntercepted })).errors).toBe(0);
+      }
+      expect(readCounters(engine)).toMatchObject({ getManys: 200, snapshotGets: 6 * 200 });
+    },
+  );
+});
 
 describe.skipIf(!hasProgram(process.env, ["cc"])).each(["all", "readers", "none"] as const)(
   "the clients of a driver with threads %s (needs cc)",

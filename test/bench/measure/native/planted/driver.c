@@ -12,12 +12,25 @@
 // `writeUs` delays each write before it applies, and the first `gather` writes wait for each other.
 // The write with the number `blockAt` never returns, and every `failEvery`-th one fails. With
 // `stale`, attached sessions read the value before the last write. Scans end after `endAfter`
-// records, and fail after `failAfter`.
+// records, and fail after `failAfter`. With `dropsLast` a batch loses its last write, and with
+// `reverses` it applies backwards. Scans ignore their upper bound with `overruns`, and their
+// direction with `forwards`. With `hides`, every so many reads find nothing.
+//
+// With GET_MANY it has rb_get_many, which refuses over `getManyMax` keys. With SNAPSHOTS it has
+// snapshots, which are only counted.
+#ifdef SNAPSHOTS
+#define HAS_SNAPSHOTS "true"
+#else
+#define HAS_SNAPSHOTS "false"
+#endif
 RB_DESCRIBE("{\"name\": \"planted\", \"description\": \"a test\", \"version\": \"1\","
             "\"supports\": {\"scanIsolation\": false, \"maxKeyBytes\": 100, \"threads\": \"" THREADS
-            "\"}, \"settings\": {" INTEGER("writeUs") "," INTEGER("gather") "," INTEGER("blockAt")
+            "\", \"snapshot\": " HAS_SNAPSHOTS
+            "}, \"settings\": {" INTEGER("writeUs") "," INTEGER("gather") "," INTEGER("blockAt")
             "," INTEGER("failEvery") "," INTEGER("stale") "," INTEGER("sessionsMax")
-            "," INTEGER("endAfter") "," INTEGER("failAfter") "}}");
+            "," INTEGER("endAfter") "," INTEGER("failAfter") "," INTEGER("dropsLast")
+            "," INTEGER("reverses") "," INTEGER("overruns") "," INTEGER("forwards")
+            "," INTEGER("hides") "," INTEGER("getManyMax") "}}");
 
 #undef RB_DESCRIBE
 #define RB_DESCRIBE(json) enum { UNUSED }
@@ -48,7 +61,8 @@ typedef struct {
   store *inner;
   pthread_mutex_t mutex;
   int write_us, gather, block_at, fail_every, stale, sessions_max, end_after, fail_after;
-  atomic_int cursors, scanned;
+  int drops_last, reverses, overruns, forwards, hides, get_many_max;
+  atomic_int cursors, scanned, reads, get_manys, snapshots, open_snapshots, snapshot_gets;
   atomic_int sessions, violations, puts, batches, writing, writing_max, attached_writes;
   record *old[OLD_SLOTS];
 } shared;
@@ -101,6 +115,12 @@ double rb_open(const char *dir, const char *settings, double cache_bytes, double
   all->sessions_max = atoi(rb_find_setting(settings, "sessionsMax"));
   all->end_after = atoi(rb_find_setting(settings, "endAfter"));
   all->fail_after = atoi(rb_find_setting(settings, "failAfter"));
+  all->drops_last = atoi(rb_find_setting(settings, "dropsLast"));
+  all->reverses = atoi(rb_find_setting(settings, "reverses"));
+  all->overruns = atoi(rb_find_setting(settings, "overruns"));
+  all->forwards = atoi(rb_find_setting(settings, "forwards"));
+  all->hides = atoi(rb_find_setting(settings, "hides"));
+  all->get_many_max = atoi(rb_find_setting(settings, "getManyMax"));
   return add_session(all, buffer, 1);
 }
 
@@ -126,16 +146,61 @@ static record **find_old(shared *all, const uint8_t *key, size_t key_bytes) {
   return &all->old[hash % OLD_SLOTS];
 }
 
+static int is_hidden(shared *all) { return all->hides > 0 && ++all->reads % all->hides == 0; }
+
 double rb_get(double handle, double key_bytes, double snapshot) {
   double inner = enter(handle);
   const session *s = rb_from_handle(handle);
+  s->shared->snapshot_gets += snapshot != 0;
+  if (is_hidden(s->shared)) return leave(handle, RB_ABSENT);
   const record *old = *find_old(s->shared, s->buffer, (size_t)key_bytes);
   if (s->is_first || old == NULL || compare(old, s->buffer, (size_t)key_bytes) != 0) {
-    return leave(handle, starter_get(inner, key_bytes, snapshot));
+    return leave(handle, starter_get(inner, key_bytes, 0));
   }
   memcpy(s->buffer, old->data + old->key_bytes, old->value_bytes);
   return leave(handle, old->value_bytes);
 }
+
+#ifdef GET_MANY
+double rb_get_many(double handle, const uint8_t *bytes, const rb_write *keys, double count,
+                   double snapshot) {
+  (void)snapshot;
+  const session *s = find_session(handle);
+  shared *all = s->shared;
+  if (all->get_many_max > 0 && count > all->get_many_max) {
+    return rb_fail(s->buffer, RB_ERROR_LIMIT, "planted");
+  }
+  all->get_manys++;
+  enter(handle);
+  int32_t *lengths = (int32_t *)(void *)s->buffer;
+  size_t end = (size_t)count * sizeof *lengths;
+  for (const rb_write *key = keys; key < keys + (size_t)count; key++) {
+    int is_found;
+    size_t key_bytes = key->value_start - key->key_start;
+    size_t i = find(all->inner, bytes + key->key_start, key_bytes, &is_found);
+    const record *r = is_found && !is_hidden(all) ? all->inner->records[i] : NULL;
+    *lengths++ = r == NULL ? RB_ABSENT : (int32_t)r->value_bytes;
+    if (r == NULL) continue;
+    memcpy(s->buffer + end, r->data + r->key_bytes, r->value_bytes);
+    end += r->value_bytes;
+  }
+  return leave(handle, (double)end);
+}
+#endif
+
+#ifdef SNAPSHOTS
+double rb_snapshot(double handle) {
+  shared *all = find_session(handle)->shared;
+  all->open_snapshots++;
+  return ++all->snapshots;
+}
+
+double rb_release(double handle, double snapshot) {
+  (void)snapshot;
+  find_session(handle)->shared->open_snapshots--;
+  return 0;
+}
+#endif
 
 static void keep_old(shared *all, const uint8_t *key, size_t key_bytes) {
   int is_found;
@@ -175,11 +240,18 @@ double rb_batch(double handle, const uint8_t *bytes, const rb_write *writes, dou
   session *s = rb_from_handle(handle);
   int has_failed = delay_write(s, -(++s->shared->batches));
   if (has_failed) return rb_fail(s->buffer, RB_ERROR_NO_SPACE, "planted");
-  return leave(handle, starter_batch(enter(handle), bytes, writes, count, sync));
+  double inner = enter(handle);
+  if (s->shared->drops_last && count > 1) count--;
+  if (!s->shared->reverses) return leave(handle, starter_batch(inner, bytes, writes, count, sync));
+  for (size_t i = (size_t)count; i-- > 0;) starter_batch(inner, bytes, &writes[i], 1, sync);
+  return leave(handle, 0);
 }
 
 double rb_seek(double handle, double lower, double upper, double flags, double snapshot) {
-  find_session(handle)->shared->cursors++;
+  shared *all = find_session(handle)->shared;
+  all->cursors++;
+  if (all->overruns) upper = -1;
+  if (all->forwards) flags = (int)flags & ~RB_SEEK_REVERSE;
   return leave(handle, starter_seek(enter(handle), lower, upper, flags, snapshot));
 }
 
@@ -207,7 +279,10 @@ double rb_stats(double handle) {
   shared *all = s->shared;
   return sprintf((char *)s->buffer,
                  "{\"recovery\": {\"sessions\": %d, \"violations\": %d, \"puts\": %d, "
-                 "\"batches\": %d, \"writersMax\": %d, \"attachedWrites\": %d, \"cursors\": %d}}",
+                 "\"batches\": %d, \"writersMax\": %d, \"attachedWrites\": %d, \"cursors\": %d, "
+                 "\"getManys\": %d, \"snapshots\": %d, \"openSnapshots\": %d, "
+                 "\"snapshotGets\": %d}}",
                  all->sessions, all->violations, all->puts, all->batches, all->writing_max,
-                 all->attached_writes, all->cursors);
+                 all->attached_writes, all->cursors, all->get_manys, all->snapshots,
+                 all->open_snapshots, all->snapshot_gets);
 }

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"sync"
 	"syscall"
@@ -16,18 +17,20 @@ import (
 const integer = `{"kind": "integer", "default": 0, "min": 0, "max": 1000000, "meaning": "a fault"}`
 
 const description = `{"name": "planted", "description": "a test", "version": "1", "runtime": "go",
-  "supports": {"maxKeyBytes": 100, "threads": "all"},
+  "supports": {"maxKeyBytes": 100, "threads": "all", "snapshot": true},
   "settings": {"writeUs": ` + integer + `, "gather": ` + integer + `, "blockAt": ` + integer + `,
     "failEvery": ` + integer + `, "stale": ` + integer + `, "endAfter": ` + integer + `,
-    "failAfter": ` + integer + `}}`
+    "failAfter": ` + integer + `, "dropsLast": ` + integer + `, "reverses": ` + integer + `,
+    "overruns": ` + integer + `, "forwards": ` + integer + `, "hides": ` + integer + `}}`
 
 type planted struct {
 	Store
-	mutex                              sync.Mutex
-	settings                           map[string]int
-	old                                map[string][]byte
-	puts, batches, writers, writersMax int
-	cursors, scanned                   int
+	mutex                                  sync.Mutex
+	settings                               map[string]int
+	old                                    map[string][]byte
+	puts, batches, writers, writersMax     int
+	cursors, scanned, reads                int
+	snapshots, openSnapshots, snapshotGets int
 }
 
 func open(config Config) (Store, error) {
@@ -42,16 +45,49 @@ func open(config Config) (Store, error) {
 func (p *planted) Get(key, into []byte) (int, error) {
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
+	p.reads++
+	if every := p.settings["hides"]; every > 0 && p.reads%every == 0 {
+		return Absent, nil
+	}
 	if old, ok := p.old[string(key)]; ok {
 		return copy(into, old), nil
 	}
 	return p.Store.Get(key, into)
 }
 
+// A plantedSnapshot is only counted, and reads the current state.
+type plantedSnapshot struct{ *planted }
+
+func (p *planted) count(counter *int, change int) {
+	p.mutex.Lock()
+	defer p.mutex.Unlock()
+	*counter += change
+}
+
+func (p *planted) Snapshot() (Reader, error) {
+	p.count(&p.snapshots, 1)
+	p.count(&p.openSnapshots, 1)
+	return plantedSnapshot{p}, nil
+}
+
+func (s plantedSnapshot) Get(key, into []byte) (int, error) {
+	s.count(&s.snapshotGets, 1)
+	return s.planted.Get(key, into)
+}
+
+func (s plantedSnapshot) Close() error {
+	s.count(&s.openSnapshots, -1)
+	return nil
+}
+
 func (p *planted) Scan(bounds Range) (Cursor, error) {
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
 	p.cursors++
+	if p.settings["overruns"] > 0 {
+		bounds.Upper = nil
+	}
+	bounds.Reverse = bounds.Reverse && p.settings["forwards"] == 0
 	inner, err := p.Store.Scan(bounds)
 	return plantedCursor{inner, p}, err
 }
@@ -113,6 +149,12 @@ func (p *planted) Apply(writes []Write, sync bool) error {
 	if old, ok := p.Store.(*engine).values[key]; ok && p.settings["stale"] > 0 {
 		p.old[key] = old
 	}
+	if p.settings["dropsLast"] > 0 && len(writes) > 1 {
+		writes = writes[:len(writes)-1]
+	}
+	if p.settings["reverses"] > 0 {
+		slices.Reverse(writes)
+	}
 	return p.Store.Apply(writes, sync)
 }
 
@@ -121,5 +163,7 @@ func (p *planted) Stats() (map[string]any, error) {
 	defer p.mutex.Unlock()
 	counters := map[string]int{"puts": p.puts, "batches": p.batches, "writersMax": p.writersMax}
 	counters["violations"], counters["cursors"] = 0, p.cursors
+	counters["getManys"], counters["snapshotGets"] = 0, p.snapshotGets
+	counters["snapshots"], counters["openSnapshots"] = p.snapshots, p.openSnapshots
 	return map[string]any{"recovery": counters}, nil
 }
