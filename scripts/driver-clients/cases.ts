@@ -9,6 +9,8 @@ export interface ClientsWorkload {
   readonly engine: EngineName;
   readonly clients: number;
   readonly shares: { readonly read: number; readonly update: number; readonly scan: number };
+  /** The keys of each write, which all count as operations. Default: 1. */
+  readonly batch?: number;
   readonly records: number;
   readonly valueBytes: number;
   readonly durability: "os" | "group";
@@ -39,6 +41,12 @@ const WARMUP_COMMITS: Partial<Record<EngineName, number>> = {
   fjall: 4800,
   redb: 1600,
 };
+/** The keys that 4 clients write in batches of 100 in about half a second. */
+const WARMUP_BATCHED_KEYS: Partial<Record<EngineName, number>> = {
+  pebble: 40_000,
+  fjall: 40_000,
+  redb: 8000,
+};
 
 function createSyncedWorkload(engine: EngineName, read: number): ClientsWorkload {
   const shares = { read, update: 100 - read, scan: 0 };
@@ -59,6 +67,18 @@ export const CASES = {
     titles: { opsPerSec: "16 clients, only writes, `group`" },
     engines: PLAIN_ENGINES,
     createWorkload: (engine) => createSyncedWorkload(engine, 0),
+  },
+  batches: {
+    titles: { opsPerSec: "4 clients, batches of 100 random keys, `group`" },
+    engines: PLAIN_ENGINES,
+    createWorkload: (engine) => ({
+      ...STORE,
+      engine,
+      clients: 4,
+      shares: { read: 0, update: 100, scan: 0 },
+      batch: 100,
+      warmupOperations: WARMUP_BATCHED_KEYS[engine]!,
+    }),
   },
   reads: {
     titles: { opsPerSec: "2 clients, only cached reads" },

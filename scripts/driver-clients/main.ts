@@ -19,7 +19,8 @@ const USAGE = `Usage: npm run -s drivers:clients -- [options]
 
 Needs the drivers (\`ringbench drivers build\`), Go, Cargo, and an otherwise idle machine.
 
-  --rows <name,...>     ${CASE_NAMES.join(", ")} (default: all); mixed includes the read p99
+  --rows <name,...>     ${CASE_NAMES.join(", ")} (default: all);
+                        mixed includes the read p99
   --engines <name,...>  ${ENGINES.join(", ")} (default: all)
   --runs <n>            runs of each side (default: 5)
   --seconds <n>         measured time of a run, and the limit of our warm-up (default: 2)

@@ -26,6 +26,7 @@ function listArgs(workload: ClientsWorkload, flags: Readonly<Record<string, stri
     durability,
     cache: CACHE,
     warmup: warmupOperations,
+    ...(workload.batch !== undefined && { batch: workload.batch }),
     ...flags,
   };
   const properties = Object.entries(shares).map(([kind, share]) => `${kind}proportion=${share}`);

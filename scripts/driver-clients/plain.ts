@@ -35,11 +35,11 @@ export function buildPlainPrograms(engines: readonly EngineName[]): void {
 }
 
 export function runPlainProgram(
-  { engine, records, clients, shares, warmupOperations }: ClientsWorkload,
+  { engine, records, clients, shares, batch = 1, warmupOperations }: ClientsWorkload,
   seconds: number,
   dir: string,
 ): RunValues {
   const program = engine === "pebble" ? [GO_PROGRAM] : [RUST_PROGRAM, engine];
-  const numbers = [records, clients, shares.read, warmupOperations, seconds];
+  const numbers = [records, clients, shares.read, batch, warmupOperations, seconds];
   return JSON.parse(runProgram([...program, dir, ...numbers.map(String)]));
 }

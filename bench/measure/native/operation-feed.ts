@@ -249,6 +249,11 @@ export class OperationFeed {
 
   #acknowledgeLater(keyNumber: number): void {
     const { unacknowledged, insertsInFlight = 0 } = this.#sequence;
+    // The list would take a sixth of the time that the generator needs for a batched key.
+    if (insertsInFlight === 0 && unacknowledged.length === 0) {
+      this.#parts.workload.acknowledge(keyNumber);
+      return;
+    }
     unacknowledged.push(keyNumber);
     this.#acknowledgeOldest(insertsInFlight);
   }

@@ -75,9 +75,24 @@ type service struct {
 	records     uint64
 	clients     int
 	readPercent int
+	batchKeys   int
 }
 
-// runClient ends after `limit` operations or at the deadline, and returns their number.
+// commitBatch writes `key` and further random keys, which it draws into the same memory.
+func (s *service) commitBatch(key []byte) {
+	batch := s.db.NewBatch()
+	for i := range s.batchKeys {
+		if i > 0 {
+			writeKey(key, rand.Uint64N(s.records))
+		}
+		check(batch.Set(key, s.values[rand.IntN(valueCount)], nil))
+	}
+	check(batch.Commit(pebble.Sync))
+	check(batch.Close())
+}
+
+// runClient ends after `limit` operations or at the deadline, and returns their number. Each key of
+// a batch is an operation.
 func (s *service) runClient(limit int, began time.Time, span time.Duration, reads *histogram) int {
 	key, copied := make([]byte, keyBytes), make([]byte, valueBytes)
 	operations := 0
@@ -85,7 +100,12 @@ func (s *service) runClient(limit int, began time.Time, span time.Duration, read
 		// These functions use a generator of the current thread, without a lock.
 		writeKey(key, rand.Uint64N(s.records))
 		if rand.IntN(100) >= s.readPercent {
-			check(s.db.Set(key, s.values[rand.IntN(valueCount)], pebble.Sync))
+			if s.batchKeys == 1 {
+				check(s.db.Set(key, s.values[rand.IntN(valueCount)], pebble.Sync))
+			} else {
+				s.commitBatch(key)
+				operations += s.batchKeys - 1
+			}
 			end = time.Since(began)
 			continue
 		}
@@ -125,16 +145,18 @@ func (s *service) runClients(limit int, span time.Duration) string {
 }
 
 func main() {
-	if len(os.Args) != 7 {
-		log.Fatal("usage: plain-pebble DIR RECORDS CLIENTS READ_PERCENT WARMUP_OPERATIONS SECONDS")
+	if len(os.Args) != 8 {
+		log.Fatal("usage: plain-pebble " +
+			"DIR RECORDS CLIENTS READ_PERCENT BATCH WARMUP_OPERATIONS SECONDS")
 	}
 	parse := func(index int) float64 {
 		number, err := strconv.ParseFloat(os.Args[index], 64)
 		check(err)
 		return number
 	}
-	dir, warmupOperations, seconds := os.Args[1], int(parse(5)), parse(6)
+	dir, warmupOperations, seconds := os.Args[1], int(parse(6)), parse(7)
 	s := service{records: uint64(parse(2)), clients: int(parse(3)), readPercent: int(parse(4))}
+	s.batchKeys = int(parse(5))
 	random := rand.New(rand.NewPCG(1, 1))
 	s.values = createValues(random)
 	load(dir, s.records, s.values, random)

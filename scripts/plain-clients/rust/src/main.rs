@@ -14,13 +14,14 @@ use std::time::{Duration, Instant};
 use stores::{Fjall, Redb, Store};
 
 const USAGE: &str =
-    "usage: plain-rust fjall|redb DIR RECORDS CLIENTS READ_PERCENT WARMUP_OPERATIONS SECONDS";
+    "usage: plain-rust fjall|redb DIR RECORDS CLIENTS READ_PERCENT BATCH WARMUP_OPERATIONS SECONDS";
 const BATCH_RECORDS: usize = 500;
 
 struct Settings {
     records: usize,
     clients: usize,
     read_percent: usize,
+    batch_keys: usize,
     warmup_operations: usize,
     span: Duration,
 }
@@ -34,7 +35,7 @@ struct Client<'a, S> {
 
 impl<S: Store> Client<'_, S> {
     /// Ends after `limit` operations or at the deadline. Returns their number, and the latencies of
-    /// the reads.
+    /// the reads. Each key of a batch is an operation.
     fn run(&mut self, limit: usize, deadline: Option<Instant>) -> (usize, Histogram) {
         let mut reads = Histogram::new();
         let mut copied = [0; VALUE_BYTES];
@@ -47,9 +48,19 @@ impl<S: Store> Client<'_, S> {
                 self.store.read(&key, black_box(&mut copied));
                 end = Instant::now();
                 reads.record((end - start).as_nanos() as u64);
-            } else {
+            } else if self.settings.batch_keys == 1 {
                 self.store.write(&key, self.values.draw(&mut self.random));
                 end = Instant::now();
+            } else {
+                let mut writes = Vec::with_capacity(self.settings.batch_keys);
+                writes.push((key, self.values.draw(&mut self.random)));
+                while writes.len() < self.settings.batch_keys {
+                    let key = create_key(self.random.draw_below(self.settings.records));
+                    writes.push((key, self.values.draw(&mut self.random)));
+                }
+                self.store.write_batch(writes);
+                end = Instant::now();
+                operations += self.settings.batch_keys - 1;
             }
             operations += 1;
         }
@@ -95,11 +106,14 @@ fn measure<S: Store>(dir: &Path, settings: &Settings) {
 }
 
 fn parse_settings(args: &[String]) -> Option<Settings> {
-    let [records, clients, read_percent, warmup_operations, seconds] = args else { return None };
+    let [records, clients, read_percent, batch_keys, warmup_operations, seconds] = args else {
+        return None;
+    };
     Some(Settings {
         records: records.parse().ok()?,
         clients: clients.parse().ok()?,
         read_percent: read_percent.parse().ok()?,
+        batch_keys: batch_keys.parse().ok()?,
         warmup_operations: warmup_operations.parse().ok()?,
         span: Duration::try_from_secs_f64(seconds.parse().ok()?).ok()?,
     })

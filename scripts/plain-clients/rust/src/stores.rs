@@ -19,6 +19,8 @@ pub trait Store: Sync {
     fn read(&self, key: &[u8], into: &mut [u8]);
     /// Commits and syncs one write.
     fn write(&self, key: &[u8], value: &[u8]);
+    /// Commits the writes atomically, with one sync.
+    fn write_batch(&self, writes: Batch);
 }
 
 pub struct Fjall {
@@ -70,6 +72,14 @@ impl Store for Fjall {
         self.records.insert(key, value).unwrap();
         self.db.persist(PersistMode::SyncData).unwrap();
     }
+
+    fn write_batch(&self, writes: Batch) {
+        let mut batch = self.db.batch().durability(Some(PersistMode::SyncData));
+        for (key, value) in writes {
+            batch.insert(&self.records, &key[..], value);
+        }
+        batch.commit().unwrap();
+    }
 }
 
 const RECORDS: redb::TableDefinition<&[u8], &[u8]> = redb::TableDefinition::new("records");
@@ -112,6 +122,16 @@ impl Store for Redb {
     fn write(&self, key: &[u8], value: &[u8]) {
         let transaction = self.0.begin_write().unwrap();
         transaction.open_table(RECORDS).unwrap().insert(key, value).unwrap();
+        transaction.commit().unwrap();
+    }
+
+    fn write_batch(&self, writes: Batch) {
+        let transaction = self.0.begin_write().unwrap();
+        let mut table = transaction.open_table(RECORDS).unwrap();
+        for (key, value) in writes {
+            table.insert(&key[..], value).unwrap();
+        }
+        drop(table);
         transaction.commit().unwrap();
     }
 }
