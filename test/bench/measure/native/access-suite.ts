@@ -145,7 +145,7 @@ function testPhases(getFile: () => string): void {
     expect(sample.example).toBeUndefined();
   });
 
-  test("all keys of a call fail if one is beyond the limit, without reaching the driver", async () => {
+  test("a key beyond the limit fails its call without reaching the driver", async () => {
     const engine = await openForTest(getFile());
     const workload = createWorkload({ properties: { keysize: "101" }, batch: 4, multiGet: 4 });
     const outcome = await run(engine, workload, { clients: 8, operations: 50 });
