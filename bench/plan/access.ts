@@ -95,7 +95,7 @@ export function findAccessProblem(
   return excess && describeExcess(excess, settings);
 }
 
-function describeExcess(excess: CallExcess, settings: RunWorkload): AccessProblem {
+function describeExcess(excess: CallExcess, settings: WorkloadSettings): AccessProblem {
   const { setting, missing, limit, sizeMax, isShared } = excess;
   const flag = formatAccessFlag(setting);
   const isGiven = settings[setting] !== undefined;

@@ -89,7 +89,7 @@ export function checkAccess(
   const own = hasOwnCalls ? findOwnCallsProblem(workload) : undefined;
   if (own !== undefined) throw new UsageError(own.reason);
   if (hasOwnCalls || servers.length === 0) return;
-  const run = { target: "store", workload } as const;
+  const run = { target: "store", workload, clients: 1 } as const;
   const refusal = findAccessProblem(
     run,
     createSample(workload, 1),
