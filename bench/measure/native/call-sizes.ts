@@ -9,8 +9,8 @@ import { TICKET_WORDS, WRITE_WORDS } from "./protocol.ts";
 
 /** The queue holds three calls, and each client a copy of one. */
 export const CALL_BYTES_MAX = 128 << 20;
-/** Each key has its offsets, its ticket, and up to three bytes of padding. */
-const KEY_OVERHEAD_BYTES = 4 * (WRITE_WORDS + TICKET_WORDS) + 3;
+/** Each key has its offsets and its ticket. */
+const KEY_OVERHEAD_BYTES = 4 * (WRITE_WORDS + TICKET_WORDS);
 /** The keys of YCSB are "user" and a number. */
 const CORE_KEY = { prefixBytes: 4, digits: 20 };
 

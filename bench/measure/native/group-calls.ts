@@ -5,12 +5,11 @@
 // later loop sends the unsent calls with tickets and a sample of its own.
 
 import assert from "node:assert/strict";
-import { WriteBatch } from "../../../engines/batch.ts";
+import type { WriteBatch } from "../../../engines/batch.ts";
 import type { DriverEngine } from "../../../engines/drivers/driver-engine.ts";
 import { type KeyGroup, OperationKind } from "../../../workloads/workload.ts";
-import { fillBatch } from "../group-target.ts";
 import type { KeyOrder, SlotChooser } from "./key-order.ts";
-import { type NativeOperation, setBatch, setRefusal } from "./operation-queue.ts";
+import { type NativeOperation, setRefusal } from "./operation-queue.ts";
 import { GROUP_ID_SHIFT, getTagKind, OwnFlag } from "./own-tag.ts";
 import {
   ACTION_MASK,
@@ -24,6 +23,8 @@ import {
 import type { SampleReplay } from "./sample-replay.ts";
 
 const NO_BYTES = new Uint8Array(0);
+/** A loop copies up to this many bytes faster than `TypedArray.set` does. */
+const LOOP_BYTES_MAX = 32;
 const ID_COUNT = 2 ** (32 - GROUP_ID_SHIFT);
 
 export interface PendingGroup {
@@ -36,6 +37,8 @@ export interface PendingGroup {
 
 interface GroupCallsParts {
   readonly engine: DriverEngine;
+  /** 0 if the workload has no groups. */
+  readonly callBytesMax: number;
   readonly replay: SampleReplay | undefined;
   readonly slots: SlotChooser;
   readonly order: KeyOrder | undefined;
@@ -43,7 +46,8 @@ interface GroupCallsParts {
 
 export class GroupCalls {
   readonly #parts: GroupCallsParts;
-  readonly #batch = new WriteBatch();
+  /** The keys and values of the last call. Pages that are never touched take no memory. */
+  readonly #bytes: Uint8Array;
   /** The offsets and the tickets of the last call. */
   #words = new Uint32Array(0);
   /** The calls by their id. The objects are reused with the ids. */
@@ -52,6 +56,7 @@ export class GroupCalls {
 
   constructor(parts: GroupCallsParts) {
     this.#parts = parts;
+    this.#bytes = new Uint8Array(parts.callBytesMax);
   }
 
   /** Fills in `next`, which is valid until the next call. */
@@ -59,15 +64,17 @@ export class GroupCalls {
     const isRead = kind === OperationKind.read;
     next.tag = OwnFlag.group | (kind << OWN_TAG_SHIFT);
     next.argument = group.count;
-    const refusal = this.#findRefusal(group, !isRead && kind !== OperationKind.delete);
-    if (refusal !== undefined) {
-      setRefusal(next, refusal);
-      return;
-    }
-    // The keys of a multi-get have the layout of deletes.
-    setBatch(next, fillBatch(this.#batch, isRead ? OperationKind.delete : kind, group));
+    const wordsMax = (WRITE_WORDS + TICKET_WORDS) * group.count;
+    if (this.#words.length < wordsMax) this.#words = new Uint32Array(wordsMax);
+    const hasValues = !isRead && kind !== OperationKind.delete;
+    if (!this.#pack(group, hasValues, next)) return;
     next.tag |= isRead ? Action.get | Flag.extended : Action.batch;
-    if (this.#parts.order !== undefined) this.#appendSlots(kind, group, next);
+    let end = WRITE_WORDS * group.count;
+    if (this.#parts.order !== undefined) {
+      end = this.#parts.slots.chooseAll(kind, group, this.#words, end);
+      next.tag |= Flag.extended;
+    }
+    next.key = new Uint8Array(this.#words.buffer, 0, 4 * end);
   }
 
   /** Gives an encoded call its id, its tickets and the flags for the check of results. */
@@ -91,7 +98,7 @@ export class GroupCalls {
     }
     let isSampled: boolean | undefined;
     if (action === Action.batch) {
-      pending.writtenBytes = countWrittenBytes(words, writesEnd);
+      pending.writtenBytes = next.value.length;
       pending.sampled = replay?.selectWrites(next, words);
       isSampled = pending.sampled !== undefined;
     } else isSampled = replay?.markReads(next, words);
@@ -116,31 +123,35 @@ export class GroupCalls {
     return id;
   }
 
-  #findRefusal({ count, keys, values }: KeyGroup, hasValues: boolean): string | undefined {
+  /**
+   * Writes the offsets, and gives `next` the keys and values without gaps. Returns false if it has
+   * refused the call instead. With a `WriteBatch`, the generator would limit a fast engine.
+   */
+  #pack({ count, keys, values }: KeyGroup, hasValues: boolean, next: NativeOperation): boolean {
     const { engine } = this.#parts;
+    const { minKeyBytes, maxKeyBytes, maxValueBytes } = engine.supports;
+    const words = this.#words;
+    const bytes = this.#bytes;
+    let end = 0;
     for (let i = 0; i < count; i++) {
-      const refusal = engine.describeRefusal(keys[i]!, hasValues ? values[i]! : NO_BYTES);
-      if (refusal !== undefined) return refusal;
+      const key = keys[i]!;
+      const value = hasValues ? values[i]! : NO_BYTES;
+      const keyBytes = key.length;
+      const valueBytes = value.length;
+      if (keyBytes < minKeyBytes || keyBytes > maxKeyBytes || valueBytes > maxValueBytes) {
+        setRefusal(next, engine.describeRefusal(key, value)!);
+        return false;
+      }
+      const valueStart = end + keyBytes;
+      if (keyBytes > LOOP_BYTES_MAX) bytes.set(key, end);
+      else for (let j = 0; j < keyBytes; j++) bytes[end + j] = key[j]!;
+      if (valueBytes > 0) bytes.set(value, valueStart);
+      words[WRITE_WORDS * i] = end;
+      words[WRITE_WORDS * i + 1] = valueStart;
+      end = valueStart + valueBytes;
+      words[WRITE_WORDS * i + 2] = hasValues ? end : ValueEnd.delete;
     }
-    return undefined;
+    next.value = bytes.subarray(0, end);
+    return true;
   }
-
-  #appendSlots(kind: OperationKind, group: KeyGroup, next: NativeOperation): void {
-    const wordsMax = (WRITE_WORDS + TICKET_WORDS) * group.count;
-    if (this.#words.length < wordsMax) this.#words = new Uint32Array(wordsMax);
-    const end = this.#parts.slots.chooseAll(kind, group, this.#words, WRITE_WORDS * group.count);
-    const bytes = new Uint8Array(this.#words.buffer, 0, 4 * end);
-    bytes.set(next.key);
-    next.key = bytes;
-    next.tag |= Flag.extended;
-  }
-}
-
-function countWrittenBytes(words: Uint32Array, end: number): number {
-  let bytes = 0;
-  for (let at = 0; at < end; at += WRITE_WORDS) {
-    const valueEnd = words[at + 2]!;
-    bytes += (valueEnd === ValueEnd.delete ? words[at + 1]! : valueEnd) - words[at]!;
-  }
-  return bytes;
 }

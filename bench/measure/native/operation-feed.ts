@@ -111,8 +111,10 @@ export class OperationFeed {
     const isOrdered = pool.threadCount > 1 && needsKeyOrder(workload);
     this.#order = isOrdered ? new KeyOrder(workload) : undefined;
     const { slots } = this.#sequence;
-    this.groups = new GroupCalls({ engine: pool.engine, replay, slots, order: this.#order });
-    this.#ranges = new RangeEncoder(pool.engine.supports.maxKeyBytes);
+    const { engine, queue } = pool;
+    const callBytesMax = (workload.access?.keysPerCall ?? 1) > 1 ? queue.requestBytesMax : 0;
+    this.groups = new GroupCalls({ engine, callBytesMax, replay, slots, order: this.#order });
+    this.#ranges = new RangeEncoder(engine.supports.maxKeyBytes);
     const isMixed = workload.kinds.includes(insert) && this.#order !== undefined;
     this.#followsInserts = isMixed && workload instanceof CoreWorkload;
   }
