@@ -38,6 +38,8 @@ export type KindWeights = readonly { readonly value: OperationKind; readonly wei
 export interface RepeatingClient extends WorkloadClient {
   /** Whether a value may change with the next operation. Default: false. */
   readonly reusesValues?: boolean;
+  /** Whether a key stays valid until the next call of `next`. Default: false. */
+  readonly keepsKeys?: boolean;
   /** Draws another operation of the same kind. Returns false if the workload has none now. */
   repeat(operation: Operation): boolean;
 }
@@ -173,7 +175,7 @@ class AccessClient implements WorkloadClient {
     let count = 0;
     do {
       const { key, value } = operation;
-      group.keys[count] = copyInto(this.#keys, count, key, NO_SUFFIX);
+      group.keys[count] = client.keepsKeys ? key : copyInto(this.#keys, count, key, NO_SUFFIX);
       group.values[count] = client.reusesValues
         ? copyInto(this.#values, count, value, NO_SUFFIX)
         : value;

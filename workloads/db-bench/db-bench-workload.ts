@@ -149,7 +149,8 @@ export class DbBenchWorkload implements Workload {
   loadClient(index: number, count: number): WorkloadClient {
     const permutation = this.keyShape === "rising" ? undefined : new Permutation(this.recordCount);
     const { values } = this;
-    const load = { kind: OperationKind.insert, key: this.createKey(0), values, index, count };
+    const createKey = () => this.createKey(0);
+    const load = { kind: OperationKind.insert, createKey, values, index, count };
     return new DbBenchClient(load, (position) => {
       const record = position % this.recordCount;
       return permutation === undefined ? record : permutation.at(record);
@@ -164,16 +165,16 @@ export class DbBenchWorkload implements Workload {
 
   private createRunClient(random: Random, index: number, count: number): RepeatingClient {
     const { kind, shape, order, reverse, extraKeyBytes } = this.benchmark;
-    const key = this.createKey(extraKeyBytes);
+    const createKey = () => this.createKey(extraKeyBytes);
     if (order === "mixgraph") {
       this.mixgraph ??= new Mixgraph(this.recordCount, this.random, this.values.getFilledPool());
-      return this.mixgraph.createClient(key, random, index);
+      return this.mixgraph.createClient(createKey(), random, index);
     }
     const scanLength = shape === "scan" ? this.operationCount : 1;
     const isWrite = kind === OperationKind.insert || kind === OperationKind.update;
     const values = isWrite ? this.values : undefined;
     const calls = { size: this.access?.keysPerCall ?? 1, keys: this.operationCount };
-    const run = { kind, key, values, scanLength, index, count, calls };
+    const run = { kind, createKey, values, scanLength, index, count, calls };
     const keys = this.keyCount;
     if (shape === "scan") return new DbBenchClient(run, () => (reverse ? keys - 1 : 0));
     if (order === "sequential") {
@@ -302,7 +303,7 @@ const EMPTY_VALUE = new Uint8Array(0);
 
 interface DbBenchClientOptions {
   readonly kind: OperationKind;
-  readonly key: DbBenchKey;
+  readonly createKey: () => DbBenchKey;
   /** The values to write; undefined if the client does not write. */
   readonly values: Values | undefined;
   /** The client is number `index` of `count`. */
@@ -320,16 +321,19 @@ interface DbBenchClientOptions {
  * I1. Operations are views of this client's key and of prepared values, so none allocates.
  */
 class DbBenchClient implements RepeatingClient {
+  readonly keepsKeys = true;
   private readonly kind: OperationKind;
   private readonly scanLength: number;
   private readonly values: Values | undefined;
   private readonly chooseKeyNumber: (position: number) => number;
-  private readonly key: DbBenchKey;
+  /** A buffer for each key of a call. */
+  private readonly keys: DbBenchKey[];
   private readonly stride: number;
   private readonly keyCount: number;
   /** The calls of the clients take turns in one sequence of keys. These are positions in it. */
   private nextCallPosition: number;
   private position = 0;
+  private keyIndex = 0;
 
   constructor(options: DbBenchClientOptions, chooseKeyNumber: (position: number) => number) {
     const { size, keys } = options.calls ?? { size: 1, keys: 0 };
@@ -340,28 +344,29 @@ class DbBenchClient implements RepeatingClient {
     this.keyCount = keys;
     this.nextCallPosition = size * options.index;
     this.chooseKeyNumber = chooseKeyNumber;
-    this.key = options.key;
+    this.keys = Array.from({ length: size }, options.createKey);
   }
 
   next(operation: Operation): void {
     this.position = this.nextCallPosition;
     this.nextCallPosition += this.stride;
-    this.fill(operation);
+    this.keyIndex = 0;
+    this.fill(operation, this.keys[0]!);
   }
 
   repeat(operation: Operation): boolean {
     // The last batch of a fill has only the remaining keys.
     if (++this.position === this.keyCount && this.kind !== OperationKind.read) return false;
-    this.fill(operation);
+    this.fill(operation, this.keys[++this.keyIndex]!);
     return true;
   }
 
-  private fill(operation: Operation): void {
+  private fill(operation: Operation, key: DbBenchKey): void {
     const keyNumber = this.chooseKeyNumber(this.position);
-    this.key.set(keyNumber);
+    key.set(keyNumber);
     operation.kind = this.kind;
     operation.keyNumber = keyNumber;
-    operation.key = this.key.bytes;
+    operation.key = key.bytes;
     operation.field = -1;
     operation.scanLength = this.scanLength;
     operation.value = this.values === undefined ? EMPTY_VALUE : this.values.get(this.position);

@@ -6,7 +6,9 @@ import type { Engine, ScanOptions } from "../../../engines/engine.ts";
 import { compareKeys, type KeySample } from "./key-sample.ts";
 import { ScanCheck } from "./scan-check.ts";
 
-/** A repeated scan has at most this many rows, which reach the end of a usual prefix. */
+/** A second scan begins this many rows before the bound, and so must end there. */
+const END_ROWS = 4;
+/** A repeated scan has at most this many rows. */
 const ROWS_MAX = 256;
 /** With large values it has fewer. */
 const BYTES_MAX = 4 << 20;
@@ -19,26 +21,50 @@ interface ScannedRow {
 
 /** Call while no write is in progress. Rejects with the errors of the engine. */
 export async function checkRange(engine: Engine, sample: KeySample, scan: ScanOptions) {
-  const { limit = -1, reverse, keysOnly, lt } = scan;
-  for (const rowsMax of new Set([limit < 0 ? ROWS_MAX : Math.min(limit, ROWS_MAX), ROWS_MAX])) {
-    const options = { ...scan, limit: rowsMax };
-    const rows = await readRows(engine, options, new ScanCheck(sample, [], options));
-    if (rows === undefined || sample.example !== undefined) return;
-    const isComplete = rows.length < rowsMax;
-    if (reverse) rows.reverse();
-    const gte = (reverse && !isComplete ? rows[0]?.key : scan.gte) ?? NO_BYTES;
-    // One more row shows whether the scan has left out the last one before its bound.
-    const plain = await readRows(engine, {
-      gte,
-      limit: rows.length + (reverse || isComplete ? 1 : 0),
-    });
-    if (plain === undefined) return;
-    const expected = plain.filter(({ key }) => lt === undefined || compareKeys(key, lt) < 0);
-    const select = (all: ScannedRow[]) => (keysOnly ? all.map(({ key }) => key) : all);
-    if (isDeepStrictEqual(select(rows), select(expected))) continue;
-    const kind = reverse ? "reverse scan" : keysOnly ? "scan of keys" : "scan with an end";
-    sample.example ??= `a ${kind} and a plain scan of one range returned different rows`;
-  }
+  const { limit = -1 } = scan;
+  await compareRows(engine, sample, {
+    ...scan,
+    limit: limit < 0 ? ROWS_MAX : Math.min(limit, ROWS_MAX),
+  });
+  const nearEnd = await moveStartToEnd(engine, scan);
+  if (nearEnd !== undefined) await compareRows(engine, sample, { ...nearEnd, limit: 2 * END_ROWS });
+}
+
+/** Returns a scan of the last rows of the range; undefined if it has no end, or no rows. */
+async function moveStartToEnd(engine: Engine, scan: ScanOptions): Promise<ScanOptions | undefined> {
+  const { gte = NO_BYTES, lt, reverse = false } = scan;
+  if (reverse ? gte.length === 0 : lt === undefined) return undefined;
+  const opposite = { ...scan, reverse: !reverse, keysOnly: true, limit: END_ROWS };
+  const rows = (await readRows(engine, opposite)) ?? [];
+  const start = rows.findLast(({ key }) => {
+    return compareKeys(key, gte) >= 0 && (lt === undefined || compareKeys(key, lt) < 0);
+  })?.key;
+  if (start === undefined) return undefined;
+  return reverse
+    ? { ...scan, lt: Buffer.concat([start, Uint8Array.of(0)]) }
+    : { ...scan, gte: start };
+}
+
+async function compareRows(
+  engine: Engine,
+  sample: KeySample,
+  scan: ScanOptions & { limit: number },
+) {
+  const { limit, reverse, keysOnly, lt } = scan;
+  const rows = await readRows(engine, scan, new ScanCheck(sample, [], scan));
+  if (rows === undefined || sample.example !== undefined) return;
+  const isComplete = rows.length < limit;
+  if (reverse) rows.reverse();
+  const gte = (reverse && !isComplete ? rows[0]?.key : scan.gte) ?? NO_BYTES;
+  // One more row shows whether the scan has left out the last one before its bound.
+  const extraRows = reverse || isComplete ? 1 : 0;
+  const plain = await readRows(engine, { gte, limit: rows.length + extraRows });
+  if (plain === undefined) return;
+  const expected = plain.filter(({ key }) => lt === undefined || compareKeys(key, lt) < 0);
+  const select = (all: ScannedRow[]) => (keysOnly ? all.map(({ key }) => key) : all);
+  if (isDeepStrictEqual(select(rows), select(expected))) return;
+  const kind = reverse ? "reverse scan" : keysOnly ? "scan of keys" : "scan with an end";
+  sample.example ??= `a ${kind} and a plain scan of one range returned different rows`;
 }
 
 /** Resolves to undefined if the rows are too large to be kept. */

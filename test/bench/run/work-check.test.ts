@@ -171,6 +171,12 @@ describe("with batches, multi-gets and scan modes", () => {
       /left out|different rows/,
     ],
     ["overruns a prefix backwards", FEED, ignoreStart, /beyond its end/],
+    [
+      "overruns a long prefix",
+      { ...FEED, records: 200, operations: 5000 },
+      ignoreStart,
+      /beyond its end/,
+    ],
     ["overruns a prefix forwards", PREFIXES, ignoreEnd, /beyond its end/],
     ["omits the last key of a multi-get", { ...mix({}), multiGet: 100 }, dropLastKey, /a getMany/],
     [
