@@ -11,7 +11,7 @@ import { EngineTarget, type TargetOptions } from "./store.ts";
 import { Outcome, PENDING, type TargetResult } from "./target.ts";
 
 /** Replaces the contents of `batch` with the writes of a group. */
-export function fillBatch(batch: WriteBatch, kind: OperationKind, group: KeyGroup): WriteBatch {
+function fillBatch(batch: WriteBatch, kind: OperationKind, group: KeyGroup): WriteBatch {
   const { count, keys, values } = group;
   batch.clear();
   if (kind === OperationKind.delete) for (let i = 0; i < count; i++) batch.delete(keys[i]!);

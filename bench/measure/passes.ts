@@ -7,6 +7,7 @@ import { encodeBase64 } from "../../reports/hdr/codec.ts";
 import { Histogram } from "../../reports/hdr/histogram.ts";
 import type { RowNote } from "../../reports/model/row-notes.ts";
 import { OperationKind, type Workload } from "../../workloads/workload.ts";
+import { measureInCalls } from "./calls.ts";
 import type { LoadModel } from "./load-model.ts";
 import { findDriverEngine } from "./native/native-clients.ts";
 import { type RunOptions, type RunOutcome, runPhase } from "./phase.ts";
@@ -249,7 +250,8 @@ export async function runWithConcurrentWriter(
   const stopReaders = () => readers.abort();
   options.signal.addEventListener("abort", stopReaders);
   if (options.signal.aborted) stopReaders();
-  const writing = runPhase(createWriterOptions(options, writer, writerOpsPerSec, ended.signal));
+  const writerOptions = createWriterOptions(options, writer, writerOpsPerSec, ended.signal);
+  const writing = measureInCalls(writerOptions, runPhase);
   // If the writer fails, stop the readers. Its error is reported after both have finished.
   writing.catch(stopReaders);
   try {

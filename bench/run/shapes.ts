@@ -20,7 +20,7 @@ import type { RunWorkload } from "../plan/planned-run.ts";
 /** Measures a benchmark that `runPhase` cannot run. Returns undefined for all other benchmarks. */
 export function measureShape(
   run: RunOptions,
-  { dbBench, compressionRatio, keyShape }: RunWorkload,
+  { dbBench, compressionRatio, keyShape, batch = 1 }: RunWorkload,
 ): Promise<RunOutcome> | undefined {
   const { workload } = run;
   if (!(workload instanceof DbBenchWorkload)) return undefined;
@@ -38,6 +38,7 @@ export function measureShape(
     ...sizes,
     ...ratio,
     keyShape,
+    batch,
     seed,
   });
   return runWithConcurrentWriter(run, writer, opsPerSec);

@@ -21,7 +21,17 @@ export const METRIC_COLUMNS: readonly string[] = [
 const ENGINE_CPU_COLUMN = "engineCpuNsPerOperation";
 
 /** Later columns, in the order in which they were added. Append each new one. */
-const ADDED_COLUMNS: readonly string[] = [ENGINE_CPU_COLUMN, "threads"];
+const ADDED_COLUMNS: readonly string[] = [
+  ...[ENGINE_CPU_COLUMN, "threads"],
+  ...["keysPerWrite", "keysPerRead", "misses", "keyShape", "scanMode"],
+];
+
+/** Says how the operations of a run reached its store. The cells of defaults are empty. */
+export function toAccessCells({ keysPerCall, conditions = {} }: Row) {
+  const { misses, keyShape, scanMode } = conditions;
+  const calls = { keysPerWrite: keysPerCall?.write, keysPerRead: keysPerCall?.read };
+  return { ...calls, misses, keyShape, scanMode };
+}
 
 /** Lists all later columns, which end a line. Those of unlisted metrics come last. */
 export function listAddedColumns(): string[] {

@@ -31,7 +31,7 @@ import type {
 import { getKnownCacheBytes } from "../stored/conditions.ts";
 import { createSettingDescriber, type Setting } from "../stored/store-keys.ts";
 import { showsThroughput } from "../text/simulated-values.ts";
-import { listAddedColumns, METRIC_COLUMNS, toMetricCells } from "./csv-metrics.ts";
+import { listAddedColumns, METRIC_COLUMNS, toAccessCells, toMetricCells } from "./csv-metrics.ts";
 import { formatCsv } from "./csv-text.ts";
 
 /** The value of the `operation` column in the line that aggregates all operations. */
@@ -428,6 +428,7 @@ function buildRowLines(row: Row, label: string, result: Result): Line[] {
     ...computeCostMetrics(row),
     ...toFactorCells(row),
     ...toStoreCallCells(row),
+    ...toAccessCells(row),
     ...toMetricCells(row),
     problems: describeProblems({ rows: [row], failed: [] }),
   };

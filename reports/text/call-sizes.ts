@@ -32,10 +32,21 @@ const SETTING_USES = [
 /** A setting may suit only some workloads of a result, but one that suits none is a mistake. */
 export function warnOfUnusedSettings(rows: readonly Row[]): string[] {
   const measured = rows.filter(({ operations }) => operations > 0);
+  const conditions = Object.assign({}, ...new Set(measured.map((row) => row.conditions)));
+  const names = measured.flatMap(({ perOperation }) => perOperation.map((each) => each.operation));
+  // The operations of this writer are in no row.
+  const hasWriter = measured.some(({ benchmark }) => benchmark.startsWith("readwhilewriting"));
+  return describeUnusedSettings(conditions, hasWriter ? [...names, "UPDATE"] : names);
+}
+
+/** @param operationNames those of the operations of the workload, such as READ */
+export function describeUnusedSettings(
+  conditions: NonNullable<Row["conditions"]>,
+  operationNames: readonly string[],
+): string[] {
   return SETTING_USES.flatMap(({ name, flag, noun, operations }) => {
-    const given = measured.filter(({ conditions }) => conditions?.[name] !== undefined);
-    const names = given.flatMap(({ perOperation }) => perOperation.map((each) => each.operation));
-    if (given.length === 0 || names.some((each) => operations.includes(each))) return [];
-    return `${flag} had no effect, because it applies to ${noun}, and the workload has none.`;
+    const isUsed = operations.some((each) => operationNames.includes(each));
+    if (conditions[name] === undefined || isUsed) return [];
+    return `${flag} has no effect, because it applies to ${noun}, and the workload has none.`;
   });
 }

@@ -78,6 +78,22 @@ test("a batch has its own copy of values that a client reuses", () => {
   expect(new Set(buffers).size).toBe(8);
 });
 
+test("batches of inserts and deletes keep half of the store, and never become updates", () => {
+  const shares = { insertproportion: "0.5", deleteproportion: "0.5" };
+  const properties = { readproportion: "0", updateproportion: "0", ...shares };
+  let live = RECORDS;
+  const sizes = takeCalls(create("mix", { batch: 200, properties }), 300).map(({ kind, keys }) => {
+    expect([insert, remove]).toContain(kind);
+    live += kind === insert ? keys.length : -keys.length;
+    return live;
+  });
+  expect(Math.min(...sizes)).toBe(600);
+});
+
+test("a scan mode leaves the keys of a mix without scans as they are", () => {
+  expect(create("mix", { scanMode: "prefix" }).dataSet).toBe(create("mix").dataSet);
+});
+
 test("a batch of deletes ends before the last record", () => {
   const properties = { readproportion: "0", updateproportion: "0", deleteproportion: "1" };
   const [first, second] = takeCalls(create("mix", { records: 5, batch: 8, properties }), 2);
@@ -192,6 +208,7 @@ test("a reverse scan begins at the key at which the forward one would", () => {
 test.each<[string, Options, string]>([
   ["workloada", { keyShape: "random" }, "keyShape"],
   ["queue", { keyShape: "random" }, "keyShape"],
+  ["feed", { scanMode: "prefix" }, "scanMode"],
   ["workloadf", { batch: 2 }, "batch"],
   ["workloade", { scanMode: "prefix" }, "scanMode"],
   ["time-series", { scanMode: "prefix" }, "scanMode"],

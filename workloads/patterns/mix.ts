@@ -32,6 +32,8 @@ const KEY_NUMBERS = 2 ** 40;
  *     one.
  *  4. As in YCSB, all clients share the key numbers of the newest and the oldest record.
  *  5. For scans by prefix, the records are dealt to the prefixes in turn.
+ *  6. Batches of inserts and deletes would soon empty the store by chance. If the inserts are meant
+ *     to keep up, one therefore replaces a delete that would leave under half of the records.
  */
 export const MIX: PatternKind = {
   name: "mix",
@@ -51,7 +53,10 @@ export const MIX: PatternKind = {
     inserted: integerProperty("0", 0, KEY_NUMBERS / 2),
     deleted: integerProperty("0", 0, KEY_NUMBERS / 2),
   },
-  make: (properties, size) => new Mix(properties, size),
+  make(properties, size) {
+    const hasPrefixes = size.hasPrefixes && properties.number("scanproportion") > 0;
+    return new Mix(properties, { ...size, hasPrefixes });
+  },
 };
 
 /** Feed: the keys are a user and a rising number, and a scan reads the newest ten of a user. */
@@ -67,7 +72,7 @@ export const FEED: PatternKind = {
     scanlength: integerProperty("10", 1, INT_MAX),
   },
   scanMode: "prefix+reverse",
-  make: MIX.make,
+  make: (properties, size) => new Mix(properties, size),
 };
 
 /** Returns the pattern of this name, if it has the properties and the operations of `MIX`. */
@@ -95,6 +100,8 @@ class Mix implements Pattern {
   /** Present if neighbouring key numbers have neighbouring keys, which popular ones must not. */
   private readonly scattering: Permutation | undefined;
   private readonly records: number;
+  /** With fewer live records than this, an insert replaces a delete (item 6). */
+  private readonly deletableMin: number;
   private readonly scanLength: number;
   private readonly isLatest: boolean;
   private readonly skew: number;
@@ -111,7 +118,7 @@ class Mix implements Pattern {
   private readonly loaded: number;
 
   constructor(properties: PropertyReader<string>, size: PatternSize) {
-    const { records, lane, keyShape, hasPrefixes } = size;
+    const { records, lane, keyShape, hasPrefixes, batch } = size;
     const all = PROPORTIONS.map(({ name, kind }) => ({
       value: kind,
       weight: properties.number(name),
@@ -124,6 +131,8 @@ class Mix implements Pattern {
       );
     }
     this.records = records;
+    const keepsUp = properties.number("insertproportion") >= properties.number("deleteproportion");
+    this.deletableMin = batch > 1 && keepsUp ? records / 2 + batch : 0;
     this.prefixCount = hasPrefixes ? Math.ceil(records / RECORDS_PER_PREFIX) : undefined;
     this.scattering = keyShape === "rising" || hasPrefixes ? new Permutation(records) : undefined;
     this.scanLength = properties.number("scanlength");
@@ -154,7 +163,10 @@ class Mix implements Pattern {
       kind !== OperationKind.delete || this.next - this.oldest > 1;
     return {
       choose: (operation: Operation) => {
-        const kind = kinds.next() as OperationKind;
+        let kind = kinds.next() as OperationKind;
+        if (kind === OperationKind.delete && this.next - this.oldest < this.deletableMin) {
+          kind = OperationKind.insert;
+        }
         operation.kind = isPossible(kind) ? kind : OperationKind.update;
         this.chooseKey(operation, ranks);
       },

@@ -91,8 +91,10 @@ export interface PatternSize {
   /** This load generator's position among several. */
   readonly lane: Lane;
   readonly keyShape: KeyShape;
-  /** Whether its keys should have prefixes. */
+  /** Whether its scans are by prefix. */
   readonly hasPrefixes: boolean;
+  /** The keys of a write. */
+  readonly batch: number;
 }
 
 /** Chooses the operations of one logical client. */
@@ -204,9 +206,10 @@ export class PatternWorkload implements Workload {
     this.properties = { ...reader.getEffectiveValues(), valuesize: valueDistribution };
     this.seed = seed;
     this.clients = clients;
-    const scanMode = [kind.scanMode, options.scanMode].join("+");
-    const keyLayout = { keyShape, hasPrefixes: parseScanMode(scanMode).isByPrefix };
-    this.pattern = kind.make(reader, { records, operations, clients, centres, lane, ...keyLayout });
+    const scanMode = combineScanModes(kind, options.scanMode);
+    const hasPrefixes = parseScanMode(scanMode).isByPrefix;
+    const access = { keyShape, hasPrefixes, batch: options.batch ?? 1 };
+    this.pattern = kind.make(reader, { records, operations, clients, centres, lane, ...access });
     this.kinds = this.pattern.weights.map(({ value }) => value);
     this.access = planAccess(kind.name, { ...options, scanMode }, this.pattern.weights);
     this.recordBytesMax = valueSizes.at(-1)!;
@@ -283,6 +286,16 @@ export class PatternWorkload implements Workload {
     const keys = new PatternKeys(this.keys);
     return new PatternClient(chooser, keys, this.values, random.split("values"));
   }
+}
+
+/** Throws WORKLOAD_VALUE for a mode that names only a part of the pattern's own. */
+function combineScanModes({ name, scanMode: own }: PatternKind, given = "plain"): string {
+  if (own === undefined) return given;
+  const parts = given.split("+");
+  const named = own.split("+").filter((part) => parts.includes(part));
+  if (named.length === 0 || named.join("+") === own) return `${own}+${given}`;
+  const fix = `for the scan mode ${given}, use the workload mix`;
+  throw createSettingError("scanMode", `the scans of ${name} are always ${own}; ${fix}`);
 }
 
 function chooseAgain(chooser: Chooser, operation: Operation): boolean {

@@ -9,6 +9,7 @@ const FIXED_PLAN = "interrupt it instead; the same command with the same --out r
 const ADVICE: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   choose: {
     "--time --operations": "use --seconds for the time of the trials, or --deadline for the total",
+    "--key-size --key_size": "use --key",
     "--records": "use --data, the total size of the records",
     "--benchmarks --suite": `use --workload for one workload; for a sequence, ${ENGINES}`,
     "--speed": `its short trials cannot keep the times of a trace; use --rate, or ${ENGINES}`,
@@ -16,7 +17,13 @@ const ADVICE: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     "--nodes": `it kills each store after a trial; to compare clusters, ${ENGINES}`,
     "--shard": `each round depends on the last; for shards, ${IN_EXPERIMENT}`,
   },
-  engines: { "--shard": `for shards, ${IN_EXPERIMENT}`, "--deadline": FIXED_PLAN },
+  engines: {
+    "--shard": `for shards, ${IN_EXPERIMENT}`,
+    "--deadline": FIXED_PLAN,
+    "--key": "use --workload mix --property keysize=N",
+    "--updates --inserts --scans --deletes --scan-length --skew":
+      "use `ringbench choose`, or --workload mix with its properties (docs/reference/workloads.md)",
+  },
   quorum: {
     "--speed --time": `its runs end after --operations; for other loads, ${IN_EXPERIMENT}`,
     "--store": `use --target cassandra://HOST:PORT; for other databases, ${IN_EXPERIMENT}`,
@@ -29,8 +36,14 @@ const ADVICE: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     "--workload --trace --benchmarks": "set `workload` in the experiment file",
     "--deadline": FIXED_PLAN,
   },
+  "ycsb run": {
+    "--batch --multi-get --misses --scan-mode": `it runs only what YCSB does; ${ENGINES}`,
+    "--key-shape": "YCSB has its own keys; use `ringbench choose`",
+  },
   start: {
     "--workload --trace --rate --store --deadline":
+      "its comparison is fixed; for your own, use `ringbench choose`",
+    "--batch --multi-get --misses --key-shape --scan-mode":
       "its comparison is fixed; for your own, use `ringbench choose`",
     "--benchmarks --speed --rival --nodes": `its comparison is fixed; for your own, ${ENGINES}`,
   },

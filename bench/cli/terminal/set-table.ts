@@ -132,7 +132,11 @@ export function buildSetTable(set: ComparisonSet, marks: ReadonlyMap<Group, Mark
       return { ...cell, mark: marks.get(group), bar: values.get(group) };
     }),
   ]);
-  return { head: [nameStoreKind(set), "runs", ...columns.map(({ title }) => title)], rows };
+  const countsKeys = set.groups.some((group) => group.rows.some((row) => row.keysPerCall));
+  const titles = columns.map(({ title, metric }) => {
+    return countsKeys && metric === OPS_PER_SEC ? "keys/s" : title;
+  });
+  return { head: [nameStoreKind(set), "runs", ...titles], rows };
 }
 
 /** Returns the groups that may be ranked, best first, and then the others. */

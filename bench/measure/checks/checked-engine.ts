@@ -43,7 +43,7 @@ export class CheckedEngine implements Engine {
   getManyKeysMax = 0;
   /** The first scans of the run that have an end, go backwards or read only keys. */
   readonly rangeScans: ScanOptions[] = [];
-  /** The largest limit of the run's other scans; 0 if it had none. */
+  /** The largest limit of the run's scans; 0 if it had none. */
   scanLimitMax = 0;
   /** The run's first scan that could be too long to be checked in full. */
   longScan: ScanOptions | undefined;
@@ -99,9 +99,10 @@ export class CheckedEngine implements Engine {
   /** Call before each scan. Returns whether it must get a check from `beginScanCheck`. */
   wantsScan(options: ScanOptions): boolean {
     const { limit = 0, lt, reverse, keysOnly } = options;
-    if (lt === undefined && !reverse && !keysOnly) {
-      this.scanLimitMax = Math.max(this.scanLimitMax, limit);
-    } else if (this.rangeScans.length < RANGE_SCANS_MAX) this.rangeScans.push(copyBounds(options));
+    const isPlain = lt === undefined && !reverse && !keysOnly;
+    if (!isPlain && this.rangeScans.length < RANGE_SCANS_MAX)
+      this.rangeScans.push(copyBounds(options));
+    this.scanLimitMax = Math.max(this.scanLimitMax, limit);
     return this.sample.wantsScan(limit);
   }
 

@@ -3,7 +3,7 @@
 
 import { isDeepStrictEqual } from "node:util";
 import type { Engine, ScanOptions } from "../../../engines/engine.ts";
-import { compareKeys, type KeySample } from "./key-sample.ts";
+import { compareKeys, type KeySample, type SampledKey } from "./key-sample.ts";
 import { ScanCheck } from "./scan-check.ts";
 
 /** A second scan begins this many rows before the bound, and so must end there. */
@@ -28,6 +28,20 @@ export async function checkRange(engine: Engine, sample: KeySample, scan: ScanOp
   });
   const nearEnd = await moveStartToEnd(engine, scan);
   if (nearEnd !== undefined) await compareRows(engine, sample, { ...nearEnd, limit: 2 * END_ROWS });
+}
+
+/** Checks that a scan like this one finds a sampled key, which the run may have written. */
+export async function checkKeyInRange(
+  engine: Engine,
+  sample: KeySample,
+  scan: ScanOptions,
+  sampled: SampledKey,
+): Promise<void> {
+  const { key } = sampled;
+  const lt = Buffer.concat([key, Uint8Array.of(0)]);
+  const start = scan.reverse ? { gte: key.subarray(0, scan.gte?.length ?? 0), lt } : { gte: key };
+  const options = { ...scan, ...start, ...(scan.lt && { lt }), limit: 1 };
+  await readRows(engine, options, new ScanCheck(sample, [sampled], options));
 }
 
 /** Returns a scan of the last rows of the range; undefined if it has no end, or no rows. */
@@ -76,8 +90,8 @@ async function readRows(engine: Engine, options: ScanOptions, check?: ScanCheck)
     // An engine that ignores the limit has failed the check by then.
     while (rows.length <= options.limit!) {
       const chunk = await cursor.next();
-      if (chunk === undefined) break;
       check?.addChunk(chunk);
+      if (chunk === undefined) break;
       for (let i = 0; i < chunk.count; i++) {
         const row = { key: new Uint8Array(chunk.key(i)), value: new Uint8Array(chunk.value(i)) };
         bytes += row.value.length;

@@ -9,7 +9,7 @@ import type { StoreClient } from "../store-client.ts";
 import { getChecked } from "./checked-client.ts";
 import { CheckedEngine } from "./checked-engine.ts";
 import { compareKeys, type KeySample } from "./key-sample.ts";
-import { checkRange } from "./range-check.ts";
+import { checkKeyInRange, checkRange } from "./range-check.ts";
 import { ROWS_MAX, ScanCheck } from "./scan-check.ts";
 
 /** At least so many calls of `getMany` are made, each as large as the largest of the run. */
@@ -35,6 +35,10 @@ export async function readBack(
   const rangesEndNs = clock.now() + TIME_LIMIT_NS;
   for (const [i, scan] of rangeScans.entries()) {
     if (i < RANGE_SCANS_MIN || clock.now() < rangesEndNs) await checkRange(plain, sample, scan);
+  }
+  for (const [i, sampled] of sample.listKeys().slice(0, KEYS_MIN).entries()) {
+    const scan = rangeScans[i % rangeScans.length];
+    if (scan !== undefined) await checkKeyInRange(plain, sample, scan, sampled);
   }
   const engine = new CheckedEngine(plain, sample);
   const keys = sample.listKeys().map(({ key }) => key);

@@ -10,6 +10,7 @@ import { namePipedTrace } from "../../../reports/text/trace-name.ts";
 import { DEFAULT_COMPRESSION_RATIO } from "../../../workloads/buffers.ts";
 import { YCSB_THETA } from "../../../workloads/generators/zipfian.ts";
 import { quoteInput } from "../../../workloads/nearest.ts";
+import { FEED } from "../../../workloads/patterns/mix.ts";
 import { TRACE } from "../../../workloads/patterns/trace.ts";
 import type { OperationKind } from "../../../workloads/workload.ts";
 import { SettingsValidator } from "../../plan/settings-validator.ts";
@@ -41,6 +42,7 @@ import {
   measureLoad,
   selectWorkload,
   toRepeatable,
+  warnOfUnusedAccess,
 } from "./workload.ts";
 
 /** Fields that apply to all questions, and are not expanded even if they contain commas. */
@@ -77,7 +79,9 @@ export function listQuestions(given: Spec, dataParent: string): Question[] {
     const sizes = source?.kind === "ycsb" ? mergeSizes([source], given) : {};
     const settings = readQuestion({ ...spec, ...sizes }, source, { dataParent, validator });
     const limits = settings.requirements.flatMap(({ warning }) => warning ?? []);
-    const question = { ...settings, factors, ambiguities: [...explainBareOnes(spec), ...limits] };
+    const unused = source?.kind === "code" ? [] : warnOfUnusedAccess(settings.workload);
+    const ambiguities = [...explainBareOnes(spec), ...limits, ...unused];
+    const question = { ...settings, factors, ambiguities };
     checkTryOptions(spec, question);
     checkRateOptions(spec, question);
     checkAccess(question, source);
@@ -291,6 +295,13 @@ function readMix(spec: ChooseSpec): TrafficSettings {
   return { traffic, dataBytes, workload, notes: [] };
 }
 
+function describeSource({ given, name, properties }: WorkloadSource): string {
+  const isPlainFeed = name === FEED.name && Object.keys(properties).length === 0;
+  return isPlainFeed
+    ? "80 % scans of a user's newest ten, 20 % inserts"
+    : `the operations of ${given}`;
+}
+
 /** The size of a workload file is provisional until `fitToWorkloadFile` has run its load. */
 function readWorkload(
   spec: ChooseSpec,
@@ -308,7 +319,7 @@ function readWorkload(
     throw new UsageError(`--data ${data} is smaller than one record; add a unit, such as 200MB`);
   }
   const workload = { ...baseWorkload, ...selectWorkload(source), valueBytes, records };
-  const traffic = { properties: {}, isWriting: true, text: `the operations of ${given}` };
+  const traffic = { properties: {}, isWriting: true, text: describeSource(source) };
   if (kind === "code") return { traffic, dataBytes, workload, notes: [] };
   const sample = createSample(workload, clients);
   const isWriting = hasWrites(sample.kinds);
@@ -439,7 +450,12 @@ export function formatTitle(question: QuestionSettings): string {
     meanValueBytes: valueBytes = workload.valueBytes,
   } = question;
   const data = `${formatBytes(dataBytes)} in values of ${formatBytes(valueBytes)}`;
-  return [traffic.text, data, ...listAccessConditions(workload.conditions)]
+  const { keysize = DEFAULT_SIZES.key, scanlength } = traffic.properties;
+  const sizes = [
+    keysize !== DEFAULT_SIZES.key && `keys of ${formatBytes(Number(keysize))}`,
+    scanlength && `scans of ${scanlength}`,
+  ];
+  return [traffic.text, data, ...sizes, ...listAccessConditions(workload.conditions)]
     .filter(Boolean)
     .join(", ");
 }

@@ -3,13 +3,14 @@
 // A trial that continues a store knows only how many records were inserted and deleted. A workload
 // that needs more is refused: it would overwrite the keys that it inserts, and miss its deletes.
 
+import { describeUnusedSettings } from "../../../reports/text/call-sizes.ts";
 import { isCatalogueName } from "../../../workloads/catalogue.ts";
 import { restoreFinalDeletes } from "../../../workloads/traces/final-deletes.ts";
 import type { OperationTrace } from "../../../workloads/traces/operation-trace.ts";
-import { OperationKind, type Workload } from "../../../workloads/workload.ts";
+import { OPERATION_NAMES, OperationKind, type Workload } from "../../../workloads/workload.ts";
 import { makeWorkload } from "../../measure/shared-workload.ts";
 import { newOperation } from "../../measure/target.ts";
-import { findAccessProblem, findOwnCallsProblem } from "../../plan/access.ts";
+import { ACCESS_SETTING_NAMES, findAccessProblem, findOwnCallsProblem } from "../../plan/access.ts";
 import type { WorkloadSource } from "../../spec/workload-source.ts";
 import { UsageError } from "../../system/usage.ts";
 import { toSharedWorkload } from "../../targets/run-target.ts";
@@ -97,6 +98,14 @@ export function checkAccess(
     "a database",
   );
   if (refusal !== undefined) throw new UsageError(`${refusal.reason}; remove --store`);
+}
+
+/** Warns before the trials of what a result would only note after them. */
+export function warnOfUnusedAccess(workload: ComparedWorkload): string[] {
+  if (workload.conditions === undefined || workload.trace !== undefined) return [];
+  if (ACCESS_SETTING_NAMES.every((name) => workload[name] === undefined)) return [];
+  const names = createSample(workload, 1).kinds.map((kind) => OPERATION_NAMES[kind]);
+  return describeUnusedSettings(workload.conditions, names);
 }
 
 export function hasWrites(kinds: readonly OperationKind[]): boolean {

@@ -5,6 +5,7 @@ import type { ClusterSettings, Row } from "../../../reports/model/result.ts";
 import { findDbBenchmark } from "../../../workloads/db-bench/benchmarks.ts";
 import { getLatencyBuckets } from "../../measure/latency-buckets.ts";
 import type { RunSettings } from "../../plan/combinations.ts";
+import { listMixWarnings } from "../../plan/mix-warnings.ts";
 import { type ExperimentPlan, planRepeats } from "../../plan/plan.ts";
 import { SUITE_PROTOCOL } from "../../plan/protocol.ts";
 import { hashCode } from "../../plan/user-modules.ts";
@@ -64,7 +65,8 @@ export async function prepareEngines(
   const { requested } = stores;
   const skips = stores.skipped.map(({ engine, reason }) => `skipping engine ${engine}: ${reason}`);
   const leftOut = [...skips, ...stores.omissions];
-  for (const line of leftOut) session.warn(line);
+  const mixWarnings = listMixWarnings(requested.map(({ workload }) => workload));
+  for (const line of [...leftOut, ...mixWarnings]) session.warn(line);
   const labels = new StoreLabels(stores);
   const own = requested.filter(({ store, rival }) => (store ?? rival) === undefined);
   const recorded = ENGINES_FIELDS.record(spec, {

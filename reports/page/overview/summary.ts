@@ -31,7 +31,9 @@ const LEADER_TITLES = { win: "Winner", tie: "Tied", inconclusive: "Ahead in thes
 function describeLead(board: Leaderboard, lead: Lead): Tile[] {
   const { outcome, leader, runs, errorRate } = lead;
   const isShared = outcome === "tie";
-  const rate = leader.rate && `${formatRate(leader.rate.value)} operations/s`;
+  const countsKeys = board.set?.groups.some(({ rows }) => rows.some((row) => row.keysPerCall));
+  const unit = countsKeys ? "keys/s" : "operations/s";
+  const rate = leader.rate && `${formatRate(leader.rate.value)} ${unit}`;
   const level = errorRate === undefined ? "" : `${100 - 100 * errorRate} % confidence, `;
   const sureness = outcome === "inconclusive" ? "No verdict" : "Conclusive";
   return [

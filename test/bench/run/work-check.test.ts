@@ -159,6 +159,15 @@ describe("with batches, multi-gets and scan modes", () => {
   const dropLastKey: Fault = (engine) => ({
     getMany: (keys) => (engine.getMany(keys) as (Uint8Array | undefined)[]).with(-1, undefined),
   });
+  const hideNewRecords = (isBlind: (options: ScanOptions) => boolean): Fault => {
+    return (engine) => {
+      const snapshot = engine.snapshot();
+      return {
+        scan: (options = {}) => engine.scan(isBlind(options) ? { ...options, snapshot } : options),
+      };
+    };
+  };
+  const LARGE_FEED = { ...FEED, records: 60_000, operations: 300 };
   const PREFIXES = { ...mix({ scanproportion: "1", scanlength: "5" }), scanMode: "prefix+keys" };
   const cases: [string, Partial<RunWorkload>, Fault, RegExp][] = [
     ["drops the last write of a batch", BATCHES, changeBatches((all) => all.pop()), /a get/],
@@ -169,6 +178,13 @@ describe("with batches, multi-gets and scan modes", () => {
       { ...FEED, records: 60_000 },
       skipNewest,
       /left out|different rows/,
+    ],
+    ["scans only old records", FEED, hideNewRecords(() => true), /left out/],
+    [
+      "does so in reverse",
+      LARGE_FEED,
+      hideNewRecords(({ reverse }) => reverse === true),
+      /left out|different/,
     ],
     ["overruns a prefix backwards", FEED, ignoreStart, /beyond its end/],
     [

@@ -25,11 +25,12 @@ async function measure(args: string) {
     "--verbose",
   );
   const result: Result = JSON.parse(fs.readFileSync(path.join(out, "result.json"), "utf8"));
-  return { ...result, text: printed.out.replaceAll(/\s+/g, " ") };
+  const csv = fs.readFileSync(path.join(out, "rows.csv"), "utf8");
+  return { ...result, csv, err: printed.err, text: printed.out.replaceAll(/\s+/g, " ") };
 }
 
 test("a list of batch sizes gives rows that count keys and are never compared", async () => {
-  const { rows, text } = await measure("--workload fillrandom --batch 1,64");
+  const { rows, text, csv } = await measure("--workload fillrandom --batch 1,64");
   const [single, batched] = rows.toSorted(
     (a, b) => Number("keysPerCall" in a) - Number("keysPerCall" in b),
   );
@@ -37,6 +38,9 @@ test("a list of batch sizes gives rows that count keys and are never compared", 
   expect(batched).toMatchObject({ operations: 1000, keysPerCall: { write: 64, read: 1 } });
   expect(batched!.stats.userBytesWritten).toBe(single!.stats.userBytesWritten);
   expect(getConditionsKey(batched!)).not.toBe(getConditionsKey(single!));
+  expect(csv).toContain(",keysPerWrite,keysPerRead,misses,keyShape,scanMode");
+  expect(csv).toMatch(/,64,1,,,[,\r\n]/);
+  expect(text).toContain("keys/s");
   expect(text).toContain("With batches of 64, rates count keys; latencies and shares count calls.");
 });
 
@@ -69,7 +73,7 @@ test("notes name padding, and a setting without an effect", async () => {
   expect((await measure(small)).text).toMatch(/60 % of each record is padding .* --key-shape/);
   const { text } = await measure(`${small} --key-shape random --scan-mode keys`);
   expect(text).not.toContain("padding");
-  expect(text).toContain("--scan-mode had no effect");
+  expect(text).toContain("--scan-mode has no effect");
 });
 
 test("a kept store is not used for keys of another shape", async () => {
@@ -109,4 +113,22 @@ test("choose gives one answer for each value, and spells a scan mode in one way"
   const { out } = await fakeCli(...split(args));
   expect(out).toContain("2 configurations");
   expect(out).toContain("in values of 400 B, scan mode prefix+reverse");
+});
+
+test("choose warns of a setting without an effect before it measures", async () => {
+  const { out, err } = await fakeCli(...split("choose --reads 100% --batch 100 --dry-run"));
+  expect(out + err).toContain("--batch has no effect");
+});
+
+test("engines says which mix runs if the proportions do not add up", async () => {
+  const { err } = await measure("--workload mix --property insertproportion=1 --operations 100");
+  expect(err).toContain("mix runs 25 % reads, 25 % updates, 50 % inserts");
+});
+
+test("the writer of readwhilewriting writes batches too", async () => {
+  const { text, rows } = await measure("--workload readwhilewriting --batch 7 --operations 7000");
+  const keys = Number(rows[0]!.stats.userBytesWritten) / 116;
+  expect(keys).toBeGreaterThan(0);
+  expect(keys % 7).toBe(0);
+  expect(text).not.toContain("--batch has no effect");
 });
