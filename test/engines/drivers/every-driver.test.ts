@@ -26,7 +26,9 @@ for (const name of DRIVER_NAMES) {
     test("conforms", async () => {
       const { out } = await cli("conform", name, "--no-bench", "--json", "--dir", newDir());
       const { cases, passed } = JSON.parse(out) as ConformDocument;
-      expect(cases.filter(({ outcome }) => outcome === "failed")).toEqual([]);
+      const failures = cases.filter(({ outcome }) => outcome === "failed");
+      // A summary of the tests shows only the message of an assertion.
+      expect(failures, failures.map((each) => `${each.name}: ${each.message}`).join()).toEqual([]);
       expect(passed).toBeGreaterThan(65);
     });
 
