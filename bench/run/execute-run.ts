@@ -66,6 +66,7 @@ import { prepareProfiling, withProfiler } from "./profiled-run.ts";
 import type { RunObserver, StoreActivity } from "./run-observer.ts";
 import { buildRunRow, type RowContext } from "./run-row.ts";
 import { measureShape, writesAllRecords } from "./shapes.ts";
+import { SpaceCheck } from "./space-check.ts";
 import { markRunStarted, markStoreClosed, markStoreLoaded, markStoreOpen } from "./store-state.ts";
 import { readsExistingRecords, WorkCheck } from "./work-check.ts";
 
@@ -227,7 +228,9 @@ export async function* executeOnSameDataSet(
 ): AsyncGenerator<Row, number, undefined> {
   const changes = kept?.changes ?? { inserted: 0, deleted: 0 };
   const activity = { ...changes, openMs: 0 };
-  const storeState = { activity, kept, check: new WorkCheck(target, runs[0]!, kept) };
+  const check = new WorkCheck(target, runs[0]!, kept);
+  const space = new SpaceCheck(check.sample, runs[0]!.target === "engine" ? target.dir : undefined);
+  const storeState = { activity, kept, check, space };
   try {
     await loadTraceReaders(runs.map(({ workload }) => workload));
     let heldRecords: string | undefined;
@@ -272,6 +275,7 @@ interface StoreState {
   readonly activity: { -readonly [Key in keyof StoreActivity]: StoreActivity[Key] };
   readonly kept: KeptFolder | undefined;
   readonly check: WorkCheck;
+  readonly space: SpaceCheck;
   /** Bytes of keys and values that were loaded; absent if an earlier trial loaded them. */
   loadedBytes?: number;
 }
@@ -361,19 +365,20 @@ class Execution {
   async execute(next: PlannedRun | undefined): Promise<Row> {
     const { progress, onHistory, settle } = this.#observer;
     const { checked, clock } = this.#target;
-    const { kept, check } = this.#storeState;
+    const { kept, check, space, activity } = this.#storeState;
     if (kept !== undefined) {
       markRunStarted(kept, this.#workload, this.#run.workload.dbBench?.writer !== undefined);
       this.#notes.push(...(kept.notes ?? []));
     }
     const startNs = clock.now();
     const opened = await this.#target.open(this.#run.durability);
-    const isFirst = this.#storeState.activity.openMs === 0;
-    this.#storeState.activity.openMs ||= (clock.now() - startNs) / 1e6;
+    const isFirst = activity.openMs === 0;
+    activity.openMs ||= (clock.now() - startNs) / 1e6;
     const measurement = this.#createMeasurement(next, isFirst, () => store);
     const before = await settle?.(opened, measurement.skipsSettlingBefore);
     const store: MeasuredStore = await this.#reopenIfCold(opened);
     await this.#injectFaultsEarly();
+    space.sampleData(this.#workload, activity);
     const sampled = check.begin(store);
     progress.begin(this.#label, true);
     let statsBefore: EngineStats = {};
@@ -397,7 +402,7 @@ class Execution {
     if (checked !== undefined) onHistory?.(this.#history.events);
     const unreadField = unread === 0 ? {} : { unread };
     const staleness = checked && { ...this.#computeStaleness(checked), ...unreadField };
-    this.#observer.onStoreActivity?.({ ...this.#storeState.activity });
+    this.#observer.onStoreActivity?.({ ...activity });
     const metadata = { statsBefore, staleness, settling, leftBytes: before?.leftBytes };
     const built = buildRunRow(this.#createRowContext(), store, outcome, metadata, unread);
     const isPartial = outcome.partial || this.#observer.signal.aborted;
@@ -407,7 +412,8 @@ class Execution {
     const incomparable =
       readsExistingRecords(this.#workload, this.#run) && describeMissedReads(built);
     const checks = results && { checks: { results }, ...(incomparable && { incomparable }) };
-    const row = { ...built, ...measurement.fields, ...checks };
+    space.sampleData(this.#workload, activity);
+    const row = space.addTo({ ...built, ...measurement.fields, ...checks });
     progress.end(row);
     return row;
   }

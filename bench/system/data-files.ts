@@ -47,11 +47,13 @@ export function readIntoPageCache(dir: string): void {
   }
 }
 
+/** Counts allocated blocks: an lmdb map is a sparse file, so its length overstates its size. */
+export function listAllocatedBytes(dir: string): number[] {
+  return listFilesRecursively(dir).map((file) => {
+    return (fs.statSync(file, { throwIfNoEntry: false })?.blocks ?? 0) * 512;
+  });
+}
+
 export function measureDiskUsage(dir: string): number {
-  let bytes = 0;
-  for (const file of listFilesRecursively(dir)) {
-    // Count allocated blocks: an lmdb map is a sparse file, so its length overstates its size.
-    bytes += (fs.statSync(file, { throwIfNoEntry: false })?.blocks ?? 0) * 512;
-  }
-  return bytes;
+  return listAllocatedBytes(dir).reduce((sum, bytes) => sum + bytes, 0);
 }

@@ -208,6 +208,7 @@ export const statsCases: readonly ConformanceCase[] = [
     name: "stats: only known fields with valid values, at every durability level",
     rule: "stats",
     needs: ["persistent"],
+    calls: [],
     async run(context) {
       for (const durability of context.supports.durability) {
         const dir = context.newDir();
@@ -227,6 +228,7 @@ export const statsCases: readonly ConformanceCase[] = [
     name: "stats: counters grow with the work done, and unknown values are omitted, not 0",
     rule: "stats",
     needs: ["persistent"],
+    calls: [],
     async run(context) {
       await checkCountersGrow(await context.open());
     },

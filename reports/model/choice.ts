@@ -4,6 +4,7 @@
 import { z } from "zod";
 import { settingValuesSchema } from "./engine-settings.ts";
 import { storeSchema } from "./store.ts";
+import { unreclaimedSchema } from "./unreclaimed.ts";
 
 /** The allowed probability that any best engine is called slower, in total over all looks. */
 export const CHOICE_ERROR_RATE = 0.01;
@@ -128,6 +129,7 @@ const choiceRowSchema = z.object({
    * the end of any trial.
    */
   compactionLeftBytes: z.number().positive().optional(),
+  unreclaimed: unreclaimedSchema.optional(),
   /** The user's requirements that the engine conclusively fails. `wishes` evaluates all of them. */
   misses: z.array(z.string()).optional(),
   wishes: z.array(evaluatedRequirementSchema).optional(),

@@ -32,6 +32,7 @@ import { slicesSchema } from "./slices.ts";
 import { noteSchema, storeSchema } from "./store.ts";
 import { traceIdentitySchema } from "./trace.ts";
 import { treeModelSchema } from "./tree-model.ts";
+import { unreclaimedSchema } from "./unreclaimed.ts";
 
 /** The settings that were varied, by name, with their values. */
 export const factorsSchema = z.record(z.string(), z.union([z.string(), z.number()]));
@@ -305,6 +306,7 @@ const rowSchema = z.object({
    * backlogs at the start and at the end of the run.
    */
   compactionLeftBytes: z.number().positive().optional(),
+  unreclaimed: unreclaimedSchema.optional(),
   /**
    * Whether the metrics had stabilised; `unsteady` names those that had not. Absent for short runs,
    * and if faults or a changing load rule out a steady state.

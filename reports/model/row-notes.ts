@@ -21,6 +21,7 @@ const WEIGHTS = {
   invalid: Weight.critical,
   "not-comparable": Weight.critical,
   durability: Weight.critical,
+  unreclaimed: Weight.critical,
   threads: Weight.critical,
   "memory-budget": Weight.critical,
   "slow-library": Weight.critical,

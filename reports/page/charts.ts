@@ -12,8 +12,9 @@ import {
   listHistogramOperations,
   mergeOperationHistograms,
 } from "../analysis/latencies.ts";
-import { type Metric, OPS_PER_SEC } from "../analysis/metrics.ts";
+import type { Metric } from "../analysis/metrics.ts";
 import { findGroupProblem } from "../analysis/problems.ts";
+import { includesCompactions } from "../analysis/unreclaimed.ts";
 import { chooseRankingMetric } from "../analysis/verdict.ts";
 import type { Histogram } from "../hdr/histogram.ts";
 import { computeQuantileCurve } from "../hdr/percentiles.ts";
@@ -65,7 +66,7 @@ export function createRankingBarChart(set: ComparisonSet, hasChoice = false): Ba
   const chart = createMetricBarChart(set, metric);
   if (chart === undefined) return undefined;
   if (set.open) return { ...chart, title: "Response time, p99", axis: "response time, p99" };
-  const compactionsSuffix = metric === OPS_PER_SEC ? "" : ", compactions included";
+  const compactionsSuffix = includesCompactions(metric, set.groups) ? ", compactions included" : "";
   return {
     ...chart,
     title: `Throughput${compactionsSuffix}`,

@@ -21,6 +21,7 @@ import {
 } from "../analysis/metrics.ts";
 import { findGroupProblem } from "../analysis/problems.ts";
 import type { Ranking } from "../analysis/ranking.ts";
+import { getMetricTitle } from "../analysis/unreclaimed.ts";
 import {
   chooseRankingMetric,
   findExclusionReason,
@@ -106,7 +107,8 @@ function buildSetRows(set: ComparisonSet, count: number): RowGroup | undefined {
           const ratio = index === 0 ? [] : [renderRatioCell(group, first, metric, rankings[i]!)];
           return [renderValueCell(group, metric), ...ratio];
         });
-        return [[html`<a href="#${set.id}">${set.title}</a>`, store, metric.title, ...cells]];
+        const title = getMetricTitle(metric, storeGroups);
+        return [[html`<a href="#${set.id}">${set.title}</a>`, store, title, ...cells]];
       });
     },
   );
@@ -214,7 +216,13 @@ export function createCompareChart(
       if (hasStoredChoice(set)) return "see the answer for this workload";
       return places.length === 0 ? "not ranked" : "";
     }),
-    metrics: metrics.map((metric) => ({ ...getChartLabel(metric), better: metric.better! })),
+    metrics: metrics.map((metric) => {
+      const title = getMetricTitle(
+        metric,
+        sets.flatMap(({ groups }) => groups),
+      );
+      return { ...getChartLabel({ ...metric, title }), better: metric.better! };
+    }),
     runsMin: RANKING_RUNS_MIN,
     choices: [
       { name: "First", options: names, initial: 0 },

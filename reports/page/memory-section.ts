@@ -4,7 +4,8 @@
 
 import { removeBindingMarks } from "../analysis/bindings.ts";
 import type { Subject } from "../analysis/groups.ts";
-import type { Choice, CurvePoint } from "../model/choice.ts";
+import { findUnreclaimed } from "../analysis/unreclaimed.ts";
+import type { Choice } from "../model/choice.ts";
 import { buildGrowthTable } from "../text/choice-growth.ts";
 import { renderChart } from "./chart-markup.ts";
 import type { LineChart } from "./chart-spec.ts";
@@ -25,11 +26,10 @@ export function renderMemorySections(
   subjects: readonly Subject[],
   choices: Readonly<Record<string, Choice>> = {},
 ): MemorySection {
-  const charts = Object.entries(choices).flatMap(([name, { curve = [], ratePerSec }], i) => {
+  const charts = Object.entries(choices).flatMap(([name, choice], i) => {
     const title = Object.keys(choices).length === 1 ? "" : `, ${name}`;
-    return curve.length === 0
-      ? []
-      : [createMemoryChart(curve, subjects, `memory${i || ""}`, title, ratePerSec !== undefined)];
+    const id = `memory${i || ""}`;
+    return choice.curve?.length ? [createMemoryChart(choice, subjects, id, title)] : [];
   });
   const caption =
     "The memory limit covers the engine and the page cache for its files. " +
@@ -51,18 +51,19 @@ ${renderTable({ head, rows })}<p>${table.note}</p></section>`;
 }
 
 function createMemoryChart(
-  curve: readonly CurvePoint[],
+  { curve = [], ratePerSec, rows }: Choice,
   subjects: readonly Subject[],
   id: string,
   title: string,
-  isFixedRate: boolean,
 ): LineChart {
+  const isFixedRate = ratePerSec !== undefined;
   const toSingleRunSpread = (value: number | undefined) => {
     return value === undefined ? undefined : { median: value, min: value, max: value, count: 1 };
   };
   // Earlier releases recorded only the rate without compactions.
   const isSettled = curve.every(({ settledOpsPerSec }) => settledOpsPerSec !== undefined);
-  const scope = isSettled ? "compactions included" : "without compactions";
+  const settledScope = findUnreclaimed(rows) ? "after settling" : "compactions included";
+  const scope = isSettled ? settledScope : "without compactions";
   const findSubject = (engine: string) =>
     subjects.find(({ name }) => removeBindingMarks(name) === engine);
   return createSweepChart({

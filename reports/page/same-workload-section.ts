@@ -17,6 +17,7 @@ import { type SetVerdict, summarizeRankingMetric } from "../analysis/verdict.ts"
 import { ABSENT, formatCount, formatNanoseconds, formatRate } from "../format.ts";
 import type { Row } from "../model/result.ts";
 import type { MixedStoreSummary } from "../text/mixed-stores.ts";
+import { labelSettledRate } from "../text/unreclaimed-text.ts";
 import { describeOperationMix } from "../text/workload-names.ts";
 import { renderDriverShare } from "./driver-share-markup.ts";
 import { html, type Markup, renderSubjectName } from "./markup.ts";
@@ -65,10 +66,8 @@ function buildStoreRow(group: Group, isFastest: boolean, highest: number): PageR
   const percent = Math.max(1, Math.round((100 * (rate?.median ?? 0)) / highest) || 1);
   const bar = html`<span class="share c${subject.slot}" style="width:${percent}%"></span>`;
   const rateWithCompaction = computeSpread(rows.map(getSettledRate))?.median;
-  const compactionNote =
-    rateWithCompaction === undefined
-      ? undefined
-      : html`<small class="range">${formatRate(rateWithCompaction)} with compaction</small>`;
+  const settled = rateWithCompaction && labelSettledRate(formatRate(rateWithCompaction), rows);
+  const compactionNote = settled ? html`<small class="range">${settled}</small>` : undefined;
   const driver = (metric: Metric) => renderDriverShare(findDriverShare(rows, metric));
   const rateCell = renderRange(
     rate,

@@ -46,6 +46,7 @@ import {
   showsOverload,
   showsThroughput,
 } from "../text/simulated-values.ts";
+import { labelSettledRate } from "../text/unreclaimed-text.ts";
 import type { StatedVerdict } from "../text/verdict-text.ts";
 import { nameWorkload } from "../text/workload-names.ts";
 import { renderChart } from "./chart-markup.ts";
@@ -436,10 +437,11 @@ function buildLineRow(line: Line, rowspan: number, set: ComparisonSet, rate: Uni
   const threads = hasThreads(set) ? [formatCount(rows[0]!.threads)] : [];
   const runs = html`${rows.length}${short}`;
   const shared = rowspan > 0 ? [rows[0]!.durability, cache, ...threads, runs] : [];
+  const settledRate = line.opsPerSec && renderSettledRate(settled, rate, rows);
   const cells = [
     { text: line.operation, class: "operation" },
     ...(set.open ? [line.clock] : []),
-    html`${renderSpread(line.opsPerSec, rate, settled)}${set.open ? undefined : driver}`,
+    html`${renderSpread(line.opsPerSec, rate)}${settledRate}${set.open ? undefined : driver}`,
     ...latencies,
     html`${formatCount(line.count?.median)}${renderNotFoundCount(line)}`,
     line.errors,
@@ -455,18 +457,20 @@ function renderNotFoundCount({ notFound, group }: Line): Markup | undefined {
 }
 
 /** @param settled the throughput including the time to finish pending compactions */
-function renderSpread(values: Spread | undefined, unit: Unit, settled?: Spread): Markup {
+function renderSettledRate(settled: Spread | undefined, unit: Unit, rows: readonly Row[]) {
+  if (settled === undefined) return undefined;
+  const label = labelSettledRate(formatValue(settled.median / unit.size), rows);
+  return html`<small class="range">${label}</small>`;
+}
+
+function renderSpread(values: Spread | undefined, unit: Unit): Markup {
   if (values === undefined) return html`${ABSENT}`;
   const format = (value: number) => formatValue(value / unit.size);
   const range =
     values.count > 1
       ? html`<small class="range">${format(values.min)}–${format(values.max)}</small>`
       : undefined;
-  const settledNote =
-    settled === undefined
-      ? undefined
-      : html`<small class="range">${format(settled.median)} with compaction</small>`;
-  return html`${format(values.median)}${range}${settledNote}`;
+  return html`${format(values.median)}${range}`;
 }
 
 function formatValue(value: number): string {

@@ -32,6 +32,7 @@ import { type Metric, P99, readMedian } from "../analysis/metrics.ts";
 import { findGroupProblem } from "../analysis/problems.ts";
 import { fingerprintRows } from "../analysis/provenance.ts";
 import { listWorkloadModules } from "../analysis/steps.ts";
+import { getMetricTitle } from "../analysis/unreclaimed.ts";
 import { chooseRankingMetric, listContenders } from "../analysis/verdict.ts";
 import { formatCsv } from "../files/csv-text.ts";
 import { ABSENT, formatBytes } from "../format.ts";
@@ -232,7 +233,7 @@ export function buildRanking(result: Result, unmarked: ComparisonSet): QuestionR
     durability: row.durability,
     conditions: set.conditions.replace(/^durability \w+ · /, ""),
     isLatency: set.open,
-    metric: metric.title,
+    metric: getMetricTitle(metric, groups),
     note: describeCostProfiles(rows) ?? warnOfUnequalThreads(rows)[0],
     stores: stores.sort((a, b) => {
       return (

@@ -43,6 +43,7 @@ import {
   type WorkloadLead,
 } from "./lead-text.ts";
 import { describeLeftOut } from "./left-out-text.ts";
+import { stateUnreclaimed } from "./unreclaimed-text.ts";
 
 type AnsweredChoice = Omit<Choice, "starts">;
 
@@ -68,15 +69,20 @@ export function describeChoice(choice: AnsweredChoice): string[] {
   const label = (engine: string) => formatEngineLabel(engine, rows);
   const limits = joinWithConjunction(listLimits(rows));
   const best = rows.find(({ engine }) => engine === lead.leader)!;
+  const uncompacted = rows.filter(isRanked).flatMap(({ engine, unreclaimed }) => {
+    return unreclaimed === undefined ? [] : stateUnreclaimed(label(engine), unreclaimed);
+  });
   if (rows.length === 1) {
     const reached = `${label(best.engine)} reached ${formatSpeed(choice, best)}`;
-    return [`${reached}${limits && ` and meets ${limits}`}.`, "No other engine was measured."];
+    const headline = `${reached}${limits && ` and meets ${limits}`}.`;
+    return [headline, ...uncompacted, "No other engine was measured."];
   }
   const names = joinWithConjunction(answer.engines.map(label));
   return [
     ...(lead.outcome === "inconclusive"
       ? describeOpenChoice(choice, lead, best)
       : [describeRecommendation(choice, lead, best)]),
+    ...uncompacted,
     ...(limits ? [`${names} ${answer.engines.length === 1 ? "meets" : "meet"} ${limits}.`] : []),
     ...describeRuledOut(rows, best),
     ...describeFasterUndecided(rows, best.engine),

@@ -9,7 +9,7 @@
 import type { Comparison } from "../analysis/compare.ts";
 import type { ComparisonSet, Group } from "../analysis/groups.ts";
 import { isShort } from "../analysis/latencies.ts";
-import { SETTLED_OPS_PER_SEC } from "../analysis/metrics.ts";
+import { includesCompactions } from "../analysis/unreclaimed.ts";
 import {
   chooseRankingMetric,
   findExclusionReason,
@@ -111,7 +111,7 @@ export function describeCoreScaling(sets: readonly ComparisonSet[]): string[] {
     // In an open loop, the throughput is simply the offered rate.
     if (groups[0]!.rows[0]!.loop.kind === "open") continue;
     const metric = chooseRankingMetric({ open: false, groups });
-    const settled = metric === SETTLED_OPS_PER_SEC ? ", compactions included" : "";
+    const settled = includesCompactions(metric, groups) ? ", compactions included" : "";
     const { compare } = rankGroups(groups, metric);
     const [fewest, ...others] = groups.filter(
       (group) => findExclusionReason(group, metric) === undefined,

@@ -3,7 +3,8 @@
 
 import { DEFAULT_ERROR_RATE } from "../analysis/compare.ts";
 import { type ComparisonSet, type Group, measuresHarness } from "../analysis/groups.ts";
-import { OPS_PER_SEC, SETTLED_OPS_PER_SEC } from "../analysis/metrics.ts";
+import { OPS_PER_SEC } from "../analysis/metrics.ts";
+import { findUnreclaimed, includesCompactions } from "../analysis/unreclaimed.ts";
 import { NO_COST_PROFILE } from "../analysis/validity.ts";
 import {
   computeSetVerdict,
@@ -35,6 +36,7 @@ import {
 } from "./lead-text.ts";
 import { explainWithheldVerdict } from "./left-out-text.ts";
 import { describeFaultSurvival } from "./survival.ts";
+import { stateUnreclaimed } from "./unreclaimed-text.ts";
 import { labelProblems, mentionsWrongWork } from "./wrong-work.ts";
 
 export interface StatedVerdict extends SetVerdict {
@@ -61,9 +63,10 @@ export function stateVerdict(verdict: SetVerdict, isDoubtful = false): StatedVer
   const lead = findSetLead(verdict, isDoubtful);
   const text =
     lead === undefined
-      ? describeObstacle(verdict)
+      ? [describeObstacle(verdict), ...describeOmittedCompactions([verdict])].join(" ")
       : [
           describeSetLead(verdict, lead, isDoubtful),
+          ...describeOmittedCompactions([verdict]),
           ...describeRest(verdict, lead),
           describeBasis([verdict]) + formatRankingCaveats([verdict]),
         ].join(" ");
@@ -120,10 +123,19 @@ function describeRunsToDecide(verdicts: readonly SetVerdict[]): string[] {
   return [`For ${easiest.set.title}, ${needed}.`];
 }
 
+function describeOmittedCompactions(verdicts: readonly SetVerdict[]): string[] {
+  const groups = verdicts.flatMap(({ set, usable }) => (set.open ? [] : usable));
+  return [...Map.groupBy(groups, getName)].flatMap(([name, own]) => {
+    const space = findUnreclaimed(own.flatMap(({ rows }) => rows));
+    return space === undefined ? [] : stateUnreclaimed(name, space);
+  });
+}
+
 /** Says what the intervals mean, and what they are intervals of. */
 function describeBasis(ranked: readonly SetVerdict[]): string {
   const runs = ranked.flatMap(({ usable }) => usable.map(({ rows }) => rows.length));
-  const hasCompactions = ranked.some(({ metric }) => metric === SETTLED_OPS_PER_SEC);
+  const groups = ranked.flatMap(({ usable }) => usable);
+  const hasCompactions = ranked.some(({ metric }) => includesCompactions(metric, groups));
   const included = hasCompactions ? ", compactions included" : "";
   const basis = `${formatCountRange(runs)} runs of each${included}`;
   return `Confidence: ${100 - 100 * DEFAULT_ERROR_RATE} %, from ${basis}.`;
@@ -140,6 +152,7 @@ export function formatOverallVerdict(verdicts: readonly StatedVerdict[]): string
   if (ranked.length === 0) return withheld ?? explainNoRanking(verdicts);
   return [
     summarizeSetLeads(verdicts),
+    ...describeOmittedCompactions(verdicts),
     ...(withheld === undefined ? [] : [withheld]),
     ...describeRunsToDecide(verdicts),
     describeBasis(ranked) + formatRankingCaveats(ranked),
@@ -202,7 +215,7 @@ function describeUnrankedLead(verdict: SetVerdict, runs: number): string {
   const [first, second] = sortByMedian(verdict) as [RankedGroup, RankedGroup];
   const latency = nameLatency(verdict);
   const ratio = (first.summary.median / second.summary.median) ** (latency ? -1 : 1);
-  const basis = verdict.metric === SETTLED_OPS_PER_SEC ? " with compactions" : "";
+  const basis = includesCompactions(verdict.metric, verdict.usable) ? " with compactions" : "";
   const margin = { over: getName(second.group) + basis, ratio, latency };
   const obstacle = describeTooFewRuns(runs, verdict.usable);
   return `${describeOpenLead(getName(first.group), margin, obstacle, ratio > 1)} ${RUNS_ADVICE}`;

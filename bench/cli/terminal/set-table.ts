@@ -13,6 +13,7 @@ import {
   TOTAL_CPU,
 } from "../../../reports/analysis/metrics.ts";
 import { findGroupProblem } from "../../../reports/analysis/problems.ts";
+import { findUnreclaimed } from "../../../reports/analysis/unreclaimed.ts";
 import {
   chooseRankingMetric,
   findDoubtfulLeads,
@@ -40,6 +41,7 @@ import {
 } from "../../../reports/text/simulated-values.ts";
 import { describeFaultSurvival } from "../../../reports/text/survival.ts";
 import type { Mark, Table } from "../../../reports/text/table.ts";
+import { formatUnreclaimed } from "../../../reports/text/unreclaimed-text.ts";
 
 interface Column {
   readonly title: string | readonly string[];
@@ -62,7 +64,11 @@ const COLUMNS: readonly Column[] = [
     // This rate includes the time needed to finish the compactions that the run caused.
     title: ["with", "compaction"],
     metric: SETTLED_OPS_PER_SEC,
-    format: (group) => formatRate(findMedian(group, SETTLED_OPS_PER_SEC.read)),
+    format(group) {
+      const space = findUnreclaimed(group.rows);
+      if (space !== undefined) return formatUnreclaimed(space);
+      return formatRate(findMedian(group, SETTLED_OPS_PER_SEC.read));
+    },
     isNeeded: ({ rows }) => rows.some((row) => row.settled),
   },
   { title: "p50", format: (group) => formatLatency(group, "p50") },

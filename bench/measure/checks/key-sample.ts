@@ -258,6 +258,21 @@ export class KeySample {
       .filter(([, digests]) => digests.length > 0);
   }
 
+  /** Estimates the store's records from those in the sample. Undefined if others have filled it. */
+  estimateRecords(): { readonly count: number; readonly meanBytes: number } | undefined {
+    if (!this.#beganEmpty) return undefined;
+    let count = 0;
+    let bytes = 0;
+    for (const [hash, sampled] of this.#keys) {
+      const digest = readDigests(sampled)[0] ?? ABSENT;
+      // Only these keys are a uniform sample (I2).
+      if ((hash & this.#widestMask) !== 0 || digest === ABSENT) continue;
+      count++;
+      bytes += sampled.key.length + Math.floor(digest / LENGTH_UNIT);
+    }
+    return { count: count * (this.#widestMask + 1), meanBytes: bytes / Math.max(1, count) };
+  }
+
   /** Whether a write of the key `bytes[start, end)` must be passed to `beginWrite`. */
   wantsWrite(bytes: Uint8Array, start: number, end: number): boolean {
     if (this.#clearsMask) [this.#mask, this.#clearsMask] = [0, false];

@@ -34,6 +34,7 @@ import {
   type ValueCell,
   withStyle,
 } from "../../../reports/text/table.ts";
+import { formatUnreclaimed } from "../../../reports/text/unreclaimed-text.ts";
 import { formatAnswerLines, wrapText } from "../../../reports/text/wrap.ts";
 
 /** The columns of the short table besides the ranking and the requirements, by their metric. */
@@ -130,7 +131,8 @@ function formatRemark(row: ChoiceRow): string {
   if (shortfall !== undefined) return "below the rate";
   if (misses !== undefined) return `misses ${misses[0]}`;
   if (sustained?.problem !== undefined) return "not sustained";
-  return isContender(row) ? "" : "may miss a limit";
+  if (!isContender(row)) return "may miss a limit";
+  return row.unreclaimed === undefined ? "" : formatUnreclaimed(row.unreclaimed);
 }
 
 function formatCell({ read, format }: ChoiceColumn, row: ChoiceRow): string {
@@ -189,7 +191,7 @@ function formatMemoryCurve({ curve = [], rows, ratePerSec }: Choice): TextLine[]
   ]);
   const shown = ratePerSec
     ? "The p99 response time, where the rate was sustained"
-    : "Operations/s including compactions";
+    : `Operations/s${rows.some((row) => row.unreclaimed) ? "" : " including compactions"}`;
   const note =
     `${shown}. The recommendation applies to the first memory ` +
     "limit; the other columns are rough estimates from two trials each.";

@@ -24,6 +24,7 @@ import { DISK_BYTES } from "../../../reports/analysis/metrics.ts";
 import { type Noise as PooledNoise, poolNoise } from "../../../reports/analysis/noise.ts";
 import { describePendingCompaction, formatBytes } from "../../../reports/format.ts";
 import type { Choice, ChoiceRow, TrialsNeeded } from "../../../reports/model/choice.ts";
+import { describeUnreclaimed } from "../../../reports/text/unreclaimed-text.ts";
 import { formatEngineSetting } from "../../system/quantity.ts";
 import { buildChoice, collectRateSamples } from "./choice.ts";
 import type { EngineRecord } from "./engine-record.ts";
@@ -445,6 +446,7 @@ function findUnfairAdvantage(row: ChoiceRow, defaults: ChoiceRow): string | unde
   if (compactionLeftBytes > (defaults.compactionLeftBytes ?? 0)) {
     return `it defers work: ${describePendingCompaction(compactionLeftBytes)}`;
   }
+  if (row.unreclaimed && !defaults.unreclaimed) return describeUnreclaimed(row.unreclaimed);
   if (durability === defaults.durability || defaults.failure !== undefined) return undefined;
   return "it runs at a different durability than the defaults";
 }

@@ -27,10 +27,10 @@ import {
   P99,
   readMedian,
   readSamples,
-  SETTLED_OPS_PER_SEC,
 } from "../../analysis/metrics.ts";
 import { poolNoise } from "../../analysis/noise.ts";
 import { findGroupProblem } from "../../analysis/problems.ts";
+import { includesCompactions } from "../../analysis/unreclaimed.ts";
 import { findSetLead, type SetVerdict } from "../../analysis/verdict.ts";
 import { formatCountWithNoun } from "../../format.ts";
 import { CHOICE_ERROR_RATE, type Choice, type ChoiceRow } from "../../model/choice.ts";
@@ -143,7 +143,7 @@ export function buildVerdictLeaderboard(verdict: SetVerdict, isDoubtful: boolean
     set,
     rankedBy,
     metric,
-    includesCompactions: metric === SETTLED_OPS_PER_SEC,
+    includesCompactions: includesCompactions(metric, set.groups),
     entries: sorted.map((entry) => ({ ...entry, mark: markEntry(entry) })),
     lead,
   };
@@ -216,7 +216,9 @@ export function buildChoiceLeaderboard(
     rankedBy,
     metric: isOpen ? P99 : CHOICE_OPS_PER_SEC,
     includesCompactions:
-      !isOpen && entries.some(({ group }) => group?.rows.some(({ settled }) => settled)),
+      !isOpen &&
+      entries.some(({ group }) => group?.rows.some(({ settled }) => settled)) &&
+      includesCompactions(CHOICE_OPS_PER_SEC, [choice]),
     entries,
     remark: hasVerdict ? describeChoice(choice)[0] : undefined,
     lead: hasVerdict ? presentChoiceLead(choice, entries) : undefined,

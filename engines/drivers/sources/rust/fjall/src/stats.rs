@@ -36,9 +36,12 @@ impl Monitor {
             true => format!(r#""deadBytes":{},"#, store.records.fragmented_blob_bytes()),
             false => String::new(),
         };
+        // The inputs of a compaction stay until the next memtable is sealed (keyspace/mod.rs).
+        let obsolete_bytes = measure_disk_bytes(&self.dir.join("keyspaces"))
+            .saturating_sub(store.records.disk_space());
         format!(
             r#"{{"compactionDebtBytes":{debt_bytes},{dead}"levels":[{}],"diskBytes":{},
-                "memoryBytes":{{"memtables":{},"cache":{}}}}}"#,
+                "obsoleteBytes":{obsolete_bytes},"memoryBytes":{{"memtables":{},"cache":{}}}}}"#,
             levels.collect::<Vec<_>>().join(","),
             measure_disk_bytes(&self.dir),
             store.db.write_buffer_size(),

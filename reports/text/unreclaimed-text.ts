@@ -1,0 +1,35 @@
+// The wording for a store that has not done the compactions that its writes call for.
+
+import { findUnreclaimed } from "../analysis/unreclaimed.ts";
+import { formatBytes } from "../format.ts";
+import type { Row } from "../model/result.ts";
+import type { Unreclaimed } from "../model/unreclaimed.ts";
+
+function formatFactor({ allocatedBytes, liveBytes }: Unreclaimed): string {
+  const factor = allocatedBytes / liveBytes;
+  return factor.toFixed(factor < 10 ? 1 : 0);
+}
+
+/** Returns the remark beside a rate. */
+export function formatUnreclaimed(space: Unreclaimed): string {
+  return `uncompacted: ${formatFactor(space)}× its data`;
+}
+
+/** Returns the label below a plain rate: the rate with compactions, if these were made. */
+export function labelSettledRate(rate: string, rows: readonly Row[]): string {
+  const space = findUnreclaimed(rows);
+  return space === undefined ? `${rate} with compaction` : formatUnreclaimed(space);
+}
+
+/** Returns the note on a row. */
+export function describeUnreclaimed({ allocatedBytes, liveBytes }: Unreclaimed): string {
+  const sizes = `${formatBytes(allocatedBytes)} on disk for ${formatBytes(liveBytes)} of data`;
+  const fix = "enable its compactions, or expect a lower rate once they run";
+  return `the idle store kept ${sizes}, and its rate omits the work of reclaiming that; ${fix}`;
+}
+
+/** Returns the sentence of an answer. */
+export function stateUnreclaimed(store: string, space: Unreclaimed): string {
+  const cause = `it left ${formatFactor(space)} times its data on disk`;
+  return `The rate of ${store} omits compactions: ${cause}.`;
+}
