@@ -7,8 +7,8 @@
 //      changes nothing. Our engines and adapters throw ENGINE_TYPE for anything but a Uint8Array.
 //  R2. An engine copies its arguments before the call returns, even if it returns a promise. So the
 //      caller may reuse its buffers at once.
-//  R3. The caller owns what `get` returns. The keys and values in a cursor's chunk are valid until
-//      the next call on that cursor.
+//  R3. The caller owns what `get` and `getMany` return. The keys and values in a cursor's chunk are
+//      valid until the next call on that cursor.
 //  R4. Hot-path methods return either a value or a promise. Writers that wait for the same group
 //      commit may get the same promise object, so that one continuation can serve them all.
 //  R5. A write is visible once it is appended, which may be before it is acknowledged
@@ -313,6 +313,8 @@ export interface EngineStats {
   readonly diskBytes?: number;
   /** Space that closing frees, and that `diskBytes` omits. `choose` then trusts `diskBytes`. */
   readonly reservedDiskBytes?: number;
+  /** The part of `diskBytes` in files that compactions have replaced, but not yet deleted. */
+  readonly obsoleteBytes?: number;
   /** Bytes in memory by part: index, keys, values, tail, cache. */
   readonly memoryBytes?: Readonly<Record<string, number>>;
   /** The number of fdatasync and fsync calls since open. */

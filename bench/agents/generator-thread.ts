@@ -3,14 +3,16 @@
 import assert from "node:assert";
 import { parentPort } from "node:worker_threads";
 import type { Engine } from "../../engines/engine.ts";
-import { type Turn, takeTurn } from "../measure/checks/thread-turns.ts";
+import { takeTurn } from "../measure/checks/thread-turns.ts";
 import { loadMeasuredEngine } from "../stores/measured-engine.ts";
 import { registerOwnImports } from "../system/own-imports.ts";
 import {
   createTakeOption,
+  type GeneratorCall,
   type GeneratorResponse,
   type GeneratorTask,
   isStopped,
+  type SharedEngine,
   waitForBegin,
   waitForWarmup,
 } from "./generators.ts";
@@ -22,17 +24,16 @@ const port = parentPort;
 assert(port !== null, "this file must be run as a worker thread");
 const reply = (response: GeneratorResponse): void => port.postMessage(response);
 
-port.on("message", async (task: GeneratorTask | Turn | "release" | "end") => {
+port.on("message", async (task: GeneratorTask | GeneratorCall | "release" | "end") => {
   if (task === "release" || task === "end") {
-    await attached?.engine.close();
+    await detach(attached);
     attached = undefined;
     if (task === "end") port.close();
     else reply({ kind: "released" });
     return;
   }
+  if ("call" in task) return reply(await makeCall(task));
   try {
-    if ("key" in task)
-      return reply({ kind: "turn", value: await takeTurn(attached!.engine, task) });
     const { part, control } = task;
     const { engine, runner } = await attachToEngine(task);
     await runner.prepare(part);
@@ -59,21 +60,36 @@ port.on("message", async (task: GeneratorTask | Turn | "release" | "end") => {
   }
 });
 
-interface Attached {
-  /** Identifies the open engine instance, so that a reopened engine is attached again. */
-  readonly number: number;
-  readonly engine: Engine;
-  readonly runner: PartRunner;
+async function makeCall({ id, call, ...shared }: GeneratorCall): Promise<GeneratorResponse> {
+  try {
+    const { engine } = await attachToEngine(shared);
+    return { kind: "called", id, value: await takeTurn(engine, call) };
+  } catch (error) {
+    return { kind: "threw", id, message: (error as Error).message };
+  }
 }
 
-let attached: Attached | undefined;
+interface Attachment {
+  /** Identifies the open engine instance, so that a reopened engine is attached again. */
+  readonly number: number;
+  /** Calls that overlap wait for the same promise. */
+  readonly ready: Promise<{ readonly engine: Engine; readonly runner: PartRunner }>;
+}
 
-async function attachToEngine({ engine, handle }: GeneratorTask): Promise<Attached> {
-  if (attached?.number !== handle.number) {
-    await attached?.engine.close();
+let attached: Attachment | undefined;
+
+function attachToEngine({ engine, handle }: SharedEngine): Attachment["ready"] {
+  if (attached?.number === handle.number) return attached.ready;
+  const ready = detach(attached).then(async () => {
     const module = await loadMeasuredEngine(engine);
-    const { number } = handle;
-    attached = { number, engine: await module.attach!(handle), runner: new PartRunner() };
-  }
-  return attached;
+    return { engine: await module.attach!(handle), runner: new PartRunner() };
+  });
+  attached = { number: handle.number, ready };
+  return ready;
+}
+
+async function detach(attachment: Attachment | undefined): Promise<void> {
+  // A failure to attach has already been reported.
+  const ready = await attachment?.ready.catch(() => undefined);
+  await ready?.engine.close();
 }

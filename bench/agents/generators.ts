@@ -17,7 +17,7 @@ import {
   getWorkerEnvironment,
   getWorkerExecArgv,
 } from "../../engines/threads/worker-entry.ts";
-import type { Turn } from "../measure/checks/thread-turns.ts";
+import type { CallThread, ThreadCall } from "../measure/checks/thread-turns.ts";
 import { needsOneGenerator } from "../measure/native/native-clients.ts";
 import type { RunOptions } from "../measure/phase.ts";
 import type { Progress } from "../measure/progress.ts";
@@ -29,13 +29,22 @@ import {
 import { divideLoad, type LoadPart, PartRunner } from "./load-part.ts";
 import { type GeneratorPart, mergeGenerators } from "./merge-generators.ts";
 
-/** One thread's part of a run. */
-export interface GeneratorTask {
-  readonly part: LoadPart;
+export interface SharedEngine {
   /** Name or path of the engine's module. */
   readonly engine: string;
   readonly handle: EngineHandle;
+}
+
+/** One thread's part of a run. */
+export interface GeneratorTask extends SharedEngine {
+  readonly part: LoadPart;
   readonly control: RunControl;
+}
+
+/** A single call of the engine, for a check after a run. */
+export interface GeneratorCall extends SharedEngine {
+  readonly id: number;
+  readonly call: ThreadCall;
 }
 
 /** Shared memory through which the threads of a run synchronise. */
@@ -117,7 +126,8 @@ function stopAll({ flags }: RunControl): void {
 export type GeneratorResponse =
   | { readonly kind: "ready" | "released" }
   | { readonly kind: "done"; readonly result: GeneratorPart }
-  | { readonly kind: "turn"; readonly value: Uint8Array | undefined }
+  | { readonly kind: "called"; readonly id: number; readonly value: Uint8Array | undefined }
+  | { readonly kind: "threw"; readonly id: number; readonly message: string }
   | { readonly kind: "failed"; readonly message: string };
 
 const THREAD_ENTRY = new URL(
@@ -128,6 +138,7 @@ const THREAD_ENTRY = new URL(
 /** The worker threads. They are reused across engines, so that they keep V8's compiled code. */
 export class GeneratorThreads {
   readonly #threads: Thread[] = [];
+  #callCount = 0;
 
   /** Returns the thread with this index, starting it if necessary. */
   getOrStart(index: number): Worker {
@@ -135,13 +146,17 @@ export class GeneratorThreads {
     return this.#threads[index].worker;
   }
 
-  /** The thread must be idle, and attached to an engine. */
-  async takeTurn(index: number, turn: Turn): Promise<Uint8Array | undefined> {
-    const { worker, exited } = this.#threads[index]!;
-    worker.postMessage(turn);
-    const [response] = await Promise.race([once(worker, "message"), exited.then(() => [])]);
-    if (response?.kind !== "turn") throw new Error("a load generator thread failed in its turn");
-    return response.value;
+  /** The thread must not be in a run. */
+  call(index: number, shared: SharedEngine, call: ThreadCall): Promise<Uint8Array | undefined> {
+    const worker = this.getOrStart(index);
+    const id = this.#callCount++;
+    const result = Promise.withResolvers<Uint8Array | undefined>();
+    this.#threads[index]!.calls.set(id, result);
+    worker.postMessage({ ...shared, id, call } satisfies GeneratorCall);
+    const exited = this.#threads[index]!.exited.then(() => {
+      throw new Error("a load generator thread exited during a call");
+    });
+    return Promise.race([result.promise, exited]);
   }
 
   /** Resolves when all threads have detached from their engine. */
@@ -217,7 +232,7 @@ export class Generators {
       });
       const parts = await results;
       options.sample?.merge(parts.map(({ sample }) => sample!));
-      options.onThreads?.(others.map((_, i) => (turn) => this.#threads.takeTurn(i, turn)));
+      options.onThreads?.(this.#listCallers(handle, others.length));
       const merged = leaveOutGenerators(mergeGenerators([first, ...parts], options), parts);
       return { ...merged, cores: this.#cores };
     } catch (error) {
@@ -226,6 +241,16 @@ export class Generators {
     } finally {
       signal.removeEventListener("abort", stop);
     }
+  }
+
+  /** Returns the threads other than this one that `run` uses for the engine. */
+  listOtherThreads(engine: Engine): CallThread[] {
+    return this.#listCallers(engine.share!(), needsOneGenerator(engine) ? 0 : this.#cores - 1);
+  }
+
+  #listCallers(handle: EngineHandle, count: number): CallThread[] {
+    const shared = { engine: this.#engine, handle };
+    return Array.from({ length: count }, (_, i) => (call) => this.#threads.call(i, shared, call));
   }
 
   #start(
@@ -271,6 +296,8 @@ interface Thread {
   readonly worker: Worker;
   /** Resolves when the thread has exited. */
   readonly exited: Promise<unknown>;
+  /** The calls that have no response yet, by their id. */
+  readonly calls: Map<number, PromiseWithResolvers<Uint8Array | undefined>>;
 }
 
 function newThread(): Thread {
@@ -280,7 +307,15 @@ function newThread(): Thread {
     trackUnmanagedFds: false,
   });
   const exited = new Promise((resolve) => worker.once("exit", resolve));
-  return { worker, exited };
+  const calls: Thread["calls"] = new Map();
+  worker.on("message", (response: GeneratorResponse) => {
+    if (!("id" in response)) return;
+    const { resolve, reject } = calls.get(response.id)!;
+    calls.delete(response.id);
+    if (response.kind === "called") resolve(response.value);
+    else reject(new Error(response.message));
+  });
+  return { worker, exited, calls };
 }
 
 /**

@@ -1,4 +1,5 @@
-// Continues the workload of a finished run without measuring it, to make a few more of its writes.
+// Continues the workload of a finished run without measuring it, to make a few more of its calls
+// with its own clients and batches.
 
 import { DbBenchWorkload } from "../../workloads/db-bench/db-bench-workload.ts";
 import { StepWorkload } from "../../workloads/steps/step-workload.ts";
@@ -13,9 +14,10 @@ import { type RunTarget, toSharedWorkload } from "../targets/run-target.ts";
 import type { RunObserver } from "./run-observer.ts";
 
 const { read, scan, insert, delete: remove } = OperationKind;
-/** A kind of write that is rarer than one in this many operations may be missed. */
+/** A kind of operation that is rarer than one in this many operations may be missed. */
 const SKIPPED_MAX = 1000;
-const CLIENTS_MAX = 16;
+/** At a fixed rate, the clients are a limit that a run hardly ever reaches. */
+const OPEN_LOOP_CLIENTS_MAX = 256;
 /** Large batches are fewer, so that the continuation hardly changes the store. */
 const KEYS_MAX = 4000;
 const BATCHES_MIN = 4;
@@ -28,16 +30,26 @@ interface ContinuedStore {
   readonly activity: { inserted: number; deleted: number };
 }
 
+/** A part of a continuation. It ends when its time is up, or after its rounds and operations. */
+export interface ContinuedPart {
+  /** The number of calls for each client. */
+  readonly rounds: number;
+  readonly operations: number;
+  readonly seconds: number;
+  /** Whether the reads are left out. Default: false. */
+  readonly isOnlyWrites?: boolean;
+}
+
 export class ContinuedRun {
-  /** The run as it is continued: by one load generator, and with other values than before. */
+  /** The run as it is continued: in closed loop, and with other values than before. */
   readonly run: PlannedRun;
   readonly #store: ContinuedStore;
   readonly #observer: RunObserver;
   readonly #workload: Workload;
   readonly #clients: WorkloadClient[] = [];
 
-  constructor({ cores: _, ...run }: PlannedRun, store: ContinuedStore, observer: RunObserver) {
-    const clients = Math.min(CLIENTS_MAX, run.clients);
+  constructor(run: PlannedRun, store: ContinuedStore, observer: RunObserver) {
+    const clients = countContinuedClients(run);
     const workload = reseed(run.workload, store.activity.inserted);
     this.run = { ...run, clients, workload, seed: run.seed + 1, offer: { kind: "closed" } };
     this.#store = store;
@@ -56,20 +68,22 @@ export class ContinuedRun {
   }
 
   /** Rejects on a fatal error of the store. */
-  async write(
-    store: MeasuredStore,
-    clients: number,
-    { operations, seconds }: { readonly operations: number; readonly seconds: number },
-  ): Promise<void> {
+  async write(store: MeasuredStore, clients: number, part: ContinuedPart): Promise<void> {
     const workload = this.#workload;
     for (let i = this.#clients.length; i < clients; i++)
-      this.#clients.push(selectWrites(workload.runClient(i, this.run.clients), workload));
+      this.#clients.push(workload.runClient(i, this.run.clients));
+    const writes = workload.kinds.filter((kind) => !isRead(kind));
+    const kinds = part.isOnlyWrites ? writes : [...writes, ...workload.kinds.filter(isRead)];
+    const isSteps = workload instanceof StepWorkload;
     // A driver's writes are made by threads like those of the run, whose sessions may differ.
     const batch = workload.access?.batch ?? 1;
     using _threads = delegateWrites(store, clients, estimateWriteBytes(workload, batch));
     const { target, activity } = this.#store;
     const { signal, onSteps } = this.#observer;
-    if (workload instanceof StepWorkload)
+    const fitting = Math.max(BATCHES_MIN, Math.ceil(KEYS_MAX / batch));
+    const wanted = Math.max(part.operations, part.rounds * clients);
+    const writeCount = Math.max(clients, Math.min(wanted, fitting));
+    if (isSteps)
       onSteps?.({ name: workload.name, timeoutMs: TRACING_SLOWDOWN * workload.timeoutMs });
     const outcome = await runPhase({
       engine: store,
@@ -80,10 +94,10 @@ export class ContinuedRun {
       phase: "run",
       offer: this.run.offer,
       clients,
-      runClients: this.#clients,
-      operations: Math.min(operations, Math.max(BATCHES_MIN, Math.ceil(KEYS_MAX / batch))),
+      runClients: isSteps ? this.#clients : this.#clients.map((each) => alternate(each, kinds)),
+      operations: isSteps ? writeCount : Math.ceil((writeCount * kinds.length) / writes.length),
       warmupOperations: 0,
-      maxSeconds: seconds,
+      maxSeconds: part.seconds,
       heartbeatNs: HEARTBEAT_NS,
       latency: true,
       notFoundFails: false,
@@ -92,6 +106,10 @@ export class ContinuedRun {
     activity.inserted += countRowOperations(outcome, ["INSERT"]);
     activity.deleted += countRowOperations(outcome, ["DELETE", "EXPIRE"]);
   }
+}
+
+export function countContinuedClients({ clients, offer }: PlannedRun): number {
+  return offer.kind === "open" ? Math.min(OPEN_LOOP_CLIENTS_MAX, clients) : clients;
 }
 
 /** With the same seed, the writes would store the values that many of their keys already have. */
@@ -112,20 +130,18 @@ function isRead(kind: OperationKind): boolean {
 }
 
 /**
- * Leaves out the reads, and every other time the updates, so that a rare kind of write occurs too.
- * No insert or delete is left out, because later operations depend on them.
+ * Skips operations so that these kinds take turns, and a rare one occurs too. No insert or delete
+ * is skipped, because later operations depend on them.
  */
-function selectWrites(client: WorkloadClient, workload: Workload): WorkloadClient {
-  if (workload instanceof StepWorkload) return client;
-  const changesKeys = (kind: OperationKind) => kind === insert || kind === remove;
-  const alternates = workload.kinds.some(changesKeys);
+function alternate(client: WorkloadClient, kinds: readonly OperationKind[]): WorkloadClient {
   let count = 0;
   return {
     next(operation) {
-      const skipsUpdates = alternates && count++ % 2 === 1;
+      const wanted = kinds[count++ % kinds.length];
       for (let skipped = 0; skipped < SKIPPED_MAX; skipped++) {
         client.next(operation);
-        if (skipsUpdates ? changesKeys(operation.kind) : !isRead(operation.kind)) return;
+        const { kind } = operation;
+        if (kind === wanted || kind === insert || kind === remove) return;
       }
     },
   };

@@ -1,42 +1,44 @@
-// Checks that a user's engine is as durable as a run says, alone or in the nodes of a cluster.
+// Checks that a user's engine does the work of a run, alone or in the nodes of a cluster.
 //
-//  1. Before it is measured, it must pass the kill and power-loss cases of `ringbench conform`.
-//  2. Unless these have covered it, a small store with the run's workload gets the crash check.
-//  3. After the first trial of a workload, the measured store gets that check (crash-check.ts).
+//  1. Before it is measured, it must pass the kill and power-loss cases of `ringbench conform`, and
+//     the cases for the calls of the workload (call-check.ts).
+//  2. A small store with the run's workload gets the crash check (crash-check.ts), which ends with
+//     a clean close. Another one is killed, unless step 3 does that and the cases saw its files.
+//  3. The measured store gets that check too: with a kill after the first trial of a workload, and
+//     with a clean close after the next.
 //
 // Each step is made once for an engine with its settings and a durability, and never on a database.
 // Runs with batches also get the check of these before they are measured (batch-checks.ts).
 
-import {
-  type SupervisedReport,
-  superviseConformance,
-} from "../../engines/conformance/supervisor.ts";
+import { type ConformanceCase, WRITE_CALLS } from "../../engines/conformance/case.ts";
 import type { Durability } from "../../engines/engine.ts";
 import { loadEngine } from "../../engines/registry.ts";
 import { listOmittedChecks, type RowCheck } from "../../reports/model/checks.ts";
 import type { Row } from "../../reports/model/result.ts";
 import { countRowOperations } from "../measure/result.ts";
+import { makeWorkload } from "../measure/shared-workload.ts";
 import { pickAccess } from "../plan/access.ts";
 import type { PlannedRun, PlannedTrial } from "../plan/planned-run.ts";
-import { DataDir } from "../system/data-dir.ts";
+import { loadTraceReaders } from "../system/run-trace.ts";
+import { hasWorkloadFile, loadWorkloadFiles } from "../system/workload-file.ts";
+import { toSharedWorkload } from "../targets/run-target.ts";
 import { BatchChecks } from "./batch-checks.ts";
-import { selectWorse } from "./crash-check.ts";
+import { CallChecks } from "./call-check.ts";
+import { describeUsage } from "./call-usage.ts";
+import { type CaseResult, getWriteGrouping, listCases, runCases } from "./case-runs.ts";
+import { promisesWrites, selectWorse } from "./crash-check.ts";
 import type { TrialExecutor } from "./execute-run.ts";
-import type { CrashVerdict, RunObserver } from "./run-observer.ts";
+import type { CrashVerdict, Ending, RunObserver } from "./run-observer.ts";
 import { isExternal } from "./run-row.ts";
 import { checkSmallStore } from "./small-store.ts";
 
-/** A slow engine is not a wrong one, so the cases are given up before any reaches a deadline. */
 const TIMEOUT_MS = 50_000;
 const PASSED: RowCheck = { verdict: "passed" };
+const ENDINGS: readonly Ending[] = ["kill", "close"];
 /** An engine may skip a write that changes nothing, so only this share of the syncs is required. */
 const SYNC_SHARE_MIN = 0.25;
 
-/** Maps the first word of a case's name to a description of the crash that it causes. */
-const CRASHES: Readonly<Record<string, string>> = {
-  power: "simulated a loss of power",
-  crash: "killed the engine's process",
-};
+const CRASHES = { power: "simulated a loss of power", kill: "killed the engine's process" };
 
 /** The verdict for an engine with its settings and a durability. It can only get worse. */
 interface EngineVerdict {
@@ -49,8 +51,11 @@ interface EngineVerdict {
 
 export class DurabilityChecks {
   readonly #verdicts = new Map<string, EngineVerdict>();
-  /** The workloads whose crash check is done, on a small store and on their own. */
-  readonly #checked = { small: new Set<string>(), own: new Set<string>() };
+  /** The checks that the calls of a workload have failed; undefined if they have passed. */
+  readonly #ofCalls = new Map<string, Row["checks"]>();
+  /** The workloads whose own store has had each ending. */
+  readonly #ended = { kill: new Set<string>(), close: new Set<string>() };
+  readonly #calls: CallChecks;
   readonly #batches: BatchChecks;
   readonly #dataParent: string;
   #lastCheck = Promise.resolve();
@@ -58,6 +63,7 @@ export class DurabilityChecks {
   /** @param dataParent the parent of the temporary folders */
   constructor(dataParent: string) {
     this.#dataParent = dataParent;
+    this.#calls = new CallChecks(dataParent);
     this.#batches = new BatchChecks(dataParent);
   }
 
@@ -75,24 +81,49 @@ export class DurabilityChecks {
   async #checkBefore(runs: readonly PlannedRun[], isKept: boolean, observer: RunObserver) {
     const { signal } = observer;
     for (const run of runs.filter(isDue)) {
-      if (!this.#verdicts.has(identify(run))) {
-        const { check, isSimulated } = await checkCases(run, this.#dataParent, signal);
-        if (signal.aborted) return;
-        this.#verdicts.set(identify(run), { check: PASSED, isSimulated, rowChecks: [] });
-        this.#add({ run, check }, observer);
-      }
-      const { check, isSimulated } = this.#verdicts.get(identify(run))!;
-      const hasOwnCheck = !isKept && run.target === "engine" && isSimulated;
-      const key = identifyWorkload(run);
-      if (hasOwnCheck || check.verdict === "failed" || this.#checked.small.has(key)) continue;
-      this.#checked.small.add(key);
-      this.#add({ run, check: await checkSmallStore(run, this.#dataParent, signal) }, observer);
+      if (this.#ofCalls.has(identifyWorkload(run))) continue;
+      // Nothing is timed now, so these may share the machine.
+      const [, { closed, failed }] = await Promise.all([
+        this.#checkLevel(run, isKept, observer),
+        this.#checkWorkload(run, observer),
+      ]);
+      if (signal.aborted) return;
+      this.#ofCalls.set(identifyWorkload(run), failed);
+      this.#add({ run, check: closed }, observer);
     }
     for (const run of runs) await this.#batches.check(run, observer);
   }
 
+  async #checkLevel(run: PlannedRun, isKept: boolean, observer: RunObserver): Promise<void> {
+    const { signal } = observer;
+    if (!this.#verdicts.has(identify(run))) {
+      const { check, isSimulated } = await checkCases(run, this.#dataParent, signal);
+      if (signal.aborted) return;
+      this.#verdicts.set(identify(run), { check: PASSED, isSimulated, rowChecks: [] });
+      this.#add({ run, check }, observer);
+    }
+    const { check, isSimulated } = this.#verdicts.get(identify(run))!;
+    const hasOwnKill = !isKept && run.target === "engine" && isSimulated;
+    if (hasOwnKill || check.verdict === "failed" || !promisesWrites(run, "kill")) return;
+    const killed = await checkSmallStore(run, "kill", this.#dataParent, signal);
+    this.#add({ run, check: killed.check }, observer);
+  }
+
+  async #checkWorkload(run: PlannedRun, observer: RunObserver) {
+    await loadWorkloadFiles([run.workload.name]);
+    await loadTraceReaders([run.workload]);
+    const workload = makeWorkload(toSharedWorkload(run));
+    const { calls } = describeUsage(run, workload);
+    const mayWrite = hasWorkloadFile(run) || WRITE_CALLS.some((call) => calls.has(call));
+    const { check: closed, storeCalls } = mayWrite
+      ? await checkSmallStore(run, "close", this.#dataParent, observer.signal)
+      : { check: PASSED };
+    const usage = describeUsage(run, workload, storeCalls);
+    return { closed, failed: await this.#calls.check(run, usage, observer) };
+  }
+
   /**
-   * Executes a trial, and has its own stores checked if it is the first of its workloads. The
+   * Executes a trial, and has its own stores checked if one of their endings is still due. The
    * verdict also reaches the rows that have been yielded before it.
    */
   async *checkAfter(
@@ -100,20 +131,21 @@ export class DurabilityChecks {
     observer: RunObserver,
     execute: TrialExecutor,
   ): AsyncGenerator<Row, void, undefined> {
-    const { own } = this.#checked;
-    const isOpen = (run: PlannedRun) => {
+    const isOpen = (run: PlannedRun, ending: Ending) => {
       const { verdict } = this.#verdicts.get(identify(run))?.check ?? PASSED;
       // The syncs that a trace of the engine alone could not see would seem to be missing in nodes.
       const isDecided = run.target === "processes" ? verdict !== "passed" : verdict === "failed";
-      return isDue(run) && canCrash(run) && !isDecided && !own.has(identifyWorkload(run));
+      const isDone = isDecided || this.#ended[ending].has(identifyWorkload(run));
+      return isDue(run) && canEnd(run, ending) && !isDone;
     };
-    if (trial.isUnmeasured || observer.onHistory || !trial.runs.some(isOpen))
+    const ending = ENDINGS.find((each) => trial.runs.some((run) => isOpen(run, each)));
+    if (trial.isUnmeasured || observer.onHistory || ending === undefined)
       return yield* execute(trial, observer);
     const onCrashCheck: RunObserver["onCrashCheck"] = (verdicts) => {
       for (const verdict of verdicts) this.#add(verdict, observer);
     };
-    yield* execute(trial, { ...observer, onCrashCheck });
-    for (const run of trial.runs) own.add(identifyWorkload(run));
+    yield* execute(trial, { ...observer, onCrashCheck, ending });
+    for (const run of trial.runs) this.#ended[ending].add(identifyWorkload(run));
   }
 
   addTo(measured: Row, run: PlannedRun): Row {
@@ -124,9 +156,12 @@ export class DurabilityChecks {
     if (verdict === undefined) return row;
     const isCounted = verdict.isSimulated && run.target === "engine";
     const counted = (isCounted && findMissingSyncs(row, run)) || PASSED;
-    const ofBatches = row.checks?.durability ?? PASSED;
-    const durability = selectWorse(ofBatches, selectWorse(verdict.check, counted));
-    const checks = { ...row.checks, durability };
+    const ofCalls = this.#ofCalls.get(identifyWorkload(run));
+    const all = [row.checks?.durability, verdict.check, counted, ofCalls?.durability];
+    const durability = all.filter((check) => check !== undefined).reduce(selectWorse);
+    // An example from the run itself says more than a case does.
+    const results = row.checks?.results?.verdict === "failed" ? undefined : ofCalls?.results;
+    const checks = { ...row.checks, ...(results && { results }), durability };
     verdict.rowChecks.push(checks);
     return { ...row, checks };
   }
@@ -146,13 +181,17 @@ export class DurabilityChecks {
 }
 
 function isDue(run: PlannedRun): boolean {
-  const { target, rival, durability } = run;
-  return target !== "computed" && !rival && isExternal(run) && durability !== "memory";
+  return run.target !== "computed" && !run.rival && isExternal(run);
 }
 
-/** After a fault, a loss could not be attributed to the kill. */
-function canCrash({ target, faults, explain }: PlannedRun): boolean {
-  return target !== "sim" && faults.length === 0 && explain === undefined;
+/**
+ * After a fault, a loss could not be attributed to the ending. An aged store is never closed, since
+ * its next trial times the recovery.
+ */
+function canEnd(run: PlannedRun, ending: Ending): boolean {
+  const { target, faults, explain, isAged } = run;
+  const isPossible = ending === "kill" ? target !== "sim" : target === "engine" && !isAged;
+  return isPossible && promisesWrites(run, ending) && faults.length === 0 && explain === undefined;
 }
 
 /**
@@ -163,7 +202,8 @@ function findMissingSyncs(row: Row, run: PlannedRun): RowCheck | undefined {
   const { durability, clients, cores } = run;
   const { syncs } = row.stats;
   // A step may write a batch of any size, and other threads may have counters of their own.
-  if (durability === "os" || typeof syncs !== "number" || row.storeCalls || cores !== undefined)
+  const isSynced = durability === "group" || durability === "sync";
+  if (!isSynced || typeof syncs !== "number" || row.storeCalls || cores !== undefined)
     return undefined;
   const keys = countRowOperations(row, ["INSERT", "UPDATE"]);
   const writes = Math.floor(keys / (row.keysPerCall?.write ?? 1));
@@ -173,36 +213,32 @@ function findMissingSyncs(row: Row, run: PlannedRun): RowCheck | undefined {
   return { verdict: "failed", reason };
 }
 
-/** Nodes group the writes of their clients, whatever their number is. */
-function isGrouped({ clients, target }: PlannedRun): boolean {
-  return clients > 1 || target !== "engine";
-}
-
 function identify(run: PlannedRun): string {
-  return JSON.stringify([run.engine, run.engineSettings, run.durability, isGrouped(run)]);
+  return JSON.stringify([run.engine, run.engineSettings, run.durability, getWriteGrouping(run)]);
 }
 
 function identifyWorkload(run: PlannedRun): string {
   const { name, records, valueBytes, properties, trace } = run.workload;
   const settings = [name, records, valueBytes, properties, trace, pickAccess(run.workload)];
-  return identify(run) + JSON.stringify([run.target, ...settings]);
+  return (
+    identify(run) + JSON.stringify([run.target, run.clients, run.cores, run.isLoad, ...settings])
+  );
 }
 
 async function checkCases(run: PlannedRun, dataParent: string, signal: AbortSignal) {
-  using dataDir = new DataDir(dataParent);
-  const { results, partial } = await runCases(run, dataDir.path, signal);
+  const { results, isPartial } = await runLevelCases(run, dataParent, signal);
   const failed = results.find((result) => result.outcome === "failed");
   const skip = results.findLast((result) => result.outcome === "not-applicable");
   let check = PASSED;
   if (failed?.outcome === "failed") {
-    const test = CRASHES[failed.name.split(":")[0]!] ?? "reopened the store";
-    const remedy = await suggestLevel(run, dataDir.path, signal);
+    const test = CRASHES[failed.testCase.crash!.kind];
+    const remedy = await suggestLevel(run, dataParent, signal);
     check = { verdict: "failed", reason: `a separate test ${test}: ${failed.message}${remedy}` };
-  } else if (partial) check = { verdict: "not checked", reason: "it did not finish" };
+  } else if (isPartial) check = { verdict: "not checked", reason: "it did not finish" };
   // The kills come last. If they have passed, only the simulated disk was bypassed.
-  else if (skip?.outcome === "not-applicable" && !skip.name.startsWith("power:"))
+  else if (skip?.outcome === "not-applicable" && skip.testCase.crash!.kind === "kill")
     check = { verdict: "not checked", reason: skip.reason };
-  return { check, isSimulated: skip === undefined && !partial };
+  return { check, isSimulated: skip === undefined && !isPartial };
 }
 
 /**
@@ -214,46 +250,27 @@ async function suggestLevel(run: PlannedRun, dir: string, signal: AbortSignal): 
   const others: readonly Durability[] = run.durability === "os" ? ["group", "sync"] : ["os"];
   const durability = others.find((level) => supports.durability.includes(level));
   if (durability !== undefined) {
-    const { results, partial } = await runCases({ ...run, durability }, dir, signal);
+    const { results, isPartial } = await runLevelCases({ ...run, durability }, dir, signal);
     const outcomes = results.map(({ outcome }) => outcome);
     const kept = durability === "os" ? "survives a killed process" : "keeps its writes";
-    if (!partial && outcomes.includes("passed") && !outcomes.includes("failed"))
+    if (!isPartial && outcomes.includes("passed") && !outcomes.includes("failed"))
       return `; it ${kept} at durability ${durability}, so compare it at that level`;
   }
   const isVolatile = supports.durability.includes("memory");
   return isVolatile ? "; --durability memory compares it without that promise" : "";
 }
 
-function runCases(
+async function runLevelCases(
   run: PlannedRun,
-  tempDir: string,
+  dataParent: string,
   signal: AbortSignal,
-): Promise<Pick<SupervisedReport, "results" | "partial">> {
-  const { engine, engineSettings, durability } = run;
-  // Most cases exist twice: for one client, and for writes that are grouped per tick.
-  const otherGrouping = isGrouped(run) ? "one client" : "per tick";
-  const timeout = new AbortController();
-  const report = superviseConformance({
-    specifier: engine,
-    settings: engineSettings,
-    // The small cache of the cases makes a store rotate its log, but settings may need the run's.
-    ...(Object.keys(engineSettings).length > 0 && { cacheBytes: run.cacheBytes }),
-    // Runs open scratch stores (session.ts), and an engine might treat these differently.
-    scratch: true,
-    tempDir,
-    seed: 1,
-    deadlineMs: 6 * TIMEOUT_MS,
-    signal: AbortSignal.any([signal, timeout.signal]),
-    onLoaded: (_, cases) =>
-      cases.filter(({ name, rule, claims }) => {
-        const isForLevel = rule === "R6" && claims.includes(`durability ${durability}`);
-        // The measured store is killed in place of an old one, but it cannot lose power.
-        const isReplaced = name.startsWith("crash: an old store");
-        return isForLevel && !name.endsWith(otherGrouping) && !isReplaced;
-      }),
-    onBegin: () => AbortSignal.timeout(TIMEOUT_MS).addEventListener("abort", () => timeout.abort()),
-    onResult() {},
-  });
-  // An engine that cannot be loaded fails in its run, with a better message.
-  return report.catch(() => ({ results: [], partial: true }));
+): Promise<{ results: CaseResult[]; isPartial: boolean }> {
+  const grouping = getWriteGrouping(run);
+  const isForRun = ({ rule, durability, crash, isSlow }: ConformanceCase) => {
+    const isForLevel = rule === "R6" && durability === run.durability;
+    return isForLevel && (crash?.writeGrouping ?? grouping) === grouping && !isSlow;
+  };
+  const cases = promisesWrites(run, "kill") ? (await listCases()).filter(isForRun) : [];
+  const results = await runCases(run, cases, { dataParent, timeoutMs: TIMEOUT_MS, signal });
+  return { results, isPartial: results.length < cases.length };
 }

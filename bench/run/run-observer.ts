@@ -39,11 +39,15 @@ export interface RunObserver {
   readonly onSteps?: (limit: StepLimit | undefined) => void;
   /** Asks for the crash check of each store of the trial, and receives its verdicts. */
   readonly onCrashCheck?: ((verdicts: readonly CrashVerdict[]) => void) | undefined;
+  /** How the crash check ends the stores. Default: with a kill. */
+  readonly ending?: Ending | undefined;
   /** Kills this process, and has another read the store back. Present in a worker process. */
   readonly crash?: (writes: LastWrites) => never;
   /** Prints the status lines of YCSB. */
   readonly status?: RunOptions["status"] | undefined;
 }
+
+export type Ending = "kill" | "close";
 
 /** Whether the writes of a run were durable. */
 export interface CrashVerdict {

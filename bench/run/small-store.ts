@@ -1,13 +1,15 @@
 // Makes the crash check (crash-check.ts) on a small store of a run's engine, with its workload.
 
 import type { RowCheck } from "../../reports/model/checks.ts";
+import type { StoreCalls } from "../../reports/model/result.ts";
 import { Random } from "../../workloads/random.ts";
 import { OperationKind } from "../../workloads/workload.ts";
 import { SILENT_PROGRESS } from "../measure/progress.ts";
 import type { SharedCoreWorkload } from "../measure/shared-workload.ts";
 import type { PlannedRun } from "../plan/planned-run.ts";
+import { countContinuedClients } from "./continue-run.ts";
 import { selectWorse } from "./crash-check.ts";
-import type { RunObserver } from "./run-observer.ts";
+import type { Ending, RunObserver } from "./run-observer.ts";
 import { TimeSliceScheduler } from "./slices/time-slices.ts";
 import { executeInChildProcess } from "./worker/trial-process.ts";
 
@@ -17,24 +19,33 @@ const OPERATIONS = 2000;
 const SECONDS = 0.1;
 const NODE_CLIENTS = 16;
 
+interface SmallStoreOutcome {
+  readonly check: RowCheck;
+  /** The calls that the steps of a workload file have made. */
+  readonly storeCalls?: StoreCalls | undefined;
+}
+
 export async function checkSmallStore(
   run: PlannedRun,
+  ending: Ending,
   dataParent: string,
   signal: AbortSignal,
-): Promise<RowCheck> {
+): Promise<SmallStoreOutcome> {
   let worst: RowCheck = { verdict: "passed" };
   const onCrashCheck: RunObserver["onCrashCheck"] = (verdicts) => {
     for (const { check } of verdicts) worst = selectWorse(worst, check);
   };
   const trial = { runs: [shrinkRun(run)], isUnmeasured: true } as const;
-  const observer = { signal, progress: SILENT_PROGRESS, onCrashCheck };
+  const observer = { signal, progress: SILENT_PROGRESS, onCrashCheck, ending };
   const timeSlices = new TimeSliceScheduler(new Random(0));
   try {
-    for await (const _row of executeInChildProcess(trial, observer, { timeSlices, dataParent }));
-    return worst;
+    const rows = executeInChildProcess(trial, observer, { timeSlices, dataParent });
+    let storeCalls: StoreCalls | undefined;
+    for await (const row of rows) storeCalls = row.storeCalls;
+    return { check: worst, storeCalls };
   } catch (error) {
     const reason = `the workload failed on a small store: ${(error as Error).message}`;
-    return { verdict: "not checked", reason };
+    return { check: { verdict: "not checked", reason } };
   }
 }
 
@@ -50,7 +61,8 @@ function shrinkRun(run: PlannedRun): PlannedRun {
   return {
     ...{ index, repeat, seed, engine, engineSettings, durability, cacheBytes },
     target: "engine",
-    clients: target === "engine" ? run.clients : NODE_CLIENTS,
+    clients: target === "engine" ? countContinuedClients(run) : NODE_CLIENTS,
+    ...(target === "engine" && run.cores !== undefined && { cores: run.cores }),
     offer: { kind: "closed" },
     faults: [],
     finds: isEmpty ? "empty" : "filled",

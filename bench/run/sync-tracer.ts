@@ -17,6 +17,18 @@ import { evaluateSyncs, type OpenFiles, TRACED_CALLS } from "./sync-trace.ts";
 const PR_SET_PTRACER = 0x59616d61;
 const PRCTL = { prctl: { return: "int32", arguments: ["int32", "int64"] } } as const;
 
+const NO_STRACE: RowCheck = {
+  verdict: "not checked",
+  reason: "its syncs cannot be seen without a working strace",
+};
+/** Yama allows each process its own tracers, which its children do not inherit (yama_lsm.c). */
+const FORBIDDEN: RowCheck = {
+  verdict: "not checked",
+  reason:
+    "strace may not attach to its processes; allow that with " +
+    "`sysctl kernel.yama.ptrace_scope=0`, or in a container with the capability SYS_PTRACE",
+};
+
 export class SyncTracer {
   readonly #strace: ChildProcess;
   readonly #closed: Promise<unknown>;
@@ -34,49 +46,50 @@ export class SyncTracer {
   }
 
   /**
-   * Resolves to undefined if strace is missing, or may not trace these processes.
+   * Resolves to a verdict instead if strace is missing, or may not trace these processes.
    *
    * @param nodes the processes of a cluster; undefined for this process
    * @param dir a temporary folder, which the caller removes
    */
   static async attach(nodes: readonly number[] | undefined, dir: string) {
-    if (!isLinux64()) return undefined;
+    if (!isLinux64()) return NO_STRACE;
     // Under Yama, as on Ubuntu, only an ancestor may attach unless the process allows more. Naming
     // this process allows its descendants (kernel documentation, admin-guide/LSM/Yama).
     if (nodes === undefined) loadCLibrary(PRCTL)?.prctl(PR_SET_PTRACER, BigInt(process.pid));
     const pids = (nodes ?? [process.pid]).flatMap(listProcessTree);
     const tracer = new SyncTracer(pids, path.join(dir, "syncs.trace"), nodes !== undefined);
-    if (await tracer.#waitUntilAttached(pids.length)) return tracer;
-    await tracer.#detach();
-    return undefined;
+    const obstacle = await tracer.#waitUntilAttached(pids.length);
+    if (obstacle !== undefined) await tracer.detach();
+    return obstacle ?? tracer;
   }
 
   get position(): number {
     return fs.statSync(this.#file).size;
   }
 
-  async detachAndEvaluate(writes: readonly TracedWrite[]): Promise<RowCheck> {
+  /** Ends the trace, and evaluates it. */
+  async evaluate(writes: readonly TracedWrite[]): Promise<RowCheck> {
     const hasEnded = this.#strace.exitCode !== null || this.#strace.signalCode !== null;
-    await this.#detach();
+    await this.detach();
     if (hasEnded) return { verdict: "not checked", reason: "strace ended early" };
     return evaluateSyncs(fs.readFileSync(this.#file, "latin1"), writes, this.#files);
   }
 
-  async #detach(): Promise<void> {
+  async detach(): Promise<void> {
     this.#strace.kill("SIGTERM");
     await this.#closed;
   }
 
   /** strace reports each process once it has interrupted all of its threads. */
-  #waitUntilAttached(count: number): Promise<boolean> {
+  #waitUntilAttached(count: number): Promise<RowCheck | undefined> {
     return new Promise((resolve) => {
       let messages = "";
       this.#strace.stderr?.setEncoding("latin1").on("data", (text: string) => {
         messages += text;
-        if (messages.includes("ptrace(")) resolve(false);
-        if (messages.split(" attached").length > count) resolve(true);
+        if (messages.includes("ptrace(")) resolve(FORBIDDEN);
+        if (messages.split(" attached").length > count) resolve(undefined);
       });
-      void this.#closed.then(() => resolve(false));
+      void this.#closed.then(() => resolve(NO_STRACE));
     });
   }
 }

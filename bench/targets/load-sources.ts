@@ -14,6 +14,8 @@ export interface LoadSources {
    * case it can detect stale reads.
    */
   readonly measure?: MeasureShared;
+  /** Present if the generators are threads. */
+  readonly listOtherThreads?: Generators["listOtherThreads"];
   readonly end: () => Promise<void>;
 }
 
@@ -42,6 +44,7 @@ export async function startLoadSources(
     const generators = new Generators(cores!, engine, threads);
     return {
       measure: generators.run.bind(generators),
+      listOtherThreads: generators.listOtherThreads.bind(generators),
       end: generators.close.bind(generators),
     };
   }

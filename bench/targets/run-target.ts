@@ -35,7 +35,7 @@ import type { Credentials } from "../stores/cluster-clients.ts";
 import { loadMeasuredEngine } from "../stores/measured-engine.ts";
 import type { DataDir } from "../system/data-dir.ts";
 import type { OnOutput } from "../system/usage.ts";
-import { startLoadSources } from "./load-sources.ts";
+import { type LoadSources, startLoadSources } from "./load-sources.ts";
 
 /** Options for creating a target that runs in real time. */
 export interface RunTargetOptions {
@@ -137,6 +137,8 @@ export interface RunTarget {
   readonly measure?: (
     ...args: [...Parameters<MeasureShared>, PlannedRun]
   ) => Promise<MeasuredOutcome>;
+  /** Present if `measure` uses threads. */
+  readonly listOtherThreads?: LoadSources["listOtherThreads"];
   /**
    * Schedules the faults, relative to now.
    *
@@ -234,7 +236,7 @@ export function keepStoreOpen(store: MeasuredStore): Pick<RunTarget, "fill" | "o
 export async function createEngineTarget(parts: RunTargetOptions): Promise<RunTarget> {
   const { run, kept, dataDir } = parts;
   const engine = await loadMeasuredEngine(run.engine, run.engineSettings);
-  const { measure, end } = await startLoadSources(parts, undefined);
+  const { end, ...generators } = await startLoadSources(parts, undefined);
   const dir = kept?.dir ?? dataDir.emptyDir("run");
   const opened = createSessionTarget(engine, {
     ...parts,
@@ -250,7 +252,7 @@ export async function createEngineTarget(parts: RunTargetOptions): Promise<RunTa
       version: engine.version.bind(engine),
       binding: engine.binding,
     },
-    ...(measure && { measure }),
+    ...generators,
     close: async () => {
       await end();
       await opened.close();

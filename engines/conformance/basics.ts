@@ -1,15 +1,58 @@
 // Conformance cases for single keys, present and absent, and for the ownership of buffers. The
 // rules that cases cite (R1, R2, ...) are defined at the top of engines/engine.ts.
 
+import type { Engine, MaybePromise } from "../engine.ts";
 import { encodeText, listEdgeCaseKeys, makeBytes, makePattern } from "./bytes.ts";
-import type { ConformanceCase } from "./case.ts";
+import type { CaseContext, ConformanceCase } from "./case.ts";
 import { expect, expectBytes, formatBytesPreview, sameBytes } from "./expect.ts";
+
+/** The case on reused arguments names keys up to number 12. */
+const VALUES_MIN = 13;
+const VALUES_BYTES_MAX = 4 * 2 ** 20;
+
+/** Returns how many values of this length a case can write and still be quick. */
+function countValues(length: number, wanted: number): number {
+  return Math.max(VALUES_MIN, Math.min(wanted, Math.floor(VALUES_BYTES_MAX / length)));
+}
+
+async function expectOwnedValues(
+  context: CaseContext,
+  call: string,
+  read: (engine: Engine, key: Uint8Array) => MaybePromise<Uint8Array | undefined>,
+): Promise<void> {
+  const engine = await context.open();
+  const { measured } = context.options;
+  for (const length of measured ? [measured.valueBytes] : [1, 100, 5000, 70_000]) {
+    const key = encodeText(`mine ${length}`);
+    const expected = makePattern(length, length);
+    await engine.put(key, expected);
+    const first = await read(engine, key);
+    expectBytes(first, expected, call);
+    for (let i = 0; i < countValues(length, 30); i++) {
+      await engine.put(encodeText(`other ${i}`), makePattern(i + 100, length));
+      await read(engine, encodeText(`other ${i}`));
+    }
+    await engine.put(key, makePattern(length + 1, length));
+    expectBytes(first, expected, "the value after later reads and writes");
+    // A cache may hand out its own buffer only once it has been hit.
+    for (let round = 0; round < 4; round++) {
+      const returned = await read(engine, key);
+      expect(
+        sameBytes(returned, makePattern(length + 1, length)),
+        () => `${call} returned a buffer that the caller had modified after an earlier ${call}`,
+      );
+      first!.fill(0xee);
+      returned!.fill(0xee);
+    }
+  }
+}
 
 export const basicsCases: readonly ConformanceCase[] = [
   {
     name: "basics: put, overwrite, delete",
     rule: "R5",
-    needs: ["persistent"],
+    needs: ["records"],
+    calls: ["get", "put", "delete"],
     async run(context) {
       const engine = await context.open();
       const key = encodeText("key");
@@ -32,6 +75,8 @@ export const basicsCases: readonly ConformanceCase[] = [
     name: "basics: an empty value is not an absent key",
     rule: "R1",
     needs: ["persistent"],
+    calls: ["get", "getMany", "put"],
+    sizes: { valueBytes: 0 },
     async run(context) {
       const dir = context.newDir();
       let engine = await context.open(dir);
@@ -56,6 +101,8 @@ export const basicsCases: readonly ConformanceCase[] = [
     name: "basics: the empty key is a valid key",
     rule: "R1",
     needs: ["persistent", "emptyKey"],
+    calls: ["get", "put", "delete"],
+    sizes: { keyBytes: 0 },
     async run(context) {
       const dir = context.newDir();
       let engine = await context.open(dir);
@@ -73,10 +120,11 @@ export const basicsCases: readonly ConformanceCase[] = [
   {
     name: "basics: edge-case keys stay distinct (0xFF, zeros, prefixes, invalid UTF-8)",
     rule: "R1",
-    needs: ["persistent"],
+    needs: ["records"],
+    calls: ["get", "put", "delete"],
     async run(context) {
       const engine = await context.open();
-      const keys = listEdgeCaseKeys(context.supports.minKeyBytes, context.supports.maxKeyBytes);
+      const keys = listEdgeCaseKeys(...context.keyBytes);
       for (const [i, key] of keys.entries()) await engine.put(key, makePattern(i, 10 + i));
       for (const [i, key] of keys.entries()) {
         expectBytes(
@@ -99,7 +147,8 @@ export const basicsCases: readonly ConformanceCase[] = [
   {
     name: "basics: getMany keeps the order, with absent and repeated keys",
     rule: "getMany",
-    needs: ["persistent"],
+    needs: ["records"],
+    calls: ["getMany"],
     async run(context) {
       const engine = await context.open();
       for (let i = 0; i < 10; i++) await engine.put(encodeText(`k${i}`), makePattern(i, 5));
@@ -118,7 +167,8 @@ export const basicsCases: readonly ConformanceCase[] = [
   {
     name: "basics: writes issued in one tick apply in call order",
     rule: "R5",
-    needs: ["persistent"],
+    needs: ["records"],
+    calls: ["put", "delete"],
     async run(context) {
       const engine = await context.open();
       const key = encodeText("contended");
@@ -143,7 +193,8 @@ export const basicsCases: readonly ConformanceCase[] = [
   {
     name: "basics: with showsWrites, a write is visible as soon as the call returns",
     rule: "R5",
-    needs: ["persistent"],
+    needs: ["records"],
+    calls: ["put", "delete"],
     async run(context) {
       const engine = await context.open();
       const key = encodeText("key");
@@ -163,14 +214,16 @@ export const basicsCases: readonly ConformanceCase[] = [
   {
     name: "basics: the caller may reuse its buffers as soon as a call returns",
     rule: "R2",
-    needs: ["persistent"],
+    needs: ["records"],
+    calls: ["get", "getMany", "put", "delete"],
     async run(context) {
       const engine = await context.open();
-      const length = 200;
+      const length = context.options.measured?.valueBytes ?? 200;
+      const count = countValues(length, 40);
       const key = new Uint8Array(8);
       const value = new Uint8Array(length);
       const writes: unknown[] = [];
-      for (let i = 0; i < 40; i++) {
+      for (let i = 0; i < count; i++) {
         key.fill(i);
         value.set(makePattern(i, length));
         writes.push(engine.put(key, value));
@@ -178,7 +231,7 @@ export const basicsCases: readonly ConformanceCase[] = [
       key.fill(0xee);
       value.fill(0xee);
       await Promise.all(writes);
-      for (let i = 0; i < 40; i++) {
+      for (let i = 0; i < count; i++) {
         const expected = makePattern(i, length);
         expectBytes(await engine.get(new Uint8Array(8).fill(i)), expected, `put ${i}`);
       }
@@ -211,7 +264,8 @@ export const basicsCases: readonly ConformanceCase[] = [
   {
     name: "basics: accepts views into larger buffers as keys and values",
     rule: "R2",
-    needs: ["persistent"],
+    needs: ["records"],
+    calls: ["get", "put"],
     async run(context) {
       const engine = await context.open();
       const backing = makePattern(5, 4096);
@@ -227,37 +281,25 @@ export const basicsCases: readonly ConformanceCase[] = [
   {
     name: "basics: the caller owns the buffer that get returns",
     rule: "R3",
-    needs: ["persistent"],
-    async run(context) {
-      const engine = await context.open();
-      for (const length of [1, 100, 5000, 70_000]) {
-        const key = encodeText(`mine ${length}`);
-        const expected = makePattern(length, length);
-        await engine.put(key, expected);
-        const first = await engine.get(key);
-        expectBytes(first, expected, "get");
-        for (let i = 0; i < 30; i++) {
-          await engine.put(encodeText(`other ${i}`), makePattern(i + 100, length));
-          await engine.get(encodeText(`other ${i}`));
-        }
-        await engine.put(key, makePattern(length + 1, length));
-        expectBytes(first, expected, "the value after later reads and writes");
-        for (let round = 0; round < 2; round++) {
-          const returned = await engine.get(key);
-          expect(
-            sameBytes(returned, makePattern(length + 1, length)),
-            () => "get returned a buffer that the caller had modified after an earlier get",
-          );
-          first!.fill(0xee);
-          returned!.fill(0xee);
-        }
-      }
-    },
+    needs: ["records"],
+    calls: ["get"],
+    run: (context) => expectOwnedValues(context, "get", (engine, key) => engine.get(key)),
+  },
+  {
+    name: "basics: the caller owns the buffers that getMany returns",
+    rule: "R3",
+    needs: ["records"],
+    calls: ["getMany"],
+    run: (context) =>
+      expectOwnedValues(context, "getMany", async (engine, key) => {
+        return (await engine.getMany([key, encodeText("other 0")]))[0];
+      }),
   },
   {
     name: "basics: reads and writes issued in one tick do not interfere",
     rule: "R5",
-    needs: ["persistent"],
+    needs: ["records"],
+    calls: ["get", "put"],
     async run(context) {
       const engine = await context.open();
       for (let i = 0; i < 100; i++) await engine.put(encodeText(`k${i}`), makePattern(i, 50));

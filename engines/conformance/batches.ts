@@ -12,6 +12,7 @@ export const batchesCases: readonly ConformanceCase[] = [
     name: "batches: puts and deletes apply together, also after reopening",
     rule: "batch",
     needs: ["persistent"],
+    calls: ["batch"],
     async run(context) {
       const dir = context.newDir();
       let engine = await context.open(dir);
@@ -37,6 +38,7 @@ export const batchesCases: readonly ConformanceCase[] = [
     name: "batches: the last write to a key wins, also after reopening",
     rule: "batch",
     needs: ["persistent"],
+    calls: ["batch"],
     async run(context) {
       const dir = context.newDir();
       let engine = await context.open(dir);
@@ -68,6 +70,8 @@ export const batchesCases: readonly ConformanceCase[] = [
     name: "batches: an empty batch changes nothing",
     rule: "batch",
     needs: ["persistent"],
+    calls: ["batch"],
+    sizes: { batchWrites: 0 },
     async run(context) {
       const dir = context.newDir();
       let engine = await context.open(dir);
@@ -84,7 +88,8 @@ export const batchesCases: readonly ConformanceCase[] = [
   {
     name: "batches: a batch may be cleared and refilled as soon as the call returns",
     rule: "R2",
-    needs: ["persistent"],
+    needs: ["records"],
+    calls: ["batch"],
     async run(context) {
       const engine = await context.open();
       const model = new Model();
@@ -108,7 +113,8 @@ export const batchesCases: readonly ConformanceCase[] = [
   {
     name: "batches: a batch applies in call order among the writes of one tick",
     rule: "R5",
-    needs: ["persistent"],
+    needs: ["records"],
+    calls: ["batch"],
     async run(context) {
       const engine = await context.open();
       const key = encodeText("k");
@@ -129,6 +135,8 @@ export const batchesCases: readonly ConformanceCase[] = [
     name: "batches: 20,000 operations and several MiB in one batch",
     rule: "batch",
     needs: ["persistent"],
+    calls: ["batch"],
+    sizes: { batchWrites: 20_000 },
     async run(context) {
       const dir = context.newDir();
       let engine = await context.open(dir);
@@ -153,6 +161,8 @@ export const batchesCases: readonly ConformanceCase[] = [
     name: "batches: a batch with one oversized key is rejected entirely",
     rule: "R1",
     needs: ["persistent", "atomicBatch"],
+    calls: ["batch"],
+    sizes: { keyBytes: 65_536 },
     async run(context) {
       const engine = await context.open();
       const model = new Model();

@@ -64,6 +64,7 @@ export async function serveCases(
     settings: task.settings,
     scratch: task.scratch === true,
     ...(task.cacheBytes !== undefined && { cacheBytes: task.cacheBytes }),
+    ...task.asMeasured,
   };
   const subject = await tryLoadSubject(task, options, send);
   if (subject === undefined) process.exit(1);

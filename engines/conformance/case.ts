@@ -62,7 +62,10 @@ export const RULES = {
 
 export type Rule = keyof typeof RULES;
 
-/** A capability in the manifest, or something that the caller of the suite must provide. */
+/**
+ * A capability in the manifest, or something that the caller of the suite must provide. A case that
+ * needs `records` reads what it has written, but does not reopen the store.
+ */
 type CaseRequirement =
   | "scan"
   | "snapshot"
@@ -73,10 +76,27 @@ type CaseRequirement =
   | "compact"
   | "verifiesReads"
   | "persistent"
+  | "records"
   | "emptyKey"
   | "longestKey"
   | "processes"
   | "threads";
+
+/** A method of an engine. `share` stands for its use by other threads. */
+export type EngineCall = keyof Pick<
+  Engine,
+  | ("get" | "getMany" | "scan" | "put" | "delete" | "batch")
+  | ("snapshot" | "compact" | "verify" | "checkpoint" | "flush" | "share")
+>;
+
+export const WRITE_CALLS: readonly EngineCall[] = ["put", "delete", "batch"];
+
+/** The largest key, value and batch of some calls. */
+export interface CallSizes {
+  readonly keyBytes: number;
+  readonly valueBytes: number;
+  readonly batchWrites: number;
+}
 
 export interface ConformanceCase {
   /** Unique in the suite, in the form `topic: requirement`. */
@@ -86,6 +106,21 @@ export interface ConformanceCase {
   readonly needs: readonly CaseRequirement[];
   /** The durability level that the case requires. */
   readonly durability?: Durability;
+  /**
+   * The calls whose behaviour the case tests, without those that only prepare or inspect its store.
+   * A user's engine must pass it to be measured with any of them. It is empty for a case about
+   * opening, closing or describing a store.
+   */
+  readonly calls?: readonly EngineCall[];
+  /** Present if the case is about empty (0) or large arguments, which few workloads have. */
+  readonly sizes?: Partial<CallSizes>;
+  /** Whether the case takes too long to precede a measurement. Default: false. */
+  readonly isSlow?: boolean;
+  /** Present if the case crashes a store. Some do so only with one grouping of writes. */
+  readonly crash?: {
+    readonly kind: "kill" | "power";
+    readonly writeGrouping?: EngineOptions["writeGrouping"];
+  };
   /**
    * Throws if the engine does not conform, or InconclusiveError if conformance cannot be observed.
    */
@@ -134,6 +169,10 @@ export function findSkipReason(
       if (options.specifier === undefined)
         return "requires a specifier with which another thread can load the engine";
       if (options.fileSystem !== nodeFileSystem) return "threads require the real file system";
+    } else if (need === "records") {
+      // `null` stores nothing at all, but an engine that is to be measured has to.
+      if (!supports.persistent && options.measured === undefined)
+        return "supports.persistent is false";
     } else if (need === "emptyKey") {
       if (supports.minKeyBytes > 0)
         return `the engine's keys are at least ${supports.minKeyBytes} bytes`;
@@ -167,6 +206,15 @@ export interface ConformanceOptions {
    * Without it, cases with other processes do not apply.
    */
   readonly specifier?: string;
+  /** Present if the cases precede a measurement. They then avoid empty keys and values. */
+  readonly measured?: MeasuredCalls;
+}
+
+export interface MeasuredCalls {
+  /** The level for cases about writes. Others keep to `os`, at which they fill a store sooner. */
+  readonly durability: Durability;
+  /** The length of values in the cases on who owns a buffer, since an engine may copy only some. */
+  readonly valueBytes: number;
 }
 
 export type OpenOverrides = Partial<Omit<EngineOptions, "dir">>;
@@ -177,11 +225,18 @@ export class CaseContext {
   readonly random: CaseRandom;
   readonly seed: number;
   readonly #name: string;
+  readonly #isAboutWrites: boolean;
   readonly #opened: Engine[] = [];
   readonly #cleanups: (() => void)[] = [];
   #dirCount = 0;
 
-  constructor(module: EngineModule, options: ConformanceOptions, caseName: string) {
+  constructor(
+    module: EngineModule,
+    options: ConformanceOptions,
+    caseName: string,
+    calls: readonly EngineCall[] = [],
+  ) {
+    this.#isAboutWrites = calls.some((call) => WRITE_CALLS.includes(call));
     this.module = module;
     this.options = options;
     this.seed = options.seed ?? 1;
@@ -193,12 +248,19 @@ export class CaseContext {
     return this.module.supports;
   }
 
+  /** The lengths of the shortest and the longest key that a case about other things may use. */
+  get keyBytes(): readonly [min: number, max: number] {
+    const { minKeyBytes, maxKeyBytes } = this.supports;
+    return [Math.max(minKeyBytes, this.options.measured ? 1 : 0), maxKeyBytes];
+  }
+
   get fileSystem(): FileSystem {
     return this.options.fileSystem;
   }
 
-  /** `os` if the engine supports it, otherwise its first durability level. */
+  /** By default `os` if the engine supports it, otherwise its first durability level. */
   get durability(): Durability {
+    if (this.options.measured && this.#isAboutWrites) return this.options.measured.durability;
     const levels = this.supports.durability;
     return levels.includes("os") ? "os" : levels[0]!;
   }

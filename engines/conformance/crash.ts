@@ -3,7 +3,7 @@
 // level runs with writes logged one by one (`one`), and grouped per event-loop tick (`tick`).
 
 import { DURABILITIES, type Durability } from "../engine.ts";
-import type { CaseContext, ConformanceCase } from "./case.ts";
+import { type CaseContext, type ConformanceCase, WRITE_CALLS } from "./case.ts";
 import {
   expectPrefix,
   findNextOperation,
@@ -86,6 +86,8 @@ function createCrashCase(durability: Durability, writeGrouping: "one" | "tick"):
       `all acknowledged writes, ${clients}`,
     rule: "R6",
     needs: ["persistent", "processes"],
+    calls: WRITE_CALLS,
+    crash: { kind: "kill", writeGrouping },
     durability,
     // At `memory` the last write may be lost, so its kind does not matter.
     run: (context) =>
@@ -102,6 +104,9 @@ const OLD_STORE_CASE: ConformanceCase = {
   name: "crash: an old store keeps all acknowledged writes through kill -9 at os",
   rule: "R6",
   needs: ["persistent", "processes"],
+  calls: WRITE_CALLS,
+  crash: { kind: "kill" },
+  isSlow: true,
   durability: "os",
   run: (context) =>
     killAndReopen(context, { durability: "os", writeGrouping: "tick" }, [

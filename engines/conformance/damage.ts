@@ -273,12 +273,16 @@ export const damageCases: readonly ConformanceCase[] = [
     name: "damage: a flipped bit is never returned as data",
     rule: "R7",
     needs: ["persistent", "verifiesReads"],
+    calls: ["get", "scan"],
+    isSlow: true,
     run: flipBits,
   },
   {
     name: "damage: corrupted log bytes after a kill are never returned as data",
     rule: "R7",
     needs: ["persistent", "verifiesReads"],
+    calls: ["get", "scan"],
+    isSlow: true,
     run: damageLog,
   },
 ];

@@ -11,7 +11,13 @@ import type { Durability, Engine } from "../engine.ts";
 import { listDataFiles, putFile } from "../storage/file-tree.ts";
 import type { File, FileSystem, FolderLock, OpenMode } from "../storage/filesystem.ts";
 import { encodeText, makePattern } from "./bytes.ts";
-import { type CaseContext, type ConformanceCase, expectState, type OpenOverrides } from "./case.ts";
+import {
+  type CaseContext,
+  type ConformanceCase,
+  expectState,
+  type OpenOverrides,
+  WRITE_CALLS,
+} from "./case.ts";
 import {
   applyConcurrently,
   applyToEngine,
@@ -158,6 +164,8 @@ function createOldStoreCase(durability: Durability): ConformanceCase {
     name: `power: an old store keeps all acknowledged writes through a power loss at ${durability}`,
     rule: "R6",
     needs: ["persistent"],
+    calls: WRITE_CALLS,
+    crash: { kind: "power" },
     durability,
     run: (context) => losePowerInOldStore(context, durability),
   };
@@ -175,6 +183,8 @@ function createPowerLossCase(
       `includes all acknowledged writes, ${clients}`,
     rule: "R6",
     needs: ["persistent"],
+    calls: WRITE_CALLS,
+    crash: { kind: "power", writeGrouping },
     durability,
     run: (context) => losePower(context, durability, writeGrouping),
   };
@@ -307,12 +317,16 @@ export const durabilityCases: readonly ConformanceCase[] = [
     name: "power: a batch interrupted at any of its writes is applied entirely or not at all",
     rule: "batch",
     needs: ["persistent", "atomicBatch"],
+    calls: ["batch"],
+    crash: { kind: "kill" },
     run: interruptAtEveryWrite,
   },
   {
     name: "power: a power loss at level os keeps all flushed writes, despite later unflushed ones",
     rule: "flush",
     needs: ["persistent"],
+    calls: ["flush"],
+    crash: { kind: "power" },
     durability: "os",
     run: losePowerAfterFlush,
   },
@@ -324,6 +338,8 @@ export const durabilityCases: readonly ConformanceCase[] = [
     name: "power: at level sync, each write gets its own fdatasync",
     rule: "R6",
     needs: ["persistent"],
+    calls: ["put"],
+    crash: { kind: "power" },
     durability: "sync",
     run: expectSyncPerWrite,
   },

@@ -32,6 +32,7 @@ export const errorsCases: readonly ConformanceCase[] = [
     name: "errors: the opened engine matches its module's name and manifest",
     rule: "supports",
     needs: [],
+    calls: [],
     async run(context) {
       const { module } = context;
       const engine = await context.open();
@@ -57,6 +58,7 @@ export const errorsCases: readonly ConformanceCase[] = [
     name: "errors: every call after close throws ENGINE_CLOSED",
     rule: "R8",
     needs: [],
+    calls: [],
     async run(context) {
       const engine = await context.open();
       await engine.put(encodeText("k"), encodeText("v"));
@@ -70,6 +72,7 @@ export const errorsCases: readonly ConformanceCase[] = [
     name: "errors: closing with an open cursor and snapshot leaves the store intact",
     rule: "close",
     needs: ["persistent", "scan"],
+    calls: [],
     async run(context) {
       const dir = context.newDir();
       const engine = await context.open(dir);
@@ -89,6 +92,7 @@ export const errorsCases: readonly ConformanceCase[] = [
     name: "errors: close may be called concurrently and repeatedly",
     rule: "close",
     needs: [],
+    calls: [],
     async run(context) {
       const engine = await context.open();
       await engine.put(encodeText("k"), encodeText("v"));
@@ -100,6 +104,7 @@ export const errorsCases: readonly ConformanceCase[] = [
     name: "errors: an unknown setting throws ENGINE_OPTION that names it, and locks nothing",
     rule: "R8",
     needs: [],
+    calls: [],
     async run(context) {
       const dir = context.newDir();
       const settings = { ...context.options.settings, noSuchSetting: 1 };
@@ -119,6 +124,7 @@ export const errorsCases: readonly ConformanceCase[] = [
     name: "errors: a durability level that is not in the manifest throws ENGINE_UNSUPPORTED",
     rule: "supports",
     needs: [],
+    calls: [],
     async run(context) {
       for (const durability of DURABILITIES) {
         if (context.supports.durability.includes(durability)) continue;
@@ -136,6 +142,7 @@ export const errorsCases: readonly ConformanceCase[] = [
     name: "errors: an operation that is not in the manifest throws ENGINE_UNSUPPORTED",
     rule: "supports",
     needs: [],
+    calls: [],
     async run(context) {
       const engine = await context.open();
       const { supports } = context;

@@ -101,18 +101,22 @@ export const deletedRangeCases: readonly ConformanceCase[] = [
     name: "scans: from, to and across deleted and rewritten keys, also after reopening",
     rule: "scan",
     needs: ["persistent", "scan"],
+    calls: ["scan"],
     run: (context) => scanGaps(context, false),
   },
   {
     name: "scans: among keys that were deleted after a compaction",
     rule: "scan",
     needs: ["persistent", "scan", "compact"],
+    calls: ["scan", "compact"],
+    isSlow: true,
     run: (context) => scanGaps(context, true),
   },
   {
     name: "snapshots: scans among keys that were deleted before, and keys that were deleted since",
     rule: "snapshot",
     needs: ["persistent", "scan", "snapshot"],
+    calls: ["snapshot"],
     async run(context) {
       const engine = await context.open();
       const model = new Model();

@@ -49,6 +49,8 @@ export const limitsCases: readonly ConformanceCase[] = [
     name: "limits: a key of 65,535 bytes",
     rule: "R1",
     needs: ["persistent", "longestKey"],
+    calls: ["get", "scan", "put"],
+    sizes: { keyBytes: 65_535 },
     async run(context) {
       const dir = context.newDir();
       let engine = await context.open(dir);
@@ -79,6 +81,8 @@ export const limitsCases: readonly ConformanceCase[] = [
     name: "limits: accepts the manifest's longest key, and rejects one byte more",
     rule: "R1",
     needs: ["persistent"],
+    calls: ["get", "put", "delete"],
+    sizes: { keyBytes: 65_536 },
     async run(context) {
       const engine = await context.open();
       const { minKeyBytes, maxKeyBytes } = context.supports;
@@ -105,6 +109,8 @@ export const limitsCases: readonly ConformanceCase[] = [
     name: "limits: a key of 65,536 bytes is refused, and nothing changes",
     rule: "R1",
     needs: ["persistent"],
+    calls: ["put", "batch"],
+    sizes: { keyBytes: 65_536 },
     async run(context) {
       await expectRefused(await context.open(), makePattern(4, 65_536), encodeText("v"));
     },
@@ -113,6 +119,8 @@ export const limitsCases: readonly ConformanceCase[] = [
     name: "limits: a value of 16 MiB",
     rule: "R1",
     needs: ["persistent"],
+    calls: ["get", "scan", "put"],
+    sizes: { valueBytes: LARGE_VALUE_BYTES },
     async run(context) {
       const dir = context.newDir();
       let engine = await context.open(dir);
@@ -139,6 +147,8 @@ export const limitsCases: readonly ConformanceCase[] = [
     name: "limits: a value above the manifest's limit is rejected, and nothing changes",
     rule: "R1",
     needs: ["persistent"],
+    calls: ["put", "batch"],
+    sizes: { valueBytes: LARGE_VALUE_BYTES + 1 },
     async run(context) {
       const { maxValueBytes } = context.supports;
       expect(

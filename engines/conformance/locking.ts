@@ -38,6 +38,7 @@ export const lockingCases: readonly ConformanceCase[] = [
       "ENGINE_LOCKED, and the first keeps working",
     rule: "open",
     needs: ["persistent"],
+    calls: [],
     async run(context) {
       const dir = context.newDir();
       const engine = await context.open(dir);
@@ -64,6 +65,7 @@ export const lockingCases: readonly ConformanceCase[] = [
     name: "locking: two stores that are open at once do not interfere",
     rule: "open",
     needs: ["persistent"],
+    calls: [],
     async run(context) {
       const firstStore = await context.open();
       const secondStore = await context.open();
@@ -93,6 +95,7 @@ export const lockingCases: readonly ConformanceCase[] = [
     name: "locking: the folder of another engine is refused, and nothing changes",
     rule: "open",
     needs: ["persistent"],
+    calls: [],
     async run(context) {
       const dir = context.newDir();
       claimFolder(
@@ -108,6 +111,7 @@ export const lockingCases: readonly ConformanceCase[] = [
     name: "locking: a folder that holds something else is refused, and nothing changes",
     rule: "open",
     needs: ["persistent"],
+    calls: [],
     async run(context) {
       const dir = context.newDir();
       context.fileSystem.makeDirSync(dir);
@@ -122,6 +126,7 @@ export const lockingCases: readonly ConformanceCase[] = [
     name: "locking: another process is refused with ENGINE_LOCKED",
     rule: "open",
     needs: ["persistent", "processes"],
+    calls: [],
     async run(context) {
       const dir = context.newDir();
       const engine = await context.open(dir);
@@ -152,6 +157,7 @@ export const lockingCases: readonly ConformanceCase[] = [
     name: "locking: a folder locked by another process is refused, and released after kill -9",
     rule: "open",
     needs: ["persistent", "processes"],
+    calls: [],
     async run(context) {
       const dir = context.newDir();
       const child = startChild(context, { task: "hold", dir });

@@ -29,6 +29,7 @@ export const maintenanceCases: readonly ConformanceCase[] = [
     name: "maintenance: verify finds nothing wrong with a healthy store, and reads all of it",
     rule: "verify",
     needs: ["persistent", "verify"],
+    calls: ["verify"],
     async run(context) {
       const dir = context.newDir();
       let engine = await context.open(dir);
@@ -57,6 +58,7 @@ export const maintenanceCases: readonly ConformanceCase[] = [
     name: "maintenance: compact keeps the data, also after reopening",
     rule: "compact",
     needs: ["persistent", "compact"],
+    calls: ["compact"],
     async run(context) {
       const dir = context.newDir();
       let engine = await context.open(dir);
@@ -81,6 +83,7 @@ export const maintenanceCases: readonly ConformanceCase[] = [
     name: "maintenance: reads and writes continue during compact",
     rule: "compact",
     needs: ["persistent", "compact"],
+    calls: ["compact"],
     async run(context) {
       const engine = await context.open();
       const model = await churn(engine);
@@ -100,6 +103,7 @@ export const maintenanceCases: readonly ConformanceCase[] = [
     name: "maintenance: a checkpoint opens, is equal, and is independent",
     rule: "checkpoint",
     needs: ["persistent", "checkpoint"],
+    calls: ["checkpoint"],
     async run(context) {
       const dir = context.newDir();
       const copyDir = context.newDir();
@@ -134,6 +138,7 @@ export const maintenanceCases: readonly ConformanceCase[] = [
     name: "maintenance: flush at every level keeps the data",
     rule: "flush",
     needs: ["persistent"],
+    calls: ["flush"],
     async run(context) {
       for (const durability of context.supports.durability) {
         const engine = await context.open(context.newDir(), { durability });

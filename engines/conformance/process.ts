@@ -6,7 +6,7 @@ import { spawn } from "node:child_process";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
 import type { EngineOptions } from "../engine.ts";
-import type { CaseContext, OpenOverrides } from "./case.ts";
+import type { CaseContext, ConformanceOptions, OpenOverrides } from "./case.ts";
 import { ConformanceFailure } from "./expect.ts";
 import { LINES_FD } from "./parent-pipe.ts";
 
@@ -39,6 +39,7 @@ export interface CasesTask {
   readonly settings: EngineOptions["settings"];
   readonly scratch?: boolean;
   readonly cacheBytes?: number;
+  readonly asMeasured?: Pick<ConformanceOptions, "measured" | "writeGrouping"> | undefined;
 }
 
 /** The task of the child, passed as JSON in its first argument. */

@@ -47,6 +47,7 @@ export const tuningProfileCases: readonly ConformanceCase[] = [
     name: "profiles: each has a name, a reason and declared settings, and can store a record",
     rule: "profiles",
     needs: [],
+    calls: [],
     async run(context) {
       const { module } = context;
       const { cacheBytes } = context.engineOptions(context.newDir());

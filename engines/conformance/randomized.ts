@@ -131,6 +131,8 @@ export const randomizedCases: readonly ConformanceCase[] = [
     name: "randomized: 10,000 seeded steps match the model, reopened every 500, writes not grouped",
     rule: "model",
     needs: ["persistent"],
+    calls: ["get", "scan", "put", "delete", "batch"],
+    isSlow: true,
     run: (context) => runRandomized(context, "one"),
   },
   {
@@ -139,6 +141,8 @@ export const randomizedCases: readonly ConformanceCase[] = [
       "every 500, writes grouped per tick",
     rule: "model",
     needs: ["persistent"],
+    calls: ["get", "scan", "put", "delete", "batch"],
+    isSlow: true,
     run: (context) => runRandomized(context, "tick"),
   },
 ];

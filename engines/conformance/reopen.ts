@@ -11,6 +11,7 @@ export const reopenCases: readonly ConformanceCase[] = [
     name: "reopen: all data is kept, at every durability level",
     rule: "R6",
     needs: ["persistent"],
+    calls: ["put"],
     async run(context) {
       for (const durability of context.supports.durability) {
         for (const writeGrouping of ["one", "tick"] as const) {
@@ -49,6 +50,7 @@ export const reopenCases: readonly ConformanceCase[] = [
     name: "reopen: a folder written at one level opens at another",
     rule: "R6",
     needs: ["persistent"],
+    calls: [],
     async run(context) {
       const dir = context.newDir();
       const model = new Model();
@@ -66,6 +68,7 @@ export const reopenCases: readonly ConformanceCase[] = [
     name: "reopen: close persists writes that were not awaited",
     rule: "R6",
     needs: ["persistent"],
+    calls: [],
     async run(context) {
       const dir = context.newDir();
       const model = new Model();
@@ -84,6 +87,7 @@ export const reopenCases: readonly ConformanceCase[] = [
     name: "reopen: deletes stay deleted",
     rule: "R6",
     needs: ["persistent"],
+    calls: ["delete"],
     async run(context) {
       const dir = context.newDir();
       const model = new Model();
@@ -114,6 +118,8 @@ export const reopenCases: readonly ConformanceCase[] = [
     name: "reopen: forty times, with a few writes each",
     rule: "R6",
     needs: ["persistent"],
+    calls: ["put", "delete"],
+    isSlow: true,
     async run(context) {
       const dir = context.newDir();
       const model = new Model();
@@ -136,6 +142,7 @@ export const reopenCases: readonly ConformanceCase[] = [
     name: "reopen: errorIfMissing opens an existing store, and never creates one",
     rule: "open",
     needs: ["persistent"],
+    calls: [],
     async run(context) {
       const missing = context.newDir();
       await expectCode(

@@ -81,7 +81,8 @@ export const scansCases: readonly ConformanceCase[] = [
   {
     name: "scans: an empty store",
     rule: "scan",
-    needs: ["persistent", "scan"],
+    needs: ["records", "scan"],
+    calls: ["scan"],
     async run(context) {
       const engine = await context.open();
       const model = new Model();
@@ -96,7 +97,8 @@ export const scansCases: readonly ConformanceCase[] = [
   {
     name: "scans: bytewise order, forwards and backwards, for every edge-case key",
     rule: "R1",
-    needs: ["persistent", "scan"],
+    needs: ["records", "scan"],
+    calls: ["scan"],
     async run(context) {
       const engine = await context.open();
       const model = await fill(context, engine);
@@ -116,13 +118,16 @@ export const scansCases: readonly ConformanceCase[] = [
   {
     name: "scans: bounds, reverse, limit and keysOnly in every combination",
     rule: "scan",
-    needs: ["persistent", "scan"],
+    needs: ["records", "scan"],
+    calls: ["scan"],
     run: checkEveryCombination,
   },
   {
     name: "scans: ranges that are empty, inverted or beyond all keys",
     rule: "scan",
-    needs: ["persistent", "scan"],
+    needs: ["records", "scan"],
+    calls: ["scan"],
+    sizes: { keyBytes: 70_000 },
     async run(context) {
       const engine = await context.open();
       const model = await fill(context, engine);
@@ -151,7 +156,8 @@ export const scansCases: readonly ConformanceCase[] = [
   {
     name: "scans: the caller may reuse the bound buffers as soon as the call returns",
     rule: "R2",
-    needs: ["persistent", "scan"],
+    needs: ["records", "scan"],
+    calls: ["scan"],
     async run(context) {
       const engine = await context.open();
       const model = await fill(context, engine);
@@ -174,6 +180,8 @@ export const scansCases: readonly ConformanceCase[] = [
     name: "scans: a large store in many chunks, with values of all sizes",
     rule: "scan",
     needs: ["persistent", "scan"],
+    calls: ["scan"],
+    isSlow: true,
     async run(context) {
       const dir = context.newDir();
       let engine = await context.open(dir);
@@ -200,7 +208,8 @@ export const cursorsCases: readonly ConformanceCase[] = [
   {
     name: "cursors: a cursor sees the state at its creation, regardless of later writes",
     rule: "scan",
-    needs: ["persistent", "scan", "scanIsolation"],
+    needs: ["records", "scan", "scanIsolation"],
+    calls: ["scan"],
     async run(context) {
       const engine = await context.open();
       const model = new Model();
@@ -243,7 +252,8 @@ export const cursorsCases: readonly ConformanceCase[] = [
   {
     name: "cursors: a scan during writes returns every unmodified key, in order",
     rule: "scan",
-    needs: ["persistent", "scan"],
+    needs: ["records", "scan"],
+    calls: ["scan"],
     async run(context) {
       const engine = await context.open();
       for (let i = 0; i < 2000; i++) {
@@ -274,7 +284,8 @@ export const cursorsCases: readonly ConformanceCase[] = [
   {
     name: "cursors: several open cursors advance independently",
     rule: "scan",
-    needs: ["persistent", "scan"],
+    needs: ["records", "scan"],
+    calls: ["scan"],
     async run(context) {
       const engine = await context.open();
       const model = await fill(context, engine);
@@ -311,7 +322,8 @@ export const cursorsCases: readonly ConformanceCase[] = [
   {
     name: "cursors: a cursor may be closed early, at the end, and twice",
     rule: "scan",
-    needs: ["persistent", "scan"],
+    needs: ["records", "scan"],
+    calls: ["scan"],
     async run(context) {
       const engine = await context.open();
       const model = await fill(context, engine);
@@ -345,10 +357,11 @@ export const cursorsCases: readonly ConformanceCase[] = [
 /** Writes edge-case keys and 120 ordinary keys to both the engine and a new model. */
 async function fill(context: CaseContext, engine: Engine): Promise<Model> {
   const model = new Model();
-  const keys = listEdgeCaseKeys(context.supports.minKeyBytes, context.supports.maxKeyBytes);
+  const keys = listEdgeCaseKeys(...context.keyBytes);
+  const valueBytesMin = context.options.measured ? 1 : 0;
   for (let i = 0; i < 120; i++) keys.push(encodeText(`user${String(i * 7).padStart(5, "0")}`));
   for (const [i, key] of keys.entries()) {
-    const value = makePattern(i, i % 11 === 0 ? 0 : (i * 37) % 400);
+    const value = makePattern(i, i % 11 === 0 ? valueBytesMin : (i * 37) % 400);
     await engine.put(key, value);
     model.put(key, value);
   }

@@ -11,6 +11,7 @@ export const snapshotsCases: readonly ConformanceCase[] = [
     name: "snapshots: get, getMany and scan read as of the snapshot",
     rule: "snapshot",
     needs: ["persistent", "snapshot"],
+    calls: ["snapshot"],
     async run(context) {
       const engine = await context.open();
       const model = new Model();
@@ -68,6 +69,7 @@ export const snapshotsCases: readonly ConformanceCase[] = [
     name: "snapshots: several can be open at once and closed in any order",
     rule: "snapshot",
     needs: ["persistent", "snapshot"],
+    calls: ["snapshot"],
     async run(context) {
       const engine = await context.open();
       const key = encodeText("k");
@@ -96,6 +98,7 @@ export const snapshotsCases: readonly ConformanceCase[] = [
     name: "snapshots: a snapshot outlives heavy overwriting, flush and compaction",
     rule: "snapshot",
     needs: ["persistent", "snapshot"],
+    calls: ["snapshot"],
     async run(context) {
       const engine = await context.open();
       const model = new Model();

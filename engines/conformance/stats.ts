@@ -42,6 +42,7 @@ const FIELD_TYPES: Readonly<
   files: "number",
   diskBytes: "number",
   reservedDiskBytes: "number",
+  obsoleteBytes: "number",
   memoryBytes: "breakdown",
   syncs: "number",
   writes: "number",
@@ -237,6 +238,7 @@ export const statsCases: readonly ConformanceCase[] = [
     name: "events: each event begins and ends once, and all have ended after close",
     rule: "onEvent",
     needs: ["persistent"],
+    calls: [],
     async run(context) {
       const events: EngineEvent[] = [];
       const onEvent = (event: EngineEvent) => events.push(event);

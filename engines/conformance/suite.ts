@@ -110,7 +110,7 @@ export async function runConformanceCase(
   const caseInfo = judgedCase(testCase);
   const reason = findSkipReason(testCase, module.supports, options);
   if (reason !== undefined) return { ...caseInfo, outcome: "not-applicable", reason };
-  const context = new CaseContext(module, options, testCase.name);
+  const context = new CaseContext(module, options, testCase.name, testCase.calls);
   let failure: unknown;
   try {
     await testCase.run(context);

@@ -23,6 +23,7 @@ export interface SuperviseOptions {
   readonly settings?: CasesTask["settings"];
   readonly scratch?: boolean;
   readonly cacheBytes?: number;
+  readonly asMeasured?: CasesTask["asMeasured"];
   /** An empty folder for the data of all cases. The caller removes it. */
   readonly tempDir: string;
   readonly seed: number;
@@ -96,7 +97,7 @@ async function startServer(
   const { specifier, tempDir, seed, deadlineMs, settings = {}, scratch = false } = options;
   const cache = options.cacheBytes !== undefined && { cacheBytes: options.cacheBytes };
   const task = { task: "cases", specifier, tempDir, seed, settings, scratch, ...cache } as const;
-  const child = launchChild(task, tempDir);
+  const child = launchChild({ ...task, asMeasured: options.asMeasured }, tempDir);
   let line: ServerLine;
   try {
     line = parseServerLine(await child.nextLine(deadlineMs));

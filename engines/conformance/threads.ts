@@ -101,6 +101,7 @@ export const threadsCases: readonly ConformanceCase[] = [
     name: "threads: each thread sees the writes of the other threads",
     rule: "R9",
     needs: ["threads", "persistent"],
+    calls: ["share"],
     async run(context) {
       const engine = await context.open();
       await putText(engine, "before", "1");
@@ -142,6 +143,7 @@ export const threadsCases: readonly ConformanceCase[] = [
     name: "threads: concurrent reads see batches atomically, and never go backwards",
     rule: "R9",
     needs: ["threads", "persistent", "atomicBatch"],
+    calls: ["share"],
     async run(context) {
       const engine = await context.open();
       await putBoth(engine, 0);
@@ -162,6 +164,7 @@ export const threadsCases: readonly ConformanceCase[] = [
     name: "threads: a snapshot is not affected by later writes",
     rule: "R9",
     needs: ["threads", "persistent", "snapshot"],
+    calls: ["snapshot"],
     async run(context) {
       const engine = await context.open();
       await putText(engine, "key", "old");
@@ -181,6 +184,8 @@ export const threadsCases: readonly ConformanceCase[] = [
     name: "threads: terminating a reader or writer does not affect other threads",
     rule: "R9",
     needs: ["threads", "persistent"],
+    calls: ["share"],
+    isSlow: true,
     async run(context) {
       const dir = context.newDir();
       const engine = await context.open(dir);
@@ -203,6 +208,7 @@ export const threadsCases: readonly ConformanceCase[] = [
     name: "threads: close waits for other threads, and their later calls are rejected",
     rule: "R9",
     needs: ["threads"],
+    calls: [],
     async run(context) {
       const engine = await context.open();
       const thread = await AttachedThread.attach(context, engine);

@@ -5,6 +5,7 @@ import { WriteBatch } from "../../../engines/batch.ts";
 import type { Batch, Engine, MaybePromise } from "../../../engines/engine.ts";
 import type { MeasuredStore } from "../store.ts";
 import type { StoreClient } from "../store-client.ts";
+import type { CallThread, ThreadCall } from "./thread-turns.ts";
 
 /** An acknowledged write that has changed the store. */
 export interface TracedWrite {
@@ -149,6 +150,21 @@ function observeClient(client: StoreClient, log: WriteLog): StoreClient {
   return override(client, {
     put: (key, value, ...rest) => apply(key, value, () => client.put(key, value, ...rest)),
     delete: (key, context) => apply(key, undefined, () => client.delete(key, context)),
+  });
+}
+
+/** Returns an engine whose writes are made by this thread and by the others in turn. */
+export function spreadWrites(engine: Engine, others: readonly CallThread[]): Engine {
+  if (others.length === 0) return engine;
+  let count = 0;
+  const spread = (call: ThreadCall, write: () => MaybePromise<void>) => {
+    const thread = others[count++ % (others.length + 1)];
+    return thread === undefined ? write() : (thread(call) as Promise<void>);
+  };
+  return override(engine, {
+    put: (key, value) => spread({ key, write: { value } }, () => engine.put(key, value)),
+    delete: (key) => spread({ key, write: { value: undefined } }, () => engine.delete(key)),
+    batch: (batch) => spread({ writes: WriteBatch.of(batch).pack() }, () => engine.batch(batch)),
   });
 }
 

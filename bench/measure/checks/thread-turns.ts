@@ -1,6 +1,7 @@
 // Checks after a run that each thread sees what any thread writes (rule R9 in engines/engine.ts).
 // During the run, no thread can tell which value is right for a key that several threads write.
 
+import { type PackedBatch, WriteBatch } from "../../../engines/batch.ts";
 import type { Engine } from "../../../engines/engine.ts";
 import { systemTimer } from "../timer.ts";
 
@@ -15,11 +16,21 @@ export interface Turn {
 /** Calls `takeTurn` in one thread. Turns must not overlap. */
 export type TakeTurn = (turn: Turn) => Promise<Value>;
 
+export type ThreadCall = Turn | { readonly writes: PackedBatch };
+
+/** Calls `takeTurn` in the thread of a load generator. These calls may overlap. */
+export type CallThread = (call: ThreadCall) => Promise<Value>;
+
 const KEYS_MIN = 8;
 
-export async function takeTurn(engine: Engine, { key, write }: Turn): Promise<Value> {
+export async function takeTurn(engine: Engine, call: ThreadCall): Promise<Value> {
   // R9 applies only from the next tick.
   await new Promise<void>((resolve) => systemTimer.nextTurn(resolve));
+  if ("writes" in call) {
+    await engine.batch(WriteBatch.unpack(call.writes));
+    return undefined;
+  }
+  const { key, write } = call;
   if (write === undefined) return engine.get(key);
   await (write.value === undefined ? engine.delete(key) : engine.put(key, write.value));
   return undefined;

@@ -9,6 +9,7 @@ import type { LiveState } from "../../measure/watch.ts";
 import type { PlannedTrial } from "../../plan/planned-run.ts";
 import type {
   CrashVerdict,
+  Ending,
   LastWrites,
   RunObserver,
   StepLimit,
@@ -26,6 +27,7 @@ export interface TrialTask {
   readonly allowsCommands?: boolean | undefined;
   /** Asks for the crash check. The worker saves its `LastWrites` here before it kills itself. */
   readonly crashFile?: string | undefined;
+  readonly ending?: Ending | undefined;
 }
 
 /**

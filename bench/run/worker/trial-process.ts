@@ -72,6 +72,7 @@ export async function* executeInChildProcess(
     tls,
     allowsCommands,
     crashFile: onCrashCheck && path.join(dataDir.path, "last-writes"),
+    ending: observer.ending,
   };
   const worker = new TrialWorker(task, observer, sharedGroup ?? ownGroup);
   const interrupt = () => (isAged ? void worker.kill() : worker.interrupt());

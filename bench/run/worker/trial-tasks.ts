@@ -29,7 +29,8 @@ import {
   type TrialTask,
 } from "./trial-messages.ts";
 
-const { start: trial, dataParent, tls, allowsCommands = false, crashFile } = readTask<TrialTask>();
+const task = readTask<TrialTask>();
+const { start: trial, dataParent, tls, allowsCommands = false, crashFile, ending } = task;
 const interrupt = new AbortController();
 const { signal } = interrupt;
 const slicer = new Slicer(trial.kept?.dir ?? dataParent, signal, trial.runs[0]);
@@ -45,6 +46,7 @@ const observer = {
   // A database server's background work cannot be observed from here, so do not wait for it.
   ...(isEngineLike(trial) && trial.runs[0]!.store === undefined && { settle, slices: slicer }),
   ...(crashFile !== undefined && {
+    ending,
     onCrashCheck: (verdicts: readonly CrashVerdict[]) => sendNote({ kind: "crash", verdicts }),
     // These calls are synchronous, so no timer of the engine can save its writes in between.
     crash(writes: LastWrites): never {

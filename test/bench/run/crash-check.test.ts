@@ -1,7 +1,7 @@
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
-import { afterAll, expect, test } from "vitest";
+import { afterAll, expect, test, vi } from "vitest";
 import { computeDigest, type SavedKey } from "../../../bench/measure/checks/key-sample.ts";
 import type { MeasuredStore } from "../../../bench/measure/store.ts";
 import { systemTimer } from "../../../bench/measure/timer.ts";
@@ -142,6 +142,121 @@ test.skipIf(!hasProgram(process.env, ["strace"]))(
     ];
     const { checks } = await measure("engines", "--engines", engine, ...mix, ...sizes);
     expect(checks[0]?.reason).toMatch(/^(\d+) of \1 deletes were acknowledged without a sync/);
+  },
+  120_000,
+);
+
+const HAS_STRACE = hasProgram(process.env, ["strace"]);
+const OVERWRITE = ["--benchmarks", "overwrite", "--records", "500"];
+const LOST_BY_CLOSE = /^after a clean close, \d+ of \d+ sampled keys had lost their last write/;
+
+/** Its `close` writes the first value of each key again, if `condition` holds. */
+function writeRevertingEngine(name: string, condition: string): string {
+  return writeEngine(
+    name,
+    `put(key, value) {
+      count++;
+      const text = Buffer.from(key).toString("hex");
+      if (key.length === 16 && !held.has(text)) held.set(text, new Uint8Array(value));
+      return engine.put(key, value);
+    },
+    async close() {
+      if (!(${condition})) held.clear();
+      for (const [text, value] of held) await engine.put(Buffer.from(text, "hex"), value);
+      held.clear();
+      await engine.close();
+    }`,
+  );
+}
+
+test("a clean close is checked even in a single trial at durability memory", async () => {
+  const engine = writeRevertingEngine("reverting", "true");
+  const sizes = [...OVERWRITE, "--repeat", "1", "--durability", "memory"];
+  const { exit, checks } = await measure("engines", "--engines", engine, ...sizes);
+  expect(checks[0]?.reason).toMatch(LOST_BY_CLOSE);
+  expect(exit).toBe(1);
+}, 120_000);
+
+test("the second trial ends with a clean close of the measured store", async () => {
+  const engine = writeRevertingEngine("reverting-late", "count > 3000");
+  const sizes = [...OVERWRITE, "--operations", "4000", "--repeat", "2"];
+  const { checks } = await measure("engines", "--engines", engine, ...sizes);
+  expect(checks.map((check) => check?.reason)).toEqual([
+    expect.stringMatching(LOST_BY_CLOSE),
+    expect.stringMatching(LOST_BY_CLOSE),
+  ]);
+}, 120_000);
+
+test.skipIf(!HAS_STRACE)(
+  "strace sees the groups that all clients of the run make",
+  async () => {
+    const write = (call: string) => `${call}(...args) {
+      count++;
+      const written = engine.${call}(...args);
+      own.group ??= new Promise(setImmediate).then(async () => {
+        const isSkipped = count > 32 && args[0].length === 16;
+        [own.group, count] = [undefined, 0];
+        await new Promise(setImmediate);
+        if (!isSkipped) await engine.flush();
+      });
+      return Promise.all([written, own.group]);
+    }`;
+    const members = `stats: () => ({}), ${["put", "delete", "batch"].map(write).join()}`;
+    const engine = writeEngine("groups", members, '{ durability: "os", scratch: false }');
+    const sizes = [...OVERWRITE, "--repeat", "1", "--durability", "group", "--clients", "64"];
+    const { checks } = await measure("engines", "--engines", engine, ...sizes);
+    expect(checks[0]?.reason).toMatch(/were acknowledged without a sync/);
+  },
+  120_000,
+);
+
+test("writes that only the other threads of a run hold back are lost in the kill", async () => {
+  // A read saves the writes of its thread first, and the cases use other keys.
+  const attach = `async (handle) => {
+    const engine = await memoryModule.attach(handle);
+    const held = [];
+    const own = {
+      put(key, value) {
+        if (key.length !== 16) return engine.put(key, value);
+        held.push([new Uint8Array(key), new Uint8Array(value)]);
+      },
+      get: (...args) => save().then(() => engine.get(...args)),
+    };
+    const save = () => Promise.all(held.splice(0).map((write) => engine.put(...write)));
+    const get = (_, key) => own[key] ?? engine[key]?.bind?.(engine) ?? engine[key];
+    return new Proxy(engine, { get });
+  }`;
+  const engine = writeEngineVariant(root, "threads", `{ attach: ${attach} }`);
+  const sizes = [...OVERWRITE, "--repeat", "1", "--clients", "4", "--cores", "2"];
+  const { checks } = await measure("engines", "--engines", engine, ...sizes);
+  expect(checks[0]?.reason).toMatch(
+    /^after a (kill|clean close), \d+ of \d+ sampled keys had lost/,
+  );
+}, 120_000);
+
+test.skipIf(!HAS_STRACE)(
+  "nodes that strace may not attach to are not checked, with the remedy",
+  async () => {
+    const bin = fs.mkdtempSync(path.join(root, "bin-"));
+    const refusal = "strace: attach: ptrace(PTRACE_SEIZE, 1): Operation not permitted";
+    // Only processes other than its parent are refused, as under Yama.
+    const script = `#!/bin/sh
+    for last; do :; done
+    [ "$last" = "$PPID" ] && PATH="${process.env.PATH}" exec strace "$@"
+    echo "${refusal}" >&2`;
+    fs.writeFileSync(path.join(bin, "strace"), script, { mode: 0o755 });
+    const study = path.join(root, "yama.yaml");
+    const engine = writeEngineVariant(root, "traced", "{}");
+    const settings = "durability: group\ncluster: {nodes: 1}\nrepeat: 1\ntarget: processes";
+    const workload = "workload: {name: workloada, records: 20, operations: 20}";
+    fs.writeFileSync(study, `${settings}\nengine: ${engine}\n${workload}\n`);
+    vi.stubEnv("PATH", `${bin}${path.delimiter}${process.env.PATH}`);
+    const out = ["--out", path.join(root, "yama-out")];
+    const { checks } = await measure("run", study, ...out).finally(vi.unstubAllEnvs);
+    expect(checks[0]).toEqual({
+      verdict: "not checked",
+      reason: expect.stringContaining("kernel.yama.ptrace_scope=0"),
+    });
   },
   120_000,
 );
