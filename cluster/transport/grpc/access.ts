@@ -23,8 +23,7 @@
 
 import assert from "node:assert";
 import { createHash, timingSafeEqual } from "node:crypto";
-import { subscribe, unsubscribe } from "node:diagnostics_channel";
-import type { Http2Server, ServerHttp2Session, ServerOptions } from "node:http2";
+import type { Http2Server, ServerHttp2Session, ServerHttp2Stream, ServerOptions } from "node:http2";
 import type { Socket } from "node:net";
 import net from "node:net";
 import tls from "node:tls";
@@ -119,10 +118,6 @@ export class Port {
         resolve((this.#server.address() as net.AddressInfo).port);
       });
     });
-  }
-
-  has(peer: string): boolean {
-    return this.#sockets.has(peer);
   }
 
   /** Whether the peer has made a call as a node rather than as a client. */
@@ -226,9 +221,11 @@ export class Http2Sessions {
   readonly serve: (socket: Socket) => void;
   /** The HTTP/2 sessions by peer (`formatPeerName`). */
   readonly #sessions = new Map<string, ServerHttp2Session>();
+  readonly #incoming: IncomingMessages;
 
   /** @param callsMax the maximum number of open calls per connection */
-  constructor(server: Server, callsMax: number) {
+  constructor(server: Server, callsMax: number, incoming: IncomingMessages) {
+    this.#incoming = incoming;
     const { commonServerOptions, http2Servers } = server as unknown as GrpcServerInternals;
     assert(
       commonServerOptions && http2Servers,
@@ -262,25 +259,17 @@ export class Http2Sessions {
     session.setLocalWindowSize(FRAMES_WINDOW_BYTES);
     const peer = formatPeerName(session.socket);
     this.#sessions.set(peer, session);
+    session.prependListener("stream", (stream) => this.#incoming.watch(stream, peer));
     session.on("close", () => {
       if (this.#sessions.get(peer) === session) this.#sessions.delete(peer);
     });
   };
 }
 
-const CHANNEL = "http2.server.stream.created";
 /** The HTTP/2 error (RFC 9113, section 7) that gRPC clients see as RESOURCE_EXHAUSTED. */
 const ENHANCE_YOUR_CALM = 0xb;
 /** The header of a gRPC message: a compression flag and a four-byte length. */
 const HEADER_BYTES = 5;
-
-/** The part of a Node.js HTTP/2 stream that is used here. */
-interface Http2Stream {
-  readonly session?: { readonly socket: Parameters<typeof formatPeerName>[0] };
-  prependListener(event: "data", take: (chunk: Uint8Array) => void): unknown;
-  on(event: "close", end: () => void): unknown;
-  close(code: number): void;
-}
 
 /**
  * Step 3: limits the total size of partly received messages across all calls to this node. Each
@@ -291,28 +280,21 @@ interface Http2Stream {
  *     reserved. If they exceed the limit, the stream is reset at once and its data is discarded.
  *  2. The reservation is released when the message is complete, or when its stream ends.
  *
- * gRPC exposes only complete messages, so this class listens to the underlying HTTP/2 streams,
- * which Node.js publishes on a diagnostics channel.
+ * gRPC exposes only complete messages, so this class listens to the underlying HTTP/2 streams.
+ * It gets them from their sessions, because the diagnostics channel `http2.server.stream.created`
+ * (https://github.com/nodejs/node/pull/58390) is silent in Node.js 24.0 and 24.1.
  */
 export class IncomingMessages {
   readonly #bytes: WriteMemoryLimit;
-  readonly #port: Pick<Port, "has" | "isNode">;
+  readonly #port: Pick<Port, "isNode">;
 
-  constructor(bytes: WriteMemoryLimit, port: Pick<Port, "has" | "isNode">) {
+  constructor(bytes: WriteMemoryLimit, port: Pick<Port, "isNode">) {
     this.#bytes = bytes;
     this.#port = port;
-    subscribe(CHANNEL, this.#onStream);
   }
 
-  close(): void {
-    unsubscribe(CHANNEL, this.#onStream);
-  }
-
-  readonly #onStream = (event: unknown): void => {
-    const { stream } = event as { readonly stream: Http2Stream };
-    const peer = stream.session && formatPeerName(stream.session.socket);
-    // The channel also announces streams of other servers in this process.
-    if (peer === undefined || !this.#port.has(peer)) return;
+  /** Applies the limit to a new stream, before gRPC reads it. */
+  watch(stream: ServerHttp2Stream, peer: string): void {
     let headerBytes = 0;
     let length = 0;
     let remainingBytes = 0;
@@ -322,7 +304,7 @@ export class IncomingMessages {
       heldBytes = 0;
     };
     // Unlike `on`, this does not start the flow, which would lose data before gRPC listens.
-    stream.prependListener("data", (chunk) => {
+    stream.prependListener("data", (chunk: Uint8Array) => {
       for (let at = 0; at < chunk.length; ) {
         if (headerBytes < HEADER_BYTES) {
           length = headerBytes++ === 0 ? 0 : length * 256 + chunk[at]!;
@@ -342,7 +324,7 @@ export class IncomingMessages {
       else stream.close(ENHANCE_YOUR_CALM);
     });
     stream.on("close", release);
-  };
+  }
 }
 
 export const ROLES = ["read", "write", "admin"] as const;

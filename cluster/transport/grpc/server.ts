@@ -70,7 +70,6 @@ export class GrpcServer {
   readonly #port: Port;
   readonly #server: Server;
   readonly #sessions: Http2Sessions;
-  readonly #incoming: IncomingMessages;
   readonly #timers: NodeTimers;
   readonly #messageMemory: WriteMemoryLimit;
   #network: Pick<GrpcNetwork, "accept"> | undefined;
@@ -83,14 +82,14 @@ export class GrpcServer {
     this.#timers = parts.timers;
     this.#port = new Port({ ...parts, onConnection: (socket) => this.#serveConnection(socket) });
     this.#messageMemory = new WriteMemoryLimit(parts.messageBytesMax);
-    this.#incoming = new IncomingMessages(this.#messageMemory, this.#port);
     this.#server = new Server({
       ...CHANNEL_OPTIONS,
       "grpc.max_concurrent_streams": CALLS_MAX,
       "grpc.max_connection_idle_ms": IDLE_TIMEOUT_MS,
       interceptors: [createAccessInterceptor({ ...parts, port: this.#port })],
     });
-    this.#sessions = new Http2Sessions(this.#server, CALLS_MAX);
+    const incoming = new IncomingMessages(this.#messageMemory, this.#port);
+    this.#sessions = new Http2Sessions(this.#server, CALLS_MAX, incoming);
     this.#health.addToServer(this.#server);
     // Each message type carries the descriptor of the whole file, which the service would decode
     // again for every type that it is given.
@@ -173,6 +172,5 @@ export class GrpcServer {
   close(): void {
     this.#server.forceShutdown();
     this.#port.close();
-    this.#incoming.close();
   }
 }
