@@ -7,8 +7,7 @@ import { listRowsAsEvaluated } from "../../reports/analysis/disk-size.ts";
 import { formatDigits } from "../../reports/format.ts";
 import type { ClaimCase, EvaluatedClaim } from "../../reports/model/claims.ts";
 import type { Result } from "../../reports/model/result.ts";
-import { NO_METRIC, NOT_PREDICTED } from "../methods/claims/checker.ts";
-import { evaluateClaims, NO_PARTNER } from "../methods/claims/evaluate-claims.ts";
+import { evaluateClaims } from "../methods/claims/evaluate-claims.ts";
 import { evaluateStoredClaims } from "../methods/claims/reevaluate.ts";
 import { evaluateByMethod1 } from "./method-1/claims.ts";
 
@@ -36,14 +35,6 @@ export function findClaimContradictions(result: Result): string[] {
 }
 
 /**
- * Whether a claim is undecided only because publishing omits data: some metrics, and the
- * experiment's run plan, which defines the runs that are paired.
- */
-function isMissingData(reason: string): boolean {
-  return [NOT_PREDICTED, NO_PARTNER].includes(reason) || reason.startsWith(NO_METRIC);
-}
-
-/**
  * Relative tolerance: published rows have five significant digits, and a fraction may be computed
  * from small counts.
  */
@@ -60,8 +51,9 @@ function findContradiction(
   const { verdict } = cases[0]!;
   const values = cases.filter((each) => each.verdict === verdict).map(({ measured }) => measured);
   if (values.includes(undefined)) {
-    const { reason } = cases[0]!;
-    const isRejected = verdict === "undecided" && reason !== undefined && !isMissingData(reason);
+    const { reason, lacks } = cases[0]!;
+    // Publishing omits some metrics, and the run plan, which defines the runs that are paired.
+    const isRejected = verdict === "undecided" && reason !== undefined && lacks === undefined;
     const isWrong = isRejected && stored.verdict !== "undecided";
     return isWrong
       ? `has the verdict "${stored.verdict}", but its rows cannot be used: ${reason}`

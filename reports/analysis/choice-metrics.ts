@@ -3,6 +3,7 @@
 import { formatRate } from "../format.ts";
 import type { Choice, ChoiceRow } from "../model/choice.ts";
 import type { Result, Row } from "../model/result.ts";
+import { isRateStated } from "../stored/answers.ts";
 import { findBinding } from "./bindings.ts";
 import { findDriverShare } from "./driver-share.ts";
 import {
@@ -98,8 +99,7 @@ function convertToMedians(choice: Choice, trials: readonly Row[]): Choice {
     return measured.includes(row) ? { ...row, ...summarizeRuns(getTrials(row)) } : row;
   });
   const findRow = (name?: string) => rows.find(({ engine }) => engine === name);
-  const isRateStated = /\d(?:\s[kMG])? operations\/s/.test(choice.answer.text);
-  const text = choice.answer.text + (isRateStated ? ` ${STORED_RATE_NOTE}` : "");
+  const text = choice.answer.text + (isRateStated(choice) ? ` ${STORED_RATE_NOTE}` : "");
   // The points under the first memory limit come from the same trials.
   const curve = choice.curve?.map((point, _, [first]) => {
     const row = point.memoryBytes === first!.memoryBytes ? findRow(point.engine) : undefined;

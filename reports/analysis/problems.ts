@@ -22,13 +22,12 @@ export function formatNameWithProblem(group: Group, metric: Metric): string {
 }
 
 /**
- * Returns the first reason of each kind of problem, and names the metrics that the problem affects
- * unless it affects all of them: `compactions were behind (affects diskBytes)`. Returns an empty
- * string if there is no problem.
+ * Returns the first problem of each kind. Its texts name the metrics that it affects, unless it
+ * affects all of them: `compactions were behind (affects diskBytes)`.
  *
  * @param metrics the metrics that the output shows.
  */
-export function describeProblems(runs: Runs, metrics: readonly Metric[] = METRICS): string {
+export function summarizeProblems(runs: Runs, metrics: readonly Metric[]): RowProblem[] {
   const rows = [...runs.failed, ...runs.rows];
   const shown = metrics.filter(({ read }) => rows.some((row) => read(row) !== undefined));
   const found = shown.flatMap((metric) => {
@@ -36,7 +35,7 @@ export function describeProblems(runs: Runs, metrics: readonly Metric[] = METRIC
       findRowProblems(row, metric).map((problem) => ({ ...problem, metric })),
     );
   });
-  const texts = [...Map.groupBy(found, ({ kind }) => kind).values()].map((sameKind) => {
+  return [...Map.groupBy(found, ({ kind }) => kind).values()].map((sameKind) => {
     const affected = shown.filter((metric) =>
       sameKind.some((problem) => problem.metric === metric),
     );
@@ -46,7 +45,15 @@ export function describeProblems(runs: Runs, metrics: readonly Metric[] = METRIC
       unaffected.length < affected.length
         ? `all but ${joinNames(unaffected)}`
         : joinNames(affected);
-    return `${sameKind[0]!.reason}${unaffected.length === 0 ? "" : ` (affects ${affectedNames})`}`;
+    const scope = unaffected.length === 0 ? "" : ` (affects ${affectedNames})`;
+    const { metric: _, reason, cause, ...first } = sameKind[0]!;
+    return { ...first, reason: reason + scope, ...(cause && { cause: cause + scope }) };
   });
-  return texts.join("; ");
+}
+
+/** Joins the reasons of `summarizeProblems`. Returns an empty string if there is no problem. */
+export function describeProblems(runs: Runs, metrics: readonly Metric[] = METRICS): string {
+  return summarizeProblems(runs, metrics)
+    .map(({ reason }) => reason)
+    .join("; ");
 }

@@ -28,7 +28,13 @@ export interface RowProblem {
   readonly kind: (typeof PROBLEM_KINDS)[number];
   /** A phrase without a subject or a full stop: `interrupted`, `12 operations failed`. */
   readonly reason: string;
+  /** For `not comparable`: the reason without that label. */
+  readonly cause?: string;
+  /** Present if the problem is that the store did wrong work, which `cause` describes. */
+  readonly wrongWork?: WrongWorkKind;
 }
+
+type WrongWorkKind = "wrong result" | "not durable";
 
 export const NO_COST_PROFILE = "simulated without a cost profile";
 
@@ -46,8 +52,8 @@ export function findRowProblems(row: Row, metric: Metric): RowProblem[] {
   add("failed", row.failure !== undefined && `run ${row.run} failed: ${row.failure}`);
   add("partial", row.partial && explainPartialRow(row));
   add("invalid", findMissingTime(row));
-  const wrongWork = findWrongWork(row);
-  add("not comparable", wrongWork && `not comparable: ${wrongWork}`);
+  const wrongWork = findWrongWorkProblem(row);
+  if (wrongWork) problems.push(wrongWork);
   // Zero lost writes proves nothing if some records could not be read back.
   const unread = metric.name === "lostWrites" && metric.read(row) === 0 && row.staleness?.unread;
   if (unread) add("partial", `${formatCount(unread)} records could not be read at the end`);
@@ -64,7 +70,7 @@ export function findRowProblems(row: Row, metric: Metric): RowProblem[] {
   if (backlog) problems.push(backlog);
   if (row.errors > 0) add(...describeErrors(row, metric));
   const incomparableReason = !wrongWork && (row.incomparable ?? findMissedReads(row));
-  add("not comparable", incomparableReason && `not comparable: ${incomparableReason}`);
+  if (incomparableReason) problems.push(createIncomparableProblem(incomparableReason));
   // `cutShortOf` is set if the time limit ended the run early. Unless its workload is steady, such
   // a run did other work than the other runs, as does a fill on a smaller store.
   add("time limit", row.cutShortOf !== undefined && !row.endedByTime && "ended by the time limit");
@@ -81,9 +87,21 @@ export function findRowProblems(row: Row, metric: Metric): RowProblem[] {
 }
 
 /** Returns an example of what the store did wrong, if the row failed one of its checks. */
-export function findWrongWork({ checks: { results, durability } = {} }: Row): string | undefined {
-  if (results?.verdict === "failed") return `wrong result: ${results.reason}`;
-  return durability?.verdict === "failed" ? `not durable: ${durability.reason}` : undefined;
+export function findWrongWork(row: Row): string | undefined {
+  return findWrongWorkProblem(row)?.cause;
+}
+
+function findWrongWorkProblem({ checks = {} }: Row): RowProblem | undefined {
+  const { results, durability } = checks;
+  const create = (wrongWork: WrongWorkKind, example: string | undefined) => {
+    return { ...createIncomparableProblem(`${wrongWork}: ${example}`), wrongWork };
+  };
+  if (results?.verdict === "failed") return create("wrong result", results.reason);
+  return durability?.verdict === "failed" ? create("not durable", durability.reason) : undefined;
+}
+
+function createIncomparableProblem(cause: string): RowProblem {
+  return { kind: "not comparable", reason: `not comparable: ${cause}`, cause };
 }
 
 /** The reason is false if the row's errors do not affect the metric. */

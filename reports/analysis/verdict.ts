@@ -28,7 +28,7 @@ import {
 } from "./metrics.ts";
 import { findGroupProblem } from "./problems.ts";
 import { type Ranking, rank } from "./ranking.ts";
-import { NO_COST_PROFILE } from "./validity.ts";
+import type { RowProblem } from "./validity.ts";
 
 /** Number of runs that each group needs for a ranking. */
 export const RANKING_RUNS_MIN = 3;
@@ -49,6 +49,9 @@ export type RankingObstacle =
   | "unequal recording"
   | "too few runs";
 
+/** Why a group is not ranked. It has a `kind` only if the reason is a problem of a row. */
+type Exclusion = Partial<RowProblem> & Pick<RowProblem, "reason">;
+
 export interface SetVerdict {
   readonly set: ComparisonSet;
   /** The groups by rank, best first; empty if nothing is ranked. */
@@ -57,7 +60,7 @@ export interface SetVerdict {
   readonly obstacle?: RankingObstacle;
   /** The groups that may be ranked, and the others with their reasons. */
   readonly usable: readonly Group[];
-  readonly excluded: readonly { readonly group: Group; readonly reason: string }[];
+  readonly excluded: readonly (Exclusion & { readonly group: Group })[];
   /** The metric that ranks the set. */
   readonly metric: Metric;
   /** Compares two groups as the ranking did. Returns undefined unless both were ranked. */
@@ -92,11 +95,15 @@ export function summarizeRankingMetric(set: ComparisonSet, group: Group): Spread
 
 /** Returns the reason to exclude a group (step 2 above), or undefined if it may be ranked. */
 export function findExclusionReason(group: Group, metric: Metric): string | undefined {
-  if (measuresHarness(group.subject)) return "it measures the harness, not a store";
+  return findExclusion(group, metric)?.reason;
+}
+
+function findExclusion(group: Group, metric: Metric): Exclusion | undefined {
+  if (measuresHarness(group.subject)) return { reason: "it measures the harness, not a store" };
   const problem = findGroupProblem(group, metric);
-  if (problem !== undefined) return problem.reason;
+  if (problem !== undefined) return problem;
   if (group.rows.every((row) => metric.read(row) !== undefined)) return undefined;
-  return metric.kind === "latency" ? "no latencies recorded" : "not measured";
+  return { reason: metric.kind === "latency" ? "no latencies recorded" : "not measured" };
 }
 
 /** Ranks the groups that are usable for the metric (step 4 above). */
@@ -119,11 +126,11 @@ export function computeSetVerdict(set: ComparisonSet): SetVerdict {
 export function computeMetricVerdict(set: ComparisonSet, metric: Metric): SetVerdict {
   const unranked = { set, metric, places: [], usable: [], excluded: [], compare: () => undefined };
   if (isFaultTest(set)) return { ...unranked, obstacle: "faults" };
-  if (set.groups.every((group) => findExclusionReason(group, metric) === NO_COST_PROFILE))
+  if (set.groups.every((group) => findExclusion(group, metric)?.kind === "no cost profile"))
     return { ...unranked, obstacle: "no cost profile" };
   const excluded = set.groups.flatMap((group) => {
-    const reason = findExclusionReason(group, metric);
-    return reason === undefined ? [] : { group, reason };
+    const exclusion = findExclusion(group, metric);
+    return exclusion === undefined ? [] : { group, ...exclusion };
   });
   const usable = set.groups.filter((group) => excluded.every((each) => each.group !== group));
   const obstacle = findRankingObstacle(set, usable);

@@ -12,6 +12,10 @@ const caseSchema = z.object({
   interval: z.tuple([z.number(), z.number()]).optional(),
   /** Why the claim is undecided, or which of several comparisons decided it. */
   reason: z.string().optional(),
+  /** What the store did wrong, if that is why the claim is undecided. */
+  failedCheck: z.string().optional(),
+  /** What is missing, if that is why the claim is undecided: prediction, partner or metric. */
+  lacks: z.string().optional(),
 });
 
 export const claimSchema = caseSchema.extend({

@@ -3,10 +3,12 @@
 
 import type { Row } from "../model/result.ts";
 
+export const WITH_COST_PROFILE = "with a cost profile";
+
 /** Returns "" for a condition that is unset. Baselines store these texts. */
 export function listModelConditions({ cluster }: Row): string[] {
   return [
-    cluster?.costProfile === undefined ? "" : "with a cost profile",
+    cluster?.costProfile === undefined ? "" : WITH_COST_PROFILE,
     cluster?.slow === undefined ? "" : `one node ${cluster.slow} times as slow`,
   ];
 }

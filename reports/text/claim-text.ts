@@ -12,7 +12,7 @@ import {
   type EvaluatedClaim,
   UNBOUNDED,
 } from "../model/claims.ts";
-import { labelProblems } from "./wrong-work.ts";
+import { findFailedCheck } from "../stored/answers.ts";
 
 function formatValue(unit: string, value: number): string {
   return value >= UNBOUNDED ? "infinity" : formatMetric(unit, value);
@@ -23,8 +23,9 @@ function formatRange(unit: string, ends: readonly number[]): string {
 }
 
 /** Returns `2.04x (1.98x to 2.10x)`, or the reason why nothing was measured. */
-export function describeCase({ measured, interval, reason }: ClaimCase, unit: string): string {
-  if (measured === undefined) return labelProblems(reason ?? ABSENT);
+export function describeCase(outcome: ClaimCase, unit: string): string {
+  const { measured, interval, reason } = outcome;
+  if (measured === undefined) return findFailedCheck(outcome) ?? reason ?? ABSENT;
   const value = formatValue(unit, measured);
   const range = formatRange(unit, interval ?? [measured]);
   const text = range === value ? value : `${value} (${range})`;

@@ -37,7 +37,6 @@ import {
 import { explainWithheldVerdict } from "./left-out-text.ts";
 import { describeFaultSurvival } from "./survival.ts";
 import { stateUnreclaimed } from "./unreclaimed-text.ts";
-import { labelProblems, mentionsWrongWork } from "./wrong-work.ts";
 
 export interface StatedVerdict extends SetVerdict {
   /** One or more sentences of plain text. */
@@ -56,8 +55,9 @@ export function stateSetVerdict(set: ComparisonSet): StatedVerdict {
 
 /** @param isDoubtful whether the lead may be due to chance, given the number of comparisons */
 export function stateVerdict(verdict: SetVerdict, isDoubtful = false): StatedVerdict {
-  const excluded = verdict.excluded.map(({ group, reason }) => {
-    return `${group.subject.name} (${omitExample(reason)})`;
+  const excluded = verdict.excluded.map(({ group, reason, wrongWork }) => {
+    // The example of a failed check is long, and the tables give it.
+    return `${group.subject.name} (${wrongWork ?? reason})`;
   });
   const notRanked = excluded.length === 0 ? "" : ` Not ranked: ${excluded.join(", ")}.`;
   const lead = findSetLead(verdict, isDoubtful);
@@ -245,11 +245,6 @@ function describeObstacle(verdict: SetVerdict): string {
 }
 
 const NO_THROUGHPUT = `Throughput is not ranked, because the nodes were ${NO_COST_PROFILE}.`;
-
-/** The example of a failed check is long, and the tables give it. */
-function omitExample(reason: string): string {
-  return mentionsWrongWork(reason) ? labelProblems(reason).split(":")[0]! : reason;
-}
 
 function formatRunCount(runs: number): string {
   return runs === 1 ? "1 run" : `${runs} runs`;

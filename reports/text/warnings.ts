@@ -137,7 +137,7 @@ function explainLateRun(row: Row): string | undefined {
 function explainIncomparableRun(row: Row): string | undefined {
   if (findWrongWork(row) !== undefined) return undefined;
   const problem = findRowProblems(row, OPS_PER_SEC).find(({ kind }) => kind === "not comparable");
-  return problem?.reason.replace(`${problem.kind}: `, "");
+  return problem?.cause;
 }
 
 /** If a fault was never injected, the run wrongly looks as if the store had survived it. */

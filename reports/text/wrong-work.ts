@@ -2,17 +2,17 @@
 
 import type { Row } from "../model/result.ts";
 
-/** Matches the kind of problem before a failed check, which has a more exact label of its own. */
-const KIND = /not comparable: (?=wrong result: |not durable: )/;
-
-/** Whether the text of a problem, or a line that quotes it, is about a failed check. */
-export function mentionsWrongWork(text: string): boolean {
-  return KIND.test(text);
+/** The fields of a `RowProblem`, whose module the script of a page cannot import. */
+interface Problem {
+  readonly reason: string;
+  readonly cause?: string;
+  readonly wrongWork?: string;
 }
 
-/** Leaves one label on the text of problems: that of a failed check, or else `label`. */
-export function labelProblems(text: string, label = ""): string {
-  return mentionsWrongWork(text) ? text.replace(KIND, "") : label + text;
+/** Joins the reasons of problems under one label: that of a failed check, or else `label`. */
+export function labelProblems(problems: readonly Problem[], label = ""): string {
+  const texts = problems.map(({ reason, cause, wrongWork }) => (wrongWork ? cause : reason));
+  return (problems.some(({ wrongWork }) => wrongWork) ? "" : label) + texts.join("; ");
 }
 
 /** Returns the predicate of a sentence about the store of a row that failed a check. */

@@ -9,7 +9,7 @@ import {
   listReportSubjects,
 } from "../../../reports/analysis/groups.ts";
 import { METRICS } from "../../../reports/analysis/metrics.ts";
-import { describeProblems } from "../../../reports/analysis/problems.ts";
+import { summarizeProblems } from "../../../reports/analysis/problems.ts";
 import { findDoubtfulLeads, findSetLead } from "../../../reports/analysis/verdict.ts";
 import type { Result } from "../../../reports/model/result.ts";
 import { explainCallSizes } from "../../../reports/text/call-sizes.ts";
@@ -164,13 +164,13 @@ function formatSteps(set: ComparisonSet, width: number): TextLine[] {
 function formatRemarks(set: ComparisonSet, width: number): TextLine[] {
   return sortGroups(set).flatMap((group) => {
     const stats = formatStatsLine(group);
-    const problems = describeProblems(group, listShownMetrics(group.rows, METRICS));
+    const problems = summarizeProblems(group, listShownMetrics(group.rows, METRICS));
     const label = (text: string) => toSingleLine(`  ${group.subject.name}: ${text}`);
     return [
       ...(stats === ""
         ? []
         : wrapText(label(stats), width, "    ").map((line) => withStyle("dim", line))),
-      ...(problems === ""
+      ...(problems.length === 0
         ? []
         : [withStyle("yellow", label(labelProblems(problems, "unusable: ")))]),
     ];

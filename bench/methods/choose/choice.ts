@@ -256,7 +256,7 @@ function checkRecord(
   const problem = findProblem(all, metric === P99 ? PEAK_MEMORY : metric);
   if (problem !== undefined) {
     const [sample] = problem.kind === "errors" ? all.flatMap((row) => row.errorSamples ?? []) : [];
-    return { failure: labelProblems(sample ? `${problem.reason}: ${sample}` : problem.reason) };
+    return { failure: sample ? `${problem.reason}: ${sample}` : labelProblems([problem]) };
   }
   // A rate of zero cannot be compared as a ratio.
   if (!all.every((row) => metric.read(row))) return { failure: "a trial completed no operations" };

@@ -34,10 +34,6 @@ export interface Outcome extends ClaimCase {
   readonly slack: number;
 }
 
-export const NOT_PREDICTED = "no prediction is available";
-
-export const NO_METRIC = "a run did not record ";
-
 export function createUndecided(reason: string): Outcome {
   return { verdict: "undecided", reason, slack: Number.NEGATIVE_INFINITY };
 }
@@ -63,11 +59,11 @@ export class ClaimChecker {
   evaluate(check: Check): Outcome {
     const { cell, metric, other, region, allowed = region } = check;
     if (Number.isNaN(region.low) || Number.isNaN(region.high))
-      return createUndecided(NOT_PREDICTED);
+      return { ...createUndecided("no prediction is available"), lacks: "prediction" };
     if (other && isAcrossSplit(cell, other.cell)) return createUndecided(ACROSS_SPLIT);
     const obstacle =
       findObstacle(cell, metric) ?? (other && findObstacle(other.cell, other.metric));
-    if (obstacle !== undefined) return createUndecided(obstacle);
+    if (obstacle !== undefined) return obstacle;
     const values = [check, ...(other ? [other] : [])].flatMap(readValues);
     // Only an engine's own statistics can be negative.
     const hasNegative = values.some((value) => value < 0);
@@ -265,15 +261,18 @@ export function isMaximum(metric: Metric | undefined): boolean {
   return metric?.limitsEachRun === true && metric.count === undefined;
 }
 
-/** Returns the reason why a cell's runs cannot be used for a metric, or undefined. */
-function findObstacle({ rows }: Cell, metric: Metric): string | undefined {
-  if (rows.length === 0) return "not run yet";
+/** Returns the undecided outcome if a cell's runs cannot be used for a metric. */
+function findObstacle({ rows }: Cell, metric: Metric): Outcome | undefined {
+  if (rows.length === 0) return createUndecided("not run yet");
   // Claims about throughput without costs were valid in earlier releases, and only get a note.
   const problems = rows.flatMap((row) => findRowProblems(row, metric));
   const problem = problems.find(({ kind }) => kind !== "no cost profile");
-  if (problem !== undefined) return problem.reason;
-  const isMissing = rows.some((row) => !Number.isFinite(metric.read(row)));
-  return isMissing ? `${NO_METRIC}${metric.name}` : undefined;
+  if (problem !== undefined) {
+    const { reason, cause, wrongWork } = problem;
+    return { ...createUndecided(reason), ...(wrongWork && { failedCheck: cause }) };
+  }
+  if (rows.every((row) => Number.isFinite(metric.read(row)))) return undefined;
+  return { ...createUndecided(`a run did not record ${metric.name}`), lacks: "metric" };
 }
 
 /** Tolerance for rounding errors from logarithms, so that a ratio can equal its bound. */

@@ -14,13 +14,7 @@ import { OPS_PER_SEC, SETTLED_OPS_PER_SEC } from "../../../reports/analysis/metr
 import type { ClaimVerdict, EvaluatedClaim } from "../../../reports/model/claims.ts";
 import { describeCase } from "../../../reports/text/claim-text.ts";
 import { type Cell, sortCells } from "./cells.ts";
-import {
-  ClaimChecker,
-  createUndecided,
-  isMaximum,
-  NOT_PREDICTED,
-  type Outcome,
-} from "./checker.ts";
+import { ClaimChecker, createUndecided, isMaximum, type Outcome } from "./checker.ts";
 import { type Case, listCases } from "./checks.ts";
 import { type Claim, parseClaim } from "./claim.ts";
 
@@ -68,7 +62,7 @@ export function countChecks(cases: readonly (readonly Case[])[]): number {
   return Math.max(1, count);
 }
 
-export const NO_PARTNER =
+const NO_PARTNER =
   "no run differs only in the settings that the claim names; name every setting that differs";
 
 /**
@@ -91,7 +85,7 @@ export function findUndecidable(text: string, cells: readonly Cell[], hasOneSeed
 
 function evaluateCases(cases: readonly Case[], checker: ClaimChecker) {
   return cases.map(({ setting, checks }) => {
-    if (checks.length === 0) return { setting, ...createUndecided(NO_PARTNER) };
+    if (checks.length === 0) return { setting, ...createUndecided(NO_PARTNER), lacks: "partner" };
     const outcomes = checks.map((check) => checker.evaluate(check));
     // A trend reports its first check, the ratio of the two ends, unless a step does not hold.
     const deciding = outcomes.filter(
@@ -105,7 +99,7 @@ const VERDICTS: readonly ClaimVerdict[] = ["fails", "undecided", "holds"];
 
 function findWorst<T extends Outcome>(outcomes: readonly T[]): T {
   // More runs cannot supply a missing prediction, so any other reason is more useful.
-  const isLast = ({ reason }: T) => Number(reason === NOT_PREDICTED);
+  const isLast = ({ lacks }: T) => Number(lacks === "prediction");
   return outcomes.toSorted((a, b) => {
     const byVerdict = VERDICTS.indexOf(a.verdict) - VERDICTS.indexOf(b.verdict);
     return byVerdict || isLast(a) - isLast(b) || a.slack - b.slack || 0;

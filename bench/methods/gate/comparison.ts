@@ -73,6 +73,8 @@ export interface MetricVerdict extends MetricPair {
    * too few for a metric outside the main family.
    */
   readonly isTooNoisy?: true;
+  /** Whether the metric improved only because head postpones compactions. */
+  readonly isPostponing?: true;
   /** Whether the metric is a count without noise, which needs no test. */
   readonly isByValue?: true;
   /** The runs of head that are far worse than all of base, unless the ranks show a regression. */

@@ -13,16 +13,22 @@ import { adoptDetails, listUncomparedDetails } from "../../../reports/external/m
 import { formatFirstNames } from "../../../reports/format.ts";
 import type { FailedOperations } from "../../../reports/model/baseline.ts";
 import type { GateVerdict } from "../../../reports/model/gate.ts";
-import { labelProblems, mentionsWrongWork } from "../../../reports/text/wrong-work.ts";
+import {
+  isCostsCondition,
+  isOperationsCondition,
+  isWorkloadFileSetting,
+  omitTraceMappings,
+  TRACE_SETTING,
+} from "../../../reports/stored/gate-keys.ts";
 import { explainUnlikeClients } from "./client-changes.ts";
 import { compareMetrics, type GateRules, type MetricVerdict } from "./comparison.ts";
+import type { ExcludedRun } from "./excluded-runs.ts";
 import { alignBase } from "./external-matching.ts";
 import { describeSource } from "./external-run-set.ts";
 import { GateError } from "./gate-error.ts";
 import { compareWithLateness } from "./late-runs.ts";
 import { explainInvalidMetric, type MetricRequest, parseMetricRequest } from "./metric-request.ts";
 import {
-  COSTS_CONDITION,
   describeWorkDifference,
   FOUND_READS,
   getMetric,
@@ -39,9 +45,8 @@ import {
   selectGateMetrics,
   type UnpairedBenchmarks,
 } from "./selection.ts";
-import { alignTrace, MAPPING_LABEL, TRACE_SETTING } from "./traces.ts";
+import { alignTrace } from "./traces.ts";
 import { listUnchecked, type UncheckedItem } from "./unchecked.ts";
-import { WORKLOAD_FILE_SETTING } from "./workload-files.ts";
 
 export interface GateEvaluation {
   readonly verdict: GateVerdict;
@@ -105,9 +110,10 @@ export function evaluateRunSets(
   const selected = chosen.filter((pair) => !only || only.has(pair.name) || pair.head.wrongWork);
   const pairs = options.allowDifferent ? selected : selected.map(separateUnlikeClients);
   if (chosen.length === 0) throw new GateError("GATE_INCOMPARABLE", describeNoOverlap(base, head));
-  const setDifferences = listDifferences(base, head, pairs);
+  const differences = listDifferences(base, head, pairs);
+  const setDifferences = [...new Set(differences.map(({ text }) => text))];
   if (setDifferences.length > 0 && !options.allowDifferent) {
-    const advice = `${suggestEqualConditions(setDifferences, pairs)}, or use --allow-different`;
+    const advice = `${suggestEqualConditions(differences, pairs)}, or use --allow-different`;
     throw new GateError(
       "GATE_INCOMPARABLE",
       "the base and head versions were measured under different conditions: " +
@@ -119,7 +125,7 @@ export function evaluateRunSets(
     correctForWorkDone(metric, [base, head], rules),
   );
   // Wrong work has a verdict of its own, unless the user has left its store out.
-  const listLost = ({ leftOut }: RunSet) => leftOut.filter((why) => !mentionsWrongWork(why));
+  const listLost = ({ leftOut }: RunSet) => leftOut.filter(({ kind }) => kind === "lost");
   const hasLostRuns = listLost(head).length > listLost(base).length;
   const hasExample = pairs.some((pair) => pair.head.wrongWork);
   const notes = [
@@ -205,7 +211,7 @@ function correctForWorkDone(
   // change between them is already significant.
   const isPostponed = divideMedians(rate) / divideMedians(settled) > 1 + rules.minChange / 2;
   if (!isPostponed || compareMetrics([settled], rules)[0]!.verdict === "improved") return metric;
-  return { ...metric, verdict: "unchanged", reason: POSTPONED_COMPACTIONS };
+  return { ...metric, verdict: "unchanged", reason: POSTPONED_COMPACTIONS, isPostponing: true };
 }
 
 const POSTPONED_COMPACTIONS =
@@ -225,15 +231,13 @@ function describeUncomparedDetails(base: RunSet, head: RunSet): string[] {
 /** Up to this many excluded runs are listed individually. */
 const MAX_LISTED_EXCLUSIONS = 5;
 
-function describeExcludedRuns(side: string, leftOut: readonly string[]): string[] {
+function describeExcludedRuns(side: string, leftOut: readonly ExcludedRun[]): string[] {
   const more =
     leftOut.length > MAX_LISTED_EXCLUSIONS
       ? [`${leftOut.length} runs excluded from ${side} in total`]
       : [];
   return [
-    ...leftOut
-      .slice(0, MAX_LISTED_EXCLUSIONS)
-      .map((why) => `excluded from ${side}: ${labelProblems(why)}`),
+    ...leftOut.slice(0, MAX_LISTED_EXCLUSIONS).map(({ text }) => `excluded from ${side}: ${text}`),
     ...more,
   ];
 }
@@ -271,9 +275,7 @@ function selectDecisiveMetrics(metrics: readonly MetricVerdict[]): readonly Metr
   const first = new Map([...metrics].reverse().map((metric) => [metric.base.of, metric]));
   // If head postpones compactions, only the settled rate, which includes them, can show that it has
   // not regressed.
-  const postponing = metrics.flatMap(({ reason, base }) =>
-    reason === POSTPONED_COMPACTIONS ? [base.of] : [],
-  );
+  const postponing = metrics.filter((metric) => metric.isPostponing).map(({ base }) => base.of);
   return metrics.filter((metric) => {
     if (metric.family === "settled" && postponing.includes(metric.base.of)) return true;
     const isMain = metric.family === undefined && first.get(metric.base.of) === metric;
@@ -296,8 +298,17 @@ function describeNoOverlap(base: RunSet, head: RunSet): string {
   );
 }
 
-/** All differences between two sets other than the code, one per line. */
-function listDifferences(base: RunSet, head: RunSet, pairs: readonly MetricPair[]): string[] {
+/** A difference between two sets other than the code. Its kind selects the advice. */
+interface SetDifference {
+  readonly kind: "workload file" | "trace" | "mapped trace" | "costs" | "other";
+  readonly text: string;
+}
+
+function listDifferences(
+  base: RunSet,
+  head: RunSet,
+  pairs: readonly MetricPair[],
+): SetDifference[] {
   const machine = listChangedValues(
     adoptDetails(base.machine, head.machine),
     adoptDetails(head.machine, base.machine),
@@ -308,22 +319,31 @@ function listDifferences(base: RunSet, head: RunSet, pairs: readonly MetricPair[
     ...listChangedConditions(base, head),
     ...listChangedFailureCounting(base, head),
   ]);
-  return [...new Set([...machine, ...configuration, ...conditions])];
+  return [...machine, ...configuration, ...conditions];
 }
 
 /** In earlier releases, `engines --time` also had a limit on operations. */
 function isCounted({ conditions }: MetricRuns): boolean {
-  return conditions.some((text) => /^\d+ operations$/.test(text));
+  return conditions.some(isOperationsCondition);
 }
 
 function listChangedValues(
   base: Readonly<Record<string, string>>,
   head: Readonly<Record<string, string>>,
-): string[] {
+): SetDifference[] {
   const names = [...new Set([...Object.keys(base), ...Object.keys(head)])];
   return names
     .filter((name) => !isSame(base[name], head[name]))
-    .map((name) => `${name}: ${base[name] ?? "none"} in base, ${head[name] ?? "none"} in head`);
+    .map((name) => ({
+      kind: classifySetting(name, [base[name] ?? "", head[name] ?? ""]),
+      text: `${name}: ${base[name] ?? "none"} in base, ${head[name] ?? "none"} in head`,
+    }));
+}
+
+function classifySetting(name: string, values: readonly string[]): SetDifference["kind"] {
+  if (isWorkloadFileSetting(name)) return "workload file";
+  if (name !== TRACE_SETTING) return "other";
+  return values.some((value) => omitTraceMappings(value) !== value) ? "mapped trace" : "trace";
 }
 
 /** Compares two values. Settings are JSON, so the order of their keys is ignored. */
@@ -338,30 +358,29 @@ function isSame(base: string | undefined, head: string | undefined): boolean {
 }
 
 function suggestEqualConditions(
-  differences: readonly string[],
+  differences: readonly SetDifference[],
   pairs: readonly Record<"base" | "head", MetricRuns>[],
 ): string {
-  const remedy = differences.every((text) => text.startsWith(WORKLOAD_FILE_SETTING))
+  const kinds = new Set(differences.map(({ kind }) => kind));
+  if (kinds.has("mapped trace"))
+    return "replay the same trace in both, with the same release of ringbench";
+  if (kinds.has("trace")) return "replay the same trace in both";
+  if (kinds.has("costs"))
+    return "simulate both with the same --costs, which is `none` for earlier releases";
+  if (pairs.some((pair) => isCounted(pair.base) !== isCounted(pair.head)))
+    return "only one had a limit on operations, so give both the same --operations";
+  return differences.every(({ kind }) => kind === "workload file")
     ? "the work may differ, so measure both with the same workload file"
     : "measure both the same way on one machine (as `gate ab` does)";
-  const limit = pairs.some((pair) => isCounted(pair.base) !== isCounted(pair.head))
-    ? "only one had a limit on operations, so give both the same --operations"
-    : undefined;
-  const content = differences.find((text) => text.startsWith(TRACE_SETTING));
-  const release = content?.includes(MAPPING_LABEL) ? ", with the same release of ringbench" : "";
-  const trace = content && `replay the same trace in both${release}`;
-  const costs = differences.some((text) => text.includes(COSTS_CONDITION))
-    ? "simulate both with the same --costs, which is `none` for earlier releases"
-    : undefined;
-  return trace ?? costs ?? limit ?? remedy;
 }
 
-function listChangedConditions(base: MetricRuns, head: MetricRuns): string[] {
+function listChangedConditions(base: MetricRuns, head: MetricRuns): SetDifference[] {
   const before = base.conditions.filter((text) => !head.conditions.includes(text));
   const after = head.conditions.filter((text) => !base.conditions.includes(text));
   if (before.length + after.length === 0) return [];
   const formatList = (texts: readonly string[]) => (texts.length === 0 ? "none" : texts.join(", "));
-  return [`${base.of}: ${formatList(before)} in base, ${formatList(after)} in head`];
+  const text = `${base.of}: ${formatList(before)} in base, ${formatList(after)} in head`;
+  return [{ kind: [...before, ...after].some(isCostsCondition) ? "costs" : "other", text }];
 }
 
 /** For each way of counting failed operations, the ways that it can be compared with. */
@@ -379,12 +398,12 @@ const FAILURE_COUNTING_TEXTS: Readonly<Record<FailedOperations, string>> = {
   counted: "failed operations are included in throughput",
 };
 
-function listChangedFailureCounting(base: MetricRuns, head: MetricRuns): string[] {
+function listChangedFailureCounting(base: MetricRuns, head: MetricRuns): SetDifference[] {
   const { failed: before = "none" } = base;
   const { failed: after = "none" } = head;
   if (COMPARABLE_FAILURE_COUNTING[before].includes(after)) return [];
-  return [
+  const text =
     `${base.of}: ${FAILURE_COUNTING_TEXTS[before]} in base, ` +
-      `${FAILURE_COUNTING_TEXTS[after]} in head`,
-  ];
+    `${FAILURE_COUNTING_TEXTS[after]} in head`;
+  return [{ kind: "other", text }];
 }

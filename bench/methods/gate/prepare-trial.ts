@@ -103,11 +103,11 @@ async function prepareExternal(command: ExternalCommand, setup: Setup): Promise<
   const settled = settleLabels(withEstimate(measure, setup));
   const trial = { measure: settled, decidesEach: true, notes } as const;
   if (prepared.doubts.length === 0) return trial;
-  const doubt =
-    `both versions may have measured ${formatFirstNames(prepared.doubts)}; give each version its ` +
-    "own, by a relative path and --build, or name it with --shared if it is only a tool or data";
-  setup.warn(`the gate cannot pass: ${doubt.replace("have measured", "measure")}`);
-  return { ...trial, doubt };
+  const shared =
+    `${formatFirstNames(prepared.doubts)}; give each version its own, by a relative path and ` +
+    "--build, or name it with --shared if it is only a tool or data";
+  setup.warn(`the gate cannot pass: both versions may measure ${shared}`);
+  return { ...trial, doubt: `both versions may have measured ${shared}` };
 }
 
 interface MeasureOptions {

@@ -9,10 +9,11 @@
 
 import path from "node:path";
 import { DatabaseSync } from "node:sqlite";
+import { isTraceSubject, TRACE_SETTING } from "../../../reports/stored/gate-keys.ts";
 import { addUncertainLabels } from "./external-run-set.ts";
 import { GateError } from "./gate-error.ts";
 import { findStoredMetric, isExternalSet, isSpeedMetric, type RunSet } from "./run-set.ts";
-import { alignTrace, TRACE_SETTING } from "./traces.ts";
+import { alignTrace } from "./traces.ts";
 
 /** The application id in the SQLite header: "ring" in ASCII. */
 const APPLICATION_ID = 0x72696e67;
@@ -152,7 +153,7 @@ function alignStoredTrace(
   { subject, configuration }: Pick<StoredMetric, "subject" | "configuration">,
   all: readonly RunSet["configuration"][],
 ): string {
-  if (/ trace\b/.test(subject)) return toSortedJson(alignTrace(JSON.parse(configuration), all));
+  if (isTraceSubject(subject)) return toSortedJson(alignTrace(JSON.parse(configuration), all));
   if (!configuration.includes(TRACE_SETTING)) return configuration;
   const { [TRACE_SETTING]: _, ...others } = JSON.parse(configuration);
   return toSortedJson(others);

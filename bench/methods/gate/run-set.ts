@@ -23,11 +23,7 @@ import {
   OPS_PER_SEC,
 } from "../../../reports/analysis/metrics.ts";
 import { computeFoundKeyFraction, hasSteps } from "../../../reports/analysis/steps.ts";
-import {
-  findRowProblems,
-  findWrongWork,
-  type RowProblem,
-} from "../../../reports/analysis/validity.ts";
+import { findWrongWork } from "../../../reports/analysis/validity.ts";
 import type { ExternalOutput } from "../../../reports/external/formats.ts";
 import { ABSENT } from "../../../reports/format.ts";
 import {
@@ -43,10 +39,21 @@ import { listLibraryConditions } from "../../../reports/model/library.ts";
 import { listResumeTimes } from "../../../reports/model/published.ts";
 import type { Environment, Result, Row } from "../../../reports/model/result.ts";
 import { listRowConditions } from "../../../reports/stored/conditions.ts";
+import {
+  formatCostsCondition,
+  formatOperationsCondition,
+  isOpenLoopCondition,
+} from "../../../reports/stored/gate-keys.ts";
 import { listNotesOfKind } from "../../../reports/stored/rows.ts";
 import { describeFailedCheck } from "../../../reports/text/wrong-work.ts";
 import { suggestConform } from "../../system/conform-advice.ts";
 import { checkClientMethods } from "./client-changes.ts";
+import {
+  createLostRun,
+  type ExcludedRun,
+  findExclusion,
+  listExcludedRuns,
+} from "./excluded-runs.ts";
 import { GateError } from "./gate-error.ts";
 import { listTraceSettings } from "./traces.ts";
 import { listWorkloadFileSettings } from "./workload-files.ts";
@@ -67,8 +74,7 @@ export interface RunSet {
   readonly lacksTrailer?: true;
   /** Absent if all adapters have their first revision. */
   readonly adapters?: AdapterRevisions | undefined;
-  /** Describes each excluded run, such as `lsm workloada, run 3: 5 operations failed`. */
-  readonly leftOut: readonly string[];
+  readonly leftOut: readonly ExcludedRun[];
   readonly metrics: readonly MetricRuns[];
   /** The assumptions about the conditions, one per line. Not stored in baselines. */
   readonly assumptions?: readonly string[];
@@ -287,15 +293,7 @@ export function toRunSet(result: Result): RunSet {
   const machine = describeMachine(environment);
   const configuration = describeConfiguration(result);
   const gate = result.config.gate as readonly string[] | undefined;
-  const leftOut = result.rows.flatMap((row) => {
-    const problem = findExclusion(row, OPS_PER_SEC);
-    if (problem === undefined) return [];
-    // The reason for a failed run already includes the run number.
-    const run = problem.kind === "failed" ? "" : `run ${row.run}: `;
-    return `${row.engine} ${row.benchmark}, ${run}${problem.reason}`;
-  });
-  // The runs that never began are missing too.
-  if (result.partial && leftOut.length === 0) leftOut.push("the runs after an interrupt");
+  const leftOut = listExcludedRuns(result);
   const metadata = { title, startedAt, ...commit, machine, configuration, ...(gate && { gate }) };
   const adapters = listAdapterRevisions(result);
   const set = { ...metadata, ...(Object.keys(adapters).length > 0 && { adapters }) };
@@ -332,9 +330,6 @@ export function mergeRuns(sets: readonly RunSet[]): RunSet {
   return { ...sets[0]!, leftOut: sets.flatMap(({ leftOut }) => leftOut), metrics };
 }
 
-/** Begins the condition that identifies a cost profile. Baselines and histories store it. */
-export const COSTS_CONDITION = "cost profile";
-
 const CHECKED_METRICS: readonly string[] = ["lostWrites", "staleReads"];
 
 function explainUnchecked(row: Row): string | undefined {
@@ -348,7 +343,7 @@ function readGroup(subject: string, metrics: readonly Metric[], group: Group): M
   // Saved baselines and histories include the cache size for every row, even where reports omit it.
   const all = [...listRowConditions(rows[0]!, rows[0]!.cacheBytes), formatOperations(group)];
   const profile = rows[0]!.cluster?.costProfile;
-  if (profile !== undefined) all.push(`${COSTS_CONDITION} ${profile.digest}`);
+  if (profile !== undefined) all.push(formatCostsCondition(profile.digest));
   all.push(getClientMethod(rows[0]!) ?? "");
   const conditions = [...all.filter((text) => text !== ""), ...listLibraryConditions(rows[0]!)];
   const rowsWithSpeed = rows.filter((row) => findExclusion(row, OPS_PER_SEC) === undefined);
@@ -414,19 +409,6 @@ function combineFailureCounting(all: readonly FailedOperations[]): Pick<MetricRu
 }
 
 /**
- * The row problems that do not exclude a run. The gate compares a store with itself under the same
- * time limit, faults and model, so these affect both sides equally, or are the regression itself.
- */
-const TOLERATED: readonly RowProblem["kind"][] = [
-  ...(["time limit", "errors under faults"] as const),
-  ...(["no cost profile", "overloaded", "too few clients"] as const),
-];
-
-function findExclusion(row: Row, metric: Metric): RowProblem | undefined {
-  return findRowProblems(row, metric).find(({ kind }) => !TOLERATED.includes(kind));
-}
-
-/**
  * Formats the requested number of operations (`cutShortOf`, if the time limit ended the run early).
  * It is one of the conditions, because warm-up effects weigh more in short runs.
  */
@@ -435,7 +417,7 @@ function formatOperations({ rows }: Group): string {
   // is it the same again, and baselines have it.
   if (rows.some((row) => row.endedByTime && !row.cutShortOf && row.target !== "sim")) return "";
   const requested = new Set(rows.map((row) => row.cutShortOf ?? row.operations));
-  return requested.size === 1 ? `${[...requested][0]} operations` : "";
+  return requested.size === 1 ? formatOperationsCondition([...requested][0]!) : "";
 }
 
 function describeConfiguration(result: Result): Record<string, string> {
@@ -519,6 +501,7 @@ export function formatBaseline(set: RunSet): string {
     kind: BASELINE_KIND,
     baselineVersion: BASELINE_VERSION,
     ...metadata,
+    leftOut: set.leftOut.map(({ text }) => text),
     latencyUnit: "ns",
   };
   const lines = groups.map((group) => `    ${JSON.stringify(group)}`);
@@ -554,7 +537,7 @@ export function parseBaseline(value: unknown, file: string): RunSet {
   }
   const metrics = groups.flatMap(({ of, conditions, failed, ...group }) => {
     const stored = new Map(Object.entries({ ...group.metrics, ...group.figures }));
-    const isOpenLoop = conditions.some((text) => text.startsWith("open loop"));
+    const isOpenLoop = conditions.some(isOpenLoopCondition);
     // The key order in the file is ignored, so that tools that sort JSON keys cannot change which
     // metrics are selected.
     return listMetrics(isOpenLoop, [...stored.keys()]).flatMap((metric): MetricRuns[] => {
@@ -579,6 +562,8 @@ export function parseBaseline(value: unknown, file: string): RunSet {
     ...(commit === undefined ? {} : { commit }),
     ...(gate === undefined ? {} : { gate }),
     ...(lacksTrailer && { lacksTrailer }),
+    // No release makes a baseline of runs with wrong work.
+    leftOut: metadata.leftOut.map(createLostRun),
     metrics,
   };
 }

@@ -430,7 +430,7 @@ function mergeRequests(pair: MetricPair, requests: readonly MetricRequest[]): Me
 
 function describeUnknown(request: MetricRequest, set: RunSet): string {
   const { text } = request;
-  const [reason = "the result has no runs"] = set.leftOut;
+  const reason = set.leftOut[0]?.text ?? "the result has no runs";
   if (set.metrics.length === 0) return `no usable run for "${text}": ${reason}`;
   const names = set.metrics.map(({ metricName }) => metricName);
   const stepProblem = isExternalSet(set) ? undefined : explainUnknownStep(request, names);

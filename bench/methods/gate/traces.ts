@@ -2,19 +2,18 @@
 // treats another recording like any other changed setting, and ignores where the file is.
 
 import type { Result } from "../../../reports/model/result.ts";
+import {
+  formatTraceHash,
+  omitTraceMappings,
+  TRACE_SETTING,
+} from "../../../reports/stored/gate-keys.ts";
 import { HASH_DIGITS } from "./workload-files.ts";
-
-/** Baselines and histories store the name of this setting, so it must not change. */
-export const TRACE_SETTING = "trace content";
-
-/** Follows the hash of a Redis capture, except for the first mapping of its commands. */
-export const MAPPING_LABEL = " with Redis mapping ";
 
 type Configuration = Readonly<Record<string, string>>;
 
 export function listTraceSettings({ traces }: Result): [string, string][] {
   const all = traces?.map(({ sha256, mapping }) => {
-    return sha256.slice(0, HASH_DIGITS) + (mapping === undefined ? "" : MAPPING_LABEL + mapping);
+    return formatTraceHash(sha256.slice(0, HASH_DIGITS), mapping);
   });
   const hashes = [...new Set(all)].sort();
   return hashes.length === 0 ? [] : [[TRACE_SETTING, `SHA-256 ${hashes.join(", ")}`]];
@@ -34,7 +33,6 @@ export function alignTrace(own: Configuration, all: readonly Configuration[]): C
   ];
   if (hash === undefined) return own;
   const { trace } = known.find((each) => each[TRACE_SETTING] === hash)!;
-  const content =
-    own[TRACE_SETTING] ?? hash.replaceAll(new RegExp(`${MAPPING_LABEL}\\d+`, "g"), "");
+  const content = own[TRACE_SETTING] ?? omitTraceMappings(hash);
   return { ...own, ...(own.trace && trace && { trace }), [TRACE_SETTING]: content };
 }

@@ -3,9 +3,7 @@
 
 import { listWorkloadModules } from "../../../reports/analysis/steps.ts";
 import type { Result } from "../../../reports/model/result.ts";
-
-/** Begins the name of such a setting. Baselines and histories store it, so it must not change. */
-export const WORKLOAD_FILE_SETTING = "workload file ";
+import { nameWorkloadFileSetting } from "../../../reports/stored/gate-keys.ts";
 
 /** Enough to tell two versions of a file apart, and short enough for a message. */
 export const HASH_DIGITS = 12;
@@ -13,7 +11,7 @@ export const HASH_DIGITS = 12;
 /** Returns a setting for each workload file and for each file that it imports. */
 export function listWorkloadFileSettings({ rows, modules }: Result): [string, string][] {
   return listWorkloadModules(rows, modules).map(({ path, sha256 }) => [
-    `${WORKLOAD_FILE_SETTING}${path}`,
+    nameWorkloadFileSetting(path),
     `SHA-256 ${sha256.slice(0, HASH_DIGITS)}`,
   ]);
 }

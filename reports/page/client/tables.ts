@@ -77,7 +77,7 @@ function buildSweepRows(
     const range =
       low === high ? "" : ` (${formatChartValue(low!, unit)} to ${formatChartValue(high!, unit)})`;
     const problem = line.problems?.[index];
-    const note = problem === undefined ? "" : `; ${labelProblems(problem.reason, "unusable: ")}`;
+    const note = problem === undefined ? "" : `; ${labelProblems([problem], "unusable: ")}`;
     const remark = line.remarks?.[index];
     return `${text}${range}${remark ? ` ${remark}` : ""}${note}`;
   };

@@ -110,7 +110,11 @@ describe("row problems", () => {
   test("a row whose reads miss the loaded records is not comparable", () => {
     const allMisses = createRowWithOperation("READ", { NOT_FOUND: 1000 });
     expect(findRowProblems({ ...allMisses, benchmark: "workloadc" }, OPS_PER_SEC)).toEqual([
-      { kind: "not comparable", reason: "not comparable: 100 % of the reads found no record" },
+      {
+        kind: "not comparable",
+        reason: "not comparable: 100 % of the reads found no record",
+        cause: "100 % of the reads found no record",
+      },
     ]);
     expect(findRowProblems({ ...allMisses, benchmark: "readrandom" }, OPS_PER_SEC)).toHaveLength(1);
     expect(findRowProblems({ ...allMisses, benchmark: "readmissing" }, OPS_PER_SEC)).toEqual([]);

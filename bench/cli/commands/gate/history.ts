@@ -131,7 +131,7 @@ function addResults(
   const sets = results.map((given) => {
     const set = readRunSet(given, parseFormat(flags));
     checkRuns(given, set);
-    for (const run of set.leftOut) context.warn(`${given}: left out ${run}`);
+    for (const run of set.leftOut) context.warn(`${given}: left out ${run.text}`);
     return { ...set, file: given, ...(commit !== undefined && { commit }) };
   });
   const added = addToHistory(db, sets);
@@ -148,7 +148,7 @@ function checkRuns(given: string, { metrics, leftOut }: RunSet): void {
   const usable =
     leftOut.length === 0 ? metrics : metrics.filter(({ metricName }) => isSpeedMetric(metricName));
   if (usable.some(({ values }) => values.length > 0)) return;
-  const [reason = "it contains no runs"] = leftOut;
+  const reason = leftOut[0]?.text ?? "it contains no runs";
   const problem = `${given} has no usable runs (${reason}), so nothing was added`;
   throw new GateError("GATE_INCOMPARABLE", `${problem}: measure it again`);
 }

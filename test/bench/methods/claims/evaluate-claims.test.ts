@@ -343,6 +343,7 @@ test("a setting without a prediction does not hide the advice to add repeats", (
     rows,
   );
   expect(claim!.reason).toBe("a single run cannot show the noise; add repeats");
+  expect(claim!.cases!.map(({ lacks }) => lacks)).toEqual([undefined, "prediction"]);
   expect(buildClaimRows(claim!).map(([, , text]) => text)).toEqual([
     `5.00x; worst with lsm.compaction leveled: 5.00x; ${claim!.reason}`,
     `5.00x; ${claim!.reason}`,

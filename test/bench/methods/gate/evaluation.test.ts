@@ -7,6 +7,7 @@ import {
   formatGateMarkdown,
   formatGateText,
 } from "../../../../bench/methods/gate/evaluation-text.ts";
+import { createLostRun } from "../../../../bench/methods/gate/excluded-runs.ts";
 import { parseMetricRequest } from "../../../../bench/methods/gate/metric-request.ts";
 import {
   formatBaseline,
@@ -194,7 +195,7 @@ describe("evaluateRunSets", () => {
   });
 
   test("a head with unusable runs does not pass, whatever its other runs show", () => {
-    const lost = { leftOut: ["lsm readrandom, run 3: it failed"] };
+    const lost = { leftOut: [createLostRun("lsm readrandom, run 3: it failed")] };
     const evaluation = evaluate(base, makeRunSet({ seed: 3, runs: 10, over: lost }));
     expect(evaluation.verdict).toBe("insufficient");
     expect(evaluation.notes.join()).toContain("the head version has more unusable runs than base");
@@ -291,8 +292,8 @@ describe("toRunSet", () => {
     const { metrics, leftOut } = toRunSet(makeResult(broken));
     expect(metrics[0]).toMatchObject({ name: "hashlog workloada opsPerSec", values: [3000, 4000] });
     expect(leftOut).toEqual([
-      "hashlog workloada, run 1: 3 operations failed",
-      "hashlog workloada, run 2: interrupted",
+      { kind: "lost", text: "hashlog workloada, run 1: 3 operations failed" },
+      { kind: "lost", text: "hashlog workloada, run 2: interrupted" },
     ]);
   });
 
@@ -408,7 +409,7 @@ test("JUnit and annotations name what was not checked", () => {
     return { ...sets[0]!, metrics: sets.flatMap(({ metrics }) => metrics) };
   };
   const base = join(..."abcdef", "gone");
-  const head = { ...join(..."abcdef"), leftOut: ["lsm a, run 11: it crashed"] };
+  const head = { ...join(..."abcdef"), leftOut: [createLostRun("lsm a, run 11: it crashed")] };
   const listSkipped = (...wanted: string[]) => {
     const junit = formatGateJunit(evaluate(base, head, ...wanted));
     return Array.from(junit.matchAll(/name="([^"]*)">\s*<skipped/g), ([, name]) => name);
