@@ -14,6 +14,7 @@ import {
 } from "../../../reports/external/labels.ts";
 import { listMissingRuns } from "../../../reports/external/missing-runs.ts";
 import type { ExternalRun } from "../../../reports/external/reader.ts";
+import { createLostRun } from "./excluded-runs.ts";
 import {
   createMetricLabels,
   FORMAT_SETTING,
@@ -62,7 +63,7 @@ export function toExternalRunSet(
     machine,
     configuration,
     ...(lacksTrailer && { lacksTrailer }),
-    leftOut: [...leftOut, ...listMissingRuns(output)],
+    leftOut: [...leftOut, ...listMissingRuns(output)].map(createLostRun),
     metrics,
     ...(format === "db_bench" && {
       assumptions: [...new Set(runs.flatMap((run) => describeUnknownThreads(run.conditions)))],
