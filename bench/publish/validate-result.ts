@@ -15,6 +15,7 @@ import { formatDigits } from "../../reports/format.ts";
 import type { Publisher } from "../../reports/model/published.ts";
 import type { Latency, Result, Row } from "../../reports/model/result.ts";
 import { getConditionsKey, listRowConditions } from "../../reports/stored/conditions.ts";
+import { isCheckoutWarning } from "../../reports/stored/rows.ts";
 import { sum } from "../agents/merge-generators.ts";
 import { computeSha256 } from "../system/package-info.ts";
 import { checkAgreement } from "./validate-agreement.ts";
@@ -276,7 +277,7 @@ export function findResultGaps(result: Result, publisher: Publisher | undefined)
       "a commit of the code that ran, which had uncommitted changes: commit them first",
     ],
   ];
-  const machineWarnings = environment.warnings.filter((text) => !text.includes("checkout"));
+  const machineWarnings = environment.warnings.filter((text) => !isCheckoutWarning(text));
   return [
     ...gaps.flatMap(([isMissing, text]) => (isMissing ? [text] : [])),
     ...machineWarnings.map(

@@ -18,6 +18,8 @@ import {
   getConditionsKey,
   getMachineKey,
   listRowConditions,
+  type NamedConditions,
+  nameRowConditions,
 } from "../stored/conditions.ts";
 import { getStore } from "../stored/rows.ts";
 import { createKeyLabeller, formatStoreKey, type KeyLabels } from "../stored/store-keys.ts";
@@ -46,6 +48,8 @@ export interface ComparisonSet {
   readonly benchmark: string;
   /** The durability, clients, records and load, as text. */
   readonly conditions: string;
+  /** The parts of `conditions`. */
+  readonly conditionList: readonly string[];
   /** Whether the load was an open loop. */
   readonly open: boolean;
   /** Key of the machine; sets with equal keys may be compared. */
@@ -205,22 +209,26 @@ function toSet(
     id: `set-${index + 1}`,
     title: [row.benchmark, ...labels].join(" · "),
     benchmark: row.benchmark,
-    conditions: formatConditions(conditions, groups),
+    ...formatConditions(nameRowConditions(row), groups),
     open: row.loop.kind === "open",
     machine: getMachineKey(environment),
     groups,
   };
 }
 
-/** Joins conditions for display, with the size that the values really had. */
-export function formatConditions(conditions: readonly string[], groups: readonly Group[]): string {
-  const size = formatValueSize(groups.flatMap(({ rows }) => rows));
-  const shown = conditions.map((text) => {
-    // A trace may write all its records itself.
-    if (text === "0 records" && groups[0]!.rows[0]!.benchmark === "trace") return `${text} loaded`;
-    return text.startsWith("values of ") ? size && `values of ${size}` : text;
-  });
-  return shown.filter(Boolean).join(" · ");
+/** Formats conditions for display, with the size that the values really had. */
+export function formatConditions(
+  named: NamedConditions,
+  groups: readonly Group[],
+): Pick<ComparisonSet, "conditions" | "conditionList"> {
+  const rows = groups.flatMap((group) => group.rows);
+  const size = formatValueSize(rows);
+  // A trace may write all its records itself.
+  const isUnloadedTrace = rows[0]!.records === 0 && rows[0]!.benchmark === "trace";
+  const records = isUnloadedTrace ? `${named.records} loaded` : named.records;
+  const shown = { ...named, records, values: size === undefined ? "" : `values of ${size}` };
+  const conditionList = Object.values(shown).flat().filter(Boolean);
+  return { conditions: conditionList.join(" · "), conditionList };
 }
 
 /**
@@ -281,6 +289,8 @@ export interface Subject {
   /** The parts with which `name` begins, if it is the short name of a cluster. */
   readonly parts?: readonly string[];
   readonly resultIndex: number;
+  /** Whether its result is from `choose` or `start`. */
+  readonly hasChoices?: true;
   /** Index of its colour in the palette. */
   readonly slot: number;
   readonly rows: ReadonlySet<Row>;
@@ -310,9 +320,10 @@ export function listReportSubjects(
       const store = formatStoreKey(row, getLabels(row));
       stores.set(store, (stores.get(store) ?? new Set<Row>()).add(row));
     }
+    const origin = { resultIndex, ...(result.choices && { hasChoices: true as const }) };
     return [...stores].map(([store, rows]) => {
       const [row] = rows as unknown as [Row];
-      return { store, labels: getLabels(row), rows, engine: row.engine, resultIndex };
+      return { store, labels: getLabels(row), rows, engine: row.engine, ...origin };
     });
   });
   const slots = assignSlots(found.map((subject) => subject.engine));

@@ -9,10 +9,10 @@
 import { formatBytes } from "../format.ts";
 import type { Row } from "../model/result.ts";
 import {
-  formatRowTarget,
   getConditionsKey,
   getKnownCacheBytes,
-  listRowConditions,
+  type NamedConditions,
+  nameRowConditions,
 } from "../stored/conditions.ts";
 import { type ComparisonSet, formatConditions, type Group } from "./groups.ts";
 
@@ -63,7 +63,8 @@ function mergeByWorkload(sets: readonly ComparisonSet[]): ComparisonSet[] {
     byWorkload.set(key, [...(byWorkload.get(key) ?? []), set]);
   }
   const workloads = [...byWorkload.values()];
-  const conditions = workloads.map(([set]) => listWorkloadConditions(set!.groups[0]!.rows[0]!));
+  const named = workloads.map(([set]) => nameWorkloadConditions(set!.groups[0]!.rows[0]!));
+  const conditions = named.map((each) => Object.values(each).flat());
   return workloads.map((sameWorkload, i) => {
     const ownConditions = conditions[i]!;
     const distinguishing = ownConditions.filter((text, index) =>
@@ -75,17 +76,15 @@ function mergeByWorkload(sets: readonly ComparisonSet[]): ComparisonSet[] {
     return {
       ...first,
       title,
-      conditions: formatConditions(ownConditions, groups),
+      ...formatConditions(named[i]!, groups),
       groups: disambiguateNames(groups),
     };
   });
 }
 
-/** Returns a row's conditions except the target. Each condition has the same index for all rows. */
-function listWorkloadConditions(row: Row): string[] {
-  const placeholderTarget = "store";
-  const all = listRowConditions({ ...row, target: placeholderTarget });
-  return all.filter((text) => text !== formatRowTarget(placeholderTarget));
+/** Returns a row's conditions except the target and the cache, which belong to its store. */
+function nameWorkloadConditions(row: Row): NamedConditions {
+  return { ...nameRowConditions(row), target: "", cache: "" };
 }
 
 /** Adds the cache size to the name of a store that was measured with several cache sizes. */

@@ -12,7 +12,7 @@
 import { formatBytes, formatDuration } from "../format.ts";
 import type { Row } from "../model/result.ts";
 import { getKnownCacheBytes } from "../stored/conditions.ts";
-import { getEngineLabel } from "../stored/rows.ts";
+import { findPlainBenchmark, getEngineLabel } from "../stored/rows.ts";
 import { findBinding, markBinding, removeBindingMarks } from "./bindings.ts";
 import { computeSpread, measuresHarness, type Subject } from "./groups.ts";
 import { getRowRate, getTotalLatencies, isAllFailed, isShort } from "./latencies.ts";
@@ -20,6 +20,7 @@ import { P99 } from "./metrics.ts";
 import { findGroupProblem } from "./problems.ts";
 
 const VALUES_MIN = 3;
+const DEFAULT = "default";
 
 /** These settings are not swept: reports show them as quorums, with the model's predictions. */
 const QUORUM_SETTINGS: readonly string[] = ["r", "w"];
@@ -38,6 +39,8 @@ interface SweptRow {
   /** The store that the row measured: an engine with its settings, within one result. */
   readonly subject: Subject;
   readonly settings: Settings;
+  /** The name of the benchmark, without the factors that `choose` and `start` put into it. */
+  readonly benchmark: string;
 }
 
 export interface SweepPoint {
@@ -52,6 +55,12 @@ export interface SweepPoint {
 
 export interface SweepLine {
   readonly label: string;
+  /** The engine with which `label` begins; absent for values that a model has computed. */
+  readonly engine?: string;
+  /** The settings in `label` that are not at their defaults, such as `tiered=true`. */
+  readonly changedSettings: readonly string[];
+  /** A remark with which `label` ends, including its leading space. */
+  readonly suffix?: string;
   /** The index of the line's colour in the palette. */
   readonly slot: number;
   /** In ascending order of x. */
@@ -77,42 +86,25 @@ export function findSweeps(subjects: readonly Subject[]): Sweep[] {
   const rows = stores.flatMap((subject) => {
     const hasFactors = [...subject.rows].some(({ factors }) => factors !== undefined);
     return [...subject.rows].map((row): SweptRow => {
-      if (hasFactorsInName(row))
-        return { row, subject, settings: { ...row.factors, ...getStandardSettings(row) } };
-      return { row, subject, settings: hasFactors ? { ...row.factors } : getStandardSettings(row) };
+      const plain = subject.hasChoices && findPlainBenchmark(row);
+      if (plain === undefined) {
+        const settings = hasFactors ? { ...row.factors } : getStandardSettings(row);
+        return { row, subject, settings, benchmark: row.benchmark };
+      }
+      // `start` runs several workloads for each combination, and `choose` a single unnamed one.
+      const settings = { ...row.factors, ...getStandardSettings(row) };
+      return { row, subject, settings, benchmark: plain || "all combinations" };
     });
   });
-  const comparable = Map.groupBy(rows, ({ row, subject }) => {
-    return JSON.stringify([subject.resultIndex, getBenchmarkName(row), row.target]);
+  const comparable = Map.groupBy(rows, ({ row, subject, benchmark }) => {
+    return JSON.stringify([subject.resultIndex, benchmark, row.target]);
   });
   const isOneResult = new Set(stores.map(({ resultIndex }) => resultIndex)).size < 2;
   return [...comparable.values()].flatMap((all) => {
-    const { row, subject } = all[0]!;
+    const { subject, benchmark } = all[0]!;
     const label = isOneResult ? "" : removeBindingMarks(subject.name).slice(subject.store.length);
-    return buildSweeps(all, `${getBenchmarkName(row)}${label}`);
+    return buildSweeps(all, `${benchmark}${label}`);
   });
-}
-
-/**
- * Returns whether the row's benchmark name includes its factors. Commands such as `choose` name
- * rows this way when they compare engines under several combinations of options.
- */
-function hasFactorsInName(row: Row): boolean {
-  const labels = listFactorLabels(row);
-  return labels.length > 0 && labels.every((text) => row.benchmark.includes(text));
-}
-
-function listFactorLabels({ factors = {} }: Row): string[] {
-  return Object.entries(factors).map(([name, value]) => `${name} ${value}`);
-}
-
-function getBenchmarkName(row: Row): string {
-  if (!hasFactorsInName(row)) return row.benchmark;
-  // Remove the factors from the name. This leaves the workload for `start`, which runs several per
-  // combination, and nothing for `choose`, which runs a single unnamed workload.
-  const labels = listFactorLabels(row);
-  const remaining = row.benchmark.split(", ").filter((part) => !labels.includes(part));
-  return remaining.join(", ") || "all combinations";
 }
 
 function getStandardSettings(row: Row): Settings {
@@ -190,7 +182,11 @@ function buildLines(rows: readonly SweptRow[], x: string, rest: readonly string[
     const name = markBinding(getEngineName(row), [...subject.rows].some(findBinding));
     // A row with `figures` was computed from a model, and so has no engine to name.
     const label = [...(row.figures ? [] : [name]), ...settingLabels].join(" ");
-    return { label, slot: subject.slot, points, ...(knee !== undefined && { knee }) };
+    const changedSettings = distinguishing
+      .filter((setting) => (settings[setting] ?? DEFAULT) !== DEFAULT)
+      .map((setting) => formatSetting(setting, settings[setting]));
+    const names = { label, ...(!row.figures && { engine: name }), changedSettings };
+    return { ...names, slot: subject.slot, points, ...(knee !== undefined && { knee }) };
   });
 }
 
@@ -238,7 +234,7 @@ function stripEnginePrefix(name: string): string {
 }
 
 function formatSetting(name: string, value: string | number | undefined): string {
-  const valueText = value === undefined ? "default" : formatSweepValue(name, value);
+  const valueText = value === undefined ? DEFAULT : formatSweepValue(name, value);
   return `${stripEnginePrefix(name)}=${valueText}`;
 }
 

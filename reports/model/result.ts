@@ -167,6 +167,8 @@ const rowSchema = z.object({
   via: z.enum(["driver", "rival"]).optional(),
   /** Name of the benchmark: fillrandom, readrandom, workloada, ..., or load. */
   benchmark: z.string(),
+  /** Present if `benchmark` includes the row's `factors`: the rest of that name, possibly "". */
+  plainBenchmark: z.string().optional(),
   /** 1-based number of the repeat. */
   run: z.int().positive(),
   /**

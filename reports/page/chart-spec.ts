@@ -23,6 +23,9 @@ export interface PageData {
 export interface ChartProblem {
   readonly kind: string;
   readonly reason: string;
+  /** As in `RowProblem`. */
+  readonly cause?: string;
+  readonly wrongWork?: string;
 }
 
 export interface ChartSeries {
@@ -225,7 +228,7 @@ export interface CompareChart {
   /** For each set, why its entries cannot be given a verdict; empty if they can. */
   readonly unranked: readonly string[];
   /** Benchmark and conditions of each set, as text. */
-  readonly conditions: readonly string[];
+  readonly conditions: readonly (readonly string[])[];
 }
 
 /** A quorum setting in the chart of latency against stale reads. */

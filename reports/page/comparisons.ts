@@ -202,7 +202,7 @@ export function createCompareChart(
     }
   });
   if (entries.length < 2) return undefined;
-  const second = names.findIndex((_, index) => index > 0 && !names[index]!.includes(", run "));
+  const second = entries.findIndex(({ isRun }, index) => index > 0 && !isRun);
   return {
     kind: "compare",
     id: `${idPrefix}-compare`,
@@ -211,7 +211,7 @@ export function createCompareChart(
     yLog: true,
     series,
     entries,
-    conditions: sets.map((set) => `${set.benchmark} · ${set.conditions}`),
+    conditions: sets.map((set) => [set.benchmark, ...set.conditionList]),
     unranked: verdicts.map(({ set, places }) => {
       if (hasStoredChoice(set)) return "see the answer for this workload";
       return places.length === 0 ? "not ranked" : "";

@@ -11,7 +11,7 @@ import {
 import type { Result, Row } from "../model/result.ts";
 import { describeQuorumWaits } from "../text/quorum-wait-text.ts";
 import { describeShortProfiles, describeSlowdowns } from "../text/slowdown-text.ts";
-import { CAUSE_NAMES, describeTail } from "../text/tail-text.ts";
+import { CAUSE_NAMES, describeTail, describeUnmeasuredCauses } from "../text/tail-text.ts";
 import type { Spike, SpikeSpec } from "./explanation-spec.ts";
 import {
   buildFlameSpec,
@@ -128,7 +128,8 @@ function renderEntry(
 ): Markup {
   const { operations, elapsedNs, profile, tail, quorumWaits = [], notes } = explanation;
   const size = `${formatCount(operations)} operations in ${formatNanoseconds(elapsedNs)}`;
-  const sentences = [...(tail ? describeTail(tail) : []), ...describeQuorumWaits(quorumWaits)];
+  const causes = tail ? [...describeTail(tail), ...describeUnmeasuredCauses(tail)] : [];
+  const sentences = [...causes, ...describeQuorumWaits(quorumWaits)];
   const renderList = (name: string, lines: readonly string[]) => {
     const items = lines.map((line) => html`<li>${line}</li>`);
     return items.length === 0 ? undefined : html`<ul class="${name}">${items}</ul>`;

@@ -83,7 +83,7 @@ function renderGrid(
   render: (group: Group) => PageCell,
 ): Markup {
   const mix = describeOperationMix({ groups: sets.flatMap(({ groups }) => groups) });
-  const [first = [], ...others] = sets.map(({ conditions }) => conditions.split(" · "));
+  const [first = [], ...others] = sets.map(({ conditionList }) => conditionList);
   const shared = first.filter((text) => others.every((other) => other.includes(text)));
   const rows = lines.map(({ label, conditions, cells }) => {
     const values = levels.map((level) => {

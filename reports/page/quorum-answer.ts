@@ -117,7 +117,7 @@ function renderAnswerBody(
   const required = isShared ? `Required: ${advice!.requirements.join("; ")}.` : undefined;
   const tradeoffs = quorumAdvice.length === 1 ? renderTradeoffs(candidates) : undefined;
   const stored = (answer?.about ?? []).filter((text) => {
-    return text !== required && notes.every((note) => !note.text.endsWith(text));
+    return text !== required && notes.every((note) => note.text !== text);
   });
   const isList = answer !== undefined && isAnswerList(answer);
   const lines = candidates.map(({ line }) => line);

@@ -128,7 +128,7 @@ function formatLegend(workloads: readonly SetVerdict[], cores: number): string {
   return [
     "Each cell shows the median over the runs, with the min–max range below it.",
     ...(workloads.length === 1
-      ? [`All stores ran with ${first.set.conditions.replaceAll(" · ", ", ")}.`]
+      ? [`All stores ran with ${first.set.conditionList.join(", ")}.`]
       : []),
     "The data loss column assumes that each server runs on its own machine.",
     ...(hasLocalNodes ? [sharedCoresNote] : []),

@@ -80,7 +80,7 @@ function describeDirection({ better }: Metric): string {
 function createLines(sweep: Sweep, metric: Metric, all: readonly Sweep[]): LineChart | undefined {
   if (summarizeForChart(listSweepRows([sweep]), metric) === undefined) return undefined;
   const { min, max } = summarizeForChart(listSweepRows(all), metric)!;
-  const labels = shortenLineLabels(sweep.lines.map(({ label }) => label));
+  const labels = shortenLineLabels(sweep);
   const lines = sweep.lines.map((line, i) => ({ ...line, label: labels[i]! }));
   const scope = all.length > 1 ? `${labelWorkload(sweep.title)}: ` : "";
   const direction = describeDirection(metric);
@@ -93,11 +93,15 @@ function createLines(sweep: Sweep, metric: Metric, all: readonly Sweep[]): LineC
 }
 
 /** Omits the settings that a line leaves at their defaults, and an engine that all lines share. */
-function shortenLineLabels(labels: readonly string[]): string[] {
-  const short = labels.map((label) => label.replaceAll(/ \w+=default\b(?![\w.-])/g, ""));
-  const engines = new Set(short.map((label) => /^(\S+) \w+=/.exec(label)?.[1]));
-  const isShared = short.length > 1 && engines.size === 1 && !engines.has(undefined);
-  return isShared ? short.map((label) => label.slice(label.indexOf(" ") + 1)) : short;
+function shortenLineLabels({ lines }: Sweep): string[] {
+  const omitsEngine = lines.every(({ engine, changedSettings }) => {
+    return lines.length > 1 && engine === lines[0]!.engine && changedSettings.length > 0;
+  });
+  return lines.map(({ label, engine, changedSettings, suffix = "" }) => {
+    const names = omitsEngine || engine === undefined ? [] : [engine];
+    const parts = [...names, ...changedSettings];
+    return parts.length === 0 ? label : parts.join(" ") + suffix;
+  });
 }
 
 /** Writes `largeValueBytes=1073741824` with its unit. */

@@ -72,7 +72,7 @@ function renderWorkloadNote(verdicts: readonly StatedVerdict[]): Markup | undefi
   if (new Set(sets.map(({ benchmark }) => benchmark)).size !== 1) return undefined;
   // The measured mix varies a little between sets, so it is taken over all of them.
   const { description } = nameWorkload({ ...sets[0]!, groups: sets.flatMap((set) => set.groups) });
-  const lists = sets.map(({ conditions }) => [description, ...conditions.split(" · ")]);
+  const lists = sets.map(({ conditionList }) => [description, ...conditionList]);
   const shared = lists[0]!.filter((text) => text && lists.every((list) => list.includes(text)));
   return html`<p class="legend-text">Measured with ${shared.join(", ")}.</p>`;
 }

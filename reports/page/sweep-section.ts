@@ -88,8 +88,10 @@ export function createMetricSweepChart(
     setting,
     metrics: metrics.map(getChartLabel),
     initial,
-    lines: lines.map(({ points, ...line }) => ({
-      ...line,
+    lines: lines.map(({ points, label, slot, knee }) => ({
+      label,
+      slot,
+      ...(knee !== undefined && { knee }),
       points: points.map((point) => ({
         x: point.x,
         metrics: metrics.map((metric) => summarizeForChart(point.rows, metric)),

@@ -62,7 +62,8 @@ function buildSiteSets(result: Result) {
 function markExternalLines(sweep: Sweep): Sweep {
   const lines = sweep.lines.map((line) => {
     const rows = line.points.flatMap((point) => [...point.rows, ...point.failed]);
-    return { ...line, label: markExternal(line.label, rows) };
+    const suffix = markExternal("", rows);
+    return { ...line, label: line.label + suffix, suffix };
   });
   return { ...sweep, lines };
 }

@@ -231,7 +231,8 @@ export function buildRanking(result: Result, unmarked: ComparisonSet): QuestionR
     traffic: nameTraffic(set.benchmark, traffic),
     size: formatBytes(computeDataBytes(row, Number(config.dataBytes))),
     durability: row.durability,
-    conditions: set.conditions.replace(/^durability \w+ · /, ""),
+    // The first condition is the durability.
+    conditions: set.conditionList.slice(1).join(" · "),
     isLatency: set.open,
     metric: getMetricTitle(metric, groups),
     note: describeCostProfiles(rows) ?? warnOfUnequalThreads(rows)[0],

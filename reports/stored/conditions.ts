@@ -34,30 +34,37 @@ const TARGETS: Readonly<Record<string, string>> = {
  * same condition, and "" means that it is unset.
  */
 export function listRowConditions(row: Row, cacheBytes = getKnownCacheBytes(row)): string[] {
-  const { cluster } = row;
+  return Object.values(nameRowConditions(row, cacheBytes)).flat();
+}
+
+/** Returns the texts of `listRowConditions` by name, in the same order. */
+export function nameRowConditions(row: Row, cacheBytes = getKnownCacheBytes(row)) {
+  const { cluster, cores } = row;
   const settings = { ...row.conditions, ...omitListedFactors(row.split) };
   const others = Object.entries(settings).filter(([name]) => !ACCESS_TEXTS.has(name));
-  return [
-    `durability ${row.durability}`,
-    row.concurrency === 1 ? "1 client" : `${formatCount(row.concurrency)} clients`,
-    row.cores === undefined ? "" : `load from ${row.cores === 1 ? "1 core" : `${row.cores} cores`}`,
-    `${formatCount(row.records)} records`,
-    `values of ${formatBytes(row.valueBytes)}`,
-    cacheBytes === undefined ? "" : `cache ${formatBytes(cacheBytes)}`,
-    formatLoop(row.loop),
-    row.target === undefined ? "" : formatRowTarget(row.target),
-    cluster?.latency === undefined ? "" : `latencies of ${cluster.latency}`,
-    cluster?.wanMs === undefined ? "" : `${cluster.wanMs} ms between data centres`,
-    row.faults === undefined ? "" : row.faults.map(formatRowFault).join(", "),
-    formatSettings(row.properties),
-    row.cold ? "cold store" : "",
-    row.waitForCompactions ? "writes wait for compactions" : "",
-    row.memoryBytes === undefined ? "" : `memory ${formatBytes(row.memoryBytes)}`,
-    formatSettings(Object.fromEntries(others)),
-    ...listModelConditions(row),
-    ...listAccessConditions(row.conditions),
-  ];
+  return {
+    durability: `durability ${row.durability}`,
+    clients: row.concurrency === 1 ? "1 client" : `${formatCount(row.concurrency)} clients`,
+    cores: cores === undefined ? "" : `load from ${cores === 1 ? "1 core" : `${cores} cores`}`,
+    records: `${formatCount(row.records)} records`,
+    values: `values of ${formatBytes(row.valueBytes)}`,
+    cache: cacheBytes === undefined ? "" : `cache ${formatBytes(cacheBytes)}`,
+    loop: formatLoop(row.loop),
+    target: row.target === undefined ? "" : formatRowTarget(row.target),
+    latency: cluster?.latency === undefined ? "" : `latencies of ${cluster.latency}`,
+    wan: cluster?.wanMs === undefined ? "" : `${cluster.wanMs} ms between data centres`,
+    faults: row.faults === undefined ? "" : row.faults.map(formatRowFault).join(", "),
+    properties: formatSettings(row.properties),
+    cold: row.cold ? "cold store" : "",
+    waits: row.waitForCompactions ? "writes wait for compactions" : "",
+    memory: row.memoryBytes === undefined ? "" : `memory ${formatBytes(row.memoryBytes)}`,
+    settings: formatSettings(Object.fromEntries(others)),
+    model: listModelConditions(row),
+    access: listAccessConditions(row.conditions),
+  };
 }
+
+export type NamedConditions = ReturnType<typeof nameRowConditions>;
 
 type ConditionValue = NonNullable<Row["conditions"]>[string];
 

@@ -1,5 +1,5 @@
-// Reads the stores and the notes of a result. Earlier releases stored both only as texts, and this
-// is the only file that takes such texts apart.
+// Reads the stores and the notes of a result. Earlier releases stored both only as texts, and only
+// this folder takes such texts apart.
 
 import type { Result, Row } from "../model/result.ts";
 import { createNote, type Note, type NoteKind } from "../model/row-notes.ts";
@@ -16,6 +16,18 @@ export function getStore(row: StoreFields): Store {
 export function getEngineLabel(row: StoreFields): string {
   const { engine, label = engine } = getStore(row);
   return label;
+}
+
+/** Returns `plainBenchmark` for a row of `choose` or `start`, of any release. */
+export function findPlainBenchmark(row: Row): string | undefined {
+  const { plainBenchmark, benchmark, factors = {} } = row;
+  if (plainBenchmark !== undefined) return plainBenchmark;
+  const labels = Object.entries(factors).map(([name, value]) => `${name} ${value}`);
+  if (labels.length === 0 || labels.some((label) => !benchmark.includes(label))) return undefined;
+  return benchmark
+    .split(", ")
+    .filter((part) => !labels.includes(part))
+    .join(", ");
 }
 
 /** Returns every note of the row, in the order of its `notes`. */
@@ -68,6 +80,17 @@ function deriveNoteKind(text: string, engine: string): NoteKind {
   return FORMER_NOTES.find(([start]) => text.startsWith(start))?.[1] ?? "description";
 }
 
+/** The warning in the wording of each release. All other warnings are about the machine. */
+const CHECKOUT_WARNINGS: readonly string[] = [
+  "the checkout has uncommitted changes",
+  "the checkout differs from its commit",
+];
+
+/** Whether a warning of a result's environment only repeats its `gitDirty`. */
+export function isCheckoutWarning(text: string): boolean {
+  return CHECKOUT_WARNINGS.includes(text);
+}
+
 /** Returns the notes that a result stores outside its rows. */
 export function listStoredNotes({ environment, rows, typedNotes = [] }: Result): Note[] {
   const typed = [...typedNotes, ...listNotesOfKind(rows, "rival")];
@@ -75,7 +98,7 @@ export function listStoredNotes({ environment, rows, typedNotes = [] }: Result):
   const untyped = environment.warnings
     .filter((text) => typed.every((note) => note.text !== text))
     .map((text) => {
-      const isHarmless = isSimulated || text === "the checkout has uncommitted changes";
+      const isHarmless = isSimulated || isCheckoutWarning(text);
       return createNote(isHarmless ? "method" : "machine", text);
     });
   return [...typed, ...untyped];

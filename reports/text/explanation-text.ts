@@ -7,7 +7,7 @@ import { toSingleLine } from "./plain-text.ts";
 import { describeQuorumWaits } from "./quorum-wait-text.ts";
 import { describeShortProfiles, describeSlowdowns } from "./slowdown-text.ts";
 import { formatPlainTable, formatTable, type TextLine, withStyle } from "./table.ts";
-import { describeTail, formatShare } from "./tail-text.ts";
+import { describeTail, describeUnmeasuredCauses, formatShare } from "./tail-text.ts";
 
 const FUNCTIONS_SHOWN = 5;
 
@@ -60,11 +60,11 @@ function formatLayers(explanations: readonly Explanation[], width: number): Text
 }
 
 function formatDetails({ profile, tail, quorumWaits = [], notes }: Explanation): string[] {
-  // The notes name the causes that were not measured, each with its reason.
-  const causes = tail === undefined ? [] : describeTail(tail);
   return [
     ...(profile === undefined ? [] : formatFunctions(profile)),
-    ...causes.filter((sentence) => notes.length === 0 || !sentence.startsWith("Not measured")),
+    ...(tail === undefined ? [] : describeTail(tail)),
+    // The notes name the causes that were not measured, each with its reason.
+    ...(tail === undefined || notes.length > 0 ? [] : describeUnmeasuredCauses(tail)),
     ...(quorumWaits.length === 0 ? [] : describeQuorumWaits(quorumWaits)),
     ...notes,
   ];

@@ -72,12 +72,16 @@ function describeBackground({ kind, slowShare, runShare }: Tail["background"][nu
 }
 
 export function describeTail(tail: Tail): string[] {
-  const absent = CAUSES.filter((cause) => tail.causeNs[cause] === undefined);
-  const absentNames = formatNames(absent.map((cause) => CAUSE_NAMES[cause]));
   return [
     ...[tail, ...tail.higher].flatMap(describeLevel),
     ...describeSlowest(tail.timeline),
     ...tail.background.map(describeBackground),
-    ...(absent.length === 0 ? [] : [`Not measured: ${absentNames}.`]),
   ];
+}
+
+/** Returns a sentence with the causes that were not measured, if there are any. */
+export function describeUnmeasuredCauses(tail: Tail): string[] {
+  const absent = CAUSES.filter((cause) => tail.causeNs[cause] === undefined);
+  const absentNames = formatNames(absent.map((cause) => CAUSE_NAMES[cause]));
+  return absent.length === 0 ? [] : [`Not measured: ${absentNames}.`];
 }

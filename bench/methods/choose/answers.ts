@@ -117,8 +117,8 @@ export function describeResult(
     skipped: reasons.filter(({ engine }, i) => {
       return reasons.findIndex((each) => each.engine === engine) === i;
     }),
-    rows: named.flatMap(({ name, rows, asked }) => {
-      const own = factors.length === 0 ? {} : { factors: asked.factors };
+    rows: named.flatMap(({ name, plainName, rows, asked }) => {
+      const own = factors.length === 0 ? {} : { factors: asked.factors, plainBenchmark: plainName };
       return rows.map((row) => {
         // Check before renaming: only the original name implies that all reads should find a
         // record.
@@ -134,13 +134,15 @@ export function describeResult(
 /** Returns the report workloads of an answer: one normally, or one per stage with `--try`. */
 function listWorkloads({ asked, choice, rows, tuning }: AnsweredQuestion) {
   const name = formatQuestionName(asked);
-  if (tuning === undefined) return [{ name: name || asked.workload.name, asked, choice, rows }];
+  if (tuning === undefined)
+    return [{ name: name || asked.workload.name, plainName: "", asked, choice, rows }];
   const prefix = name && `${name}, `;
-  const tried = { name: `${prefix}profiles`, asked, choice, rows };
+  const tried = { name: `${prefix}profiles`, plainName: "profiles", asked, choice, rows };
   const { proof } = tuning;
   if (proof === undefined) return [tried];
   const proved = listResultRows(proof.records, [asked.workload.name]);
-  return [{ name: `${prefix}proof`, asked, choice: proof.choice, rows: proved }, tried];
+  const names = { name: `${prefix}proof`, plainName: "proof" };
+  return [{ ...names, asked, choice: proof.choice, rows: proved }, tried];
 }
 
 function describeTunings(answers: readonly AnsweredQuestion[]): ResultInputs["answer"] {

@@ -92,7 +92,8 @@ export async function compareEngines(
   const qualify = (subject: string) => (name === "" ? subject : `${subject}, ${name}`);
   return {
     rows: rows.map((row) => {
-      return name === "" ? row : { ...row, benchmark: qualify(row.benchmark), factors };
+      if (name === "") return row;
+      return { ...row, benchmark: qualify(row.benchmark), plainBenchmark: row.benchmark, factors };
     }),
     config: describeConfig(settings, rows),
     choices: Object.fromEntries(

@@ -27,9 +27,7 @@ export function buildComparisonRows(live: LiveChart): string[][] {
     return [[name, ...values.map((entryValues) => describeValues(entryValues, unit)), ...verdict]];
   });
   // Lists only the conditions that the other entry does not share.
-  const [firstConditions, secondConditions] = selected.map(({ set }) =>
-    spec.conditions[set]!.split(" · "),
-  );
+  const [firstConditions, secondConditions] = selected.map(({ set }) => spec.conditions[set]!);
   const differing = [
     firstConditions!.filter((condition) => !secondConditions!.includes(condition)).join(", "),
     secondConditions!.filter((condition) => !firstConditions!.includes(condition)).join(", "),

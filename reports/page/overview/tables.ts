@@ -203,13 +203,13 @@ export function renderLegend(boards: readonly Leaderboard[]): Markup | undefined
   const marks = used.map((name) => {
     return html`<b>${formatMark(name, boards.length > 1)}</b>: ${MARKS[name]}. `;
   });
-  const conditions = first.set?.conditions;
-  const hasSameConditions = boards.every(({ set }) => set?.conditions === conditions);
+  const conditions = first.set?.conditionList.join(", ");
+  const hasSameConditions = boards.every(({ set }) => set?.conditions === first.set?.conditions);
   const sentences = [
     boards.some(({ rankedBy }) => rankedBy === "p99") &&
       "At a fixed load, stores are ranked by p99, timed from each operation's intended start.",
     describeCompactions(boards),
-    conditions && hasSameConditions && `Measured with ${conditions.replaceAll(" · ", ", ")}.`,
+    conditions && hasSameConditions && `Measured with ${conditions}.`,
   ];
   const link = renderTermLink("The overview", "How to read this");
   return html`<p class="legend-text">${marks}${sentences.filter(Boolean).join(" ")} ${link}</p>`;

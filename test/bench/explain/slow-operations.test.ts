@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { type PauseListener, startPauseProbes } from "../../../bench/explain/pause-probes.ts";
 import { SlowOperations } from "../../../bench/explain/slow-operations.ts";
 import type { MeasuredStore } from "../../../bench/measure/store.ts";
-import { describeTail } from "../../../reports/text/tail-text.ts";
+import { describeTail, describeUnmeasuredCauses } from "../../../reports/text/tail-text.ts";
 import { OperationKind } from "../../../workloads/workload.ts";
 
 const MS = 1e6;
@@ -97,9 +97,9 @@ test.each([{ isElsewhere: true }, { name: "rocksdb" }, { durability: "sync" }])(
   "causes that cannot be observed are absent for %o",
   async (store) => {
     const { tail, notes } = await startRun({ ...store, stats: () => ({}) }, 100, false).slow.stop();
-    expect(describeTail(tail!).at(-1)).toBe(
+    expect(describeUnmeasuredCauses(tail!)).toEqual([
       "Not measured: waiting for a core, syncs and write stalls.",
-    );
+    ]);
     expect(notes.filter((note) => note.includes("not measured, because"))).toHaveLength(3);
   },
 );

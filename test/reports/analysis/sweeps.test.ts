@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { listReportSubjects } from "../../../reports/analysis/groups.ts";
 import { findSweeps } from "../../../reports/analysis/sweeps.ts";
-import type { Row } from "../../../reports/model/result.ts";
+import type { Result, Row } from "../../../reports/model/result.ts";
 import { makeResult, makeRow } from "../fixture.ts";
 
 /** The values that a run had for the settings that its experiment varies. */
@@ -12,16 +12,16 @@ function createRowWithFactors(factors: Factors, over: Partial<Row> = {}): Row {
   return makeRow({ engine, intervals: 2, over: { factors, ...over } });
 }
 
-function findRowSweeps(rows: readonly Row[]) {
-  return findSweeps(listReportSubjects([makeResult(rows)], [""]));
+function findRowSweeps(rows: readonly Row[], over: Partial<Result> = {}) {
+  return findSweeps(listReportSubjects([makeResult(rows, over)], [""]));
 }
 
 /**
  * Describes each sweep as its title, its setting and its lines. A line is its label followed by "x:
  * number of runs" for each point.
  */
-function describeSweeps(rows: readonly Row[]) {
-  return findRowSweeps(rows).map(({ title, setting, lines }) => {
+function describeSweeps(rows: readonly Row[], over: Partial<Result> = {}) {
+  return findRowSweeps(rows, over).map(({ title, setting, lines }) => {
     const points = lines.map((line) => {
       return [line.label, ...line.points.map(({ x, rows }) => `${x}: ${rows.length}`)].join(" ");
     });
@@ -102,7 +102,7 @@ test("rows of the `choose` command, named after their factors, form one sweep", 
       return makeRow({ engine, benchmark, intervals: 2, over: { factors, valueBytes } });
     });
   });
-  expect(describeSweeps(rows)).toEqual([
+  expect(describeSweeps(rows, { choices: {} })).toEqual([
     ["all combinations", "valueBytes", "lsm 64: 1 256: 1 1024: 1", "lmdb 64: 1 256: 1 1024: 1"],
   ]);
 });
@@ -114,7 +114,7 @@ test("rows of `npm start` form one sweep per workload", () => {
       return makeRow({ benchmark: `${workload}, clients ${clients}`, intervals: 2, over });
     });
   });
-  expect(describeSweeps(rows)).toEqual(
+  expect(describeSweeps(rows, { choices: {} })).toEqual(
     ["workloada", "workloadc"].map((name) => [name, "clients", "hashlog 1: 1 4: 1 16: 1"]),
   );
 });
@@ -141,4 +141,20 @@ test("the knee maximises throughput / latency, and requires a point beyond it", 
     findRowSweeps(rates.map(createRowAtRate))[0]!.lines[0]!.knee;
   expect(findKnee(100, 400, 500, 800)).toBe(1);
   expect(findKnee(100, 200, 300)).toBeUndefined();
+});
+
+test("a workload of an experiment may be named like one of its factors", () => {
+  const rows = [1, 10, 100].map((batch) =>
+    createRowWithFactors({ batch }, { benchmark: "batch 10" }),
+  );
+  expect(describeSweeps(rows)).toEqual([["batch 10", "batch", "lsm 1: 1 10: 1 100: 1"]]);
+});
+
+test("a factor of `choose` may contain the separator of the names", () => {
+  const rows = SIZES.map((valueBytes) => {
+    const factors = { value: `${valueBytes}`, workload: "a, b.ts" };
+    const benchmark = `value ${valueBytes}, workload a, b.ts`;
+    return createRowWithFactors(factors, { benchmark, plainBenchmark: "", valueBytes });
+  });
+  expect(describeSweeps(rows, { choices: {} })[0]![0]).toBe("all combinations");
 });

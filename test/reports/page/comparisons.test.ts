@@ -42,6 +42,11 @@ describe("the chart that compares any two stores or single runs", () => {
     ).toBeUndefined();
   });
 
+  test("a store whose name looks like that of a single run is selected all the same", () => {
+    const rows = [...makeRuns("lmdb", [10, 30]), ...makeRuns("lsm, run twice", [7])];
+    expect(buildCompareChart(rows)!.choices.map(({ initial }) => initial)).toEqual([0, 3]);
+  });
+
   const executable = findChromium();
   describe.skipIf(!executable)("in a browser (needs Chromium)", () => {
     const pages = setUpReportPages(executable);

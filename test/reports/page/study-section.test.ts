@@ -123,3 +123,26 @@ test.each([
 ])("the metric of `%s` is %s", (claim, name) => {
   expect(findClaimMetric(claim)?.name).toBe(name);
 });
+
+test.each([
+  [["lsm"], ["tiered=true", "tiered=false"]],
+  [["my store"], ["tiered=true", "tiered=false"]],
+  [
+    ["a x=default", "a"],
+    ["a x=default tiered=true", "a x=default tiered=false", "a tiered=true", "a tiered=false"],
+  ],
+])("the lines of %j omit only an engine that all share", (engines, labels) => {
+  const rows = engines.flatMap((engine) => {
+    return ["true", "false"].flatMap((tiered) => {
+      return makeSweep({ [engine]: [3000, 2000, 1000] }).map((row) => {
+        return {
+          ...row,
+          engine: `${engine} tiered=${tiered}`,
+          factors: { ...row.factors, tiered },
+        };
+      });
+    });
+  });
+  const [chart] = readFirstScreen(rows).charts as LineChart[];
+  expect(chart!.series.map(({ label }) => label)).toEqual(labels);
+});
