@@ -1,8 +1,13 @@
 // The runs that a gate excludes as unusable, and why.
 
-import { type Metric, OPS_PER_SEC } from "../../../reports/analysis/metrics.ts";
+import {
+  type Metric,
+  OPS_PER_SEC,
+  SETTLED_OPS_PER_SEC,
+} from "../../../reports/analysis/metrics.ts";
 import { findRowProblems, type RowProblem } from "../../../reports/analysis/validity.ts";
 import type { Result, Row } from "../../../reports/model/result.ts";
+import { formatUnreclaimed } from "../../../reports/text/unreclaimed-text.ts";
 import { labelProblems } from "../../../reports/text/wrong-work.ts";
 
 export interface ExcludedRun {
@@ -26,7 +31,10 @@ const TOLERATED: readonly RowProblem["kind"][] = [
 ];
 
 export function findExclusion(row: Row, metric: Metric): RowProblem | undefined {
-  return findRowProblems(row, metric).find(({ kind }) => !TOLERATED.includes(kind));
+  const problem = findRowProblems(row, metric).find(({ kind }) => !TOLERATED.includes(kind));
+  if (problem || !row.unreclaimed || metric.name !== SETTLED_OPS_PER_SEC.name) return problem;
+  // A ranking can say this beside the rate, but the verdict of a gate is all that CI sees.
+  return { kind: "compactions behind", reason: formatUnreclaimed(row.unreclaimed) };
 }
 
 export function listExcludedRuns({ rows, partial }: Result): ExcludedRun[] {

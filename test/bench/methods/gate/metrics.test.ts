@@ -165,8 +165,11 @@ describe("a benchmark that writes", () => {
     expect((await runGateAb((side) => (side === "base" ? EAGER : version))).verdict).toBe(verdict);
   });
 
-  test("unfinished compactions are not an improvement, nor by themselves a regression", () => {
-    const neverCompacting: Version = { nowMs: 0.1, over: () => ({ compactionLeftBytes: 1e9 }) };
+  test.each([
+    { compactionLeftBytes: 1e9 },
+    { unreclaimed: { allocatedBytes: 7e8, liveBytes: 1e8 } },
+  ])("unfinished compactions are no improvement, nor by themselves a regression: %j", (left) => {
+    const neverCompacting: Version = { nowMs: 0.1, over: () => left };
     expect(runGate(base, generateRunSet(2, neverCompacting)).verdict).toBe("insufficient");
     expect(
       runGate(generateRunSet(1, neverCompacting), generateRunSet(2, neverCompacting)).verdict,
