@@ -1,13 +1,15 @@
-// Reads the output of cassandra-stress. The sources are StressAction.java and StressMetrics.java
-// in tools/stress of https://github.com/apache/cassandra.
+// Reads the output of cassandra-stress, and of its rewrite cql-stress. The sources are
+// StressAction.java and StressMetrics.java in tools/stress of https://github.com/apache/cassandra,
+// and stats.rs of https://github.com/scylladb/cql-stress.
 //
 //  1. `Running WRITE with 8 threads` starts a step, and a summary ends it. Without a fixed number
 //     of threads, one process has many steps. Each is a benchmark of its own: `WRITE/threads=8`.
 //  2. A line of the summary has the total, and in brackets the value of each operation. If there
 //     are several operations, each is a benchmark too: `READ+WRITE/threads=8 READ`.
-//  3. A process ends with END, or where one of its steps returns.
+//  3. A process ends with END, before new settings, or where one of its steps returns.
+//  4. cql-stress announces no step and prints no END, so its settings name the step.
 
-import { describeMix } from "./conditions.ts";
+import { describeAmount, describeMix } from "./conditions.ts";
 import {
   createLineError,
   type ExternalResults,
@@ -15,18 +17,20 @@ import {
   type Reader,
   replaceNoBreakSpaces,
 } from "./reader.ts";
+import { readStressSettings } from "./stress-settings.ts";
 
 const STEP = /^Running (.+) with (\d+) threads\b(?: +for)?(.*)$/;
-const SUMMARY = /^(op rate|latency [\w. ]*?|total partitions|total errors) *:(.*)$/i;
+const SUMMARY =
+  /^((?:op|row) rate|latency [\w. ]*?|total (?:partitions|operations|errors)) *:(.*)$/i;
 /** Early versions print no units. */
-const VALUE = /^(\d(?:[\d.,'’ ]*\d)?)(?: (?:op\/s|ms))?$/;
+const VALUE = /^(\d(?:[\d.,'’ ]*\d)?)(?: (?:op\/s|row\/s|ms))?$/;
 const FAILURE = /^FAILURE$|Failed to execute (?:warmup|stress action)/;
-/** The lines of the settings that change the work, and their keys as conditions. */
-const SETTING = /^(Consistency Level|OpsPer Sec): (\S+)$/;
-const SETTING_KEYS: Readonly<Record<string, string>> = {
-  "Consistency Level": "consistency level",
-  "OpsPer Sec": "rate limit",
-};
+const BANNER = /^\*+ Stress Settings \*+$/;
+/** Baselines and histories store these settings under shorter keys. */
+const STORED_KEYS: readonly (readonly [printed: RegExp, key: string])[] = [
+  [/^(?:command )?consistency level$/, "consistency level"],
+  [/^(?:rate )?opsper sec$/, "rate limit"],
+];
 const LATENCY_METRICS = {
   "latency mean": "mean",
   "latency median": "p50",
@@ -41,6 +45,7 @@ const FAILED_FRACTION_MAX = 0.01;
 export const CASSANDRA_STRESS: Reader = {
   title: "cassandra-stress",
   recognizes: (text) => /^[ \t]*(?:[Oo]p rate +: |type,? +total ops, +op\/s,)/m.test(text),
+  ownLines: /^\s*op rate\s*:/i,
   read: (text, source) => readStress(replaceNoBreakSpaces(text), source),
 };
 
@@ -52,11 +57,12 @@ interface Measurement {
 interface Step {
   /** The index of its first line. */
   readonly index: number;
-  /** The number of lines with END before it. */
+  /** The number of ends and starts of a process before it. */
   readonly endCount: number;
   /** Absent if only the summary was saved. */
   readonly start?: { readonly operations: readonly string[]; readonly threads: string };
   readonly conditions: readonly string[];
+  readonly labels: ReadonlyMap<string, string>;
   /** The lines of the summary, by their label in lower case. */
   readonly summary: Map<string, Measurement>;
 }
@@ -64,7 +70,7 @@ interface Step {
 type Refuse = (index: number, problem: string) => never;
 
 function readStress(text: string, source: string): ExternalResults {
-  const lines = text.split("\n").map((line) => line.trim());
+  const lines = text.split("\n");
   const refuse: Refuse = (index, problem) => {
     throw createLineError(source, index, lines[index]!, problem);
   };
@@ -93,34 +99,69 @@ function readStress(text: string, source: string): ExternalResults {
 
 function splitSteps(lines: readonly string[], refuse: Refuse): Step[] {
   const steps: Step[] = [];
-  const settings = new Map<string, string>();
+  let labels: ReadonlyMap<string, string> = new Map();
   let endCount = 0;
-  for (const [index, line] of lines.entries()) {
+  /** The index from which settings may stand: after the latest summary, END or banner. */
+  let settingsAt = 0;
+  let bannerAt: number | undefined;
+  const startStep = (index: number, announced?: Step["start"], conditions: string[] = []) => {
+    const printed = readLabels(lines.slice(settingsAt, index));
+    if (printed.size > 0) labels = printed;
+    const start = announced ?? findStart(labels);
+    steps.push({
+      index,
+      endCount,
+      ...(start && { start }),
+      conditions,
+      labels,
+      summary: new Map(),
+    });
+    bannerAt = undefined;
+  };
+  for (const [index, line] of lines.map((text) => text.trim()).entries()) {
     if (FAILURE.test(line)) refuse(index, "cassandra-stress failed; fix it, or remove this run");
-    if (line === "END") {
+    if (line === "END" || BANNER.test(line)) {
+      if (bannerAt !== undefined) refuse(bannerAt, "these settings have no results");
+      if (line !== "END") bannerAt = index;
       endCount++;
-      settings.clear();
+      labels = new Map();
+      settingsAt = index;
     }
-    const [, setting, value] = SETTING.exec(line) ?? [];
-    if (setting !== undefined) settings.set(setting, `${SETTING_KEYS[setting]}: ${value}`);
     const [, list, threads = "", length = ""] = STEP.exec(line) ?? [];
     if (list !== undefined) {
       const start = { operations: list.replace(/^\[|\]$/g, "").split(", "), threads };
-      const conditions = [...(length ? [`length: ${length.trim()}`] : []), ...settings.values()];
-      steps.push({ index, endCount, start, conditions, summary: new Map() });
+      startStep(index, start, length ? [`length: ${length.trim()}`] : []);
     }
     const [, printed, rest = ""] = SUMMARY.exec(line) ?? [];
     if (printed === undefined) continue;
     const label = printed.toLowerCase();
-    if (steps.at(-1)?.summary.has(label) ?? true) {
-      steps.push({ index, endCount, conditions: [...settings.values()], summary: new Map() });
-    }
+    if (steps.at(-1)?.summary.has(label) ?? true) startStep(index);
+    settingsAt = index + 1;
     const measurement = parseMeasurement(rest, label.startsWith("latency"));
     steps
       .at(-1)!
       .summary.set(label, measurement ?? refuse(index, "the line is damaged or cut off"));
   }
+  if (bannerAt !== undefined) refuse(bannerAt, "these settings have no results");
   return steps;
+}
+
+/** The lines of a summary are no settings, even if the whole output is indented. */
+function readLabels(lines: readonly string[]): Map<string, string> {
+  const settings = readStressSettings(
+    lines.filter((line) => !/^\s*(?:Results:|(?:total|avg|stddev) (?:gc|operation) )/i.test(line)),
+  );
+  return new Map(
+    [...settings].map(([key, value]) => {
+      return [STORED_KEYS.find(([printed]) => printed.test(key))?.[1] ?? key, value];
+    }),
+  );
+}
+
+function findStart(labels: ReadonlyMap<string, string>): Step["start"] {
+  const type = labels.get("command type");
+  const threads = labels.get("rate thread count");
+  return type && threads ? { operations: [type.toUpperCase()], threads } : undefined;
 }
 
 /** Parses `1,500 op/s [READ: 500 op/s, WRITE: 1,000 op/s]`. Returns undefined if it is damaged. */
@@ -162,17 +203,42 @@ function listRuns(step: Step, name: string, process: number): ExternalRun[] {
   // overstate how exactly the mix is known. Those of one second do not.
   const rates = [...rate.byOperation].map(([key, value]) => [key, Math.round(value)] as const);
   const conditions = [...step.conditions, ...(isMixed ? describeMix(new Map(rates)) : [])];
-  const hasFailed = errors > FAILED_FRACTION_MAX * (summary.get("total partitions")?.total ?? 0);
+  const done = summary.get("total operations") ?? summary.get("total partitions");
+  const hasFailed = errors > FAILED_FRACTION_MAX * (done?.total ?? 0);
   const failures = `${errors} ${errors === 1 ? "operation" : "operations"} failed`;
   const problem = hasFailed ? failures : rate.total === 0 ? "no operation finished" : undefined;
-  const common = { process, conditions, ...(problem !== undefined && { problem }) };
+  const common = {
+    process,
+    labels: step.labels,
+    labelSource: "settings" as const,
+    ...(problem !== undefined && { problem }),
+  };
+  const rows = summary.get("row rate");
   const latencies = readLatencies(summary, ({ total }) => total);
   const parts = (isMixed ? rates : []).flatMap(([operation, count]) => {
     const values = readLatencies(summary, ({ byOperation }) => byOperation.get(operation));
     if (count === 0 || Object.keys(values).length === 0) return [];
-    return { ...common, name: `${name} ${operation}`, values };
+    const work = describeRows((rows?.byOperation.get(operation) ?? Number.NaN) / count, conditions);
+    return { ...common, ...work, name: `${name} ${operation}`, values };
   });
-  return [{ ...common, name, values: { opsPerSec: rate.total, ...latencies, errors } }, ...parts];
+  // A query that finds nothing speeds up the whole mix, however rare it is.
+  const found = parts.flatMap(({ foundReads }) => foundReads ?? []);
+  const work = isMixed
+    ? { conditions, ...(found.length > 0 && { foundReads: Math.min(...found) }) }
+    : describeRows((rows?.total ?? Number.NaN) / rate.total, conditions);
+  const values = { opsPerSec: rate.total, ...latencies, errors };
+  return [{ ...common, ...work, name, values }, ...parts];
+}
+
+/** A query that returns fewer rows does less work, and is not faster. */
+function describeRows(
+  perOperation: number,
+  conditions: readonly string[],
+): Pick<ExternalRun, "conditions" | "foundReads"> {
+  return {
+    conditions: [...conditions, ...describeAmount("rows per operation", perOperation)],
+    ...(Number.isFinite(perOperation) && { foundReads: Math.min(1, perOperation) }),
+  };
 }
 
 function readLatencies(

@@ -5,16 +5,21 @@
 //
 //  1. An optional condition has a lower-case key and a colon: `threads: 4`. Earlier releases did
 //     not store these, and a tool does not always reveal them, so an absent one matches any value.
+//     So do the others, if one side has none of them: it was saved without the tool's header.
 //  2. A measured condition, which is a mix of operations or an estimate, varies between runs.
+
+import { isConcealedForm } from "./secrets.ts";
 
 /** The value of each key, in the order of the conditions. */
 type ParsedConditions = ReadonlyMap<string, string>;
 
 const OPTIONAL = /^\p{Ll}[^:=]*: /u;
 const MIX = /^((?:\S+ [\d.]+ %(?:, )?)+) of (\d+) operations$/;
-const ESTIMATE = /^(about )?(\d+)$/;
+const ESTIMATE = /^(about |roughly )?(\d+)$/;
 /** Estimates of one number differ by at most this fraction of the larger one. */
 const ESTIMATE_TOLERANCE = 0.2;
+/** The work of one operation follows the data, which differs between honest runs too. */
+const ROUGH_TOLERANCE = 0.5;
 /** Two samples of one mix exceed this many standard errors in under one of a million pairs. */
 const MIX_STANDARD_ERRORS = 5;
 /** Covers rounding, and threads that a time limit stops at different points. */
@@ -39,9 +44,10 @@ export function parseConditions(conditions: readonly string[]): ParsedConditions
 /** Lists the conditions of `own` that contradict `other`, or that `other` must have and lacks. */
 export function listConflicts(own: readonly string[], other: readonly string[]): string[] {
   const [ownValues, otherValues] = [parseConditions(own), parseConditions(other)];
+  const hasHeader = !other.every(isOptional);
   return own.filter((condition) => {
     const [key] = splitCondition(condition);
-    if (!otherValues.has(key)) return !OPTIONAL.test(condition);
+    if (!otherValues.has(key)) return hasHeader && !isOptional(condition);
     return !isSameValue(ownValues.get(key)!, otherValues.get(key)!);
   });
 }
@@ -51,14 +57,33 @@ export function areCompatible(first: readonly string[], second: readonly string[
 }
 
 export function isSameValue(first: string, second: string): boolean {
-  return first === second || isSameEstimate(first, second) || isSameMix(first, second);
+  if (first === second || isConcealedForm(first, second) || isConcealedForm(second, first)) {
+    return true;
+  }
+  return isSameEstimate(first, second) || isSameMix(first, second);
+}
+
+/** Whether a condition may differ between two runs that did the same work. */
+export function isMeasured(condition: string): boolean {
+  const [, value] = splitCondition(condition);
+  return isMix(value) || ESTIMATE.exec(value)?.[1] !== undefined;
+}
+
+export function isOptional(condition: string): boolean {
+  return OPTIONAL.test(condition);
+}
+
+/** Returns the condition for the amount that one operation handled, such as its rows. */
+export function describeAmount(key: string, amount: number): string[] {
+  return Number.isFinite(amount) ? [`${key}: roughly ${Math.max(1, Math.round(amount))}`] : [];
 }
 
 function isSameEstimate(...values: [string, string]): boolean {
   const [first, second] = values.map((value) => ESTIMATE.exec(value));
   if (!first || !second || (first[1] ?? second[1]) === undefined) return false;
   const [a, b] = [Number(first[2]), Number(second[2])];
-  return Math.abs(a - b) <= ESTIMATE_TOLERANCE * Math.max(a, b);
+  const tolerance = first[1] === "roughly " ? ROUGH_TOLERANCE : ESTIMATE_TOLERANCE;
+  return Math.abs(a - b) <= tolerance * Math.max(a, b);
 }
 
 /** Returns the condition for these counts by operation, or none if nothing was counted. */

@@ -7,6 +7,7 @@
 // 3. The JSON messages of cargo-criterion (src/message_formats/json.rs of that crate).
 
 import { BYTES_PER_SEC, nameCustomMetric, TIME } from "../analysis/external-metrics.ts";
+import { addCargoLabels } from "./cargo.ts";
 import {
   createLineError,
   type ExternalResults,
@@ -53,6 +54,7 @@ export const CRITERION: Reader = {
       marks.some((mark) => text.includes(mark)) || /^Benchmarking .*: Warming up for /m.test(text)
     );
   },
+  ownLines: /time:\s+\[|bench:\s+[\d,.]+\s\S+\/iter \(\+\/- /,
   read: (text, source) => new CriterionOutput(normalizeCharacters(text), source).read(),
 };
 
@@ -63,12 +65,19 @@ function normalizeCharacters(text: string): string {
     .replace(/\bthrpt:[ \t]+\[/g, THROUGHPUT_LABEL);
 }
 
+interface Message {
+  readonly id?: unknown;
+  readonly typical?: { readonly estimate?: unknown; readonly unit?: unknown } | null;
+  readonly throughput?: unknown;
+}
+
 interface Result {
   readonly name: string;
   readonly values: Record<string, number>;
   readonly index: number;
   /** The source file of the bench target, which cargo prints to standard error. */
   readonly target: string | undefined;
+  readonly labels: Map<string, string>;
 }
 
 class CriterionOutput {
@@ -77,8 +86,9 @@ class CriterionOutput {
   readonly #results: Result[] = [];
   #index = 0;
   #target: string | undefined;
+  #labels: ReadonlyMap<string, string> = new Map();
   /** The benchmark that was announced and has no result yet. */
-  #pending: { readonly name: string; readonly index: number } | undefined;
+  #pending: { readonly name: string; readonly index: number; warmup?: string } | undefined;
 
   constructor(text: string, source: string) {
     this.#lines = text.split("\n");
@@ -87,12 +97,13 @@ class CriterionOutput {
 
   read(): ExternalResults {
     // cargo-criterion prints the text report too, which must not count a second time.
-    const hasJson = this.#lines.some((line) => line.startsWith(JSON_MESSAGE));
+    const messages = this.#lines.filter((line) => line.startsWith(JSON_MESSAGE)).join("\n");
     for (const [index, line] of this.#lines.entries()) {
       this.#index = index;
       if (FAILURE.test(line)) this.#refuse("the benchmark failed");
+      this.#labels = addCargoLabels(this.#labels, line);
       if (line.startsWith(JSON_MESSAGE)) this.#readMessage(line);
-      else if (!hasJson) this.#readLine(line);
+      else if (messages === "" || isOtherBenchmark(line, messages)) this.#readLine(line);
     }
     // The report has no trailer, so an unfinished line is the only sign of truncation.
     if (this.#lines.at(-1) !== "") this.#refuse("the line is cut off, or lacks its line feed");
@@ -101,7 +112,7 @@ class CriterionOutput {
   }
 
   #readMessage(line: string): void {
-    let message: { id?: unknown; typical?: { estimate?: unknown; unit?: unknown } | null };
+    let message: Message;
     try {
       message = JSON.parse(line);
     } catch {
@@ -116,14 +127,17 @@ class CriterionOutput {
       this.#refuse("the message has no id or no typical estimate");
     }
     this.#addResult(message.id, estimate, unit);
+    for (const amount of Array.isArray(message.throughput) ? message.throughput : []) {
+      this.#results.at(-1)!.labels.set(`${amount?.unit} per iteration`, `${amount?.per_iteration}`);
+    }
   }
 
   #readLine(line: string): void {
     this.#target = /^ +Running (.+\.rs) \(/.exec(line)?.[1] ?? this.#target;
-    const warmingUp = /^Benchmarking (.+): Warming up for /.exec(line)?.[1];
+    const [, warmingUp, warmup = ""] = /^Benchmarking (.+): Warming up for (.*)/.exec(line) ?? [];
     if (warmingUp !== undefined) {
       this.#requireNoPending();
-      this.#pending = { name: warmingUp, index: this.#index };
+      this.#pending = { name: warmingUp, index: this.#index, warmup };
     } else if (line.includes(TIME_LABEL)) {
       this.#readTime(line);
     } else if (line.trimStart().startsWith(THROUGHPUT_LABEL)) {
@@ -199,7 +213,11 @@ class CriterionOutput {
     // Criterion calls a rise of any measurement a regression, so lower is better for cycles too.
     const metric = factor === undefined ? nameCustomMetric(unit, "lower") : TIME.name;
     const values = { [metric]: this.#requireValid(estimate * (factor ?? 1)) };
-    this.#results.push({ name, values, index: this.#index, target: this.#target });
+    const labels = new Map(this.#labels);
+    // Another line may follow the time without a line feed, as on a terminal.
+    const [warmup] = /^[\d.]+ [^\sA-Z]+/.exec(this.#pending?.warmup ?? "") ?? [];
+    if (warmup !== undefined) labels.set("warm-up", warmup);
+    this.#results.push({ name, values, index: this.#index, target: this.#target, labels });
     this.#pending = undefined;
   }
 
@@ -219,7 +237,7 @@ class CriterionOutput {
         repeated?.index,
       );
     const runs = this.#results.map((result) => {
-      const { name, values, target } = result;
+      const { name, values, target, labels } = result;
       if (current.has(name)) {
         if (current.size < first.size) refuse();
         current = new Set();
@@ -230,7 +248,8 @@ class CriterionOutput {
       if (process === 0) first.set(name, result);
       else if (!first.has(name) || first.get(name)?.target !== target) refuse();
       const filterName = findFilterName(name, current);
-      return { name, ...(filterName !== name && { filterName }), process, values };
+      const run = { name, ...(filterName !== name && { filterName }), process, values };
+      return labels.size === 0 ? run : { ...run, labels, labelSource: "settings" as const };
     });
     if (current.size < first.size) refuse();
     return runs;
@@ -249,6 +268,12 @@ class CriterionOutput {
   #refuse(problem: string, index = this.#index): never {
     throw createLineError(this.#source, index, this.#lines[index] ?? "", problem);
   }
+}
+
+/** Whether a line is a result of libtest, for which cargo-criterion has no message. */
+function isOtherBenchmark(line: string, messages: string): boolean {
+  const name = /^test (.+) \.\.\. bench: /.exec(line)?.[1]?.trimEnd();
+  return name !== undefined && !messages.includes(JSON.stringify(name));
 }
 
 /**

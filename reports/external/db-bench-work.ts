@@ -2,7 +2,7 @@
 // tools/db_bench_tool.cc in facebook/rocksdb, as version 7.8 prints them. They count the operations
 // of one thread, whereas the totals before them count those of all threads.
 
-import { describeMix, parseConditions } from "./conditions.ts";
+import { describeAmount, describeMix, parseConditions } from "./conditions.ts";
 import type { NativeHistogram, ResultLine } from "./db-bench-lines.ts";
 import type { ExternalRun } from "./reader.ts";
 
@@ -36,6 +36,15 @@ export function readWork(line: ResultLine, entries: number): Work {
     threads: Number.isInteger(ratio) && isPlausible ? ratio : undefined,
     ...(hits !== undefined && reads > 0 && { foundReads: hits / reads }),
   };
+}
+
+/** Below this rate, the one decimal of the MB/s is too coarse. */
+const SCAN_BYTES_PER_SEC_MIN = 2 ** 19;
+
+/** db_bench does not print `--seek_nexts`, but its MB/s count the records that a seek visits. */
+export function describeScanLength({ name, bytesPerSec = 0, opsPerSec = 0 }: ResultLine): string[] {
+  if (!name.startsWith("seekrandom") || bytesPerSec < SCAN_BYTES_PER_SEC_MIN) return [];
+  return describeAmount("bytes per seek", bytesPerSec / opsPerSec);
 }
 
 function findHits(message: string, counts: ReadonlyMap<string, number>) {

@@ -17,7 +17,12 @@ import {
   type ResultLine,
   readHistogramLine,
 } from "./db-bench-lines.ts";
-import { describeThreads, inferLevelDbThreads, readWork } from "./db-bench-work.ts";
+import {
+  describeScanLength,
+  describeThreads,
+  inferLevelDbThreads,
+  readWork,
+} from "./db-bench-work.ts";
 import {
   createLineError,
   type ExternalResults,
@@ -26,12 +31,10 @@ import {
   replaceNoBreakSpaces,
 } from "./reader.ts";
 
-const CONDITIONS: ReadonlySet<string> = new Set(["Keys", "Values", "Entries", "Compression"]);
-/** These are optional conditions (conditions.ts), because earlier releases did not store them. */
-const FURTHER_CONDITIONS: ReadonlySet<string> = new Set([
-  ...["Prefix", "Keys per prefix", "Write rate", "Read rate", "Compression sampling rate"],
-  ...["Memtablerep", "Perf Level", "Threads"],
-]);
+/** Baselines and histories store these lines of the header as they are, and require them. */
+const STORED_SETTINGS: ReadonlySet<string> = new Set(["Keys", "Values", "Entries", "Compression"]);
+/** The version under test, the machine, and sizes that follow from the other lines. */
+const NOT_WORK = /^(?:RocksDB|LevelDB|CPU|RawSize|FileSize)$/;
 /** The operations that name a histogram (`OperationTypeString`). */
 const OPERATION = / (?:read|write|delete|seek|merge|update|compress|uncompress|crc|hash|op)$/;
 const ANNOUNCEMENT = /^(Warming up benchmark by running|Running benchmark for) (\d+) times/;
@@ -44,6 +47,8 @@ const COARSE_RATE = 1000;
 export const DB_BENCH: Reader = {
   title: "db_bench",
   recognizes: (text) => /^(?:\w+ +: +[\d.]+ micros\/op|Keys: +\d+ bytes each)/m.test(text),
+  // The summaries of repeats and the reports of intervals show the same runs.
+  ownLines: / micros\/op|^\w+ +\[(?:AVG|MEDIAN) | ops\/second|^(?:Write|Read) rate: /,
   read: (text, source) => new DbBenchReader(replaceNoBreakSpaces(text), source).read(),
 };
 
@@ -67,6 +72,9 @@ class DbBenchReader {
   readonly #occurrences = new Map<string, number>();
   #process = 0;
   #conditions: string[] = [];
+  #labels = new Map<string, string>();
+  /** The labels of a header that has begun, and that no result has ended. */
+  #header: Map<string, string> | undefined;
   #entries = Number.NaN;
   readonly #threadsByProcess: number[] = [];
   #cpu: string | undefined;
@@ -120,28 +128,46 @@ class DbBenchReader {
     } else if (text.startsWith("DB path:")) {
       if (this.#occurrences.size > 0) this.#checkComplete();
       this.#announcedAt = index;
+      this.#header = undefined;
     } else if (!this.#readHistogram(text, index)) this.#readHeader(text, index);
   }
 
   #readHeader(text: string, index: number): void {
     const setting = parseSetting(text);
     if (setting?.name === "CPU") this.#cpu = setting.value;
+    if (/^(?:RocksDB|LevelDB): +version /.test(text)) this.#header = new Map();
+    // The rule ends the warnings, which show a debug build or a missing compression library.
+    if (/^-{48}$/.test(text) && !this.#header?.has("warnings")) {
+      this.#header?.set("warnings", "none");
+    }
     if (setting?.name === "Keys" && setting.value.includes("bytes each")) {
       this.#checkComplete();
       if (this.#occurrences.size > 0) this.#process++;
       this.#occurrences.clear();
       this.#conditions = [];
+      this.#header ??= new Map();
+      this.#labels = this.#header;
       this.#announcedAt = index;
     }
-    if (setting === undefined || this.#occurrences.size > 0) return;
-    const { name, value } = setting;
-    if (name === "Entries") this.#entries = Number(value);
-    if (CONDITIONS.has(name)) this.#conditions.push(`${name}: ${value}`);
-    if (FURTHER_CONDITIONS.has(name)) this.#conditions.push(`${name.toLowerCase()}: ${value}`);
+    if (setting !== undefined) this.#readSetting(setting.name, setting.value);
+  }
+
+  #readSetting(name: string, value: string): void {
+    if (STORED_SETTINGS.has(name) || name === "Threads") {
+      if (this.#occurrences.size > 0) return;
+      if (name === "Entries") this.#entries = Number(value);
+      this.#conditions.push(`${name === "Threads" ? "threads" : name}: ${value}`);
+    } else if (name === "WARNING") {
+      const earlier = this.#header?.get("warnings") ?? "none";
+      this.#header?.set("warnings", earlier === "none" ? value : `${earlier}; ${value}`);
+    } else if (!NOT_WORK.test(name)) {
+      this.#header?.set(name.toLowerCase(), value);
+    }
   }
 
   #readResult(text: string, index: number): void {
     this.#checkHistogram();
+    this.#header = undefined;
     const line = parseResultLine(text);
     // The count of found records comes last, in parentheses.
     const isCut = index === this.#lines.length - 1 && !text.trimEnd().endsWith(")");
@@ -166,7 +192,9 @@ class DbBenchReader {
       name: occurrence > 1 ? `${line.name} #${occurrence}` : line.name,
       ...(occurrence > 1 ? { filterName: line.name } : {}),
       process: this.#process,
-      conditions: [...this.#conditions, ...mix],
+      conditions: [...this.#conditions, ...mix, ...describeScanLength(line)],
+      labels: this.#labels,
+      labelSource: "settings" as const,
       ...found,
     };
     this.#measurements.push({ run, line, threads, histograms: [], isWarmup });

@@ -15,6 +15,7 @@ import {
   TIME,
 } from "../analysis/external-metrics.ts";
 import { applySettings, findSettings } from "./labels.ts";
+import { screenRuns } from "./non-conditions.ts";
 import {
   createLineError,
   type ExternalResults,
@@ -57,12 +58,15 @@ const CONFIGURATION = /^(goos|goarch|pkg|cpu):(?:\s|$)/;
 /** The proposal allows no capitals in a key, but programs also print `valueSize: 10`. */
 const LABEL = /^(\p{Ll}[^\s:=]*):(?:[ \t](.*))?$/u;
 const JSON_EVENT = /^\{(?:"Time":"[^"\n]*",)?"Action":"/m;
+/** A benchmark that shows its progress prints no line feed before its name. */
+const PROGRESS = /^\.+ *(?=Benchmark)/;
 const SIGNATURE =
-  /^goarch: |^(?:FAIL|ok {2})\t|^Benchmark(?!\p{Ll})\S*(?: *\t|[ \t]+\d+[ \t]+\d)/mu;
+  /^goarch: |^(?:FAIL|ok {2})\t|^\.*Benchmark(?!\p{Ll})\S*(?: *\t|[ \t]+\d+[ \t]+\d)/mu;
 
 export const GO: Reader = {
   title: "Go",
   recognizes: (text) => SIGNATURE.test(text) || JSON_EVENT.test(text),
+  ownLines: /^(?:\.+ *)?Benchmark(?!\p{Ll})\S*\s+\d+\s|^(?! {4}(?! *\d+\t)).*\d\t *[\d.]+ \S/u,
   read: (text, source) => new GoOutput(replaceNoBreakSpaces(text), source).read(),
 };
 
@@ -101,7 +105,7 @@ class GoOutput {
   #previousName: string | undefined;
 
   constructor(text: string, source: string) {
-    this.#lines = text.split("\n");
+    this.#lines = text.split("\n").map((line) => line.replace(PROGRESS, ""));
     this.#source = source;
     this.#hasTrailer = this.#lines.some((line) => TRAILER.test(line));
   }
@@ -143,7 +147,8 @@ class GoOutput {
   }
 
   /** Refuses a process that has only the first benchmarks of another one. */
-  #requireEqualEnds(labelled: readonly ExternalRun[]): void {
+  #requireEqualEnds(printed: readonly ExternalRun[]): void {
+    const labelled = screenRuns(printed);
     const runs = applySettings(labelled, findSettings(labelled));
     const processes = [...Map.groupBy(runs.entries(), ([, run]) => run.process).values()];
     const lists = processes.map((entries) => {

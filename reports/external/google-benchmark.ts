@@ -12,7 +12,8 @@ import {
   TIME,
 } from "../analysis/external-metrics.ts";
 import { OPS_PER_SEC } from "../analysis/metrics.ts";
-import { type JsonRun, parseOrRefuse, type Refuse } from "./json-documents.ts";
+import { type JsonRun, listScalars, parseOrRefuse, type Refuse } from "./json-documents.ts";
+import { hasMeasuredNumber } from "./labels.ts";
 import { MachineDetail } from "./machine-details.ts";
 import type { Reader } from "./reader.ts";
 import { createRepeatingReader, type RepeatedBenchmark } from "./repeating-reader.ts";
@@ -25,14 +26,13 @@ const READER = createRepeatingReader({
   readDocument: (value, refuse) => {
     const { context, benchmarks } = parseOrRefuse(documentSchema, value, refuse);
     const groups = Map.groupBy(benchmarks.map(identifyEntry), ({ name }) => name);
-    const labels = readLabels(context ?? {});
-    const timing = describeThreadTiming(context ?? {});
     return {
       benchmarks: [...groups].flatMap(([name, entries]) => {
         const refuseBenchmark: Refuse = (why) => refuse(`${JSON.stringify(name)}: ${why}`);
-        const isThreaded = Number(/.*\/threads:(\d+)/.exec(name)?.[1]) > 1;
-        const common = { labels, ...(isThreaded && timing && { conditions: [timing] }) };
-        return readBenchmark(name, entries, refuseBenchmark).map((own) => ({ ...own, ...common }));
+        const labels = readLabels(context ?? {}, entries);
+        return readBenchmark(name, entries, refuseBenchmark).map((own) => {
+          return { ...own, labels, conditions: listThreadConditions(context ?? {}, own) };
+        });
       }),
       machine: describeMachine(context ?? {}),
     };
@@ -106,6 +106,29 @@ function describeMachine({ num_cpus, caches = [], library_build_type }: Context)
   };
 }
 
+function listThreadConditions(context: Context, { name, processes }: RepeatedBenchmark): string[] {
+  if (Number(/.*\/threads:(\d+)/.exec(name)?.[1] ?? 1) <= 1) return [];
+  // The JSON does not say which counters are rates.
+  const hasCounters = processes
+    .flat()
+    .some((values) => Object.keys(values).some((key) => key !== TIME.name && key !== "cpuNs"));
+  const rates = hasCounters ? describeThreadRates(context) : undefined;
+  return [describeThreadTiming(context) ?? [], rates ?? []].flat();
+}
+
+/**
+ * From version 1.9.0 on, a rate was divided by the sum of the times of all threads. Pull request
+ * 2081 made it the rate of all threads again, for 1.9.5. Returns undefined for versions before 1.9,
+ * whose times differ too, and for commits that may be on either side of the change.
+ */
+function describeThreadRates({ library_version: version = "" }: Context): string | undefined {
+  const [, minor, patch] = (/^v?1\.(\d+)\.(\d+)/.exec(version) ?? []).map(Number);
+  if (minor === undefined || minor < 9 || /^v?1\.9\.4-\d/.test(version)) return undefined;
+  return minor === 9 && patch! < 5
+    ? "rates of threads: of one thread (library before 1.9.5)"
+    : "rates of threads: of all threads (library 1.9.5 or later)";
+}
+
 /**
  * Up to version 1.8.5, BenchmarkRunner::DoNIterations divided the real and the manual time, and the
  * CPU time of a whole process, by the number of threads. Pull request 1836 removed that for 1.9.0.
@@ -123,16 +146,15 @@ function describeThreadTiming(context: Context): string | undefined {
     : "timing of threads: undivided (library 1.9 or later)";
 }
 
-/** The texts that the reporter adds to every context, apart from the executable. */
-const STANDARD_CONTEXT = /^(?:date|host_name|library_version|library_build_type)$/;
+/** The machine has these, except for the clock rate, which is measured. */
+const KNOWN_CONTEXT = /^(?:num_cpus|mhz_per_cpu|library_version|library_build_type)$/;
 
-/** Reads the executable, and the texts of `--benchmark_context` and AddCustomContext. */
-function readLabels(context: Readonly<Record<string, unknown>>): Map<string, string> {
-  return new Map(
-    Object.entries(context).flatMap(([key, value]) =>
-      typeof value === "string" && !STANDARD_CONTEXT.test(key) ? [[key, value]] : [],
-    ),
-  );
+/** Reads the context, and the text of SetLabel unless it reports a measurement. */
+function readLabels(context: Context, entries: readonly Entry[]): Map<string, string> {
+  const labels = new Map(listScalars(context, KNOWN_CONTEXT));
+  const [label, other] = new Set(entries.flatMap(({ fields }) => fields.label ?? []));
+  const isSetting = typeof label === "string" && other === undefined && !hasMeasuredNumber(label);
+  return isSetting ? labels.set("benchmark label", label) : labels;
 }
 
 interface Entry {

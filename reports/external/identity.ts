@@ -15,6 +15,8 @@ interface Benchmark {
 
 /** The value of a key that only other variants have. An absent condition would match them all. */
 const UNSET = "unset";
+/** Longer values, such as queries, are numbered. */
+const LABEL_CHARS_MAX = 80;
 
 /** Gives equal names and conditions to the runs of one variant, and to no others. */
 export function identifyRuns(runs: readonly ExternalRun[]): ExternalRun[] {
@@ -80,12 +82,14 @@ function labelValues(values: readonly string[]): string[] {
     groups[index]!.push(value);
     groupIndexes.set(value, index);
   }
-  const firsts = groups.map(([first]) => first!.replace(/^about (?=\d+$)/, ""));
+  const firsts = groups.map(([first]) => first!.replace(/^(?:about|roughly) (?=\d+$)/, ""));
   const numbers = firsts.map((_, index) => String(index + 1));
   const texts = [firsts.map((value) => toWord(value.split(" ")[0]!)), firsts.map(toWord)];
   // Mixes are numbered, because a name with their shares would change from run to run.
   const candidates = firsts.some(isMix) ? [] : texts;
-  const words = candidates.find((all) => new Set(all).size === all.length) ?? numbers;
+  const isUsable = (all: string[]) =>
+    new Set(all).size === all.length && all.every(({ length }) => length <= LABEL_CHARS_MAX);
+  const words = candidates.find(isUsable) ?? numbers;
   return values.map((value) => words[groupIndexes.get(value)!]!);
 }
 

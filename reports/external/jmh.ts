@@ -12,10 +12,11 @@ import {
   TIME,
 } from "../analysis/external-metrics.ts";
 import { OPS_PER_SEC } from "../analysis/metrics.ts";
-import { parseOrRefuse, type Refuse } from "./json-documents.ts";
+import { listScalars, parseOrRefuse, type Refuse } from "./json-documents.ts";
 import { joinDetails, MachineDetail } from "./machine-details.ts";
 import { createLineError, type Reader } from "./reader.ts";
 import { createRepeatingReader, type RepeatedBenchmark } from "./repeating-reader.ts";
+import { redactSecrets } from "./secrets.ts";
 
 const READER = createRepeatingReader({
   title: "JMH",
@@ -33,6 +34,8 @@ const READER = createRepeatingReader({
 
 export const JMH: Reader = {
   ...READER,
+  // The console shows the same iterations and scores as the JSON.
+  ownLines: /^\s*(?:# Warmup |Iteration |[\d.,]+ ±|[\w.·:]+:? +\S)/,
   read(text, source) {
     // The console output is the only trace of a failure, if it is in the same text.
     const lines = text.split("\n");
@@ -64,7 +67,7 @@ const metricSchema = z.object({
   rawDataHistogram: z.array(z.array(histogramSchema)).default([]),
 });
 
-const entrySchema = z.object({
+const entrySchema = z.looseObject({
   benchmark: z.string().regex(/\S/),
   mode: z.enum(["thrpt", "avgt", "sample", "ss"]),
   threads: z.number().default(1),
@@ -102,14 +105,30 @@ function readBenchmark(entry: Entry, refuseDocument: Refuse): RepeatedBenchmark 
   const processes = indexes.map((fork) => [
     { ...readPrimary(entry, fork, refuse), ...readSecondaries(entry, fork) },
   ]);
-  const [conditions, labels] = [listConditions(entry), readProperties(entry)];
-  return { name, filterName: benchmark, conditions, labels, processes };
+  const labels = new Map([...listScalars(entry, KNOWN_FIELD), ...listArguments(entry)]);
+  const conditions = listConditions(entry);
+  return { name, filterName: benchmark, conditions, labels, labelSource: "arguments", processes };
 }
 
-/** Reads the system properties, `-Dengine=log`. As in Java, the last value of a key applies. */
-function readProperties({ jvmArgs }: Entry): Map<string, string> {
-  const matches = jvmArgs.map((argument) => /^-D([^=]+)(?:=(.*))?$/.exec(argument));
-  return new Map(matches.flatMap((match) => (match ? [[match[1]!, match[2] || "set"]] : [])));
+/** These are in the name, the conditions or the machine, or only set the number of samples. */
+const KNOWN_FIELD =
+  /^(?:benchmark|mode|threads|forks|jvm|jdkVersion|vmName|vmVersion|measurementBatchSize)$/;
+
+/**
+ * Lists the system properties, `-Dengine=log`, and the other options of the JVM that are not in
+ * `listConditions`. As in Java, the last value of a key applies.
+ */
+function listArguments({ jvmArgs }: Entry): [string, string][] {
+  return jvmArgs.flatMap((argument, index) => {
+    const [, property, value] = /^-D([^=]+)(?:=(.*))?$/.exec(argument) ?? [];
+    if (property !== undefined) return [[property, value || "set"]];
+    const [, option, rest] = /^(-[^X][\w-]*)[=:]?(.*)$/.exec(argument) ?? [];
+    if (option === undefined) return [];
+    const next = jvmArgs[index + 1] ?? "-";
+    // An agent slows the program down, wherever its file is.
+    const given = rest || (next.startsWith("-") ? "set" : next);
+    return [[`option ${option}`, /agent/.test(option) ? "set" : given]];
+  });
 }
 
 function listConditions({ threads, measurementBatchSize, jvmArgs }: Entry): string[] {
@@ -118,7 +137,7 @@ function listConditions({ threads, measurementBatchSize, jvmArgs }: Entry): stri
     // JMH counts a whole batch as one operation.
     ...(measurementBatchSize === 1 ? [] : [`batches of ${measurementBatchSize}`]),
     // These set the heap and the collector. Paths differ between two checkouts.
-    ...jvmArgs.filter((argument) => /^-X[^/\\]*$/.test(argument)),
+    ...jvmArgs.filter((argument) => /^-X[^/\\]*$/.test(argument)).map(redactSecrets),
   ];
 }
 

@@ -46,6 +46,14 @@ export function parseOrRefuse<T>(schema: z.ZodType<T>, value: unknown, refuse: R
   return refuse(path.length === 0 ? message : `${path.join(".")}: ${message}`);
 }
 
+/** Lists the texts, numbers and switches of an object as labels, except those in `known`. */
+export function listScalars(fields: object, known: RegExp): [string, string][] {
+  return Object.entries(fields).flatMap(([key, value]) => {
+    const isScalar = ["string", "number", "boolean"].includes(typeof value);
+    return isScalar && !known.test(key) ? [[key, String(value)]] : [];
+  });
+}
+
 function readRuns(format: JsonFormat, text: string, source: string): ExternalRun[] {
   const runs: ExternalRun[] = [];
   const namesOfProcess = new Set<string>();

@@ -1,6 +1,6 @@
 // Names the text formats that people bring to a command which cannot read them, and says what to do
-// instead. It is consulted only after reading has failed. Binary files are named by their magic
-// numbers, in bench/system/input-file.ts.
+// instead. It is consulted after reading has failed, and for the parts of an output that were not
+// read. Binary files are named by their magic numbers, in bench/system/input-file.ts.
 //
 // Each pattern is a header, a label or a field that the tool always prints.
 //
@@ -16,6 +16,8 @@ interface KnownFormat extends Partial<Record<FileUse, string>> {
   readonly pattern: RegExp;
   /** The reader that takes this format for its own, and then fails. */
   readonly mistakenFor?: string;
+  /** The format whose results this one repeats, if both are in one output. */
+  readonly repeats?: string;
 }
 
 /** The advice for a format that has none for this use. */
@@ -51,6 +53,7 @@ const HARNESSES: readonly KnownFormat[] = [
   {
     name: "the console or CSV output of Google Benchmark",
     pattern: /^Benchmark +Time +CPU +Iterations|^name,iterations,real_time,cpu_time,/m,
+    repeats: "google-benchmark",
     results:
       "run it with --benchmark_format=json, or pass the file of --benchmark_out=FILE " +
       "(in gate ab, as --result-file)",
@@ -58,6 +61,7 @@ const HARNESSES: readonly KnownFormat[] = [
   {
     name: "the console or CSV output of JMH",
     pattern: /# JMH version: |\bMode +(?:Cnt +)?Score +Error +Units|^"Benchmark"[,;]"Mode"[,;]/m,
+    repeats: "jmh",
     results: "run it with -rf json -rff FILE, and pass that file (in gate ab, as --result-file)",
   },
   {
@@ -83,7 +87,7 @@ const HARNESSES: readonly KnownFormat[] = [
     pattern: /^benchmark name +samples +iterations|<BenchmarkResults name=/m,
   },
   { name: "the output of nanobench", pattern: /\/s \| +err% \||"median\(elapsed\)"\s*:/ },
-  { name: "the output of divan", pattern: /\bfastest +│ slowest +│ median/ },
+  { name: "the output of iai or iai-callgrind", pattern: /^ {2}Instructions: +\d/m },
 ];
 
 const LOAD_GENERATORS: readonly KnownFormat[] = [
@@ -159,6 +163,13 @@ const TRACES: readonly KnownFormat[] = [
 ];
 
 const KNOWN_FORMATS = [...HARNESSES, ...LOAD_GENERATORS, ...PERCENTILES, ...TRACES];
+
+/** Names the harnesses and load generators that have results in an output of another format. */
+export function listKnownResults(text: string, format: string): string[] {
+  return [...HARNESSES, ...LOAD_GENERATORS]
+    .filter(({ pattern, repeats }) => repeats !== format && pattern.test(text))
+    .map(({ name }) => name);
+}
 
 /**
  * Returns the name of the format and the advice, or undefined if the format is unknown. A command

@@ -1,31 +1,21 @@
 // Decides which labels of a result are settings, and so conditions of its benchmark.
 //
-// Labels are Go's configuration lines (proposal 14313), JMH's system properties and the context of
-// Google Benchmark. Programs also use them for the commit, the date and their logs. As conditions,
-// those would make every process a benchmark of its own, and no two versions comparable.
+// Labels are whatever a tool prints about its run: its list of settings, its arguments, Go's
+// configuration lines (proposal 14313), or the context of Google Benchmark. Each is a setting,
+// unless non-conditions.ts knows better, or it varies like a log line. As conditions, logs would
+// make every process a benchmark of its own, and no two versions comparable.
 //
 // A setting repeats in the processes of one version, and a log line does not. The look of a value
 // decides only if there are too few processes to show that.
 
-import { type ExternalRun, getInvocation } from "./reader.ts";
+import { isMeasured } from "./conditions.ts";
+import { describesVersion, isRunText, isVersionKey } from "./non-conditions.ts";
+import { type ExternalRun, getInvocation, type LabelSource } from "./reader.ts";
+import { hasToken, hideValue, mayBePassword } from "./secrets.ts";
 
 /** The keys of the settings, by the name of the benchmark. */
 export type SettingKeys = ReadonlyMap<string, readonly string[]>;
 
-/** The keys that describe one run, and the prefixes of log lines. */
-const RUN_KEY = new RegExp(
-  "(?:^|[-_.])(?:date|timestamp|runstamp|started|elapsed|seed|pid|port|host|hostname)$|" +
-    "^(?:time|run|round|iteration|trial|go|make|testing|coverage)$|" +
-    "^(?:debug|info|note|warn|warning|error)$",
-);
-/** The keys that name a version or its place. They differ between base and head by design. */
-const VERSION_KEY = new RegExp(
-  "(?:^|[-_.])(?:commit|sha|rev|revision|branch|ref|tag|version|toolchain|build|job|executable)" +
-    "(?:.?(?:id|hash|time|number|name))?$|^(?:git|ci)[-_.]|(?:dir|directory|folder|path)$",
-);
-/** Matches a path, a date, a time of day, a hash, a Unix time or a sentence. */
-const LOG_TEXT =
-  /(?:^|[\s=.~])\/|\\|-\d\d-\d|\d:\d\d|\b(?=\d*[a-f])[\da-f]{7}|\b1(?!...0{6})\d{9}|(?:\s\S+){4}/;
 /** From this many processes on, a setting would have repeated. */
 const EVIDENT_PROCESSES_MIN = 8;
 /** A value with this many processes can be compared on its own, whatever their order. */
@@ -37,26 +27,56 @@ const LOG_CHANGES_MIN = 4;
 const SWEEP_STEP_MIN = 1.25;
 /** People choose any count up to this one, and mostly round numbers above it. */
 const SMALL_COUNT_MAX = 64;
+/** From this many consecutive numbers on, an argument counts the runs. */
+const COUNTER_VALUES_MIN = 5;
 
 /** Finds the settings in the saved output of one version. */
 export function findSettings(runs: readonly ExternalRun[]): SettingKeys {
-  return selectKeys(runs, (key, all) => {
-    const processes = [...Map.groupBy(all, getInvocation).values()];
-    const lists = processes.map((same) => listValues(key, same));
-    const [first, second] = new Set(lists.flat());
-    if (second === undefined) {
-      // A number that one process of Go printed may be something that it counted.
-      const mayBeCount =
-        lists.length === 1 && all[0]!.document === undefined && resemblesCount(first!);
-      return !mayBeCount && !describesVersion(key, first!);
-    }
-    const orders = [removeRepeats, (list: string[]) => list.toSorted()];
-    if (orders.some((order) => isRegular(lists.map((list) => order(list).join("\n"))))) return true;
-    if (lists.length < EVIDENT_PROCESSES_MIN) return resemblesSweep(key, lists);
-    // Words that recur name alternatives, such as engines, even if some processes lack one.
-    const counts = countEach(lists.flatMap((list) => [...new Set(list)]));
-    return !/\d/.test(lists.join()) && counts.every((count) => count >= BLOCK_PROCESSES_MIN);
+  return removeImpliedKeys(runs, selectKeys(runs, isSetting));
+}
+
+/** @param runs the runs of one name */
+function isSetting(key: string, runs: readonly ExternalRun[]): boolean {
+  const { labelSource, document } = runs[0]!;
+  const processes = [...Map.groupBy(runs, getInvocation).values()];
+  const lists = processes.map((same) => listValues(key, same));
+  const [first, second] = new Set(lists.flat());
+  if (second === undefined) {
+    // A number that one process of Go printed may be something that it counted.
+    const isSingleLog = lists.length === 1 && document === undefined && labelSource === undefined;
+    return !(isSingleLog && resemblesCount(first!)) && !describesVersion(key, first!, labelSource);
+  }
+  const orders = [removeRepeats, (list: string[]) => list.toSorted()];
+  if (orders.some((order) => isRegular(lists.map((list) => order(list).join("\n"))))) return true;
+  const counts = countEach(lists.flatMap((list) => [...new Set(list)]));
+  // Nothing is measured in a list of settings, so values that recur in any order were chosen.
+  if (labelSource !== undefined && 2 * counts.length <= lists.length) return true;
+  if (lists.length < EVIDENT_PROCESSES_MIN) return resemblesSweep(key, lists, labelSource);
+  // Words that recur name alternatives, such as engines, even if some processes lack one.
+  return !/\d/.test(lists.join()) && counts.every((count) => count >= BLOCK_PROCESSES_MIN);
+}
+
+/**
+ * Removes the paths and versions that separate no runs which the other settings leave together. A
+ * script may give each configuration a folder, whose name the other version does not share.
+ */
+function removeImpliedKeys(runs: readonly ExternalRun[], settings: SettingKeys): SettingKeys {
+  const entries = [...Map.groupBy(runs, ({ name }) => name)].map(([name, all]) => {
+    const { labelSource } = all[0]!;
+    const keys = settings.get(name)!;
+    if (labelSource === undefined) return [name, keys] as const;
+    const chosen = keys.filter((key) =>
+      listValues(key, all).some((value) => value && !describesVersion(key, value, labelSource)),
+    );
+    const variants = Map.groupBy(all, ({ conditions = [], labels }) => {
+      const exact = conditions.filter((condition) => !isMeasured(condition));
+      return JSON.stringify([exact, chosen.map((key) => labels?.get(key))]);
+    });
+    const separates = (key: string) =>
+      [...variants.values()].some((same) => new Set(listValues(key, same)).size > 1);
+    return [name, keys.filter((key) => chosen.includes(key) || separates(key))] as const;
   });
+  return new Map(entries);
 }
 
 /**
@@ -77,12 +97,14 @@ export function findRepeatedSettings(
       }
     }
   }
-  return versions.map(([first = []]) =>
-    selectKeys(first, (key, all) => {
+  return versions.map(([first = []]) => {
+    const settings = selectKeys(first, (key, all) => {
       const [value, second] = new Set(listValues(key, all));
-      return !varying.has(key) && (second !== undefined || !describesVersion(key, value!));
-    }),
-  );
+      if (varying.has(key)) return false;
+      return second !== undefined || !describesVersion(key, value!, all[0]!.labelSource);
+    });
+    return removeImpliedKeys(first, settings);
+  });
 }
 
 /**
@@ -103,12 +125,13 @@ export function applySettings(
       const model = earlier.get(name) ?? all;
       const source = formatValues(key, all) === formatValues(key, model) ? all : model;
       for (const [index, value] of shortenPaths(key, listValues(key, source)).entries()) {
-        if (value !== "") added.get(all[index]!)?.push(formatCondition(key, value));
+        if (value === "") continue;
+        added.get(all[index]!)?.push(formatCondition(key, [value], all[0]!.labelSource));
       }
     }
   }
   return runs.map((labelled) => {
-    const { labels: _, ...run } = labelled;
+    const { labels: _, labelSource: __, ...run } = labelled;
     const conditions = [...(run.conditions ?? []), ...added.get(labelled)!];
     return conditions.length === 0 ? run : { ...run, conditions };
   });
@@ -118,8 +141,11 @@ export function applySettings(
 export function listPooledKeys(runs: readonly ExternalRun[], settings: SettingKeys): string[] {
   const pooled = selectKeys(runs, (key, all) => {
     const values = [...new Set(listValues(key, all))];
-    const isSetting = settings.get(all[0]!.name)?.includes(key);
-    return !isSetting && values.length > 1 && !values.every((value) => LOG_TEXT.test(value));
+    const { name, labelSource } = all[0]!;
+    if (values.length === 1 || settings.get(name)?.includes(key)) return false;
+    return !values.every((value) =>
+      labelSource ? describesVersion(key, value, labelSource) : isRunText(value),
+    );
   });
   return [...new Set([...pooled.values()].flat())];
 }
@@ -132,8 +158,9 @@ export function listUncertainLabels(runs: readonly ExternalRun[], settingKeys: r
   const keys = [...selectKeys(runs, (key) => !settingKeys.includes(key)).values()].flat();
   return keys.flatMap((key) => {
     const values = [...new Set(listValues(key, runs))].sort();
-    const isVersion = values.every((value) => value === "" || describesVersion(key, value));
-    return isVersion ? [] : formatCondition(key, values.join(" + "));
+    const { labelSource } = runs[0]!;
+    const isVersion = values.every((value) => !value || describesVersion(key, value, labelSource));
+    return isVersion ? [] : formatCondition(key, values, labelSource);
   });
 }
 
@@ -154,10 +181,7 @@ function selectKeys(
   return new Map(
     [...Map.groupBy(runs, ({ name }) => name)].map(([name, all]) => {
       const keys = new Set(all.flatMap(({ labels }) => [...(labels?.keys() ?? [])]));
-      return [
-        name,
-        [...keys].filter((key) => !RUN_KEY.test(toDashed(key)) && isSelected(key, all)),
-      ];
+      return [name, [...keys].filter((key) => isSelected(key, all))];
     }),
   );
 }
@@ -172,13 +196,20 @@ function formatValues(key: string, runs: readonly ExternalRun[]): string {
 }
 
 /** The lower-case key makes the condition optional (conditions.ts). */
-function formatCondition(key: string, value: string): string {
+function formatCondition(key: string, values: readonly string[], source?: LabelSource): string {
   const word = key.replace(/[:=]/g, "_");
-  return `${/^\p{Ll}/u.test(word) ? "" : "label "}${word}: ${value}`;
+  const shown = values.map((value) => {
+    const mayBeSecret = hasToken(value) || (source === "arguments" && mayBePassword(value));
+    return mayBeSecret ? hideValue(value) : value;
+  });
+  return `${/^\p{Ll}/u.test(word) ? "" : "label "}${word}: ${shown.join(" + ")}`;
 }
 
-function toDashed(key: string): string {
-  return key.replace(/(?<=\p{Ll})(?=\p{Lu})/gu, "-").toLowerCase();
+/** Whether a text has a number that people would not choose, such as `93.1 %` or `4711`. */
+export function hasMeasuredNumber(text: string): boolean {
+  return (text.match(/\d+(?:\.\d+)?(?: ?%)?/g) ?? []).some((number) => {
+    return !(/^\d+$/.test(number) && isRound(Number(number))) && resemblesCount(number);
+  });
 }
 
 /** Whether a value has a number, other than a size that people choose, such as 1000 or 4096. */
@@ -189,41 +220,45 @@ function resemblesCount(value: string): boolean {
   return /\d/.test(value) && !isChosen;
 }
 
-function describesVersion(key: string, value: string): boolean {
-  return VERSION_KEY.test(toDashed(key)) || LOG_TEXT.test(value);
-}
-
 /** Whether a loop explains what the processes printed: always the same, in turn, or in blocks. */
 function isRegular(texts: readonly string[]): boolean {
   const counts = countEach(texts);
   const fewest = Math.min(...counts);
-  const isCycle = texts.every((text, index) => text === texts[index % counts.length]);
+  // In a sweep over two settings, one round has each value several times.
+  const periods = Array.from({ length: Math.floor(texts.length / 2) }, (_, index) => index + 1);
+  const isCycle = [counts.length, ...periods.filter((period) => texts.length % period === 0)].some(
+    (period) => texts.every((text, index) => text === texts[index % period]),
+  );
   const hasBlocks = removeRepeats(texts).length === counts.length;
   return fewest >= (isCycle ? 2 : hasBlocks ? BLOCK_PROCESSES_MIN : OWN_PROCESSES_MIN);
 }
 
 /** @param lists the values of each process */
-function resemblesSweep(key: string, lists: readonly string[][]): boolean {
+function resemblesSweep(key: string, lists: readonly string[][], source?: LabelSource): boolean {
   const values = [...new Set(shortenPaths(key, lists.flat()))];
   // In doubt, a label that changes within a process is a setting, as pooling could hide a change.
   if (lists.length === 1 && !values.every((value) => /^[\d.]+ ?[nuµm]?s?$/.test(value)))
     return true;
   const printed = key === "executable" ? values : lists.flat();
-  if (printed.some((value) => LOG_TEXT.test(value) || /\d\.\d{3}/.test(value))) return false;
+  const isMeasurement = (value: string) => source === undefined && /\d\.\d{3}/.test(value);
+  if (printed.some((value) => isRunText(value, source) || isMeasurement(value))) return false;
   if (key === "executable") return !values.some((value) => value.includes("/"));
   const numbers = values.flatMap((value) => /\d+(?:\.\d+)?/.exec(value) ?? []).map(Number);
   const sorted = [...new Set(numbers)].sort((a, b) => a - b);
+  const isCounter =
+    sorted.length >= COUNTER_VALUES_MIN && sorted.every((n, index) => n === sorted[0]! + index);
+  if (source !== undefined && isCounter) return false;
   const isSpread = sorted.slice(1).every((next, index) => next >= SWEEP_STEP_MIN * sorted[index]!);
-  const isRound = sorted.every(
-    (n) => Number.isInteger(n) && (n <= SMALL_COUNT_MAX || n % 10 === 0),
-  );
-  return isSpread || isRound;
+  return isSpread || sorted.every(isRound);
+}
+
+function isRound(n: number): boolean {
+  return Number.isInteger(n) && (n <= SMALL_COUNT_MAX || n % 10 === 0);
 }
 
 /** Keeps only the ends that distinguish paths, because each version has its own folder. */
 function shortenPaths(key: string, values: readonly string[]): readonly string[] {
-  const arePaths =
-    VERSION_KEY.test(toDashed(key)) || values.every((value) => /^(?:\/|\w:\\)/.test(value));
+  const arePaths = isVersionKey(key) || values.every((value) => /^(?:\/|\w:\\)/.test(value));
   if (!arePaths) return values;
   const parts = values.map((value) => value.split(/[/\\]/));
   for (let count = 1; parts.some(({ length }) => length > count); count++) {

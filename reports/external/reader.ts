@@ -1,6 +1,13 @@
 // The types and errors that the readers of other tools' output share.
 
 import { ReportError, toShortLine } from "../model/document.ts";
+import { hasToken, redactSecrets } from "./secrets.ts";
+
+/**
+ * The origin of labels that cannot be logs: the tool's own list of its `settings`, or `arguments`,
+ * whose keys are free and may hold secrets.
+ */
+export type LabelSource = "settings" | "arguments";
 
 /** One result of one benchmark. A process may print several for the same benchmark. */
 export interface ExternalRun {
@@ -21,8 +28,10 @@ export interface ExternalRun {
   readonly values: Readonly<Record<string, number>>;
   /** Settings that must be equal in a comparison: `Entries: 1000`. See conditions.ts. */
   readonly conditions?: readonly string[];
-  /** What may be settings or logs. labels.ts replaces them with conditions. */
+  /** Everything else that the tool prints about the run. labels.ts makes conditions of them. */
   readonly labels?: ReadonlyMap<string, string>;
+  /** Absent if the labels are a program's own text, which mixes settings with logs. */
+  readonly labelSource?: LabelSource;
   /** The fraction of reads that found their record, if the tool reports it. */
   readonly foundReads?: number;
   /** Why the values cannot be trusted, such as `12 operations failed`. */
@@ -50,6 +59,8 @@ export interface Reader {
   readonly title: string;
   /** Whether the text has this format. It should be true for damaged output too. */
   recognizes(text: string): boolean;
+  /** The lines with times or rates that `read` takes, refuses, or knows to repeat its results. */
+  readonly ownLines?: RegExp;
   /**
    * @param text has no colour codes, and its lines end in line feeds
    * @param source names the text in error messages
@@ -70,6 +81,12 @@ export function createLineError(
   line: string,
   problem: string,
 ): ReportError {
-  const message = `${source}, line ${index + 1}: ${problem}: ${toShortLine(line.trim())}`;
+  const message = `${source}, line ${index + 1}: ${problem}: ${quoteLine(line)}`;
   return new ReportError("REPORT_EXTERNAL", message);
+}
+
+/** Shortens a line of the output for a message, and removes its secrets. */
+export function quoteLine(line: string): string {
+  const words = redactSecrets(line.trim()).split(" ");
+  return toShortLine(words.map((word) => (hasToken(word) ? "***" : word)).join(" "));
 }

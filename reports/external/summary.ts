@@ -28,13 +28,16 @@ export interface OutputSummary {
   readonly metrics: readonly Metric[];
   /** In the order of the output. */
   readonly benchmarks: readonly BenchmarkSummary[];
+  /** A sentence for each part of the file that looks like results, and is not read. */
+  readonly notes: readonly string[];
 }
 
 export function summarizeOutput(output: ExternalOutput, source: string): OutputSummary {
-  const { runs, tool, machine = {} } = output;
+  const { runs, tool, machine = {}, unreadParts = [] } = output;
   const groups = Map.groupBy(runs, ({ name }) => name);
   const benchmarks = [...groups.values()].map(summarizeBenchmark);
-  return { source, tool, machine, metrics: listRunMetrics(runs), benchmarks };
+  const notes = unreadParts.map((part) => `${source} ${part}`);
+  return { source, tool, machine, metrics: listRunMetrics(runs), benchmarks, notes };
 }
 
 /** The time comes first, then ringbench's metrics in their usual order, then the others. */

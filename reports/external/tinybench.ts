@@ -6,7 +6,13 @@
 // versions have them in `latency`.
 
 import { z } from "zod";
-import { createJsonReader, type JsonRun, parseOrRefuse, type Refuse } from "./json-documents.ts";
+import {
+  createJsonReader,
+  type JsonRun,
+  listScalars,
+  parseOrRefuse,
+  type Refuse,
+} from "./json-documents.ts";
 import type { Reader } from "./reader.ts";
 import { hasVitestFields, latencySchema } from "./vitest.ts";
 
@@ -29,13 +35,25 @@ export const TINYBENCH: Reader = createJsonReader({
       const name = rowName ?? entry.name;
       if (typeof name !== "string") return refuse(`the results have no names; ${ADVICE}`);
       const refuseTask: Refuse = (problem) => refuse(`task ${JSON.stringify(name)}: ${problem}`);
-      const read = rowName === undefined ? readTask : readTableRow;
-      return { name, values: read(entry, refuseTask) };
+      if (rowName !== undefined) return { name, values: readTableRow(entry, refuseTask) };
+      return { name, values: readTask(entry, refuseTask), labels: readLabels(entry) };
     });
   },
 });
 
 type Fields = Readonly<Record<string, unknown>>;
+
+/** The name, the state and the statistics, which early versions have at the top of a result. */
+const KNOWN_FIELD = new RegExp(
+  "^(?:name|state|aborted|totalTime|period|hz|min|max|mean|median|variance|sd|sem|df|critical|" +
+    "moe|rme|aad|mad|p\\d+|runs|samples?Count)$",
+);
+
+/** Reads the runtime, the timer, and what the script added, unless that is a measured fraction. */
+function readLabels(task: Fields): Map<string, string> {
+  const fields = listScalars({ ...task, ...(task.result as Fields | undefined) }, KNOWN_FIELD);
+  return new Map(fields.filter(([, value]) => !/^-?\d+\.\d/.test(value)));
+}
 
 function readTask(task: Fields, refuse: Refuse): JsonRun["values"] {
   const result = (task.result ?? task) as Fields;

@@ -36,6 +36,12 @@ const STORE_OPERATIONS = ["READ", "UPDATE", "INSERT", "SCAN", "DELETE"];
 const FAILED_SECTION = new RegExp(
   `^(${STORE_OPERATIONS.join("|")})-(?!MODIFY-WRITE$)|^(.+)-FAILED$`,
 );
+/** Baselines and histories store these arguments in their own form, and require them. */
+const STORED_ARGUMENT =
+  /^-(?:threads|target) |^-p (?:\w+(?:count|proportion|distribution)|fieldlength|target)=/;
+/** These choose the phase, which the names show, or say only what is printed, and where. */
+const NOT_WORK =
+  /^(?:t|load|s|l|dotransactions|label|status.*|exporter|hdrhistogram\..*|measurement\.raw\..*)$/;
 const INTENDED = "Intended-";
 /**
  * Up to this fraction of failed operations, the times of a run are usable: failures are timed
@@ -47,6 +53,8 @@ export const YCSB: Reader = {
   title: "YCSB",
   recognizes: (text) =>
     /^(?:\[OVERALL\], |\[[\w-]+\], (?:Operations|AverageLatency)|YCSB Client \d)/m.test(text),
+  // The status lines of `-s` show the same run.
+  ownLines: /^\[OVERALL\], | sec: \d+ operations; /,
   read: readYcsb,
 };
 
@@ -59,6 +67,7 @@ interface Section {
 interface Block {
   readonly sections: Map<string, Section>;
   readonly conditions: readonly string[];
+  readonly labels: ReadonlyMap<string, string>;
 }
 
 type Refuse = (index: number, problem: string) => never;
@@ -66,7 +75,9 @@ type Refuse = (index: number, problem: string) => never;
 function readYcsb(text: string, source: string): ExternalResults {
   const lines = text.split("\n");
   const refuse: Refuse = (index, problem) => {
-    throw createLineError(source, index, lines[index]!, problem);
+    // The arguments may hold a password under any key.
+    const line = lines[index]!.replace(/(?<=^Command line:).*/, " ...");
+    throw createLineError(source, index, line, problem);
   };
   const blocks = splitBlocks(lines, refuse);
   return { runs: blocks.flatMap((block, process) => listRuns(block, process, refuse)) };
@@ -90,8 +101,8 @@ function splitBlocks(lines: readonly string[], refuse: Refuse): Block[] {
       continue;
     }
     if (name === "OVERALL" && /^(?:RunTime\(ms\)|Invalid)$/.test(measurement)) {
-      const conditions = commandAt === undefined ? [] : listConditions(lines[commandAt]!);
-      blocks.push({ sections: new Map(), conditions });
+      const command = commandAt === undefined ? "" : lines[commandAt]!;
+      blocks.push({ sections: new Map(), ...readArguments(command) });
       commandAt = undefined;
     }
     const { sections } = blocks.at(-1) ?? refuse(index, "[OVERALL] is missing before this line");
@@ -114,18 +125,27 @@ function splitBlocks(lines: readonly string[], refuse: Refuse): Block[] {
  * The results contain no settings, and reveal only the mix. The client repeats its arguments on
  * standard error, so the other conditions are known only if that was saved too.
  */
-function listConditions(command: string): string[] {
-  const words = command.split(" ").map((word) => word.replaceAll('"', ""));
-  return words.flatMap((word, i) => {
-    const next = words[i + 1] ?? "";
-    if (word === "-P") return [`workload ${next.split(/[/\\]/).at(-1)}`];
-    if (word === "-threads" || word === "-target") return [`${word} ${next}`];
-    const isWork = /^(?:\w+(?:count|proportion|distribution)|fieldlength|target)=/.test(next);
-    return word === "-p" && isWork ? [next] : [];
-  });
+function readArguments(command: string): Omit<Block, "sections"> {
+  const conditions: string[] = [];
+  const labels = new Map<string, string>();
+  // The client joins its arguments with spaces, so a value extends to the next of its flags.
+  const flags = / (?=-(?:p|P|db|threads|target|t|load|s|l)(?: |$))/;
+  for (const argument of command.replaceAll('"', "").trim().split(flags).slice(1)) {
+    const [flag = "", first = ""] = argument.split(" ");
+    if (flag === "-P") {
+      conditions.push(`workload ${first.split(/[/\\]/).at(-1)}`);
+    } else if (STORED_ARGUMENT.test(argument)) {
+      conditions.push(flag === "-p" ? first : `${flag} ${first}`);
+    } else {
+      const [, key = "", value] = /^-(?:p )?([^= ]*)[= ]?(.*)$/s.exec(argument) ?? [];
+      if (!NOT_WORK.test(key)) labels.set(key, value || "set");
+    }
+  }
+  return { conditions, labels };
 }
 
-function listRuns({ sections, conditions }: Block, process: number, refuse: Refuse): ExternalRun[] {
+function listRuns(block: Block, process: number, refuse: Refuse): ExternalRun[] {
+  const { sections, conditions, labels } = block;
   const overall = sections.get("OVERALL")!;
   const opsPerSec = overall.measurements.get("Throughput(ops/sec)") ?? Number.NaN;
   if (!Number.isFinite(opsPerSec) || opsPerSec <= 0) {
@@ -153,6 +173,8 @@ function listRuns({ sections, conditions }: Block, process: number, refuse: Refu
     process,
     values,
     conditions: [...conditions, ...mix],
+    labels,
+    labelSource: "arguments",
     ...(foundReads !== undefined &&
       /^(?:OVERALL|(?:Intended-)?READ)$/.test(name) && { foundReads }),
     ...(problem !== undefined && { problem }),

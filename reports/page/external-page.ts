@@ -36,7 +36,7 @@ ${sections.map(({ markup }) => markup)}</main>`;
 }
 
 function renderOutputSection(summary: OutputSummary, id: string) {
-  const { source, tool, machine, metrics, benchmarks } = summary;
+  const { source, tool, machine, metrics, benchmarks, notes } = summary;
   const shared = benchmarks[0]!.conditions.filter((condition) =>
     benchmarks.every(({ conditions }) => conditions.includes(condition)),
   );
@@ -62,7 +62,7 @@ function renderOutputSection(summary: OutputSummary, id: string) {
     return { chart, markup: renderChart(chart, caption) };
   });
   const markup = html`<section class="external" id="${id}"><h2>${tool}: ${source}</h2>
-<p class="conditions">${facts.join(" · ")}</p>
+<p class="conditions">${facts.join(" · ")}</p>${notes.map((note) => html`<p class="failed">${note}</p>`)}
 <div class="charts">${drawings.map((drawing) => drawing.markup)}</div>
 ${renderBenchmarkTable(rows, metrics)}</section>`;
   return { markup, charts: drawings.map(({ chart }) => chart) };

@@ -15,6 +15,7 @@ import { removeOperation } from "../../../reports/external/db-bench.ts";
 import { identifyBenchmarks, removeLabels } from "../../../reports/external/identity.ts";
 import { findSettings } from "../../../reports/external/labels.ts";
 import { getInvocation } from "../../../reports/external/reader.ts";
+import { redactName } from "../../../reports/external/secrets.ts";
 import { formatFirstNames } from "../../../reports/format.ts";
 import { relabelRunSet } from "./external-run-set.ts";
 import { GateError } from "./gate-error.ts";
@@ -50,25 +51,35 @@ export function alignBase(base: RunSet, head: RunSet): RunSet {
   const matched = [...before].flatMap(([name, variants]) =>
     matchVariants(variants, after.get(name) ?? []),
   );
-  const unrecorded = new Set(
-    [...before].flatMap(([name, variants]) => listUnrecordedKeys(variants, after.get(name) ?? [])),
-  );
-  const assumptions = [...(base.assumptions ?? [])];
-  if (unrecorded.size > 0) {
-    const keys = formatFirstNames([...unrecorded]);
-    assumptions.push(`base does not record ${keys}, so the verdicts assume the values of head`);
-  }
+  const unrecorded = listUnrecordedKeys(before, after);
+  const assumptions = [
+    ...(base.assumptions ?? []),
+    ...describeUnrecordedKeys(unrecorded, "base", "head"),
+    ...describeUnrecordedKeys(listUnrecordedKeys(after, before), "head", "base"),
+  ];
   const aligned = { ...base, metrics: matched, assumptions };
   checkNotCutOff(aligned, head);
   if (getOutputFormat(head) === "ycsb" && unrecorded.has("mix")) return markOldYcsb(aligned, head);
   return getOutputFormat(head) === "db_bench" ? markOldDbBench(aligned, head, unrecorded) : aligned;
 }
 
-function listUnrecordedKeys(base: readonly Variant[], head: readonly Variant[]): string[] {
-  const listKeys = (all: readonly Variant[]) =>
+type VariantsByName = ReadonlyMap<string, readonly Variant[]>;
+
+/** Lists the keys of the conditions that only `other` has, for the benchmarks that both have. */
+function listUnrecordedKeys(own: VariantsByName, other: VariantsByName): Set<string> {
+  const listKeys = (all: readonly Variant[] = []) =>
     all.flatMap(({ conditions }) => [...parseConditions(conditions).keys()]);
-  const known = new Set(listKeys(base));
-  return listKeys(head).filter((key) => !known.has(key));
+  const keys = [...own].flatMap(([name, variants]) => {
+    const known = new Set(listKeys(variants));
+    return listKeys(other.get(name)).filter((key) => !known.has(key));
+  });
+  return new Set(keys);
+}
+
+function describeUnrecordedKeys(keys: ReadonlySet<string>, side: string, other: string): string[] {
+  if (keys.size === 0) return [];
+  const names = formatFirstNames([...keys]);
+  return [`${side} does not record ${names}, so the verdicts assume the values of ${other}`];
 }
 
 function listVariants({ metrics }: RunSet): Variant[] {
@@ -78,7 +89,8 @@ function listVariants({ metrics }: RunSet): Variant[] {
 }
 
 function groupVariants(set: RunSet): Map<string, Variant[]> {
-  return Map.groupBy(listVariants(set), removeLabels);
+  // Earlier releases kept a password in a name.
+  return Map.groupBy(listVariants(set), (variant) => redactName(removeLabels(variant)));
 }
 
 function matchVariants(base: readonly Variant[], head: readonly Variant[]): MetricRuns[] {

@@ -50,7 +50,7 @@ export function toExternalRunSet(
   output: ExternalOutput,
   metadata: Pick<RunSet, "title" | "startedAt">,
 ): RunSet {
-  const { runs, format, machine = {}, lacksTrailer, labelledRuns } = output;
+  const { runs, format, machine = {}, lacksTrailer, labelledRuns, unreadParts } = output;
   const benchmarks = [...Map.groupBy(runs, ({ name }) => name)];
   const known = listMetrics(false, [...new Set(runs.flatMap(listMetricNames))]);
   const metrics = benchmarks.flatMap(([name, all]) => readBenchmark(name, all, known));
@@ -65,14 +65,18 @@ export function toExternalRunSet(
     ...(lacksTrailer && { lacksTrailer }),
     leftOut: [...leftOut, ...listMissingRuns(output)].map(createLostRun),
     metrics,
-    ...(format === "db_bench" && {
-      assumptions: [...new Set(runs.flatMap((run) => describeUnknownThreads(run.conditions)))],
-    }),
-    ...(labelledRuns && {
-      output,
-      assumptions: describePooledKeys(labelledRuns, findSettings(labelledRuns)),
-    }),
+    assumptions: [
+      ...describeThreadAssumptions(output),
+      ...(labelledRuns ? describePooledKeys(labelledRuns, findSettings(labelledRuns)) : []),
+    ],
+    ...(unreadParts && { warnings: unreadParts.map((part) => `${metadata.title} ${part}`) }),
+    ...(labelledRuns && { output }),
   };
+}
+
+function describeThreadAssumptions({ format, runs }: ExternalOutput): string[] {
+  if (format !== "db_bench") return [];
+  return [...new Set(runs.flatMap((run) => describeUnknownThreads(run.conditions)))];
 }
 
 /**
@@ -92,7 +96,8 @@ export function relabelRunSet(
   const runs = identifyRuns(applySettings(labelledRuns, settings, first));
   const { title, startedAt } = set;
   const relabelled = toExternalRunSet({ ...output, runs }, { title, startedAt });
-  return { ...relabelled, assumptions: describePooledKeys(evidence, settings) };
+  const pooled = describePooledKeys(evidence, settings);
+  return { ...relabelled, assumptions: [...describeThreadAssumptions(set.output), ...pooled] };
 }
 
 /** Returns the runs under names that do not depend on which labels are settings. */

@@ -5,6 +5,7 @@ import { areCompatible, parseConditions } from "../../../reports/external/condit
 import { removeOperation } from "../../../reports/external/db-bench.ts";
 import { removeLabels } from "../../../reports/external/identity.ts";
 import { adoptDetails } from "../../../reports/external/machine-details.ts";
+import { redactName } from "../../../reports/external/secrets.ts";
 import type { StoredMetric } from "./run-history.ts";
 import { FOUND_READS, isExternalConfiguration } from "./run-set.ts";
 
@@ -85,7 +86,7 @@ function isFromHistogram({ metricName }: StoredMetric): boolean {
 }
 
 function getPrintedName({ subject, conditions }: StoredMetric): string {
-  return removeLabels({ name: subject, conditions: JSON.parse(conditions) });
+  return redactName(removeLabels({ name: subject, conditions: JSON.parse(conditions) }));
 }
 
 /** Starts with the most complete conditions, and among them with the newest. */

@@ -6,14 +6,24 @@
 // Nor can one process show that a number such as `keys: 12345` is a setting. Such a label separates
 // no series, so that a logged count hides no regression, but its changes qualify the verdict.
 
-import { parseConditions } from "../../../reports/external/conditions.ts";
+import {
+  isMeasured,
+  isOptional,
+  isSameValue,
+  parseConditions,
+} from "../../../reports/external/conditions.ts";
 import { removeLabels } from "../../../reports/external/identity.ts";
 import { changesErratically } from "../../../reports/external/labels.ts";
 import { UNCERTAIN_PREFIX } from "./external-run-set.ts";
 import type { StoredMetric } from "./run-history.ts";
-import { FORMAT_SETTING } from "./run-set.ts";
+import { isExternalConfiguration } from "./run-set.ts";
 
-const LABELLED_FORMATS: readonly unknown[] = ["go", "jmh", "google-benchmark"];
+/** The readers derive these conditions themselves, so they are no logs however often they change. */
+const DERIVED = /^(?:threads|length|(?:timing|rates) of threads): /;
+
+function isLabel(condition: string): boolean {
+  return isOptional(condition) && !isMeasured(condition) && !DERIVED.test(condition);
+}
 
 /** Keeps the order. The variants that only such labels separated in a result become one metric. */
 export function removeLogLabels(stored: readonly StoredMetric[]): StoredMetric[] {
@@ -54,18 +64,19 @@ export function listLabelChanges(series: readonly StoredMetric[], first: number)
   return [...keys].flatMap((key) => {
     const values = series.map(({ labels }) => labels?.get(key));
     const listKnown = (from: number) => values.slice(from).flatMap((value) => value ?? []);
-    if (new Set(listKnown(first)).size < 2) return [];
+    const [one, ...others] = listKnown(first);
+    if (others.every((other) => isSameValue(one!, other))) return [];
     return { key, values, isErratic: changesErratically(listKnown(0)) };
   });
 }
 
 function separateLabels(metric: StoredMetric): StoredMetric {
-  if (!LABELLED_FORMATS.includes(JSON.parse(metric.configuration)[FORMAT_SETTING])) return metric;
+  if (!isExternalConfiguration(JSON.parse(metric.configuration))) return metric;
   const all = listConditions(metric);
   const isUncertain = (text: string) => text.startsWith(UNCERTAIN_PREFIX);
   const texts = all.map((text) => (isUncertain(text) ? text.slice(UNCERTAIN_PREFIX.length) : text));
   const conditions = JSON.stringify(all.filter((text) => !isUncertain(text)));
-  return { ...metric, conditions, labels: parseConditions(texts) };
+  return { ...metric, conditions, labels: parseConditions(texts.filter(isLabel)) };
 }
 
 function listConditions({ conditions }: StoredMetric): string[] {
@@ -78,7 +89,9 @@ function getKey(condition: string): string {
 
 function findLogKeys(family: readonly StoredMetric[]): string[] {
   const commits = [...Map.groupBy(family, ({ commit, startedAt }) => commit || startedAt).values()];
-  const byKey = commits.map((all) => Map.groupBy(new Set(all.flatMap(listConditions)), getKey));
+  const byKey = commits.map((all) =>
+    Map.groupBy(new Set(all.flatMap(listConditions).filter(isLabel)), getKey),
+  );
   return [...new Set(byKey.flatMap((keys) => [...keys.keys()]))].filter((key) =>
     changesErratically(byKey.flatMap((keys) => keys.get(key)?.sort().join("\n") ?? [])),
   );

@@ -29,15 +29,17 @@ const FILTERS: readonly ToolFilter[] = [
     invocation: /\s-test\.bench\b/,
     listArgs: (names) => ["-test.bench", createGoPattern(names)],
   },
-  {
-    // Criterion takes a regular expression (its book, "Command-Line Options").
-    format: "criterion",
-    invocation: /(?:^|[\s/])cargo\s+(?:\+\S+\s+)?(?:bench|criterion)(?:\s|$)/,
-    listArgs: (names, command) => [
-      ...(/\s--(?:\s|$)/.test(command) ? [] : ["--"]),
-      createPattern(names),
-    ],
-  },
+  // Criterion takes a regular expression (its book, "Command-Line Options"), and so does divan.
+  ...(["criterion", "divan"] as const).map(
+    (format): ToolFilter => ({
+      format,
+      invocation: /(?:^|[\s/])cargo\s+(?:\+\S+\s+)?(?:bench|criterion)(?:\s|$)/,
+      listArgs: (names, command) => [
+        ...(/\s--(?:\s|$)/.test(command) ? [] : ["--"]),
+        createPattern(names),
+      ],
+    }),
+  ),
   {
     format: "vitest",
     invocation: /(?:^|[\s/])vitest\s+bench(?:\s|$)/,

@@ -66,7 +66,7 @@ describe("the refusal of results", () => {
     ["BenchmarkDotNet", "| Method | Mean     | Error |\n"],
     ["Catch2", "benchmark name       samples       iterations    est run time\n"],
     ["nanobench", "|  ns/op |  op/s |    err% |     total | benchmark\n"],
-    ["divan", "store    fastest       │ slowest       │ median        │ mean\n"],
+    ["iai", "store::get\n  Instructions:        1734|N/A\n"],
     ["redis-benchmark", "SET: 1500.00 requests per second, p50=0.3 msec\n"],
     ["memtier", "Type         Ops/sec     Hits/sec   Misses/sec\n"],
     ["fio", "Run status group 0 (all jobs):\n"],

@@ -25,11 +25,11 @@ test("reads the rates, the keys found and the conditions", () => {
       "Keys: 16 bytes each (+ 0 bytes user-defined timestamp)",
       "Values: 100 bytes each (50 bytes after compression)",
       "Entries: 20000",
+      ...["Compression: Snappy", "threads: 1", "cpucache: 512 KB"],
       ...["prefix: 0 bytes", "keys per prefix: 0"],
       ...["write rate: 0 bytes/second", "read rate: 0 ops/second"],
-      "Compression: Snappy",
       ...["compression sampling rate: 0", "memtablerep: SkipListFactory", "perf level: 1"],
-      "threads: 1",
+      "warnings: Assertions are enabled; benchmarks unnecessarily slow",
     ],
   });
   // The line of the compaction says 7 ops/sec, which hides a change of a tenth.

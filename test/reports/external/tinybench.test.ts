@@ -17,8 +17,13 @@ describe.each([2, 3, 4, 5, 6])("the output of tinybench %i", (version) => {
 
   it("gives the latencies in ns, from a spread or a nested result", () => {
     const values = { time: mean * 1e6, p99: p99 * 1e6, ...(version > 2 && { p50: p50 * 1e6 }) };
-    expect(read([{ name, ...result }])).toEqual([{ name: "parse", process: 0, values }]);
-    expect(read([{ name, result }])).toEqual([{ name: "parse", process: 0, values }]);
+    const labels = new Map([
+      ...(version >= 4 ? Object.entries({ runtime: "node", runtimeVersion: "26.10.0" }) : []),
+      ...(version >= 6 ? Object.entries({ timestampProviderName: "performanceNow" }) : []),
+    ]);
+    const runs = [{ name: "parse", process: 0, values, labels }];
+    expect(read([{ name, ...result }])).toEqual(runs);
+    expect(read([{ name, result }])).toEqual(runs);
   });
 
   it("gives the same latencies from the table", () => {

@@ -116,6 +116,7 @@ function createBaselineCommand(context: CliContext): Command {
         const message = `${wrong.of} cannot be a baseline: ${wrong.wrongWork}; ${advice}`;
         throw new GateError("GATE_INCOMPARABLE", message);
       }
+      for (const warning of sets.flatMap(({ warnings = [] }) => warnings)) context.warn(warning);
       context.out(formatBaseline(sets.length === 1 ? sets[0]! : mergeRuns(alignOutputs(sets))));
     });
 }

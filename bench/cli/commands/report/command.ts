@@ -114,6 +114,7 @@ async function reportInputs(
       ? await reportResults(context, done, own, command)
       : { html: external!.externalHtml, results: [] };
   if (external !== undefined) writeExternalReport(external, summaries);
+  for (const note of summaries.flatMap(({ notes }) => notes)) context.warn(note);
   const pages = new Set([paths.html, external?.externalHtml ?? paths.html]);
   const text = flags.json ? JSON.stringify({ ...paths, ...external }) : [...pages].join("\n");
   context.out(`${text}\n`);

@@ -1,0 +1,89 @@
+// Keeps the secrets in the output of another tool out of results, baselines and messages.
+//
+// A secret is known by its key, by its place in an address, or by its look. No list of keys is
+// complete, so an argument that may be a password is stored as a digest, which still shows a change.
+
+import { createHash } from "node:crypto";
+
+const REDACTED = "***";
+const HIDDEN_PREFIX = "hidden-";
+/** Countless passwords share a digest of this length, so it cannot confirm a guess. */
+const DIGEST_DIGITS = 4;
+
+const PASSWORD_KEY = /passw|passphrase|passcode|pwd|secret|credential|(?:api|access).?key/i;
+const OTHER_SECRET_KEY = new RegExp(
+  "(?:^|[-_. ])(?:pass|pw|pin|creds?|sig|sas|jwt|psk|otp)$|requirepass|storepass|" +
+    "token(?!s|iz|.?(?:range|aware|count|size|len|rate|bucket))|auth|bearer|cookie|signature$|" +
+    "(?:account|private|master|primary|licen[cs]e|client|shared|signing|crypt\\w*|app).?key$",
+  "i",
+);
+/** Matches `key=value`, `key: value`, `"key":"value"` and `--key value`. */
+const ASSIGNMENT = /(?<![\w.-])(?:-[\w.-]+ +(?!-)|[\w.-]+["']?(?: *= *|: *))/g;
+const ASSIGNED_VALUE = /^(?:"[^"]*"|'[^']*'|(?:Bearer |Basic )?[^\s;&]+)/i;
+/** A password may contain any character, so this extends to the last `@`. */
+const URL_CREDENTIALS = /(?<=:\/\/)\S*@/g;
+const TOKEN_PREFIX = /\b(?:gh[pousr]_|github_pat_|glpat-|xox[a-z]-|sk[-_]|AKIA|eyJ)[\w-]{8}/;
+
+export function isSwitch(value: string): boolean {
+  return /^(?:true|false|on|off|yes|no|enabled|disabled)$/i.test(value);
+}
+
+/** @param key has its words separated, as in `db-pass` */
+export function isSecretKey(key: string): boolean {
+  return PASSWORD_KEY.test(key) || OTHER_SECRET_KEY.test(key);
+}
+
+/** Replaces the credentials of addresses, and the values of secret keys within a text. */
+export function redactSecrets(given: string): string {
+  const text = given.replace(URL_CREDENTIALS, "").replace(/\bBearer \S+/g, REDACTED);
+  let result = "";
+  let end = 0;
+  for (const { 0: start, index } of text.matchAll(ASSIGNMENT)) {
+    if (index < end || !isSecretKey(/[\w.-]+/.exec(start)![0])) continue;
+    const valueAt = index + start.length;
+    const [value] = ASSIGNED_VALUE.exec(text.slice(valueAt)) ?? [];
+    if (value === undefined || isSwitch(value)) continue;
+    result += text.slice(end, valueAt) + REDACTED;
+    end = valueAt + value.length;
+  }
+  return result + text.slice(end);
+}
+
+/**
+ * Redacts the parameters in a benchmark's name. It spares keys such as `token`, whose values may be
+ * all that distinguishes two benchmarks.
+ */
+export function redactName(name: string): string {
+  return name
+    .replace(URL_CREDENTIALS, "")
+    .replace(/(?<![\w.-])([\w.-]+)=([^/\s&;]+)/g, (parameter, key: string, value: string) => {
+      const isSecret = PASSWORD_KEY.test(key) && !isSwitch(value) && !/^\d{1,4}$/.test(value);
+      return isSecret || TOKEN_PREFIX.test(value) ? `${key}=${REDACTED}` : parameter;
+    });
+}
+
+/** Whether the text has a long run of random characters, as keys and identifiers do. */
+export function hasToken(text: string): boolean {
+  const runs = text.match(/[A-Za-z\d]{16,}/g) ?? [];
+  return TOKEN_PREFIX.test(text) || runs.some((run) => /\d[A-Za-z]+\d/.test(run));
+}
+
+/** Whether a value is more than numbers with units, words and the names of classes. */
+export function mayBePassword(value: string): boolean {
+  if (/[^\w .,:/=+*%()[\]{}-]/.test(value) || /secret|passw/i.test(value)) return true;
+  return value.split(/[^A-Za-z\d]+/).some((word) => {
+    if (/^\d*[A-Za-z]{0,3}$|^[A-Za-z]*$/.test(word)) return false;
+    return word.length > 6 || /\d[A-Za-z]+\d/.test(word);
+  });
+}
+
+export function hideValue(value: string): string {
+  if (value.startsWith(HIDDEN_PREFIX)) return value;
+  return HIDDEN_PREFIX + createHash("sha256").update(value).digest("hex").slice(0, DIGEST_DIGITS);
+}
+
+/** Whether `shown` is the redacted or hidden form of `plain`, which an earlier release stored. */
+export function isConcealedForm(shown: string, plain: string): boolean {
+  if (shown.startsWith(HIDDEN_PREFIX)) return shown === hideValue(plain);
+  return shown.includes(REDACTED) && shown === redactSecrets(plain);
+}

@@ -1,0 +1,41 @@
+// Names the parts of an output that look like results, but that its reader did not take.
+
+import { formatFirstNames } from "../format.ts";
+import { listKnownResults } from "./known-formats.ts";
+import { quoteLine, type Reader } from "./reader.ts";
+
+/** A time per operation, a rate, a time with its spread, or the marks of a format that is read. */
+const RESULT = new RegExp(
+  String.raw`\d ?(?:[pnuµμm]?s|micros|sec)\/(?:op|iter)|\d ?[kKM]?(?:ops?|req|iter|it)\/s(?:ec)?\b|` +
+    String.raw`\d ?[nuµμm]?s +(?:±|\+\/-|│) +\d|\btime: +\[\d|\], Throughput\(ops`,
+);
+const JSON_LINE = /^\s*[[{]*\s*"[^"]*"\s*:/;
+
+/**
+ * Returns a sentence without its subject for each such part: `also has ...`.
+ *
+ * @param format the format that was read
+ * @param readers the readers that took a part of the text
+ * @param others the readers that recognise a part, and that `--format` excludes
+ */
+export function describeUnreadParts(
+  text: string,
+  format: string,
+  readers: readonly Reader[],
+  others: readonly Reader[],
+): string[] {
+  const names = [
+    ...others.map(({ title }) => `the output of ${title}`),
+    ...listKnownResults(text, format),
+  ];
+  const lines = [...text.split("\n").entries()].filter(([, line]) => {
+    if (!RESULT.test(line) || JSON_LINE.test(line)) return false;
+    return ![...readers, ...others].some(({ ownLines }) => ownLines?.test(line));
+  });
+  const parts = names.map((name) => `also has ${name}, which is not read; pass it separately`);
+  const [first] = lines;
+  if (first === undefined) return parts;
+  const numbers = formatFirstNames(lines.map(([index]) => `line ${index + 1}`));
+  const problem = `has text that looks like a result, and is not read (${numbers})`;
+  return [...parts, `${problem}: ${quoteLine(first[1])}`];
+}
