@@ -43,7 +43,8 @@ const SCAN_BYTES_PER_SEC_MIN = 2 ** 19;
 
 /** db_bench does not print `--seek_nexts`, but its MB/s count the records that a seek visits. */
 export function describeScanLength({ name, bytesPerSec = 0, opsPerSec = 0 }: ResultLine): string[] {
-  if (!name.startsWith("seekrandom") || bytesPerSec < SCAN_BYTES_PER_SEC_MIN) return [];
+  const isCoarse = bytesPerSec > 0 && bytesPerSec < SCAN_BYTES_PER_SEC_MIN;
+  if (!name.startsWith("seekrandom") || isCoarse) return [];
   return describeAmount("bytes per seek", bytesPerSec / opsPerSec);
 }
 

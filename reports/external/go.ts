@@ -60,13 +60,19 @@ const LABEL = /^(\p{Ll}[^\s:=]*):(?:[ \t](.*))?$/u;
 const JSON_EVENT = /^\{(?:"Time":"[^"\n]*",)?"Action":"/m;
 /** A benchmark that shows its progress prints no line feed before its name. */
 const PROGRESS = /^\.+ *(?=Benchmark)/;
+/** A result, its numbers after a benchmark's own output, or the text of b.Log. */
+const OWN_LINE = new RegExp(
+  String.raw`^(?:\.+ *)?Benchmark(?!\p{Ll})\S*\s+\d+\s|` +
+    String.raw`^(?! {4}(?! *\d+\t)).*\d\t *[\d.]+ \S|^ {4}(?:\S+\.go:\d+: | {4})`,
+  "u",
+);
 const SIGNATURE =
   /^goarch: |^(?:FAIL|ok {2})\t|^\.*Benchmark(?!\p{Ll})\S*(?: *\t|[ \t]+\d+[ \t]+\d)/mu;
 
 export const GO: Reader = {
   title: "Go",
   recognizes: (text) => SIGNATURE.test(text) || JSON_EVENT.test(text),
-  ownLines: /^(?:\.+ *)?Benchmark(?!\p{Ll})\S*\s+\d+\s|^(?! {4}(?! *\d+\t)).*\d\t *[\d.]+ \S/u,
+  ownLines: OWN_LINE,
   read: (text, source) => new GoOutput(replaceNoBreakSpaces(text), source).read(),
 };
 

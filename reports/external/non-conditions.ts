@@ -30,10 +30,12 @@ const PLACE_KEY = new RegExp(
   "(?:hosts?|ur[il]s?|address(?:es)?|endpoints?|contact-?points?|connect(?:ion)?-?string|seeds?|" +
     "keyspace|datacenter|(?:trust|key)-?store|(?:export|out|output|log|result|report)-?file)$|" +
     "(?:^|-)(?:addr|ip|servers?|nodes?|user|login|key|dsn|region|table|database|bucket|" +
-    "cluster|zookeeper-quorum|namespace|collection|(?:cluster|db|table|database|keyspace|run|user)-?name)$",
+    "cluster|rack|zookeeper-quorum|namespace|collection|" +
+    "(?:cluster|db|table|database|keyspace|run|user)-?name)$",
 );
 const VERSION_KEY = new RegExp(
-  "(?:^|-)(?:commit|sha|rev|revision|branch|ref|tag|(?<!(?:protocol|runtime|cql)-)version|" +
+  "(?:^|-)(?:commit|sha|rev|revision|branch|ref|tag|" +
+    "(?<!(?:protocol|runtime|cql|format)-)version|" +
     "toolchain|build|job|executable)(?:.?(?:id|hash|time|number|name))?$|^(?:git|ci)-|" +
     "(?:dir|directory|folder|path)$",
 );

@@ -1,7 +1,7 @@
 // The types and errors that the readers of other tools' output share.
 
 import { ReportError, toShortLine } from "../model/document.ts";
-import { hasToken, redactSecrets } from "./secrets.ts";
+import { hasToken, redactName, redactSecrets } from "./secrets.ts";
 
 /**
  * The origin of labels that cannot be logs: the tool's own list of its `settings`, or `arguments`,
@@ -81,7 +81,7 @@ export function createLineError(
   line: string,
   problem: string,
 ): ReportError {
-  const message = `${source}, line ${index + 1}: ${problem}: ${quoteLine(line)}`;
+  const message = `${source}, line ${index + 1}: ${redactName(problem)}: ${quoteLine(line)}`;
   return new ReportError("REPORT_EXTERNAL", message);
 }
 

@@ -1,7 +1,7 @@
 // Keeps the secrets in the output of another tool out of results, baselines and messages.
 //
 // A secret is known by its key, by its place in an address, or by its look. No list of keys is
-// complete, so an argument that may be a password is stored as a digest, which still shows a change.
+// complete, so an argument that may be a password is stored as a digest, which shows a change.
 
 import { createHash } from "node:crypto";
 

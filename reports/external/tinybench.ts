@@ -52,7 +52,7 @@ const KNOWN_FIELD = new RegExp(
 /** Reads the runtime, the timer, and what the script added, unless that is a measured fraction. */
 function readLabels(task: Fields): Map<string, string> {
   const fields = listScalars({ ...task, ...(task.result as Fields | undefined) }, KNOWN_FIELD);
-  return new Map(fields.filter(([, value]) => !/^-?\d+\.\d/.test(value)));
+  return new Map(fields.filter(([, value]) => !/^-?\d+\.\d+(?:e|$)/.test(value)));
 }
 
 function readTask(task: Fields, refuse: Refuse): JsonRun["values"] {

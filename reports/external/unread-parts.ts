@@ -6,7 +6,8 @@ import { quoteLine, type Reader } from "./reader.ts";
 
 /** A time per operation, a rate, a time with its spread, or the marks of a format that is read. */
 const RESULT = new RegExp(
-  String.raw`\d ?(?:[pnuµμm]?s|micros|sec)\/(?:op|iter)|\d ?[kKM]?(?:ops?|req|iter|it)\/s(?:ec)?\b|` +
+  String.raw`\d ?(?:[pnuµμm]?s|micros|sec)\/(?:op|iter)|` +
+    String.raw`\d ?[kKM]?(?:ops?|req|iter|it)\/s(?:ec)?\b|` +
     String.raw`\d ?[nuµμm]?s +(?:±|\+\/-|│) +\d|\btime: +\[\d|\], Throughput\(ops`,
 );
 const JSON_LINE = /^\s*[[{]*\s*"[^"]*"\s*:/;

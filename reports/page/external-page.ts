@@ -61,8 +61,9 @@ function renderOutputSection(summary: OutputSummary, id: string) {
     const caption = drawn.length > BARS_MAX ? part : "In the order of the output.";
     return { chart, markup: renderChart(chart, caption) };
   });
+  const warnings = notes.map((note) => html`<p class="failed">${note}</p>`);
   const markup = html`<section class="external" id="${id}"><h2>${tool}: ${source}</h2>
-<p class="conditions">${facts.join(" · ")}</p>${notes.map((note) => html`<p class="failed">${note}</p>`)}
+<p class="conditions">${facts.join(" · ")}</p>${warnings}
 <div class="charts">${drawings.map((drawing) => drawing.markup)}</div>
 ${renderBenchmarkTable(rows, metrics)}</section>`;
   return { markup, charts: drawings.map(({ chart }) => chart) };

@@ -18,7 +18,7 @@ import { UNCERTAIN_PREFIX } from "./external-run-set.ts";
 import type { StoredMetric } from "./run-history.ts";
 import { isExternalConfiguration } from "./run-set.ts";
 
-/** The readers derive these conditions themselves, so they are no logs however often they change. */
+/** The readers derive these themselves, so they are no logs however often they change. */
 const DERIVED = /^(?:threads|length|(?:timing|rates) of threads): /;
 
 function isLabel(condition: string): boolean {

@@ -208,7 +208,7 @@ describe("an argument", () => {
   });
 });
 
-test("a password among JMH's parameters leaves the name, which an old baseline still matches", () => {
+test("a password in JMH's parameters is not in the name, and an old baseline matches", () => {
   const head = read((noise) => formatJmh({ params: { password: "swordfish" } }, noise));
   expect(formatBaseline(head)).not.toContain("swordfish");
   const old = parseBaseline(JSON.parse(formatBaseline(head).replace("***", "swordfish")), "old");
@@ -239,6 +239,7 @@ test.each([
   ["k text", profile("ks", 10), profile("ks", 10).replace("k int", "k text")],
   ["rows per operation", summarizeStress(100, 50), summarizeStress(100, 5)],
   ["bytes per seek", seek(1100), seek(110)],
+  ["roughly 1 in head", seek(110), seek(110).replace("110 MB/s ", "")],
   ["Assertions are enabled in base", withWarning, dbBench({}, 100)],
   ["warmupTime", formatJmh({ warmupTime: "1 s" }, 9), formatJmh({ warmupTime: "9 s" }, 9)],
   ["cpu_scaling", formatGoogle({ cpu_scaling: true }, {}, 9), google({ cpu_scaling: "false" }, 9)],
