@@ -4,6 +4,9 @@
 // Source: TraceAnalyzer::WriteTraceSequence in tools/trace_analyzer_tool.cc of
 // https://github.com/facebook/rocksdb. A line has the key in hexadecimal, the type of the
 // operation, the column family, the size of a written value, and the time in microseconds.
+//
+// Since RocksDB 11.2, a range delete has its end as a second key (WriteRangeDeleteTraceSequence).
+// Earlier releases write a line for each end (DeleteRangeCF).
 
 import { type Line, parseDigits } from "../lines.ts";
 import { OperationKind } from "../workload.ts";
@@ -22,7 +25,7 @@ export const ROCKSDB_TRACE_FORMAT = "RocksDB trace";
 
 /**
  * By the numbers of TraceOperationType in trace_analyzer_tool.h. A type without a kind is left out:
- * the text has neither the end of a range nor the result of a merge.
+ * engines have no range delete, and the text lacks the result of a merge.
  */
 const TYPES: readonly { readonly name: string; readonly kind?: OperationKind }[] = [
   { name: "Get", kind: OperationKind.read },
@@ -36,9 +39,10 @@ const TYPES: readonly { readonly name: string; readonly kind?: OperationKind }[]
   { name: "MultiGet", kind: OperationKind.read },
   { name: "PutEntity", kind: OperationKind.update },
 ];
+const RANGE_DELETE = 4;
 
 /** Without 0x, only a time of today's length tells the line from any other five numbers. */
-const RECORD = /^(?:0x[\dA-F]*(?: +\d+){4}|[\dA-F]+(?: +\d+){3} +\d{16}) *$/im;
+const RECORD = /^(?:(?:0x[\dA-F]* +){1,2}\d+(?: +\d+){3}|[\dA-F]+(?: +\d+){3} +\d{16}) *$/im;
 const EXAMPLE = "0x6B6579 1 0 100 1700000000000001";
 const Field = { key: 0, type: 1, family: 2, size: 3, time: 4 } as const;
 const FIELD_COUNT = 5;
@@ -68,6 +72,10 @@ export class AnalyzerReader {
   readonly #leftOut = new Map<string, number>();
   #seekCount = 0;
   #timeDigits = 0;
+  /** Whether the line has both ends of a range. */
+  #hasEndKey = false;
+  /** Present if the previous line had the first end of a range. */
+  #openRange: { readonly family: number; readonly time: number } | undefined;
 
   constructor(trace: OperationTrace) {
     trace.format = ROCKSDB_TRACE_FORMAT;
@@ -80,7 +88,11 @@ export class AnalyzerReader {
       this.#skipLine(line);
       return;
     }
+    if (this.#closeRange()) return;
     const [trace, numbers] = [this.#trace, this.#numbers];
+    if (numbers[Field.type] === RANGE_DELETE && !this.#hasEndKey) {
+      this.#openRange = { family: numbers[Field.family]!, time: numbers[Field.time]! };
+    }
     trace.recordedCount++;
     this.#timeline.advance(numbers[Field.time]!, line.number);
     const type = TYPES[numbers[Field.type]!];
@@ -126,20 +138,36 @@ export class AnalyzerReader {
     this.#timeline.end(false);
   }
 
+  /** Returns whether the line is the second end of the range delete in the previous line. */
+  #closeRange(): boolean {
+    const range = this.#openRange;
+    const numbers = this.#numbers;
+    this.#openRange = undefined;
+    if (range === undefined || numbers[Field.type] !== RANGE_DELETE || this.#hasEndKey)
+      return false;
+    return numbers[Field.family] === range.family && numbers[Field.time] === range.time;
+  }
+
   /** Finds the fields, and parses the numbers. Returns false unless the line is a whole record. */
   #parse({ bytes, start, end, next }: Line): boolean {
     let count = 0;
+    this.#hasEndKey = false;
     for (let at = start; at < end; at++) {
       if (bytes[at]! <= SPACE) continue;
       if (count === FIELD_COUNT) return false;
       const from = at;
       while (at < end && bytes[at]! > SPACE) at++;
+      if (count === Field.type && !this.#hasEndKey && hasHexPrefix(bytes, from)) {
+        this.#hasEndKey = true;
+        continue;
+      }
       this.#starts[count] = from;
       this.#ends[count] = at;
       this.#numbers[count] = count === Field.key ? 0 : parseDigits(bytes, from, at);
       if (!Number.isSafeInteger(this.#numbers[count++])) return false;
     }
     if (count < FIELD_COUNT) return false;
+    if (this.#hasEndKey && this.#numbers[Field.type] !== RANGE_DELETE) return false;
     const timeDigits = this.#ends[Field.time]! - this.#starts[Field.time]!;
     if (end === next && timeDigits < this.#timeDigits) return false;
     this.#timeDigits = timeDigits;
@@ -153,7 +181,7 @@ export class AnalyzerReader {
     let at = this.#starts[Field.key]!;
     // Files that are joined keep their byte-order marks.
     if (bytes[at] === 0xef && bytes[at + 1] === 0xbb && bytes[at + 2] === 0xbf) at += 3;
-    if (bytes[at] === ZERO && bytes[at + 1] === LETTER_X) at += 2;
+    if (hasHexPrefix(bytes, at)) at += 2;
     let length = this.#findPrefix(this.#numbers[Field.family]!)?.copy(key) ?? 0;
     for (; at < end && length < key.length; at += 2) {
       // After an odd number of digits comes a space, which is no digit.
@@ -175,6 +203,10 @@ export class AnalyzerReader {
     if (end < next) throw createRecordError(number);
     this.#trace.readerNotes.push(describeCutOff(number));
   }
+}
+
+function hasHexPrefix(bytes: Uint8Array, at: number): boolean {
+  return bytes[at] === ZERO && bytes[at + 1] === LETTER_X;
 }
 
 function createRecordError(line: number): Error {

@@ -25,6 +25,23 @@ describe("the text of trace_analyzer", () => {
     ]);
   });
 
+  const BEFORE_11_2 = ["0x61 4 0 0", "0x62 4 0 0", "0x62 4 0 0", "0x63 4 0 0"];
+  test.each([
+    ["two lines", BEFORE_11_2],
+    ["one line", ["0x61 0x62 4 0 0", "0x62 0x63 4 0 0"]],
+    ["one line with empty keys", ["0x 0x 4 0 0", "0x 0x63 4 0 0"]],
+    ["lines of several column families", ["0x61 4 0 0", "0x61 4 1 0"]],
+  ])("counts each range delete of a batch once, if it has %s", (_, rows) => {
+    const trace = parse(`${rows.map((row) => `${row} ${17e14}\n`).join("")}${TWO}`);
+    expect(listOperations(trace)).toEqual(["set a 60 @0", "get a @1"]);
+    expect(trace.notes[0]).toContain("(2 of 4): DeleteRange 2");
+  });
+
+  test("is recognised if it begins with many range deletes of one line", () => {
+    const trace = parse(`0x61 0x62 4 0 0 ${17e14}\n`.repeat(5000) + TWO);
+    expect([trace.length, trace.recordedCount]).toEqual([2, 5002]);
+  });
+
   test("has binary keys, which column families keep apart", () => {
     const trace = parse(format("0x00fF 0 0 0", "0x00FF 0 12 0"));
     expect(listOperations(trace)).toEqual(["get \0\xff @0", "get cf12:\0\xff @1"]);
@@ -51,16 +68,16 @@ describe("the text of trace_analyzer", () => {
     expect([trace.length, trace.notes]).toEqual([1, [expect.stringContaining("line 2 is left")]]);
   });
 
-  test.each(["0x6 0 0 0", "0xZZ 0 0 0", "0x61 0 0", "0x61 0 0 0 0", "0x61 get 0 0"])(
-    "is refused at the line %s",
-    (row) => {
-      expect(() => parse(format("0x61 0 0 0", row))).toThrow("line 2: expected a line of trace_");
-    },
-  );
+  test.each([
+    ...["0x6 0 0 0", "0xZZ 0 0 0", "0x61 0 0", "0x61 0 0 0 0", "0x61 get 0 0"],
+    ...["0x61 0x62 1 0 0", "0x61 0x62 4 0", "0x61 0x62 0x63 4 0 0"],
+  ])("is refused at the line %s", (row) => {
+    expect(() => parse(format("0x61 0 0 0", row))).toThrow("line 2: expected a line of trace_");
+  });
 
   test("gives a trace or a refusal when fuzzed", () => {
     fuzz({
-      samples: [Buffer.from(TWO + format("0x6162 6 1 0", "0x61 5 0 8"))],
+      samples: [Buffer.from(TWO + format("0x6162 6 1 0", "0x61 5 0 8", "0x61 0x62 4 0 0"))],
       rejectionCodes: ["WORKLOAD_VALUE"],
       accepts: (input) => parseTrace(input).length > 0,
     });
