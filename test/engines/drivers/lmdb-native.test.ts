@@ -14,6 +14,7 @@ import { conformWith } from "./conform-with.ts";
 
 const CHILD = fileURLToPath(new URL("./lmdb-child.ts", import.meta.url));
 const SYNCS_CHILD = fileURLToPath(new URL("./lmdb-syncs-child.ts", import.meta.url));
+const STORES_CHILD = fileURLToPath(new URL("./lmdb-stores-child.ts", import.meta.url));
 const MIB = 2 ** 20;
 const canMap = !!process.env.RINGBENCH_DRIVERS && hasProc();
 const hasStrace = hasProgram(process.env, ["strace"]);
@@ -101,6 +102,15 @@ describe.skipIf(!canMap)("lmdb-native (RINGBENCH_DRIVERS, needs /proc)", () => {
   test("a store does without the flag if a file cannot be as long as the map", () => {
     const seen = fillUnder("sh", "-c", 'ulimit -f 1000000 && exec "$@"', "sh");
     expect(seen).toEqual({ isIntact: true, flags: "MDB_NOTLS" });
+  });
+
+  test("many stores share the 512 GiB of a kernel with 39-bit addresses, and leave room", () => {
+    const limited = ["-c", `ulimit -v ${2 ** 39 / 1024} && exec "$@"`, "sh"];
+    const command = [...limited, process.execPath, STORES_CHILD, newDir()];
+    expect(JSON.parse(execFileSync("sh", command, { encoding: "utf8" }))).toEqual({
+      keys: 24,
+      flags: ["MDB_NOTLS | MDB_WRITEMAP", "MDB_NOTLS"],
+    });
   });
 
   test.skipIf(!hasStrace)("a sync of one session makes the others sync (strace)", () => {

@@ -12,12 +12,15 @@
 //      sees every earlier commit, and an idle session keeps no old pages from being reused.
 //  I2. Only the session that has the write transaction changes the `store`, or MDB_NOSYNC.
 
+#define _GNU_SOURCE
 #include "../ringbench_driver.h"
 #include "write_map.h"
 #include <errno.h>
 #include <lmdb.h>
+#include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/mman.h>
 
 #define QUOTE(number) #number
 #define JOIN_VERSION(major, minor, patch) QUOTE(major) "." QUOTE(minor) "." QUOTE(patch)
@@ -46,8 +49,9 @@ RB_DESCRIBE("{\"name\": \"lmdb-native\", \"description\": \"LMDB through its C A
 
 // LMDB's default for MDB_MAXKEYSIZE, and the byte by which a bound may be longer.
 #define BOUND_BYTES_MAX 512
-// This is only address space; the file grows as it is filled.
-#define MAP_BYTES ((size_t)1 << 40)
+// The map is only address space; the file grows as it is filled.
+#define MAP_BYTES_MAX ((size_t)1 << 40)
+#define MAP_BYTES_MIN ((size_t)1 << 24)
 // A session takes one slot of this table for its gets, and one for each cursor and snapshot.
 #define READERS_MAX 8192
 #define EXPAND_AND_QUOTE(number) QUOTE(number)
@@ -104,10 +108,15 @@ static const char READERS_FULL[] =
     "all " EXPAND_AND_QUOTE(READERS_MAX) " slots for readers of LMDB are taken, one by each "
     "client, cursor and snapshot; use fewer of them";
 
+static const char MAP_FULL[] =
+    "the store has filled the map of LMDB, which takes at most 1 TiB and a part of the free "
+    "address space; use less data, raise `ulimit -v`, or use a kernel with 48-bit addresses";
+
 static double to_error(uint8_t *buffer, int status) {
   if (status == MDB_READERS_FULL) return rb_fail(buffer, RB_ERROR_LIMIT, READERS_FULL);
+  if (status == MDB_MAP_FULL) return rb_fail(buffer, RB_ERROR_NO_SPACE, MAP_FULL);
   int error = RB_ERROR;
-  if (status == ENOSPC || status == EDQUOT || status == EFBIG || status == MDB_MAP_FULL) {
+  if (status == ENOSPC || status == EDQUOT || status == EFBIG) {
     error = RB_ERROR_NO_SPACE;
   } else if (status == MDB_CORRUPTED || status == MDB_PAGE_NOTFOUND || status == MDB_INVALID ||
              status == MDB_VERSION_MISMATCH) {
@@ -133,7 +142,10 @@ static double open_session(store *store, int is_first, uint8_t *buffer, double b
   return rb_to_handle(s);
 }
 
+static _Atomic size_t env_count;
+
 static void close_env(store *store) {
+  if (store->env != NULL) env_count--;
   if (store->is_mapped) close_write_map(&store->map);
   if (store->env != NULL) mdb_env_close(store->env);
   store->env = NULL;
@@ -151,9 +163,29 @@ static int open_database(store *store) {
   return status;
 }
 
+static int has_free_addresses(size_t bytes) {
+  void *start = mmap(NULL, bytes, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+  if (start == MAP_FAILED) return 0;
+  munmap(start, bytes);
+  return 1;
+}
+
+// A map cannot grow while other threads read it (lmdb.h, mdb_env_set_mapsize), so it starts large.
+// But an ARM kernel with 39-bit addresses gives a process only 512 GiB, and `ulimit -v` may give it
+// less. The nth open store takes at most 1/4n of the free addresses, so that many stores still
+// leave enough for the rest of the process. LMDB raises the size to that of existing data.
+static size_t choose_map_bytes(size_t store_count) {
+  size_t bytes = MAP_BYTES_MAX;
+  while (bytes > MAP_BYTES_MIN && !has_free_addresses(4 * store_count * bytes)) bytes /= 2;
+  return bytes;
+}
+
 static int open_env(store *store, const char *dir, unsigned env_flags, int is_mapped) {
+  // The search of one thread would take the addresses that another has found.
+  static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
+  pthread_mutex_lock(&mutex);
   int status = mdb_env_create(&store->env);
-  if (status == 0) status = mdb_env_set_mapsize(store->env, MAP_BYTES);
+  if (status == 0) status = mdb_env_set_mapsize(store->env, choose_map_bytes(++env_count));
   if (status == 0) status = mdb_env_set_maxreaders(store->env, READERS_MAX);
   if (status == 0 && !is_mapped) status = mdb_env_open(store->env, dir, env_flags, 0644);
   if (status == 0 && is_mapped) {
@@ -161,6 +193,7 @@ static int open_env(store *store, const char *dir, unsigned env_flags, int is_ma
     status = open_write_map(&store->map, dir, env_flags);
     store->is_mapped = status == 0;
   }
+  pthread_mutex_unlock(&mutex);
   if (status == 0) status = open_database(store);
   if (status != 0) close_env(store);
   return status;
