@@ -36,9 +36,9 @@ const LOCK_RETRY_NS = 200e6;
  * version, so that baselines and histories note the change, and journals do not mix revisions.
  */
 const REVISIONS: Readonly<Record<DriverName, number>> = {
-  "rocksdb-native": 2,
+  "rocksdb-native": 3,
   "lmdb-native": 3,
-  pebble: 3,
+  pebble: 4,
   fjall: 2,
   redb: 3,
 };

@@ -158,6 +158,23 @@ const CASES: Readonly<Record<string, () => Promise<void>>> = {
     await engine.close();
   },
 
+  async youngGarbage() {
+    const settings = { largeValueBytes: 512, compression: false };
+    let engine = await fill(await open({ settings }), 1000);
+    await engine.compact!();
+    // This makes half of the first blob file garbage, once Pebble compacts level 0.
+    do {
+      await (await fill(engine, 500)).close();
+      engine = await open({ settings });
+      waitUntil(() => engine.stats().compactionDebtBytes === 0);
+    } while (engine.stats().levels![0]!.files > 0);
+    assert.ok(engine.stats().bytesWritten!.merge! < 1e5);
+    assert.match(engine.exportSettings!()!.text, /"time".*RewriteMinimumAge: 5 \* time.Minute/s);
+    await engine.compact!();
+    waitUntil(() => sumFileBytes(".blob") < 1.06e6);
+    await engine.close();
+  },
+
   async export() {
     const exportText = async (options: Partial<EngineOptions>) => {
       const engine = await open(options);

@@ -45,6 +45,7 @@ test.skipIf(!HAS_DRIVERS).for([
   ["at memory, writes stay in the process until a flush", "buffered"],
   ["blob files count in the statistics, and compact frees their garbage", "blobs"],
   ["compact frees garbage in blob files even if no table needs it", "oldGarbage"],
+  ["young blob files are neither rewritten nor a debt, except in compact", "youngGarbage"],
   ["the export has every setting, the cache and the durability", "export"],
 ])("pebble: %s (RINGBENCH_DRIVERS)", SLOW, ([, name]) => void runCase(name!));
 

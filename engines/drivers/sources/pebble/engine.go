@@ -31,6 +31,7 @@ type engine struct {
 	// The number of calls that wait for a real sync of the log, and of calls of Compact.
 	syncers, compacters         atomic.Int32
 	stalls, stallNs, stallStart atomic.Int64
+	isRewritingBlobs            atomic.Bool
 	rewrittenBlobBytes          atomic.Uint64
 }
 
@@ -52,6 +53,9 @@ func open(config Config) (Store, error) {
 		if isHole && !config.StrictRecovery && !config.Synced && cutNewestLog(config.Dir) {
 			e.db, err = pebble.Open(config.Dir, options)
 		}
+		if err == nil {
+			setBlobClock(e.db, e.readBlobClock)
+		}
 		return err
 	})
 	if err == nil {
@@ -66,6 +70,14 @@ func open(config Config) (Store, error) {
 		err = fmt.Errorf("%w: %w", ErrCorruption, err)
 	}
 	return nil, err
+}
+
+// readBlobClock makes every blob file look old enough to be rewritten while Compact runs.
+func (e *engine) readBlobClock() time.Time {
+	if e.compacters.Load() > 0 {
+		return time.Now().Add(rewriteAgeMin)
+	}
+	return time.Now()
 }
 
 // addHooks adds the options that only the driver needs.
@@ -91,8 +103,11 @@ func (e *engine) addHooks(options *pebble.Options) {
 			e.stallStart.Store(int64(time.Since(opened)))
 		},
 		WriteStallEnd: func() { e.stallNs.Add(int64(time.Since(opened)) - e.stallStart.Load()) },
+		// Pebble rewrites one file at a time.
+		BlobFileRewriteBegin: func(pebble.BlobFileRewriteInfo) { e.isRewritingBlobs.Store(true) },
 		// Pebble's metrics omit these bytes, and BackgroundError these errors (blob_rewrite.go).
 		BlobFileRewriteEnd: func(info pebble.BlobFileRewriteInfo) {
+			e.isRewritingBlobs.Store(false)
 			e.rewrittenBlobBytes.Add(info.Output.Size)
 			if info.Err != nil && !errors.Is(info.Err, pebble.ErrCancelledCompaction) {
 				e.guard.onBackgroundError(info.Err)
@@ -248,15 +263,15 @@ func countGarbageBytes(m *pebble.Metrics) uint64 {
 	return m.BlobFiles.ValueSize - min(m.BlobFiles.ReferencedValueSize, m.BlobFiles.ValueSize)
 }
 
-// estimateDebtBytes adds to Pebble's estimate the garbage for which blob files are due to be
-// rewritten (`pickBlobFileRewriteCompaction` in compaction_picker.go).
-func estimateDebtBytes(m *pebble.Metrics) (debt uint64) {
+// estimateDebtBytes adds the garbage in blob files to Pebble's estimate, while it rewrites them. At
+// other times they have too little garbage, or are too young (`pickBlobFileRewriteCompaction` in
+// compaction_picker.go), so that waiting would not lower the debt.
+func (e *engine) estimateDebtBytes(m *pebble.Metrics) (debt uint64) {
 	if store.IsBusy(m) {
 		debt = max(m.Compact.EstimatedDebt, 1)
 	}
-	garbage := countGarbageBytes(m)
-	if garbage > 0 && float64(garbage)/float64(m.BlobFiles.ValueSize) > garbageRatioMax {
-		debt += garbage
+	if e.isRewritingBlobs.Load() {
+		debt += countGarbageBytes(m)
 	}
 	return debt
 }
@@ -277,7 +292,7 @@ func (e *engine) Stats() (map[string]any, error) {
 		// BlobBytesCompacted includes the flushes (compaction.go).
 		compacted += level.TableBytesCompacted + level.BlobBytesCompacted - level.BlobBytesFlushed
 	}
-	stats["levels"], stats["compactionDebtBytes"] = levels, estimateDebtBytes(m)
+	stats["levels"], stats["compactionDebtBytes"] = levels, e.estimateDebtBytes(m)
 	stats["bytesWritten"] = map[string]uint64{
 		"log": m.WAL.BytesWritten, "table": flushed, "merge": compacted,
 	}

@@ -1,5 +1,5 @@
-// What writes.go needs of Pebble's private state. Check it against the files named here whenever
-// Pebble's version changes. A field that is missing or has another type fails the write.
+// What the driver needs of Pebble's private state. Check it against the files named here whenever
+// Pebble's version changes. A field that is missing or has another type fails the call.
 //
 // No other goroutine may be in a commit or replace the memtable during these calls.
 
@@ -10,6 +10,7 @@ import (
 	"reflect"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/record"
@@ -38,6 +39,14 @@ func findField(root any, names ...string) reflect.Value {
 func pointToField[T any](root any, names ...string) *T {
 	field := findField(root, names...)
 	return reflect.NewAt(field.Type(), field.Addr().UnsafePointer()).Interface().(*T)
+}
+
+// setBlobClock replaces the clock that gives the age of blob files, because the minimum age cannot
+// change in an open store (`BlobRewriteHeuristic` in internal/manifest/blob_metadata.go). A
+// function is one word, so a compaction that has already begun reads either clock.
+func setBlobClock(db *pebble.DB, now func() time.Time) {
+	path := []string{"mu", "versions", "latest", "blobFiles", "rewrite", "heuristic", "CurrentTime"}
+	*pointToField[func() time.Time](db, path...) = now
 }
 
 // readRoomBytes returns a size up to which batches fit into the memtable (`availBytes` in

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2"
 	"ringbench/drivers/pebble/store"
@@ -67,8 +68,9 @@ const description = `{
   "profiles": [
     {
       "name": "value-separation", "settings": {"largeValueBytes": 512},
+      "valueBytesMin": 512,
       "why": "compactions rewrite fewer large values, but reading one takes another block",
-      "source": "` + sources + `cmd/pebble/db.go"
+      "source": "` + sources + `cmd/pebble/db.go, except that it never rewrites blob files"
     },
     {
       "name": "large-blocks", "settings": {"blockBytes": 32768},
@@ -84,27 +86,31 @@ const description = `{
     {
       "name": "no-compression", "settings": {"compression": false},
       "why": "reads and compactions use less CPU time, but compressible data takes more disk space",
-      "source": "` + sources + `options.go"
+      "source": "ringbench's own; Pebble offers it without advice"
     },
     {
       "name": "large-memtables", "settings": {"memtableBytes": {"cacheFraction": 0.375}},
       "helps": "writes",
       "why": "writes cause fewer flushes and compactions, but less of the cache is left for reads",
-      "source": "` + sources + `cmd/pebble/db.go"
+      "source": "ringbench's own size; ` + sources + `cmd/pebble/db.go has 16 times the default"
     },
     {
       "name": "small-memtables", "settings": {"memtableBytes": {"cacheFraction": 0.03125}},
       "helps": "reads",
       "why": "more of the cache is left for reads, but writes cause more flushes and compactions",
-      "source": "` + sources + `options.go"
+      "source": "ringbench's own size; the default in ` + sources + `options.go is 4 MiB"
     }
   ]
 }`
 
 // Blob files are rewritten while more than this part of their values is garbage. It is the example
-// of `ValueSeparationPolicy` in options.go. Pebble's benchmarks never rewrite them, and so leave
-// work undone that other engines are charged for.
+// of `ValueSeparationPolicy` in options.go. Pebble's benchmarks never rewrite them, which would
+// leave the garbage of a long-lived store on its disk.
 const garbageRatioMax = 0.2
+
+// Younger blob files are not rewritten, since compactions may still drop them. The age is that of
+// cmd/pebble/db.go.
+const rewriteAgeMin = 5 * time.Minute
 
 // ringbench has checked the settings against the description.
 func readInteger(config Config, name string) int {
@@ -131,6 +137,7 @@ func newOptions(config Config) *pebble.Options {
 		MinimumSize: read("largeValueBytes"),
 		// The depth is that of cmd/pebble/db.go.
 		MaxBlobReferenceDepth: 10,
+		RewriteMinimumAge:     rewriteAgeMin,
 		TargetGarbageRatio:    garbageRatioMax,
 	}
 	options.Experimental.ValueSeparationPolicy = func() pebble.ValueSeparationPolicy {
@@ -148,8 +155,15 @@ func (e *engine) Export() string {
 	bloomBits := readInteger(e.config, "bloomBits")
 	skipsSync := !e.config.Synced && !e.config.Buffered
 	add("package store\n\nimport (")
+	policy := options.Experimental.ValueSeparationPolicy()
 	if skipsSync {
-		add("\t%q\n\t%q\n", "errors", "strings")
+		add("\t%q\n\t%q", "errors", "strings")
+	}
+	if policy.Enabled {
+		add("\t%q", "time")
+	}
+	if skipsSync || policy.Enabled {
+		add("")
 	}
 	add("\t%q", module)
 	if bloomBits > 0 {
@@ -180,13 +194,14 @@ func (e *engine) Export() string {
 	}
 	add("\to.Levels[0].Compression = func() *sstable.CompressionProfile {")
 	add("\t\treturn sstable.%s\n\t}", compression)
-	if policy := options.Experimental.ValueSeparationPolicy(); policy.Enabled {
+	if policy.Enabled {
 		add("\to.Experimental.ValueSeparationPolicy = func() pebble.ValueSeparationPolicy {")
 		add("\t\treturn pebble.ValueSeparationPolicy{")
 		add(
 			"\t\t\tEnabled: true, MinimumSize: %d, MaxBlobReferenceDepth: %d, TargetGarbageRatio: %g,",
 			policy.MinimumSize, policy.MaxBlobReferenceDepth, policy.TargetGarbageRatio,
 		)
+		add("\t\t\tRewriteMinimumAge: %g * time.Minute,", policy.RewriteMinimumAge.Minutes())
 		add("\t\t}\n\t}")
 	}
 	if skipsSync {
