@@ -3,6 +3,7 @@
 // The file that RocksDB writes itself has every option of its release, so no earlier release loads
 // it. The export is therefore the user's file, or an empty one, with only the changed lines edited.
 
+import { BUDGET_TITLE } from "../export-budget.ts";
 import {
   flattenOptions,
   type OptionsFile,
@@ -11,7 +12,16 @@ import {
   TABLE,
   UNVERIFIABLE,
 } from "./rocksdb-options.ts";
-import { FILTER, findLaterVersion, type RocksRequest } from "./rocksdb-request.ts";
+import {
+  DEFAULT_MEMTABLE_BYTES,
+  FILTER,
+  findLaterVersion,
+  getMemtableBytes,
+  getNumber,
+  isEarlierVersion,
+  type OptionValues,
+  type RocksRequest,
+} from "./rocksdb-request.ts";
 
 export interface MeasuredStore {
   /** The file that RocksDB wrote when it opened the store. */
@@ -31,16 +41,25 @@ interface Change {
 
 const TITLE = "Measured with RocksDB";
 
+/**
+ * HISTORY.md calls HyperClockCache without an estimated size of its entries ready for production in
+ * this release. It is experimental from 8.7, and before that its table has next to no slots.
+ */
+const CLOCK_CACHE_VERSION = "10.7";
+
 export function formatOptionsFile(request: RocksRequest, store: MeasuredStore): string {
   const base = request.file ?? createEmptyFile(store.file.version);
   const changes = resolveChanges(request, store.file);
-  const edited = editLines(base, changes);
-  // The comment of an earlier export describes another measurement.
-  const start = edited[0]?.startsWith(`# ${TITLE}`)
-    ? edited.findIndex((line) => line.trim() === "") + 1
-    : 0;
-  const lines = [...describeRest(request, store), "", ...edited.slice(start)];
+  const edited = removeEarlierComments(editLines(base, changes));
+  const lines = [...describeRest(request, store), "", ...edited];
   return `${lines.join("\n").trimEnd()}\n`;
+}
+
+/** The comments of an earlier export describe another measurement. */
+function removeEarlierComments(lines: readonly string[]): readonly string[] {
+  const isOurs = [TITLE, BUDGET_TITLE].some((title) => lines[0]?.startsWith(`# ${title}`));
+  const end = lines.findIndex((line) => line.trim() === "");
+  return isOurs && end >= 0 ? removeEarlierComments(lines.slice(end + 1)) : lines;
 }
 
 function createEmptyFile(version: string | undefined): OptionsFile {
@@ -96,10 +115,10 @@ function editLines(file: OptionsFile, changes: ReadonlyMap<string, Change>): str
 
 /** Returns a comment with what a file of options cannot hold. */
 function describeRest(
-  { file, changes, assumptions }: RocksRequest,
+  { file, defaults, changes, assumptions }: RocksRequest,
   store: MeasuredStore,
 ): string[] {
-  const { bytes, isClock, chargesMemtables } = store.cache;
+  const { chargesMemtables } = store.cache;
   const used = flattenOptions(store.file.options);
   const limitBytes = used.get("db_write_buffer_size") ?? 0;
   const manager = `std::make_shared<WriteBufferManager>(${limitBytes}, cache)`;
@@ -113,9 +132,7 @@ function describeRest(
   const lines = [
     `${TITLE} ${store.file.version}, for the column family "${family}".`,
     "After LoadOptionsFromFile, set what this file cannot hold:",
-    isClock && !isOld
-      ? `  cache = HyperClockCacheOptions(${bytes}, 0).MakeSharedCache()`
-      : `  cache = NewLRUCache(${bytes})`,
+    ...describeCache(store.cache, file?.version),
     "  BlockBasedTableOptions::block_cache = cache",
     used.get("enable_blob_files") === "true" && "  ColumnFamilyOptions::blob_cache = cache",
     chargesMemtables && `  DBOptions::write_buffer_manager = ${manager}`,
@@ -123,8 +140,43 @@ function describeRest(
     isOld &&
       filter !== "nullptr" &&
       `RocksDB before 7.0 takes its filter from your code. The measured one was ${filter}.`,
+    describeMemtables(defaults, used, store.cache),
     ...assumptions.map((text) => `Note: ${text.split("; ")[0]}.`),
     ...later,
   ];
   return lines.flatMap((line) => (line === false ? [] : `# ${line}`));
+}
+
+/**
+ * Earlier releases load the file too, and its version may be that of the measured library. So the
+ * first line is safe in all of them.
+ */
+function describeCache({ bytes, isClock }: MeasuredStore["cache"], version?: string): string[] {
+  const lru = `  cache = NewLRUCache(${bytes})`;
+  if (!isClock) return [lru];
+  const clock = `HyperClockCacheOptions(${bytes}, 0).MakeSharedCache()`;
+  return version !== undefined && isEarlierVersion(version, CLOCK_CACHE_VERSION)
+    ? [lru, `    The measured cache was of a kind that needs RocksDB ${CLOCK_CACHE_VERSION}.`]
+    : [lru, `    or as measured, but only from RocksDB ${CLOCK_CACHE_VERSION} on: ${clock}`];
+}
+
+/** Returns a note if the budget was too small for RocksDB's own memtables, or for the user's. */
+function describeMemtables(
+  defaults: RocksRequest["defaults"],
+  used: OptionValues,
+  cache: MeasuredStore["cache"],
+): string | false {
+  const bytes = getMemtableBytes(used);
+  const totalBytes = bytes * getNumber(used, "max_write_buffer_number", 2);
+  // driver.c keeps a quarter of the budget for blocks.
+  if (!cache.chargesMemtables && totalBytes > 3 * cache.bytes)
+    return `Note: memtables take ${totalBytes} bytes, so the cache got a quarter of the budget.`;
+  const isOurs = defaults.some(({ name, value }) => {
+    return name === "write_buffer_size" && Number(value) === bytes;
+  });
+  return (
+    isOurs &&
+    bytes < DEFAULT_MEMTABLE_BYTES &&
+    `Note: the budget limits write_buffer_size to ${bytes}. RocksDB's default is 64 MiB.`
+  );
 }

@@ -26,6 +26,7 @@ type Settings = EngineOptions["settings"];
 
 const KIB = 1024;
 const MIB = 1024 * KIB;
+const BLOB_BYTES_MIN = 4 * KIB;
 const SOURCES = "https://github.com/facebook/rocksdb/blob/main";
 const WIKI = "https://github.com/facebook/rocksdb/wiki";
 
@@ -43,14 +44,15 @@ interface Advice extends Omit<EngineProfile, "settings"> {
 const VALUE_SEPARATION: EngineProfile = {
   name: "value-separation",
   why: "compactions copy large values less often, but scans read them from separate files",
-  source: "https://rocksdb.org/blog/2021/05/26/integrated-blob-db.html",
-  settings: { largeValueBytes: 4 * KIB },
+  source: "https://rocksdb.org/blog/2021/05/26/integrated-blob-db.html, with ringbench's threshold",
+  settings: { largeValueBytes: BLOB_BYTES_MIN },
+  valueBytesMin: BLOB_BYTES_MIN,
 };
 
 const ADVICE: readonly Advice[] = [
   {
     name: "point-lookups",
-    helps: "reads",
+    helps: "gets",
     why: "gets use hash indexes in blocks and a filter in memtables, but both take more memory",
     // See ColumnFamilyOptions::OptimizeForPointLookup.
     source: `${SOURCES}/options/options.cc`,
@@ -105,7 +107,7 @@ const ADVICE: readonly Advice[] = [
   {
     name: "large-blocks",
     why: "scans and compactions handle fewer blocks, but a get that misses the cache reads more",
-    source: `${WIKI}/Tuning-RocksDB-on-Spinning-Disks`,
+    source: `${WIKI}/Setup-Options-and-Basic-Tuning`,
     listChanges: ({ values }) => {
       const name = `${TABLE}.block_size`;
       return getNumber(values, name, 4 * KIB) < 16 * KIB && { [name]: 16 * KIB };
@@ -114,8 +116,8 @@ const ADVICE: readonly Advice[] = [
   {
     name: "no-compression",
     why: "reads and compactions use less CPU time, but compressible data takes more disk space",
-    // See ColumnFamilyOptions::OptimizeLevelStyleCompaction, which does this for the upper levels.
-    source: `${SOURCES}/options/options.cc`,
+    // See the option `compression`.
+    source: `ringbench's own; ${SOURCES}/include/rocksdb/options.h expects no gain from it`,
     listChanges: ({ values }) => replaceCompression(values, "kNoCompression"),
   },
   {

@@ -23,6 +23,9 @@ import {
 const KIB = 1024;
 const MIB = 1024 * KIB;
 
+/** RocksDB's default for write_buffer_size. */
+export const DEFAULT_MEMTABLE_BYTES = 64 * MIB;
+
 /** The settings that driver.c never sees. */
 export const REQUEST_SETTINGS = {
   columnFamily: {
@@ -195,7 +198,7 @@ export function getNumber(values: OptionValues, name: string, fallback: number):
 }
 
 export function getMemtableBytes(values: OptionValues): number {
-  return getNumber(values, "write_buffer_size", 64 * MIB);
+  return getNumber(values, "write_buffer_size", DEFAULT_MEMTABLE_BYTES);
 }
 
 export function isLeveled(values: OptionValues): boolean {
@@ -222,7 +225,11 @@ const FIRST_VERSIONS: Readonly<Record<string, string>> = {
 export function findLaterVersion(name: string, file: OptionsFile | undefined): string | undefined {
   const first = FIRST_VERSIONS[name];
   if (first === undefined || file?.version === undefined) return undefined;
-  return file.version.localeCompare(first, "en", { numeric: true }) < 0 ? first : undefined;
+  return isEarlierVersion(file.version, first) ? first : undefined;
+}
+
+export function isEarlierVersion(version: string, other: string): boolean {
+  return version.localeCompare(other, "en", { numeric: true }) < 0;
 }
 
 export function readText(file: string): string {

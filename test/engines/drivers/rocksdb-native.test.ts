@@ -7,15 +7,19 @@ import path from "node:path";
 import { describe, expect, test } from "vitest";
 import { probeEngine } from "../../../bench/measure/store.ts";
 import { executeTrial } from "../../../bench/run/execute-trial.ts";
+import { isEarlierVersion } from "../../../engines/drivers/rocksdb-request.ts";
 import type { EngineStats } from "../../../engines/engine.ts";
 import { getLibraryFacts } from "../../../reports/model/library.ts";
 import type { Result } from "../../../reports/model/result.ts";
 import { newDir } from "../../bench/cli/new-dir.ts";
 import { cli, cliWith, fakeCli } from "../../bench/cli/run-cli.ts";
 import { listNoteTexts } from "../../reports/list-note-texts.ts";
+import { hasProgram } from "../../skips/skips.ts";
 
 const ENGINE = "rocksdb-native";
 const REGISTRY = new URL("../../../engines/registry.ts", import.meta.url);
+
+const hasDbBench = hasProgram(process.env, ["db_bench"]);
 
 type Exported = EngineStats & { text: string };
 
@@ -220,6 +224,41 @@ describe.skipIf(!process.env.RINGBENCH_DRIVERS)(`${ENGINE} (needs RINGBENCH_DRIV
     const [last] = results.at(-1)!;
     expect(last.recovery?.assumption).toContain("bloomfilter:10:false was assumed");
     expect(last.text).toContain(OLD_FILE.slice(0, OLD_FILE.indexOf('[CFOptions "users"]')));
+  });
+
+  test.skipIf(!hasDbBench)("the system's RocksDB runs every export (needs db_bench)", () => {
+    const script = `const module = await loadEngine("${ENGINE}");
+      const texts = [];
+      for (const { settings } of [{ settings: {} }, ...module.profiles(2 ** 25)]) {
+        const store = await openEngine("${ENGINE}", { dir: fs.mkdtempSync(dir + "/"), settings });
+        texts.push(store.exportSettings().text);
+        await store.close();
+      }
+      console.log(JSON.stringify(texts));`;
+    const texts: string[] = JSON.parse(runScript(script));
+    expect(texts).toHaveLength(7);
+    for (const text of texts) {
+      expect(text).toMatch(/^# +cache = NewLRUCache/m);
+      const dir = newDir();
+      fs.writeFileSync(`${dir}/export.ini`, text);
+      const flags = [`--options_file=${dir}/export.ini`, `--db=${dir}/db`, "--num=100"];
+      const args = [...flags, "--benchmarks=fillseq,flush,readrandom"];
+      const out = execFileSync("db_bench", args, { encoding: "utf8", stdio: "pipe" });
+      expect(out).toContain("(100 of 100 found)");
+      const written = fs.readFileSync(fs.globSync(`${dir}/db/OPTIONS-*`).sort().at(-1)!, "utf8");
+      const sizes = text.match(/^ +\w+=\d+$/gm)!;
+      expect(sizes.filter((line) => !written.includes(`${line}\n`))).toEqual([]);
+    }
+  });
+
+  test("only a library from 10.7 on gets a clock cache", () => {
+    const script = `const store = await openEngine("${ENGINE}", { dir, settings: { library } });
+      console.log(store.stats().library.version, store.stats().recovery.cacheKind);
+      await store.close();`;
+    for (const library of ["", ...fs.globSync("/usr/lib/*/librocksdb.so.*.*.*")]) {
+      const [version, kind] = runScript(script, library).split(" ");
+      expect(kind, version).toBe(isEarlierVersion(version!, "10.7") ? "lru" : "clock");
+    }
   });
 
   test("blob files count as written bytes, are collected, and go away in a compaction", () => {

@@ -4,9 +4,11 @@
 import path from "node:path";
 import type { Command } from "commander";
 import type { EngineOptions } from "../../../../engines/engine.ts";
+import { addBudgetComment, describeBudget } from "../../../../engines/export-budget.ts";
 import { saveFile } from "../../../../engines/storage/save-file.ts";
 import { firstLine } from "../../../../engines/user-module.ts";
 import { isRanked, isRuledOut } from "../../../../reports/analysis/choice-rivals.ts";
+import { formatBytes } from "../../../../reports/format.ts";
 import { exportEngineSettings } from "../../../measure/store.ts";
 import type { AnsweredQuestion, SavedFiles } from "../../../methods/choose/answers.ts";
 import { formatTuningAnswer, getChosenCandidate } from "../../../methods/choose/format-tuning.ts";
@@ -47,7 +49,7 @@ export async function saveSettings(
     });
     if (!own) continue;
     exported.push([name, findUnusedPath(getStem(dir, label ?? engine), `.${own.extension}`)]);
-    saveFile(exported.at(-1)![1], own.text);
+    saveFile(exported.at(-1)![1], addBudgetComment(own, formatBudget(answered.asked)));
   }
   return { file, ...(exported.length > 0 && { exportedFiles: Object.fromEntries(exported) }) };
 }
@@ -97,8 +99,13 @@ async function saveCommand(
   const file = findUnusedPath(stem, ".yaml");
   const answer = tuning === undefined ? choice.answer.text : formatTuningAnswer(tuning);
   const { writeCommand } = await import("../../flags/saved-command.ts");
-  writeCommand(file, "choose", flags, answer.replaceAll("\u202f", " "));
+  const comment = [answer.replaceAll("\u202f", " "), ...describeBudget(formatBudget(asked))];
+  writeCommand(file, "choose", flags, comment.join(" "));
   return file;
+}
+
+function formatBudget({ run }: AnsweredQuestion["asked"]): string {
+  return formatBytes(run.cacheBytes).replaceAll("\u202f", " ");
 }
 
 function getStem(dir: string, engineOrLabel: string): string {

@@ -109,9 +109,10 @@ static void *create_cache(store *store, size_t cache_bytes) {
   store->block_cache_bytes = fits ? cache_bytes - (size_t)memtables_bytes : cache_bytes / 4;
   bool is_shared = fits && rocksdb.write_buffer_manager_create_with_cache;
   size_t bytes = is_shared ? cache_bytes : store->block_cache_bytes;
-  // include/rocksdb/cache.h recommends HyperClockCache, for blocks only. It finds the size of its
-  // entries by itself since 8.7. The C API has no version, but writebatch_iterate_cf came in 9.5.
-  store->is_clock = rocksdb.cache_create_hyper_clock && rocksdb.writebatch_iterate_cf &&
+  // include/rocksdb/cache.h recommends HyperClockCache, for blocks only. Without an estimated size
+  // of its entries, it is ready for production since 10.7 (HISTORY.md). The C API has no version,
+  // but livefile_create came in the same release.
+  store->is_clock = rocksdb.cache_create_hyper_clock && rocksdb.livefile_create &&
                     !rocksdb.options_get_enable_blob_files(options);
   void *cache = store->is_clock ? rocksdb.cache_create_hyper_clock(bytes, 0)
                                 : rocksdb.cache_create_lru(bytes);

@@ -86,7 +86,7 @@
   X(void *, get_default_column_family_handle, (void *))                                            \
   X(void, column_family_handle_destroy, (void *))                                                  \
   X(void *, cache_create_hyper_clock, (size_t, size_t))                                            \
-  X(void, writebatch_iterate_cf, (void))                                                           \
+  X(void *, livefile_create, (void))                                                               \
   X(void *, write_buffer_manager_create_with_cache, (size_t, void *, bool))                        \
   X(size_t, write_buffer_manager_dummy_entries_in_cache_usage, (void *))                           \
   X(void, write_buffer_manager_destroy, (void *))                                                  \
