@@ -139,12 +139,14 @@ function findProfilesProblem(profiles: unknown): string | undefined {
     if (!isPlainObject(profile) || typeof profile.name !== "string") {
       return `tuning profile ${i + 1} requires a \`name\`: declare it as { name, why, settings }`;
     }
-    const { name, why, settings, source = "", helps = "reads" } = profile;
+    const { name, why, settings, source = "", helps = "reads", valueBytesMin = 0 } = profile;
     if (typeof why !== "string")
       return `tuning profile ${name} requires a \`why\` that describes which workloads it helps`;
     if (typeof source !== "string") return `tuning profile ${name} requires a string as \`source\``;
-    if (helps !== "reads" && helps !== "writes")
-      return `tuning profile ${name} requires "reads" or "writes" as \`helps\`, if present`;
+    if (helps !== "reads" && helps !== "gets" && helps !== "writes")
+      return `tuning profile ${name} requires "reads", "gets" or "writes" as \`helps\`, if present`;
+    if (!Number.isInteger(valueBytesMin) || Number(valueBytesMin) < 0)
+      return `tuning profile ${name} requires a number of bytes as \`valueBytesMin\`, if present`;
     if (!isPlainObject(settings) || !Object.values(settings).every(isSettingValue)) {
       return (
         `tuning profile ${name} requires \`settings\`: an object ` +

@@ -507,9 +507,14 @@ export interface EngineProfile {
   readonly why: string;
   /** The settings that the profile changes. */
   readonly settings: EngineOptions["settings"];
-  /** A comparison of several engines skips the profile if its traffic has none of these. */
-  readonly helps?: "reads" | "writes";
-  /** The URL or source file in which the engine's authors give this advice. */
+  /**
+   * `--try` skips the profile if the workload has none of these operations. Reads are gets and
+   * scans. Default: the profile may help any workload.
+   */
+  readonly helps?: "reads" | "gets" | "writes";
+  /** `--try` skips the profile if every value of the workload is smaller. Default: 0. */
+  readonly valueBytesMin?: number;
+  /** Where the engine's authors give this advice, as a URL or a file; or else whose idea it is. */
   readonly source?: string;
 }
 

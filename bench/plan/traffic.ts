@@ -31,8 +31,6 @@ export interface Traffic {
   /** The properties of the workload `mix`. */
   readonly properties: Readonly<Record<string, string>>;
   readonly isWriting: boolean;
-  /** Absent if the traffic may have reads or scans. */
-  readonly isWriteOnly?: true;
   /** A description of the mix, such as "80 % reads, 20 % updates". */
   readonly text: string;
 }
@@ -63,7 +61,6 @@ export function buildTraffic(spec: TrafficSpec): Traffic {
       ...(typeof skew === "number" ? { skew: String(skew) } : {}),
     },
     isWriting: used.some(({ flag }) => flag !== "reads" && flag !== "scans"),
-    ...(used.every(({ flag }) => flag !== "reads" && flag !== "scans") && { isWriteOnly: true }),
     text: formatOperationMix(percentages),
   };
 }

@@ -28,6 +28,7 @@ export const HASHLOG_SETTINGS = {
 export const HASHLOG_PROFILES: readonly EngineProfile[] = [
   {
     name: "more-space",
+    helps: "writes",
     why: "merges copy less data per overwrite, but the store uses up to twice as much disk space",
     settings: { spacePercentMax: 300 },
   },

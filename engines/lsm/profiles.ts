@@ -34,7 +34,7 @@ export function listLsmProfiles(cacheBytes: number): readonly EngineProfile[] {
     },
     {
       name: "fuse",
-      helps: "reads",
+      helps: "gets",
       why: "fewer filter false positives for gets, but filters take longer to build",
       settings: { filter: "fuse" },
     },

@@ -30,6 +30,7 @@ export const MEMORY_SETTINGS = {
 export const MEMORY_PROFILES: readonly EngineProfile[] = [
   {
     name: "long-logs",
+    helps: "writes",
     why:
       "a small store writes fewer snapshot files, but uses more " +
       "disk space and opens more slowly",

@@ -221,6 +221,7 @@ function listProfiles(cacheBytes: number): EngineProfile[] {
   return [
     {
       name: "no-wal-compression",
+      helps: "writes",
       why: "undoes `walCompression`: writes use less CPU time, but the log may be larger",
       settings: { walCompression: false },
     },

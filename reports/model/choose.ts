@@ -14,14 +14,26 @@ import { factorsSchema } from "./result.ts";
 /** One metric with the recommended settings and with the defaults; absent if not measured. */
 const costSchema = z.object({ settings: z.number().optional(), defaults: z.number().optional() });
 
-const savedFilesShape = {
+/** A tuning profile that `--try` did not measure, because it cannot help the workload. */
+const skippedProfileSchema = z.object({
+  engine: z.string(),
+  name: z.string(),
+  /** What the workload lacks, such as "no writes". */
+  reason: z.string(),
+});
+
+export type SkippedProfile = z.infer<typeof skippedProfileSchema>;
+
+/** The fields of `--try` with any number of engines. */
+const tryShape = {
+  skippedProfiles: z.array(skippedProfileSchema).readonly().optional(),
   /** The file in which the command was saved with the recommended settings. */
   file: z.string().optional(),
   /** The files with these settings in an engine's own syntax, by the `engine` of its row. */
   exportedFiles: z.record(z.string(), z.string()).optional(),
 };
 
-const rankingSchema = choiceSchema.extend(savedFilesShape);
+const rankingSchema = choiceSchema.extend(tryShape);
 
 const tuningSchema = z.object({
   /**
@@ -51,7 +63,7 @@ const tuningSchema = z.object({
   settings: settingValuesSchema,
   /** The recommended settings as command-line arguments. */
   flags: z.array(z.string()),
-  ...savedFilesShape,
+  ...tryShape,
   /** The gain of the best settings other than the defaults, even if they are not recommended. */
   gain: gainSchema.extend({ settings: settingValuesSchema }).optional(),
   cost: z.object({ peakMemoryBytes: costSchema, diskBytes: costSchema }),

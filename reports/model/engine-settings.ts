@@ -34,7 +34,8 @@ const engineSchema = z.object({
         name: z.string(),
         why: z.string(),
         settings: settingValuesSchema,
-        helps: z.enum(["reads", "writes"]).optional(),
+        helps: z.enum(["reads", "gets", "writes"]).optional(),
+        valueBytesMin: z.number().optional(),
         source: z.string().optional(),
       }),
     )

@@ -9,7 +9,11 @@ import { readMedian } from "../../../reports/analysis/metrics.ts";
 import { findMissedReads } from "../../../reports/analysis/validity.ts";
 import { joinWithConjunction } from "../../../reports/format.ts";
 import type { Choice } from "../../../reports/model/choice.ts";
-import type { ChooseDocument, TuningDocument } from "../../../reports/model/choose.ts";
+import type {
+  ChooseDocument,
+  SkippedProfile,
+  TuningDocument,
+} from "../../../reports/model/choose.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { describeScaleDown } from "../../../reports/text/choice-growth.ts";
 import { describeCompression } from "../../../reports/text/choice-sentences.ts";
@@ -24,6 +28,7 @@ import {
 } from "./format-tuning.ts";
 import type { InstalledEngines } from "./installed.ts";
 import { describeConfig, formatTitle, type Question } from "./questions.ts";
+import { describeSkippedProfiles } from "./skipped-profiles.ts";
 import { listResultRows } from "./trials.ts";
 import { findOutcome, formatSettingArgs, type Tuning } from "./tuning.ts";
 
@@ -31,6 +36,7 @@ import { findOutcome, formatSettingArgs, type Tuning } from "./tuning.ts";
 export interface PreparedQuestion extends Question, Pick<InstalledEngines, "skipped"> {
   /** With `--try`: the profiles to try, of all engines. */
   readonly profiles?: readonly OwnedProfile[];
+  readonly skippedProfiles?: readonly SkippedProfile[];
   /** Servers that are not among the engines, because a dry run does not connect to them. */
   readonly unreached?: readonly string[];
   /** Present if the plan was shortened to meet the deadline. */
@@ -87,8 +93,10 @@ export function formatQuestionName({ factors }: Pick<Question, "factors">): stri
 
 /** Creates the JSON output: a single choice, or `answers` with the settings that vary. */
 export function createDocument(answers: readonly AnsweredQuestion[]): ChooseDocument {
-  const toBody = (each: AnsweredQuestion) =>
-    each.tuning ? createTuningDocument(each) : { ...each.choice, ...each.saved };
+  const toBody = (each: AnsweredQuestion) => ({
+    ...(each.tuning ? createTuningDocument(each) : { ...each.choice, ...each.saved }),
+    skippedProfiles: each.asked.skippedProfiles,
+  });
   const all = answers.map((each) => {
     return { factors: each.asked.factors, config: describeConfig(each.asked), ...toBody(each) };
   });
@@ -181,6 +189,7 @@ function listCaveats({ asked, choice }: Pick<AnsweredQuestion, "asked" | "choice
   return [
     ...(choice.deadline === undefined ? [] : [choice.deadline.text]),
     ...(asked.scale === undefined ? [] : [describeScaleDown(asked.scale)]),
+    ...describeSkippedProfiles(asked.skippedProfiles),
   ];
 }
 

@@ -39,6 +39,7 @@ import {
   type Question,
 } from "./questions.ts";
 import { clearServers, connectServers, listServerNames } from "./servers.ts";
+import { describeSkippedProfiles } from "./skipped-profiles.ts";
 import { CHOOSE_FIELDS, type ChooseSpec, withDefaultEngines } from "./spec.ts";
 import { Timetable } from "./timetable.ts";
 import { chooseQuestionShape, computeLowerBoundMs, countOpenStores } from "./timing.ts";
@@ -182,7 +183,7 @@ async function fitToDisk(
   { spec, options }: SharedState,
 ): Promise<PreparedQuestion> {
   if (spec.try) {
-    const tuned = { ...question, profiles: await findProfiles(question, spec) };
+    const tuned = { ...question, ...(await findProfiles(question, spec)) };
     checkDisk(tuned, countOpenStores(tuned), true);
     return tuned;
   }
@@ -249,6 +250,7 @@ function describeQuestion(question: PreparedQuestion): string[] {
       const title = engines.length === 1 ? "profiles" : `profiles of ${owner}`;
       return `  ${title}: ${own.map((profile) => profile.name).join(", ")}`;
     }),
+    ...describeSkippedProfiles(question.skippedProfiles).map((line) => `  ${line}`),
     ...(scale ? [`  ${describeScaleDown(scale)}`] : []),
   ];
   return lines.map((line) => line.replaceAll("\u202f", " "));

@@ -5,6 +5,7 @@
 import { getDeclaredProfiles, mergeSettings } from "../../../engines/declarations.ts";
 import type { EngineModule, EngineOptions, EngineProfile } from "../../../engines/engine.ts";
 import { joinWithConjunction } from "../../../reports/format.ts";
+import type { SkippedProfile } from "../../../reports/model/choose.ts";
 import { describeNotMeasured } from "../../../reports/text/choice-sentences.ts";
 import type { KeptStores } from "../../run/kept-stores.ts";
 import { fitSettingsToCache, loadMeasuredEngine } from "../../stores/measured-engine.ts";
@@ -15,6 +16,7 @@ import type { ComparedEngine } from "./experiment.ts";
 import { listSustainedCuts } from "./format-timing.ts";
 import { assignKeptStores } from "./kept-engines.ts";
 import { ScreeningBudget } from "./screening-budget.ts";
+import { createSkipRule } from "./skipped-profiles.ts";
 import type { ChooseSpec } from "./spec.ts";
 import { chooseScreeningShape, divideSeconds, estimateStages, isTunedRace } from "./timing.ts";
 import { listResultRows, SideBySide, type SideBySideOptions } from "./trials.ts";
@@ -27,12 +29,14 @@ const PROFILES_MAX = 8;
 
 /**
  * Returns the requested profiles that change a setting, for all engines. Throws UsageError if there
- * are none.
+ * are none. Unless they were named, those that cannot help are skipped, which may leave none.
  */
 export async function findProfiles(
-  { engines, traffic, workload, run: { cacheBytes } }: PreparedQuestion,
+  question: PreparedQuestion,
   spec: Pick<ChooseSpec, "profiles">,
-): Promise<OwnedProfile[]> {
+): Promise<{ profiles: OwnedProfile[]; skippedProfiles?: SkippedProfile[] }> {
+  const { engines } = question;
+  const { cacheBytes } = question.run;
   const tunable: {
     base: ComparedEngine;
     module: EngineModule;
@@ -61,23 +65,26 @@ export async function findProfiles(
   const profiles = tunable.flatMap(({ base, module }) => {
     return selectProfiles(base, module, cacheBytes, requested);
   });
-  // Each further candidate takes time from the others, and may displace a real gain by chance.
-  const isMix = Object.keys(traffic.properties).length > 0;
-  const applicable = profiles.filter(({ settings: { largeValueBytes = 0 } }) => {
-    return !isMix || Number(largeValueBytes) <= workload.valueBytes;
-  });
-  const relevant = applicable.filter(({ helps }) => {
-    if (engines.length === 1) return true;
-    return helps === undefined || (helps === "writes" ? traffic.isWriting : !traffic.isWriteOnly);
-  });
-  if (requested === undefined && relevant.length > 0) return relevant;
-  if (profiles.length > 0) return profiles;
+  if (profiles.length > 0)
+    return requested === undefined ? skipUseless(question, profiles) : { profiles };
   const subject = joinWithConjunction(tunable.map(({ base }) => base.name));
   throw new UsageError(
     `--try: the selected tuning profiles (${(requested ?? names).join(", ")}) change nothing for ` +
       `${subject}: their settings are already in use, or do not apply to yours, as a newer ` +
       "option does not to an older file of options",
   );
+}
+
+function skipUseless(question: PreparedQuestion, candidates: readonly OwnedProfile[]) {
+  const findReason = createSkipRule(question);
+  const profiles: OwnedProfile[] = [];
+  const skippedProfiles: SkippedProfile[] = [];
+  for (const profile of candidates) {
+    const reason = findReason(profile);
+    if (reason === undefined) profiles.push(profile);
+    else skippedProfiles.push({ engine: profile.owner, name: profile.name, reason });
+  }
+  return { profiles, ...(skippedProfiles.length > 0 && { skippedProfiles }) };
 }
 
 /** @param requested the names of the profiles; the default is all */

@@ -140,6 +140,7 @@ export async function tune(task: TuningTask): Promise<Tuning | undefined> {
   if (tried === undefined) return undefined;
   if (signal.aborted) return { verdict: "not-proved", tried };
   if (tried.candidates[0]!.failure !== undefined) return { verdict: "failed", tried };
+  if (task.profiles.length === 0) return { verdict: "as-good", tried };
   if (tried.noise === undefined) return { verdict: "not-compared", tried };
   const winners = selectWinners(task, tried.candidates);
   if (winners.length === 0) return { verdict: "as-good", tried };

@@ -107,7 +107,8 @@ async function suggestTuning(
   const leader = asked.engines.find(({ name }) => name === choice.answer.engines[0]);
   if (leader === undefined || leader.server !== undefined || choice.ratePerSec) return undefined;
   try {
-    await findProfiles({ ...asked, engines: [leader] }, {});
+    const { profiles } = await findProfiles({ ...asked, engines: [leader] }, {});
+    if (profiles.length === 0) return undefined;
   } catch (error) {
     if (error instanceof UsageError) return undefined;
     throw error;

@@ -34,6 +34,8 @@ import {
   getChosenCandidate,
 } from "../../../methods/choose/format-tuning.ts";
 import { formatTitle } from "../../../methods/choose/questions.ts";
+import { describeSkippedProfiles } from "../../../methods/choose/skipped-profiles.ts";
+import { isLocal } from "../../../methods/choose/trials.ts";
 
 export function formatAnswer(
   answered: AnsweredQuestion,
@@ -43,9 +45,11 @@ export function formatAnswer(
   const name = formatQuestionName(answered.asked);
   const { choice, tuning } = answered;
   const callSizes = explainCallSizes(answered.rows);
+  const skipped = describeSkippedProfiles(answered.asked.skippedProfiles);
   const lines = [
     ...wrapText(describeConditions(answered), width, "  "),
     ...(callSizes === undefined ? [] : [withStyle("dim", callSizes)]),
+    ...skipped.flatMap((line) => wrapText(line, width, "  ")),
     ...(tuning === undefined
       ? [
           ...formatTunings(choice, width, isVerbose),
@@ -75,6 +79,8 @@ function describeConditions({ asked, rows, choice }: AnsweredQuestion): string {
     formatCountWithNoun(run.load.clients, "client"),
     choice.ratePerSec && `${formatRate(choice.ratePerSec)} ops/s offered`,
     `durability ${run.durability}`,
+    // A database has its own cache.
+    asked.engines.some(isLocal) && `cache ${formatBytes(run.cacheBytes)}`,
     bounds[0] && `memory ${formatBytes(bounds[0].memoryBytes)}`,
   ];
   return parts.filter(Boolean).join(" · ");
@@ -122,10 +128,11 @@ function explainUse(answered: AnsweredQuestion): string[] {
     const profiles = chosen?.engine === name ? chosen.profiles : [];
     return `${quoteShellArg(path)} (${profiles.join(" + ") || "unchanged settings"})`;
   });
+  const cache = formatBytes(answered.asked.run.cacheBytes);
   const isBetter = tuning?.verdict === "better";
   return [
     ...(isBetter ? [`As flags: ${formatCommand(listSettingArgs(answered))}`] : []),
     ...(file === undefined ? [] : [`As a file: ringbench choose ${quoteShellArg(file)}`]),
-    ...exported.map((name) => `For your program: ${name}`),
+    ...exported.map((name) => `For your program: ${name}, for a cache of ${cache}`),
   ];
 }

@@ -100,7 +100,10 @@ test("--try with several engines compares them tuned, and saves each one's setti
   ]);
   const { exportedFiles, file } = answer;
   expect(exportedFiles).toEqual({ "mine (tuned)": path.join(out, "settings-mine.conf") });
-  expect(fs.readFileSync(exportedFiles["mine (tuned)"], "utf8")).toBe("false,1048576,true");
+  expect(fs.readFileSync(exportedFiles["mine (tuned)"], "utf8")).toMatch(
+    /^# .* budget of 1.00 MiB .*\n# .*\n\nfalse,1048576,true$/,
+  );
+  expect(fs.readFileSync(file, "utf8")).toMatch(/^# .* budget of 1.00 MiB /m);
   const saved = parse(fs.readFileSync(file, "utf8")).choose;
   expect(saved.engines).toEqual([`mine=${engine} slow=false`, "sqlite"]);
   const page = fs.readFileSync(path.join(out, "report.html"), "utf8");
@@ -132,6 +135,60 @@ test.each([
   const { out, err } = await cli("choose", "--try", "--dry-run", "--engines", ...args.split(" "));
   expect(out + err).toContain(`profiles of lsm: ${names}\n`);
 });
+
+function writeDeclaringEngine(dir: string): string {
+  const declarations = {
+    any: {},
+    writes: { helps: "writes" },
+    reads: { helps: "reads" },
+    gets: { helps: "gets" },
+    large: { valueBytesMin: 2000 },
+  };
+  const profiles = Object.entries(declarations).map(([name, declared], i) => {
+    return { name, why: "a test", settings: { memoryBytes: 2 ** 20 + i }, ...declared };
+  });
+  return writeEngineVariant(dir, "declaring", `{ profiles: () => ${JSON.stringify(profiles)} }`);
+}
+
+test.each([
+  ["--updates 100% --value 1999", "any, writes"],
+  ["--updates 100% --value 2000", "any, writes, large"],
+  ["--scans 100%", "any, reads"],
+  ["--reads 100% --need disk<1GB", "any, writes, reads, gets"],
+  ["--reads 100% --need p99<1s", "any, reads, gets"],
+  ["--workload workloadc", "any, reads, gets"],
+  ["--workload overwrite", "any, writes"],
+  ["--trace TRACE", "any, writes, large"],
+])("--try for one engine with %s tries %s, and names the others", async (args, names) => {
+  const dir = newDir();
+  const trace = path.join(dir, "trace.txt");
+  fs.writeFileSync(trace, `0x61 1 0 10 ${17e14}\n0x62 1 0 3000 ${17e14}\n`);
+  const flags = ["--engines", `mine=${writeDeclaringEngine(dir)}`, "--try", "--dry-run"];
+  const { out, err } = await cli("choose", ...flags, ...args.replace("TRACE", trace).split(" "));
+  expect(out + err).toContain(`profiles: ${names}\n`);
+  const lists = [...(out + err).matchAll(/Skipped, as the workload has .*: (.*) of mine\./g)];
+  const skipped = lists.flatMap(([, list]) => list!.split(/, | and /));
+  expect([...names.split(", "), ...skipped].sort().join()).toBe("any,gets,large,reads,writes");
+});
+
+test.each(["hashlog", "hashlog,memory"])(
+  "--try answers if %s has no profile left",
+  async (list) => {
+    const args = [...SMALL, "--engines", list, "--try", "--out"];
+    const run = (...more: string[]) =>
+      cliWith(withOneDataSet(createFakeExecutor()), "choose", ...args, newDir(), ...more);
+    const { exit, out, err } = await run();
+    expect(exit, err).toBe(0);
+    expect(out).toMatch(
+      /cache 32.0.MiB\nSkipped, as the workload has no writes: more-space of hash/,
+    );
+    expect(JSON.parse((await run("--json")).out).skippedProfiles[0]).toEqual({
+      engine: "hashlog",
+      name: "more-space",
+      reason: "no writes",
+    });
+  },
+);
 
 test.each([
   ["--try --engines sqlite,sqlite", "these engines declare no tuning profiles"],
