@@ -91,7 +91,10 @@ test("each answer is headed by its settings, and the summary table shows its lea
     createAnsweredQuestion("4", { answer: none }),
   ];
   expect(toPlainText(formatAnswer(answers[0]!, 100, false))).toMatch(
-    /^value 1:\n.* 1 client · durability os · cache 32.0.MiB\nengine .*\nlsm .*\nlmdb .*\n\nRecommended: lsm, /,
+    /^value 1:\n.* os · cache 32.0.MiB\nengine .*\nlsm .*\nlmdb .*\n\nRecommended: lsm, /,
+  );
+  expect(toPlainText(formatAnswer(answers[0]!, 100, false))).toMatch(
+    / 1 client · durability os · cache /,
   );
   const lines = toPlainText(formatAnswerTable(answers)).trimEnd().split("\n");
   expect(lines.map((line) => line.trim().split(/ {2,}/))).toEqual([
