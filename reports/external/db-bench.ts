@@ -38,6 +38,8 @@ const NOT_WORK = /^(?:RocksDB|LevelDB|CPU|RawSize|FileSize)$/;
 /** The operations that name a histogram (`OperationTypeString`). */
 const OPERATION = / (?:read|write|delete|seek|merge|update|compress|uncompress|crc|hash|op)$/;
 const ANNOUNCEMENT = /^(Warming up benchmark by running|Running benchmark for) (\d+) times/;
+/** A benchmark may print settings of its own before it starts, such as `entries_per_batch = 32`. */
+const OWN_SETTING = /^([a-z][\w ]*?) = (\S+)$/i;
 const FAILURE = /^(?:(?:open|put|del) error: |unknown benchmark ')/;
 /** A terminal's copy has the progress in front of the next line, without the carriage return. */
 const PROGRESS = /^(?:\.\.\. finished \d+ ops +)+/;
@@ -75,6 +77,8 @@ class DbBenchReader {
   #labels = new Map<string, string>();
   /** The labels of a header that has begun, and that no result has ended. */
   #header: Map<string, string> | undefined;
+  /** The settings that have been printed for the next benchmark. */
+  #ownLabels: [string, string][] = [];
   #entries = Number.NaN;
   readonly #threadsByProcess: number[] = [];
   #cpu: string | undefined;
@@ -150,6 +154,8 @@ class DbBenchReader {
       this.#announcedAt = index;
     }
     if (setting !== undefined) this.#readSetting(setting.name, setting.value);
+    const [, key, value] = OWN_SETTING.exec(text.trimEnd()) ?? [];
+    if (key !== undefined) this.#ownLabels.push([key.toLowerCase(), value!]);
   }
 
   #readSetting(name: string, value: string): void {
@@ -193,10 +199,11 @@ class DbBenchReader {
       ...(occurrence > 1 ? { filterName: line.name } : {}),
       process: this.#process,
       conditions: [...this.#conditions, ...mix, ...describeScanLength(line)],
-      labels: this.#labels,
+      labels: new Map([...this.#labels, ...this.#ownLabels]),
       labelSource: "settings" as const,
       ...found,
     };
+    if (!isWarmup && !this.#isRepeating) this.#ownLabels = [];
     this.#measurements.push({ run, line, threads, histograms: [], isWarmup });
   }
 

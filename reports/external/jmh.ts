@@ -105,7 +105,9 @@ function readBenchmark(entry: Entry, refuseDocument: Refuse): RepeatedBenchmark 
   const processes = indexes.map((fork) => [
     { ...readPrimary(entry, fork, refuse), ...readSecondaries(entry, fork) },
   ]);
-  const labels = new Map([...listScalars(entry, KNOWN_FIELD), ...listArguments(entry)]);
+  // Without this default, an agent that only one version has would seem not to be recorded.
+  const noAgent = ["agent", "none"] as const;
+  const labels = new Map([noAgent, ...listScalars(entry, KNOWN_FIELD), ...listArguments(entry)]);
   const conditions = listConditions(entry);
   return { name, filterName: benchmark, conditions, labels, labelSource: "arguments", processes };
 }
@@ -126,8 +128,8 @@ function listArguments({ jvmArgs }: Entry): [string, string][] {
     if (option === undefined) return [];
     const next = jvmArgs[index + 1] ?? "-";
     // An agent slows the program down, wherever its file is.
-    const given = rest || (next.startsWith("-") ? "set" : next);
-    return [[`option ${option}`, /agent/.test(option) ? "set" : given]];
+    if (/agent/.test(option)) return [["agent", "set"]];
+    return [[`option ${option}`, rest || (next.startsWith("-") ? "set" : next)]];
   });
 }
 

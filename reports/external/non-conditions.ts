@@ -40,11 +40,15 @@ const VERSION_KEY = new RegExp(
     "(?:dir|directory|folder|path)$",
 );
 
+/** Matches `v8.1.1` and the output of `git describe`, whatever software their key names. */
+const VERSION_VALUE = /^v?\d+\.\d+\.\d+(?:[-+][\w.-]+)?$|-\d+-g[\da-f]{7,}(?:-dirty)?$/;
+
 /** Matches a URL, `user@host`, an IP address, `host:port` or a domain name. */
 const ADDRESS = new RegExp(
   String.raw`:\/\/|^jdbc:|^\S+@[\w[]|^\[?\/?(?:\d{1,3}\.){3}\d{1,3}\b|\blocalhost\b|` +
     String.raw`^[\w-]+\.[\w.-]*[a-z]:\d{4,5}\b|^[a-z\d.-]+\.(?:com|net|org|io|internal|local|lan)$`,
 );
+const SCHEME = /^jdbc:[a-z\d]+|^[a-z][a-z\d+]*(?=:\/\/)/;
 const HOST_AND_PORT = /^[a-z][\w-]*:\d{4,5}(?:,|$)/;
 /** Matches a path, a date, a time of day or a hash. */
 const RUN_TEXT =
@@ -76,20 +80,29 @@ function screenLabel(key: string, value: string, source?: LabelSource): [string,
   return RUN_KEY.test(dashed) ? [] : [[key, redactSecrets(value)]];
 }
 
-/** The options of an address are settings, as the write concern in `mongodb://host/db?w=0`. */
+/**
+ * The scheme and the options of an address are settings, as the database and the write concern in
+ * `mongodb://host/db?w=0`.
+ */
 function listAddressOptions(key: string, address: string): [string, string][] {
   // An `@` after the start of the options may be in a password of either part.
   const options = address.slice(address.lastIndexOf("@") + 1).matchAll(/[?&;]([\w.-]+)=([^&;]+)/g);
-  return [...options]
+  const settings = [...options]
     .flatMap(([, name, value]) => screenLabel(name!, value!, "arguments"))
-    .map(([name, value]) => [`${key}.${name}`, mayBePassword(value) ? hideValue(value) : value]);
+    .map(([name, value]): [string, string] => {
+      return [`${key}.${name}`, mayBePassword(value) ? hideValue(value) : value];
+    });
+  const [scheme] = SCHEME.exec(address) ?? [];
+  return scheme === undefined ? settings : [[`${key}.scheme`, scheme], ...settings];
 }
 
 /** Whether a label names a version or its place, or is text that a run made up. */
 export function describesVersion(key: string, value: string, source?: LabelSource): boolean {
   if (isSwitch(value) || /^(?:debug|release)$/i.test(value)) return key === "executable";
   const isFile = source !== undefined && /(?<!pro)file(?:-?name)?$|home$/.test(toDashed(key));
-  return isVersionKey(key) || isFile || isRunText(value, source);
+  // A key that ends in `version` has already been decided by its name.
+  const isVersion = isVersionKey(key) || (!/version$/i.test(key) && VERSION_VALUE.test(value));
+  return isVersion || isFile || isRunText(value, source);
 }
 
 export function isVersionKey(key: string): boolean {

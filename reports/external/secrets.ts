@@ -12,7 +12,7 @@ const DIGEST_DIGITS = 4;
 
 const PASSWORD_KEY = /passw|passphrase|passcode|pwd|secret|credential|(?:api|access).?key/i;
 const OTHER_SECRET_KEY = new RegExp(
-  "(?:^|[-_. ])(?:pass|pw|pin|creds?|sig|sas|jwt|psk|otp)$|requirepass|storepass|" +
+  "(?:^|[-_. ])(?:pw|pin|creds?|sig|sas|jwt|psk|otp)$|(?<!by|com|multi)pass$|" +
     "token(?!s|iz|.?(?:range|aware|count|size|len|rate|bucket))|auth|bearer|cookie|signature$|" +
     "(?:account|private|master|primary|licen[cs]e|client|shared|signing|crypt\\w*|app).?key$",
   "i",
@@ -20,6 +20,12 @@ const OTHER_SECRET_KEY = new RegExp(
 /** Matches `key=value`, `key: value`, `"key":"value"` and `--key value`. */
 const ASSIGNMENT = /(?<![\w.-])(?:-[\w.-]+ +(?!-)|[\w.-]+["']?(?: *= *|: *))/g;
 const ASSIGNED_VALUE = /^(?:"[^"]*"|'[^']*'|(?:Bearer |Basic )?[^\s;&]+)/i;
+/**
+ * The clients of databases take a password after a letter: `-p X` or `-pX` (cqlsh, mysql), `-a X`
+ * (redis-cli) and `-u user:X` (curl). Numbers, properties and flags such as `-pthread` are spared.
+ */
+const SHORT_OPTION =
+  /(?<=\s)(-[pa] +(?!-)|-p(?=\S*[^\sa-z_.-])|-u +[^\s:]+:)(?![\d.]+(?:\s|$)|[\w.]+=\w)\S+/g;
 /** A password may contain any character, so this extends to the last `@`. */
 const URL_CREDENTIALS = /(?<=:\/\/)\S*@/g;
 const TOKEN_PREFIX = /\b(?:gh[pousr]_|github_pat_|glpat-|xox[a-z]-|sk[-_]|AKIA|eyJ)[\w-]{8}/;
@@ -35,7 +41,10 @@ export function isSecretKey(key: string): boolean {
 
 /** Replaces the credentials of addresses, and the values of secret keys within a text. */
 export function redactSecrets(given: string): string {
-  const text = given.replace(URL_CREDENTIALS, "").replace(/\bBearer \S+/g, REDACTED);
+  const text = given
+    .replace(URL_CREDENTIALS, "")
+    .replace(/\bBearer \S+/g, REDACTED)
+    .replace(SHORT_OPTION, `$1${REDACTED}`);
   let result = "";
   let end = 0;
   for (const { 0: start, index } of text.matchAll(ASSIGNMENT)) {

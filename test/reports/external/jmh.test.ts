@@ -60,7 +60,7 @@ describe("the JSON of JMH", () => {
     expect(read(format(entry)).runs[0]).toMatchObject({
       name: "a.B.get/a=1/b=2/avgt",
       filterName: "a.B.get",
-      conditions: ["4 threads", "batches of 9", "-Xmx1g"],
+      conditions: ["4 threads", "batches of 9", "-Xmx1g", "agent: none"],
     });
   });
 

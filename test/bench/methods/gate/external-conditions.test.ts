@@ -280,3 +280,42 @@ test("a part that is not read is among the notes", () => {
   const set = read((noise) => `${go({}, noise)}SET: 1500.00 requests per second\n`);
   expect(compare(set, set).notes.join()).toContain("out also has the output of redis-benchmark");
 });
+
+describe("what a tool prints outside its list of settings", () => {
+  const announcing: Tool = ({ batch }, us) =>
+    dbBench({}, us).replace("readrandom", `entries_per_batch = ${batch}\nmultireadrandom`);
+  const withAgent: Tool = ({ options }, us) => formatJmh({ jvmArgs: options ? [options] : [] }, us);
+
+  test.each([
+    ["a setting of one benchmark", announcing, "batch", "1", "32"],
+    ["the database in a URL", ycsb, "db.url", "jdbc:postgresql://a/y", "jdbc:mysql://a/y"],
+    ["TLS in a URL", ycsb, "redis.url", "rediss://a", "redis://a"],
+    ["an agent of the JVM", withAgent, "options", "-javaagent:/a/cover.jar", ""],
+  ])("must be equal: %s", (_, tool, key, first, second) => {
+    const [base, head] = [measure(tool, { [key]: first }), measure(tool, { [key]: second }, 50)];
+    expect(() => compare(base, head)).toThrow("different conditions");
+  });
+
+  test.each([
+    ["rocksdb", "v8.1.1", "v8.3.2"],
+    ["git", "v1.2-3-gabc1234", "v1.2-4-gdef5678"],
+  ])("may differ if it is a version under any key: %s", (key, first, second) => {
+    const [base, head] = [measure(go, { [key]: first }), measure(go, { [key]: second }, 200)];
+    expect(compare(base, head).verdict).toBe("regressed");
+  });
+
+  test.each([
+    ["cmd", "mysql -uroot -pZeta1"],
+    ["cmd", "cqlsh -u a -p Zeta"],
+    ["cmd", "curl -u admin:Zeta h"],
+    ["cmd", "redis-cli -a Zeta"],
+    ["dbpass", "Zeta"],
+  ])("is stored without its password: %s %s", (key, value) => {
+    expect(formatBaseline(measure(go, { [key]: value }))).not.toContain("Zeta");
+  });
+
+  test("keeps the short options that are no passwords", () => {
+    const flags = "cc -pthread -p 4 -p size=8";
+    expect(formatBaseline(measure(go, { flags }))).toContain(flags);
+  });
+});
