@@ -39,7 +39,9 @@ async function expectOwnedValues(
       const returned = await read(engine, key);
       expect(
         sameBytes(returned, makePattern(length + 1, length)),
-        () => `${call} returned a buffer that the caller had modified after an earlier ${call}`,
+        () =>
+          `${call} returned a buffer that the caller had modified after an earlier ${call}; ` +
+          "return a copy",
       );
       first!.fill(0xee);
       returned!.fill(0xee);

@@ -30,7 +30,9 @@ export function nameEngines(stores: ReadonlyMap<string, Store>): Map<string, Eng
   });
   const entries = [...Map.groupBy(named, ({ name }) => name).values()].flatMap((same) => {
     const isLong = same.some(({ key, name }) => key.length > name.length + SETTINGS_LENGTH_MAX);
-    return same.map(({ key, name, isAbbreviated }, i): [string, EngineName] => {
+    // A ranking lists the engines in another order than a result does, and both must agree.
+    const sorted = same.toSorted((a, b) => (a.key < b.key ? -1 : 1));
+    return sorted.map(({ key, name, isAbbreviated }, i): [string, EngineName] => {
       if (same.length === 1) return [key, { name, isAbbreviated }];
       const isNumbered = isLong || isAbbreviated;
       return [key, { name: isNumbered ? `${name} #${i + 1}` : key, isAbbreviated: isNumbered }];

@@ -9,8 +9,10 @@ import {
 } from "../../analysis/choice-metrics.ts";
 import { P99 } from "../../analysis/metrics.ts";
 import { SPEED_METRICS } from "../../analysis/problems.ts";
+import { findUnreclaimed } from "../../analysis/unreclaimed.ts";
 import { ABSENT, formatNanoseconds, formatRate, joinWithConjunction } from "../../format.ts";
 import { OVERLOADED, showsOverload, showsThroughput } from "../../text/simulated-values.ts";
+import { formatUnreclaimed } from "../../text/unreclaimed-text.ts";
 import { renderDriverShare } from "../driver-share-markup.ts";
 import { renderTermLink } from "../glossary.ts";
 import { html, type Markup, renderPanel, renderSubjectName } from "../markup.ts";
@@ -125,8 +127,10 @@ function buildBarCell(
   const bar = compared.includes(entry) ? renderBar(own, estimates, entry.subject?.slot) : undefined;
   const rangeText = isCard || range === undefined ? undefined : html`<small>${range}</small>`;
   const driver = column === rankedBy ? renderDriverShare(entry.driverShare) : undefined;
+  const space = column === "rate" ? findUnreclaimed(entry.group?.rows ?? []) : undefined;
+  const uncompacted = space && html`<small class="range">${formatUnreclaimed(space)}</small>`;
   const text = html`<div><span class="value">${format(own.value)}
-${rangeText}</span>${bar}</div>${driver}`;
+${rangeText}</span>${bar}</div>${driver}${uncompacted}`;
   return { text, class: `with-bar ${column}`, tooltip: range && `95 % interval: ${range}` };
 }
 

@@ -48,6 +48,7 @@ test.each([
   const { text, page } = await measure(true, ...args);
   expect(text).toMatch(/ hashlog [^a-z]*(\w+ [^a-z]*){0,4}uncompacted: 7\.0× its data/);
   expect(text).toContain("The rate of hashlog omits compactions: it left 7.0 times its data");
-  expect(page.includes("uncompacted: 7.0× its data")).toBe(true);
+  const [overview] = /<table class="leaderboard">.*?<\/table>/s.exec(page)!;
+  expect(overview).toContain("uncompacted: 7.0× its data");
   expect(listClaims(text + page)).toEqual([]);
 });

@@ -42,3 +42,12 @@ test("a value stands without its setting only if it explains itself", () => {
   expect(listVariants("true", "false")).toEqual(["lsm options=true", "lsm options=false"]);
   expect(listVariants("1", "2")).toEqual(["lsm options=1", "lsm options=2"]);
 });
+
+test("engines have the same numbers in whichever order they are listed", () => {
+  const stores = ["a", "b"].map((each) => {
+    return [each, { engine: "lsm", settings: { options: each.repeat(50) } }] as const;
+  });
+  const names = nameEngines(new Map(stores));
+  expect(names.get("a")!.name).toBe("lsm (custom) #1");
+  expect(nameEngines(new Map(stores.toReversed())).get("a")).toEqual(names.get("a"));
+});
