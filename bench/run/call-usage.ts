@@ -1,11 +1,20 @@
 // Finds the calls that a run makes, and the cases of `ringbench conform` that concern them.
 
-import type { CallSizes, ConformanceCase, EngineCall } from "../../engines/conformance/case.ts";
+import {
+  type CallSizes,
+  type ConformanceCase,
+  type EngineCall,
+  WRITE_CALLS,
+} from "../../engines/conformance/case.ts";
 import { isDriverEngine } from "../../engines/registry.ts";
 import type { StoreCalls } from "../../reports/model/result.ts";
 import { DbBenchWorkload } from "../../workloads/db-bench/db-bench-workload.ts";
 import { OperationKind, type Workload } from "../../workloads/workload.ts";
+import { makeWorkload } from "../measure/shared-workload.ts";
 import type { PlannedRun } from "../plan/planned-run.ts";
+import { loadTraceReaders } from "../system/run-trace.ts";
+import { hasWorkloadFile, loadWorkloadFiles } from "../system/workload-file.ts";
+import { toSharedWorkload } from "../targets/run-target.ts";
 
 /** Keys of a workload without a chosen length are shorter than any case about long keys. */
 const USUAL_KEY_BYTES = 32;
@@ -16,6 +25,17 @@ const NODE_CALLS: readonly EngineCall[] = ["get", "put", "delete", "batch"];
 export interface CallUsage {
   readonly calls: ReadonlySet<EngineCall>;
   readonly sizes: CallSizes;
+}
+
+export async function buildWorkload(run: PlannedRun): Promise<Workload> {
+  await loadWorkloadFiles([run.workload.name]);
+  await loadTraceReaders([run.workload]);
+  return makeWorkload(toSharedWorkload(run));
+}
+
+export function mayWrite(run: PlannedRun, workload: Workload): boolean {
+  const { calls } = describeUsage(run, workload);
+  return hasWorkloadFile(run) || WRITE_CALLS.some((call) => calls.has(call));
 }
 
 /** @param storeCalls the calls of a short run, which are all that is known of a workload file */

@@ -10,21 +10,17 @@
 // Each step is made once for an engine with its settings and a durability, and never on a database.
 // Runs with batches also get the check of these before they are measured (batch-checks.ts).
 
-import { type ConformanceCase, WRITE_CALLS } from "../../engines/conformance/case.ts";
+import type { ConformanceCase } from "../../engines/conformance/case.ts";
 import type { Durability } from "../../engines/engine.ts";
 import { loadEngine } from "../../engines/registry.ts";
 import { listOmittedChecks, type RowCheck } from "../../reports/model/checks.ts";
 import type { Row } from "../../reports/model/result.ts";
 import { countRowOperations } from "../measure/result.ts";
-import { makeWorkload } from "../measure/shared-workload.ts";
 import { pickAccess } from "../plan/access.ts";
 import type { PlannedRun, PlannedTrial } from "../plan/planned-run.ts";
-import { loadTraceReaders } from "../system/run-trace.ts";
-import { hasWorkloadFile, loadWorkloadFiles } from "../system/workload-file.ts";
-import { toSharedWorkload } from "../targets/run-target.ts";
 import { BatchChecks } from "./batch-checks.ts";
 import { CallChecks } from "./call-check.ts";
-import { describeUsage } from "./call-usage.ts";
+import { buildWorkload, describeUsage, mayWrite } from "./call-usage.ts";
 import { type CaseResult, getWriteGrouping, listCases, runCases } from "./case-runs.ts";
 import { promisesWrites, selectWorse } from "./crash-check.ts";
 import type { TrialExecutor } from "./execute-run.ts";
@@ -110,12 +106,8 @@ export class DurabilityChecks {
   }
 
   async #checkWorkload(run: PlannedRun, observer: RunObserver) {
-    await loadWorkloadFiles([run.workload.name]);
-    await loadTraceReaders([run.workload]);
-    const workload = makeWorkload(toSharedWorkload(run));
-    const { calls } = describeUsage(run, workload);
-    const mayWrite = hasWorkloadFile(run) || WRITE_CALLS.some((call) => calls.has(call));
-    const { check: closed, storeCalls } = mayWrite
+    const workload = await buildWorkload(run);
+    const { check: closed, storeCalls } = mayWrite(run, workload)
       ? await checkSmallStore(run, "close", this.#dataParent, observer.signal)
       : { check: PASSED };
     const usage = describeUsage(run, workload, storeCalls);

@@ -24,6 +24,7 @@ import type { KeptStores } from "./kept-stores.ts";
 import type { RunObserver } from "./run-observer.ts";
 import { PlainFallback, type Sharing } from "./slices/plain-fallback.ts";
 import { TimeSliceScheduler } from "./slices/time-slices.ts";
+import { SpaceProbes } from "./space-probe.ts";
 import { isKeptByUser } from "./store-state.ts";
 
 export interface ExecutorOptions {
@@ -73,6 +74,7 @@ export function createExecutor(context: HostContext, options: ExecutorOptions): 
   const fallback = new PlainFallback({ timeSlices, gate: GateLink.connect() });
   const isChecked = readGateOrder()?.isChecked === true;
   const durability = new DurabilityChecks(options.dataParent);
+  const spaces = new SpaceProbes(options.dataParent);
   const overheads = new DriverOverheads();
   // The checks start real processes, which a substitute for the trials is there to avoid.
   const hasChecks = execute === executeTrial && !isChecked && !skipsChecks;
@@ -81,6 +83,7 @@ export function createExecutor(context: HostContext, options: ExecutorOptions): 
     if (!hasChecks && !isUsers) return;
     const isKept = isUsers || stores !== undefined || isKeptByUser(kept);
     await durability.checkBefore(runs, isKept, observer);
+    if (!isUsers) await spaces.probe(runs, observer);
     await overheads.measure(runs, options.dataParent, observer);
   };
   const executeShared = (trial: PlannedTrial, observer: RunObserver, sharing: Sharing) => {
@@ -124,7 +127,8 @@ export function createExecutor(context: HostContext, options: ExecutorOptions): 
     for await (const measured of measuring) {
       const run = trial.runs[rows.length]!;
       const charged = await chargeOwnDelays(measured, run, trial, executeControl);
-      const row = overheads.addTo(durability.addTo(charged, run), run, observer);
+      const checked = durability.addTo(spaces.addTo(charged, run), run);
+      const row = overheads.addTo(checked, run, observer);
       rows.push(row);
       yield row;
     }

@@ -1,7 +1,7 @@
 // Makes the crash check (crash-check.ts) on a small store of a run's engine, with its workload.
 
 import type { RowCheck } from "../../reports/model/checks.ts";
-import type { StoreCalls } from "../../reports/model/result.ts";
+import type { Row, StoreCalls } from "../../reports/model/result.ts";
 import { Random } from "../../workloads/random.ts";
 import { OperationKind } from "../../workloads/workload.ts";
 import { SILENT_PROGRESS } from "../measure/progress.ts";
@@ -9,6 +9,7 @@ import type { SharedCoreWorkload } from "../measure/shared-workload.ts";
 import type { PlannedRun } from "../plan/planned-run.ts";
 import { countContinuedClients } from "./continue-run.ts";
 import { selectWorse } from "./crash-check.ts";
+import { awaitSingleRow } from "./execute-run.ts";
 import type { Ending, RunObserver } from "./run-observer.ts";
 import { TimeSliceScheduler } from "./slices/time-slices.ts";
 import { executeInChildProcess } from "./worker/trial-process.ts";
@@ -35,18 +36,25 @@ export async function checkSmallStore(
   const onCrashCheck: RunObserver["onCrashCheck"] = (verdicts) => {
     for (const { check } of verdicts) worst = selectWorse(worst, check);
   };
-  const trial = { runs: [shrinkRun(run)], isUnmeasured: true } as const;
-  const observer = { signal, progress: SILENT_PROGRESS, onCrashCheck, ending };
-  const timeSlices = new TimeSliceScheduler(new Random(0));
   try {
-    const rows = executeInChildProcess(trial, observer, { timeSlices, dataParent });
-    let storeCalls: StoreCalls | undefined;
-    for await (const row of rows) storeCalls = row.storeCalls;
-    return { check: worst, storeCalls };
+    const row = await executeAside(shrinkRun(run), dataParent, { signal, onCrashCheck, ending });
+    return { check: worst, storeCalls: row?.storeCalls };
   } catch (error) {
     const reason = `the workload failed on a small store: ${(error as Error).message}`;
     return { check: { verdict: "not checked", reason } };
   }
+}
+
+/** Executes a run at once, on a store and in a process of its own. */
+export async function executeAside(
+  run: PlannedRun,
+  dataParent: string,
+  observer: Omit<RunObserver, "progress">,
+): Promise<Row | undefined> {
+  const trial = { runs: [run], isUnmeasured: true } as const;
+  const options = { timeSlices: new TimeSliceScheduler(new Random(0)), dataParent };
+  const silent = { ...observer, progress: SILENT_PROGRESS };
+  return awaitSingleRow(executeInChildProcess(trial, silent, options));
 }
 
 function shrinkRun(run: PlannedRun): PlannedRun {

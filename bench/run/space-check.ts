@@ -6,6 +6,7 @@
 
 import type { Row } from "../../reports/model/result.ts";
 import { addNotes, createNote } from "../../reports/model/row-notes.ts";
+import type { Unreclaimed } from "../../reports/model/unreclaimed.ts";
 import { describeUnreclaimed } from "../../reports/text/unreclaimed-text.ts";
 import { DbBenchWorkload } from "../../workloads/db-bench/db-bench-workload.ts";
 import { TraceWorkload } from "../../workloads/patterns/trace.ts";
@@ -67,9 +68,11 @@ export class SpaceCheck {
     const allocatedBytes = fileBytes.reduce((sum, bytes) => sum + bytes, 0) - obsoleteBytes;
     const neededBytes = liveBytes + count * RECORD_OVERHEAD_BYTES;
     const bytesMax = FACTOR_MAX * neededBytes + computeFixedBytes(fileBytes, row.cacheBytes!);
-    if (allocatedBytes <= bytesMax) return row;
-    const unreclaimed = { allocatedBytes, liveBytes };
-    const note = createNote("unreclaimed", describeUnreclaimed(unreclaimed));
-    return addNotes({ ...row, unreclaimed }, [note]);
+    return allocatedBytes <= bytesMax ? row : markUnreclaimed(row, { allocatedBytes, liveBytes });
   }
+}
+
+export function markUnreclaimed(row: Row, unreclaimed: Unreclaimed): Row {
+  const note = createNote("unreclaimed", describeUnreclaimed(unreclaimed));
+  return addNotes({ ...row, unreclaimed }, [note]);
 }

@@ -9,7 +9,10 @@ type Rows = readonly Pick<Row, "unreclaimed">[];
 /** Returns the worst case among the rows of a store; undefined if it has reclaimed its space. */
 export function findUnreclaimed(rows: Rows): Unreclaimed | undefined {
   const all = rows.flatMap(({ unreclaimed }) => unreclaimed ?? []);
-  return all.toSorted((a, b) => b.allocatedBytes / b.liveBytes - a.allocatedBytes / a.liveBytes)[0];
+  const own = all.filter(({ inProbe }) => !inProbe);
+  return (own.length > 0 ? own : all).toSorted(
+    (a, b) => b.allocatedBytes / b.liveBytes - a.allocatedBytes / a.liveBytes,
+  )[0];
 }
 
 export function includesCompactions(

@@ -8,6 +8,8 @@ export const unreclaimedSchema = z.object({
   allocatedBytes: z.number().positive(),
   /** The most keys and values that the store has held at once, estimated from a sample. */
   liveBytes: z.number().positive(),
+  /** Present if these sizes are those of a separate trial, which overwrote more than the run. */
+  inProbe: z.literal(true).optional(),
 });
 
 export type Unreclaimed = z.infer<typeof unreclaimedSchema>;

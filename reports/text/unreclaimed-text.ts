@@ -10,26 +10,31 @@ function formatFactor({ allocatedBytes, liveBytes }: Unreclaimed): string {
   return factor.toFixed(factor < 10 ? 1 : 0);
 }
 
+function describePlace({ inProbe }: Unreclaimed): string {
+  return inProbe ? " in a separate test of overwrites" : "";
+}
+
 /** Returns the remark beside a rate. */
 export function formatUnreclaimed(space: Unreclaimed): string {
-  return `uncompacted: ${formatFactor(space)}× its data`;
+  return space.inProbe ? "never compacts" : `uncompacted: ${formatFactor(space)}× its data`;
 }
 
 /** Returns the label below a plain rate: the rate with compactions, if these were made. */
 export function labelSettledRate(rate: string, rows: readonly Row[]): string {
   const space = findUnreclaimed(rows);
-  return space === undefined ? `${rate} with compaction` : formatUnreclaimed(space);
+  return space === undefined ? `${rate} with compaction` : `${rate}, ${formatUnreclaimed(space)}`;
 }
 
 /** Returns the note on a row. */
-export function describeUnreclaimed({ allocatedBytes, liveBytes }: Unreclaimed): string {
+export function describeUnreclaimed(space: Unreclaimed): string {
+  const { allocatedBytes, liveBytes } = space;
   const sizes = `${formatBytes(allocatedBytes)} on disk for ${formatBytes(liveBytes)} of data`;
   const fix = "enable its compactions, or expect a lower rate once they run";
-  return `the idle store kept ${sizes}, and its rate omits the work of reclaiming that; ${fix}`;
+  return `its rate omits compactions: it left ${sizes}${describePlace(space)}; ${fix}`;
 }
 
 /** Returns the sentence of an answer. */
 export function stateUnreclaimed(store: string, space: Unreclaimed): string {
-  const cause = `it left ${formatFactor(space)} times its data on disk`;
+  const cause = `it left ${formatFactor(space)} times its data on disk${describePlace(space)}`;
   return `The rate of ${store} omits compactions: ${cause}.`;
 }

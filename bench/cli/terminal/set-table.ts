@@ -66,8 +66,8 @@ const COLUMNS: readonly Column[] = [
     metric: SETTLED_OPS_PER_SEC,
     format(group) {
       const space = findUnreclaimed(group.rows);
-      if (space !== undefined) return formatUnreclaimed(space);
-      return formatRate(findMedian(group, SETTLED_OPS_PER_SEC.read));
+      const rate = formatRate(findMedian(group, SETTLED_OPS_PER_SEC.read));
+      return space === undefined ? rate : `${rate}, ${formatUnreclaimed(space)}`;
     },
     isNeeded: ({ rows }) => rows.some((row) => row.settled),
   },

@@ -20,6 +20,17 @@ test("an engine that never compacts is found by its files, and a sound one is no
   expect(unreclaimed!.allocatedBytes).toBeGreaterThan(25_000 * valueBytes);
 }, 120_000);
 
+test("a separate test finds it if the run leaves too little garbage", async () => {
+  const engines = ["--engines", "sound=hashlog spacePercentMax=200,never=hashlog autoMerge=false"];
+  const sizes = ["--records", "300", "--value", "64kB", "--cache", "1MiB", "--repeat", "1"];
+  const rest = ["--benchmarks", "fillseq,readrandom", "--dir", newDir(), "--json"];
+  const { out } = await cli("engines", ...engines, ...sizes, ...rest);
+  const found = (JSON.parse(out) as Result).rows.filter(({ unreclaimed }) => unreclaimed);
+  expect(found).toMatchObject([
+    { engine: "never", benchmark: "fillseq", unreclaimed: { inProbe: true } },
+  ]);
+}, 120_000);
+
 /** `hashlog` is the faster of two engines, and may have left seven times its data. */
 async function measure(isUncompacted: boolean, ...args: string[]) {
   const executor = createFakeExecutor({
@@ -46,7 +57,7 @@ test.each([
 ])("the answer of %j does not include compactions that never ran", async (args) => {
   expect(listClaims((await measure(false, ...args)).page)).not.toEqual([]);
   const { text, page } = await measure(true, ...args);
-  expect(text).toMatch(/ hashlog [^a-z]*(\w+ [^a-z]*){0,4}uncompacted: 7\.0× its data/);
+  expect(text).toMatch(/ hashlog ((?!lsm).)*uncompacted: 7\.0× its data/);
   expect(text).toContain("The rate of hashlog omits compactions: it left 7.0 times its data");
   const [overview] = /<table class="leaderboard">.*?<\/table>/s.exec(page)!;
   expect(overview).toContain("uncompacted: 7.0× its data");
