@@ -21,7 +21,8 @@ const OVERWRITES = {
   compressionRatio: 1,
   operations: 10_240,
   warmupOperations: 0,
-  seconds: 3,
+  // This takes about two seconds. The limit is generous, so that a busy machine finds the same.
+  seconds: 15,
   properties: {},
 } as const;
 const CACHE_BYTES = 8 * 2 ** 20;
@@ -30,6 +31,8 @@ const WRITTEN_BYTES_MIN = 16 * 2 ** 20;
 
 export class SpaceProbes {
   readonly #found = new Map<string, Unreclaimed | undefined>();
+  /** The runs that need no probe. Each is seen again before every time slice. */
+  readonly #spared = new Set<string>();
   readonly #dataParent: string;
 
   /** @param dataParent the parent of the temporary folders */
@@ -39,8 +42,13 @@ export class SpaceProbes {
 
   /** Call it while nothing is timed. */
   async probe(runs: readonly PlannedRun[], { signal }: RunObserver): Promise<void> {
-    for (const run of runs.filter(isUnknown)) {
-      if (this.#found.has(identify(run)) || !(await writesMuch(run))) continue;
+    for (const run of runs.filter(isEngineRun)) {
+      const key = JSON.stringify([identify(run), run.workload]);
+      if (this.#found.has(identify(run)) || this.#spared.has(key)) continue;
+      if ((await isKnown(run)) || !(await writesMuch(run))) {
+        this.#spared.add(key);
+        continue;
+      }
       this.#found.set(identify(run), undefined);
       // An engine that fails here either fails in its run too, or cannot take such values.
       const row = await planProbe(run)
@@ -51,16 +59,22 @@ export class SpaceProbes {
   }
 
   addTo(row: Row, run: PlannedRun): Row {
-    const found = isUnknown(run) ? this.#found.get(identify(run)) : undefined;
+    const found = isEngineRun(run) ? this.#found.get(identify(run)) : undefined;
     if (found === undefined || row.settled === undefined || row.unreclaimed) return row;
     return markUnreclaimed(row, { ...found, inProbe: true });
   }
 }
 
-/** Our engines and drivers compact with their default settings. */
-function isUnknown({ target, rival, engine, engineSettings }: PlannedRun): boolean {
-  const hasSettings = Object.keys(engineSettings).length > 0;
-  return target === "engine" && !rival && (hasSettings || !isBuiltInEngine(engine));
+function isEngineRun({ target, rival }: PlannedRun): boolean {
+  return target === "engine" && !rival;
+}
+
+/** Our engines and drivers compact with their defaults, and with the settings of their profiles. */
+async function isKnown({ engine, engineSettings, cacheBytes }: PlannedRun): Promise<boolean> {
+  const settings = Object.entries(engineSettings);
+  if (!isBuiltInEngine(engine) || settings.length === 0) return isBuiltInEngine(engine);
+  const profiles = (await loadEngine(engine)).profiles?.(cacheBytes) ?? [];
+  return settings.every(([name, value]) => profiles.some((each) => each.settings[name] === value));
 }
 
 async function writesMuch(run: PlannedRun): Promise<boolean> {

@@ -16,7 +16,7 @@ function describePlace({ inProbe }: Unreclaimed): string {
 
 /** Returns the remark beside a rate. */
 export function formatUnreclaimed(space: Unreclaimed): string {
-  return space.inProbe ? "never compacts" : `uncompacted: ${formatFactor(space)}× its data`;
+  return `uncompacted: ${formatFactor(space)}× ${space.inProbe ? "in a test" : "its data"}`;
 }
 
 /** Returns the label below a plain rate: the rate with compactions, if these were made. */
