@@ -8,10 +8,9 @@ import type { Row } from "../../reports/model/result.ts";
 import type { PlannedRun } from "../plan/planned-run.ts";
 import { type CallUsage, isRelevant } from "./call-usage.ts";
 import { type CaseResult, getWriteGrouping, listCases, runCases } from "./case-runs.ts";
-import type { RunObserver } from "./run-observer.ts";
 
 /** The cases take about a second, unless the engine is slower than some 10,000 calls a second. */
-const TIMEOUT_MS = 10_000;
+const TIMEOUT_MS = 30_000;
 /** Larger values would make the cases slow. */
 const VALUE_BYTES_MAX = 2 * 2 ** 20;
 
@@ -25,8 +24,8 @@ export class CallChecks {
     this.#dataParent = dataParent;
   }
 
-  /** Runs each case only once. Resolves to the check that has failed, if one has. */
-  async check(run: PlannedRun, usage: CallUsage, observer: RunObserver): Promise<Row["checks"]> {
+  /** Runs each case only once. Resolves to undefined if all of them pass. */
+  async check(run: PlannedRun, usage: CallUsage, signal: AbortSignal): Promise<Row["checks"]> {
     const valueBytes = Math.max(1, Math.min(usage.sizes.valueBytes, VALUE_BYTES_MAX));
     const measured = { durability: run.durability, valueBytes };
     const asMeasured = { measured, writeGrouping: getWriteGrouping(run) };
@@ -35,21 +34,17 @@ export class CallChecks {
     this.#results.set(key, known);
     const cases = (await listCases()).filter((testCase) => isRelevant(testCase, usage));
     const due = cases.filter(({ name }) => !known.has(name));
-    const { signal, progress } = observer;
     const options = { dataParent: this.#dataParent, timeoutMs: TIMEOUT_MS, signal, asMeasured };
     const results = await runCases(run, due, options);
     if (signal.aborted) return undefined;
     for (const [i, { name }] of due.entries()) known.set(name, results[i]);
-    if (results.length < due.length) {
-      const share = `${results.length} of ${due.length}`;
-      progress.reportSkipped(`${run.engine}: only ${share} cases of conform finished in time`);
-    }
     for (const { name, rule } of cases) {
       const result = known.get(name);
       if (result?.outcome !== "failed") continue;
       const reason = `it fails the case "${name}" of conform: ${result.message}`;
       return { [rule === "R6" ? "durability" : "results"]: { verdict: "failed", reason } };
     }
-    return undefined;
+    if (cases.every(({ name }) => known.get(name) !== undefined)) return undefined;
+    return { results: { verdict: "not checked", reason: "the cases of conform did not finish" } };
   }
 }

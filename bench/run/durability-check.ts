@@ -47,7 +47,7 @@ interface EngineVerdict {
 
 export class DurabilityChecks {
   readonly #verdicts = new Map<string, EngineVerdict>();
-  /** The checks that the calls of a workload have failed; undefined if they have passed. */
+  /** The checks that the calls of a workload have not passed. */
   readonly #ofCalls = new Map<string, Row["checks"]>();
   /** The workloads whose own store has had each ending. */
   readonly #ended = { kill: new Set<string>(), close: new Set<string>() };
@@ -111,7 +111,7 @@ export class DurabilityChecks {
       ? await checkSmallStore(run, "close", this.#dataParent, observer.signal)
       : { check: PASSED };
     const usage = describeUsage(run, workload, storeCalls);
-    return { closed, failed: await this.#calls.check(run, usage, observer) };
+    return { closed, failed: await this.#calls.check(run, usage, observer.signal) };
   }
 
   /**

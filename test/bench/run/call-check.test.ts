@@ -2,7 +2,6 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterAll, expect, test } from "vitest";
-import { SILENT_PROGRESS } from "../../../bench/measure/progress.ts";
 import { makeWorkload } from "../../../bench/measure/shared-workload.ts";
 import type { PlannedRun, RunWorkload } from "../../../bench/plan/planned-run.ts";
 import { CallChecks } from "../../../bench/run/call-check.ts";
@@ -78,8 +77,8 @@ function writeEngine(name: string, members: string, others = ""): string {
 
 async function check(engine: string, name: string, own: Partial<RunWorkload> = {}) {
   const { run, usage } = plan(name, own, { engine });
-  const observer = { signal: new AbortController().signal, progress: SILENT_PROGRESS };
-  return (await new CallChecks(root).check(run, usage, observer))?.results?.reason;
+  const { signal } = new AbortController();
+  return (await new CallChecks(root).check(run, usage, signal))?.results?.reason;
 }
 
 test("uncopied values of the run's length are found, also without persistence", async () => {
