@@ -236,9 +236,24 @@ double rb_attach(double first_session, uint8_t *buffer, double buffer_bytes) {
   return open_session(first->store, 0, buffer, buffer_bytes);
 }
 
+// A read transaction takes the number of the last commit, and then copies one of two meta pages
+// without a lock (mdb.c, mdb_txn_renew0). If the thread is preempted in between, that page may by
+// then belong to a commit which is not yet published, and the next read would go back in time.
+static int confirm_read(MDB_txn *txn, int status) {
+  for (MDB_envinfo info; status == 0; status = mdb_txn_renew(txn)) {
+    mdb_env_info(mdb_txn_env(txn), &info);
+    if (info.me_last_txnid < mdb_txn_id(txn) + 2) break;
+    mdb_txn_reset(txn);
+  }
+  return status;
+}
+
+static int renew_read(MDB_txn *txn) { return confirm_read(txn, mdb_txn_renew(txn)); }
+
 static int open_view(session *s, view **opened) {
   view *v = malloc(sizeof *v);
   int status = v == NULL ? ENOMEM : mdb_txn_begin(s->env, NULL, MDB_RDONLY, &v->txn);
+  if (status == 0 && (status = confirm_read(v->txn, 0)) != 0) mdb_txn_abort(v->txn);
   if (status != 0) {
     free(v);
     return status;
@@ -277,7 +292,7 @@ double rb_get(double handle, double key_bytes, double snapshot) {
   session *s = rb_from_handle(handle);
   const view *v = rb_from_handle(snapshot);
   MDB_val key = {(size_t)key_bytes, s->buffer}, value = {0, NULL};
-  int status = v == NULL ? mdb_txn_renew(s->reader) : 0;
+  int status = v == NULL ? renew_read(s->reader) : 0;
   if (status == 0) status = mdb_get(v == NULL ? s->reader : v->txn, s->dbi, &key, &value);
   if (status == 0 && value.mv_size > s->buffer_bytes) status = MDB_CORRUPTED;
   if (status == 0) memcpy(s->buffer, value.mv_data, value.mv_size);
@@ -372,7 +387,7 @@ static int open_cursor(session *s, view *snapshot, cursor **opened) {
   if (snapshot == NULL && s->spare != NULL) {
     cursor *c = *opened = s->spare;
     s->spare = NULL;
-    int status = mdb_txn_renew(c->view->txn);
+    int status = renew_read(c->view->txn);
     return status != 0 ? status : mdb_cursor_renew(c->view->txn, c->cursor);
   }
   cursor *c = *opened = calloc(1, sizeof *c);
