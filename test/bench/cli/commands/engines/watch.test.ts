@@ -208,7 +208,10 @@ export const engine = {
     return new Proxy(inner, {
       get(target, name) {
         if (name === "stats") return () => ({ writes: puts, diskBytes: 100 * puts });
-        if (name === "get") return (key) => records.get(key.join());
+        const get = (key) => records.get(key.join())?.slice();
+        if (name === "get") return get;
+        if (name === "getMany") return (keys) => keys.map(get);
+        if (name === "delete") return (key) => void records.delete(key.join());
         const value = target[name];
         if (typeof value !== "function") return value;
         if (name !== "put") return value.bind(target);
