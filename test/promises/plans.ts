@@ -89,8 +89,8 @@ export class CountingEngine {
       dir,
       "counting",
       `{ async open(options) {
-        // The check of durability opens stores of its own.
-        if (process.argv[1].includes("conformance")) return memoryModule.open(options);
+        // The checks open stores of their own in other processes, and write them for a set time.
+        if (process.pid !== ${process.pid}) return memoryModule.open(options);
         const log = (what) =>
           process.getBuiltinModule("fs").appendFileSync(${JSON.stringify(this.#log)}, what + "\\n");
         const engine = await memoryModule.open(options);

@@ -9,7 +9,7 @@ import { cli } from "../cli/run-cli.ts";
 const root = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-batch-checks-"));
 afterAll(() => fs.rmSync(root, { recursive: true }));
 
-/** At `memory`, no other check of durability takes time. */
+/** At `memory`, the other checks of durability make no kills, which take time. */
 async function measure(engine: string, batches: string) {
   const dir = `${engine}-result`;
   fs.writeFileSync(
@@ -30,7 +30,7 @@ test("an engine that splits batches is unusable with them, and usable without", 
     row.keysPerCall?.write ?? 1,
     row.checks?.durability?.verdict,
   ]);
-  expect(Object.fromEntries(verdicts)).toEqual({ 1: undefined, 20: "failed" });
+  expect(Object.fromEntries(verdicts)).toEqual({ 1: "passed", 20: "failed" });
   expect(text).toContain("a batch of 20 puts had applied only 10 of them");
   expect(exit).toBe(1);
 }, 120_000);
