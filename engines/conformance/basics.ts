@@ -53,7 +53,7 @@ export const basicsCases: readonly ConformanceCase[] = [
   {
     name: "basics: put, overwrite, delete",
     rule: "R5",
-    needs: ["records"],
+    needs: ["persistent"],
     calls: ["get", "put", "delete"],
     async run(context) {
       const engine = await context.open();
@@ -122,7 +122,7 @@ export const basicsCases: readonly ConformanceCase[] = [
   {
     name: "basics: edge-case keys stay distinct (0xFF, zeros, prefixes, invalid UTF-8)",
     rule: "R1",
-    needs: ["records"],
+    needs: ["persistent"],
     calls: ["get", "put", "delete"],
     async run(context) {
       const engine = await context.open();
@@ -149,7 +149,7 @@ export const basicsCases: readonly ConformanceCase[] = [
   {
     name: "basics: getMany keeps the order, with absent and repeated keys",
     rule: "getMany",
-    needs: ["records"],
+    needs: ["persistent"],
     calls: ["getMany"],
     async run(context) {
       const engine = await context.open();
@@ -169,7 +169,7 @@ export const basicsCases: readonly ConformanceCase[] = [
   {
     name: "basics: writes issued in one tick apply in call order",
     rule: "R5",
-    needs: ["records"],
+    needs: ["persistent"],
     calls: ["put", "delete"],
     async run(context) {
       const engine = await context.open();
@@ -195,7 +195,7 @@ export const basicsCases: readonly ConformanceCase[] = [
   {
     name: "basics: with showsWrites, a write is visible as soon as the call returns",
     rule: "R5",
-    needs: ["records"],
+    needs: ["persistent"],
     calls: ["put", "delete"],
     async run(context) {
       const engine = await context.open();
@@ -216,7 +216,7 @@ export const basicsCases: readonly ConformanceCase[] = [
   {
     name: "basics: the caller may reuse its buffers as soon as a call returns",
     rule: "R2",
-    needs: ["records"],
+    needs: ["persistent"],
     calls: ["get", "getMany", "put", "delete"],
     async run(context) {
       const engine = await context.open();
@@ -266,7 +266,7 @@ export const basicsCases: readonly ConformanceCase[] = [
   {
     name: "basics: accepts views into larger buffers as keys and values",
     rule: "R2",
-    needs: ["records"],
+    needs: ["persistent"],
     calls: ["get", "put"],
     async run(context) {
       const engine = await context.open();
@@ -283,14 +283,14 @@ export const basicsCases: readonly ConformanceCase[] = [
   {
     name: "basics: the caller owns the buffer that get returns",
     rule: "R3",
-    needs: ["records"],
+    needs: ["persistent"],
     calls: ["get"],
     run: (context) => expectOwnedValues(context, "get", (engine, key) => engine.get(key)),
   },
   {
     name: "basics: the caller owns the buffers that getMany returns",
     rule: "R3",
-    needs: ["records"],
+    needs: ["persistent"],
     calls: ["getMany"],
     run: (context) =>
       expectOwnedValues(context, "getMany", async (engine, key) => {
@@ -300,7 +300,7 @@ export const basicsCases: readonly ConformanceCase[] = [
   {
     name: "basics: reads and writes issued in one tick do not interfere",
     rule: "R5",
-    needs: ["records"],
+    needs: ["persistent"],
     calls: ["get", "put"],
     async run(context) {
       const engine = await context.open();

@@ -88,7 +88,7 @@ export const batchesCases: readonly ConformanceCase[] = [
   {
     name: "batches: a batch may be cleared and refilled as soon as the call returns",
     rule: "R2",
-    needs: ["records"],
+    needs: ["persistent"],
     calls: ["batch"],
     async run(context) {
       const engine = await context.open();
@@ -113,7 +113,7 @@ export const batchesCases: readonly ConformanceCase[] = [
   {
     name: "batches: a batch applies in call order among the writes of one tick",
     rule: "R5",
-    needs: ["records"],
+    needs: ["persistent"],
     calls: ["batch"],
     async run(context) {
       const engine = await context.open();

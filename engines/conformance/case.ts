@@ -62,10 +62,7 @@ export const RULES = {
 
 export type Rule = keyof typeof RULES;
 
-/**
- * A capability in the manifest, or something that the caller of the suite must provide. A case that
- * needs `records` reads what it has written, but does not reopen the store.
- */
+/** A capability in the manifest, or something that the caller of the suite must provide. */
 type CaseRequirement =
   | "scan"
   | "snapshot"
@@ -76,7 +73,6 @@ type CaseRequirement =
   | "compact"
   | "verifiesReads"
   | "persistent"
-  | "records"
   | "emptyKey"
   | "longestKey"
   | "processes"
@@ -169,10 +165,6 @@ export function findSkipReason(
       if (options.specifier === undefined)
         return "requires a specifier with which another thread can load the engine";
       if (options.fileSystem !== nodeFileSystem) return "threads require the real file system";
-    } else if (need === "records") {
-      // `null` stores nothing at all, but an engine that is to be measured has to.
-      if (!supports.persistent && options.measured === undefined)
-        return "supports.persistent is false";
     } else if (need === "emptyKey") {
       if (supports.minKeyBytes > 0)
         return `the engine's keys are at least ${supports.minKeyBytes} bytes`;

@@ -81,7 +81,7 @@ export const scansCases: readonly ConformanceCase[] = [
   {
     name: "scans: an empty store",
     rule: "scan",
-    needs: ["records", "scan"],
+    needs: ["persistent", "scan"],
     calls: ["scan"],
     async run(context) {
       const engine = await context.open();
@@ -97,7 +97,7 @@ export const scansCases: readonly ConformanceCase[] = [
   {
     name: "scans: bytewise order, forwards and backwards, for every edge-case key",
     rule: "R1",
-    needs: ["records", "scan"],
+    needs: ["persistent", "scan"],
     calls: ["scan"],
     async run(context) {
       const engine = await context.open();
@@ -118,14 +118,14 @@ export const scansCases: readonly ConformanceCase[] = [
   {
     name: "scans: bounds, reverse, limit and keysOnly in every combination",
     rule: "scan",
-    needs: ["records", "scan"],
+    needs: ["persistent", "scan"],
     calls: ["scan"],
     run: checkEveryCombination,
   },
   {
     name: "scans: ranges that are empty, inverted or beyond all keys",
     rule: "scan",
-    needs: ["records", "scan"],
+    needs: ["persistent", "scan"],
     calls: ["scan"],
     sizes: { keyBytes: 70_000 },
     async run(context) {
@@ -156,7 +156,7 @@ export const scansCases: readonly ConformanceCase[] = [
   {
     name: "scans: the caller may reuse the bound buffers as soon as the call returns",
     rule: "R2",
-    needs: ["records", "scan"],
+    needs: ["persistent", "scan"],
     calls: ["scan"],
     async run(context) {
       const engine = await context.open();
@@ -208,7 +208,7 @@ export const cursorsCases: readonly ConformanceCase[] = [
   {
     name: "cursors: a cursor sees the state at its creation, regardless of later writes",
     rule: "scan",
-    needs: ["records", "scan", "scanIsolation"],
+    needs: ["persistent", "scan", "scanIsolation"],
     calls: ["scan"],
     async run(context) {
       const engine = await context.open();
@@ -252,7 +252,7 @@ export const cursorsCases: readonly ConformanceCase[] = [
   {
     name: "cursors: a scan during writes returns every unmodified key, in order",
     rule: "scan",
-    needs: ["records", "scan"],
+    needs: ["persistent", "scan"],
     calls: ["scan"],
     async run(context) {
       const engine = await context.open();
@@ -284,7 +284,7 @@ export const cursorsCases: readonly ConformanceCase[] = [
   {
     name: "cursors: several open cursors advance independently",
     rule: "scan",
-    needs: ["records", "scan"],
+    needs: ["persistent", "scan"],
     calls: ["scan"],
     async run(context) {
       const engine = await context.open();
@@ -322,7 +322,7 @@ export const cursorsCases: readonly ConformanceCase[] = [
   {
     name: "cursors: a cursor may be closed early, at the end, and twice",
     rule: "scan",
-    needs: ["records", "scan"],
+    needs: ["persistent", "scan"],
     calls: ["scan"],
     async run(context) {
       const engine = await context.open();

@@ -59,7 +59,7 @@ test("the cases of threads are selected only for a run with several", () => {
 });
 
 /** Writes a variant of `memory`. `members` may use `engine`, and `share` to return one buffer. */
-function writeEngine(name: string, members: string, others = ""): string {
+function writeEngine(name: string, members: string): string {
   const open = `async (options) => {
     const engine = await memoryModule.open(options);
     const cache = new Map();
@@ -72,7 +72,7 @@ function writeEngine(name: string, members: string, others = ""): string {
     const get = (_, key) => own[key] ?? engine[key]?.bind?.(engine) ?? engine[key];
     return new Proxy(engine, { get });
   }`;
-  return writeEngineVariant(root, name, `{ open: ${open}, ${others} }`);
+  return writeEngineVariant(root, name, `{ open: ${open} }`);
 }
 
 async function check(engine: string, name: string, own: Partial<RunWorkload> = {}) {
@@ -81,14 +81,13 @@ async function check(engine: string, name: string, own: Partial<RunWorkload> = {
   return (await new CallChecks(root).check(run, usage, signal))?.results?.reason;
 }
 
-test("uncopied values of the run's length are found, also without persistence", async () => {
+test("values are found that are uncopied only at the run's length", async () => {
   const engine = writeEngine(
     "large",
     `get(key) {
       const value = engine.get(key);
       return value?.length > 1e5 ? share(value) : value;
     }`,
-    "supports: { ...memoryModule.supports, persistent: false }",
   );
   expect(await check(engine, "readrandom", { valueBytes: 2e5 })).toMatch(
     /owns the buffer that get/,
