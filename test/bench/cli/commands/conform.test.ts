@@ -230,10 +230,11 @@ describe("an engine that hangs or crashes its process", () => {
       "basics: an empty value is not an absent key",
       "basics: getMany keeps the order, with absent and repeated keys",
       "basics: the caller may reuse its buffers as soon as a call returns",
+      "basics: the caller owns the buffers that getMany returns",
     ]);
     const expectedMessage = "unhandled rejection: Error: deliberately unhandled";
     for (const { message } of failed) expect(message).toBe(expectedMessage);
-    expect(document.passed).toBe(document.cases.length - 3);
+    expect(document.passed).toBe(document.cases.length - 4);
   });
 });
 
