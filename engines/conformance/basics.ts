@@ -94,7 +94,7 @@ export const basicsCases: readonly ConformanceCase[] = [
         makeBytes(),
         "get after overwriting with an empty value",
       );
-      await engine.close();
+      await context.close(engine);
       engine = await context.open(dir);
       expectBytes(await engine.get(key), makeBytes(), "get after reopening");
     },
@@ -112,7 +112,7 @@ export const basicsCases: readonly ConformanceCase[] = [
       await engine.put(makeBytes(), encodeText("nothing"));
       expectBytes(await engine.get(makeBytes()), encodeText("nothing"), "get");
       expectBytes(await engine.get(makeBytes(0)), undefined, "get of the key 0x00");
-      await engine.close();
+      await context.close(engine);
       engine = await context.open(dir);
       expectBytes(await engine.get(makeBytes()), encodeText("nothing"), "get after reopening");
       await engine.delete(makeBytes());

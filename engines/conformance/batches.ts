@@ -29,7 +29,7 @@ export const batchesCases: readonly ConformanceCase[] = [
       }
       await engine.batch(batch);
       await expectState(engine, model, "after the batch");
-      await engine.close();
+      await context.close(engine);
       engine = await context.open(dir);
       await expectState(engine, model, "after reopening");
     },
@@ -61,7 +61,7 @@ export const batchesCases: readonly ConformanceCase[] = [
         expectBytes(await engine.get(encodeText(key)), undefined, `get ${key}`);
       }
       await expectState(engine, model, "after the batch");
-      await engine.close();
+      await context.close(engine);
       engine = await context.open(dir);
       await expectState(engine, model, "after reopening");
     },
@@ -80,7 +80,7 @@ export const batchesCases: readonly ConformanceCase[] = [
       await engine.put(encodeText("k"), encodeText("v"));
       model.put(encodeText("k"), encodeText("v"));
       await engine.batch(new WriteBatch());
-      await engine.close();
+      await context.close(engine);
       engine = await context.open(dir);
       await expectState(engine, model, "after reopening");
     },
@@ -152,7 +152,7 @@ export const batchesCases: readonly ConformanceCase[] = [
       }
       await engine.batch(batch);
       await expectState(engine, model, "after the batch");
-      await engine.close();
+      await context.close(engine);
       engine = await context.open(dir);
       await expectState(engine, model, "after reopening");
     },

@@ -92,7 +92,7 @@ async function scanGaps(context: CaseContext, isCompacted: boolean): Promise<voi
   if (isCompacted) await engine.compact();
   await makeGaps(engine, model);
   await compareScans(engine, model);
-  await engine.close();
+  await context.close(engine);
   await compareScans(await context.open(dir), model);
 }
 

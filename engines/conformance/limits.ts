@@ -61,7 +61,7 @@ export const limitsCases: readonly ConformanceCase[] = [
       expectBytes(await engine.get(key), encodeText("longest"), "get");
       expectBytes(await engine.get(neighbour), undefined, "a key that differs in its last bit");
       await engine.put(neighbour, encodeText("other"));
-      await engine.close();
+      await context.close(engine);
       engine = await context.open(dir);
       expectBytes(await engine.get(key), encodeText("longest"), "get after reopening");
       expectBytes(
@@ -128,7 +128,7 @@ export const limitsCases: readonly ConformanceCase[] = [
       await engine.put(encodeText("large"), value);
       await engine.put(encodeText("small"), encodeText("s"));
       expectBytes(await engine.get(encodeText("large")), value, "get");
-      await engine.close();
+      await context.close(engine);
       engine = await context.open(dir);
       expectBytes(await engine.get(encodeText("large")), value, "get after reopening");
       expectBytes(

@@ -48,7 +48,7 @@ export const maintenanceCases: readonly ConformanceCase[] = [
           () =>
             `${when} reopening: verify checked ${report.recordsChecked} of ${model.size} records`,
         );
-        await engine.close();
+        await context.close(engine);
         engine = await context.open(dir);
       }
       await expectState(engine, model, "after verify");
@@ -70,11 +70,11 @@ export const maintenanceCases: readonly ConformanceCase[] = [
       await engine.delete(encodeText("k1"));
       model.delete(encodeText("k1"));
       await engine.compact();
-      await engine.close();
+      await context.close(engine);
       engine = await context.open(dir);
       await expectState(engine, model, "after reopening");
       await engine.compact();
-      await engine.close();
+      await context.close(engine);
       engine = await context.open(dir);
       await expectState(engine, model, "after compacting a reopened store");
     },
@@ -148,7 +148,7 @@ export const maintenanceCases: readonly ConformanceCase[] = [
         const model = await churn(engine, isSlow ? 40 : 300);
         await engine.flush();
         await expectState(engine, model, `after flush at ${durability}`);
-        await engine.close();
+        await context.close(engine);
       }
     },
   },

@@ -34,14 +34,14 @@ export const reopenCases: readonly ConformanceCase[] = [
             await engine.put(encodeText(`k${10 + i}`), makePattern(100 + i, length));
             model.put(encodeText(`k${10 + i}`), makePattern(100 + i, length));
           }
-          await engine.close();
+          await context.close(engine);
           const reopened = await context.open(dir, overrides);
           await expectState(
             reopened,
             model,
             `reopened at ${durability}, with writeGrouping ${writeGrouping}`,
           );
-          await reopened.close();
+          await context.close(reopened);
         }
       }
     },
@@ -59,7 +59,7 @@ export const reopenCases: readonly ConformanceCase[] = [
         await expectState(engine, model, `opened at ${durability}`);
         await engine.put(encodeText(`k${i}`), makePattern(i, 300));
         model.put(encodeText(`k${i}`), makePattern(i, 300));
-        await engine.close();
+        await context.close(engine);
       }
       await expectState(await context.open(dir), model, "at the end");
     },
@@ -78,7 +78,7 @@ export const reopenCases: readonly ConformanceCase[] = [
         writes.push(engine.put(encodeText(`k${i}`), makePattern(i, 50)));
         model.put(encodeText(`k${i}`), makePattern(i, 50));
       }
-      await engine.close();
+      await context.close(engine);
       await Promise.all(writes);
       await expectState(await context.open(dir), model, "after reopening");
     },
@@ -93,13 +93,13 @@ export const reopenCases: readonly ConformanceCase[] = [
       const model = new Model();
       let engine = await context.open(dir);
       for (let i = 0; i < 100; i++) await engine.put(encodeText(`k${i}`), makePattern(i, 100));
-      await engine.close();
+      await context.close(engine);
       engine = await context.open(dir);
       for (let i = 0; i < 100; i++) {
         if (i % 2 === 0) await engine.delete(encodeText(`k${i}`));
         else model.put(encodeText(`k${i}`), makePattern(i, 100));
       }
-      await engine.close();
+      await context.close(engine);
       for (let round = 0; round < 3; round++) {
         engine = await context.open(dir);
         for (let i = 0; i < 100; i += 2) {
@@ -110,7 +110,7 @@ export const reopenCases: readonly ConformanceCase[] = [
           );
         }
         await expectState(engine, model, `reopened ${round + 1} times`);
-        await engine.close();
+        await context.close(engine);
       }
     },
   },
@@ -133,7 +133,7 @@ export const reopenCases: readonly ConformanceCase[] = [
         await engine.delete(encodeText(`r${round - 5}`));
         model.delete(encodeText(`r${round - 5}`));
         await expectState(engine, model, `round ${round}`);
-        await engine.close();
+        await context.close(engine);
       }
       await expectState(await context.open(dir), model, "at the end");
     },
@@ -163,7 +163,7 @@ export const reopenCases: readonly ConformanceCase[] = [
       const dir = context.newDir();
       const engine = await context.open(dir);
       await engine.put(encodeText("k"), encodeText("v"));
-      await engine.close();
+      await context.close(engine);
       const reopened = await context.open(dir, { errorIfMissing: true });
       expectBytes(await reopened.get(encodeText("k")), encodeText("v"), "get");
     },

@@ -195,7 +195,7 @@ export const scansCases: readonly ConformanceCase[] = [
       await compareScan(engine, model, {});
       await compareScan(engine, model, { reverse: true });
       await compareScan(engine, model, { keysOnly: true });
-      await engine.close();
+      await context.close(engine);
       engine = await context.open(dir);
       await compareScan(engine, model, {});
       await compareScan(engine, model, { gt: encodeText("key 05"), limit: 1500 });
