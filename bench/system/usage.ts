@@ -40,7 +40,7 @@ export class UsageError extends Error {
  * Up to this many choices are listed in full. For longer lists, only the closest match is
  * suggested.
  */
-const LISTED_MAX = 10;
+const LISTED_MAX = 11;
 
 /** Like `parseExactChoice`, but accepts any letter case. Returns the choice as it is listed. */
 export function parseChoice<T extends string>(
