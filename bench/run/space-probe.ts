@@ -21,7 +21,7 @@ const OVERWRITES = {
   compressionRatio: 1,
   operations: 10_240,
   warmupOperations: 0,
-  // This takes about two seconds. The limit is generous, so that a busy machine finds the same.
+  // The limit is generous, so that a busy machine finds the same.
   seconds: 15,
   properties: {},
 } as const;
