@@ -514,7 +514,7 @@ export interface EngineProfile {
   readonly helps?: "reads" | "gets" | "writes";
   /** `--try` skips the profile if every value of the workload is smaller. Default: 0. */
   readonly valueBytesMin?: number;
-  /** Where the engine's authors give this advice, as a URL or a file; or else whose idea it is. */
+  /** The URL or file in which the engine's authors give this advice, or the name of its author. */
   readonly source?: string;
 }
 

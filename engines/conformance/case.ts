@@ -250,7 +250,7 @@ export class CaseContext {
     return this.options.fileSystem;
   }
 
-  /** By default `os` if the engine supports it, otherwise its first durability level. */
+  /** The measured level for a case about writes; otherwise `os`, or else the engine's first. */
   get durability(): Durability {
     if (this.options.measured && this.#isAboutWrites) return this.options.measured.durability;
     const levels = this.supports.durability;

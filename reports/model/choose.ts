@@ -18,7 +18,7 @@ const costSchema = z.object({ settings: z.number().optional(), defaults: z.numbe
 const skippedProfileSchema = z.object({
   engine: z.string(),
   name: z.string(),
-  /** What the workload lacks, such as "no writes". */
+  /** The property of the workload that rules the profile out, such as "no writes". */
   reason: z.string(),
 });
 

@@ -12,9 +12,9 @@ const caseSchema = z.object({
   interval: z.tuple([z.number(), z.number()]).optional(),
   /** Why the claim is undecided, or which of several comparisons decided it. */
   reason: z.string().optional(),
-  /** What the store did wrong, if that is why the claim is undecided. */
+  /** The fault that a check found in the store, if that is why the claim is undecided. */
   failedCheck: z.string().optional(),
-  /** What is missing, if that is why the claim is undecided: prediction, partner or metric. */
+  /** The missing input, if that is why the claim is undecided: prediction, partner or metric. */
   lacks: z.string().optional(),
 });
 

@@ -23,7 +23,7 @@ export interface PageData {
 export interface ChartProblem {
   readonly kind: string;
   readonly reason: string;
-  /** As in `RowProblem`. */
+  /** The reason without its label, as in `RowProblem`. */
   readonly cause?: string;
   readonly wrongWork?: string;
 }

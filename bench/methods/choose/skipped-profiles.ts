@@ -9,7 +9,7 @@ import { hasWorkloadFile } from "../../system/workload-file.ts";
 import type { Question } from "./questions.ts";
 import { createSample } from "./workload.ts";
 
-/** What a workload may do. Whatever is unknown counts as possible. */
+/** The calls that a workload may make. An unknown one counts as possible. */
 interface Demands extends Readonly<Record<NonNullable<EngineProfile["helps"]>, boolean>> {
   readonly valueBytesMax: number;
 }
