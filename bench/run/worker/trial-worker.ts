@@ -27,6 +27,8 @@ export class TrialWorker {
   #process: SuspendedProcess<TrialRequests>;
   #rowCount = 0;
   #isKilled = false;
+  #isInterrupted = false;
+  #isServing = false;
   #cancelKill: (() => void) | undefined;
 
   constructor(task: TrialTask, observer: RunObserver, group: MemoryGroup | undefined) {
@@ -39,7 +41,7 @@ export class TrialWorker {
   /** Executes the next run, or a slice of it. Rejects as `SuspendedProcess.request` does. */
   async next(ask: Next["ask"], onNote: (note: unknown) => void): Promise<Next["answer"]> {
     try {
-      const answer = await this.#process.request("next", ask, onNote);
+      const answer = await this.#requestNext(ask, onNote);
       if (answer.done?.row !== undefined) this.#rowCount++;
       return answer;
     } catch (error) {
@@ -57,11 +59,31 @@ export class TrialWorker {
     }
   }
 
+  async #requestNext(ask: Next["ask"], onNote: (note: unknown) => void): Promise<Next["answer"]> {
+    this.#isServing = true;
+    this.#updateKillTimer();
+    try {
+      return await this.#process.request("next", ask, onNote);
+    } finally {
+      this.#isServing = false;
+      this.#updateKillTimer();
+    }
+  }
+
   interrupt(): void {
     this.#process.interrupt();
+    if (this.#isInterrupted) return;
+    this.#isInterrupted = true;
+    this.#updateKillTimer();
+  }
+
+  /** Between its slices the worker is suspended, and so cannot see the interrupt. */
+  #updateKillTimer(): void {
+    this.#cancelKill?.();
     const { target, engine } = this.#task.start.runs[0]!;
+    if (!this.#isInterrupted || !this.#isServing) return;
     if (target !== "engine" || !isDriverEngine(engine)) return;
-    this.#cancelKill ??= systemTimer.after(INTERRUPT_GRACE_NS, () => void this.kill());
+    this.#cancelKill = systemTimer.after(INTERRUPT_GRACE_NS, () => void this.kill());
   }
 
   kill(): Promise<void> {
