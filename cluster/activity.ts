@@ -33,7 +33,10 @@ export interface NodeActivity {
   readonly schedulesAntiEntropy: boolean;
   /** The keys of this node that anti-entropy, a rebuild or a ring change has changed. */
   readonly antiEntropyRepairs: number;
-  /** The comparisons, each of one partition with one replica that is up, that run or are due. */
+  /**
+   * The comparisons, each of one partition with one replica that is up, that run or are due. The
+   * check of an index against its data counts as one.
+   */
   readonly dueComparisons: number;
   /** The partitions that this node takes over in the step `transfer`, and those that it has. */
   readonly incomingPartitions: number;

@@ -10,6 +10,7 @@ import { fitKeyspace } from "./node-engine.ts";
 import { Completeness } from "./repair/completeness.ts";
 import type { AntiEntropyEvent, StoreHealthEvent } from "./repair/events.ts";
 import { fingerprintFiles, type IndexedData, IndexFolder } from "./repair/index-folder.ts";
+import type { Partition } from "./repair/key-index.ts";
 import type { KeyspaceRepair, KeyspaceRepairParts } from "./repair/keyspace-repair.ts";
 import { InterruptiblePauses } from "./repair/pacing.ts";
 import { Rebuild, salvageStores } from "./repair/rebuild.ts";
@@ -23,6 +24,7 @@ import type { Topology } from "./replication/topology.ts";
 import { positionOf } from "./ring/ring.ts";
 import { mergeOldStore, OLD_STORE_SUFFIX } from "./rollback/old-store.ts";
 import type { RollbackWatch } from "./rollback/rollback-watch.ts";
+import { RollbackError } from "./rollback/stamp.ts";
 import type { NodeId, Runtime } from "./runtime.ts";
 import type { SnapshotSource } from "./snapshot/snapshot.ts";
 import { ActorEpochs } from "./versioning/actor-epochs.ts";
@@ -51,6 +53,8 @@ interface HostedStoreParts {
   /** Undefined if the node does not consult its peers (node-parts.ts). */
   readonly rollbacks: RollbackWatch | undefined;
   readonly clocks: ClockWatch | undefined;
+  /** Whether a snapshot needs the node to keep all its records for now. */
+  readonly keepsRecords: () => boolean;
 }
 
 /** The open components of a store, in the order in which they were opened. */
@@ -64,6 +68,8 @@ interface OpenComponents {
   readonly repair: KeyspaceRepair | undefined;
   /** The folders of stores that were damaged or rolled back, and replaced. */
   readonly oldDirs: readonly string[];
+  /** Whether one of those was rolled back. */
+  readonly hasOlderStore: boolean;
 }
 
 /**
@@ -102,6 +108,7 @@ export class HostedStore {
     const { clock, probes } = runtime;
     const { dir } = folder;
     const completeness = repairs && new Completeness({ folder, clock, durability, isFirstRing });
+    const earlier = listEarlierStores(folder);
     const data = await openData(parts, folder, onFailure);
     const { epochs } = data;
     const { engine, stamp } = data.store;
@@ -132,7 +139,6 @@ export class HostedStore {
       completeness === undefined ||
       probes.isPlanted("serves-while-rebuilding") ||
       (folder.isSuccessor && probes.isPlanted("empty-store-is-whole"));
-    const oldDirs = folder.listSalvageableDirs();
     // Retries may use half of the tombstone grace period; the other half is for delayed messages.
     const retryWindowMs = repairs === undefined ? Number.POSITIVE_INFINITY : repairs.graceMs / 2;
     const local: LocalKeyspace = {
@@ -143,29 +149,30 @@ export class HostedStore {
       policy,
       hedges,
       onDroppingCopy: onKeySent,
+      keepsRecords: parts.keepsRecords,
       retryWindowMs,
       completeness: isComplete ? { isComplete, readsRefused: 0 } : completeness,
     };
-    const store = new HostedStore(parts, { ...data, completeness, folder, repair, oldDirs }, local);
-    await store.#takeOverLaterWrites();
+    const store = new HostedStore(
+      parts,
+      { ...data, ...earlier, completeness, folder, repair },
+      local,
+    );
+    await store.#finishOpening();
     return store;
   }
 
-  /**
-   * Merges the writes that an earlier store coordinated before its rollback was detected. This must
-   * precede the delivery of their hints. Throws EngineError, and then closes the store.
-   */
-  async #takeOverLaterWrites(): Promise<void> {
-    const { folder, oldDirs, store } = this.#opened;
+  /** Throws EngineError or RollbackError, and then closes the store. */
+  async #finishOpening(): Promise<void> {
+    const { store, repair, completeness } = this.#opened;
     try {
-      for (const dir of oldDirs) {
-        const runs = folder.readLaterRuns(dir);
-        if (runs.length === 0 || this.#parts.runtime.probes.isPlanted("later-writes-dropped"))
-          continue;
-        await this.#mergeOldStore(dir, { runs });
-        await store.engine.flush();
-        folder.removeLaterRuns(dir);
+      // The seal (rollback/seal.ts) stays in place if single files are overwritten.
+      const isChecked =
+        store.stamp && !this.#parts.runtime.probes.isPlanted("engine-files-unchecked");
+      if (isChecked && repair?.hasOlderData && completeness?.isComplete) {
+        throw new RollbackError("the files of its engine lack writes that it had made");
       }
+      await this.#takeOverLaterWrites();
     } catch (error) {
       this.stop();
       await this.close().catch(() => {});
@@ -173,9 +180,25 @@ export class HostedStore {
     }
   }
 
+  /**
+   * Merges the writes that an earlier store coordinated before its rollback was detected. This must
+   * precede the delivery of their hints. Throws EngineError.
+   */
+  async #takeOverLaterWrites(): Promise<void> {
+    const { folder, oldDirs, store } = this.#opened;
+    for (const dir of oldDirs) {
+      const runs = folder.readLaterRuns(dir);
+      if (runs.length === 0 || this.#parts.runtime.probes.isPlanted("later-writes-dropped"))
+        continue;
+      await this.#mergeOldStore(dir, { runs });
+      await store.engine.flush();
+      folder.removeLaterRuns(dir);
+    }
+  }
+
   async #mergeOldStore(
     dir: string,
-    options: Pick<Parameters<typeof mergeOldStore>[0], "runs" | "isCancelled">,
+    options: Pick<Parameters<typeof mergeOldStore>[0], "runs" | "includes" | "isCancelled">,
   ): Promise<void> {
     const { runtime, keyspace, openEngine, onEvent } = this.#parts;
     const open = () => openEngine(keyspace.name + OLD_STORE_SUFFIX, keyspace.durability, dir);
@@ -183,15 +206,19 @@ export class HostedStore {
     onEvent({ kind: "salvage", atMs: runtime.clock.nowMs(), keyspace: keyspace.name, dir, keys });
   }
 
-  /** Merges all that the earlier stores hold. Resolves to false if it must be retried. */
-  async #salvage(isCancelled: () => boolean): Promise<boolean> {
+  /** Merges what the earlier stores hold (rebuild.ts). Resolves to false if it must be retried. */
+  async #salvage(isCancelled: () => boolean, orphans: readonly Partition[]): Promise<boolean> {
     const { runtime, keyspace, onEvent } = this.#parts;
     const { folder, oldDirs } = this.#opened;
     const corruptDirs: string[] = [];
+    const includes = (key: Uint8Array): boolean => {
+      const position = positionOf(key);
+      return orphans.some((partition) => partition.has(position));
+    };
     try {
       for (const dir of oldDirs) {
-        if (folder.isRolledBack(dir)) await this.#mergeOldStore(dir, { isCancelled });
-        else corruptDirs.push(dir);
+        if (!folder.isRolledBack(dir)) corruptDirs.push(dir);
+        else if (orphans.length > 0) await this.#mergeOldStore(dir, { includes, isCancelled });
       }
     } catch (error) {
       if (!(error instanceof EngineError)) throw error;
@@ -204,7 +231,7 @@ export class HostedStore {
 
   /** Starts to copy missing data, and to scrub for damage. */
   start(isUp: (node: NodeId) => boolean): void {
-    const { repair, store, completeness, isClean } = this.#opened;
+    const { repair, store, completeness, isClean, hasOlderStore } = this.#opened;
     if (repair === undefined || completeness === undefined || this.#isStopped) return;
     const { runtime, onEvent, repairs, watch, keyspace } = this.#parts;
     this.#rebuild = new Rebuild({
@@ -213,7 +240,8 @@ export class HostedStore {
       isUp,
       onEvent,
       ...repairs!.rebuildSettings,
-      salvage: (isOver) => this.#salvage(isOver),
+      hasOlderStore,
+      salvage: (isOver, orphans) => this.#salvage(isOver, orphans),
     });
     this.#scrubber = new Scrubber({
       runtime,
@@ -240,6 +268,11 @@ export class HostedStore {
   async #compareOnceIndexed({ index, name }: KeyspaceRepair): Promise<void> {
     while (!index.isReady && !this.#isStopped) await this.#pauses.pause(INDEX_POLL_MS);
     if (!this.#isStopped) this.#parts.repairs!.expediteAll(name);
+  }
+
+  /** Checks the index against all records, and corrects it. Resolves early if the store stops. */
+  async checkIndex(): Promise<void> {
+    await this.#scrubber?.runNow();
   }
 
   /** Switches to the topology of a newer ring. */
@@ -303,6 +336,12 @@ export class HostedStore {
   }
 }
 
+/** Throws EngineError. */
+function listEarlierStores(folder: StoreFolder): Pick<OpenComponents, "oldDirs" | "hasOlderStore"> {
+  const oldDirs = folder.listSalvageableDirs();
+  return { oldDirs, hasOlderStore: oldDirs.some((dir) => folder.isRolledBack(dir)) };
+}
+
 /** Opens the engine of the data, and its actor epochs. Throws like `HostedStore.open`. */
 async function openData(
   { runtime, keyspace, openEngine, rollbacks, repairs }: HostedStoreParts,
@@ -362,9 +401,10 @@ interface OpenRepairOptions
 }
 
 async function openRepair(
-  { keyspace, topology, repairs, watch, onEvent, epoch, openEngine, send }: HostedStoreParts,
+  parts: HostedStoreParts,
   { onFailure, store, dir, completeness, indexedData }: OpenRepairOptions,
 ): Promise<KeyspaceRepair> {
+  const { keyspace, topology, repairs, watch, onEvent, epoch, openEngine, send } = parts;
   const { name } = keyspace;
   try {
     return await repairs!.open({
@@ -374,6 +414,7 @@ async function openRepair(
       completeness,
       indexedData,
       data: store.engine,
+      keepsRecords: parts.keepsRecords,
       isKnownSince: (timeMs) => store.stamp?.isKnownSince(timeMs) ?? true,
       watch,
       onEvent,

@@ -37,7 +37,8 @@ import type { LocalKeyspace } from "./replication/replica.ts";
 import { Topology, topologyOf } from "./replication/topology.ts";
 import type { RollbackWatch } from "./rollback/rollback-watch.ts";
 import type { NodeId, Runtime } from "./runtime.ts";
-import { PLAN_NAME, type SnapshotSource } from "./snapshot/snapshot.ts";
+import { PLAN_NAME } from "./snapshot/manifest.ts";
+import type { SnapshotSource } from "./snapshot/snapshot.ts";
 import type { Message } from "./wire/message.ts";
 
 interface HostingParts {
@@ -56,6 +57,8 @@ interface HostingParts {
   /** Undefined if the node does not consult its peers (node-parts.ts). */
   readonly rollbacks: RollbackWatch | undefined;
   readonly clocks: ClockWatch | undefined;
+  /** Whether a snapshot needs the node to keep all its records for now. */
+  readonly keepsRecords: () => boolean;
   readonly onEvent: (event: AntiEntropyEvent | StoreHealthEvent) => void;
 }
 
@@ -63,10 +66,9 @@ interface HostingParts {
  * The settings that differ from store to store. `isRefillable` means that the store's data can be
  * restored from other nodes, so a damaged store may be replaced with an empty one.
  */
-type StoreCallbacks<S extends ManagedStore> = Pick<
-  StoreKeeperDeps<S>,
-  "open" | "onReopened" | "isRefillable"
->;
+type StoreCallbacks<S extends ManagedStore> = Pick<StoreKeeperDeps<S>, "open" | "onReopened"> & {
+  readonly isRefillable: () => boolean;
+};
 
 type AnyKeeper = Pick<
   StoreKeeper<ManagedStore>,
@@ -78,6 +80,8 @@ export class Hosting {
   readonly localKeyspaces = new Map<string, LocalKeyspace>();
   /** All keyspaces that this node serves, including linearizable ones, by name. */
   readonly served = new Map<string, ServedKeyspace>();
+  /** The keyspaces whose index a requested repair is checking. */
+  readonly checking = new Set<string>();
   #planKeeper: StoreKeeper<EngineStore> | undefined;
   readonly repairs: Repairs | undefined;
   readonly #parts: HostingParts;
@@ -132,6 +136,19 @@ export class Hosting {
     return [...stores.map((store) => store.snapshotSource), plan];
   }
 
+  /**
+   * Compares the replicas with all other nodes soon. Comparisons read only the index, so that is
+   * checked against the data meanwhile. A difference makes the store rebuild.
+   */
+  repair(nodes: readonly NodeId[]): void {
+    for (const node of nodes) this.repairs?.expedite(node);
+    for (const [name, store] of this.#stores) {
+      if (this.checking.has(name)) continue;
+      this.checking.add(name);
+      this.#parts.watch(store.checkIndex().finally(() => this.checking.delete(name)));
+    }
+  }
+
   /** Returns why a store refuses writes at present, if one does. */
   findWriteFailure(): string | undefined {
     return this.#keepers.map(([, keeper]) => keeper.findWriteFailure()).find(Boolean);
@@ -144,7 +161,7 @@ export class Hosting {
     const keeper = this.#createEngineKeeper("hints", dir, {
       onReopened: () => this.#parts.watch(hints.restore()),
       // If the hints are lost, anti-entropy repairs their target nodes.
-      isRefillable: this.repairs !== undefined,
+      isRefillable: () => this.repairs !== undefined,
     });
     await keeper.open();
     const hints = new HintStore({
@@ -172,7 +189,7 @@ export class Hosting {
     const keeper = this.#createEngineKeeper("plan", dir, {
       stamps: rollbacks && { rollbacks, keyspace: PLAN_KEYSPACE },
       onReopened: (store) => this.#parts.watch(onOpened(store)),
-      isRefillable: hasOtherVoters,
+      isRefillable: () => hasOtherVoters,
       onClosing,
     });
     await onOpened(await keeper.open());
@@ -284,7 +301,7 @@ export class Hosting {
         serve(store);
         if (this.#isUp !== undefined) watch(this.#startRegisters(store));
       },
-      isRefillable: countReplicas(keyspace) > 1,
+      isRefillable: () => this.#hasOtherReplicas(keyspace),
     });
     serve(await keeper.open());
   }
@@ -306,7 +323,7 @@ export class Hosting {
         repairs?.refresh();
         if (this.#isUp !== undefined) store.start(this.#isUp);
       },
-      isRefillable: repairs !== undefined && countReplicas(keyspace) > 1,
+      isRefillable: () => repairs !== undefined && this.#hasOtherReplicas(keyspace),
     });
     this.#versionKeepers.set(keyspace.name, keeper);
     const { epoch: openedEpoch } = this.#ownership;
@@ -353,7 +370,13 @@ export class Hosting {
     const { runtime, watch, onEvent } = this.#parts;
     const folder = new StoreFolder(runtime.files, dir);
     folder.checkNames();
-    const keeper = new StoreKeeper({ ...callbacks, runtime, name, folder, watch, onEvent });
+    const keeper = new StoreKeeper({
+      ...{ ...callbacks, runtime, name, folder, watch, onEvent },
+      // It changes with the ring.
+      get isRefillable() {
+        return callbacks.isRefillable();
+      },
+    });
     this.#keepers.push([name, keeper]);
     return keeper;
   }
@@ -361,8 +384,13 @@ export class Hosting {
   #getKeyspaceDir({ name }: Keyspace): string {
     return path.join(this.#parts.dir, "keyspaces", name);
   }
-}
 
-function countReplicas({ replicas }: Keyspace): number {
-  return Object.values(replicas).reduce((sum, count) => sum + count, 0);
+  /** A ring that has shrunk may have fewer nodes than the keyspace asks for. */
+  #hasOtherReplicas({ replicas }: Keyspace): boolean {
+    const { nodes } = this.#ownership.ring;
+    const counts = Object.entries(replicas).map(([dc, count]) => {
+      return Math.min(count, nodes.filter((node) => node.dc === dc).length);
+    });
+    return counts.reduce((sum, count) => sum + count, 0) > 1;
+  }
 }

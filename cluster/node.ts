@@ -50,8 +50,9 @@ import { createNodeLimits, type NodeLimits, RequestTable } from "./replication/r
 import { RollbackWatch } from "./rollback/rollback-watch.ts";
 import type { NodeId, NodeTimers, Runtime } from "./runtime.ts";
 import { Serving } from "./serving.ts";
+import { listSnapshots, type SnapshotRound } from "./snapshot/manifest.ts";
 import { checkNotRestoring } from "./snapshot/restore-mark.ts";
-import { listSnapshots, writeSnapshot } from "./snapshot/snapshot.ts";
+import { Snapshots } from "./snapshot/snapshot.ts";
 import { encodeMessage } from "./wire/codec.ts";
 import { type ClientAnswer, type ClientMessage, Kind, type Message } from "./wire/message.ts";
 
@@ -68,6 +69,7 @@ export class ClusterNode {
   readonly #presence: Presence | undefined;
   /** This node's view of which nodes are up. */
   readonly liveness: Liveness;
+  readonly snapshots: Snapshots;
   readonly #planning: Planning;
   #autoscaler: Autoscaler | undefined;
   readonly #hintLimits: HintLimits;
@@ -120,6 +122,12 @@ export class ClusterNode {
       onRejected: (error) => this.#stopAfterRejection(error),
     });
     this.#clocks = this.#createClockWatch();
+    this.snapshots = new Snapshots({
+      runtime,
+      dir,
+      getOwnership: () => this.ownership,
+      listSources: () => this.#serving!.hosting.listSnapshotSources(),
+    });
     this.#router = new MessageRouter({
       clocks: this.#clocks,
       getRollbacks: () => this.#rollbacks,
@@ -205,7 +213,7 @@ export class ClusterNode {
 
   /** Starts anti-entropy with all other nodes soon, ahead of the regular schedule. */
   repair(): void {
-    for (const { id } of this.ownership.ring.nodes) this.#serving?.hosting.repairs?.expedite(id);
+    this.#serving?.hosting.repair(this.ownership.ring.nodes.map(({ id }) => id));
   }
 
   /**
@@ -327,10 +335,8 @@ export class ClusterNode {
   }
 
   /** Writes a snapshot of all keyspaces. Throws EngineError and ClusterError. */
-  snapshot(name: string): Promise<void> {
-    const [runtime, { dir }] = [this.#runtime, this.#parts];
-    const sources = this.#serving!.hosting.listSnapshotSources();
-    return writeSnapshot({ runtime, dir, name, sources, getOwnership: () => this.ownership });
+  snapshot(name: string, round?: SnapshotRound): Promise<void> {
+    return this.snapshots.write(name, round);
   }
 
   /** Returns the counters of background work, or undefined until the stores are open. */
@@ -401,12 +407,15 @@ export class ClusterNode {
 
   /** Throws EngineError. */
   #createRollbackWatch(): RollbackWatch | undefined {
-    const { dir, watch, consultsPeers = true } = this.#parts;
+    const { dir, watch, keyspaces, consultsPeers = true } = this.#parts;
     if (!consultsPeers) return undefined;
     return new RollbackWatch({
       runtime: this.#runtime,
       dir,
       watch,
+      keyspaces: keyspaces.map(({ name }) => name),
+      hasRing: () => this.#ownership !== undefined,
+      isMember: () => this.ownership.ring.nodes.some(({ id }) => id === this.#runtime.nodeId),
       listMembers: () => this.#listOtherMembers(),
       send: (to, keyspace, payload) => this.#send(to, { kind: Kind.stamp, keyspace, payload }),
     });
@@ -455,6 +464,7 @@ export class ClusterNode {
       hintLimits: this.#hintLimits,
       rollbacks: this.#rollbacks,
       clocks: this.#clocks,
+      keepsRecords: () => this.snapshots.keepsRecords,
       limits: this.#limits,
       send: (to, message) => this.#send(to, message),
       onOtherEpoch: (node, epoch) => this.#planning.onOtherEpoch(node, epoch),

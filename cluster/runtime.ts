@@ -56,6 +56,8 @@ interface NetworkConnections {
   isEarlierRelease?(node: NodeId): boolean;
   /** Whether it last connected with a release that lacks `claim`, `offer` and `scan` in repairs. */
   lacksOffers?(node: NodeId): boolean;
+  /** Whether it last connected with a release whose stamps have no generations. */
+  lacksGenerations?(node: NodeId): boolean;
 }
 
 /** Hooks for simulation tests: they record which code paths run, and make rare paths frequent. */

@@ -44,6 +44,8 @@ interface ServingParts extends SharedContext {
   readonly limits: NodeLimits;
   readonly hintLimits: HintLimits;
   readonly rollbacks: RollbackWatch | undefined;
+  /** Whether a snapshot needs the node to keep all its records for now. */
+  readonly keepsRecords: () => boolean;
   readonly onEvent: (event: NodeEvent) => void;
 }
 
@@ -94,6 +96,7 @@ export class Serving {
       budget,
       rollbacks,
       clocks,
+      keepsRecords: parts.keepsRecords,
       send,
       onEvent,
     });
@@ -201,7 +204,7 @@ export class Serving {
       storesHints: self.storesHints,
       schedulesAntiEntropy: repairs?.isAutomatic ?? false,
       antiEntropyRepairs: repairs?.repairedKeys ?? 0,
-      dueComparisons: repairs?.countDueComparisons() ?? 0,
+      dueComparisons: (repairs?.countDueComparisons() ?? 0) + this.hosting.checking.size,
       ...maintenance.transferProgress,
     };
   }

@@ -14,8 +14,10 @@ import type { FileSystem } from "../../engines/storage/filesystem.ts";
 import { makeFolder, readReplaced, replaceFile } from "../../engines/storage/folder.ts";
 import { checksumBytes } from "../../engines/storage/record.ts";
 import { ClusterError } from "../errors.ts";
+import type { Keyspace } from "../keyspace.ts";
 import { RingError } from "../ring/ring.ts";
 import {
+  createIntroduction,
   decodeIntroduction,
   describeKeyspaceDifference,
   encodeIntroduction,
@@ -109,6 +111,18 @@ export function isOwnershipFileIntact(bytes: Uint8Array): boolean {
 export function decodeOwnershipFile(bytes: Uint8Array): Ownership | undefined {
   const text = extractVerifiedText(bytes);
   return text === undefined ? undefined : decodeOwnership(text.split("\n")[0]!);
+}
+
+/** Describes how these keyspaces differ from those in an ownership file; undefined if they match. */
+export function describeKeyspaceMismatch(
+  bytes: Uint8Array,
+  keyspaces: readonly Keyspace[],
+): string | undefined {
+  const introduction = extractVerifiedText(bytes)?.split("\n")[1];
+  if (introduction === undefined) return undefined;
+  const theirs = decodeIntroduction(introduction);
+  const ours = createIntroduction(theirs.node, undefined, keyspaces);
+  return describeKeyspaceDifference(ours.keyspaces, theirs.keyspaces, "durability");
 }
 
 /** Returns the file's content after the checksum; undefined if the checksum does not match. */

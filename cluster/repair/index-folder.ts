@@ -92,6 +92,8 @@ export class IndexFolder {
   #journalNumber = 0;
   /** Why `claim` returned no index. */
   problem = "no index was saved";
+  /** The latest writes before the last clean stop, if the files of the data have changed since. */
+  expectedWrites: readonly Write[] = [];
 
   /** @param storeDir the folder in which that of the index is created */
   constructor(files: FileSystem, storeDir: string, data: IndexedData) {
@@ -137,9 +139,10 @@ export class IndexFolder {
   release({ trees, latestWrites = [] }: ClosedIndex): void {
     this.#attempt("cannot save the hash trees", () => {
       const writes = latestWrites.map(({ key, hash }) => [Buffer.from(key).toString("hex"), hash]);
-      const closed = { files: this.fingerprintData(), writes };
+      const treesBytes = encodeTrees(trees);
+      const closed = { files: this.fingerprintData(), writes, trees: checksumBytes(treesBytes, 0) };
       replaceFile(this.#files, this.dir, CLOSED_FILE, Buffer.from(JSON.stringify(closed)));
-      replaceFile(this.#files, this.dir, TREES_FILE, encodeTrees(trees));
+      replaceFile(this.#files, this.dir, TREES_FILE, treesBytes);
       this.#discardJournals();
     });
   }
@@ -263,10 +266,13 @@ export class IndexFolder {
       return this.#data.filesBeforeOpen.changedNs <= savedNs ? { trees } : undefined;
     }
     try {
-      const { files, writes } = JSON.parse(new TextDecoder().decode(closedBytes));
-      if (!this.hadFingerprint(files)) return undefined;
+      const closed = JSON.parse(new TextDecoder().decode(closedBytes));
       const decode = ([key, hash]: [string, number]) => ({ key: Buffer.from(key, "hex"), hash });
-      return { trees, latestWrites: writes.map(decode) };
+      const latestWrites = closed.writes.map(decode);
+      if (this.hadFingerprint(closed.files)) return { trees, latestWrites };
+      // An earlier release that has changed the data leaves CLOSED, but saves other trees.
+      if (closed.trees === checksumBytes(treesBytes, 0)) this.expectedWrites = latestWrites;
+      return undefined;
     } catch {
       return undefined;
     }

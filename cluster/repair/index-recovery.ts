@@ -14,6 +14,7 @@
 // The journal stays valid throughout, so a second kill only repeats the recovery.
 
 import type { Engine } from "../../engines/engine.ts";
+import { EngineError } from "../../engines/errors.ts";
 import { positionOf } from "../ring/ring.ts";
 import type { NodeProbes } from "../runtime.ts";
 import { NO_HASH, tryComputeRecordHash } from "../versioning/codec.ts";
@@ -24,11 +25,15 @@ import {
   type IndexJournal,
   type JournalContent,
   JournalKind,
+  type Write,
 } from "./index-journal.ts";
 import { type KeyHashIndex, toLatin1 } from "./key-index.ts";
 
 /** An engine that reads on other threads gets this many keys at a time. */
 const READ_BATCH_KEYS = 256;
+
+/** The reason for a rebuild that also proves that the data was replaced. */
+export const RULED_OUT = "a record is not one that the journal allows";
 
 interface RecoveryParts {
   readonly data: Engine;
@@ -74,9 +79,10 @@ export async function recoverIndex(
   for (let start = 0; start < keys.length; start += READ_BATCH_KEYS) {
     await Promise.all(keys.slice(start, start + READ_BATCH_KEYS).map(read));
   }
+  if (keys.some(({ inData }) => inData === undefined)) return "a record is malformed";
   const isRuledOut = ({ inData, possible }: NotedKey): boolean =>
-    inData === undefined || (possible.length > 0 && !possible.includes(inData));
-  if (keys.some(isRuledOut)) return "a record is not one that the journal allows";
+    possible.length > 0 && !possible.includes(inData!);
+  if (keys.some(isRuledOut)) return RULED_OUT;
   const hasPut = writes.some(({ noted, hash }) => hash !== NO_HASH && hash === noted.inData);
   if (!hasPut && !folder.hadFingerprint(fingerprint)) {
     return "the files of the data have changed, and no write shows that they are current";
@@ -106,6 +112,18 @@ export async function reopenIndex(
     journal.recordWrite(key, hash);
   }
   return closed;
+}
+
+/** Whether the data lacks one of these writes. A record that cannot be read proves nothing. */
+export async function hasLostWrites(data: Engine, writes: readonly Write[]): Promise<boolean> {
+  try {
+    for (const { key, hash } of writes) {
+      if (((await readHash(data, key)) ?? hash) !== hash) return true;
+    }
+  } catch (error) {
+    if (!(error instanceof EngineError)) throw error;
+  }
+  return false;
 }
 
 /** Returns undefined for a malformed record. */

@@ -12,6 +12,7 @@ import { AntiEntropy } from "./anti-entropy.ts";
 import type { Completeness } from "./completeness.ts";
 import type { AntiEntropyEvent, IndexEvent } from "./events.ts";
 import { type ClosedIndex, type IndexedData, IndexFolder } from "./index-folder.ts";
+import { hasLostWrites, RULED_OUT } from "./index-recovery.ts";
 import { type Partition, splitIntoPartitions } from "./key-index.ts";
 import { hashReplicationRule, type VersionStore } from "./local-replica.ts";
 import type { ByteBudget } from "./pacing.ts";
@@ -48,6 +49,8 @@ export interface KeyspaceRepairParts {
   readonly onKeyRepaired?: () => void;
   /** Whether all members would detect a restore that undid a change from before this time. */
   readonly isKnownSince?: ((timeMs: number) => boolean) | undefined;
+  /** Whether no record may be removed for now. */
+  readonly keepsRecords?: (() => boolean) | undefined;
 }
 
 /** A partition of which this node is a full replica. */
@@ -61,6 +64,8 @@ export interface HeldPartition {
 
 export class KeyspaceRepair {
   readonly index: VersionIndex;
+  /** Whether the data lacked a write that the saved index proves it to have had. */
+  hasOlderData = false;
   readonly #parts: KeyspaceRepairParts;
   readonly #folder: IndexFolder;
   readonly #engine: Engine;
@@ -98,7 +103,9 @@ export class KeyspaceRepair {
       engine = await parts.openEngine(folder.engineDir);
     }
     const repair = new KeyspaceRepair(parts, folder, engine);
+    const lacksWrites = await hasLostWrites(parts.data, folder.expectedWrites);
     const start = await repair.index.start(saved);
+    repair.hasOlderData = lacksWrites || ("reason" in start && start.reason === RULED_OUT);
     const atMs = parts.runtime.clock.nowMs();
     parts.onEvent({ kind: "index", atMs, keyspace: parts.keyspace.name, ...start });
     return repair;
@@ -117,6 +124,7 @@ export class KeyspaceRepair {
       graceMs,
       flush: () => data.flush(),
       isKnownSince: this.#parts.isKnownSince,
+      keepsRecords: this.#parts.keepsRecords,
       onDropped: (keys) => this.#reclaimer.recordRemoval(keys),
       isPrimary: (partition) => this.listPrimaries(partition).includes(runtime.nodeId),
     });

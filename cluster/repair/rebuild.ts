@@ -7,7 +7,8 @@
 //     remaining partitions are retried after a pause.
 //  3. If other replicas are missing data too, the only copy of a write may be in a corrupt store of
 //     this node. In that case the readable records of its corrupt stores are recovered
-//     (`salvageStores`) before any partition counts as done.
+//     (`salvageStores`) before any partition counts as done. A store that has gone back in time
+//     would bring back deleted keys, so it is read only for partitions without a complete replica.
 //  4. When all partitions are done, mark the store as complete. From then on it serves reads.
 //
 // A coordinator may still count a write that this replica acknowledged just before its disk was
@@ -36,6 +37,7 @@ import type { NodeId, Runtime } from "../runtime.ts";
 import { VersioningError } from "../versioning/errors.ts";
 import { areFounders, hasEnoughCompleteSources, hasEnoughSources } from "./completeness.ts";
 import type { ComparisonCounts, EndReason, RebuildEvent, SalvageEvent } from "./events.ts";
+import type { Partition } from "./key-index.ts";
 import type { HeldPartition, KeyspaceRepair } from "./keyspace-repair.ts";
 import { type KeyVersions, mergeAll } from "./local-replica.ts";
 import { forEachConcurrently, InterruptiblePauses, waitForTurn } from "./pacing.ts";
@@ -59,8 +61,13 @@ interface RebuildDeps {
   readonly runtime: Runtime;
   readonly repair: KeyspaceRepair;
   readonly isUp: (node: NodeId) => boolean;
-  /** Merges the readable records of corrupt stores. Resolves to false if it must be retried. */
-  readonly salvage: (isCancelled: () => boolean) => Promise<boolean>;
+  /**
+   * Merges the readable records of corrupt stores, and those of older stores in the partitions
+   * without a complete replica. Resolves to false if it must be retried.
+   */
+  readonly salvage: (isCancelled: () => boolean, orphans: readonly Partition[]) => Promise<boolean>;
+  /** Whether a store that was set aside has gone back in time. */
+  readonly hasOlderStore?: boolean;
   readonly onEvent: (event: RebuildEvent) => void;
   /** Default: LONGEST_WRITE_MS. */
   readonly longestWriteMs?: number;
@@ -237,6 +244,7 @@ export class Rebuild {
   #isDone(state: PartitionState): boolean {
     const { dc, others, pulledFrom } = state;
     if (state.isResumed) return false;
+    if (others.length === 0) return !this.#deps.repair.completeness.hasDamagedStores;
     if (hasEnoughCompleteSources(dc, others, pulledFrom)) return true;
     // The planted bug accepts a single source as enough.
     if (pulledFrom.size > 0 && this.#deps.runtime.probes.isPlanted("rebuilt-from-one")) return true;
@@ -287,16 +295,19 @@ export class Rebuild {
     remaining: readonly PartitionState[],
     isCancelled: () => boolean,
   ): Promise<boolean> {
-    const { repair, salvage: salvageStores } = this.#deps;
+    const { repair, runtime, salvage: salvageStores, hasOlderStore } = this.#deps;
     const { completeness } = repair;
-    const isIncomplete = (peerState: CompletenessState): boolean => peerState !== "whole";
-    if (
-      !completeness.hasDamagedStores ||
-      !remaining.some(({ pulledFrom }) => [...pulledFrom.values()].some(isIncomplete))
-    ) {
-      return false;
-    }
-    if (!(await salvageStores(isCancelled))) return false;
+    const listStates = ({ pulledFrom }: PartitionState) => [...pulledFrom.values()];
+    const lacksSource = (state: PartitionState): boolean =>
+      state.others.length === 0 || listStates(state).some((theirs) => theirs !== "whole");
+    if (!completeness.hasDamagedStores || !remaining.some(lacksSource)) return false;
+    const isPlanted = runtime.probes.isPlanted("older-store-salvaged");
+    const orphans = remaining.filter((state) => isPlanted || !listStates(state).includes("whole"));
+    // A replica that has not responded may be complete.
+    const isUndecided = orphans.some(({ others, pulledFrom }) => pulledFrom.size < others.length);
+    if (hasOlderStore === true && isUndecided) return false;
+    const partitions = orphans.map(({ partition }) => partition);
+    if (!(await salvageStores(isCancelled, partitions))) return false;
     completeness.markSalvaged();
     return true;
   }

@@ -54,7 +54,9 @@ interface ScrubDeps {
   readonly data: Engine;
   readonly index: VersionIndex;
   /** A byte budget that only the scrub uses. */
-  readonly budget: ByteBudget;
+  readonly budget: Pick<ByteBudget, "take">;
+  /** Whether to wait while the index is not ready, instead of leaving those keys unchecked. */
+  readonly waitsForIndex?: boolean;
   /** Throws VERSION_STATE for a malformed record, as `versions.read` does. */
   readonly check: (record: Uint8Array) => void;
   readonly onFinding: (finding: Finding) => void;
@@ -71,6 +73,8 @@ interface ScrubReport {
 const SLICE_RECORDS = STEP_KEYS;
 /** How many times a key that keeps changing is compared with the index. */
 const COMPARE_ATTEMPTS = 4;
+const INDEX_POLL_MS = 1;
+const INDEX_POLL_MAX_MS = 500;
 
 export class Scrub {
   readonly #deps: ScrubDeps;
@@ -113,6 +117,16 @@ export class Scrub {
     if (isComplete && !this.#isStopped) await this.#findLostKeys();
     if (!this.#isStopped) this.#after = undefined;
     return { ...this.#counts, isWhole: isComplete && !this.#isStopped };
+  }
+
+  /** Returns whether the index is ready. Each finding makes it unready for a moment. */
+  async #isIndexReady(): Promise<boolean> {
+    const { index, runtime, waitsForIndex } = this.#deps;
+    for (let pauseMs = INDEX_POLL_MS; waitsForIndex && !index.isReady && !this.#isStopped; ) {
+      await pause(runtime, pauseMs);
+      pauseMs = Math.min(2 * pauseMs, INDEX_POLL_MAX_MS);
+    }
+    return index.isReady && !this.#isStopped;
   }
 
   #reportFinding(finding: Finding): void {
@@ -193,7 +207,8 @@ export class Scrub {
     try {
       check(record);
       const hash = computeRecordHash(key, record);
-      if (!index.isReady || hash === (await index.hashOf(key))) return;
+      if (!index.isReady && !(await this.#isIndexReady())) return;
+      if (hash === (await index.hashOf(key))) return;
     } catch (error) {
       if (!(error instanceof VersioningError)) throw error;
       this.#reportFinding({ kind: "malformed", key });
@@ -206,7 +221,7 @@ export class Scrub {
   async #differsFromIndex(key: Uint8Array): Promise<boolean> {
     const { data, index, runtime } = this.#deps;
     for (let attempt = 0; attempt < COMPARE_ATTEMPTS; attempt++) {
-      if (!index.isReady) return false;
+      if (!index.isReady && !(await this.#isIndexReady())) return false;
       const before = await index.hashOf(key);
       const writing = index.waitUntilVisible();
       if (writing !== undefined) await writing;
@@ -225,7 +240,7 @@ export class Scrub {
     const { index, data } = this.#deps;
     for (const partition of index.partitions) {
       let start = 0;
-      while (start < partition.size && index.isReady && !this.#isStopped) {
+      while (start < partition.size && (await this.#isIndexReady())) {
         const spans = [{ start, end: partition.size }];
         const { entries, end } = await index.list(partition, spans, { entriesMax: SLICE_RECORDS });
         let bytes = 0;
@@ -267,6 +282,7 @@ async function readOrMarkDamaged(data: Engine, key: Uint8Array): Promise<Uint8Ar
 
 const BYTES_PER_SECOND = 1024 * 1024;
 const REST_MS = 600_000;
+const RETRY_MS = 1000;
 
 /** Limits the rate at which a store is read to detect corruption. */
 export interface ScrubSettings {
@@ -294,44 +310,63 @@ export class Scrubber {
   readonly #deps: ScrubberDeps;
   readonly #scrub: Scrub;
   readonly #repairs: Promise<void>[] = [];
+  readonly #requested = new Set<Scrub>();
   #isStopped = false;
 
   constructor(deps: ScrubberDeps) {
     this.#deps = deps;
-    const { runtime, data, index, replica, settings } = deps;
-    const { bytesPerSecond = BYTES_PER_SECOND } = settings;
-    this.#scrub = new Scrub({
+    const { bytesPerSecond = BYTES_PER_SECOND } = deps.settings;
+    this.#scrub = this.#createScrub({ budget: new ByteBudget(deps.runtime, { bytesPerSecond }) });
+  }
+
+  /** Settles after `stop`, or when the store was closed. */
+  async run(): Promise<void> {
+    const { runtime, settings } = this.#deps;
+    const { restMs = REST_MS } = settings;
+    while (!this.#isStopped) {
+      await pause(runtime, restMs);
+      if (this.#isStopped || (await this.#runRound(this.#scrub)) === "closed") return;
+    }
+  }
+
+  /** Runs one round without a limit on its rate. It still yields to requests. */
+  async runNow(): Promise<void> {
+    const scrub = this.#createScrub({ budget: { take: () => undefined }, waitsForIndex: true });
+    this.#requested.add(scrub);
+    while (!this.#isStopped && (await this.#runRound(scrub)) === "failed") {
+      await pause(this.#deps.runtime, RETRY_MS);
+    }
+    this.#requested.delete(scrub);
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    for (const scrub of [this.#scrub, ...this.#requested]) scrub.stop();
+  }
+
+  #createScrub(options: Pick<ScrubDeps, "budget" | "waitsForIndex">): Scrub {
+    const { runtime, data, index, replica } = this.#deps;
+    return new Scrub({
+      ...options,
       runtime,
       data,
       index,
-      budget: new ByteBudget(runtime, { bytesPerSecond }),
       check: (record) => replica.check(record),
       onFinding: (finding) => this.#repairs.push(this.#repair(finding)),
     });
   }
 
-  /** Settles after `stop`, or when the store was closed. */
-  async run(): Promise<void> {
-    const { runtime, settings, keyspace, onEvent } = this.#deps;
-    const { restMs = REST_MS } = settings;
-    while (!this.#isStopped) {
-      await pause(runtime, restMs);
-      if (this.#isStopped) return;
-      try {
-        const { records, bytes, findings } = await this.#scrub.round();
-        await Promise.all(this.#repairs.splice(0));
-        const atMs = runtime.clock.nowMs();
-        onEvent({ kind: "scrub", atMs, keyspace, records, bytes, findings });
-      } catch (error) {
-        if (!(error instanceof EngineError)) throw error;
-        if (error.code === "ENGINE_CLOSED") return;
-      }
+  async #runRound(scrub: Scrub): Promise<"done" | "failed" | "closed"> {
+    const { runtime, keyspace, onEvent } = this.#deps;
+    try {
+      const { records, bytes, findings } = await scrub.round();
+      await Promise.all(this.#repairs.splice(0));
+      onEvent({ kind: "scrub", atMs: runtime.clock.nowMs(), keyspace, records, bytes, findings });
+      return "done";
+    } catch (error) {
+      if (!(error instanceof EngineError)) throw error;
+      return error.code === "ENGINE_CLOSED" ? "closed" : "failed";
     }
-  }
-
-  stop(): void {
-    this.#isStopped = true;
-    this.#scrub.stop();
   }
 
   async #repair(finding: Finding): Promise<void> {

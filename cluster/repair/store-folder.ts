@@ -310,6 +310,8 @@ export class StoreFolder {
         const runs = new TextEncoder().encode(reason.laterRuns.join("\n"));
         if (runs.length > 0) replaceFile(this.#files, oldDir, LATER_RUNS, runs);
         replaceFile(this.#files, oldDir, ROLLED_BACK, note);
+        // An operator may have removed its replacement, to undo a restore.
+        if (this.#has(oldDir, OUTDATED)) this.#remove(oldDir, OUTDATED);
       } else if (!isDamaged) this.markOutdated(reason.message);
       makeFolder(this.#files, this.nextDir);
     } catch (error) {

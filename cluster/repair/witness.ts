@@ -37,6 +37,8 @@ interface WitnessDeps {
   readonly graceMs: number;
   /** Whether all members would detect a restore that undid a change from before this time. */
   readonly isKnownSince?: ((timeMs: number) => boolean) | undefined;
+  /** Whether nothing may be removed for now, because a snapshot is being taken. */
+  readonly keepsRecords?: (() => boolean) | undefined;
   readonly onDropped?: ((keys: number) => void) | undefined;
 }
 
@@ -112,7 +114,8 @@ export class Witness {
    * Removes the tombstones concurrently, so that they can share an fsync. Returns how many failed.
    */
   async drop(tombstones: readonly Tombstone[]): Promise<number> {
-    const { replica, runtime } = this.#deps;
+    const { replica, runtime, keepsRecords } = this.#deps;
+    if (keepsRecords?.() === true) return tombstones.length;
     // The planted bug removes the key's versions without checking their hash (I3).
     const isBugPlanted = runtime.probes.isPlanted("reap-whatever-is-there");
     const results = await Promise.allSettled(

@@ -303,7 +303,8 @@ class Round {
     const isOwner = (): boolean => {
       return findOwners(local, hint.key).some(({ node }) => node === runtime.nodeId);
     };
-    if (versions !== undefined && !isOwner()) {
+    // A copy that stays is removed later, by repair/handoff.ts.
+    if (versions !== undefined && !isOwner() && local.keepsRecords?.() !== true) {
       const canDrop = (stored: Uint8Array): boolean => {
         // The planted bug removes the local copy without the checks below.
         if (runtime.probes.isPlanted("copy-given-up-early")) return true;

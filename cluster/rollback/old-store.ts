@@ -2,7 +2,7 @@
 // the tombstones removed, so they are merged into its replacement only in two cases:
 //
 //  - The store coordinated a write before a peer revealed the rollback. It may have the only copy.
-//  - Too many other replicas have lost data as well (repair/rebuild.ts).
+//  - No replica of the key is complete (repair/rebuild.ts).
 
 import type { Engine } from "../../engines/engine.ts";
 import { isCorruptionError } from "../../engines/errors.ts";
@@ -22,15 +22,18 @@ interface OldStoreOptions {
   readonly local: Pick<LocalKeyspace, "replica" | "policy">;
   /** Selects the versions that these runs have created. Default: all versions. */
   readonly runs?: readonly number[];
+  /** Selects the keys. Default: all keys. */
+  readonly includes?: (key: Uint8Array) => boolean;
   readonly isCancelled?: () => boolean;
 }
 
 /** Returns the number of merged keys. Damage ends the merge early. Throws other EngineErrors. */
 export async function mergeOldStore(options: OldStoreOptions): Promise<number> {
-  const { node, open, local, runs, isCancelled = () => false } = options;
+  const { node, open, local, runs, includes, isCancelled = () => false } = options;
   const { replica, policy } = local;
   let keys = 0;
   const merge = async (key: Uint8Array, record: Uint8Array): Promise<void> => {
+    if (includes?.(key) === false) return;
     try {
       let versions: Uint8Array = replica.extractVersions(copyView(record));
       if (runs !== undefined) {

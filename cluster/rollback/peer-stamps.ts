@@ -3,16 +3,16 @@
 // Invariants:
 //  I1. A record is replaced by the stamp of another run only if that run has examined the record.
 //      So a restored store cannot erase the evidence of its rollback, and nor can a late message.
+//  I2. A store tells every member which stores it has replaced, so new members know of those too.
 
 import { EngineError } from "../../engines/errors.ts";
 import type { NodeId, Runtime } from "../runtime.ts";
 import { SlotFile } from "./slot-file.ts";
-import { isSameStamp, type Stamp, type StampOffer, type StampReply } from "./stamp.ts";
+import { addReplaced, isSameStamp, type Stamp, type StampOffer, type StampReply } from "./stamp.ts";
 
 export const PEERS_FOLDER = "peers";
 /** Limits the syncs that announcements cause. A killed node forgets those of this period. */
 const SAVE_INTERVAL_MS = 250;
-const REPLACED_STORES_MAX = 64;
 
 interface PeerRecord {
   readonly stamp: Stamp;
@@ -25,7 +25,7 @@ type Reply = Omit<StampReply, "process">;
 interface PeerStampsParts {
   readonly runtime: Runtime;
   readonly dir: string;
-  readonly reply: (to: NodeId, store: string, reply: Reply) => void;
+  readonly reply: (to: NodeId, store: string, reply: Reply, replaced: readonly number[]) => void;
   /** Supervises a background task: if the task rejects, the node stops. */
   readonly watch: (work: Promise<unknown>) => void;
 }
@@ -52,16 +52,32 @@ export class PeerStamps {
     this.#saved = new Map(this.#records);
   }
 
-  receive(from: NodeId, store: string, offer: StampOffer): void {
+  /** Whether the node had saved no records when it started. */
+  get wasEmpty(): boolean {
+    return this.#file.loaded === undefined;
+  }
+
+  /** Whether a record from before this process has another store, which did not replace this one. */
+  knowsOnlyOtherStore(node: NodeId, keyspace: string, id: number): boolean {
+    const record = this.#file.loaded?.[`${node} ${keyspace}`];
+    return record !== undefined && record.stamp.store !== id && !record.replaced.includes(id);
+  }
+
+  /** @param replaced the stores that the offered one has replaced (I2) */
+  receive(from: NodeId, store: string, offer: StampOffer, replaced: readonly number[]): void {
     const key = `${from} ${store}`;
-    const record = applyOffer(this.#records.get(key), offer);
+    let record = applyOffer(this.#records.get(key), offer);
+    if (record.stamp.store === offer.stamp.store && replaced.length > 0) {
+      record = { ...record, replaced: addReplaced(record.replaced, replaced) };
+    }
     this.#records.set(key, record);
     const reply = (): void => {
       if (!this.#records.has(key)) return;
       const { stamp: known, replaced } = this.#records.get(key)!;
       const saved = this.#saved.has(key) ? [this.#saved.get(key)!.stamp] : [];
       const isReplaced = replaced.includes(offer.stamp.store);
-      this.#parts.reply(from, store, { kind: "reply", run: offer.run, known, saved, isReplaced });
+      const message = { kind: "reply", run: offer.run, known, saved, isReplaced } as const;
+      this.#parts.reply(from, store, message, replaced);
     };
     const isSaved = isSameStamp(record.stamp, this.#saved.get(key)?.stamp);
     if (offer.isUrgent || isSaved || !isSameStamp(record.stamp, offer.stamp)) reply();
@@ -72,7 +88,14 @@ export class PeerStamps {
   }
 
   forget(node: NodeId, store: string): void {
-    const key = `${node} ${store}`;
+    this.#remove(`${node} ${store}`);
+  }
+
+  forgetAll(): void {
+    for (const key of [...this.#records.keys()]) this.#remove(key);
+  }
+
+  #remove(key: string): void {
     if (!this.#records.delete(key)) return;
     this.#owedReplies.set(key, () => {});
     this.#scheduleSave();
@@ -124,5 +147,5 @@ function applyOffer(record: PeerRecord | undefined, { stamp, basis }: StampOffer
   }
   if (!isSameStamp(known, basis[0])) return record;
   if (known.store === stamp.store) return { stamp, replaced };
-  return { stamp, replaced: [...replaced, known.store].slice(-REPLACED_STORES_MAX) };
+  return { stamp, replaced: addReplaced(replaced, [known.store]) };
 }

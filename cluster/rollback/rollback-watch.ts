@@ -2,11 +2,15 @@
 
 import path from "node:path";
 import type { Engine } from "../../engines/engine.ts";
+import { EngineError } from "../../engines/errors.ts";
 import type { VoteLog } from "../consensus/vote-log.ts";
+import { PLAN_KEYSPACE } from "../ownership/plan-register.ts";
 import type { StoreFolder } from "../repair/store-folder.ts";
 import type { NodeId, Runtime } from "../runtime.ts";
+import { Generations } from "./generation.ts";
 import { PEERS_FOLDER, PeerStamps } from "./peer-stamps.ts";
 import {
+  type Ancestry,
   decodeStampMessage,
   encodeStampMessage,
   RollbackError,
@@ -17,6 +21,7 @@ import { StoreStamp } from "./store-stamp.ts";
 import { openVoteCount, VoteCounter } from "./vote-counter.ts";
 
 const ID_BOUND = 2 ** 48;
+const BEFORE_RESTORE = "it is from before a restore";
 
 interface RollbackWatchParts {
   readonly runtime: Runtime;
@@ -24,6 +29,12 @@ interface RollbackWatchParts {
   readonly dir: string;
   /** Returns the other members of the ring. */
   readonly listMembers: () => readonly NodeId[];
+  /** Whether the node knows the ring, without which `listMembers` and `isMember` fail. */
+  readonly hasRing: () => boolean;
+  /** Whether this node is in the ring, and not merely joining it. */
+  readonly isMember: () => boolean;
+  /** The names of the node's keyspaces. */
+  readonly keyspaces: readonly string[];
   readonly send: (to: NodeId, store: string, payload: Uint8Array) => void;
   /** Supervises a background task: if the task rejects, the node stops. */
   readonly watch: (work: Promise<unknown>) => void;
@@ -51,6 +62,7 @@ export class RollbackWatch {
   readonly #parts: RollbackWatchParts;
   readonly #process: number;
   readonly #peers: PeerStamps;
+  readonly #generations: Generations;
   readonly #processByNode = new Map<NodeId, number>();
   readonly #stores = new Map<string, StoreStamp>();
   readonly #silent = new Set<NodeId>();
@@ -65,7 +77,22 @@ export class RollbackWatch {
       runtime,
       watch,
       dir: path.join(dir, PEERS_FOLDER),
-      reply: (to, store, reply) => this.#send(to, store, { ...reply, process: this.#process }),
+      reply: (to, store, reply, replaced) => {
+        this.#send(to, store, { ...reply, process: this.#process }, replaced);
+      },
+    });
+    this.#generations = new Generations({
+      ...parts,
+      knowsOnlyOtherStore: (node, id) =>
+        parts.keyspaces.some((name) => this.#peers.knowsOnlyOtherStore(node, name, id)),
+      forgetPeers: () => this.#peers.forgetAll(),
+      onGoneBack: (peer) => {
+        const evidence = `${BEFORE_RESTORE} of the cluster, which ${peer} has seen`;
+        for (const name of parts.keyspaces) this.#stores.get(name)?.fail(evidence);
+      },
+      onChange: () => {
+        for (const node of parts.listMembers()) this.#greet(node);
+      },
     });
   }
 
@@ -79,15 +106,17 @@ export class RollbackWatch {
     const holdsVotes = firstEpoch === undefined;
     const restored = folder.readRestoreMark();
     if (restored === "alone") throw new RollbackError("it was restored from a snapshot");
-    const history = new StampHistory(runtime.files, folder.dir);
+    const history = new StampHistory(runtime.files, folder);
     const isNew =
       restored !== undefined ||
       (holdsVotes ? !folder.hasVoterFile() : history.store === 0 && !folder.hasData());
     const origin = { maySucceed: isNew, isFromSnapshot: restored === "cluster" };
     const wasStamped = !isNew && history.store !== 0;
     const id = origin.isFromSnapshot ? folder.readRestoredId() : this.#drawId();
-    if (!wasStamped) await history.renew(id, origin);
     const hadData = folder.hasData();
+    if (wasStamped) this.#checkFolder(name, history, hadData);
+    else await history.renew(id, origin);
+    const { era } = this.#generations;
     if (restored !== undefined) folder.removeRestoreMarks();
     const engine = await options.openEngine();
     const run = firstEpoch ?? this.#drawId();
@@ -95,7 +124,8 @@ export class RollbackWatch {
       ...{ runtime, history, run, listMembers, onRollback, watch },
       isNew: isNew && !origin.isFromSnapshot,
       silent: this.#silent,
-      send: (to, offer) => this.#send(to, name, { ...offer, process: this.#process }),
+      send: (to, offer) =>
+        this.#send(to, name, { ...offer, process: this.#process }, history.replaced),
     });
     try {
       // An earlier release removes the count after a ring change, like any key of other voters.
@@ -103,8 +133,11 @@ export class RollbackWatch {
         if (wasStamped && hadData) await history.renew(id, { maySucceed: true });
       };
       const count = holdsVotes ? await openVoteCount(engine, onMissing) : undefined;
-      await history.beginRun(run, count);
+      await history.beginRun(run, count, era);
       this.#stores.set(name, stamp);
+      // A peer may have revealed that while the engine was being opened.
+      if (name !== PLAN_KEYSPACE && era < this.#generations.era) stamp.fail(BEFORE_RESTORE);
+      ignoreEngineErrors(() => this.#generations.foundIfUndecided());
       await stamp.start();
       if (count === undefined) return { engine, stamp, votes: undefined };
       return {
@@ -118,15 +151,37 @@ export class RollbackWatch {
     }
   }
 
+  /** Throws RollbackError if the node's own files show that the store has gone back in time. */
+  #checkFolder(name: string, history: StampHistory, hasData: boolean): void {
+    const generations = this.#generations;
+    const { era } = history;
+    if (era !== undefined && this.#peers.wasEmpty && this.#parts.listMembers().length > 0) {
+      generations.wasReset = true;
+    }
+    const { probes } = this.#parts.runtime;
+    if (hasData && history.hasOlderFiles && !probes.isPlanted("engine-files-unchecked")) {
+      probes.mark("an engine had older files than its stamp");
+      throw new RollbackError("the files of its engine have gone back in time");
+    }
+    // A restore keeps the votes on the ring.
+    if (name === PLAN_KEYSPACE) return;
+    if (era === undefined ? generations.hasGoneBack : era < generations.era) {
+      const message = `its folder has gone back in time: ${BEFORE_RESTORE}`;
+      throw new RollbackError(message, history.listRunsAfterLoss());
+    }
+  }
+
   /** Returns whether data of this keyspace may pass between this node and the other. */
   admits(node: NodeId, keyspace: string): boolean {
+    if (this.#isForeign(node, keyspace)) return false;
     return this.#stores.get(keyspace)?.admits(node) ?? true;
   }
 
   /** Returns the members that were left out when the cluster was restored. */
   listUnrestored(): NodeId[] {
     const all = [...this.#stores.values()].flatMap(({ unrestored }) => [...unrestored]);
-    return this.#parts.listMembers().filter((node) => all.includes(node));
+    const isEarlier = (node: NodeId) => this.#generations.foreign.get(node)?.isEarlier === true;
+    return this.#parts.listMembers().filter((node) => all.includes(node) || isEarlier(node));
   }
 
   /** Offers all stamps to the members that lack them, after the ring has changed. */
@@ -138,15 +193,39 @@ export class RollbackWatch {
   receive(from: NodeId, store: string, payload: Uint8Array): void {
     const message = decodeStampMessage(payload);
     this.#silent.delete(from);
-    // Once such a node is restored too, a record of it would make this node seem left out.
+    const { ancestry } = message;
+    if (ancestry !== undefined && !this.#tryObserve(from, ancestry)) return;
+    const isForeign = this.#isForeign(from, store);
+    const replaced = ancestry?.replaced ?? [];
+    // A release without generations is known to be left out by its records of this node. Once it
+    // is restored too, a record of it would make this node seem left out.
     const isUnrestored = () => this.#stores.get(store)?.unrestored.has(from) === true;
-    if (message.kind === "offer" && !isUnrestored()) this.#peers.receive(from, store, message);
+    if (message.kind === "offer" && !isForeign && !isUnrestored()) {
+      this.#peers.receive(from, store, message, replaced);
+    }
     if (this.#processByNode.get(from) !== message.process) {
       this.#processByNode.set(from, message.process);
-      for (const stamp of this.#stores.values()) stamp.greet(from);
+      this.#greet(from);
     }
-    if (message.kind === "reply") this.#stores.get(store)?.receive(from, message);
+    if (message.kind === "reply" && !isForeign) {
+      this.#stores.get(store)?.receive(from, message, replaced);
+    }
     if (isUnrestored()) this.#peers.forget(from, store);
+  }
+
+  /** Returns false if the disk fails. The message is then ignored, and its sender repeats it. */
+  #tryObserve(from: NodeId, { generation }: Ancestry): boolean {
+    if (!this.#parts.hasRing()) return false;
+    return ignoreEngineErrors(() => this.#generations.observe(from, generation[0]));
+  }
+
+  #isForeign(node: NodeId, keyspace: string): boolean {
+    const { foreign } = this.#generations;
+    return foreign.size > 0 && foreign.has(node) && keyspace !== PLAN_KEYSPACE;
+  }
+
+  #greet(node: NodeId): void {
+    for (const stamp of this.#stores.values()) stamp.greet(node);
   }
 
   /** Stops all announcements, and saves the records of other nodes. */
@@ -155,8 +234,14 @@ export class RollbackWatch {
     return this.#peers.close();
   }
 
-  #send(to: NodeId, store: string, message: StampMessage): void {
-    this.#parts.send(to, store, encodeStampMessage(message));
+  #send(to: NodeId, store: string, message: StampMessage, replaced: readonly number[]): void {
+    const { runtime, send } = this.#parts;
+    const { current } = this.#generations;
+    const ancestry = { generation: current === undefined ? [] : [current], replaced };
+    const isOmitted =
+      runtime.network.connections?.lacksGenerations?.(to) === true ||
+      runtime.probes.isPlanted("ancestry-withheld");
+    send(to, store, encodeStampMessage(message, isOmitted ? undefined : ancestry));
   }
 
   /** The wall clock is mixed in, so that equal random streams give other ids at other times. */
@@ -167,5 +252,16 @@ export class RollbackWatch {
       .split(this.#idCount++)
       .split(String(clock.wallMs()));
     return 1 + stream.nextBelow(ID_BOUND);
+  }
+}
+
+/** Returns false if `run` has thrown an EngineError. */
+function ignoreEngineErrors(run: () => void): boolean {
+  try {
+    run();
+    return true;
+  } catch (error) {
+    if (!(error instanceof EngineError)) throw error;
+    return false;
   }
 }

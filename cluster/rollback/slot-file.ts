@@ -25,6 +25,8 @@ interface Slot<Content> {
 export class SlotFile<Content> {
   /** The content when the file was opened; undefined if it was absent or damaged. */
   readonly loaded: Content | undefined;
+  /** Whether a slot was damaged or torn, so that `loaded` may be the content before the last. */
+  isDamaged = false;
   readonly #files: FileSystem;
   readonly #path: string;
   #sequence: number;
@@ -41,6 +43,11 @@ export class SlotFile<Content> {
     this.#sequence = newest?.sequence ?? 0;
   }
 
+  /** Whether no content has been loaded or saved. */
+  get isAbsent(): boolean {
+    return this.#sequence === 0;
+  }
+
   /** Saves the content durably, after all earlier saves. Rejects with EngineError. */
   save(content: Content): Promise<void> {
     const saving = this.#lastSave.then(() => this.#write(content));
@@ -55,8 +62,7 @@ export class SlotFile<Content> {
 
   async #write(content: Content): Promise<void> {
     const sequence = this.#sequence + 1;
-    const text = JSON.stringify({ format: FORMAT, sequence, content });
-    const bytes = new TextEncoder().encode(`${formatChecksum(text)} ${text}\n`);
+    const bytes = encodeChecked({ format: FORMAT, sequence, content });
     const target = `${this.#path}.${sequence % SLOTS.length}`;
     try {
       if (!this.#areNamesDurable) this.#createFiles();
@@ -96,12 +102,23 @@ export class SlotFile<Content> {
     } catch (error) {
       throw ioError(error, "cannot read the stamps of stores", target);
     }
-    const [, checksum, text = ""] = /^(\w+) (.*)\n/.exec(new TextDecoder().decode(bytes)) ?? [];
-    if (checksum !== formatChecksum(text)) return undefined;
-    const slot = JSON.parse(text) as Slot<Content>;
-    if (slot.format !== FORMAT) throw createUnknownFormatError(target, 0, slot.format);
+    const slot = decodeChecked(bytes) as Slot<Content> | undefined;
+    if (slot === undefined) this.isDamaged ||= bytes.length > 0;
+    else if (slot.format !== FORMAT) throw createUnknownFormatError(target, 0, slot.format);
     return slot;
   }
+}
+
+/** Encodes a value as one line of JSON, after its checksum. */
+export function encodeChecked(value: object): Uint8Array {
+  const text = JSON.stringify(value);
+  return new TextEncoder().encode(`${formatChecksum(text)} ${text}\n`);
+}
+
+/** Returns undefined if the checksum is wrong. */
+export function decodeChecked(bytes: Uint8Array): unknown {
+  const [, checksum, text = ""] = /^(\w+) (.*)\n/.exec(new TextDecoder().decode(bytes)) ?? [];
+  return checksum === formatChecksum(text) ? JSON.parse(text) : undefined;
 }
 
 function formatChecksum(text: string): string {

@@ -4,10 +4,12 @@
 //
 // Invariants:
 //  I1. A stamp is announced only once it is durable, so a power loss never looks like a rollback.
+//  I2. The file names a count of the seal (seal.ts) only once that is durable, for the same reason.
 
 import type { FileSystem } from "../../engines/storage/filesystem.ts";
+import { Seal } from "./seal.ts";
 import { SlotFile } from "./slot-file.ts";
-import type { Stamp } from "./stamp.ts";
+import { addReplaced, type Stamp } from "./stamp.ts";
 
 export const STAMP_FILE = "STAMP";
 /** Runs before the last confirmed one matter only to peers that have gone back in time too. */
@@ -20,6 +22,8 @@ interface Run {
   readonly votes: number;
   /** Whether all other members have saved a stamp of this run. */
   readonly isConfirmed: boolean;
+  /** Whether any member has. */
+  readonly isSeen?: boolean;
 }
 
 interface Content {
@@ -32,16 +36,27 @@ interface Content {
   /** Whether the store is from a restore of the whole cluster, which deleted all records. */
   readonly isFromSnapshot?: boolean;
   readonly runs: readonly Run[];
+  /** The ids of the stores that the node had before. Earlier releases omit it and those below. */
+  readonly replaced?: readonly number[];
+  /** The node's era (generation.ts) when the store last began a run. */
+  readonly era?: number;
+  /** The count of the seal. */
+  readonly seal?: number;
 }
 
 export class StampHistory {
   readonly #file: SlotFile<Content>;
+  readonly #seal: Seal;
   #content: Content;
+  #lastSave: Promise<unknown> = Promise.resolve();
+  /** The id of the run of this process, once that has begun. */
+  #openRun: number | undefined;
   /** The number of ticks that the file has (I1). */
   #savedTicks = 0;
 
   /** Throws EngineError. */
-  constructor(files: FileSystem, dir: string) {
+  constructor(files: FileSystem, { dir, dataDir }: Record<"dir" | "dataDir", string>) {
+    this.#seal = new Seal(files, dataDir);
     this.#file = new SlotFile(files, dir, STAMP_FILE);
     this.#content = this.#file.loaded ?? { store: 0, maySucceed: false, runs: [] };
   }
@@ -49,6 +64,20 @@ export class StampHistory {
   /** The id of the store; 0 if it has none yet. */
   get store(): number {
     return this.#content.store;
+  }
+
+  get replaced(): readonly number[] {
+    return this.#content.replaced ?? [];
+  }
+
+  get era(): number | undefined {
+    return this.#content.era;
+  }
+
+  /** Whether the files of the engine were older than this history when it was opened. */
+  get hasOlderFiles(): boolean {
+    const { store, seal: count } = this.#content;
+    return count !== undefined && this.#seal.isOlderThan({ store, count });
   }
 
   /** Gives the store a new id, and forgets its runs. Rejects with EngineError. */
@@ -64,7 +93,7 @@ export class StampHistory {
    * @param votes the count in the engine, which is exact. It is undefined for a store of versions,
    *        whose start must be announced. A store of votes is unchanged until it votes.
    */
-  beginRun(id: number, votes: number | undefined): Promise<void> {
+  beginRun(id: number, votes: number | undefined, era: number): Promise<void> {
     const all = this.#content.runs.map((run, i, { length }) => {
       const limit = votes ?? 0;
       return { ...run, votes: i === length - 1 ? limit : Math.min(run.votes, limit) };
@@ -73,9 +102,10 @@ export class StampHistory {
     const confirmedAt = changed.findLastIndex(({ isConfirmed }) => isConfirmed);
     const kept = changed.slice(Math.max(0, confirmedAt - CONFIRMED_RUNS_MAX)).slice(-RUNS_MAX);
     const ticks = (kept.at(-1)?.ticks ?? 0) + (votes === undefined ? 1 : 0);
+    this.#openRun = id;
     const run = { id, ticks, votes: votes ?? 0, isConfirmed: false };
-    this.#content = { ...this.#content, runs: [...kept, run] };
-    return this.#save();
+    this.#content = { ...this.#content, runs: [...kept, run], era };
+    return this.#sealAndSave();
   }
 
   /** The newest durable stamp. */
@@ -88,8 +118,7 @@ export class StampHistory {
 
   /** Rejects with EngineError. */
   tick(): Promise<void> {
-    this.#update({ ticks: this.#savedTicks + 1 });
-    return this.#save();
+    return this.#sealAndSave(() => this.#update({ ticks: this.#savedTicks + 1 }));
   }
 
   /** Records that the engine has made this many votes durable. */
@@ -101,6 +130,19 @@ export class StampHistory {
   confirm(): Promise<void> {
     this.#update({ isConfirmed: true });
     return this.#save();
+  }
+
+  /** Records that a member has saved a stamp of this run. The next tick saves that. */
+  markSeen(): void {
+    if (this.#run.isSeen !== true) this.#update({ isSeen: true });
+  }
+
+  /** Records the stores that a member knew before this one. Rejects with EngineError. */
+  async inherit(ids: readonly number[]): Promise<void> {
+    const earlier = ids.filter((id) => id !== this.store);
+    if (earlier.every((id) => this.replaced.includes(id))) return;
+    this.#content = { ...this.#content, replaced: addReplaced(this.replaced, earlier) };
+    await this.#save();
   }
 
   /** Returns whether the store has had this stamp, or succeeds the store that had it. */
@@ -117,16 +159,22 @@ export class StampHistory {
     return this.#content.isFromSnapshot === true && store !== this.#content.store;
   }
 
-  /** Returns the runs that may have begun after the store lost the state that had this stamp. */
-  listRunsAfterLoss(lost: Stamp): number[] {
+  /**
+   * Returns the runs that may have begun after the store lost the state that had this stamp. An
+   * ended run that a member has seen may be from before the copy, and that member got its writes.
+   */
+  listRunsAfterLoss(lost?: Stamp): number[] {
     const { runs } = this.#content;
-    const before = runs.findLastIndex(({ id, isConfirmed }) => isConfirmed || id === lost.run);
+    const before = runs.findLastIndex((run) => {
+      return run.isConfirmed || run.id === lost?.run || (run.isSeen && run.id !== this.#openRun);
+    });
     return runs.slice(before + 1).map(({ id }) => id);
   }
 
   /** Resolves when no save is in progress. */
-  settle(): Promise<void> {
-    return this.#file.settle();
+  async settle(): Promise<void> {
+    await this.#lastSave;
+    await this.#file.settle();
   }
 
   get #run(): Run {
@@ -136,6 +184,18 @@ export class StampHistory {
   #update(fields: Partial<Run>): void {
     const runs = this.#content.runs.with(-1, { ...this.#run, ...fields });
     this.#content = { ...this.#content, runs };
+  }
+
+  /** @param change is made once the seal is durable, so that no other save has it earlier (I2) */
+  #sealAndSave(change?: () => void): Promise<void> {
+    const { store, seal = 0 } = this.#content;
+    const saving = this.#seal.trySave({ store, count: seal + 1 }).then((isSealed) => {
+      if (isSealed) this.#content = { ...this.#content, seal: seal + 1 };
+      change?.();
+      return this.#save();
+    });
+    this.#lastSave = saving.catch(() => {});
+    return saving;
   }
 
   async #save(): Promise<void> {

@@ -3,6 +3,8 @@
 // each store announces its stamps to the other nodes, and compares their records with its history.
 //
 //   stamp-history.ts   the stamps that a store has had
+//   seal.ts            ties them to the files of its engine
+//   generation.ts      orders the restores of the whole cluster
 //   peer-stamps.ts     the stamps that other nodes have announced to this one
 //   store-stamp.ts     announces one store, and detects its rollback
 //   vote-counter.ts    counts the votes of a store, atomically with them
@@ -16,6 +18,7 @@ import {
   flag,
   integer,
   list,
+  nodeName,
   oneOfKinds,
   record,
 } from "../wire/description.ts";
@@ -33,6 +36,15 @@ const stampField = record({
 
 export type Stamp = FieldValue<typeof stampField>;
 
+const generationField = record({
+  /** The round of the snapshot that was restored. */
+  round: integer,
+  /** When each node was restored, in ms since 1970. */
+  restores: list(record({ node: nodeName, atMs: integer })),
+});
+
+export type Generation = FieldValue<typeof generationField>;
+
 const header = {
   /** Identifies the sender's process. */
   process: integer,
@@ -40,28 +52,56 @@ const header = {
   run: integer,
 };
 
+const offerFields = { ...header, stamp: stampField, basis: list(stampField, 1), isUrgent: flag };
+const replyFields = { ...header, known: stampField, saved: list(stampField, 1), isReplaced: flag };
+const ancestryField = record({
+  /** The generation of the sender, if it knows that. */
+  generation: list(generationField, 1),
+  /** The ids of the stores that the offered or known store has replaced. */
+  replaced: list(integer),
+});
+
 /** The keyspace of the enclosing message names the store. Lists have at most one stamp. */
 const stampMessage = oneOfKinds("a stamp message", {
   /**
    * Announces a stamp. `basis` is the receiver's record, once the sender has found that in its
    * history. An urgent offer is answered and saved without delay.
    */
-  offer: [1, { ...header, stamp: stampField, basis: list(stampField, 1), isUrgent: flag }],
+  offer: [1, offerFields],
   /** The receiver's record in memory and on disk, and whether the offered store was replaced. */
-  reply: [2, { ...header, known: stampField, saved: list(stampField, 1), isReplaced: flag }],
+  reply: [2, replyFields],
+  /** The same two, between nodes whose release has generations. */
+  tracedOffer: [3, { ...offerFields, ancestry: ancestryField }],
+  tracedReply: [4, { ...replyFields, ancestry: ancestryField }],
 });
 
-export type StampMessage = FieldValue<typeof stampMessage>;
-export type StampOffer = Extract<StampMessage, { readonly kind: "offer" }>;
-export type StampReply = Extract<StampMessage, { readonly kind: "reply" }>;
+type WireMessage = FieldValue<typeof stampMessage>;
+export type StampOffer = Extract<WireMessage, { readonly kind: "offer" }>;
+export type StampReply = Extract<WireMessage, { readonly kind: "reply" }>;
+export type StampMessage = StampOffer | StampReply;
+export type Ancestry = FieldValue<typeof ancestryField>;
 
-export function encodeStampMessage(message: StampMessage): Uint8Array {
-  return encodeAs(stampMessage, message);
+/** @param ancestry undefined for a receiver whose release has no generations */
+export function encodeStampMessage(message: StampMessage, ancestry?: Ancestry): Uint8Array {
+  if (ancestry === undefined) return encodeAs(stampMessage, message);
+  return message.kind === "offer"
+    ? encodeAs(stampMessage, { ...message, kind: "tracedOffer", ancestry })
+    : encodeAs(stampMessage, { ...message, kind: "tracedReply", ancestry });
 }
 
 /** @throws ClusterError CLUSTER_MESSAGE for a malformed message */
-export function decodeStampMessage(payload: Uint8Array): StampMessage {
-  return decodeAs(stampMessage, payload);
+export function decodeStampMessage(payload: Uint8Array): StampMessage & { ancestry?: Ancestry } {
+  const message = decodeAs(stampMessage, payload);
+  if (message.kind === "tracedOffer") return { ...message, kind: "offer" };
+  return message.kind === "tracedReply" ? { ...message, kind: "reply" } : message;
+}
+
+const REPLACED_STORES_MAX = 64;
+
+/** Adds ids to a list of replaced stores. Returns the list itself if it has them all. */
+export function addReplaced(known: readonly number[], ids: readonly number[]): readonly number[] {
+  if (ids.every((id) => known.includes(id))) return known;
+  return [...new Set([...known, ...ids])].slice(-REPLACED_STORES_MAX);
 }
 
 export function isSameStamp(a: Stamp, b: Stamp | undefined): boolean {

@@ -189,8 +189,10 @@ export class StoreStamp {
     });
   }
 
-  receive(from: NodeId, { run, known, saved, isReplaced }: StampReply): void {
-    const { history, runtime } = this.#parts;
+  /** @param replaced the stores that the node had before the known one */
+  receive(from: NodeId, reply: StampReply, replaced: readonly number[]): void {
+    const { run, known, saved, isReplaced } = reply;
+    const { history, runtime, watch } = this.#parts;
     if (run !== this.#parts.run || !this.#isActive) return;
     if (!isReplaced && history.isMissedRestore(known)) {
       this.unrestored.add(from);
@@ -201,13 +203,15 @@ export class StoreStamp {
     this.unrestored.delete(from);
     const isRolledBack = isReplaced || !history.includes(known);
     if (isRolledBack && !runtime.probes.isPlanted("rollback-unnoticed")) {
-      this.#fail(from, known);
+      this.fail(`${from} has seen a later state`, known);
       return;
     }
+    watch(history.inherit([...replaced, known.store]).catch(ignoreEngineError));
     const peer = this.#getPeer(from);
     const isNews = !isSameStamp(known, peer.known);
     peer.known = known;
     peer.saved = saved[0];
+    if (this.#getSaved(from) !== undefined) history.markSeen();
     if (isNews && known.run !== history.stamp.run) this.#offer(from);
     if (!isSameStamp(history.stamp, peer.saved)) this.#scheduleRetry();
     this.#confirmIfSaved();
@@ -220,10 +224,12 @@ export class StoreStamp {
     return !this.#isStopped && this.#rollback === undefined;
   }
 
-  #fail(peer: NodeId, lost: Stamp): void {
+  /** Gives up the store, because it has gone back in time. `lost` is a stamp that it lacks. */
+  fail(evidence: string, lost?: Stamp): void {
+    if (!this.#isActive) return;
     const { history, onRollback, runtime } = this.#parts;
     runtime.probes.mark(`a rollback was detected ${this.#isStarted ? "late" : "at the start"}`);
-    const message = `its folder has gone back in time: ${peer} has seen a later state`;
+    const message = `its folder has gone back in time: ${evidence}`;
     this.#rollback = new RollbackError(message, history.listRunsAfterLoss(lost));
     this.#isOpenToAll = false;
     this.#pauses.interruptAll();

@@ -75,6 +75,19 @@ export const clusterStatusSchema = z.object({
   /** The members that were left out when the cluster was restored. */
   unrestored: stringListSchema.optional(),
   snapshots: stringListSchema.optional(),
+  /** The node's part of each snapshot. `round` is 0 if the node took it on its own. */
+  snapshotParts: z
+    .array(
+      z.object({
+        name: z.string(),
+        round: z.int(),
+        nodes: stringListSchema,
+        takenAt: z.string(),
+        problem: z.string(),
+      }),
+    )
+    .readonly()
+    .optional(),
 });
 
 /** The output of `cluster join`, `cluster leave` and `cluster replace`. */

@@ -516,6 +516,7 @@ const REQUIRED_ROLES: Readonly<Record<string, Role>> = {
   "Admin/Locate": "admin",
   "Admin/Repair": "admin",
   "Admin/CheckReplicas": "admin",
+  "Admin/PrepareSnapshot": "admin",
   "Admin/Snapshot": "admin",
   "Admin/Drain": "admin",
 };

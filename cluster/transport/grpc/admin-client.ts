@@ -14,6 +14,7 @@ import {
 import { CLUSTER_ERROR_CODES, ClusterError, type ClusterErrorCode } from "../../errors.ts";
 import type { KeyCopy, KeyCopyRequest } from "../../inspection/key-copy.ts";
 import type { ReplicaCheck } from "../../repair/replica-check.ts";
+import type { SnapshotRound } from "../../snapshot/manifest.ts";
 import { CLUSTER_KEY } from "./access.ts";
 import type {
   ChangeProto,
@@ -29,6 +30,8 @@ import { describeUnreachable } from "./status.ts";
 
 const SERVICE = PROTO["ringbench.v1.Admin"] as ServiceDefinition;
 const TIMEOUT_MS = 30_000;
+/** A checkpoint may copy the whole store. */
+const SNAPSHOT_TIMEOUT_MS = 3_600_000;
 
 export class AdminClient {
   readonly #client: Client;
@@ -90,8 +93,16 @@ export class AdminClient {
     return this.#call("InspectKey", request, timeoutMs);
   }
 
-  snapshot(name: string): Promise<object> {
-    return this.#call("Snapshot", { name });
+  /** Does nothing on a node of an earlier release, which takes its snapshot without a round. */
+  async prepareSnapshot(name: string, round: number): Promise<void> {
+    await this.#call("PrepareSnapshot", { name, round }).catch((error: Error) => {
+      if ((error.cause as ServiceError).code !== status.UNIMPLEMENTED) throw error;
+    });
+  }
+
+  snapshot(name: string, round?: SnapshotRound): Promise<object> {
+    const request = { name, round: round?.id, nodes: round?.nodes };
+    return this.#call("Snapshot", request, SNAPSHOT_TIMEOUT_MS);
   }
 
   close(): void {

@@ -12,6 +12,7 @@ import type { RepairPeer } from "../../repair/repair-peers.ts";
 import type { ReplicaCheck, ReplicaCheckOptions } from "../../repair/replica-check.ts";
 import { encodeRing, type RingNode } from "../../ring/ring.ts";
 import type { NodeId, NodeTimers } from "../../runtime.ts";
+import type { SnapshotPart } from "../../snapshot/parts.ts";
 import type { NodeAddress } from "./definition.ts";
 import { toGrpcStatus } from "./status.ts";
 
@@ -65,6 +66,12 @@ interface DeclareGoneProto {
   readonly force: boolean;
 }
 
+interface SnapshotProto {
+  readonly name: string;
+  readonly round: number;
+  readonly nodes: readonly string[];
+}
+
 export interface StartedRepair {
   /** The called node. It is empty if the node is of a release that does not report `peers`. */
   readonly node: string;
@@ -78,6 +85,8 @@ interface MemberProto extends JoiningNodeProto {
 
 export interface StatusResponse extends NodeProblems {
   readonly snapshots: readonly string[];
+  /** It is empty if the node is of an earlier release. */
+  readonly snapshotParts: readonly SnapshotPart[];
   readonly cluster: string;
   readonly node: string;
   readonly epoch: number;
@@ -125,8 +134,12 @@ export function createAdminHandlers(parts: AdminParts) {
     checkReplicas: unary((request: ReplicaCheckProto, call) => checkReplicas(parts, request, call)),
     inspectKey: unary((request: KeyCopyRequest) => node.inspectKey(request)),
     locate: unary(async () => ({ dir: path.resolve(node.dir) })),
-    snapshot: unary(async ({ name }: { readonly name: string }) => {
-      await node.snapshot(name);
+    prepareSnapshot: unary(async ({ name, round }: SnapshotProto) => {
+      node.snapshots.prepare(name, round);
+      return {};
+    }),
+    snapshot: unary(async ({ name, round: id, nodes }: SnapshotProto) => {
+      await node.snapshot(name, id === 0 ? undefined : { id, nodes });
       return {};
     }),
     drain: unary(async () => {
@@ -200,6 +213,7 @@ export async function getNodeStatus(
     cpu: parts.readCpuTimes?.() ?? null,
     ...node.findProblems(),
     snapshots: node.listSnapshots(),
+    snapshotParts: node.snapshots.listParts(),
   };
 }
 

@@ -148,7 +148,7 @@ export function encodeGreeting(greeting: Greeting): Metadata {
   metadata.set("ringbench-node", greeting.node);
   metadata.set("ringbench-address", greeting.address);
   metadata.set("ringbench-since", String(greeting.sinceMs));
-  metadata.set("ringbench-stamps", "1");
+  metadata.set("ringbench-stamps", "2");
   metadata.set("ringbench-offers", "1");
   return metadata;
 }
@@ -172,6 +172,7 @@ export function readGreeting(metadata: Metadata): Greeting | string {
   return {
     ...greeting,
     ...(readField("stamps") === "" && { isEarlierRelease: true }),
+    ...(readField("stamps") === "1" && { lacksGenerations: true }),
     ...(readField("offers") === "" && { lacksOffers: true }),
   };
 }

@@ -68,6 +68,7 @@ export class GrpcNetwork implements NodeNetwork {
     },
     isEarlierRelease: (node) => this.#peers.get(node)?.isEarlierRelease === true,
     lacksOffers: (node) => this.#peers.get(node)?.lacksOffers === true,
+    lacksGenerations: (node) => this.#peers.get(node)?.lacksGenerations === true,
   };
 
   constructor(parts: GrpcNetworkParts) {
@@ -224,6 +225,7 @@ export class GrpcNetwork implements NodeNetwork {
     const peer = this.#peers.get(other.node) ?? this.#createPeer(other.node);
     peer.isEarlierRelease = other.isEarlierRelease === true;
     peer.lacksOffers = other.lacksOffers === true;
+    peer.lacksGenerations = other.lacksGenerations === true;
     const current = peer.link;
     const isRace =
       current !== undefined &&

@@ -23,6 +23,7 @@ export class Peer {
   failures = 0;
   isEarlierRelease = false;
   lacksOffers = false;
+  lacksGenerations = false;
   dropped = 0;
   /** Whether the peer is in the network's list of peers to flush. */
   isFlushScheduled = false;

@@ -16,8 +16,9 @@ import { provideNamedEngines } from "../../terminal/named-engines.ts";
 import { createClusterAddCommand } from "./add.ts";
 import { createChangeCommands } from "./change.ts";
 import { adviseOnLocalNode, buildSeedEnv, hasSettings, listFolderMembers } from "./folder.ts";
-import { createMaintenanceCommands } from "./maintenance.ts";
+import { createRepairCommand } from "./maintenance.ts";
 import { createRestoreCommand } from "./restore.ts";
+import { createSnapshotCommand } from "./snapshot.ts";
 import { createRingCommand, createStatusCommand } from "./status.ts";
 import { AdminTarget } from "./target.ts";
 import { createUnblockCommands } from "./unblock.ts";
@@ -47,7 +48,8 @@ export function createClusterCommand(context: CliContext, done: (exit: Exit) => 
     ...createChangeCommands(context),
     ...createUnblockCommands(context),
     createRingCommand(context),
-    ...createMaintenanceCommands(context, done),
+    createRepairCommand(context, done),
+    createSnapshotCommand(context, done),
     createRestoreCommand(context),
   ];
   for (const command of others) clusterCommand.addCommand(command);

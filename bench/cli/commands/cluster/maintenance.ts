@@ -1,10 +1,9 @@
-// `ringbench cluster repair` and `ringbench cluster snapshot`. Both work on one node or on every
-// member, and exit with 2 if they had to skip something.
+// `ringbench cluster repair` works on one node or on every member, and exits with 2 if it had to
+// skip something.
 
 import { Command } from "commander";
 import { ClusterError } from "../../../../cluster/errors.ts";
 import type { RepairPeer } from "../../../../cluster/repair/repair-peers.ts";
-import { isSnapshotName } from "../../../../cluster/snapshot/snapshot.ts";
 import type { AdminClient } from "../../../../cluster/transport/grpc/admin-client.ts";
 import type {
   StartedRepair,
@@ -13,7 +12,7 @@ import type {
 import { formatCountWithNoun } from "../../../../reports/format.ts";
 import { Exit } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
-import { appendSteps, listNextSteps } from "./advice.ts";
+import { listNextSteps } from "./advice.ts";
 import { type MemberSurvey, surveyMembers } from "./survey.ts";
 import { AdminTarget, addTargetFlags, type TargetFlags } from "./target.ts";
 import { createSleepFunction } from "./up.ts";
@@ -23,11 +22,6 @@ const POLLS_PER_REPORT = 20;
 /** A node reports a failed write for five seconds, even if the cause is gone. */
 const FAILING_POLLS_MAX = 28;
 
-const SNAPSHOT_HELP = `
-\`cluster restore\` restores a snapshot.
-The engine must have checkpoints: hashlog, lsm, memory, lmdb or sqlite.
-With another engine, run \`cluster down\`, and then copy the folder of the cluster.`;
-
 interface NodeReport {
   readonly done: readonly string[];
   readonly skipped: readonly string[];
@@ -35,10 +29,7 @@ interface NodeReport {
 
 type NodeTask = (admin: AdminClient, node: string, survey: MemberSurvey) => Promise<NodeReport>;
 
-export function createMaintenanceCommands(
-  context: CliContext,
-  done: (exit: Exit) => void,
-): Command[] {
+export function createRepairCommand(context: CliContext, done: (exit: Exit) => void): Command {
   const repair = new Command("repair")
     .summary("compare and repair replicas")
     .description("start to compare and repair the replicas of a node; with --dir, of every node")
@@ -49,30 +40,7 @@ export function createMaintenanceCommands(
       const target = new AdminTarget(context, flags);
       done(await runOnNodes(target, await surveyMembers(target), flags.dir !== undefined, task));
     });
-  const snapshot = new Command("snapshot")
-    .summary("take a snapshot of the stores")
-    .description("take a snapshot of every node; with one address in --cluster, of that node")
-    .argument(
-      "<name>",
-      "name of the snapshot: a new folder in `snapshots`, next to the node's data",
-    )
-    .addHelpText("after", SNAPSHOT_HELP)
-    .action(async (name: string, flags: TargetFlags) => {
-      const target = new AdminTarget(context, flags);
-      const survey = await surveyMembers(target);
-      const isAll = flags.dir !== undefined || target.listAddresses().length > 1;
-      checkUnusedName(name, isAll ? [...survey.replies.values()] : [survey.status]);
-      done(await runOnNodes(target, survey, isAll, createSnapshotTask(target, name)));
-    });
-  return [repair, snapshot].map(addTargetFlags);
-}
-
-/** A second attempt would otherwise add the nodes that the first one skipped, at a later time. */
-function checkUnusedName(name: string, statuses: readonly StatusResponse[]): void {
-  const ids = statuses.flatMap(({ node, snapshots }) => (snapshots.includes(name) ? node : []));
-  if (ids.length === 0) return;
-  const problem = `there is already a snapshot ${name} on ${ids.sort().join(", ")}`;
-  throw new ClusterError("CLUSTER_SETTINGS", `${problem}: delete it, or choose another name`);
+  return addTargetFlags(repair);
 }
 
 async function runOnNodes(
@@ -95,21 +63,6 @@ async function runOnNodes(
   const lines = [...reports.flatMap(({ done }) => done), ...skipped, ...steps];
   target.context.out(`${lines.join("\n")}\n`);
   return skipped.length === 0 ? Exit.ok : Exit.inconclusive;
-}
-
-function createSnapshotTask(target: AdminTarget, name: string): NodeTask {
-  return async (admin, node, { dir }) => {
-    await admin.snapshot(name).catch((error: ClusterError) => {
-      // A node uses this code for an invalid name, and for an engine without checkpoints.
-      const lacksCheckpoints = error.code === "CLUSTER_SETTINGS" && isSnapshotName(name);
-      if (!lacksCheckpoints || dir === undefined) throw error;
-      // The node advises to stop it, but no command stops a single node of a local cluster.
-      const [down, up] = ["down", "up"].map((args) => target.formatCommand(args, dir));
-      const step = `For this cluster, run ${down}, copy the folder ${dir}, and restart with ${up}.`;
-      throw new ClusterError(error.code, appendSteps(error.message, [step]));
-    });
-    return { done: [`${node} wrote snapshots/${name} in its data folder`], skipped: [] };
-  };
 }
 
 function createRepairTask(context: CliContext, waits: boolean): NodeTask {

@@ -3,10 +3,10 @@
 import { Command } from "commander";
 import { ClusterError } from "../../../../cluster/errors.ts";
 import { type NodeConfig, parseNodeConfig } from "../../../../cluster/server/node-config.ts";
+import type { RestoredNode } from "../../../../cluster/snapshot/restore.ts";
 import { quoteShellArg } from "../../../../reports/format.ts";
 import { readNodeConfig } from "../../../stores/node-settings.ts";
 import { findNodePid } from "../../../stores/process-cluster.ts";
-import type { RestoredNode } from "../../../stores/restore-snapshot.ts";
 import { readInput } from "../../../system/input-file.ts";
 import { UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
@@ -26,6 +26,7 @@ interface RestoreFlags {
   readonly node?: string;
   readonly config?: string;
   readonly all?: true;
+  readonly newCluster?: true;
 }
 
 export function createRestoreCommand(context: CliContext): Command {
@@ -37,25 +38,32 @@ export function createRestoreCommand(context: CliContext): Command {
     .option("--node <id>", "with --dir: restore only this node")
     .option("--config <file>", "the settings file of one node, instead of --dir")
     .option("--all", "with --config: every other node is restored too, before any starts")
+    .option("--new-cluster", "the nodes are a new cluster, which replaces that of the snapshot")
     .addHelpText("after", HELP)
     .action(async (name: string, flags: RestoreFlags) => {
-      const { dir, node, config, all } = flags;
+      const { dir, node, config, all, newCluster } = flags;
       const nodes = selectNodes(context, flags);
       const args = Object.entries({ dir, node, config }).flatMap(([flag, value]) => {
         return value === undefined ? [] : `--${flag} ${quoteShellArg(value)}`;
       });
       const words = [context.program, "cluster restore", quoteShellArg(name), ...args];
       const isWhole = dir === undefined ? all === true : node === undefined;
+      if (newCluster && !isWhole) {
+        throw new UsageError("--new-cluster restores all nodes: add --all, or omit --node");
+      }
+      words.push(...(all ? ["--all"] : []), ...(newCluster ? ["--new-cluster"] : []));
       // The module is loaded late, because the other subcommands do not need it.
       const { restoreSnapshot } = await import("../../../stores/restore-snapshot.ts");
       const restored = restoreSnapshot({
         name,
         nodes,
         extent: isWhole ? "cluster" : "alone",
-        command: `\`${[...words, ...(all ? ["--all"] : [])].join(" ")}\``,
+        isNewCluster: newCluster,
+        command: `\`${words.join(" ")}\``,
         onProgress: (id, keyspace) => context.warn(`restoring keyspace ${keyspace} of ${id}`),
       });
-      const lines = restored.map((each) => describeNode(name, each));
+      if (restored.warning !== undefined) context.warn(restored.warning);
+      const lines = restored.nodes.map((each) => describeNode(name, each));
       context.out(`${[...lines, describeNextStep(context, flags)].join("\n")}\n`);
     });
 }

@@ -11,6 +11,7 @@ import { listFaults, listRebuilding } from "../../../stores/node-faults.ts";
 import type { CliContext } from "../../context.ts";
 import { adviseOnWaits, describeWaits, listNextSteps } from "./advice.ts";
 import { findPageUrl } from "./page-file.ts";
+import { listSnapshotGaps } from "./snapshot.ts";
 import { listSilentNodes, type MemberSurvey, surveyMembers } from "./survey.ts";
 import { AdminTarget, addTargetFlags, type TargetFlags } from "./target.ts";
 import { waitUntilServing } from "./wait.ts";
@@ -92,7 +93,9 @@ function formatStatus(survey: MemberSurvey): string[] {
   const grade = down.length + faults.length > 0 ? ["DEGRADED"] : [];
   const summaries = faults.map(({ summary }) => summary);
   const health = [...grade, `${upCount} of ${members.length} nodes up`, ...summaries].join(", ");
-  const snapshots = [...new Set(statuses.flatMap((each) => each.snapshots))].sort();
+  const snapshots = [...listSnapshotGaps(survey)].map(([name, gaps]) => {
+    return gaps.length === 0 ? name : `${name} (partial: ${gaps.join("; ")})`;
+  });
   const page = survey.dir && findPageUrl(survey.dir);
   const newcomers = joining.length > 0 ? `, ${joining.length} joining` : "";
   const change = step === "stable" ? "no ring change in progress" : `ring change in step ${step}`;

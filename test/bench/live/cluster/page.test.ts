@@ -50,7 +50,7 @@ function createStatus(node: string, planted: PlantedStatus): StatusResponse {
       compactionFailures: [],
       writeFailure: "",
       wrongClocks: [],
-      ...{ rolledBack: [], lackingVotes: [], unrestored: [], snapshots: [] },
+      ...{ rolledBack: [], lackingVotes: [], unrestored: [], snapshots: [], snapshotParts: [] },
     },
     pendingHints: Object.values(hints).reduce((sum, count) => sum + count, 0),
     activity: activity === null ? null : { ...counts, ...activity },
