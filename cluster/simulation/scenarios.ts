@@ -3,6 +3,7 @@
 import type { Scenario } from "./scenario.ts";
 import { antiEntropy } from "./scenarios/anti-entropy.ts";
 import { autoscale } from "./scenarios/autoscale.ts";
+import { backupsScenario } from "./scenarios/backups.ts";
 import { cap } from "./scenarios/cap.ts";
 import { dcOutage } from "./scenarios/dc-outage.ts";
 import { defaultScenario } from "./scenarios/default.ts";
@@ -43,6 +44,7 @@ export const SCENARIOS: readonly Scenario[] = [
   diskLoss,
   corruptionScenario,
   restoreScenario,
+  backupsScenario,
   hintsScenario,
   autoscale,
   membershipScenario,

@@ -18,7 +18,7 @@ import type { NodeId, RandomStream } from "../../runtime.ts";
 import { checkClusterGuarantees } from "../checkers/guarantees.ts";
 import { IndexChecker } from "../checkers/index-state.ts";
 import { checkProcessErrors, checkRequestLiveness } from "../checkers/liveness.ts";
-import { CLIENT_GRACE_MS, type ClusterRun } from "../cluster/cluster-run.ts";
+import { CLIENT_GRACE_MS } from "../cluster/cluster-run.ts";
 import { createClusterScenario } from "../cluster/cluster-scenario.ts";
 import { BOOTSTRAP_END_MS } from "../cluster/loss-guard.ts";
 import {
@@ -33,6 +33,7 @@ import {
 import type { SimulatedFault } from "../world/faults.ts";
 import { drawFaults } from "../world/nemesis.ts";
 import { drawNodes } from "../world/stores.ts";
+import type { World } from "../world/world.ts";
 import { drawDeletes } from "./deletes.ts";
 import { checkCasLinearizability, drawRegisterOperations } from "./linearizable.ts";
 
@@ -140,7 +141,7 @@ function drawRestore(
   return { faults, endMs, quiet: [fromMs, isBrief ? endMs : fromMs + STOP_MS + NOTICE_MS] };
 }
 
-function collectCounts({ world }: ClusterRun): Record<string, number> {
+export function countRestores(world: World): Record<string, number> {
   const restores = world.counts.byKind().restore ?? 0;
   const counts = { restores, rollbacksDetected: 0, keysForgotten: 0 };
   for (const { event } of world.nodeEvents) {
@@ -171,7 +172,7 @@ export const restoreScenario = createClusterScenario({
             checkProcessErrors(world),
           ]
         : checkClusterGuarantees(run, plan, { areReadsRegular: true, areTombstonesPurged: true });
-    return { verdicts: [...verdicts, await indexes.finish()], counts: collectCounts(run) };
+    return { verdicts: [...verdicts, await indexes.finish()], counts: countRestores(world) };
   },
   computeMetrics: (counts) => ({ ...(counts as Readonly<Record<string, number>>) }),
 });

@@ -104,6 +104,17 @@ interface RestoreFault extends FaultPeriod {
   readonly copiedAtMs: number;
 }
 
+export type BackupAction =
+  | ("copy" | "put-back-folder" | "put-back-engine" | "lose-disk" | "cut-power" | "replace")
+  | ("snapshot" | "restore-one" | "restore-two" | "restore-all" | "restore-all-but-one");
+
+/** An operator performs the action at `atMs`, or once the last one is over (scenarios/backups.ts). */
+interface BackupFault {
+  readonly kind: "backup";
+  readonly atMs: number;
+  readonly action: BackupAction;
+}
+
 /** All machines lose power at the same time, and restart after `forMs`. */
 interface BlackoutFault extends FaultPeriod {
   readonly kind: "blackout";
@@ -150,6 +161,7 @@ export type SimulatedFault =
   | CrashFault
   | RestartFault
   | RestoreFault
+  | BackupFault
   | BlackoutFault
   | CrashInWriteFault
   | ClockFault

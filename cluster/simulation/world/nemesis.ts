@@ -152,6 +152,8 @@ function drawFault(
       return { kind, atMs, node, bits: 1 + random.nextBelow(BITS_MAX) };
     case "clock-jump":
       return { kind, atMs, node, byMs: random.nextBelow(20_000) - 10_000 };
+    case "backup":
+      return { kind, atMs, action: "copy" };
     case "restore":
       return { kind, atMs, forMs, node, copiedAtMs: random.nextBelow(atMs) };
     default:
