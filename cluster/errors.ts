@@ -18,7 +18,7 @@
  * - `CLUSTER_MESSAGE`: a message from another node or a client is malformed. Sets `position`.
  * - `CLUSTER_CLOSED`: the node or client is closed or not yet open.
  * - `CLUSTER_CHANGE`: the requested ring change is invalid, or not possible at the moment.
- * - `CLUSTER_REFUSED`: the other nodes refused to admit this node as a member.
+ * - `CLUSTER_REFUSED`: the cluster refused this node or client, or an end rejected a certificate.
  */
 export const CLUSTER_ERROR_CODES = [
   "CLUSTER_SETTINGS",

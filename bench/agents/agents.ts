@@ -8,9 +8,14 @@
 // 4. Their metrics are merged like those of threads (merge-generators.ts). If an agent is lost
 //    during the run, its metrics are excluded and the run is marked as partial.
 
-import { Client, type ClientDuplexStream, credentials as grpcCredentials } from "@grpc/grpc-js";
-import { ClusterError } from "../../cluster/errors.ts";
-import { CHANNEL_OPTIONS } from "../../cluster/transport/grpc/dial.ts";
+import {
+  Client,
+  type ClientDuplexStream,
+  credentials as grpcCredentials,
+  type ServiceError,
+} from "@grpc/grpc-js";
+import { ClusterError, type ClusterErrorCode } from "../../cluster/errors.ts";
+import { CHANNEL_OPTIONS, explainFailure } from "../../cluster/transport/grpc/dial.ts";
 import { systemClock, wallClockMs } from "../../engines/storage/machine.ts";
 import { formatNanoseconds, formatRate } from "../../reports/format.ts";
 import { decodeBase64 } from "../../reports/hdr/codec.ts";
@@ -234,14 +239,21 @@ class AgentConnection {
     const { path, requestSerialize, responseDeserialize } = AGENT_SERVICE.Run;
     const stream = this.#client.makeBidiStreamRequest(path, requestSerialize, responseDeserialize);
     this.#stream = stream as ClientDuplexStream<AgentRequest, AgentResponse>;
-    const end = (reason: string) => {
-      this.#lost ??= new ClusterError("CLUSTER_UNAVAILABLE", `agent ${address}: ${reason}`);
+    const end = (reason: string, code: ClusterErrorCode = "CLUSTER_UNAVAILABLE") => {
+      this.#lost ??= new ClusterError(code, `agent ${address}: ${reason}`);
       this.#pending?.reject(this.#lost);
     };
-    this.#stream.on("error", ({ details, message }: Error & { readonly details?: string }) => {
-      end(describeConnectionError(details ?? message));
+    let hasFailed = false;
+    this.#stream.on("error", (error: ServiceError) => {
+      hasFailed = true;
+      void explainFailure(address, credentials, error).then((why) => {
+        if (why === error) end(describeConnectionError(error.details ?? error.message));
+        else end(why.details, "CLUSTER_REFUSED");
+      });
     });
-    this.#stream.on("end", () => end("the agent closed the connection"));
+    this.#stream.on("end", () => {
+      if (!hasFailed) end("the agent closed the connection");
+    });
     this.#stream.on("data", (response: AgentResponse) => this.#handleResponse(response));
   }
 

@@ -136,7 +136,7 @@ export async function createClusterFolder(
   for (const { id, address, dc, behind } of placed) {
     fs.mkdirSync(path.join(dir, id), { recursive: true });
     const listen = behind === undefined ? address : `${HOST}:${behind.port}`;
-    const own = { id, listen, advertise: address, dir: path.join(dir, id, "data"), dc };
+    const own = { id, listen, advertise: address, dir: formatDataSetting(id), dc };
     saveFile(getSettingsPath(dir, id), stringify({ ...own, ...settings, nodes }));
   }
   // This file is written last, since its presence marks the folder as a cluster.
@@ -263,17 +263,9 @@ export function readNodeList(dir: string): readonly NodeEntry[] {
   }
 }
 
-/**
- * Returns a node's data folder. A generated settings file contains the path as it was given on the
- * command line, which is wrong in another working directory or after the folder has moved, so such
- * a path is corrected here. A custom path that the user put in the file is kept.
- */
-export function resolveDataDir(dir: string, id: string): string {
-  const own = path.resolve(dir, id, "data");
-  const { dir: given } = parse(fs.readFileSync(getSettingsPath(dir, id), "utf8"));
-  if (!given.endsWith(path.join(id, "data"))) return given;
-  const isMoved = !path.isAbsolute(given) || (fs.existsSync(own) && !fs.existsSync(given));
-  return isMoved ? own : given;
+/** Returns the `dir` of generated settings. Every release takes it for the node's own folder. */
+export function formatDataSetting(id: string): string {
+  return path.join(id, "data");
 }
 
 interface NodeStartOptions {
@@ -320,11 +312,8 @@ export async function startNodeProcess(
   if (exitsWithParent) args.push("--until-eof");
   const ipc = onChild === undefined ? [] : ["ipc"];
   const stdio = [exitsWithParent ? "pipe" : "ignore", "pipe", log, ...ipc] as StdioOptions;
-  const env = {
-    ...createChildEnvironment(),
-    ...extraEnv,
-    RINGBENCH_NODE_DIR: resolveDataDir(dir, id),
-  };
+  // One folder in the environment cannot be meant for all nodes.
+  const { RINGBENCH_NODE_DIR: _, ...env } = { ...createChildEnvironment(), ...extraEnv };
   const [program, ...rest] = groups?.getOrCreate(id)?.wrapCommand(args) ?? args;
   const child = spawn(program!, rest, { stdio, detached: true, env });
   if (exitsWithParent) killOnExit(child, "group");
@@ -380,7 +369,7 @@ export function findNodePid(dir: string, id: string): number | undefined {
   const command = readCommandLine(pid);
   // The node may have been started with another path to the folder.
   const settings = [getSettingsPath(dir, id), path.resolve(dir, id, SETTINGS_NAME)];
-  return settings.some((each) => containsAscii(command, `--config ${each} --json`))
+  return settings.some((each) => containsArgs(command, `--config ${each} --json`))
     ? pid
     : undefined;
 }
@@ -414,16 +403,14 @@ function readCommandLine(pid: number): string {
 }
 
 /**
- * Whether `command` contains `part`. Compares only printable ASCII characters, since `ps` may
- * replace others.
+ * Whether `command` contains `part`. `ps` may replace characters that are not printable ASCII; only
+ * then do they match anything, since the names of two folders may differ in nothing else.
  */
-function containsAscii(command: string, part: string): boolean {
-  let from = 0;
-  return part.split(/[^ -~]+/).every((text) => {
-    const at = command.indexOf(text, from);
-    from = at + text.length;
-    return at >= 0;
-  });
+function containsArgs(command: string, part: string): boolean {
+  if (fs.existsSync("/proc/self/cmdline") || /[^\n -~]/.test(command))
+    return command.includes(part);
+  const pieces = part.split(/[^ -~]+/).map((text) => text.replace(/\W/g, "\\$&"));
+  return new RegExp(pieces.join("[^/]+")).test(command);
 }
 
 const STOPPED = "stopped";
@@ -552,7 +539,7 @@ export async function addNodes(
     const rack = racks[i] ?? id;
     fs.mkdirSync(path.join(dir, id), { recursive: true });
     const location = { listen: address, advertise: address, dc, rack, seeds };
-    const own = { id, ...location, dir: path.join(dir, id, "data") };
+    const own = { id, ...location, dir: formatDataSetting(id) };
     saveFile(getSettingsPath(dir, id), stringify({ ...settings, ...own }));
     await startNodeProcess(dir, id, parent);
     return { id, dc, rack, capacity: 1 };

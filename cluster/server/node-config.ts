@@ -110,7 +110,10 @@ export const nodeConfigSchema = z
     dir: z
       .string()
       .min(1)
-      .describe("The folder for all of this node's data. It must not be shared with another node."),
+      .describe(
+        "The folder for all of this node's data. It must not be shared with another node. " +
+          "In the files that `cluster up` writes, ID/data means the folder beside the file.",
+      ),
     engine: z
       .string()
       .default("lsm")

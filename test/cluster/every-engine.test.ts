@@ -13,10 +13,10 @@ import { parse, stringify } from "yaml";
 import { systemTimer } from "../../bench/measure/timer.ts";
 import { waitForClusterReady } from "../../bench/stores/cluster-ready.ts";
 import { connectCluster } from "../../bench/stores/connect-cluster.ts";
+import { readNodeConfig } from "../../bench/stores/node-settings.ts";
 import { findNodePid, processExists, readNodeList } from "../../bench/stores/process-cluster.ts";
 import type { RequestOptions } from "../../cluster/client/options.ts";
 import type { ClusterClient } from "../../cluster/client.ts";
-import { parseNodeConfig } from "../../cluster/server/node-config.ts";
 import { AdminClient } from "../../cluster/transport/grpc/admin-client.ts";
 import type { Capabilities } from "../../engines/engine.ts";
 import { engineNames, loadEngine, openEngine } from "../../engines/registry.ts";
@@ -104,7 +104,7 @@ async function withNodesInProcess(
   use: () => Promise<void>,
 ): Promise<void> {
   const starting = ids.map((id) => {
-    const config = parseNodeConfig(fs.readFileSync(path.join(dir, id, "node.yaml"), "utf8"));
+    const config = readNodeConfig(dir, id);
     const onEvent = (event: object) =>
       fs.appendFileSync(path.join(dir, id, "log"), `${JSON.stringify({ node: id, ...event })}\n`);
     return startNodeInProcess(config, { onEvent });

@@ -29,6 +29,10 @@ const PROCESS_CLUSTER: Exemption = {
   path: "bench/stores/process-cluster.ts",
   reason: "starts nodes as local processes, each with its own folder and ports",
 };
+const RUNNING_NODES: Exemption = {
+  path: "bench/stores/running-nodes.ts",
+  reason: "reads the command lines of processes, from /proc or from ps",
+};
 const RESTORE: Exemption = {
   path: "bench/stores/restore-snapshot.ts",
   reason: "copies a snapshot to a new folder, which it renames once the copy is complete",
@@ -253,6 +257,8 @@ export const BANS: readonly Ban[] = [
       },
       { path: "bench/stores/served/cassandra-programs.ts", reason: "finds or downloads Cassandra" },
       { path: "bench/stores/cluster-folder.ts", reason: "inspects the folder that the user names" },
+      { path: "bench/stores/node-settings.ts", reason: "finds the data of a moved or copied node" },
+      RUNNING_NODES,
       { path: "bench/stores/cluster-problems.ts", reason: "inspects a folder for damage" },
       { path: "bench/stores/repair-cluster.ts", reason: "copies a damaged folder" },
       RUNNER,
@@ -333,6 +339,7 @@ export const BANS: readonly Ban[] = [
         reason: "occupies ports that a cluster needs",
       },
       { path: "cluster/transport/grpc/access.ts", reason: "controls access to the port of a node" },
+      { path: "cluster/transport/grpc/certificate-problems.ts", reason: "repeats a TLS handshake" },
       { path: "cluster/transport/grpc/dial.ts", reason: "creates the TLS context of a client" },
       { path: "cluster/transport/grpc/socket-stream.ts", reason: "carries frames on sockets" },
       { path: "test/cluster/server/", reason: "connects to nodes as a misbehaving client" },
@@ -381,6 +388,7 @@ export const BANS: readonly Ban[] = [
         PACKAGE_INFO,
         DB_BENCH,
         PROCESS_CLUSTER,
+        RUNNING_NODES,
         SERVER_PROCESSES,
         GATE,
         GUARD,
@@ -541,6 +549,7 @@ export const TEST_ONLY_EXPORT_FILES: readonly Exemption[] = [
     path: "cluster/versioning/found-values.ts",
     reason: "the fast decoder is compared with the full decoder",
   },
+  { path: "cluster/replication/request-table.ts", reason: "tests the share of memory for nodes" },
   { path: "workloads/traces/parse-trace.ts", reason: "the readers are tested without files" },
   { path: "engines/hashlog/merger.ts", reason: "tests run merges of tombstones one at a time" },
   {

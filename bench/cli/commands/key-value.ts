@@ -2,7 +2,6 @@
 
 import { Command } from "commander";
 import type { ClusterClient, GetResult } from "../../../cluster/client.ts";
-import { ClusterError } from "../../../cluster/errors.ts";
 import { inspectKey } from "../../../cluster/inspection/inspect-key.ts";
 import {
   type Consistency,
@@ -80,7 +79,7 @@ async function printReplicas(context: CliContext, key: string, flags: RequestFla
   const report = await inspectKey(
     { ...runtime, turns: context.timer },
     { ...options, addresses: target.listAddresses() },
-  ).catch((error) => rethrowConnectionError(target, error));
+  );
   if (flags.json) context.out(`${JSON.stringify(report satisfies KeyReplicasDocument)}\n`);
   else printLines(context, formatReplicaTable(report, getOutputWidth(context)));
   if (report.exists) return Exit.ok;
@@ -192,14 +191,7 @@ async function write(
 
 function connectToTarget(target: AdminTarget): ReturnType<typeof connectToCluster> {
   const cluster = target.listAddresses().join(",");
-  const connecting = connectToCluster(target.context, { ...target.flags, cluster });
-  return connecting.catch((error) => rethrowConnectionError(target, error));
-}
-
-function rethrowConnectionError(target: AdminTarget, error: unknown): never {
-  const isUnavailable = error instanceof ClusterError && error.code === "CLUSTER_UNAVAILABLE";
-  const stopped = isUnavailable ? target.describeStopped() : undefined;
-  throw stopped === undefined ? error : new ClusterError("CLUSTER_UNAVAILABLE", stopped);
+  return connectToCluster(target.context, { ...target.flags, cluster });
 }
 
 async function withClient<T>(

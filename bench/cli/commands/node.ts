@@ -4,11 +4,7 @@ import { flushCompileCache } from "node:module";
 import { setFlagsFromString } from "node:v8";
 import { Command } from "commander";
 import type { Runtime } from "../../../cluster/runtime.ts";
-import {
-  type NodeConfig,
-  nodeConfigSchema,
-  parseNodeConfig,
-} from "../../../cluster/server/node-config.ts";
+import { type NodeConfig, nodeConfigSchema } from "../../../cluster/server/node-config.ts";
 import { NodeProcess } from "../../../cluster/server/node-process.ts";
 import { loadEngine } from "../../../engines/registry.ts";
 import type { StartedNode } from "../../../reports/model/cluster.ts";
@@ -16,10 +12,11 @@ import { Random } from "../../../workloads/random.ts";
 import { EngineMeter } from "../../costs/engine-meter.ts";
 import { toFailure } from "../../run/failure.ts";
 import { serveActivity } from "../../stores/activity-channel.ts";
+import { claimData, findFolderNode, readConfigFile } from "../../stores/node-settings.ts";
 import { createParentProvider } from "../../stores/process-provider.ts";
 import { createRuntimeWithoutNetwork } from "../../stores/real-runtime.ts";
+import { checkNoTwinRuns } from "../../stores/running-nodes.ts";
 import { exitWhenStdinCloses } from "../../system/folders.ts";
-import { readInput } from "../../system/input-file.ts";
 import { Exit, UsageError } from "../../system/usage.ts";
 import type { CliContext } from "../context.ts";
 import { printSchema } from "../schema-flag.ts";
@@ -74,7 +71,12 @@ export function createNodeCommand(
       if (flags.config === undefined)
         throw new UsageError("--config is required: pass the node's settings file");
       if (flags.untilEof) exitWhenStdinCloses();
-      const config = parseNodeConfig(readInput(flags.config), process.env, flags.config);
+      const config = readConfigFile(flags.config);
+      const local = findFolderNode(flags.config);
+      if (local !== undefined) {
+        checkNoTwinRuns(context.program, local.dir);
+        if (process.env.RINGBENCH_NODE_DIR === undefined) claimData(local);
+      }
       await provideNamedEngines(context, [config.engine]);
       done(await runNode(context, config, flags.json === true, hooks));
     });

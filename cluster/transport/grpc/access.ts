@@ -4,7 +4,7 @@
 //  1. A connection takes one of the port's connection slots (`Port`).
 //  2. Each call passes an interceptor (`createAccessInterceptor`), which checks the caller's role
 //     before the request is read, and ends a request that does not arrive completely in time.
-//  3. All calls share a memory limit for partly received messages (`IncomingMessages`).
+//  3. All calls share the limits on partly received messages (partial-messages.ts).
 // The greeting on a socket of frames (socket-stream.ts) counts as a call of `Peer.Link`.
 //
 // A caller has a role: `read`, `write` or `admin`. Each role includes the ones before it, and is
@@ -23,7 +23,7 @@
 
 import assert from "node:assert";
 import { createHash, timingSafeEqual } from "node:crypto";
-import type { Http2Server, ServerHttp2Session, ServerHttp2Stream, ServerOptions } from "node:http2";
+import type { Http2Server, ServerHttp2Session, ServerOptions } from "node:http2";
 import type { Socket } from "node:net";
 import net from "node:net";
 import tls from "node:tls";
@@ -40,10 +40,16 @@ import {
   status,
 } from "@grpc/grpc-js";
 import { ClusterError } from "../../errors.ts";
-import type { WriteMemoryLimit } from "../../replication/request-table.ts";
 import type { NodeTimers } from "../../runtime.ts";
+import { describeFailedHandshake } from "./certificate-problems.ts";
 import { CHANNEL_OPTIONS, createTlsCredentials, type Secrets } from "./dial.ts";
 import type { EndStatus } from "./frame-stream.ts";
+import {
+  limitCall,
+  type PartialMessages,
+  RECEIVE_TIMEOUT_MS,
+  TOO_SLOW,
+} from "./partial-messages.ts";
 import { ALPN_PROTOCOLS } from "./socket-stream.ts";
 import { toGrpcStatus } from "./status.ts";
 
@@ -94,7 +100,10 @@ export class Port {
       const options = { ...identity, ...tlsOptions, ALPNProtocols: ALPN_PROTOCOLS };
       const server = tls.createServer(options, onConnection);
       server.on("tlsClientError", (error, socket) => {
-        if (!isTcpProbe(socket)) onRefused(formatPeerName(socket), error.message);
+        const tcpSocket = getTcpSocket(socket);
+        // The TCP probes of orchestrators and load balancers send nothing.
+        if (tcpSocket?.bytesRead === 0) return;
+        onRefused(formatPeerName(tcpSocket ?? socket), describeFailedHandshake(socket, error));
       });
       this.#server = server;
     }
@@ -177,13 +186,9 @@ export class Port {
   }
 }
 
-/**
- * Whether the peer sent nothing, like the TCP probes of orchestrators and load balancers. The error
- * code cannot tell: a client that distrusts our certificate also causes ECONNRESET. A TLS socket
- * counts only decrypted bytes, so this reads the count of the TCP socket underneath.
- */
-function isTcpProbe(socket: tls.TLSSocket): boolean {
-  return (socket as { readonly _parent?: net.Socket })._parent?.bytesRead === 0;
+/** A TLS socket counts only decrypted bytes, and has lost its peer's address once it is closed. */
+function getTcpSocket(socket: tls.TLSSocket): net.Socket | undefined {
+  return (socket as { readonly _parent?: net.Socket })._parent;
 }
 
 export function formatPeerName({
@@ -221,10 +226,10 @@ export class Http2Sessions {
   readonly serve: (socket: Socket) => void;
   /** The HTTP/2 sessions by peer (`formatPeerName`). */
   readonly #sessions = new Map<string, ServerHttp2Session>();
-  readonly #incoming: IncomingMessages;
+  readonly #incoming: PartialMessages;
 
   /** @param callsMax the maximum number of open calls per connection */
-  constructor(server: Server, callsMax: number, incoming: IncomingMessages) {
+  constructor(server: Server, callsMax: number, incoming: PartialMessages) {
     this.#incoming = incoming;
     const { commonServerOptions, http2Servers } = server as unknown as GrpcServerInternals;
     assert(
@@ -259,72 +264,13 @@ export class Http2Sessions {
     session.setLocalWindowSize(FRAMES_WINDOW_BYTES);
     const peer = formatPeerName(session.socket);
     this.#sessions.set(peer, session);
-    session.prependListener("stream", (stream) => this.#incoming.watch(stream, peer));
+    // The diagnostics channel `http2.server.stream.created`
+    // (https://github.com/nodejs/node/pull/58390) is silent in Node.js 24.0 and 24.1.
+    session.prependListener("stream", (stream) => limitCall(stream, peer, this.#incoming));
     session.on("close", () => {
       if (this.#sessions.get(peer) === session) this.#sessions.delete(peer);
     });
   };
-}
-
-/** The HTTP/2 error (RFC 9113, section 7) that gRPC clients see as RESOURCE_EXHAUSTED. */
-const ENHANCE_YOUR_CALM = 0xb;
-/** The header of a gRPC message: a compression flag and a four-byte length. */
-const HEADER_BYTES = 5;
-
-/**
- * Step 3: limits the total size of partly received messages across all calls to this node. Each
- * message may be large, and its sender may stall halfway through.
- *
- * Steps:
- *  1. A message begins with its length. If the rest has not arrived yet, that many bytes are
- *     reserved. If they exceed the limit, the stream is reset at once and its data is discarded.
- *  2. The reservation is released when the message is complete, or when its stream ends.
- *
- * gRPC exposes only complete messages, so this class listens to the underlying HTTP/2 streams.
- * It gets them from their sessions, because the diagnostics channel `http2.server.stream.created`
- * (https://github.com/nodejs/node/pull/58390) is silent in Node.js 24.0 and 24.1.
- */
-export class IncomingMessages {
-  readonly #bytes: WriteMemoryLimit;
-  readonly #port: Pick<Port, "isNode">;
-
-  constructor(bytes: WriteMemoryLimit, port: Pick<Port, "isNode">) {
-    this.#bytes = bytes;
-    this.#port = port;
-  }
-
-  /** Applies the limit to a new stream, before gRPC reads it. */
-  watch(stream: ServerHttp2Stream, peer: string): void {
-    let headerBytes = 0;
-    let length = 0;
-    let remainingBytes = 0;
-    let heldBytes = 0;
-    const release = (): void => {
-      this.#bytes.release(heldBytes);
-      heldBytes = 0;
-    };
-    // Unlike `on`, this does not start the flow, which would lose data before gRPC listens.
-    stream.prependListener("data", (chunk: Uint8Array) => {
-      for (let at = 0; at < chunk.length; ) {
-        if (headerBytes < HEADER_BYTES) {
-          length = headerBytes++ === 0 ? 0 : length * 256 + chunk[at]!;
-          at++;
-          remainingBytes = length;
-        } else {
-          const part = Math.min(remainingBytes, chunk.length - at);
-          at += part;
-          remainingBytes -= part;
-        }
-        if (headerBytes < HEADER_BYTES || remainingBytes > 0) continue;
-        headerBytes = 0;
-        if (heldBytes > 0) release();
-      }
-      if (headerBytes < HEADER_BYTES || heldBytes > 0) return;
-      if (this.#bytes.tryReserve(length, !this.#port.isNode(peer))) heldBytes = length;
-      else stream.close(ENHANCE_YOUR_CALM);
-    });
-    stream.on("close", release);
-  }
 }
 
 export const ROLES = ["read", "write", "admin"] as const;
@@ -483,12 +429,6 @@ export function checkClusterName(cluster: string, requested: string): string | u
   return `this address belongs to cluster ${cluster}, not ${requested}: ${advice}`;
 }
 
-const REQUEST_TIMEOUT_MS = 10_000;
-const TOO_SLOW = {
-  code: status.DEADLINE_EXCEEDED,
-  details: `the request was not fully received within ${REQUEST_TIMEOUT_MS / 1000} s`,
-};
-
 /** The status for a client when all client slots are taken (I3). */
 export const TOO_MANY_CLIENTS = {
   code: status.RESOURCE_EXHAUSTED,
@@ -556,7 +496,7 @@ export function createAccessInterceptor({
           return;
         }
         if (!requestStream) {
-          stopWaiting = timers.after(REQUEST_TIMEOUT_MS, () => call.sendStatus(TOO_SLOW));
+          stopWaiting = timers.after(RECEIVE_TIMEOUT_MS, () => call.sendStatus(TOO_SLOW));
         }
         next(metadata);
       })

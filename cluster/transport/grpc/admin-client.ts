@@ -23,7 +23,7 @@ import type {
   StatusResponse,
 } from "./admin-service.ts";
 import { PROTO } from "./definition.ts";
-import { CHANNEL_OPTIONS, createTokenSecrets } from "./dial.ts";
+import { CHANNEL_OPTIONS, createTokenSecrets, explainFailure } from "./dial.ts";
 import { splitAddress } from "./network.ts";
 import { describeUnreachable } from "./status.ts";
 
@@ -33,6 +33,7 @@ const TIMEOUT_MS = 30_000;
 export class AdminClient {
   readonly #client: Client;
   readonly #address: string;
+  readonly #credentials: ChannelCredentials;
   readonly #wallMs: () => number;
   readonly #metadata = new Metadata();
 
@@ -52,6 +53,7 @@ export class AdminClient {
       this.#metadata.set(name, secret);
     }
     this.#address = address;
+    this.#credentials = credentials;
     this.#wallMs = wallMs;
     this.#client = new Client(address, credentials, { ...CHANNEL_OPTIONS, ...options });
   }
@@ -123,7 +125,10 @@ export class AdminClient {
         (error, response) => {
           signal?.removeEventListener("abort", cancel);
           if (error === null) resolve(response!);
-          else reject(Object.assign(this.#toClusterError(error), { cause: error }));
+          else {
+            const rejectWith = (why: ClusterError) => reject(Object.assign(why, { cause: error }));
+            void this.#toClusterError(error).then(rejectWith);
+          }
         },
       );
       if (signal?.aborted) cancel();
@@ -131,10 +136,11 @@ export class AdminClient {
     });
   }
 
-  #toClusterError({ code, metadata, details }: ServiceError): ClusterError {
-    const remoteCode = String(metadata.get("ringbench-code")[0] ?? "");
+  async #toClusterError(error: ServiceError): Promise<ClusterError> {
+    const remoteCode = String(error.metadata.get("ringbench-code")[0] ?? "");
     const isKnown = (CLUSTER_ERROR_CODES as readonly string[]).includes(remoteCode);
-    if (isKnown) return new ClusterError(remoteCode as ClusterErrorCode, details);
+    if (isKnown) return new ClusterError(remoteCode as ClusterErrorCode, error.details);
+    const { code, details } = await explainFailure(this.#address, this.#credentials, error);
     if (code === status.UNIMPLEMENTED) {
       const advice = "wait if the node is starting, or else restart it with this release";
       return new ClusterError("CLUSTER_UNAVAILABLE", `${this.#address}: ${details}; ${advice}`);

@@ -42,6 +42,8 @@ export interface GrpcNetworkParts
   readonly welcome?: (isReadOnly: boolean) => string;
   /** Called when a node becomes reachable or unreachable; may report the same state repeatedly. */
   readonly onPeer?: (node: NodeId, isReachable: boolean) => void;
+  /** Called after `addresses` has changed. */
+  readonly onAddresses?: () => void;
   /** On a client: receives the first message from a node. */
   readonly onWelcome?: (text: string) => void;
 }
@@ -264,6 +266,7 @@ export class GrpcNetwork implements NodeNetwork {
     const updates = this.#addressBook.add(addresses ?? []);
     if (updates.length === 0) return;
     for (const link of this.#links) if (link !== from) link.sendFields({ addresses: updates });
+    this.#parts.onAddresses?.();
   }
 }
 

@@ -15,14 +15,12 @@ import {
 } from "@grpc/grpc-js";
 import { ReflectionService } from "@grpc/reflection";
 import { HealthImplementation } from "grpc-health-check";
-import { WriteMemoryLimit } from "../../replication/request-table.ts";
 import type { NodeTimers } from "../../runtime.ts";
 import {
   type Access,
   createAccessInterceptor,
   formatPeerName,
   Http2Sessions,
-  IncomingMessages,
   Port,
   type PortParts,
   TOO_MANY_CLIENTS,
@@ -32,6 +30,7 @@ import { CHANNEL_OPTIONS } from "./dial.ts";
 import { type AcceptedStream, acceptCall } from "./frame-stream.ts";
 import { readGreeting } from "./handshake.ts";
 import type { GrpcNetwork } from "./network.ts";
+import { PartialMessages } from "./partial-messages.ts";
 import { acceptSocket, detectProtocol } from "./socket-stream.ts";
 import type { UnaryNetwork } from "./unary-network.ts";
 
@@ -71,7 +70,7 @@ export class GrpcServer {
   readonly #server: Server;
   readonly #sessions: Http2Sessions;
   readonly #timers: NodeTimers;
-  readonly #messageMemory: WriteMemoryLimit;
+  readonly #incoming: PartialMessages;
   #network: Pick<GrpcNetwork, "accept"> | undefined;
   #isServing = false;
   readonly #health = new HealthImplementation({ "": "NOT_SERVING", [KEY_VALUE]: "NOT_SERVING" });
@@ -81,15 +80,18 @@ export class GrpcServer {
     this.#access = access;
     this.#timers = parts.timers;
     this.#port = new Port({ ...parts, onConnection: (socket) => this.#serveConnection(socket) });
-    this.#messageMemory = new WriteMemoryLimit(parts.messageBytesMax);
+    this.#incoming = new PartialMessages({
+      bytesMax: parts.messageBytesMax,
+      timers: parts.timers,
+      isNode: (peer) => this.#port.isNode(peer),
+    });
     this.#server = new Server({
       ...CHANNEL_OPTIONS,
       "grpc.max_concurrent_streams": CALLS_MAX,
       "grpc.max_connection_idle_ms": IDLE_TIMEOUT_MS,
       interceptors: [createAccessInterceptor({ ...parts, port: this.#port })],
     });
-    const incoming = new IncomingMessages(this.#messageMemory, this.#port);
-    this.#sessions = new Http2Sessions(this.#server, CALLS_MAX, incoming);
+    this.#sessions = new Http2Sessions(this.#server, CALLS_MAX, this.#incoming);
     this.#health.addToServer(this.#server);
     // Each message type carries the descriptor of the whole file, which the service would decode
     // again for every type that it is given.
@@ -123,14 +125,10 @@ export class GrpcServer {
 
   #serveConnection(socket: Socket): void {
     const peer = formatPeerName(socket);
-    const limit = this.#messageMemory;
-    const memory = {
-      tryReserve: (bytes: number) => limit.tryReserve(bytes, !this.#port.isNode(peer)),
-      release: (bytes: number) => limit.release(bytes),
-    };
+    const limits = this.#incoming;
     const onStream = (stream: AcceptedStream): void => this.#admitStream(stream);
     detectProtocol(socket, (hasFrames) => {
-      if (hasFrames) acceptSocket(socket, { timers: this.#timers, memory, peer, onStream });
+      if (hasFrames) acceptSocket(socket, { timers: this.#timers, limits, peer, onStream });
       else this.#sessions.serve(socket);
     });
   }

@@ -13,8 +13,8 @@
 //  I2. A socket that has been silent, or half closed, for SILENT_INTERVALS_MAX whole intervals is
 //      destroyed. Intervals are counted rather than timed, so a pause of this process is not
 //      mistaken for silence.
-//  I3. At an accepting end, an incomplete frame is reserved in the node's memory limit, and
-//      released when it is complete or the stream has failed.
+//  I3. At an accepting end, an incomplete frame counts against the node's limits
+//      (partial-messages.ts), until it is complete or the stream has failed.
 
 import net from "node:net";
 import tls from "node:tls";
@@ -28,6 +28,7 @@ import {
   getCertifiedName,
   MESSAGE_BYTES_MAX,
 } from "./frame-stream.ts";
+import { type MessageSource, type PartialMessages, TOO_LARGE } from "./partial-messages.ts";
 import {
   decodeSocketGreeting,
   decodeSocketStatus,
@@ -52,24 +53,14 @@ const CONTROL_BYTES_MAX = 65_535;
 const PING = encodeSocketMessage(SocketMessage.ping);
 const PONG = encodeSocketMessage(SocketMessage.pong);
 
-const TOO_LARGE: EndStatus = {
-  code: status.RESOURCE_EXHAUSTED,
-  details: "a message exceeds the receiver's limit on size or on memory: retry later",
-};
-
-/** The node's limit on partly received messages. */
-interface FrameMemory {
-  tryReserve(bytes: number): boolean;
-  release(bytes: number): void;
-}
-
 interface SocketParts {
   readonly timers: NodeTimers;
-  readonly memory?: FrameMemory;
+  /** At an accepting end: the limits, and the name of the connection at the port. */
+  readonly port?: { readonly limits: PartialMessages; readonly peer: string };
   readonly onGreeting: (greeting: Metadata) => void;
 }
 
-class SocketStream implements FrameStream {
+class SocketStream implements FrameStream, MessageSource {
   onFrame: (frame: Uint8Array) => void = () => {};
   /** Called once: with the status that either end has sent, or when the socket has closed. */
   onEnd: (status: EndStatus) => void = () => {};
@@ -78,7 +69,7 @@ class SocketStream implements FrameStream {
   readonly #reader = new SocketMessageReader(this);
   #isGreeted = false;
   #hasFinished = false;
-  #reservedBytes = 0;
+  #isReserved = false;
   /** The number of intervals that have begun since bytes last arrived. */
   #quietIntervals = 0;
   #stopPinging = (): void => {};
@@ -103,6 +94,14 @@ class SocketStream implements FrameStream {
 
   get unsentBytes(): number {
     return this.#socket.writableLength;
+  }
+
+  countReadBytes(): number {
+    return this.#socket.bytesRead;
+  }
+
+  isPaused(): boolean {
+    return this.#socket.isPaused();
   }
 
   write(message: Buffer): void {
@@ -132,18 +131,18 @@ class SocketStream implements FrameStream {
 
   onPrefix(type: number, length: number, isComplete: boolean): void {
     const isFrame = type === SocketMessage.frame;
-    const { memory } = this.#parts;
+    const { port } = this.#parts;
     if (!this.#isExpected(type)) this.refuse(MALFORMED_STATUS);
     else if (length > (isFrame ? MESSAGE_BYTES_MAX : CONTROL_BYTES_MAX)) this.refuse(TOO_LARGE);
-    else if (isFrame && !isComplete && memory !== undefined) {
-      if (memory.tryReserve(length)) this.#reservedBytes = length;
-      else this.refuse(TOO_LARGE);
+    else if (isFrame && !isComplete && port !== undefined) {
+      this.#isReserved = true;
+      port.limits.reserve(this, port.peer, length);
     }
   }
 
   onMessage(type: number, body: Uint8Array): void {
     if (type === SocketMessage.frame) {
-      if (this.#reservedBytes > 0) this.#release();
+      if (this.#isReserved) this.#release();
       this.onFrame(body);
     } else if (type === SocketMessage.greeting) {
       this.#onGreeting(body);
@@ -185,8 +184,8 @@ class SocketStream implements FrameStream {
   };
 
   #release(): void {
-    this.#parts.memory?.release(this.#reservedBytes);
-    this.#reservedBytes = 0;
+    this.#parts.port?.limits.release(this);
+    this.#isReserved = false;
   }
 
   #finish(endStatus: EndStatus): void {
@@ -225,7 +224,9 @@ export function detectProtocol(socket: net.Socket, done: (hasFrames: boolean) =>
   });
 }
 
-interface AcceptParts extends Required<Omit<SocketParts, "onGreeting">> {
+interface AcceptParts {
+  readonly timers: NodeTimers;
+  readonly limits: PartialMessages;
   /** The name of the connection at the port. */
   readonly peer: string;
   readonly onStream: (stream: AcceptedStream) => void;
@@ -233,7 +234,7 @@ interface AcceptParts extends Required<Omit<SocketParts, "onGreeting">> {
 
 /** Reads the greeting from an accepted socket. The port closes a socket that sends none in time. */
 export function acceptSocket(socket: net.Socket, parts: AcceptParts): void {
-  const { timers, memory, peer, onStream } = parts;
+  const { timers, limits, peer, onStream } = parts;
   const onGreeting = (metadata: Metadata): void => {
     const sslPeerCertificate = getPeerCertificate(socket);
     onStream({
@@ -249,7 +250,7 @@ export function acceptSocket(socket: net.Socket, parts: AcceptParts): void {
       refuse: (why) => stream.refuse(why),
     });
   };
-  const stream = new SocketStream(socket, { timers, memory, onGreeting });
+  const stream = new SocketStream(socket, { timers, port: { limits, peer }, onGreeting });
   socket.resume();
 }
 

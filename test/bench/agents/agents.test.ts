@@ -285,6 +285,11 @@ test("with TLS, an agent serves only clients with a certificate from its CA", as
     ["ca.pem", `${name}.pem`, `${name}-key.pem`].map((file) => path.join(certs, file)).join(",");
   const { address } = await startAgent({ identity: readTlsIdentity(listTlsFiles("a1")) });
   await expect(Agents.connect([address])).rejects.toThrow(address);
+  await cli("certs", "client", "bob", "--dir", `${certs}2`);
+  const foreign = readClientCredentials({
+    tls: listTlsFiles("bob").replaceAll(certs, `${certs}2`),
+  });
+  await expect(Agents.connect([address], foreign)).rejects.toThrow("of another authority");
   const runner = await Agents.connect(
     [address],
     readClientCredentials({ tls: listTlsFiles("bob") }),

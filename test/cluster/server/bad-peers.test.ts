@@ -187,21 +187,34 @@ test("partially received messages share one memory budget for all clients", asyn
     stream.write(head);
     return stream;
   };
-  const first = begin(400);
-  // One timer was set for the connection, and one is set for each call.
+  const awaitReset = async (stream: http2.ClientHttp2Stream): Promise<void> => {
+    await waitUntil(() => stream.closed);
+    expect(stream.rstCode).toBe(http2.constants.NGHTTP2_ENHANCE_YOUR_CALM);
+  };
+  const first = begin(300);
+  // One timer was set for the connection, one for the call, and one for its message.
+  await waitUntil(() => timers.count === 3);
+  await awaitReset(begin(300));
+  expect((await call(client, HEALTH, EMPTY)).status).toBe("0");
+  const smaller = begin(250);
+  await awaitReset(first);
+  smaller.close();
+  await waitUntil(() => smaller.closed);
+  expect((await call(client, HEALTH, EMPTY)).status).toBe("0");
+  const { count } = timers;
+  const last = begin(500);
+  await waitUntil(() => timers.count === count + 2 || last.closed);
+  expect((await call(client, HEALTH, EMPTY)).status).toBe("0");
+  expect(last.closed).toBe(false);
+});
+
+test("a stream is reset if one of its messages is incomplete at its time limit", async () => {
+  const path = "/grpc.reflection.v1.ServerReflection/ServerReflectionInfo";
+  const result = call(openSession(), path, Buffer.of(0, 0, 0, 0, 9, 0), false);
+  // One timer is set for the connection, and one for the message.
   await waitUntil(() => timers.count === 2);
-  const second = begin(200);
-  await new Promise((resolve) => second.once("close", resolve));
-  expect(second.rstCode).toBe(http2.constants.NGHTTP2_ENHANCE_YOUR_CALM);
-  expect((await call(client, HEALTH, EMPTY)).status).toBe("0");
-  const closed = new Promise((resolve) => first.once("close", resolve));
-  first.close();
-  await closed;
-  expect((await call(client, HEALTH, EMPTY)).status).toBe("0");
-  const third = begin(500);
-  await waitUntil(() => timers.count === 6);
-  expect((await call(client, HEALTH, EMPTY)).status).toBe("0");
-  expect(third.closed).toBe(false);
+  timers.fireAll();
+  expect(await result).toMatchObject({ status: "none" });
 });
 
 test("some connections are reserved for nodes", async () => {
@@ -221,10 +234,13 @@ test("some connections are reserved for nodes", async () => {
 });
 
 describe("a call is rejected", () => {
-  test("if its request is not fully received in time", async () => {
-    const result = call(openSession(), HEALTH, EMPTY.subarray(0, 3), false);
-    // One timer is set for the connection, and one for the call.
-    await waitUntil(() => timers.count === 2);
+  // One timer is set for the connection, one for the call, and one once the length is known.
+  test.each([
+    ["prefix", EMPTY.subarray(0, 3), 2],
+    ["body", Buffer.of(0, 0, 0, 0, 9, 0), 3],
+  ])("if the %s of its request is not fully received in time", async (_, bytes, count) => {
+    const result = call(openSession(), HEALTH, bytes, false);
+    await waitUntil(() => timers.count === count);
     timers.fireAll();
     expect(await result).toMatchObject({ status: "4" });
   });

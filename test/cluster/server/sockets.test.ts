@@ -172,7 +172,7 @@ describe.each(PAIRS)("$what", ({ start, scheme, isSocket }) => {
 
 test.each([
   ["another node", "a", "CLUSTER_REFUSED"],
-  ["another authority", "foreign", "CLUSTER_UNAVAILABLE"],
+  ["another authority", "foreign", "CLUSTER_REFUSED"],
 ] as const)("a node refuses a socket with the certificate of %s", async (_, name, code) => {
   const a = await startNode(identities.a);
   const { network } = createNetwork("b", identities[name]);
@@ -291,6 +291,15 @@ test("incomplete frames share the memory limit, until they are complete or aband
   (await begin()).socket.destroy();
   await waitUntil(() => !a.seen.isReachable);
   expect(await tryFrame()).toBeUndefined();
+});
+
+test("a frame that is incomplete at its time limit ends the socket", async () => {
+  const a = await startNode();
+  const { socket, seen } = openSocket(a.port, GREETING, PING, encodePrefix(SocketMessage.frame, 9));
+  await waitUntil(() => seen.pongs === 1);
+  a.timers.fireAll();
+  await once(socket, "end");
+  expect(seen.code).toBe(status.DEADLINE_EXCEEDED);
 });
 
 test("a node keeps a peer that sends anything, and drops one that misses two pings", async () => {

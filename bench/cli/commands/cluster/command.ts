@@ -2,6 +2,7 @@
 
 import { Command } from "commander";
 import { ClusterError } from "../../../../cluster/errors.ts";
+import { requireOwnData } from "../../../stores/node-settings.ts";
 import {
   findRespondingNodes,
   listNodeEngines,
@@ -10,6 +11,7 @@ import {
   startNodeProcess,
   stopAll,
 } from "../../../stores/process-cluster.ts";
+import { checkNoTwinRuns } from "../../../stores/running-nodes.ts";
 import type { Exit } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
 import { provideNamedEngines } from "../../terminal/named-engines.ts";
@@ -69,6 +71,8 @@ function createStartNodeCommand(context: CliContext): Command {
           : `it was removed; add a new node with ${target.formatCommand("add")}`;
         throw new ClusterError("CLUSTER_SETTINGS", `${id} cannot start: ${advice}`);
       }
+      requireOwnData(dir, id);
+      checkNoTwinRuns(context.program, dir);
       await provideNamedEngines(context, listNodeEngines(dir));
       const started = await startNodeProcess(dir, id, { getEnv: () => buildSeedEnv(dir, id) });
       if (!isMember) {

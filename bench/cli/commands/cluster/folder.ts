@@ -7,17 +7,15 @@
 import fs from "node:fs";
 import path from "node:path";
 import { listChangeMembers, type Ownership } from "../../../../cluster/ownership/ownership.ts";
-import {
-  decodeOwnershipFile,
-  OWNERSHIP_FILE_NAME,
-} from "../../../../cluster/ownership/ownership-file.ts";
+import { readStoredOwnership } from "../../../../cluster/server/seeds.ts";
+import { nodeFileSystem } from "../../../../engines/storage/machine.ts";
 import { saveFile } from "../../../../engines/storage/save-file.ts";
 import { quoteShellArg } from "../../../../reports/format.ts";
+import { resolveDataDir } from "../../../stores/node-settings.ts";
 import {
   readNodeList,
   readSettings,
   readSharedSettings,
-  resolveDataDir,
   SETTINGS_NAME,
 } from "../../../stores/process-cluster.ts";
 import { CLUSTER_VARIABLE } from "../../flags/cluster-address.ts";
@@ -36,18 +34,11 @@ export function listFolderMembers(dir: string): ReturnType<typeof readNodeList> 
 
 /** Returns undefined before the first start. */
 export function readNewestOwnership(dir: string): Ownership | undefined {
-  const known = readNodeList(dir).flatMap(({ id }) => readOwnership(dir, id) ?? []);
+  // The files of a node may be lost or damaged, but every other node has a copy.
+  const known = readNodeList(dir).flatMap(({ id }) => {
+    return readStoredOwnership(nodeFileSystem, resolveDataDir(dir, id)) ?? [];
+  });
   return known.sort((a, b) => b.epoch - a.epoch)[0];
-}
-
-function readOwnership(dir: string, id: string): Ownership | undefined {
-  try {
-    const file = path.join(resolveDataDir(dir, id), "plan", "known", OWNERSHIP_FILE_NAME);
-    return decodeOwnershipFile(fs.readFileSync(file));
-  } catch {
-    // The files of this node are lost or damaged, but every other node has a copy.
-    return undefined;
-  }
 }
 
 /** Whether a node has the settings file without which it cannot start. */
@@ -65,10 +56,10 @@ export function readPredecessor(dir: string, id: string): string | undefined {
   return fs.existsSync(file) ? fs.readFileSync(file, "utf8").trim() : undefined;
 }
 
-/** Returns the members' addresses with the cluster's name, so that other clusters refuse calls. */
-export function listFolderAddresses(dir: string): string[] {
+/** Returns the nodes' addresses with the cluster's name, so that other clusters refuse calls. */
+export function listFolderAddresses(dir: string, nodes = listFolderMembers(dir)): string[] {
   const { cluster = "ringbench" } = readSharedSettings(dir);
-  return listFolderMembers(dir).map(({ address }) => `${cluster}@${address}`);
+  return nodes.map(({ address }) => `${cluster}@${address}`);
 }
 
 /** The line names every member, so that it works whichever of them is lost. */
@@ -78,7 +69,7 @@ export function formatExportLine(dir: string): string {
 
 /**
  * Returns the variable that gives an added node today's members as seeds. Those in its settings
- * may all have been replaced, and the node would wait for them forever.
+ * may all have been replaced, and a node that has lost its data or moved knows no others.
  */
 export async function buildSeedEnv(dir: string, id: string): Promise<Record<string, string>> {
   const { seeds } = readSettings(path.join(dir, id, SETTINGS_NAME)) ?? {};

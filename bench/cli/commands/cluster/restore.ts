@@ -2,12 +2,11 @@
 
 import { Command } from "commander";
 import { ClusterError } from "../../../../cluster/errors.ts";
-import { type NodeConfig, parseNodeConfig } from "../../../../cluster/server/node-config.ts";
+import type { NodeConfig } from "../../../../cluster/server/node-config.ts";
 import { quoteShellArg } from "../../../../reports/format.ts";
-import { readNodeConfig } from "../../../stores/node-settings.ts";
+import { readConfigFile, readNodeConfig } from "../../../stores/node-settings.ts";
 import { findNodePid } from "../../../stores/process-cluster.ts";
 import type { RestoredNode } from "../../../stores/restore-snapshot.ts";
-import { readInput } from "../../../system/input-file.ts";
 import { UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
 import { hasSettings, listFolderMembers } from "./folder.ts";
@@ -63,7 +62,7 @@ export function createRestoreCommand(context: CliContext): Command {
 function selectNodes(context: CliContext, { dir, node, config, all }: RestoreFlags): NodeConfig[] {
   if (config !== undefined) {
     if (dir === undefined && node === undefined) {
-      return [parseNodeConfig(readInput(config), process.env, config)];
+      return [readConfigFile(config)];
     }
     throw new UsageError("--config names the node to restore: omit --dir and --node");
   }

@@ -11,7 +11,7 @@ import { listFaults, listRebuilding } from "../../../stores/node-faults.ts";
 import type { CliContext } from "../../context.ts";
 import { adviseOnWaits, describeWaits, listNextSteps } from "./advice.ts";
 import { findPageUrl } from "./page-file.ts";
-import { listSilentNodes, type MemberSurvey, surveyMembers } from "./survey.ts";
+import { listDegradations, listSilentNodes, type MemberSurvey, surveyMembers } from "./survey.ts";
 import { AdminTarget, addTargetFlags, type TargetFlags } from "./target.ts";
 import { waitUntilServing } from "./wait.ts";
 
@@ -31,7 +31,10 @@ export function createStatusCommand(context: CliContext): Command {
       `first wait until all nodes serve, for at most this time (default: ${WAIT_DEFAULT})`,
     )
     .option("--json", "print the view of one node as one JSON document")
-    .addHelpText("after", "\nExits with 0 if a node responds, even if the cluster is degraded.");
+    .addHelpText(
+      "after",
+      "\nWithout --wait, exits with 0 if a node responds, even if the cluster is degraded.",
+    );
   return addTargetFlags(command).action(async (flags: StatusFlags) => {
     const limit = flags.wait === true ? WAIT_DEFAULT : flags.wait;
     const limitMs = limit === undefined ? undefined : parseDuration("--wait", limit, { min: 0 });
@@ -39,12 +42,12 @@ export function createStatusCommand(context: CliContext): Command {
     const awaited = limitMs === undefined ? undefined : await waitUntilServing(target, limitMs);
     if (flags.json) {
       // The counters of `activity` are internal, and not part of the documented output.
-      const reply = awaited ?? (await target.call((admin) => admin.status()));
+      const reply = awaited?.status ?? (await target.call((admin) => admin.status()));
       const { activity: _, cpu: __, ...status } = reply;
       context.out(`${JSON.stringify(status satisfies ClusterStatus)}\n`);
       return;
     }
-    const survey = await surveyMembers(target);
+    const survey = awaited ?? (await surveyMembers(target));
     const steps = [...adviseOnWaits(target, survey.status), ...listNextSteps(target, survey)];
     context.out(`${[...formatStatus(survey), ...steps].join("\n")}\n`);
   });
@@ -89,7 +92,7 @@ function formatStatus(survey: MemberSurvey): string[] {
   const upCount = members.filter(({ id }) => replies.has(id)).length;
   const statuses = [...replies.values()];
   const faults = listFaults(statuses);
-  const grade = down.length + faults.length > 0 ? ["DEGRADED"] : [];
+  const grade = listDegradations(survey).length > 0 ? ["DEGRADED"] : [];
   const summaries = faults.map(({ summary }) => summary);
   const health = [...grade, `${upCount} of ${members.length} nodes up`, ...summaries].join(", ");
   const snapshots = [...new Set(statuses.flatMap((each) => each.snapshots))].sort();
@@ -102,6 +105,7 @@ function formatStatus(survey: MemberSurvey): string[] {
     ...formatPlainTable({ head: HEADINGS, rows, textColumns: [0, 1, 2, 3, 4] }),
     ...describeWaits(status).map((text) => `ring change pending: ${text}`),
     ...problems,
+    ...survey.refusals,
     ...faults.map(({ detail }) => detail),
     ...(snapshots.length > 0 ? [`snapshots: ${snapshots.join(", ")}`] : []),
     ...(page ? [`page: ${page}`] : []),

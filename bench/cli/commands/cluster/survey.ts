@@ -2,8 +2,10 @@
 // until its failure detector finds otherwise, and knows only its own hints and data.
 
 import path from "node:path";
+import { ClusterError } from "../../../../cluster/errors.ts";
 import { decodeRing, type Ring } from "../../../../cluster/ring/ring.ts";
 import type { StatusResponse } from "../../../../cluster/transport/grpc/admin-service.ts";
+import { listFaults } from "../../../stores/node-faults.ts";
 import { findNodePid, isCluster, readSharedSettings } from "../../../stores/process-cluster.ts";
 import { type AdminTarget, PROBE_TIMEOUT_MS } from "./target.ts";
 
@@ -16,6 +18,8 @@ export interface MemberSurvey {
   readonly replies: ReadonlyMap<string, StatusResponse>;
   /** The members that are down. */
   readonly down: readonly string[];
+  /** Why members have refused this client, or it has refused them. */
+  readonly refusals: readonly string[];
   /** The members that decide ring changes; empty if the node does not report them. */
   readonly voters: readonly string[];
   /** The folder of the cluster, if `cluster up` started it on this machine. */
@@ -31,7 +35,7 @@ export async function surveyMembers(target: AdminTarget): Promise<MemberSurvey> 
   const others = [...members, ...joining].filter(
     ({ id, address }) => id !== node && address !== "",
   );
-  await Promise.allSettled(
+  const calls = await Promise.allSettled(
     others.map(({ id, address }) =>
       target.callNode(`${cluster}@${address}`, async (admin) => {
         const reply = await admin.status(PROBE_TIMEOUT_MS);
@@ -39,6 +43,11 @@ export async function surveyMembers(target: AdminTarget): Promise<MemberSurvey> 
       }),
     ),
   );
+  const refusals = calls.flatMap((call, i) => {
+    const error: unknown = call.status === "rejected" ? call.reason : undefined;
+    const isRefusal = error instanceof ClusterError && error.code === "CLUSTER_REFUSED";
+    return isRefusal ? `cannot ask ${others[i]!.id}: ${error.message}` : [];
+  });
   const dir = target.flags.dir ?? (await findLocalFolder(target, status));
   // A firewall may hide a remote member from this client, so the cluster must miss it too.
   const missed = [...unreached, ...listSilentNodes(status)];
@@ -47,7 +56,13 @@ export async function surveyMembers(target: AdminTarget): Promise<MemberSurvey> 
       ({ id, isUp }) => !replies.has(id) && (dir !== undefined || !isUp || missed.includes(id)),
     )
     .map(({ id }) => id);
-  return { status, ring: decodeRing(ring), replies, down, voters, dir };
+  return { status, ring: decodeRing(ring), replies, down, refusals, voters, dir };
+}
+
+/** Returns why the cluster is degraded; it is not if the list is empty. */
+export function listDegradations({ down, replies }: MemberSurvey): string[] {
+  const faults = listFaults([...replies.values()]);
+  return [...down.map((id) => `${id} is down`), ...faults.map(({ detail }) => detail)];
 }
 
 /** Whether too many voters are down for any ring change to be decided. */

@@ -6,7 +6,7 @@ import { AdminClient } from "../../../../cluster/transport/grpc/admin-client.ts"
 import { wallClockMs } from "../../../../engines/storage/machine.ts";
 import { quoteShellArg } from "../../../../reports/format.ts";
 import { readClientCredentials } from "../../../run/credentials.ts";
-import { findNodePid } from "../../../stores/process-cluster.ts";
+import { findRunningTwin, selectRunningNodes } from "../../../stores/running-nodes.ts";
 import { UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
 import {
@@ -50,9 +50,17 @@ export class AdminTarget {
     this.#credentials = readClientCredentials(flags);
   }
 
+  /**
+   * For a folder, lists only the members that run from it: the address of any other may belong to a
+   * copy of the folder, or to its original.
+   * @throws ClusterError CLUSTER_UNAVAILABLE if there is none
+   */
   listAddresses(): string[] {
     const { dir } = this.flags;
-    return dir === undefined ? readClusterAddresses(this.flags) : listFolderAddresses(dir);
+    if (dir === undefined) return readClusterAddresses(this.flags);
+    const running = selectRunningNodes(dir, listFolderMembers(dir));
+    if (running.length > 0) return listFolderAddresses(dir, running);
+    throw new ClusterError("CLUSTER_UNAVAILABLE", this.#adviseStart(dir));
   }
 
   /** Formats a subcommand with the flags that select this cluster, so that it can be pasted. */
@@ -97,7 +105,7 @@ export class AdminTarget {
       }
     }
     const refusal = errors.find(({ code }) => code !== "CLUSTER_UNAVAILABLE");
-    const reason = this.describeStopped() ?? errors.map(({ message }) => message).join("; ");
+    const reason = errors.map(({ message }) => message).join("; ");
     throw refusal ?? new ClusterError("CLUSTER_UNAVAILABLE", reason);
   }
 
@@ -105,8 +113,18 @@ export class AdminTarget {
   describeStopped(): string | undefined {
     const { dir } = this.flags;
     if (dir === undefined) return undefined;
-    if (listFolderMembers(dir).some(({ id }) => findNodePid(dir, id))) return undefined;
+    const isRunning = selectRunningNodes(dir, listFolderMembers(dir)).length > 0;
+    return isRunning ? undefined : this.#adviseStart(dir);
+  }
+
+  #adviseStart(dir: string): string {
     const up = `${this.context.program} cluster up --dir ${quoteShellArg(dir)}`;
-    return `no node in ${dir} is running: start the cluster with \`${up}\``;
+    const twin = findRunningTwin(dir);
+    const advice =
+      twin === undefined
+        ? `start the cluster with \`${up}\``
+        : `those at its addresses run in ${twin}, so start it on free ports with ` +
+          `\`${up} --port PORT\``;
+    return `no node in ${dir} is running: ${advice}`;
   }
 }

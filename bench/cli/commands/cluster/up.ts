@@ -27,6 +27,7 @@ import {
 import { ActivityReader } from "../../../stores/activity-channel.ts";
 import { isEmpty } from "../../../stores/cluster-folder.ts";
 import { type ReadinessReader, readWanMs, waitForReaders } from "../../../stores/cluster-ready.ts";
+import { requireOwnData } from "../../../stores/node-settings.ts";
 import { readDisabledSwitches } from "../../../stores/node-switches.ts";
 import {
   createClusterFolder,
@@ -44,6 +45,7 @@ import {
   startNodeProcess,
   stopAll,
 } from "../../../stores/process-cluster.ts";
+import { checkNoTwinRuns } from "../../../stores/running-nodes.ts";
 import { serveProvider } from "../../../stores/serve-provider.ts";
 import { Exit, parseChoice, UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
@@ -56,6 +58,7 @@ import {
   hasSettings,
   listFolderMembers,
 } from "./folder.ts";
+import { readPageRecord, writePageRecord } from "./page-file.ts";
 import { checkPorts, movePorts } from "./ports.ts";
 import { watchNodes } from "./watch-nodes.ts";
 
@@ -240,14 +243,12 @@ async function serve(
     throw new UsageError(`nodes in ${dir} are already running, including ${running.id}: ${advice}`);
   }
   const ids = selectNodesToStart(context, dir);
-  const ports = readNodeList(dir).map(({ address }) => parsePort(address));
-  if (isNew) {
-    if (ports.some((port, i) => port !== layout.port + i)) {
-      const problem = `some ports from ${layout.port} upwards are in use`;
-      context.warn(`${problem}: using ports ${ports.join(", ")}`);
-    }
-  } else if (layout.isPortFixed && ports[0] !== layout.port) await movePorts(dir, layout.port);
-  else await checkPorts(dir, ids);
+  for (const id of ids) requireOwnData(dir, id);
+  if (isNew) warnOfOtherPorts(context, dir, layout);
+  else await reusePorts(context, dir, layout, ids);
+  // A copy of a running cluster has the record of the original's page.
+  const { port, pid } = readPageRecord(dir);
+  if (port !== undefined && pid !== undefined) writePageRecord(dir, { port });
   warnOfIgnoredWan(context, dir, layout);
   warnOfUnsavedSwitches(context, dir);
   setStopped(dir, false);
@@ -277,6 +278,24 @@ async function serve(
     interrupt.close();
   }
   return Exit.ok;
+}
+
+function warnOfOtherPorts(context: CliContext, dir: string, layout: ProcessClusterLayout): void {
+  const ports = readNodeList(dir).map(({ address }) => parsePort(address));
+  if (ports.every((port, i) => port === layout.port + i)) return;
+  const problem = `some ports from ${layout.port} upwards are in use`;
+  context.warn(`${problem}: using ports ${ports.join(", ")}`);
+}
+
+async function reusePorts(
+  context: CliContext,
+  dir: string,
+  { isPortFixed, port }: ProcessClusterLayout,
+  ids: readonly string[],
+): Promise<void> {
+  if (isPortFixed && parsePort(readNodeList(dir)[0]!.address) !== port) await movePorts(dir, port);
+  checkNoTwinRuns(context.program, dir);
+  await checkPorts(dir, ids);
 }
 
 /** The nodes are asked over IPC, since this process has no certificate and no token. */

@@ -3,7 +3,8 @@
 //  1. Ask the nodes at the given addresses for their status, which lists the members of the ring.
 //  2. Ask the remaining members too. The view of one node is not enough: it counts a member as up
 //     until its failure detector finds otherwise, and does not know whom the others can reach.
-//  3. Finish if every node has responded, is in the ring, has its data, and reaches all members.
+//  3. Check that every node has responded, is in the ring, has its data, and reaches all members.
+//  4. Take the survey that `status` prints, and finish unless that shows a degraded cluster.
 
 import { ClusterError } from "../../../../cluster/errors.ts";
 import type { StatusResponse } from "../../../../cluster/transport/grpc/admin-service.ts";
@@ -11,7 +12,7 @@ import { splitAddress } from "../../../../cluster/transport/grpc/network.ts";
 import type { StartedNode } from "../../../../reports/model/cluster.ts";
 import { listRebuilding } from "../../../stores/node-faults.ts";
 import { appendSteps, listNextSteps } from "./advice.ts";
-import { surveyMembers } from "./survey.ts";
+import { listDegradations, type MemberSurvey, surveyMembers } from "./survey.ts";
 import { type AdminTarget, PROBE_TIMEOUT_MS } from "./target.ts";
 import { createSleepFunction } from "./up.ts";
 
@@ -26,34 +27,60 @@ interface Reply {
 }
 
 /**
- * Returns the status of the first given node, once all nodes serve.
+ * Returns a survey of the cluster, once all nodes serve.
  * @throws ClusterError CLUSTER_TIMEOUT after the first round that ends past the limit, naming the
  *         nodes that do not serve; CLUSTER_REFUSED at once, since waiting would not help
  */
 export async function waitUntilServing(
   target: AdminTarget,
   limitMs: number,
-): Promise<StatusResponse> {
-  const { context, flags } = target;
+): Promise<MemberSurvey> {
+  const { context } = target;
   const sleep = createSleepFunction(context);
   const deadlineNs = context.clock.now() + limitMs * 1e6;
   for (let lastReported = ""; ; await sleep(POLL_INTERVAL_MS)) {
-    const { first, problems } = await surveyNodes(target);
-    if (first !== undefined && problems.size === 0) return first;
+    const { survey, problems, progress } = await runRound(target);
+    if (survey !== undefined && problems.length === 0) return survey;
     if (context.clock.now() >= deadlineNs) {
-      const list = [...problems].map(([node, problem]) => `${node} ${problem}`).join("; ");
       const advice = "check the logs of these nodes, or allow more time with --wait";
-      const message = `not all nodes serve after ${limitMs / 1000} s: ${list}; ${advice}`;
-      const survey = first && (await surveyMembers(target).catch(() => undefined));
-      const steps = survey === undefined ? [] : listNextSteps(target, survey);
+      const list = [...problems, advice].join("; ");
+      const message = `not all nodes serve after ${limitMs / 1000} s: ${list}`;
+      const last = survey ?? (await surveyMembers(target).catch(() => undefined));
+      const steps = last === undefined ? [] : listNextSteps(target, last);
       throw new ClusterError("CLUSTER_TIMEOUT", appendSteps(message, steps));
     }
-    const names = [...problems.keys()].join(", ");
-    // A node with TLS looks like a silent one to a client without it.
-    const hint =
-      first === undefined && flags.tls === undefined ? " (if it uses TLS, add --tls)" : "";
-    if (names !== lastReported) context.warn(`waiting for ${names}${hint}`);
-    lastReported = names;
+    if (progress !== lastReported) context.warn(progress);
+    lastReported = progress;
+  }
+}
+
+interface Round {
+  /** It is set if the round has reached step 4. */
+  readonly survey?: MemberSurvey;
+  readonly problems: readonly string[];
+  /** The line to print while waiting. */
+  readonly progress: string;
+}
+
+async function runRound(target: AdminTarget): Promise<Round> {
+  try {
+    const { first, problems } = await surveyNodes(target);
+    if (problems.size > 0) {
+      // A node with TLS looks like a silent one to a client without it.
+      const mayNeedTls = first === undefined && target.flags.tls === undefined;
+      const hint = mayNeedTls ? " (if it uses TLS, add --tls)" : "";
+      return {
+        problems: [...problems].map(([node, problem]) => `${node} ${problem}`),
+        progress: `waiting for ${[...problems.keys()].join(", ")}${hint}`,
+      };
+    }
+    const survey = await surveyMembers(target);
+    const reasons = listDegradations(survey);
+    return { survey, problems: reasons, progress: `waiting, because ${reasons.join("; ")}` };
+  } catch (error) {
+    // No node runs in the folder yet, or one has stopped during the round.
+    if (!(error instanceof ClusterError) || error.code !== "CLUSTER_UNAVAILABLE") throw error;
+    return { problems: [error.message], progress: `waiting, because ${error.message}` };
   }
 }
 
@@ -93,7 +120,7 @@ async function askNode(target: AdminTarget, given: string): Promise<Reply> {
   }
 }
 
-/** Performs one round. `problems` has the nodes that do not serve, by name or else by address. */
+/** Performs steps 1 to 3. `problems` has the nodes that do not serve, by name or address. */
 async function surveyNodes(target: AdminTarget) {
   const ask = (address: string) => askNode(target, address);
   const addresses = target.listAddresses();

@@ -99,6 +99,8 @@ describe("an operator on several machines", () => {
     await takeSnapshot();
     const { nodes } = await restore(["n1", "n2"], "--all");
     await pollStatus().toContain("DEGRADED, 3 of 3 nodes up, n3 was not restored");
+    const waited = await run("cluster", "status", "--wait", "0s");
+    expect(waited.err).toMatch(/CLUSTER_TIMEOUT: .* but n3 was not/);
     expect((await cli("get", "changed", "--cluster", nodes[0]!.address)).out).toBe("old\n");
     await restore(["n3"], "--all");
     await pollStatus().not.toContain("DEGRADED");
