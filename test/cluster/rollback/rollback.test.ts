@@ -1,67 +1,23 @@
 // A node's disk is copied and later put back, in a small cluster in virtual time.
 
 import { describe, expect, test } from "vitest";
-import type { ClusterClient } from "../../../cluster/client.ts";
 import { VOTE_COUNT_KEY } from "../../../cluster/consensus/vote-log.ts";
-import type { NodeEvent } from "../../../cluster/node-parts.ts";
 import { decodeContext } from "../../../cluster/versioning/codec.ts";
+import { bytes } from "../replication/small-cluster.ts";
 import {
-  bytes,
-  runInCluster,
-  type SmallCluster,
-  type SmallClusterOptions,
-  toSortedTexts,
-} from "../replication/small-cluster.ts";
-
-const ONE = { consistency: { level: "ONE" } } as const;
-const ALL = { consistency: { level: "ALL" } } as const;
-const NODES = ["n1", "n2", "n3"];
-const GRACE_MS = 3000;
-const REBUILD_MS = 4000;
-
-/** Runs the script on three nodes, and gives it the rollbacks that they have reported. */
-function run(
-  options: SmallClusterOptions,
-  script: (cluster: SmallCluster, rollbacks: string[]) => Promise<void>,
-): Promise<void> {
-  const rollbacks: string[] = [];
-  const getNodeOverrides = (node: string) => ({
-    onEvent: (event: NodeEvent) => {
-      if (event.kind === "rollback") rollbacks.push(`${node} ${event.store}`);
-    },
-  });
-  const antiEntropy = { graceMs: GRACE_MS, longestWriteMs: 1000, confirmMs: 100 };
-  const all = { nodes: { dc1: 3 }, antiEntropy, consultsPeers: true, getNodeOverrides, ...options };
-  return runInCluster(all, async (cluster) => {
-    await cluster.sleep(REBUILD_MS);
-    await script(cluster, rollbacks);
-  });
-}
-
-const getMachine = (cluster: SmallCluster, node: string) => cluster.world.machines.get(node)!;
-
-async function stop(cluster: SmallCluster, node: string): Promise<void> {
-  getMachine(cluster, node).stop();
-  while (getMachine(cluster, node).isRunning) await cluster.sleep(10);
-}
-
-async function copyStopped(cluster: SmallCluster, node: string): Promise<void> {
-  await stop(cluster, node);
-  getMachine(cluster, node).copyDisk();
-  await cluster.restart(node);
-}
-
-async function restore(cluster: SmallCluster, node: string): Promise<void> {
-  getMachine(cluster, node).restoreDisk();
-  await cluster.restart(node);
-}
-
-async function read(client: ClusterClient, key: string, options = {}): Promise<string[]> {
-  return toSortedTexts((await client.get("data", bytes(key), options)).values);
-}
-
-const put = (client: ClusterClient, key: string, value: string, options = {}) =>
-  client.put("data", bytes(key), bytes(value), options);
+  ALL,
+  copyStopped,
+  GRACE_MS,
+  getMachine,
+  NODES,
+  ONE,
+  put,
+  REBUILD_MS,
+  read,
+  restore,
+  run,
+  stop,
+} from "./small-rollback.ts";
 
 describe("a restored node", () => {
   test.each([
@@ -217,23 +173,55 @@ describe("a restored node", () => {
       expect(await read(cluster.client(), "k")).toEqual(["v"]);
     }));
 
-  test("falls back on its old data if a majority was restored", () =>
+  test("gives no deleted key back while another replica is complete", () =>
     run({}, async (cluster, rollbacks) => {
-      cluster.kill("n1");
-      await put(cluster.client({ at: "n2" }), "k", "v");
+      const client = cluster.client();
+      await put(client, "k", "v", ALL);
       for (const node of ["n2", "n3"]) getMachine(cluster, node).copyDisk();
-      for (const node of ["n2", "n3"]) cluster.kill(node);
-      // n1 learns of a later start of each, but not of the write.
-      for (const node of NODES) cluster.failingWrites.add(node);
-      for (const node of NODES) await cluster.restart(node);
-      await cluster.sleep(500);
-      for (const node of ["n2", "n3"]) getMachine(cluster, node).restoreDisk();
-      expect(await cluster.readStored("n1", "k")).toEqual([]);
-      cluster.failingWrites.clear();
-      for (const node of ["n2", "n3"]) await cluster.restart(node);
+      await client.delete("data", bytes("k"), ALL);
+      await cluster.sleep(4 * GRACE_MS);
+      for (const node of ["n2", "n3"]) await restore(cluster, node);
       await cluster.sleep(2 * REBUILD_MS);
       expect(rollbacks).toEqual(["n2 data", "n3 data"]);
-      expect(await read(cluster.client(), "k", ALL)).toEqual(["v"]);
+      expect(await read(client, "k", ALL)).toEqual([]);
+    }));
+
+  test("falls back on its old data if no replica is complete", () =>
+    run({ nodes: { dc1: 4 } }, async (cluster, rollbacks) => {
+      const client = cluster.client();
+      const restored = cluster.listPrimaries("k");
+      const keys = Array.from({ length: 20 }, (_, i) => `k${i}`);
+      const deleted = keys.find((key) =>
+        cluster.listPrimaries(key).some((id) => !restored.includes(id)),
+      )!;
+      for (const key of ["k", deleted]) await put(client, key, "v", ALL);
+      for (const node of restored) getMachine(cluster, node).copyDisk();
+      await client.delete("data", bytes(deleted), ALL);
+      await cluster.sleep(4 * GRACE_MS);
+      for (const node of restored) getMachine(cluster, node).restoreDisk();
+      for (const node of restored) await cluster.restart(node);
+      await cluster.sleep(2 * REBUILD_MS);
+      expect(rollbacks).toHaveLength(3);
+      expect([await read(client, "k", ALL), await read(client, deleted, ALL)]).toEqual([["v"], []]);
+    }));
+
+  test("takes no writes from a run before the copy, in which a member was down", () =>
+    run({}, async (cluster, rollbacks) => {
+      cluster.kill("n1");
+      await stop(cluster, "n3");
+      await cluster.restart("n3");
+      await cluster.sleep(1500);
+      await put(cluster.client({ at: "n3" }), "k", "v");
+      await cluster.sleep(100);
+      await copyStopped(cluster, "n3");
+      await cluster.restart("n1");
+      await cluster.sleep(REBUILD_MS);
+      await cluster.client().delete("data", bytes("k"), ALL);
+      await cluster.sleep(4 * GRACE_MS);
+      await restore(cluster, "n3");
+      await cluster.sleep(REBUILD_MS);
+      expect(rollbacks).toEqual(["n3 data"]);
+      expect(await read(cluster.client(), "k", ALL)).toEqual([]);
     }));
 });
 

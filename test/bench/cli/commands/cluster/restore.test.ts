@@ -139,6 +139,31 @@ describe("an operator on several machines", () => {
     const { err } = await run("cluster", "snapshot", "friday");
     expect(err).toContain("there is already a snapshot friday on n1, n2");
     expect(fs.existsSync(path.join(dir, "n3", "data", "snapshots", "friday"))).toBe(false);
+    await pollStatus().toContain("snapshots: friday (partial: it lacks n3), monday, tuesday\n");
+  });
+
+  test("is warned of snapshots that were taken node by node, and may restore them", async () => {
+    const { members } = JSON.parse((await succeed("cluster", "status", "--wait", "--json")).out);
+    for (const { address } of members) {
+      const { exit, err } = await cli("cluster", "snapshot", "singles", "--cluster", address);
+      expect([exit, err]).toEqual([0, expect.stringContaining("may lack hinted writes")]);
+    }
+    await pollStatus().toContain("singles (partial: its parts were not taken in one round)");
+    await clusterDown(dir);
+    expect((await succeed("cluster", "restore", "singles")).err).toContain("may return");
+    expect((await succeed("cluster", "restore", "tuesday")).err).not.toContain("partial");
+  });
+
+  test("cannot mix two rounds, and gets the data back by moving one away", async () => {
+    const part = (name: string) => path.join(dir, "n3", "data", "snapshots", name);
+    fs.renameSync(part("monday"), part("friday"));
+    const { exit, err } = await run("cluster", "restore", "friday");
+    expect([exit, err]).toEqual([64, expect.stringMatching(/CLUSTER_SETTINGS.*different rounds/)]);
+    fs.rmSync(part("friday"), { recursive: true });
+    expect((await succeed("cluster", "restore", "friday")).err).toContain("it lacks n3");
+    await clusterUp(dir);
+    await succeed("cluster", "status", "--wait");
+    expect(await readAll()).toEqual(["old", "new", "old", ""]);
   });
 });
 
@@ -160,6 +185,31 @@ describe("a cluster whose ring has changed", () => {
     expect((await clusterUp(dir)).nodes).toHaveLength(4);
     await succeed("cluster", "leave", "n1");
     expect(await readAll()).toEqual(AT_SNAPSHOT);
+  });
+
+  test("comes back as a new cluster, by the advice of each refusal", async () => {
+    await succeed("cluster", "snapshot", "tuesday");
+    await clusterDown(dir);
+    const createCluster = async (nodes: number) => {
+      const other = path.join(dir, `new${nodes}`);
+      await clusterUp(other, "--nodes", String(nodes));
+      await clusterDown(other);
+      for (let i = 2; i <= nodes; i++) {
+        const snapshot = path.join(`n${i}`, "data", "snapshots", "tuesday");
+        fs.cpSync(path.join(dir, snapshot), path.join(other, snapshot), { recursive: true });
+      }
+      return other;
+    };
+    const restore = ["cluster", "restore", "tuesday", "--dir"];
+    const small = await createCluster(2);
+    expect((await cli(...restore, small)).err).toMatch(/is of cluster.* with --new-cluster/);
+    expect((await cli(...restore, small, "--new-cluster")).err).toContain("ring has n2, n3, n4");
+    const other = await createCluster(4);
+    expect(await cli(...restore, other, "--new-cluster")).toMatchObject({ exit: 0 });
+    expect((await clusterUp(other)).nodes.map(({ id }) => id)).toEqual(["n2", "n3", "n4"]);
+    expect(await cli("cluster", "add", "--dir", other)).toMatchObject({ exit: 0 });
+    const { out } = await cli("scan", "--dir", other, "--consistency", "ALL");
+    expect(out).toBe("changed\told\ndeleted\told\nkept\told\n");
   });
 });
 
