@@ -172,7 +172,8 @@ export interface EngineOptions {
   readonly scratch?: boolean;
   /**
    * Makes a native engine check its logs or meta pages in `open`, and throw ENGINE_CORRUPTION
-   * instead of dropping commits. Cluster nodes set it. Default: false.
+   * instead of dropping commits. `lmdb` also checks the free space before each commit. Cluster
+   * nodes set it. Default: false.
    */
   readonly strictRecovery?: boolean;
 }

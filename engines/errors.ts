@@ -10,7 +10,7 @@ import { findErrnoAdvice, LOCK_ADVICE } from "./errno-advice.ts";
  *   program.
  * - `ENGINE_NOT_FOUND`: the store does not exist, and `errorIfMissing` is set.
  * - `ENGINE_NO_SPACE`: the disk is full; nothing was changed, and writes resume once space is
- *   freed.
+ *   freed. Some native stores must be reopened first (`NativeWriteError`).
  * - `ENGINE_READ_ONLY`: a failed sync or a failed clean-up after a failed write; reopen to write
  *   again.
  * - `ENGINE_IO`: any other failure of the file system, with its cause.
@@ -109,6 +109,12 @@ export class EngineError extends Error {
   }
 }
 
+/**
+ * A write that failed in a native store, which may refuse all later ones until it is reopened. The
+ * write may then turn out to have been stored.
+ */
+export class NativeWriteError extends EngineError {}
+
 /** Creates an ENGINE_CORRUPTION error, which always has the file and the offset. */
 export function corruption(file: string, offset: number, problem: string): EngineError {
   const message =
@@ -174,10 +180,11 @@ export function isCorruptionError(error: unknown): error is EngineError {
 }
 
 /**
- * Whether the engine cannot recover from this error by itself. A full disk is not such an error,
- * because writes resume once there is free space.
+ * Whether the engine cannot recover from this error by itself. A full disk is such an error only
+ * in some native stores; elsewhere writes resume once there is free space.
  */
 export function isFatalEngineError(error: unknown): error is EngineError {
   const codes = ["ENGINE_CORRUPTION", "ENGINE_READ_ONLY"];
+  if (error instanceof NativeWriteError) return true;
   return error instanceof EngineError && codes.includes(error.code);
 }

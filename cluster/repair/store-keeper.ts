@@ -3,8 +3,8 @@
 // by an empty one.
 //
 // Steps after a failure:
-//  1. If the disk may be full, wait until it has free space. Meanwhile the store still serves
-//     reads.
+//  1. If the disk may be full, wait until it has enough free space to open the store again.
+//     Meanwhile the store still serves reads.
 //  2. Close the store. Requests that still use it fail with ENGINE_CLOSED.
 //  3. If the data is corrupt or rolled back, set the store's folder aside.
 //  4. Open the current store, and retry until that succeeds.
@@ -25,7 +25,13 @@ import type {
   Snapshot,
   VerifyReport,
 } from "../../engines/engine.ts";
-import { EngineError, isCorruptionError, isFatalEngineError } from "../../engines/errors.ts";
+import {
+  EngineError,
+  isCorruptionError,
+  isFatalEngineError,
+  NativeWriteError,
+} from "../../engines/errors.ts";
+import { hasSpaceToReopen } from "../../engines/native/reopen-space.ts";
 import type { VoteLog } from "../consensus/vote-log.ts";
 import type { RollbackWatch, StampedStore } from "../rollback/rollback-watch.ts";
 import { RollbackError } from "../rollback/stamp.ts";
@@ -80,6 +86,8 @@ export class StoreKeeper<S extends ManagedStore> {
   /** A rollback of the most recently opened store that has not been handled yet. */
   #rollback: RollbackError | undefined;
   #writeFailure: { readonly code: string; readonly atMs: number } | undefined;
+  /** The failed write after which the store is being reopened, or waits for space to be. */
+  #stoppedBy: EngineError | undefined;
   /** Whether this process has set a store aside after a rollback. */
   wasRolledBack = false;
   /** When each error code was last reported. */
@@ -107,6 +115,9 @@ export class StoreKeeper<S extends ManagedStore> {
   /** Returns why the store refuses writes at present, if it does. */
   findWriteFailure(): string | undefined {
     const { runtime, folder } = this.#deps;
+    if (this.#stoppedBy !== undefined) {
+      return this.#hasSpace() ? "it has yet to reopen a store that failed" : "its disk is full";
+    }
     if (this.#writeFailure === undefined) return undefined;
     const { code, atMs } = this.#writeFailure;
     const isRecent = runtime.clock.nowMs() - atMs < WRITE_FAILURE_MS;
@@ -184,15 +195,28 @@ export class StoreKeeper<S extends ManagedStore> {
     if (isCorrupt) this.#reportCorruption(error);
     else this.#reportError(error);
     if (!isFatalEngineError(error) || (isCorrupt && !isRefillable)) return;
+    if (!isCorruptionError(error)) {
+      // If the store still opens, its next write fails in the same way.
+      if (this.#store === undefined) return;
+      this.#stoppedBy = error;
+    }
     watch(this.#beginReplacement(isCorrupt ? error : undefined));
+  }
+
+  #hasSpace(): boolean {
+    const { runtime, folder } = this.#deps;
+    if (!folder.hasFreeSpace()) return false;
+    const isNative = this.#stoppedBy instanceof NativeWriteError;
+    return !isNative || hasSpaceToReopen(runtime.files, folder.dir);
   }
 
   /** @param discardReason the reason for setting the store aside, or undefined to just reopen it */
   async #replaceStore(discardReason: Error | undefined): Promise<void> {
-    const { folder, onReopened } = this.#deps;
-    // Step 1. The first pause lets the call that reported the failure return.
-    await this.#pauses.pause(0);
-    while (!this.#isStopped && discardReason === undefined && !folder.hasFreeSpace())
+    const { onReopened } = this.#deps;
+    // Step 1. The first pause lets the call that reported the failure return. A native store may
+    // fail again as soon as it is open, and must serve reads in between.
+    await this.#pauses.pause(this.#stoppedBy instanceof NativeWriteError ? RETRY_MS : 0);
+    while (!this.#isStopped && discardReason === undefined && !this.#hasSpace())
       await this.#pauses.pause(RETRY_MS);
     if (this.#isStopped) return;
     this.current.stop();
@@ -200,6 +224,8 @@ export class StoreKeeper<S extends ManagedStore> {
     const store = await this.#reopen(discardReason);
     if (store === undefined) return;
     this.#store = store;
+    this.#stoppedBy = undefined;
+    this.#writeFailure = undefined;
     if (!this.#isStopped) onReopened(store);
   }
 

@@ -85,7 +85,7 @@ export abstract class GatheringEngine extends NativeEngine {
     try {
       this.commitPut(key, value);
     } catch (error) {
-      throw this.toEngineError(error, "put");
+      throw this.toWriteError(error, "put");
     }
     return undefined;
   }
@@ -100,7 +100,7 @@ export abstract class GatheringEngine extends NativeEngine {
     try {
       this.commitDelete(key);
     } catch (error) {
-      throw this.toEngineError(error, "delete");
+      throw this.toWriteError(error, "delete");
     }
     return undefined;
   }
@@ -135,7 +135,7 @@ export abstract class GatheringEngine extends NativeEngine {
     try {
       this.commitBatch(batch);
     } catch (error) {
-      throw this.toEngineError(error, "batch");
+      throw this.toWriteError(error, "batch");
     }
   }
 

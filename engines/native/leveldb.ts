@@ -232,7 +232,7 @@ class LeveldbEngine extends NativeEngine implements Engine {
     super(leveldbModule, options, folder);
     this.#store = store;
     const sync = options.durability !== "os";
-    const toError = (error: unknown) => this.toEngineError(error, "write");
+    const toError = (error: unknown) => this.toWriteError(error, "write");
     this.#commits = sharesCommits(options)
       ? new GroupedCommits(store, sync, toError)
       : new SingleCommits(store, sync, toError);

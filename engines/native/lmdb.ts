@@ -44,6 +44,7 @@ import type {
   ScanOptions,
   Snapshot,
 } from "../engine.ts";
+import { EngineError } from "../errors.ts";
 import { readSettings } from "../options.ts";
 import { type ScanBounds, toScanBounds } from "../scan.ts";
 import { attachTo } from "../threads/attached-engine.ts";
@@ -170,10 +171,15 @@ export const lmdbModule: EngineModule = {
   },
 };
 
+/** Space for the pages that a commit copies: the upper levels, and a few more for each write. */
+const COMMIT_RESERVE_BYTES = 1024 * 1024;
+const WRITE_RESERVE_BYTES = 16 * 1024;
+
 class LmdbEngine extends GatheringEngine implements Engine {
   readonly #package: LmdbPackage;
   readonly #store: LmdbStore;
   readonly #open: OpenReaders = new Set();
+  readonly #checksSpace: boolean;
 
   constructor(
     options: EngineOptions,
@@ -182,6 +188,7 @@ class LmdbEngine extends GatheringEngine implements Engine {
     store: LmdbStore,
   ) {
     super(lmdbModule, options, folder);
+    this.#checksSpace = options.strictRecovery === true;
     this.#package = lmdbPackage;
     this.#store = store;
   }
@@ -272,15 +279,32 @@ class LmdbEngine extends GatheringEngine implements Engine {
   }
 
   protected commitPut(key: Uint8Array, value: Uint8Array): void {
+    this.#checkSpace(1, value.length);
     this.#store.transactionSync(() => this.#apply(key, value), this.#getCommitFlags());
   }
 
   protected commitDelete(key: Uint8Array): void {
+    this.#checkSpace(1, 0);
     this.#store.transactionSync(() => this.#apply(key, undefined), this.#getCommitFlags());
   }
 
   protected commitBatch(batch: Batch): void {
+    this.#checkSpace(batch.count, batch.byteLength);
     this.#store.transactionSync(() => batch.forEach(this.#apply), this.#getCommitFlags());
+  }
+
+  /**
+   * If a page cannot be written, the package formats its message into a buffer that may be too
+   * short, which corrupts the heap (`mdb_page_flush` in its mdb.c). So the store of a node refuses
+   * a commit that may not fit. Other stores do not pay for this system call.
+   */
+  #checkSpace(count: number, bytes: number): void {
+    if (!this.#checksSpace) return;
+    const neededBytes = COMMIT_RESERVE_BYTES + count * WRITE_RESERVE_BYTES + bytes;
+    const freeBytes = this.fileSystem.measureFreeBytesSync?.(this.dataDir) ?? neededBytes;
+    if (freeBytes >= neededBytes) return;
+    const message = `engine lmdb: a commit may need ${neededBytes} bytes, but ${freeBytes} are free`;
+    throw new EngineError("ENGINE_NO_SPACE", message, { file: this.dataDir });
   }
 
   #getCommitFlags(): number {

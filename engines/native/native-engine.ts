@@ -23,7 +23,7 @@ import type {
   ScanOptions,
   VerifyReport,
 } from "../engine.ts";
-import { EngineError, type EngineErrorCode, ioError } from "../errors.ts";
+import { EngineError, type EngineErrorCode, ioError, NativeWriteError } from "../errors.ts";
 import { completeOptions } from "../options.ts";
 import type { ScanBounds } from "../scan.ts";
 import type { File, FileSystem, FolderLock } from "../storage/filesystem.ts";
@@ -38,6 +38,13 @@ export const CHUNK_BYTES = 64 * 1024;
 export const CHUNK_RECORDS = 1000;
 
 const FCNTL_LOCKED_NAMES = new Set(["LOCK", "lock.mdb", "store.sqlite", "store.sqlite-shm"]);
+
+/**
+ * The stores that roll a transaction back on a full disk, and accept the next one. The others stop:
+ * fjall is poisoned (its poison.rs), redb answers `PreviousIo`, RocksDB keeps a background error,
+ * and our adapters stop LevelDB and Pebble. Nothing is known about the driver of a user.
+ */
+const RESUMING_STORES = new Set(["lmdb", "sqlite", "lmdb-native", "sqlite-native", "bbolt"]);
 
 export interface NativeFolder {
   readonly lock: FolderLock;
@@ -187,7 +194,7 @@ export abstract class NativeEngine {
     try {
       await this.syncStore();
     } catch (error) {
-      throw this.toEngineError(error, "flush");
+      throw this.toWriteError(error, "flush");
     }
   }
 
@@ -330,6 +337,16 @@ export abstract class NativeEngine {
   /** Converts a native error to an EngineError. */
   protected toEngineError(error: unknown, what: string): EngineError {
     return convertNativeError(error, `engine ${this.name}: ${what}`, this.dataDir);
+  }
+
+  /** Converts the error of a write or a sync, and marks it if the store may have stopped. */
+  protected toWriteError(error: unknown, what: string): EngineError {
+    const converted = this.toEngineError(error, what);
+    const { code, message, file, cause } = converted;
+    const mayHaveStopped =
+      code === "ENGINE_IO" || (code === "ENGINE_NO_SPACE" && !RESUMING_STORES.has(this.name));
+    if (!mayHaveStopped) return converted;
+    return new NativeWriteError(code, message, { file: file ?? this.dataDir, cause });
   }
 
   /**

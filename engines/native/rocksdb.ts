@@ -398,7 +398,7 @@ class RocksdbEngine extends NativeEngine implements Engine {
     try {
       this.#batch._writeSync(this.#writeOptions);
     } catch (error) {
-      throw this.toEngineError(error, "write");
+      throw this.toWriteError(error, "write");
     } finally {
       this.#batch._clear();
     }

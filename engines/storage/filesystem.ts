@@ -108,6 +108,8 @@ export interface FileSystem {
    * limit.
    */
   cachedFilesMax?(): number;
+  /** Returns the free space of the folder's disk. A quota may allow less. */
+  measureFreeBytesSync?(dir: string): number;
   /** Throws EngineError ENGINE_LOCKED if any process holds the lock. */
   lockSync(dir: string): FolderLock;
 }

@@ -513,6 +513,10 @@ export const nodeFileSystem: FileSystem = {
   openSync: (filePath, mode) => new NodeFile(filePath, fs.openSync(filePath, OPEN_FLAGS[mode])),
   listSync: (dir) => (fs.existsSync(dir) ? fs.readdirSync(dir).sort() : []),
   listTreeSync: listTree,
+  measureFreeBytesSync: (dir) => {
+    const { bavail, bsize } = fs.statfsSync(dir);
+    return bavail * bsize;
+  },
   existsSync: (filePath) => fs.existsSync(filePath),
   realPathSync: (filePath) => fs.realpathSync.native(filePath),
   makeDirSync: (dir) => {

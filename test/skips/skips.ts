@@ -3,7 +3,8 @@
 // prerequisite is available.
 
 import { spawnSync } from "node:child_process";
-import { existsSync, globSync } from "node:fs";
+import { existsSync, globSync, mkdtempSync, rmdirSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 import { findNamespaceProblem } from "../../bench/faults/server-network.ts";
 import { checkColdCacheSupport } from "../../bench/run/cold.ts";
@@ -92,6 +93,15 @@ export function findDiskFolder(env: Environment): string | undefined {
   }
 }
 
+/** Returns whether this process may mount a tmpfs, which tests use as a disk that fills up. */
+export function canMount(): boolean {
+  const dir = mkdtempSync(join(tmpdir(), "ringbench-mount-"));
+  // The mount ends with its namespace.
+  const { status } = spawnSync("unshare", ["--mount", "mount", "-t", "tmpfs", "tmpfs", dir]);
+  rmdirSync(dir);
+  return status === 0;
+}
+
 /** The arguments of `unshare` that isolate a lab (test/examples/lab.ts). */
 export const LAB_NAMESPACES = ["--net", "--mount", "--pid", "--kill-child", "--mount-proc"];
 export const SLURM_PROGRAMS = ["slurmctld", "slurmd", "sbatch", "munged"];
@@ -161,6 +171,7 @@ export function listSkipReasons(env: Environment): SkipReason[] {
     { prerequisite: "GNU dd", pattern: /needs GNU dd/, present: hasGnuDd() },
     { prerequisite: "rocksdb", pattern: /needs rocksdb/, present: existsSync(ROCKSDB_PACKAGE) },
     { prerequisite: "a disk", pattern: /needs a disk/, present: findDiskFolder(env) !== undefined },
+    { prerequisite: "mounting", pattern: /needs mount\b/, present: canMount() },
     { prerequisite: "control groups", pattern: /needs control groups/i, present: canLimitMemory() },
     { prerequisite: "jq", pattern: /needs jq/i, present: hasProgram(env, ["jq"]) },
     { prerequisite: "taskset", pattern: /needs taskset/i, present: hasProgram(env, ["taskset"]) },

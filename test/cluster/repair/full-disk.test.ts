@@ -2,7 +2,8 @@
 
 import { expect, test } from "vitest";
 import type { NodeEvent } from "../../../cluster/node-parts.ts";
-import { bytes, runInCluster } from "../replication/small-cluster.ts";
+import { NativeWriteError } from "../../../engines/errors.ts";
+import { bytes, runInCluster, type SmallCluster } from "../replication/small-cluster.ts";
 
 const KEYS = Array.from({ length: 40 }, (_, i) => `key ${i}`);
 const antiEntropy = { intervalMs: 3000, confirmMs: 100, longestWriteMs: 1000 };
@@ -39,3 +40,53 @@ test("a node with a full disk rejects only writes, and recovers once space is fr
     client.close();
   });
 });
+
+/** Makes one engine of n2 refuse all writes from now on, as a native store does after a failure. */
+function stopEngine({ engines }: SmallCluster, dir: string): void {
+  const engine = [...engines].find(([name]) => name.startsWith(`n2 /node/${dir}`))![1];
+  const refuse = (): never => {
+    throw new NativeWriteError("ENGINE_IO", "the store has stopped");
+  };
+  Object.assign(engine, { put: refuse, delete: refuse, batch: refuse, flush: refuse });
+}
+
+/** Expects n2 to report its fault for as long as its disk is full, and no longer. */
+async function expectRecovery(cluster: SmallCluster): Promise<void> {
+  const machine = cluster.world.machines.get("n2")!;
+  const findFailure = () => cluster.nodes.get("n2")!.findProblems().writeFailure;
+  expect(findFailure()).toBe("it has yet to reopen a store that failed");
+  machine.disk.capacityBytes = 0;
+  await cluster.sleep(20_000);
+  expect(findFailure()).toBe("its disk is full");
+  machine.limitDisk(Number.POSITIVE_INFINITY);
+  await cluster.sleep(2000);
+  expect(findFailure()).toBe("");
+}
+
+test("a store of hints that has stopped is reopened, and takes hints again", () =>
+  runInCluster({ engine: "hashlog", nodes: { dc1: 3 } }, async (cluster) => {
+    const client = cluster.client({ at: "n2" });
+    stopEngine(cluster, "hints");
+    cluster.kill("n3");
+    await client.put("data", bytes("during"), bytes("v"));
+    await expectRecovery(cluster);
+    await client.put("data", bytes("after"), bytes("v"));
+    await cluster.restart("n3");
+    await cluster.sleep(15_000);
+    expect(await cluster.readStored("n3", "after")).toEqual(["v"]);
+  }));
+
+test("a store of votes on the ring that has stopped is reopened, and votes again", () =>
+  runInCluster({ engine: "hashlog", nodes: { dc1: 3 }, antiEntropy }, async (cluster) => {
+    await cluster.sleep(5000);
+    stopEngine(cluster, "plan/register");
+    // Without n3, the change needs the vote of n2.
+    cluster.kill("n3");
+    const change = () =>
+      cluster.nodes.get("n1")!.beginChange(({ ring, voters }) => ({ ring, voters, gone: [] }));
+    const first = change().catch(() => {});
+    await cluster.sleep(500);
+    await expectRecovery(cluster);
+    await first;
+    await change();
+  }));

@@ -54,6 +54,10 @@ async function haltInRotation(durability: Durability): Promise<void> {
   fs.renameSync(`${dataDir}.away`, dataDir);
   await assert.rejects(async () => cursor.next(), /Pebble has stopped/);
   snapshot.close();
+  // At `memory` the files may lack acknowledged writes, so they must not serve reads.
+  const read = async () => engine.get(createKey(9));
+  if (durability === "memory") await assert.rejects(read, /Pebble has stopped/);
+  else assert.deepEqual(await read(), Buffer.alloc(1000, 9));
   await assert.rejects(engine.close(), /Pebble has stopped/);
   const reopened = await open();
   assert.deepEqual(await reopened.get(createKey(9)), Buffer.alloc(1000, 9));
@@ -89,7 +93,9 @@ const CASES: Readonly<Record<string, () => Promise<void>>> = {
   async fileLimit() {
     const engine = await open();
     await assert.rejects(fill(engine, 20), /Pebble has stopped.*file too large/);
-    await assert.rejects(async () => engine.get(createKey(0)), /Pebble has stopped/);
+    assert.deepEqual(await engine.get(createKey(0)), Buffer.alloc(1000, 0));
+    assert.equal(await engine.get(createKey(19)), undefined);
+    await assert.rejects(fill(engine, 1), /Pebble has stopped/);
     await assert.rejects(engine.close(), /Pebble has stopped/);
   },
 

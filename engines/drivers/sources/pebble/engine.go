@@ -27,6 +27,7 @@ type engine struct {
 	db     *pebble.DB
 	config Config
 	guard  *guard
+	frozen frozenStore
 	directWrites
 	// The number of calls that wait for a real sync of the log, and of calls of Compact.
 	syncers, compacters         atomic.Int32
@@ -137,6 +138,10 @@ func cutNewestLog(dir string) bool {
 }
 
 func (e *engine) Close() error {
+	if frozen := e.frozen.engine; frozen != nil {
+		// It has written nothing, and the error below is that of the halt.
+		frozen.Close()
+	}
 	// Pebble syncs its log when it closes it.
 	e.syncers.Add(1)
 	err := e.guard.run(e.db.Close)
@@ -144,8 +149,21 @@ func (e *engine) Close() error {
 	return err
 }
 
-func (e *engine) Get(key, into []byte) (int, error) { return e.get(e.db, key, into) }
-func (e *engine) Scan(bounds Range) (Cursor, error) { return e.scan(e.db, bounds) }
+func (e *engine) Get(key, into []byte) (int, error) {
+	e, err := e.findReadable()
+	if err != nil {
+		return 0, err
+	}
+	return e.get(e.db, key, into)
+}
+
+func (e *engine) Scan(bounds Range) (Cursor, error) {
+	e, err := e.findReadable()
+	if err != nil {
+		return nil, err
+	}
+	return e.scan(e.db, bounds)
+}
 
 func (e *engine) get(state pebble.Reader, key, into []byte) (int, error) {
 	if err := e.guard.check(); err != nil {
@@ -218,7 +236,11 @@ type snapshot struct {
 }
 
 func (e *engine) Snapshot() (Reader, error) {
-	if err := e.guard.check(); err != nil {
+	e, err := e.findReadable()
+	if err == nil {
+		err = e.guard.check()
+	}
+	if err != nil {
 		return nil, err
 	}
 	return &snapshot{e, e.db.NewSnapshot()}, nil

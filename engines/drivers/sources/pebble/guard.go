@@ -1,6 +1,7 @@
 // Pebble ends the process when it cannot write its log or manifest, partly by panics that cannot be
 // recovered (`rotateWAL` in db.go). So it never learns of a failed write. Instead the store halts,
 // as if its process had crashed, and can be opened again. Its memory and descriptors are lost.
+// Until then, frozen.go serves reads.
 //
 // Invariants:
 //  I1. Once a store has halted, each goroutine that would change a file blocks forever. Only a

@@ -5,8 +5,10 @@
 //! Invariants:
 //!  I1. Each get, cursor and snapshot has a read transaction of its own. So a read sees every
 //!      earlier commit, and an idle session keeps no old pages from being reused.
+//!  I2. Once the file could not be written, it no longer changes, and `frozen` serves all reads.
 
 mod export;
+mod frozen;
 mod lease;
 mod releases;
 
@@ -14,9 +16,10 @@ use lease::{Lease, Lender};
 use redb::{CompactionError, ReadableTable, ReadableTableMetadata};
 use releases::CompactionMode;
 use ringbench_driver::{Attach, Chunk, Engine, Error, Options, Range, Result, Write};
-use ringbench_stores::redb::{Records, RedbFile, RedbStore};
-use std::sync::Arc;
+use ringbench_stores::redb::{FILE_NAME, Records, RedbFile, RedbStore};
+use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::sync::{Arc, OnceLock};
 
 ringbench_driver::export_driver!(Redb, include_str!("description.json"));
 
@@ -36,6 +39,42 @@ struct Shared {
     is_guarded: AtomicBool,
     compaction: CompactionMode,
     code: String,
+    path: PathBuf,
+    cache_bytes: usize,
+    /// Whether a commit has failed to use the file, after which redb refuses all others (I2).
+    has_failed: AtomicBool,
+    frozen: OnceLock<std::result::Result<RedbStore, String>>,
+}
+
+impl Shared {
+    #[cold]
+    fn begin_frozen_read(&self) -> Result<Records> {
+        let open = || match frozen::open(&self.path, self.cache_bytes) {
+            Ok(db) => Ok(RedbStore { db, file: self.file.clone(), quick_repair: false }),
+            Err(error) => Err(format!("cannot read the store after a failed write: {error}")),
+        };
+        match self.frozen.get_or_init(open) {
+            Ok(store) => store.begin_read().map_err(convert_error),
+            Err(message) => Err(Error::Other(message.clone())),
+        }
+    }
+
+    fn begin_read(&self, store: &RedbStore) -> Result<Records> {
+        if self.has_failed.load(Relaxed) {
+            return self.begin_frozen_read();
+        }
+        store.begin_read().map_err(convert_error)
+    }
+
+    /// Only `PreviousIo` shows that redb has stopped, so it is asked for another transaction.
+    #[cold]
+    fn convert_write_error(&self, store: &RedbStore, error: redb::Error) -> Error {
+        let next = store.db.begin_write().map(drop).map_err(redb::Error::from);
+        if matches!(next, Err(redb::Error::PreviousIo)) {
+            self.has_failed.store(true, Relaxed);
+        }
+        convert_error(error)
+    }
 }
 
 impl Redb {
@@ -48,7 +87,7 @@ impl Redb {
     }
 
     fn begin_read(&self) -> Result<Records> {
-        self.use_store(RedbStore::begin_read).map_err(convert_error)
+        self.use_store(|store| self.shared.begin_read(store))
     }
 }
 
@@ -76,6 +115,10 @@ impl Engine for Redb {
             is_guarded: AtomicBool::new(false),
             compaction,
             code: export::format_code(options, compaction, quick_repair),
+            path: options.dir.join(FILE_NAME),
+            cache_bytes: options.cache_bytes as usize,
+            has_failed: AtomicBool::new(false),
+            frozen: OnceLock::new(),
         })))
     }
 
@@ -94,14 +137,14 @@ impl Engine for Redb {
         match snapshot {
             Some(records) => get(records),
             // The lease lasts for the whole get, since a transaction would cancel a compaction.
-            None => self.use_store(|store| get(&store.begin_read().map_err(convert_error)?)),
+            None => self.use_store(|store| get(&self.shared.begin_read(store)?)),
         }
     }
 
     fn batch<'a>(&mut self, writes: impl Iterator<Item = Write<'a>>, sync: bool) -> Result<()> {
         let Shared { file, is_scratch, is_guarded, .. } = &*self.shared;
         let write = |store: &RedbStore| {
-            store.write(sync, |records| {
+            let result = store.write(sync, |records| {
                 if is_guarded.load(Relaxed) {
                     file.is_syncing.store(true, Relaxed);
                 } else if sync && !is_scratch {
@@ -114,9 +157,10 @@ impl Engine for Redb {
                     };
                 }
                 Ok(())
-            })
+            });
+            result.map_err(|error| self.shared.convert_write_error(store, error))
         };
-        self.use_store(write).map_err(convert_error)
+        self.use_store(write)
     }
 
     fn seek(&mut self, range: Range, snapshot: Option<&Self::Snapshot>) -> Result<Self::Cursor> {

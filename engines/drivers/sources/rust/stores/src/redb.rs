@@ -18,6 +18,7 @@ pub use redb::BackendError;
 #[cfg(feature = "redb-4")]
 pub use std::io::Error as BackendError;
 
+pub const FILE_NAME: &str = "records.redb";
 const RECORDS: TableDefinition<&[u8], &[u8]> = TableDefinition::new("records");
 
 pub type Records = ReadOnlyTable<&'static [u8], &'static [u8]>;
@@ -41,7 +42,7 @@ pub struct RedbFile {
 impl RedbStore {
     /// `sync` applies to the commits that open or repair the store.
     pub fn open(dir: &Path, cache_bytes: usize, sync: bool) -> Result<Self, Error> {
-        let path = dir.join("records.redb");
+        let path = dir.join(FILE_NAME);
         let file =
             File::options().read(true).write(true).create(true).truncate(false).open(path)?;
         let file = Arc::new(RedbFile {
