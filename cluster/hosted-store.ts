@@ -105,12 +105,7 @@ export class HostedStore {
     const data = await openData(parts, folder, onFailure);
     const { epochs } = data;
     const { engine, stamp } = data.store;
-    const readWallMs = () => {
-      const wallMs = clock.wallMs();
-      const trueMs = clocks?.readTrueMs() ?? wallMs;
-      // A clock that is behind would take every version to be in the future.
-      return clocks?.isOwnWrong === true && trueMs >= wallMs ? undefined : trueMs;
-    };
+    const readWallMs = () => (clocks === undefined ? clock.wallMs() : clocks.readTrueMs());
     const isWallClock = probes.isPlanted("wall-clock");
     const policy = createPolicy(conflicts, { siblingsMax, requestMemory, isWallClock, readWallMs });
     // Planted bugs: "no-epochs" disables actor epochs, and "empty-store-is-whole" (below) treats

@@ -1,7 +1,7 @@
 // Dispatches the messages that a node receives.
 
 import { ClusterError } from "./errors.ts";
-import type { ClockWatch } from "./membership/clock-watch.ts";
+import { CLOCK_QUESTION, type ClockWatch } from "./membership/clock-watch.ts";
 import type { Presence } from "./membership/presence.ts";
 import type { Autoscaler } from "./ownership/autoscaler.ts";
 import { PLAN_KEYSPACE } from "./ownership/plan-register.ts";
@@ -97,8 +97,9 @@ export class MessageRouter {
       const rollbacks = this.#parts.getRollbacks();
       if (!mayPass(rollbacks, from, message)) return;
       if (message.kind === Kind.stamp) rollbacks?.receive(from, message.keyspace, message.payload);
-      else if (message.kind === Kind.clock) this.#parts.clocks?.receive(from, message.payload);
-      else if (opened === undefined) this.#dispatchWhileStarting(from, message);
+      else if (message.kind === Kind.clock) {
+        this.#parts.clocks?.receive(from, message.payload, message.keyspace === CLOCK_QUESTION);
+      } else if (opened === undefined) this.#dispatchWhileStarting(from, message);
       else this.#dispatch(from, message, opened, waitedMs);
     } catch (error) {
       const isMalformedMessage = error instanceof ClusterError && error.code === "CLUSTER_MESSAGE";

@@ -21,7 +21,7 @@ import path from "node:path";
 import type { NodeActivity } from "./activity.ts";
 import type { ClusterError } from "./errors.ts";
 import type { KeyCopy, KeyCopyRequest } from "./inspection/key-copy.ts";
-import { ClockWatch } from "./membership/clock-watch.ts";
+import { CLOCK_QUESTION, ClockWatch } from "./membership/clock-watch.ts";
 import type { Liveness } from "./membership/events.ts";
 import { Presence } from "./membership/presence.ts";
 import { MessageRouter, mayPass } from "./message-router.ts";
@@ -151,11 +151,13 @@ export class ClusterNode {
     const startMode = await this.#planning.loadOwnership();
     // A node that is not in the ring receives no requests, so it can wait for admission first.
     if (startMode === "joining") await this.#presence?.join();
-    this.#clocks?.start();
+    const clockCheck = this.#clocks?.start();
     this.#autoscaler = this.#createAutoscaler();
     const serving = this.#createServing();
     this.#serving = serving;
-    this.#router.open({ ...(await serving.open()), autoscaler: this.#autoscaler });
+    const receivers = await serving.open();
+    if (clockCheck !== undefined) await clockCheck;
+    this.#router.open({ ...receivers, autoscaler: this.#autoscaler });
     await serving.start();
     if (startMode !== "joining") await this.#presence?.start({ isNew: startMode === "founding" });
     await this.#planning.start();
@@ -171,6 +173,7 @@ export class ClusterNode {
     this.#runtime.network.onDatagram(() => {});
     this.#serving?.stop();
     this.#presence?.stop();
+    this.#clocks?.stopWaiting();
     this.#autoscaler?.stop();
     this.#planning.stop();
     this.#requests.stop();
@@ -418,7 +421,10 @@ export class ClusterNode {
     return new ClockWatch({
       runtime: this.#runtime,
       listMembers: () => this.#listOtherMembers(),
-      send: (to, payload) => this.#send(to, { kind: Kind.clock, keyspace: PLAN_KEYSPACE, payload }),
+      send: (to, payload, isQuestion) => {
+        const keyspace = isQuestion ? CLOCK_QUESTION : PLAN_KEYSPACE;
+        this.#send(to, { kind: Kind.clock, keyspace, payload });
+      },
     });
   }
 

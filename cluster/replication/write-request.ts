@@ -100,6 +100,8 @@ export class WriteRequest implements OpenRequest {
   #mayHaveStored = 0;
   /** A contact that refused the write because of a wrong clock. */
   #clockRefuser: NodeId | undefined;
+  /** Whether this node has dated the version by a clock that too few members have confirmed. */
+  #isClockUnconfirmed = false;
 
   constructor(self: NodeContext, local: LocalKeyspace, params: WriteParams) {
     this.#node = self;
@@ -213,9 +215,20 @@ export class WriteRequest implements OpenRequest {
     this.#versions = versions;
     this.#phase = Phase.replicating;
     this.#count.succeed(index);
+    if (this.#node.clocks?.isConfirmed === false) this.#askForTimes(index);
     this.#replicate(index);
     if (this.#node.runtime.probes.isPlanted("ack-after-one")) this.#finish();
     this.#advance();
+  }
+
+  /** Performs step 3 of membership/clock-watch.ts, if this node has dated the version. */
+  #askForTimes(coordinatedBy: number): void {
+    const { contacts } = this.parts;
+    const { runtime, clocks } = this.#node;
+    if (this.local.policy.name !== "lww" || contacts[coordinatedBy]!.node !== runtime.nodeId)
+      return;
+    this.#isClockUnconfirmed = true;
+    for (const { node } of contacts) if (node !== runtime.nodeId) clocks!.askIfSilent(node);
   }
 
   #onRefused(index: number, status: Status): void {
@@ -316,6 +329,12 @@ export class WriteRequest implements OpenRequest {
   /** Responds to the client (step 4). */
   #finish(): void {
     if (this.#phase >= Phase.after) return;
+    const { clocks, runtime } = this.#node;
+    if (this.#isClockUnconfirmed && clocks!.isOwnWrong(runtime.clock.wallMs())) {
+      this.#clockRefuser = runtime.nodeId;
+      this.#failQuorum();
+      return;
+    }
     this.#phase = Phase.after;
     this.#trace?.finish();
     this.parts.listener.writeDone(this, this.#versions!);
