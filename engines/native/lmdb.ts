@@ -303,7 +303,7 @@ class LmdbEngine extends GatheringEngine implements Engine {
     const neededBytes = COMMIT_RESERVE_BYTES + count * WRITE_RESERVE_BYTES + bytes;
     const freeBytes = this.fileSystem.measureFreeBytesSync?.(this.dataDir) ?? neededBytes;
     if (freeBytes >= neededBytes) return;
-    const message = `engine lmdb: a commit may need ${neededBytes} bytes, but ${freeBytes} are free`;
+    const message = `engine lmdb: a commit may need ${neededBytes} bytes, with ${freeBytes} free`;
     throw new EngineError("ENGINE_NO_SPACE", message, { file: this.dataDir });
   }
 

@@ -15,6 +15,7 @@ import { AdminClient } from "../../../cluster/transport/grpc/admin-client.ts";
 import { type Connection, connect } from "../../../cluster/transport/grpc/connect.ts";
 import { DRIVER_NAMES } from "../../../engines/drivers/catalog.ts";
 import { engineNames } from "../../../engines/registry.ts";
+import { wallClockMs } from "../../../engines/storage/machine.ts";
 import { newDir } from "../../bench/cli/new-dir.ts";
 import { canMount, ROCKSDB_PACKAGE } from "../../skips/skips.ts";
 import { reservePort } from "../../support/free-port.ts";
@@ -118,7 +119,7 @@ class NodeOnSmallDisk {
 
   /** Returns the faults that `cluster status` prints. */
   async listFaults(): Promise<string[]> {
-    const admin = new AdminClient(this.#address, Date.now);
+    const admin = new AdminClient(this.#address, wallClockMs);
     const status = await admin.status().finally(() => admin.close());
     return listFaults([status]).map(({ detail }) => detail);
   }

@@ -5,7 +5,7 @@ import { hasSpaceToReopen } from "../../../engines/native/reopen-space.ts";
 import { nodeFileSystem } from "../../../engines/storage/machine.ts";
 import { newDir } from "../../bench/cli/new-dir.ts";
 
-test("a reopening needs space for the logs of all stores in the folder, but not their tables", () => {
+test("a reopening needs space for the logs of all stores in the folder, not their tables", () => {
   const dir = newDir();
   for (const name of ["data/1.log", "index/2.log", "data/3.sst"]) {
     fs.mkdirSync(path.join(dir, path.dirname(name)), { recursive: true });
