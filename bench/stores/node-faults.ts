@@ -18,7 +18,7 @@ export function listRebuilding({ lacking, lackingVotes }: StatusResponse): strin
 }
 
 export function listFaults(statuses: readonly StatusResponse[]): NodeFault[] {
-  const faults = statuses.flatMap(({ node, writeFailure, wrongClocks, unrestored }) => [
+  const faults = statuses.flatMap(({ node, members, writeFailure, wrongClocks, unrestored }) => [
     ...[writeFailure].filter(Boolean).map((reason) => ({
       summary: `${node} cannot write`,
       detail: `${node} refuses writes, because ${reason}`,
@@ -30,12 +30,25 @@ export function listFaults(statuses: readonly StatusResponse[]): NodeFault[] {
     ...unrestored.map((id) => ({
       summary: `${id} was not restored`,
       detail:
-        `${node} was restored with --all, but ${id} was not, so they exchange no data: ` +
-        `run ${RESTORE_ALL} on ${id} too, or restore ${node} again without --all`,
+        `${node} was restored with --all, but ${id} was not, or from another snapshot, so they ` +
+        `exchange no data: ${adviseOnRestore(id, unrestored, members)}`,
     })),
   ]);
   const unique = new Map(faults.map((fault) => [fault.summary, fault]));
   return [...unique.values(), ...listLostVotes(statuses)];
+}
+
+/** A restore undoes all later writes, so the advice is to follow the majority. */
+function adviseOnRestore(
+  id: string,
+  unrestored: readonly string[],
+  members: StatusResponse["members"],
+): string {
+  const restored = members.map((member) => member.id).filter((it) => !unrestored.includes(it));
+  if (restored.length > unrestored.length)
+    return `run ${RESTORE_ALL} on ${id} too, with the same snapshot`;
+  const keep = `stop ${restored.join(", ")}, and restore again without --all`;
+  return `to keep the latest data, ${keep}; to undo them, run ${RESTORE_ALL} on all other nodes`;
 }
 
 /** A voter recovers from a majority of the others, so it cannot if half of them have lost votes. */

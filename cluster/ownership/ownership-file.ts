@@ -113,7 +113,7 @@ export function decodeOwnershipFile(bytes: Uint8Array): Ownership | undefined {
   return text === undefined ? undefined : decodeOwnership(text.split("\n")[0]!);
 }
 
-/** Describes how these keyspaces differ from those in an ownership file; undefined if they match. */
+/** Describes how these keyspaces differ from those in an ownership file, if they do. */
 export function describeKeyspaceMismatch(
   bytes: Uint8Array,
   keyspaces: readonly Keyspace[],

@@ -299,8 +299,8 @@ export class IndexJournal {
 
 /**
  * The latest put, and the latest removal after it. Data from before the put lacks its hash, and
- * data from between the two has the removed key. A removal alone proves nothing, because still
- * older data lacks the key too.
+ * data from between the two has the removed key. A removal alone does not prove that data is
+ * current, because still older data lacks the key too, but data that has the key is old.
  */
 class LatestWrites {
   readonly #putKey = new Uint8Array(KEY_BYTES_MAX);
@@ -325,18 +325,18 @@ class LatestWrites {
     this.#removedKeyBytes = key.length;
     const isPutKey =
       key.length === this.#putKeyBytes && key.every((byte, i) => byte === this.#putKey[i]);
-    if (isPutKey) this.clear();
+    if (isPutKey) this.#putHash = NO_HASH;
   }
 
   clear(): void {
     this.#putHash = NO_HASH;
+    this.#removedKeyBytes = -1;
   }
 
   list(): Write[] {
-    if (!this.hasPut) return [];
     const put = { key: this.#putKey.slice(0, this.#putKeyBytes), hash: this.#putHash };
-    if (this.#removedKeyBytes < 0) return [put];
-    return [put, { key: this.#removedKey.slice(0, this.#removedKeyBytes), hash: NO_HASH }];
+    const removal = { key: this.#removedKey.slice(0, this.#removedKeyBytes), hash: NO_HASH };
+    return [...(this.hasPut ? [put] : []), ...(this.#removedKeyBytes < 0 ? [] : [removal])];
   }
 }
 

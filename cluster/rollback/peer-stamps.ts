@@ -57,7 +57,7 @@ export class PeerStamps {
     return this.#file.loaded === undefined;
   }
 
-  /** Whether a record from before this process has another store, which did not replace this one. */
+  /** Whether an earlier process has recorded another store, which did not replace this one. */
   knowsOnlyOtherStore(node: NodeId, keyspace: string, id: number): boolean {
     const record = this.#file.loaded?.[`${node} ${keyspace}`];
     return record !== undefined && record.stamp.store !== id && !record.replaced.includes(id);

@@ -29,7 +29,7 @@ export const VOTER_SUFFIX = "~VOTER";
 
 /** One command that takes a snapshot on several nodes. */
 export interface SnapshotRound {
-  /** A random number above 1. */
+  /** A number above 1 that no other round has, such as its time in ms. */
   readonly id: number;
   /** The nodes that take part. */
   readonly nodes: readonly NodeId[];

@@ -106,7 +106,8 @@ export class Ledger {
     this.#readCount++;
     const [found, expected] = [this.#getLastRead(), this.values.get(key) ?? ""];
     if (found === expected) return true;
-    const message = `after ${cause}, ${key} has ${found || "no value"}, not ${expected || "no value"}`;
+    const [has, wanted] = [found || "no value", expected || "no value"];
+    const message = `after ${cause}, ${key} has ${has}, not ${wanted}`;
     this.#violations.push({ message, key, events: [this.history.length] });
     return true;
   }

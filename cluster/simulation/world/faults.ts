@@ -108,7 +108,7 @@ export type BackupAction =
   | ("copy" | "put-back-folder" | "put-back-engine" | "lose-disk" | "cut-power" | "replace")
   | ("snapshot" | "restore-one" | "restore-two" | "restore-all" | "restore-all-but-one");
 
-/** An operator performs the action at `atMs`, or once the last one is over (scenarios/backups.ts). */
+/** An operator performs the action at `atMs`, or after the last one (scenarios/backups.ts). */
 interface BackupFault {
   readonly kind: "backup";
   readonly atMs: number;

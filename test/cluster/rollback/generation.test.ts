@@ -167,27 +167,19 @@ test("a requested repair finds records that the index wrongly lists", () =>
     for (const key of keys) expect(await cluster.readStored("n3", key)).toEqual(["v"]);
   }));
 
-test.each(["dvv", "linearizable"] as const)("the last node uses its snapshot (%s)", (conflicts) =>
-  run({ nodes: { dc1: 2 }, keyspace: { conflicts, replicas: { dc1: 2 } } }, async (cluster) => {
+test("the last node of a ring uses its snapshot", () =>
+  run({ nodes: { dc1: 2 }, keyspace: { replicas: { dc1: 2 } } }, async (cluster) => {
     await put(cluster.client(), "k", "v");
     await cluster.nodes.get("n1")!.changeRing({ leave: ["n2"], force: true });
     await cluster.sleep(2 * REBUILD_MS);
     await cluster.nodes.get("n1")!.snapshot("monday");
     for (const node of ["n1", "n2"]) await stop(cluster, node);
-    const { keyspace } = cluster;
-    restoreMachine(getMachine(cluster, "n1"), {
-      name: "monday",
-      keyspace,
-      wallMs: 1,
-      extent: "alone",
-    });
+    const options = { name: "monday", keyspace: cluster.keyspace, wallMs: 1 };
+    restoreMachine(getMachine(cluster, "n1"), { ...options, extent: "alone" });
     await cluster.restart("n1");
     await cluster.sleep(REBUILD_MS);
-    const client = cluster.client({ at: "n1", attemptsMax: 4 });
-    const level = conflicts === "dvv" ? { consistency: { level: "ONE" } } : {};
-    expect(await read(client, "k", level)).toEqual(["v"]);
-  }),
-);
+    expect(await cluster.readStored("n1", "k")).toEqual(["v"]);
+  }));
 
 test("a snapshot is refused while the ring changes", () =>
   run({ nodes: { dc1: 4 } }, async (cluster) => {

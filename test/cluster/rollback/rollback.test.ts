@@ -112,7 +112,10 @@ describe("a restored node", () => {
       await cluster.sleep(4 * GRACE_MS);
       cluster.silence("n3", true);
       await restore(cluster, "n3");
-      await cluster.sleep(1500);
+      await cluster.sleep(1400);
+      // The stamp grows at most once a second, so the next write causes no offer.
+      await put(cluster.client({ at: "n3" }), "other", "v", ONE);
+      await cluster.sleep(100);
       cluster.silence("n3", false);
       // The write sends all versions of the key, before the next offer of the stamp is due.
       await put(client, "k", "later", ONE);
@@ -196,6 +199,7 @@ describe("a restored node", () => {
       )!;
       for (const key of ["k", deleted]) await put(client, key, "v", ALL);
       for (const node of restored) getMachine(cluster, node).copyDisk();
+      for (const key of keys.filter((key) => key !== deleted)) await put(client, key, "v", ALL);
       await client.delete("data", bytes(deleted), ALL);
       await cluster.sleep(4 * GRACE_MS);
       for (const node of restored) getMachine(cluster, node).restoreDisk();

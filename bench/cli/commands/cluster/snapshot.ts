@@ -1,7 +1,6 @@
 // `ringbench cluster snapshot`: takes one round of snapshots (cluster/snapshot/snapshot.ts), and
 // exits with 2 if the result is partial.
 
-import { randomInt } from "node:crypto";
 import { Command } from "commander";
 import { ClusterError } from "../../../../cluster/errors.ts";
 import { isSnapshotName } from "../../../../cluster/snapshot/manifest.ts";
@@ -9,6 +8,7 @@ import { describePart, listGaps } from "../../../../cluster/snapshot/parts.ts";
 import { createRingChangeError } from "../../../../cluster/snapshot/snapshot.ts";
 import type { AdminClient } from "../../../../cluster/transport/grpc/admin-client.ts";
 import type { StatusResponse } from "../../../../cluster/transport/grpc/admin-service.ts";
+import { wallClockMs } from "../../../../engines/storage/machine.ts";
 import { Exit } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
 import { appendSteps, listNextSteps } from "./advice.ts";
@@ -19,10 +19,6 @@ const HELP = `
 \`cluster restore\` restores a snapshot.
 The engine must have checkpoints: hashlog, lsm, memory, lmdb or sqlite.
 With another engine, run \`cluster down\`, and then copy the folder of the cluster.`;
-
-/** The lower ids have meanings of their own (cluster/rollback/generation.ts). */
-const ROUND_MIN = 2;
-const ROUND_BOUND = 2 ** 47;
 
 export function createSnapshotCommand(context: CliContext, done: (exit: Exit) => void): Command {
   const command = new Command("snapshot")
@@ -83,9 +79,9 @@ async function takeSingle(target: AdminTarget, { status }: MemberSurvey, name: s
   target.context.out(`${describeWritten(status.node, name)}\n`);
   if (status.members.length > 1) {
     target.context.warn(
-      `snapshot ${name} is partial: it has only ${status.node}. Restored with snapshots that other ` +
-        "nodes take at other times, it may lack hinted writes and bring back deleted keys; for " +
-        "a complete one, name two or more nodes in --cluster",
+      `snapshot ${name} is partial: it has only ${status.node}. Restored with snapshots from ` +
+        "other times, it may lack hinted writes and bring back deleted keys; for a complete " +
+        "one, name two or more nodes in --cluster",
     );
   }
   return Exit.ok;
@@ -100,7 +96,7 @@ async function takeRound(target: AdminTarget, survey: MemberSurvey, name: string
     return unrestored.includes(id) ? `skipped ${id}, which was not restored` : undefined;
   };
   const included = members.filter(({ id }) => explainSkip(id) === undefined);
-  const round = { id: randomInt(ROUND_MIN, ROUND_BOUND), nodes: included.map(({ id }) => id) };
+  const round = { id: Math.floor(wallClockMs()), nodes: included.map(({ id }) => id) };
   const callAll = (run: (admin: AdminClient) => Promise<unknown>) =>
     Promise.allSettled(
       included.map(({ address }) => target.callNode(`${cluster}@${address}`, run)),

@@ -201,7 +201,7 @@ describe("a cluster whose ring has changed", () => {
       return other;
     };
     const restore = ["cluster", "restore", "tuesday", "--dir"];
-    const small = await createCluster(2);
+    const small = await createCluster(3);
     expect((await cli(...restore, small)).err).toMatch(/is of cluster.* with --new-cluster/);
     expect((await cli(...restore, small, "--new-cluster")).err).toContain("ring has n2, n3, n4");
     const other = await createCluster(4);
