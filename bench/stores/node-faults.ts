@@ -11,6 +11,7 @@ export interface NodeFault {
 }
 
 const RESTORE_ALL = "`cluster restore --all`";
+const SELECTION = "with the name of the snapshot, and --config or --dir and --node";
 
 /** Returns the keyspaces whose versions or votes the node is copying from the others. */
 export function listRebuilding({ lacking, lackingVotes }: StatusResponse): string[] {
@@ -45,8 +46,9 @@ function adviseOnRestore(
   members: StatusResponse["members"],
 ): string {
   const restored = members.map((member) => member.id).filter((it) => !unrestored.includes(it));
-  if (restored.length > unrestored.length)
-    return `run ${RESTORE_ALL} on ${id} too, with the same snapshot`;
+  if (restored.length > unrestored.length) {
+    return `stop ${id}, and run ${RESTORE_ALL} on it too, ${SELECTION}`;
+  }
   const keep = `stop ${restored.join(", ")}, and restore again without --all`;
   return `to keep the latest data, ${keep}; to undo them, run ${RESTORE_ALL} on all other nodes`;
 }

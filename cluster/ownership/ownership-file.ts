@@ -14,10 +14,8 @@ import type { FileSystem } from "../../engines/storage/filesystem.ts";
 import { makeFolder, readReplaced, replaceFile } from "../../engines/storage/folder.ts";
 import { checksumBytes } from "../../engines/storage/record.ts";
 import { ClusterError } from "../errors.ts";
-import type { Keyspace } from "../keyspace.ts";
 import { RingError } from "../ring/ring.ts";
 import {
-  createIntroduction,
   decodeIntroduction,
   describeKeyspaceDifference,
   encodeIntroduction,
@@ -113,16 +111,10 @@ export function decodeOwnershipFile(bytes: Uint8Array): Ownership | undefined {
   return text === undefined ? undefined : decodeOwnership(text.split("\n")[0]!);
 }
 
-/** Describes how these keyspaces differ from those in an ownership file, if they do. */
-export function describeKeyspaceMismatch(
-  bytes: Uint8Array,
-  keyspaces: readonly Keyspace[],
-): string | undefined {
+/** Returns the settings of the node that wrote an ownership file; undefined if it is damaged. */
+export function decodeOwnerSettings(bytes: Uint8Array): Introduction | undefined {
   const introduction = extractVerifiedText(bytes)?.split("\n")[1];
-  if (introduction === undefined) return undefined;
-  const theirs = decodeIntroduction(introduction);
-  const ours = createIntroduction(theirs.node, undefined, keyspaces);
-  return describeKeyspaceDifference(ours.keyspaces, theirs.keyspaces, "durability");
+  return introduction === undefined ? undefined : decodeIntroduction(introduction);
 }
 
 /** Returns the file's content after the checksum; undefined if the checksum does not match. */

@@ -1,8 +1,12 @@
 // Decides whether the nodes' parts of a snapshot make up a complete one. `cluster snapshot`,
 // `cluster status` and `cluster restore` all ask here.
 
+import type { Ownership } from "../ownership/ownership.ts";
 import type { NodeId } from "../runtime.ts";
-import type { SnapshotManifest } from "./manifest.ts";
+import { hashRing, type SnapshotManifest } from "./manifest.ts";
+
+/** The problem of a part that only a new cluster can restore. */
+export const OTHER_RING = "is of another ring or cluster";
 
 /** What one node knows of its part of a snapshot. */
 export interface SnapshotPart {
@@ -17,23 +21,24 @@ export interface SnapshotPart {
   readonly problem: string;
 }
 
-/** @param ringHash that of the present ring; undefined if it is not to be compared */
+/** @param present undefined if the ring is not to be compared */
 export function describePart(
   name: string,
   manifest: SnapshotManifest | "damaged" | undefined,
-  ringHash?: number,
+  present?: Ownership,
 ): SnapshotPart {
   const unknown = { name, round: 0, nodes: [], takenAt: "", problem: "" };
   if (manifest === undefined) return unknown;
   if (manifest === "damaged") return { ...unknown, problem: "is damaged" };
   const { round, takenAt } = manifest;
-  const problem = findProblem(manifest, ringHash);
+  const problem = findProblem(manifest, present);
   return { name, round: round?.id ?? 0, nodes: round?.nodes ?? [], takenAt, problem };
 }
 
-function findProblem(manifest: SnapshotManifest, ringHash: number | undefined): string {
+function findProblem(manifest: SnapshotManifest, present: Ownership | undefined): string {
   if (!manifest.isComplete) return "is unfinished";
-  if (manifest.ringHash !== (ringHash ?? manifest.ringHash)) return "is of another ring";
+  const { cluster, ringHash } = manifest;
+  if (present && (cluster !== present.cluster || ringHash !== hashRing(present))) return OTHER_RING;
   return manifest.lacking.length > 0 ? "was taken during a rebuild" : "";
 }
 
@@ -46,14 +51,16 @@ export function listGaps(
   parts: ReadonlyMap<NodeId, SnapshotPart | undefined>,
 ): string[] {
   const found = [...parts].flatMap(([node, part]) => (part === undefined ? [] : { node, ...part }));
+  if (found.some(({ problem }) => problem === OTHER_RING)) return [`it ${OTHER_RING}`];
   const missing = members.filter((member) => {
     if (parts.has(member)) return parts.get(member) === undefined;
     return found.some(({ round, nodes }) => round !== 0 && !nodes.includes(member));
   });
-  const isOneRound = members.length === 1 || findCommonRound(found) !== undefined;
+  const isOnlyPart = members.length - missing.length === 1;
+  const isOneRound = isOnlyPart || findCommonRound(found) !== undefined;
   return [
     ...(missing.length > 0 ? [`it lacks ${missing.join(", ")}`] : []),
-    ...(isOneRound ? [] : ["its parts were not taken in one round"]),
+    ...(isOneRound ? [] : ["its parts may be from different times"]),
     ...found.flatMap(({ node, problem }) => (problem ? `the part of ${node} ${problem}` : [])),
   ];
 }

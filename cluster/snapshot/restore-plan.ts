@@ -7,7 +7,7 @@ import { isEmptyFolder } from "../../engines/storage/folder.ts";
 import { ClusterError } from "../errors.ts";
 import type { Keyspace } from "../keyspace.ts";
 import { listRingNodes, type Ownership } from "../ownership/ownership.ts";
-import { decodeOwnershipFile, describeKeyspaceMismatch } from "../ownership/ownership-file.ts";
+import { decodeOwnershipFile } from "../ownership/ownership-file.ts";
 import type { RestoreExtent } from "../repair/store-folder.ts";
 import { ANY_ROUND } from "../rollback/generation.ts";
 import type { NodeId } from "../runtime.ts";
@@ -20,11 +20,8 @@ import {
   readManifest,
   type SnapshotManifest,
 } from "./manifest.ts";
+import { adviseOnNewCluster, findOtherSettings } from "./old-settings.ts";
 import { describePart, findCommonRound, listGaps, type SnapshotPart } from "./parts.ts";
-
-const NEW_CLUSTER_ADVICE =
-  "to get back a cluster whose folder is lost, create a new one with the same nodes and " +
-  "keyspaces, stop it, and restore all of it with --new-cluster";
 
 export interface NodeToRestore {
   readonly id: NodeId;
@@ -70,7 +67,7 @@ export function planRestore(request: RestoreRequest): RestorePlan {
   const found = all.flatMap(({ snapshot }) => snapshot ?? []);
   const saved = found[0] && readOwnership(files, path.join(found[0].dir, RING_FILE));
   const newOwnership =
-    isNewCluster && found[0] ? takeOverRing(found[0], saved, present) : undefined;
+    isNewCluster && found[0] ? takeOverRing(files, found[0], saved, present) : undefined;
   const ownership = newOwnership ?? present ?? saved;
   const members = ownership === undefined ? nodes.map(({ id }) => id) : listRingNodes(ownership);
   const steps = all.filter(({ node }) => newOwnership === undefined || members.includes(node.id));
@@ -108,9 +105,13 @@ function findSnapshot(
     refuse(dir, "the ring is changing", "start the nodes, and complete or abandon the change");
   }
   if (manifest !== undefined) checkManifest(dir, node, manifest);
-  const mismatch = isNewCluster ? undefined : findOtherRing(node, manifest, ownership);
-  if (mismatch !== undefined)
-    refuse(dir, mismatch, `choose another snapshot, or ${NEW_CLUSTER_ADVICE}`);
+  const mismatch = isNewCluster ? findOtherSettings(files, dir, node) : undefined;
+  if (mismatch !== undefined) refuse(dir, mismatch, adviseOnNewCluster(files, dir));
+  const otherRing = isNewCluster ? undefined : findOtherRing(node, manifest, ownership);
+  if (otherRing !== undefined) {
+    const advice = `${adviseOnNewCluster(files, dir)}, stop it, and restore it with --new-cluster`;
+    refuse(dir, otherRing, `choose another snapshot, or ${advice}`);
+  }
   const sizes = measureFiles(files, dir);
   const [changed] = Object.entries(manifest?.sizes ?? {}).filter(([file, n]) => sizes[file] !== n);
   if (changed !== undefined) {
@@ -119,12 +120,6 @@ function findSnapshot(
   }
   const absent = node.keyspaces.find((it) => isEmptyFolder(files, path.join(dir, it.name)));
   if (absent !== undefined) refuse(dir, `it lacks keyspace ${absent.name}`);
-  const ringFile = path.join(dir, RING_FILE);
-  if (isNewCluster && files.existsSync(ringFile)) {
-    const difference = describeKeyspaceMismatch(files.readFileSync(ringFile), node.keyspaces);
-    const fix = "create the new cluster with the settings of the old one";
-    if (difference !== undefined) refuse(dir, `${node.id} differs: ${difference}`, fix);
-  }
   return { dir, manifest };
 }
 
@@ -156,6 +151,7 @@ function findOtherRing(
  * cluster may still run, and must not take these nodes for its own.
  */
 function takeOverRing(
+  files: FileSystem,
   { dir }: FoundSnapshot,
   saved: Ownership | undefined,
   present: Ownership | undefined,
@@ -164,13 +160,13 @@ function takeOverRing(
     refuse(dir, "the new cluster has no ring", "start it once, and stop it");
   // A former member would bring back its later ring.
   if (present.epoch !== present.firstEpoch) {
-    refuse(dir, "the ring of this cluster has changed", "create the new one with all its nodes");
+    refuse(dir, "the ring of this cluster has changed", adviseOnNewCluster(files, dir));
   }
   // Nodes hand over the keys that an unrecorded ring gave them.
   if (saved === undefined) return undefined;
   const members = listRingNodes(saved);
   if (!members.every((id) => listRingNodes(present).includes(id))) {
-    refuse(dir, `its ring has ${members.join(", ")}`, "create the new cluster with these nodes");
+    refuse(dir, `its ring has ${members.join(", ")}`, adviseOnNewCluster(files, dir));
   }
   const epoch = Math.max(saved.epoch, present.epoch + 1);
   const { cluster, founding } = present;
@@ -178,7 +174,8 @@ function takeOverRing(
 }
 
 /** A write at QUORUM is in some snapshot if more than half of its replicas have one. */
-function checkEnoughSnapshots({ files, name }: RestoreRequest, steps: RestorePlan["steps"]): void {
+function checkEnoughSnapshots(request: RestoreRequest, steps: RestorePlan["steps"]): void {
+  const { files, name, extent } = request;
   const lacking = steps.filter(({ snapshot }) => snapshot === undefined).map(({ node }) => node);
   if (lacking.length === 0) return;
   const counts = lacking[0]!.keyspaces.flatMap(({ replicas }) => Object.values(replicas));
@@ -189,7 +186,11 @@ function checkEnoughSnapshots({ files, name }: RestoreRequest, steps: RestorePla
   const found = names.length === 0 ? "is empty or missing" : `has ${names.join(", ")}`;
   const ids = lacking.map(({ id }) => id).join(", ");
   const problem = `there is no snapshot ${name} on ${ids} (${folder} ${found})`;
-  throw new ClusterError("CLUSTER_SETTINGS", `${problem}: copy it there, or choose another`);
+  const isOneOfMany = steps.length === 1 && extent === "cluster";
+  const advice = isOneOfMany
+    ? `or delete all but "snapshots" in ${lacking[0]!.dir}, so that it copies from the others`
+    : "or choose another";
+  throw new ClusterError("CLUSTER_SETTINGS", `${problem}: copy it there, ${advice}`);
 }
 
 type Parts = ReadonlyMap<NodeId, SnapshotPart | undefined>;
@@ -202,8 +203,8 @@ function listTimes(parts: Parts): string {
 function checkOneRound(name: string, parts: Parts): void {
   const rounds = new Set([...parts.values()].map((part) => part?.round).filter(Boolean));
   if (rounds.size <= 1) return;
-  const problem = `its parts are of different rounds${listTimes(parts)}`;
-  const fix = `move away snapshots/${name} on all nodes but those of one round`;
+  const problem = `different commands took its parts${listTimes(parts)}`;
+  const fix = `move away snapshots/${name} on the nodes where it has another time`;
   refuse(`snapshot ${name}`, `${problem}, so deleted keys would return`, fix);
 }
 
@@ -214,11 +215,8 @@ function describeRisks(
   round: number | undefined,
 ): string {
   const problem = `snapshot ${name} is partial: ${gaps.join(", and ")}`;
-  if (round !== undefined) {
-    const advice = "do not restore another snapshot of this name on a node that it lacks";
-    return `${problem}. Hinted writes and those below QUORUM may be missing; ${advice}`;
-  }
+  if (round !== undefined) return `${problem}. Hinted writes and those below QUORUM may be missing`;
   const risks = "hinted writes may be missing, and keys that were deleted in between may return";
   const advice = "to avoid that, move a part that is much older away, and restore again";
-  return `${problem}${listTimes(parts)}. If their times differ, ${risks}; ${advice}`;
+  return `${problem}${listTimes(parts)}. If so, ${risks}; ${advice}`;
 }

@@ -73,7 +73,7 @@ export class Snapshots {
     const { runtime, dir, getOwnership } = this.#parts;
     return listSnapshots(runtime.files, dir).map((name) => {
       const manifest = readManifest(runtime.files, getSnapshotDir(dir, name));
-      return describePart(name, manifest, hashRing(getOwnership()));
+      return describePart(name, manifest, getOwnership());
     });
   }
 

@@ -36,7 +36,7 @@ export function createRestoreCommand(context: CliContext): Command {
     .option("--dir <dir>", "the folder of a cluster on this machine")
     .option("--node <id>", "with --dir: restore only this node")
     .option("--config <file>", "the settings file of one node, instead of --dir")
-    .option("--all", "with --config: every other node is restored too, before any starts")
+    .option("--all", "with --config or --node: every other node is restored too, before any starts")
     .option("--new-cluster", "the nodes are a new cluster, which replaces that of the snapshot")
     .addHelpText("after", HELP)
     .action(async (name: string, flags: RestoreFlags) => {
@@ -46,9 +46,9 @@ export function createRestoreCommand(context: CliContext): Command {
         return value === undefined ? [] : `--${flag} ${quoteShellArg(value)}`;
       });
       const words = [context.program, "cluster restore", quoteShellArg(name), ...args];
-      const isWhole = dir === undefined ? all === true : node === undefined;
+      const isWhole = all === true || (dir !== undefined && node === undefined);
       if (newCluster && !isWhole) {
-        throw new UsageError("--new-cluster restores all nodes: add --all, or omit --node");
+        throw new UsageError("--new-cluster restores all nodes: add --all");
       }
       words.push(...(all ? ["--all"] : []), ...(newCluster ? ["--new-cluster"] : []));
       // The module is loaded late, because the other subcommands do not need it.
@@ -67,7 +67,7 @@ export function createRestoreCommand(context: CliContext): Command {
     });
 }
 
-function selectNodes(context: CliContext, { dir, node, config, all }: RestoreFlags): NodeConfig[] {
+function selectNodes(context: CliContext, { dir, node, config }: RestoreFlags): NodeConfig[] {
   if (config !== undefined) {
     if (dir === undefined && node === undefined) {
       return [readConfigFile(config)];
@@ -77,7 +77,6 @@ function selectNodes(context: CliContext, { dir, node, config, all }: RestoreFla
   if (dir === undefined) {
     throw new UsageError("name the cluster with --dir, or one of its nodes with --config");
   }
-  if (all && node !== undefined) throw new UsageError("--node restores one node: omit --all");
   const members = listFolderMembers(dir).map(({ id }) => id);
   if (node !== undefined && !members.includes(node)) {
     throw new UsageError(`--node ${node} is not in the ring: use one of ${members.join(", ")}`);
@@ -102,8 +101,10 @@ function describeNode(name: string, { id, hasSnapshot, takenAt, setAside }: Rest
 
 function describeNextStep({ program }: CliContext, { dir, node, all }: RestoreFlags): string {
   const catchUp = "It then copies the latest data from the other nodes.";
+  if (all && (dir === undefined || node !== undefined)) {
+    return "Start it once all other nodes have been restored too.";
+  }
   if (dir === undefined) {
-    if (all) return "Restore all other nodes, and only then start any.";
     return `Start the node. ${catchUp} To take the whole cluster back instead, add --all.`;
   }
   const format = (args: string) => `\`${program} cluster ${args} --dir ${quoteShellArg(dir)}\``;

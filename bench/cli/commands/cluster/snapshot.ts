@@ -79,7 +79,7 @@ async function takeSingle(target: AdminTarget, { status }: MemberSurvey, name: s
   target.context.out(`${describeWritten(status.node, name)}\n`);
   if (status.members.length > 1) {
     target.context.warn(
-      `snapshot ${name} is partial: it has only ${status.node}. Restored with snapshots from ` +
+      `snapshot ${name} is partial: only ${status.node} took it now. Restored with those from ` +
         "other times, it may lack hinted writes and bring back deleted keys; for a complete " +
         "one, name two or more nodes in --cluster",
     );

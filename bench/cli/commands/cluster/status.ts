@@ -2,6 +2,7 @@
 
 import { Command } from "commander";
 import { decodeRing, RING_POSITIONS, type Ring } from "../../../../cluster/ring/ring.ts";
+import { OTHER_RING } from "../../../../cluster/snapshot/parts.ts";
 import type { StatusResponse } from "../../../../cluster/transport/grpc/admin-service.ts";
 import { formatBytes, formatCount } from "../../../../reports/format.ts";
 import type { ClusterStatus } from "../../../../reports/model/cluster.ts";
@@ -97,6 +98,7 @@ function formatStatus(survey: MemberSurvey): string[] {
   const summaries = faults.map(({ summary }) => summary);
   const health = [...grade, `${upCount} of ${members.length} nodes up`, ...summaries].join(", ");
   const snapshots = [...listSnapshotGaps(survey)].map(([name, gaps]) => {
+    if (gaps[0] === `it ${OTHER_RING}`) return `${name} (cannot be restored here: ${gaps[0]})`;
     return gaps.length === 0 ? name : `${name} (partial: ${gaps.join("; ")})`;
   });
   const page = survey.dir && findPageUrl(survey.dir);

@@ -102,7 +102,9 @@ describe("an operator on several machines", () => {
     const waited = await run("cluster", "status", "--wait", "0s");
     expect(waited.err).toMatch(/CLUSTER_TIMEOUT: .* but n3 was not/);
     expect((await cli("get", "changed", "--cluster", nodes[0]!.address)).out).toBe("old\n");
-    await restore(["n3"], "--all");
+    await stop("n3");
+    await succeed("cluster", "restore", "monday", "--all", "--node", "n3");
+    await succeed("cluster", "start", "n3");
     await pollStatus().not.toContain("DEGRADED");
     expect(await readAll()).toEqual(AT_SNAPSHOT);
   });
@@ -148,7 +150,7 @@ describe("an operator on several machines", () => {
       const { exit, err } = await cli("cluster", "snapshot", "singles", "--cluster", address);
       expect([exit, err]).toEqual([0, expect.stringContaining("may lack hinted writes")]);
     }
-    await pollStatus().toContain("singles (partial: its parts were not taken in one round)");
+    await pollStatus().toContain("singles (partial: its parts may be from different times)");
     await clusterDown(dir);
     expect((await succeed("cluster", "restore", "singles")).err).toContain("may return");
     expect((await succeed("cluster", "restore", "tuesday")).err).not.toContain("partial");
@@ -158,7 +160,10 @@ describe("an operator on several machines", () => {
     const part = (name: string) => path.join(dir, "n3", "data", "snapshots", name);
     fs.renameSync(part("monday"), part("friday"));
     const { exit, err } = await run("cluster", "restore", "friday");
-    expect([exit, err]).toEqual([64, expect.stringMatching(/CLUSTER_SETTINGS.*different rounds/)]);
+    expect([exit, err]).toEqual([
+      64,
+      expect.stringMatching(/CLUSTER_SETTINGS.*different commands/),
+    ]);
     fs.rmSync(part("friday"), { recursive: true });
     expect((await succeed("cluster", "restore", "friday")).err).toContain("it lacks n3");
     await clusterUp(dir);
@@ -190,11 +195,11 @@ describe("a cluster whose ring has changed", () => {
   test("comes back as a new cluster, by the advice of each refusal", async () => {
     await succeed("cluster", "snapshot", "tuesday");
     await clusterDown(dir);
-    const createCluster = async (nodes: number) => {
+    const createCluster = async (nodes: number, ...flags: string[]) => {
       const other = path.join(dir, `new${nodes}`);
-      await clusterUp(other, "--nodes", String(nodes));
+      await clusterUp(other, "--nodes", String(nodes), ...flags);
       await clusterDown(other);
-      for (let i = 2; i <= nodes; i++) {
+      for (let i = 2; i <= Math.min(nodes, 4); i++) {
         const snapshot = path.join(`n${i}`, "data", "snapshots", "tuesday");
         fs.cpSync(path.join(dir, snapshot), path.join(other, snapshot), { recursive: true });
       }
@@ -203,7 +208,10 @@ describe("a cluster whose ring has changed", () => {
     const restore = ["cluster", "restore", "tuesday", "--dir"];
     const small = await createCluster(3);
     expect((await cli(...restore, small)).err).toMatch(/is of cluster.* with --new-cluster/);
-    expect((await cli(...restore, small, "--new-cluster")).err).toContain("ring has n2, n3, n4");
+    const advice = /at least n2, n3, n4 \(--nodes 4\), and engine memory, and keyspace data/;
+    expect((await cli(...restore, small, "--new-cluster")).err).toMatch(advice);
+    const hashlog = await createCluster(5, "--engine", "hashlog");
+    expect((await cli(...restore, hashlog, "--new-cluster")).err).toContain("hashlog, not memory");
     const other = await createCluster(4);
     expect(await cli(...restore, other, "--new-cluster")).toMatchObject({ exit: 0 });
     expect((await clusterUp(other)).nodes.map(({ id }) => id)).toEqual(["n2", "n3", "n4"]);
