@@ -1,5 +1,6 @@
 // Finds the factors of an experiment: the settings that distinguish its runs from each other.
 
+import { splitEngineName } from "../spec/engine-list.ts";
 import { hasEffect } from "../spec/unused-settings.ts";
 import { toClusterFactors } from "../stores/measured-cluster.ts";
 import { redactPasswords } from "../system/without-passwords.ts";
@@ -183,8 +184,10 @@ function getEffectiveFactors(run: object, requested: object): Factors {
 
 /** Names settings as in `--setting`, since two engines may use a name with different meanings. */
 function getEngineFactors({ engine, engineSettings }: RunSettings): Factors {
+  // A factor can become part of a baseline's key, which is the same for all versions.
+  const prefix = splitEngineName(engine).engine;
   const own = Object.entries(engineSettings).map(([name, value]) => {
-    return [`${engine}.${name}`, typeof value === "boolean" ? String(value) : value];
+    return [`${prefix}.${name}`, typeof value === "boolean" ? String(value) : value];
   });
   return Object.fromEntries(own);
 }

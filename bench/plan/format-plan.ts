@@ -9,6 +9,7 @@ import {
 } from "../../reports/format.ts";
 import { toSingleLine } from "../../reports/text/plain-text.ts";
 import type { RunProgress } from "../measure/progress.ts";
+import { splitEngineName } from "../spec/engine-list.ts";
 import type { Factors } from "./factors.ts";
 import { listMixWarnings } from "./mix-warnings.ts";
 import type { ExperimentPlan, ExperimentRun } from "./plan.ts";
@@ -31,8 +32,9 @@ export function withFactors(
   progress: RunProgress,
   { engine, factors = {} }: { readonly engine: string; readonly factors?: Factors },
 ): RunProgress {
+  const prefix = `${splitEngineName(engine).engine}.`;
   const others = Object.entries(factors).filter(([name]) => {
-    return !SETTINGS_IN_LABEL.includes(name) && !name.startsWith(`${engine}.`);
+    return !SETTINGS_IN_LABEL.includes(name) && !name.startsWith(prefix);
   });
   if (others.length === 0) return progress;
   const text = formatFactors(Object.fromEntries(others));

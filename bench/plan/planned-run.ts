@@ -157,6 +157,8 @@ export interface PlannedRun extends PlannedLoad {
   readonly addresses?: readonly string[];
   /** Name of the engine, or of another database. */
   readonly engine: string;
+  /** Set if `engine` names a version and the plan has another, so that its rows must name it. */
+  readonly hasOtherVersion?: true;
   /** Distinguishes the run in the progress from another one with the same store and levels. */
   readonly progressNote?: string;
   /** The alias of the engine's entry in an experiment file, used to label the row. */

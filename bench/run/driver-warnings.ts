@@ -25,7 +25,12 @@ function warnOfLibrary(row: Row): Note[] {
   const { hasAssertions, hasHardwareCrc } = getLibraryFacts(row) ?? {};
   const flaws = [hasAssertions && "assertions", hasHardwareCrc === false && "software CRC"];
   const text = flaws.filter(Boolean).join(" and ");
-  const fix = "`ringbench drivers build rocksdb-native --from-source` builds a faster one";
+  // Only a named version records its method, and `--from-source` does not apply to it.
+  // `make shared_lib` builds a release for this processor (RocksDB's INSTALL.md).
+  const fix =
+    row.stats.buildMethod === undefined
+      ? "`ringbench drivers build rocksdb-native --from-source` builds a faster one"
+      : "run `make shared_lib` in RocksDB's sources, and measure rocksdb-native@FOLDER";
   return text === ""
     ? []
     : [createNote("slow-library", `its library is slowed by ${text}; ${fix}`)];

@@ -8,7 +8,7 @@
 //     measures the trial again. Otherwise the store takes no part in later repeats.
 
 import type { Row } from "../../reports/model/result.ts";
-import { getStore, listNotesOfKind } from "../../reports/stored/rows.ts";
+import { formatVersionedEngine, getStore, listNotesOfKind } from "../../reports/stored/rows.ts";
 import { getKeyEngine } from "../../reports/stored/store-keys.ts";
 import type { Configuration } from "../plan/configurations.ts";
 import { isDbBenchRun } from "../plan/db-bench-runs.ts";
@@ -192,12 +192,16 @@ function applyAliases(row: Row, as: string | undefined): Row {
   const aliases = [cluster, keyspace, consistency].filter((name) => name !== undefined).map(String);
   const benchmark = String(workload);
   if (aliases.length === 0 && as === undefined) return { ...row, benchmark };
+  const { engine: declared, version } = getStore(row);
   const store = {
-    engine: getStore(row).engine,
+    engine: declared,
+    ...(version !== undefined && { version }),
     ...(as !== undefined && { label: as }),
     ...(aliases.length > 0 && { aliases }),
   };
-  const engine = [as ?? getKeyEngine(row.engine), ...aliases].join(" ");
+  // A folder may have spaces, so it need not be the first word of the key.
+  const own = version === undefined ? getKeyEngine(row.engine) : formatVersionedEngine(store);
+  const engine = [as ?? own, ...aliases].join(" ");
   return { ...row, benchmark, engine, store };
 }
 

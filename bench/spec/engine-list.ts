@@ -13,6 +13,7 @@ import {
   normaliseEngineName,
 } from "../../engines/registry.ts";
 import { isPath } from "../../engines/user-module.ts";
+import type { Store } from "../../reports/model/store.ts";
 import {
   BYTE_UNITS,
   explainSeparators,
@@ -252,29 +253,40 @@ export function findSelectedEngine(given: string, engines: readonly string[]): s
 }
 
 /**
- * Returns the name of an engine in rows. It has its version only beside another one, so that gates
- * and histories take the runs of different versions for one benchmark.
+ * Whether the rows of an engine have its version in their name. They have it only beside another
+ * one, so that gates and histories take the runs of different versions for one benchmark.
  */
+export function hasOtherVersion(engine: string, all: readonly string[]): boolean {
+  const name = removeDriverVersion(engine);
+  const isOther = (other: string) => other !== engine && removeDriverVersion(other) === name;
+  return isVersionedDriver(engine) && all.some(isOther);
+}
+
+/** Returns the name of an engine in rows. */
 export function nameEngineAmong(
   engine: string,
   moduleName: string,
   all: readonly string[],
 ): string {
-  const hasSibling = all.some((other) => {
-    return other !== engine && removeDriverVersion(other) === moduleName;
-  });
-  return hasSibling && isVersionedDriver(engine) ? engine : moduleName;
+  return hasOtherVersion(engine, all) ? engine : moduleName;
 }
 
-/** @param names the result of `nameEngineAmong` for each engine */
-export function labelVersions<Run extends { readonly engine: string; readonly as?: string }>(
-  runs: readonly Run[],
-  names: ReadonlyMap<string, string>,
-): Run[] {
-  return runs.map((run) => {
-    const hasSibling = isVersionedDriver(run.engine) && names.get(run.engine) === run.engine;
-    return hasSibling && run.as === undefined ? { ...run, as: run.engine } : run;
-  });
+/** Tells a run whether its rows name the version. */
+export function markVersion<Run extends { readonly engine: string }>(
+  run: Run,
+  all: readonly string[],
+): Run {
+  return hasOtherVersion(run.engine, all) ? { ...run, hasOtherVersion: true } : run;
+}
+
+/** Returns the parts of an engine's name, as a row's `store` has them. */
+export function splitEngineName(
+  engine: string,
+  isVersionShown = false,
+): Pick<Store, "engine" | "version"> {
+  if (!isVersionedDriver(engine)) return { engine };
+  const { name, release, folder } = parseDriverId(engine);
+  return { engine: name, ...(isVersionShown && { version: release ?? folder }) };
 }
 
 /** Sorts and deduplicates the core counts. Throws UsageError if a count exceeds `clients`. */

@@ -5,10 +5,10 @@ import type { Loop, Row } from "../../reports/model/result.ts";
 import type { PlannedRun } from "../plan/planned-run.ts";
 import { toRowFaults } from "./command-faults.ts";
 import { describeClusterForRows } from "./row-names.ts";
-import { describeStore, withSettings } from "./run-target.ts";
+import { describeEngineForRows } from "./run-target.ts";
 
 export function createEmptyRow(run: PlannedRun): Row {
-  const { workload, clients, offer: loadModel, faults, engine, engineSettings } = run;
+  const { workload, clients, offer: loadModel, faults, engineSettings } = run;
   // The settings of a running cluster are unknown without a connection.
   const cluster = run.target === "remote" ? undefined : run.cluster;
   const loop: Loop =
@@ -23,9 +23,10 @@ export function createEmptyRow(run: PlannedRun): Row {
           invalid: false,
         };
   const names = cluster === undefined ? undefined : describeClusterForRows(run, cluster);
+  const { name, store } = names ?? describeEngineForRows(run);
   return {
-    engine: names?.name ?? withSettings(engine, engineSettings),
-    store: describeStore(engine, engineSettings),
+    engine: name,
+    store,
     engineVersion: "",
     benchmark: workload.name,
     run: run.repeat,

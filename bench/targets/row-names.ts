@@ -1,5 +1,6 @@
 // Builds the name under which a cluster appears in result rows.
 
+import { formatVersionedEngine } from "../../reports/stored/rows.ts";
 import { formatExternalLevels } from "../../reports/stored/store-keys.ts";
 import { listLevels } from "../../reports/text/store-names.ts";
 import type { StoreModule } from "../measure/store.ts";
@@ -10,7 +11,7 @@ import {
   type MeasuredCluster,
   toClusterSettings,
 } from "../stores/measured-cluster.ts";
-import { describeStore, type RunTarget, withSettings } from "./run-target.ts";
+import { describeEngineForRows, type RunTarget, withSettings } from "./run-target.ts";
 
 const TARGET_LABELS: Readonly<Record<TargetKind, string>> = {
   engine: "",
@@ -29,21 +30,24 @@ const TARGET_LABELS: Readonly<Record<TargetKind, string>> = {
  * @param declaredName the name that the engine gives itself, if it is loaded in this process
  */
 export function describeClusterForRows(
-  { engine, engineSettings, target, clients }: PlannedRun,
+  run: PlannedRun,
   cluster: MeasuredCluster,
   declaredName?: string,
 ): Required<Pick<StoreModule, "name" | "store" | "cluster">> {
-  const name = withSettings(
-    formatClusterLabel(engine, cluster, TARGET_LABELS[target]),
-    engineSettings,
-  );
-  const store = describeStore(declaredName ?? engine, engineSettings);
-  return { name, store, cluster: toClusterSettings(cluster, clients) };
+  // The name has an engine file by its path, and only `store` has the name that it declares.
+  const engine = formatVersionedEngine(describeEngineForRows(run).store);
+  const label = formatClusterLabel(engine, cluster, TARGET_LABELS[run.target]);
+  return {
+    name: withSettings(label, run.engineSettings),
+    store: describeEngineForRows(run, declaredName).store,
+    cluster: toClusterSettings(cluster, run.clients),
+  };
 }
 
 /** Names a store in the progress. Of a cluster's settings, it keeps the size and levels. */
 export function formatProgressName({ name, store, cluster }: RunTarget["module"]): string {
   if (cluster === undefined || store === undefined) return name + formatExternalLevels(cluster);
-  const parts = [store.engine, `x${cluster.nodes}`, `n${cluster.n}`, ...listLevels(cluster)];
+  const engine = formatVersionedEngine(store);
+  const parts = [engine, `x${cluster.nodes}`, `n${cluster.n}`, ...listLevels(cluster)];
   return withSettings(parts.join(" "), store.settings ?? {});
 }

@@ -8,6 +8,7 @@ import type { Clock } from "../../engines/storage/machine.ts";
 import type { Recovery } from "../../reports/model/recovery.ts";
 import type { Linearizable, StorePromise } from "../../reports/model/result.ts";
 import type { Store } from "../../reports/model/store.ts";
+import { formatVersionedEngine } from "../../reports/stored/rows.ts";
 import { findMix } from "../../workloads/patterns/mix.ts";
 import type { Agents } from "../agents/agents.ts";
 import type { GeneratorThreads } from "../agents/generators.ts";
@@ -28,6 +29,7 @@ import type {
   RunFault,
   RunWorkload,
 } from "../plan/planned-run.ts";
+import { splitEngineName } from "../spec/engine-list.ts";
 import type { HistoryLog } from "../staleness/history-log.ts";
 import type { LatencyModel } from "../staleness/latency-model.ts";
 import type { StalenessOracle } from "../staleness/oracle.ts";
@@ -247,8 +249,7 @@ export async function createEngineTarget(parts: RunTargetOptions): Promise<RunTa
     ...opened,
     beginsEmpty: !opened.isPreloaded,
     module: {
-      name: withSettings(engine.name, run.engineSettings),
-      store: describeStore(engine.name, run.engineSettings),
+      ...describeEngineForRows(run, engine.name),
       version: engine.version.bind(engine),
       binding: engine.binding,
     },
@@ -351,8 +352,20 @@ export function withSettings(name: string, settings: PlannedRun["engineSettings"
   return [name, ...assignments].join(" ");
 }
 
-/** Returns the parts of the name that `withSettings` returns. */
-export function describeStore(engine: string, settings: PlannedRun["engineSettings"]): Store {
-  const texts = Object.entries(settings).map(([setting, value]) => [setting, String(value)]);
-  return { engine, ...(texts.length > 0 && { settings: Object.fromEntries(texts) }) };
+/**
+ * Returns the name of a run's engine with its settings, and the parts of that name.
+ *
+ * @param declaredName the name that the engine gives itself, if it is loaded in this process
+ */
+export function describeEngineForRows(
+  { engine, engineSettings, hasOtherVersion }: PlannedRun,
+  declaredName?: string,
+): { readonly name: string; readonly store: Store } {
+  const texts = Object.entries(engineSettings).map(([name, value]) => [name, String(value)]);
+  const store = {
+    ...splitEngineName(engine, hasOtherVersion),
+    ...(declaredName !== undefined && { engine: declaredName }),
+    ...(texts.length > 0 && { settings: Object.fromEntries(texts) }),
+  };
+  return { name: withSettings(formatVersionedEngine(store), engineSettings), store };
 }

@@ -6,6 +6,8 @@ import { z } from "zod";
 export const storeSchema = z.object({
   /** The name that the engine or database declares, also if it came from a file. */
   engine: z.string(),
+  /** The release or folder after `@`, if another version of the engine ran beside it. */
+  version: z.string().optional(),
   /** The name that the user gave it: `as` in an experiment, or `LABEL=` in `--engines`. */
   label: z.string().optional(),
   /** The names that an experiment gave to its cluster, keyspace and consistency. */

@@ -12,10 +12,15 @@ export function getStore(row: StoreFields): Store {
   return row.store ?? deriveStore(row);
 }
 
-/** Returns the label of a row's engine, or else the name that it declares. */
+/** Returns the declared name, and the version if that distinguishes it: `fjall@3.1.9`. */
+export function formatVersionedEngine({ engine, version }: Store): string {
+  return version === undefined ? engine : `${engine}@${version}`;
+}
+
+/** Returns the label of a row's engine, or else its name. */
 export function getEngineLabel(row: StoreFields): string {
-  const { engine, label = engine } = getStore(row);
-  return label;
+  const store = getStore(row);
+  return store.label ?? formatVersionedEngine(store);
 }
 
 /** Returns `plainBenchmark` for a row of `choose` or `start`, of any release. */

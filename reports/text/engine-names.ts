@@ -1,12 +1,14 @@
 // Gives engines the names that people see. Keys, such as a row's `engine`, never change.
 //
-//  1. A label is the whole name. Otherwise the name begins with the one that the engine declares.
+//  1. A label is the whole name. Otherwise the name begins with the one that the engine declares,
+//     followed by its version if another one ran beside it: `fjall@3.1.9`.
 //  2. Variants of an engine add the settings that differ: `lsm tiered`, or
 //     `lsm memtableBytes=65536` if the value alone would be unclear.
 //  3. Long settings are abbreviated, because the name stands in headlines.
 //  4. Engines that would get the same name are numbered, or keep their keys if these are short.
 
 import type { Store } from "../model/store.ts";
+import { formatVersionedEngine } from "../stored/rows.ts";
 
 export interface EngineName {
   readonly name: string;
@@ -19,13 +21,13 @@ const SETTINGS_LENGTH_MAX = 40;
 /** @param stores by their keys */
 export function nameEngines(stores: ReadonlyMap<string, Store>): Map<string, EngineName> {
   const named = [...stores].map(([key, store]) => {
-    const variants = [...stores.values()].filter(({ engine, label }) => {
-      return engine === store.engine && label === store.label;
+    const variants = [...stores.values()].filter(({ engine, version, label }) => {
+      return engine === store.engine && version === store.version && label === store.label;
     });
     const isNamed = store.label !== undefined && variants.length === 1;
     const settings = isNamed ? [] : listShownSettings(store, variants);
     const text = abbreviateSettings(settings);
-    const name = [store.label ?? store.engine, text].filter(Boolean).join(" ");
+    const name = [store.label ?? formatVersionedEngine(store), text].filter(Boolean).join(" ");
     return { key, name, isAbbreviated: text !== settings.join(" ") };
   });
   const entries = [...Map.groupBy(named, ({ name }) => name).values()].flatMap((same) => {

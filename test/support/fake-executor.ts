@@ -23,7 +23,7 @@ import { Slicer } from "../../bench/run/slices/slicer.ts";
 import { markStoreClosed, markStoreOpen } from "../../bench/run/store-state.ts";
 import { loadMeasuredEngine } from "../../bench/stores/measured-engine.ts";
 import { describeClusterForRows } from "../../bench/targets/row-names.ts";
-import { describeStore, type RunTarget, withSettings } from "../../bench/targets/run-target.ts";
+import { describeEngineForRows, type RunTarget } from "../../bench/targets/run-target.ts";
 import { completeOptions } from "../../engines/options.ts";
 import { loadEngine } from "../../engines/registry.ts";
 import type { Clock } from "../../engines/storage/machine.ts";
@@ -145,12 +145,10 @@ async function createTarget(
   const module = await loadMeasuredEngine(isDatabase ? "null" : run.engine);
   const store = await (await loadEngine("null")).open(completeOptions({ dir }));
   Object.assign(store, { supports: module.supports, compact: async () => {} });
-  const name = isDatabase ? run.engine : withSettings(module.name, run.engineSettings);
   let nowNs = 0;
   return {
     module: {
-      name,
-      ...(!isDatabase && { store: describeStore(module.name, run.engineSettings) }),
+      ...(isDatabase ? { name: run.engine } : describeEngineForRows(run, module.name)),
       version: () => (isDatabase ? "fake" : module.version()),
       ...(run.cluster && describeClusterForRows(run, run.cluster)),
     },

@@ -5,6 +5,7 @@ import type { Capabilities, Durability, EngineOptions } from "../../../engines/e
 import { EngineError } from "../../../engines/errors.ts";
 import type { Protocol } from "../../../reports/model/protocol.ts";
 import type { Store } from "../../../reports/model/store.ts";
+import { formatVersionedEngine } from "../../../reports/stored/rows.ts";
 import { listConfigurations, type PlannedPart } from "../../plan/configurations.ts";
 import type { KeptFolder, PlannedRun, PlannedStore, RunWorkload } from "../../plan/planned-run.ts";
 import {
@@ -15,7 +16,13 @@ import {
 } from "../../plan/protocol.ts";
 import type { SettingsValidator } from "../../plan/settings-validator.ts";
 import { PROBING_PASSES, type TracePasses } from "../../plan/trace-passes.ts";
-import { checkEngineFile, checkLabels, parseVariant } from "../../spec/engine-list.ts";
+import {
+  checkEngineFile,
+  checkLabels,
+  hasOtherVersion,
+  parseVariant,
+  splitEngineName,
+} from "../../spec/engine-list.ts";
 import type { PartSettings } from "../../spec/table.ts";
 import { loadMeasuredEngine } from "../../stores/measured-engine.ts";
 
@@ -158,13 +165,16 @@ function toLists<Value>(values: Readonly<Record<string, Value>>): Record<string,
 export function listComparedEngines(entries: readonly string[]): ComparedEngine[] {
   const variants = entries.map(parseVariant);
   checkLabels(variants);
+  const engines = variants.map(({ engine }) => engine);
   return variants.map(({ engine, settings, label, written }, i) => {
     checkEngineFile(engine);
     const entry = entries[i]!;
     const number = entries.slice(0, i + 1).filter((each) => each === entry).length;
-    const name = label ?? (number === 1 ? entry : `${entry}#${number}`);
+    const parts = splitEngineName(engine, hasOtherVersion(engine, engines));
+    const key = entry.replace(engine, () => formatVersionedEngine(parts));
+    const name = label ?? (number === 1 ? key : `${key}#${number}`);
     const hasSettings = Object.keys(written).length > 0;
-    const store = { engine, ...(label && { label }), ...(hasSettings && { settings: written }) };
+    const store = { ...parts, ...(label && { label }), ...(hasSettings && { settings: written }) };
     return { name, entry, store, engine, settings };
   });
 }

@@ -4,6 +4,7 @@ import { isBuiltInEngine, isUnbuiltDriver, loadEngine } from "../../../engines/r
 import { createSingleThreadError, supportsThreads } from "../../agents/generators.ts";
 import { probeEngine } from "../../measure/store.ts";
 import type { SettingsValidator } from "../../plan/settings-validator.ts";
+import { splitEngineName } from "../../spec/engine-list.ts";
 import type { WarningSink } from "../../system/usage.ts";
 import type { SharedSettings } from "./config.ts";
 import { type ComparedEngine, planEngine, type TrialSettings } from "./experiment.ts";
@@ -42,7 +43,7 @@ export async function findInstalled(
       await planEngine({ ...run, workloads, validator }, compared);
       const { name } = await loadEngine(compared.engine);
       // A file that wraps a built-in engine may inherit its name, and must not pass for it.
-      const engine = isBuiltInEngine(name) ? compared.engine : name;
+      const engine = isBuiltInEngine(name) ? splitEngineName(compared.engine).engine : name;
       found.push({ ...compared, store: { ...compared.store, engine } });
     } catch (error) {
       const { code, message } = error as Error & { readonly code?: string };

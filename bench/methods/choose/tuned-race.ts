@@ -11,6 +11,7 @@ import { isRanked, isRuledOut } from "../../../reports/analysis/choice-rivals.ts
 import { DEFAULT_MARGIN } from "../../../reports/analysis/compare.ts";
 import { poolNoise } from "../../../reports/analysis/noise.ts";
 import { CHOICE_ERROR_RATE, type Choice, type TunedEngine } from "../../../reports/model/choice.ts";
+import { formatVersionedEngine } from "../../../reports/stored/rows.ts";
 import { buildChoice, collectRateSamples, isConclusive, selectLeaders } from "./choice.ts";
 import { type EngineRecord, getRound } from "./engine-record.ts";
 import { ROUNDS_PLANNED } from "./estimate.ts";
@@ -140,8 +141,9 @@ function listStores(entrant: Entrant): ComparedEngine[] {
   const { base } = entrant.task;
   const [, tuned] = listEntries(entrant);
   if (tuned === undefined) return [base];
-  const { engine = base.engine, settings, label } = base.store ?? {};
-  const store = { engine, label: `${label ?? (settings ? base.name : engine)} (tuned)` };
+  const { settings, label, ...parts } = base.store ?? { engine: base.engine };
+  const own = label ?? (settings ? base.name : formatVersionedEngine(parts));
+  const store = { ...parts, label: `${own} (tuned)` };
   const name = `${base.name} (tuned)`;
   return [base, { name, store, engine: base.engine, settings: tuned.settings }];
 }

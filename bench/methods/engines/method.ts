@@ -7,7 +7,7 @@ import { findDbBenchmark } from "../../../workloads/db-bench/benchmarks.ts";
 import { getLatencyBuckets } from "../../measure/latency-buckets.ts";
 import type { RunSettings } from "../../plan/combinations.ts";
 import { listMixWarnings } from "../../plan/mix-warnings.ts";
-import { type ExperimentPlan, planRepeats } from "../../plan/plan.ts";
+import { type ExperimentPlan, planRepeats, replaceRuns } from "../../plan/plan.ts";
 import { SUITE_PROTOCOL } from "../../plan/protocol.ts";
 import { hashCode } from "../../plan/user-modules.ts";
 import type { Benchmark, Session } from "../../run/benchmark.ts";
@@ -21,7 +21,12 @@ import { checkResumableFolder, findSeedRule, statFiles } from "../../run/resume.
 import type { Scheduler } from "../../run/scheduler.ts";
 import { describeShortRuns } from "../../run/short-runs.ts";
 import { withEngineGroups } from "../../spec/engine-groups.ts";
-import { checkCores, type SkippedEngine, warnIfTooFewCores } from "../../spec/engine-list.ts";
+import {
+  checkCores,
+  markVersion,
+  type SkippedEngine,
+  warnIfTooFewCores,
+} from "../../spec/engine-list.ts";
 import type { Spec } from "../../spec/fields.ts";
 import { toClusterSettings } from "../../stores/measured-cluster.ts";
 import { checkDataFolder } from "../../system/folders.ts";
@@ -143,11 +148,14 @@ async function openStores(request: SuiteRequest, options: EnginesOptions, sessio
   const dataParent = chooseDataParent(options, session);
   if (!isDryRun) checkResumableFolder(session.out);
   if (spec.cold) checkColdCacheSupport(dataParent);
-  await session.provideEngines(part.engine.map(({ name }) => name));
+  const names = part.engine.map(({ name }) => name);
+  await session.provideEngines(names);
   const served = await openServedStore(part, dataParent, session);
   const stores = await listComparedStores(request, served, dataParent);
   const protocol = { ...SUITE_PROTOCOL, seeds: findSeedRule(session, "constant") };
-  const plan = { ...planRepeats(stores.configurations, protocol, part.seed), leftOut: [] };
+  const all = { ...planRepeats(stores.configurations, protocol, part.seed), leftOut: [] };
+  const runs = all.runs.map((run) => markVersion(run, names));
+  const plan = replaceRuns(all, runs);
   if (!isDryRun) await checkMemoryLimits(plan.runs, createRunExecutor(session, { dataParent }));
   warnIfTooFewCores(session, generators);
   const execute = createExecutor(session, { dataParent, seed: part.seed, stores: kept });

@@ -1,6 +1,7 @@
 // Validates the claims of an experiment file against its plan before anything runs, and evaluates
 // them against the measured rows afterwards.
 
+import { isVersionedDriver } from "../../../engines/registry.ts";
 import { listStepNames } from "../../../reports/analysis/steps.ts";
 import type { EvaluatedClaim } from "../../../reports/model/claims.ts";
 import type { Result, Row } from "../../../reports/model/result.ts";
@@ -47,7 +48,8 @@ export function nameEngines(
     const name = declared === undefined ? run.engine : getKeyEngine(declared);
     if (name === run.engine) return run;
     // Other cluster rows already use the engine name from the experiment file.
-    return { ...run, moduleName: name, ...(run.target === "engine" && { as: run.as ?? name }) };
+    const isRenamed = run.target === "engine" || isVersionedDriver(run.engine);
+    return { ...run, moduleName: name, ...(isRenamed && { as: run.as ?? name }) };
   });
 }
 

@@ -32,7 +32,7 @@ import { checkResumableFolder, findSeedRule } from "../../run/resume.ts";
 import type { Scheduler } from "../../run/scheduler.ts";
 import { describeShortRuns } from "../../run/short-runs.ts";
 import { findEngineChange } from "../../run/store-versions.ts";
-import { labelVersions, warnIfTooFewCores } from "../../spec/engine-list.ts";
+import { markVersion, warnIfTooFewCores } from "../../spec/engine-list.ts";
 import type { Experiment } from "../../spec/experiment-file.ts";
 import {
   listExperimentEngines,
@@ -255,10 +255,8 @@ async function planExperiment(
       protocol,
     );
     const absent = [...engines.absent, ...skipped];
-    return {
-      plan: replaceRuns(all, labelVersions(applySplit(experiment, all.runs), engines.names)),
-      absent,
-    };
+    const runs = applySplit(experiment, all.runs).map((run) => markVersion(run, names));
+    return { plan: replaceRuns(all, runs), absent };
   });
   for (const { engine, reason } of absent) {
     // A dry run has already said that it would build the driver.

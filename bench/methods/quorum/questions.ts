@@ -8,6 +8,7 @@ import { DEFAULT_CENTRE } from "../../measure/centres.ts";
 import { deduplicateRuns, type Factors } from "../../plan/factors.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
 import { combineFlags } from "../../spec/combine-lists.ts";
+import { markVersion } from "../../spec/engine-list.ts";
 import { loadLatencyModel } from "../../spec/latency-model.ts";
 import {
   parseCount,
@@ -78,7 +79,7 @@ export async function parseQuestions(
     const values = { ...flags, ...(costs && { costs: costs.get(flags.engine)! }) };
     const planned = await planCombination(values, traces);
     const planRun = (quorum: Quorum) => {
-      const run = planned.planRun(quorum);
+      const run = markVersion(planned.planRun(quorum), engines);
       return cassandra === undefined ? run : planOnCassandra(run, cassandra);
     };
     const run = planRun(R1_W1);

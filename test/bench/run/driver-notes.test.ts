@@ -79,6 +79,12 @@ test("a slow library and memtables beyond the cache are stated", async () => {
   );
 });
 
+test("a slow library of a named version gets advice that applies to it", async () => {
+  installDriver();
+  const library = { version: "1", sha256: "0", hasAssertions: false, hasHardwareCrc: false };
+  await expectNotes({ stats: { library, buildMethod: "by you" } }, /CRC; run `make shared_lib`/);
+});
+
 test.each<[Partial<PlannedRun>, boolean]>([
   [{ engineSettings: { compaction: "maximum" } }, false],
   [{ durability: "memory" }, false],

@@ -6,14 +6,13 @@ import os from "node:os";
 import path from "node:path";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { listUserCode } from "../../../../bench/plan/user-code.ts";
-import {
-  labelVersions,
-  nameEngineAmong,
-  parseSettings,
-} from "../../../../bench/spec/engine-list.ts";
+import { nameEngineAmong, parseSettings } from "../../../../bench/spec/engine-list.ts";
 import { loadEngine } from "../../../../engines/registry.ts";
 import { driversSchema } from "../../../../reports/model/drivers.ts";
-import { cli } from "../run-cli.ts";
+import { resultSchema } from "../../../../reports/model/result.ts";
+import { getEngineLabel } from "../../../../reports/stored/rows.ts";
+import { nameEngines } from "../../../../reports/text/engine-names.ts";
+import { cli, fakeCli } from "../run-cli.ts";
 
 let dir: string;
 
@@ -250,14 +249,82 @@ test("a row has the version in its name only beside another version", () => {
   expect(nameEngineAmong("fjall@3.1.9", "fjall", ["fjall@3.1.9", "fjall"])).toBe("fjall@3.1.9");
 });
 
-test("the runs of an experiment are labelled with the versions that differ", () => {
-  const runs = [{ engine: "fjall@3.1.9" }, { engine: "fjall" }, { engine: "redb@4.0.0" }];
-  const all = runs.map(({ engine }) => engine);
-  const names = all.map((id) => [id, nameEngineAmong(id, id.split("@")[0]!, all)] as const);
-  expect(labelVersions(runs, new Map(names))).toEqual([
-    { engine: "fjall@3.1.9", as: "fjall@3.1.9" },
-    ...runs.slice(1),
+/** Measures synthetic rows. `true` replaces the process that would fail to open a stand-in. */
+async function measure(...args: string[]) {
+  vi.spyOn(process, "execPath", "get").mockReturnValue("true");
+  const folder = fs.mkdtempSync(`${dir}/result-`);
+  const { exit, err } = await fakeCli(...args, "--out", folder);
+  expect(exit, err).toBe(0);
+  const text = fs.readFileSync(`${folder}/result.json`, "utf8");
+  const { rows, claims } = resultSchema.parse(JSON.parse(text));
+  const names = rows.map(({ engine, engineVersion }) => `${engine}: ${engineVersion}`);
+  return { rows, claims, err, names: [...new Set(names)].sort() };
+}
+
+function runExperiment(...lines: string[]) {
+  const workload = "workload: { name: workloadc, records: 10, operations: 10 }";
+  writeFiles(dir, { "a.yaml": [...lines, workload].join("\n") });
+  return measure("run", `${dir}/a.yaml`);
+}
+
+test("a cluster has the version in its name only beside another version", async () => {
+  const alone = await runExperiment("engine: bbolt@1.4.3", "target: [engine, processes]");
+  expect(alone.names).toEqual(["bbolt x3 n3 QUORUM processes: 1.4.3", "bbolt: 1.4.3"]);
+  for (const { store } of alone.rows) expect(store).toEqual({ engine: "bbolt" });
+  const both = await runExperiment("engine: [bbolt@1.4.3, bbolt]", "target: processes");
+  expect(both.names).toEqual([
+    "bbolt x3 n3 QUORUM processes: 1.5.0",
+    "bbolt@1.4.3 x3 n3 QUORUM processes: 1.4.3",
   ]);
+  expect(both.rows.map(getEngineLabel).sort()).toEqual(["bbolt", "bbolt@1.4.3"]);
+  expect(both.err).toContain("bbolt@1.4.3 x3 n3 QUORUM workloadc");
+});
+
+test("a claim finds the cluster of a version", async () => {
+  const claims = ['claims: ["bbolt@1.4.3 throughput > 1"]', "repeat: 6"];
+  const result = await runExperiment("engine: bbolt@1.4.3", "target: processes", ...claims);
+  expect(result.claims).toMatchObject([{ verdict: "holds" }]);
+});
+
+test("folders with spaces keep their names beside the alias of a cluster", async () => {
+  const files = { "go.mod": "module go.etcd.io/bbolt\n" };
+  const engines = ["my a", "my b"].map((name) => `bbolt@${writeFiles(`${dir}/${name}`, files)}`);
+  const { rows } = await runExperiment(
+    `engine: [${engines}]`,
+    "target: processes",
+    "cluster: { as: small }",
+  );
+  expect(rows.map(({ engine }) => engine)).toEqual(engines.map((each) => `${each} small`));
+});
+
+test("the progress of engines tells two versions apart", async () => {
+  const sizes = ["--records", "10", "--benchmarks", "readrandom"];
+  const { err } = await measure("engines", "--engines", "bbolt@1.4.3,bbolt", ...sizes);
+  expect(err).toContain("] bbolt@1.4.3 readrandom");
+  expect(err).toContain("] bbolt readrandom");
+});
+
+test("choose records a version in the name only beside another version", async () => {
+  const engines = ["--engines", "badger@4.5.0,bbolt@1.4.3,bbolt"];
+  const sizes = ["--data", "10KB", "--durability", "os", "--seconds", "1"];
+  const { rows } = await measure("choose", ...engines, "--reads", "100%", ...sizes);
+  expect(Object.fromEntries(rows.map(({ engine, store }) => [engine, store]))).toEqual({
+    badger: { engine: "badger" },
+    "bbolt@1.4.3": { engine: "bbolt", version: "1.4.3" },
+    bbolt: { engine: "bbolt" },
+  });
+});
+
+test("quorum tells two versions apart", async () => {
+  const settings = ["--target", "processes", "--records", "100", "--n", "1"];
+  const { rows } = await measure("quorum", "--engine", "bbolt@1.4.3,bbolt", ...settings);
+  expect(new Set(rows.map(getEngineLabel))).toEqual(new Set(["bbolt@1.4.3", "bbolt"]));
+});
+
+test("the name of a version keeps the settings that distinguish it", () => {
+  const old = { engine: "fjall", version: "3.1.9", settings: { bloomBits: "0" } };
+  const names = nameEngines(new Map(Object.entries({ old, pinned: { engine: "fjall" } })));
+  expect([...names.values()].map(({ name }) => name)).toEqual(["fjall@3.1.9 bloomBits=0", "fjall"]);
 });
 
 test.each([".", "REPO", "../my bbolt"])("a gate builds each version's own %s", async (folder) => {
