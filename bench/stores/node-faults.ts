@@ -11,6 +11,7 @@ export interface NodeFault {
 }
 
 const RESTORE_ALL = "`cluster restore --all`";
+const EMPTY = 'or delete all but "snapshots" in the data folder';
 const SELECTION = "with the name of the snapshot, and --config or --dir and --node";
 
 /** Returns the keyspaces whose versions or votes the node is copying from the others. */
@@ -47,9 +48,9 @@ function adviseOnRestore(
 ): string {
   const restored = members.map((member) => member.id).filter((it) => !unrestored.includes(it));
   if (restored.length > unrestored.length) {
-    return `stop ${id}, and run ${RESTORE_ALL} on it too, ${SELECTION}`;
+    return `stop ${id}, and run ${RESTORE_ALL} on it too, ${SELECTION}; ${EMPTY}`;
   }
-  const keep = `stop ${restored.join(", ")}, and restore again without --all`;
+  const keep = `stop ${restored.join(", ")}, and restore again without --all, ${EMPTY}`;
   return `to keep the latest data, ${keep}; to undo them, run ${RESTORE_ALL} on all other nodes`;
 }
 

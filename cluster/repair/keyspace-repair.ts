@@ -122,7 +122,11 @@ export class KeyspaceRepair {
       index,
       replica,
       graceMs,
-      flush: () => data.flush(),
+      flush: async () => {
+        await data.flush();
+        // The next journal then rules out data from before the deletes.
+        index.requestCheckpoint();
+      },
       isKnownSince: this.#parts.isKnownSince,
       keepsRecords: this.#parts.keepsRecords,
       onDropped: (keys) => this.#reclaimer.recordRemoval(keys),

@@ -201,6 +201,11 @@ export class VersionIndex {
     if (hasOtherTrees) this.#journal.requestCheckpoint();
   }
 
+  /** Starts a new journal soon. */
+  requestCheckpoint(): void {
+    if (this.#state === "complete") this.#journal.requestCheckpoint();
+  }
+
   /** Returns the hash of a key's versions, or NO_HASH. Valid only while the index is ready. */
   hashOf(key: Uint8Array): MaybePromise<number> {
     return this.#index.get(positionOf(key), key);

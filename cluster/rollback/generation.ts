@@ -12,10 +12,12 @@
 // Invariants:
 //  I1. A node gives up its data only for a later generation that it has already been part of, or
 //      while it is not in the ring. A restore that misses a node is for the operator to complete.
-//  I2. A generation is durable before the node tells others of it.
+//  I2. Nor does it if it has met its own generation since that restore. Both have then gone on, as
+//      after a restore of a copy of the cluster, and only the operator knows which is right.
+//  I3. A generation is durable before the node tells others of it.
 
 import path from "node:path";
-import { ioError } from "../../engines/errors.ts";
+import { ignoreIoErrors, ioError } from "../../engines/errors.ts";
 import type { FileSystem } from "../../engines/storage/filesystem.ts";
 import { makeFolder, readReplaced, replaceFile } from "../../engines/storage/folder.ts";
 import type { NodeId, Runtime } from "../runtime.ts";
@@ -25,6 +27,10 @@ import type { Generation } from "./stamp.ts";
 
 /** It is in the folder `peers`, because the restore of an earlier release deletes that folder. */
 const FILE = "GENERATION";
+/** Limits the syncs that `metAtMs` costs. */
+const MET_INTERVAL_MS = 60_000;
+/** For this long, a node gives up a generation that it has merely adopted. */
+const TENTATIVE_MS = 10_000;
 /** The round of a generation that no snapshot began. */
 const NO_SNAPSHOT = 0;
 /** The round of a snapshot that does not record one. It matches every other snapshot. */
@@ -37,7 +43,15 @@ interface NodeGeneration {
   readonly generation: Generation | undefined;
   /** The time at which the node last gave up its data, or 0. Stores from before are outdated. */
   readonly era: number;
+  /** A recent time at which the node was in contact with another of its generation. */
+  readonly metAtMs?: number;
 }
+
+/**
+ * What a node without a generation can tell about the restore that another node reports: that its
+ * own folder has `missed` it, that nothing speaks against having `shared` it, or nothing yet.
+ */
+export type RestoreEvidence = "missed" | "shared" | "unknown";
 
 /** Returns undefined if the file is missing or damaged. Throws EngineError. */
 export function readGeneration(files: FileSystem, nodeDir: string): NodeGeneration | undefined {
@@ -63,7 +77,9 @@ export function writeGeneration(files: FileSystem, nodeDir: string, content: Nod
 
 /** Returns a time for a restore that is later than all earlier ones, even if the clock is wrong. */
 export function chooseRestoreMs(wallMs: number, known: readonly NodeGeneration[]): number {
-  const times = known.flatMap(({ generation = ORIGINAL, era }) => [era, getLatestMs(generation)]);
+  const times = known.flatMap(({ generation = ORIGINAL, era, metAtMs = 0 }) => {
+    return [era, metAtMs, getLatestMs(generation)];
+  });
   return Math.max(Math.floor(wallMs), ...times.map((timeMs) => timeMs + 1));
 }
 
@@ -75,8 +91,6 @@ interface GenerationsParts {
   readonly listMembers: () => readonly NodeId[];
   /** Whether this node is in the ring, and not merely joining it. */
   readonly isMember: () => boolean;
-  /** Whether the node's records have another store of that node, and know nothing of this one. */
-  readonly knowsOnlyOtherStore: (node: NodeId, store: number) => boolean;
   /** Called when the node's records of other nodes have turned out to be from before a restore. */
   readonly forgetPeers: () => void;
   /** Called when this node has given up its generation, so that all its stores are outdated. */
@@ -95,6 +109,9 @@ export class Generations {
   readonly #parts: GenerationsParts;
   readonly #undecided = new Set<NodeId>();
   #content: NodeGeneration;
+  /** Whether this process has been in contact with another node of its generation. */
+  #hasMet = false;
+  #adoptedAtMs = Number.NEGATIVE_INFINITY;
 
   /** Throws EngineError. */
   constructor(parts: GenerationsParts) {
@@ -111,28 +128,66 @@ export class Generations {
     return this.#content.era;
   }
 
-  /** Compares the generation that a node has reported. Throws EngineError. */
-  observe(node: NodeId, theirs: Generation | undefined): void {
+  /**
+   * Compares the generation that a node has reported. Returns false if this node cannot tell yet
+   * whether it is its own. Throws EngineError.
+   */
+  observe(node: NodeId, theirs: Generation | undefined, judge: () => RestoreEvidence): boolean {
     if (theirs === undefined) {
       this.foreign.delete(node);
       this.#undecided.add(node);
       this.foundIfUndecided();
-      return;
+      return true;
     }
     this.#undecided.delete(node);
-    if (this.current === undefined) this.#adopt(theirs);
+    if (this.current === undefined) {
+      const evidence = theirs.round === NO_SNAPSHOT ? "shared" : judge();
+      if (evidence === "unknown") return false;
+      this.#adopt(theirs, evidence === "missed");
+    }
     const own = this.current!;
     if (isSameGeneration(own, theirs)) {
       this.foreign.delete(node);
       const merged = mergeGenerations(own, theirs);
-      if (merged !== own) this.#save(merged);
-      return;
+      if (merged !== own) this.#save({ generation: merged });
+      this.#recordContact();
+      return true;
     }
     const isEarlier = getLatestMs(theirs) < getLatestMs(own);
     this.foreign.set(node, { isEarlier });
+    if (!isEarlier && this.#isSupersededBy(theirs)) this.#goBack(node, theirs);
+    return true;
+  }
+
+  /** Saves the time of the latest contact, if the disk allows it. */
+  close(): void {
+    if (this.#hasMet) this.#trySaveContact();
+  }
+
+  #recordContact(): void {
+    const { clock } = this.#parts.runtime;
+    // An empty node may have heard of a node that a restore has missed before it hears the others.
+    if (clock.nowMs() < this.#adoptedAtMs + TENTATIVE_MS) return;
+    const sinceMs = clock.wallMs() - (this.#content.metAtMs ?? 0);
+    if (!this.#hasMet || sinceMs >= MET_INTERVAL_MS) this.#trySaveContact();
+    this.#hasMet = true;
+  }
+
+  #trySaveContact(): void {
+    const metAtMs = Math.floor(this.#parts.runtime.clock.wallMs());
+    // After a failure the next attempt waits too.
+    this.#content = { ...this.#content, metAtMs };
+    ignoreIoErrors(() => this.#save({}));
+  }
+
+  /** Applies I1 and I2 to a later generation. */
+  #isSupersededBy(theirs: Generation): boolean {
     const { runtime, isMember } = this.#parts;
-    const wasPartOfIt = findRestore(theirs, runtime.nodeId) !== undefined;
-    if (!isEarlier && (wasPartOfIt || !isMember())) this.#goBack(node, theirs);
+    if (!isMember()) return true;
+    const ownMs = findRestore(theirs, runtime.nodeId);
+    if (ownMs === undefined || this.#hasMet) return false;
+    // The node's own entry is by its own clock.
+    return (this.#content.metAtMs ?? 0) < (ownMs || getLatestMs(theirs));
   }
 
   /** Lets the first member begin a generation if no member has one. Throws EngineError. */
@@ -143,20 +198,18 @@ export class Generations {
     if (!listMembers().every((node) => node > nodeId && this.#undecided.has(node))) return;
     // All nodes have gone back together, so a copy from any earlier time must count as older.
     const restores = [{ node: nodeId, atMs: chooseRestoreMs(clock.wallMs(), [this.#content]) }];
-    this.#save(this.wasReset || this.era > 0 ? { round: NO_SNAPSHOT, restores } : ORIGINAL);
+    const isNew = this.wasReset || this.era > 0;
+    this.#save({ generation: isNew ? { round: NO_SNAPSHOT, restores } : ORIGINAL });
     onChange();
   }
 
-  #adopt(theirs: Generation): void {
-    const { knowsOnlyOtherStore, forgetPeers, onChange } = this.#parts;
-    // The time of a restore is also the id of the restored stores.
-    const hasMissedIt =
-      theirs.round !== NO_SNAPSHOT &&
-      theirs.restores.some(({ node, atMs }) => atMs > 0 && knowsOnlyOtherStore(node, atMs));
+  #adopt(theirs: Generation, hasMissedIt: boolean): void {
+    const { runtime, forgetPeers, onChange } = this.#parts;
+    this.#adoptedAtMs = runtime.clock.nowMs();
     // Such a folder is of an earlier release, unless the node has been restored alone since.
-    if (hasMissedIt && this.era === 0) this.#save(ORIGINAL);
+    if (hasMissedIt && this.era === 0) this.#save({ generation: ORIGINAL });
     else {
-      this.#save(this.#addSelf(theirs));
+      this.#save({ generation: this.#addSelf(theirs) });
       if (hasMissedIt) forgetPeers();
     }
     onChange();
@@ -164,7 +217,8 @@ export class Generations {
 
   #goBack(peer: NodeId, theirs: Generation): void {
     const { runtime, forgetPeers, onGoneBack, onChange } = this.#parts;
-    this.#save(this.#addSelf(theirs), chooseRestoreMs(runtime.clock.wallMs(), [this.#content]));
+    const era = chooseRestoreMs(runtime.clock.wallMs(), [this.#content]);
+    this.#save({ generation: this.#addSelf(theirs), era });
     runtime.probes.mark("a node returned from before a restore of the cluster");
     this.hasGoneBack = true;
     this.foreign.delete(peer);
@@ -180,9 +234,10 @@ export class Generations {
     return mergeGenerations(generation, { ...generation, restores });
   }
 
-  #save(generation: Generation, era = this.era): void {
-    writeGeneration(this.#parts.runtime.files, this.#parts.dir, { generation, era });
-    this.#content = { generation, era };
+  #save(change: Partial<NodeGeneration>): void {
+    const content = { ...this.#content, ...change };
+    writeGeneration(this.#parts.runtime.files, this.#parts.dir, content);
+    this.#content = content;
   }
 }
 

@@ -57,10 +57,9 @@ export class PeerStamps {
     return this.#file.loaded === undefined;
   }
 
-  /** Whether an earlier process has recorded another store, which did not replace this one. */
-  knowsOnlyOtherStore(node: NodeId, keyspace: string, id: number): boolean {
-    const record = this.#file.loaded?.[`${node} ${keyspace}`];
-    return record !== undefined && record.stamp.store !== id && !record.replaced.includes(id);
+  /** Returns the id of the node's store that an earlier process has recorded, if any. */
+  findEarlierStore(node: NodeId, keyspace: string): number | undefined {
+    return this.#file.loaded?.[`${node} ${keyspace}`]?.stamp.store;
   }
 
   /** @param replaced the stores that the offered one has replaced (I2) */

@@ -2,12 +2,12 @@
 
 import path from "node:path";
 import type { Engine } from "../../engines/engine.ts";
-import { EngineError } from "../../engines/errors.ts";
+import { EngineError, ignoreIoErrors } from "../../engines/errors.ts";
 import type { VoteLog } from "../consensus/vote-log.ts";
 import { PLAN_KEYSPACE } from "../ownership/plan-register.ts";
 import type { StoreFolder } from "../repair/store-folder.ts";
 import type { NodeId, Runtime } from "../runtime.ts";
-import { Generations } from "./generation.ts";
+import { Generations, type RestoreEvidence } from "./generation.ts";
 import { PEERS_FOLDER, PeerStamps } from "./peer-stamps.ts";
 import {
   type Ancestry,
@@ -67,6 +67,8 @@ export class RollbackWatch {
   readonly #stores = new Map<string, StoreStamp>();
   readonly #silent = new Set<NodeId>();
   #idCount = 0;
+  /** Whether the data is from a release without stamps; undefined until a store is opened. */
+  #predatesStamps: boolean | undefined;
 
   /** Throws EngineError. */
   constructor(parts: RollbackWatchParts) {
@@ -83,8 +85,6 @@ export class RollbackWatch {
     });
     this.#generations = new Generations({
       ...parts,
-      knowsOnlyOtherStore: (node, id) =>
-        parts.keyspaces.some((name) => this.#peers.knowsOnlyOtherStore(node, name, id)),
       forgetPeers: () => this.#peers.forgetAll(),
       onGoneBack: (peer) => {
         const evidence = `${BEFORE_RESTORE} of the cluster, which ${peer} has seen`;
@@ -116,6 +116,7 @@ export class RollbackWatch {
     const hadData = folder.hasData();
     if (wasStamped) this.#checkFolder(name, history, hadData);
     else await history.renew(id, origin);
+    this.#predatesStamps ??= history.predatesStamps;
     const { era } = this.#generations;
     if (restored !== undefined) folder.removeRestoreMarks();
     const engine = await options.openEngine();
@@ -137,7 +138,7 @@ export class RollbackWatch {
       this.#stores.set(name, stamp);
       // A peer may have revealed that while the engine was being opened.
       if (name !== PLAN_KEYSPACE && era < this.#generations.era) stamp.fail(BEFORE_RESTORE);
-      ignoreEngineErrors(() => this.#generations.foundIfUndecided());
+      ignoreIoErrors(() => this.#generations.foundIfUndecided());
       await stamp.start();
       if (count === undefined) return { engine, stamp, votes: undefined };
       return {
@@ -173,7 +174,8 @@ export class RollbackWatch {
 
   /** Returns whether data of this keyspace may pass between this node and the other. */
   admits(node: NodeId, keyspace: string): boolean {
-    if (this.#isForeign(node, keyspace)) return false;
+    const { foreign } = this.#generations;
+    if (foreign.size > 0 && foreign.has(node)) return false;
     return this.#stores.get(keyspace)?.admits(node) ?? true;
   }
 
@@ -194,8 +196,10 @@ export class RollbackWatch {
     const message = decodeStampMessage(payload);
     this.#silent.delete(from);
     const { ancestry } = message;
-    if (ancestry !== undefined && !this.#tryObserve(from, ancestry)) return;
-    const isForeign = this.#isForeign(from, store);
+    const judge = () => this.#judgeRestore(from, store, message);
+    const isPlaced = ancestry === undefined || this.#tryObserve(from, ancestry, judge);
+    // The sender repeats a message that is ignored.
+    const isForeign = !isPlaced || this.#generations.foreign.has(from);
     const replaced = ancestry?.replaced ?? [];
     // A release without generations is known to be left out by its records of this node. Once it
     // is restored too, a record of it would make this node seem left out.
@@ -213,15 +217,25 @@ export class RollbackWatch {
     if (isUnrestored()) this.#peers.forget(from, store);
   }
 
-  /** Returns false if the disk fails. The message is then ignored, and its sender repeats it. */
-  #tryObserve(from: NodeId, { generation }: Ancestry): boolean {
+  /** Returns false if the sender's generation cannot be judged yet, or if the disk fails. */
+  #tryObserve(from: NodeId, { generation }: Ancestry, judge: () => RestoreEvidence): boolean {
     if (!this.#parts.hasRing()) return false;
-    return ignoreEngineErrors(() => this.#generations.observe(from, generation[0]));
+    try {
+      return this.#generations.observe(from, generation[0], judge);
+    } catch (error) {
+      if (!(error instanceof EngineError)) throw error;
+      return false;
+    }
   }
 
-  #isForeign(node: NodeId, keyspace: string): boolean {
-    const { foreign } = this.#generations;
-    return foreign.size > 0 && foreign.has(node) && keyspace !== PLAN_KEYSPACE;
+  /** A folder of an earlier release has missed a restore if it knows only a store from before. */
+  #judgeRestore(from: NodeId, store: string, message: StampMessage): RestoreEvidence {
+    if (this.#predatesStamps === undefined) return "unknown";
+    if (this.#predatesStamps) return "missed";
+    if (this.#peers.wasEmpty) return "shared";
+    if (message.kind !== "offer" || store === PLAN_KEYSPACE) return "unknown";
+    const known = this.#peers.findEarlierStore(from, store) ?? message.stamp.store;
+    return known === message.stamp.store ? "shared" : "missed";
   }
 
   #greet(node: NodeId): void {
@@ -231,6 +245,7 @@ export class RollbackWatch {
   /** Stops all announcements, and saves the records of other nodes. */
   close(): Promise<void> {
     for (const stamp of this.#stores.values()) stamp.stop();
+    this.#generations.close();
     return this.#peers.close();
   }
 
@@ -252,16 +267,5 @@ export class RollbackWatch {
       .split(this.#idCount++)
       .split(String(clock.wallMs()));
     return 1 + stream.nextBelow(ID_BOUND);
-  }
-}
-
-/** Returns false if `run` has thrown an EngineError. */
-function ignoreEngineErrors(run: () => void): boolean {
-  try {
-    run();
-    return true;
-  } catch (error) {
-    if (!(error instanceof EngineError)) throw error;
-    return false;
   }
 }

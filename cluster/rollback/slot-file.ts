@@ -43,11 +43,6 @@ export class SlotFile<Content> {
     this.#sequence = newest?.sequence ?? 0;
   }
 
-  /** Whether no content has been loaded or saved. */
-  get isAbsent(): boolean {
-    return this.#sequence === 0;
-  }
-
   /** Saves the content durably, after all earlier saves. Rejects with EngineError. */
   save(content: Content): Promise<void> {
     const saving = this.#lastSave.then(() => this.#write(content));

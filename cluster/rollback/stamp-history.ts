@@ -70,6 +70,11 @@ export class StampHistory {
     return this.#content.replaced ?? [];
   }
 
+  /** Whether the data is from a release without stamps. */
+  get predatesStamps(): boolean {
+    return !this.#content.maySucceed;
+  }
+
   get era(): number | undefined {
     return this.#content.era;
   }

@@ -2,15 +2,16 @@
 
 import path from "node:path";
 import type { FileSystem } from "./filesystem.ts";
+import { SEAL_NAME } from "./folder.ts";
 
-/** Matches the folder's lock files, which hold no data. */
-const LOCK_NAMES = /^LOCK/;
+/** Matches the folder's lock files and its seal, which hold no data. */
+const NON_DATA_NAMES = new RegExp(`^(?:LOCK|${SEAL_NAME})`);
 
 /** Returns the paths of all data files in `dir` and below, in order of name. */
 export function listDataFiles(fileSystem: FileSystem, dir: string): string[] {
   const found: string[] = [];
   for (const name of fileSystem.listSync(dir)) {
-    if (LOCK_NAMES.test(name)) continue;
+    if (NON_DATA_NAMES.test(name)) continue;
     const file = path.join(dir, name);
     if (isFolder(fileSystem, file)) found.push(...listDataFiles(fileSystem, file));
     else found.push(file);
@@ -40,7 +41,7 @@ export function measureFiles(fileSystem: FileSystem, dir: string): Record<string
 /**
  * Listing a regular file throws on the real file system, and returns no names on simulated ones.
  */
-function isFolder(fileSystem: FileSystem, file: string): boolean {
+export function isFolder(fileSystem: FileSystem, file: string): boolean {
   try {
     return fileSystem.listSync(file).length > 0;
   } catch {

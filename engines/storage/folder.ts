@@ -16,6 +16,8 @@ import { type FileSystem, type FolderLock, LOCK_NAME } from "./filesystem.ts";
 import { checksumBytes } from "./record.ts";
 
 export const MARKER_NAME = "ENGINE";
+/** A cluster's node keeps files with this prefix among those of its engine (rollback/seal.ts). */
+export const SEAL_NAME = "NODE-STAMP";
 const MARKER_PATTERN = /^(ringbench-engine (\S+) (\d+)\n)(?:checksum ([0-9a-f]{8})\n)?$/;
 /** Files left by the lock or the operating system. A folder with only these counts as empty. */
 const IGNORED_NAMES = new Set([LOCK_NAME, `${LOCK_NAME}-journal`, "lost+found"]);
@@ -105,7 +107,7 @@ export function isEmptyFolder(fileSystem: FileSystem, dir: string): boolean {
 }
 
 function isContent(name: string): boolean {
-  return !IGNORED_NAMES.has(name) && !name.endsWith(".tmp");
+  return !IGNORED_NAMES.has(name) && !name.endsWith(".tmp") && !name.startsWith(SEAL_NAME);
 }
 
 /**

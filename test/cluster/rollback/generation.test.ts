@@ -5,9 +5,9 @@ import { describe, expect, test } from "vitest";
 import {
   type Files,
   readFolder,
-  replaceFolder,
   restoreMachine,
 } from "../../../cluster/simulation/backups/disks.ts";
+import { putFile } from "../../../engines/storage/file-tree.ts";
 import { bytes, type SmallCluster } from "../replication/small-cluster.ts";
 import {
   ALL,
@@ -61,22 +61,32 @@ async function deleteForGood(cluster: SmallCluster): Promise<void> {
 }
 
 describe("the files of an engine", () => {
-  test("are noticed if older ones were written over them, and the seal stayed", () =>
+  test.each(["stop", "kill"] as const)("are noticed if overwritten after a %s", (ending) =>
     run({}, async (cluster, rollbacks) => {
       await put(cluster.client(), "k", "v", ALL);
       await stop(cluster, "n3");
       const older = readFolder(readDisk(cluster, "n3"), ENGINE_DIR);
       await cluster.restart("n3");
       await deleteForGood(cluster);
-      await stop(cluster, "n3");
-      const isSeal = ([name]: readonly [string, unknown]) => name.startsWith("LOCK");
-      const seal = [...readFolder(readDisk(cluster, "n3"), ENGINE_DIR)].filter(isSeal);
-      replaceFolder(getMachine(cluster, "n3"), ENGINE_DIR, new Map([...older, ...seal]));
+      if (ending === "stop") await stop(cluster, "n3");
+      else cluster.kill("n3");
+      // The seal and the marker stay in place, and so does the journal of the index.
+      const { disk } = getMachine(cluster, "n3");
+      const files = disk.mount();
+      const isData = (name: string) => !/^(?:NODE-STAMP|ENGINE|LOCK)/.test(name);
+      for (const name of files.listSync(ENGINE_DIR).filter(isData)) {
+        files.removeSync(`${ENGINE_DIR}/${name}`);
+      }
+      for (const [name, content] of older) {
+        if (isData(name)) putFile(files, `${ENGINE_DIR}/${name}`, content);
+      }
+      disk.kill();
       await cluster.restart("n3");
       await cluster.sleep(REBUILD_MS);
       expect(rollbacks).toEqual(["n3 data"]);
       expect(await read(cluster.client(), "k", ALL)).toEqual([]);
-    }));
+    }),
+  );
 
   test("stay in use if they were merely copied, or their seal is damaged", () =>
     run({}, async (cluster, rollbacks) => {
@@ -87,24 +97,28 @@ describe("the files of an engine", () => {
         disk.wipe(disk.files());
         const slot = { n1: 0, n2: 1 }[node];
         if (slot !== undefined)
-          expect(disk.flip(`${ENGINE_DIR}/LOCK-STAMP.${slot}`, 20, 1)).toBe(true);
+          expect(disk.flip(`${ENGINE_DIR}/NODE-STAMP.${slot}`, 20, 1)).toBe(true);
       });
       expect(rollbacks).toEqual([]);
     }));
 });
 
 describe("a restore of the cluster", () => {
-  test("is not undone by an empty node, which hears of a missed one too", () =>
+  test.each(["n2", "n3"])("is not undone by an empty node that hears %s last", (late) =>
     run({}, async (cluster) => {
       await takeRound(cluster, "monday", 2);
       await put(cluster.client(), "k", "undone", ALL);
       await changeStopped(cluster, (node) => node !== "n3" && restoreWithAll(cluster, node));
       getMachine(cluster, "n1").loseDisk();
+      cluster.silence(late, true);
       await cluster.restart("n1");
+      await cluster.sleep(1500);
+      cluster.silence(late, false);
       await cluster.sleep(2 * REBUILD_MS);
       for (const node of ["n1", "n2"]) expect(await cluster.readStored(node, "k")).toEqual([]);
       expect(listUnrestored(cluster)).toEqual(["n3", "n3", ""]);
-    }));
+    }),
+  );
 
   test("keeps a node apart that was restored from another round", () =>
     run({}, async (cluster) => {
@@ -134,6 +148,56 @@ describe("a restore of the cluster", () => {
       expect(await read(cluster.client(), "k", ALL)).toEqual([]);
     }));
 
+  test("of a copy of the cluster takes no data from the original, which has gone on", () =>
+    run({}, async (cluster, rollbacks) => {
+      await takeRound(cluster, "monday", 2);
+      const originals = new Map<string, Files>();
+      await changeStopped(cluster, (node) => {
+        originals.set(node, readDisk(cluster, node));
+        restoreWithAll(cluster, node);
+      });
+      await changeStopped(cluster, (node) => {
+        getMachine(cluster, node).copyDisk();
+        getMachine(cluster, node).disk.wipe(originals.get(node));
+      });
+      await put(cluster.client(), "k", "v", ALL);
+      await changeStopped(
+        cluster,
+        (node) => node === "n1" && getMachine(cluster, node).restoreDisk(),
+      );
+      expect(rollbacks).toEqual([]);
+      expect(await cluster.readStored("n2", "k")).toEqual(["v"]);
+      expect(listUnrestored(cluster)).toEqual(["n2,n3", "", ""]);
+    }));
+
+  test("is not undone by a missed node of a release without stamps", () =>
+    run({}, async (cluster) => {
+      await takeRound(cluster, "monday", 2);
+      await put(cluster.client(), "k", "undone", ALL);
+      await changeStopped(cluster, (node) => {
+        removeFiles(cluster, node, /\/peers\/|STAMP/);
+        if (node !== "n3") restoreWithAll(cluster, node);
+      });
+      expect(await cluster.readStored("n1", "k")).toEqual([]);
+      expect(listUnrestored(cluster)).toEqual(["n3", "n3", ""]);
+    }));
+
+  test("includes an upgraded node that knows only the replacement of a restored store", () =>
+    run({}, async (cluster, rollbacks) => {
+      await takeRound(cluster, "monday", 2);
+      await changeStopped(cluster, (node) => restoreWithAll(cluster, node));
+      for (const node of ["n1", "n3"]) {
+        getMachine(cluster, node).loseDisk();
+        await cluster.restart(node);
+        await cluster.sleep(REBUILD_MS);
+      }
+      await changeStopped(
+        cluster,
+        (node) => node === "n3" && removeFiles(cluster, node, /GENERATION/),
+      );
+      expect([rollbacks, listUnrestored(cluster)]).toEqual([[], ["", "", ""]]);
+    }));
+
   test("is undone by copies on all nodes, after which a restored copy is the older one", () =>
     run({}, async (cluster) => {
       await put(cluster.client(), "k", "v", ALL);
@@ -145,6 +209,8 @@ describe("a restore of the cluster", () => {
         restoreWithAll(cluster, node);
       });
       await copyStopped(cluster, "n3");
+      // Clocks are up to a second apart.
+      await cluster.sleep(2000);
       await changeStopped(cluster, (node) => {
         getMachine(cluster, node).disk.wipe(copies.get(node));
         removeFiles(cluster, node, /\/peers\//);
