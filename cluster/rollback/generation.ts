@@ -107,7 +107,8 @@ export class Generations {
   /** Whether an operator has deleted the node's records, to put back copies on all nodes. */
   wasReset = false;
   readonly #parts: GenerationsParts;
-  readonly #undecided = new Set<NodeId>();
+  /** The generation that each node has last reported. */
+  readonly #reported = new Map<NodeId, Generation | undefined>();
   #content: NodeGeneration;
   /** Whether this process has been in contact with another node of its generation. */
   #hasMet = false;
@@ -133,13 +134,12 @@ export class Generations {
    * whether it is its own. Throws EngineError.
    */
   observe(node: NodeId, theirs: Generation | undefined, judge: () => RestoreEvidence): boolean {
+    this.#reported.set(node, theirs);
     if (theirs === undefined) {
       this.foreign.delete(node);
-      this.#undecided.add(node);
       this.foundIfUndecided();
       return true;
     }
-    this.#undecided.delete(node);
     if (this.current === undefined) {
       const evidence = theirs.round === NO_SNAPSHOT ? "shared" : judge();
       if (evidence === "unknown") return false;
@@ -195,7 +195,8 @@ export class Generations {
     if (this.current !== undefined) return;
     const { runtime, listMembers, onChange } = this.#parts;
     const { nodeId, clock } = runtime;
-    if (!listMembers().every((node) => node > nodeId && this.#undecided.has(node))) return;
+    const isUndecided = (node: NodeId) => this.#reported.has(node) && !this.#reported.get(node);
+    if (!listMembers().every((node) => node > nodeId && isUndecided(node))) return;
     // All nodes have gone back together, so a copy from any earlier time must count as older.
     const restores = [{ node: nodeId, atMs: chooseRestoreMs(clock.wallMs(), [this.#content]) }];
     const isNew = this.wasReset || this.era > 0;
@@ -221,7 +222,10 @@ export class Generations {
     this.#save({ generation: this.#addSelf(theirs), era });
     runtime.probes.mark("a node returned from before a restore of the cluster");
     this.hasGoneBack = true;
-    this.foreign.delete(peer);
+    for (const [node, reported = theirs] of this.#reported) {
+      if (isSameGeneration(reported, theirs)) this.foreign.delete(node);
+      else this.foreign.set(node, { isEarlier: getLatestMs(reported) < getLatestMs(theirs) });
+    }
     forgetPeers();
     onGoneBack(peer);
     onChange();
