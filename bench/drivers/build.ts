@@ -145,9 +145,15 @@ export async function buildDriver(
     fs.rmSync(buildDir, { recursive: true, force: true });
     lock.release();
   }
-  const range = folder === undefined ? "" : `; the driver is written for ${describeRange(name)}`;
-  const message = `cannot build ${id} ${problems.join("; nor ")}${range}`;
+  const message = `cannot build ${id} ${problems.join("; nor ")}${adviseAfterFailure(id)}`;
   throw new EngineError("ENGINE_UNAVAILABLE", message);
+}
+
+function adviseAfterFailure(id: DriverId): string {
+  const { name, release, folder } = parseDriverId(id);
+  if (release !== undefined) return `; check that ${name} has a release ${release}`;
+  if (folder === undefined) return "";
+  return `; if the folder compiles alone: the driver is written for ${describeRange(name)}`;
 }
 
 /** A build from source is never replaced by one from a library, since it is the better one. */

@@ -2,8 +2,14 @@
 // Every command and library call comes through here, after it has checked its other input, and
 // before it starts a clock or a process that needs the engines.
 
-import { type DriverId, getDriverFile, isDriverBuilt } from "../../engines/drivers/catalog.ts";
+import {
+  type DriverId,
+  getDriverFile,
+  isDriverBuilt,
+  removeDriverVersion,
+} from "../../engines/drivers/catalog.ts";
 import { EngineError } from "../../engines/errors.ts";
+import { removeAdapterRevision } from "../../engines/native/package.ts";
 import {
   isBuiltInEngine,
   isCatalogDriver,
@@ -29,6 +35,19 @@ interface ProvideOptions extends Omit<BuildOptions, "report">, WarningSink {
 export function needsProviding(engines: readonly string[]): boolean {
   const names = engines.map(normaliseEngineName);
   return names.some((name) => isUnbuiltDriver(name) || isVersionedDriver(name));
+}
+
+/** Says which version each driver has, if any names one. The tables show only their names. */
+export async function describeVersions(engines: readonly string[]): Promise<string | undefined> {
+  const drivers = [...new Set(engines.map(normaliseEngineName))].filter(isCatalogDriver);
+  const versioned = drivers.filter(isVersionedDriver).map(removeDriverVersion);
+  const texts: string[] = [];
+  for (const id of drivers.filter((each) => versioned.includes(removeDriverVersion(each)))) {
+    // The benchmark reports a driver that cannot be loaded.
+    const module = await loadEngine(id).catch(() => undefined);
+    if (module !== undefined) texts.push(`${id} is ${removeAdapterRevision(module.version())}`);
+  }
+  return texts.length === 0 ? undefined : texts.join("; ");
 }
 
 /**

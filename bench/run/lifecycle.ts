@@ -15,7 +15,7 @@ import { nodeFileSystem, wallClockMs } from "../../engines/storage/machine.ts";
 import { getResultAddress } from "../../reports/analysis/address.ts";
 import type { Result } from "../../reports/model/result.ts";
 import { captureEnvironment } from "../doctor/environment.ts";
-import { provideEngines } from "../drivers/provide.ts";
+import { describeVersions, provideEngines } from "../drivers/provide.ts";
 import { makeResult, type ResultInputs } from "../measure/result.ts";
 import { collectEngineDefaults } from "../plan/engine-defaults.ts";
 import { listLatencyInputs, listTraces } from "../plan/user-code.ts";
@@ -125,6 +125,8 @@ function createSession(
     provideEngines: async (engines) => {
       const hasBuilt = await provideEngines(engines, { ...context, warn, isDryRun });
       if (hasBuilt) context.onBuildEnd?.();
+      const versions = isDryRun ? undefined : await describeVersions(engines);
+      if (versions !== undefined) warn(versions);
       return hasBuilt;
     },
     defer: (release) => resources.defer(release),

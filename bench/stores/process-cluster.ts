@@ -67,7 +67,7 @@ export interface ProcessClusterLayout {
 }
 
 /** A node in the output of `cluster up --json`. */
-interface NodeEntry {
+export interface NodeEntry {
   readonly id: string;
   readonly address: string;
   readonly dc: string;

@@ -133,7 +133,7 @@ export class Generations {
    * Compares the generation that a node has reported. Returns false if this node cannot tell yet
    * whether it is its own. Throws EngineError.
    */
-  observe(node: NodeId, theirs: Generation | undefined, judge: () => RestoreEvidence): boolean {
+  observe(node: NodeId, theirs: Generation | undefined, evaluate: () => RestoreEvidence): boolean {
     this.#reported.set(node, theirs);
     if (theirs === undefined) {
       this.foreign.delete(node);
@@ -141,7 +141,7 @@ export class Generations {
       return true;
     }
     if (this.current === undefined) {
-      const evidence = theirs.round === NO_SNAPSHOT ? "shared" : judge();
+      const evidence = theirs.round === NO_SNAPSHOT ? "shared" : evaluate();
       if (evidence === "unknown") return false;
       this.#adopt(theirs, evidence === "missed");
     }

@@ -196,8 +196,8 @@ export class RollbackWatch {
     const message = decodeStampMessage(payload);
     this.#silent.delete(from);
     const { ancestry } = message;
-    const judge = () => this.#judgeRestore(from, store, message);
-    const isPlaced = ancestry === undefined || this.#tryObserve(from, ancestry, judge);
+    const evaluate = () => this.#evaluateRestore(from, store, message);
+    const isPlaced = ancestry === undefined || this.#tryObserve(from, ancestry, evaluate);
     // The sender repeats a message that is ignored.
     const isForeign = !isPlaced || this.#generations.foreign.has(from);
     const replaced = ancestry?.replaced ?? [];
@@ -217,11 +217,11 @@ export class RollbackWatch {
     if (isUnrestored()) this.#peers.forget(from, store);
   }
 
-  /** Returns false if the sender's generation cannot be judged yet, or if the disk fails. */
-  #tryObserve(from: NodeId, { generation }: Ancestry, judge: () => RestoreEvidence): boolean {
+  /** Returns false if the sender's generation cannot be compared yet, or if the disk fails. */
+  #tryObserve(from: NodeId, { generation }: Ancestry, evaluate: () => RestoreEvidence): boolean {
     if (!this.#parts.hasRing()) return false;
     try {
-      return this.#generations.observe(from, generation[0], judge);
+      return this.#generations.observe(from, generation[0], evaluate);
     } catch (error) {
       if (!(error instanceof EngineError)) throw error;
       return false;
@@ -229,7 +229,7 @@ export class RollbackWatch {
   }
 
   /** A folder of an earlier release has missed a restore if it knows only a store from before. */
-  #judgeRestore(from: NodeId, store: string, message: StampMessage): RestoreEvidence {
+  #evaluateRestore(from: NodeId, store: string, message: StampMessage): RestoreEvidence {
     if (this.#predatesStamps === undefined) return "unknown";
     if (this.#predatesStamps) return "missed";
     if (this.#peers.wasEmpty) return "shared";

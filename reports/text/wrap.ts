@@ -41,7 +41,7 @@ export function formatAnswerLines(sentences: readonly string[], width = PLAIN_WI
   });
 }
 
-/** Splits an answer that is stored as one text. */
+/** Splits an answer that is stored as one text. The engine `fjall@.` does not end a sentence. */
 export function splitSentences(text: string): string[] {
-  return text.split(/(?<=\.) /);
+  return text.split(/(?<=\.)(?<!@\.) /);
 }

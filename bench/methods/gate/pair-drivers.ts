@@ -4,6 +4,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { DRIVER_NAMES } from "../../../engines/drivers/catalog.ts";
 import { isVersionedDriver, normaliseEngineName } from "../../../engines/registry.ts";
+import { findOwnEngine } from "../../drivers/own-engine.ts";
 import { provideEngines } from "../../drivers/provide.ts";
 import { systemTimer } from "../../measure/timer.ts";
 import { GateError } from "./gate-error.ts";
@@ -48,6 +49,24 @@ function findRelativePath({ paths }: VersionPair, dir: string): string | undefin
   if (inHead === undefined) return undefined;
   const relative = path.relative(paths.dirs.head, inHead);
   return /^\.\.(?:\/|$)/.test(relative) ? relative : `./${relative}`.replace(/\/$/, "");
+}
+
+/**
+ * In an engine's repository its plain name is likely a slip, since it means the pinned release.
+ *
+ * @throws GateError GATE_VERSION if the command measures nothing else
+ */
+export function checkOwnEngine({ paths: { dirs } }: VersionPair, args: readonly string[]): void {
+  const read = (name: string) => {
+    const file = path.join(dirs.head, name);
+    return fs.existsSync(file) ? fs.readFileSync(file, "utf8") : "";
+  };
+  const name = findOwnEngine({ read })?.name;
+  const words = args.flatMap((arg) => arg.split(/(?<=^--engines)=/));
+  const engines = words.find((_, i) => words[i - 1] === "--engines");
+  if (name === undefined || engines !== name || dirs.base === dirs.head) return;
+  const problem = `both versions would measure ringbench's pinned release of ${name}`;
+  throw new GateError("GATE_VERSION", `${problem}; for this repository, use --engines ${name}@.`);
 }
 
 /**

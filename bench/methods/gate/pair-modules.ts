@@ -7,7 +7,7 @@ import path from "node:path";
 import { saveDerivedFile } from "../../../engines/storage/save-file.ts";
 import { GateError } from "./gate-error.ts";
 import { getBaseArgs } from "./new-engines.ts";
-import { provideDriverFolders, redirectDriverFolders } from "./pair-drivers.ts";
+import { checkOwnEngine, provideDriverFolders, redirectDriverFolders } from "./pair-drivers.ts";
 import { replaceTokens, splitPlainText } from "./path-search.ts";
 import type { Side } from "./round.ts";
 import { readStamp, type VersionPair, watchFiles } from "./version-pair.ts";
@@ -37,6 +37,7 @@ export async function prepareModules(
   tempDir: string,
 ): Promise<PreparedArgs> {
   const { signal } = pair.options;
+  checkOwnEngine(pair, given);
   // Head is built before base is checked out inside head's folder, since head's compiler could
   // otherwise pick up base's files.
   await pair.build("head");

@@ -26,3 +26,8 @@ test("each sentence of an answer begins a line, and all lines of the first are b
     "Try again.",
   ]);
 });
+
+test("the dot of a checkout ends no sentence", () => {
+  const sentences = ["bbolt is faster than bbolt@..", "bbolt@. is slower."];
+  expect(splitSentences(sentences.join(" "))).toEqual(sentences);
+});

@@ -5,9 +5,9 @@ import fs from "node:fs";
 import path from "node:path";
 import type { Format } from "../../../../reports/external/formats.ts";
 import { quoteShellArg } from "../../../../reports/format.ts";
+import { findOwnEngine, type OwnEngine } from "../../../drivers/own-engine.ts";
 import { UsageError } from "../../../system/usage.ts";
 import { findBenchmarks } from "./benchmarks.ts";
-import { findOwnEngine, type OwnEngine } from "./own-engine.ts";
 import { GATE_DIR, type Repository, readRepository, type Toolchain } from "./repository.ts";
 import {
   createPackageFiles,
@@ -185,7 +185,7 @@ function planEngineGate({ name, toolchain }: OwnEngine, { build }: GateStarterFl
     toolchains: [toolchain],
     run: "npm run gate",
     laterSteps: UPLOAD_STEP,
-    guide: "versions.md",
+    guide: "gate.md",
     notes: [
       `Found ${name}, which the gate measures through ringbench's driver. To gate a benchmark of ` +
         'your own instead, remove these files and run `new gate` again with --command "COMMAND".',

@@ -347,3 +347,10 @@ test("a gate refuses a folder that is in neither version", () => {
   const run = () => execFileSync(process.execPath, args, { cwd: createCheckout(), stdio: "pipe" });
   expect(run).toThrow(/both versions would measure/);
 });
+
+test("a gate in an engine's repository refuses to compare the pinned release with itself", () => {
+  const main = path.join(import.meta.dirname, "../../../../bench/cli/main.ts");
+  const args = [main, "gate", "ab", "--base", "HEAD", "--", "engines", "--engines=bbolt"];
+  const run = () => execFileSync(process.execPath, args, { cwd: createCheckout(), stdio: "pipe" });
+  expect(run).toThrow(/pinned release of bbolt; .* use --engines bbolt@\./);
+});

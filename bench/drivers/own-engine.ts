@@ -1,16 +1,20 @@
 // Recognises the repository of an engine in Go or Rust for which ringbench has a driver.
 
-import { GO_MODULES, readGoModule } from "../../../drivers/go-recipe.ts";
-import { COMPANION_CRATES, readCrateName } from "../../../drivers/rust-recipe.ts";
-import type { Repository, Toolchain } from "./repository.ts";
+import { GO_MODULES, readGoModule } from "./go-recipe.ts";
+import { COMPANION_CRATES, readCrateName } from "./rust-recipe.ts";
 
 export interface OwnEngine {
   /** The name of its driver. */
   readonly name: string;
-  readonly toolchain: Toolchain;
+  readonly toolchain: "go" | "rust";
 }
 
-export function findOwnEngine({ read }: Repository): OwnEngine | undefined {
+interface Folder {
+  /** Returns the text of a file, or "" if it cannot be read. */
+  readonly read: (file: string) => string;
+}
+
+export function findOwnEngine({ read }: Folder): OwnEngine | undefined {
   const module = readGoModule(read("go.mod"));
   const [name] = Object.entries(GO_MODULES).find(([, path]) => path === module) ?? [];
   if (name !== undefined) return { name, toolchain: "go" };
