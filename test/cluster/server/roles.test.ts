@@ -40,6 +40,7 @@ const REQUIRED_ROLES: Readonly<Record<string, Readonly<Record<string, string>>>>
     Locate: "admin",
     Repair: "admin",
     CheckReplicas: "admin",
+    PrepareSnapshot: "admin",
     Snapshot: "admin",
     Drain: "admin",
   },
