@@ -48,7 +48,8 @@ import type { Coordinator } from "./replication/coordinator.ts";
 import { type HintLimits, resolveHintLimits } from "./replication/hint-store.ts";
 import { createNodeLimits, type NodeLimits, RequestTable } from "./replication/request-table.ts";
 import { RollbackWatch } from "./rollback/rollback-watch.ts";
-import type { NodeId, NodeTimers, Runtime } from "./runtime.ts";
+import type { NodeId, Runtime } from "./runtime.ts";
+import { ScopedTimers } from "./scoped-timers.ts";
 import { Serving } from "./serving.ts";
 import { listSnapshots, type SnapshotRound } from "./snapshot/manifest.ts";
 import { checkNotRestoring } from "./snapshot/restore-mark.ts";
@@ -482,39 +483,5 @@ export class ClusterNode {
     assert(to !== this.#runtime.nodeId, "a node must not send a message to itself");
     if (mayPass(this.#rollbacks, to, message))
       this.#runtime.network.send(to, encodeMessage(message));
-  }
-}
-
-/**
- * The timers of one node. They stop with the node, even if its process continues.
- *
- * Invariants:
- *  I1. After `stop`, no callback is called and no timer remains.
- */
-class ScopedTimers implements NodeTimers {
-  readonly #timers: NodeTimers;
-  readonly #cancels = new Set<() => void>();
-  #isStopped = false;
-
-  constructor(timers: NodeTimers) {
-    this.#timers = timers;
-  }
-
-  after(delayMs: number, callback: () => void): () => void {
-    if (this.#isStopped) return () => {};
-    const cancelTimer = this.#timers.after(delayMs, () => {
-      this.#cancels.delete(cancel);
-      callback();
-    });
-    const cancel = (): void => {
-      if (this.#cancels.delete(cancel)) cancelTimer();
-    };
-    this.#cancels.add(cancel);
-    return cancel;
-  }
-
-  stop(): void {
-    this.#isStopped = true;
-    for (const cancel of [...this.#cancels]) cancel();
   }
 }

@@ -3,7 +3,7 @@
 
 import path from "node:path";
 import type { FileSystem } from "../../engines/storage/filesystem.ts";
-import { findMappingObstacle } from "../../engines/storage/machine.ts";
+import { findMappingObstacle } from "../../engines/storage/mapped-tail.ts";
 import { createGoodCheck, createPoorCheck, createUnknownCheck, type DoctorCheck } from "./check.ts";
 
 const EFFECT = "lsm, memory and hashlog use write(2), so their small puts are about half as fast";

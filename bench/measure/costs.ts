@@ -18,7 +18,8 @@
 //   of `lmdb-native` and `badger` are included in those calls; those of others are not.
 
 import type { FileSystem } from "../../engines/storage/filesystem.ts";
-import { countMappedWrites, nodeFileSystem } from "../../engines/storage/machine.ts";
+import { nodeFileSystem } from "../../engines/storage/machine.ts";
+import { countMappedWrites } from "../../engines/storage/mapped-tail.ts";
 import type { Row } from "../../reports/model/result.ts";
 import { listDescendants, readProcFile } from "../system/process-tree.ts";
 

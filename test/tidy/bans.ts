@@ -197,6 +197,7 @@ export const BANS: readonly Ban[] = [
       TESTS,
       SCRIPTS,
       { path: "engines/storage/machine.ts", reason: "implements the real FileSystem" },
+      { path: "engines/storage/mapped-tail.ts", reason: "is part of the real FileSystem" },
       { path: "engines/storage/folder-lock.ts", reason: "holds a lock on an open file" },
       { path: "engines/storage/process-limits.ts", reason: "reads the limits from /proc" },
       { path: "bench/measure/thread-times.ts", reason: "reads the CPU time of threads from /proc" },

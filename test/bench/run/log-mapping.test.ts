@@ -5,7 +5,7 @@ import { spawnSync } from "node:child_process";
 import os from "node:os";
 import path from "node:path";
 import { expect, test } from "vitest";
-import { findMappingObstacle } from "../../../engines/storage/machine.ts";
+import { findMappingObstacle } from "../../../engines/storage/mapped-tail.ts";
 import { type Result, resultSchema } from "../../../reports/model/result.ts";
 import { inTempDir } from "../../engines/support/stores.ts";
 import { listNoteTexts } from "../../reports/list-note-texts.ts";
