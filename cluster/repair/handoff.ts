@@ -36,7 +36,8 @@ interface TransfersParts {
  * they no longer accept writes of an older epoch.
  *
  * Invariants:
- *  I1. `isReady` is true for an epoch only after every partition was pulled in that epoch.
+ *  I1. `isReady` is true for an epoch only after every partition was pulled in that epoch, into
+ *      the stores that are open now.
  */
 export class Transfers {
   /** The partitions that the current step `transfer` has to copy, and those that it has copied. */
@@ -44,6 +45,8 @@ export class Transfers {
   readonly #parts: TransfersParts;
   #epoch = 0;
   #isDone = false;
+  /** The stores that the transfers fill. Each start of the transfers has its own list. */
+  #stores: readonly KeyspaceRepair[] | undefined;
   readonly #pauses: InterruptiblePauses;
 
   constructor(parts: TransfersParts) {
@@ -60,20 +63,25 @@ export class Transfers {
     if (!this.#isDone) this.#parts.watch(this.#pullAll(ownership));
   }
 
-  isReady({ epoch }: Ownership): boolean {
-    return this.#epoch === epoch && this.#isDone;
+  /** Starts again if a store has been replaced, which this is asked often enough to notice. */
+  isReady(ownership: Ownership): boolean {
+    if (this.#epoch !== ownership.epoch) return false;
+    const isReplaced = this.#stores?.some((store) => !this.#parts.keyspaces()?.includes(store));
+    if (isReplaced === true) this.adopt(ownership);
+    return this.#isDone;
   }
 
   stop(): void {
     this.#epoch = 0;
+    this.#stores = undefined;
     this.#pauses.interruptAll();
   }
 
   async #pullAll(ownership: Ownership): Promise<void> {
-    const { epoch } = ownership;
     const { runtime } = this.#parts;
-    const isCancelled = (): boolean => this.#epoch !== epoch;
-    const keyspaces = this.#parts.keyspaces();
+    const keyspaces = this.#parts.keyspaces()?.slice();
+    this.#stores = keyspaces;
+    const isCancelled = (): boolean => this.#stores !== keyspaces;
     if (keyspaces === undefined) return;
     const { progress } = this;
     for (const each of keyspaces)

@@ -5,7 +5,8 @@ import { backupsScenario } from "../../../../cluster/simulation/scenarios/backup
 import { isNightly, runScenario, upTo } from "../run-scenario.ts";
 
 test("nothing is lost or resurrected", async () => {
-  const seeds = upTo(isNightly ? 200 : 4);
+  // In seed 81 a former member gives up its store while it is joining again.
+  const seeds = isNightly ? upTo(200) : [...upTo(3), 81];
   const { violations, measures } = await runScenario(backupsScenario, { seeds, minutes: 1.5 });
   expect(violations).toEqual([]);
   for (const count of Object.values(measures.counts!)) expect(count).toBeGreaterThan(0);
