@@ -37,7 +37,7 @@ interface WitnessDeps {
   readonly graceMs: number;
   /** Whether all members would detect a restore that undid a change from before this time. */
   readonly isKnownSince?: ((timeMs: number) => boolean) | undefined;
-  /** Whether nothing may be removed for now, because a snapshot is being taken. */
+  /** Whether a snapshot is being taken, during which nothing may be removed. */
   readonly keepsRecords?: (() => boolean) | undefined;
   readonly onDropped?: ((keys: number) => void) | undefined;
 }

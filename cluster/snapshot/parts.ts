@@ -8,7 +8,7 @@ import { hashRing, type SnapshotManifest } from "./manifest.ts";
 /** The problem of a part that only a new cluster can restore. */
 export const OTHER_RING = "is of another ring or cluster";
 
-/** What one node knows of its part of a snapshot. */
+/** A node reports this about its part of a snapshot. */
 export interface SnapshotPart {
   readonly name: string;
   /** The id of its round; 0 if the node took it on its own, or with an earlier release. */

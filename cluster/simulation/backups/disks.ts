@@ -1,4 +1,4 @@
-// What an operator does to the files of stopped nodes, on simulated disks.
+// These functions change the files of stopped nodes on simulated disks, as an operator would.
 
 import path from "node:path";
 import { listDataFiles, putFile } from "../../../engines/storage/file-tree.ts";

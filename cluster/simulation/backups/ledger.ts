@@ -125,7 +125,7 @@ export class Ledger {
   async #repeat(what: string, attempt: () => Promise<boolean>): Promise<void> {
     for (let i = 0; i < ATTEMPTS_MAX; i++) {
       if (await attempt()) return;
-      // By then a failed write has taken effect, or never will.
+      // A failed write takes effect within the timeout, or not at all.
       await this.#session!.sleepUntil(this.#world.nowMs + this.#shape.timeoutMs);
     }
     throw new StuckError(`${what} does not succeed`);
