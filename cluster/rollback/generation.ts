@@ -112,7 +112,8 @@ export class Generations {
   #content: NodeGeneration;
   /** Whether this process has been in contact with another node of its generation. */
   #hasMet = false;
-  #adoptedAtMs = Number.NEGATIVE_INFINITY;
+  /** Contacts before this time are not recorded. */
+  #nextContactMs = Number.NEGATIVE_INFINITY;
 
   /** Throws EngineError. */
   constructor(parts: GenerationsParts) {
@@ -165,11 +166,10 @@ export class Generations {
   }
 
   #recordContact(): void {
-    const { clock } = this.#parts.runtime;
-    // An empty node may have heard of a node that a restore has missed before it hears the others.
-    if (clock.nowMs() < this.#adoptedAtMs + TENTATIVE_MS) return;
-    const sinceMs = clock.wallMs() - (this.#content.metAtMs ?? 0);
-    if (!this.#hasMet || sinceMs >= MET_INTERVAL_MS) this.#trySaveContact();
+    const nowMs = this.#parts.runtime.clock.nowMs();
+    if (nowMs < this.#nextContactMs) return;
+    this.#nextContactMs = nowMs + MET_INTERVAL_MS;
+    this.#trySaveContact();
     this.#hasMet = true;
   }
 
@@ -206,7 +206,8 @@ export class Generations {
 
   #adopt(theirs: Generation, hasMissedIt: boolean): void {
     const { runtime, forgetPeers, onChange } = this.#parts;
-    this.#adoptedAtMs = runtime.clock.nowMs();
+    // An empty node may have heard of a node that a restore has missed before it hears the others.
+    this.#nextContactMs = runtime.clock.nowMs() + TENTATIVE_MS;
     // Such a folder is of an earlier release, unless the node has been restored alone since.
     if (hasMissedIt && this.era === 0) this.#save({ generation: ORIGINAL });
     else {

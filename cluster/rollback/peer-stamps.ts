@@ -20,12 +20,15 @@ interface PeerRecord {
   readonly replaced: readonly number[];
 }
 
-type Reply = Omit<StampReply, "process">;
-
 interface PeerStampsParts {
   readonly runtime: Runtime;
   readonly dir: string;
-  readonly reply: (to: NodeId, store: string, reply: Reply, replaced: readonly number[]) => void;
+  readonly reply: (
+    to: NodeId,
+    store: string,
+    reply: StampReply,
+    replaced: readonly number[],
+  ) => void;
   /** Supervises a background task: if the task rejects, the node stops. */
   readonly watch: (work: Promise<unknown>) => void;
 }
@@ -75,8 +78,7 @@ export class PeerStamps {
       const { stamp: known, replaced } = this.#records.get(key)!;
       const saved = this.#saved.has(key) ? [this.#saved.get(key)!.stamp] : [];
       const isReplaced = replaced.includes(offer.stamp.store);
-      const message = { kind: "reply", run: offer.run, known, saved, isReplaced } as const;
-      this.#parts.reply(from, store, message, replaced);
+      this.#parts.reply(from, store, { run: offer.run, known, saved, isReplaced }, replaced);
     };
     const isSaved = isSameStamp(record.stamp, this.#saved.get(key)?.stamp);
     if (offer.isUrgent || isSaved || !isSameStamp(record.stamp, offer.stamp)) reply();

@@ -12,7 +12,8 @@ import { PEERS_FOLDER, PeerStamps } from "./peer-stamps.ts";
 import {
   type Ancestry,
   decodeStampMessage,
-  encodeStampMessage,
+  encodeOffer,
+  encodeReply,
   RollbackError,
   type StampMessage,
 } from "./stamp.ts";
@@ -80,7 +81,7 @@ export class RollbackWatch {
       watch,
       dir: path.join(dir, PEERS_FOLDER),
       reply: (to, store, reply, replaced) => {
-        this.#send(to, store, { ...reply, process: this.#process }, replaced);
+        parts.send(to, store, encodeReply(reply, this.#process, this.#trace(to, replaced)));
       },
     });
     this.#generations = new Generations({
@@ -102,7 +103,7 @@ export class RollbackWatch {
    */
   async open(options: StampedStoreOptions): Promise<StampedStore> {
     const { name, folder, firstEpoch, onRollback } = options;
-    const { runtime, listMembers, watch } = this.#parts;
+    const { runtime, listMembers, send, watch } = this.#parts;
     const holdsVotes = firstEpoch === undefined;
     const restored = folder.readRestoreMark();
     if (restored === "alone") throw new RollbackError("it was restored from a snapshot");
@@ -126,7 +127,7 @@ export class RollbackWatch {
       isNew: isNew && !origin.isFromSnapshot,
       silent: this.#silent,
       send: (to, offer) =>
-        this.#send(to, name, { ...offer, process: this.#process }, history.replaced),
+        send(to, name, encodeOffer(offer, this.#process, this.#trace(to, history.replaced))),
     });
     try {
       // An earlier release removes the count after a ring change, like any key of other voters.
@@ -195,33 +196,33 @@ export class RollbackWatch {
   receive(from: NodeId, store: string, payload: Uint8Array): void {
     const message = decodeStampMessage(payload);
     this.#silent.delete(from);
-    const { ancestry } = message;
-    const evaluate = () => this.#evaluateRestore(from, store, message);
-    const isPlaced = ancestry === undefined || this.#tryObserve(from, ancestry, evaluate);
+    const ancestry = "ancestry" in message ? message.ancestry : undefined;
+    const isPlaced = ancestry === undefined || this.#tryObserve(from, store, message, ancestry);
     // The sender repeats a message that is ignored.
     const isForeign = !isPlaced || this.#generations.foreign.has(from);
     const replaced = ancestry?.replaced ?? [];
+    const own = this.#stores.get(store);
     // A release without generations is known to be left out by its records of this node. Once it
     // is restored too, a record of it would make this node seem left out.
-    const isUnrestored = () => this.#stores.get(store)?.unrestored.has(from) === true;
-    if (message.kind === "offer" && !isForeign && !isUnrestored()) {
+    if ("stamp" in message && !isForeign && !own?.unrestored.has(from)) {
       this.#peers.receive(from, store, message, replaced);
     }
     if (this.#processByNode.get(from) !== message.process) {
       this.#processByNode.set(from, message.process);
       this.#greet(from);
     }
-    if (message.kind === "reply" && !isForeign) {
-      this.#stores.get(store)?.receive(from, message, replaced);
-    }
-    if (isUnrestored()) this.#peers.forget(from, store);
+    if ("known" in message && !isForeign) own?.receive(from, message, replaced);
+    if (own?.unrestored.has(from)) this.#peers.forget(from, store);
   }
 
   /** Returns false if the sender's generation cannot be compared yet, or if the disk fails. */
-  #tryObserve(from: NodeId, { generation }: Ancestry, evaluate: () => RestoreEvidence): boolean {
+  #tryObserve(from: NodeId, store: string, message: StampMessage, ancestry: Ancestry): boolean {
     if (!this.#parts.hasRing()) return false;
+    const [theirs] = ancestry.generation;
     try {
-      return this.#generations.observe(from, generation[0], evaluate);
+      return this.#generations.observe(from, theirs, () => {
+        return this.#evaluateRestore(from, store, message);
+      });
     } catch (error) {
       if (!(error instanceof EngineError)) throw error;
       return false;
@@ -233,7 +234,7 @@ export class RollbackWatch {
     if (this.#predatesStamps === undefined) return "unknown";
     if (this.#predatesStamps) return "missed";
     if (this.#peers.wasEmpty) return "shared";
-    if (message.kind !== "offer" || store === PLAN_KEYSPACE) return "unknown";
+    if (!("stamp" in message) || store === PLAN_KEYSPACE) return "unknown";
     const known = this.#peers.findEarlierStore(from, store) ?? message.stamp.store;
     return known === message.stamp.store ? "shared" : "missed";
   }
@@ -249,14 +250,14 @@ export class RollbackWatch {
     return this.#peers.close();
   }
 
-  #send(to: NodeId, store: string, message: StampMessage, replaced: readonly number[]): void {
-    const { runtime, send } = this.#parts;
+  /** Returns the ancestry of a store, or undefined if the receiver's release has no generations. */
+  #trace(to: NodeId, replaced: readonly number[]): Ancestry | undefined {
+    const { network, probes } = this.#parts.runtime;
+    if (network.connections?.lacksGenerations?.(to) || probes.isPlanted("ancestry-withheld")) {
+      return undefined;
+    }
     const { current } = this.#generations;
-    const ancestry = { generation: current === undefined ? [] : [current], replaced };
-    const isOmitted =
-      runtime.network.connections?.lacksGenerations?.(to) === true ||
-      runtime.probes.isPlanted("ancestry-withheld");
-    send(to, store, encodeStampMessage(message, isOmitted ? undefined : ancestry));
+    return { generation: current === undefined ? [] : [current], replaced };
   }
 
   /** The wall clock is mixed in, so that equal random streams give other ids at other times. */

@@ -75,25 +75,44 @@ const stampMessage = oneOfKinds("a stamp message", {
   tracedReply: [4, { ...replyFields, ancestry: ancestryField }],
 });
 
-type WireMessage = FieldValue<typeof stampMessage>;
-export type StampOffer = Extract<WireMessage, { readonly kind: "offer" }>;
-export type StampReply = Extract<WireMessage, { readonly kind: "reply" }>;
-export type StampMessage = StampOffer | StampReply;
+export type StampMessage = FieldValue<typeof stampMessage>;
+export type StampOffer = Omit<
+  Extract<StampMessage, { readonly kind: "offer" }>,
+  "kind" | "process"
+>;
+export type StampReply = Omit<
+  Extract<StampMessage, { readonly kind: "reply" }>,
+  "kind" | "process"
+>;
 export type Ancestry = FieldValue<typeof ancestryField>;
 
-/** @param ancestry undefined for a receiver whose release has no generations */
-export function encodeStampMessage(message: StampMessage, ancestry?: Ancestry): Uint8Array {
-  if (ancestry === undefined) return encodeAs(stampMessage, message);
-  return message.kind === "offer"
-    ? encodeAs(stampMessage, { ...message, kind: "tracedOffer", ancestry })
-    : encodeAs(stampMessage, { ...message, kind: "tracedReply", ancestry });
+/**
+ * An offer precedes each vote, so the fields are copied by name, which is faster than a spread.
+ *
+ * @param ancestry undefined for a receiver whose release has no generations
+ */
+export function encodeOffer(offer: StampOffer, process: number, ancestry?: Ancestry): Uint8Array {
+  const { run, stamp, basis, isUrgent } = offer;
+  return encodeAs(
+    stampMessage,
+    ancestry === undefined
+      ? { kind: "offer", process, run, stamp, basis, isUrgent }
+      : { kind: "tracedOffer", process, run, stamp, basis, isUrgent, ancestry },
+  );
+}
+
+export function encodeReply(reply: StampReply, process: number, ancestry?: Ancestry): Uint8Array {
+  return encodeAs(
+    stampMessage,
+    ancestry === undefined
+      ? { ...reply, kind: "reply", process }
+      : { ...reply, kind: "tracedReply", process, ancestry },
+  );
 }
 
 /** @throws ClusterError CLUSTER_MESSAGE for a malformed message */
-export function decodeStampMessage(payload: Uint8Array): StampMessage & { ancestry?: Ancestry } {
-  const message = decodeAs(stampMessage, payload);
-  if (message.kind === "tracedOffer") return { ...message, kind: "offer" };
-  return message.kind === "tracedReply" ? { ...message, kind: "reply" } : message;
+export function decodeStampMessage(payload: Uint8Array): StampMessage {
+  return decodeAs(stampMessage, payload);
 }
 
 const REPLACED_STORES_MAX = 64;

@@ -45,7 +45,7 @@ export interface StoreStampParts {
   readonly listMembers: () => readonly NodeId[];
   /** The members that did not respond while an earlier store of this process was waiting. */
   readonly silent: Set<NodeId>;
-  readonly send: (to: NodeId, offer: Omit<StampOffer, "process">) => void;
+  readonly send: (to: NodeId, offer: StampOffer) => void;
   /** Called once, if the rollback is detected after `start` has resolved. */
   readonly onRollback: (error: RollbackError) => void;
   /** Supervises a background task: if the task rejects, the node stops. */
@@ -281,7 +281,7 @@ export class StoreStamp {
     peer.nextOfferMs = runtime.clock.nowMs() + START_RETRY_MS / 2;
     const basis = peer.known === undefined || peer.known.run === stamp.run ? [] : [peer.known];
     const isUrgent = peer.known?.run !== stamp.run || !this.#isStarted;
-    send(node, { kind: "offer", run, stamp, basis, isUrgent });
+    send(node, { run, stamp, basis, isUrgent });
   }
 
   #scheduleRetry(): void {
