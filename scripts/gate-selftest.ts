@@ -9,11 +9,11 @@
 import path from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
+import { runAbTest } from "../bench/methods/gate/ab-test.ts";
 import { DEFAULT_RULES } from "../bench/methods/gate/comparison.ts";
 import { formatGateText } from "../bench/methods/gate/evaluation-text.ts";
 import { planMeasuring } from "../bench/methods/gate/measuring-plan.ts";
 import { parseMetricRequest } from "../bench/methods/gate/metric-request.ts";
-import { runTrial } from "../bench/methods/gate/trial.ts";
 import { DataDir } from "../bench/system/data-dir.ts";
 import type { GateVerdict } from "../reports/model/gate.ts";
 
@@ -61,7 +61,7 @@ async function runGate(slowdown: string): Promise<GateVerdict> {
     { base: createRunOptions("0"), head: createRunOptions(slowdown) },
     { evaluation: settings, isBaseEmpty: false },
   );
-  const evaluation = await runTrial({
+  const evaluation = await runAbTest({
     ...settings,
     rules: { ...DEFAULT_RULES, ...(isPaired && { isPaired }) },
     maxRuns,

@@ -6,6 +6,7 @@ import path from "node:path";
 import { describe, expect, test } from "vitest";
 import { CHANGE_POINT_DEFAULTS } from "../../bench/measure/change-points.ts";
 import { evaluateReproduction } from "../../bench/methods/claims/reevaluate.ts";
+import { runAbTest } from "../../bench/methods/gate/ab-test.ts";
 import { DEFAULT_RULES } from "../../bench/methods/gate/comparison.ts";
 import { evaluateRunSets } from "../../bench/methods/gate/evaluation.ts";
 import { parseMetricRequest } from "../../bench/methods/gate/metric-request.ts";
@@ -17,7 +18,6 @@ import {
   toRunSet,
 } from "../../bench/methods/gate/run-set.ts";
 import { findTrends, formatTrendHeadline } from "../../bench/methods/gate/trend.ts";
-import { runTrial } from "../../bench/methods/gate/trial.ts";
 import { checkAgreement } from "../../bench/publish/validate-agreement.ts";
 import {
   getClientMethod,
@@ -137,7 +137,7 @@ describe("the gate", () => {
       return pair;
     };
     const wanted = [parseMetricRequest("pebble opsPerSec")!];
-    const evaluation = await runTrial({ ...OPTIONS, wanted, maxRuns: 20, measure });
+    const evaluation = await runAbTest({ ...OPTIONS, wanted, maxRuns: 20, measure });
     expect(evaluation!.verdict).toBe("insufficient");
     expect(pairs).toBeLessThan(20);
   });

@@ -35,7 +35,7 @@ export interface GateRules {
    * Whether the runs are paired, each base run having been measured at the same time as a head run.
    */
   readonly isPaired?: true;
-  /** Whether a regression counts only if two independent rounds find it (trial.ts). */
+  /** Whether a regression counts only if two independent rounds find it (ab-test.ts). */
   readonly hasTwoRounds?: true;
 }
 
@@ -55,7 +55,7 @@ export interface MetricVerdict extends MetricPair {
   /** Head / base; undefined when a side has no runs or a value of 0. */
   readonly ratio: number | undefined;
   readonly interval: readonly [low: number, high: number] | undefined;
-  /** The error probability of the interval. In a trial it depends on the analysis that decided. */
+  /** The error probability of the interval. In `gate ab` it depends on the deciding analysis. */
   readonly alpha: number;
   /** The uncorrected two-sided p-value of this metric; 1 if it could not be tested. */
   readonly p: number;

@@ -15,6 +15,7 @@ import { atExit } from "../../system/at-exit.ts";
 import { DataDir } from "../../system/data-dir.ts";
 import { readInput } from "../../system/input-file.ts";
 import { UsageError } from "../../system/usage.ts";
+import { createSequentialMeasurer } from "./ab-test.ts";
 import { type ChildResult, createChildError, runChild } from "./child.ts";
 import {
   type CommandRun,
@@ -29,7 +30,6 @@ import { type PipelineFailure, watchPipelines } from "./pipelines.ts";
 import type { MeasurePair, Side } from "./round.ts";
 import type { RunSet } from "./run-set.ts";
 import { type FilteredCommand, filterCommand } from "./tool-filters.ts";
-import { createSequentialMeasurer } from "./trial.ts";
 
 export interface ExternalCommand {
   /** A shell command, which runs in the folder of each version. */

@@ -1,7 +1,7 @@
-// Decides in an A/B trial which labels of another tool are settings (reports/external/labels.ts).
+// Decides in an A/B test which labels of another tool are settings (reports/external/labels.ts).
 //
-// One run cannot show that, and a benchmark must keep its name throughout a trial. If there are
-// labels, the first pairs are therefore measured ahead, and then handed to the trial one by one.
+// One run cannot show that, and a benchmark must keep its name throughout an A/B test. If there are
+// labels, the first pairs are therefore measured ahead, and then handed to the test one by one.
 
 import { identifyRuns } from "../../../reports/external/identity.ts";
 import { applySettings, findRepeatedSettings } from "../../../reports/external/labels.ts";

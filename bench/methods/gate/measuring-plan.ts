@@ -13,7 +13,7 @@ import type { Row } from "../../../reports/model/result.ts";
 import type { MetricVerdict } from "./comparison.ts";
 import { evaluateRunSets, type GateEvaluationOptions } from "./evaluation.ts";
 import { type InterleavedPair, runInterleaved } from "./interleaving.ts";
-import type { MeasurePair, Side, TrialOptions } from "./round.ts";
+import type { AbTestOptions, MeasurePair, Side } from "./round.ts";
 import { hasOwnLength, scaleOperations } from "./run-length.ts";
 import { type RunSet, toRunSet } from "./run-set.ts";
 import {
@@ -36,7 +36,7 @@ interface PlanOptions {
   readonly isBaseEmpty: boolean;
 }
 
-export interface MeasuringPlan extends Pick<TrialOptions, "fallback"> {
+export interface MeasuringPlan extends Pick<AbTestOptions, "fallback"> {
   readonly measure: MeasurePair;
   /** The options of each run after the first pair. */
   readonly sides: RunOptions;

@@ -1,4 +1,4 @@
-// One round of an A/B trial (trial.ts) measures two versions until their metrics are decided.
+// One round of an A/B test (ab-test.ts) measures two versions until their metrics are decided.
 //
 // Steps:
 //  1. Run base, head, head, base, so that gradual drift of the machine affects both equally.
@@ -74,7 +74,7 @@ export type MeasurePair = (
   undecided?: ReadonlySet<string>,
 ) => Promise<Pair | undefined>;
 
-export interface TrialOptions extends GateEvaluationOptions {
+export interface AbTestOptions extends GateEvaluationOptions {
   /** Maximum number of runs per side and round, at least 6. */
   readonly maxRuns: number;
   readonly measure: MeasurePair;
@@ -107,7 +107,7 @@ export interface RoundPlan {
 }
 
 export class Round {
-  readonly #options: TrialOptions;
+  readonly #options: AbTestOptions;
   readonly #plan: RoundPlan;
   readonly #analyses: typeof INTERIM_ANALYSES;
   readonly #pairs: Pair[] = [];
@@ -118,7 +118,7 @@ export class Round {
   #evaluation: GateEvaluation | undefined;
   #isOver = false;
 
-  constructor(options: TrialOptions, plan: RoundPlan) {
+  constructor(options: AbTestOptions, plan: RoundPlan) {
     this.#options = options;
     this.#plan = plan;
     this.#analyses = [...INTERIM_ANALYSES, ...(options.decidesEach ? EXTRA_ANALYSES : [])];

@@ -4,17 +4,17 @@
 import { Command } from "commander";
 import { formatCountWithNoun, formatFirstNames } from "../../../../reports/format.ts";
 import type { GateAbDocument, GateExplanation } from "../../../../reports/model/gate.ts";
+import { runAbTest } from "../../../methods/gate/ab-test.ts";
 import { findBaseVersion } from "../../../methods/gate/base-version.ts";
 import type { GateEvaluation } from "../../../methods/gate/evaluation.ts";
 import { formatEstimate, sortByImportance } from "../../../methods/gate/evaluation-text.ts";
 import { formatExplanationText } from "../../../methods/gate/explanation-text.ts";
-import { type Benchmark, prepareTrial } from "../../../methods/gate/prepare-trial.ts";
+import { type Benchmark, prepareAbTest } from "../../../methods/gate/prepare-ab-test.ts";
 import {
   EXTRA_RUNS_FACTOR,
   type InterimAnalysis,
   type MeasurePair,
 } from "../../../methods/gate/round.ts";
-import { runTrial } from "../../../methods/gate/trial.ts";
 import { toFailure } from "../../../run/failure.ts";
 import { parseCount } from "../../../spec/numbers.ts";
 import { Exit, UsageError } from "../../../system/usage.ts";
@@ -118,11 +118,11 @@ export function createGateAbCommand(context: CliContext, done: (exit: Exit) => v
       }
       if (flags.bisect) checkBisectBase(flags.base);
       checkFailOn(flags);
-      const trialFlags = parseTrialFlags(flags);
+      const testFlags = parseAbTestFlags(flags);
       await saveCommand(context, command);
       try {
         done(
-          await reportErrors(flags, () => compareVersions(context, benchmark, flags, trialFlags)),
+          await reportErrors(flags, () => compareVersions(context, benchmark, flags, testFlags)),
         );
       } catch (error) {
         if (!flags.bisect || !isErrorOfCommit(error)) throw error;
@@ -136,7 +136,7 @@ export function createGateAbCommand(context: CliContext, done: (exit: Exit) => v
 async function provideDrivers(
   context: CliContext,
   benchmark: Benchmark,
-  { base, head }: ReturnType<typeof parseTrialFlags>["env"],
+  { base, head }: ReturnType<typeof parseAbTestFlags>["env"],
 ): Promise<void> {
   // Versions that are given their own folders of drivers have no use for that of this process.
   if (!("args" in benchmark) || (base.RINGBENCH_DRIVERS && head.RINGBENCH_DRIVERS)) return;
@@ -148,7 +148,7 @@ async function compareVersions(
   context: CliContext,
   benchmark: Benchmark,
   flags: AbFlags,
-  { maxRuns, env, evaluationSettings }: ReturnType<typeof parseTrialFlags>,
+  { maxRuns, env, evaluationSettings }: ReturnType<typeof parseAbTestFlags>,
 ): Promise<Exit> {
   const baseVersion = findBaseVersion({
     given: flags.base ?? "",
@@ -178,14 +178,14 @@ async function compareVersions(
     profiled,
     fallback,
     isPaired = flags.together,
-    ...trial
-  } = await prepareTrial(benchmark, setup);
-  const found = await runTrial({
+    ...abTest
+  } = await prepareAbTest(benchmark, setup);
+  const found = await runAbTest({
     ...evaluationSettings,
-    ...trial,
+    ...abTest,
     rules: { ...evaluationSettings.rules, ...(isPaired && { isPaired }) },
     maxRuns,
-    measure: withProgress(trial.measure, display, maxRuns),
+    measure: withProgress(abTest.measure, display, maxRuns),
     ...(fallback && {
       fallback: { ...fallback, measure: withProgress(fallback.measure, display, maxRuns) },
     }),
@@ -234,7 +234,7 @@ async function report(
   return exit;
 }
 
-function parseTrialFlags(flags: AbFlags) {
+function parseAbTestFlags(flags: AbFlags) {
   const maxRuns = parseCount("--runs", flags.runs, { min: 6, max: 1000 });
   const env = {
     base: parseEnv("--base-env", flags.baseEnv),

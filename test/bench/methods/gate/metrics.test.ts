@@ -9,6 +9,7 @@ import path from "node:path";
 import { DatabaseSync } from "node:sqlite";
 import { afterAll, describe, expect, test } from "vitest";
 import { CHANGE_POINT_DEFAULTS } from "../../../../bench/measure/change-points.ts";
+import { createSequentialMeasurer, runAbTest } from "../../../../bench/methods/gate/ab-test.ts";
 import { DEFAULT_RULES } from "../../../../bench/methods/gate/comparison.ts";
 import { evaluateRunSets, type GateEvaluation } from "../../../../bench/methods/gate/evaluation.ts";
 import {
@@ -37,7 +38,6 @@ import {
   getOverallTrendVerdict,
   toTrendChart,
 } from "../../../../bench/methods/gate/trend.ts";
-import { createSequentialMeasurer, runTrial } from "../../../../bench/methods/gate/trial.ts";
 import { METRICS } from "../../../../reports/analysis/metrics.ts";
 import type { Row } from "../../../../reports/model/result.ts";
 import { Random } from "../../../../workloads/random.ts";
@@ -100,7 +100,7 @@ function runGate(base: RunSet, head: RunSet, ...texts: string[]): GateEvaluation
 
 async function runGateAb(version: (side: Side, count: number) => Version, ...texts: string[]) {
   let count = 0;
-  const evaluation = await runTrial({
+  const evaluation = await runAbTest({
     rules: DEFAULT_RULES,
     allowDifferent: false,
     maxRuns: 20,
@@ -367,10 +367,10 @@ describe("a head that is faster because it does different work is not an improve
     const found = runGate(base, generateRunSet(2, { nowMs: 0.1, over }));
     expect(found.verdict).toBe("insufficient");
     expect(found.notes.join()).toContain("it found 0 keys");
-    const trial = await runGateAb((side, count) => {
+    const abTest = await runGateAb((side, count) => {
       return side === "base" ? EAGER : { nowMs: 0.1, ...(count === 2 && { over }) };
     });
-    expect(trial.verdict).toBe("insufficient");
+    expect(abTest.verdict).toBe("insufficient");
   });
 
   test("when its reads find no keys, even with no other store in the result", () => {

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
+import { createSequentialMeasurer, runAbTest } from "../../../../bench/methods/gate/ab-test.ts";
 import { DEFAULT_RULES } from "../../../../bench/methods/gate/comparison.ts";
-import { createSequentialMeasurer, runTrial } from "../../../../bench/methods/gate/trial.ts";
 import { UnpausedStretches } from "../../../../bench/methods/gate/unpaused-stretches.ts";
 import { Random } from "../../../../workloads/random.ts";
 import { makeRow } from "../../../reports/fixture.ts";
@@ -22,7 +22,7 @@ function runGate(slowdown: number) {
   const createMeasurer = (factor: number) => {
     return createSequentialMeasurer(createNoisyRuns(NOISE, factor, new Random(1)));
   };
-  return runTrial({
+  return runAbTest({
     rules: DEFAULT_RULES,
     wanted: undefined,
     allowDifferent: false,

@@ -4,8 +4,8 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { runAbTest } from "../../../../bench/methods/gate/ab-test.ts";
 import { toRunSet } from "../../../../bench/methods/gate/run-set.ts";
-import { runTrial } from "../../../../bench/methods/gate/trial.ts";
 import type { Result } from "../../../../reports/model/result.ts";
 import { writeEngineVariant } from "../../../support/changed-engine.ts";
 import { cli, fakeCli } from "../../cli/run-cli.ts";
@@ -102,14 +102,14 @@ test("a wrong result cannot become a baseline", async () => {
   expect(err).toContain(EXAMPLE);
 });
 
-test.each([1, 3])("an A/B trial fails if run %i of head is wrong, and ends early", async (n) => {
+test.each([1, 3])("an A/B test fails if run %i of head is wrong, and ends early", async (n) => {
   let count = 0;
   const measure = async () => {
     return { base: toRunSet(sound), head: toRunSet(++count === n ? wrong : sound) };
   };
   const rules = { alpha: 0.01, minChange: 0.05, isPaired: true } as const;
   const options = { rules, wanted: undefined, allowDifferent: false, maxRuns: 20, measure };
-  const evaluation = await runTrial(options);
+  const evaluation = await runAbTest(options);
   expect([evaluation?.verdict, count]).toEqual(["regressed", n]);
 });
 

@@ -1,13 +1,13 @@
 // Measures how often `gate ab`, the A/B performance gate, reaches a wrong verdict on simulated
-// pairs of versions (base and head). A trial is one such comparison: a round of runs with interim
+// pairs of versions (base and head). Each is an A/B test: a round of runs with interim
 // checks, and a second round to confirm any change. The nightly run uses as many pairs as the table
 // in docs/results/verdicts.md, and prints its values: `RINGBENCH_NIGHTLY=1 npx vitest run
-// test/bench/methods/gate/trial.test.ts`.
+// test/bench/methods/gate/ab-test.test.ts`.
 
 import { describe, expect, test } from "vitest";
+import { createSequentialMeasurer, runAbTest } from "../../../../bench/methods/gate/ab-test.ts";
 import { compareMetrics, DEFAULT_RULES } from "../../../../bench/methods/gate/comparison.ts";
 import type { InterimAnalysis } from "../../../../bench/methods/gate/round.ts";
-import { createSequentialMeasurer, runTrial } from "../../../../bench/methods/gate/trial.ts";
 import type { GateVerdict } from "../../../../reports/model/gate.ts";
 import { Random } from "../../../../workloads/random.ts";
 import { createNoisyRuns, type Noise } from "./noise.ts";
@@ -16,18 +16,18 @@ const isNightly = process.env.RINGBENCH_NIGHTLY === "1";
 
 const rules = { rules: DEFAULT_RULES, wanted: undefined, allowDifferent: false, maxRuns: 20 };
 
-function runSequentialTrial(
+function runSequentialAbTest(
   measure: Parameters<typeof createSequentialMeasurer>[0],
   onAnalysis?: (analysis: InterimAnalysis) => void,
 ) {
-  return runTrial({
+  return runAbTest({
     ...rules,
     measure: createSequentialMeasurer(measure),
     ...(onAnalysis && { onAnalysis }),
   });
 }
 
-async function countVerdicts(trials: number, noise: Noise, slowdown: number, isPaired: boolean) {
+async function countVerdicts(gates: number, noise: Noise, slowdown: number, isPaired: boolean) {
   const random = new Random(1).split(`${noise.variation} ${noise.outliers} ${slowdown}`);
   const verdicts: Record<GateVerdict, number> = {
     regressed: 0,
@@ -37,9 +37,9 @@ async function countVerdicts(trials: number, noise: Noise, slowdown: number, isP
     insufficient: 0,
   };
   let runs = 0;
-  for (let i = 0; i < trials; i++) {
+  for (let i = 0; i < gates; i++) {
     const measure = createNoisyRuns(noise, slowdown, random.split(i));
-    const evaluation = await runTrial({
+    const evaluation = await runAbTest({
       ...rules,
       rules: { ...DEFAULT_RULES, ...(isPaired && { isPaired }) },
       measure: createSequentialMeasurer((side) => {
@@ -49,7 +49,7 @@ async function countVerdicts(trials: number, noise: Noise, slowdown: number, isP
     });
     verdicts[evaluation!.verdict]++;
   }
-  return { ...verdicts, runsPerSide: runs / trials / 2 };
+  return { ...verdicts, runsPerSide: runs / gates / 2 };
 }
 
 describe.each([false, true])("error rates on simulated versions, paired: %s", (isPaired) => {
@@ -82,28 +82,28 @@ describe.each([false, true])("error rates on simulated versions, paired: %s", (i
 
 // A large alpha makes false alarms frequent enough to count, and no minimum change hides them.
 test("three families of independent metrics stay within the allowed false alarms", () => {
-  const [random, trials, alpha] = [new Random(1), 1500, 0.2];
+  const [random, gates, alpha] = [new Random(1), 1500, 0.2];
   const drawRuns = (metricName: string) => {
     const values = Array.from({ length: 12 }, () => 1 + random.nextDouble());
     return { name: metricName, of: "", metricName, unit: "ns", conditions: [], values } as const;
   };
-  const alarms = Array.from({ length: trials }).filter(() => {
+  const alarms = Array.from({ length: gates }).filter(() => {
     const pairs = ([undefined, "secondary", "settled"] as const).map((family) => {
       return { name: "", base: drawRuns("p99"), head: drawRuns("p99"), ...(family && { family }) };
     });
     const verdicts = compareMetrics(pairs, { alpha, minChange: 0 });
     return verdicts.some(({ verdict }) => verdict === "regressed");
   });
-  expect(alarms.length / trials).toBeLessThan(alpha);
-  expect(alarms.length / trials).toBeGreaterThan(0.7 * alpha);
+  expect(alarms.length / gates).toBeLessThan(alpha);
+  expect(alarms.length / gates).toBeGreaterThan(0.7 * alpha);
 });
 
-describe("runTrial", () => {
+describe("runAbTest", () => {
   const quiet: Noise = { variation: 0.02, outliers: 0 };
 
   test("ends a round early if the result is clear, and confirms it in a second round", async () => {
     const analyses: InterimAnalysis[] = [];
-    const found = await runSequentialTrial(createNoisyRuns(quiet, 2, new Random(1)), (analysis) =>
+    const found = await runSequentialAbTest(createNoisyRuns(quiet, 2, new Random(1)), (analysis) =>
       analyses.push(analysis),
     );
     expect(found!.verdict).toBe("regressed");
@@ -118,7 +118,7 @@ describe("runTrial", () => {
     [2, 6, "regressed"],
   ])("a slowdown of %d in at most %d pairs is %s", async (slowdown, maxRuns, verdict) => {
     for (let seed = 0; seed < 20; seed++) {
-      const found = await runTrial({
+      const found = await runAbTest({
         ...rules,
         rules: { ...DEFAULT_RULES, isPaired: true },
         measure: createSequentialMeasurer(createNoisyRuns(quiet, slowdown, new Random(seed))),
@@ -130,7 +130,7 @@ describe("runTrial", () => {
 
   test("keeps the total error rate of all checks in both rounds at the allowed level", async () => {
     const analyses: InterimAnalysis[] = [];
-    await runSequentialTrial(
+    await runSequentialAbTest(
       createNoisyRuns({ variation: 0.15, outliers: 0 }, 1, new Random(3)),
       (analysis) => {
         analyses.push(analysis);
@@ -147,14 +147,14 @@ describe("runTrial", () => {
       createNoisyRuns(quiet, slowdown, new Random(1)),
     );
     let runs = 0;
-    const found = await runSequentialTrial((side) => (runs++ < 16 ? slow! : quick!)(side));
+    const found = await runSequentialAbTest((side) => (runs++ < 16 ? slow! : quick!)(side));
     expect(found!.verdict).toBe("unchanged");
   });
 
   test("attributes a change in only the first round to chance, and reports that", async () => {
     const [slow, even] = [2, 1].map((slowdown) => createNoisyRuns(quiet, slowdown, new Random(1)));
     let runs = 0;
-    const found = await runSequentialTrial((side) => (runs++ < 16 ? slow! : even!)(side));
+    const found = await runSequentialAbTest((side) => (runs++ < 16 ? slow! : even!)(side));
     expect(found!.verdict).toBe("unchanged");
     expect(found!.metrics[0]!.reason).toContain(
       "regressed in the first round but not in the second",
@@ -165,7 +165,7 @@ describe("runTrial", () => {
     for (let seed = 0; seed < 20; seed++) {
       const measure = createNoisyRuns({ variation: 0.1, outliers: 0 }, 1, new Random(seed));
       let runs = 0;
-      const found = await runSequentialTrial(async (side) => {
+      const found = await runSequentialAbTest(async (side) => {
         const run = await measure(side);
         // Only the first analysis sees a slow p50.
         const factor = runs++ < 16 && side === "head" ? 2 : 1;
@@ -183,7 +183,7 @@ describe("runTrial", () => {
     const verdicts = new Map<string, number>();
     for (let seed = 0; seed < 20; seed++) {
       const runs = createNoisyRuns({ variation: 0.1, outliers: 0 }, 1, new Random(seed));
-      const found = await runSequentialTrial(async (side) => {
+      const found = await runSequentialAbTest(async (side) => {
         const run = (await runs(side))!;
         const factor = { opsPerSec: 2, p99: 1, p50: 1.25 } as Readonly<Record<string, number>>;
         const metrics = run.metrics.map((metric) => ({
@@ -201,7 +201,7 @@ describe("runTrial", () => {
   test("runs base, head, head, base, and has no verdict if interrupted", async () => {
     const sides: string[] = [];
     const measure = createNoisyRuns(quiet, 1, new Random(1));
-    const found = await runSequentialTrial(async (side) => {
+    const found = await runSequentialAbTest(async (side) => {
       sides.push(side);
       return sides.length > 8 ? undefined : measure(side);
     });
@@ -212,7 +212,7 @@ describe("runTrial", () => {
   test("reports incomparable versions after the first pair", async () => {
     const measure = createNoisyRuns(quiet, 1, new Random(1));
     let runs = 0;
-    const found = runSequentialTrial(async (side) => {
+    const found = runSequentialAbTest(async (side) => {
       runs++;
       return { ...(await measure(side))!, machine: { CPU: side } };
     });

@@ -1,4 +1,4 @@
-// An A/B trial measures two versions alternately until the result is clear, and confirms every
+// An A/B test measures two versions alternately until the result is clear, and confirms every
 // difference in a second round. "Base" is the reference version, and "head" is the version under
 // test.
 //
@@ -25,7 +25,7 @@ import {
   RESOLUTION_FACTOR,
 } from "./comparison.ts";
 import { combineVerdicts, type GateEvaluation } from "./evaluation.ts";
-import { type MeasurePair, Round, type RoundPlan, type Side, type TrialOptions } from "./round.ts";
+import { type AbTestOptions, type MeasurePair, Round, type RoundPlan, type Side } from "./round.ts";
 import { getMetric, type RunSet } from "./run-set.ts";
 
 /**
@@ -49,15 +49,15 @@ export function createSequentialMeasurer(
 }
 
 /** Returns the combined evaluation of all rounds, or undefined if interrupted. */
-export async function runTrial(options: TrialOptions): Promise<GateEvaluation | undefined> {
-  const trial = new Trial(options);
-  if (!(await trial.run())) return undefined;
-  const evaluation = trial.combineRounds();
+export async function runAbTest(options: AbTestOptions): Promise<GateEvaluation | undefined> {
+  const abTest = new AbTest(options);
+  if (!(await abTest.run())) return undefined;
+  const evaluation = abTest.combineRounds();
   const { doubt: reason, fallback, rules, ...rest } = options;
   const contradicted = fallback?.stretches.findContradicted(rules.minChange);
   if (contradicted !== undefined && evaluation.verdict !== "regressed") {
     const { isPaired: _, ...unpaired } = rules;
-    const again = await runTrial({ ...rest, rules: unpaired, measure: fallback!.measure });
+    const again = await runAbTest({ ...rest, rules: unpaired, measure: fallback!.measure });
     const note = `measured again run by run: time slices favoured head in ${contradicted}`;
     return again && { ...again, notes: [note, ...again.notes] };
   }
@@ -70,14 +70,14 @@ export async function runTrial(options: TrialOptions): Promise<GateEvaluation | 
   return { ...evaluation, metrics, verdict: combineVerdicts(metrics, !!evaluation.hasLostRuns) };
 }
 
-class Trial {
-  readonly #options: TrialOptions;
+class AbTest {
+  readonly #options: AbTestOptions;
   readonly #first: Round;
   readonly #later: Round[] = [];
   /** The verdicts that replace those of the first round, by the name of the metric. */
   readonly #retests = new Map<string, MetricVerdict>();
 
-  constructor(options: TrialOptions) {
+  constructor(options: AbTestOptions) {
     this.#options = options;
     this.#first = new Round(options, { alpha: Math.sqrt(options.rules.alpha) });
   }

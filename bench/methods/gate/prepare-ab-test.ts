@@ -1,4 +1,4 @@
-// Checks out and builds the two versions of a trial, and creates the function that measures them.
+// Checks out and builds the two versions of an A/B test, and creates their measuring function.
 
 import fs from "node:fs";
 import path from "node:path";
@@ -16,7 +16,7 @@ import { settleLabels } from "./external-settings.ts";
 import { planMeasuring, type RunOptions } from "./measuring-plan.ts";
 import { prepareCommand } from "./pair-command.ts";
 import { prepareModules } from "./pair-modules.ts";
-import { DECISIVE_RUNS_MIN, type MeasurePair, type Side, type TrialOptions } from "./round.ts";
+import { type AbTestOptions, DECISIVE_RUNS_MIN, type MeasurePair, type Side } from "./round.ts";
 import { VersionPair } from "./version-pair.ts";
 import { Checkout, findCheckoutRoot, findRingbenchEntry } from "./versions.ts";
 
@@ -38,7 +38,7 @@ interface Setup {
   readonly signal: AbortSignal;
 }
 
-interface PreparedTrial extends Pick<TrialOptions, "fallback"> {
+interface PreparedAbTest extends Pick<AbTestOptions, "fallback"> {
   readonly measure: MeasurePair;
   /** How to run the versions for a profile; undefined if one of them cannot be profiled. */
   readonly profiled?: ExplanationOptions["versions"] | undefined;
@@ -50,7 +50,7 @@ interface PreparedTrial extends Pick<TrialOptions, "fallback"> {
   readonly notes: readonly string[];
 }
 
-export function prepareTrial(benchmark: Benchmark, setup: Setup): Promise<PreparedTrial> {
+export function prepareAbTest(benchmark: Benchmark, setup: Setup): Promise<PreparedAbTest> {
   return "args" in benchmark
     ? prepareRingbench(benchmark.args, setup)
     : prepareExternal(benchmark, setup);
@@ -67,7 +67,7 @@ function createPair(parent: string, setup: Setup) {
   return { pair: new VersionPair({ head: create("head"), base: create("base") }, setup), tempDir };
 }
 
-async function prepareRingbench(given: readonly string[], setup: Setup): Promise<PreparedTrial> {
+async function prepareRingbench(given: readonly string[], setup: Setup): Promise<PreparedAbTest> {
   const { pair, tempDir } = createPair(path.resolve("results"), setup);
   const { args, baseArgs, hasNewEngine } = await prepareModules(pair, given, tempDir);
   if (hasNewEngine)
@@ -76,7 +76,7 @@ async function prepareRingbench(given: readonly string[], setup: Setup): Promise
   const options = { ...setup, args, baseArgs, env };
   const allowance = hasNewEngine ? { allowNew: true as const } : {};
   setup.warn("measuring a first pair, to check the versions and size the runs");
-  const { sides, method, ...trial } = await planMeasuring(
+  const { sides, method, ...abTest } = await planMeasuring(
     createRunOptions(pair.checkouts, options),
     {
       ...setup,
@@ -86,10 +86,10 @@ async function prepareRingbench(given: readonly string[], setup: Setup): Promise
   );
   if (method !== undefined) setup.warn(method);
   // The profiled runs must do the same work as the measured ones.
-  return { ...trial, profiled: baseArgs && sides, notes: pair.notes, ...allowance };
+  return { ...abTest, profiled: baseArgs && sides, notes: pair.notes, ...allowance };
 }
 
-async function prepareExternal(command: ExternalCommand, setup: Setup): Promise<PreparedTrial> {
+async function prepareExternal(command: ExternalCommand, setup: Setup): Promise<PreparedAbTest> {
   const parent = findCheckoutParent(findCheckoutRoot(process.cwd()));
   const { pair, tempDir } = createPair(parent.dir, setup);
   const prepared = await prepareCommand(pair, command, tempDir);
@@ -101,13 +101,13 @@ async function prepareExternal(command: ExternalCommand, setup: Setup): Promise<
     : [];
   notes.push(...pair.notes);
   const settled = settleLabels(withEstimate(measure, setup));
-  const trial = { measure: settled, decidesEach: true, notes } as const;
-  if (prepared.doubts.length === 0) return trial;
+  const abTest = { measure: settled, decidesEach: true, notes } as const;
+  if (prepared.doubts.length === 0) return abTest;
   const shared =
     `${formatFirstNames(prepared.doubts)}; give each version its own, by a relative path and ` +
     "--build, or name it with --shared if it is only a tool or data";
   setup.warn(`the gate cannot pass: both versions may measure ${shared}`);
-  return { ...trial, doubt: `both versions may have measured ${shared}` };
+  return { ...abTest, doubt: `both versions may have measured ${shared}` };
 }
 
 interface MeasureOptions {

@@ -1,12 +1,12 @@
 // Simulates `gate ab` on a suite of another tool with 200 benchmarks. The nightly run uses as many
 // gates as the table in docs/results/verdicts.md, and prints its values: `RINGBENCH_NIGHTLY=1 npx
-// vitest run test/bench/methods/gate/suite-trial.test.ts`.
+// vitest run test/bench/methods/gate/suite-ab-test.test.ts`.
 
 import { describe, expect, test } from "vitest";
+import { createSequentialMeasurer, runAbTest } from "../../../../bench/methods/gate/ab-test.ts";
 import { DEFAULT_RULES, listUnresolved } from "../../../../bench/methods/gate/comparison.ts";
 import { formatGateText } from "../../../../bench/methods/gate/evaluation-text.ts";
 import { toExternalRunSet } from "../../../../bench/methods/gate/external-run-set.ts";
-import { createSequentialMeasurer, runTrial } from "../../../../bench/methods/gate/trial.ts";
 import { Random } from "../../../../workloads/random.ts";
 import { drawBoxMullerNormal } from "./noise.ts";
 
@@ -59,7 +59,7 @@ async function simulate(suite: Suite, seed: number) {
     return toExternalRunSet({ runs, format: "go", tool: "Go" }, { title: side, startedAt: "" });
   });
   const options = { rules: DEFAULT_RULES, wanted: undefined, allowDifferent: false, maxRuns: 20 };
-  const evaluation = (await runTrial({
+  const evaluation = (await runAbTest({
     ...options,
     measure,
     decidesEach: true,
