@@ -2,7 +2,7 @@
 // publishes each result to results/site/.
 //
 // It works on the pages and the results of the working directory. The same command resumes after an
-// interruption. docs/internals/measuring-our-results.md describes the filters.
+// interruption. scripts/README.md describes the filters.
 
 import { execFileSync, spawnSync } from "node:child_process";
 import fs from "node:fs";

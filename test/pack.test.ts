@@ -163,7 +163,7 @@ const INSTALLS = NPM_VERSIONS.flatMap((npm) => SOURCES.map((source) => ({ npm, s
   ({ npm, source }) => isNightly || npm === (source === "a tarball" ? 10 : 12),
 );
 const INSTALL_COMMANDS = readCommands(
-  readText("docs/extend/installing.md"),
+  readText("docs/extend/starting-a-project.md"),
   "# Installing ringbench in a project",
 );
 /** With a Git URL, npm first installs the dev dependencies of a clone, and builds it. */

@@ -74,7 +74,7 @@ interface RivalSettings {
   /** Name of the entry in results, claims and charts. */
   readonly as?: string | undefined;
   /**
-   * A program that accepts db_bench's flags, compared with the engines (docs/guides/rivals.md).
+   * A program that accepts db_bench's flags, compared with the engines (docs/guides/drivers.md).
    * Any but `db_bench` requires --allow-commands.
    */
   readonly command: string;
@@ -108,11 +108,11 @@ interface ClusterSettings {
   /** Multiplies the CPU time of the last node, such as 4. Default: 1. */
   readonly slow?: OneOrMore<number | string> | undefined;
   /**
-   * Whether nodes store hints for replicas that miss writes (docs/cluster/hints.md). Default: on.
+   * Whether nodes store hints for replicas that miss writes (docs/cluster/repair.md). Default: on.
    */
   readonly hints?: OneOrMore<"off" | "on" | boolean> | undefined;
   /**
-   * Whether nodes compare and repair replicas by themselves (docs/cluster/anti-entropy.md).
+   * Whether nodes compare and repair replicas by themselves (docs/cluster/repair.md).
    * Default: on, but always off on target sim.
    */
   readonly antiEntropy?: OneOrMore<"off" | "on" | boolean> | undefined;

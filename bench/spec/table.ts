@@ -100,12 +100,12 @@ const cluster = settings({
     targets: ["sim", "processes"],
   }),
   hints: setting(oneOrMore(onOrOff()).exactOptional(), {
-    text: "Whether nodes store hints for replicas that miss writes (docs/cluster/hints.md).",
+    text: "Whether nodes store hints for replicas that miss writes (docs/cluster/repair.md).",
     default: "on",
     targets: ["sim", "processes"],
   }),
   antiEntropy: setting(oneOrMore(onOrOff()).exactOptional(), {
-    text: "Whether nodes compare and repair replicas by themselves (docs/cluster/anti-entropy.md).",
+    text: "Whether nodes compare and repair replicas by themselves (docs/cluster/repair.md).",
     default: "on, but always off on target sim",
     targets: ["sim", "processes"],
   }),

@@ -13,7 +13,7 @@
 //   tree  := after to keys level sum*              2^level sums of six bytes
 //   checksum: XXH32 of all preceding bytes, 32-bit little-endian
 //
-// `after` and `to` are the bounds of the tree's partition. docs/internals/repair.md has an example.
+// `after` and `to` are the bounds of the tree's partition. cluster/repair/README.md has an example.
 //
 // Invariants:
 //  I1. The removal of the saved trees is durable before the index changes.

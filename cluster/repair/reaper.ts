@@ -4,7 +4,7 @@
 // A tombstone must stay for as long as an older version of its key could arrive from anywhere: a
 // replica that missed the delete, a fallback node that holds a hinted write, or a delayed message.
 // Elapsed time alone therefore never removes a tombstone; all members are surveyed first.
-// docs/internals/repair.md explains why that is sufficient.
+// cluster/repair/README.md explains why that is sufficient.
 //
 // Steps, for one batch of deleted keys from one partition:
 //  1. Survey every member of the ring. All replicas must have exactly these tombstones, and no

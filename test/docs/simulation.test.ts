@@ -1,13 +1,10 @@
-// Checks that the outputs quoted in docs/internals/simulation.md match what their commands print.
+// Checks that the outputs quoted in docs/cluster/simulation.md match what their commands print.
 
 import fs from "node:fs";
 import { expect, test } from "vitest";
 import { cli } from "../bench/cli/run-cli.ts";
 
-const PAGE = fs.readFileSync(
-  new URL("../../docs/internals/simulation.md", import.meta.url),
-  "utf8",
-);
+const PAGE = fs.readFileSync(new URL("../../docs/cluster/simulation.md", import.meta.url), "utf8");
 const EXAMPLES = [...PAGE.matchAll(/^ {4}\$ ringbench (.+)\n((?: {4}.+\n)+)/gm)].map(
   ([, command, output]) => ({ command: command!, output: output! }),
 );
@@ -23,7 +20,7 @@ test.each(EXAMPLES)("$command", async ({ command, output }) => {
   const { out } = await cli(...command.split(" "));
   for (const line of stripTimings(output).trim().split(/\n */)) {
     const start = line.endsWith("...") ? line.slice(0, -3) : `${line}\n`;
-    const fix = "copy the lines that this command prints into docs/internals/simulation.md";
+    const fix = "copy the lines that this command prints into docs/cluster/simulation.md";
     expect(`\n${stripTimings(out)}`, fix).toContain(`\n${start}`);
   }
 });

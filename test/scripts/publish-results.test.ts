@@ -85,7 +85,7 @@ test.skipIf(!process.env.RINGBENCH_DRIVERS).each(EXPERIMENTS)(
       for (const { name: engine, as, own } of settings.engine) {
         const module = await loadEngine(engine);
         const merge = module.mergeSettings ?? ((base, changes) => ({ ...base, ...changes }));
-        // The screening also tries this setting of fjall, which docs/results/tuning.md names.
+        // The screening also tries this setting of fjall, which docs/results/engines.md names.
         const lz4 = engine === "fjall" ? [{ name: "lz4", settings: { compression: "lz4" } }] : [];
         const offered = [...(module.profiles?.(settings.cache[0]!) ?? []), ...lz4];
         const expected = (as?.split(".").slice(1) ?? [])

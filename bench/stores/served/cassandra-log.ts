@@ -1,5 +1,5 @@
 // Derives the durability of a Cassandra or ScyllaDB node from the commit log settings that it
-// reports. docs/reference/stores/cassandra.md cites the vendor documentation on which this is
+// reports. docs/reference/stores.md cites the vendor documentation on which this is
 // based.
 
 import { LWT_LEVEL } from "./cassandra-levels.ts";

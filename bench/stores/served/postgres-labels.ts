@@ -1,7 +1,7 @@
 // Derives the durability and consistency labels of a PostgreSQL run from the server's settings,
 // following the PostgreSQL documentation: what a commit waits for (synchronous_commit), what can be
 // lost without syncs (fsync), and which standbys a commit waits for (synchronous_standby_names).
-// docs/reference/stores/postgres.md quotes the relevant passages.
+// docs/reference/stores.md quotes the relevant passages.
 
 import type { ServedStore, StoreUse } from "./served-store.ts";
 

@@ -1,5 +1,5 @@
 // Identifies the product behind a Redis-compatible server, and derives its durability from its
-// append-only file (AOF) settings. docs/reference/stores/redis.md cites the vendor documentation
+// append-only file (AOF) settings. docs/reference/stores.md cites the vendor documentation
 // on which this is based.
 
 import { type ServerLog, UNKNOWN_LOG } from "./server-log.ts";

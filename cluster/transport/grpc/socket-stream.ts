@@ -1,4 +1,4 @@
-// Carries frames directly on a TCP or TLS socket, at the same port as gRPC (decision 0039).
+// Carries frames directly on a TCP or TLS socket, at the same port as gRPC.
 //
 // Steps:
 //  1. The dialling end connects. With TLS, it offers SOCKET_PROTOCOL and HTTP/2 (ALPN, RFC 7301),

@@ -1,4 +1,4 @@
-// Checks the worked examples of docs/internals/repair.md against the code that they describe.
+// Checks the worked examples of cluster/repair/README.md against the code that they describe.
 
 import fs from "node:fs";
 import path from "node:path";
@@ -25,7 +25,7 @@ function readHexBlock(name: string): Uint8Array {
   return Buffer.from(lines.join("").replaceAll(" ", ""), "hex");
 }
 
-describe("the examples of docs/internals/repair.md", () => {
+describe("the examples of cluster/repair/README.md", () => {
   test("the index entry matches the encoding", async () => {
     const fileSystem = new MemoryDisk().mount();
     const options = completeOptions({ dir: "/index", fileSystem, durability: "memory" });

@@ -35,8 +35,8 @@ With --dc, clients run in every data centre, and consistency levels replace R an
 levels that cannot be the best are skipped.
 Lists of values, such as --clients 16,64, produce one recommendation for each combination;
 lists of engines and nodes are compared instead, and --costs then takes a list of files.
-How to choose: docs/guides/quorums.md and sizing.md.
-The models: docs/concepts/node-costs.md and pbs.md.
+How to choose: docs/guides/quorums.md.
+The models: docs/concepts/node-costs.md and docs/concepts/pbs.md.
 
 Latencies:
   lan        machines in a rack

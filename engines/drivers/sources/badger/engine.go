@@ -1,4 +1,4 @@
-// The driver of Badger (docs/reference/drivers/badger.md). Files that comments name are those of
+// The driver of Badger (docs/reference/drivers.md). Files that comments name are those of
 // Badger's module.
 
 package main

@@ -1,4 +1,4 @@
-// The driver of bbolt (docs/reference/drivers/bbolt.md).
+// The driver of bbolt (docs/reference/drivers.md).
 
 package main
 

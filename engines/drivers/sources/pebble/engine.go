@@ -1,4 +1,4 @@
-// The driver of Pebble (docs/reference/drivers/pebble.md).
+// The driver of Pebble (docs/reference/drivers.md).
 
 package main
 

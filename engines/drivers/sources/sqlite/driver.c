@@ -1,4 +1,4 @@
-// The driver of SQLite (docs/reference/drivers/sqlite-native.md).
+// The driver of SQLite (docs/reference/drivers.md).
 //
 // Each session has its own connection. A connection would show its own writes to its cursors
 // (https://www.sqlite.org/isolation.html), so a cursor or a snapshot borrows it. The session opens

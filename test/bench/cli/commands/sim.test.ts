@@ -193,7 +193,7 @@ describe("sim", () => {
   });
 
   test("the documented planted-bug example is the same everywhere, and finds the bug", async () => {
-    const pages = ["docs/internals/simulation.md", "bench/cli/commands/sim/command.ts"];
+    const pages = ["docs/cluster/simulation.md", "bench/cli/commands/sim/command.ts"];
     const lines = pages.map((page) => {
       const text = fs.readFileSync(new URL(`../../../../${page}`, import.meta.url), "utf8");
       return /sim (--seeds? .*--plant ack-before-durable)/.exec(text)![1]!;

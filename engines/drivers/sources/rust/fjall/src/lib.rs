@@ -1,4 +1,4 @@
-//! The driver `fjall`. docs/reference/drivers/fjall.md describes its settings and guarantees.
+//! The driver `fjall`. docs/reference/drivers.md describes its settings and guarantees.
 
 #[cfg(not(feature = "public-api"))]
 mod export;

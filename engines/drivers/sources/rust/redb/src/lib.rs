@@ -1,4 +1,4 @@
-//! The driver `redb`. docs/reference/drivers/redb.md describes its settings and guarantees.
+//! The driver `redb`. docs/reference/drivers.md describes its settings and guarantees.
 //!
 //! Every session writes, and `begin_write` queues them for redb's single writer.
 //!
