@@ -1,6 +1,6 @@
 import type { CommandTable } from "./program.ts";
 
-/** The headings of `--help`: the jobs that users come with. */
+/** The headings of `--help --all`: the jobs that users come with. */
 const COMPARE = "Compare engines and databases";
 const CONSISTENCY = "Tune quorums and check consistency";
 const SHARE = "Share results";
@@ -9,36 +9,37 @@ const CLUSTER = "Run a cluster";
 const INSPECT = "Inspect data";
 
 /**
- * All commands, in `--help` order. They are loaded on demand, because loading all of them takes
- * longer than running most of them.
+ * All commands, in the order of `--help --all`. They are loaded on demand, because loading all of
+ * them takes longer than running most of them.
  */
 export const COMMANDS: CommandTable = {
   start: {
     group: COMPARE,
-    summary: "take a first look: every engine, then every quorum",
+    summary: "for a first look: compare every engine, then every quorum",
     about: "run YCSB A to F on every installed engine, then a cluster at every R and W",
     load: async () => (await import("./commands/start/command.ts")).createStartCommand,
   },
   choose: {
     group: COMPARE,
+    summary: "for a decision: find the fastest engine for your workload",
     about: "find the fastest engine for your workload",
     load: async () => (await import("./commands/choose/command.ts")).createChooseCommand,
   },
   engines: {
     group: COMPARE,
-    summary: "compare engines on the same workload, at equal durability",
+    summary: "for tables of numbers: run benchmarks on engines or clusters",
     about: "compare storage engines on the same workload, at equal durability",
     load: async () => (await import("./commands/engines/command.ts")).createEnginesCommand,
   },
   ycsb: {
     group: COMPARE,
-    summary: "run YCSB's workloads, with its flags, files and output",
+    summary: "for existing YCSB scripts: use its flags, files and output",
     about: "run YCSB's core workloads, with YCSB's flags, property files and output",
     load: async () => (await import("./commands/ycsb/command.ts")).createYcsbCommand,
   },
   run: {
     group: COMPARE,
-    summary: "run an experiment file: engines, clusters, loads and faults",
+    summary: "for sweeps and faults: run an experiment file",
     about: "run an experiment file: engines, clusters, quorums, loads and faults",
     load: async () => (await import("./commands/run/command.ts")).createRunCommand,
   },

@@ -1,6 +1,6 @@
 // The CLI driver: runs the selected command, and converts its outcome to an exit code.
 
-import { Command, CommanderError, Help, type Option } from "commander";
+import { Command, CommanderError } from "commander";
 import type { Result } from "../../reports/model/result.ts";
 import { describeUnknownName, quoteInput } from "../../workloads/nearest.ts";
 import { toFailure } from "../run/failure.ts";
@@ -16,6 +16,7 @@ import { explainFlagOfOtherCommand } from "./flags/other-commands.ts";
 import { RepeatedFlags } from "./flags/repeated-flags.ts";
 import { explainBinding, explainYcsbCommand, explainYcsbFlag } from "./flags/ycsb-names.ts";
 import { addSchemaFlag, printSchema, SchemaRequest } from "./schema-flag.ts";
+import { readHelpRequest, shortenHelp } from "./short-help.ts";
 
 const HELP_FOOTER = `
 Exit codes:
@@ -46,7 +47,7 @@ export interface NextCommand {
 type CommandFactory = (context: CliContext, done: (next: Exit | NextCommand) => void) => Command;
 
 interface CommandEntry {
-  /** The heading under which `--help` lists the command. */
+  /** The heading under which `--help --all` lists the command. */
   readonly group?: string;
   /** Replaces `about` in that list, if `about` does not fit on a line of 80 columns. */
   readonly summary?: string;
@@ -100,13 +101,14 @@ export async function main(
     next = given;
   };
   const chosen = argv.find((arg) => arg !== "--");
+  const { args: userArgs, isFullHelp } = readHelpRequest(argv);
   for (const [name, { group = "Commands", summary = "", about, load }] of Object.entries(
     commands,
   )) {
     const child = name === chosen ? (await load())(context, done) : new Command(name);
-    program.addCommand(child.description(about).summary(summary).helpGroup(`${group}:`));
+    child.description(about).summary(summary);
+    program.addCommand(isFullHelp ? child.helpGroup(`${group}:`) : child);
   }
-  const { args: userArgs, isFullHelp } = readHelpRequest(argv);
   for (const command of walkCommands(program)) {
     addSchemaFlag(command, getFullCommandName(command));
     redirectParserOutput(command, context, isFullHelp ? (text) => text : shortenHelp(command));
@@ -353,107 +355,4 @@ function normalizeYcsbArgs(argv: readonly string[]): string[] {
     if (advice !== undefined) throw new UsageError(`unknown flag ${quoteInput(arg)}; ${advice}`);
     throw new UsageError(describeUnknownName("flag", arg, known));
   });
-}
-
-/** Flags in the short help, by command. Commands not listed here show all flags. */
-const COMMON_FLAGS: Readonly<Record<string, readonly string[]>> = {
-  start: [
-    ...["--engines", "--seconds", "--quorum-operations", "--memory", "--clients", "--cores"],
-    ...["--explain", "--dry-run", "--save", "--out", "--verbose"],
-  ],
-  choose: [
-    ...["--reads", "--updates", "--inserts", "--scans", "--value", "--data", "--memory"],
-    ...["--batch", "--clients", "--durability", "--workload", "--need", "--engines"],
-    ...["--seconds", "--deadline"],
-    ...["--try", "--dry-run", "--out", "--json"],
-  ],
-  engines: [
-    ...[
-      "--engines",
-      "--workload",
-      "--suite",
-      "--benchmarks",
-      "--records",
-      "--value",
-      "--durability",
-    ],
-    ...["--clients", "--rate", "--repeat", "--cache", "--nodes", "--store"],
-    ...["--explain", "--dry-run", "--save", "--out", "--json"],
-  ],
-  "gate ab": [
-    ...["--base", "--head", "--runs", "--build", "--command", "--metrics", "--summary"],
-    ...["--no-explain", "--fail-on", "--json"],
-  ],
-  "gate history": [
-    ...["--db", "--add", "--commit", "--format", "--metrics", "--recent", "--out", "--series"],
-    ...["--min-magnitude", "--json"],
-  ],
-  quorum: [
-    ...["--n", "--dc", "--wan", "--target", "--latency", "--workload", "--p99", "--staleness"],
-    ...["--survive", "--durable", "--engine", "--nodes", "--rate", "--predict"],
-    ...["--dry-run", "--save", "--out", "--json", "--verbose"],
-  ],
-  run: [
-    ...["--out", "--repeat", "--store", "--dry-run", "--keep", "--live", "--explain"],
-    ...[
-      "--allow-commands",
-      "--shard",
-      "--merge",
-      "--dir",
-      "--save",
-      "--list",
-      "--json",
-      "--verbose",
-    ],
-  ],
-  sim: [
-    ...["--seed", "--seeds", "--scenario", "--minutes", "--plant", "--histories", "--out"],
-    "--json",
-  ],
-  "ycsb load": [
-    ...["--engine", "--dir", "-P", "-p", "--preset", "--threads", "--store", "--write-level"],
-    ...["--cluster", "--json"],
-  ],
-  "ycsb run": [
-    ...["--engine", "--dir", "-P", "-p", "--preset", "--threads", "--target", "-s", "--durability"],
-    ...["--store", "--read-level", "--write-level", "--cluster", "--out", "--json"],
-  ],
-};
-const EXAMPLES_MAX = 3;
-
-interface HelpRequest {
-  /** The arguments without `--all`, which is only meaningful together with `--help`. */
-  readonly args: readonly string[];
-  readonly isFullHelp: boolean;
-}
-
-function readHelpRequest(argv: readonly string[]): HelpRequest {
-  const isHelp = argv.includes("--help") || argv.includes("-h");
-  if (!isHelp || !argv.includes("--all")) return { args: argv, isFullHelp: false };
-  return { args: argv.filter((arg) => arg !== "--all"), isFullHelp: true };
-}
-
-/**
- * Shortens `--help` of long commands to the common flags and a few examples; `--help --all` shows
- * everything. Returns a function that shortens the text after the flags.
- */
-function shortenHelp(command: Command): (text: string) => string {
-  const name = getFullCommandName(command);
-  const common = COMMON_FLAGS[name];
-  if (common === undefined) return (text) => text;
-  const fullHelp = new Help();
-  const isCommon = ({ long, short }: Option) =>
-    common.includes(long ?? "") || common.includes(short ?? "") || long === "--help";
-  command.configureHelp({
-    visibleOptions: (target) => fullHelp.visibleOptions(target).filter(isCommon),
-  });
-  return (text) => {
-    const [, examples] = /(?:^|\n)Examples:\n([\s\S]*?)(?:\n\n|\n?$)/.exec(text) ?? [];
-    if (examples === undefined) return text;
-    // An example may continue on a second line.
-    const firstExamples = examples.split(/\n(?= {2}\$)/).slice(0, EXAMPLES_MAX);
-    return (
-      `\nExamples:\n${firstExamples.join("\n")}\n\nAll flags: ` + `ringbench ${name} --help --all\n`
-    );
-  };
 }

@@ -17,6 +17,11 @@ test("a skip is counted if its prerequisite is missing", () => {
   });
 });
 
+test("a skip for want of drivers says which variable to set", () => {
+  const { lines } = checkSkips(["fjall (RINGBENCH_DRIVERS)"], noneAvailable);
+  expect(lines).toEqual([expect.stringContaining("drivers; set RINGBENCH_DRIVERS to a folder")]);
+});
+
 test("a skip is a problem if its prerequisite is available", () => {
   const { problems } = checkSkips(["a (RINGBENCH_VECTORS)"], dataAvailable);
   expect(problems).toEqual([

@@ -20,6 +20,8 @@ export interface SkipReason {
   readonly pattern: RegExp;
   /** Whether the prerequisite is available, in which case the test must not be skipped. */
   readonly present: boolean;
+  /** How to provide the prerequisite, if its name does not say that. */
+  readonly fix?: string;
 }
 
 type Environment = Readonly<Record<string, string | undefined>>;
@@ -143,7 +145,12 @@ export function listSkipReasons(env: Environment): SkipReason[] {
       present: hasProgram(env, ["db_bench"]),
     },
     { prerequisite: "rivals", pattern: /needs RINGBENCH_RIVALS/, present: !!env.RINGBENCH_RIVALS },
-    { prerequisite: "drivers", pattern: /RINGBENCH_DRIVERS/, present: !!env.RINGBENCH_DRIVERS },
+    {
+      prerequisite: "drivers",
+      pattern: /RINGBENCH_DRIVERS/,
+      present: !!env.RINGBENCH_DRIVERS,
+      fix: "set RINGBENCH_DRIVERS to a folder, and run `ringbench drivers build` to fill it",
+    },
     {
       prerequisite: "Redis",
       pattern: /needs redis-server/,
@@ -199,20 +206,19 @@ export interface SkipVerdict {
 
 /** Checks the full names of the skipped tests. One missing prerequisite justifies a skip. */
 export function checkSkips(names: readonly string[], reasons: readonly SkipReason[]): SkipVerdict {
-  const counts = new Map<string, number>();
+  const counts = new Map<SkipReason, number>();
   const problems: string[] = [];
   for (const name of names) {
     const claimed = reasons.filter(({ pattern }) => pattern.test(name));
     const reason = claimed.find(({ present }) => !present);
-    if (reason !== undefined)
-      counts.set(reason.prerequisite, (counts.get(reason.prerequisite) ?? 0) + 1);
+    if (reason !== undefined) counts.set(reason, (counts.get(reason) ?? 0) + 1);
     else if (claimed[0] !== undefined) {
       problems.push(`skipped although ${claimed[0].prerequisite} is available: ${name}`);
     } else problems.push(`skipped without a reason in its name: ${name}`);
   }
-  const lines = [...counts].map(
-    ([prerequisite, count]) => `${count} skipped, missing prerequisite: ${prerequisite}`,
-  );
+  const lines = [...counts].map(([{ prerequisite, fix }, count]) => {
+    return `${count} skipped, missing prerequisite: ${prerequisite}${fix ? `; ${fix}` : ""}`;
+  });
   return { lines, problems };
 }
 

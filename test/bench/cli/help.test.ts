@@ -23,8 +23,21 @@ describe("help", () => {
     expect(out).toContain("130");
   });
 
-  test("lists the commands by job, `start` first, each on one line of 80 columns", async () => {
+  test("describes ten commands, and names the others", async () => {
     const { out } = await cli("--help");
+    expect(out.split("\n").filter((line) => line.length > 80)).toEqual([]);
+    const [list, others] = out.split("\n\n").slice(3);
+    const described = list!.match(/(?<=^ {2})\S+/gm)!;
+    expect(described.join(" ")).toBe(
+      "start choose engines drivers quorum cluster run report publish gate",
+    );
+    const named = others!.split(":")[1]!.match(/[\w-]+/g)!;
+    expect([...described, ...named].sort()).toEqual(Object.keys(COMMANDS).sort());
+    expect(out).toMatch(/docs\/start\.md\n$/);
+  });
+
+  test("with --all lists the commands by job, each on one line of 80 columns", async () => {
+    const { out } = await cli("--help", "--all");
     expect(out.split("\n").filter((line) => line.length > 80)).toEqual([]);
     const groups = out.split("\n\n").slice(3, -3);
     expect(groups[0]).toMatch(/^Compare engines and databases:\n {2}start /);
