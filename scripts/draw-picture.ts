@@ -1,19 +1,42 @@
-// Draws the picture in the README: the first screen of a real report. Needs Chromium.
+// Draws a picture of the README from a real report. Needs Chromium.
 //
-// Run the README's `choose` command, update its output there, and then:
+// Run one of the README's two commands with `--out`, update its output there, and then:
 //
 //   npm run -s docs:picture -- results/choose
+//   npm run -s docs:picture -- results/quorum
 
-import { readFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { createCanvas, loadImage } from "@napi-rs/canvas";
+import type { Page } from "playwright-core";
 import { resultSchema } from "../reports/model/result.ts";
 import { reportHtml } from "../reports/page/report-page.ts";
 import { findChromium, openChromium } from "../test/reports/page/browser.ts";
 
-const PICTURE = fileURLToPath(new URL("../docs/report.png", import.meta.url));
 const WIDTH_PX = 1320;
 const MARGIN_PX = 8;
+/** Text stays sharp at this quality, in half the bytes of a PNG. */
+const WEBP_QUALITY = 90;
+
+async function captureFirstScreen(page: Page): Promise<Buffer> {
+  // The legend explains the marks, so the picture ends below it.
+  const { y, height } = (await page.locator("#verdict .legend-text").first().boundingBox())!;
+  return page.screenshot({ clip: { x: 0, y: 0, width: WIDTH_PX, height: y + height + MARGIN_PX } });
+}
+
+async function captureFirstChart(page: Page): Promise<Buffer> {
+  const style = `figure.chart { padding: ${2 * MARGIN_PX}px }`;
+  await page.addStyleTag({ content: style });
+  return page.locator("figure.chart").first().screenshot();
+}
+
+async function convertToWebp(png: Buffer): Promise<Buffer> {
+  const image = await loadImage(png);
+  const canvas = createCanvas(image.width, image.height);
+  canvas.getContext("2d").drawImage(image, 0, 0);
+  return canvas.encode("webp", WEBP_QUALITY);
+}
 
 const [resultDir] = process.argv.slice(2);
 const executable = findChromium();
@@ -21,16 +44,17 @@ if (resultDir === undefined) throw new Error("name a result folder, such as resu
 if (executable === undefined) throw new Error("install Chromium, or set CHROMIUM_PATH");
 
 const result = resultSchema.parse(JSON.parse(readFileSync(join(resultDir, "result.json"), "utf8")));
+const isCluster = result.rows.some(({ cluster }) => cluster !== undefined);
+const name = isCluster ? "quorums.webp" : "report.webp";
+const file = fileURLToPath(new URL(`../docs/${name}`, import.meta.url));
 const browser = await openChromium(executable);
 try {
   const page = await browser.context.newPage();
   await page.setViewportSize({ width: WIDTH_PX, height: 1200 });
   await page.setContent(reportHtml([result]));
-  // The legend explains the marks, so the picture ends below it.
-  const { y, height } = (await page.locator("#verdict .legend-text").first().boundingBox())!;
-  const clip = { x: 0, y: 0, width: WIDTH_PX, height: y + height + MARGIN_PX };
-  await page.screenshot({ path: PICTURE, clip });
-  console.log(PICTURE);
+  const png = await (isCluster ? captureFirstChart(page) : captureFirstScreen(page));
+  writeFileSync(file, await convertToWebp(png));
+  console.log(file);
 } finally {
   await browser.close();
 }

@@ -61,10 +61,7 @@ function findMistakes(page: string): string[] {
 }
 
 test("pages name only commands and flags that exist", () => {
-  // Decisions are not updated when the program changes.
-  const pages = [...readCheckout()].filter(([file]) =>
-    /^(?:README|CONTRIBUTING|docs\/(?!internals\/decisions\/).*)\.md$/.test(file),
-  );
+  const pages = [...readCheckout()].filter(([file]) => file.endsWith(".md"));
   expect(pages.flatMap(([, text]) => listCommandLines(text)).length).toBeGreaterThan(200);
   const mistakes = pages.flatMap(([file, text]) => findMistakes(text).map((m) => `${file}: ${m}`));
   expect(mistakes).toEqual([]);

@@ -10,7 +10,8 @@ import { cli } from "../bench/cli/run-cli.ts";
 import { readCheckout } from "../tidy/checkout.ts";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
-const COMMENT = /^\s*(?:\/\/|\/?\*)/;
+/** A path in our docs, and its anchor. That of another project follows a host or a folder. */
+const MENTION = /(?<!(?<!ringbench)\/)\b(docs\/[\w/.-]*\w)(?:#([\w-]+))?/g;
 
 interface Packed {
   readonly files: readonly { readonly path: string }[];
@@ -65,16 +66,23 @@ test("no page in the package has a broken link", () => {
   expect(dead).toEqual([]);
 });
 
-test("every page that the program mentions is in the package", () => {
-  const sources = [...readCheckout()].filter(([file]) =>
-    /^(?:engines|cluster|workloads|reports|bench)\/.*\.ts$/.test(file),
-  );
+test("every page that a message, a comment or a starter mentions is in the package", () => {
+  const sources = [...readCheckout()].filter(([file]) => !/^test\/|\.md$/.test(file));
   const named = sources.flatMap(([file, text]) => {
-    const code = text.split("\n").filter((line) => !COMMENT.test(line));
-    return [...code.join("\n").matchAll(/\bdocs\/[\w/.-]*\w/g)].map(([page]) => ({ file, page }));
+    return [...text.matchAll(MENTION)].map(([, page, anchor]) => ({ file, page: page!, anchor }));
   });
-  expect(named.length).toBeGreaterThan(5);
-  expect(named.filter(({ page }) => !packed.has(page))).toEqual([]);
+  expect(named.length).toBeGreaterThan(50);
+  const dead = named.filter(({ page, anchor }) => {
+    return !isPacked(page) || (anchor !== undefined && !listAnchors(page).has(anchor));
+  });
+  expect(dead).toEqual([]);
+});
+
+test("the package has the README of every folder of code", () => {
+  const readmes = [...readCheckout().keys()].filter((file) => file.endsWith("/README.md"));
+  const ofCode = readmes.filter((file) => !/^(?:scripts|test)\/.*\//.test(file));
+  expect(ofCode).toContain("engines/lsm/README.md");
+  expect(ofCode.filter((file) => !packed.has(file))).toEqual([]);
 });
 
 test("help refers to docs by a path that is valid from the working directory", async () => {

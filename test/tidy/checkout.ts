@@ -7,7 +7,7 @@ import { fileURLToPath } from "node:url";
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 
 /** Matches the names of binary files. */
-const BINARY = /\.(?:png|jpg|gif|ico|woff2?|gz|zst|bin|hlog)$/;
+const BINARY = /\.(?:png|jpg|gif|webp|ico|woff2?|gz|zst|bin|hlog)$/;
 
 /**
  * Returns a predicate for ignored paths. Supports only `folder/`, `*.suffix` and `!/path/`
