@@ -15,12 +15,12 @@ const SHORT_MINUTES = 0.1;
  * purge tombstones.
  */
 const SEED_BY_BUG: Readonly<Record<string, number>> = {
-  "give-back-unasked": 88, // A node drops versions without checking that their owners have them.
+  "give-back-unasked": 24, // A node drops versions without checking that their owners have them.
   "old-members-keep-all": 29, // A node that rejoins the ring keeps its old data.
-  "reap-after-time": 3, // Tombstones are purged after a fixed time.
-  "reap-asks-replicas-alone": 3, // The reaper does not query fallback nodes.
+  "reap-after-time": 12, // Tombstones are purged after a fixed time.
+  "reap-asks-replicas-alone": 12, // The reaper does not query fallback nodes.
   "reap-asks-who-is-up": 17, // The reaper does not wait for nodes that are down.
-  "reap-at-once": 2, // The reaper does not wait for messages in flight.
+  "reap-at-once": 63, // The reaper does not wait for messages in flight.
   "reap-whatever-is-there": 1, // The reaper also purges writes that followed the delete.
 };
 
