@@ -1,7 +1,7 @@
 // Measures a ringbench cluster and then a Cassandra cluster on this machine. Each has three nodes
 // and the same records, and is warmed up for five minutes. Both run at durability `memory`, which
-// is what Cassandra guarantees in its default configuration. The results are in
-// docs/results/cluster.md.
+// is what Cassandra guarantees in its default configuration. CASSANDRA_HOME names its folder.
+// All servers share the cores, so the result says little about servers with cores of their own.
 //
 // `npm run -s cassandra:report` takes 13 minutes on an otherwise idle machine.
 

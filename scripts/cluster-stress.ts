@@ -1,5 +1,5 @@
-// Measures three-process clusters on this machine under special loads. The results are in
-// docs/results/cluster.md. To select parts: `npm run -s cluster:stress -- even overload`.
+// Measures three-process clusters on this machine under special loads. docs/results/cluster.md has
+// the results of `even`. To select parts: `npm run -s cluster:stress -- even overload`.
 //
 //   even        a constant rate while the stores flush and compact
 //   values      large values

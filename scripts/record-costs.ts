@@ -1,4 +1,4 @@
-// Measures the built-in cost profiles again, and prints their table for docs/results/quorums.md:
+// Measures the built-in cost profiles again, and prints their costs and errors as a table:
 // `npm run -s costs:record`. It takes a minute for each engine, and needs an idle machine and all
 // drivers. With names of engines, it measures only these and two reference engines, by which it
 // scales their costs to the machine of the other profiles. The probe varies too much for that.

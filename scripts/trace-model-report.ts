@@ -4,6 +4,10 @@
 //
 // A recorded `mixgraph` is always included. Hit ratios come from the exact reuse distances, and
 // bytes read from a real `lsm`, so neither depends on the model's own assessment.
+//
+// The summary in docs/results/verdicts.md is from traces of at most 200,000 requests. `orm-busy`,
+// `orm-night`, `web07`, `sprite` and `mixgraph` shaped the model and its limits. `web12`,
+// `scarab-recs`, `multi3` and a later part of `orm-busy` were held out.
 
 import assert from "node:assert";
 import { mkdtempSync, rmSync } from "node:fs";

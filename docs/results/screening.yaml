@@ -1,5 +1,18 @@
 # Measures the profiles of each rival, to choose those of the published experiments. Each engine
 # has its own parts, so that its profiles alternate in time slices.
+#
+# The fastest profile or combination is used if it gains at least 5 % over the defaults. The runs
+# are few and short, so a gain below 20 % may be chance. Workloads that are not screened take the
+# profiles of a similar one:
+#
+#   YCSB F                     YCSB A
+#   YCSB B and D               YCSB C
+#   cached scans               YCSB E
+#   gets from the device       YCSB C, but with compression
+#   ten million keys           sustained writes
+#
+# fjall needs `scaled-tables` for sustained writes, because its defaults exceed the memory limit.
+# For large values, `value-separation` comes from a search by `choose --try`.
 title: The profiles of three LSM trees
 repeat: 3
 load: { clients: 1 }

@@ -1,5 +1,6 @@
 // Measures how a cluster of three processes serves while it moves data, and how fast it is beside
-// Redis and etcd. It prints the tables of docs/results/cluster.md, and on stderr each raw result.
+// Redis and etcd. It prints tables, of which docs/results/cluster.md has excerpts, and on stderr
+// each raw result. `--against` adds a column for another release, with its own nodes and client.
 //
 //   npm run -s cluster:report -- --against 081efee7
 //   npm run -s cluster:report -- kill --keys 10000000 --value-bytes 20

@@ -1,6 +1,15 @@
 // Measures a loaded cluster while it moves data. Each phase injects its fault under a steady load,
 // and afterwards verifies the data: reads must find the acknowledged writes, and the affected node
 // must have all that its peers have.
+//
+// The load has uniform keys, and its latencies count from the intended start. A p99 is compared
+// with that of the same cluster before its first fault. Copied and missing bytes count keys and
+// values. A phase is timed over this period:
+//
+//   join, fast-join  from the request until the ring is stable
+//   index, kill      from the node's start until a comparison with it succeeds
+//   disk             from when the node serves until it has all keys
+//   repair           from when the node serves until no comparison is due
 
 import fs from "node:fs";
 import type { ClusterClient } from "../../cluster/client.ts";

@@ -1,5 +1,6 @@
 // Measures the error rates and the power of the race by simulation. The nightly test has the seeds
-// of the tables in docs/results/verdicts.md, which must show exactly its rates.
+// of the tables in docs/results/verdicts.md, which must show exactly its rates. With that many
+// seeds, a rate of 1 % has a standard error of 0.3 points.
 
 import fs from "node:fs";
 import { expect, test } from "vitest";

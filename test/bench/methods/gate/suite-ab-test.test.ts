@@ -1,5 +1,5 @@
 // Simulates `gate ab` on a suite of another tool with 200 benchmarks. The nightly run uses as many
-// gates as the table in docs/results/verdicts.md, and prints its values: `RINGBENCH_NIGHTLY=1 npx
+// gates as docs/results/verdicts.md reports, and prints its values: `RINGBENCH_NIGHTLY=1 npx
 // vitest run test/bench/methods/gate/suite-ab-test.test.ts`.
 
 import { describe, expect, test } from "vitest";
