@@ -15,6 +15,11 @@
 // Writers below that rate save up to a memtable of credit, so they do not wait while a job syncs
 // its files, or while level 0 is on disk twice at the end of its merge.
 //
+// The longest waits come at the end of that merge. Not counting the part of level 0 that it has
+// already copied would shorten them, but the store would then exceed its limit. Emptying level 1
+// before the merge made them longer. Size-tiered levels above the last one would rewrite fewer
+// bytes, but reads would check five more tables, and their merges would take a tenth more space.
+//
 // I3 (writes apply in call order) and I4 (no write waits for a job that has failed) refer to the
 // invariants in lsm.ts.
 

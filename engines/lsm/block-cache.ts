@@ -9,6 +9,9 @@
 // admitted on the first (as in 2Q, Johnson and Shasha, 1994). So blocks that are read once evict
 // nothing.
 //
+// The price of this rule is that a loop over more blocks than fit gets none of them into a full
+// cache.
+//
 // Invariants:
 //  I1. `usedBytes` is the sum of the charges of all items in the CLOCK ring. It is at most the
 //      capacity, unless a single item is larger than the capacity.

@@ -12,6 +12,13 @@
 // use, and pays for what their indexes take beyond it. Images never borrow: they would all be
 // dropped when the memtables fill.
 //
+// The process takes more than the budget. At the peak of YCSB A with 64 MiB, each worker thread
+// took 16 MiB, the main thread's heap 10 MiB, and buffers that awaited a collection 20 MiB. With
+// more than two cores, the second worker stays longer. `stats().memoryBytes` reports `memtables`
+// and `cache`, which share the budget, and `threads` and `scanBuffers`, which are beyond it. The
+// index of a memtable can exceed the budget if records are very small, or once a scan has sorted
+// it.
+//
 // Invariants:
 //  I1. An image counts once, however many threads read it.
 //  I2. Images, shared blocks, and the caches of all threads take at most `cacheBytes` in total,

@@ -29,6 +29,9 @@
 // The second kind collects garbage in value files (value-file.ts), and has the lowest priority.
 // When nothing else is due and the value files hold more garbage than live data, a table that
 // points to a file that is mostly garbage is rewritten in place.
+//
+// Plans are made on the thread that writes, since one takes only 3 ms for 10,000 tables. Small
+// parts need more syncs, which matters with memtables of 1 MiB, but not with those of 64 MiB.
 
 import { EngineError } from "../errors.ts";
 import { compareKeys } from "../storage/keys.ts";

@@ -1,5 +1,12 @@
 // The tuning profiles of the lsm engine: named groups of settings, which the command `ringbench
 // choose --try` benchmarks against the defaults.
+//
+// A profile that is faster for all traffic should become the default. All eight were compared with
+// the defaults in YCSB A, B, C and E, with 16 to 256 MB of data and 32 MiB of cache. Each was
+// behind in some case, though mostly within the noise. `tiered` was 1.85 times as fast (1.38 to
+// 2.47) with 80 % updates of 100 MB, but took a third more disk space, and gained nothing in C and
+// E. Blocks of 1 KiB make the indexes four times as large, and a store whose indexes outgrow the
+// cache reads one for nearly every get.
 
 import type { EngineProfile } from "../engine.ts";
 import { createMemtableProfiles } from "../memtable-profiles.ts";

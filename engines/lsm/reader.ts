@@ -5,6 +5,12 @@
 // reads that raced with a change.
 //
 // The owner never reuses the memory of a memtable that this thread may still read.
+//
+// Images are shared because a get through the shared block cache takes three to four times the
+// processor time, and an image for each thread would multiply the memory. Images and shared blocks
+// do not take turns in the same memory, since a reader could then find a block where its image was.
+// Each thread counts its own reads of a table, since a shared counter would make every miss write
+// to memory that all threads use. Searching a shared block in place was no faster than copying it.
 
 import type { Engine, EngineHandle } from "../engine.ts";
 import { openCached } from "../storage/file-cache.ts";

@@ -8,6 +8,13 @@
 //   slot := 0 if empty; else hash bits (high bits), 1 + offset of the key's newest entry (low bits)
 //
 // Linear probing for a key starts at slot `hash * slotCount / 2^32`.
+//
+// An image cut the time of a cached get from 2.1 to 0.8 us. It takes 15 bytes per entry besides the
+// key and value, and 0.7 s of a worker's time for a million records. The alternatives gained less.
+// A hash index in each cached block made later gets 8 to 15 % faster, but the first million 18 %
+// slower. Prefetching all slots of a `getMany` saved 0.15 us per key, and a get into the caller's
+// buffer gained 10 % in the memory engine. Decoding ahead on another thread would make a long scan
+// at best 1.5 times as fast, which a scan of images reaches too.
 
 import { compareRanges } from "../storage/keys.ts";
 import { hashKey } from "../storage/record.ts";

@@ -30,6 +30,12 @@
 // When a write call returns, the write is either committed or copied to the batch of the current
 // tick (R2). Pages carry no checksum, so `verifiesReads` is false. Keys are 1 to 1978 bytes long.
 // `cacheBytes` has no effect, because LMDB uses the kernel's page cache (`stats().recovery.cache`).
+//
+// Other ways to protect flushed data at `os` were rejected. A read transaction could pin the synced
+// pages, with a copy of the meta page to return to. But the copy becomes invalid if an older
+// ringbench opens the folder, and the file grows until the next flush. With `overlappingSync`, a
+// writer that waits for each write still waits for the sync. Refusing `flush` at `os` would break
+// existing programs.
 
 import path from "node:path";
 import type {

@@ -6,6 +6,8 @@
 //
 // Each checksum continues from the previous one. After a checkpoint the log is overwritten from its
 // start with a new salt, so valid frames with an old salt are no sign of damage.
+//
+// Damage that reaches the last commit, or the frame header before it, counts as a torn tail.
 
 import type { ReadRange } from "./strict-recovery.ts";
 

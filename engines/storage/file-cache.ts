@@ -250,6 +250,7 @@ class CachedFile implements File {
     return file;
   }
 
+  // This misses a new file that has reused the inode of the old one.
   #checkIdentity(file: File): void {
     if (file.identitySync?.() === this.#identity) return; // I4.
     throw new EngineError(

@@ -12,6 +12,9 @@
 // POSIX locks on the bytes from PENDING_BYTE on. We lock the same bytes, so old and new releases
 // exclude each other. If fs-native-extensions has no binary for this machine, we fall back to that
 // transaction.
+//
+// The fallback is needed on Alpine's musl, for example, and has the weakness of a POSIX lock.
+// `node:ffi` could take the lock without a package, but it is experimental, and Node 24 lacks it.
 
 import fs from "node:fs";
 import { createRequire } from "node:module";

@@ -5,6 +5,9 @@
 // a kilobyte takes little of the young generation, so that many buffers would pile up, and the C
 // allocator keeps their memory afterwards. A collection of the young generation costs in proportion
 // to the objects that survive it, so it is cheap to run one more often.
+//
+// A collection pauses the thread for less than a millisecond, or longer in a program with many
+// young objects.
 
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";

@@ -6,6 +6,11 @@
 // `node:ffi`. If mapping is unavailable (`--no-experimental-ffi`, another platform, or a file
 // system that cannot guarantee reserved space), files are written with write(2).
 //
+// Reserving space does not prevent every failure. A thin volume may have less space than it
+// reports. The mapping then accepts puts until its window ends, and the error appears at the next
+// window or sync. Files on tmpfs are memory, so the kernel kills a process that exceeds its limit
+// with them.
+//
 // Invariants:
 //  I1. Disk space is reserved for the entire mapped window. Only a failing device, or another
 //      program that changes the file, can invalidate it. This matters because a write to a mapping

@@ -26,7 +26,7 @@ const page = read("docs/reference/settings.md");
 
 /** Returns the table rows of a section as cells, without backticks. */
 function readTableRows(title: string): string[][] {
-  const section = page.split(/^# /m).find((text) => text.startsWith(`${title}\n`));
+  const section = page.split(/^## /m).find((text) => text.startsWith(`${title}\n`));
   expect(section, title).toBeDefined();
   const lines = section!.split("\n").filter((line) => line.startsWith("| `"));
   return lines.map((line) => {

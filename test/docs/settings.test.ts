@@ -62,7 +62,7 @@ const withSettings = replaceTableRows(
 );
 const page = replaceTableRows(withSettings, "| engine | profile |", profileRows);
 const rows = [
-  ...withSettings.split("\n## ")[0]!.matchAll(/^\| `(\w+)` \| `(\w+)` \| ([^|]*?) \|/gm),
+  ...withSettings.split("\n### ")[0]!.matchAll(/^\| `(\w+)` \| `(\w+)` \| ([^|]*?) \|/gm),
 ];
 
 test("the tables match the declarations", () => {

@@ -1,4 +1,7 @@
 // Badger leaves the garbage collection of its value log to the program (docs/quickstart.md).
+//
+// Badger learns of garbage only in compactions, and never collects the newest file. So the files of
+// the value log have 64 MiB instead of Badger's 1 GiB.
 
 package main
 

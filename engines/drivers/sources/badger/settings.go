@@ -1,5 +1,9 @@
 // The description of the driver, and Badger's options for its settings, as a value and as code.
 // Files that comments name are those of Badger's module.
+//
+// The driver does not offer `compact`, since Flatten neither flushes the memtable nor rewrites a
+// single level. `detectConflicts` is off, as in Badger's own benchmark. Three to seven memtables
+// can exist at once, and each takes 1.3 times its size.
 
 package main
 

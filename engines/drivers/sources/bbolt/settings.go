@@ -1,4 +1,6 @@
 // The description of the driver, and bbolt's options for its settings, as a value and as code.
+//
+// The driver does not offer `compact`, since bbolt compacts only into another file.
 
 package main
 

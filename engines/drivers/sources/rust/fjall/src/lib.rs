@@ -1,4 +1,9 @@
 //! The driver `fjall`. docs/reference/drivers.md describes its settings and guarantees.
+//!
+//! It does not declare `verifiesReads`, because the sequence number of a batch has no checksum, and
+//! damage to it can bring back old values. After the loss of a journal, scans miss records that
+//! `get` finds. A damaged count in a table's list of sections can abort the process, because fjall
+//! allocates that many entries before it verifies the list.
 
 #[cfg(not(feature = "public-api"))]
 mod export;

@@ -1,5 +1,10 @@
 //! Derives `EngineStats` from the state of the tree, since fjall counts neither the bytes that it
 //! writes nor its stalls.
+//!
+//! The compaction debt consists of full memtables, and of the input of the running or next
+//! compaction with the dead blobs. `deadBytes` counts only the dead blobs that compactions have
+//! found. A compaction deletes blob files that are all dead, and rewrites the oldest quarter of
+//! those that are at least 25 % dead, unless a table outside the compaction refers to them.
 
 use fjall::AbstractTree;
 use lsm_tree::compaction::Choice;
