@@ -9,6 +9,13 @@
 //  C2. Requests reject only with ClusterError. Requests that cannot possibly succeed are rejected
 //      before anything is sent.
 //  C3. A retry reuses the id of its request, so that a write is applied only once.
+//
+// Under overload, requests wait in the client (client/pending.ts). If they were refused at once,
+// callers that retry would keep the process too busy to read responses. The limit applies from the
+// start, because a first burst would otherwise fill all nodes for seconds.
+//
+// Downsides: a burst of 10,000 requests is spread over some tens of milliseconds. While one request
+// waits, later ones are delayed by up to 10 ms. An overloaded client process refuses late.
 
 import {
   type ClientOptions,

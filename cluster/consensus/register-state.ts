@@ -22,6 +22,13 @@
 // counts evictions, so that request.ts can reject a retry whose outcome may have been evicted.
 //
 // Downside: a key that very many clients have written keeps about 3 kB of such entries forever.
+//
+// Rejected alternatives:
+//  - Keeping the requests of a fixed time depends on the coordinators' clocks. A margin for wrong
+//    clocks would refuse all retries on a key with many writes.
+//  - Counting decisions fails for an attempt without a response, which has no count to start from.
+//    Requesting a count first would cost a round trip per write.
+//  - Leases for clients need clocks too, and a service that has no other use.
 
 import assert from "node:assert";
 import { createMessageError } from "../errors.ts";

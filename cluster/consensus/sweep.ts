@@ -25,6 +25,9 @@
 // Invariants:
 //  I1. "hand over" completes only after it has read every key that had two lists of voters and a
 //      record when the task began.
+//
+// Each member sweeps its own disk. A single node that read all keys would have to collect their
+// names from a majority of each list, and start again whenever it fails.
 
 import type { Engine } from "../../engines/engine.ts";
 import { EngineError } from "../../engines/errors.ts";

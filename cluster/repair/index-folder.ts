@@ -13,7 +13,17 @@
 //   tree  := after to keys level sum*              2^level sums of six bytes
 //   checksum: XXH32 of all preceding bytes, 32-bit little-endian
 //
-// `after` and `to` are the bounds of the tree's partition. cluster/repair/README.md has an example.
+// `after` and `to` are the bounds of the tree's partition. An example:
+//
+//   72 62 41 54    "rbAT"
+//   02             format
+//   01             one tree
+//   09 64          of the positions (9, 100]
+//   02             two keys
+//   01             level 1: two leaves
+//   000000000007   sum of the first leaf
+//   000000000100   sum of the second leaf
+//   a0e34e4f       checksum
 //
 // Invariants:
 //  I1. The removal of the saved trees is durable before the index changes.

@@ -29,6 +29,24 @@
 //
 // Each record overwrites END and brings a new one, so a file that has lost its tail is recognised
 // even if it was cut between two records.
+//
+// A kill in the middle of an append looks like damage, and so causes a rebuild. So does a kill
+// within FINGERPRINT_MS of a change of the data's files while no put is known (I4). No put is known
+// after a build without writes, after a failed write, or after the removal of the latest key.
+//
+// Each write appends some 20 bytes and its key, and a checkpoint writes less than a byte for each
+// key of the store. In YCSB A the journal lowered the rate by 2.0 ± 2.5 % on `lsm`, and by 0.9 ±
+// 2.0 % on `rocksdb-native`. For that measurement two clusters ran at the same time, and a patch
+// switched the journal from one to the other every 2 s.
+//
+// Rejected alternatives, besides those in README.md:
+//  - A checkpoint could flush both engines, but the flush of a driver blocks the event loop, and
+//    `lmdb` syncs every commit after its first flush. So only an engine at durability `memory` is
+//    flushed.
+//  - The journal could be written once per event-loop tick, but an engine may hand a record to the
+//    kernel at any time after `put`.
+//  - A bitmap of changed leaves would be smaller, but the keys of a leaf are scattered over the
+//    data, and the index may lack the new ones.
 
 import { KEY_BYTES_MAX } from "../../engines/engine.ts";
 import { ignoreIoErrors, ioError } from "../../engines/errors.ts";

@@ -4,7 +4,6 @@
 // A tombstone must stay for as long as an older version of its key could arrive from anywhere: a
 // replica that missed the delete, a fallback node that holds a hinted write, or a delayed message.
 // Elapsed time alone therefore never removes a tombstone; all members are surveyed first.
-// cluster/repair/README.md explains why that is sufficient.
 //
 // Steps, for one batch of deleted keys from one partition:
 //  1. Survey every member of the ring. All replicas must have exactly these tombstones, and no
@@ -15,6 +14,13 @@
 //     (witness.ts).
 //  4. All replicas remove the keys. This node does so last, so that it can retry a removal request
 //     that was lost.
+//
+// Why that is sufficient. After step 1 no store has an older version, and a version that was still
+// in flight has arrived by step 3. A replica ignores that version, since it has the tombstone. Any
+// other node still has it, or has handed it over and responds with another term. So nothing older
+// exists after step 3, and a late, repeated or missed removal does no harm. If anti-entropy copies
+// a tombstone back, a later round removes it. A new write in between is kept, since the hash of its
+// versions differs.
 //
 // Invariants:
 //  I1. Nothing is removed while a member is down or unresponsive, because it may hold older

@@ -6,7 +6,14 @@
 //
 // For example, the bytes `02 07 05 63 09 64 02 00 10 04 04` (hexadecimal) are a `list` request with
 // number 7, epoch 5 and rule 99, for the positions (9, 100]. It requests the hashes at offsets 0 to
-// 15 and 20 to 23.
+// 15 and 20 to 23. This response has two hashes:
+//
+//   12                answer to `list`
+//   07                number
+//   18                covers the offsets below 24
+//   02                two hashes
+//   03 1122334455aa   at offset 3
+//   12 000000000001   18 further on, at offset 21
 //
 // Trade-off: every request identifies its partition, which costs about ten bytes.
 

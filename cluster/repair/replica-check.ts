@@ -14,6 +14,9 @@
 //  I1. A check changes no store.
 //  I2. After a complete check that found no key, this node has every version that a peer had when
 //      the check began, or a newer one.
+//
+// After a power loss the check must also wait until the index is built, so the time that it takes
+// is an upper bound on the time to catch up.
 
 import { EngineError } from "../../engines/errors.ts";
 import { ClusterError } from "../errors.ts";

@@ -114,7 +114,11 @@ export class SlotTable<T> {
   }
 }
 
-/** The interval at which open requests check the clock, and so the precision of deadlines. */
+/**
+ * The interval at which open requests check the clock, and so the precision of deadlines. They
+ * share one timer, because at 150,000 requests per second separate timers would cost more than the
+ * requests themselves.
+ */
 const TICK_MS = 20;
 /** Large, so that two incarnations rarely have similar sequence numbers (duplicate-filter.ts). */
 const FIRST_SEQUENCE_BOUND = 2 ** 36;
@@ -237,6 +241,10 @@ export class RequestTable {
 //  2. If even the shortest delay is too long, the limit drops below that window's peak number of
 //     open requests: in proportion to the delay, but by at most half.
 //  3. Otherwise the limit grows by a quarter, up to the configured limit.
+//
+// A fixed limit is not enough, because a slow node needs seconds for REQUESTS_MAX requests. Its
+// clients then retry at other nodes, which doubles the load. With only that limit, ten times the
+// capacity of the nodes reduced their throughput to 7 % of the maximum.
 //
 // Invariants:
 //  I1. The limit never falls below ACTIVE_MIN, or below the configured limit if that is lower.

@@ -20,6 +20,12 @@
 //      write.
 //  I2. A replica counts once, and only when the write is durable there.
 //  I3. The client gets the outcome `not-done` only if no replica can have stored the write.
+//
+// A coordinator that is not a replica costs one more hop, which clients that know the ring avoid.
+// In exchange, each request has a single coordinator.
+//
+// In a strict keyspace a hint does not count towards W, except at the level ANY. Otherwise R + W >
+// N would guarantee nothing.
 
 import assert from "node:assert";
 import { ClusterError, type ClusterErrorCode, type WriteFate } from "../errors.ts";

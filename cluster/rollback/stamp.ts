@@ -10,6 +10,19 @@
 //   vote-counter.ts    counts the votes of a store, atomically with them
 //   rollback-watch.ts  connects these to a node
 //   old-store.ts       reads a store that was set aside after a rollback
+//
+// Rejected alternatives:
+//  - New actor epochs at every start would be safe without peers, but each restart would add an
+//    entry to the clock of every key that is written again.
+//  - One stamp for the whole node would miss the restore of a single keyspace.
+//  - A file for the count of votes would need a second sync for each vote, or else a power loss
+//    would look like a restore.
+//  - A reserved key could tie the stamp to the data, but earlier releases would index that key, and
+//    try to replicate it.
+//  - One number for each restore of the cluster fails because nodes are restored one by one. They
+//    may have nothing left but the snapshot, so they would count differently.
+//  - If every unclean start were distrusted, no voter could recover from the others after a power
+//    cut of all nodes.
 
 import {
   decodeAs,

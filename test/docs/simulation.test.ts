@@ -18,9 +18,10 @@ test("the page shows the digest (hash of the execution) of a simulated run", () 
 
 test.each(EXAMPLES)("$command", async ({ command, output }) => {
   const { out } = await cli(...command.split(" "));
+  const printed = `\n${stripTimings(out)}`.replace(/\n +/g, "\n");
   for (const line of stripTimings(output).trim().split(/\n */)) {
     const start = line.endsWith("...") ? line.slice(0, -3) : `${line}\n`;
     const fix = "copy the lines that this command prints into docs/cluster/simulation.md";
-    expect(`\n${stripTimings(out)}`, fix).toContain(`\n${start}`);
+    expect(printed, fix).toContain(`\n${start}`);
   }
 });

@@ -1,5 +1,8 @@
 // Claims are assertions specific to one scenario, in addition to the cluster's general guarantees.
 // This module turns them into a verdict.
+//
+// A claim that something happens at least once, such as "`lww` loses some updates", must hold
+// trivially for a part of a plan. Otherwise shrinking would end with a plan that does nothing.
 
 import type { Verdict } from "../../checking/history.ts";
 

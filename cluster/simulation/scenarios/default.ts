@@ -1,5 +1,9 @@
 // Scenario: a cluster with random settings, mixed engines, and all kinds of faults. An anomaly is a
 // violation if the settings guarantee that it cannot happen; otherwise it is only counted.
+//
+// About one seed in four loses disks, but always fewer than an acknowledged write has copies. With
+// sloppy quorums this limit counts all nodes. It applies to the whole run, since the scenario
+// cannot count on anti-entropy to repair a disk in between.
 
 import { PreferenceLists } from "../../ring/preference-list.ts";
 import { positionOf, type Ring } from "../../ring/ring.ts";

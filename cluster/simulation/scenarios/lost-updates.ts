@@ -4,6 +4,8 @@
 // sometimes write without reading first. An acknowledged write is a lost update if it disappears
 // although no later write was based on it (checking/lost-writes.ts): `lww` drops one of two
 // concurrent writes, whereas `dvv` keeps both.
+//
+// With these settings `lww` loses about 20 % of the updates.
 
 import { checkLostWrites } from "../../checking/lost-writes.ts";
 import { checkSiblings } from "../../checking/siblings.ts";

@@ -10,6 +10,14 @@
 // Invariants:
 //  I1. Time never runs backwards.
 //  I2. An event runs once, or never if it was cancelled.
+//
+// Step 3 costs 1 to 2 µs. It is needed because Node cannot report whether microtasks are left.
+//
+// Rejected alternatives:
+//  - After a fixed number of `await`s, longer chains of promises would continue while time passes.
+//  - Counting promises with `async_hooks` slows every promise of the process several times over.
+//  - A context of `node:vm` has its own microtask queue, but native modules cannot be loaded into
+//    it.
 
 import assert from "node:assert";
 import type { RandomStream } from "../../runtime.ts";

@@ -15,6 +15,11 @@
 //      mistaken for silence.
 //  I3. At an accepting end, an incomplete frame counts against the node's limits
 //      (partial-messages.ts), until it is complete or the stream has failed.
+//
+// Frames avoid gRPC because a quorum read takes six of them, and gRPC, HTTP/2 and sockets took more
+// than half of the nodes' CPU time. Using the gRPC stream directly through `node:http2` needs no
+// second protocol and beat grpc-js, but sockets clearly beat it, with one client and with 64. A
+// second port was rejected, because every firewall and manifest would have to change.
 
 import net from "node:net";
 import tls from "node:tls";

@@ -1,8 +1,6 @@
-// Checks the worked examples of cluster/repair/README.md against the code that they describe.
+// Checks the worked examples in the headers of cluster/repair/ against the code that they describe.
 
 import fs from "node:fs";
-import path from "node:path";
-import { fileURLToPath } from "node:url";
 import { describe, expect, test } from "vitest";
 import type { ClosedIndex } from "../../../cluster/repair/index-folder.ts";
 import { KeyHashIndex, Partition } from "../../../cluster/repair/key-index.ts";
@@ -15,17 +13,24 @@ import { loadEngine } from "../../../engines/registry.ts";
 import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";
 import { bytes, openIndexFolder } from "./small-network.ts";
 
-const ROOT = fileURLToPath(new URL("../../..", import.meta.url));
-const DOCS = fs.readFileSync(path.join(ROOT, "docs", "internals", "repair.md"), "utf8");
+const readSource = (file: string): string =>
+  fs.readFileSync(new URL(`../../../cluster/repair/${file}`, import.meta.url), "utf8");
 
-/** Parses the hex bytes of a code block. On each line, text after two spaces is a comment. */
-function readHexBlock(name: string): Uint8Array {
-  const found = DOCS.match(new RegExp(`\`\`\`${name}\n([^\`]*)\`\`\``));
-  const lines = found![1]!.split("\n").map((line) => line.split("  ")[0]!);
-  return Buffer.from(lines.join("").replaceAll(" ", ""), "hex");
+const parseHex = (text: string): Uint8Array => Buffer.from(text.replaceAll(" ", ""), "hex");
+
+/** Returns the hexadecimal bytes that the header of a file quotes in backticks, in order. */
+function readQuotedHex(file: string): Uint8Array[] {
+  const quotes = readSource(file).matchAll(/`((?:[0-9a-f]{2} )+[0-9a-f]{2})`/g);
+  return [...quotes].map(([, hex]) => parseHex(hex!));
 }
 
-describe("the examples of cluster/repair/README.md", () => {
+/** Parses the indented bytes in the header of a file. Text after two spaces is a comment. */
+function readHexBlock(file: string): Uint8Array {
+  const lines = readSource(file).matchAll(/^\/\/ {3}((?:[0-9a-f]{2} ?)+) {2}/gm);
+  return parseHex([...lines].map(([, hex]) => hex).join(""));
+}
+
+describe("the examples in the headers of cluster/repair/", () => {
   test("the index entry matches the encoding", async () => {
     const fileSystem = new MemoryDisk().mount();
     const options = completeOptions({ dir: "/index", fileSystem, durability: "memory" });
@@ -34,14 +39,13 @@ describe("the examples of cluster/repair/README.md", () => {
     const index = new KeyHashIndex(engine, { probes, timers: { after: () => () => {} } }, () => {});
     index.put(0x0a0b0c0d, bytes("k7"), 0x1122334455aa);
     const chunk = (await engine.scan().next())!;
-    const hexParts = [chunk.key(0), chunk.value(0)].map((part) =>
-      Buffer.from(part).toString("hex"),
-    );
-    expect(DOCS).toContain(`\`\`\`entry\n${hexParts.join(" = ")}\n`);
+    const entry = [chunk.key(0), chunk.value(0)].map((part) => Buffer.from(part));
+    expect(readQuotedHex("key-index.ts")).toEqual(entry);
   });
 
   test("the TREES file decodes and re-encodes to the same bytes", () => {
-    const files = new MemoryDisk(new Map([["/index/TREES", readHexBlock("trees")]])).mount();
+    const saved = () => readHexBlock("index-folder.ts");
+    const files = new MemoryDisk(new Map([["/index/TREES", saved()]])).mount();
     const folder = openIndexFolder(files);
     // `claim` loads the saved trees, and `release` saves them.
     const [tree, ...others] = (folder.claim() as ClosedIndex).trees;
@@ -49,11 +53,11 @@ describe("the examples of cluster/repair/README.md", () => {
     expect(tree!.partition.isSame(new Partition(9, 100))).toBe(true);
     expect([tree!.keys, tree!.level, tree!.leaf(0), tree!.leaf(1)]).toEqual([2, 1, 7, 256]);
     folder.release({ trees: [tree!] });
-    expect(Buffer.from(files.readFileSync("/index/TREES"))).toEqual(readHexBlock("trees"));
+    expect(Buffer.from(files.readFileSync("/index/TREES"))).toEqual(saved());
   });
 
   test("the hash list request and its response decode as documented", () => {
-    const request = decode(readHexBlock("list"));
+    const request = decode(readQuotedHex("repair-messages.ts")[0]!);
     expect(request).toEqual({
       kind: "list",
       number: 7,
@@ -65,7 +69,7 @@ describe("the examples of cluster/repair/README.md", () => {
         { start: 20, end: 24 },
       ],
     });
-    const response = decode(readHexBlock("listed"));
+    const response = decode(readHexBlock("repair-messages.ts"));
     expect(response).toEqual({
       kind: "listAnswer",
       number: 7,
