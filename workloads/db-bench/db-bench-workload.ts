@@ -4,6 +4,8 @@
 // dealt to the clients round-robin, so that neighbouring keys differ for any number of clients.
 // Random keys are drawn with replacement from 0 .. keys - 1, so `fillrandom` leaves about 63 % of
 // the numbers in the store, and `readrandom` after it misses the rest, as in db_bench.
+//
+// The benchmark decides the order of the writes, whatever the shape of the keys.
 
 import {
   type AccessOptions,

@@ -3,6 +3,11 @@
 //
 // MONITOR also shows commands that Redis then rejects for their arguments, such as `SET k v EX x`.
 // They changed nothing, so each command checks its arguments before it adds an operation.
+//
+// A data command without a translation is left out and counted. Among them are the commands of
+// streams, bitmaps, HyperLogLogs, geospatial indexes and modules, those that combine sorted sets or
+// store a combination, and SCAN, RENAME, SETRANGE, MSETNX, LMPOP, ZMPOP, ZREMRANGEBYLEX and the
+// flushes.
 
 import { OperationKind } from "../workload.ts";
 import { MonitorCollections } from "./monitor-collections.ts";

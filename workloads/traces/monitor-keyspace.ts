@@ -5,6 +5,9 @@
 //  I2. Reads have an unknown size and keys are not padded, as binary keys require (I4 of
 //      OperationTrace).
 //  I3. A Redis key of any type is one record. Its size and expiry are those of its last write.
+//      The size of a collection is that of the members that the capture has added and not removed.
+//  I4. A key is assumed to exist if its first command reads it, removes from it or changes its TTL.
+//      It may then have unknown members, so it is not deleted with its last known member.
 
 import { OperationKind } from "../workload.ts";
 import { ensureIndex } from "./growing-arrays.ts";

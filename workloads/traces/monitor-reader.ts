@@ -20,6 +20,9 @@ import { Timeline } from "./timeline.ts";
 /**
  * The version of the translation of commands into operations. Raise it whenever a capture would be
  * replayed differently. Version 1, which results did not record, replayed only strings.
+ *
+ * The version counts as part of a trace's content. A result with another version can be repeated,
+ * but the repeat is not compared with it, because it has replayed other operations.
  */
 export const MONITOR_MAPPING = 2;
 

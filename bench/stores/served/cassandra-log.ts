@@ -1,6 +1,15 @@
 // Derives the durability of a Cassandra or ScyllaDB node from the commit log settings that it
-// reports. docs/reference/stores.md cites the vendor documentation on which this is
-// based.
+// reports. The rules follow the vendors' documentation:
+//
+//  - With `batch` or `group`, no write is acknowledged before the log is flushed to disk. With
+//    `periodic`, the log is synced every 10 seconds.
+//    https://github.com/apache/cassandra/blob/cassandra-5.0/conf/cassandra.yaml
+//    https://github.com/scylladb/scylladb/blob/master/conf/scylla.yaml
+//  - With `periodic`, even a killed process may lose writes. See
+//    src/java/org/apache/cassandra/db/commitlog/AbstractCommitLogService.java in Cassandra 5.0.
+//  - Hints are flushed every 10 seconds (`hints_flush_period` in cassandra.yaml).
+//  - In ScyllaDB, a lightweight transaction reaches the device before it completes, in all modes.
+//    https://docs.scylladb.com/manual/master/kb/lwt-differences.html
 
 import { LWT_LEVEL } from "./cassandra-levels.ts";
 import { type ServerLog, UNKNOWN_LOG } from "./server-log.ts";

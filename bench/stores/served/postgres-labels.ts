@@ -1,7 +1,7 @@
 // Derives the durability and consistency labels of a PostgreSQL run from the server's settings,
 // following the PostgreSQL documentation: what a commit waits for (synchronous_commit), what can be
 // lost without syncs (fsync), and which standbys a commit waits for (synchronous_standby_names).
-// docs/reference/stores.md quotes the relevant passages.
+// See https://www.postgresql.org/docs/current/runtime-config-wal.html.
 
 import type { ServedStore, StoreUse } from "./served-store.ts";
 
@@ -21,7 +21,10 @@ export interface PostgresServerInfo {
 interface PostgresUse extends Pick<StoreUse, "read" | "write"> {
   /** The number of replicas listed in the address. */
   readonly replicas: number;
-  /** Whether the driver sends a request before the previous response has arrived. */
+  /**
+   * Whether the driver sends a request before the previous response has arrived. `pg` can do so
+   * from version 8.23 on (https://node-postgres.com/features/pipelining).
+   */
   readonly pipelines: boolean;
 }
 

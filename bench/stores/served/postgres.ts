@@ -83,6 +83,7 @@ interface ConnectionPair {
 /**
  * Unprivileged users cannot see the states of standbys, so hidden states are assumed to be
  * streaming and synchronous.
+ * See https://www.postgresql.org/docs/current/monitoring-stats.html#MONITORING-STATS-VIEWS.
  */
 const SERVER_INFO_SQL = `SELECT current_setting('server_version'), current_setting('fsync') = 'on',
   (SELECT count(*)::int FROM pg_stat_replication WHERE coalesce(state, 'streaming') = 'streaming'),

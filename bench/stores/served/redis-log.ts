@@ -1,6 +1,9 @@
 // Identifies the product behind a Redis-compatible server, and derives its durability from its
-// append-only file (AOF) settings. docs/reference/stores.md cites the vendor documentation
-// on which this is based.
+// append-only file (AOF) settings.
+//
+// The settings are described in https://github.com/redis/redis/blob/7.0/redis.conf. `everysec`
+// counts as `memory`, because Redis may then delay a write to the file for two seconds
+// (https://github.com/redis/redis/blob/7.0/src/aof.c).
 
 import { type ServerLog, UNKNOWN_LOG } from "./server-log.ts";
 
