@@ -9,6 +9,11 @@
 // Each step takes the time that the cost profile gives for its work. A frame costs as much as many
 // messages, so the cost of a request falls as the load rises.
 //
+// The time of a step varies as the measured steps did, which includes garbage collection. A sync
+// blocks the node at durability `sync`, and runs beside it at `group`. Where a latency model has
+// slower writes than reads, the difference is the time of the disk, so the coordinator's own
+// replica pays it too. Each data centre has one load generator, which pays only for its frames.
+//
 // Invariants:
 //  I1. At most one step is in progress, and `#isBusy` is true exactly while one is.
 //  I2. The messages of a step are sent no earlier than its end.

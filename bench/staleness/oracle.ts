@@ -8,6 +8,9 @@
 //  - An update is lost if it was acknowledged, but neither a final value nor any other write
 //    descends from it.
 //
+// With siblings, the read before each write is checked like any other. In the workload `write-read`
+// these reads halve the share of stale reads.
+//
 // Two session guarantees are checked per client and key (Terry et al., Session Guarantees for
 // Weakly Consistent Replicated Data, PDIS 1994; jepsen.io/consistency lists them as single-process
 // models):

@@ -186,6 +186,7 @@ function readBenchmark(name: string, all: readonly Entry[], refuse: Refuse): Rep
     all.filter(({ aggregate, fields }) => aggregate === wanted && !fields.skipped);
   // With --benchmark_report_aggregates_only, the median stands for the repetitions.
   const entries = [select(), select("median"), select("mean")].find(({ length }) => length > 0);
+  // A benchmark that was skipped in every repetition has no result, and is omitted.
   if (entries === undefined) return [];
   if (new Set(entries.map(({ fields }) => fields.family_index)).size > 1) {
     refuse("two benchmarks have this name; rename one with ->Name()");

@@ -204,7 +204,9 @@ export function listSettingArgs({ asked, tuning }: AnsweredQuestion): string[] {
 
 /**
  * Creates the JSON output of `--try`. `settings` holds the recommended settings, and `gain` the
- * speed-up of the best alternative to the defaults.
+ * speed-up of the best alternative to the defaults. `flags` has the same settings as arguments, and
+ * `file` and `exportedFiles` name the files in which they were saved. `tried` and `proof` list the
+ * candidates of the screening and of the confirmation, with the defaults first.
  */
 function createTuningDocument(answered: AnsweredQuestion): TuningDocument {
   const { asked, saved } = answered;

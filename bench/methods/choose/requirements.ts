@@ -137,6 +137,7 @@ function findLimitedMetric(subject: string): LimitedMetric | undefined {
   const kind = P99_KINDS.get(name.replace(" ", ""));
   const metric = findMetric(kind ? name.replace(" ", "") : subject);
   if (kind !== undefined) return { ...metric!, readStrict: (rows) => mergeP99(rows, kind) };
+  // A store may grow from trial to trial, so its last size must be within the limit too.
   if (metric === DISK_BYTES) return { ...metric, readStrict: (rows) => metric.read(rows.at(-1)!) };
   const countsEvents = metric?.count !== undefined && metric.unit === "count";
   if (metric === undefined || (metric !== PEAK_MEMORY && !countsEvents)) return metric;

@@ -14,7 +14,8 @@ interface Payload {
 /**
  * Checks that a `pull_request_target` job tests the pull request. For that event, actions/checkout
  * checks out the default branch instead, so the gate would evaluate that branch's last commit and
- * pass every request.
+ * pass every request. A job that passes this check is still not safe, because it runs the request's
+ * code with access to the repository's secrets.
  *
  * @param head the version under test (--head): a folder or a commit
  * @throws GateError GATE_VERSION for that event, unless head is the pull request's head commit or a

@@ -5,6 +5,7 @@
 //
 // Nor can one process show that a number such as `keys: 12345` is a setting. Such a label separates
 // no series, so that a logged count hides no regression, but its changes qualify the verdict.
+// Results that earlier releases added do not have these labels.
 
 import {
   isMeasured,

@@ -6,6 +6,7 @@
 // In `make && /head/build/bench`, the failure of `make` would prove nothing about the second step.
 // So each step that leads to a shared file is probed too, at the moment when a real run reaches it.
 // The steps after it are included, as they may convert its output, but their failures are ignored.
+// The steps inside a script or a Makefile are not probed separately.
 
 import fs from "node:fs";
 import path from "node:path";

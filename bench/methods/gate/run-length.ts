@@ -1,5 +1,6 @@
 // Sizes the runs of `engines` by the time that a first pair took. Scaling the number of operations
 // gives both versions the same work, and never cuts a fill, a trace or a pattern short.
+// The number of records stays the same, so a longer `fillrandom` overwrites more of its keys.
 
 import type { Row } from "../../../reports/model/result.ts";
 

@@ -313,6 +313,7 @@ function selectDefaults(base: RunSet, head: RunSet, subjects: readonly string[])
       });
   });
   // A workload may have many steps, and each tested metric would weaken the tests of the others.
+  // Baselines and histories still store the metrics of every step, so that they can be named later.
   const [step] = listSteps(head.metrics.map(({ metricName }) => metricName));
   const notes =
     step === undefined

@@ -5,6 +5,11 @@
 // trips at full speed would take millions of operations, so the second run pauses between
 // operations instead. The pauses hide the staleness between nearby replicas, so the worse result of
 // the two runs is used.
+//
+// The merged row keeps the speed of the first run. A long run at full speed may still have more
+// stale reads than either. Each client sends the same number of operations, so the faster ones
+// finish early, and the others then see fewer stale reads. Only an experiment with `workload.time`
+// keeps all clients busy.
 
 import type { Row, Staleness } from "../../../reports/model/result.ts";
 import { isTooShort, ROUND_TRIPS_MIN } from "../../../reports/text/quorum-warnings.ts";
