@@ -11,6 +11,8 @@
 //
 // Downside: lists are sent in full. Digests would save most of the traffic, but a list of 1,000
 // members is only 40 KB, and the interval grows with the logarithm of the member count.
+// Because the exchanges are rare, the last two of many nodes that start at once may need a minute
+// to learn of each other.
 
 import type { NodeId } from "../runtime.ts";
 import type { Beliefs } from "./beliefs.ts";

@@ -1,5 +1,13 @@
 // The timings of membership. The three profiles are memberlist's profiles for a LAN, a WAN and a
 // single machine; settings that memberlist does not have are marked.
+//
+// Each setting trades speed against traffic or false alarms. A member sends two messages per probe
+// interval. More indirect checks mean fewer false suspicions on lossy links, and more messages for
+// each dead member. More gossip nodes and retransmissions spread an update faster and more
+// reliably. A longer datagram saves messages, but the network may fragment it.
+//
+// With the defaults, `swim` first suspects a dead member after two probe intervals on average, and
+// `phi` declares a death after about 18 mean intervals between heartbeats.
 
 import { ClusterError } from "../errors.ts";
 

@@ -7,6 +7,14 @@
 //  2. So does each data centre. Its partitions, called slots here, are spread evenly over the ring.
 //  3. The slots of each data centre form their own circle, which is planned separately
 //     (place-slots.ts), because the walk takes a data centre's replicas only from its own slots.
+//
+// Shares are exact to one partition, which is within 5 % with 20 or more partitions per node. A
+// joining node may move more than its share, to keep racks apart. With as many racks as replicas,
+// some violations remain unless the number of partitions is a multiple of the racks. Equal
+// partitions suit handoff, repair and scans, which all work partition by partition.
+//
+// Planning takes milliseconds, but a second or two with thousands of partitions, or with few nodes
+// whose racks do not divide the partitions. The node that plans does not respond meanwhile.
 
 import type { RandomStream } from "../runtime.ts";
 import { type CircleConstraints, NO_NODE } from "./circle.ts";

@@ -6,6 +6,9 @@
 //  2. Data centres are planned separately, because the ring walk (preference-list.ts) considers the
 //     tokens of one data centre at a time. New nodes get their tokens one after another,
 //     alternating between racks (`addMissingTokens`).
+//
+// Because tokens never move, the balance drifts when nodes leave, or join one at a time. Planning
+// takes up to seconds with thousands of tokens.
 
 import assert from "node:assert";
 import type { RandomStream } from "../runtime.ts";
