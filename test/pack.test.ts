@@ -164,7 +164,7 @@ const INSTALLS = NPM_VERSIONS.flatMap((npm) => SOURCES.map((source) => ({ npm, s
 );
 const INSTALL_COMMANDS = readCommands(
   readText("docs/extend/starting-a-project.md"),
-  "# Installing ringbench in a project",
+  "## Installing ringbench in a project",
 );
 /** With a Git URL, npm first installs the dev dependencies of a clone, and builds it. */
 const INSTALL_TIMEOUT_MS = 1_800_000;

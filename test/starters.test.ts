@@ -128,7 +128,7 @@ describe.skipIf(!isInstallEnabled)(
         const env = await installNpm(npm, path.join(dir, "npm"), createUserEnvironment());
         const commands = readCommands(
           readText("docs/extend/starting-a-project.md"),
-          "# Starting a project",
+          "## An engine",
         );
         expect(await shell(dir, commands.join("\n"), env)).toMatch(/^pass +R6 /m);
         expect(await shell(dir, "mine/node_modules/.bin/node --version")).toMatch(/^v26\./);

@@ -1,4 +1,4 @@
-// `--rate` for external programs: an extension of db_bench's interface (docs/guides/drivers.md).
+// `--rate` for external programs: an extension of db_bench's interface (docs/extend/own-driver.md).
 //
 // A program that ignored the rate, or timed operations from their actual start, would appear to
 // have far lower latencies than our engines. So it must confirm the pacing twice:
@@ -16,7 +16,7 @@ export const RATE_FLAG = "--ops_per_sec";
 
 export const PACING_ADVICE =
   "rebuild an included rival with `npm run rivals:build`, add the flag to your own program " +
-  "(docs/guides/drivers.md), or remove either the program or --rate";
+  "(docs/guides/rivals.md), or remove either the program or --rate";
 
 const CONFIRMATION = /^Paced: (\d+(?:\.\d+)?) ops\/sec, timed from the intended start$/;
 const HISTOGRAM = /^Nanoseconds of (response|service|lateness):(.*)$/;

@@ -11,6 +11,7 @@
 //    same seed, `readrandom` would draw exactly the keys that `fillrandom` wrote, and find all of
 //    them.
 // 4. After writes, db_bench waits for the resulting compactions to finish, as our engines do.
+// 5. Files are synced between processes, but not between the benchmarks of one process.
 
 import type { Durability } from "../../engines/engine.ts";
 import { DEFAULT_COMPRESSION_RATIO } from "../../workloads/buffers.ts";

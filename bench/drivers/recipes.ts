@@ -44,7 +44,10 @@ const ROCKSDB_JARS: Readonly<Record<string, typeof FULL_JAR & { readonly entry: 
   "darwin-x64": { ...FULL_JAR, entry: "librocksdbjni-osx-x86_64.jnilib" },
   "darwin-arm64": { ...FULL_JAR, entry: "librocksdbjni-osx-arm64.jnilib" },
 };
-/** Without a version, Maven chooses one by its own. This one is old enough for Debian 12. */
+/**
+ * Without a version, Maven chooses one by its own. This one is old enough for Debian 12.
+ * Unlike the jar, the plugin and its dependencies have no pinned checksums.
+ */
 const MAVEN_COPY_GOAL = "org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy";
 
 /** Apple's compiler does not search Homebrew's folder on ARM. On x86 that is /usr/local. */

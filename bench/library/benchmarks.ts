@@ -12,13 +12,20 @@ import type { ExperimentSpec } from "./spec-types.ts";
 export interface BenchOptions {
   /** Ends the benchmark early. The call then resolves to a result whose `partial` is true. */
   readonly signal?: AbortSignal | undefined;
-  /** Receives progress, warnings and rows. If it throws, the call rejects with that error. */
+  /**
+   * Receives progress, warnings and rows. If it throws, the call rejects with that error.
+   * `choose` and `quorum` also send rows of runs that only prepare or complete their result.
+   * The progress of a driver's build arrives as warnings.
+   */
   readonly onEvent?: ((event: BenchEvent) => void) | undefined;
   /** A folder for the report. `run` and `quorum` resume an interrupted benchmark found there. */
   readonly out?: string | undefined;
   /** The parent of the temporary folders for data, on the disk to measure. Default: `results`. */
   readonly dir?: string | undefined;
-  /** Whether to profile extra runs, as `--explain` does, for `result.explanations`. */
+  /**
+   * Whether to profile extra runs, as `--explain` does, for `result.explanations`.
+   * They follow the measurement, so aborting them leaves the result complete.
+   */
   readonly explain?: boolean | undefined;
 }
 
@@ -75,6 +82,8 @@ export interface QuorumOutput {
 /**
  * Runs an experiment, as `ringbench run` does. A claim that fails does not throw; its verdict is
  * reported in `result.claims`.
+ *
+ * Outside of clusters, the rows of an engine file have the name in its module, not its path.
  *
  * @throws BenchError if the spec is invalid (before anything runs), or if a run fails
  */

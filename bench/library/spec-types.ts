@@ -74,7 +74,7 @@ interface RivalSettings {
   /** Name of the entry in results, claims and charts. */
   readonly as?: string | undefined;
   /**
-   * A program that accepts db_bench's flags, compared with the engines (docs/guides/drivers.md).
+   * A program that accepts db_bench's flags, compared with the engines (docs/guides/rivals.md).
    * Any but `db_bench` requires --allow-commands.
    */
   readonly command: string;

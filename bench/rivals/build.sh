@@ -1,5 +1,5 @@
 #!/bin/sh
-# Builds the third-party stores of docs/guides/drivers.md: `npm run -s rivals:build -- /tmp/rivals`.
+# Builds the third-party stores of docs/guides/rivals.md: `npm run -s rivals:build -- /tmp/rivals`.
 #
 # The library in ROCKSDB_LIB_DIR must have the version that rust/Cargo.lock names after the `+` of
 # librocksdb-sys. The jar of org.rocksdb:rocksdbjni, classifier linux64, has one under another name.

@@ -46,7 +46,7 @@ export const rival = settings({
   command: setting(z.string().min(1), {
     text:
       "A program that accepts db_bench's flags, compared with the engines " +
-      "(docs/guides/drivers.md). Any but `db_bench` requires --allow-commands.",
+      "(docs/guides/rivals.md). Any but `db_bench` requires --allow-commands.",
   }),
   cache: setting(z.union([z.string(), z.number()]).transform(String).exactOptional(), {
     text: "Size of the program's cache, or `default` for db_bench's own.",

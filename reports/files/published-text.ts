@@ -1,4 +1,7 @@
 // Serialises a result in the compact form that a results site stores (model/published.ts).
+//
+// A site lives in Git, so values keep five digits, and intervals, histograms, events, samples and
+// profiles are dropped. A large result also loses its values by operation and by device.
 
 import { findClaimMetric } from "../analysis/claim-verdicts.ts";
 import { listRowsAsEvaluated } from "../analysis/disk-size.ts";

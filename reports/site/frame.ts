@@ -3,7 +3,7 @@
 // on a kind of machine). A "repeat" is a result that reproduces another.
 //
 // Pages link to each other by relative paths, so a site works under any base URL and from a local
-// directory.
+// directory. Only the filters and the charts of results need JavaScript.
 
 import type { Outcome } from "../model/agreement.ts";
 import type { SiteSettings } from "../model/publish.ts";

@@ -145,6 +145,7 @@ export class ClaimChecker {
     const samples = readSamples(cell.rows, metric);
     const note = hasOneSeed(cell) ? { note: "with this seed" } : {};
     const options = { errorRate: this.#errorRate, noise: this.#poolNoise(metric, [cell]) };
+    // Each operation is a sample of a share such as `staleReads`, so one run can decide the claim.
     if (metric.count !== undefined && metric.unit === "share") {
       const runs = cell.rows.map((row) => metric.count!(row)!);
       const { count, total } = countAll(cell, metric)!;

@@ -82,6 +82,7 @@ export function listCases({ selectors, metric, test }: Claim, cells: readonly Ce
 
 /**
  * Checks that the last value is below the first, and that no step rises by more than the margin.
+ * The claim fails if a step rises significantly, even by less than the margin.
  */
 function listFallingChecks(series: readonly Cell[], metric: Metric): Check[] {
   const ratio = (cell: Cell, before: Cell) => {

@@ -6,6 +6,10 @@
 //  2. Speeds depend on the machine, so only their ratios are compared (agreement.ts), for the
 //     entries that are ranked in both results.
 //  3. Everything else is listed with the reason why it was not compared.
+//
+// A rerun has the defaults that its original recorded. A result does not record the default
+// `latency` of simulated clusters, the default consistency levels of other databases, or defaults
+// that differ between its runs.
 
 import {
   AGREEMENT_CLAIM,

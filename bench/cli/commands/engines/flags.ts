@@ -52,7 +52,7 @@ all runs, use --repeat.
 Without --suite or --db-bench, only ${dbBenchSuite.defaults.join(", ")} run.
 --rival adds an external program that accepts db_bench's flags. A readrandom that follows writes is
 then measured twice: during their compactions (as readafterwrites), and afterwards. It runs
-under --memory, and at a fixed --rate if it supports that (docs/guides/drivers.md).
+under --memory, and at a fixed --rate if it supports that (docs/guides/rivals.md).
 The null engine stores nothing; it measures the overhead of the harness.
 With --nodes, every engine also runs as an in-process cluster, except in the db_bench suite.
 Sources and properties of the workloads: docs/reference/workloads.md.

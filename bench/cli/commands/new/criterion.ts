@@ -40,6 +40,7 @@ export function findCriterionBenchmarks(repository: Repository): FoundBenchmarks
         "folder to `exclude` in the [workspace] table of Cargo.toml.",
     );
   }
+  // The settings of a benchmark group in the user's code take precedence over these flags.
   const times = isOld ? "1 --measurement-time 1" : "0.05 --measurement-time 0.2";
   const names = [...new Set(targets.map(({ name }) => name))];
   return {

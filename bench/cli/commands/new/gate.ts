@@ -31,7 +31,10 @@ const GO_MODULE_FILE: StarterFile = {
   content: `// This file keeps node_modules out of the enclosing module.\nmodule ${GATE_DIR}\n`,
 };
 
-/** The native engines are optional dependencies, and take more space than all the rest. */
+/**
+ * The native engines are optional dependencies, and take more space than all the rest.
+ * Without them, `npm install` takes 67 MB besides the 210 MB of Node.
+ */
 const NPM_SETTINGS_FILE: StarterFile = {
   path: `${GATE_DIR}/.npmrc`,
   about: "leaves out ringbench's native engines, which this gate does not use",

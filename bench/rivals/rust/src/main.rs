@@ -1,5 +1,9 @@
 //! Runs the benchmarks of db_bench on a store that is written in Rust or has a crate, and prints
 //! results in db_bench's format, so that `ringbench engines --rival` can include them in its table.
+//!
+//! It uses one thread and always keeps the store's log. For a fair comparison at a fixed rate, it
+//! has the schedule, the way of waiting and the check of lateness of ringbench's own open loop,
+//! and its histograms have an error below 0.1 %.
 
 mod bench;
 mod flags;
