@@ -14,6 +14,10 @@
 // thread before the send (thread-queue.ts). The store is never charged for generating keys or
 // recording latencies. A single client needs no rounds, and reads the clock twice per operation.
 //
+// Without think time, the rate times the mean latency is therefore close to the number of clients,
+// unless the store is about as fast as the harness. The parts of a read-modify-write and the
+// latency per scanned record leave out the wait for the thread.
+//
 // Invariant: a client is ready, waits for a promise, sleeps before a retry or its next operation,
 //     or has no operations left.
 

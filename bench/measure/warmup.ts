@@ -1,4 +1,7 @@
 // Decides when a warm-up may end. It looks only at the warm-up, so it cannot select lucky samples.
+//
+// A warm-up keeps the reads of its workload. Leaving them out did not shorten it, because `lsm`
+// needs the time to be compiled, however many writes it gets.
 
 import { mean } from "../../reports/analysis/noise.ts";
 

@@ -104,6 +104,7 @@ export function replaceRuns(plan: ExperimentPlan, runs: readonly ExperimentRun[]
 /**
  * Plans an experiment that the user wrote. Rejects with ExperimentError if a value works in no
  * combination, since that is a mistake in the file.
+ * A command with flags skips a store that cannot run instead, since its default lists every engine.
  *
  * @param engines the capabilities of each engine; engines not listed are skipped.
  * @param dataParent folder in which engines are opened once to validate their settings.

@@ -157,6 +157,10 @@ function age(run: PlannedRun): PlannedRun {
 const REHEARSAL_SECONDS_MAX = 0.2;
 const REHEARSAL_OPERATIONS_MAX = 20_000;
 
+/**
+ * `--warmup 0` also skips the rehearsal, except for a cold run and for a replay in time, which have
+ * no warm-up by design.
+ */
 function planRehearsal(
   runs: readonly PlannedRun[],
   { timedTrace }: TrialTemplate,

@@ -4,6 +4,10 @@
 //  I1. A profiled run is never a row, an event of type `row`, or an entry of the journal.
 //  I2. A profiled run uses a temporary store, so it cannot change a store that the user keeps.
 //  I3. A profiled run that fails costs only its explanation.
+//
+// The profiler starts before the warm-up, and its samples are cut to the measured part. Starting it
+// later would pause the thread, and so cause the slowest operation itself. Node's `--cpu-prof`
+// cannot leave out the load and the warm-up, and writes nothing when a worker is killed.
 
 import fs from "node:fs";
 import path from "node:path";

@@ -1,5 +1,10 @@
 // Adds network information to a run's measured staleness: the latency between its replicas, and the
 // fraction of stale reads that PBS (probabilistically bounded staleness) predicts.
+//
+// In PBS the coordinator stores no data, but ours is a replica and reaches its own copy at once.
+// The prediction includes that, the latencies of the run, and the measured times between writes and
+// reads. It does not use the observed staleness, with which it would always agree. Clients choose
+// a random coordinator, since with round-robin that of a read would depend on that of the write.
 
 import type { Staleness } from "../../reports/model/result.ts";
 import type { PlannedRun } from "../plan/planned-run.ts";

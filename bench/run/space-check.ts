@@ -16,7 +16,11 @@ import type { KeySample } from "../measure/checks/key-sample.ts";
 import type { RecordChanges } from "../plan/planned-run.ts";
 import { listAllocatedBytes } from "../system/data-files.ts";
 
-/** These limits are above what sound engines need; docs/reference/checks.md has the measurement. */
+/**
+ * These limits are above what sound engines need. They come from `overwrite` on all twelve engines
+ * and drivers, with values of 1 to 100 kB and 1 to 100 MB of data. With 100 MB, the largest factor
+ * was the 2.5 of `memory`.
+ */
 const FACTOR_MAX = 3.5;
 /** An engine adds headers, index entries and checksums, which matter for tiny records. */
 const RECORD_OVERHEAD_BYTES = 32;

@@ -5,6 +5,10 @@
 // commits of its clients. With several clients in a closed loop, they also left the wait for the
 // thread out of the latencies. On any store, the data of some workloads depended on the number of
 // clients; new rows of those have `sharedData`.
+//
+// Without a C compiler a driver has no native clients, so its rows are unlike those that have them.
+// A repeat of a result lists unlike rows as not compared, a resumed folder measures them again if a
+// run on an engine is missing, and a site's line by version has only results like the newest.
 
 import type { Row } from "../model/result.ts";
 

@@ -13,6 +13,8 @@
 //  7. If repeats share a store, the interval allows for an assumed difference between stores.
 //  8. A lead of or over a simulated entry must also exceed the errors of the models.
 //  9. The interval of a latency includes what a late load generator may have added to it.
+//
+// The method assumes that runs are independent, and that noise multiplies a value.
 
 import { quantileOfNormal, quantileOfT } from "./distributions.ts";
 import {

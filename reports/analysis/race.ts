@@ -13,6 +13,10 @@
 //
 // The outcome depends only on the arguments. If an entry is ruled out later, the race is evaluated
 // again without it, and the entries that only it had beaten remain.
+//
+// Equal time for every entry would spend most of the evidence on those that cannot win. Hsu's k - 1
+// comparisons alone would protect one best entry, but not several that are tied. The price of the
+// looks is that two entries get somewhat wider intervals than from one comparison at the end.
 
 import {
   type CompareOptions,

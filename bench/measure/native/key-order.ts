@@ -4,6 +4,9 @@
 // earlier ones of its slot, and any other operation for those up to the last exclusive one. A call
 // with several keys has one ticket for each of their slots. Tickets are issued in the order of the
 // queue, so a call waits only for earlier ones, and there is no deadlock.
+//
+// All keys share `ORDER_SLOTS` slots, so large batches in a workload with deletes also wait for
+// unrelated keys.
 
 import { WRITE_READ } from "../../../workloads/patterns/steady.ts";
 import { TraceWorkload } from "../../../workloads/patterns/trace.ts";

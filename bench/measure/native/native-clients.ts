@@ -3,6 +3,10 @@
 // Each client is a native thread with its own session, as in a program that embeds the engine, and
 // no JavaScript runs between its operations. If JavaScript must see each call, as for the steps of
 // a workload file, only the writes that wait go to these threads.
+//
+// JavaScript also makes the calls of `--wait-for-compactions`, YCSB's retries of inserts, and
+// batches and multi-gets that exceed `CALL_BYTES_MAX`. Native clients share one queue even with
+// YCSB's `-target`, whose clients otherwise have a schedule each.
 
 import os from "node:os";
 import { DriverEngine } from "../../../engines/drivers/driver-engine.ts";
