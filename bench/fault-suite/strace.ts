@@ -2,7 +2,8 @@
 //
 // strace selects the calls to fail by counting them separately for each thread and system call
 // name. An engine with its own threads may therefore hit the fault at a different moment when a
-// case is repeated, or not at all: Go moves a goroutine from one thread to another.
+// case is repeated, or not at all: Go moves a goroutine from one thread to another. A case in which
+// no call has failed is not counted. A failed sync is tested without a loss of power after it.
 
 import { spawnSync } from "node:child_process";
 import fs from "node:fs";

@@ -10,6 +10,9 @@
 //  2. A run in virtual time gives the same row on any machine, so it is a block of its own.
 //  3. The blocks are dealt to the shards in turn. The repeats of one setting are adjacent, so they
 //     spread over the machines, and so does the work of an expensive setting.
+//
+// The plan alone assigns the blocks, so shards never communicate, and any shard can run again. A
+// coordinator would balance the work better, but would be one more service to run.
 
 import { isVirtual } from "../spec/targets.ts";
 import { UsageError } from "../system/usage.ts";

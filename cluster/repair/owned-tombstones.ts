@@ -2,7 +2,8 @@
 // those in partitions for which it is the first replica. Every delete is reported here, so the
 // store never has to be searched for deleted keys. After a restart, or after a queue overflowed,
 // the key index is scanned once, one partition at a time. Before a tombstone is removed, two
-// surveys query all nodes to confirm that none has an older version of its key.
+// surveys query all nodes to confirm that none has an older version of its key. So a delete costs
+// its key and about eight bytes in a queue, and the key is sent to its replicas three times.
 //
 // Invariants:
 //  I1. Every deleted key in these partitions is in one of the two queues, is being surveyed, or is

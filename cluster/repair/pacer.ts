@@ -8,6 +8,10 @@
 //     shrinks by a factor when requests wait, and otherwise grows by a constant. That delay also
 //     rises when other threads or processes compete for the cores.
 //
+// A rate in bytes would not do: an index build sends none, and the cost of a byte varies with the
+// engine and the cache. Nor would a fixed target for the delay, which a busy machine exceeds
+// without any background work.
+//
 // Invariants:
 //  I1. Steps run in the order in which they asked.
 //  I2. The share is at least SHARE_MIN, so background work finishes under any load.

@@ -10,7 +10,7 @@
 //     store is consistent, and durable once it is closed.
 //
 // All keys are held in memory, but not the values. Unreadable pages count as damage. A damaged
-// batch may be salvaged in part.
+// batch may be salvaged in part. Large values of `lsm` whose table is lost count as `older`.
 
 import path from "node:path";
 import type { Engine } from "../engine.ts";

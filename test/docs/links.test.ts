@@ -80,9 +80,8 @@ test("every page that a message, a comment or a starter mentions is in the packa
 
 test("the package has the README of every folder of code", () => {
   const readmes = [...readCheckout().keys()].filter((file) => file.endsWith("/README.md"));
-  const ofCode = readmes.filter((file) => !/^(?:scripts|test)\/.*\//.test(file));
-  expect(ofCode).toContain("engines/lsm/README.md");
-  expect(ofCode.filter((file) => !packed.has(file))).toEqual([]);
+  expect(readmes).toContain("engines/lsm/README.md");
+  expect(readmes.filter((file) => !packed.has(file))).toEqual([]);
 });
 
 test("help refers to docs by a path that is valid from the working directory", async () => {

@@ -161,7 +161,7 @@ function ignoreOutputErrors(): void {
  * large (`Heap::IncrementalMarkingLimitReached`). A node keeps its data outside the heap, so under
  * load every collection can become a full one. V8 reads this flag after each full collection
  * (`MemoryController::GrowingFactor`). It is set after the modules have loaded, because V8 rejects
- * code that was cached under other flags.
+ * code that was cached under other flags. This costs each node about 50 MiB of memory.
  */
 function raiseHeapGrowth(): void {
   const isGiven = process.execArgv.some((flag) => /^--heap.growing.percent/.test(flag));

@@ -51,7 +51,10 @@ export function describeShape({ keyLengths, bytes }: BatchShape): string {
   return `${formatCount(keyLengths.length)} writes (${formatBytes(bytes)})`;
 }
 
-/** Resolves to the first of a run's batches for which the engine throws ENGINE_LIMIT. */
+/**
+ * Resolves to the first of a run's batches for which the engine throws ENGINE_LIMIT. The engine
+ * gets each batch once on an empty store, so that it can be skipped before anything is loaded.
+ */
 export async function findRefusedBatch(task: BatchTask, dataParent: string) {
   await using workers = new BatchWorkers(task, { dataParent, timeoutMs: PROBE_TIMEOUT_MS });
   // Any other error also occurs in the run, which reports it better.

@@ -62,7 +62,7 @@ const OWN_FIELDS: readonly Field[] = [
   {
     flag: "--engines <name,...>",
     text:
-      'engines to compare, such as "lsm,plain=lsm compress=false", or groups: ' +
+      'engines to compare, such as "lsm,fjall@3.1.9,plain=lsm compress=false", or groups: ' +
       "go, rust, c, native; built drivers replace default bindings",
     default: "hashlog,lsm,memory,leveldb,rocksdb,lmdb,sqlite",
   },

@@ -1,6 +1,26 @@
 // Goal: a thread that is attached to an engine reads correct values in every interleaving with the
 // owner (the thread that opened the engine and writes), and with every reordering that the
 // ECMAScript memory model allows. memory-model.ts tries them all.
+//
+// The product has no switches that plant races. To see a test fail, make one of these edits. Each
+// is followed by the memory models, engines and tests that find it.
+//  - `EntryArena.set` stores offset and length before the version is odd: both models, "the fields
+//    of an index entry".
+//  - `FollowingReader.#isCurrent` uses `Atomics.load`, and so has no fence after a read: arm64,
+//    `lsm`, "a failed batch whose space is reused".
+//  - `OwnedEngine.atomically` only adds 2 to its counter at the end: both models, every engine, "a
+//    batch".
+//  - `Session.collect` answers before the write: both models, every engine, "a write through the
+//    mailbox".
+//  - `FollowingReader.#catchUp` does not call `receive`: both models, every engine, "a write that
+//    allocates new pages and memtables".
+//  - `HotReader.read` stores to private memory, which is only a local fence, and then loads the
+//    version: arm64, `memory`, "an overwrite".
+//  - `findSharedRecord` uses a plain load: arm64, `lsm`, "an insert".
+//  - `KeyIndex.insertRange` uses a plain store: arm64, "a key that is found in the index".
+//  - `LsmReader.read` does not check its bounds: x64, `lsm`, "a failed batch whose space is
+//    reused".
+//  - `SharedBlocks.find` ends with `Atomics.load`: arm64, "a cached block is not mixed".
 
 import { once } from "node:events";
 import { Worker } from "node:worker_threads";
