@@ -34,7 +34,7 @@ const fault = settings({
         "next unused node name.",
     ),
   at: duration({ min: 0 }).describe(
-    "When the fault starts, relative to the start of the measured phase.",
+    "When the fault starts, counted from the start of the load, including its warm-up.",
   ),
   for: duration({ min: 1 })
     .exactOptional()

@@ -166,7 +166,9 @@ const createFileWorkload: CreateWorkload = (options) => {
 const WORKLOADS: [string, CreateWorkload][] = [
   ...DB_BENCHMARK_NAMES.filter((name) => findDbBenchmark(name).shape !== "compaction").map(
     (benchmark): [string, CreateWorkload] => {
-      return [`db_bench ${benchmark}`, () => new DbBenchWorkload({ ...SIZES, benchmark })];
+      // Each of a thousand clients would create the keys of a default batch of a thousand.
+      const options = { ...SIZES, benchmark, ...(benchmark === "fillbatch" && { batch: 5 }) };
+      return [`db_bench ${benchmark}`, () => new DbBenchWorkload(options)];
     },
   ),
   ...WORKLOAD_NAMES.map((name): [string, CreateWorkload] => [name, byName(name, OVERRIDES[name])]),
