@@ -38,8 +38,8 @@ export interface ChooseSpec {
   /** --growth <on|off>: also measure a quarter of the data (default: on from 128MB) */
   readonly growth?: OneOrMore<string | number> | undefined;
   /**
-   * --engines <name,...>: engines to compare, such as "lsm,plain=lsm compress=false", or groups:
-   * go, rust, c, native; built drivers replace default bindings (default:
+   * --engines <name,...>: engines to compare, such as "lsm,fjall@3.1.9,plain=lsm compress=false",
+   * or groups: go, rust, c, native; built drivers replace default bindings (default:
    * hashlog,lsm,memory,leveldb,rocksdb,lmdb,sqlite)
    */
   readonly engines?: OneOrMore<string | number> | undefined;

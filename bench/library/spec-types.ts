@@ -112,8 +112,8 @@ interface ClusterSettings {
    */
   readonly hints?: OneOrMore<"off" | "on" | boolean> | undefined;
   /**
-   * Whether nodes compare and repair replicas by themselves (docs/cluster/repair.md).
-   * Default: on, but always off on target sim.
+   * Whether nodes compare and repair replicas by themselves (docs/cluster/repair.md). Default: on,
+   * but always off on target sim.
    */
   readonly antiEntropy?: OneOrMore<"off" | "on" | boolean> | undefined;
 }
@@ -370,7 +370,7 @@ interface FaultsSettings {
    * unused node name.
    */
   readonly of?: OneOrMore<string> | undefined;
-  /** When the fault starts, relative to the start of the measured phase. */
+  /** When the fault starts, counted from the start of the load, including its warm-up. */
   readonly at: string;
   /** How long the fault lasts. Default: to the end of the run. */
   readonly for?: string | undefined;
