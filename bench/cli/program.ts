@@ -109,10 +109,7 @@ export async function main(
     child.description(about).summary(summary);
     program.addCommand(isFullHelp ? child.helpGroup(`${group}:`) : child);
   }
-  for (const command of walkCommands(program)) {
-    addSchemaFlag(command, getFullCommandName(command));
-    redirectParserOutput(command, context, isFullHelp ? (text) => text : shortenHelp(command));
-  }
+  prepareCommands(program, context, isFullHelp);
   program.hook("preAction", (_, command) => guardCommandOutputs(command));
   program.hook("preAction", () => GateLink.connect()?.waitForStart());
   const repeated = new RepeatedFlags(walkCommands(program));
@@ -156,6 +153,14 @@ export async function main(
     context.warn(from?.locate(failure.line) ?? failure.line);
     // `git bisect run` would take any of the usual exit codes for a bad commit.
     return argv[0] === "gate" && argv.includes("--bisect") ? Exit.abortBisect : failure.exit;
+  }
+}
+
+/** Gives every command its flag `--schema`, its help and its handling of errors. */
+function prepareCommands(program: Command, context: CliContext, isFullHelp: boolean): void {
+  for (const command of walkCommands(program)) {
+    addSchemaFlag(command, getFullCommandName(command));
+    redirectParserOutput(command, context, isFullHelp ? (text) => text : shortenHelp(command));
   }
 }
 

@@ -48,7 +48,7 @@ export function getRingbenchVersion(): string {
 }
 
 /**
- * Replaces each `docs/x.md` in the text with the page's actual path, which is relative if the page
+ * Replaces each path of the docs in the text with the actual one, which is relative if the page
  * is under the current directory.
  */
 export function resolveDocPaths(text: string): string {

@@ -12,6 +12,8 @@ import { readCheckout } from "../tidy/checkout.ts";
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 /** A path in our docs, and its anchor. That of another project follows a host or a folder. */
 const MENTION = /(?<!(?<!ringbench)\/)\b(docs\/[\w/.-]*\w)(?:#([\w-]+))?/g;
+/** Badger's driver cites this page of Badger's repository. */
+const BADGER_PAGE = "docs/quickstart.md";
 
 interface Packed {
   readonly files: readonly { readonly path: string }[];
@@ -73,6 +75,7 @@ test("every page that a message, a comment or a starter mentions is in the packa
   });
   expect(named.length).toBeGreaterThan(50);
   const dead = named.filter(({ page, anchor }) => {
+    if (page === BADGER_PAGE) return false;
     return !isPacked(page) || (anchor !== undefined && !listAnchors(page).has(anchor));
   });
   expect(dead).toEqual([]);

@@ -123,6 +123,18 @@ function listLabReasons(env: Environment): SkipReason[] {
   ];
 }
 
+function listBuildReasons(env: Environment): SkipReason[] {
+  return [
+    { prerequisite: "rivals", pattern: /needs RINGBENCH_RIVALS/, present: !!env.RINGBENCH_RIVALS },
+    {
+      prerequisite: "drivers",
+      pattern: /RINGBENCH_DRIVERS/,
+      present: !!env.RINGBENCH_DRIVERS,
+      fix: "set RINGBENCH_DRIVERS to a folder, and run `ringbench drivers build` to fill it",
+    },
+  ];
+}
+
 export function listSkipReasons(env: Environment): SkipReason[] {
   return [
     {
@@ -144,13 +156,7 @@ export function listSkipReasons(env: Environment): SkipReason[] {
       pattern: /needs db_bench/i,
       present: hasProgram(env, ["db_bench"]),
     },
-    { prerequisite: "rivals", pattern: /needs RINGBENCH_RIVALS/, present: !!env.RINGBENCH_RIVALS },
-    {
-      prerequisite: "drivers",
-      pattern: /RINGBENCH_DRIVERS/,
-      present: !!env.RINGBENCH_DRIVERS,
-      fix: "set RINGBENCH_DRIVERS to a folder, and run `ringbench drivers build` to fill it",
-    },
+    ...listBuildReasons(env),
     {
       prerequisite: "Redis",
       pattern: /needs redis-server/,
