@@ -32,7 +32,7 @@ export function listAlwaysQuickFiles(): string[] {
  * The quick tier's part of the time of all files. A limit in seconds would move files to the slow
  * tier whenever the list is measured on a slower machine.
  */
-export const QUICK_FRACTION = 1 / 16;
+export const QUICK_FRACTION = 1 / 20;
 
 export interface FileTime {
   /** The path from the root of the repository. */
