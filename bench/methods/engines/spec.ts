@@ -38,8 +38,7 @@ export const SUITE_FIELDS: readonly Field[] = [
   {
     flag: "--engines <name,...>",
     text:
-      'engines, such as "lsm,fjall@3.1.9,plain=lsm compress=false", or groups: ' +
-      "go, rust, c, native",
+      'engines, such as "fjall@3.1.9,a=lsm compress=false", or groups: ' + "go, rust, c, native",
     default: "hashlog,lsm,memory,leveldb,rocksdb,lmdb,sqlite",
   },
   WORKLOAD,
