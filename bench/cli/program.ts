@@ -20,7 +20,7 @@ import { readHelpRequest, shortenHelp } from "./short-help.ts";
 
 const HELP_FOOTER = `
 Exit codes:
-  0 success        1 a check failed     2 inconclusive
+  0 success        1 a check failed     2 inconclusive (gate: insufficient)
   64 usage error   70 runtime failure   130 interrupted, with partial results
 
 Examples:
