@@ -2,7 +2,8 @@
 //
 // The files of a run prove it only if they exceed what logs may take (space-check.ts), which needs
 // many overwrites. So an engine that is not known to be sound first gets a trial that has them.
-// That trial takes `lsm` about seven seconds on two cores, and applies to all rows that write.
+// The verdict of this trial applies to all rows that write. With `lsm`, the trial takes about seven
+// seconds on two cores.
 
 import { isBuiltInEngine, loadEngine } from "../../engines/registry.ts";
 import type { Row } from "../../reports/model/result.ts";
