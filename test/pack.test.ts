@@ -312,10 +312,11 @@ whenNightly("nightly: the tarball", () => {
     const rest = listInstalledFiles().filter(
       (path) =>
         !/^dist\/(engines|cluster|workloads|bench|reports)\//.test(path) &&
-        !/^docs\/|\/(?:README|FORMAT)\.md$/.test(path),
+        !/^docs\/.*\.(?:md|png|svg|webp|ya?ml|sh)$|\/(?:README|FORMAT)\.md$/.test(path),
     );
     expect(rest.sort()).toEqual([
       ...["CONTRIBUTING.md", "LICENSE", "README.md", "action.yml", "dist/package.json"],
+      ...EXAMPLES.map((name) => `docs/examples/${name}`),
       "package.json",
     ]);
     const sources = listInstalledFiles().filter((path) =>

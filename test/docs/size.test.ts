@@ -40,6 +40,11 @@ test.each([
   expect(long.map(([file, text]) => `${file}: ${countWords(text)}`)).toEqual([]);
 });
 
+test("the README has at most 600 words outside tables and code", () => {
+  const prose = readText("README.md").replaceAll(/^(?: {4}|\|).*$/gm, "");
+  expect(prose.match(/\S*\w\S*/g)!.length).toBeLessThanOrEqual(600);
+});
+
 test("each top-level folder of code has a README", () => {
   const folders = ["bench", "cluster", "engines", "reports", "scripts", "test", "workloads"];
   const files = pages.map(([file]) => file);
