@@ -39,3 +39,26 @@ export const GROUPS: readonly Group[] = [
   { engine: "hashlog", ...WRITE_READ, ratePerSec: 800, quorums: [ONE] },
   { engine: "leveldb", ...B, ratePerSec: 1200, cluster: SIX_NODES, quorums: [QUORUM] },
 ];
+
+const DEFAULT_CLIENT = { repair: "background" } as const;
+
+/**
+ * The model was developed with the groups above. These were written down before that, and serve
+ * only to measure its error.
+ */
+export const HELD_OUT_GROUPS: readonly Group[] = [
+  { engine: "hashlog", ...B, valueBytes: 500, clients: 40, quorums: [QUORUM, ONE, ALL] },
+  { engine: "memory", ...A, clients: 48, cluster: { slow: 2 }, quorums: [QUORUM, ALL] },
+  {
+    ...{ engine: "lsm", ...WRITE_READ, valueBytes: 2000, clients: 20 },
+    ...{ cluster: DEFAULT_CLIENT, quorums: [QUORUM, [1, 3]] },
+  },
+  {
+    ...{ engine: "lmdb", ...B, clients: 80, quorums: [QUORUM, ONE] },
+    cluster: { ...DEFAULT_CLIENT, fanOut: "r" },
+  },
+  {
+    ...{ engine: "lsm", ...A, valueBytes: 300, clients: 6, quorums: [QUORUM] },
+    cluster: { ...DEFAULT_CLIENT, conflicts: "dvv" },
+  },
+];

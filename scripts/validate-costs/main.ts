@@ -22,7 +22,7 @@ import { computeSpread } from "../../reports/analysis/groups.ts";
 import { isOverloaded } from "../../reports/analysis/overload.ts";
 import { formatDigits } from "../../reports/format.ts";
 import type { Row } from "../../reports/model/result.ts";
-import { GROUPS } from "./cases.ts";
+import { GROUPS, HELD_OUT_GROUPS } from "./cases.ts";
 
 const SECONDS = 4;
 /** Below this share, a few reads decide the ratio. */
@@ -38,7 +38,7 @@ const context = { clock: systemClock, timer: systemTimer, warn: console.error };
 const execute = createRunExecutor(context, { dataParent: dataDir.path });
 const observer = { signal: new AbortController().signal, progress: SILENT_PROGRESS };
 
-const cases = GROUPS.flatMap(({ quorums, ...group }) => {
+const cases = [...GROUPS, ...HELD_OUT_GROUPS].flatMap(({ quorums, ...group }) => {
   return quorums.map(([r, w], place) => ({ load: { ...group, r, w }, place }));
 });
 
