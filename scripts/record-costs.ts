@@ -5,6 +5,7 @@
 
 import { fileURLToPath } from "node:url";
 import { loadCostProfile } from "../bench/costs/profile.ts";
+import { COST_BY_UNIT } from "../bench/costs/work.ts";
 import { systemTimer as timer } from "../bench/measure/timer.ts";
 import { calibrateCosts } from "../bench/methods/calibrate/calibrate.ts";
 import { listBuiltInEngines } from "../engines/registry.ts";
@@ -23,7 +24,7 @@ const kept = engines
   .map((name) => loadCostProfile("auto", name)!);
 
 const REFERENCE_ENGINES = ["lmdb-native", "pebble"];
-const COST_NAMES = ["frameUs", "messageUs", "writeUs", "kilobyteUs"] as const;
+const COST_NAMES = Object.values(COST_BY_UNIT);
 
 async function measure(names: readonly string[]): Promise<CostProfile[]> {
   const options = { clock, timer, dataParent: "results", signal: new AbortController().signal };
@@ -57,8 +58,8 @@ const all = kept.length === 0 ? measured : [...kept, ...(await scaleCosts(measur
 const probeUs = computeSpread(all.map((profile) => profile.probeUs))?.median;
 const profiles = all.map((profile) => ({ ...profile, probeUs, syncUs: all[0]!.syncUs }));
 saveFile(FILE, profiles.map((profile) => `${JSON.stringify(profile)}\n`).join(""));
-for (const { engine, frameUs, messageUs, writeUs, kilobyteUs, error } of profiles) {
+for (const { engine, error, ...profile } of profiles) {
   const errors = Object.values(error).map((fraction) => Math.round(100 * fraction));
-  const cells = [frameUs, messageUs, writeUs, kilobyteUs, ...errors];
+  const cells = [...COST_NAMES.map((name) => profile[name]), ...errors];
   console.log(`| \`${engine}\` | ${cells.join(" | ")} |`);
 }

@@ -159,6 +159,7 @@ const clusterLoad = z.strictObject({
     latency: z.string().optional(),
     slow: z.number().optional(),
     hedge: z.literal(true).optional(),
+    digests: z.boolean().optional(),
     hints: z.literal(false).optional(),
     antiEntropy: z.literal(false).optional(),
   }),

@@ -10,9 +10,9 @@ import { decodeFrame } from "../../cluster/transport/grpc/link.ts";
 import type { Clock } from "../../engines/storage/machine.ts";
 import { readOwnThreadCpuNs } from "../measure/thread-times.ts";
 import type { Timer } from "../measure/timer.ts";
-import { countMessage, countSentBytes, createWork, type Work } from "./work.ts";
+import { countMessage, countSentBytes, countSocketRead, createWork, type Work } from "./work.ts";
 
-/** One received frame, or the frames of one flush, and the CPU time of the main thread for it. */
+/** The work of a step, and the CPU time of the main thread for it. */
 export interface MeteredStep extends Work {
   cpuUs: number;
 }
@@ -39,10 +39,12 @@ class CpuMeter implements FrameObserver {
   #command: MeterCommand = { slowness: 1, keepsSteps: false };
   #steps: MeteredStep[] = [];
   #work = createWork();
+  /** The CPU time of the step, and the end of the previous step or of the last sleep. */
+  #stepUs = 0;
+  #stepStartNs = 0;
   #paidUs = 0;
   /** Negative after a sleep that lasted too long. */
   #owedMs = 0;
-  #isSending = false;
   #isSleepDue = false;
 
   constructor(clock: Clock, timer: Timer) {
@@ -55,6 +57,8 @@ class CpuMeter implements FrameObserver {
     this.#command = command;
     this.#steps = [];
     this.#work = createWork();
+    this.#stepUs = 0;
+    this.#stepStartNs = this.#clock.now();
     this.#paidUs = readThreadCpuUs();
     this.#owedMs = 0;
     return { steps };
@@ -63,9 +67,11 @@ class CpuMeter implements FrameObserver {
   onReceived(frame: Uint8Array): void {
     const { slowness, keepsSteps } = this.#command;
     if (slowness === 1 && !keepsSteps) return;
-    this.#work.frames++;
     if (keepsSteps) decodeFrame(frame, (message) => countMessage(this.#work, message));
-    this.#endStep();
+    // The frames of one read arrive in one callback, before any microtask runs.
+    if (this.#work.socketReads > 0) return;
+    this.#work.socketReads = 1;
+    this.#timer.microtask(this.#endStepAfterMicrotasks);
     if (this.#isSleepDue) return;
     this.#isSleepDue = true;
     // Every sleep cools the caches, so the frames of one poll share one, before the next poll.
@@ -78,33 +84,50 @@ class CpuMeter implements FrameObserver {
   onSent(frame: Uint8Array): void {
     const { slowness, keepsSteps } = this.#command;
     if (slowness === 1 && !keepsSteps) return;
-    this.#work.frames++;
     countSentBytes(this.#work, frame);
-    if (this.#isSending) return;
-    this.#isSending = true;
+    if (this.#work.sentFrames++ > 0) return;
     // The streams hold their frames until this microtask has run, so they leave after the sleep.
     this.#timer.microtask(() => {
-      this.#isSending = false;
-      this.#endStep();
+      if (slowness > 1) this.#addCpuTime();
       this.#sleep();
+      this.#endStepAfterMicrotasks();
     });
   }
 
-  #endStep(): void {
-    const { slowness, keepsSteps } = this.#command;
+  /**
+   * Engines commit in microtasks, and streams write in them. Node runs the callbacks that a
+   * microtask gives to `nextTick` once no microtask is left (lib/internal/process/task_queues.js).
+   */
+  readonly #endStepAfterMicrotasks = (): void => process.nextTick(this.#endStep);
+
+  readonly #endStep = (): void => {
+    if (this.#work.socketReads + this.#work.sentFrames === 0) return;
+    this.#addCpuTime();
+    const nowNs = this.#clock.now();
+    if (this.#command.keepsSteps) {
+      const idleMs = (nowNs - this.#stepStartNs) / 1e6 - this.#stepUs / 1000;
+      if (this.#work.socketReads > 0) countSocketRead(this.#work, idleMs);
+      this.#steps.push({ ...this.#work, cpuUs: this.#stepUs });
+    }
+    this.#stepStartNs = nowNs;
+    this.#work = createWork();
+    this.#stepUs = 0;
+  };
+
+  #addCpuTime(): void {
     const nowUs = readThreadCpuUs();
     const cpuUs = nowUs - this.#paidUs;
-    if (keepsSteps) this.#steps.push({ ...this.#work, cpuUs });
-    this.#work = createWork();
     this.#paidUs = nowUs;
-    this.#owedMs += (cpuUs * (slowness - 1)) / 1000;
+    this.#stepUs += cpuUs;
+    this.#owedMs += (cpuUs * (this.#command.slowness - 1)) / 1000;
   }
 
   #sleep(): void {
     if (this.#owedMs <= 0) return;
     const fromNs = this.#clock.now();
     Atomics.wait(NEVER_NOTIFIED, 0, 0, this.#owedMs);
-    this.#owedMs = Math.max(-CREDIT_MS_MAX, this.#owedMs - (this.#clock.now() - fromNs) / 1e6);
+    this.#stepStartNs = this.#clock.now();
+    this.#owedMs = Math.max(-CREDIT_MS_MAX, this.#owedMs - (this.#stepStartNs - fromNs) / 1e6);
     // Falling asleep and waking up take CPU time, which is not the node's work.
     this.#paidUs = readThreadCpuUs();
   }

@@ -1,18 +1,19 @@
 // Gives a simulated node, or the load generator, one core. It wraps the node's network, and
 // imitates the event loop of a process with a `GrpcNetwork`:
 //
-//  1. The frames that have arrived are handled socket by socket. A read on one socket can therefore
-//     overtake a write that arrived earlier on another, and be stale.
+//  1. Each socket is read once, and delivers all frames that have arrived on it. A read of a key on
+//     one socket can therefore overtake a write that arrived earlier on another, and be stale.
 //  2. While this queues ever more messages, step 1 is repeated a few times.
 //  3. The queued messages are sent, in one frame to each peer.
 //
-// Each step takes the time that the cost profile gives for its work. A frame costs as much as many
-// messages, so the cost of a request falls as the load rises.
+// Each step takes the time that the cost profile gives for its work. Reading a socket, sending a
+// frame and committing writes each cost as much as many messages. The cost of a request therefore
+// falls as the load rises, and a node that falls behind catches up in cheap, large steps.
 //
 // The time of a step varies as the measured steps did, which includes garbage collection. A sync
 // blocks the node at durability `sync`, and runs beside it at `group`. Where a latency model has
 // slower writes than reads, the difference is the time of the disk, so the coordinator's own
-// replica pays it too. Each data centre has one load generator, which pays only for its frames.
+// replica pays it too. Each data centre has one load generator, which pays only for its sockets.
 //
 // Invariants:
 //  I1. At most one step is in progress, and `#isBusy` is true exactly while one is.
@@ -21,7 +22,14 @@
 import type { NodeId, NodeNetwork, RandomStream, Runtime } from "../../cluster/runtime.ts";
 import { shouldKeepBatching } from "../../cluster/transport/grpc/batching.ts";
 import type { CostProfile } from "../../reports/model/cost-profile.ts";
-import { computeCostUs, countMessage, countSentBytes, createWork, type Work } from "./work.ts";
+import {
+  computeCostUs,
+  countMessage,
+  countSentBytes,
+  countSocketRead,
+  createWork,
+  type Work,
+} from "./work.ts";
 
 type Handler = Parameters<NodeNetwork["onDatagram"]>[0];
 
@@ -33,14 +41,14 @@ export class FramePart extends Uint8Array {
   readonly messages: Uint8Array[] = [];
   /** The delay in the network, and in the receiver's disk. */
   readonly delayUs: number;
-  /** 1 for the part that carries the cost of receiving the frame, and 0 for the others. */
-  readonly frames: number;
+  /** Only the first part of a frame costs a read of the socket. */
+  readonly isFirst: boolean;
   arrivedMs = 0;
 
-  constructor(delayUs: number, frames: number) {
+  constructor(delayUs: number, isFirst: boolean) {
     super(0);
     this.delayUs = delayUs;
-    this.frames = frames;
+    this.isFirst = isFirst;
   }
 }
 
@@ -56,15 +64,14 @@ interface ProcessorOptions extends Pick<Runtime, "clock" | "timers" | "network">
 }
 
 export class VirtualProcessor implements NodeNetwork {
-  /** The time of all work except sending frames, which alone the node can reduce by batching. */
+  /** The time of all work except waking and sending frames, which a busier node does less. */
   demandUs = 0;
   readonly #options: ProcessorOptions;
   #handler: Handler = () => {};
   /** The sockets with unread frames, in the order in which they became readable. */
   readonly #inbox = new Map<NodeId, FramePart[]>();
-  /** The sockets that the current poll has yet to read, and the frames read from the last one. */
+  /** The sockets that the current poll has yet to read. */
   #polled: NodeId[] = [];
-  #reading: { from: NodeId; parts: FramePart[] } = { from: "", parts: [] };
   #outbox = new Map<NodeId, Uint8Array[]>();
   /** The number of messages queued since the last flush: now, and after the previous poll. */
   #queuedCount = 0;
@@ -72,6 +79,9 @@ export class VirtualProcessor implements NodeNetwork {
   #batchTicks = 0;
   #blockedUs = 0;
   #isBusy = false;
+  #restedAtMs = 0;
+  /** The wait before the next read of a socket. */
+  #idleMs = 0;
 
   constructor(options: ProcessorOptions) {
     this.#options = options;
@@ -85,6 +95,7 @@ export class VirtualProcessor implements NodeNetwork {
       append(this.#inbox, from, part);
       if (this.#isBusy) return;
       this.#isBusy = true;
+      this.#idleMs = part.arrivedMs - this.#restedAtMs;
       this.#poll();
     });
   }
@@ -105,7 +116,7 @@ export class VirtualProcessor implements NodeNetwork {
   #wake(): void {
     if (this.#isBusy) return;
     this.#isBusy = true;
-    this.#spend(createWork(), 0, this.#poll);
+    this.#spend(createWork(), this.#poll);
   }
 
   readonly #poll = (): void => {
@@ -113,27 +124,27 @@ export class VirtualProcessor implements NodeNetwork {
     this.#receive();
   };
 
-  /** Handles the next frame of the poll (step 1). */
+  /** Reads the next socket of the poll (step 1). */
   readonly #receive = (): void => {
-    if (this.#reading.parts.length === 0) {
-      const from = this.#polled.shift();
-      if (from === undefined) {
-        this.#batchOrFlush();
-        return;
+    const from = this.#polled.shift();
+    if (from === undefined) {
+      this.#batchOrFlush();
+      return;
+    }
+    const parts = this.#inbox.get(from)!;
+    this.#inbox.delete(from);
+    const work = createWork();
+    for (const { messages, isFirst, arrivedMs } of parts) {
+      if (isFirst) countSocketRead(work, this.#idleMs);
+      const waitedMs = this.#options.clock.nowMs() - arrivedMs;
+      for (const message of messages) {
+        countMessage(work, message);
+        this.#options.onWait(waitedMs);
+        this.#handler(from, message, waitedMs);
       }
-      this.#reading = { from, parts: this.#inbox.get(from)! };
-      this.#inbox.delete(from);
     }
-    const { from, parts } = this.#reading;
-    const { messages, frames, arrivedMs } = parts.shift()!;
-    const waitedMs = this.#options.clock.nowMs() - arrivedMs;
-    const work = createWork(frames);
-    for (const message of messages) {
-      countMessage(work, message);
-      this.#options.onWait(waitedMs);
-      this.#handler(from, message, waitedMs);
-    }
-    this.#spend(work, 0, this.#receive);
+    this.#idleMs = 0;
+    this.#spend(work, this.#receive);
   };
 
   /** Performs steps 2 and 3. */
@@ -154,17 +165,19 @@ export class VirtualProcessor implements NodeNetwork {
       return;
     }
     this.#outbox = new Map();
-    const work = createWork(due.size);
+    const work = createWork();
+    work.sentFrames = due.size;
     for (const messages of due.values()) for (const sent of messages) countSentBytes(work, sent);
-    this.#spend(work, due.size, () => {
+    this.#spend(work, () => {
       for (const [to, messages] of due) this.#sendFrame(to, messages);
       this.#continueOrRest();
     });
   }
 
   #continueOrRest(): void {
-    if (this.#inbox.size + this.#queuedCount > 0) this.#poll();
-    else this.#isBusy = false;
+    this.#isBusy = this.#inbox.size + this.#queuedCount > 0;
+    if (this.#isBusy) this.#poll();
+    else this.#restedAtMs = this.#options.clock.nowMs();
   }
 
   /** Messages of different kinds may have different delays, so a frame may arrive in parts. */
@@ -176,7 +189,7 @@ export class VirtualProcessor implements NodeNetwork {
       const delayUs = getDelayUs(to, message, quantile);
       let part = parts.find((each) => each.delayUs === delayUs);
       if (part === undefined) {
-        part = new FramePart(delayUs, parts.length === 0 ? 1 : 0);
+        part = new FramePart(delayUs, parts.length === 0);
         parts.push(part);
       }
       part.messages.push(message);
@@ -185,11 +198,12 @@ export class VirtualProcessor implements NodeNetwork {
   }
 
   /** Calls `next` after the CPU time, and after the syncs that the step has made meanwhile. */
-  #spend(work: Work, sentFrames: number, next: () => void): void {
+  #spend(work: Work, next: () => void): void {
     const { profile, random, timers, getSlowness } = this.#options;
-    const ratio = profile.spread[random.nextBelow(profile.spread.length)]!;
-    const costUs = computeCostUs(work, profile) * ratio * getSlowness();
-    this.demandUs += costUs - sentFrames * profile.frameUs * ratio * getSlowness();
+    const factor = profile.spread[random.nextBelow(profile.spread.length)]! * getSlowness();
+    const costUs = computeCostUs(work, profile) * factor;
+    const avoidableUs = work.sentFrames * profile.frameUs + work.wakes * profile.wakeUs;
+    this.demandUs += costUs - avoidableUs * factor;
     timers.after(costUs / 1000, () => {
       const blockedUs = this.#blockedUs;
       this.#blockedUs = 0;

@@ -8,6 +8,8 @@ import {
   COST_PROFILE_FORMAT,
   type CostProfile,
   costProfileSchema,
+  type ModelError,
+  type SavedCostProfile,
   type UsedProfile,
 } from "../../reports/model/cost-profile.ts";
 import { hashJsonValue } from "../../reports/model/digest.ts";
@@ -17,6 +19,11 @@ import { UsageError } from "../system/usage.ts";
 
 /** One profile on each line; `npm run costs:record` writes it. */
 const BUILT_IN_FILE = fileURLToPath(new URL("./built-in-profiles.jsonl", import.meta.url));
+
+/** The median errors of `npm run costs:validate held-out`, as in docs/results/quorums.md. */
+const INDEPENDENT_ERROR: ModelError = { throughput: 0.18, p50: 0.18, p99: 0.25 };
+/** The same errors for the four costs of earlier releases. */
+const FORMER_ERROR: ModelError = { throughput: 0.25, p50: 0.38, p99: 0.26 };
 
 /** The engines that can run on a simulated disk. */
 const SIMULATED_ENGINES: readonly string[] = ["hashlog", "lsm", "memory"];
@@ -84,9 +91,24 @@ function readProfileFile(file: string, calibrate: string): CostProfile {
   if ((value as Partial<CostProfile> | null)?.format !== COST_PROFILE_FORMAT)
     throw refuse(`${file} is not a cost profile, whose format is ${COST_PROFILE_FORMAT}`);
   const { data, error } = costProfileSchema.safeParse(value);
-  if (data !== undefined) return data;
+  if (data !== undefined) return upgradeProfile(data);
   const { path, message } = error.issues[0]!;
   throw refuse(`${file} is not a valid cost profile: ${path.join(".")}: ${message}`);
+}
+
+/** An earlier release priced a received frame, of which most reads of a socket deliver one. */
+function upgradeProfile(saved: SavedCostProfile): CostProfile {
+  const { frameUs, socketReadUs, wakeUs = 0, requestUs = 0, commitUs = 0 } = saved;
+  const error = socketReadUs === undefined ? raiseError(saved.error, FORMER_ERROR) : saved.error;
+  return { ...saved, socketReadUs: socketReadUs ?? frameUs, wakeUs, requestUs, commitUs, error };
+}
+
+function raiseError(error: ModelError, least: ModelError): ModelError {
+  return {
+    throughput: Math.max(error.throughput, least.throughput),
+    p50: Math.max(error.p50, least.p50),
+    p99: Math.max(error.p99, least.p99),
+  };
 }
 
 /** Identifies a profile in journals and baselines. The probe has no effect on a simulation. */
@@ -107,6 +129,7 @@ export function describeProfile(costs: string, profile: CostProfile): UsedProfil
     digest: hashCostProfile(profile).slice(0, 12),
     cpu,
     error,
+    independentError: profile.independentError ?? raiseError(error, INDEPENDENT_ERROR),
     ...(simulatedAs !== engine && { simulatedAs }),
   };
 }

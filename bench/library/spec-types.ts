@@ -209,6 +209,11 @@ interface ConsistencySettings {
   readonly hedge?: OneOrMore<"off" | "on" | boolean> | undefined;
   /** Read repair of stale replicas: background, blocking, off. Default: background. */
   readonly repair?: OneOrMore<"background" | "blocking" | "off"> | undefined;
+  /**
+   * One replica sends the value, and the others a hash. A mismatch costs a second round trip.
+   * Default: on, unless repair is off.
+   */
+  readonly digests?: OneOrMore<"off" | "on" | boolean> | undefined;
 }
 
 interface WorkloadSettings {

@@ -332,6 +332,7 @@ function buildCluster({
           ...({ fanOut: "all", repair: "background" } as const),
         }
       : consistency;
+  const { digests } = consistency;
   return {
     nodes,
     replicas,
@@ -355,6 +356,7 @@ function buildCluster({
     ...(hasEffect("cluster.hints", target) && cluster.hints === false && { hints: false }),
     ...(target === "processes" && cluster.antiEntropy === false && { antiEntropy: false }),
     ...(conflicts !== "linearizable" && consistency.hedge && { hedge: true }),
+    ...(conflicts !== "linearizable" && digests !== undefined && { digests }),
   };
 }
 

@@ -33,7 +33,8 @@ function predict(
   const { read, write, replicas, fanOut, repair, nodes, conflicts } = cluster;
   // `primaries` is the PR or PW setting: how many replies must come from primary replicas.
   const hasPrimaries = read.primaries !== undefined || write.primaries !== undefined;
-  const matchesModel = fanOut === "all" && repair === "off" && faults.length === 0 && !hasPrimaries;
+  const hasPlainReads = fanOut === "all" && repair === "off" && !cluster.digests;
+  const matchesModel = hasPlainReads && faults.length === 0 && !hasPrimaries;
   const isOneCentre = Object.keys(nodes).length === 1;
   if (!matchesModel || !isOneCentre || conflicts === "linearizable") return undefined;
   const n = sumCentreCounts(replicas);

@@ -16,7 +16,7 @@ export const CLUSTER_SETTINGS: AcceptedSettings = {
   "consistency.w": LIST,
 };
 
-export const REQUEST_FIELDS = ["r", "w", "level", "fanOut", "hedge", "repair"] as const;
+export const REQUEST_FIELDS = ["r", "w", "level", "fanOut", "hedge", "repair", "digests"] as const;
 export const CLUSTER_FIELDS = ["nodes", "n", "conflicts"] as const;
 
 export type ClusterSpec = Readonly<

@@ -185,6 +185,13 @@ const consistency = settings({
       text: "Read repair of stale replicas: background, blocking, off.",
     },
   ),
+  digests: setting(oneOrMore(onOrOff()).exactOptional(), {
+    flag: "--digests <on|off>",
+    text:
+      "One replica sends the value, and the others a hash. " +
+      "A mismatch costs a second round trip.",
+    default: "on, unless repair is off",
+  }),
 })
   .refine(({ level, r, w }) => level === undefined || (r === undefined && w === undefined), {
     message: "level cannot be combined with r and w; remove r and w, or set them to levels instead",

@@ -6,7 +6,7 @@ import type { ClusterClient } from "../../cluster/client.ts";
 import { ClusterError, type ClusterErrorCode } from "../../cluster/errors.ts";
 import { type Keyspace, keepsSiblings } from "../../cluster/keyspace.ts";
 import type { Found, FoundRange, StoreClient } from "../measure/store-client.ts";
-import type { MeasuredCluster } from "./measured-cluster.ts";
+import { getReadMode, type MeasuredCluster } from "./measured-cluster.ts";
 
 const FATAL_CODES: ReadonlySet<string> = new Set<ClusterErrorCode>([
   "CLUSTER_SETTINGS",
@@ -23,7 +23,7 @@ const READ_ALL_REPLICAS: ReadOptions = {
 /** Settings of the requests. */
 export type ClusterRequestSettings = Pick<
   MeasuredCluster,
-  "read" | "write" | "fanOut" | "repair" | "hedge"
+  "read" | "write" | "fanOut" | "repair" | "hedge" | "digests"
 >;
 
 export class ClusterStoreClient implements StoreClient {
@@ -41,16 +41,12 @@ export class ClusterStoreClient implements StoreClient {
     { conflicts, name }: Keyspace,
     cluster: ClusterRequestSettings,
   ) {
-    const { read, write, fanOut, repair, hedge = false } = cluster;
+    const { read, write } = cluster;
     const isLinearizable = conflicts === "linearizable";
     this.#client = client;
     this.#keyspace = name;
     this.wantsContext = keepsSiblings({ conflicts });
-    // Digest reads are disabled when read repair is off. On a digest mismatch, a read queries the
-    // replicas again and may see newer writes, which would make it slower and less stale than the
-    // model for reads without repair predicts.
-    const mode = { fanOut, repair, hedge, ...(repair === "off" ? { digests: false } : {}) };
-    this.#readOptions = isLinearizable ? {} : { consistency: read, mode };
+    this.#readOptions = isLinearizable ? {} : { consistency: read, mode: getReadMode(cluster) };
     this.#readAllOptions = isLinearizable ? {} : READ_ALL_REPLICAS;
     this.#writeOptions = isLinearizable ? {} : { consistency: write };
     if (!isLinearizable) return;

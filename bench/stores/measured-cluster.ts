@@ -43,6 +43,8 @@ export interface MeasuredCluster {
   readonly slowAll?: number;
   /** Whether a slow read is sent to one more replica. */
   readonly hedge?: true;
+  /** Whether reads use digests. Default: they do, unless `repair` is off. */
+  readonly digests?: boolean;
   /** Set only if the nodes store no hints. */
   readonly hints?: false;
   /** Set only if node processes start no anti-entropy by themselves. */
@@ -55,6 +57,22 @@ export function getNodeSlowness(
   id: string,
 ): number {
   return slowAll * (id === `n${sumCentreCounts(nodes)}` ? slow : 1);
+}
+
+type ReadSettings = Pick<MeasuredCluster, "fanOut" | "repair" | "hedge" | "digests">;
+
+/**
+ * Without read repair, digests are off by default. On a digest mismatch, a read queries the
+ * replicas again and may see newer writes, which would make it slower and less stale than the model
+ * for reads without repair predicts.
+ */
+export function getReadMode({ fanOut, repair, hedge, digests }: ReadSettings): ReadMode {
+  return { fanOut, digests: digests ?? repair !== "off", repair, hedge: hedge ?? false };
+}
+
+/** Returns `digests` only if it differs from its default, so that equal runs are named alike. */
+function getChangedDigests({ digests, repair }: MeasuredCluster): boolean | undefined {
+  return digests === (repair !== "off") ? undefined : digests;
 }
 
 /** Sums the counts of all data centres. */
@@ -95,6 +113,7 @@ export function formatClusterLabel(
   const isLinearizable = conflicts === "linearizable";
   const centres = Object.keys(nodes).length;
   const { pr, pw } = getPrimaryCounts(cluster);
+  const digests = getChangedDigests(cluster);
   return [
     `${engine} x${sumCentreCounts(nodes)} n${sumCentreCounts(replicas)}`,
     ...(isLinearizable
@@ -106,6 +125,7 @@ export function formatClusterLabel(
     ...(fanOut === "all" || isLinearizable ? [] : ["fan-out r"]),
     ...(cluster.hedge ? ["hedged"] : []),
     ...(repair === "background" || isLinearizable ? [] : [`repair ${repair}`]),
+    ...(digests === undefined ? [] : [digests ? "digests" : "no digests"]),
     ...(cluster.hints === false ? ["no hints"] : []),
     ...(cluster.antiEntropy === false ? ["no anti-entropy"] : []),
     ...(location === "" ? [] : [location]),
@@ -149,6 +169,7 @@ export function toClusterSettings(cluster: MeasuredCluster, clients?: number): C
     ...(latency === undefined ? {} : { latency }),
     ...(cluster.slow !== undefined && { slow: cluster.slow }),
     ...(cluster.hedge && { hedge: true }),
+    ...(getChangedDigests(cluster) !== undefined && { digests: cluster.digests }),
     ...(cluster.hints === false && { hints: false }),
     ...(cluster.antiEntropy === false && { antiEntropy: false }),
   };
@@ -175,6 +196,7 @@ export function toClusterFactors(cluster: MeasuredCluster): Record<string, strin
     conflicts,
     quorum: sloppy ? "sloppy" : "strict",
     ...(conflicts === "linearizable" ? {} : { ...quorum, ...primaries, fanOut, hedge, repair }),
+    ...(cluster.digests !== undefined && { digests: cluster.digests ? "on" : "off" }),
   };
 }
 

@@ -19,6 +19,10 @@ interface PlainLoadOptions extends PlainLoad {
   readonly operationsMax: number;
   readonly durationMsMax: number;
   readonly signal?: AbortSignal;
+  /** The keys of `writeRecords`, which all clients share. Default: each has a key of its own. */
+  readonly records?: readonly Uint8Array[];
+  /** Awaited before each request. Its time counts as latency. */
+  readonly pause?: () => Promise<void>;
 }
 
 export interface PlainLoadOutcome {
@@ -28,24 +32,45 @@ export interface PlainLoadOutcome {
   readonly p99Ns: number;
 }
 
-/**
- * Each client has its own key, which it writes first. A client ends at its first error, with which
- * the load rejects when all have ended.
- */
+/** As many as `quorum` has by default. Nodes need less CPU time if they serve only a few. */
+const RECORDS = 1000;
+const WRITERS = 50;
+
+function createValue(random: Random, valueBytes: number): Uint8Array {
+  return Uint8Array.from({ length: valueBytes }, () => random.nextBelow(256));
+}
+
+/** Writes records to a keyspace without siblings, and resolves to their keys. */
+export async function writeRecords(
+  client: Pick<StoreClient, "put">,
+  valueBytes: number,
+): Promise<Uint8Array[]> {
+  const random = new Random(1);
+  const value = createValue(random, valueBytes);
+  const keys = Array.from({ length: RECORDS }, (_, i) => {
+    return Buffer.from(`user-${valueBytes}-${random.nextBelow(1e9)}-${i}`);
+  });
+  for (let i = 0; i < RECORDS; i += WRITERS)
+    await awaitAll(keys.slice(i, i + WRITERS).map((key) => client.put(key, value)));
+  return keys;
+}
+
+/** A client ends at its first error, with which the load rejects when all have ended. */
 export async function runPlainLoad(
   client: Pick<StoreClient, "get" | "put" | "wantsContext">,
   options: PlainLoadOptions,
 ): Promise<PlainLoadOutcome> {
   const { clock, clients, readFraction, valueBytes, operationsMax, durationMsMax } = options;
   const random = new Random(1);
-  const value = Uint8Array.from({ length: valueBytes }, () => random.nextBelow(256));
+  const value = createValue(random, valueBytes);
   const keys = Array.from({ length: clients }, (_, i) => Buffer.from(`key-${valueBytes}-${i}`));
   // With siblings, a write without the context of a read would add a version each time.
   const write = async (key: Uint8Array) => {
     const found = client.wantsContext ? await client.get(key) : undefined;
     await client.put(key, value, found?.context);
   };
-  await awaitAll(keys.map(write));
+  const { records } = options;
+  if (records === undefined) await awaitAll(keys.map(write));
   const latencies = new Histogram();
   const startNs = clock.now();
   const isOver = (nowNs: number) =>
@@ -53,9 +78,11 @@ export async function runPlainLoad(
     nowNs - startNs >= durationMsMax * 1e6 ||
     options.signal?.aborted === true;
   let busyNs = 0;
-  const runClient = async (key: Uint8Array) => {
+  const runClient = async (ownKey: Uint8Array) => {
     let sentNs = startNs;
     do {
+      if (options.pause !== undefined) await options.pause();
+      const key = records?.[random.nextBelow(records.length)] ?? ownKey;
       await (random.nextDouble() < readFraction ? client.get(key) : write(key));
       const doneNs = clock.now();
       latencies.record(Math.round(doneNs - sentNs));
@@ -69,7 +96,7 @@ export async function runPlainLoad(
   return { operations, opsPerSec: (1e9 * operations * clients) / busyNs, p50Ns, p99Ns };
 }
 
-async function awaitAll(promises: readonly Promise<void>[]): Promise<void> {
+async function awaitAll(promises: readonly Promise<unknown>[]): Promise<void> {
   await Promise.allSettled(promises);
   await Promise.all(promises);
 }

@@ -49,9 +49,10 @@ export class VirtualProcessors {
   /** The sender of a frame has drawn its delay. */
   readonly getDelayUs: DelayModel = (_from, _to, datagram) => (datagram as FramePart).delayUs;
 
-  /** The load generator pays only for its frames, so that it never limits the capacity. */
+  /** The load generator pays only for its sockets, so that it never limits the capacity. */
   attachClient(runtime: ClientRuntime): ClientRuntime {
-    const profile = { ...this.profile, writeUs: 0, messageUs: 0, kilobyteUs: 0 };
+    const free = { messageUs: 0, requestUs: 0, writeUs: 0, commitUs: 0, kilobyteUs: 0 };
+    const profile = { ...this.profile, ...free };
     return { ...runtime, network: this.#create(runtime, profile, () => 1) };
   }
 

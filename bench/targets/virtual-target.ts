@@ -151,7 +151,7 @@ function getFaultControls(
 }
 
 function getModelInputs(legs: MessageLegs, processors: VirtualProcessors | undefined) {
-  const frameUs = processors?.profile.frameUs ?? 0;
+  const { frameUs = 0, socketReadUs = 0 } = processors?.profile ?? {};
   return {
     getDemandNs: processors?.getDemandNs,
     latencies: () => {
@@ -159,7 +159,7 @@ function getModelInputs(legs: MessageLegs, processors: VirtualProcessors | undef
       return observed && processors?.isPredictable(observed) === false ? undefined : observed;
     },
     // The client receives the acknowledgement in one frame, and sends its read in another.
-    clientTripMs: MessageLegs.clientTripMs + (2 * frameUs) / 1000,
+    clientTripMs: MessageLegs.clientTripMs + (socketReadUs + frameUs) / 1000,
   };
 }
 

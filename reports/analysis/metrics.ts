@@ -23,6 +23,7 @@ import {
   isAllFailed,
   mergeEncoded,
 } from "./latencies.ts";
+import { getModelError } from "./model-error.ts";
 import type { Samples } from "./noise.ts";
 import { countStepErrors, countStepWrites, findStep, listStepNames } from "./steps.ts";
 
@@ -484,7 +485,7 @@ const MODEL_ERROR_MAX = 0.9;
 
 /** A profile has the errors of three metrics, and every other speed takes that of the nearest. */
 function readModelError({ cluster }: Row, { kind, name }: Metric): number | undefined {
-  const error = cluster?.costProfile?.error;
+  const error = cluster?.costProfile && getModelError(cluster.costProfile);
   if (error === undefined || (kind !== "rate" && kind !== "latency")) return undefined;
   const latency = /(?:^|\.)(?:p50|mean)$/.test(name) ? error.p50 : error.p99;
   return Math.min(MODEL_ERROR_MAX, kind === "rate" ? error.throughput : latency);

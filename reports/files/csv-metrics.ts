@@ -23,7 +23,7 @@ const ENGINE_CPU_COLUMN = "engineCpuNsPerOperation";
 /** Later columns, in the order in which they were added. Append each new one. */
 const ADDED_COLUMNS: readonly string[] = [
   ...[ENGINE_CPU_COLUMN, "threads"],
-  ...["keysPerWrite", "keysPerRead", "misses", "keyShape", "scanMode"],
+  ...["keysPerWrite", "keysPerRead", "misses", "keyShape", "scanMode", "clusterDigests"],
 ];
 
 /** Says how the operations of a run reached its store. The cells of defaults are empty. */

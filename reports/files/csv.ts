@@ -400,6 +400,7 @@ function buildRowLines(row: Row, label: string, result: Result): Line[] {
     engineSettings: formatPairs(row.engineSettings),
     ...toClusterCells(row),
     ...toModelCells(row),
+    clusterDigests: row.cluster?.digests,
     loop: row.loop.kind,
     arrivals: open?.speed === undefined ? open?.arrivals : "recorded",
     ratePerSec: open?.ratePerSec,

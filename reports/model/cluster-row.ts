@@ -49,6 +49,8 @@ export const clusterSchema = z.object({
   slow: z.number().optional(),
   /** Whether slow reads were sent to one more replica; the default is false. */
   hedge: z.boolean().optional(),
+  /** Whether reads used digests. If it is absent, they did unless `repair` was off. */
+  digests: z.boolean().optional(),
   /** False if hints, or automatic anti-entropy, were switched off; otherwise absent. */
   hints: z.boolean().optional(),
   antiEntropy: z.boolean().optional(),

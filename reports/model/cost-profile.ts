@@ -39,12 +39,23 @@ export const costProfileSchema = z.object({
   cpu: z.string(),
   /** The time of a fixed piece of work on that processor. Earlier releases did not measure it. */
   probeUs: z.number().positive().optional(),
-  /** The cost of sending or receiving a frame, which holds all pending messages to one peer. */
+  /** The cost of sending a frame, which holds all pending messages to one peer. */
   frameUs: costSchema.positive(),
+  /**
+   * The cost of reading a socket, however many frames it delivers. Earlier releases did not measure
+   * it, and charged `frameUs` for each received frame.
+   */
+  socketReadUs: costSchema.optional(),
+  /** The additional cost of that read after a wait of 1 ms; absent in earlier releases. */
+  wakeUs: costSchema.optional(),
   /** The cost of a received message. */
   messageUs: costSchema,
+  /** The additional cost of a message from a client; absent in earlier releases. */
+  requestUs: costSchema.optional(),
   /** The additional cost of a message that makes the engine write. */
   writeUs: costSchema,
+  /** The cost of committing the writes of one socket read; absent in earlier releases. */
+  commitUs: costSchema.optional(),
   /** The cost of 1000 bytes that are sent or received. */
   kilobyteUs: costSchema,
   /** Equally likely ratios of the actual to the expected cost of a step. */
@@ -68,6 +79,8 @@ export const costProfileSchema = z.object({
   sleepFactor: z.number().positive().optional(),
   /** Measured on loads that the costs were not fitted to. */
   error: modelErrorSchema,
+  /** The error to quote, if it was measured for this profile. Default: that of the model. */
+  independentError: modelErrorSchema.optional(),
 });
 
 /** The profile of a simulated run, as its row records it. */
@@ -78,7 +91,13 @@ export const usedProfileSchema = z.object({
   digest: z.string(),
   /** The processor on which the costs and their error were measured; absent in earlier releases. */
   cpu: z.string().optional(),
+  /** The error that the calibration of the profile found. */
   error: modelErrorSchema,
+  /**
+   * The error that answers quote and allow for: that of the model on independent cases, or `error`
+   * where that is larger. Absent in earlier releases.
+   */
+  independentError: modelErrorSchema.optional(),
   /** The median duration of a sync; present if the nodes synced their writes. */
   syncUs: z.number().optional(),
   /** The size of the largest value that the nodes stored; absent in earlier releases. */
@@ -89,7 +108,10 @@ export const usedProfileSchema = z.object({
   simulatedAs: z.string().optional(),
 });
 
-export type CostProfile = z.infer<typeof costProfileSchema>;
+export type SavedCostProfile = z.infer<typeof costProfileSchema>;
+/** A profile with all costs, as this release measures it. */
+export type CostProfile = SavedCostProfile &
+  Record<"socketReadUs" | "wakeUs" | "requestUs" | "commitUs", number>;
 export type UsedProfile = z.infer<typeof usedProfileSchema>;
 export type UnmodelledWork = z.infer<typeof unmodelledWorkSchema>;
 export type ModelError = z.infer<typeof modelErrorSchema>;

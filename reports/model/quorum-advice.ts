@@ -38,6 +38,16 @@ const checkedSettingSchema = z.object({
   /** The latencies that were checked: those of all reads, and of all writes. */
   readLatencyNs: latencySchema,
   writeLatencyNs: latencySchema,
+  /** The values of the recommended setting with its client; absent in earlier releases. */
+  client: z
+    .object({
+      opsPerSec: z.number(),
+      readLatencyNs: latencySchema,
+      writeLatencyNs: latencySchema,
+      /** From 0 to 1, also during a partition; absent if no read was checked. */
+      staleFraction: z.number().optional(),
+    })
+    .optional(),
   /** The weight of the reads' median, 0 to 1. Earlier releases weighted both equally. */
   readShare: z.number().optional(),
   /** Whether every read is guaranteed to see all writes acknowledged before it. */

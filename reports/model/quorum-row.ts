@@ -34,7 +34,15 @@ const speedSchema = z.object({
 
 export type QuorumSpeed = z.infer<typeof speedSchema>;
 
-export const quorumRowSchema = z.object({
+/** The `mode` of a client's reads. */
+export const readModeSchema = z.object({
+  fanOut: z.enum(["all", "r"]),
+  digests: z.boolean(),
+  repair: z.enum(["background", "blocking", "off"]),
+  hedge: z.boolean(),
+});
+
+const measuredRowSchema = z.object({
   /** Number of replicas per key, over all data centres. */
   n: z.int(),
   /** The number of replicas that a read (r) and a write (w) wait for, even if a level is given. */
@@ -60,7 +68,7 @@ export const quorumRowSchema = z.object({
   unmodelledWork: z.array(unmodelledWorkSchema).optional(),
   /**
    * A further run at a rate that is higher by the model's error, during the worst loss if there is
-   * one to survive. Only a setting that would be recommended has it.
+   * one to survive. Only a setting that would be recommended has it, and runs with its `client`.
    */
   atHigherRate: speedSchema.extend({ ratePerSec: z.number() }).optional(),
   /** Present if simulated nodes took no CPU time. `opsPerSec` then says nothing about real ones. */
@@ -142,4 +150,19 @@ export const quorumRowSchema = z.object({
   readRepairs: z.int().optional(),
   /** The resource usage of the run, with the same fields as in a result; absent in virtual time. */
   costs: costsSchema.optional(),
+});
+
+export const quorumRowSchema = measuredRowSchema.extend({
+  /**
+   * The client with which the setting is recommended. The other fields of a row are measured
+   * without digests and read repair, so the values of a recommendation are those in `client.row`.
+   */
+  client: z
+    .object({
+      mode: readModeSchema,
+      row: measuredRowSchema,
+      /** The run with digests and read repair, if that missed a requirement. */
+      rejected: measuredRowSchema.optional(),
+    })
+    .optional(),
 });

@@ -1,7 +1,7 @@
 // The output of `quorum --json` and `quorum --predict --json`.
 
 import { z } from "zod";
-import { quorumRowSchema } from "./quorum-row.ts";
+import { quorumRowSchema, readModeSchema } from "./quorum-row.ts";
 import { answerSchema, factorsSchema } from "./result.ts";
 
 /** A recommended quorum. It has `level`, or `readLevel` and `writeLevel` if the two differ. */
@@ -20,7 +20,9 @@ const sizingSchema = z.object({
   /** Whether some combination meets the requirements. Another run may settle `undecided`. */
   status: z.enum(["met", "undecided", "unmet"]),
   /** The recommended engine and its quorum; several if they differ by less than the error. */
-  engines: z.array(z.object({ engine: z.string(), advice: adviceSchema })),
+  engines: z.array(
+    z.object({ engine: z.string(), advice: adviceSchema, readMode: readModeSchema.optional() }),
+  ),
   /** The fewest nodes that meet the requirements; null if the measurements cannot show that. */
   nodes: z.int().nullable(),
   /** With `--dc` and a count in `nodes`: how many of them each data centre has. */
@@ -39,7 +41,7 @@ const fanOutSchema = z.object({
   all: quorumRowSchema,
   /** These reads are also hedged. */
   r: quorumRowSchema,
-  /** Whether fan-out `r` is recommended. */
+  /** Whether fan-out `r` is clearly better than `all`. */
   isRecommended: z.boolean(),
   text: z.string(),
 });
@@ -61,6 +63,8 @@ const sweepSchema = z.object({
    * requirements were given.
    */
   advice: adviceSchema.nullable(),
+  /** The `mode` of the recommended reads. The row of `advice` has their values in `client`. */
+  readMode: readModeSchema.optional(),
   /** Present if the engine failed a check in any run of the command. `advice` is then null. */
   failedCheck: z.string().optional(),
   /**

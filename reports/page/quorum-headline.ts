@@ -23,6 +23,9 @@ export interface QuorumHeadline {
   readonly leader?: FreshLeader;
 }
 
+const STALENESS_LABEL = "Stale reads";
+const CLIENT_NOTE = "with the recommended client";
+
 /** Returns the tiles of the recommended setting; none if the result has stored none. */
 export function listAdviceTiles(all: readonly QuorumCandidate[]): Tile[] {
   const select = (...statuses: CheckedSetting["status"][]) => {
@@ -31,10 +34,34 @@ export function listAdviceTiles(all: readonly QuorumCandidate[]): Tile[] {
   const [best] = select("recommended");
   if (best === undefined) return [];
   const [next] = select("near-tie", "qualifies").sort((a, b) => weighMedians(a) - weighMedians(b));
+  const { client } = best.checked!;
+  if (client !== undefined) return listClientTiles(best, client);
   return listTiles(
     best,
     next ? describeRunnerUp(next) : findFastestRejected(select("rejected"), best),
   );
+}
+
+/** The other settings ran with another client, so these tiles do not compare with them. */
+function listClientTiles(best: QuorumCandidate, client: NonNullable<CheckedSetting["client"]>) {
+  const { opsPerSec, readLatencyNs, writeLatencyNs, staleFraction } = client;
+  const candidate = {
+    ...best,
+    checked: { ...best.checked!, readLatencyNs, writeLatencyNs },
+    opsPerSec: best.opsPerSec && opsPerSec,
+    isOverloaded: false,
+    // The stored p99 is 0 if the workload has no such operation.
+    readP99Ns: readLatencyNs.p99 || undefined,
+    writeP99Ns: writeLatencyNs.p99 || undefined,
+  };
+  if (staleFraction === undefined) return listTiles(candidate, CLIENT_NOTE);
+  const isGuaranteed = best.checked!.promisesFresh && staleFraction === 0;
+  const none = isGuaranteed ? "None" : "None observed";
+  return listTiles(candidate, CLIENT_NOTE, {
+    label: STALENESS_LABEL,
+    value: staleFraction === 0 ? none : `${formatDigits(100 * staleFraction)} %`,
+    note: isGuaranteed ? "guaranteed" : "not guaranteed",
+  });
 }
 
 export function summarizeLeader(
@@ -75,7 +102,11 @@ function describeRunnerUp({ name, opsPerSec }: QuorumCandidate): string {
   return `runner-up ${name}: ${formatRate(opsPerSec)} ops/s`;
 }
 
-function listTiles(candidate: QuorumCandidate, throughputNote: string | undefined): Tile[] {
+function listTiles(
+  candidate: QuorumCandidate,
+  throughputNote: string | undefined,
+  staleness = createStalenessTile(candidate),
+): Tile[] {
   const { line, opsPerSec } = candidate;
   const [first] = line.rows;
   const isVirtual = first!.target === "sim";
@@ -87,7 +118,7 @@ function listTiles(candidate: QuorumCandidate, throughputNote: string | undefine
       ? createMedianTile(candidate)
       : { label: "Throughput", value: throughput, note: throughputNote },
     createLatencyTile(candidate),
-    createStalenessTile(candidate),
+    staleness,
     {
       label: "How sure",
       value: isVirtual ? "Simulated" : "Measured",
@@ -118,7 +149,7 @@ function createStalenessTile({ line, stale }: QuorumCandidate): Tile {
   const sum = (field: "reads" | "staleReads") => {
     return line.rows.reduce((total, { staleness }) => total + (staleness?.[field] ?? 0), 0);
   };
-  const label = "Stale reads";
+  const label = STALENESS_LABEL;
   if (stale === undefined) return { label, value: "Not checked" };
   const counts = `${formatCount(sum("staleReads"))} of ${formatCount(sum("reads"))} reads`;
   const percent = `${formatDigits(stale.percent)} %`;

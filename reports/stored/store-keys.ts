@@ -118,6 +118,7 @@ function listSettingLabels(row: Row, factors: readonly string[]): string[] {
     formatLabel("repair ", cluster?.repair),
     cluster?.sloppy === true ? "sloppy" : "",
     cluster?.hedge === true ? "hedged" : "",
+    cluster?.digests === undefined ? "" : cluster.digests ? "digests" : "no digests",
     cluster?.hints === false ? "no hints" : "",
     cluster?.antiEntropy === false ? "no anti-entropy" : "",
     ...factors.map((name) =>

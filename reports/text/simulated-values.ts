@@ -3,6 +3,7 @@
 
 import { getRowRate } from "../analysis/latencies.ts";
 import type { Metric } from "../analysis/metrics.ts";
+import { getModelError } from "../analysis/model-error.ts";
 import { listUnmodelledWork, syncsWrites } from "../analysis/model-limits.ts";
 import { isOverloaded } from "../analysis/overload.ts";
 import { isSimulatedWithoutCosts } from "../analysis/validity.ts";
@@ -97,7 +98,7 @@ export function describeUnmodelledWork(all: readonly UnmodelledWork[]): string {
 }
 
 function formatErrorRange(profiles: readonly UsedProfile[], key: keyof ModelError): string {
-  const percents = profiles.map(({ error }) => Math.round(100 * error[key]));
+  const percents = profiles.map((profile) => Math.round(100 * getModelError(profile)[key]));
   return `${[...new Set([Math.min(...percents), Math.max(...percents)])].join(" to ")} %`;
 }
 

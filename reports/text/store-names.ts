@@ -143,6 +143,7 @@ function listOtherSettings(cluster: ClusterSettings): (string | false | undefine
     fanOut === "r" && "fan-out r",
     hedge && "hedged",
     repair !== undefined && repair !== "background" && `repair ${repair}`,
+    cluster.digests !== undefined && (cluster.digests ? "digests" : "no digests"),
     layout.join("+"),
     sloppy && "sloppy",
     wanMs !== undefined && `${wanMs} ms apart`,

@@ -1,11 +1,10 @@
-// The loads on which simulated nodes are compared with real ones. They were chosen before any
-// profile was fitted, and none of them is a load of the calibration. Do not change a case because
-// of its result.
+// The loads on which simulated nodes are compared with real ones. None of them is a load of the
+// calibration. Do not change a case because of its result.
 
 import type { ClusterLoad } from "../../bench/methods/calibrate/cluster-run.ts";
 
 type Group = Omit<ClusterLoad, "r" | "w"> & {
-  /** The pairs of R and W. In a closed loop, the others are compared with the first, QUORUM. */
+  /** The pairs of R and W. */
   readonly quorums: readonly (readonly [r: number, w: number])[];
 };
 

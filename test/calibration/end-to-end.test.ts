@@ -33,7 +33,7 @@ const IDENTICAL_ENTRIES = {
 test("no output prefers one of two identical entries, and the result is publishable", async () => {
   // An error of the model would prevent any verdict, and costs of bytes would add pooled noise.
   const error = { throughput: 0, p50: 0, p99: 0 };
-  const costs = writeCostProfile(newDir(), { error, kilobyteUs: 0 });
+  const costs = writeCostProfile(newDir(), { error, independentError: error, kilobyteUs: 0 });
   const { out, dir, verdicts } = await runExperiment({
     ...IDENTICAL_ENTRIES,
     cluster: { costs },

@@ -8,6 +8,7 @@
 //     machine's speed affects all alike.
 //  5. The other loads run on simulated nodes that are as slow. The differences are the error.
 
+import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { type Clock, nodeFileSystem } from "../../../engines/storage/machine.ts";
@@ -17,30 +18,25 @@ import {
   COST_PROFILE_FORMAT,
   type CostProfile,
 } from "../../../reports/model/cost-profile.ts";
-import type { MeteredStep } from "../../costs/cpu-meter.ts";
-import { NodeMeters } from "../../costs/node-meters.ts";
 import { probeProcessorUs } from "../../costs/speed-probe.ts";
-import type { Timer } from "../../measure/timer.ts";
 import { readLatencies } from "../../staleness/latency-file.ts";
-import { ClusterStoreClient } from "../../stores/cluster-client.ts";
-import { connectClients } from "../../stores/cluster-clients.ts";
-import { createMeasuredKeyspace } from "../../stores/measured-cluster.ts";
-import { type PlainLoad, type PlainLoadOutcome, runPlainLoad } from "../../stores/plain-load.ts";
+import { type PlainLoadOutcome, runPlainLoad, writeRecords } from "../../stores/plain-load.ts";
 import { DataDir } from "../../system/data-dir.ts";
-import { MemoryGroups } from "../../system/memory-group.ts";
-import { TemporaryCluster } from "../../targets/temporary-cluster.ts";
 import { createVirtualTarget } from "../../targets/virtual-target.ts";
-import { LOOPBACK_LATENCIES, planClusterRun, SLOWNESS, toSimulatedRun } from "./cluster-run.ts";
+import { LOOPBACK_LATENCIES, SLOWNESS, toSimulatedRun } from "./cluster-run.ts";
 import { fitCosts, fitFactor, fitSpread, roundToThreeDigits } from "./fit.ts";
-
-interface QuorumLoad extends PlainLoad {
-  readonly r: number;
-  readonly w: number;
-}
+import {
+  MeteredCluster,
+  type MeteredClusterOptions,
+  type MeteredLoad,
+  planLoad,
+  type QuorumLoad,
+} from "./metered-cluster.ts";
 
 const QUORUM = { r: 2, w: 2, valueBytes: 100 };
 /** Each has reads and writes, because a node that runs the code of only one of them is faster. */
-const FITTED_LOADS: readonly QuorumLoad[] = [
+export const FITTED_LOADS: readonly QuorumLoad[] = [
+  { ...QUORUM, readFraction: 0.5, clients: 1, pauseMs: 4 },
   { ...QUORUM, readFraction: 0.8, clients: 4 },
   { ...QUORUM, readFraction: 0.4, clients: 24 },
   { ...QUORUM, readFraction: 0.9, clients: 96 },
@@ -55,66 +51,36 @@ const CHECKED_LOADS: readonly QuorumLoad[] = [
   { r: 3, w: 1, readFraction: 0.8, clients: 8, valueBytes: 1000 },
 ];
 const ALL_LOADS = [...FITTED_LOADS, ...CHECKED_LOADS];
+export const WARMUP_LOADS = ALL_LOADS.filter(({ pauseMs }) => pauseMs === undefined);
 const ROUND = [
-  ...FITTED_LOADS.map((load) => ({ load, isSlowed: false, isWarmup: false })),
-  ...ALL_LOADS.map((load) => ({ load, isSlowed: true, isWarmup: false })),
+  ...FITTED_LOADS.map((load) => ({ load, slowness: 1 })),
+  ...ALL_LOADS.map((load) => ({ load, slowness: SLOWNESS })),
 ];
-const SCHEDULE = [
-  ...ALL_LOADS.map((load) => ({ load, isSlowed: false, isWarmup: true })),
-  ...ROUND,
-  ...ROUND,
-];
+const SCHEDULE = [...WARMUP_LOADS.map((load) => ({ load, slowness: 1 })), ...ROUND, ...ROUND];
+export const LOAD_MS = 1200;
 /** An error of 100 % or more would allow any lead, and is stored as this. */
 const ERROR_MAX = 0.99;
 const SYNCS = 200;
 const SYNC_QUANTILES = 20;
 
-export interface CalibrationOptions {
-  readonly engine: string;
-  readonly clock: Clock;
-  readonly timer: Timer;
+export interface CalibrationOptions extends MeteredClusterOptions {
   /** The parent of the nodes' temporary folder, on the disk whose syncs are measured. */
   readonly dataParent: string;
-  readonly signal: AbortSignal;
   readonly onProgress: (text: string, fraction: number) => void;
   /** The duration of one load. Default: 1.2 s. */
   readonly loadMs?: number;
-}
-
-interface MeteredLoad extends PlainLoadOutcome {
-  readonly load: QuorumLoad;
-  readonly isSlowed: boolean;
-  readonly steps: readonly MeteredStep[];
 }
 
 /** Resolves to undefined after an interrupt. Rejects with ClusterError or EngineError. */
 export async function calibrateCosts(
   options: CalibrationOptions,
 ): Promise<CostProfile | undefined> {
-  const { engine, signal, onProgress } = options;
+  const { signal, onProgress } = options;
   const dataDir = new DataDir(options.dataParent);
   try {
-    const syncUs = measureSyncs(options.clock, path.join(dataDir.path, "sync"));
     const measured = await meterNodes(options, dataDir.emptyDir("nodes"));
     if (signal.aborted) return undefined;
-    const listSteps = (load: QuorumLoad, isSlowed: boolean) => {
-      const rounds = measured.filter((each) => each.load === load && each.isSlowed === isSlowed);
-      return rounds.flatMap(({ steps }) => steps);
-    };
-    const steps = FITTED_LOADS.map((load) => listSteps(load, false));
-    const costs = fitCosts(steps);
-    const slowedSteps = FITTED_LOADS.map((load) => listSteps(load, true));
-    const profile: CostProfile = {
-      format: COST_PROFILE_FORMAT,
-      engine,
-      cpu: os.cpus()[0]?.model.trim() ?? "unknown",
-      probeUs: probeProcessorUs(options.clock),
-      ...costs,
-      sleepFactor: fitFactor(slowedSteps, costs),
-      error: { throughput: 0, p50: 0, p99: 0 },
-      spread: fitSpread(steps.flat(), costs),
-      syncUs,
-    };
+    const profile = fitProfile(options, measured, dataDir.path);
     const pairs: [PlainLoadOutcome, PlainLoadOutcome][] = [];
     for (const [i, load] of CHECKED_LOADS.entries()) {
       onProgress("checking the fit in virtual time", 0.9 + (0.1 * i) / CHECKED_LOADS.length);
@@ -133,60 +99,68 @@ export async function calibrateCosts(
   }
 }
 
-function planLoad(engine: string, load: QuorumLoad) {
-  // The run only describes the cluster, so its workload and its time are not used.
-  return planClusterRun({ ...load, engine, workload: "mix" }, 0);
-}
-
-function getLimits({ signal, loadMs = 1200 }: CalibrationOptions) {
-  return { signal, durationMsMax: loadMs, operationsMax: Number.POSITIVE_INFINITY };
+/**
+ * Returns a profile whose error is still 0.
+ *
+ * @param measured each fitted load at least once, both at full speed and slowed
+ * @param dir a folder on the disk whose syncs are measured
+ */
+export function fitProfile(
+  { engine, clock }: MeteredClusterOptions,
+  measured: readonly MeteredLoad[],
+  dir: string,
+): CostProfile {
+  const listSteps = (slowness: number) => {
+    return FITTED_LOADS.map((load) => {
+      const same = measured.filter((each) => each.load === load && each.slowness === slowness);
+      return same.flatMap(({ steps }) => steps);
+    });
+  };
+  const steps = listSteps(1);
+  const costs = fitCosts(steps);
+  return {
+    format: COST_PROFILE_FORMAT,
+    engine,
+    cpu: os.cpus()[0]?.model.trim() ?? "unknown",
+    probeUs: probeProcessorUs(clock),
+    ...costs,
+    sleepFactor: fitFactor(listSteps(SLOWNESS), costs),
+    error: { throughput: 0, p50: 0, p99: 0 },
+    spread: fitSpread(steps.flat(), costs),
+    syncUs: measureSyncs(clock, path.join(dir, "sync")),
+  };
 }
 
 /** Performs steps 1 to 4. */
 async function meterNodes(options: CalibrationOptions, dir: string): Promise<MeteredLoad[]> {
-  const { engine, clock, timer, signal, onProgress } = options;
-  const { cluster, durability, cacheBytes } = planLoad(engine, FITTED_LOADS[0]!);
-  const keyspace = createMeasuredKeyspace("data", cluster!, durability);
-  const layout = { nodes: cluster!.nodes, wanMs: 0, cacheBytes: cacheBytes / 3 };
-  const meters = new NodeMeters();
+  const { signal, onProgress, loadMs = LOAD_MS } = options;
   onProgress("starting three nodes", 0);
-  const started = await TemporaryCluster.start(
-    dir,
-    { ...layout, engine, engineSettings: {}, keyspaces: [keyspace] },
-    { timer, meters, groups: new MemoryGroups(undefined) },
-  );
-  try {
-    const [connection] = (await connectClients(options, started.addresses)).connections;
-    using _closing = { [Symbol.dispose]: connection!.close };
-    const measured: MeteredLoad[] = [];
-    for (const [i, { load, isSlowed, isWarmup }] of SCHEDULE.entries()) {
-      if (signal.aborted) break;
-      const text = isWarmup ? "warming up" : "measuring real nodes";
-      onProgress(text, 0.04 + (0.86 * i) / SCHEDULE.length);
-      const settings = planLoad(engine, load).cluster!;
-      const client = new ClusterStoreClient(connection!.client, keyspace, settings);
-      await meters.reset(() => (isSlowed ? SLOWNESS : 1), true);
-      const outcome = await runPlainLoad(client, { ...load, ...getLimits(options), clock });
-      const steps = await meters.reset(() => 1);
-      if (!isWarmup) measured.push({ ...outcome, load, isSlowed, steps });
-    }
-    return measured;
-  } finally {
-    await started.close();
+  await using cluster = await MeteredCluster.start(options, dir);
+  const measured: MeteredLoad[] = [];
+  for (const [i, { load, slowness }] of SCHEDULE.entries()) {
+    if (signal.aborted) break;
+    const isWarmup = i < WARMUP_LOADS.length;
+    const text = isWarmup ? "warming up" : "measuring real nodes";
+    onProgress(text, 0.04 + (0.86 * i) / SCHEDULE.length);
+    const metered = await cluster.run(load, slowness, loadMs);
+    if (!isWarmup) measured.push(metered);
   }
+  return measured;
 }
 
 async function simulateLoad(
-  options: CalibrationOptions,
+  { engine, signal, loadMs = LOAD_MS }: CalibrationOptions,
   load: QuorumLoad,
   profile: CostProfile,
 ): Promise<PlainLoadOutcome> {
-  const run = toSimulatedRun(planLoad(options.engine, load), profile);
+  const run = toSimulatedRun(planLoad(engine, load), profile);
   const target = await createVirtualTarget(run, readLatencies(LOOPBACK_LATENCIES), profile);
-  return target.runInVirtualTime!(() => {
+  return target.runInVirtualTime!(async () => {
+    const { client } = target.checked!;
+    const records = await writeRecords(client, load.valueBytes);
     target.injectFaults([]);
-    const { clock, checked } = target;
-    return runPlainLoad(checked!.client, { ...load, ...getLimits(options), clock });
+    const limits = { signal, durationMsMax: loadMs, operationsMax: Number.POSITIVE_INFINITY };
+    return runPlainLoad(client, { ...load, ...limits, records, clock: target.clock });
   });
 }
 
@@ -208,5 +182,6 @@ function measureSyncs(clock: Clock, name: string): number[] {
     });
   } finally {
     file.closeSync();
+    fs.rmSync(name);
   }
 }

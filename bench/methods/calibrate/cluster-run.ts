@@ -54,8 +54,16 @@ export function planClusterRun(
   };
 }
 
-/** Returns the same run for simulated nodes that are as slow as the slowed processes. */
+/**
+ * Returns the same run for simulated nodes that are as slow as the slowed processes. A node that
+ * sleeps longer loses more of its caches, so the sleep factor grows with the sleep.
+ */
 export function toSimulatedRun(run: PlannedRun, { sleepFactor = 1 }: CostProfile): PlannedRun {
-  const cluster = { ...run.cluster!, costs: "auto", slowAll: SLOWNESS * sleepFactor };
-  return { ...run, target: "sim", cluster };
+  const addSleep = (slowness: number) => {
+    return slowness * (1 + ((sleepFactor - 1) * (slowness - 1)) / (SLOWNESS - 1));
+  };
+  const { slow } = run.cluster!;
+  const slowAll = addSleep(SLOWNESS);
+  const slowness = { slowAll, ...(slow && { slow: addSleep(SLOWNESS * slow) / slowAll }) };
+  return { ...run, target: "sim", cluster: { ...run.cluster!, costs: "auto", ...slowness } };
 }

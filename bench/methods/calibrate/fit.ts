@@ -1,51 +1,68 @@
 // Fits the costs of a profile to the CPU time that real nodes took.
 //
-//  1. The steps of each load are added up. Loads differ in how many messages share a frame, in
-//     their writes and in their bytes, which separates the four costs.
-//  2. The costs minimise the squared relative errors of these sums, and are not negative.
+//  1. The similar steps of each load are added up, which averages out their noise. These sums
+//     differ in their waits, messages, writes and bytes, which separates the costs.
+//  2. The whole load is one more sum. It weighs more than the others together, because garbage
+//     collection lands on any step, and only the total shows which work caused it.
+//  3. The costs minimise the weighted squares of the relative errors, and are not negative.
 //     Coordinate descent finds them (Franc, Hlavac and Navara, "Sequential Coordinate-wise
 //     Algorithm for the Non-negative Least Squares Problem", CAIP 2005).
-//  3. The ratios of actual to expected time of the single steps give the spread.
+//  4. The ratios of actual to expected time of the single steps give the spread.
 
 import { geometricMean } from "../../../reports/analysis/ranking.ts";
 import { sum } from "../../agents/merge-generators.ts";
 import type { MeteredStep } from "../../costs/cpu-meter.ts";
-import { computeCostUs, type WorkCosts } from "../../costs/work.ts";
+import { COST_BY_UNIT, computeCostUs, WORK_UNITS, type WorkCosts } from "../../costs/work.ts";
 
-const UNITS = ["frames", "messages", "writes", "kilobytes"] as const;
 const SWEEPS = 10_000;
 const SPREAD_LENGTH = 100;
+const TOTAL_WEIGHT = 4;
+
+function sumCpuUs(steps: readonly MeteredStep[]): number {
+  return sum(steps.map((step) => step.cpuUs));
+}
+
+/** Performs steps 1 and 2. Each sum has its units of work per microsecond. */
+function sumSimilarSteps(load: readonly MeteredStep[]) {
+  const groups = Map.groupBy(load, ({ sentFrames, commits, requests, messages, wakes }) => {
+    const size = Math.floor(Math.log2(messages + 1));
+    return [sentFrames, commits, requests > 0, size, Math.round(wakes)].join();
+  });
+  const totalUs = sumCpuUs(load);
+  return [load, ...groups.values()].flatMap((steps) => {
+    const cpuUs = sumCpuUs(steps);
+    if (cpuUs === 0) return [];
+    const rates = WORK_UNITS.map((unit) => sum(steps.map((step) => step[unit])) / cpuUs);
+    return [{ rates, weight: steps === load ? TOTAL_WEIGHT : cpuUs / totalUs }];
+  });
+}
 
 /** @param loads the steps of each load; none may be empty */
 export function fitCosts(loads: readonly (readonly MeteredStep[])[]): WorkCosts {
-  const cpuUs = loads.map((steps) => sum(steps.map((step) => step.cpuUs)));
-  // Each load is scaled to a CPU time of 1.
-  const columns = UNITS.map((unit) => {
-    return loads.map((steps, i) => sum(steps.map((step) => step[unit])) / cpuUs[i]!);
+  const sums = loads.flatMap(sumSimilarSteps);
+  // The normal equations: `products` times the costs equals `targets`.
+  const targets = WORK_UNITS.map((_, i) => sum(sums.map((s) => s.weight * s.rates[i]!)));
+  const products = WORK_UNITS.map((_, i) => {
+    return WORK_UNITS.map((_, j) => sum(sums.map((s) => s.weight * s.rates[i]! * s.rates[j]!)));
   });
-  const costs = UNITS.map(() => 0);
-  const residuals = loads.map(() => 1);
+  const costs = WORK_UNITS.map(() => 0);
   for (let sweep = 0; sweep < SWEEPS; sweep++) {
-    for (const [unit, column] of columns.entries()) {
-      const slope = sum(column.map((x, i) => x * residuals[i]!));
-      const change = Math.max(-costs[unit]!, slope / sum(column.map((x) => x * x)) || 0);
-      costs[unit]! += change;
-      for (const [i, x] of column.entries()) residuals[i]! -= change * x;
+    for (const [i, row] of products.entries()) {
+      const slope = targets[i]! - sum(row.map((product, j) => product * costs[j]!));
+      costs[i] = Math.max(0, costs[i]! + (slope / row[i]! || 0));
     }
   }
-  const [frameUs, messageUs, writeUs, kilobyteUs] = costs.map(roundToThreeDigits) as Four;
-  return { frameUs, messageUs, writeUs, kilobyteUs };
+  const fields = WORK_UNITS.map((unit, i) => [COST_BY_UNIT[unit], roundToThreeDigits(costs[i]!)]);
+  return Object.fromEntries(fields);
 }
 
 /** Returns how many times as much CPU time as the costs predict the loads took on average. */
 export function fitFactor(loads: readonly (readonly MeteredStep[])[], costs: WorkCosts): number {
   const ratios = loads.map((steps) => {
-    return sum(steps.map((step) => step.cpuUs)) / sum(steps.map((s) => computeCostUs(s, costs)));
+    return sumCpuUs(steps) / sum(steps.map((step) => computeCostUs(step, costs)));
   });
   return roundToThreeDigits(geometricMean(ratios));
 }
-
-type Four = [number, number, number, number];
 
 /**
  * Returns equally likely ratios with a mean of 1. Each stands for an equal share of the expected

@@ -1,6 +1,7 @@
 // Recommends the cheapest quorum setting that meets the user's requirements. A "loss" is a failure
 // of replicas or of entire data centres.
 
+import { getModelError } from "../../../reports/analysis/model-error.ts";
 import { computeWeightedLatencyNs, isNearTie } from "../../../reports/analysis/quorum-latency.ts";
 import type { AdvisedQuorum, QuorumRow } from "../../../reports/model/quorum.ts";
 import type { QuorumSpeed } from "../../../reports/model/quorum-row.ts";
@@ -213,7 +214,8 @@ const READ_SHARE_STEP = 0.05;
  */
 function listNearTies(rows: readonly QuorumRow[]): QuorumRow[] {
   const estimate = (row: QuorumRow) => {
-    return { value: computeWeightedLatencyNs(row), error: row.costProfile?.error.p50 };
+    const error = row.costProfile && getModelError(row.costProfile).p50;
+    return { value: computeWeightedLatencyNs(row), error };
   };
   const sorted = rows.toSorted(compareByCost);
   const [fastest] = sorted;
@@ -281,7 +283,14 @@ function scoreShortfall(shortfall: Shortfall, requirements: QuorumRequirements):
   }
 }
 
-function findShortfalls(row: QuorumRow, requirements: QuorumRequirements): Shortfall[] {
+/** Returns the measurements of a setting with the client that is recommended for it, if any. */
+export function getRecommendedValues(row: QuorumRow): QuorumRow {
+  const { client, atHigherRate } = row;
+  return client === undefined ? row : { ...client.row, ...(atHigherRate && { atHigherRate }) };
+}
+
+function findShortfalls(setting: QuorumRow, requirements: QuorumRequirements): Shortfall[] {
+  const row = getRecommendedValues(setting);
   return [
     ...findSpeedShortfalls(row, row, requirements),
     ...(row.duringLoss ?? []).flatMap((loss) => {
@@ -308,7 +317,7 @@ export function findComputedShortfalls(
 
 /** Whether the row would miss a p99 limit if the simulation were too fast by its usual error. */
 export function isWithinErrorOfLimit(row: QuorumRow, requirements: QuorumRequirements): boolean {
-  const error = row.costProfile?.error.p99;
+  const error = row.costProfile && getModelError(row.costProfile).p99;
   if (error === undefined) return false;
   return [row, ...(row.duringLoss ?? [])].some((speed) => {
     return listSides(row, speed).some(([side, { p99 }]) => {
@@ -407,4 +416,8 @@ function findStalenessShortfalls(row: QuorumRow, { staleness }: QuorumRequiremen
 export function identifyQuorum({ r, w, level, readLevel, writeLevel }: QuorumRow): AdvisedQuorum {
   if (level !== null) return { r, w, level };
   return readLevel === undefined ? { r, w } : { r, w, readLevel, writeLevel };
+}
+
+export function identifyRecommendation(row: QuorumRow) {
+  return { advice: identifyQuorum(row), ...(row.client && { readMode: row.client.mode }) };
 }

@@ -3,6 +3,8 @@
 // centres) it survives. The answer has a headline (`text`), details (`about`) and the rejected
 // settings (`others`).
 
+import type { ReadMode } from "../../../cluster/wire/message.ts";
+import { getModelError } from "../../../reports/analysis/model-error.ts";
 import { describeNodeLoss } from "../../../reports/analysis/node-loss.ts";
 import {
   computeWeightedLatencyNs,
@@ -27,20 +29,29 @@ import {
   type CheckedQuorum,
   getDurableLosses,
   getP99LimitNs,
+  getRecommendedValues,
   isDurable,
   isUndecided,
   isWithinErrorOfLimit,
   type QuorumAdvice,
   type QuorumRequirements,
   recommendDurableQuorum,
+  recommendQuorum,
   requiresLossTolerance,
   type Shortfall,
 } from "./advice.ts";
 import { acceptsWrites, listDurableLevels } from "./pairs.ts";
+import { explainHowToSet, formatModeOption, isDefaultMode, nameOmissions } from "./read-mode.ts";
 import { summarizeRun } from "./summary.ts";
 import { describeConcession, explainConflict, listTradeoffs } from "./tradeoffs.ts";
 
 const ONE_RUN_NOTE = "Each setting was measured once, so the run-to-run variation is unknown.";
+
+interface Conditions extends Pick<MeasuredCluster, "replicas" | "latency"> {
+  readonly wanMs?: number;
+  /** The mode of the reads in the survey; undefined if the store has no modes. */
+  readonly surveyMode?: ReadMode | undefined;
+}
 
 /**
  * @param warnings warnings about the measurement, which are listed first in the details
@@ -49,23 +60,20 @@ const ONE_RUN_NOTE = "Each setting was measured once, so the run-to-run variatio
 export function composeAnswer(
   advice: QuorumAdvice,
   requirements: QuorumRequirements,
-  {
-    replicas,
-    latency,
-    wanMs = 0,
-  }: Pick<MeasuredCluster, "replicas" | "latency"> & { wanMs?: number },
+  { replicas, latency, wanMs = 0, surveyMode }: Conditions,
   warnings: readonly string[],
   leftOut: readonly string[] = [],
 ): Result["answer"] {
   const { checked, best, nearTies, nearest } = advice;
-  const row = best ?? nearest?.row;
-  if (row === undefined) return undefined;
+  const setting = best ?? nearest?.row;
+  if (setting === undefined) return undefined;
+  const row = getRecommendedValues(setting);
   const centres = Object.entries(replicas).map(([dc, count]) => `${dc} ${count}`);
   const where = centres.length === 1 ? "" : ` (${centres.join(", ")})`;
   // Only simulated runs have a latency model.
   const times = `${latency === undefined ? "" : "in virtual time, "}${describeLatencies(row)}.`;
   const rejected = checked.filter(
-    (candidate) => candidate.row !== row && candidate.shortfalls.length > 0,
+    (candidate) => candidate.row !== setting && candidate.shortfalls.length > 0,
   );
   const rows = checked.map((candidate) => candidate.row);
   const tradeoffs = listTradeoffs(advice, requirements);
@@ -83,6 +91,7 @@ export function composeAnswer(
       `A read waits for R=${row.r} and a write for W=${row.w} of N=${row.n} replicas${where}.`,
       times[0]!.toUpperCase() + times.slice(1),
       ...(best === undefined && !row.duringLoss ? [] : describeLossLatencies(row, requirements)),
+      ...(surveyMode ? [describeSurveyMode(surveyMode)] : []),
       ...describeWeights(row),
       ...describeNearTies(row, nearTies),
       ONE_RUN_NOTE,
@@ -100,6 +109,10 @@ export function composeAnswer(
       ...leftOut.map((reason) => `skipped ${reason}`),
     ],
   };
+}
+
+function describeSurveyMode(mode: ReadMode): string {
+  return `The settings are compared ${nameOmissions(mode)}: ${formatModeOption(mode)}.`;
 }
 
 function describeTradeoff(checked: CheckedQuorum, required: QuorumRequirements): string {
@@ -202,7 +215,8 @@ function describeWeights({ readShare }: QuorumRow): string[] {
 }
 
 function describeLowest({ costProfile }: QuorumRow): string {
-  return `${describeTieMargin(costProfile?.error.p50)} of the lowest latency`;
+  const error = costProfile && getModelError(costProfile).p50;
+  return `${describeTieMargin(error)} of the lowest latency`;
 }
 
 function describeNearTies(best: QuorumRow, nearTies: readonly QuorumRow[]): string[] {
@@ -231,14 +245,39 @@ function describeBest(advice: QuorumAdvice, requirements: QuorumRequirements): s
         : `Its median latency is ${Math.round(100 * (1 - ratio!))} % below that of ` +
           `${formatQuorumName(next)}, the next that qualifies.`;
   return [
-    `Recommended: ${formatQuorumName(row)}${replicaText}${describeP99s(row)}.`,
+    `Recommended: ${formatQuorumName(row)}${replicaText}${formatOmissions(row)}` +
+      `${describeP99s(getRecommendedValues(row))}.`,
     ...(others.length === 0 ? ["It meets all requirements."] : [lead]),
+    ...(row.client ? [describeClientChanges(row, requirements) ?? DEFAULT_CLIENT_NOTE] : []),
     ...listQuorumCaveats(row, requirements),
   ].join(" ");
 }
 
+const DEFAULT_CLIENT_NOTE = "Its values are those of a default client.";
+
+/** Returns words to follow the name of a setting whose client lacks digests or read repair. */
+export function formatOmissions({ client }: QuorumRow): string {
+  const omissions = client && nameOmissions(client.mode);
+  return omissions ? `, ${omissions}` : "";
+}
+
+/** Says what it costs not to change the client, and how to change it. */
+export function describeClientChanges(
+  { client }: QuorumRow,
+  required: QuorumRequirements,
+): string | undefined {
+  if (client === undefined || isDefaultMode(client.mode)) return undefined;
+  const howToSet = explainHowToSet(client.mode);
+  if (client.rejected === undefined) return howToSet;
+  const misses = describeShortfalls(
+    recommendQuorum([client.rejected], required).checked[0]!,
+    required,
+  );
+  return `With the digests and the read repair of a default client, ${misses}. ${howToSet}`;
+}
+
 /** A workload may lack reads or writes, whose p99 is then 0. */
-function describeP99s({ hasSteps, readLatencyNs, writeLatencyNs }: QuorumRow): string {
+export function describeP99s({ hasSteps, readLatencyNs, writeLatencyNs }: QuorumRow): string {
   const sides = hasSteps
     ? { steps: writeLatencyNs }
     : { reads: readLatencyNs, writes: writeLatencyNs };
@@ -286,15 +325,16 @@ export function explainUnknownError({
 }
 
 export function describeNarrowMargin(
-  row: QuorumRow,
+  setting: QuorumRow,
   required: QuorumRequirements,
 ): string | undefined {
+  const row = getRecommendedValues(setting);
   const doubt = explainUnknownError(row);
   if (doubt !== undefined)
     return `Its speed needs confirming with --target processes, because ${doubt}.`;
   const headroom = describeHeadroom(row);
   if (!isWithinErrorOfLimit(row, required)) return headroom;
-  const percent = Math.round(100 * row.costProfile!.error.p99);
+  const percent = Math.round(100 * getModelError(row.costProfile!).p99);
   return (
     `Its p99 is below the limit by less than the model's error (${percent} %), so it needs ` +
     `confirming with --target processes.${headroom === undefined ? "" : ` ${headroom}`}`
@@ -303,7 +343,7 @@ export function describeNarrowMargin(
 
 function describeHeadroom({ atHigherRate, costProfile }: QuorumRow): string | undefined {
   if (atHigherRate === undefined) return undefined;
-  const percent = Math.round(100 * costProfile!.error.throughput);
+  const percent = Math.round(100 * getModelError(costProfile!).throughput);
   const rate = `${formatRate(atHigherRate.ratePerSec)} ops/s`;
   if (atHigherRate.isOverloadUncertain) {
     const flag = nameDecidingFlag(atHigherRate);

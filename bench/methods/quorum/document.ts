@@ -5,6 +5,7 @@
 import type { QuorumDocument, QuorumSizing, QuorumSweep } from "../../../reports/model/quorum.ts";
 import {
   identifyQuorum,
+  identifyRecommendation,
   isDurable,
   type QuorumAdvice,
   type QuorumRequirements,
@@ -64,8 +65,8 @@ export function createDocument(
 function summarizeChoice(
   { best, nearest }: QuorumAdvice,
   requirements: QuorumRequirements,
-): Pick<QuorumSweep, "advice" | "nearest"> {
-  if (best !== undefined) return { advice: identifyQuorum(best) };
+): Pick<QuorumSweep, "advice" | "readMode" | "nearest"> {
+  if (best !== undefined) return identifyRecommendation(best);
   if (nearest === undefined) return { advice: null };
   const misses = nearest.shortfalls.map((shortfall) => describeShortfall(shortfall, requirements));
   return { advice: null, nearest: { ...identifyQuorum(nearest.row), misses } };

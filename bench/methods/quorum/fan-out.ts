@@ -1,27 +1,27 @@
 // Decides whether the reads of a question's answer should go to only R replicas, with hedging.
 //
-//  1. The survey has sent every read to all replicas, without read repair. Its best setting is the
-//     candidate, or else the closest one, if that is only too slow.
-//  2. The candidate runs twice more, with each fan-out. Both runs have the digests and the read
-//     repair of a default client, because fan-out `r` loses most of that repair.
+//  1. The answer's setting has run with a default client, whose fan-out is `all` (survey.ts).
+//  2. It runs again with fan-out `r`. That run has digests and read repair too, because fan-out
+//     `r` loses most of that repair.
 //  3. Fan-out `r` is checked against all requirements like any setting, also during a loss.
 //  4. It wins if it meets them, and fan-out `all` is slower beyond a near tie, or has missed them
 //     both in the survey and in its further run. One miss after a pass may be noise.
 
+import { READ_MODE } from "../../../cluster/client/options.ts";
 import { computeWeightedLatencyNs, isNearTie } from "../../../reports/analysis/quorum-latency.ts";
 import { formatCount, formatNanoseconds, formatPercent } from "../../../reports/format.ts";
 import type { FanOutComparison, QuorumRow } from "../../../reports/model/quorum.ts";
 import { splitSentences } from "../../../reports/text/wrap.ts";
-import { listMissed, type QuorumRequirements, recommendQuorum } from "./advice.ts";
-import { describeShortfalls, formatQuorumName } from "./answer.ts";
+import { recommendQuorum } from "./advice.ts";
+import { describeP99s, describeShortfalls, formatQuorumName } from "./answer.ts";
 import type { Question } from "./questions.ts";
+import { explainHowToSet } from "./read-mode.ts";
 import { getError, nameError } from "./single-run.ts";
 
-export const FAN_OUT_ALL = { repair: "background" } as const;
-export const FAN_OUT_R = { ...FAN_OUT_ALL, fanOut: "r", hedge: true } as const;
+export const FAN_OUT_R = { repair: READ_MODE.repair, fanOut: "r", hedge: true } as const;
 
 export interface FanOutRuns extends Pick<FanOutComparison, "all" | "r"> {
-  /** Whether the setting met the requirements in the survey. */
+  /** Whether the setting is recommended with fan-out `all`. */
   readonly isMet: boolean;
 }
 
@@ -30,17 +30,6 @@ export function considersFanOut({ run, cluster, requirements }: Question): boole
   // Without CPU costs, a message to a further replica delays nothing.
   const isFree = run.target === "sim" && cluster.costs === undefined;
   return cluster.fanOut === "all" && !isFree && Object.keys(requirements).length > 0;
-}
-
-/** Performs step 1. Returns undefined if the fan-out cannot change the answer. */
-export function selectFanOutCandidate(
-  rows: readonly QuorumRow[],
-  requirements: QuorumRequirements,
-): QuorumRow | undefined {
-  const { best, nearest } = recommendQuorum(rows, requirements);
-  const isTooSlow = nearest && listMissed(nearest).every((it) => it === "p99" || it === "rate");
-  const row = best ?? (isTooSlow ? nearest.row : undefined);
-  return row && row.r < row.n && row.readShare !== 0 ? row : undefined;
 }
 
 /** Performs step 4. */
@@ -71,15 +60,15 @@ export function compareFanOuts(
     const outcome = isTie ? `ties with all within ${nameError(question)}` : "is slower than all";
     return conclude(false, `${at} fan-out r ${outcome} (median ${to} against ${from}).`);
   }
+  // An answer has one recommendation, so fan-out `r` is only an option if the setting qualifies.
   const gain =
     missed.length === 0
-      ? `lower the median latency from ${from} to ${to}`
-      : `meet all requirements, whereas with fan-out all, ${describe(missed)}`;
-  const reads = `${at} reads with fan-out r and hedging`;
-  const won = conclude(true, `${reads} are recommended: they ${gain}.`);
-  // docs/results/quorums.md compares such reads on simulated and real nodes.
-  const doubt = question.run.target === "sim" ? [SIMULATED_GAIN] : [];
-  return { ...won, text: [won.text, FEWER_REPAIRS, ...doubt, HOW_TO_SET].join(" ") };
+      ? `would lower the median latency from ${from} to ${to}${describeP99s(r)}`
+      : `are recommended: they meet all requirements${describeP99s(r)}, ` +
+        `whereas with fan-out all, ${describe(missed)}`;
+  const won = conclude(true, `${at} reads with fan-out r and hedging ${gain}.`);
+  const howToSet = explainHowToSet({ ...READ_MODE, ...FAN_OUT_R });
+  return { ...won, text: [won.text, FEWER_REPAIRS, howToSet].join(" ") };
 }
 
 /** Returns what an answer says: the whole recommendation, or else one sentence. */
@@ -89,12 +78,6 @@ export function splitOutcome({ isRecommended, text }: FanOutComparison) {
 }
 
 const FEWER_REPAIRS = "Such a read repairs only the replicas that it asks.";
-const SIMULATED_GAIN =
-  "Simulated nodes overstate this gain, so confirm it with --target processes.";
-const HOW_TO_SET =
-  'To set it, give reads `mode: { fanOut: "r", hedge: true }`. ' +
-  "On a cluster, `engines` and `ycsb run` take `--fan-out r --hedge on`. " +
-  "An experiment takes `consistency: {fanOut: r, hedge: on}`.";
 
 function describeEffects(all: QuorumRow, r: QuorumRow): string {
   const describe = (name: string, format: (row: QuorumRow) => string | undefined) => {

@@ -55,9 +55,10 @@ export function collectFindings(
     const none = { ...advice, best: undefined, nearTies: [], nearest: undefined };
     return { ...findings, advice: none, answer: { text, about, others: [] }, isWithheld: true };
   }
+  const surveyMode = survey.getReadMode();
   const answer =
     advice && hasRequirements(question)
-      ? composeAnswer(advice, requirements, cluster, warnings, leftOut)
+      ? composeAnswer(advice, requirements, { ...cluster, surveyMode }, warnings, leftOut)
       : undefined;
   const fanOut = answer && survey.fanOuts && compareFanOuts(survey.fanOuts, question);
   return { ...findings, advice, answer: addFanOut(answer, fanOut), fanOut, isWithheld: false };

@@ -2,7 +2,7 @@
 //
 //  1. The spec is expanded into questions, one for each combination of its values (questions.ts).
 //  2. For each question, a survey measures every 1 <= R, W <= N, or pairs of consistency levels
-//     (survey.ts). All runs of a question have the same seed.
+//     (search.ts). All runs of a question have the same seed.
 //  3. Each question is answered as soon as its survey has ended. An engine that fails a check loses
 //     all its recommendations, including earlier ones.
 //  4. Questions that differ only in the engine and the nodes get one common answer (sizing.ts).
@@ -41,9 +41,10 @@ import {
 import { describePlan, type PlannedQuestion, planQuestion } from "./plan.ts";
 import { countNodes, getSharedFactors, parseQuestions, type Question } from "./questions.ts";
 import { summarizeAnswers } from "./result.ts";
+import { surveyQuestion } from "./search.ts";
 import { decideSizing, limitToThisMachine, needsSizing, type Sizing } from "./sizing.ts";
 import { completeSpec, QUORUM_FIELDS, type QuorumValues } from "./spec.ts";
-import { QuorumSurvey, surveyQuestion } from "./survey.ts";
+import { QuorumSurvey } from "./survey.ts";
 import { runWithSharedSweeps, type Sweep, type SweepOptions, type SweepOutcome } from "./sweep.ts";
 
 export interface QuorumOptions {

@@ -8,7 +8,7 @@ import type { Scheduler } from "../../run/scheduler.ts";
 import { formatQuestionLabel } from "./findings.ts";
 import type { Quorum } from "./pairs.ts";
 import type { Question } from "./questions.ts";
-import { planSurvey, type SurveyPlan } from "./survey.ts";
+import { planSurvey, type SurveyPlan } from "./search.ts";
 import { identifyRun } from "./sweep.ts";
 
 export interface PlannedQuestion extends SurveyPlan {

@@ -10,23 +10,28 @@
 
 import { computeWeightedLatencyNs, isNearTie } from "../../../reports/analysis/quorum-latency.ts";
 import { formatCountWithNoun, formatNames } from "../../../reports/format.ts";
-import type { QuorumSizing } from "../../../reports/model/quorum.ts";
+import type { QuorumRow, QuorumSizing } from "../../../reports/model/quorum.ts";
 import { describeUnmodelledWork } from "../../../reports/text/simulated-values.ts";
 import {
   type CheckedQuorum,
   getP99LimitNs,
-  identifyQuorum,
+  getRecommendedValues,
+  identifyRecommendation,
   isDurable,
   isUndecided,
+  type QuorumRequirements,
   recommendDurableQuorum,
   recommendQuorum,
   requiresLossTolerance,
   type Shortfall,
 } from "./advice.ts";
 import {
+  describeClientChanges,
   describeNarrowMargin,
+  describeP99s,
   describeRowNodeLoss,
   describeShortfalls,
+  formatOmissions,
   formatQuorumName,
 } from "./answer.ts";
 import { describeSharedCores, planConfirmation, planRealComparison } from "./confirm.ts";
@@ -119,7 +124,7 @@ function compareCombinations(group: readonly Findings[]): Sizing {
   const hasCount = obstacle === undefined && question.run.offer.kind === "open";
   const rivals = group.filter((each) => countNodes(each.question) <= nodes && !tied.includes(each));
   const engines = tied.map((each) => {
-    return { engine: each.question.run.engine, advice: identifyQuorum(each.advice!.best!) };
+    return { engine: each.question.run.engine, ...identifyRecommendation(each.advice!.best!) };
   });
   const mayBeStale =
     question.requirements.staleness === undefined &&
@@ -127,6 +132,7 @@ function compareCombinations(group: readonly Findings[]): Sizing {
   const text = [
     `Recommended: ${formatChoices(tied, hasCount)}.`,
     tied.length > 1 ? `The engines differ by less than ${nameError(question)}.` : undefined,
+    ...describeEach(tied, group.length === 1 ? describeClient : describeClientChanges),
     obstacle,
     ...describeEach(tied, describeNarrowMargin),
     ...describeNearMisses(rivals.filter(({ advice }) => !advice!.best)),
@@ -222,7 +228,7 @@ export function limitToThisMachine(findings: Findings): Findings {
 }
 
 function estimate({ question, advice }: Findings) {
-  const best = advice!.best!;
+  const best = getRecommendedValues(advice!.best!);
   return { value: computeWeightedLatencyNs(best), error: getError(best, question).p50 };
 }
 
@@ -245,11 +251,22 @@ function explainMissingCount(question: Question, group: readonly Findings[]): st
 /** Formats `lsm or rocksdb on 3 nodes, with QUORUM`, or each engine with its own setting. */
 function formatChoices(tied: readonly Findings[], hasCount: boolean): string {
   const where = hasCount ? ` on ${formatNodes(tied[0]!.question)}` : "";
-  const bySetting = Map.groupBy(tied, ({ advice }) => formatQuorumName(advice!.best!));
+  const bySetting = Map.groupBy(tied, ({ advice }) => {
+    return formatQuorumName(advice!.best!) + formatOmissions(advice!.best!);
+  });
   const choices = [...bySetting].map(([setting, same]) => {
     return `${formatEngines(same)}${where}, with ${setting}`;
   });
   return choices.join("; or ");
+}
+
+/** Several combinations have a table with these latencies instead. */
+function describeClient(row: QuorumRow, required: QuorumRequirements): string | undefined {
+  if (row.client === undefined) return undefined;
+  const changes = describeClientChanges(row, required);
+  const client = changes === undefined ? "a default client" : "its client";
+  const latencies = `It meets the limits with ${client}${describeP99s(row.client.row)}.`;
+  return changes === undefined ? latencies : `${latencies} ${changes}`;
 }
 
 /** Describes the recommended settings at once, or for each engine if they differ. */

@@ -38,6 +38,7 @@ export function toStoredAdvice(
       }),
       readLatencyNs: { p50: row.readLatencyNs.p50, p99: row.readLatencyNs.p99 },
       writeLatencyNs: { p50: row.writeLatencyNs.p50, p99: row.writeLatencyNs.p99 },
+      ...(row === advice.best && row.client && { client: summarizeClient(row.client.row) }),
       ...(row.readShare !== undefined && { readShare: row.readShare }),
       promisesFresh: row.promisesFresh === true,
       isDurable: isDurable(row, required),
@@ -52,6 +53,18 @@ export function toStoredAdvice(
     },
     settings,
     ...(advice.best && { caveats: listQuorumCaveats(advice.best, required) }),
+  };
+}
+
+function summarizeClient(row: QuorumRow): NonNullable<CheckedSetting["client"]> {
+  const { opsPerSec, readLatencyNs, writeLatencyNs, staleReadFraction, withLoss } = row;
+  return {
+    opsPerSec,
+    readLatencyNs: { p50: readLatencyNs.p50, p99: readLatencyNs.p99 },
+    writeLatencyNs: { p50: writeLatencyNs.p50, p99: writeLatencyNs.p99 },
+    ...(staleReadFraction !== null && {
+      staleFraction: Math.max(staleReadFraction, withLoss?.staleReadFraction ?? 0),
+    }),
   };
 }
 

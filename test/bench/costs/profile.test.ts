@@ -69,3 +69,25 @@ test("the digest in a row changes with the costs, but not with the probe", () =>
   expect(getDigest(15)).toBe(getDigest(15));
   expect(getDigest(16)).not.toBe(getDigest(15));
 });
+
+test("a profile of an earlier release pays a frame for each read, and keeps its error", () => {
+  const former = {
+    wakeUs: undefined,
+    socketReadUs: undefined,
+    requestUs: undefined,
+    commitUs: undefined,
+  };
+  const file = writeCostProfile(dir, { ...former, frameUs: 31 } as object);
+  const profile = loadCostProfile(file, "memory")!;
+  expect(profile).toMatchObject({ frameUs: 31, socketReadUs: 31, requestUs: 0, commitUs: 0 });
+  const { independentError } = describeProfile(file, profile);
+  expect(independentError).toEqual({ throughput: 0.25, p50: 0.38, p99: 0.26 });
+});
+
+test("a row has the error of independent cases, unless its own calibration was worse", () => {
+  const error = { throughput: 0.01, p50: 0.01, p99: 0.9 };
+  expect(describeProfile("a", makeCostProfile({ error }))).toMatchObject({
+    error,
+    independentError: { throughput: 0.18, p50: 0.18, p99: 0.9 },
+  });
+});

@@ -33,12 +33,13 @@ test.each([
   expect(findRowProblems(row, OPS_PER_SEC)).toEqual([]);
 });
 
-// Clients turn to other nodes while the slow one is late, so its queue levels off.
+// Clients turn to other nodes while the slow one is late, so its queue levels off. An operation
+// costs that node about 70 µs in the largest batches, so it cannot serve 15,000 a second.
 test.each([1000, 6000])("one saturated node is found in %s operations", async (operations) => {
   const slow = { profile: makeCostProfile({ frameUs: 50 }), cluster: { slow: 4 }, clients: 500 };
   const offer = (rate: number) => ({ ...slow, offer: offerRate(rate), workload: { operations } });
-  expect(isOverloaded(await simulate(offer(2000)))).toBe(false);
-  expect((await simulate(offer(5000))).loop).toMatchObject({ backlog: "saturated" });
+  expect(isOverloaded(await simulate(offer(6000)))).toBe(false);
+  expect((await simulate(offer(15_000))).loop).toMatchObject({ backlog: "saturated" });
 });
 
 test.each<[string, Simulation]>([

@@ -74,9 +74,13 @@ export async function runCalibration(
 function formatProfile(profile: CostProfile): string[] {
   const { engine, cpu, error, ...costs } = profile;
   const rows = [
-    ["a frame, sent or received", costs.frameUs],
+    ["waking after 1 ms", costs.wakeUs],
+    ["a read of a socket", costs.socketReadUs],
+    ["a sent frame", costs.frameUs],
     ["a received message", costs.messageUs],
+    ["a client's request", costs.requestUs],
     ["a write", costs.writeUs],
+    ["a commit of writes", costs.commitUs],
     ["1000 bytes, sent or received", costs.kilobyteUs],
     ["a sync (median wait)", getMedianSyncUs(profile)],
   ] as const;

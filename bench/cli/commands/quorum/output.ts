@@ -5,10 +5,11 @@ import { formatCommand, formatNanoseconds } from "../../../../reports/format.ts"
 import { toSingleLine } from "../../../../reports/text/plain-text.ts";
 import { formatTable, type TextLine } from "../../../../reports/text/table.ts";
 import { formatAnswerLines, splitSentences, wrapText } from "../../../../reports/text/wrap.ts";
-import { isDurable } from "../../../methods/quorum/advice.ts";
+import { getRecommendedValues, isDurable } from "../../../methods/quorum/advice.ts";
 import {
   describeRequirements,
   describeShortfalls,
+  formatOmissions,
   formatQuorumName,
 } from "../../../methods/quorum/answer.ts";
 import {
@@ -17,6 +18,7 @@ import {
   hasRequirements,
 } from "../../../methods/quorum/findings.ts";
 import { describeHedging } from "../../../methods/quorum/hedging.ts";
+import { formatModeOption, nameOmissions } from "../../../methods/quorum/read-mode.ts";
 import { formatSizing } from "../../../methods/quorum/result.ts";
 import type { Sizing } from "../../../methods/quorum/sizing.ts";
 import { listTradeoffs } from "../../../methods/quorum/tradeoffs.ts";
@@ -50,7 +52,9 @@ function formatMeasurements(findings: Findings, { width, isVerbose }: Layout): T
     return [...table, `${reason}: too few for a recommendation`];
   }
   const required = describeRequirements(question.requirements).join("; ");
-  const title = [required && `Required: ${required}.`, "One run of each setting."];
+  const mode = survey.getReadMode();
+  const runsNote = `One run of each setting${mode ? `, ${nameOmissions(mode)}` : ""}.`;
+  const title = [required && `Required: ${required}.`, runsNote];
   const heading = wrapText(title.filter(Boolean).join(" "), width);
   if (answer !== undefined && !isVerbose)
     return [...heading, ...formatShortTable(advice, question.requirements, runs, width)];
@@ -71,9 +75,14 @@ function formatMeasurements(findings: Findings, { width, isVerbose }: Layout): T
 }
 
 /** The answer itself names a single trade-off. */
-function listTradeoffLines({ advice, question }: Findings, { width }: Layout): TextLine[] {
+function listTradeoffLines({ advice, question, survey }: Findings, { width }: Layout): TextLine[] {
   const tradeoffs = advice ? listTradeoffs(advice, question.requirements) : [];
-  return tradeoffs.length > 1 ? formatTradeoffs(tradeoffs, question.requirements, width) : [];
+  if (tradeoffs.length < 2) return [];
+  const mode = survey.getReadMode();
+  return [
+    ...formatTradeoffs(tradeoffs, question.requirements, width),
+    ...(mode ? wrapText(`These values need reads with ${formatModeOption(mode)}.`, width) : []),
+  ];
 }
 
 /**
@@ -120,17 +129,20 @@ export function formatOverview(answers: readonly Findings[]): TextLine[] {
     return names.length === 0 ? ["", QUORUM_HINT] : [QUORUM_HINT];
   }
   if (names.length === 0) return [];
-  const hasLoss = answers.some(({ advice }) => advice?.best?.duringLoss);
+  const hasLoss = answers.some(({ advice }) => {
+    return advice?.best && getRecommendedValues(advice.best).duringLoss;
+  });
   const lines = answers.map((findings) => {
     const { question, advice } = findings;
-    const lossP99s = (advice?.best?.duringLoss ?? []).flatMap((loss) => {
+    const best = advice?.best && getRecommendedValues(advice.best);
+    const lossP99s = (best?.duringLoss ?? []).flatMap((loss) => {
       return [loss.readLatencyNs.p99, loss.writeLatencyNs.p99];
     });
     return [
       ...names.map((name) => String(question.factors[name] ?? "")),
       formatAdvice(findings),
-      formatNanoseconds(advice?.best?.readLatencyNs.p99 || undefined),
-      formatNanoseconds(advice?.best?.writeLatencyNs.p99 || undefined),
+      formatNanoseconds(best?.readLatencyNs.p99 || undefined),
+      formatNanoseconds(best?.writeLatencyNs.p99 || undefined),
       ...(hasLoss ? [formatNanoseconds(Math.max(0, ...lossP99s) || undefined)] : []),
     ];
   });
@@ -138,13 +150,13 @@ export function formatOverview(answers: readonly Findings[]): TextLine[] {
   return formatTable({ head: [...names, "answer", ...p99s], rows: lines });
 }
 
-function formatAdvice({ question, advice, failedCheck, fanOut }: Findings): string {
+function formatAdvice({ question, advice, failedCheck }: Findings): string {
   if (failedCheck !== undefined) return "none (the engine failed a check)";
   if (advice === undefined) return "measurement incomplete";
   if (advice.best === undefined) return "none";
   const risk = isDurable(advice.best, question.requirements)
     ? ""
     : " (can lose acknowledged writes)";
-  const name = formatQuorumName(advice.best) + (fanOut?.isRecommended ? ", fan-out r" : "");
+  const name = formatQuorumName(advice.best) + formatOmissions(advice.best);
   return `${name}${advice.best.unmodelledWork ? "?" : ""}${risk}`;
 }

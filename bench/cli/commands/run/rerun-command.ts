@@ -140,7 +140,7 @@ const OUTPUT_FILE_PROPERTY = /^\s*(exportfile|hdrhistogram\.(fileoutput|output\.
 /** Flags that `ycsb run` shares with the `ycsb load` that precedes it. */
 const LOAD_FLAGS = new Set([
   ...["engine", "dir", "p", "preset", "durability", "cache", "memory", "store"],
-  ...["nodes", "n", "conflicts", "r", "w", "level", "fan-out", "hedge", "repair"],
+  ...["nodes", "n", "conflicts", "r", "w", "level", "fan-out", "hedge", "repair", "digests"],
 ]);
 
 /**

@@ -16,8 +16,9 @@ test("a fixed rate gets no bars, and the progress names a killed node", async ()
   const { out, err } = await cli(...line.split(" "), profile);
   expect(out).toContain("ops/s");
   expect(out).not.toContain("█");
-  // The loss is measured at the rate, at a higher one for the headroom, and with fan-out r.
-  expect(err.match(/write-read, kill n3: /g)).toHaveLength(3);
+  // The loss is measured in the survey, with a default client, at a higher rate for the headroom,
+  // and with fan-out r.
+  expect(err.match(/write-read, kill n3: /g)).toHaveLength(4);
 });
 
 test("the grid recommends only the overall answer, and has the p99 during the loss", async () => {

@@ -48,12 +48,12 @@ function withStaleReads(row: Row, staleReads: number): Row {
   return { ...row, staleness: { ...counts, interval: [fraction, fraction + 0.001] } };
 }
 
-test("recommends a faster fan-out r, with its measured effects and how to set it", async () => {
+test("offers a faster fan-out r, with its measured effects and how to set it", async () => {
   const { reads, rows, answer } = await ask(`${ONE} --p99 20`, 6, (row) => withStaleReads(row, 20));
   expect(reads).toEqual(["all off", "all background", "r background hedged"]);
   expect(rows.map(({ fanout }) => fanout)).toEqual(["all"]);
   expect(answer!.text).toMatch(
-    /are recommended: they lower the median latency from 10\.0\sms to 6/,
+    /would lower the median latency from 10\.0\sms to 6\.00\sms, at a p99 of 6/,
   );
   expect(answer!.text).toMatch(/stale reads go from 0\s% to 2[.0]*\s%.* copies go from 7 to 0\./);
   expect(answer!.text).toContain('mode: { fanOut: "r", hedge: true }');
@@ -73,7 +73,7 @@ test.each([
 
 test("labels both runs, and leaves out the effects that do not change", async () => {
   const { err, answer } = await ask(`${ONE} --p99 20`, 10);
-  expect(err).toMatch(/\(fan-out all\) write-read: .*\(fan-out r\) write-read: /s);
+  expect(err).toMatch(/\(default client\) write-read: .*\(fan-out r\) write-read: /s);
   expect(answer!.about).toContain("With read repair on, repaired copies go from 7 to 0.");
 });
 
@@ -121,10 +121,10 @@ test("recommends nothing if the run with fan-out r fails a check", async () => {
 });
 
 test.each([
-  ONE,
-  `${ONE} --p99 20 --hedge off`,
-  `${ONE} --p99 20 --costs none`,
-  "--read-level ALL --write-level ONE --p99 20",
-])("adds no run to `quorum %s`", async (flags) => {
-  expect((await ask(flags, 6)).reads).toHaveLength(1);
+  [ONE, ["all off"]],
+  [`${ONE} --p99 20 --hedge off`, ["r off", "r background"]],
+  [`${ONE} --p99 20 --costs none`, ["all off", "all background"]],
+  ["--read-level ALL --write-level ONE --p99 20", ["all off", "all background"]],
+])("adds no run with another fan-out to `quorum %s`", async (flags, reads) => {
+  expect((await ask(flags, 6)).reads).toEqual(reads);
 });

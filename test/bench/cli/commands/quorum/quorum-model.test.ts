@@ -51,7 +51,8 @@ test.each([
 ])("%s gets a node count, with the error and its processor", async (flags) => {
   const { exit, err, sizing } = await runQuorum(`${SIZED} ${flags}`);
   expect([exit, sizing[0].nodes]).toEqual([0, 3]);
-  expect(err).toMatch(/measured on AMD EPYC \(median error there: /);
+  const { cpu } = loadCostProfile("auto", "memory")!;
+  expect(err).toContain(`measured on ${cpu} (median error there: `);
 });
 
 test("with scans, only what does not depend on speed is decided", async () => {
