@@ -32,7 +32,7 @@ export interface PlainLoadOutcome {
   readonly p99Ns: number;
 }
 
-/** As many as `quorum` has by default. Nodes need less CPU time if they serve only a few. */
+/** This is the default of `quorum`. Nodes need less CPU time if they serve only a few records. */
 const RECORDS = 1000;
 const WRITERS = 50;
 
