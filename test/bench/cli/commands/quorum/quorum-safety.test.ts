@@ -125,7 +125,7 @@ describe("acknowledged writes when nodes or a data centre are lost", () => {
     expect({ exit, w: advice.w, durable }).toEqual({ exit: 0, w: 1, durable: false });
     expect(durableAdvice).toEqual(CHEAPEST);
     expect(answer.text).toContain("It can lose acknowledged writes.");
-    expect(answer.about.find((text: string) => text.startsWith("The cheapest"))).toMatch(
+    expect(answer.about.at(-2)).toMatch(
       /^The cheapest setting that preserves them is LOCAL_ONE for reads and THREE for writes: /,
     );
   });
