@@ -1,13 +1,12 @@
 // Decides whether the reads of a question's answer should go to only R replicas, with hedging.
 //
-//  1. The answer's setting has run with a default client, whose fan-out is `all` (survey.ts).
-//  2. It runs again with fan-out `r`. That run has digests and read repair too, because fan-out
-//     `r` loses most of that repair.
+//  1. The answer's setting has run with its client, whose fan-out is `all` (survey.ts).
+//  2. It runs again with fan-out `r` and hedging. The digests and the read repair stay those of
+//     that client, so that they cannot cause a difference.
 //  3. Fan-out `r` is checked against all requirements like any setting, also during a loss.
-//  4. It wins if it meets them, and fan-out `all` is slower beyond a near tie, or has missed them
-//     both in the survey and in its further run. One miss after a pass may be noise.
+//  4. It wins if it meets them, and fan-out `all` is slower beyond a near tie, or misses them.
 
-import { READ_MODE } from "../../../cluster/client/options.ts";
+import type { ReadMode } from "../../../cluster/wire/message.ts";
 import { computeWeightedLatencyNs, isNearTie } from "../../../reports/analysis/quorum-latency.ts";
 import { formatCount, formatNanoseconds, formatPercent } from "../../../reports/format.ts";
 import type { FanOutComparison, QuorumRow } from "../../../reports/model/quorum.ts";
@@ -18,11 +17,11 @@ import type { Question } from "./questions.ts";
 import { explainHowToSet } from "./read-mode.ts";
 import { getError, nameError } from "./single-run.ts";
 
-export const FAN_OUT_R = { repair: READ_MODE.repair, fanOut: "r", hedge: true } as const;
+export const FAN_OUT_R = { fanOut: "r", hedge: true } as const;
 
 export interface FanOutRuns extends Pick<FanOutComparison, "all" | "r"> {
-  /** Whether the setting is recommended with fan-out `all`. */
-  readonly isMet: boolean;
+  /** The mode of the reads with fan-out `r`. */
+  readonly mode: ReadMode;
 }
 
 /** With `--hedge`, and on Cassandra, reads already go to R replicas. */
@@ -34,7 +33,7 @@ export function considersFanOut({ run, cluster, requirements }: Question): boole
 
 /** Performs step 4. */
 export function compareFanOuts(
-  { all, r, isMet }: FanOutRuns,
+  { all, r, mode }: FanOutRuns,
   question: Pick<Question, "run" | "requirements">,
 ): FanOutComparison {
   const findShortfalls = (row: QuorumRow) => {
@@ -44,12 +43,12 @@ export function compareFanOuts(
     return { value: computeWeightedLatencyNs(row), error: getError(row, question).p50 };
   };
   const conclude = (isRecommended: boolean, text: string) => {
-    return { all, r, isRecommended, text: `${text} ${describeEffects(all, r)}`.trim() };
+    return { all, r, isRecommended, text: `${text} ${describeEffects(all, r, mode)}`.trim() };
   };
   const at = `At ${formatQuorumName(r)},`;
   const [before, after] = [estimate(all), estimate(r)];
   const [from, to] = [formatNanoseconds(before.value), formatNanoseconds(after.value)];
-  const [missed, shortfalls] = [isMet ? [] : findShortfalls(all), findShortfalls(r)];
+  const [missed, shortfalls] = [findShortfalls(all), findShortfalls(r)];
   const describe = (each: typeof missed) => {
     return describeShortfalls({ shortfalls: each }, question.requirements);
   };
@@ -67,8 +66,8 @@ export function compareFanOuts(
       : `are recommended: they meet all requirements${describeP99s(r)}, ` +
         `whereas with fan-out all, ${describe(missed)}`;
   const won = conclude(true, `${at} reads with fan-out r and hedging ${gain}.`);
-  const howToSet = explainHowToSet({ ...READ_MODE, ...FAN_OUT_R });
-  return { ...won, text: [won.text, FEWER_REPAIRS, howToSet].join(" ") };
+  const repairs = mode.repair === "off" ? [] : [FEWER_REPAIRS];
+  return { ...won, text: [won.text, ...repairs, explainHowToSet(mode)].join(" ") };
 }
 
 /** Returns what an answer says: the whole recommendation, or else one sentence. */
@@ -79,7 +78,7 @@ export function splitOutcome({ isRecommended, text }: FanOutComparison) {
 
 const FEWER_REPAIRS = "Such a read repairs only the replicas that it asks.";
 
-function describeEffects(all: QuorumRow, r: QuorumRow): string {
+function describeEffects(all: QuorumRow, r: QuorumRow, { repair }: ReadMode): string {
   const describe = (name: string, format: (row: QuorumRow) => string | undefined) => {
     const [before, after] = [format(all), format(r)];
     return before && after && before !== after ? [`${name} go from ${before} to ${after}`] : [];
@@ -92,5 +91,6 @@ function describeEffects(all: QuorumRow, r: QuorumRow): string {
       return count === undefined ? undefined : formatCount(count);
     }),
   ];
-  return effects.length === 0 ? "" : `With read repair on, ${effects.join(", and ")}.`;
+  if (effects.length === 0) return "";
+  return `With read repair ${repair === "off" ? "off" : "on"}, ${effects.join(", and ")}.`;
 }

@@ -167,10 +167,12 @@ export class QuorumSurvey {
 
   async measureFanOuts(): Promise<void> {
     if (this.isPartial() || this.#candidate === undefined) return;
-    const { index, byDefault: all } = this.#candidate;
+    const { index, byDefault } = this.#candidate;
+    const { row: all, mode } = this.#measured[index]!.client ?? { row: byDefault, mode: READ_MODE };
     if (all.r === all.n || all.readShare === 0) return;
-    const r = await this.#measureVariant(index, FAN_OUT_R, "fan-out r");
-    this.fanOuts = r && { all, r, isMet: this.#measured[index]!.client !== undefined };
+    const reads = { digests: mode.digests, repair: mode.repair, ...FAN_OUT_R };
+    const r = await this.#measureVariant(index, reads, "fan-out r");
+    this.fanOuts = r && { all, r, mode: reads };
   }
 
   /** Returns the mode of the reads in step 1. Cassandra and linearizable keyspaces have none. */

@@ -82,6 +82,11 @@ test("a default client must meet the limits during the loss too", async () => {
   expect(answer!.text).toMatch(/default client, p99 of reads is 42\.0\sms with n\d down/);
 });
 
+test("fan-out r is compared with the digests and the read repair of that client", async () => {
+  const { fanOut } = await ask(QUORUM, [10, 40, 11]);
+  expect(fanOut!.text).toMatch(/fan-out r ties with all .*median 11\.0\sms against 11\.0\sms/);
+});
+
 test("a sizing names the client, and its latencies", async () => {
   const { sizing } = await ask(`${QUORUM} --nodes 3`, [10, 40, 11]);
   expect(sizing![0]!.engines[0]!.readMode).toMatchObject({ digests: false });
