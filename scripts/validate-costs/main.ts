@@ -1,5 +1,5 @@
 // Prints the tables of docs/results/quorums.md that compare simulated nodes with real ones:
-// `npm run -s costs:validate`. It takes 50 minutes, and needs an idle machine. With the argument
+// `npm run -s costs:validate`. It takes an hour, and needs an idle machine. With the argument
 // `held-out` or `development`, it runs only these cases.
 //
 // Each case runs on processes and in virtual time, in each of three rounds. On both sides all nodes
@@ -33,6 +33,7 @@ import { describeLoad, formatTables, type MeasuredCase, type Metrics } from "./t
 
 const SECONDS = 4;
 const ROUNDS = 3;
+const REWARM_MS = 150;
 
 const sets = { development: GROUPS, "held-out": HELD_OUT_GROUPS };
 const [only] = process.argv.slice(2);
@@ -84,6 +85,8 @@ async function measureEngine(engine: string, own: readonly MeasuredCase[], seed:
   for (const each of own) {
     console.error(`round ${seed} of ${ROUNDS}: ${describeLoad(each.load)}`);
     each.real.push(await measure(plan(each)));
+    // Nodes that were idle meanwhile take a quarter more CPU time than the case's warm nodes.
+    await meter(WARMUP_LOADS, 1, REWARM_MS);
     slowed.push(await meter(FITTED_LOADS, SLOWNESS, LOAD_MS / 2));
   }
   for (const [i, each] of own.entries()) {
