@@ -49,7 +49,7 @@ export function listQuorumCandidates(
   const checkedByRow = new Map(settings.map((setting) => [all[setting.row], setting]));
   return lines.map((line) => {
     const checked = line.rows.length === 1 ? checkedByRow.get(line.rows[0]) : undefined;
-    const hasOverload = line.rows.some(isOverloaded);
+    const hasOverload = checked?.client?.isOverloaded ?? line.rows.some(isOverloaded);
     const findP99 = (stored: { p99: number } | undefined, operations: readonly string[]) => {
       if (hasOverload) return undefined;
       // The stored p99 is 0 if the workload has no such operation.
@@ -61,7 +61,7 @@ export function listQuorumCandidates(
       checked,
       opsPerSec: line.rows.some(isSimulatedWithoutCosts)
         ? undefined
-        : computeMedian(line, getRowRate),
+        : (checked?.client?.opsPerSec ?? computeMedian(line, getRowRate)),
       isOverloaded: hasOverload,
       readP99Ns: findP99(checked?.readLatencyNs, QUORUM_READ_OPERATIONS),
       writeP99Ns: findP99(checked?.writeLatencyNs, QUORUM_WRITE_OPERATIONS),
@@ -89,16 +89,32 @@ function findWorstStaleness(
   checked: CheckedSetting | undefined,
 ): WorstStaleness | undefined {
   if (line.stale === undefined) return undefined;
-  const known: WorstStaleness[] = [
-    { percent: line.stale.median, source: "observed" },
-    { percent: computeMedian(line, computePartitionedStalePercent) ?? 0, source: "partition" },
-    { percent: isContradictedByModel(line) ? (line.predicted ?? 0) : 0, source: "predicted" },
-  ];
+  const known = checked?.client ? listClientStaleness(checked.client) : listStaleness(line);
   const worst = known.reduce((a, b) => (b.percent > a.percent ? b : a));
   // The median is 0 even if a minority of the runs had stale reads.
   const isNeverStale = worst.percent === 0 && line.rows.every((row) => !row.staleness?.staleReads);
   const isPromised = checked?.promisesFresh ?? findQuorumOverlap(line.rows[0]!) === "yes";
   return isNeverStale && isPromised ? { percent: 0, source: "guaranteed" } : worst;
+}
+
+function listStaleness(line: QuorumLine): WorstStaleness[] {
+  return [
+    { percent: line.stale!.median, source: "observed" },
+    { percent: computeMedian(line, computePartitionedStalePercent) ?? 0, source: "partition" },
+    { percent: isContradictedByModel(line) ? (line.predicted ?? 0) : 0, source: "predicted" },
+  ];
+}
+
+function listClientStaleness(client: NonNullable<CheckedSetting["client"]>): WorstStaleness[] {
+  return [
+    { percent: 100 * (client.staleFraction ?? 0), source: "observed" },
+    { percent: 100 * (client.partitionedStaleFraction ?? 0), source: "partition" },
+  ];
+}
+
+/** Returns a note for the values of a setting that was checked with a client of its own. */
+export function describeClient({ checked }: QuorumCandidate): string | undefined {
+  return checked?.client && `with ${checked.client.name}`;
 }
 
 function computeMedian(

@@ -38,14 +38,20 @@ const checkedSettingSchema = z.object({
   /** The latencies that were checked: those of all reads, and of all writes. */
   readLatencyNs: latencySchema,
   writeLatencyNs: latencySchema,
-  /** The values of the recommended setting with its client; absent in earlier releases. */
+  /**
+   * Present if the setting was checked with another client than that of its row. The latencies and
+   * `outage` are then that client's too.
+   */
   client: z
     .object({
+      /** For example, `a client without digests`. */
+      name: z.string(),
       opsPerSec: z.number(),
-      readLatencyNs: latencySchema,
-      writeLatencyNs: latencySchema,
-      /** From 0 to 1, also during a partition; absent if no read was checked. */
+      isOverloaded: z.boolean(),
+      /** From 0 to 1; absent if no read was checked. */
       staleFraction: z.number().optional(),
+      /** The same in the run with a partition, if there was one. */
+      partitionedStaleFraction: z.number().optional(),
     })
     .optional(),
   /** The weight of the reads' median, 0 to 1. Earlier releases weighted both equally. */

@@ -154,8 +154,8 @@ const measuredRowSchema = z.object({
 
 export const quorumRowSchema = measuredRowSchema.extend({
   /**
-   * The client with which the setting is recommended. The other fields of a row are measured
-   * without digests and read repair, so the values of a recommendation are those in `client.row`.
+   * The client with which the setting qualifies, or comes closest. The other fields of a row are
+   * measured without digests and read repair, so a recommendation has the values in `client.row`.
    */
   client: z
     .object({

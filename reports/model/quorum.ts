@@ -36,7 +36,7 @@ const sizingSchema = z.object({
 /** Present with requirements and `--rate`, `--nodes` or several engines. */
 const sizingField = { sizing: z.array(sizingSchema).optional() };
 
-/** One setting, measured with the read repair of a default client and each fan-out. */
+/** One setting, measured with its client and each fan-out. */
 const fanOutSchema = z.object({
   all: quorumRowSchema,
   /** These reads are also hedged. */

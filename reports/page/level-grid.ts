@@ -3,7 +3,7 @@
 import type { Group } from "../analysis/groups.ts";
 import { findMetric, formatMetric, OPS_PER_SEC, P99, readMedian } from "../analysis/metrics.ts";
 import { SPEED_METRICS } from "../analysis/problems.ts";
-import type { QuorumCandidate } from "../analysis/quorum-candidates.ts";
+import { describeClient, type QuorumCandidate } from "../analysis/quorum-candidates.ts";
 import { findDoubtfulLeads, type SetVerdict } from "../analysis/verdict.ts";
 import { formatCountWithNoun, formatNanoseconds, formatRate } from "../format.ts";
 import type { Row } from "../model/result.ts";
@@ -106,17 +106,19 @@ function renderCell(
 ): PageCell {
   const { rows, failed } = group;
   if (rows.length === 0) return html`<small class="failed">failed: ${failed[0]!.failure}</small>`;
-  const { status } = candidate?.checked ?? {};
+  const { status, client } = candidate?.checked ?? {};
+  const isOverloaded = client?.isOverloaded ?? showsOverload(rows);
   const isBest = status === "recommended";
   const mark = (candidate && formatAdviceMark(candidate)) ?? leadMark;
   const labels = candidate ? listMissLabels(candidate) : [];
-  const missed = labels.filter((label) => label !== OVERLOADED || !showsOverload(rows));
-  const rate = formatRate(readMedian(rows, OPS_PER_SEC));
+  const missed = labels.filter((label) => label !== OVERLOADED || !isOverloaded);
+  const rate = formatRate(client?.opsPerSec ?? readMedian(rows, OPS_PER_SEC));
   const values = [
     ...(showsThroughput(rows) ? [html`<b>${rate}</b> ops/s`] : []),
-    ...(showsOverload(rows) ? [html`<b>${OVERLOADED}</b>`] : listLatencies(rows, candidate)),
+    ...(isOverloaded ? [html`<b>${OVERLOADED}</b>`] : listLatencies(rows, candidate)),
     ...formatOutage(candidate),
     formatStaleReads(rows, candidate),
+    ...(client ? [html`<small>${describeClient(candidate!)}</small>`] : []),
     ...formatLosses(rows, "lost update", countOverwrittenUpdates),
     ...formatLosses(rows, "lost write", ({ staleness }) => staleness?.gone ?? 0),
   ];
@@ -146,7 +148,7 @@ function formatOutage(candidate: QuorumCandidate | undefined): Markup[] {
 }
 
 function formatStaleReads(rows: readonly Row[], candidate: QuorumCandidate | undefined): Markup {
-  const share = readMedian(rows, STALE_READS);
+  const share = candidate?.checked?.client?.staleFraction ?? readMedian(rows, STALE_READS);
   if (share === undefined) return html`stale reads not checked`;
   const { source = "observed", percent = 0 } = candidate?.stale ?? {};
   const worst = formatMetric("share", percent / 100);

@@ -3,7 +3,11 @@
 // clusters, and otherwise opens the section on clusters. quorum-section.ts has the full tables.
 
 import { SPEED_METRICS } from "../analysis/problems.ts";
-import type { QuorumCandidate, WorstStaleness } from "../analysis/quorum-candidates.ts";
+import {
+  describeClient,
+  type QuorumCandidate,
+  type WorstStaleness,
+} from "../analysis/quorum-candidates.ts";
 import { findFreshLeader } from "../analysis/quorum-leader.ts";
 import { ABSENT, formatDigits, formatNanoseconds, formatRate } from "../format.ts";
 import type { Result } from "../model/result.ts";
@@ -179,9 +183,10 @@ function renderLines(className: string, lines: readonly string[]): Markup | unde
 
 const VALUE_TITLES = ["ops/s", "Read p99", "Write p99", "Stale reads"];
 
-function formatValues({ line, opsPerSec, readP99Ns, writeP99Ns, stale }: QuorumCandidate) {
+function formatValues({ line, checked, opsPerSec, readP99Ns, writeP99Ns, stale }: QuorumCandidate) {
+  const isOverloaded = checked?.client?.isOverloaded ?? showsOverload(line.rows);
   const latencies = [readP99Ns, writeP99Ns].map((ns) => {
-    return showsOverload(line.rows) ? OVERLOADED : formatNanoseconds(ns);
+    return isOverloaded ? OVERLOADED : formatNanoseconds(ns);
   });
   const rate = formatRate(showsThroughput(line.rows) ? opsPerSec : undefined);
   return [rate, ...latencies, renderStaleness(stale)];
@@ -202,7 +207,7 @@ function renderOverviewTable(
     return rank(a) - rank(b) || isStale(a) - isStale(b) || weighMedians(a) - weighMedians(b);
   });
   const rows = sorted.map((candidate) => {
-    const labels = listMissLabels(candidate).join(", ");
+    const labels = [describeClient(candidate) ?? [], listMissLabels(candidate)].flat().join(", ");
     const notes = html`${labels && html`<small>${labels}</small>`}
 ${renderProblemNote(candidate.line, SPEED_METRICS)}`;
     return buildSettingRow(candidate, notes, formatValues(candidate));

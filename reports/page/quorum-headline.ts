@@ -2,7 +2,11 @@
 // recommendation that the result has stored or, without requirements, the ranking of the settings.
 
 import { describeNodeLoss, findNodeLossEffect } from "../analysis/node-loss.ts";
-import { computeLineLatencyNs, type QuorumCandidate } from "../analysis/quorum-candidates.ts";
+import {
+  computeLineLatencyNs,
+  describeClient,
+  type QuorumCandidate,
+} from "../analysis/quorum-candidates.ts";
 import { computeWeightedLatencyNs } from "../analysis/quorum-latency.ts";
 import type { FreshLeader } from "../analysis/quorum-leader.ts";
 import {
@@ -24,7 +28,6 @@ export interface QuorumHeadline {
 }
 
 const STALENESS_LABEL = "Stale reads";
-const CLIENT_NOTE = "with the recommended client";
 
 /** Returns the tiles of the recommended setting; none if the result has stored none. */
 export function listAdviceTiles(all: readonly QuorumCandidate[]): Tile[] {
@@ -34,8 +37,7 @@ export function listAdviceTiles(all: readonly QuorumCandidate[]): Tile[] {
   const [best] = select("recommended");
   if (best === undefined) return [];
   const [next] = select("near-tie", "qualifies").sort((a, b) => weighMedians(a) - weighMedians(b));
-  const { client } = best.checked!;
-  if (client !== undefined) return listClientTiles(best, client);
+  if (best.checked!.client !== undefined) return listClientTiles(best);
   return listTiles(
     best,
     next ? describeRunnerUp(next) : findFastestRejected(select("rejected"), best),
@@ -43,24 +45,15 @@ export function listAdviceTiles(all: readonly QuorumCandidate[]): Tile[] {
 }
 
 /** The other settings ran with another client, so these tiles do not compare with them. */
-function listClientTiles(best: QuorumCandidate, client: NonNullable<CheckedSetting["client"]>) {
-  const { opsPerSec, readLatencyNs, writeLatencyNs, staleFraction } = client;
-  const candidate = {
-    ...best,
-    checked: { ...best.checked!, readLatencyNs, writeLatencyNs },
-    opsPerSec: best.opsPerSec && opsPerSec,
-    isOverloaded: false,
-    // The stored p99 is 0 if the workload has no such operation.
-    readP99Ns: readLatencyNs.p99 || undefined,
-    writeP99Ns: writeLatencyNs.p99 || undefined,
-  };
-  if (staleFraction === undefined) return listTiles(candidate, CLIENT_NOTE);
-  const isGuaranteed = best.checked!.promisesFresh && staleFraction === 0;
+function listClientTiles(best: QuorumCandidate): Tile[] {
+  if (best.stale === undefined) return listTiles(best, describeClient(best));
+  const { percent, source } = best.stale;
+  const isGuaranteed = source === "guaranteed";
   const none = isGuaranteed ? "None" : "None observed";
-  return listTiles(candidate, CLIENT_NOTE, {
+  return listTiles(best, describeClient(best), {
     label: STALENESS_LABEL,
-    value: staleFraction === 0 ? none : `${formatDigits(100 * staleFraction)} %`,
-    note: isGuaranteed ? "guaranteed" : "not guaranteed",
+    value: percent === 0 ? none : `${formatDigits(percent)} %`,
+    note: isGuaranteed ? source : source === "partition" ? "in a partition" : "not guaranteed",
   });
 }
 

@@ -254,10 +254,14 @@ function listDataCentreColumns(lines: readonly QuorumLine[]): MetricColumn[] {
  * @param isFolded whether a grid already shows the main values
  */
 export function renderQuorumSection(
-  candidates: readonly QuorumCandidate[],
+  all: readonly QuorumCandidate[],
   isFolded = false,
 ): { readonly markup: Markup; readonly charts: readonly ChartSpec[] } | undefined {
-  if (candidates.length === 0) return undefined;
+  if (all.length === 0) return undefined;
+  // These tables show the rows, so advice that rests on another client's run does not mark them.
+  const candidates = all.map((each) => {
+    return each.checked?.client ? { ...each, checked: undefined, weakMark: undefined } : each;
+  });
   const lines = candidates.map(({ line }) => line);
   const rows = lines.flatMap((line) => line.rows);
   const chart = createStalenessChart(lines);

@@ -76,9 +76,10 @@ export function describeCostProfiles(rows: readonly Row[]): string | undefined {
     return `${intro}. Real nodes may be several times slower, because ${omission}.${standIns}`;
   }
   const error = (key: keyof ModelError) => formatErrorRange(used, key);
+  const isIndependent = used.every(({ independentError }) => independentError !== undefined);
   const accuracy = rows.some((row) => row.cluster?.costProfile && syncsWrites(row))
     ? "its error with syncs is unknown"
-    : `median error${origin && " there"}: ` +
+    : `median error${origin && " there"}${isIndependent ? ", in independent cases" : ""}: ` +
       `throughput ${error("throughput")}, p50 ${error("p50")}, p99 ${error("p99")}`;
   const omitted = "compactions and data beyond the cache";
   return `${intro} (${accuracy}). The model leaves out ${omitted}.${standIns}`;

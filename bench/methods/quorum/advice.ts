@@ -210,23 +210,51 @@ const READ_SHARE_STEP = 0.05;
 
 /**
  * Returns the rows whose latency cannot be told from the lowest. Waiting for more replicas is never
- * faster, so those that wait for the fewest in an average request come first.
+ * faster, so the smallest quorums come first. Of these, a default client is preferred, and then the
+ * fewest replicas in an average request.
  */
 function listNearTies(rows: readonly QuorumRow[]): QuorumRow[] {
   const estimate = (row: QuorumRow) => {
     const error = row.costProfile && getModelError(row.costProfile).p50;
-    return { value: computeWeightedLatencyNs(row), error };
+    return { value: estimateLatencyNs(row, rows), error };
   };
-  const sorted = rows.toSorted(compareByCost);
+  const sorted = rows.toSorted((a, b) => {
+    return estimate(a).value - estimate(b).value || compareByCost(a, b);
+  });
   const [fastest] = sorted;
   if (fastest === undefined) return [];
+  const ties = sorted.filter((row) => isNearTie(estimate(row), estimate(fastest)));
+  const isLarger = (row: QuorumRow) => Number(ties.some((other) => waitsForFewer(other, row)));
+  const isChanged = ({ client }: QuorumRow) => Number(client?.rejected !== undefined);
   // A side without requests keeps a small weight, so that its smaller quorum wins.
   const weigh = (share: number) => Math.max(1, Math.round(share / READ_SHARE_STEP));
   const { readShare = 0.5 } = fastest;
   const countReplicas = ({ r, w }: QuorumRow) => weigh(readShare) * r + weigh(1 - readShare) * w;
-  return sorted
-    .filter((row) => isNearTie(estimate(row), estimate(fastest)))
-    .sort((a, b) => countReplicas(a) - countReplicas(b));
+  return ties.toSorted((a, b) => {
+    return (
+      isLarger(a) - isLarger(b) ||
+      isChanged(a) - isChanged(b) ||
+      countReplicas(a) - countReplicas(b)
+    );
+  });
+}
+
+/**
+ * Returns the weighted latency of a setting with its client. A setting that has not run with one is
+ * taken to be no faster than a smaller quorum that has.
+ */
+export function estimateLatencyNs(row: QuorumRow, all: readonly QuorumRow[]): number {
+  const smaller = row.client ? [] : all.filter((each) => each.client && waitsForFewer(each, row));
+  return Math.max(...[row, ...smaller].map(getRecommendedValues).map(computeWeightedLatencyNs));
+}
+
+/** Whether `a` waits for fewer replicas than `b` on one side, and for no more on the other. */
+export function waitsForFewer(a: QuorumRow, b: QuorumRow): boolean {
+  return a.r <= b.r && a.w <= b.w && a.r + a.w < b.r + b.w;
+}
+
+export function concernsSpeed({ kind }: Shortfall): boolean {
+  return kind === "p99" || kind === "overloaded";
 }
 
 function compareByCost(a: QuorumRow, b: QuorumRow): number {
@@ -283,7 +311,7 @@ function scoreShortfall(shortfall: Shortfall, requirements: QuorumRequirements):
   }
 }
 
-/** Returns the measurements of a setting with the client that is recommended for it, if any. */
+/** Returns the measurements by which a setting is judged: those with its client, if it has one. */
 export function getRecommendedValues(row: QuorumRow): QuorumRow {
   const { client, atHigherRate } = row;
   return client === undefined ? row : { ...client.row, ...(atHigherRate && { atHigherRate }) };

@@ -6,10 +6,7 @@
 import type { ReadMode } from "../../../cluster/wire/message.ts";
 import { getModelError } from "../../../reports/analysis/model-error.ts";
 import { describeNodeLoss } from "../../../reports/analysis/node-loss.ts";
-import {
-  computeWeightedLatencyNs,
-  describeTieMargin,
-} from "../../../reports/analysis/quorum-latency.ts";
+import { describeTieMargin } from "../../../reports/analysis/quorum-latency.ts";
 import {
   formatCountWithNoun,
   formatDuration,
@@ -27,6 +24,7 @@ import type { PlannedRun } from "../../plan/planned-run.ts";
 import type { ByCentre, Losses, MeasuredCluster } from "../../stores/measured-cluster.ts";
 import {
   type CheckedQuorum,
+  estimateLatencyNs,
   getDurableLosses,
   getP99LimitNs,
   getRecommendedValues,
@@ -41,7 +39,13 @@ import {
   type Shortfall,
 } from "./advice.ts";
 import { acceptsWrites, listDurableLevels } from "./pairs.ts";
-import { explainHowToSet, formatModeOption, isDefaultMode, nameOmissions } from "./read-mode.ts";
+import {
+  explainHowToSet,
+  formatModeOption,
+  isDefaultMode,
+  nameChanges,
+  nameOmissions,
+} from "./read-mode.ts";
 import { summarizeRun } from "./summary.ts";
 import { describeConcession, explainConflict, listTradeoffs } from "./tradeoffs.ts";
 
@@ -93,7 +97,7 @@ export function composeAnswer(
       ...(best === undefined && !row.duringLoss ? [] : describeLossLatencies(row, requirements)),
       ...(surveyMode ? [describeSurveyMode(surveyMode)] : []),
       ...describeWeights(row),
-      ...describeNearTies(row, nearTies),
+      ...describeNearTies(setting, nearTies),
       ONE_RUN_NOTE,
       describeFreshness(row, requirements),
       describeSurvival(row),
@@ -164,8 +168,8 @@ export function suggestDurable(
   const { best, nearest } = recommendDurableQuorum(rows, required);
   if (best !== undefined) {
     return (
-      `The cheapest setting that preserves them is ${formatQuorumName(best)}: ` +
-      `${describeLatencies(best)}. Add --durable to require it.`
+      `The cheapest setting that preserves them is ${formatWithClient(best)}: ` +
+      `${describeLatencies(getRecommendedValues(best))}. Add --durable to require it.`
     );
   }
   if (nearest !== undefined) {
@@ -224,7 +228,10 @@ function describeNearTies(best: QuorumRow, nearTies: readonly QuorumRow[]): stri
   const names = formatNames([best, ...nearTies].map(formatQuorumName));
   return [
     `Near ties, ${describeLowest(best)}: ${names}. Ties are broken by the fewest replicas that ` +
-      "an average request waits for, then by the lower latency.",
+      "an average request waits for, then by the lower latency." +
+      (nearTies.some(({ client }) => client?.rejected) && !best.client?.rejected
+        ? " A setting that needs no change of the client comes first."
+        : ""),
   ];
 }
 
@@ -232,11 +239,10 @@ function describeBest(advice: QuorumAdvice, requirements: QuorumRequirements): s
   const { checked, nearTies } = advice;
   const row = advice.best!;
   const replicaText = row.readLevel === undefined ? ` with N=${row.n}` : "";
-  const others = checked.filter((each) => each.row !== row);
-  const [next] = others
-    .flatMap((each) => (each.shortfalls.length === 0 ? each.row : []))
-    .sort((a, b) => computeWeightedLatencyNs(a) - computeWeightedLatencyNs(b));
-  const ratio = next && computeWeightedLatencyNs(row) / computeWeightedLatencyNs(next);
+  const qualifying = checked.flatMap((each) => (each.shortfalls.length === 0 ? each.row : []));
+  const estimate = (each: QuorumRow) => estimateLatencyNs(each, qualifying);
+  const [next] = qualifying.filter((it) => it !== row).sort((a, b) => estimate(a) - estimate(b));
+  const ratio = next && estimate(row) / estimate(next);
   const lead =
     next === undefined
       ? "No other measured setting was shown to meet all requirements."
@@ -245,35 +251,37 @@ function describeBest(advice: QuorumAdvice, requirements: QuorumRequirements): s
         : `Its median latency is ${Math.round(100 * (1 - ratio!))} % below that of ` +
           `${formatQuorumName(next)}, the next that qualifies.`;
   return [
-    `Recommended: ${formatQuorumName(row)}${replicaText}${formatOmissions(row)}` +
-      `${describeP99s(getRecommendedValues(row))}.`,
-    ...(others.length === 0 ? ["It meets all requirements."] : [lead]),
+    `Recommended: ${formatWithClient(row, replicaText)}${describeP99s(getRecommendedValues(row))}.`,
+    checked.length === 1 ? "It meets all requirements." : lead,
     ...(row.client ? [describeClientChanges(row, requirements) ?? DEFAULT_CLIENT_NOTE] : []),
     ...listQuorumCaveats(row, requirements),
   ].join(" ");
 }
 
-const DEFAULT_CLIENT_NOTE = "Its values are those of a default client.";
+const DEFAULT_CLIENT_NOTE = "The p99 values are those of a default client.";
 
-/** Returns words to follow the name of a setting whose client lacks digests or read repair. */
-export function formatOmissions({ client }: QuorumRow): string {
-  const omissions = client && nameOmissions(client.mode);
-  return omissions ? `, ${omissions}` : "";
+/** Names a setting, and how its client differs from a default one. */
+export function formatWithClient(row: QuorumRow, suffix = ""): string {
+  const changes = row.client && nameChanges(row.client.mode);
+  return formatQuorumName(row) + suffix + (changes ? `, ${changes}` : "");
 }
 
 /** Says what it costs not to change the client, and how to change it. */
 export function describeClientChanges(
-  { client }: QuorumRow,
+  row: QuorumRow,
   required: QuorumRequirements,
 ): string | undefined {
+  const { client } = row;
   if (client === undefined || isDefaultMode(client.mode)) return undefined;
-  const howToSet = explainHowToSet(client.mode);
-  if (client.rejected === undefined) return howToSet;
-  const misses = describeShortfalls(
-    recommendQuorum([client.rejected], required).checked[0]!,
-    required,
-  );
-  return `With the digests and the read repair of a default client, ${misses}. ${howToSet}`;
+  return [...describeRejectedClient(row, required), explainHowToSet(row, client.mode)].join(" ");
+}
+
+export function describeRejectedClient({ client }: QuorumRow, required: QuorumRequirements) {
+  if (client?.rejected === undefined) return [];
+  const [checked] = recommendQuorum([client.rejected], required).checked;
+  // With `--hedge`, every client has fan-out `r`.
+  const name = client.rejected.fanout === "r" ? "digests and read repair" : "a default client";
+  return [`With ${name}, ${describeShortfalls(checked!, required)}.`];
 }
 
 /** A workload may lack reads or writes, whose p99 is then 0. */
@@ -369,14 +377,16 @@ function describeFailure(
   const nearest = advice.nearest!;
   const settingKind = nearest.row.readLevel === undefined ? "combination of R and W" : "level";
   const name = formatQuorumName(nearest.row);
-  const misses = describeShortfalls(nearest, required);
-  if (isUndecided(nearest, required))
-    return `Undecided: ${name} may meet all requirements, but ${misses}.`;
+  const but = [
+    `but ${describeShortfalls(nearest, required)}.`,
+    ...describeRejectedClient(nearest.row, required),
+  ].join(" ");
+  if (isUndecided(nearest, required)) return `Undecided: ${name} may meet all requirements, ${but}`;
   const unmet = `No ${settingKind} meets all requirements`;
   const conflict =
     advice.checked.length === 1 ? "" : `: ${explainConflict(advice.checked, required, wanMs)}`;
   const isOnlyWay = listTradeoffs(advice, required).length === 1;
-  return `${unmet}${conflict}.${isOnlyWay ? ` The closest is ${name}, but ${misses}.` : ""}`;
+  return `${unmet}${conflict}.${isOnlyWay ? ` The closest is ${name}, ${but}` : ""}`;
 }
 
 export function describeShortfalls(

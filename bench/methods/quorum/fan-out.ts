@@ -1,8 +1,8 @@
 // Decides whether the reads of a question's answer should go to only R replicas, with hedging.
 //
 //  1. The answer's setting has run with its client, whose fan-out is `all` (survey.ts).
-//  2. It runs again with fan-out `r` and hedging. The digests and the read repair stay those of
-//     that client, so that they cannot cause a difference.
+//  2. It runs again with fan-out `r` and hedging. The digests stay those of that client, so that
+//     their second round trip cannot cause a difference.
 //  3. Fan-out `r` is checked against all requirements like any setting, also during a loss.
 //  4. It wins if it meets them, and fan-out `all` is slower beyond a near tie, or misses them.
 
@@ -11,7 +11,7 @@ import { computeWeightedLatencyNs, isNearTie } from "../../../reports/analysis/q
 import { formatCount, formatNanoseconds, formatPercent } from "../../../reports/format.ts";
 import type { FanOutComparison, QuorumRow } from "../../../reports/model/quorum.ts";
 import { splitSentences } from "../../../reports/text/wrap.ts";
-import { recommendQuorum } from "./advice.ts";
+import { type QuorumAdvice, recommendQuorum } from "./advice.ts";
 import { describeP99s, describeShortfalls, formatQuorumName } from "./answer.ts";
 import type { Question } from "./questions.ts";
 import { explainHowToSet } from "./read-mode.ts";
@@ -43,7 +43,7 @@ export function compareFanOuts(
     return { value: computeWeightedLatencyNs(row), error: getError(row, question).p50 };
   };
   const conclude = (isRecommended: boolean, text: string) => {
-    return { all, r, isRecommended, text: `${text} ${describeEffects(all, r, mode)}`.trim() };
+    return { all, r, isRecommended, text: `${text} ${describeEffects(all, r)}`.trim() };
   };
   const at = `At ${formatQuorumName(r)},`;
   const [before, after] = [estimate(all), estimate(r)];
@@ -67,18 +67,25 @@ export function compareFanOuts(
         `whereas with fan-out all, ${describe(missed)}`;
   const won = conclude(true, `${at} reads with fan-out r and hedging ${gain}.`);
   const repairs = mode.repair === "off" ? [] : [FEWER_REPAIRS];
-  return { ...won, text: [won.text, ...repairs, explainHowToSet(mode)].join(" ") };
+  return { ...won, text: [won.text, ...repairs, explainHowToSet(r, mode)].join(" ") };
 }
 
-/** Returns what an answer says: the whole recommendation, or else one sentence. */
-export function splitOutcome({ isRecommended, text }: FanOutComparison) {
+/**
+ * Returns what an answer says: the whole offer, or else one sentence. It has nothing to add if its
+ * recommendation already has fan-out `r`.
+ */
+export function splitOutcome(
+  { isRecommended, text }: FanOutComparison,
+  advice: QuorumAdvice | undefined,
+) {
+  if (advice?.best?.client?.mode.fanOut === "r") return { outcome: undefined, details: [text] };
   const [outcome, ...details] = isRecommended ? [text] : splitSentences(text);
-  return { outcome: outcome!, details };
+  return { outcome, details };
 }
 
 const FEWER_REPAIRS = "Such a read repairs only the replicas that it asks.";
 
-function describeEffects(all: QuorumRow, r: QuorumRow, { repair }: ReadMode): string {
+function describeEffects(all: QuorumRow, r: QuorumRow): string {
   const describe = (name: string, format: (row: QuorumRow) => string | undefined) => {
     const [before, after] = [format(all), format(r)];
     return before && after && before !== after ? [`${name} go from ${before} to ${after}`] : [];
@@ -91,6 +98,5 @@ function describeEffects(all: QuorumRow, r: QuorumRow, { repair }: ReadMode): st
       return count === undefined ? undefined : formatCount(count);
     }),
   ];
-  if (effects.length === 0) return "";
-  return `With read repair ${repair === "off" ? "off" : "on"}, ${effects.join(", and ")}.`;
+  return effects.length === 0 ? "" : `With fan-out r, ${effects.join(", and ")}.`;
 }

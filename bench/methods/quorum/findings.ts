@@ -6,11 +6,18 @@ import type { FanOutComparison } from "../../../reports/model/quorum.ts";
 import { explainWithheldVerdict } from "../../../reports/text/left-out-text.ts";
 import type { ResultInputs } from "../../measure/result.ts";
 import { formatFactors } from "../../plan/format-plan.ts";
-import { type QuorumAdvice, recommendQuorum, rejectAllQuorums } from "./advice.ts";
+import {
+  concernsSpeed,
+  type QuorumAdvice,
+  recommendQuorum,
+  rejectAllQuorums,
+  waitsForFewer,
+} from "./advice.ts";
 import { composeAnswer, formatQuorumName, listWarnings } from "./answer.ts";
 import { compareFanOuts, splitOutcome } from "./fan-out.ts";
 import type { Question } from "./questions.ts";
 import { listRateWarnings } from "./rate.ts";
+import { missesWithinError, nameError } from "./single-run.ts";
 import type { QuorumSurvey } from "./survey.ts";
 
 export interface Findings {
@@ -61,13 +68,28 @@ export function collectFindings(
       ? composeAnswer(advice, requirements, { ...cluster, surveyMode }, warnings, leftOut)
       : undefined;
   const fanOut = answer && survey.fanOuts && compareFanOuts(survey.fanOuts, question);
-  return { ...findings, advice, answer: addFanOut(answer, fanOut), fanOut, isWithheld: false };
+  const complete = { ...findings, advice, answer, fanOut, isWithheld: false };
+  return { ...complete, answer: extendAnswer(complete) };
 }
 
-function addFanOut(answer: Findings["answer"], fanOut: Findings["fanOut"]): Findings["answer"] {
-  if (answer === undefined || fanOut === undefined) return answer;
-  const { outcome, details } = splitOutcome(fanOut);
-  return { ...answer, text: `${answer.text} ${outcome}`, about: [...answer.about, ...details] };
+function extendAnswer(findings: Findings): Findings["answer"] {
+  const { answer, advice, fanOut } = findings;
+  if (answer === undefined) return undefined;
+  const { outcome, details = [] } = fanOut ? splitOutcome(fanOut, advice) : {};
+  const text = [answer.text, describeSmallerNearMiss(findings), outcome].filter(Boolean).join(" ");
+  return { ...answer, text, about: [...answer.about, ...details] };
+}
+
+/** Returns a sentence if a smaller quorum than the recommended one may meet the limits too. */
+export function describeSmallerNearMiss({ advice, question }: Findings): string | undefined {
+  const { checked = [], best } = advice ?? {};
+  const near = checked.find((each) => {
+    const isTooSlow = each.shortfalls.length > 0 && each.shortfalls.every(concernsSpeed);
+    return best && isTooSlow && waitsForFewer(each.row, best) && missesWithinError(each, question);
+  });
+  if (near === undefined) return undefined;
+  const name = formatQuorumName(near.row);
+  return `${name} waits for fewer replicas, and misses only within ${nameError(question)}.`;
 }
 
 /**

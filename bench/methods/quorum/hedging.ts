@@ -1,11 +1,13 @@
 // Says whether speculative reads help, if `quorum` has measured with and without them.
 
-import { isNearTie } from "../../../reports/analysis/quorum-latency.ts";
+import { isNearTie, type ModelledValue } from "../../../reports/analysis/quorum-latency.ts";
 import { formatNanoseconds } from "../../../reports/format.ts";
 import type { QuorumRow } from "../../../reports/model/quorum.ts";
 import { formatFactors } from "../../plan/format-plan.ts";
+import { getRecommendedValues } from "./advice.ts";
 import { formatQuorumName } from "./answer.ts";
 import type { Findings } from "./findings.ts";
+import { nameOmissions } from "./read-mode.ts";
 import { getError, nameError } from "./single-run.ts";
 
 /** Returns one sentence for each pair of questions that differ only in `--hedge`. */
@@ -39,11 +41,19 @@ function compareReads(off: Findings, on: Findings): string {
   const estimate = (row: QuorumRow) => {
     return { value: row.readLatencyNs.p99, error: getError(row, off.question).p99 };
   };
-  const [before, after] = [estimate(plain), estimate(findHedged(plain)!)];
+  const pair = [plain, findHedged(plain)!];
+  const modes = new Set(pair.map(({ client }) => client && nameOmissions(client.mode)));
+  // Otherwise only the survey has run both with the same digests and read repair.
+  const isAlike = modes.size === 1;
+  const [before, after] = (isAlike ? pair.map(getRecommendedValues) : pair).map(estimate) as [
+    ModelledValue,
+    ModelledValue,
+  ];
+  const where = formatQuorumName(plain) + (isAlike ? "" : " without digests and read repair");
   const isTie = isNearTie(before, after);
   const direction = after.value < before.value ? "lowers" : "raises";
   return (
-    `At ${formatQuorumName(plain)}, hedging ${isTie ? "changes" : direction} the p99 of reads ` +
+    `At ${where}, hedging ${isTie ? "changes" : direction} the p99 of reads ` +
     `from ${formatNanoseconds(before.value)} to ${formatNanoseconds(after.value)}` +
     (isTie ? `, which is within ${nameError(off.question)}.` : ".")
   );

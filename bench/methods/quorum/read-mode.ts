@@ -3,6 +3,7 @@
 import { READ_MODE } from "../../../cluster/client/options.ts";
 import type { ReadMode } from "../../../cluster/wire/message.ts";
 import { joinWithConjunction } from "../../../reports/format.ts";
+import type { QuorumRow } from "../../../reports/model/quorum.ts";
 
 /** The fields of a mode, each with its flag. Experiments use the names of the fields. */
 const FLAGS: Readonly<Record<keyof ReadMode, string>> = {
@@ -27,6 +28,11 @@ export function isDefaultMode(mode: ReadMode): boolean {
   return listChanges(mode).length === 0;
 }
 
+/** Whether a setting is judged by another run than the survey's, which alone lacks read repair. */
+export function hasOwnClient({ client }: QuorumRow): boolean {
+  return client !== undefined && client.mode.repair !== "off";
+}
+
 /** Formats the option of the client: `mode: { digests: false }`. */
 export function formatModeOption(mode: ReadMode): string {
   const fields = listChanges(mode).map(({ name, value }) => `${name}: ${JSON.stringify(value)}`);
@@ -39,13 +45,29 @@ export function nameOmissions({ digests, repair }: ReadMode): string {
   return omitted.length === 0 ? "" : `without ${joinWithConjunction(omitted)}`;
 }
 
-/** Returns sentences on how to set a mode that is not the default. */
-export function explainHowToSet(mode: ReadMode): string {
-  const changes = listChanges(mode);
-  const flags = changes.map(({ name, text }) => `${FLAGS[name]} ${text}`).join(" ");
+/** Names how a mode differs from the default: `using fan-out r, without digests`. */
+export function nameChanges(mode: ReadMode): string {
+  const fanOut = mode.fanOut === "r" ? `using fan-out r${mode.hedge ? " and hedging" : ""}` : "";
+  return [fanOut, nameOmissions(mode)].filter(Boolean).join(", ");
+}
+
+/** Names the client that has a mode: `a client without digests`. */
+export function nameClient(mode: ReadMode): string {
+  return isDefaultMode(mode) ? "a default client" : `a client ${nameChanges(mode)}`;
+}
+
+/** Returns sentences on how to set a quorum with a mode that is not the default. */
+export function explainHowToSet(row: QuorumRow, mode: ReadMode): string {
+  const { level, readLevel: r = row.r, writeLevel: w = row.w } = row;
+  const quorum = Object.entries(level === null ? { r, w } : { level });
+  const changes = [
+    ...quorum.map(([name, text]) => ({ name, flag: `--${name}`, text })),
+    ...listChanges(mode).map(({ name, text }) => ({ name, flag: FLAGS[name], text })),
+  ];
+  const flags = changes.map(({ flag, text }) => `${flag} ${text}`).join(" ");
   const fields = changes.map(({ name, text }) => `${name}: ${text}`).join(", ");
   return (
-    `To set it, give reads ${formatModeOption(mode)}. ` +
+    `In your client, give reads ${formatModeOption(mode)}, and change nothing else. ` +
     `On a cluster, \`engines\` and \`ycsb run\` take \`${flags}\`. ` +
     `An experiment takes \`consistency: {${fields}}\`.`
   );

@@ -7,9 +7,9 @@
 //     are added.
 //  3. If no setting qualifies, the weakest ones are added, and each trade-off (tradeoffs.ts) is
 //     measured with the lost nodes killed.
-//  4. The answer's setting gets its client.
+//  4. The settings that the answer may name get their clients (clients.ts). The answer's setting
+//     also runs with reads that go to only R replicas (fan-out.ts).
 //  5. At a simulated rate, it runs again at a rate that is higher by the model's error.
-//  6. It runs again with reads that go to only R replicas (fan-out.ts).
 
 import { LEVELS, type Level } from "../../../cluster/replication/consistency.ts";
 import { loadLatencyModel } from "../../spec/latency-model.ts";
@@ -52,9 +52,8 @@ export async function surveyQuestion(survey: QuorumSurvey, question: Question): 
     await surveyLevels(survey, replicas, requirements, levels);
   if (levels !== undefined) await surveyDurableLevels(survey, replicas, requirements, levels);
   const measuresSkipped = await surveyTradeoffs(survey, question);
-  await survey.measureClient();
+  await survey.measureClients(considersFanOut(question));
   await survey.measureHeadroom();
-  if (considersFanOut(question)) await survey.measureFanOuts();
   return measuresSkipped;
 }
 
@@ -200,7 +199,7 @@ function describeFurtherRuns(question: Question): string[] {
       "a run with the lost nodes killed, for each setting that meets all other requirements",
     run.target !== "store" &&
       Object.keys(requirements).length > 0 &&
-      "a run of the best setting with a default client, and without digests if that misses a limit",
+      "a run of each setting that may win with a default client, and with others if that is slow",
     run.offer.kind === "open" &&
       cluster.costs !== undefined &&
       "a run of the recommended setting at a rate that is higher by the model's error",

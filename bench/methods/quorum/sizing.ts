@@ -14,7 +14,7 @@ import type { QuorumRow, QuorumSizing } from "../../../reports/model/quorum.ts";
 import { describeUnmodelledWork } from "../../../reports/text/simulated-values.ts";
 import {
   type CheckedQuorum,
-  getP99LimitNs,
+  concernsSpeed,
   getRecommendedValues,
   identifyRecommendation,
   isDurable,
@@ -23,25 +23,22 @@ import {
   recommendDurableQuorum,
   recommendQuorum,
   requiresLossTolerance,
-  type Shortfall,
 } from "./advice.ts";
 import {
   describeClientChanges,
   describeNarrowMargin,
   describeP99s,
+  describeRejectedClient,
   describeRowNodeLoss,
   describeShortfalls,
-  formatOmissions,
   formatQuorumName,
+  formatWithClient,
 } from "./answer.ts";
 import { describeSharedCores, planConfirmation, planRealComparison } from "./confirm.ts";
 import { splitOutcome } from "./fan-out.ts";
-import { type Findings, hasRequirements } from "./findings.ts";
+import { describeSmallerNearMiss, type Findings, hasRequirements } from "./findings.ts";
 import { countNodes, getSharedFactors, type Question } from "./questions.ts";
-import { getError, nameError } from "./single-run.ts";
-
-/** Clients turn away from a late node, so a longer queue no longer shows the excess load. */
-const GROWING_QUEUE_NS_MAX = 250e6;
+import { getError, missesWithinError, nameError } from "./single-run.ts";
 
 export interface Sizing {
   readonly document: QuorumSizing;
@@ -107,10 +104,6 @@ function refuseUnmodelled(group: readonly Findings[]): Sizing | undefined {
   return refuseSizing(group, { status: "undecided", text, about: notes, confirm: args });
 }
 
-function concernsSpeed({ kind }: Shortfall): boolean {
-  return kind === "p99" || kind === "overloaded";
-}
-
 function compareCombinations(group: readonly Findings[]): Sizing {
   const factors = getSharedFactors(group[0]!.question);
   const { nodes, leader, tied } = chooseCombinations(group);
@@ -135,6 +128,7 @@ function compareCombinations(group: readonly Findings[]): Sizing {
     ...describeEach(tied, group.length === 1 ? describeClient : describeClientChanges),
     obstacle,
     ...describeEach(tied, describeNarrowMargin),
+    ...new Set(tied.map(describeSmallerNearMiss)),
     ...describeNearMisses(rivals.filter(({ advice }) => !advice!.best)),
     ...describeEach(tied, describeRowNodeLoss),
     suggestDurable(group, tied, hasCount),
@@ -223,7 +217,8 @@ export function limitToThisMachine(findings: Findings): Findings {
   if (closest === undefined) return findings;
   const misses = describeShortfalls(closest, findings.question.requirements);
   const text = `On shared cores, ${formatQuorumName(closest.row)} is too slow: ${misses}.`;
-  const remedy = findings.fanOut ? ` ${splitOutcome(findings.fanOut).outcome}` : "";
+  const { fanOut, advice } = findings;
+  const remedy = fanOut ? ` ${splitOutcome(fanOut, advice).outcome}` : "";
   return { ...findings, answer: { ...findings.answer!, text: text + remedy } };
 }
 
@@ -252,7 +247,7 @@ function explainMissingCount(question: Question, group: readonly Findings[]): st
 function formatChoices(tied: readonly Findings[], hasCount: boolean): string {
   const where = hasCount ? ` on ${formatNodes(tied[0]!.question)}` : "";
   const bySetting = Map.groupBy(tied, ({ advice }) => {
-    return formatQuorumName(advice!.best!) + formatOmissions(advice!.best!);
+    return formatWithClient(advice!.best!);
   });
   const choices = [...bySetting].map(([setting, same]) => {
     return `${formatEngines(same)}${where}, with ${setting}`;
@@ -316,6 +311,7 @@ function describeFailure(group: readonly Findings[]): Pick<QuorumSizing, "status
     return { status: "undecided", text: `Undecided: ${name}, may qualify, but ${misses}.` };
   const text = [
     `Nothing meets all requirements. The closest is ${name}, but ${misses}.`,
+    ...describeRejectedClient(nearest.row, requirements),
     ...describeNearMisses(group),
     ...describeFanOuts(group),
   ];
@@ -326,7 +322,8 @@ function describeFailure(group: readonly Findings[]): Pick<QuorumSizing, "status
 function describeFanOuts(all: readonly Findings[]): string[] {
   const first = all.find(({ fanOut }) => fanOut?.isRecommended) ?? all.find((it) => it.fanOut);
   if (first === undefined) return [];
-  const { outcome } = splitOutcome(first.fanOut!);
+  const { outcome } = splitOutcome(first.fanOut!, first.advice);
+  if (outcome === undefined) return [];
   return [`${all.length === 1 ? "" : `With ${formatAll([first])}: `}${outcome}`];
 }
 
@@ -342,30 +339,4 @@ function describeNearMisses(failed: readonly Findings[]): string[] {
   const when = isUntested && requiresLossTolerance(question.requirements) ? " before any loss" : "";
   const miss = near.length === 1 ? "misses" : "miss";
   return [`${formatAll(near)} ${miss} the limits${when} only within ${nameError(question)}.`];
-}
-
-/** Whether the setting may meet all requirements if its values are off by their usual error. */
-function missesWithinError({ row, shortfalls }: CheckedQuorum, question: Question): boolean {
-  const { requirements, run } = question;
-  const error = getError(row, question);
-  return shortfalls.every((shortfall) => {
-    if (isUndecided({ row, shortfalls: [shortfall] }, requirements)) return true;
-    if (shortfall.kind === "p99")
-      return shortfall.ns * (1 - error.p99) <= getP99LimitNs(shortfall.of, requirements);
-    if (shortfall.kind !== "overloaded" || run.offer.kind === "closed") return false;
-    // Clients turn away from a slow node, so the completed rate does not show its capacity.
-    if (question.cluster.slow !== undefined) return false;
-    const { failedRequests, opsPerSec } = shortfall;
-    const { ratePerSec } = run.offer;
-    if (failedRequests || opsPerSec * (1 + error.throughput) < ratePerSec) return false;
-    // One saturated node hardly lowers the completed rate, so its queue must be short too. A load
-    // that is 10 % beyond its capacity delays the last requests by 10 % of the run.
-    const excessNs = (1e9 * error.throughput * run.workload.operations!) / ratePerSec;
-    const queueNs = Math.min(excessNs, GROWING_QUEUE_NS_MAX);
-    const speed = row.duringLoss?.find(({ of }) => of === shortfall.without) ?? row;
-    const isNear = (side: "reads" | "writes", { p99 }: { p99: number }) => {
-      return p99 <= queueNs && p99 * (1 - error.p99) <= getP99LimitNs(side, requirements);
-    };
-    return isNear("reads", speed.readLatencyNs) && isNear("writes", speed.writeLatencyNs);
-  });
 }

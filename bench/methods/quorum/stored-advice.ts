@@ -5,6 +5,7 @@ import type { CheckedSetting, StoredQuorumAdvice } from "../../../reports/model/
 import {
   type CheckedQuorum,
   getP99LimitNs,
+  getRecommendedValues,
   isDurable,
   isUndecided,
   type QuorumAdvice,
@@ -12,6 +13,7 @@ import {
   type Shortfall,
 } from "./advice.ts";
 import { describeRequirements, describeShortfall, listQuorumCaveats } from "./answer.ts";
+import { hasOwnClient, nameClient } from "./read-mode.ts";
 import { describeConcession, listTradeoffs } from "./tradeoffs.ts";
 
 /** @param rowIndexes for each checked setting, the index of its run in the rows of the result */
@@ -26,19 +28,20 @@ export function toStoredAdvice(
   const tradeoffs = listTradeoffs(advice, required).map(({ row }) => row);
   const settings = advice.checked.map((checked, index): CheckedSetting => {
     const { row, shortfalls } = checked;
+    const { readLatencyNs, writeLatencyNs, duringLoss } = getRecommendedValues(row);
     return {
       row: rowIndexes[index]!,
       status: findStatus(checked, advice, required),
       ...(row === advice.nearest?.row && { isClosest: true }),
       ...(tradeoffs.includes(row) && { concession: describeConcession(checked, required) }),
       ...(isOverallChoice && row === advice.best && { isOverallChoice }),
-      ...(row.duringLoss?.length && { outage: summarizeOutage(row.duringLoss) }),
+      ...(duringLoss?.length && { outage: summarizeOutage(duringLoss) }),
       misses: shortfalls.map((shortfall) => {
         return { kind: classifyShortfall(shortfall), text: describeShortfall(shortfall, required) };
       }),
-      readLatencyNs: { p50: row.readLatencyNs.p50, p99: row.readLatencyNs.p99 },
-      writeLatencyNs: { p50: row.writeLatencyNs.p50, p99: row.writeLatencyNs.p99 },
-      ...(row === advice.best && row.client && { client: summarizeClient(row.client.row) }),
+      readLatencyNs: { p50: readLatencyNs.p50, p99: readLatencyNs.p99 },
+      writeLatencyNs: { p50: writeLatencyNs.p50, p99: writeLatencyNs.p99 },
+      ...(hasOwnClient(row) && { client: summarizeClient(row.client!) }),
       ...(row.readShare !== undefined && { readShare: row.readShare }),
       promisesFresh: row.promisesFresh === true,
       isDurable: isDurable(row, required),
@@ -56,15 +59,14 @@ export function toStoredAdvice(
   };
 }
 
-function summarizeClient(row: QuorumRow): NonNullable<CheckedSetting["client"]> {
-  const { opsPerSec, readLatencyNs, writeLatencyNs, staleReadFraction, withLoss } = row;
+function summarizeClient({ mode, row }: NonNullable<QuorumRow["client"]>) {
+  const { opsPerSec, overloaded, staleReadFraction, withLoss } = row;
   return {
+    name: nameClient(mode),
     opsPerSec,
-    readLatencyNs: { p50: readLatencyNs.p50, p99: readLatencyNs.p99 },
-    writeLatencyNs: { p50: writeLatencyNs.p50, p99: writeLatencyNs.p99 },
-    ...(staleReadFraction !== null && {
-      staleFraction: Math.max(staleReadFraction, withLoss?.staleReadFraction ?? 0),
-    }),
+    isOverloaded: overloaded === true,
+    ...(staleReadFraction !== null && { staleFraction: staleReadFraction }),
+    ...(withLoss && { partitionedStaleFraction: withLoss.staleReadFraction }),
   };
 }
 

@@ -8,8 +8,9 @@
 //  3. If it then appears to meet the staleness limit, it is measured once more under each loss that
 //     it must survive, because an isolated node or data centre serves stale reads.
 //  4. If it still meets all requirements, it is measured with the lost nodes killed (losses.ts).
-//  5. The answer's setting repeats these steps with a default client. If that misses a requirement,
-//     it repeats them without digests, and otherwise keeps the client of step 1.
+//  5. A setting that the answer may name (clients.ts) repeats these steps with a default client. If
+//     that misses a requirement, it repeats them without digests, and otherwise keeps the client of
+//     step 1. If it is too slow with both clients, it repeats them with fan-out `r`.
 
 import { READ_MODE } from "../../../cluster/client/options.ts";
 import type { ReadMode } from "../../../cluster/wire/message.ts";
@@ -27,6 +28,7 @@ import {
   type Shortfall,
 } from "./advice.ts";
 import { explainUnknownError } from "./answer.ts";
+import { findAnswerSetting, findSettingWithoutClient } from "./clients.ts";
 import { FAN_OUT_R, type FanOutRuns } from "./fan-out.ts";
 import { planKillRuns, planPartitionRuns } from "./losses.ts";
 import { mergePacedRun, planPacedRun } from "./pacing.ts";
@@ -67,10 +69,8 @@ export class QuorumSurvey {
   #hasMissingFollowUps = false;
   /** The error that ended the survey early. An interrupt does not count as an error. */
   failure: unknown;
-  /** One setting with each fan-out; undefined unless both were measured completely. */
+  /** The answer's setting with each fan-out; undefined unless both were measured completely. */
   fanOuts: FanOutRuns | undefined;
-  /** The position of the answer's setting, and its run with a default client. */
-  #candidate: { readonly index: number; readonly byDefault: QuorumRow } | undefined;
 
   constructor(options: SurveyOptions) {
     this.#options = options;
@@ -138,41 +138,67 @@ export class QuorumSurvey {
     }
   }
 
-  /** Performs step 5. A default client may also qualify a setting that was only too slow. */
-  async measureClient(): Promise<void> {
+  /** Performs step 5, and compares the fan-outs of the answer's setting if `triesFanOut`. */
+  async measureClients(triesFanOut: boolean): Promise<void> {
     const { requirements } = this.#options;
-    if (this.isPartial() || Object.keys(requirements).length === 0) return;
-    const rows = this.summarize();
-    const { best, nearest } = recommendQuorum(rows, requirements);
-    const isTooSlow = nearest && listMissed(nearest).every((it) => it === "p99" || it === "rate");
-    const index = rows.findIndex((row) => row === best || (isTooSlow && row === nearest.row));
-    if (index < 0 || this.getReadMode() === undefined) return;
-    const byDefault = await this.#measureVariant(index, DEFAULT_CLIENT, "default client");
-    if (byDefault === undefined) return;
-    this.#candidate = { index, byDefault };
-    const qualifies = (row: QuorumRow) => recommendQuorum([row], requirements).best !== undefined;
-    const choose = (reads: Partial<MeasuredCluster>, row: QuorumRow) => {
-      const setting = this.#measured[index]!;
-      const mode = getReadMode({ ...setting.run.cluster!, ...reads });
-      const client = { mode, row, ...(row !== byDefault && { rejected: byDefault }) };
-      this.#measured[index] = { ...setting, client };
+    if (Object.keys(requirements).length === 0 || this.getReadMode() === undefined) return;
+    const findIndex = (find: typeof findAnswerSetting) => {
+      if (this.isPartial()) return -1;
+      const rows = this.summarize();
+      const found = find(rows, requirements);
+      return found === undefined ? -1 : rows.indexOf(found);
     };
-    if (qualifies(byDefault)) return choose(DEFAULT_CLIENT, byDefault);
-    if (best === undefined) return;
-    const plain = await this.#measureVariant(index, WITHOUT_DIGESTS, "no digests");
-    if (plain === undefined) return;
-    if (qualifies(plain)) choose(WITHOUT_DIGESTS, plain);
-    else choose({}, best);
+    const fanOutsByIndex = new Map<number, FanOutRuns | undefined>();
+    for (;;) {
+      const index = findIndex(findSettingWithoutClient);
+      if (index < 0) break;
+      const client = await this.#chooseClient(index);
+      if (client === undefined) return;
+      this.#measured[index] = { ...this.#measured[index]!, client };
+      if (triesFanOut && !this.#qualifies(client.row))
+        fanOutsByIndex.set(index, await this.#measureFanOutR(index));
+    }
+    const index = findIndex(findAnswerSetting);
+    if (index < 0 || !triesFanOut) return;
+    this.fanOuts = fanOutsByIndex.get(index) ?? (await this.#measureFanOutR(index));
   }
 
-  async measureFanOuts(): Promise<void> {
-    if (this.isPartial() || this.#candidate === undefined) return;
-    const { index, byDefault } = this.#candidate;
-    const { row: all, mode } = this.#measured[index]!.client ?? { row: byDefault, mode: READ_MODE };
-    if (all.r === all.n || all.readShare === 0) return;
-    const reads = { digests: mode.digests, repair: mode.repair, ...FAN_OUT_R };
-    const r = await this.#measureVariant(index, reads, "fan-out r");
-    this.fanOuts = r && { all, r, mode: reads };
+  /** Resolves to the first client that qualifies, or else to the closest; undefined if cut short. */
+  async #chooseClient(index: number): Promise<QuorumRow["client"]> {
+    const { cluster } = this.#measured[index]!.run;
+    const surveyed = this.summarize()[index]!;
+    const byDefault = await this.#measureVariant(index, DEFAULT_CLIENT, "default client");
+    if (byDefault === undefined) return undefined;
+    const choose = (reads: Partial<MeasuredCluster>, row: QuorumRow) => {
+      const mode = getReadMode({ ...cluster!, ...reads });
+      return { mode, row, ...(row !== byDefault && { rejected: byDefault }) };
+    };
+    if (this.#qualifies(byDefault)) return choose(DEFAULT_CLIENT, byDefault);
+    const { nearest } = recommendQuorum([byDefault, surveyed], this.#options.requirements);
+    if (nearest !== undefined)
+      return choose(nearest.row === byDefault ? DEFAULT_CLIENT : {}, nearest.row);
+    const plain = await this.#measureVariant(index, WITHOUT_DIGESTS, "no digests");
+    if (plain === undefined) return undefined;
+    return this.#qualifies(plain) ? choose(WITHOUT_DIGESTS, plain) : choose({}, surveyed);
+  }
+
+  /** Fan-out `r` becomes part of the setting's client if the setting qualifies only with it. */
+  async #measureFanOutR(index: number): Promise<FanOutRuns | undefined> {
+    const client = this.#measured[index]!.client!;
+    const { row: all, rejected = all } = client;
+    if (all.r === all.n || all.readShare === 0) return undefined;
+    const isMet = this.#qualifies(all);
+    // Read repair is given up only where that was shown to be necessary.
+    const mode = { ...client.mode, ...FAN_OUT_R, ...(!isMet && DEFAULT_CLIENT) };
+    const r = await this.#measureVariant(index, toClusterReads(mode), "fan-out r");
+    if (r === undefined) return undefined;
+    if (!isMet && this.#qualifies(r))
+      this.#measured[index] = { ...this.#measured[index]!, client: { mode, row: r, rejected } };
+    return { all, r, mode };
+  }
+
+  #qualifies(row: QuorumRow): boolean {
+    return recommendQuorum([row], this.#options.requirements).best !== undefined;
   }
 
   /** Returns the mode of the reads in step 1. Cassandra and linearizable keyspaces have none. */
@@ -316,8 +342,11 @@ export class QuorumSurvey {
 
 function applyClient({ run, client }: MeasuredSetting): PlannedRun {
   if (client === undefined) return run;
-  const { digests, repair } = client.mode;
-  return { ...run, cluster: { ...run.cluster!, digests, repair } };
+  return { ...run, cluster: { ...run.cluster!, ...toClusterReads(client.mode) } };
+}
+
+function toClusterReads({ hedge, ...mode }: ReadMode): Partial<MeasuredCluster> {
+  return { ...mode, ...(hedge && { hedge }) };
 }
 
 /** A result has only the first row of each setting, so that row takes over a later failure. */

@@ -9,8 +9,8 @@ import { getRecommendedValues, isDurable } from "../../../methods/quorum/advice.
 import {
   describeRequirements,
   describeShortfalls,
-  formatOmissions,
   formatQuorumName,
+  formatWithClient,
 } from "../../../methods/quorum/answer.ts";
 import {
   type Findings,
@@ -18,7 +18,12 @@ import {
   hasRequirements,
 } from "../../../methods/quorum/findings.ts";
 import { describeHedging } from "../../../methods/quorum/hedging.ts";
-import { formatModeOption, nameOmissions } from "../../../methods/quorum/read-mode.ts";
+import {
+  formatModeOption,
+  hasOwnClient,
+  nameClient,
+  nameOmissions,
+} from "../../../methods/quorum/read-mode.ts";
 import { formatSizing } from "../../../methods/quorum/result.ts";
 import type { Sizing } from "../../../methods/quorum/sizing.ts";
 import { listTradeoffs } from "../../../methods/quorum/tradeoffs.ts";
@@ -53,12 +58,19 @@ function formatMeasurements(findings: Findings, { width, isVerbose }: Layout): T
   }
   const required = describeRequirements(question.requirements).join("; ");
   const mode = survey.getReadMode();
-  const runsNote = `One run of each setting${mode ? `, ${nameOmissions(mode)}` : ""}.`;
+  const rows = advice.checked.map(({ row }) => row);
+  const clientNotes = rows.filter(hasOwnClient).flatMap((row) => {
+    const client = nameClient(row.client!.mode);
+    return wrapText(`The row of ${formatQuorumName(row)} is for ${client}.`, width);
+  });
+  const exception = clientNotes.length > 0 ? " unless noted" : "";
+  const runsNote = `One run of each setting${mode ? `, ${nameOmissions(mode)}${exception}` : ""}.`;
   const title = [required && `Required: ${required}.`, runsNote];
   const heading = wrapText(title.filter(Boolean).join(" "), width);
-  if (answer !== undefined && !isVerbose)
-    return [...heading, ...formatShortTable(advice, question.requirements, runs, width)];
-  const rows = advice.checked.map(({ row }) => row);
+  if (answer !== undefined && !isVerbose) {
+    const table = formatShortTable(advice, question.requirements, runs, width);
+    return [...heading, ...table, ...clientNotes];
+  }
   const table = formatSettings(rows, runs, width, answer && advice.best);
   if (answer === undefined) return [...table, ...heading];
   // The warnings are among the notes.
@@ -71,7 +83,7 @@ function formatMeasurements(findings: Findings, { width, isVerbose }: Layout): T
       ? [`In detail, for ${formatQuorumName(best)}:`]
       : [];
   const details = [...opening, ...about, ...answer.others];
-  return [...table, "", ...details.map(toSingleLine)];
+  return [...table, ...clientNotes, "", ...details.map(toSingleLine)];
 }
 
 /** The answer itself names a single trade-off. */
@@ -157,6 +169,6 @@ function formatAdvice({ question, advice, failedCheck }: Findings): string {
   const risk = isDurable(advice.best, question.requirements)
     ? ""
     : " (can lose acknowledged writes)";
-  const name = formatQuorumName(advice.best) + formatOmissions(advice.best);
+  const name = formatWithClient(advice.best);
   return `${name}${advice.best.unmodelledWork ? "?" : ""}${risk}`;
 }

@@ -18,6 +18,7 @@ import {
 } from "../../../../reports/text/table.ts";
 import {
   type CheckedQuorum,
+  getRecommendedValues,
   isUndecided,
   listMissed,
   type QuorumAdvice,
@@ -29,7 +30,8 @@ import { describeConcession } from "../../../methods/quorum/tradeoffs.ts";
 
 interface Column {
   readonly name: string | readonly string[];
-  readonly text: (row: QuorumRow) => TableCell;
+  /** `values` are those of the setting's client, if it has one. */
+  readonly text: (values: QuorumRow, setting: QuorumRow) => TableCell;
 }
 
 /** At a fixed rate, bars would all have the same length. */
@@ -59,7 +61,7 @@ function selectSpeedColumns(rows: readonly QuorumRow[], runs: readonly Row[]): C
       defineLatencyColumn(kind, "p50"),
       defineLatencyColumn(kind, "p99"),
     ]),
-    ...(rows.some(({ duringLoss }) => duringLoss?.length) ? [P99_IN_OUTAGE] : []),
+    ...(rows.some((row) => getRecommendedValues(row).duringLoss?.length) ? [P99_IN_OUTAGE] : []),
     ...(readLevel === undefined || hasSteps ? [] : [FRESHNESS_GUARANTEE]),
   ];
 }
@@ -166,7 +168,7 @@ export function formatShortTable(
     const text = listMissed(each).join(", ");
     return text && isUndecided(each, required) ? `${text}?` : text;
   });
-  const misses: Column = { name: "unmet", text: (row) => missed[rows.indexOf(row)]! };
+  const misses: Column = { name: "unmet", text: (_, setting) => missed[rows.indexOf(setting)]! };
   const speed = selectSpeedColumns(rows, runs).filter((column) => column !== FRESHNESS_GUARANTEE);
   const rest = [WORST_STALENESS, ...(hasFailures(rows) ? FAILURE_COLUMNS : [])];
   const hasMisses = missed.some(Boolean);
@@ -227,9 +229,9 @@ function buildTable(
   return {
     head: [reads, writes, ...columns].map(({ name }) => name),
     rows: rows.map((row) => [
-      reads.text(row),
-      { text: writes.text(row) as string, mark: row === best ? "best" : undefined },
-      ...columns.map(({ text }) => text(row)),
+      reads.text(row, row),
+      { text: writes.text(row, row) as string, mark: row === best ? "best" : undefined },
+      ...columns.map(({ text }) => text(getRecommendedValues(row), row)),
     ]),
   };
 }

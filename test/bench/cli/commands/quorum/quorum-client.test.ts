@@ -21,16 +21,28 @@ const FRESH: Row["staleness"] = {
 /** The latencies of the survey, of a default client, and of one that only lacks digests. */
 type Latencies = readonly [surveyMs: number, defaultMs: number, noDigestsMs: number];
 
-async function ask(flags: string, [surveyMs, defaultMs, noDigestsMs]: Latencies, lossMs = 0) {
+/** Latencies by `READ/WRITE` levels, and with fan-out `r` by `READ/WRITE r`. */
+type LatenciesBySetting = Readonly<Record<string, Latencies>>;
+
+function createExecutor(planted: Latencies | LatenciesBySetting, lossMs = 0) {
   const getLatencyMs = ({ cluster, faults }: PlannedRun) => {
-    const { digests, repair } = getReadMode(cluster!);
+    const { digests, repair, fanOut } = getReadMode(cluster!);
+    const name = `${cluster!.read.level}/${cluster!.write.level}`;
+    const [surveyMs, defaultMs, noDigestsMs] =
+      "length" in planted
+        ? (planted as Latencies)
+        : (planted[`${name} ${fanOut}`] ?? planted[name]!);
     if (digests) return defaultMs + (faults.length > 0 ? lossMs : 0);
     return repair === "off" ? surveyMs : noDigestsMs;
   };
-  const fake = createFakeExecutor({
+  return createFakeExecutor({
     latencyNs: (run) => 1e6 * getLatencyMs(run),
     amendRow: (row) => ({ ...row, staleness: FRESH }),
   });
+}
+
+async function ask(flags: string, planted: Latencies | LatenciesBySetting, lossMs = 0) {
+  const fake = createExecutor(planted, lossMs);
   const dir = path.join(newDir(), "out");
   const args = `quorum --operations 2000 ${flags} --json --out`.split(" ");
   const { exit, out, err } = await cliWith(fake, ...args, dir);
@@ -40,7 +52,7 @@ async function ask(flags: string, [surveyMs, defaultMs, noDigestsMs]: Latencies,
   return { exit, ...document, page };
 }
 
-test.each<[string, Latencies, object, RegExp]>([
+test.each<[string, Latencies, { digests: boolean; repair: string }, RegExp]>([
   [
     "a default client if it meets the limits",
     [10, 12, 11],
@@ -74,6 +86,76 @@ test.each<[string, Latencies, object, RegExp]>([
   expect(rows[0]!.readLatencyNs.p99 / 1e6).toBeCloseTo(latencies[0], 1);
   const tile = />p99 of (?:reads|writes)<.*?([\d.]+)\sms/s.exec(page)?.[1];
   expect(Number(tile)).toBe(p99Ms);
+  const [, ...marked] = page.split('<tr class="recommended">');
+  expect(Number(/([\d.]+)\sms/.exec(marked[0]!)![1])).toBe(p99Ms);
+  // The two tables of details show the survey's run.
+  expect(marked).toHaveLength(mode.repair === "off" ? 3 : 1);
+});
+
+test("the marked line of the table has the values of the recommendation", async () => {
+  const args = `quorum --operations 2000 ${QUORUM}`.split(" ");
+  const { out } = await cliWith(createExecutor([30, 12, 30]), ...args);
+  expect(out).toMatch(/^QUORUM +QUORUM \*.* 12\.0\sms/m);
+  expect(out).not.toMatch(/30\.0\sms/);
+  expect(out).toContain("The row of QUORUM is for a default client.");
+});
+
+const TWO_WRITES = "--read-level QUORUM --write-level QUORUM,ALL --p99 20";
+
+test.each<[string, LatenciesBySetting, object]>([
+  [
+    "a default client, although a larger one is closer without it",
+    { "QUORUM/QUORUM": [40, 12, 40], "QUORUM/ALL": [30, 30, 30] },
+    { digests: true, fanOut: "all" },
+  ],
+  [
+    "a default client, although a larger one qualifies without it",
+    { "QUORUM/QUORUM": [40, 12, 40], "QUORUM/ALL": [15, 15, 15] },
+    { digests: true, fanOut: "all" },
+  ],
+  [
+    "fan-out r, although a larger one qualifies without it",
+    { "QUORUM/QUORUM": [25, 24, 25], "QUORUM/QUORUM r": [12, 12, 12], "QUORUM/ALL": [15, 15, 15] },
+    { digests: true, fanOut: "r", hedge: true, repair: "background" },
+  ],
+])("recommends the smaller quorum with %s", async (_, planted, mode) => {
+  const { exit, advice, readMode, answer } = await ask(TWO_WRITES, planted);
+  expect([exit, advice, readMode]).toMatchObject([0, { level: "QUORUM" }, mode]);
+  expect(answer!.text).toMatch(/^Recommended: QUORUM,.* at a p99 of 12\.0\sms/);
+});
+
+test("names a smaller quorum that misses only within the error", async () => {
+  const askWithQuorumAt = (ms: number) => {
+    const planted = { "QUORUM/QUORUM": [ms, ms, ms], "QUORUM/ALL": [15, 15, 15] } as const;
+    return ask(`${TWO_WRITES} --target process`, planted);
+  };
+  const sentence = "QUORUM waits for fewer replicas, and misses only within the noise";
+  expect((await askWithQuorumAt(22)).answer!.text).toContain(sentence);
+  expect((await askWithQuorumAt(60)).answer!.text).not.toContain(sentence);
+});
+
+test("prefers a near tie that needs no change of the client", async () => {
+  const slow = [50, 50, 50] as const;
+  const { advice, readMode } = await ask("--read-level ONE,QUORUM --write-level ONE,ALL --p99 20", {
+    "QUORUM/ONE": [10, 40, 10],
+    "ONE/ALL": [10.1, 10.1, 10.1],
+    "ONE/ONE": slow,
+    "QUORUM/ALL": slow,
+  });
+  expect([advice, readMode]).toMatchObject([{ r: 1, w: 3 }, { digests: true }]);
+});
+
+test("the durable alternative names its client, and has its values", async () => {
+  const flags = "--read-level QUORUM --write-level ONE,QUORUM --p99 20 --survive nodes=1";
+  const { answer } = await ask(flags, { "QUORUM/ONE": [5, 5, 5], "QUORUM/QUORUM": [10, 40, 11] });
+  expect(answer!.about.at(-1)).toMatch(/is QUORUM, without digests: reads take 11\.0\sms/);
+});
+
+test("a failure gives the default client's value, and does not blame the fan-out", async () => {
+  const { exit, answer } = await ask(QUORUM, [30, 60, 30]);
+  expect(exit).toBe(1);
+  expect(answer!.text).toMatch(/is 30\.0\sms.* With a default client, p99 of reads is 60\.0\sms/);
+  expect(answer!.text).toMatch(/fan-out r misses a limit: p99 of reads is 30\.0\sms/);
 });
 
 test("a default client must meet the limits during the loss too", async () => {
@@ -94,7 +176,8 @@ test("a sizing names the client, and its latencies", async () => {
 });
 
 test("the commands and experiments accept the client that the answer prints", async () => {
-  const { readMode, answer } = await ask(QUORUM, [10, 40, 11]);
+  const levels = "--read-level ALL --write-level ONE --p99 20";
+  const { readMode, answer } = await ask(levels, [10, 40, 11]);
   const [, flags, fields] = /take `([^`]+)`.* takes `([^`]+)`/.exec(answer!.text)!;
   const file = path.join(newDir(), "reads.yaml");
   const workload = "workload: {name: workloadc, records: 10, operations: 10}";
@@ -106,7 +189,9 @@ test("the commands and experiments accept the client that the answer prints", as
   for (const line of [`engines ${engines} --nodes 3 ${flags}`, `run ${file} --out ${newDir()}`]) {
     const { exit, out, err } = await cliWith(createFakeExecutor(), ...`${line} --json`.split(" "));
     expect(exit, err).toBe(0);
-    expect(getReadMode(JSON.parse(out).rows.at(-1).cluster)).toEqual(readMode);
+    const { cluster } = JSON.parse(out).rows.at(-1);
+    expect(cluster).toMatchObject({ readLevel: "ALL", writeLevel: "ONE" });
+    expect(getReadMode(cluster)).toEqual(readMode);
   }
 });
 

@@ -68,13 +68,13 @@ test.each([
   const { fanOut, answer } = await ask(line, latencyMs, (row) => withStaleReads(row, staleReads));
   expect(fanOut).toMatchObject({ isRecommended: false, text: expect.stringContaining(reason) });
   expect(answer!.text).toContain(reason);
-  expect(answer!.text).not.toMatch(/To set it|With read repair on/);
+  expect(answer!.text).not.toMatch(/In your client|With fan-out r,/);
 });
 
 test("labels both runs, and leaves out the effects that do not change", async () => {
   const { err, answer } = await ask(`${ONE} --p99 20`, 10);
   expect(err).toMatch(/\(default client\) write-read: .*\(fan-out r\) write-read: /s);
-  expect(answer!.about).toContain("With read repair on, repaired copies go from 7 to 0.");
+  expect(answer!.about).toContain("With fan-out r, repaired copies go from 7 to 0.");
 });
 
 test("a tie stays one if only the further run with fan-out all misses a limit", async () => {
@@ -109,9 +109,10 @@ test("the commands and experiments accept what the recommendation prints", async
   }
 });
 
-test("says in a sizing that fan-out r meets a limit that no setting meets", async () => {
-  const { sizing } = await ask(`${ONE} --p99 8 --nodes 3`, 6);
-  expect(sizing![0]!.text).toMatch(/^Nothing meets.*are recommended: they meet all requirements/);
+test("recommends fan-out r in a sizing if only that meets a limit", async () => {
+  const { exit, sizing } = await ask(`${ONE} --p99 8 --nodes 3`, 6);
+  expect(exit).toBe(0);
+  expect(sizing![0]!.text).toMatch(/^Recommended: .* using fan-out r and hedging\. .* 6\.00\sms/);
 });
 
 test("recommends nothing if the run with fan-out r fails a check", async () => {

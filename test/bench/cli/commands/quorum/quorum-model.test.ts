@@ -51,7 +51,9 @@ test.each([
 ])("%s gets a node count, with the error and its processor", async (flags) => {
   const { exit, err, sizing } = await runQuorum(`${SIZED} ${flags}`);
   expect([exit, sizing[0].nodes]).toEqual([0, 3]);
-  expect(err).toContain("measured on Intel(R) Xeon(R) Processor @ 2.00GHz (median error there: ");
+  expect(err).toContain(
+    "measured on Intel(R) Xeon(R) Processor @ 2.00GHz (median error there, in ",
+  );
 });
 
 test("with scans, only what does not depend on speed is decided", async () => {
