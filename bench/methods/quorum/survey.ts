@@ -163,7 +163,7 @@ export class QuorumSurvey {
     this.fanOuts = fanOutsByIndex.get(index) ?? (await this.#measureFanOutR(index));
   }
 
-  /** Resolves to the first client that qualifies, or else to the closest; undefined if cut short. */
+  /** Resolves to the first client that qualifies, or to the closest; undefined if cut short. */
   async #chooseClient(index: number): Promise<QuorumRow["client"]> {
     const { cluster } = this.#measured[index]!.run;
     const surveyed = this.summarize()[index]!;

@@ -69,7 +69,7 @@ function formatMeasurements(findings: Findings, { width, isVerbose }: Layout): T
   const heading = wrapText(title.filter(Boolean).join(" "), width);
   if (answer !== undefined && !isVerbose) {
     const table = formatShortTable(advice, question.requirements, runs, width);
-    return [...heading, ...table, ...clientNotes];
+    return [...heading, ...clientNotes, ...table];
   }
   const table = formatSettings(rows, runs, width, answer && advice.best);
   if (answer === undefined) return [...table, ...heading];
