@@ -52,7 +52,7 @@ test.each([
   const { exit, err, sizing } = await runQuorum(`${SIZED} ${flags}`);
   expect([exit, sizing[0].nodes]).toEqual([0, 3]);
   expect(err).toContain(
-    "measured on Intel(R) Xeon(R) Processor @ 2.00GHz (median error there, in ",
+    "measured on Intel(R) Xeon(R) Processor @ 2.00GHz (median error there, in independent cases: ",
   );
 });
 
