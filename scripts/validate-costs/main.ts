@@ -1,5 +1,5 @@
 // Prints the tables of docs/results/quorums.md that compare simulated nodes with real ones:
-// `npm run -s costs:validate`. It takes an hour, and needs an idle machine. With the argument
+// `npm run -s costs:validate`. It takes 50 minutes, and needs an idle machine. With the argument
 // `held-out` or `development`, it runs only these cases.
 //
 // Each case runs on processes and in virtual time, in each of three rounds. On both sides all nodes
