@@ -34,7 +34,9 @@ const VARIANTS: Readonly<Record<string, Variant>> = {
   "a mix with misses": { misses: 0.5 },
   "YCSB A in batches": { name: "workloada", batch: 4, multiGet: 3 },
   "write-read in batches": { name: "write-read", batch: 50, multiGet: 3 },
-  "a queue in batches": { name: "queue", batch: 10 },
+  // Scans do not wait for inserts. So the queue must stay longer than the batches in flight, or
+  // whether a scan finds any record would depend on the order of the threads.
+  "a queue in batches": { name: "queue", batch: 10, records: 500 },
   "a feed": { name: "feed", batch: 3 },
   "reverse scans of keys": { properties: SCANS, scanMode: "reverse+keys" },
   "scans by prefix": { properties: { ...SCANS, scanlength: "150" }, scanMode: "prefix" },
