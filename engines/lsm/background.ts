@@ -31,6 +31,7 @@ import {
   getWorkerExecArgv,
 } from "../threads/worker-entry.ts";
 import { runJob } from "./compaction.ts";
+import { FlushProgress } from "./flush-progress.ts";
 import {
   fromPlainError,
   type Job,
@@ -251,6 +252,10 @@ export class WorkerBackground implements Background {
 
   async #dispatch(job: Job, onProgress: (bytes: number) => void): Promise<JobResult> {
     const [first, second] = this.#threads;
+    if (job.kind === "flush") {
+      const progress = new FlushProgress(onProgress, startBackgroundTimer);
+      return first.run(job, progress.add).finally(progress.end);
+    }
     while (this.#mayUseSecond(job) && first.isWorking) {
       if (!second.isWorking) {
         if (this.isBehind) this.#secondIdleMs = NEEDED_SECOND_IDLE_MS;

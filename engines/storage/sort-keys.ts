@@ -29,10 +29,19 @@ const DEPTH_MAX = 32;
 
 /** Returns the ids in ascending order of their keys, and leaves the argument unchanged. */
 export function sortIdsByKey(entries: KeySource, ids: Uint32Array): Uint32Array {
+  if (isSorted(entries, ids)) return ids.slice();
   const rows = new Uint32Array(ROW_LENGTH * ids.length);
   for (let i = 0; i < ids.length; i++) rows[ROW_LENGTH * i + ID] = ids[i]!;
   new Sorter(entries, rows).sort(0, rows.length, 0, 0);
   return extractIds(rows, 0, rows.length);
+}
+
+/** A bulk load writes its keys in order. With random keys, this ends after a few comparisons. */
+function isSorted(entries: KeySource, ids: Uint32Array): boolean {
+  for (let i = 1; i < ids.length; i++) {
+    if (entries.compareEntries(ids[i - 1]!, ids[i]!) > 0) return false;
+  }
+  return true;
 }
 
 function extractIds(rows: Uint32Array, from: number, end: number): Uint32Array {

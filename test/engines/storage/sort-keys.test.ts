@@ -45,4 +45,8 @@ test.each(Object.entries(SHAPES))("sorts %s", (_name, createKey) => {
   const given = ids.slice();
   expect([...sortIdsByKey(source, ids)]).toEqual([...ids].sort(compareEntries));
   expect(ids).toEqual(given);
+  const sorted = ids.toSorted(compareEntries);
+  expect(sortIdsByKey(source, sorted)).toEqual(sorted);
+  const lastIsFirst = Uint32Array.of(...sorted.subarray(1), sorted[0]!);
+  expect(sortIdsByKey(source, lastIsFirst)).toEqual(sorted);
 });
