@@ -4,7 +4,8 @@
 //  1. The choice is checked against rules P1 and P2 of policy.ts: its tables are in one level, and
 //     those of level 0 are adjacent in age.
 //  2. Overlapping tables in all levels down to the output level are added to the merge. Chosen
-//     tables of level 1 or deeper are merged separately, unless they overlap the same tables.
+//     tables of level 1 or deeper are merged separately, unless they overlap the same tables. The
+//     job leaves out those that no key falls into (untouched-tables.ts).
 //  3. Tables that overlap nothing down to the output level are moved without being read: those of
 //     level 0 only all together and without deletes, and others before the rest of their choice.
 //  4. The plan lists the other tables that may hold older versions of its keys. A delete is dropped
@@ -79,6 +80,8 @@ export interface CompactionPlan extends PlanPart {
   readonly older: readonly (readonly Table[])[];
   /** Whether the tables only change their level, and are not read. */
   readonly isMove: boolean;
+  /** Whether tables of the output level stay if no merged key falls into their range. */
+  readonly keepsUntouched?: boolean;
   /** Whether the output is split into several tables; if not, it is a single table. */
   readonly splits: boolean;
 }
@@ -399,8 +402,9 @@ function planStep(
   const isAlone = toLevel > fromLevel && inputs.flat().length === from.length;
   // With `filterBitsByRun`, the filters of level 0 are too large for a deeper level.
   const isMove = isAlone && (from.length === 1 || (!filterBitsByRun && isSortedInput(from)));
-  const plan = { fromLevel, toLevel, groups, older, isMove, splits: true };
   const below = inputs[toLevel]!;
+  const keepsUntouched = toLevel > fromLevel && below.length > 0;
+  const plan = { fromLevel, toLevel, groups, older, isMove, keepsUntouched, splits: true };
   const isDivided = below.length > 1 && toLevel > fromLevel && (fromLevel === 0 || from.length > 1);
   if (!isDivided) return plan;
   const count = Math.max(PARTS, Math.ceil((PARTS * sumTableBytes(below)) / levelBaseBytes));

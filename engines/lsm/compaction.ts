@@ -14,7 +14,8 @@
 //     versions, a delete is dropped, and the sequence number of a value is set to 0.
 //  3. An output table ends when it reaches the target size, but never between two versions of a
 //     key. From a quarter of that size on, it also ends at a table boundary of the next level, so
-//     that a later merge into that level involves fewer tables.
+//     that a later merge into that level involves fewer tables. It always ends before a table that
+//     stays in the output level (untouched-tables.ts).
 //  4. A value in a value file that is mostly garbage is moved to the output's value file
 //     (value-file.ts).
 //  5. The number of entries read must match the tables' entry counts; a missing entry means
@@ -43,6 +44,7 @@ import { Table } from "./table.ts";
 import type { TableMetadata } from "./table-file.ts";
 import { TableOutput } from "./table-writer.ts";
 import { unpackTable } from "./unpack.ts";
+import { findUntouchedTables } from "./untouched-tables.ts";
 import { getValueFilePath } from "./value-file.ts";
 import { ValueReader } from "./value-reader.ts";
 
@@ -141,7 +143,8 @@ function* merge(job: CompactionJob, inputs: Inputs, output: TableOutput): JobSte
   const { baseSequence, newestSequence } = inputs;
   const oldestSnapshot = snapshots[0] ?? Number.POSITIVE_INFINITY;
   const olderRanges = new OlderRanges(job.older);
-  const splitter = new OutputSplitter(job.older.find((list) => list.length > 0) ?? [], tableBytes);
+  const kept = job.keepsUntouched ? inputs.removeUntouched(SPLIT_FRACTION_MIN * tableBytes) : [];
+  const splitter = new OutputSplitter(job, kept);
   const sources = inputs.createSources();
   const lastGroup = sources.at(-1)!;
   const end = job.range?.end;
@@ -166,8 +169,10 @@ function* merge(job: CompactionJob, inputs: Inputs, output: TableOutput): JobSte
         sequence === 0 ||
         (sequence <= oldestSnapshot && !olderRanges.mayHold(run.keys, keyStart, keyLength));
       if (!source.isDelete || !isOldest) {
-        const mayEnd = isNewest && ids.length > 0;
-        if (mayEnd && splitter.shouldEndTable(output, run.keys, keyStart, keyLength)) {
+        if (
+          isNewest &&
+          splitter.shouldEndTable(output, ids.length, run.keys, keyStart, keyLength)
+        ) {
           yield* output.finish();
         }
         const writer = output.writer ?? output.start(ids.shift()!, baseSequence, newestSequence);
@@ -200,7 +205,8 @@ function* merge(job: CompactionJob, inputs: Inputs, output: TableOutput): JobSte
   yield* output.finish();
   const { tables } = output;
   const bytesWritten = sumWrittenBytes(tables);
-  return { tables, bytesRead: inputs.bytesRead, bytesWritten, rangeEntries };
+  const keptIds = kept.map(({ id }) => id);
+  return { tables, bytesRead: inputs.bytesRead, bytesWritten, rangeEntries, keptIds };
 }
 
 /** Throws a corruption error unless the merge has read as many entries as the inputs declare. */
@@ -317,6 +323,19 @@ class Inputs {
     return outputValue;
   }
 
+  /**
+   * Takes the untouched tables out of the last group, and returns them. Smaller ones are merged, or
+   * a level to which keys are appended would collect them.
+   */
+  removeUntouched(sizeBytesMin: number): TableMetadata[] {
+    const last = this.groups.at(-1)!;
+    const candidates = last.filter(({ metadata }) => metadata.sizeBytes >= sizeBytesMin);
+    const untouched = findUntouchedTables(candidates, this.groups.slice(0, -1), this.#onRead);
+    this.groups[this.groups.length - 1] = last.filter((table) => !untouched.includes(table));
+    for (const table of untouched) table.close();
+    return untouched.map(({ metadata }) => metadata);
+  }
+
   createSources(): EntrySource[] {
     const key = this.#range?.start;
     const start = key && { key, inclusive: true };
@@ -347,6 +366,8 @@ class Inputs {
 class OutputSplitter {
   /** The tables of the next level. */
   readonly #next: readonly KeyRange[];
+  /** The tables after the last key that stay in the output level, the nearest one last. */
+  readonly #keptAhead: KeyRange[];
   readonly #tableBytes: number;
   #at = 0;
   /**
@@ -355,13 +376,32 @@ class OutputSplitter {
    */
   #isPositioned = false;
 
-  constructor(next: readonly KeyRange[], tableBytes: number) {
-    this.#next = next;
+  constructor({ older, tableBytes }: CompactionJob, kept: readonly KeyRange[]) {
+    this.#next = older.find((list) => list.length > 0) ?? [];
+    this.#keptAhead = kept.toReversed();
     this.#tableBytes = tableBytes;
   }
 
-  /** Returns whether the current table should end before this key. */
-  shouldEndTable(output: TableOutput, keys: Uint8Array, start: number, length: number): boolean {
+  /**
+   * Returns whether the current table should end before this key.
+   *
+   * @param idsLeft the unused output ids, of which each kept table ahead may need one
+   */
+  shouldEndTable(
+    output: TableOutput,
+    idsLeft: number,
+    keys: Uint8Array,
+    start: number,
+    length: number,
+  ): boolean {
+    const kept = this.#keptAhead;
+    const keptCount = kept.length;
+    while (kept.length > 0 && compareTo(kept.at(-1)!.largest, keys, start, length) < 0) kept.pop();
+    if (kept.length < keptCount) {
+      this.#isPositioned = false;
+      return true;
+    }
+    if (idsLeft <= keptCount) return false;
     if (!output.isFull(SPLIT_FRACTION_MIN * this.#tableBytes)) return false;
     const next = this.#next;
     const before = this.#at;

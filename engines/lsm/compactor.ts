@@ -411,7 +411,9 @@ export class Compactor {
       for (const table of newTables)
         table.deletesSkipped = computeInheritedDeletesSkipped(plan, table);
       const added = newTables.map((table) => ({ level: plan.toLevel, table }));
-      await tree.installTables(range === undefined ? groups.flat() : groups.at(-1)!, added);
+      const merged = range === undefined ? groups.flat() : groups.at(-1)!;
+      const removed = merged.filter(({ metadata }) => !result.keptIds?.includes(metadata.id));
+      if (removed.length + added.length > 0) await tree.installTables(removed, added);
       for (const id of job.outputIds) unlisted.delete(id);
       this.bytesRead += result.bytesRead;
       this.bytesWritten.compaction += result.bytesWritten;
@@ -451,6 +453,7 @@ export class Compactor {
       tableOptions: createTableOptions(this.#deps, () => listRunKeysAfterPlan(tree.version, plan)),
       snapshots: snapshots.listSequences(),
       range,
+      keepsUntouched: plan.keepsUntouched,
       groups: groups.map((group) => group.map(({ metadata }) => metadata.id)),
       older: plan.older.map((list) =>
         list.map(({ metadata: { smallest, largest } }) => ({ smallest, largest })),

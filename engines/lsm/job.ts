@@ -53,6 +53,8 @@ export interface CompactionJob extends CommonJob {
   readonly range?: PartRange | undefined;
   /** The ids of the input tables, newest group first. The tables of a group are sorted by key. */
   readonly groups: readonly (readonly number[])[];
+  /** Whether the last group is in the output level, so that its untouched tables can stay. */
+  readonly keepsUntouched?: boolean | undefined;
   /** The key ranges of other tables that may hold older versions. Each list is sorted by key. */
   readonly older: readonly (readonly KeyRange[])[];
   /** The ids for the output tables. If they run out, the last table grows beyond `tableBytes`. */
@@ -79,6 +81,8 @@ export interface JobResult {
   readonly bytesWritten: number;
   /** The number of entries read from tables that the job merges only within its key range. */
   readonly rangeEntries?: number;
+  /** The input tables that stay in the output level. */
+  readonly keptIds?: readonly number[];
   readonly image?: TableImageBuffers;
 }
 

@@ -36,11 +36,17 @@ import {
   valueLengthAt,
   viewRecordBuffer,
 } from "../storage/record.ts";
+import { EmptyRanges } from "./empty-ranges.ts";
 
 const SLOTS_MIN = 16 * 1024;
 const RESIDENT_STEPS = 4;
 /** Marks the slot of a rolled-back key: probes continue past it. No record has this offset. */
 const VACANT = 1;
+/**
+ * The allowance of skips for a new delete. A consumer that follows the head of a queue skips only
+ * the latest deletes, so a compaction would not speed it up: new ones replace them at once.
+ */
+const SKIPS_PER_DELETE = 256;
 
 function createSlots(): Uint32Array {
   return new Uint32Array(2 * SLOTS_MIN);
@@ -59,10 +65,12 @@ export class Memtable {
   /** Counts rollbacks, after which bytes of the image may have changed. */
   rollbacks = 0;
   /**
-   * The number of times that reads skipped a delete here that no snapshot needs. The flushed table
-   * inherits this count.
+   * The number of times that reads skipped a delete here that no snapshot needs, less an allowance
+   * for each later delete. The flushed table inherits this count.
    */
   deletesSkipped = 0;
+  /** These describe the whole store, as long as this memtable takes its writes. */
+  readonly emptyRanges = new EmptyRanges();
   #slots: Uint32Array;
   #mask: number;
   #slotCount = 0;
@@ -170,6 +178,7 @@ export class Memtable {
     if (this.#onSlots === undefined) slots[at + 1] = offset;
     else Atomics.store(slots, at + 1, offset);
     this.#recordCount++;
+    if (this.deletesSkipped > 0 || !this.emptyRanges.isEmpty) this.#updateScanState(offset);
     if (older !== 0 && keepOlder) this.#older.set(offset, older);
     if (older === 0) this.#order?.insert(offset);
     if (this.#undoCount * 2 === this.#undo.length) this.#growUndo();
@@ -200,6 +209,7 @@ export class Memtable {
       if (this.#older.get(offset) > 0) this.#older.set(offset, 0);
     }
     this.rollbacks++;
+    this.emptyRanges.clear();
     // The ordered index may refer to rolled-back records, whose bytes are overwritten next.
     this.#order = undefined;
   }
@@ -240,8 +250,15 @@ export class Memtable {
   }
 
   #resolve(id: number, sequence: number): number {
-    const key = this.image.keyView(id);
-    return this.#findVisible(this.find(hashKey(key, 0, key.length), key), sequence);
+    const { image } = this;
+    const hash = hashKey(image.buffer.bytes, image.keyStart(id), image.keyLength(id));
+    const slots = this.#slots;
+    for (let at = (hash << 1) & this.#mask; ; at = (at + 2) & this.#mask) {
+      const offset = slots[at + 1]!;
+      if (offset === 0) return 0;
+      const isSame = slots[at] === hash && offset !== VACANT && image.hasSameKey(offset, id);
+      if (isSame) return this.#findVisible(offset, sequence);
+    }
   }
 
   /** Builds the memtable of a log that recovery has read into its image. */
@@ -254,6 +271,17 @@ export class Memtable {
     }
     table.commit();
     return table;
+  }
+
+  #updateScanState(offset: number): void {
+    const { image } = this;
+    if (image.isPut(offset)) {
+      this.emptyRanges.removeAt(
+        image.buffer.bytes,
+        image.keyStart(offset),
+        image.keyLength(offset),
+      );
+    } else this.deletesSkipped = Math.max(0, this.deletesSkipped - SKIPS_PER_DELETE);
   }
 
   #findVisible(newest: number, sequence: number): number {

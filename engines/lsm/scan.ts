@@ -20,6 +20,7 @@ import { countChunkGarbage } from "../storage/garbage.ts";
 import { compareRanges } from "../storage/keys.ts";
 import { EntryKind } from "./block.ts";
 import { DELETES_SKIPPED_MAX } from "./compaction-plan.ts";
+import type { EmptyRanges } from "./empty-ranges.ts";
 import type { RunPool } from "./entry-run.ts";
 import {
   type Bound,
@@ -70,6 +71,7 @@ export function scanTree(tree: Tree, options: ScanOptions, deps: ScanDeps): Curs
         ...createTableSources(version, { reverse, start, onRead }, runs, options.limit),
       ],
       generation: () => memtables.reduce((sum, { rollbacks }) => sum + rollbacks, 0),
+      getEmptyRanges: () => (sequence === tree.sequence ? tree.active.emptyRanges : undefined),
       runs,
       openValues: (reverse) => new ValueReader(tree.files.values.getFile, reverse, onRead),
       assertOpen,
@@ -139,6 +141,8 @@ interface CursorDeps {
   /** Returns a number that changes when the open sources become invalid. */
   readonly generation: () => number;
   readonly openSources: (reverse: boolean, start: Bound | undefined) => EntrySource[];
+  /** Returns undefined unless the cursor reads the current state, which the ranges describe. */
+  readonly getEmptyRanges: () => EmptyRanges | undefined;
   /** The pool of buffers for decoded entries (`EntryRun`). Finished sources return theirs to it. */
   readonly runs: RunPool;
   /** Returns a reader of large values, which are stored in separate value files. */
@@ -156,7 +160,7 @@ class LsmCursor implements Cursor {
   readonly #deps: CursorDeps;
   readonly #reverse: boolean;
   readonly #keysOnly: boolean;
-  readonly #start: Bound | undefined;
+  #start: Bound | undefined;
   readonly #stop: Bound | undefined;
   readonly #chunk = new ScanRecords();
   #remaining: number;
@@ -168,6 +172,8 @@ class LsmCursor implements Cursor {
   /** No snapshot needs the tombstones up to this sequence number. */
   #oldestSnapshot = 0;
   #hasTooManyTombstones = false;
+  /** The tombstones before the first record of a chunk. */
+  #leadingDeletes = 0;
   #done = false;
 
   constructor(deps: CursorDeps, options: ScanOptions) {
@@ -197,7 +203,10 @@ class LsmCursor implements Cursor {
     if (this.#failure !== undefined) throw this.#failure;
     this.#chunk.clear();
     try {
-      if (this.#remaining > 0) this.#fill();
+      if (this.#remaining > 0) {
+        if (this.#merged === undefined && !this.#reverse) this.#fillFirst();
+        else this.#fill();
+      }
     } catch (error) {
       this.#failure = error;
       throw error;
@@ -211,6 +220,17 @@ class LsmCursor implements Cursor {
     this.#done = true;
     this.#recycle();
     this.#deps.release();
+  }
+
+  /** Jumps over the deletes at the start that earlier scans have found, and notes further ones. */
+  #fillFirst(): void {
+    const ranges = this.#deps.getEmptyRanges();
+    const from = toFirstKey(this.#start);
+    const end = ranges?.findEnd(from);
+    if (end !== undefined) this.#start = { key: end, inclusive: true };
+    this.#fill();
+    if (this.#leadingDeletes === 0 || this.#chunk.count === 0) return;
+    ranges?.add(from, this.#chunk.key(0), this.#leadingDeletes);
   }
 
   #fill(): void {
@@ -330,7 +350,9 @@ class LsmCursor implements Cursor {
 
   /** Counts a skipped tombstone, unless a snapshot needs it and compaction cannot drop it. */
   readonly #countDelete = (top: EntrySource): void => {
-    if (!top.isDelete || top.sequence > this.#oldestSnapshot) return;
+    if (!top.isDelete) return;
+    if (this.#chunk.count === 0) this.#leadingDeletes++;
+    if (top.sequence > this.#oldestSnapshot) return;
     if (top.countSkipped() >= DELETES_SKIPPED_MAX) this.#hasTooManyTombstones = true;
   };
 
@@ -353,6 +375,14 @@ class LsmCursor implements Cursor {
     if (order === 0) return !inclusive;
     return this.#reverse ? order < 0 : order > 0;
   }
+}
+
+/** Returns the smallest key that a lower bound admits. */
+function toFirstKey(bound: Bound | undefined): Uint8Array {
+  if (bound === undefined || bound.inclusive) return bound?.key ?? EMPTY;
+  const successor = new Uint8Array(bound.key.length + 1);
+  successor.set(bound.key);
+  return successor;
 }
 
 function toBound(key: Uint8Array | undefined, inclusive: boolean): Bound | undefined {

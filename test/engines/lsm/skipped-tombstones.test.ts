@@ -59,6 +59,8 @@ class TestStore {
 
   async scanFirstKey(options: ScanOptions = {}): Promise<string> {
     const cursor = this.engine.scan({ limit: 1, ...options });
+    // A cursor of the current state would jump over the tombstones (empty-ranges.ts).
+    await this.engine.put(LAST, LAST);
     const chunk = await cursor.next();
     await cursor.close();
     return text(chunk!.key(0))!;
