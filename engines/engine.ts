@@ -381,6 +381,11 @@ export interface Engine {
   readonly showsWrites?: boolean;
   /** The newest value, or undefined when the key is absent. An empty value is not undefined. */
   get(key: Uint8Array, snapshot?: Snapshot): MaybePromise<Uint8Array | undefined>;
+  /**
+   * Like `get`, but returns a promise where `get` would wait for the device, so that the reads of
+   * several callers overlap. The result is the value at the time of the call.
+   */
+  getOverlapped?(key: Uint8Array, snapshot?: Snapshot): MaybePromise<Uint8Array | undefined>;
   put(key: Uint8Array, value: Uint8Array): MaybePromise<void>;
   /** Also succeeds when the key is absent. */
   delete(key: Uint8Array): MaybePromise<void>;

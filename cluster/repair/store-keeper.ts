@@ -32,6 +32,7 @@ import {
   NativeWriteError,
 } from "../../engines/errors.ts";
 import { hasSpaceToReopen } from "../../engines/native/reopen-space.ts";
+import { canOverlapGets } from "../../engines/overlapped-get.ts";
 import type { VoteLog } from "../consensus/vote-log.ts";
 import type { RollbackWatch, StampedStore } from "../rollback/rollback-watch.ts";
 import { RollbackError } from "../rollback/stamp.ts";
@@ -360,6 +361,7 @@ export class WatchedEngine implements Engine {
   readonly supports: Engine["supports"];
   readonly durability: Engine["durability"];
   readonly #engine: Engine;
+  readonly #overlapsGets: boolean;
   readonly #onFailure: (error: EngineError) => void;
   /** The promise of the last write. */
   #lastWrite: Promise<void> | undefined;
@@ -367,6 +369,7 @@ export class WatchedEngine implements Engine {
   /** `onFailure` may be called several times, and from within any engine call. */
   constructor(engine: Engine, onFailure: (error: EngineError) => void) {
     this.#engine = engine;
+    this.#overlapsGets = canOverlapGets(engine);
     this.#onFailure = onFailure;
     this.name = engine.name;
     this.supports = engine.supports;
@@ -381,6 +384,16 @@ export class WatchedEngine implements Engine {
   get(key: Uint8Array, snapshot?: Snapshot): MaybePromise<Uint8Array | undefined> {
     try {
       const found = this.#engine.get(key, snapshot);
+      return found instanceof Promise ? found.catch(this.#fail) : found;
+    } catch (error) {
+      return this.#fail(error);
+    }
+  }
+
+  getOverlapped(key: Uint8Array, snapshot?: Snapshot): MaybePromise<Uint8Array | undefined> {
+    if (!this.#overlapsGets) return this.get(key, snapshot);
+    try {
+      const found = this.#engine.getOverlapped!(key, snapshot);
       return found instanceof Promise ? found.catch(this.#fail) : found;
     } catch (error) {
       return this.#fail(error);

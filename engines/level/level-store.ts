@@ -15,6 +15,7 @@ import assert from "node:assert";
 import { AbstractChainedBatch } from "abstract-level";
 import { WriteBatch } from "../batch.ts";
 import type { Engine, MaybePromise, Snapshot } from "../engine.ts";
+import { canOverlapGets } from "../overlapped-get.ts";
 import { type Owner, SnapshotBase, type Stored, type SyncOption } from "./abstract.ts";
 import { copyReadRange, type RangeOptions } from "./iterators.ts";
 import { LevelError, toLevelError, toLevelWriteError } from "./level-error.ts";
@@ -46,12 +47,14 @@ export class LevelStore {
   readonly #inFlight = new Set<Promise<unknown>>();
   /** Whether the engine acknowledges writes before they are durable. */
   readonly #syncNeedsFlush: boolean;
+  readonly #overlapsGets: boolean;
   #batch = new WriteBatch();
   #isEngineClosed = false;
 
   constructor(engine: Engine) {
     this.engine = engine;
     this.#syncNeedsFlush = engine.durability === "memory" || engine.durability === "os";
+    this.#overlapsGets = canOverlapGets(engine);
   }
 
   /**
@@ -59,7 +62,7 @@ export class LevelStore {
    * passed it.
    */
   get(key: Stored, format: Format, snapshot: unknown): MaybePromise<Stored | undefined> {
-    const value = this.#read(key, snapshot);
+    const value = this.#read(key, snapshot, this.#overlapsGets);
     if (value instanceof Promise) {
       return value.then((resolved) =>
         resolved === undefined ? undefined : toLevelFormat(resolved, format),
@@ -70,7 +73,7 @@ export class LevelStore {
 
   /** Like `get`, but synchronous. Throws LEVEL_NOT_SUPPORTED when the engine returns a promise. */
   getSync(key: Stored, format: Format, snapshot: unknown): Stored | undefined {
-    const value = this.#read(key, snapshot);
+    const value = this.#read(key, snapshot, false);
     if (value === undefined) return undefined;
     if (!(value instanceof Promise)) return toLevelFormat(value, format);
     value.catch(() => {});
@@ -87,7 +90,7 @@ export class LevelStore {
   ): Promise<(Stored | undefined)[]> {
     const values: (Stored | undefined)[] = new Array(keys.length);
     for (let i = 0; i < keys.length; i++) {
-      let value = this.#read(keys[i]!, snapshot);
+      let value = this.#read(keys[i]!, snapshot, false);
       if (value instanceof Promise) value = await value;
       values[i] = value === undefined ? undefined : toLevelFormat(value, format);
     }
@@ -97,7 +100,7 @@ export class LevelStore {
   async has(keys: readonly Stored[], snapshot: unknown): Promise<boolean[]> {
     const found: boolean[] = new Array(keys.length);
     for (let i = 0; i < keys.length; i++) {
-      let value = this.#read(keys[i]!, snapshot);
+      let value = this.#read(keys[i]!, snapshot, false);
       if (value instanceof Promise) value = await value;
       found[i] = value !== undefined;
     }
@@ -180,11 +183,12 @@ export class LevelStore {
     }
   }
 
-  #read(key: Stored, snapshot: unknown): MaybePromise<Uint8Array | undefined> {
+  #read(key: Stored, snapshot: unknown, overlaps: boolean): MaybePromise<Uint8Array | undefined> {
     const { engine } = this;
     const from = LevelSnapshot.engineSnapshot(snapshot, engine);
     try {
-      const value = engine.get(this.keys.encode(key), from);
+      const bytes = this.keys.encode(key);
+      const value = overlaps ? engine.getOverlapped!(bytes, from) : engine.get(bytes, from);
       return value instanceof Promise ? this.#track(value) : value;
     } catch (error) {
       throw toLevelError(error);

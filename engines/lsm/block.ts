@@ -162,8 +162,14 @@ export function toEntryKind(tag: number): EntryKind {
   return tag === 1 ? EntryKind.delete : EntryKind.pointer;
 }
 
-/** The result of a lookup in a block or a table. */
-export const LookupResult = { notFound: 0, value: 1, tombstone: 2, pointer: 3 } as const;
+/** The result of a lookup in a block or a table. Only a table's can be `deferred`. */
+export const LookupResult = {
+  notFound: 0,
+  value: 1,
+  tombstone: 2,
+  pointer: 3,
+  deferred: 4,
+} as const;
 export type LookupResult = (typeof LookupResult)[keyof typeof LookupResult];
 
 /** Reads the little-endian 32-bit integer at `at`, which need not be aligned. */

@@ -42,6 +42,7 @@ import type { FolderLock } from "../storage/filesystem.ts";
 import { claimFolder } from "../storage/folder.ts";
 import { countChunkGarbage } from "../storage/garbage.ts";
 import { PREFETCH_KEYS_MAX } from "../storage/key-index.ts";
+import { yieldToEventLoop } from "../storage/machine.ts";
 import {
   checkLimits,
   hashKey,
@@ -173,6 +174,9 @@ class Lsm implements Engine {
       nextEventId,
     });
     this.#tree.cache.onHotTable = () => this.#compactor.unpackNext();
+    this.#tree.search.onDeferredFind = (bytes) => {
+      this.#counters.userBytesRead += bytes;
+    };
     background.onIdle = () => this.#tree.releaseSpareMemory();
     this.#compactor.schedule();
   }
@@ -183,13 +187,11 @@ class Lsm implements Engine {
   }
 
   get(key: Uint8Array, snapshot?: Snapshot): Uint8Array | undefined {
-    if (this.#closed) this.#assertOpen();
-    checkLimits(key, EMPTY);
-    const sequence =
-      snapshot === undefined ? Number.POSITIVE_INFINITY : this.#getSnapshotSequence(snapshot);
-    const value = this.#tree.get(key, hashKey(key, 0, key.length), sequence);
-    if (value !== undefined) this.#counters.userBytesRead += key.length + value.length;
-    return value;
+    return this.#read(key, snapshot, false) as Uint8Array | undefined;
+  }
+
+  getOverlapped(key: Uint8Array, snapshot?: Snapshot): MaybePromise<Uint8Array | undefined> {
+    return this.#read(key, snapshot, true);
   }
 
   getMany(keys: readonly Uint8Array[], snapshot?: Snapshot): (Uint8Array | undefined)[] {
@@ -343,8 +345,9 @@ class Lsm implements Engine {
   async #close(): Promise<void> {
     this.#closed = true;
     this.#background.setPace(Pace.full);
-    const { writer } = this.#tree;
+    const { writer, search } = this.#tree;
     await this.#owned?.close();
+    while (!search.deferred.isEmpty) await yieldToEventLoop();
     try {
       await this.#compactor.close();
       this.#pressure.rejectWaiting(this.#createClosedError());
@@ -358,6 +361,17 @@ class Lsm implements Engine {
       this.#lock.release();
       await this.#tree.files.freed; // Waits until all removed files are closed.
     }
+  }
+
+  #read(key: Uint8Array, snapshot: Snapshot | undefined, overlaps: boolean) {
+    if (this.#closed) this.#assertOpen();
+    checkLimits(key, EMPTY);
+    const sequence =
+      snapshot === undefined ? Number.POSITIVE_INFINITY : this.#getSnapshotSequence(snapshot);
+    const value = this.#tree.get(key, hashKey(key, 0, key.length), sequence, overlaps);
+    if (value === undefined || (overlaps && value instanceof Promise)) return value;
+    this.#counters.userBytesRead += key.length + (value as Uint8Array).length;
+    return value;
   }
 
   /**

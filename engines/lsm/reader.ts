@@ -18,14 +18,14 @@ import { nodeFileSystem } from "../storage/machine.ts";
 import { hashKey, ReadPool } from "../storage/record.ts";
 import type { OwnerLink } from "../threads/attached-engine.ts";
 import { FollowingReader } from "../threads/following-reader.ts";
-import { LookupResult } from "./block.ts";
 import { BlockCache } from "./block-cache.ts";
 import { findSharedRecord, LogImage } from "./memtable.ts";
 import { SharedBlocks, type SharedBlocksMemory } from "./shared-blocks.ts";
 import { releaseShared } from "./shared-memory.ts";
-import { createTableCounters, Table, TableSeeker } from "./table.ts";
+import { createTableCounters, Table } from "./table.ts";
 import { getTablePath, type TableMetadata } from "./table-file.ts";
 import type { TableImageBuffers } from "./table-image.ts";
+import { TableSearch } from "./table-search.ts";
 import { getValueFilePath } from "./value-file.ts";
 import { ValueFiles } from "./value-reader.ts";
 import { TreeVersion } from "./version.ts";
@@ -55,10 +55,10 @@ class LsmReader extends FollowingReader<TreeUpdate> {
   readonly #dir: string;
   readonly #cache = new BlockCache(0);
   readonly #counters = createTableCounters();
-  readonly #seeker = new TableSeeker();
   readonly #pool = new ReadPool();
   readonly #tables = new Map<number, Table>();
   readonly #values: ValueFiles;
+  readonly #search: TableSearch;
   #memtables: readonly SharedMemtable[] = [];
   #version = TreeVersion.empty(() => {});
   /** Whether a table could not be opened because the owner deleted it after the last update. */
@@ -76,10 +76,11 @@ class LsmReader extends FollowingReader<TreeUpdate> {
       (id) => openCached(nodeFileSystem, getValueFilePath(this.#dir, id), "read"),
       () => {},
     );
+    this.#search = new TableSearch(this.#values);
   }
 
   protected applyUpdate(update: TreeUpdate): void {
-    this.#seeker.forget();
+    this.#search.forget();
     this.#cache.resize(update.cacheBytes);
     const { blocks } = update;
     if (blocks?.id !== this.#cache.shared?.memory.id) {
@@ -152,30 +153,7 @@ class LsmReader extends FollowingReader<TreeUpdate> {
       if (start + length > image.capacityBytes) return FollowingReader.retry;
       return this.#pool.copy(image.buffer.bytes, start, length);
     }
-    const { levels } = this.#version;
-    for (const table of levels[0]!) {
-      if (!table.covers(key)) continue;
-      const found = table.get(key, hash, Number.POSITIVE_INFINITY, this.#seeker);
-      if (found !== LookupResult.notFound) return this.#readTableValue(found, key);
-    }
-    for (let level = 1; level < levels.length; level++) {
-      if (levels[level]!.length === 0) continue;
-      const table = this.#version.findTable(level, key);
-      const found = table?.get(key, hash, Number.POSITIVE_INFINITY, this.#seeker);
-      if (found !== undefined && found !== LookupResult.notFound) {
-        return this.#readTableValue(found, key);
-      }
-    }
-    return undefined;
-  }
-
-  #readTableValue(found: LookupResult, key: Uint8Array): Uint8Array | undefined {
-    if (found === LookupResult.tombstone) return undefined;
-    const { block, inBlock } = this.#seeker;
-    if (found === LookupResult.pointer) {
-      return this.#values.get(block, inBlock.valueStart, key.length);
-    }
-    return this.#pool.copy(block, inBlock.valueStart, inBlock.valueLength);
+    return this.#search.get(this.#version, key, hash, Number.POSITIVE_INFINITY);
   }
 
   protected closeFiles(): void {

@@ -110,6 +110,18 @@ export class BlockReader {
     return this.decode(buffer, 0, offset, storedLength);
   }
 
+  /** Like `borrow`, but returns undefined rather than wait for the device. */
+  tryBorrow(offset: number, storedLength: number): Uint8Array | undefined {
+    if (this.#file.tryReadSync === undefined) return this.borrow(offset, storedLength);
+    const buffer = getScratchBuffer(storedLength);
+    try {
+      if (!this.#file.tryReadSync(buffer, 0, storedLength, offset)) return undefined;
+    } catch (cause) {
+      throw ioError(cause, `cannot read ${this.#file.path}`, this.#file.path);
+    }
+    return this.decode(buffer, 0, offset, storedLength);
+  }
+
   /** Reads `length` bytes of stored blocks at once, for `decode`. */
   readStored(buffer: Uint8Array, offset: number, length: number): void {
     let count: number;

@@ -117,12 +117,19 @@ export class Table implements CacheOwner {
     return compareKeys(smallest, key) <= 0 && compareKeys(key, largest) <= 0;
   }
 
-  /** Looks up a key. If it is found, `seeker` holds the block and the position of the value. */
-  get(key: Uint8Array, hash: number, sequence: number, seeker: TableSeeker): LookupResult {
-    const { baseSequence } = this.metadata;
-    // Blocks store the `age` of an entry: its sequence number relative to `baseSequence`, so higher
-    // is newer (block.ts). Entries older than every snapshot have age 0, and are always visible.
-    const ageMax = Math.max(0, sequence - baseSequence + 1);
+  /**
+   * Looks up a key. If it is found, `seeker` holds the block and the position of the value.
+   *
+   * @param mayDefer whether to return `deferred` rather than wait for the device to read the block
+   */
+  get(
+    key: Uint8Array,
+    hash: number,
+    sequence: number,
+    seeker: TableSeeker,
+    mayDefer = false,
+  ): LookupResult {
+    const ageMax = this.#computeAgeMax(sequence);
     const image = this.#image;
     if (image !== undefined) {
       this.#cache.hits++;
@@ -138,13 +145,31 @@ export class Table implements CacheOwner {
         return LookupResult.notFound;
       }
     }
-    const block = this.#getBlock(index, index.findBlock(key));
+    const number = index.findBlock(key);
+    const block = this.#getCachedBlock(number) ?? this.#load(index, number, this.#onRead, mayDefer);
+    if (block !== undefined) return this.#seek(block, key, ageMax, seeker);
+    seeker.deferredBlock = number;
+    return LookupResult.deferred;
+  }
+
+  /** Finishes a lookup that was deferred at this block. */
+  getFromBlock(number: number, key: Uint8Array, sequence: number, seeker: TableSeeker) {
+    const block = this.readFirstScanBlock(number, this.#onRead);
+    return this.#seek(block, key, this.#computeAgeMax(sequence), seeker);
+  }
+
+  /**
+   * Blocks store the `age` of an entry: its sequence number relative to `baseSequence`, so higher
+   * is newer (block.ts). Entries older than every snapshot have age 0, and are always visible.
+   */
+  #computeAgeMax(sequence: number): number {
+    return Math.max(0, sequence - this.metadata.baseSequence + 1);
+  }
+
+  #seek(block: Uint8Array, key: Uint8Array, ageMax: number, seeker: TableSeeker): LookupResult {
     const found = seeker.inBlock.seekPoint(block, key, ageMax);
-    if (found === LookupResult.notFound) {
-      if (filter !== undefined) this.#counters.filterFalsePositives++;
-      return found;
-    }
-    seeker.block = block;
+    if (found !== LookupResult.notFound) seeker.block = block;
+    else if (this.metadata.filterLength > 0) this.#counters.filterFalsePositives++;
     return found;
   }
 
@@ -247,13 +272,8 @@ export class Table implements CacheOwner {
 
   /** Returns the first block of a scan (I4), and caches it as a get would. */
   readFirstScanBlock(number: number, onRead: (bytes: number) => void): Uint8Array {
-    return (
-      this.#getCachedBlock(number) ?? this.#load(this.loadIndexAndFilter().index, number, onRead)
-    );
-  }
-
-  #getBlock(index: TableIndex, number: number): Uint8Array {
-    return this.#getCachedBlock(number) ?? this.#load(index, number, this.#onRead);
+    const cached = this.#getCachedBlock(number);
+    return cached ?? this.#load(this.loadIndexAndFilter().index, number, onRead, false)!;
   }
 
   readonly #onRead = (bytes: number): void => {
@@ -266,11 +286,15 @@ export class Table implements CacheOwner {
     return block;
   }
 
-  #load(index: TableIndex, number: number, onRead: (bytes: number) => void): Uint8Array {
-    this.#cache.misses++;
+  #load(index: TableIndex, number: number, onRead: (bytes: number) => void, mayDefer: boolean) {
+    const { reader } = this;
     const offset = index.offsets[number]!;
     const storedLength = index.offsets[number + 1]! - offset;
-    const block = this.reader.borrow(offset, storedLength);
+    const block = mayDefer
+      ? reader.tryBorrow(offset, storedLength)
+      : reader.borrow(offset, storedLength);
+    if (block === undefined) return undefined;
+    this.#cache.misses++;
     onRead(storedLength);
     this.offerBlock(number, block);
     return block;
@@ -301,6 +325,8 @@ const NO_BLOCK: Uint8Array = new Uint8Array(0);
 export class TableSeeker {
   readonly inBlock = new BlockSeeker();
   block = NO_BLOCK;
+  /** The number of the block that a deferred lookup needs. */
+  deferredBlock = 0;
 
   /** Releases the block, which could otherwise keep an unused image alive. */
   forget(): void {

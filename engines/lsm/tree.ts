@@ -4,8 +4,7 @@
 // Read path of one key (`get`), newest data first, until the key is found:
 //   1. the active memtable
 //   2. the sealed memtables
-//   3. the tables of level 0, in order
-//   4. in every deeper level, the one table that covers the key
+//   3. the tables (table-search.ts)
 //
 // Invariants:
 //  I1. Newer memtables and tables are searched first, so the newest version of a key is found
@@ -13,7 +12,7 @@
 //  I2. In-memory state changes only after the manifest has been written.
 
 import assert from "node:assert";
-import type { EngineOptions } from "../engine.ts";
+import type { EngineOptions, MaybePromise } from "../engine.ts";
 import { ignoreIoErrors } from "../errors.ts";
 import { discardPages, trimCHeap } from "../storage/c-library.ts";
 import { requestGarbageCollection } from "../storage/garbage.ts";
@@ -21,7 +20,6 @@ import { LOG_HEADER_BYTES } from "../storage/log-file.ts";
 import { LogWriter } from "../storage/log-writer.ts";
 import { ReadPool } from "../storage/record.ts";
 import type { OwnedEngine } from "../threads/owner.ts";
-import { LookupResult } from "./block.ts";
 import { BlockCache } from "./block-cache.ts";
 import { CacheBudget, sumImageBytes } from "./cache-budget.ts";
 import { RunPool } from "./entry-run.ts";
@@ -30,9 +28,10 @@ import type { TreeUpdate } from "./reader.ts";
 import { type RecoveredStore, recoverStore } from "./recovery.ts";
 import type { LsmSettings } from "./settings.ts";
 import { releaseShared } from "./shared-memory.ts";
-import { createTableCounters, type Table, TableSeeker } from "./table.ts";
+import { createTableCounters, type Table } from "./table.ts";
 import type { TableMetadata } from "./table-file.ts";
 import { sumImageBufferBytes, type TableImageBuffers } from "./table-image.ts";
+import { TableSearch } from "./table-search.ts";
 import { TreeFiles } from "./tree-files.ts";
 import { type LeveledTable, TreeVersion } from "./version.ts";
 
@@ -51,6 +50,7 @@ export class Tree {
   readonly counters = createTableCounters();
   readonly writer: LogWriter;
   readonly files: TreeFiles;
+  readonly search: TableSearch;
   /** Reusable buffers into which scans decode entries. */
   readonly runs = new RunPool();
   /** The number of open cursors; they may read memtables that are no longer part of the tree. */
@@ -59,7 +59,6 @@ export class Tree {
   readonly recovery: Record<string, number | string | boolean>;
   readonly #options: EngineOptions;
   readonly #settings: LsmSettings;
-  readonly #seeker = new TableSeeker();
   readonly #pool = new ReadPool();
   #active: Memtable;
   #sealed: Memtable[] = [];
@@ -90,6 +89,7 @@ export class Tree {
     this.sequence = found.sequence;
     this.recovery = found.metadata;
     this.files = new TreeFiles(options, this.writer, this.cache, this.counters, found.lastId);
+    this.search = new TableSearch(this.files.values);
     try {
       const placed = found.tables.map(({ file, metadata, level }) => ({
         level,
@@ -139,7 +139,7 @@ export class Tree {
 
   /** Divides the cache budget among the given number of threads. */
   divideCache(threads: number): void {
-    this.#seeker.forget();
+    this.search.forget();
     this.#budget.divide(this.#version.tables(), threads);
     this.#notifyReaders();
   }
@@ -187,8 +187,16 @@ export class Tree {
     this.#budget.chargeMemtables(this.#version.tables(), this.memtableBytes);
   }
 
-  /** Returns a copy of the newest value up to `sequence`, or undefined if there is none. */
-  get(key: Uint8Array, hash: number, sequence: number): Uint8Array | undefined {
+  /**
+   * Returns a copy of the newest value up to `sequence`, or undefined if there is none. The result
+   * can be a promise only if `overlaps`.
+   */
+  get(
+    key: Uint8Array,
+    hash: number,
+    sequence: number,
+    overlaps: boolean,
+  ): MaybePromise<Uint8Array | undefined> {
     const offset = this.#active.findAtSequence(hash, key, sequence);
     if (offset !== 0) return this.#readMemtableValue(this.#active.image, offset);
     for (let i = this.#sealed.length - 1; i >= 0; i--) {
@@ -196,22 +204,8 @@ export class Tree {
       const older = memtable.findAtSequence(hash, key, sequence);
       if (older !== 0) return this.#readMemtableValue(memtable.image, older);
     }
-    const { levels } = this.#version;
-    const level0 = levels[0]!;
-    for (let i = 0; i < level0.length; i++) {
-      const table = level0[i]!;
-      if (!table.covers(key)) continue;
-      const found = table.get(key, hash, sequence, this.#seeker);
-      if (found !== LookupResult.notFound) return this.#readTableValue(found, key);
-    }
-    for (let level = 1; level < levels.length; level++) {
-      if (levels[level]!.length === 0) continue;
-      const table = this.#version.findTable(level, key);
-      if (table === undefined) continue;
-      const found = table.get(key, hash, sequence, this.#seeker);
-      if (found !== LookupResult.notFound) return this.#readTableValue(found, key);
-    }
-    return undefined;
+    if (overlaps) return this.search.getOverlapped(this.#version, key, hash, sequence);
+    return this.search.get(this.#version, key, hash, sequence);
   }
 
   /**
@@ -424,7 +418,7 @@ export class Tree {
     onListed();
     const before = this.#version;
     this.#version = version.hold();
-    this.#seeker.forget();
+    this.search.forget();
     this.#budget.divide(version.tables());
     // After a flush, `installFlush` sends the update once it has also removed the memtable.
     if (sealed === this.#sealed) this.#notifyReaders();
@@ -438,14 +432,5 @@ export class Tree {
   #readMemtableValue(image: LogImage, offset: number): Uint8Array | undefined {
     if (!image.isPut(offset)) return undefined;
     return this.#pool.copy(image.buffer.bytes, image.valueStart(offset), image.valueLength(offset));
-  }
-
-  #readTableValue(found: LookupResult, key: Uint8Array): Uint8Array | undefined {
-    if (found === LookupResult.tombstone) return undefined;
-    const { block, inBlock } = this.#seeker;
-    if (found === LookupResult.pointer) {
-      return this.files.values.get(block, inBlock.valueStart, key.length);
-    }
-    return this.#pool.copy(block, inBlock.valueStart, inBlock.valueLength);
   }
 }

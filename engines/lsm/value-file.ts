@@ -215,6 +215,21 @@ export function readValues(
   return count;
 }
 
+/** Returns false rather than wait for the device. The file must have `tryReadSync`. */
+export function tryReadValue(
+  file: File,
+  buffer: RecordBuffer,
+  at: number,
+  length: number,
+  offset: number,
+): boolean {
+  try {
+    return file.tryReadSync!(buffer.bytes, at, length, offset);
+  } catch (cause) {
+    throw ioError(cause, `cannot read ${file.path}`, file.path);
+  }
+}
+
 /** Throws ENGINE_CORRUPTION unless the record at `at` is intact and matches the pointer. */
 export function checkValue(
   file: File,

@@ -9,7 +9,7 @@ import {
   recordBytes,
   sequenceAt,
 } from "../storage/record.ts";
-import { checkValue, readValues, ValuePointer, type ValueUse } from "./value-file.ts";
+import { checkValue, readValues, tryReadValue, ValuePointer, type ValueUse } from "./value-file.ts";
 
 /** The open value files of a store, reference-counted by the tables that point to them. */
 export class ValueFiles {
@@ -66,13 +66,27 @@ export class ValueFiles {
 
   /** Reads the value of the pointer at `at`. The caller owns the result. */
   get(bytes: Uint8Array, at: number, keyLength: number): Uint8Array {
+    return this.#read(bytes, at, keyLength, false)!;
+  }
+
+  /** Like `get`, but returns undefined rather than wait for the device. */
+  tryGet(bytes: Uint8Array, at: number, keyLength: number): Uint8Array | undefined {
+    return this.#read(bytes, at, keyLength, true);
+  }
+
+  #read(bytes: Uint8Array, at: number, keyLength: number, mayDefer: boolean) {
     const pointer = this.#pointer;
     pointer.decode(bytes, at);
     const length = recordBytes(keyLength, pointer.valueLength);
     const start = this.#pool.take(length);
     const { buffer } = this.#pool;
     const file = this.getFile(pointer.fileId);
-    readValues(file, buffer, start, length, pointer.offset, length);
+    if (!mayDefer || file.tryReadSync === undefined) {
+      readValues(file, buffer, start, length, pointer.offset, length);
+    } else if (!tryReadValue(file, buffer, start, length, pointer.offset)) {
+      this.#pool.giveBack(start);
+      return undefined;
+    }
     this.#onRead(length);
     checkValue(file, pointer, keyLength, buffer, start);
     const valueStart = start + RECORD_HEADER_BYTES + keyLength;

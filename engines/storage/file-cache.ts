@@ -102,6 +102,7 @@ class FileCache {
 class CachedFile implements File {
   readonly path: string;
   wasUsed = true;
+  readonly tryReadSync?: NonNullable<File["tryReadSync"]>;
   readonly #cache: FileCache;
   readonly #mode: "read" | "write";
   /** Stays valid if the process changes its working directory or a symbolic link is retargeted. */
@@ -123,6 +124,7 @@ class CachedFile implements File {
     this.#mode = mode;
     this.#file = file;
     cache.files.add(this);
+    if (file.tryReadSync !== undefined) this.tryReadSync = this.#tryRead;
   }
 
   get isPinned(): boolean {
@@ -208,6 +210,10 @@ class CachedFile implements File {
   #needsSync(): boolean {
     if (this.#syncFailure !== undefined) throw this.#syncFailure;
     return this.#file !== undefined || this.#state !== "synced" || this.#isClosed;
+  }
+
+  #tryRead(buffer: Uint8Array, offset: number, length: number, position: number): boolean {
+    return this.#use().tryReadSync!(buffer, offset, length, position);
   }
 
   async #runPinned<T>(call: (file: File) => Promise<T>): Promise<T> {

@@ -11,6 +11,7 @@ import type { File, FileSystem, OpenMode } from "./filesystem.ts";
 import { lockFolder } from "./folder-lock.ts";
 import { MappedTail } from "./mapped-tail.ts";
 import { describeNodeRequirement } from "./node-version.ts";
+import { canReadCached, readCached } from "./page-cache.ts";
 import { findPlatformProblem } from "./platform.ts";
 import { cachedFilesMax } from "./process-limits.ts";
 
@@ -57,6 +58,11 @@ export function yieldToEventLoop(): Promise<void> {
   });
 }
 
+/** Like `yieldToEventLoop`, without the cost of a promise. */
+export function runInNextTurn(callback: () => void): void {
+  setImmediate(callback);
+}
+
 /** Starts a timer that does not keep the process alive. Returns a function that cancels it. */
 export function startBackgroundTimer(delayMs: number, onElapsed: () => void): () => void {
   const timer = setTimeout(onElapsed, delayMs).unref();
@@ -100,11 +106,20 @@ export class EventLoopLoad {
   }
 }
 
+/**
+ * `readCached` takes longer than a plain read. So after this many hits in a row, `tryReadSync`
+ * makes plain reads, until one takes as long as a read from a device.
+ */
+const CAUTIOUS_READS = 128;
+const CACHED_READ_MS_MAX = 0.02;
+let cautiousReadsLeft = CAUTIOUS_READS;
+
 class NodeFile implements File {
   readonly path: string;
   wasWriteMapped = false;
   readonly #fd: number;
   #open = true;
+  #canReadCached: boolean | undefined;
   /** Handles appends to preallocated space while `expectAppends` is in effect. */
   #tail: MappedTail | ZeroedTail | undefined;
 
@@ -123,6 +138,19 @@ class NodeFile implements File {
       done += more;
     }
     return done;
+  }
+
+  tryReadSync(buffer: Uint8Array, offset: number, length: number, position: number): boolean {
+    this.#canReadCached ??= canReadCached(this.#fd);
+    if (this.#canReadCached && cautiousReadsLeft > 0) {
+      const isCached = readCached(this.#fd, buffer, offset, length, position);
+      cautiousReadsLeft = isCached ? cautiousReadsLeft - 1 : CAUTIOUS_READS;
+      return isCached;
+    }
+    const startMs = nowMs();
+    const count = this.readSync(buffer, offset, length, position);
+    if (nowMs() - startMs > CACHED_READ_MS_MAX) cautiousReadsLeft = CAUTIOUS_READS;
+    return count === length;
   }
 
   async read(

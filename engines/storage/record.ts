@@ -323,6 +323,11 @@ export class ReadPool {
     return at;
   }
 
+  /** Undoes the last `take`, which has returned `at`. */
+  giveBack(at: number): void {
+    this.#next = at;
+  }
+
   /** Copies `length` bytes into the pool, and returns a view of the copy. */
   copy(from: Uint8Array, start: number, length: number): Uint8Array {
     const at = this.take(length);

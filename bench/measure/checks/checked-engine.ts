@@ -4,6 +4,7 @@
 
 import { WriteBatch } from "../../../engines/batch.ts";
 import type { Batch, Cursor, Engine, MaybePromise, ScanOptions } from "../../../engines/engine.ts";
+import { canOverlapGets } from "../../../engines/overlapped-get.ts";
 import type { MeasuredStore } from "../store.ts";
 import { beginBatch } from "./batch-writes.ts";
 import { compareKeys, type KeySample, type SampledKey } from "./key-sample.ts";
@@ -48,6 +49,7 @@ export class CheckedEngine implements Engine {
   /** The run's first scan that could be too long to be checked in full. */
   longScan: ScanOptions | undefined;
   readonly #engine: Engine;
+  readonly #overlapsGets: boolean;
   readonly #sorted: readonly SampledKey[];
 
   constructor(engine: Engine, sample: KeySample) {
@@ -56,12 +58,13 @@ export class CheckedEngine implements Engine {
     this.durability = engine.durability;
     this.driverEngine = engine.driverEngine;
     this.#engine = engine;
+    this.#overlapsGets = canOverlapGets(engine);
     this.sample = sample;
     this.#sorted = sample.listKeys().sort((a, b) => compareKeys(a.key, b.key));
   }
 
   get(key: Uint8Array): MaybePromise<Uint8Array | undefined> {
-    return this.sample.wantsRead(key) ? this.#getSampled(key) : this.#engine.get(key);
+    return this.sample.wantsRead(key) ? this.#getSampled(key) : this.#get(key);
   }
 
   put(key: Uint8Array, value: Uint8Array): MaybePromise<void> {
@@ -121,11 +124,15 @@ export class CheckedEngine implements Engine {
   readonly share: NonNullable<Engine["share"]> = () => this.#engine.share!();
   readonly close: Engine["close"] = () => this.#engine.close();
 
+  #get(key: Uint8Array): MaybePromise<Uint8Array | undefined> {
+    return this.#overlapsGets ? this.#engine.getOverlapped!(key) : this.#engine.get(key);
+  }
+
   /** This and the next methods are separate, since a function with a closure always allocates. */
   #getSampled(key: Uint8Array): MaybePromise<Uint8Array | undefined> {
     const [copy, time] = [new Uint8Array(key), this.sample.time];
     const check = (value?: Uint8Array) => this.sample.checkRead("a get", copy, value, time);
-    return observe(this.#engine.get(key), check);
+    return observe(this.#get(key), check);
   }
 
   #getManySampled(keys: readonly Uint8Array[], indexes: readonly number[]) {

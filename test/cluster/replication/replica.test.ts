@@ -2,6 +2,7 @@
 // again gets a new actor epoch (the replica's incarnation in the key's version vector).
 
 import { expect, test } from "vitest";
+import { WatchedEngine } from "../../../cluster/repair/store-keeper.ts";
 import { Replica } from "../../../cluster/replication/replica.ts";
 import { ActorEpochs } from "../../../cluster/versioning/actor-epochs.ts";
 import { createPolicy } from "../../../cluster/versioning/policy.ts";
@@ -9,8 +10,10 @@ import { ReplicaVersions } from "../../../cluster/versioning/replica-versions.ts
 import type { Engine, EngineOptions } from "../../../engines/engine.ts";
 import { completeOptions } from "../../../engines/options.ts";
 import { loadEngine } from "../../../engines/registry.ts";
+import type { FileSystem } from "../../../engines/storage/filesystem.ts";
 import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";
 import { Random } from "../../../workloads/random.ts";
+import { ColdFileSystem } from "../../engines/support/cold-filesystem.ts";
 
 const key = new TextEncoder().encode("k");
 const value = new TextEncoder().encode("v");
@@ -24,11 +27,11 @@ interface OpenedReplica {
 async function open(
   name = "memory",
   settings: EngineOptions["settings"] = {},
+  files: FileSystem = new MemoryDisk().mount(),
 ): Promise<OpenedReplica> {
-  const files = new MemoryDisk().mount();
   const module = await loadEngine(name);
   const options = completeOptions({ dir: "/data", fileSystem: files, durability: "os", settings });
-  const engine = await module.open(options);
+  const engine = new WatchedEngine(await module.open(options), () => {});
   const policy = createPolicy("dvv");
   const epochs = new ActorEpochs({
     files,
@@ -75,5 +78,21 @@ test("concurrent writes of one key are all kept when the engine stalls", async (
   const policy = createPolicy("dvv");
   const versions = await replica.read(key);
   expect(policy.read(policy.decode(versions!)).siblings).toHaveLength(3);
+  await engine.close();
+});
+
+test("reads from the device overlap, and concurrent writes of their key are all kept", async () => {
+  const files = new ColdFileSystem();
+  const { replica, engine } = await open("lsm", {}, files);
+  const write = (client: number) =>
+    replica.coordinate(key, { value, request: { client, number: 1 }, nowWallMs: 1 });
+  await write(1);
+  await engine.compact();
+  const pending = [replica.read(key), write(2)];
+  expect(files.deferredReads).toBe(2);
+  files.isCached = () => true;
+  await Promise.all([...pending, write(3)]);
+  const policy = createPolicy("dvv");
+  expect(policy.read(policy.decode((await replica.read(key))!)).siblings).toHaveLength(3);
   await engine.close();
 });

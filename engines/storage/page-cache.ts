@@ -1,0 +1,64 @@
+// Reads from the page cache without waiting for the device, on 64-bit Linux.
+
+import { isLinux64, loadCLibrary } from "./c-library.ts";
+
+const SYMBOLS = {
+  // The result is an `ssize_t`, whose low word suffices: Linux reads less than 2 GiB at once.
+  preadv2: { return: "int32", arguments: ["int32", "uint64", "int32", "int64", "int32"] },
+  posix_fadvise: { return: "int32", arguments: ["int32", "int64", "int64", "int32"] },
+} as const;
+const RWF_NOWAIT = 8;
+const POSIX_FADV_WILLNEED = 3;
+/** Beyond the end of every table, and below the limit of every file system. */
+const PROBE_POSITION = 2 ** 40;
+
+let glibc: ReturnType<typeof loadCLibrary<typeof SYMBOLS>> | null = null;
+/** A `struct iovec`: an address and a length. */
+const vector = new BigUint64Array(2);
+let vectorAddress = 0n;
+
+function readNoWait(
+  fd: number,
+  buffer: Uint8Array,
+  offset: number,
+  length: number,
+  position: number,
+): number {
+  vector[0] = glibc!.getRawPointer(buffer) + BigInt(offset);
+  vector[1] = BigInt(length);
+  return glibc!.preadv2(fd, vectorAddress, 1, BigInt(position), RWF_NOWAIT);
+}
+
+/**
+ * Returns whether `readCached` works on this file. Old kernels and some file systems refuse
+ * `RWF_NOWAIT` (preadv2(2)). `node:ffi` does not report `errno`, so this reads beyond the end of
+ * the file, where no other reason for a failure exists.
+ */
+export function canReadCached(fd: number): boolean {
+  if (glibc === null) {
+    glibc = isLinux64() ? loadCLibrary(SYMBOLS) : undefined;
+    vectorAddress = glibc?.getRawPointer(vector) ?? 0n;
+  }
+  return glibc !== undefined && readNoWait(fd, Buffer.allocUnsafe(1), 0, 1, PROBE_POSITION) === 0;
+}
+
+/**
+ * Reads the range and returns true if all of it is in the page cache. Otherwise it makes the kernel
+ * begin to fetch the range. A short or failed read also returns false, since only a read that may
+ * wait can tell a missing page from the end of the file or from an error.
+ */
+export function readCached(
+  fd: number,
+  buffer: Uint8Array,
+  offset: number,
+  length: number,
+  position: number,
+): boolean {
+  if (offset < 0 || offset + length > buffer.length) {
+    throw new RangeError(`cannot read ${length} bytes at ${offset} of ${buffer.length}`);
+  }
+  if (readNoWait(fd, buffer, offset, length, position) === length) return true;
+  // Whether the failed read has begun to fetch the pages depends on the version of the kernel.
+  glibc!.posix_fadvise(fd, BigInt(position), BigInt(length), POSIX_FADV_WILLNEED);
+  return false;
+}
