@@ -9,7 +9,7 @@ const SYMBOLS = {
 } as const;
 const RWF_NOWAIT = 8;
 const POSIX_FADV_WILLNEED = 3;
-/** Beyond the end of every table, and below the limit of every file system. */
+/** A position beyond the end of any table. */
 const PROBE_POSITION = 2 ** 40;
 
 let glibc: ReturnType<typeof loadCLibrary<typeof SYMBOLS>> | null = null;
