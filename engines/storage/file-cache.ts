@@ -102,7 +102,7 @@ class FileCache {
 class CachedFile implements File {
   readonly path: string;
   wasUsed = true;
-  readonly tryReadSync?: NonNullable<File["tryReadSync"]>;
+  readonly #canTryRead: boolean;
   readonly #cache: FileCache;
   readonly #mode: "read" | "write";
   /** Stays valid if the process changes its working directory or a symbolic link is retargeted. */
@@ -123,8 +123,13 @@ class CachedFile implements File {
     this.#cache = cache;
     this.#mode = mode;
     this.#file = file;
+    this.#canTryRead = file.tryReadSync !== undefined;
     cache.files.add(this);
-    if (file.tryReadSync !== undefined) this.tryReadSync = this.#tryRead;
+  }
+
+  /** A field would not do, since `memory` posts objects with their files to other threads. */
+  get tryReadSync(): File["tryReadSync"] {
+    return this.#canTryRead ? this.#tryRead : undefined;
   }
 
   get isPinned(): boolean {

@@ -17,7 +17,9 @@ export interface File {
    * that case the device begins to fetch them, and the caller must read them again with `readSync`.
    * It may also wait, if the system cannot tell or the latest reads have all been cached.
    */
-  tryReadSync?(buffer: Uint8Array, offset: number, length: number, position: number): boolean;
+  tryReadSync?:
+    | ((buffer: Uint8Array, offset: number, length: number, position: number) => boolean)
+    | undefined;
   /** Like `readSync`, but runs on another thread. Intended for long background reads. */
   read(buffer: Uint8Array, offset: number, length: number, position: number): Promise<number>;
   /** Writes all bytes, or throws. After an error any prefix of them may be in the file. */
