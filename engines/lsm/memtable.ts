@@ -250,15 +250,8 @@ export class Memtable {
   }
 
   #resolve(id: number, sequence: number): number {
-    const { image } = this;
-    const hash = hashKey(image.buffer.bytes, image.keyStart(id), image.keyLength(id));
-    const slots = this.#slots;
-    for (let at = (hash << 1) & this.#mask; ; at = (at + 2) & this.#mask) {
-      const offset = slots[at + 1]!;
-      if (offset === 0) return 0;
-      const isSame = slots[at] === hash && offset !== VACANT && image.hasSameKey(offset, id);
-      if (isSame) return this.#findVisible(offset, sequence);
-    }
+    const key = this.image.keyView(id);
+    return this.#findVisible(this.find(hashKey(key, 0, key.length), key), sequence);
   }
 
   /** Builds the memtable of a log that recovery has read into its image. */
