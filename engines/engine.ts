@@ -382,8 +382,8 @@ export interface Engine {
   /** The newest value, or undefined when the key is absent. An empty value is not undefined. */
   get(key: Uint8Array, snapshot?: Snapshot): MaybePromise<Uint8Array | undefined>;
   /**
-   * Like `get`, but returns a promise where `get` would wait for the device, so that the reads of
-   * several callers overlap. The result is the value at the time of the call.
+   * Like `get`, but may return a promise where `get` would wait for the device, so that the reads
+   * of several callers overlap. The result is the value at the time of the call.
    */
   getOverlapped?(key: Uint8Array, snapshot?: Snapshot): MaybePromise<Uint8Array | undefined>;
   put(key: Uint8Array, value: Uint8Array): MaybePromise<void>;

@@ -270,7 +270,7 @@ export class Table implements CacheOwner {
     this.#blocks = undefined;
   }
 
-  /** Returns the first block of a scan (I4), and caches it as a get would. */
+  /** Returns the first block of a scan, or that of a deferred get (I4), and caches it. */
   readFirstScanBlock(number: number, onRead: (bytes: number) => void): Uint8Array {
     const cached = this.#getCachedBlock(number);
     return cached ?? this.#load(this.loadIndexAndFilter().index, number, onRead, false)!;
