@@ -1,5 +1,6 @@
 // Reads from the page cache without waiting for the device, on 64-bit Linux.
 
+import os from "node:os";
 import { isLinux64, loadCLibrary } from "./c-library.ts";
 
 const SYMBOLS = {
@@ -11,6 +12,12 @@ const RWF_NOWAIT = 8;
 const POSIX_FADV_WILLNEED = 3;
 /** A position beyond the end of any table. */
 const PROBE_POSITION = 2 ** 40;
+const [KERNEL_MAJOR = 0, KERNEL_MINOR = 0] = os.release().split(/\D/).map(Number);
+/**
+ * Whether a read with `RWF_NOWAIT` begins to fetch the pages that it misses. It does since Linux
+ * 6.12, with the commit "mm: allow read-ahead with IOCB_NOWAIT set".
+ */
+const MISS_BEGINS_FETCH = KERNEL_MAJOR > 6 || (KERNEL_MAJOR === 6 && KERNEL_MINOR >= 12);
 
 let glibc: ReturnType<typeof loadCLibrary<typeof SYMBOLS>> | null = null;
 /** A `struct iovec`: an address and a length. */
@@ -58,7 +65,8 @@ export function readCached(
     throw new RangeError(`cannot read ${length} bytes at ${offset} of ${buffer.length}`);
   }
   if (readNoWait(fd, buffer, offset, length, position) === length) return true;
-  // Whether the failed read has begun to fetch the pages depends on the version of the kernel.
-  glibc!.posix_fadvise(fd, BigInt(position), BigInt(length), POSIX_FADV_WILLNEED);
+  if (!MISS_BEGINS_FETCH) {
+    glibc!.posix_fadvise(fd, BigInt(position), BigInt(length), POSIX_FADV_WILLNEED);
+  }
   return false;
 }
