@@ -255,6 +255,8 @@ class NodeFile implements File {
 // open after a crash.
 
 const ZEROS = new Uint8Array(64 * 1024);
+/** Longer writes extend the file at most syncs anyway, so zeros would only add to their bytes. */
+const PADDED_WRITE_BYTES_MAX = ZEROS.length / 2;
 
 class ZeroedTail {
   readonly #fd: number;
@@ -273,7 +275,8 @@ class ZeroedTail {
 
   /** Preallocates space for a write. Always returns false: the caller performs the write. */
   write(_buffer: Uint8Array, _offset: number, length: number, position: number): false {
-    if (position + length > this.#allocatedEnd && !this.#isDisabled) this.#preallocate();
+    if (this.#isDisabled || length > PADDED_WRITE_BYTES_MAX) return false;
+    if (position + length > this.#allocatedEnd) this.#preallocate();
     return false;
   }
 

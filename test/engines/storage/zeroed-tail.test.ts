@@ -52,3 +52,15 @@ test("a write larger than the padding extends the file by exactly its length", (
   expect(readFileSync(file)).toEqual(record);
   log.closeSync();
 });
+
+test("a write that would use most of the padding gets none, but the next small one does", () => {
+  const log = nodeFileSystem.openSync(file, "create");
+  log.expectAppends!(true, true);
+  const record = Buffer.alloc(40_000, "r");
+  log.writeSync(record, 0, 40_000, 0);
+  expect(statSync(file).size).toBe(40_000);
+  log.writeSync(record, 0, 100, 40_000);
+  expect(statSync(file).size).toBe(40_000 + 65_536);
+  log.closeSync();
+  expect(readFileSync(file)).toEqual(Buffer.alloc(40_100, "r"));
+});
