@@ -11,9 +11,10 @@ import type { File, FileSystem, OpenMode } from "./filesystem.ts";
 import { lockFolder } from "./folder-lock.ts";
 import { MappedTail } from "./mapped-tail.ts";
 import { describeNodeRequirement } from "./node-version.ts";
-import { canReadCached, readCached } from "./page-cache.ts";
+import { canReadCached, readCached, setReadAhead } from "./page-cache.ts";
 import { findPlatformProblem } from "./platform.ts";
 import { cachedFilesMax } from "./process-limits.ts";
+import { ReadAheadControl } from "./read-ahead.ts";
 
 // No other file reads the system's clocks directly.
 //
@@ -114,6 +115,13 @@ const CAUTIOUS_READS = 128;
 const CACHED_READ_MS_MAX = 0.02;
 let cautiousReadsLeft = CAUTIOUS_READS;
 
+const readAhead = new ReadAheadControl({
+  // `constrainedMemory` returns the limit of the control group, or 0 if it knows none.
+  readMemoryBytes: () => Math.min(os.totalmem(), process.constrainedMemory() || Infinity),
+  readFileBytes: (fd) => fs.fstatSync(fd).size,
+  setReadAhead,
+});
+
 class NodeFile implements File {
   readonly path: string;
   wasWriteMapped = false;
@@ -129,6 +137,7 @@ class NodeFile implements File {
   }
 
   readSync(buffer: Uint8Array, offset: number, length: number, position: number): number {
+    readAhead.noteRead(this.#fd, length);
     const first = fs.readSync(this.#fd, buffer, offset, length, position);
     if (first === length || first === 0) return first;
     let done = first;
@@ -145,6 +154,7 @@ class NodeFile implements File {
     if (this.#canReadCached && cautiousReadsLeft > 0) {
       const isCached = readCached(this.#fd, buffer, offset, length, position);
       cautiousReadsLeft = isCached ? cautiousReadsLeft - 1 : CAUTIOUS_READS;
+      if (!isCached) readAhead.noteMiss(this.#fd, length);
       return isCached;
     }
     const startMs = nowMs();
@@ -237,6 +247,7 @@ class NodeFile implements File {
   #beginClose(): boolean {
     if (!this.#open) return false;
     this.#open = false;
+    readAhead.noteClose(this.#fd);
     // If trimming fails, the zero padding remains as after a crash, and recovery removes it.
     ignoreIoErrors(() => this.#tail?.trim());
     this.#tail = undefined;

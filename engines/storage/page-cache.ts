@@ -9,6 +9,8 @@ const SYMBOLS = {
   posix_fadvise: { return: "int32", arguments: ["int32", "int64", "int64", "int32"] },
 } as const;
 const RWF_NOWAIT = 8;
+const POSIX_FADV_NORMAL = 0;
+const POSIX_FADV_RANDOM = 1;
 const POSIX_FADV_WILLNEED = 3;
 /** A position beyond the end of any table. */
 const PROBE_POSITION = 2 ** 40;
@@ -69,4 +71,9 @@ export function readCached(
     glibc!.posix_fadvise(fd, BigInt(position), BigInt(length), POSIX_FADV_WILLNEED);
   }
   return false;
+}
+
+/** Affects only this descriptor (posix_fadvise(2)), for which `canReadCached` must be true. */
+export function setReadAhead(fd: number, isEnabled: boolean): void {
+  glibc!.posix_fadvise(fd, 0n, 0n, isEnabled ? POSIX_FADV_NORMAL : POSIX_FADV_RANDOM);
 }
