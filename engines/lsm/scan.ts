@@ -206,6 +206,8 @@ class LsmCursor implements Cursor {
       if (this.#remaining > 0) {
         if (this.#merged === undefined && !this.#reverse) this.#fillFirst();
         else this.#fill();
+        // This comes last, since its flush may fail and roll back the deletes that the scan saw.
+        if (this.#hasTooManyTombstones) this.#deps.onTooManyTombstones();
       }
     } catch (error) {
       this.#failure = error;
@@ -252,7 +254,6 @@ class LsmCursor implements Cursor {
     else if (this.#reverse) this.#fillBackward(this.#merged);
     else this.#fillForward(this.#merged);
     if (this.#remaining > 0) this.#chunk.finish();
-    if (this.#hasTooManyTombstones) this.#deps.onTooManyTombstones();
     this.#deps.onRead(this.#chunk.byteLength);
   }
 

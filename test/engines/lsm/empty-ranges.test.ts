@@ -3,6 +3,7 @@
 import { expect, test } from "vitest";
 import { WriteBatch } from "../../../engines/batch.ts";
 import type { Cursor, Engine } from "../../../engines/engine.ts";
+import { DELETES_SKIPPED_MAX } from "../../../engines/lsm/compaction-plan.ts";
 import { MemoryFileSystem } from "../support/memory-filesystem.ts";
 import { bytes, createXorshift, text } from "../support/stores.ts";
 import { openTinyLsm } from "./tiny-levels.ts";
@@ -64,6 +65,24 @@ test("a scan finds the keys of deletes that were rolled back", async () => {
   fileSystem.disk.failAt(1, { only: "write" });
   await expect(Promise.all(deleted)).rejects.toMatchObject({ code: "ENGINE_IO" });
   expect(peek(engine, 0)).toBe(formatKey(0));
+  await engine.close();
+});
+
+test("a scan whose own flush rolls the deletes back does not hide their keys", async () => {
+  const fileSystem = new MemoryFileSystem();
+  const settings = { memtableBytes: 2 ** 24, tableBytes: 2 ** 24, levelBaseBytes: 2 ** 26 };
+  const options = { durability: "group", cacheBytes: 2 ** 26, settings } as const;
+  const engine = await openTinyLsm(fileSystem, options);
+  const [puts, deletes] = [new WriteBatch(), new WriteBatch()];
+  const keys = Array.from({ length: DELETES_SKIPPED_MAX + 1 }, (_, i) => `key${1e6 + i}`);
+  for (const key of keys) puts.put(bytes(key), bytes("value"));
+  for (const key of keys.slice(0, -1)) deletes.delete(bytes(key));
+  await engine.batch(puts);
+  const deleted = engine.batch(deletes);
+  fileSystem.disk.failAt(1, { only: "write" });
+  expect(readKeys(engine.scan({ limit: 2 }))).toEqual(keys.slice(-1));
+  await expect(deleted).rejects.toMatchObject({ code: "ENGINE_IO" });
+  expect(readKeys(engine.scan({ limit: 2 }))).toEqual(keys.slice(0, 2));
   await engine.close();
 });
 
