@@ -11,9 +11,12 @@
 //  4. All of level 0 is merged into level 1 once it has `level0Trigger` tables. Under load, step 3
 //     takes priority: the more level 0 tables are merged at once, the fewer bytes of level 1 are
 //     rewritten per table.
+//  5. If nothing else is due, a table moves on once its deletes could remove half of the keys below
+//     it. Deletes are so small that step 3 would never pick those of a queue. RocksDB also gives
+//     them extra weight (`ComputeCompensatedSizes` in db/version_set.cc).
 
 import { compareKeys } from "../../storage/keys.ts";
-import type { CompactionPolicy, PolicyTable, PolicyTree } from "../policy.ts";
+import type { CompactionChoice, CompactionPolicy, PolicyTable, PolicyTree } from "../policy.ts";
 import { createCompactionChoice, sumTableBytes } from "./tables.ts";
 
 /** The maximum number of tables that one plan picks from a level other than level 0. */
@@ -44,7 +47,7 @@ export const leveled: CompactionPolicy = {
     if (levels[0]!.length >= level0Trigger + (fromLevel === 0 ? 0 : LEVEL0_EXTRA_TABLES)) {
       return createCompactionChoice(levels[0]!, 1);
     }
-    if (fromLevel === 0) return undefined;
+    if (fromLevel === 0) return chooseTableOfDeletes(levels);
     const tables = levels[fromLevel]!;
     const below = levels[fromLevel + 1]!;
     if (below.length === 0) return createCompactionChoice(tables, fromLevel + 1);
@@ -109,6 +112,23 @@ function pickCheapestTables(
     chosen.push(table);
   }
   return chosen;
+}
+
+function chooseTableOfDeletes(levels: PolicyTree["levels"]): CompactionChoice | undefined {
+  for (let level = 1; level < levels.length - 1; level++) {
+    const tables = levels[level]!.filter(({ deletes }) => deletes > 0);
+    const keysBelow = new Map<PolicyTable, number>();
+    for (const below of levels.slice(level + 1)) {
+      for (const { table, overlapped } of sortByMergeCost(tables, below)) {
+        const keys = overlapped.reduce((sum, lower) => sum + lower.keys, 0);
+        if (keys > 0) keysBelow.set(table, (keysBelow.get(table) ?? 0) + keys);
+      }
+    }
+    for (const [table, keys] of keysBelow) {
+      if (2 * table.deletes >= keys) return createCompactionChoice([table], level + 1);
+    }
+  }
+  return undefined;
 }
 
 /** Pairs each table with the tables it overlaps in the next level, cheapest merge first. */

@@ -371,11 +371,24 @@ describe("compaction plans", () => {
     expect(planCompaction(version, createLeveledSettings(2, 10_000))!.groups.at(-1)).toEqual(below);
   });
 
+  it("move a table on when its deletes equal half of the keys in all levels below", () => {
+    const deletes = createFakeTable(["a", "e"], 9, 2);
+    const planAbove = (bottom: readonly string[]) => {
+      const below = [[createFakeTable(["a"], 2)], [], [createFakeTable(bottom, 1)]];
+      const version = createVersion([[], [deletes], ...below]);
+      return planCompaction(version, createLeveledSettings(4, 10_000));
+    };
+    expect(planAbove(["b", "c", "d"])).toMatchObject({ fromLevel: 1, toLevel: 2 });
+    expect(planAbove(["b", "c", "d", "e"])).toBeUndefined();
+  });
+
   it("push often-skipped tombstones down to the older data, and drop them there", () => {
     const settings = createLeveledSettings(4, 10_000);
     const due = createFakeTable(["d", "e"], 9, 2);
     const neighbour = createFakeTable(["x"], 3);
-    const [middle, bottom] = [createFakeTable(["a", "d"], 2), createFakeTable(["e"], 1)];
+    // With fewer keys below, the number of its deletes would make the table due anyway.
+    const middle = createFakeTable(["a", "b", "c", "d"], 2);
+    const bottom = createFakeTable(["e"], 1);
     const version = createVersion([[], [due, neighbour], [middle], [], [bottom]]);
     due.deletesSkipped = DELETES_SKIPPED_MAX - 1;
     expect(planCompaction(version, settings)).toBeUndefined();

@@ -61,6 +61,20 @@ test("compactions leave the middle of a queue alone", async () => {
   expectFilesMatchManifest(fileSystem, "after the compactions");
 });
 
+test("a queue of several levels frees the space of its consumed records", async () => {
+  const settings = { ...ONE_LEVEL, levelBaseBytes: 256 * KIB, compress: false };
+  const { engine } = await openQueue(settings);
+  const liveBytes = engine.stats().diskBytes!;
+  for (let i = 0; i < 2 * RECORDS; i++) {
+    await engine.put(makeKey(RECORDS + i), makeValue(RECORDS + i));
+    await engine.delete(makeKey(i));
+    if (i % 1000 !== 999) continue;
+    await drainBackgroundWork();
+    expect(engine.stats().diskBytes! / liveBytes, `after ${i} deletes`).toBeLessThan(1.5);
+  }
+  await engine.close();
+});
+
 test.each<Settings>([
   ONE_LEVEL,
   { ...ONE_LEVEL, levelBaseBytes: 128 * KIB },
