@@ -369,8 +369,8 @@ class Lsm implements Engine {
     const sequence =
       snapshot === undefined ? Number.POSITIVE_INFINITY : this.#getSnapshotSequence(snapshot);
     const value = this.#tree.get(key, hashKey(key, 0, key.length), sequence, overlaps);
-    if (value === undefined || (overlaps && value instanceof Promise)) return value;
-    this.#counters.userBytesRead += key.length + (value as Uint8Array).length;
+    // Unlike `instanceof`, this check does not walk the prototypes of every value.
+    if (ArrayBuffer.isView(value)) this.#counters.userBytesRead += key.length + value.length;
     return value;
   }
 
