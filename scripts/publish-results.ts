@@ -19,7 +19,8 @@ import { formatCommand } from "../reports/format.ts";
 import type { Result } from "../reports/model/result.ts";
 import { findPageCommands, type PageCommand, RESULT_PAGES } from "./page-commands.ts";
 import { findResultFolder, type MeasuringConditions, type ResultFolder } from "./result-folders.ts";
-import { fillRegions, getEngineName, listRegions } from "./result-markdown.ts";
+import { fillRegions, listRegions } from "./result-markdown.ts";
+import { getEngineName } from "./result-ranking.ts";
 import {
   CHART,
   EXPERIMENTS,
@@ -42,9 +43,9 @@ const MEASURED = "results/measured";
 const CHART_NAME = "throughput-over-time-overwrite";
 const OWN_ENGINES = ["hashlog", "lsm", "memory"];
 const MEMORY_LIMITED: readonly ExperimentName[] = ["sustained", "uncached-gets"];
-/** An experiment file cannot set flags of Node. */
-const NODE_FLAGS: Partial<Record<ExperimentName, string>> = {
-  "unmapped-log": "--no-experimental-ffi",
+/** An experiment file cannot set environment variables. Its header says why it needs these. */
+const VARIABLES: Partial<Record<ExperimentName, Record<string, string>>> = {
+  "uncached-gets": { GOMAXPROCS: "128" },
 };
 
 const readText = (file: string) => fs.readFileSync(file, "utf8");
@@ -56,12 +57,10 @@ function refuse(message: string): never {
 }
 
 /** Exits if the command was interrupted, so that no further command starts. */
-function runRingbench(args: readonly string[], nodeFlags?: string): number {
-  const NODE_OPTIONS = `${process.env.NODE_OPTIONS ?? ""} ${nodeFlags}`;
-  const env = { ...process.env, ...(nodeFlags && { NODE_OPTIONS }) };
+function runRingbench(args: readonly string[], variables = {}): number {
   const { status, signal } = spawnSync(process.execPath, [MAIN, ...args], {
     stdio: "inherit",
-    env,
+    env: { ...process.env, ...variables },
   });
   if (status !== Exit.interrupted && signal !== "SIGINT") return status ?? 1;
   console.error("results:publish: interrupted; repeat this command to continue");
@@ -145,7 +144,7 @@ function measure(name: ExperimentName, conditions: MeasuringConditions, author: 
   } else {
     if (hasOthers && !fs.existsSync(out))
       console.log("    not using results of other code, settings or machines");
-    exitCode = runRingbench(["run", getFile(name), "--out", out], NODE_FLAGS[name]);
+    exitCode = runRingbench(["run", getFile(name), "--out", out], VARIABLES[name]);
     if (getSourceHash() !== hashSource(SOURCE_ROOT)) {
       fs.rmSync(out, { recursive: true, force: true });
       refuse(`the sources changed while ${name} was measured; repeat this command`);
@@ -153,8 +152,8 @@ function measure(name: ExperimentName, conditions: MeasuringConditions, author: 
     if (exitCode === Exit.usage && MEMORY_LIMITED.includes(name) && !canLimitMemory()) return true;
   }
   if (findFolder(name, conditions).result === undefined) return false;
-  // A site would rank these rows with those that had no flags.
-  return (name in NODE_FLAGS || publish(out, author)) && exitCode === 0;
+  // A site would rank these rows with those that had no such variables.
+  return (name in VARIABLES || publish(out, author)) && exitCode === 0;
 }
 
 function runPageCommand({ args }: PageCommand, author: string): boolean {
@@ -203,9 +202,9 @@ const failed: string[] = [];
 // On Ctrl-C, the running command receives the signal too and exits with code 130.
 process.on("SIGINT", () => {});
 for (const [i, name] of experiments.entries()) {
-  const flags = name in NODE_FLAGS ? `NODE_OPTIONS=${NODE_FLAGS[name]} ` : "";
+  const variables = Object.entries(VARIABLES[name] ?? {}).map((pair) => `${pair.join("=")} `);
   console.log(`[${i + 1}/${experiments.length}] ${listHeadings(name).join(" ")}`);
-  console.log(`    ${flags}ringbench run ${getFile(name)}`);
+  console.log(`    ${variables.join("")}ringbench run ${getFile(name)}`);
   if (conditions && !measure(name, conditions, values.by)) failed.push(name);
 }
 for (const command of commands) {

@@ -1,22 +1,12 @@
 // Writes results into the marked regions of a page. A region lies between the lines
-// `<!-- results: NAME -->` and `<!-- end -->`; NAME is `machine`, `chart` or a table of
-// result-tables.ts.
+// `<!-- results: NAME -->` and `<!-- end -->`; NAME is `machine`, `summary`, `chart` or a table
+// of result-tables.ts.
 
 import path from "node:path";
 import { findDriverShare } from "../reports/analysis/driver-share.ts";
-import {
-  CHOICE_OPS_PER_SEC,
-  formatMetric,
-  type Metric,
-  PEAK_MEMORY,
-  readMedian,
-  readSamples,
-  SETTLED_OPS_PER_SEC,
-} from "../reports/analysis/metrics.ts";
+import { formatMetric, readMedian } from "../reports/analysis/metrics.ts";
 import { compareEnvironments } from "../reports/analysis/provenance.ts";
-import { rank } from "../reports/analysis/ranking.ts";
-import { findProblem } from "../reports/analysis/validity.ts";
-import { RANKING_RUNS_MIN } from "../reports/analysis/verdict.ts";
+import { listPossibleWinners } from "../reports/analysis/ranking.ts";
 import {
   ABSENT,
   formatBytes,
@@ -26,24 +16,26 @@ import {
 } from "../reports/format.ts";
 import { getLibraryFacts } from "../reports/model/library.ts";
 import type { Result, Row } from "../reports/model/result.ts";
-import { getKeyEngine } from "../reports/stored/store-keys.ts";
 import { formatInterval } from "../reports/text/comparison-text.ts";
 import { formatDriverShare } from "../reports/text/driver-share-text.ts";
 import { formatMarkdownTable } from "../reports/text/markdown-table.ts";
 import { joinCell } from "../reports/text/table.ts";
+import { type Entry, getEngineName, type RankedLine, rankLine } from "./result-ranking.ts";
 import {
+  B_TREES,
   CHART,
   EXPERIMENTS_DIR,
   type ExperimentName,
+  NATIVE_LSM_TREES,
   RESULT_TABLES,
-  type ResultLine,
   type ResultTable,
+  SERVICE_ENGINES,
+  SUMMARY_LINES,
 } from "./result-tables.ts";
 
 export type ExperimentResults = ReadonlyMap<ExperimentName, Result>;
 
 const REGION = /^<!-- results: (\S+) -->\n[\s\S]*?^<!-- end -->$/gm;
-const NOT_MEASURED = "not measured";
 const DEFAULTS = "*defaults*";
 const MARKS = { better: " ▲", worse: " ▼", equivalent: " =", inconclusive: "" };
 const WITHIN_OVERHEAD_MARK = " ○";
@@ -66,14 +58,10 @@ export function fillRegions(page: string, file: string, results: ExperimentResul
 
 function formatRegion(name: string, results: ExperimentResults, dir: string): string {
   if (name === "machine") return describeMachine([...results.values()]);
+  if (name === "summary") return formatSummary(results, dir);
   if (name !== "chart") return formatResultTable(RESULT_TABLES[name]!, results, dir);
   const picture = `![The rate of overwrites of each engine over time](${CHART.file})`;
   return results.has(CHART.experiment) ? picture : "The chart has not been measured.";
-}
-
-/** Returns the name of a row's engine, without its label and settings. */
-export function getEngineName({ engine, store }: Row): string {
-  return store?.engine ?? getKeyEngine(engine);
 }
 
 /** The experiments name a tuned store `ENGINE.PROFILE.PROFILE`. */
@@ -109,31 +97,84 @@ function describeMachine(results: readonly Result[]): string {
   return `Measured ${period} on ${machine.filter(Boolean).join(", ")}, with ${versions}.`;
 }
 
+function formatLink(text: string, experiment: ExperimentName, dir: string): string {
+  return `[${text}](${dir}/${experiment}.yaml)`;
+}
+
+/** The cells are Markdown already, and their only text is from our own experiments. */
+function formatGrid([head, ...rows]: readonly string[][], textColumns = [0]): string {
+  return formatMarkdownTable({ head: head!, rows, textColumns }, (cell) => cell).join("\n");
+}
+
 function formatResultTable(table: ResultTable, results: ExperimentResults, dir: string): string {
-  const { columns, lines, getColumn = getEngineName, isSummary = false } = table;
-  const link = (text: string, name: string) => `[${text}](${dir}/${name}.yaml)`;
-  const isMixed = new Set(lines.map(({ experiment }) => experiment)).size > 1;
+  const { experiment } = table.lines[0]!;
+  const source = formatLink(`${experiment}.yaml`, experiment, dir);
+  const result = results.get(experiment);
+  if (result === undefined) return `The experiment ${source} has not been measured.`;
   const shown: Row[] = [];
-  let profiles = columns.map(() => DEFAULTS);
-  const body = lines.flatMap((line) => {
-    const label = isMixed ? link(line.label, line.experiment) : line.label;
-    const result = results.get(line.experiment);
-    if (result === undefined) return [[label, ...columns.map((_, i) => (i ? "" : NOT_MEASURED))]];
-    const rows = result.rows.filter(({ benchmark }) => benchmark === line.benchmark);
-    const entries = columns.map((column) => rows.filter((row) => getColumn(row) === column));
-    shown.push(...entries.flat());
-    const cells = [label, ...formatCells(entries, chooseMetric(line, rows), !isSummary)];
+  let profiles = table.engines.map(() => DEFAULTS);
+  const body = table.lines.flatMap((line) => {
+    const ranked = rankLine(line, table.engines, result);
+    shown.push(...ranked.entries.flatMap(({ rows }) => rows));
+    const cells = [line.label, ...ranked.entries.map((entry) => formatCell(entry, ranked))];
     const previous = profiles;
-    profiles = entries.map((entry, i) => (entry[0] ? formatProfiles(entry[0]) : previous[i]!));
+    profiles = ranked.entries.map(({ rows }, i) => {
+      return rows[0] ? formatProfiles(rows[0]) : previous[i]!;
+    });
     const hasSameProfiles = profiles.every((text, i) => text === previous[i]);
-    return isSummary || hasSameProfiles ? [cells] : [["*profiles*", ...profiles], cells];
+    return hasSameProfiles ? [cells] : [["*profiles*", ...profiles], cells];
   });
-  const head = ["", ...columns.map((column) => (table.getColumn ? column : `\`${column}\``))];
-  // The cells are Markdown already, and their only text is from our own experiments.
-  const text = formatMarkdownTable({ head, rows: body }, (cell) => cell).join("\n");
-  if (isMixed) return text;
-  const { experiment } = lines[0]!;
-  return `${text}\n\nFrom ${link(`${experiment}.yaml`, experiment)}${describeConditions(shown)}.`;
+  const grid = [["", ...table.engines.map((engine) => `\`${engine}\``)], ...body];
+  // Many engines do not fit across a page, so each gets a row.
+  const isTurned = table.engines.length > table.lines.length + 1;
+  const turn = () => grid[0]!.map((_, i) => grid.map((cells) => cells[i]!));
+  return `${formatGrid(isTurned ? turn() : grid)}\n\nFrom ${source}${describeConditions(shown)}.`;
+}
+
+function formatSummary(results: ExperimentResults, dir: string): string {
+  const head = ["", "winner", "best native LSM tree", "best B-tree", "`lsm`"];
+  const body = SUMMARY_LINES.map((line) => {
+    const label = formatLink(line.label, line.experiment, dir);
+    const result = results.get(line.experiment);
+    if (result === undefined) return [label, "not measured", "", "", ""];
+    const ranked = rankLine(line, SERVICE_ENGINES, result);
+    const formatBest = (engines: readonly string[]) => {
+      const best = ranked.ranking.places.flat().find(({ engine }) => engines.includes(engine));
+      return best ? `\`${best.engine}\` ${formatValue(best, ranked)}` : ABSENT;
+    };
+    const own = formatValue(ranked.entries[0]!, ranked);
+    return [label, formatWinners(ranked), formatBest(NATIVE_LSM_TREES), formatBest(B_TREES), own];
+  });
+  return formatGrid([head, ...body], [0, 1]);
+}
+
+/** Also names the engines that ran but have no rank, since one of them may be the best. */
+function formatWinners({ entries, ranking }: RankedLine): string {
+  const list = (some: readonly Entry[], separator: string) => {
+    return some.map(({ engine }) => `\`${engine}\``).join(separator);
+  };
+  const winners = list(listPossibleWinners(ranking), " or ") || ABSENT;
+  const unranked = entries.filter(({ rows, isRanked }) => rows.length > 0 && !isRanked);
+  return unranked.length === 0 ? winners : `${winners} (not ranked: ${list(unranked, ", ")})`;
+}
+
+function formatValue({ rows, problem }: Entry, { metric }: RankedLine): string {
+  const successful = rows.filter(({ failure }) => failure === undefined);
+  const median = readMedian(successful, metric);
+  const text = median === undefined ? ABSENT : formatMetric(metric.unit, median);
+  const value = joinCell({ text, remark: formatDriverShare(findDriverShare(rows, metric)) });
+  return problem === undefined ? value : `${value} (${problem})`;
+}
+
+/** Returns the entry's median, and the comparison of the first entry with it. */
+function formatCell(entry: Entry, line: RankedLine): string {
+  const value = formatValue(entry, line);
+  const reference = line.entries[0]!;
+  if (entry === reference || !entry.isRanked || !reference.isRanked) return value;
+  const comparison = line.ranking.compare(reference, entry);
+  const ratio = `${formatDigits(comparison.ratio)} (${formatInterval(comparison)})`;
+  const mark = comparison.isWithinOverhead ? WITHIN_OVERHEAD_MARK : MARKS[comparison.verdict];
+  return `${value}<br>${ratio}${mark}`;
 }
 
 function formatProfiles({ store }: Row): string {
@@ -158,66 +199,4 @@ function describeConditions(all: readonly Row[]): string {
   const lengths = [Math.min(...times), Math.max(...times)].map((ns) => formatNanoseconds(ns));
   const data = `${records} records with values of ${values}, cache ${caches}`;
   return `: ${data}; ${runs} runs each, of ${listDistinct(lengths, " to ")}`;
-}
-
-/** Subtracts the memory of the harness, which `null` shows in the same repeat. */
-function chooseMetric({ metric }: ResultLine, rows: readonly Row[]): Metric {
-  if (metric !== PEAK_MEMORY) return metric;
-  const harnessRows = rows.filter((row) => row.engine === "null" && !findProblem([row], metric));
-  const harness = readSamples(harnessRows, metric);
-  const read = (row: Row) => {
-    const [peak, base] = [metric.read(row), harness.get(row.run)];
-    return peak === undefined || base === undefined ? undefined : Math.max(0, peak - base);
-  };
-  return { ...metric, read };
-}
-
-/** Less memory above `null` is within the noise of `null`, which would widen every interval. */
-const COMPARED_BYTES_MIN = 10 * 2 ** 20;
-
-/** Such an engine uses the page cache as its own, so its other memory compares with nothing. */
-function isMostlyMapped({ costs }: Row): boolean {
-  return (costs?.peakSharedBytes ?? 0) > 1.5 * (costs?.peakAnonymousBytes ?? Infinity);
-}
-
-/** Returns each entry's median, and with `hasRatios` the comparison of the first entry with it. */
-function formatCells(
-  entries: readonly (readonly Row[])[],
-  metric: Metric,
-  hasRatios: boolean,
-): string[] {
-  const durability = entries.flat()[0]?.durability;
-  const isMemory = metric.name === PEAK_MEMORY.name;
-  const isSettled = (row: Row) => SETTLED_OPS_PER_SEC.read(row) !== undefined;
-  const countsCompactions = metric === CHOICE_OPS_PER_SEC && entries.flat().some(isSettled);
-  const nameProblem = (rows: readonly Row[]) => {
-    const otherLevel = rows.find((row) => row.durability !== durability)?.durability;
-    if (otherLevel !== undefined) return `durability ${otherLevel}`;
-    if (isMemory && rows.some(isMostlyMapped)) return "and mapped files";
-    const isUnsettled = countsCompactions && !rows.every(isSettled);
-    return findProblem(rows, metric)?.kind ?? (isUnsettled ? "without compactions" : undefined);
-  };
-  const samples = new Map(
-    entries
-      .filter((rows) => nameProblem(rows) === undefined)
-      .map((rows) => [rows, readSamples(rows, metric)] as const)
-      .filter(([, values]) => values.size >= RANKING_RUNS_MIN)
-      .filter(([, values]) => !isMemory || Math.min(...values.values()) >= COMPARED_BYTES_MIN),
-  );
-  const ranking = rank(samples, { better: metric.better ?? "higher" });
-  const reference = entries[0]!;
-  return entries.map((rows) => {
-    const successful = rows.filter(({ failure }) => failure === undefined);
-    const median = readMedian(successful, metric);
-    const text = median === undefined ? ABSENT : formatMetric(metric.unit, median);
-    const value = joinCell({ text, remark: formatDriverShare(findDriverShare(rows, metric)) });
-    const problem = nameProblem(rows);
-    if (problem !== undefined) return `${value} (${problem})`;
-    if (!hasRatios || rows === reference || !samples.has(rows) || !samples.has(reference))
-      return value;
-    const comparison = ranking.compare(reference, rows);
-    const ratio = `${formatDigits(comparison.ratio)} (${formatInterval(comparison)})`;
-    const mark = comparison.isWithinOverhead ? WITHIN_OVERHEAD_MARK : MARKS[comparison.verdict];
-    return `${value}<br>${ratio}${mark}`;
-  });
 }

@@ -1,7 +1,6 @@
 // Defines the generated tables of docs/results/engines.md and of the README: which rows of which
 // experiment each line shows. result-markdown.ts formats them.
 
-import { decodeRowHistogram, getRowClock } from "../reports/analysis/latencies.ts";
 import {
   CHOICE_OPS_PER_SEC,
   DISK_BYTES,
@@ -19,15 +18,16 @@ export const TABLE_PAGES = ["docs/results/engines.md", "README.md"];
 
 /** The names of the files in `EXPERIMENTS_DIR`, in the order in which they are measured. */
 export const EXPERIMENTS = [
-  "sustained",
+  "commits",
+  "mostly-reads",
+  "feed",
+  "queue",
   "uncached-gets",
-  "ycsb",
   "cached",
-  "ten-million",
+  "ycsb",
   "large-values",
-  "small-cache",
-  "unmapped-log",
-  "threads",
+  "sustained",
+  "bulk-load",
 ] as const;
 export type ExperimentName = (typeof EXPERIMENTS)[number];
 
@@ -38,29 +38,24 @@ export interface ResultLine {
   readonly experiment: ExperimentName;
   readonly label: string;
   readonly benchmark: string;
+  /** The factors that tell the line's rows from others of the same benchmark. */
+  readonly factors: NonNullable<Row["factors"]>;
   /** `PEAK_MEMORY` is shown above that of the engine `null`. */
   readonly metric: Metric;
 }
 
+/** All lines of a table are from one experiment. */
 export interface ResultTable {
-  /** The first column is compared with each of the others. */
-  readonly columns: readonly string[];
-  /** Returns the column of a row. Default: its engine. */
-  readonly getColumn?: (row: Row) => string;
+  /** The first engine is compared with each of the others. */
+  readonly engines: readonly string[];
   readonly lines: readonly ResultLine[];
-  /** Whether a cell has only its median, and the profiles are left out. Default: false. */
-  readonly isSummary?: boolean;
 }
 
 const RATE = CHOICE_OPS_PER_SEC;
+const READ_P99 = findMetric("readP99")!;
+const WRITE_P99 = findMetric("writeP99")!;
 const P999 = findMetric("p999")!;
 const LONGEST = findMetric("max")!;
-/** Rows store no p99.99, so it is read from their histograms. */
-const P9999: Metric = {
-  ...P999,
-  name: "p9999",
-  read: (row) => decodeRowHistogram(row, getRowClock(row))?.valueAtPercentile(99.99),
-};
 
 /** The final size is left out, since it may include files that wait for their removal. */
 const PEAK_DISK_BYTES: Metric = {
@@ -72,139 +67,133 @@ const PEAK_DISK_BYTES: Metric = {
   },
 };
 
+export const NATIVE_LSM_TREES = ["rocksdb-native", "pebble", "badger", "fjall"];
+export const B_TREES = ["lmdb-native", "bbolt", "redb", "sqlite-native"];
+export const SERVICE_ENGINES = ["lsm", ...NATIVE_LSM_TREES, ...B_TREES];
 const TREES = ["lsm", "rocksdb-native", "pebble", "fjall"];
 
-function defineLines(experiment: ExperimentName) {
-  return (label: string, benchmark: string, metric = RATE): ResultLine => {
-    return { experiment, label, benchmark, metric };
+function defineLines(experiment: ExperimentName, benchmark: string, factors = {}) {
+  return (label: string, metric = RATE): ResultLine => {
+    return { experiment, label, benchmark, factors, metric };
   };
 }
 
-const cached = defineLines("cached");
-const ycsb = defineLines("ycsb");
-const smallCache = defineLines("small-cache");
-const large = defineLines("large-values");
-const sustained = defineLines("sustained");
-const uncached = defineLines("uncached-gets");
-const tenMillion = defineLines("ten-million");
-const unmapped = defineLines("unmapped-log");
-const threads = defineLines("threads");
-
-const CACHED_LINES = [
-  cached("gets", "readrandom"),
-  cached("seeks", "seekrandom"),
-  cached("memory during the gets", "readrandom", PEAK_MEMORY),
-  cached("size on disk", "readrandom", DISK_BYTES),
-  cached("scans of up to 1,000 records", "workloade"),
-  cached("overwrites", "overwrite"),
-  cached("their p99.9", "overwrite", P999),
-  cached("the slowest overwrite", "overwrite", LONGEST),
-  cached("memory during the overwrites", "overwrite", PEAK_MEMORY),
-  cached("size on disk after them", "overwrite", DISK_BYTES),
-  cached("records in sorted batches", "fillbatch"),
-  cached("p99.9 of a batch", "fillbatch", P999),
-];
+const singleKeys = defineLines("commits", "mix", { part: "single-keys" });
+const batches = defineLines("commits", "mix", { part: "batches" });
+const mostlyReads = defineLines("mostly-reads", "mix");
+const feed = defineLines("feed", "feed");
+const syncedQueue = defineLines("queue", "queue", { part: "synced" });
+const unsyncedQueue = defineLines("queue", "queue", { part: "unsynced" });
+const singleReader = defineLines("uncached-gets", "readrandom", { clients: 1 });
+const manyReaders = defineLines("uncached-gets", "readrandom", { clients: 16 });
+const cachedGets = defineLines("cached", "readrandom");
+const ycsb = (letter: string) => defineLines("ycsb", `workload${letter}`);
+const largeGets = defineLines("large-values", "readrandom");
+const largePuts = defineLines("large-values", "overwrite");
+const fill = defineLines("sustained", "fillseq");
+const overwrites = defineLines("sustained", "overwrite");
+const bulkLoad = defineLines("bulk-load", "fillbatch");
 
 /** The tables by the names that their markers have in the pages. */
 export const RESULT_TABLES: Readonly<Record<string, ResultTable>> = {
-  "cached-trees": {
-    columns: TREES,
-    // A driver's cost of a seek is a difference of two measurements, too rough to prove a lead.
-    lines: CACHED_LINES.filter(({ benchmark }) => benchmark !== "seekrandom"),
-  },
-  "cached-others": {
-    columns: ["lsm", "lmdb-native", "redb", "hashlog", "memory"],
-    lines: CACHED_LINES,
-  },
-  "unmapped-log": {
-    columns: ["lsm", "hashlog", "memory"],
-    lines: [unmapped("overwrites", "overwrite")],
-  },
-  threads: {
-    columns: ["two threads", "one thread"],
-    getColumn: (row) => (row.generators?.length === 2 ? "two threads" : "one thread"),
-    lines: [threads("gets", "readrandom"), threads("overwrites", "overwrite")],
-  },
-  ycsb: {
-    columns: [...TREES, "lmdb-native"],
+  commits: {
+    engines: SERVICE_ENGINES,
     lines: [
-      ycsb("A: half updates", "workloada"),
-      ycsb("without the final compactions and sync", "workloada", OPS_PER_SEC),
-      ycsb("its write amplification", "workloada", WRITE_AMPLIFICATION),
-      ycsb("its p99.9", "workloada", P999),
-      ycsb("its memory", "workloada", PEAK_MEMORY),
-      ycsb("F: read-modify-writes", "workloadf"),
-      ycsb("B: 5 % updates", "workloadb"),
-      ycsb("C: reads", "workloadc"),
-      ycsb("its memory", "workloadc", PEAK_MEMORY),
-      ycsb("D: reads of new records", "workloadd"),
-      ycsb("E: short scans", "workloade"),
-      ycsb("its p99.9", "workloade", P999),
-      ycsb("its memory", "workloade", PEAK_MEMORY),
+      singleKeys("keys, 1 per commit"),
+      singleKeys("p99 of a commit", P99),
+      batches("keys, 100 per commit"),
+      batches("p99 of a commit", P99),
     ],
   },
-  "small-cache": {
-    columns: TREES,
+  "mostly-reads": {
+    engines: SERVICE_ENGINES,
     lines: [
-      smallCache("YCSB A: half updates", "workloada"),
-      smallCache("write amplification", "workloada", WRITE_AMPLIFICATION),
-      smallCache("memory", "workloada", PEAK_MEMORY),
+      mostlyReads("operations"),
+      mostlyReads("read p99", READ_P99),
+      mostlyReads("write p99", WRITE_P99),
+      mostlyReads("memory", PEAK_MEMORY),
     ],
   },
-  "large-values": {
-    columns: [...TREES, "hashlog"],
-    lines: [
-      large("gets", "readrandom"),
-      large("size on disk", "readrandom", DISK_BYTES),
-      large("overwrites", "overwrite"),
-      large("their p99.9", "overwrite", P999),
-      large("size on disk after them", "overwrite", DISK_BYTES),
-    ],
+  feed: {
+    engines: SERVICE_ENGINES,
+    lines: [feed("operations"), feed("scan p99", READ_P99), feed("insert p99", WRITE_P99)],
   },
-  "ten-million": {
-    columns: ["lsm", "rocksdb-native"],
+  queue: {
+    engines: SERVICE_ENGINES,
     lines: [
-      tenMillion("p99", "overwrite", P99),
-      tenMillion("p99.9", "overwrite", P999),
-      tenMillion("p99.99", "overwrite", P9999),
-      tenMillion("memory", "overwrite", PEAK_MEMORY),
-    ],
-  },
-  sustained: {
-    columns: TREES,
-    lines: [
-      sustained("sequential puts", "fillseq"),
-      sustained("their write amplification", "fillseq", WRITE_AMPLIFICATION),
-      sustained("their p99.9", "fillseq", P999),
-      sustained("the slowest put", "fillseq", LONGEST),
-      sustained("overwrites", "overwrite"),
-      sustained("without the final compactions", "overwrite", OPS_PER_SEC),
-      sustained("their write amplification", "overwrite", WRITE_AMPLIFICATION),
-      sustained("their p99", "overwrite", P99),
-      sustained("their p99.9", "overwrite", P999),
-      sustained("the slowest overwrite", "overwrite", LONGEST),
-      sustained("their memory", "overwrite", PEAK_MEMORY),
-      sustained("their largest size on disk", "overwrite", PEAK_DISK_BYTES),
+      syncedQueue("synced, 16 clients"),
+      syncedQueue("p99", P99),
+      unsyncedQueue("unsynced, 1 client"),
+      unsyncedQueue("p99", P99),
     ],
   },
   "uncached-gets": {
-    columns: [...TREES, "lmdb-native", "hashlog"],
+    engines: SERVICE_ENGINES,
     lines: [
-      uncached("records in sorted batches", "fillbatch"),
-      uncached("gets", "readrandom"),
-      uncached("size on disk", "readrandom", DISK_BYTES),
+      singleReader("gets, 1 client"),
+      manyReaders("gets, 16 clients"),
+      manyReaders("their p99", P99),
+      manyReaders("size on disk", DISK_BYTES),
     ],
   },
-  summary: {
-    columns: ["rocksdb-native", "pebble", "fjall", "lmdb-native", "lsm"],
-    isSummary: true,
+  cached: {
+    engines: [...TREES, "lmdb-native", "redb", "hashlog", "memory"],
     lines: [
-      cached("gets, all cached", "readrandom"),
-      cached("scans, all cached", "workloade"),
-      ycsb("half reads, half updates, data three times the cache", "workloada"),
-      large("overwrites of 10 kB", "overwrite"),
-      sustained("overwrites, 1.6 GB in 400 MiB of memory", "overwrite"),
-      sustained("p99.9 latency of these overwrites", "overwrite", P999),
+      cachedGets("gets"),
+      cachedGets("memory", PEAK_MEMORY),
+      defineLines("cached", "seekrandom")("seeks"),
+      defineLines("cached", "workloade")("scans of up to 1,000 records"),
     ],
+  },
+  ycsb: {
+    engines: [...TREES, "lmdb-native"],
+    lines: [
+      ycsb("a")("A: half updates"),
+      ycsb("a")("without the final compactions and sync", OPS_PER_SEC),
+      ycsb("a")("its write amplification", WRITE_AMPLIFICATION),
+      ycsb("a")("its p99.9", P999),
+      ycsb("f")("F: read-modify-writes"),
+      ycsb("b")("B: 5 % updates"),
+      ycsb("c")("C: reads"),
+      ycsb("d")("D: reads of new records"),
+      ycsb("e")("E: short scans"),
+    ],
+  },
+  "large-values": {
+    engines: [...TREES, "hashlog"],
+    lines: [
+      largeGets("gets"),
+      largeGets("size on disk", DISK_BYTES),
+      largePuts("overwrites"),
+      largePuts("their p99.9", P999),
+      largePuts("size on disk after them", DISK_BYTES),
+    ],
+  },
+  sustained: {
+    engines: TREES,
+    lines: [
+      fill("sequential puts"),
+      fill("the slowest put", LONGEST),
+      overwrites("overwrites"),
+      overwrites("without the final compactions", OPS_PER_SEC),
+      overwrites("their write amplification", WRITE_AMPLIFICATION),
+      overwrites("their p99", P99),
+      overwrites("their p99.9", P999),
+      overwrites("their largest size on disk", PEAK_DISK_BYTES),
+    ],
+  },
+  "bulk-load": {
+    engines: [...TREES, "lmdb-native"],
+    lines: [bulkLoad("records"), bulkLoad("p99.9 of a batch", P999)],
   },
 };
+
+/** The lines of the README's table, which ranks `SERVICE_ENGINES`. */
+export const SUMMARY_LINES: readonly ResultLine[] = [
+  singleKeys("commits of 1 key"),
+  batches("commits of 100 keys"),
+  mostlyReads("80 % reads"),
+  feed("feed"),
+  syncedQueue("queue"),
+  manyReaders("gets from the device"),
+];

@@ -62,6 +62,16 @@ export function rank<Entry>(
   return { places, compare: comparePair };
 }
 
+/** Returns the entries that may be the best. If it returns only one, that entry beats all others. */
+export function listPossibleWinners<Entry>({ places, compare }: Ranking<Entry>): Entry[] {
+  const [first = []] = places;
+  const isBehind = (a: Entry, b: Entry) => a !== b && compare(a, b).verdict === "worse";
+  const unbeaten = first.filter((entry) => !first.some((other) => isBehind(entry, other)));
+  // A single unbeaten entry is not a clear leader if its comparison with some other entry is
+  // inconclusive, even if a third entry has beaten that one.
+  return unbeaten.length > 1 ? unbeaten : first.filter((entry) => !isBehind(entry, first[0]!));
+}
+
 export function geometricMean(values: readonly number[]): number {
   return Math.exp(values.reduce((sum, value) => sum + Math.log(value), 0) / values.length);
 }

@@ -27,7 +27,7 @@ import {
   SETTLED_OPS_PER_SEC,
 } from "./metrics.ts";
 import { findGroupProblem } from "./problems.ts";
-import { type Ranking, rank } from "./ranking.ts";
+import { listPossibleWinners, type Ranking, rank } from "./ranking.ts";
 import type { RowProblem } from "./validity.ts";
 
 /** Number of runs that each group needs for a ranking. */
@@ -165,11 +165,7 @@ function findRankingObstacle(
 /** Returns the groups that may be the best. If it returns only one, that group beats all others. */
 export function listContenders({ places: [first = []], compare }: SetVerdict): Group[] {
   const groups = first.map(({ group }) => group);
-  const isBehind = (a: Group, b: Group) => a !== b && compare(a, b)!.verdict === "worse";
-  const unbeaten = groups.filter((group) => !groups.some((other) => isBehind(group, other)));
-  // A single unbeaten group is not a clear leader if its comparison with some other group is
-  // inconclusive, even if a third group has beaten that one.
-  return unbeaten.length > 1 ? unbeaten : groups.filter((group) => !isBehind(group, groups[0]!));
+  return listPossibleWinners({ places: [groups], compare: (a, b) => compare(a, b)! });
 }
 
 /**

@@ -37,7 +37,7 @@ test("an experiment is measured once, and again after its file has changed", () 
   expect(run("sustained.yaml", "--by", "Ada")).toMatchObject({ status: 0 });
   const page = readPage();
   expect(page).toContain("sustained.yaml): 100 records");
-  expect(page).toContain("| A: half updates | not measured |");
+  expect(page).toContain("(experiments/ycsb.yaml) has not been measured.");
   expect(page).toContain(`](${CHART.file})`);
   const read = (file: string) => {
     return fs.readFileSync(path.join(dir, file), "utf8").replaceAll(/ d="[^"]*"/g, "");

@@ -6,7 +6,10 @@ import { fillRegions, listRegions } from "../../scripts/result-markdown.ts";
 import {
   EXPERIMENTS,
   EXPERIMENTS_DIR,
+  type ExperimentName,
   RESULT_TABLES,
+  SERVICE_ENGINES,
+  SUMMARY_LINES,
   TABLE_PAGES,
 } from "../../scripts/result-tables.ts";
 import { makeResult, makeRow } from "../reports/fixture.ts";
@@ -22,9 +25,10 @@ function makeRuns(engine: string, rates: number[], memoryMiB = 100, over: Partia
   });
 }
 
-function fill(name: string, rows: readonly Row[], file = PAGE): string {
+function fill(name: string, rows: readonly Row[], experiment: ExperimentName = "ycsb"): string {
   const page = `Before.\n<!-- results: ${name} -->\nold\n<!-- end -->\nAfter.\n`;
-  const filled = fillRegions(page, file, new Map([["ycsb", makeResult(rows)]]));
+  const file = name === "summary" ? "README.md" : PAGE;
+  const filled = fillRegions(page, file, new Map([[experiment, makeResult(rows)]]));
   return filled.replaceAll(/[^\S\n]/g, " ");
 }
 
@@ -51,12 +55,18 @@ test("a cell has the median and the ratio, and a mark only if the comparison dec
   expect(page).not.toContain("old");
 });
 
+function readMemoryCells(rows: readonly Row[], engines: readonly string[]): string[] {
+  const gets = rows.map((row) => ({ ...row, benchmark: "readrandom" }));
+  const page = fill("cached", gets, "cached");
+  return engines.map((engine) => readCells(page, `\`${engine}\``)[1]!);
+}
+
 test("memory is shown above that of null, and less of it is better", () => {
   const rows = [...LSM, ...makeRuns("rocksdb-native", [1, 1, 1], 120)];
-  const page = fill("ycsb", [...rows, ...makeRuns("null", [1, 1, 1], 60)]);
-  const cells = readCells(page, "its memory");
-  expect(cells).toEqual(["120 MiB", "60.0 MiB<br>2.00 (2.00 to 2.00) ▼", "–", "–", "–"]);
-  expect(readCells(fill("ycsb", rows), "its memory")).toEqual(["–", "–", "–", "–", "–"]);
+  const engines = ["lsm", "rocksdb-native", "pebble"];
+  const cells = readMemoryCells([...rows, ...makeRuns("null", [1, 1, 1], 60)], engines);
+  expect(cells).toEqual(["120 MiB", "60.0 MiB<br>2.00 (2.00 to 2.00) ▼", "–"]);
+  expect(readMemoryCells(rows, engines)).toEqual(["–", "–", "–"]);
 });
 
 test("a lead that the cost of a driver can explain has its own mark", () => {
@@ -70,8 +80,8 @@ test("memory gets no ratio if most of it is in mapped files", () => {
   const mapped = makeRuns("lmdb-native", [1, 1, 1], 80).map((row) => {
     return { ...row, costs: { ...row.costs!, peakSharedBytes: 300 * MIB } };
   });
-  const page = fill("ycsb", [...LSM, ...mapped, ...makeRuns("null", [1, 1, 1], 60)]);
-  expect(readCells(page, "its memory").at(-1)).toBe("20.0 MiB (and mapped files)");
+  const rows = [...LSM, ...mapped, ...makeRuns("null", [1, 1, 1], 60)];
+  expect(readMemoryCells(rows, ["lmdb-native"])).toEqual(["20.0 MiB (and mapped files)"]);
 });
 
 test("a table names the range of the runs of its workloads", () => {
@@ -125,11 +135,41 @@ test("a line of profiles precedes the lines that were measured with them", () =>
   ]);
 });
 
-test("the summary has one number a cell, and says which lines have no result", () => {
-  const page = fill("summary", [...LSM, ...TUNED], "README.md");
-  expect(page).toContain("(docs/results/experiments/ycsb.yaml) | 100/s | – | – | – | 200/s |");
-  expect(page).toContain("[gets, all cached](docs/results/experiments/cached.yaml) | not measured");
-  expect(page).not.toContain("profiles");
+test("a table of many engines has a row for each, and a line takes only its own factors", () => {
+  const makeGets = (engine: string, clients: number, rate: number) => {
+    return makeRuns(engine, [rate, rate, rate], 100, {
+      benchmark: "readrandom",
+      factors: { clients },
+    });
+  };
+  const rows = [1, 16].flatMap((clients) => [
+    ...makeGets("lsm", clients, 100),
+    ...makeGets("redb", clients, 50 * clients),
+  ]);
+  const page = fill("uncached-gets", rows, "uncached-gets");
+  expect(page).toContain("|  | gets, 1 client | gets, 16 clients |");
+  const [one, many] = readCells(page, "`redb`");
+  expect(one).toMatch(/^50\.0\/s<br>2\.00 .* ▲$/);
+  expect(many).toMatch(/^800\/s<br>0\.13 .* ▼$/);
+});
+
+function summarizeFeed(...runs: Row[][]): string[] {
+  const rows = runs.flat().map((row) => ({ ...row, benchmark: "feed" }));
+  return readCells(fill("summary", rows, "feed"), `[feed](${EXPERIMENTS_DIR}/feed.yaml)`);
+}
+
+test("the summary names the winner, and the best engine of each kind", () => {
+  const pebble = makeRuns("pebble", [150, 151, 149]);
+  const cells = summarizeFeed(LSM, TUNED, pebble, makeRuns("redb", [400, 401, 399]));
+  expect(cells).toEqual(["`redb`", "`pebble` 150/s", "`redb` 400/s", "200/s"]);
+  expect(fill("summary", LSM)).toContain(`[feed](${EXPERIMENTS_DIR}/feed.yaml) | not measured |`);
+});
+
+test("the summary names no single winner that the runs have not shown", () => {
+  const [undecided] = summarizeFeed(LSM, makeRuns("pebble", [170, 190, 210]));
+  expect(undecided).toBe("`lsm` or `pebble`");
+  const [incomplete] = summarizeFeed(LSM, TUNED, makeRuns("redb", [400, 400]));
+  expect(incomplete).toBe("`lsm` (not ranked: `redb`)");
 });
 
 test("one line names the date, the machine and the versions", () => {
@@ -146,7 +186,8 @@ test("one line names the date, the machine and the versions", () => {
 
 test("the pages have one region for each table, and the tables use every experiment file", () => {
   const regions = TABLE_PAGES.flatMap((page) => listRegions(fs.readFileSync(page, "utf8")));
-  const expected = [...Object.keys(RESULT_TABLES), ...TABLE_PAGES.map(() => "machine"), "chart"];
+  const machines = TABLE_PAGES.map(() => "machine");
+  const expected = [...Object.keys(RESULT_TABLES), ...machines, "summary", "chart"];
   expect(regions.map(({ name }) => name).sort()).toEqual(expected.sort());
   const lines = Object.values(RESULT_TABLES).flatMap((table) => table.lines);
   expect(new Set(lines.map(({ experiment }) => experiment))).toEqual(new Set(EXPERIMENTS));
@@ -154,10 +195,17 @@ test("the pages have one region for each table, and the tables use every experim
   expect(fs.readdirSync(EXPERIMENTS_DIR).sort()).toEqual(files.sort());
 });
 
-test.each(EXPERIMENTS)("%s.yaml has the workloads that its tables show", async (name) => {
+test.each(EXPERIMENTS)("%s.yaml measures each engine of each line that shows it", async (name) => {
   const { parts } = await readExperiment(`${EXPERIMENTS_DIR}/${name}.yaml`, {});
-  const workloads = parts.flatMap(({ settings }) => settings.workload.flatMap((w) => w.name));
-  const lines = Object.values(RESULT_TABLES).flatMap((table) => table.lines);
-  for (const { benchmark } of lines.filter(({ experiment }) => experiment === name))
-    expect(workloads).toContain(benchmark.split("#")[0]);
+  const summary = { engines: SERVICE_ENGINES, lines: SUMMARY_LINES };
+  for (const { engines, lines } of [...Object.values(RESULT_TABLES), summary]) {
+    for (const { label, benchmark, factors } of lines.filter((it) => it.experiment === name)) {
+      const measured = parts
+        .filter((part) => factors.part === undefined || part.name === factors.part)
+        .filter(({ settings }) => settings.workload.some((it) => it.name.includes(benchmark)))
+        .flatMap(({ settings }) => settings.engine.map((engine) => engine.name));
+      // A second store of one engine would be mixed into its cell.
+      expect(measured.filter((it) => it !== "null").sort(), label).toEqual(engines.toSorted());
+    }
+  }
 });

@@ -1,5 +1,5 @@
-title: Gets, scans, puts and batches, with all data in the cache
-repeat: 8
+title: Gets, seeks and scans, with all data in the cache
+repeat: 4
 # With a larger cache, the stores of a part would not all alternate on a machine of 24 GB.
 cache: 512MiB
 load: { clients: 1 }
@@ -10,7 +10,7 @@ parts:
       sequence: true
       records: &records 500k
       value: 100
-      time: 5s
+      time: 2s
       # The warm-up fills the cache.
       warmup: *records
     engine: [lsm, rocksdb-native, pebble, fjall, lmdb-native, redb, hashlog, memory, "null"]
@@ -19,7 +19,7 @@ parts:
       name: workloade
       records: *records
       value: 100
-      time: 5s
+      time: 2s
       warmup: 2k
       properties: { maxscanlength: 1000, scanproportion: 1, insertproportion: 0 }
     engine:
@@ -40,29 +40,3 @@ parts:
       - redb
       - hashlog
       - memory
-  puts:
-    # Runs that write alternate less often, and so differ more.
-    repeat: 14
-    workload: { name: overwrite, records: *records, value: 100, time: 6s }
-    engine:
-      - lsm
-      - as: rocksdb.point-lookups
-        name: rocksdb-native
-        options: block_based_table_factory.data_block_index_type=kDataBlockBinaryAndHash;memtable_whole_key_filtering=true;memtable_prefix_bloom_size_ratio=0.02
-      - { as: pebble.large-blocks, name: pebble, blockBytes: 32KiB }
-      - { as: fjall.large-blocks, name: fjall, blockBytes: 16KiB }
-      - lmdb-native
-      - redb
-      - hashlog
-      - memory
-      - "null"
-  batches:
-    repeat: 6
-    workload: { name: fillbatch, records: 8M, value: 100 }
-    engine:
-      - lsm
-      - rocksdb-native
-      - { as: pebble.no-compression, name: pebble, compression: false }
-      - fjall
-      - lmdb-native
-      - redb

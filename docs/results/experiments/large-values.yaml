@@ -1,10 +1,10 @@
 title: Values of 10 kB, with data five times the cache
-repeat: 9
+repeat: 5
 cache: 32MiB
 load: { clients: 1 }
 parts:
   gets:
-    workload: &gets { name: readrandom, records: 16k, value: 10kB, time: 5s }
+    workload: &gets { name: readrandom, records: 16k, value: 10kB, time: 4s }
     engine:
       - lsm
       - as: rocksdb.value-separation.no-compression

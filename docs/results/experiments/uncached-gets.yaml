@@ -1,20 +1,25 @@
-title: Gets, with data four times the memory
-repeat: 5
+# results:publish runs this file with GOMAXPROCS=128. With Go's default, no more clients of Badger
+# and bbolt than there are cores can wait for the device, and Pebble is slower too.
+title: Gets, with data three and a half times the memory
+repeat: 3
 engine:
   - lsm
   - as: rocksdb.point-lookups
     name: rocksdb-native
     options: block_based_table_factory.data_block_index_type=kDataBlockBinaryAndHash;memtable_whole_key_filtering=true;memtable_prefix_bloom_size_ratio=0.02
   - pebble
+  - { as: badger.small-memtables, name: badger, memtableBytes: 2MiB }
   - as: fjall.point-lookups.lz4
     name: fjall
     hashIndexPercent: 100
     expectHits: true
     compression: lz4
   - { as: lmdb.no-read-ahead, name: lmdb-native, readAhead: false }
-  - hashlog
+  - { as: bbolt.append, name: bbolt, fillPercent: 90 }
+  - redb
+  - { as: sqlite.rowid.exclusive, name: sqlite-native, rowid: "on", exclusive: true }
 cache: 64MiB
 memory: 400MiB
-# The time must also suffice for the fill.
-workload: { name: [fillbatch, readrandom], sequence: true, records: 4M, value: 400, time: 20s }
-load: { clients: 1 }
+# Rising keys are loaded in order. In random order, a B-tree would take minutes to load.
+workload: { name: readrandom, keyShape: rising, records: 2M, value: 700, time: 4s, warmup: 10k }
+load: { clients: [1, 16] }

@@ -1,5 +1,5 @@
-title: YCSB A to F, with data three times the cache, in about equal memory
-repeat: 12
+title: YCSB A to F, with data three times the cache
+repeat: 4
 cache: 64MiB
 load: { clients: 1 }
 parts:
@@ -8,7 +8,7 @@ parts:
       name: [workloada, workloadf]
       sequence: true
       records: 200k
-      time: 6s
+      time: 3s
       warmup: 50k
     engine:
       - lsm
@@ -31,7 +31,7 @@ parts:
       - *fjall
       - lmdb-native
   scans:
-    workload: { name: workloade, records: 200k, time: 6s, warmup: 10k }
+    workload: { name: workloade, records: 200k, time: 3s, warmup: 10k }
     engine:
       - lsm
       - as: rocksdb.large-blocks.no-compression
@@ -47,7 +47,3 @@ parts:
         compression: none
         journalCompression: false
       - lmdb-native
-  # These runs show the memory of the harness. In a sequence, each would inherit a larger heap.
-  harness:
-    engine: "null"
-    workload: { <<: *updates, name: [workloada, workloadc, workloade], sequence: false, time: 5s }

@@ -1,0 +1,45 @@
+title: Synced commits of random keys, from 16 clients
+repeat: 4
+durability: group
+cache: 64MiB
+load: { clients: 16 }
+parts:
+  single-keys:
+    workload: &updates
+      name: mix
+      records: 200k
+      value: 400
+      time: 4s
+      warmup: 2k
+      properties: { readproportion: 0, updateproportion: 1, skew: 0 }
+    engine:
+      - lsm
+      - as: rocksdb.large-memtables.no-compression
+        name: rocksdb-native
+        options: write_buffer_size=25165824;compression=kNoCompression
+      - pebble
+      - badger
+      - { as: fjall.no-compression, name: fjall, compression: none, journalCompression: false }
+      - lmdb-native
+      - { as: bbolt.short-batch, name: bbolt, batchDelayMicros: 500 }
+      - redb
+      - sqlite-native
+  batches:
+    workload: { <<: *updates, batch: 100, warmup: 10k }
+    engine:
+      - lsm
+      - rocksdb-native
+      - as: pebble.large-blocks.no-compression
+        name: pebble
+        blockBytes: 32KiB
+        compression: false
+      - { as: badger.no-compression, name: badger, compression: none }
+      - fjall
+      - lmdb-native
+      - bbolt
+      - redb
+      - as: sqlite.rowid.exclusive.rare-checkpoints
+        name: sqlite-native
+        rowid: "on"
+        exclusive: true
+        checkpointBytes: 40000KiB
