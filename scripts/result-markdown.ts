@@ -150,12 +150,13 @@ function formatSummary(results: ExperimentResults, dir: string): string {
 
 /** Also names the engines that ran but have no rank, since one of them may be the best. */
 function formatWinners({ entries, ranking }: RankedLine): string {
-  const list = (some: readonly Entry[], separator: string) => {
-    return some.map(({ engine }) => `\`${engine}\``).join(separator);
+  const list = (some: readonly Entry[], type: Intl.ListFormatType) => {
+    return new Intl.ListFormat("en-GB", { type }).format(some.map(({ engine }) => `\`${engine}\``));
   };
-  const winners = list(listPossibleWinners(ranking), " or ") || ABSENT;
+  const winners = list(listPossibleWinners(ranking), "disjunction") || ABSENT;
   const unranked = entries.filter(({ rows, isRanked }) => rows.length > 0 && !isRanked);
-  return unranked.length === 0 ? winners : `${winners} (not ranked: ${list(unranked, ", ")})`;
+  if (unranked.length === 0) return winners;
+  return `${winners} (not ranked: ${list(unranked, "conjunction")})`;
 }
 
 function formatValue({ rows, problem }: Entry, { metric }: RankedLine): string {

@@ -27,7 +27,6 @@ export const EXPERIMENTS = [
   "ycsb",
   "large-values",
   "sustained",
-  "bulk-load",
 ] as const;
 export type ExperimentName = (typeof EXPERIMENTS)[number];
 
@@ -52,6 +51,7 @@ export interface ResultTable {
 }
 
 const RATE = CHOICE_OPS_PER_SEC;
+const P50 = findMetric("p50")!;
 const READ_P99 = findMetric("readP99")!;
 const WRITE_P99 = findMetric("writeP99")!;
 const P999 = findMetric("p999")!;
@@ -92,7 +92,6 @@ const largeGets = defineLines("large-values", "readrandom");
 const largePuts = defineLines("large-values", "overwrite");
 const fill = defineLines("sustained", "fillseq");
 const overwrites = defineLines("sustained", "overwrite");
-const bulkLoad = defineLines("bulk-load", "fillbatch");
 
 /** The tables by the names that their markers have in the pages. */
 export const RESULT_TABLES: Readonly<Record<string, ResultTable>> = {
@@ -116,7 +115,13 @@ export const RESULT_TABLES: Readonly<Record<string, ResultTable>> = {
   },
   feed: {
     engines: SERVICE_ENGINES,
-    lines: [feed("operations"), feed("scan p99", READ_P99), feed("insert p99", WRITE_P99)],
+    lines: [
+      feed("operations"),
+      feed("p50", P50),
+      feed("scan p99", READ_P99),
+      feed("insert p99", WRITE_P99),
+      feed("write amplification", WRITE_AMPLIFICATION),
+    ],
   },
   queue: {
     engines: SERVICE_ENGINES,
@@ -150,11 +155,11 @@ export const RESULT_TABLES: Readonly<Record<string, ResultTable>> = {
     lines: [
       ycsb("a")("A: half updates"),
       ycsb("a")("without the final compactions and sync", OPS_PER_SEC),
-      ycsb("a")("its write amplification", WRITE_AMPLIFICATION),
       ycsb("a")("its p99.9", P999),
       ycsb("f")("F: read-modify-writes"),
       ycsb("b")("B: 5 % updates"),
       ycsb("c")("C: reads"),
+      ycsb("c")("the slowest of them", LONGEST),
       ycsb("d")("D: reads of new records"),
       ycsb("e")("E: short scans"),
     ],
@@ -173,7 +178,6 @@ export const RESULT_TABLES: Readonly<Record<string, ResultTable>> = {
     engines: TREES,
     lines: [
       fill("sequential puts"),
-      fill("the slowest put", LONGEST),
       overwrites("overwrites"),
       overwrites("without the final compactions", OPS_PER_SEC),
       overwrites("their write amplification", WRITE_AMPLIFICATION),
@@ -181,10 +185,6 @@ export const RESULT_TABLES: Readonly<Record<string, ResultTable>> = {
       overwrites("their p99.9", P999),
       overwrites("their largest size on disk", PEAK_DISK_BYTES),
     ],
-  },
-  "bulk-load": {
-    engines: [...TREES, "lmdb-native"],
-    lines: [bulkLoad("records"), bulkLoad("p99.9 of a batch", P999)],
   },
 };
 

@@ -9,9 +9,10 @@
 #   YCSB B and D               YCSB C
 #   cached scans               YCSB E
 #   gets from the device       YCSB C, but with compression
-#   ten million keys           sustained writes
 #
 # fjall needs `scaled-tables` for sustained writes, because its defaults exceed the memory limit.
+# For gets from the device, Badger needs `small-memtables` for the same reason. There the B-trees
+# have the profiles that are meant for such data, which were not screened.
 # For large values, `value-separation` comes from a search by `choose --try`.
 title: The profiles of three LSM trees
 repeat: 3
@@ -127,7 +128,7 @@ parts:
   cached-rocksdb: &cached
     cache: 512MiB
     workload:
-      name: [readrandom, seekrandom, overwrite]
+      name: [readrandom, seekrandom]
       sequence: true
       records: 200k
       value: 100
@@ -136,26 +137,6 @@ parts:
     engine: *rocksdb-combined
   cached-pebble: { <<: *cached, engine: *pebble-combined }
   cached-fjall: { <<: *cached, engine: *fjall-combined }
-
-  batches-rocksdb: &batches
-    repeat: 2
-    cache: 512MiB
-    workload: { name: fillbatch, records: 2M, value: 100 }
-    engine: [rocksdb-native, *rocksdb-blocks, *rocksdb-plain]
-  batches-pebble: { <<: *batches, engine: *pebble-combined }
-  batches-fjall: { <<: *batches, engine: [fjall, *fjall-blocks, *fjall-plain] }
-
-  small-cache-rocksdb: &small-cache
-    cache: 16MiB
-    workload:
-      name: workloada
-      records: 200k
-      value: 100
-      time: 2s
-      properties: { requestdistribution: uniform }
-    engine: [rocksdb-native, *rocksdb-plain, *rocksdb-lookups]
-  small-cache-pebble: { <<: *small-cache, engine: [pebble, *pebble-plain] }
-  small-cache-fjall: { <<: *small-cache, engine: [fjall, *fjall-plain, *fjall-lookups] }
 
   uncached-fjall:
     repeat: 1
