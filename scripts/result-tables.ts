@@ -97,12 +97,7 @@ const overwrites = defineLines("sustained", "overwrite");
 export const RESULT_TABLES: Readonly<Record<string, ResultTable>> = {
   commits: {
     engines: SERVICE_ENGINES,
-    lines: [
-      singleKeys("keys, 1 per commit"),
-      singleKeys("p99 of a commit", P99),
-      batches("keys, 100 per commit"),
-      batches("p99 of a commit", P99),
-    ],
+    lines: [singleKeys("keys, 1 per commit"), batches("keys, 100 per commit")],
   },
   "mostly-reads": {
     engines: SERVICE_ENGINES,
@@ -119,7 +114,6 @@ export const RESULT_TABLES: Readonly<Record<string, ResultTable>> = {
       feed("operations"),
       feed("p50", P50),
       feed("scan p99", READ_P99),
-      feed("insert p99", WRITE_P99),
       feed("write amplification", WRITE_AMPLIFICATION),
     ],
   },
@@ -127,9 +121,8 @@ export const RESULT_TABLES: Readonly<Record<string, ResultTable>> = {
     engines: SERVICE_ENGINES,
     lines: [
       syncedQueue("synced, 16 clients"),
-      syncedQueue("p99", P99),
       unsyncedQueue("unsynced, 1 client"),
-      unsyncedQueue("p99", P99),
+      unsyncedQueue("its p99", P99),
     ],
   },
   "uncached-gets": {
@@ -137,7 +130,6 @@ export const RESULT_TABLES: Readonly<Record<string, ResultTable>> = {
     lines: [
       singleReader("gets, 1 client"),
       manyReaders("gets, 16 clients"),
-      manyReaders("their p99", P99),
       manyReaders("size on disk", DISK_BYTES),
     ],
   },
@@ -155,7 +147,6 @@ export const RESULT_TABLES: Readonly<Record<string, ResultTable>> = {
     lines: [
       ycsb("a")("A: half updates"),
       ycsb("a")("without the final compactions and sync", OPS_PER_SEC),
-      ycsb("a")("its p99.9", P999),
       ycsb("f")("F: read-modify-writes"),
       ycsb("b")("B: 5 % updates"),
       ycsb("c")("C: reads"),
@@ -170,7 +161,6 @@ export const RESULT_TABLES: Readonly<Record<string, ResultTable>> = {
       largeGets("gets"),
       largeGets("size on disk", DISK_BYTES),
       largePuts("overwrites"),
-      largePuts("their p99.9", P999),
       largePuts("size on disk after them", DISK_BYTES),
     ],
   },
