@@ -148,13 +148,13 @@ function formatSummary(results: ExperimentResults, dir: string): string {
   return formatGrid([head, ...body], [0, 1]);
 }
 
-/** Also names the engines that ran but have no rank, since one of them may be the best. */
+/** Also names the engines that have no rank, since one of them may be the best. */
 function formatWinners({ entries, ranking }: RankedLine): string {
   const list = (some: readonly Entry[], type: Intl.ListFormatType) => {
     return new Intl.ListFormat("en-GB", { type }).format(some.map(({ engine }) => `\`${engine}\``));
   };
   const winners = list(listPossibleWinners(ranking), "disjunction") || ABSENT;
-  const unranked = entries.filter(({ rows, isRanked }) => rows.length > 0 && !isRanked);
+  const unranked = entries.filter(({ isRanked }) => !isRanked);
   if (unranked.length === 0) return winners;
   return `${winners} (not ranked: ${list(unranked, "conjunction")})`;
 }

@@ -68,9 +68,12 @@ function subtractHarnessMemory(rows: readonly Row[]): Metric {
   return { ...PEAK_MEMORY, read };
 }
 
-/** @param all the rows of all engines of the line, of which the first sets the durability */
+/** @param all the rows of all engines of the line, most of which have the requested durability */
 function nameProblem(rows: readonly Row[], all: readonly Row[], metric: Metric) {
-  const otherLevel = rows.find((row) => row.durability !== all[0]!.durability)?.durability;
+  if (new Set(rows.map(({ engine }) => engine)).size > 1) return "several stores";
+  const levels = [...Map.groupBy(all, ({ durability }) => durability)];
+  const [level] = levels.sort(([, a], [, b]) => b.length - a.length)[0] ?? [];
+  const otherLevel = rows.find((row) => row.durability !== level)?.durability;
   if (otherLevel !== undefined) return `durability ${otherLevel}`;
   if (metric.name === PEAK_MEMORY.name && rows.some(isMostlyMapped)) return "and mapped files";
   const isSettled = (row: Row) => SETTLED_OPS_PER_SEC.read(row) !== undefined;

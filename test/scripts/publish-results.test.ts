@@ -14,6 +14,12 @@ import { fakeCli } from "../bench/cli/run-cli.ts";
 const SCRIPT = path.resolve("scripts/publish-results.ts");
 const TINY = "engine: lsm\nworkload: {name: [fillseq, overwrite], records: 100, operations: 100}\n";
 
+/** Settings that are no profiles of the drivers. docs/results/engines.md explains their names. */
+const EXTRA: Record<string, { name: string; settings: Record<string, string> }[]> = {
+  fjall: [{ name: "lz4", settings: { compression: "lz4" } }],
+  "rocksdb-native": [{ name: "recycled-logs", settings: { options: "recycle_log_file_num=4" } }],
+};
+
 function createCheckout() {
   const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-results-"));
   onTestFinished(() => fs.rmSync(dir, { recursive: true }));
@@ -85,9 +91,7 @@ test.skipIf(!process.env.RINGBENCH_DRIVERS).each(EXPERIMENTS)(
       for (const { name: engine, as, own } of settings.engine) {
         const module = await loadEngine(engine);
         const merge = module.mergeSettings ?? ((base, changes) => ({ ...base, ...changes }));
-        // The screening also tries this setting of fjall, which docs/results/engines.md names.
-        const lz4 = engine === "fjall" ? [{ name: "lz4", settings: { compression: "lz4" } }] : [];
-        const offered = [...(module.profiles?.(settings.cache[0]!) ?? []), ...lz4];
+        const offered = [...(module.profiles?.(settings.cache[0]!) ?? []), ...(EXTRA[engine] ?? [])];
         const expected = (as?.split(".").slice(1) ?? [])
           .map((profile) => offered.find((each) => each.name === profile)!.settings)
           .reduce((base, changes) => merge(base, changes), {});

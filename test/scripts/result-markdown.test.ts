@@ -153,23 +153,38 @@ test("a table of many engines has a row for each, and a line takes only its own 
   expect(many).toMatch(/^800\/s<br>0\.13 .* ▼$/);
 });
 
-function summarizeFeed(...runs: Row[][]): string[] {
-  const rows = runs.flat().map((row) => ({ ...row, benchmark: "feed" }));
-  return readCells(fill("summary", rows, "feed"), `[feed](${EXPERIMENTS_DIR}/feed.yaml)`);
+/** Every engine without given runs is slow. */
+function summarizeFeed(runs: Record<string, Row[]>): string[] {
+  const rows = SERVICE_ENGINES.flatMap((name) => runs[name] ?? makeRuns(name, [10, 11, 12]));
+  const feeds = rows.map((row) => ({ ...row, benchmark: "feed" }));
+  return readCells(fill("summary", feeds, "feed"), `[feed](${EXPERIMENTS_DIR}/feed.yaml)`);
 }
 
 test("the summary names the winner, and the best engine of each kind", () => {
-  const pebble = makeRuns("pebble", [150, 151, 149]);
-  const cells = summarizeFeed(LSM, TUNED, pebble, makeRuns("redb", [400, 401, 399]));
-  expect(cells).toEqual(["`redb`", "`pebble` 150/s", "`redb` 400/s", "200/s"]);
+  const [pebble, redb] = [makeRuns("pebble", [150, 151, 149]), makeRuns("redb", [800, 801, 799])];
+  const cells = summarizeFeed({ lsm: LSM, "rocksdb-native": TUNED, pebble, redb });
+  expect(cells).toEqual(["`redb`", "`pebble` 150/s", "`redb` 800/s", "200/s"]);
   expect(fill("summary", LSM)).toContain(`[feed](${EXPERIMENTS_DIR}/feed.yaml) | not measured |`);
 });
 
 test("the summary names no single winner that the runs have not shown", () => {
-  const [undecided] = summarizeFeed(LSM, makeRuns("pebble", [170, 190, 210]));
-  expect(undecided).toBe("`lsm` or `pebble`");
-  const [incomplete] = summarizeFeed(LSM, TUNED, makeRuns("redb", [400, 400]));
-  expect(incomplete).toBe("`lsm` (not ranked: `redb`)");
+  const [winners] = summarizeFeed({ lsm: LSM, pebble: makeRuns("pebble", [170, 190, 210]) });
+  expect(winners).toBe("`lsm` or `pebble`");
+});
+
+test.each([
+  ["too few runs", makeRuns("rocksdb-native", [400, 400])],
+  ["no runs", []],
+  ["two stores", [...TUNED, ...makeRuns("rocksdb-native", [400, 400, 400])]],
+])("the summary names an engine with %s beside the winner", (_, rows) => {
+  const [winners] = summarizeFeed({ lsm: LSM, "rocksdb-native": rows });
+  expect(winners).toBe("`lsm` (not ranked: `rocksdb-native`)");
+});
+
+test("lsm cannot win with a durability that the others did not have", () => {
+  const lsm = LSM.map((row) => ({ ...row, durability: "memory" }));
+  const [winners] = summarizeFeed({ lsm, "rocksdb-native": TUNED });
+  expect(winners).toBe("`rocksdb-native` (not ranked: `lsm`)");
 });
 
 test("one line names the date, the machine and the versions", () => {
