@@ -127,11 +127,7 @@ export const RESULT_TABLES: Readonly<Record<string, ResultTable>> = {
   },
   "uncached-gets": {
     engines: SERVICE_ENGINES,
-    lines: [
-      singleReader("gets, 1 client"),
-      manyReaders("gets, 16 clients"),
-      manyReaders("size on disk", DISK_BYTES),
-    ],
+    lines: [singleReader("gets, 1 client"), manyReaders("gets, 16 clients")],
   },
   cached: {
     engines: [...TREES, "lmdb-native", "redb", "hashlog", "memory"],

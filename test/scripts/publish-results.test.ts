@@ -91,7 +91,8 @@ test.skipIf(!process.env.RINGBENCH_DRIVERS).each(EXPERIMENTS)(
       for (const { name: engine, as, own } of settings.engine) {
         const module = await loadEngine(engine);
         const merge = module.mergeSettings ?? ((base, changes) => ({ ...base, ...changes }));
-        const offered = [...(module.profiles?.(settings.cache[0]!) ?? []), ...(EXTRA[engine] ?? [])];
+        const extra = EXTRA[engine] ?? [];
+        const offered = [...(module.profiles?.(settings.cache[0]!) ?? []), ...extra];
         const expected = (as?.split(".").slice(1) ?? [])
           .map((profile) => offered.find((each) => each.name === profile)!.settings)
           .reduce((base, changes) => merge(base, changes), {});
