@@ -112,7 +112,7 @@ export const RESULT_TABLES: Readonly<Record<string, ResultTable>> = {
     engines: SERVICE_ENGINES,
     lines: [
       feed("operations"),
-      feed("p50", P50),
+      feed("p50 of all operations", P50),
       feed("scan p99", READ_P99),
       feed("write amplification", WRITE_AMPLIFICATION),
     ],
