@@ -62,7 +62,7 @@ export function rank<Entry>(
   return { places, compare: comparePair };
 }
 
-/** Returns the entries that may be the best. If it returns only one, that entry beats all others. */
+/** Returns the entries that may be the best. If there is only one, it beats all others. */
 export function listPossibleWinners<Entry>({ places, compare }: Ranking<Entry>): Entry[] {
   const [first = []] = places;
   const isBehind = (a: Entry, b: Entry) => a !== b && compare(a, b).verdict === "worse";

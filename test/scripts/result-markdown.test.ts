@@ -182,7 +182,7 @@ test.each([
 });
 
 test("lsm cannot win with a durability that the others did not have", () => {
-  const lsm = LSM.map((row) => ({ ...row, durability: "memory" }));
+  const lsm = makeRuns("lsm", [200, 200, 200], 100, { durability: "memory" });
   const [winners] = summarizeFeed({ lsm, "rocksdb-native": TUNED });
   expect(winners).toBe("`rocksdb-native` (not ranked: `lsm`)");
 });
