@@ -6,7 +6,7 @@ import path from "node:path";
 import { findDriverShare } from "../reports/analysis/driver-share.ts";
 import { formatMetric, readMedian } from "../reports/analysis/metrics.ts";
 import { compareEnvironments } from "../reports/analysis/provenance.ts";
-import { listPossibleWinners } from "../reports/analysis/ranking.ts";
+import { listPossibleLeaders } from "../reports/analysis/ranking.ts";
 import {
   ABSENT,
   formatBytes,
@@ -153,7 +153,7 @@ function formatWinners({ entries, ranking }: RankedLine): string {
   const list = (some: readonly Entry[], type: Intl.ListFormatType) => {
     return new Intl.ListFormat("en-GB", { type }).format(some.map(({ engine }) => `\`${engine}\``));
   };
-  const winners = list(listPossibleWinners(ranking), "disjunction") || ABSENT;
+  const winners = list(listPossibleLeaders(ranking), "disjunction") || ABSENT;
   const unranked = entries.filter(({ isRanked }) => !isRanked);
   if (unranked.length === 0) return winners;
   return `${winners} (not ranked: ${list(unranked, "conjunction")})`;

@@ -63,7 +63,7 @@ export function rank<Entry>(
 }
 
 /** Returns the entries that may be the best. If there is only one, it beats all others. */
-export function listPossibleWinners<Entry>({ places, compare }: Ranking<Entry>): Entry[] {
+export function listPossibleLeaders<Entry>({ places, compare }: Ranking<Entry>): Entry[] {
   const [first = []] = places;
   const isBehind = (a: Entry, b: Entry) => a !== b && compare(a, b).verdict === "worse";
   const unbeaten = first.filter((entry) => !first.some((other) => isBehind(entry, other)));

@@ -27,7 +27,7 @@ import {
   SETTLED_OPS_PER_SEC,
 } from "./metrics.ts";
 import { findGroupProblem } from "./problems.ts";
-import { listPossibleWinners, type Ranking, rank } from "./ranking.ts";
+import { listPossibleLeaders, type Ranking, rank } from "./ranking.ts";
 import type { RowProblem } from "./validity.ts";
 
 /** Number of runs that each group needs for a ranking. */
@@ -165,7 +165,7 @@ function findRankingObstacle(
 /** Returns the groups that may be the best. If it returns only one, that group beats all others. */
 export function listContenders({ places: [first = []], compare }: SetVerdict): Group[] {
   const groups = first.map(({ group }) => group);
-  return listPossibleWinners({ places: [groups], compare: (a, b) => compare(a, b)! });
+  return listPossibleLeaders({ places: [groups], compare: (a, b) => compare(a, b)! });
 }
 
 /**
