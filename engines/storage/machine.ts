@@ -11,7 +11,7 @@ import type { File, FileSystem, OpenMode } from "./filesystem.ts";
 import { lockFolder } from "./folder-lock.ts";
 import { MappedTail } from "./mapped-tail.ts";
 import { describeNodeRequirement } from "./node-version.ts";
-import { canReadCached, readCached, setReadAhead } from "./page-cache.ts";
+import { canReadCached, ProbeSchedule, readCached, setReadAhead } from "./page-cache.ts";
 import { findPlatformProblem } from "./platform.ts";
 import { cachedFilesMax } from "./process-limits.ts";
 import { ReadAheadControl } from "./read-ahead.ts";
@@ -107,14 +107,7 @@ export class EventLoopLoad {
   }
 }
 
-/**
- * `readCached` takes longer than a plain read. So after this many hits in a row, `tryReadSync`
- * makes plain reads, until one takes as long as a read from a device.
- */
-const CAUTIOUS_READS = 128;
-const CACHED_READ_MS_MAX = 0.02;
-let cautiousReadsLeft = CAUTIOUS_READS;
-
+const probes = new ProbeSchedule();
 const readAhead = new ReadAheadControl({
   // `constrainedMemory` returns the limit of the control group, or 0 if it knows none.
   readMemoryBytes: () => Math.min(os.totalmem(), process.constrainedMemory() || Infinity),
@@ -151,16 +144,13 @@ class NodeFile implements File {
 
   tryReadSync(buffer: Uint8Array, offset: number, length: number, position: number): boolean {
     this.#canReadCached ??= canReadCached(this.#fd);
-    if (this.#canReadCached && cautiousReadsLeft > 0) {
-      const isCached = readCached(this.#fd, buffer, offset, length, position);
-      cautiousReadsLeft = isCached ? cautiousReadsLeft - 1 : CAUTIOUS_READS;
-      if (!isCached) readAhead.noteMiss(this.#fd, length);
-      return isCached;
+    if (!this.#canReadCached || !probes.advance()) {
+      return this.readSync(buffer, offset, length, position) === length;
     }
-    const startMs = nowMs();
-    const count = this.readSync(buffer, offset, length, position);
-    if (nowMs() - startMs > CACHED_READ_MS_MAX) cautiousReadsLeft = CAUTIOUS_READS;
-    return count === length;
+    if (readCached(this.#fd, buffer, offset, length, position)) return true;
+    probes.noteMiss();
+    readAhead.noteMiss(this.#fd, length);
+    return false;
   }
 
   async read(

@@ -13,7 +13,7 @@ const POSIX_FADV_NORMAL = 0;
 const POSIX_FADV_RANDOM = 1;
 const POSIX_FADV_WILLNEED = 3;
 /** A position beyond the end of any table. */
-const PROBE_POSITION = 2 ** 40;
+const BEYOND_END = 2 ** 40;
 const [KERNEL_MAJOR = 0, KERNEL_MINOR = 0] = os.release().split(/\D/).map(Number);
 /**
  * Whether a read with `RWF_NOWAIT` begins to fetch the pages that it misses. It does since Linux
@@ -48,7 +48,7 @@ export function canReadCached(fd: number): boolean {
     glibc = isLinux64() ? loadCLibrary(SYMBOLS) : undefined;
     vectorAddress = glibc?.getRawPointer(vector) ?? 0n;
   }
-  return glibc !== undefined && readNoWait(fd, Buffer.allocUnsafe(1), 0, 1, PROBE_POSITION) === 0;
+  return glibc !== undefined && readNoWait(fd, Buffer.allocUnsafe(1), 0, 1, BEYOND_END) === 0;
 }
 
 /**
@@ -76,4 +76,30 @@ export function readCached(
 /** Affects only this descriptor (posix_fadvise(2)), for which `canReadCached` must be true. */
 export function setReadAhead(fd: number, isEnabled: boolean): void {
   glibc!.posix_fadvise(fd, 0n, 0n, isEnabled ? POSIX_FADV_NORMAL : POSIX_FADV_RANDOM);
+}
+
+/** Probes pay off if about 2 % of reads miss, and then so many hits in a row are rare. */
+const PROBES_AFTER_MISS = 256;
+/** The interval is prime, so that probes reach every step of a repeated series of reads. */
+const PROBE_INTERVAL = 127;
+
+/**
+ * Chooses the reads that probe the page cache with `readCached`, which takes half as long again as
+ * a plain read. While reads hit, only a sample does. Timing the plain reads would find misses
+ * sooner, but it slows a get by 4 %.
+ */
+export class ProbeSchedule {
+  #readsSinceMiss = 0;
+
+  /** Counts a read, and returns whether it should be a probe. */
+  advance(): boolean {
+    if (++this.#readsSinceMiss <= PROBES_AFTER_MISS) return true;
+    if (this.#readsSinceMiss < PROBES_AFTER_MISS + PROBE_INTERVAL) return false;
+    this.#readsSinceMiss = PROBES_AFTER_MISS;
+    return true;
+  }
+
+  noteMiss(): void {
+    this.#readsSinceMiss = 0;
+  }
 }

@@ -6,7 +6,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { evictFromPageCache } from "../../../bench/run/cold.ts";
 import { openCached } from "../../../engines/storage/file-cache.ts";
 import { nodeFileSystem } from "../../../engines/storage/machine.ts";
-import { canReadCached } from "../../../engines/storage/page-cache.ts";
+import { canReadCached, ProbeSchedule } from "../../../engines/storage/page-cache.ts";
 import { findDiskFolder } from "../../skips/skips.ts";
 import { inTempDir } from "../support/stores.ts";
 
@@ -36,10 +36,12 @@ test.skipIf(disk === undefined)("an evicted range is left to readSync (needs a d
   const dir = fs.mkdtempSync(path.join(disk!, "ringbench-"));
   onTestFinished(() => fs.rmSync(dir, { recursive: true }));
   const { file, contents } = createFile(dir, 16 << 20);
-  evictFromPageCache(dir);
   const buffer = Buffer.alloc(5000);
+  // After these hits, only a sample of the reads can notice the eviction.
+  for (let i = 0; i < 1000; i++) file.tryReadSync!(buffer, 0, buffer.length, 0);
+  evictFromPageCache(dir);
   let deferredCount = 0;
-  for (let position = contents.length - 7000; position > 0; position -= 1 << 18) {
+  for (let position = contents.length - 7000; position > 0; position -= 1 << 15) {
     if (!file.tryReadSync!(buffer, 0, buffer.length, position)) {
       deferredCount++;
       file.readSync(buffer, 0, buffer.length, position);
@@ -49,4 +51,19 @@ test.skipIf(disk === undefined)("an evicted range is left to readSync (needs a d
   const fd = fs.openSync(file.path, "r");
   onTestFinished(() => fs.closeSync(fd));
   expect(deferredCount > 0).toBe(canReadCached(fd));
+});
+
+test("under 1 % of reads probe while they hit, and all of them soon after a miss", () => {
+  const probes = new ProbeSchedule();
+  const listProbes = (reads: number) => {
+    return Array.from({ length: reads }, (_, i) => i).filter(() => probes.advance());
+  };
+  listProbes(1000);
+  const sample = listProbes(10_000);
+  expect(sample.length).toBeGreaterThan(50);
+  expect(sample.length).toBeLessThan(100);
+  // A get of a large value reads a block and then the value, and only the value may be cold.
+  expect(new Set(sample.map((i) => i % 2)).size).toBe(2);
+  probes.noteMiss();
+  expect(listProbes(200)).toHaveLength(200);
 });
