@@ -127,6 +127,8 @@ class Lsm implements Engine {
   readonly #background: Background;
   /** Whether the background runner was already prepared for the flush of the active memtable. */
   #isPrepared = false;
+  /** Whether the jobs that opening the store has started are still running. */
+  #hasOpeningJobs: boolean;
   readonly #syncAhead: SyncAhead;
   readonly #compactor: Compactor;
   readonly #pressure: BackPressure;
@@ -179,6 +181,7 @@ class Lsm implements Engine {
     };
     background.onIdle = () => this.#tree.releaseSpareMemory();
     this.#compactor.schedule();
+    this.#hasOpeningJobs = this.#compactor.isBusy;
   }
 
   /** Whether `get` sees all unacknowledged writes; false while stalled writes are queued. */
@@ -453,7 +456,7 @@ class Lsm implements Engine {
   }
 
   #onProgress(bytes: number): void {
-    if (!this.#compactor.isBusy) this.#background.setPace(Pace.full);
+    if (!this.#compactor.isBusy) this.#onJobsDone();
     if (bytes === 0) this.#updatePressure();
     else this.#pressure.credit(bytes);
     this.#pressure.resume((batch) => {
@@ -463,6 +466,14 @@ class Lsm implements Engine {
         : "wait";
     });
     this.#rejectIfStuck();
+  }
+
+  #onJobsDone(): void {
+    this.#background.setPace(Pace.full);
+    // A store that is only read has no further use for the thread that flushed its recovered log.
+    const isOnlyRead = this.#hasOpeningJobs && this.#counters.userBytesWritten === 0;
+    this.#hasOpeningJobs = false;
+    if (isOnlyRead) void this.#background.stopIdleThreads();
   }
 
   /**

@@ -100,6 +100,30 @@ describe("the worker threads of lsm", () => {
     });
   });
 
+  it.each([
+    ["stop after the flush of a recovered log, if nothing is written", 0],
+    ["stay after that flush for a store that takes writes", 1],
+  ])("%s", (_, writeCount) =>
+    inTempDir(async (dir) => {
+      const open = () => openTinyLsm(nodeFileSystem, { dir, background: "worker" });
+      const writer = await open();
+      // A log that is more than half full is not resumed.
+      for (let i = 0; i < 50; i++) await writer.put(createKey(i), bytes(createValue(i)));
+      await writer.close();
+      const engine = await open();
+      try {
+        for (let i = 0; i < writeCount; i++) await engine.put(createKey(i), bytes(createValue(i)));
+        while (engine.stats().bytesWritten!.table === 0) await yieldToEventLoop();
+        await yieldToEventLoop();
+        expect(engine.stats().memoryBytes!.threads! > 0).toBe(writeCount > 0);
+        await writeAndFlush(engine, 50);
+        for (let i = 0; i < 120; i++) await expectValue(engine, i);
+      } finally {
+        await engine.close();
+      }
+    }),
+  );
+
   it("stop after ten seconds without a job, and the spare memtable is freed", async () => {
     vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
     onTestFinished(() => void vi.useRealTimers());
