@@ -470,10 +470,10 @@ class Lsm implements Engine {
 
   #onJobsDone(): void {
     this.#background.setPace(Pace.full);
-    // A store that is only read has no further use for the thread that flushed its recovered log.
+    // A store that is only read needs the thread again only to unpack tables that fit in its cache.
     const isOnlyRead = this.#hasOpeningJobs && this.#counters.userBytesWritten === 0;
     this.#hasOpeningJobs = false;
-    if (isOnlyRead) void this.#background.stopIdleThreads();
+    if (isOnlyRead && !this.#tree.canFitAllImages) void this.#background.stopIdleThreads();
   }
 
   /**

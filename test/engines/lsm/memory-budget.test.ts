@@ -101,11 +101,12 @@ describe("the worker threads of lsm", () => {
   });
 
   it.each([
-    ["stop after the flush of a recovered log, if nothing is written", 0],
-    ["stay after that flush for a store that takes writes", 1],
-  ])("%s", (_, writeCount) =>
+    ["stop after the flush of a recovered log, if nothing is written", 0, 32 * KIB, false],
+    ["stay after that flush for a store that takes writes", 1, 32 * KIB, true],
+    ["stay after that flush for tables that may be unpacked", 0, CACHE_BYTES, true],
+  ])("%s", (_, writeCount, cacheBytes, isThreadKept) =>
     inTempDir(async (dir) => {
-      const open = () => openTinyLsm(nodeFileSystem, { dir, background: "worker" });
+      const open = () => openTinyLsm(nodeFileSystem, { dir, background: "worker", cacheBytes });
       const writer = await open();
       // A log that is more than half full is not resumed.
       for (let i = 0; i < 50; i++) await writer.put(createKey(i), bytes(createValue(i)));
@@ -115,7 +116,7 @@ describe("the worker threads of lsm", () => {
         for (let i = 0; i < writeCount; i++) await engine.put(createKey(i), bytes(createValue(i)));
         while (engine.stats().bytesWritten!.table === 0) await yieldToEventLoop();
         await yieldToEventLoop();
-        expect(engine.stats().memoryBytes!.threads! > 0).toBe(writeCount > 0);
+        expect(engine.stats().memoryBytes!.threads! > 0).toBe(isThreadKept);
         await writeAndFlush(engine, 50);
         for (let i = 0; i < 120; i++) await expectValue(engine, i);
       } finally {
