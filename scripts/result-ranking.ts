@@ -42,7 +42,7 @@ export function rankLine(line: ResultLine, engines: readonly string[], result: R
   const factors = Object.entries(line.factors);
   const lineRows = result.rows
     .filter(({ benchmark }) => benchmark === line.benchmark)
-    .filter((row) => factors.every(([name, value]) => row.factors?.[name] === value));
+    .filter((row) => factors.every(([name, values]) => values.includes(row.factors?.[name])));
   const metric = line.metric === PEAK_MEMORY ? subtractHarnessMemory(lineRows) : line.metric;
   const byEngine = engines.map((name) => lineRows.filter((row) => getEngineName(row) === name));
   const entries = byEngine.map((rows, i): Entry => {

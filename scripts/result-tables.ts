@@ -11,7 +11,6 @@ import {
   PEAK_MEMORY,
   WRITE_AMPLIFICATION,
 } from "../reports/analysis/metrics.ts";
-import type { Row } from "../reports/model/result.ts";
 
 export const EXPERIMENTS_DIR = "docs/results/experiments";
 export const TABLE_PAGES = ["docs/results/engines.md", "README.md"];
@@ -37,8 +36,8 @@ export interface ResultLine {
   readonly experiment: ExperimentName;
   readonly label: string;
   readonly benchmark: string;
-  /** The factors that tell the line's rows from others of the same benchmark. */
-  readonly factors: NonNullable<Row["factors"]>;
+  /** The factors that tell the line's rows from others of its benchmark, each with its values. */
+  readonly factors: Readonly<Record<string, readonly unknown[]>>;
   /** `PEAK_MEMORY` is shown above that of the engine `null`. */
   readonly metric: Metric;
 }
@@ -72,20 +71,24 @@ export const B_TREES = ["lmdb-native", "bbolt", "redb", "sqlite-native"];
 export const SERVICE_ENGINES = ["lsm", ...NATIVE_LSM_TREES, ...B_TREES];
 const TREES = ["lsm", "rocksdb-native", "pebble", "fjall"];
 
-function defineLines(experiment: ExperimentName, benchmark: string, factors = {}) {
+function defineLines(
+  experiment: ExperimentName,
+  benchmark: string,
+  factors: ResultLine["factors"] = {},
+) {
   return (label: string, metric = RATE): ResultLine => {
     return { experiment, label, benchmark, factors, metric };
   };
 }
 
-const singleKeys = defineLines("commits", "mix", { part: "single-keys" });
-const batches = defineLines("commits", "mix", { part: "batches" });
+const singleKeys = defineLines("commits", "mix", { part: ["single-keys", "single-keys-others"] });
+const batches = defineLines("commits", "mix", { part: ["batches"] });
 const mostlyReads = defineLines("mostly-reads", "mix");
 const feed = defineLines("feed", "feed");
-const syncedQueue = defineLines("queue", "queue", { part: "synced" });
-const unsyncedQueue = defineLines("queue", "queue", { part: "unsynced" });
-const singleReader = defineLines("uncached-gets", "readrandom", { clients: 1 });
-const manyReaders = defineLines("uncached-gets", "readrandom", { clients: 16 });
+const syncedQueue = defineLines("queue", "queue", { part: ["synced", "synced-others"] });
+const unsyncedQueue = defineLines("queue", "queue", { part: ["unsynced"] });
+const singleReader = defineLines("uncached-gets", "readrandom", { clients: [1] });
+const manyReaders = defineLines("uncached-gets", "readrandom", { clients: [16] });
 const cachedGets = defineLines("cached", "readrandom");
 const ycsb = (letter: string) => defineLines("ycsb", `workload${letter}`);
 const largeGets = defineLines("large-values", "readrandom");

@@ -4,6 +4,9 @@
 # Commits of one key take the profiles of the queue. redb and LMDB have no profile for this load.
 # SQLite keeps its defaults for the feed, because its fastest profiles there lose a third or more in
 # the other synced workloads of single keys.
+#
+# RocksDB also has `recycle_log_file_num=4` in all synced workloads. This screening is too short to
+# show its gain, which is 5 to 16 % after the long warm-ups of the experiments.
 title: The profiles of six engines, with 16 clients and synced writes
 repeat: 1
 durability: group

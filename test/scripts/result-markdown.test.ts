@@ -216,7 +216,7 @@ test.each(EXPERIMENTS)("%s.yaml measures each engine of each line that shows it"
   for (const { engines, lines } of [...Object.values(RESULT_TABLES), summary]) {
     for (const { label, benchmark, factors } of lines.filter((it) => it.experiment === name)) {
       const measured = parts
-        .filter((part) => factors.part === undefined || part.name === factors.part)
+        .filter((part) => factors.part === undefined || factors.part.includes(part.name))
         .filter(({ settings }) => settings.workload.some((it) => it.name.includes(benchmark)))
         .flatMap(({ settings }) => settings.engine.map((engine) => engine.name));
       // A second store of one engine would be mixed into its cell.
