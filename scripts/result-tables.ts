@@ -90,6 +90,7 @@ const unsyncedQueue = defineLines("queue", "queue", { part: ["unsynced"] });
 const singleReader = defineLines("uncached-gets", "readrandom", { clients: [1] });
 const manyReaders = defineLines("uncached-gets", "readrandom", { clients: [16] });
 const cachedGets = defineLines("cached", "readrandom");
+const cachedScans = defineLines("cached", "workloade");
 const ycsb = (letter: string) => defineLines("ycsb", `workload${letter}`);
 const largeGets = defineLines("large-values", "readrandom");
 const largePuts = defineLines("large-values", "overwrite");
@@ -113,12 +114,7 @@ export const RESULT_TABLES: Readonly<Record<string, ResultTable>> = {
   },
   feed: {
     engines: SERVICE_ENGINES,
-    lines: [
-      feed("operations"),
-      feed("p50 of all operations", P50),
-      feed("scan p99", READ_P99),
-      feed("write amplification", WRITE_AMPLIFICATION),
-    ],
+    lines: [feed("operations"), feed("p50 of all operations", P50), feed("scan p99", READ_P99)],
   },
   queue: {
     engines: SERVICE_ENGINES,
@@ -138,7 +134,8 @@ export const RESULT_TABLES: Readonly<Record<string, ResultTable>> = {
       cachedGets("gets"),
       cachedGets("memory", PEAK_MEMORY),
       defineLines("cached", "seekrandom")("seeks"),
-      defineLines("cached", "workloade")("scans of up to 1,000 records"),
+      cachedScans("scans of up to 1,000 records"),
+      cachedScans("the slowest", LONGEST),
     ],
   },
   ycsb: {
@@ -149,7 +146,6 @@ export const RESULT_TABLES: Readonly<Record<string, ResultTable>> = {
       ycsb("f")("F: read-modify-writes"),
       ycsb("b")("B: 5 % updates"),
       ycsb("c")("C: reads"),
-      ycsb("c")("the slowest of them", LONGEST),
       ycsb("d")("D: reads of new records"),
       ycsb("e")("E: short scans"),
     ],
@@ -160,6 +156,7 @@ export const RESULT_TABLES: Readonly<Record<string, ResultTable>> = {
       largeGets("gets"),
       largeGets("size on disk", DISK_BYTES),
       largePuts("overwrites"),
+      largePuts("their write amplification", WRITE_AMPLIFICATION),
       largePuts("size on disk after them", DISK_BYTES),
     ],
   },
