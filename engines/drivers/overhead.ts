@@ -108,9 +108,18 @@ function comparePairs(
     const before = pair % 2 === 0 ? time(runAdapter) : undefined;
     const [native, adapter] = [time(runNative), before ?? time(runAdapter)];
     if (pair >= 0) measured.push({ native, adapter });
-    else count = Math.ceil(loopNs / Math.max(20, native.cpuNs) / (kind === "record" ? records : 1));
+    else count = Math.ceil(loopNs / estimateUnitNs(native) / (kind === "record" ? records : 1));
   }
   return summarizePairs(measured);
+}
+
+/**
+ * A short loop may be charged no processor time: some kernels count it in ticks, and Linux deducts
+ * the time that a hypervisor took (`update_rq_clock_task` in kernel/sched/core.c). The elapsed time
+ * then keeps the next loop, whose scans may copy megabytes each, from taking minutes.
+ */
+function estimateUnitNs({ cpuNs, elapsedNs }: LoopPair["native"]): number {
+  return Math.max(20, cpuNs, elapsedNs / 10);
 }
 
 interface Loop {

@@ -4,21 +4,28 @@ import { measureOverhead } from "../../../engines/drivers/overhead.ts";
 import { openEngine } from "../../../engines/registry.ts";
 import { systemClock } from "../../../engines/storage/machine.ts";
 import { saveFile } from "../../../engines/storage/save-file.ts";
-import type { OverheadRequest } from "../driver-overheads.ts";
+import { firstLine } from "../../../engines/user-module.ts";
+import type { OverheadOutcome, OverheadRequest } from "../driver-overheads.ts";
 
-const [request, dir, output] = process.argv.slice(2) as [string, string, string];
-const {
-  engine: name,
-  settings,
-  durability = "os",
-  ...sizes
-}: OverheadRequest = JSON.parse(request);
-const options = { dir, settings, durability, scratch: true, cacheBytes: 512 * 2 ** 20 };
-const engine = await openEngine(name, options);
-const readCpuNs = () => {
+function readCpuNs(): number {
   const { user, system } = process.cpuUsage();
   return 1000 * (user + system);
-};
-const costs = await measureOverhead(engine, { ...sizes, readCpuNs, clock: systemClock });
-await engine.close();
-saveFile(output, JSON.stringify(costs ?? null));
+}
+
+async function measure(request: OverheadRequest, dir: string): Promise<OverheadOutcome> {
+  const { engine: name, settings, durability = "os", ...sizes } = request;
+  const options = { dir, settings, durability, scratch: true, cacheBytes: 512 * 2 ** 20 };
+  const engine = await openEngine(name, options);
+  try {
+    const costs = await measureOverhead(engine, { ...sizes, readCpuNs, clock: systemClock });
+    return costs ? { costs } : { failure: "the driver has no native loop; add rb_loop to it" };
+  } finally {
+    await engine.close();
+  }
+}
+
+const [request, dir, output] = process.argv.slice(2) as [string, string, string];
+const outcome = await measure(JSON.parse(request), dir).catch((error: unknown) => {
+  return { failure: firstLine(error) };
+});
+saveFile(output, JSON.stringify(outcome));

@@ -3,15 +3,21 @@
 import { execFileSync, spawnSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
-import { describe, expect, test } from "vitest";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
+import { SILENT_PROGRESS } from "../../../bench/measure/progress.ts";
 import { exportEngineSettings } from "../../../bench/measure/store.ts";
+import type { PlannedRun } from "../../../bench/plan/planned-run.ts";
+import { DriverOverheads } from "../../../bench/run/driver-overheads.ts";
 import { DRIVER_SOURCES_DIR } from "../../../engines/drivers/catalog.ts";
 import { readDescription } from "../../../engines/drivers/description.ts";
 import { getThreadBuffer, loadDriver } from "../../../engines/drivers/library.ts";
+import { measureOverhead } from "../../../engines/drivers/overhead.ts";
 import { loadEngine, openEngine } from "../../../engines/registry.ts";
 import type { ConformDocument } from "../../../reports/model/conform.ts";
+import type { StoreCalls } from "../../../reports/model/result.ts";
 import { newDir } from "../../bench/cli/new-dir.ts";
 import { cli } from "../../bench/cli/run-cli.ts";
+import { makeRow } from "../../reports/fixture.ts";
 import { hasProgram } from "../../skips/skips.ts";
 
 const FIELDS = { name: "mine", description: "a test", version: "1" };
@@ -139,6 +145,37 @@ describe.skipIf(!hasProgram(process.env, ["cc"]))("a driver in C (needs cc)", ()
     );
     expect(counts).toEqual([0, 5, 5, 5, 5]);
     functions.close(session);
+  });
+
+  test("gets short loops even if they are charged no processor time", async () => {
+    const engine = await openEngine(compile(), { dir: newDir(), scratch: true });
+    onTestFinished(() => engine.close());
+    const get = vi.spyOn(engine, "get");
+    let nowNs = 0;
+    const clock = { now: () => (nowNs += 1e6) };
+    const sizes = { records: 10, valueBytes: 100, pairs: 3, loopNs: 1e5 };
+    await measureOverhead(engine, { ...sizes, readCpuNs: () => 0, clock });
+    // Each of the 7 pairs and 30 loops of warm-up has as many gets as the first loop.
+    expect(get.mock.calls.length).toBe(37 * 10);
+  });
+
+  const LOOP = /double rb_loop\(.*\{/;
+
+  test.each([
+    ["is missing", "#define rb_loop other\n$&", "the driver has no native loop; add rb_loop"],
+    ["finds nothing", "$& return 0;", "the get loop of .* did not find its records"],
+    ["crashes", "#include <signal.h>\n$& raise(SIGKILL);", "its process ended with SIGKILL"],
+  ])("is told why it has no overhead if its native loop %s", async (_, replacement, reason) => {
+    const engine = compile((source) => source.replace(LOOP, replacement));
+    const workload = { name: "./steps.ts", valueBytes: 100 };
+    const run = { target: "engine", engine, engineSettings: {}, workload } as PlannedRun;
+    const observer = { signal: new AbortController().signal, progress: SILENT_PROGRESS };
+    const overheads = new DriverOverheads();
+    await overheads.measure([run], newDir(), observer);
+    const row = makeRow({ over: { storeCalls: { get: 1 } as StoreCalls, notes: [] } });
+    const { notes, driverOverhead } = overheads.addTo(row, run, observer);
+    expect(notes).toEqual([expect.stringMatching(`^overhead not measured: ${reason}`)]);
+    expect(driverOverhead).toBeUndefined();
   });
 
   test("keeps the chunk of a cursor intact during other calls", async () => {

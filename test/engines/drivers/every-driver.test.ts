@@ -48,7 +48,10 @@ for (const name of DRIVER_NAMES) {
       fs.writeFileSync(file, JSON.stringify({ engine: name, repeat: 1, workload }));
       const rows = await measure("run", file);
       const [small, large] = [1000, 1e6].map((bytes) => {
-        return rows.find(({ valueBytes }) => valueBytes === bytes)!.driverOverhead!;
+        const { driverOverhead, notes } = rows.find(({ valueBytes }) => valueBytes === bytes)!;
+        // The notes say why a measurement failed.
+        expect(driverOverhead, notes.join("; ")).toBeDefined();
+        return driverOverhead;
       });
       expect(small!.durability).toBe("os");
       expect(large!.getNs).toBeGreaterThan(small!.getNs);
