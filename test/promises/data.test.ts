@@ -91,13 +91,16 @@ const CHECKS: Record<string, readonly [what: string, check: (file: string) => Pr
     async (dir) => {
       const { choices } = JSON.parse(fs.readFileSync(path.join(dir, "result.json"), "utf8"));
       // `choices` has one recommendation per workload, here the workload "mix".
-      const { engines, text } = choices.mix.answer;
+      const { answer, leaders } = choices.mix;
+      const { engines, text } = answer;
       expect(engines).toEqual(["memory"]);
       // The page words the doubt anew, as a note.
       const [recommendation] = text.split(". ");
       const page = await expectReport(dir);
       expect(page).toContain(recommendation);
-      expect(page.includes("adds a sustained run")).toBe(text.includes("adds a sustained run"));
+      // Later releases store it as an empty list of leaders, instead of a sentence.
+      const isUnconfirmed = text.includes("adds a sustained run") || leaders?.length === 0;
+      expect(page.includes("adds a sustained run")).toBe(isUnconfirmed);
     },
   ],
   "results/choose.yaml": [
