@@ -54,6 +54,8 @@ export interface ActivityReport {
   readonly activity: NodeActivity;
   /** The nodes of the ring to which the node has no connection. */
   readonly unreached: readonly string[];
+  /** See `ClusterNode.openRequests`. A simulated node does not report it. */
+  readonly openRequests?: number;
   /** The keyspaces that the node is rebuilding. Only a node process reports them. */
   readonly lacking?: readonly string[];
   /** Only a node process reports it. */

@@ -310,7 +310,7 @@ export class ClusterNode {
       requests: this.#router.requestCount,
       // The size of the data that this node owns.
       storedBytes: this.#serving?.hosting.repairs?.ownBytes ?? 0,
-      openRequests: this.#requests.size,
+      openRequests: this.openRequests,
       shedRequests: this.#limits.clients.refused,
       hints: this.#serving?.hints ?? ZERO_HINT_COUNTERS,
       malformed: this.#router.malformed,
@@ -321,6 +321,11 @@ export class ClusterNode {
   /** The keyspaces whose data may be incomplete on this node. */
   get lacking(): readonly string[] {
     return this.#serving?.hosting.lacking ?? [];
+  }
+
+  /** The requests that wait for replicas, even if their clients already have a response. */
+  get openRequests(): number {
+    return this.#requests.size;
   }
 
   findProblems(): NodeProblems {

@@ -2,7 +2,7 @@
 //
 // Run one of the README's two commands with `--out`, update its output there, and then:
 //
-//   npm run -s docs:picture -- results/choose
+//   npm run -s docs:picture -- results/start
 //   npm run -s docs:picture -- results/quorum
 
 import { readFileSync, writeFileSync } from "node:fs";
@@ -20,8 +20,8 @@ const MARGIN_PX = 8;
 const WEBP_QUALITY = 90;
 
 async function captureFirstScreen(page: Page): Promise<Buffer> {
-  // The legend explains the marks, so the picture ends below it.
-  const { y, height } = (await page.locator("#verdict .legend-text").first().boundingBox())!;
+  // The README has the values as text, so the picture ends with the charts.
+  const { y, height } = (await page.locator("#levels .canvas").first().boundingBox())!;
   return page.screenshot({ clip: { x: 0, y: 0, width: WIDTH_PX, height: y + height + MARGIN_PX } });
 }
 
@@ -40,19 +40,19 @@ async function convertToWebp(png: Buffer): Promise<Buffer> {
 
 const [resultDir] = process.argv.slice(2);
 const executable = findChromium();
-if (resultDir === undefined) throw new Error("name a result folder, such as results/choose");
+if (resultDir === undefined) throw new Error("name a result folder, such as results/start");
 if (executable === undefined) throw new Error("install Chromium, or set CHROMIUM_PATH");
 
 const result = resultSchema.parse(JSON.parse(readFileSync(join(resultDir, "result.json"), "utf8")));
-const isCluster = result.rows.some(({ cluster }) => cluster !== undefined);
-const name = isCluster ? "quorums.webp" : "report.webp";
+const isQuorum = result.kind === "quorum";
+const name = isQuorum ? "quorums.webp" : "report.webp";
 const file = fileURLToPath(new URL(`../docs/${name}`, import.meta.url));
 const browser = await openChromium(executable);
 try {
   const page = await browser.context.newPage();
   await page.setViewportSize({ width: WIDTH_PX, height: 1200 });
   await page.setContent(reportHtml([result]));
-  const png = await (isCluster ? captureFirstChart(page) : captureFirstScreen(page));
+  const png = await (isQuorum ? captureFirstChart(page) : captureFirstScreen(page));
   writeFileSync(file, await convertToWebp(png));
   console.log(file);
 } finally {

@@ -26,7 +26,7 @@ function readRows(dir: string) {
   return rows;
 }
 
-test("start measures YCSB workloads A to F, then every combination of R and W", () => {
+test("start measures the levels on nodes, YCSB A to F, and every combination of R and W", () => {
   const dir = newDir();
   const out = ringbench(dir, "start --engines memory --seconds 1 --quorum-operations 50 --out out");
   expect(out).toMatch(/^report: .*report\.html$/m);
@@ -35,8 +35,20 @@ test("start measures YCSB workloads A to F, then every combination of R and W", 
   expect([...new Set(local.map(({ engine, benchmark }) => `${engine} ${benchmark}`))]).toEqual(
     [..."abcdef"].map((letter) => `memory workload${letter}`),
   );
-  const quorums = rows.flatMap(({ cluster }) => (cluster ? [`${cluster.r}${cluster.w}`] : []));
+  const simulated = rows.filter(({ target }) => target === "sim");
+  const quorums = simulated.map(({ cluster }) => `${cluster!.r}${cluster!.w}`);
   expect(quorums.join(" ")).toBe("11 12 13 21 22 23 31 32 33");
+  const grid = rows.filter(({ target }) => target === "processes");
+  expect(grid.map(({ store, cluster }) => `${store!.engine} ${cluster!.level}`)).toEqual(
+    ["hashlog", "lsm", "memory"].flatMap((engine) => {
+      return ["ONE", "QUORUM", "ALL"].map((level) => `${engine} ${level}`);
+    }),
+  );
+  for (const { cluster, staleness } of grid) {
+    expect(staleness!.reads).toBeGreaterThan(0);
+    if (cluster!.level !== "ONE") expect(staleness!.staleReads).toBe(0);
+  }
+  expect(out).toMatch(/^YCSB A on 3 nodes$.*^QUORUM takes .*^Thousands of operations/ms);
 });
 
 test("run measures each engine and repetition of an experiment file", () => {

@@ -202,7 +202,7 @@ function mergeByName(parts: readonly Interval["serviceHistograms"][]): Histogram
   return merged;
 }
 
-function mergePerOperation(
+export function mergePerOperation(
   outcomes: readonly Pick<RunOutcome, "perOperation">[],
 ): OperationResult[] {
   const names = [

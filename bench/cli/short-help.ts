@@ -44,7 +44,7 @@ const COMMON_FLAGS: Readonly<Record<string, readonly string[]>> = {
   ],
   quorum: [
     ...["--n", "--dc", "--wan", "--target", "--latency", "--workload", "--p99", "--staleness"],
-    ...["--survive", "--durable", "--engine", "--nodes", "--rate", "--predict"],
+    ...["--level", "--survive", "--durable", "--engine", "--nodes", "--rate", "--predict"],
     ...["--dry-run", "--save", "--out", "--json", "--verbose"],
   ],
   run: [

@@ -142,11 +142,13 @@ export interface QuorumSpec {
   readonly n?: OneOrMore<string | number> | undefined;
   /** --dc <name:n,...>: data centres, each with its nodes or else --nodes; compares levels */
   readonly dc?: OneOrMore<string | number> | undefined;
+  /** --level <level,...>: levels of both reads and writes: ONE,QUORUM,ALL */
+  readonly level?: OneOrMore<string | number> | undefined;
   /** --read-level <level,...>: measure only these read levels, such as LOCAL_QUORUM */
   readonly readLevel?: OneOrMore<string | number> | undefined;
   /** --write-level <level,...>: measure only these write levels */
   readonly writeLevel?: OneOrMore<string | number> | undefined;
-  /** --wan <time>: one-way latency between data centres, on sim and processes (default: 0) */
+  /** --wan <time>: one-way latency between data centres (default: 0) */
   readonly wan?: OneOrMore<string | number> | undefined;
   /**
    * --target <target>: sim (virtual time), process, processes, HOST:PORT,..., or
@@ -178,6 +180,8 @@ export interface QuorumSpec {
   readonly survive?: OneOrMore<string | number> | undefined;
   /** --durable: acknowledged writes must survive those failures too */
   readonly durable?: boolean | undefined;
+  /** --repeat <n>: fresh clusters on which each setting is measured (default: 1) */
+  readonly repeat?: OneOrMore<string | number> | undefined;
   /** --with-code: embed your engines, policies and workloads in the result; publish shows them */
   readonly withCode?: boolean | undefined;
   /**
@@ -204,6 +208,11 @@ export interface QuorumSpec {
    * (default: off)
    */
   readonly hedge?: OneOrMore<string | number> | undefined;
+  /**
+   * --repair <when>: read repair of stale replicas: background, blocking, off (default: off, which
+   * the prediction assumes)
+   */
+  readonly repair?: OneOrMore<string | number> | undefined;
   /** --records <n>: records to load before measuring (not timed) (default: 1000) */
   readonly records?: OneOrMore<string | number> | undefined;
   /** --operations <n>: operations to measure (default: 20000, or more if --rate needs it) */

@@ -4,7 +4,9 @@ import type { ActivityReport } from "../../cluster/activity.ts";
 import type { Row } from "../../reports/model/result.ts";
 
 /** One entry for each node, always in the same order; empty if the node has not responded. */
-export type NodeCounters = readonly Partial<Pick<ActivityReport, "activity" | "cpu">>[];
+export type NodeCounters = readonly Partial<
+  Pick<ActivityReport, "activity" | "cpu" | "openRequests">
+>[];
 
 type NodeFields = Pick<Row, "costs" | "readRepairs">;
 

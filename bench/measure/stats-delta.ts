@@ -12,14 +12,24 @@ type Counts = Readonly<Record<string, number>>;
 const CLIENT_READ_CATEGORIES = ["get", "scan"] as const;
 
 export function computeStatsDelta(before: EngineStats, after: EngineStats): EngineStats {
+  return combineStats(before, after, -1);
+}
+
+/** Returns the statistics of two parts of a measurement together. */
+export function addStatsDeltas(earlier: EngineStats, later: EngineStats): EngineStats {
+  return combineStats(earlier, later, 1);
+}
+
+/** Adds the counters of `before` to those of `after`, or subtracts them. */
+function combineStats(before: EngineStats, after: EngineStats, sign: 1 | -1): EngineStats {
   const { writeAmplification: _write, readAmplification: _read, ...rest } = after;
   const delta: { -readonly [K in keyof EngineStats]: EngineStats[K] } = { ...rest };
   for (const name of STATS_COUNTERS) {
     const end = after[name];
-    if (end !== undefined) delta[name] = end - (before[name] ?? 0);
+    if (end !== undefined) delta[name] = end + sign * (before[name] ?? 0);
   }
-  const written = subtractCounts(before.bytesWritten, after.bytesWritten);
-  const read = subtractCounts(before.bytesRead, after.bytesRead);
+  const written = combineCounts(before.bytesWritten, after.bytesWritten, sign);
+  const read = combineCounts(before.bytesRead, after.bytesRead, sign);
   if (written !== undefined) delta.bytesWritten = written;
   if (read !== undefined) delta.bytesRead = read;
   const writeRatio = computeAmplification(sumCounts(written), delta.userBytesWritten);
@@ -32,10 +42,12 @@ export function computeStatsDelta(before: EngineStats, after: EngineStats): Engi
   return delta;
 }
 
-function subtractCounts(before: Counts | undefined, after: Counts | undefined): Counts | undefined {
+function combineCounts(before: Counts | undefined, after: Counts | undefined, sign: 1 | -1) {
   if (after === undefined) return undefined;
-  const deltas = Object.entries(after).map(([name, end]) => [name, end - (before?.[name] ?? 0)]);
-  return Object.fromEntries(deltas);
+  const counts = Object.entries(after).map(([name, end]) => {
+    return [name, end + sign * (before?.[name] ?? 0)] as const;
+  });
+  return Object.fromEntries(counts);
 }
 
 /**

@@ -7,7 +7,8 @@ const OPERATIONS_MAX = 200_000;
 const OPERATIONS_PER_MEASURED_MAX = 10;
 const DURATION_MS_MAX = 10_000;
 
-export function planNodeWarmup({ operations }: Pick<RunWorkload, "operations">) {
+export function planNodeWarmup({ operations, warmupSeconds }: RunWorkload) {
   const wanted = OPERATIONS_PER_MEASURED_MAX * operations || OPERATIONS_MAX;
-  return { operationsMax: Math.min(OPERATIONS_MAX, wanted), durationMsMax: DURATION_MS_MAX };
+  const durationMsMax = warmupSeconds === undefined ? DURATION_MS_MAX : 1000 * warmupSeconds;
+  return { operationsMax: Math.min(OPERATIONS_MAX, wanted), durationMsMax };
 }

@@ -245,6 +245,11 @@ export interface PlannedTrial {
   readonly kept?: KeptFolder;
   /** Whether each run replaces the kept store, and closes it before its row. Default: false. */
   readonly loadsEachRun?: true;
+  /**
+   * Present if the runs differ only in R and W, and alternate on one cluster in so many rounds
+   * (run/rounds/). Each run's operations and time are then its total over all rounds.
+   */
+  readonly rounds?: number;
   /** Whether its rows are discarded, so that it can run at the same time as others of its kind. */
   readonly isUnmeasured?: true;
 }

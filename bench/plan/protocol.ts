@@ -94,7 +94,7 @@ export function planTrial(
 const SEED_MAX = 2 ** 31;
 
 /** Hashing keeps the repeats of neighbouring seeds independent of each other. */
-function deriveSeed(rule: SeedRule, seed: number, repeat: number, index: number): number {
+export function deriveSeed(rule: SeedRule, seed: number, repeat: number, index: number): number {
   if (rule === "constant") return seed;
   if (rule === "consecutive") return seed + repeat;
   const random = new Random(seed);

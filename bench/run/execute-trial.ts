@@ -15,6 +15,7 @@ import { locateTrace } from "../system/piped-traces.ts";
 import { hasWorkloadFile } from "../system/workload-file.ts";
 import type { RunTargetOptions } from "../targets/run-target.ts";
 import { executeRealTimeTrial } from "./execute-run.ts";
+import { identifyCluster } from "./rounds/shared-cluster.ts";
 import type { RunObserver } from "./run-observer.ts";
 import type { VirtualRun } from "./worker/run-thread.ts";
 import { StepWatchdog } from "./worker/step-watchdog.ts";
@@ -48,7 +49,8 @@ export type ExecuteTrial = (
 
 export const executeTrial: ExecuteTrial = async function* (trial, observer, options) {
   const [first] = trial.runs as [PlannedRun];
-  const { clock, timer, dataParent, source } = options;
+  const { clock, timer, dataParent, source, timeSlices } = options;
+  const environment = { ...source, clock, timer, dataParent };
   const isKilled = first.target === "process" && observer.onCrashCheck !== undefined;
   // A driver stays loaded, and a process can have only one runtime of Go and one RocksDB.
   const hasDriver = first.target === "process" && isDriverEngine(first.engine);
@@ -57,7 +59,14 @@ export const executeTrial: ExecuteTrial = async function* (trial, observer, opti
   else if (isVirtual(first)) for (const run of trial.runs) yield executeInThread(run, observer);
   else if (isKilled || hasDriver || trial.runs.some(hasWorkloadFile))
     yield* executeInChildProcess(trial, observer, options);
-  else yield* executeRealTimeTrial(trial, observer, { ...source, clock, timer, dataParent });
+  else if (trial.rounds === undefined) yield* executeRealTimeTrial(trial, observer, environment);
+  else {
+    // The nodes start within a slice too, so that they disturb no other cluster.
+    using timeShare = timeSlices.join(identifyCluster(trial.runs));
+    await timeShare.nextSlice();
+    if (observer.signal.aborted) return;
+    yield* executeRealTimeTrial(trial, { ...observer, timeShare }, environment);
+  }
 };
 
 async function executeInThread(run: PlannedRun, observer: RunObserver): Promise<Row> {

@@ -138,7 +138,12 @@ async function profileTrial(
   const runs = trial.runs
     .slice(0, Math.max(...byIndex.keys()) + 1)
     .map((run): PlannedRun => ({ ...lengthen(run), explain: { hasInlining } }));
-  const profiled: PlannedTrial = { runs, ...(trial.rehearsal && { rehearsal: trial.rehearsal }) };
+  const profiled: PlannedTrial = {
+    runs,
+    ...(trial.rehearsal && { rehearsal: trial.rehearsal }),
+    // A profile covers one setting, so settings that shared a cluster get one each.
+    ...(trial.rounds !== undefined && { loadsEachRun: true }),
+  };
   const { signal, emit } = session;
   const progress = labelPhases(emitPhases(emit));
   let findings: RunFindings | undefined;

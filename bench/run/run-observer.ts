@@ -10,6 +10,7 @@ import type { Settle } from "../measure/result.ts";
 import type { LiveState, Watch } from "../measure/watch.ts";
 import type { PlannedRun, RecordChanges } from "../plan/planned-run.ts";
 import type { OnOutput } from "../system/usage.ts";
+import type { TimeShare } from "./slices/time-slices.ts";
 import type { PauseRule } from "./slices/unpaused-check.ts";
 
 /** Observes a run and can interrupt it. */
@@ -29,6 +30,8 @@ export interface RunObserver {
   readonly settle?: Settle;
   /** Lets the measured part of a run alternate with other stores. */
   readonly slices?: RunSlices;
+  /** Lets the rounds of a cluster alternate with those of other clusters. */
+  readonly timeShare?: TimeShare;
   /** Called after each run. */
   readonly onStoreActivity?: (activity: StoreActivity) => void;
   /** Receives what workers write to stdout and stderr; without it, their output is dropped. */

@@ -33,7 +33,7 @@ export interface RowContext {
   readonly storeNotes: readonly string[];
   /** Whether the store's files were evicted from the page cache before the run. */
   readonly isCold: boolean;
-  /** The state that the runs on this store share; see `StoreState` in execute-run.ts. */
+  /** The state that the runs on this store share; see `StoreState` in execution.ts. */
   readonly storeState: {
     readonly activity: RecordChanges;
     readonly loadedBytes?: number;
@@ -50,16 +50,12 @@ export interface RunMetadata {
   readonly staleness: Staleness | undefined;
 }
 
-/**
- * Builds the row of a finished run.
- * @param unread the number of keys that could not be read after the run
- */
+/** Builds the row of a finished run. */
 export function buildRunRow(
   context: RowContext,
   store: MeasuredStore,
   outcome: MeasuredOutcome,
   { staleness, ...metadata }: RunMetadata,
-  unread: number,
 ): Row {
   const { run } = context;
   const { repeat, workload, clients, target, faults, engineSettings } = run;
@@ -72,7 +68,7 @@ export function buildRunRow(
   const { module, durability = run.durability } = context.target;
   const notes = [...(module.notes ?? []), ...(run.notes ?? []), ...context.storeNotes];
   notes.push(...listWorkloadNotes(context, outcome));
-  if (unread > 0) notes.push(`${unread} keys could not be read after the run`);
+  notes.push(...listUnreadNotes(staleness));
   if (isCheckOmitted(context)) notes.push(UNCHECKED_NOTE);
   if (run.waitForCompactions) notes.push(...listWaitNotes(store as Engine, metadata.statsBefore));
   if (target !== "sim" && faults.some(({ kind }) => kind === "partition")) {
@@ -122,6 +118,10 @@ export function buildRunRow(
   } as Row;
   const isModelled = run.waitForCompactions === true && run.engine === "lsm";
   return isModelled ? { ...full, model: predictTree(full, isUniform(run)) } : full;
+}
+
+export function listUnreadNotes(staleness: Staleness | undefined): string[] {
+  return staleness?.unread ? [`${staleness.unread} keys could not be read after the run`] : [];
 }
 
 function listWorkloadNotes({ run, workload }: RowContext, outcome: MeasuredOutcome): RowNote[] {

@@ -123,6 +123,11 @@ export class Scheduler {
     this.#meter = new WorkMeter(options.clock, options.parallelSimulations);
   }
 
+  /** Undefined in a dry run. */
+  get environment(): Environment | undefined {
+    return this.#options.environment;
+  }
+
   /** Returns whether the journal has this trial, in which case it is not run again. */
   isDone(key: TrialKey): boolean {
     return this.#options.journal?.find(key) !== undefined;

@@ -4,7 +4,8 @@
 
 import { isDeepStrictEqual } from "node:util";
 import { z } from "zod";
-import { environmentSchema, resultSchema } from "../../reports/model/result.ts";
+import { environmentSchema } from "../../reports/model/environment.ts";
+import { resultSchema } from "../../reports/model/result.ts";
 import type { Shard } from "../plan/blocks.ts";
 import type { ExperimentRun } from "../plan/plan.ts";
 import type { CodeFile } from "../plan/user-code.ts";

@@ -41,26 +41,35 @@ export function getPresetPath(name: string): string {
   return path.join(PRESETS, folder, `${name}${EXTENSION}`);
 }
 
-/** Formats all presets with their titles, for `--list`. */
+/** Formats all presets with their titles, for `--list`. A saved command has it in a comment. */
 export function formatPresetList(): string {
-  const names = ["", PUBLISHED_PRESETS_DIR].flatMap((folder) => listPresetNames(folder));
+  const names = listAllPresetNames();
   const rows = names.map((name) => {
-    const [, title = ""] = /^title: (.*)$/m.exec(readInput(getPresetPath(name))) ?? [];
+    const [, title = ""] = /^(?:# )?title: (.*)$/m.exec(readInput(getPresetPath(name))) ?? [];
     return [title, name];
   });
   const width = Math.max(...names.map((name) => name.length));
   return rows.map(([title, name]) => `${name!.padEnd(width)}  ${title}\n`).join("");
 }
 
-/** Reads an experiment's text. A bare name refers to a preset, unless a file has that name. */
+/** Returns the path of a preset with this name, unless a file has that name. */
+export function findPresetPath(name: string): string | undefined {
+  if (fs.statSync(name, { throwIfNoEntry: false })?.isFile()) return undefined;
+  return listAllPresetNames().includes(name) ? getPresetPath(name) : undefined;
+}
+
+function listAllPresetNames(): string[] {
+  return [...listPresetNames(), ...listPresetNames(PUBLISHED_PRESETS_DIR)];
+}
+
 function readExperimentText(given: string): string {
   const advice = explainWorkloadArgument(given, "engines");
   if (advice !== undefined) throw new UsageError(advice);
   if (fs.statSync(given, { throwIfNoEntry: false })?.isFile()) return readInput(given);
-  const presets = [...listPresetNames(), ...listPresetNames(PUBLISHED_PRESETS_DIR)];
-  if (presets.includes(given)) return readInput(getPresetPath(given));
+  const preset = findPresetPath(given);
+  if (preset !== undefined) return readInput(preset);
   if (/[./\\]/.test(given)) return readInput(given);
-  const known = suggestNames(given, presets, "ringbench run --list");
+  const known = suggestNames(given, listAllPresetNames(), "ringbench run --list");
   throw new UsageError(`no file or preset named ${quoteInput(given)}; ${known}`);
 }
 

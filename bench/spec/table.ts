@@ -148,6 +148,7 @@ const consistency = settings({
     flag: "--level <level>",
     text: "Consistency level of reads and writes, instead of r and w (docs/guides/quorums.md).",
     default: "QUORUM",
+    older: ["--consistency"],
   }),
   r: setting(oneOrMore(levelOrCount).exactOptional(), {
     flag: "--r <n>",

@@ -29,10 +29,10 @@
 
 import assert from "node:assert";
 import type { Clock } from "../../engines/storage/machine.ts";
-import { Histogram } from "../../reports/hdr/histogram.ts";
+import type { Histogram } from "../../reports/hdr/histogram.ts";
 import type { Staleness } from "../../reports/model/result.ts";
 import { DEFAULT_CENTRE, selectForClient } from "../measure/centres.ts";
-import { computeWilsonInterval } from "./confidence.ts";
+import { AnomalyCounts } from "./anomaly-counts.ts";
 import { formatHistoryKey, type HistoryLog } from "./history-log.ts";
 import {
   appendStamp,
@@ -56,11 +56,10 @@ interface PendingOperation {
   readonly write: VersionedWrite | undefined;
 }
 
-/** Read counters of one data centre. */
-interface CentreReadCounts {
-  readonly name: string;
-  reads: number;
-  staleReads: number;
+/** A stretch of time whose operations belong to one measurement. It lasts until the next begins. */
+interface Period {
+  readonly startNs: number;
+  readonly counts: AnomalyCounts;
 }
 
 /** The nodes of one machine read the same clock, and so their timestamps agree within this time. */
@@ -76,41 +75,24 @@ export class StalenessOracle {
   readonly #keys = new Map<number, KeyWrites>();
   /** The operation in progress of each client, oldest first. */
   readonly #pending = new Map<number, PendingOperation>();
-  readonly #centres: readonly CentreReadCounts[];
+  readonly #centres: readonly string[];
   /** Optional log of all operations. Must be set before the first operation. */
   history: HistoryLog | undefined;
-  /** Time from the acknowledgement of the newest write to the start of a read of its key. */
-  readonly gapsNs = new Histogram();
-  /** For each stale read, the time since the oldest write that it missed was acknowledged. */
-  readonly #behindNs = new Histogram();
-  /** The anomalies that remain if clocks may order two writes wrongly that are close in time. */
-  readonly beyondClocks = { staleReads: 0, lostWrites: 0 };
   #lastNumber = 0;
-  #reads = 0;
-  #staleReads = 0;
-  #versionsBehindMax = 0;
-  #writes = 0;
-  #writesMissed = 0;
-  #lostUpdates = 0;
-  /**
-   * Lost updates that no client overwrote: the final read shows that the store itself lost them.
-   */
-  #gone = 0;
-  /** Like `#gone`, but for writes that were acknowledged before the measurement began. */
-  #goneEarlier = 0;
-  /** A timeline of the first write that `#gone` counts. */
-  #goneExample: readonly string[] | undefined;
-  /** When the measurement began. */
-  #startNs = 0;
-  /** Number of reads that violated read your writes. */
-  #ownWritesMissed = 0;
-  #monotonicReadViolations = 0;
+  /** The operations of the load and of warm-ups, of which only the lost writes matter. */
+  readonly #unmeasured: AnomalyCounts;
+  /** Receives the operations that end now. */
+  #counts: AnomalyCounts;
+  #periods: Period[];
 
   /** @param centres the data centres with clients; clients are assigned to them round-robin */
   constructor(clock: Clock, keepsSiblings: boolean, centres: readonly string[] = [DEFAULT_CENTRE]) {
     this.#clock = clock;
     this.#keepsSiblings = keepsSiblings;
-    this.#centres = centres.map((name) => ({ name, reads: 0, staleReads: 0 }));
+    this.#centres = centres;
+    this.#unmeasured = new AnomalyCounts(centres, 0);
+    this.#counts = new AnomalyCounts(centres, 0);
+    this.#periods = [{ startNs: 0, counts: this.#counts }];
   }
 
   /** Number of data centres with clients. */
@@ -118,8 +100,14 @@ export class StalenessOracle {
     return this.#centres.length;
   }
 
-  get reads(): number {
-    return this.#reads;
+  get gapsNs(): Histogram {
+    return this.#counts.gapsNs;
+  }
+
+  /** See `AnomalyCounts`. The lost writes include those from before the measurement. */
+  get beyondClocks(): Readonly<AnomalyCounts["beyondClocks"]> {
+    const { staleReads, lostWrites } = this.#counts.beyondClocks;
+    return { staleReads, lostWrites: lostWrites + this.#unmeasured.beyondClocks.lostWrites };
   }
 
   /** All written keys, for the final reads. */
@@ -129,13 +117,23 @@ export class StalenessOracle {
 
   /** Ends the warm-up: resets all counts, but keeps the writes. */
   reset(): void {
-    this.#startNs = this.#clock.now();
-    this.gapsNs.reset();
-    this.#behindNs.reset();
-    this.#reads = this.#staleReads = this.#versionsBehindMax = 0;
-    this.#writes = this.#writesMissed = this.#lostUpdates = 0;
-    this.#ownWritesMissed = this.#monotonicReadViolations = this.beyondClocks.staleReads = 0;
-    for (const centre of this.#centres) centre.reads = centre.staleReads = 0;
+    this.#periods = [];
+    this.countIn(this.createCounts());
+  }
+
+  createCounts(): AnomalyCounts {
+    return new AnomalyCounts(this.#centres, this.#clock.now());
+  }
+
+  /**
+   * Selects one of several measurements that alternate on the store. It gets the operations from
+   * now on, and `computeStaleness` describes it.
+   *
+   * @param counts undefined for operations that are not measured
+   */
+  countIn(counts = this.#unmeasured): void {
+    this.#counts = counts;
+    this.#periods.push({ startNs: this.#clock.now(), counts });
   }
 
   beginRead(client: number, keyNumber: number, key: Uint8Array): void {
@@ -148,8 +146,8 @@ export class StalenessOracle {
   /** Returns the writes that the read observed, as the context for a subsequent write. */
   endRead(client: number, values: readonly Uint8Array[]): readonly VersionedWrite[] {
     const { keyNumber, newest, startNs } = this.#end(client);
-    const centre = selectForClient(this.#centres, client);
-    this.#reads++;
+    const centre = selectForClient(this.#counts.centres, client);
+    this.#counts.reads++;
     centre.reads++;
     // The first write of the key may have begun after the read.
     const writes = this.#keys.get(keyNumber);
@@ -200,14 +198,15 @@ export class StalenessOracle {
 
   endWrite(client: number): void {
     const { writes, newest, write } = this.#end(client);
-    this.#writes++;
+    this.#counts.writes++;
     // Without siblings, a write replaces all other values, even those that it has not seen.
     if (!this.#keepsSiblings) {
       for (const each of new Set([...newest, ...writes!.newest])) {
         // The other write may have superseded this one before this one was acknowledged.
         if (!write!.isUpdate || write!.isBefore(each) || isCovered(each, [write!])) continue;
         if (each.isDelete && write!.hasFoundNothing) continue;
-        this.#markLost(each);
+        if (!each.isLost) this.#counts.overwritten++;
+        each.isLost = true;
       }
       writes!.replace(write!, newest);
     }
@@ -244,46 +243,17 @@ export class StalenessOracle {
     const found = writes.identifyWrites(values);
     for (const write of writes.newest) {
       if (write.isLost || !this.#isMissed(write, found, writes)) continue;
-      this.#markLost(write);
-      if (isLongAfter(write, found)) this.beyondClocks.lostWrites++;
-      // Writes from the load phase or the warm-up are counted separately.
-      if (write.ackedNs <= this.#startNs) {
-        this.#goneEarlier++;
-        continue;
-      }
-      this.#gone++;
-      this.#goneExample ??= this.#describeLostWrite(write, writes.key, values);
+      write.isLost = true;
+      const period = this.#periods.findLast(({ startNs }) => startNs < write.ackedNs);
+      const counts = period?.counts ?? this.#unmeasured;
+      if (isLongAfter(write, found)) counts.beyondClocks.lostWrites++;
+      counts.gone++;
+      counts.goneExample ??= describeLostWrite(write, writes.key, values, counts.startNs);
     }
   }
 
   computeStaleness(): Staleness {
-    const behind = this.#behindNs;
-    const [p50, p99] = behind.valuesAtPercentiles([50, 99]);
-    return {
-      reads: this.#reads,
-      staleReads: this.#staleReads,
-      interval: computeWilsonInterval(this.#staleReads, this.#reads),
-      ...(this.#centres.length === 1 ? {} : { centres: this.#countByCentre() }),
-      versionsBehindMax: this.#versionsBehindMax,
-      ...(behind.totalCount === 0
-        ? {}
-        : { behindMs: { p50: p50! / 1e6, p99: p99! / 1e6, max: behind.max / 1e6 } }),
-      writes: this.#writes,
-      writesMissed: this.#writesMissed,
-      lostUpdates: this.#lostUpdates,
-      gone: this.#gone,
-      ...(this.#goneEarlier > 0 && { goneEarlier: this.#goneEarlier }),
-      ...(this.#goneExample && { goneExample: [...this.#goneExample] }),
-      ownWritesMissed: this.#ownWritesMissed,
-      readsGoneBack: this.#monotonicReadViolations,
-    };
-  }
-
-  #countByCentre(): Staleness["centres"] {
-    const counts = this.#centres.map(({ name, reads, staleReads }) => {
-      return [name, { reads, staleReads }] as const;
-    });
-    return Object.fromEntries(counts);
+    return this.#counts.toStaleness(this.#unmeasured.gone);
   }
 
   #begin(
@@ -307,21 +277,22 @@ export class StalenessOracle {
     found: readonly VersionedWrite[],
     startNs: number,
   ): boolean {
-    this.gapsNs.record(Math.max(0, startNs - Math.max(...newest.map(({ ackedNs }) => ackedNs))));
+    const counts = this.#counts;
+    counts.gapsNs.record(Math.max(0, startNs - Math.max(...newest.map(({ ackedNs }) => ackedNs))));
     const isMissed = (write: VersionedWrite) => this.#isMissed(write, found, writes);
     if (!newest.some(isMissed)) return false;
-    this.#staleReads++;
+    counts.staleReads++;
     if (newest.some((write) => isMissed(write) && isLongAfter(write, found)))
-      this.beyondClocks.staleReads++;
+      counts.beyondClocks.staleReads++;
     const missed = writes.listKnownWrites().filter((write) => {
       return write.ackedNs <= startNs && isCovered(write, newest) && isMissed(write);
     });
     for (const write of missed) {
-      if (!write.isMissed) this.#writesMissed++;
+      if (!write.isMissed) counts.writesMissed++;
       write.isMissed = true;
     }
-    this.#versionsBehindMax = Math.max(this.#versionsBehindMax, missed.length);
-    this.#behindNs.record(startNs - Math.min(...missed.map(({ ackedNs }) => ackedNs)));
+    counts.versionsBehindMax = Math.max(counts.versionsBehindMax, missed.length);
+    counts.behindNs.record(startNs - Math.min(...missed.map(({ ackedNs }) => ackedNs)));
     return true;
   }
 
@@ -331,13 +302,13 @@ export class StalenessOracle {
     found: readonly VersionedWrite[],
   ): void {
     const isMissed = (write: VersionedWrite) => this.#isMissed(write, found, writes);
-    if (writes.own.get(client)?.some(isMissed)) this.#ownWritesMissed++;
+    if (writes.own.get(client)?.some(isMissed)) this.#counts.ownWritesMissed++;
     const { values, deletes } = writes.read.get(client) ?? NOTHING_READ;
     const missed = values.filter(isMissed);
     // Any of several deletes could explain why an earlier read found no value, so a violation
     // requires that this read misses all of them.
     const isUndone = deletes.length > 0 && deletes.every(isMissed);
-    if (missed.length > 0 || isUndone) this.#monotonicReadViolations++;
+    if (missed.length > 0 || isUndone) this.#counts.monotonicReadViolations++;
     // Keep the missed writes, so that every later read that misses them also counts as a violation.
     writes.read.set(client, {
       values: [...missed, ...found.filter((each) => !each.isDelete && each !== PREEXISTING_WRITE)],
@@ -351,27 +322,23 @@ export class StalenessOracle {
     if (write.isDelete) return found.some((each) => !each.isDelete && isCovered(each, [write]));
     return !isCovered(write, found) && !isCovered(write, writes.deletes());
   }
+}
 
-  #describeLostWrite(
-    write: VersionedWrite,
-    key: Uint8Array,
-    values: readonly Uint8Array[],
-  ): string[] {
-    const operationName = write.isDelete ? "delete" : "write";
-    const seconds = ((write.ackedNs - this.#startNs) / 1e9).toFixed(3);
-    const name = formatHistoryKey(key);
-    const finalState = values.length === 0 ? "has no value" : "has the value of an earlier write";
-    return [
-      `${seconds} s: the ${operationName} of ${name} by client ${write.client} is acknowledged`,
-      `at the end: ${name} ${finalState}`,
-    ];
-  }
-
-  #markLost(write: VersionedWrite): void {
-    if (write.isLost) return;
-    write.isLost = true;
-    this.#lostUpdates++;
-  }
+/** @param startNs when the measurement began */
+function describeLostWrite(
+  write: VersionedWrite,
+  key: Uint8Array,
+  values: readonly Uint8Array[],
+  startNs: number,
+): string[] {
+  const operationName = write.isDelete ? "delete" : "write";
+  const seconds = ((write.ackedNs - startNs) / 1e9).toFixed(3);
+  const name = formatHistoryKey(key);
+  const finalState = values.length === 0 ? "has no value" : "has the value of an earlier write";
+  return [
+    `${seconds} s: the ${operationName} of ${name} by client ${write.client} is acknowledged`,
+    `at the end: ${name} ${finalState}`,
+  ];
 }
 
 /** Whether `write` began so long after the others that it must have the latest timestamp. */

@@ -5,6 +5,7 @@ import type { ReadOptions, WriteOptions } from "../../cluster/client/options.ts"
 import type { ClusterClient } from "../../cluster/client.ts";
 import { ClusterError, type ClusterErrorCode } from "../../cluster/errors.ts";
 import { type Keyspace, keepsSiblings } from "../../cluster/keyspace.ts";
+import type { NonEngineStore } from "../measure/store.ts";
 import type { Found, FoundRange, StoreClient } from "../measure/store-client.ts";
 import { getReadMode, type MeasuredCluster } from "./measured-cluster.ts";
 
@@ -25,6 +26,12 @@ export type ClusterRequestSettings = Pick<
   MeasuredCluster,
   "read" | "write" | "fanOut" | "repair" | "hedge" | "digests"
 >;
+
+/** A ringbench cluster as a measured store. */
+export interface ClusterStore extends NonEngineStore {
+  /** Changes the requests of all later phases. */
+  setRequests(settings: ClusterRequestSettings): void;
+}
 
 export class ClusterStoreClient implements StoreClient {
   /** Whether writes must carry the causal context of an earlier read. */

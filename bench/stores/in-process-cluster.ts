@@ -28,12 +28,12 @@ import type {
 import { claimFolder, replaceFile } from "../../engines/storage/folder.ts";
 import { EngineMeter } from "../costs/engine-meter.ts";
 import type { NodeCounters } from "../measure/node-counters.ts";
-import type { NonEngineStore, StoreModule } from "../measure/store.ts";
+import type { StoreModule } from "../measure/store.ts";
 import type { Timer } from "../measure/timer.ts";
 import type { StalenessOracle } from "../staleness/oracle.ts";
 import { createClientTarget } from "./client-backend.ts";
 import type { UserBytes } from "./client-target.ts";
-import { ClusterStoreClient } from "./cluster-client.ts";
+import { type ClusterStore, ClusterStoreClient } from "./cluster-client.ts";
 import { CLUSTER_FORMAT, formatClusterMark, RING_NAME } from "./cluster-mark.ts";
 import {
   computePromises,
@@ -102,7 +102,7 @@ interface InProcessClusterOptions {
   readonly traceRequest: RequestTracer | undefined;
 }
 
-interface InProcessCluster extends NonEngineStore {
+interface InProcessCluster extends ClusterStore {
   readonly client: ClusterClient;
   readonly keyspace: Keyspace;
 }
@@ -146,9 +146,7 @@ async function openCluster(
     // Start all nodes concurrently, since a new node waits up to a second for the other nodes of
     // its ring.
     await settleAll(nodes.map((node) => node.start()));
-    const runtime = createRealRuntime(CLIENT, network.networkOf(CLIENT), real);
-    const timeouts = { timeoutMs: TIMEOUT_MS, attemptTimeoutMs: TIMEOUT_MS };
-    const client = new ClusterClient(runtime, { ring, keyspaces: [keyspace], ...timeouts });
+    const client = createClient(network, real, ring, keyspace);
     const userBytes: UserBytes = { written: 0, read: 0 };
     const clients = [new ClusterStoreClient(client, keyspace, cluster)];
     const stop = async (): Promise<void> => {
@@ -164,6 +162,8 @@ async function openCluster(
       supports: computeCapabilities(module, cluster),
       newTarget: (parts) => createClientTarget(parts, { clients, failures, userBytes, oracle }),
       getClient: () => clients[0]!,
+      setRequests: (settings) =>
+        void clients.fill(new ClusterStoreClient(client, keyspace, settings)),
       readNodeCounters: async () => readCounters(nodes, meter),
       stats: () => sumClusterStats(engines, userBytes),
       flush: async () => {
@@ -179,6 +179,17 @@ async function openCluster(
   }
 }
 
+function createClient(
+  network: LocalNetwork,
+  real: Parameters<typeof createRealRuntime>[2],
+  ring: ReturnType<typeof loadOrCreateRing>,
+  keyspace: Keyspace,
+): ClusterClient {
+  const runtime = createRealRuntime(CLIENT, network.networkOf(CLIENT), real);
+  const timeouts = { timeoutMs: TIMEOUT_MS, attemptTimeoutMs: TIMEOUT_MS };
+  return new ClusterClient(runtime, { ring, keyspaces: [keyspace], ...timeouts });
+}
+
 /** Ends a cluster that has failed to start, whose timers would keep the process alive. */
 async function abandonNodes(nodes: readonly ClusterNode[], engines: readonly Engine[]) {
   await Promise.allSettled(nodes.map((node) => node.stop()));
@@ -189,7 +200,7 @@ async function abandonNodes(nodes: readonly ClusterNode[], engines: readonly Eng
 function readCounters(nodes: readonly ClusterNode[], meter: EngineMeter): NodeCounters {
   return nodes.map((node, i) => {
     const cpu = i === 0 ? meter.read() : { totalNs: 0, engineNs: 0 };
-    return { activity: node.getActivity()!, cpu };
+    return { activity: node.getActivity()!, cpu, openRequests: node.openRequests };
   });
 }
 

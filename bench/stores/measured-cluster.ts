@@ -228,9 +228,10 @@ function getLevelInfo(
   cluster: MeasuredCluster,
 ): Pick<ClusterSettings, "readLevel" | "writeLevel" | "alwaysMeet"> {
   const { read, write, replicas } = cluster;
-  if (read.level === undefined || write.level === undefined) return {};
-  const levels = { readLevel: read.level, writeLevel: write.level };
+  if (read.level === undefined && write.level === undefined) return {};
   const overlap = { alwaysMeet: quorumsAlwaysOverlap(replicas, cluster) };
+  if (read.level === undefined || write.level === undefined) return overlap;
+  const levels = { readLevel: read.level, writeLevel: write.level };
   return { ...(read.level === write.level ? {} : levels), ...overlap };
 }
 

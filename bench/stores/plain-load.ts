@@ -18,7 +18,7 @@ interface PlainLoadOptions extends PlainLoad {
   /** The load ends at the first of these limits. */
   readonly operationsMax: number;
   readonly durationMsMax: number;
-  readonly signal?: AbortSignal;
+  readonly signal?: AbortSignal | undefined;
   /** The keys of `writeRecords`, which all clients share. Default: each has a key of its own. */
   readonly records?: readonly Uint8Array[];
   /** Awaited before each request. Its time counts as latency. */

@@ -5,10 +5,14 @@ import type { AdminClient } from "../../cluster/transport/grpc/admin-client.ts";
 import type { Connection } from "../../cluster/transport/grpc/connect.ts";
 import type { Capabilities } from "../../engines/engine.ts";
 import type { NodeCounters } from "../measure/node-counters.ts";
-import type { NonEngineStore, StoreModule, WatchedEvent } from "../measure/store.ts";
+import type { StoreModule, WatchedEvent } from "../measure/store.ts";
 import type { StalenessOracle } from "../staleness/oracle.ts";
 import { getRingbenchVersion } from "../system/package-info.ts";
-import { ClusterStoreClient } from "./cluster-client.ts";
+import {
+  type ClusterRequestSettings,
+  type ClusterStore,
+  ClusterStoreClient,
+} from "./cluster-client.ts";
 import { createExternalMeasuredStore } from "./external-store.ts";
 import {
   computePromises,
@@ -77,7 +81,7 @@ export function createRemoteClusterModule(
   cluster: MeasuredCluster,
   peers: PeerEvents,
   { oracle, counters }: RemoteObservers = {},
-): StoreModule<NonEngineStore> {
+): StoreModule<ClusterStore> {
   const supports = computeCapabilities(keyspace);
   return {
     name: formatClusterLabel("cluster", cluster),
@@ -94,17 +98,21 @@ export function createRemoteClusterModule(
       // The cast is safe: the run's event listeners accept any kind of event, not only engine
       // events.
       peers.onEvent = onEvent as (event: WatchedEvent) => void;
+      let requests: ClusterRequestSettings = cluster;
       const store = createExternalMeasuredStore({
         supports,
         oracle,
         clients: () =>
-          connections.map(({ client }) => new ClusterStoreClient(client, keyspace, cluster)),
+          connections.map(({ client }) => new ClusterStoreClient(client, keyspace, requests)),
         close: async () => {
           for (const connection of connections) connection.close();
           counters?.close?.();
         },
       });
-      return { ...store, readNodeCounters: counters?.read };
+      const setRequests = (settings: ClusterRequestSettings) => {
+        requests = settings;
+      };
+      return { ...store, setRequests, readNodeCounters: counters?.read };
     },
   };
 }

@@ -4,10 +4,16 @@
 import { observeLocalNodes } from "../explain/node-observer.ts";
 import { QuorumRecorder } from "../explain/quorum-recorder.ts";
 import type { StoreClient } from "../measure/store-client.ts";
+import type { PlannedRun } from "../plan/planned-run.ts";
 import { StalenessOracle } from "../staleness/oracle.ts";
 import { checkRegisterHistory } from "../staleness/registers.ts";
-import { ClusterStoreClient } from "../stores/cluster-client.ts";
-import { keepsSiblings, type MeasuredCluster } from "../stores/measured-cluster.ts";
+import { type ClusterStore, ClusterStoreClient } from "../stores/cluster-client.ts";
+import {
+  computePromises,
+  formatClusterNote,
+  keepsSiblings,
+  type MeasuredCluster,
+} from "../stores/measured-cluster.ts";
 import { loadMeasuredEngine } from "../stores/measured-engine.ts";
 import { describeClusterForRows } from "./row-names.ts";
 import {
@@ -37,6 +43,15 @@ export function createCheckedCluster(
   };
 }
 
+/** Returns the parts of a cluster's description that depend on the R and W of a run. */
+export function describeQuorum(run: PlannedRun, declaredName?: string) {
+  const cluster = run.cluster!;
+  return {
+    ...describeClusterForRows(run, cluster, declaredName),
+    promises: computePromises(cluster),
+  };
+}
+
 /**
  * Creates the target for an in-process cluster, whose nodes have no network latency and never fail.
  */
@@ -55,6 +70,7 @@ export async function createInProcessTarget(options: RunTargetOptions): Promise<
   const dir = options.kept?.dir ?? dataDir.emptyDir("run");
   const opened = createSessionTarget(module, { ...options, dir });
   let client: StoreClient | undefined;
+  let setRequests: ClusterStore["setRequests"] | undefined;
   return {
     ...opened,
     beginsEmpty: true,
@@ -63,7 +79,13 @@ export async function createInProcessTarget(options: RunTargetOptions): Promise<
     open: async () => {
       const store = await opened.open(run.durability);
       client = new ClusterStoreClient(store.client, store.keyspace, cluster);
+      setRequests = store.setRequests;
       return store;
+    },
+    switchQuorum: (next) => {
+      setRequests!(next.cluster!);
+      const notes = [formatClusterNote(engine.name, next.cluster!)];
+      return { ...describeQuorum(next, engine.name), notes };
     },
     ...(recorder && {
       observeNodes: async () => observeLocalNodes(recorder),

@@ -30,7 +30,7 @@ import {
   createRemoteClusterModule,
 } from "../stores/remote-cluster.ts";
 import { MemoryGroups } from "../system/memory-group.ts";
-import { createCheckedCluster } from "./cluster-target.ts";
+import { createCheckedCluster, describeQuorum } from "./cluster-target.ts";
 import { type LoadSources, startLoadSources } from "./load-sources.ts";
 import { ObservedProcesses } from "./observed-processes.ts";
 import { RecoveryRecorder, recordsRecovery } from "./recovery-recorder.ts";
@@ -240,6 +240,10 @@ async function createConnectedTarget(
       if (wanMs > 0) await new Promise<void>((resolve) => void timer.after(2e6 * wanMs, resolve));
     },
     open,
+    switchQuorum: (next) => {
+      store.setRequests(next.cluster!);
+      return describeQuorum(next);
+    },
     oneWayMs: wanMs,
     close: async () => {
       await store.close();

@@ -45,9 +45,17 @@ export function describeClusterForRows(
 }
 
 /** Names a store in the progress. Of a cluster's settings, it keeps the size and levels. */
-export function formatProgressName({ name, store, cluster }: RunTarget["module"]): string {
+export function formatProgressName(
+  { name, store, cluster }: RunTarget["module"],
+  { hasLevels = true } = {},
+): string {
   if (cluster === undefined || store === undefined) return name + formatExternalLevels(cluster);
   const engine = formatVersionedEngine(store);
-  const parts = [engine, `x${cluster.nodes}`, `n${cluster.n}`, ...listLevels(cluster)];
+  const parts = [
+    engine,
+    `x${cluster.nodes}`,
+    `n${cluster.n}`,
+    ...(hasLevels ? listLevels(cluster) : []),
+  ];
   return withSettings(parts.join(" "), store.settings ?? {});
 }

@@ -49,6 +49,8 @@ export interface RunTargetOptions {
   readonly dataDir: DataDir;
   /** Collects the store's events and statistics during the run. */
   readonly watch: Watch;
+  /** Ends the warm-up of nodes early. */
+  readonly signal?: AbortSignal;
   /** Prints a one-line warning for the user. */
   readonly warn: (line: string) => void;
   /** Receives the output of local agents. */
@@ -110,6 +112,11 @@ export interface RunTarget {
    * does not own the store's files.
    */
   closeTemporarily?(): Promise<string>;
+  /**
+   * Gives an open cluster the R and W of another run, which must differ in nothing else. Returns
+   * the fields of `module` that change with them. Only our clusters in real time have it.
+   */
+  switchQuorum?(run: PlannedRun): Partial<RunTarget["module"]>;
   /** The folder of a store that lives in this process. */
   readonly dir?: string;
   /** The nodes, if ringbench has started them as processes. */

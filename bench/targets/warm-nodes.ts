@@ -7,12 +7,12 @@
 import { ClusterError } from "../../cluster/errors.ts";
 import type { Keyspace } from "../../cluster/keyspace.ts";
 import type { Connection } from "../../cluster/transport/grpc/connect.ts";
-import type { Clock } from "../../engines/storage/machine.ts";
 import { planNodeWarmup } from "../plan/node-warmup.ts";
 import type { PlannedRun } from "../plan/planned-run.ts";
 import { ClusterStoreClient } from "../stores/cluster-client.ts";
 import { createMeasuredKeyspace } from "../stores/measured-cluster.ts";
 import { runPlainLoad } from "../stores/plain-load.ts";
+import type { RunTargetOptions } from "./run-target.ts";
 
 const VALUE_BYTES_MAX = 1000;
 const CLIENTS = 64;
@@ -25,7 +25,7 @@ export function createWarmupKeyspace({ cluster, durability }: PlannedRun): Keysp
 export async function warmUpNodes(
   [connection]: readonly Connection[],
   run: PlannedRun,
-  { clock }: { readonly clock: Clock },
+  { clock, signal }: Pick<RunTargetOptions, "clock" | "signal">,
 ): Promise<string> {
   const client = new ClusterStoreClient(
     connection!.client,
@@ -35,6 +35,7 @@ export async function warmUpNodes(
   try {
     const outcome = await runPlainLoad(client, {
       clock,
+      signal,
       clients: CLIENTS,
       readFraction: 0.5,
       valueBytes: Math.min(VALUE_BYTES_MAX, run.workload.valueBytes),

@@ -21,6 +21,9 @@ export interface Loads {
   readonly deviation: number;
 }
 
+/** The assumed `deviation` between stores, where too few were loaded to measure it. */
+export const STORE_DEVIATION = 0.05;
+
 export function selectRepeats(samples: Samples, isKept: (repeat: number) => boolean): Samples {
   // Spreading a map copies its own properties, and none of its entries.
   return Object.assign(new Map([...samples].filter(([repeat]) => isKept(repeat))), { ...samples });

@@ -48,7 +48,7 @@ export function listQuorumCandidates(
   const settings = quorumAdvice.flatMap((advice) => advice.settings);
   const checkedByRow = new Map(settings.map((setting) => [all[setting.row], setting]));
   return lines.map((line) => {
-    const checked = line.rows.length === 1 ? checkedByRow.get(line.rows[0]) : undefined;
+    const checked = checkedByRow.get(line.rows[0]);
     const hasOverload = checked?.client?.isOverloaded ?? line.rows.some(isOverloaded);
     const findP99 = (stored: { p99: number } | undefined, operations: readonly string[]) => {
       if (hasOverload) return undefined;
@@ -91,7 +91,6 @@ function findWorstStaleness(
   if (line.stale === undefined) return undefined;
   const known = checked?.client ? listClientStaleness(checked.client) : listStaleness(line);
   const worst = known.reduce((a, b) => (b.percent > a.percent ? b : a));
-  // The median is 0 even if a minority of the runs had stale reads.
   const isNeverStale = worst.percent === 0 && line.rows.every((row) => !row.staleness?.staleReads);
   const isPromised = checked?.promisesFresh ?? findQuorumOverlap(line.rows[0]!) === "yes";
   return isNeverStale && isPromised ? { percent: 0, source: "guaranteed" } : worst;

@@ -3,6 +3,7 @@
 
 import type { Row } from "../model/result.ts";
 import { DEFAULT_MARGIN } from "./compare.ts";
+import { findMetric, type Metric } from "./metrics.ts";
 import { findDominantLatency, QUORUM_WRITE_OPERATIONS } from "./quorums.ts";
 import { hasSteps } from "./steps.ts";
 
@@ -48,6 +49,8 @@ export function computeRowLatencyNs(row: Row): number | undefined {
     readShare,
   });
 }
+
+export const MEDIAN_LATENCY: Metric = { ...findMetric("p50")!, read: computeRowLatencyNs };
 
 export interface ModelledValue {
   readonly value: number;

@@ -1,21 +1,20 @@
-// Finds the quorum setting with the lowest latency and without stale reads or lost writes. This is
-// the answer of a report whose result has no requirements.
+// Finds the quorum setting with the lowest latency among those that guarantee fresh reads, and have
+// lost no write. The terminal and the report name it if a result has no requirements.
 
-import { findQuorumOverlap } from "./acknowledgements.ts";
 import type { Comparison } from "./compare.ts";
 import { findExcessiveOmission } from "./left-out.ts";
-import { findMetric } from "./metrics.ts";
 import { findNodeLossEffect, survivesNodeLoss } from "./node-loss.ts";
 import { isOverloaded } from "./overload.ts";
-import { isContradictedByModel } from "./quorum-candidates.ts";
-import { computeRowLatencyNs } from "./quorum-latency.ts";
-import type { QuorumLine } from "./quorums.ts";
+import { MEDIAN_LATENCY } from "./quorum-latency.ts";
+import { guaranteesFreshReads, type QuorumLine } from "./quorums.ts";
 import { variesRepairSwitches } from "./recovery.ts";
 import { RANKING_RUNS_MIN, rankGroups } from "./verdict.ts";
 
 export interface FreshLeader {
   readonly line: QuorumLine;
   readonly runnerUp: QuorumLine | undefined;
+  /** The leader's latency divided by that of the runner-up. */
+  readonly margin: Comparison | undefined;
   /** `only`: there is no runner-up. `unranked`: there are too few runs for a comparison. */
   readonly lead: "only" | "clear" | "tied" | "unranked";
   /** What the compared settings have in common. A safe one also survives the loss of a node. */
@@ -32,14 +31,12 @@ export function countLostWrites({ rows }: QuorumLine): number {
   return rows.reduce((sum, { staleness }) => sum + (staleness?.gone ?? 0), 0);
 }
 
-const WEIGHTED_LATENCY = { ...findMetric("p50")!, read: computeRowLatencyNs };
-
 export function isClean(line: QuorumLine): boolean {
-  return line.stale!.median === 0 && countLostWrites(line) === 0 && !isContradictedByModel(line);
+  return guaranteesFreshReads(line.rows) && countLostWrites(line) === 0;
 }
 
 function isSafe({ rows: [row] }: QuorumLine): boolean {
-  return findQuorumOverlap(row!) === "yes" && survivesNodeLoss(findNodeLossEffect(row!));
+  return survivesNodeLoss(findNodeLossEffect(row!));
 }
 
 /**
@@ -55,8 +52,10 @@ export function findFreshLeader(
   if (new Set(checked.map(({ set }) => set)).size !== 1) return undefined;
   if (findExcessiveOmission(checked) !== undefined) return undefined;
   if (variesRepairSwitches(checked.flatMap(({ rows }) => rows))) return undefined;
+  // The levels and the engines of shared clusters are compared apart (level-comparison.ts).
+  if (new Set(checked.map(({ rows }) => rows[0]!.rounds?.cluster)).size > 1) return undefined;
   const groups = checked[0]!.set!.groups.filter(({ rows }) => !rows.some(isOverloaded));
-  const ranking = rankGroups(groups, WEIGHTED_LATENCY);
+  const ranking = rankGroups(groups, MEDIAN_LATENCY);
   const sorted = ranking.places.flat().flatMap((group) => {
     return checked
       .filter(({ rows }) => rows === group.rows)
@@ -67,17 +66,21 @@ export function findFreshLeader(
   const [fastestClean, ...otherClean] = safe.length > 0 ? safe : clean;
   if (fastestClean === undefined) return undefined;
   const fastest = sorted[0]!;
-  const isRanked = sorted.every(({ rows }) => rows.length >= RANKING_RUNS_MIN);
+  const isRanked = sorted.every(({ group }) => {
+    return ranking.compare(fastest.group, group).runs >= RANKING_RUNS_MIN;
+  });
   const isAhead = ranking.compare(fastest.group, fastestClean.group).verdict === "better";
   const isFaster = isRanked ? isAhead : fastestClean !== fastest;
   const ties = otherClean
     .map(({ line, group }) => ({ line, ...ranking.compare(fastestClean.group, group) }))
-    .filter(({ verdict }) => isRanked && ["equivalent", "inconclusive"].includes(verdict));
+    .map((tie) => (isRanked ? tie : { ...tie, verdict: "inconclusive" as const }))
+    .filter(({ verdict }) => ["equivalent", "inconclusive"].includes(verdict));
   const rankedLead = ties.length === 0 ? "clear" : "tied";
   const hasLostWrites = checked.some((line) => countLostWrites(line) > 0);
   return {
     line: fastestClean.line,
     runnerUp: otherClean[0]?.line,
+    margin: otherClean[0] && ranking.compare(fastestClean.group, otherClean[0].group),
     lead: otherClean.length === 0 ? "only" : isRanked ? rankedLead : "unranked",
     criterion: safe.length > 0 ? "safe" : hasLostWrites ? "fresh and durable" : "fresh",
     faster: isFaster ? fastest.line : undefined,

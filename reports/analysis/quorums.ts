@@ -3,12 +3,13 @@
 //
 //  1. A line is one group of a comparison set, that is, the repeats of one setting. Failed runs are
 //     counted separately and do not contribute to its values.
-//  2. Values are medians over the runs. The interval for stale reads spans the intervals of all
-//     runs.
+//  2. Values are medians over the runs, except that stale reads are pooled. Their interval spans
+//     the intervals of all runs.
 //  3. The root mean square error (RMSE) covers all lines that have a prediction.
 
 import type { Latency, Result, Row } from "../model/result.ts";
 import { getConditionsKey } from "../stored/conditions.ts";
+import { findQuorumOverlap } from "./acknowledgements.ts";
 import {
   type ComparisonSet,
   computeSpread,
@@ -26,7 +27,7 @@ export interface QuorumLine {
   /** The successful runs; may be empty. */
   readonly rows: readonly Row[];
   readonly failed: readonly Row[];
-  /** The measured percentage of checked reads that were stale. */
+  /** The percentage of checked reads that were stale. `median` is that of all runs together. */
   readonly stale?: Spread;
   /** The predicted percentage of stale reads. */
   readonly predicted?: number;
@@ -78,9 +79,10 @@ export function buildQuorumLines(
 
 function buildLine(set: ComparisonSet, { subject, rows }: Group): QuorumLine {
   const checked = rows.flatMap(({ staleness }) => (staleness?.reads ? [staleness] : []));
-  const median = computeSpread(checked.map(({ staleReads, reads }) => (100 * staleReads) / reads));
-  const stale = median && {
-    ...median,
+  const share = computeStaleShare(rows);
+  const stale = share !== undefined && {
+    median: 100 * share,
+    count: checked.length,
     min: 100 * Math.min(...checked.map(({ interval }) => interval[0])),
     max: 100 * Math.max(...checked.map(({ interval }) => interval[1])),
   };
@@ -92,9 +94,25 @@ function buildLine(set: ComparisonSet, { subject, rows }: Group): QuorumLine {
     set,
     rows,
     failed: [],
-    ...(stale === undefined ? {} : { stale }),
+    ...(stale && { stale }),
     ...(predicted === undefined ? {} : { predicted: 100 * predicted }),
   };
+}
+
+/** Returns the share of stale reads in all rows, 0 to 1; undefined if no read was checked. */
+export function computeStaleShare(rows: readonly Row[]): number | undefined {
+  const sum = (field: "reads" | "staleReads") => {
+    return rows.reduce((total, { staleness }) => total + (staleness?.[field] ?? 0), 0);
+  };
+  return sum("reads") === 0 ? undefined : sum("staleReads") / sum("reads");
+}
+
+/** A measurement never creates a guarantee, but one stale read refutes it. */
+export function guaranteesFreshReads(rows: readonly Row[]): boolean {
+  return rows.every((row) => {
+    const { staleReads = 0, withLoss } = row.staleness ?? {};
+    return findQuorumOverlap(row) === "yes" && staleReads === 0 && !withLoss?.staleReads;
+  });
 }
 
 /**
@@ -109,9 +127,11 @@ export function findDominantLatency(row: Row, names: readonly string[]): Latency
 
 /** Returns the RMSE of the predictions in percentage points, or undefined if there are none. */
 export function computePredictionRmse(lines: readonly QuorumLine[]): number | undefined {
-  const squares = lines.flatMap(({ stale, predicted }) =>
-    stale === undefined || predicted === undefined ? [] : [(stale.median - predicted) ** 2],
-  );
+  // `medians.csv` has this error beside the medians, so it is theirs, and not that of pooled runs.
+  const squares = lines.flatMap(({ rows, predicted }) => {
+    const share = computeSpread(rows.map((row) => computeStaleShare([row])))?.median;
+    return share === undefined || predicted === undefined ? [] : [(100 * share - predicted) ** 2];
+  });
   if (squares.length === 0) return undefined;
   return Math.sqrt(squares.reduce((sum, square) => sum + square, 0) / squares.length);
 }

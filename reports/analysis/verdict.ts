@@ -6,7 +6,8 @@
 //     stores report it. In open loop, where the load is fixed, it is the p99 response time.
 //  2. Groups that are unusable for this metric are excluded, and the reason is reported.
 //  3. With fewer than two groups left, or fewer than RANKING_RUNS_MIN runs, nothing is ranked.
-//     Nor is a replay that leaves out too much of its trace.
+//     Nor is a replay that leaves out too much of its trace, nor are settings that shared a
+//     cluster, which level-comparison.ts compares.
 //  4. `rank` orders the remaining groups, with the default error rate and margin.
 
 import { type Comparison, DEFAULT_ERROR_RATE, RUNS_NEEDED_MAX } from "./compare.ts";
@@ -23,11 +24,11 @@ import {
   type Metric,
   OPS_PER_SEC,
   P99,
-  readSamples,
   SETTLED_OPS_PER_SEC,
 } from "./metrics.ts";
 import { findGroupProblem } from "./problems.ts";
 import { listPossibleLeaders, type Ranking, rank } from "./ranking.ts";
+import { hasRounds, readComparedSamples } from "./rounds.ts";
 import type { RowProblem } from "./validity.ts";
 
 /** Number of runs that each group needs for a ranking. */
@@ -47,6 +48,7 @@ export type RankingObstacle =
   | "trace left out"
   | "too few stores"
   | "unequal recording"
+  | "shared clusters"
   | "too few runs";
 
 /** Why a group is not ranked. It has a `kind` only if the reason is a problem of a row. */
@@ -113,7 +115,11 @@ export function rankGroups(
   errorRate = DEFAULT_ERROR_RATE,
 ): Ranking<Group> {
   const usable = groups.filter((group) => findExclusionReason(group, metric) === undefined);
-  const samples = new Map(usable.map((group) => [group, readSamples(group.rows, metric)]));
+  const all = readComparedSamples(
+    usable.map(({ rows }) => rows),
+    metric,
+  );
+  const samples = new Map(usable.map((group, i) => [group, all[i]!]));
   return rank(samples, { better: metric.better ?? "higher", errorRate });
 }
 
@@ -157,9 +163,15 @@ function findRankingObstacle(
 ): RankingObstacle | undefined {
   if (findExcessiveOmission(groups) !== undefined) return "trace left out";
   if (usable.length < 2) return "too few stores";
+  if (usable.some((a) => usable.some((b) => a !== b && shareCluster(a, b))))
+    return "shared clusters";
   const recorded = usable.filter(({ rows }) => rows[0]!.latencyNs !== undefined).length;
   if (recorded > 0 && recorded < usable.length) return "unequal recording";
   return usable.some(({ rows }) => rows.length < RANKING_RUNS_MIN) ? "too few runs" : undefined;
+}
+
+function shareCluster(a: Group, b: Group): boolean {
+  return hasRounds(a) && a.rows[0]!.rounds?.cluster === b.rows[0]!.rounds?.cluster;
 }
 
 /** Returns the groups that may be the best. If it returns only one, that group beats all others. */
@@ -175,6 +187,7 @@ export function listContenders({ places: [first = []], compare }: SetVerdict): G
 export function countRunsToDecide(verdict: SetVerdict): number {
   const { set, metric, places } = verdict;
   if (findExcessiveOmission(set.groups) !== undefined) return 0;
+  if (verdict.obstacle === "shared clusters") return 0;
   if (places.length > 0) {
     const [first, ...tied] = places[0]!.map(({ group }) => group);
     const undecided = tied

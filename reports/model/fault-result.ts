@@ -2,8 +2,9 @@
 
 import { z } from "zod";
 import { parseJson } from "./document.ts";
+import { environmentSchema } from "./environment.ts";
 import { FAULT_NAMES } from "./fault-kinds.ts";
-import { checkDocument, environmentSchema, type Result, resultSchema } from "./result.ts";
+import { checkDocument, type Result, resultSchema } from "./result.ts";
 
 /** The outcomes that count as incorrect behaviour in any engine. */
 export const INCORRECT_OUTCOMES = [

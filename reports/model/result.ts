@@ -22,12 +22,14 @@ import {
   toShortLine,
 } from "./document.ts";
 import { driverOverheadSchema } from "./driver-overhead.ts";
+import { environmentSchema } from "./environment.ts";
 import { explanationSchema } from "./explanation.ts";
 import { faultSchema } from "./fault.ts";
 import { latencySchema, loopSchema } from "./loop.ts";
 import { protocolSchema } from "./protocol.ts";
 import { quorumAdviceSchema } from "./quorum-advice.ts";
 import { recoverySchema } from "./recovery.ts";
+import { roundsSchema } from "./rounds.ts";
 import { slicesSchema } from "./slices.ts";
 import { noteSchema, storeSchema } from "./store.ts";
 import { traceIdentitySchema } from "./trace.ts";
@@ -284,6 +286,8 @@ const rowSchema = z.object({
   rateNs: z.number().positive().optional(),
   /** Present if the run alternated with other stores. */
   slices: slicesSchema.optional(),
+  /** Present if the run shared its cluster with other settings of R and W. */
+  rounds: roundsSchema.optional(),
   /** In `choose` and `start`: the warm-up, and whether its rate became steady, if that is known. */
   timedWarmup: z.object({ ms: z.number(), steady: z.boolean().optional() }).optional(),
   /** Successful operations per second; the warm-up is excluded. */
@@ -390,35 +394,6 @@ const rowSchema = z.object({
   logMapped: z.boolean().optional(),
   /** The engine's own statistics (EngineStats) at the end of the run, unchanged. */
   stats: z.record(z.string(), z.unknown()),
-});
-
-export const environmentSchema = z.object({
-  cpuModel: z.string(),
-  cores: z.int().positive(),
-  memoryBytes: z.number(),
-  /** The memory limit of the job or container, if it is below `memoryBytes`. */
-  memoryLimitBytes: z.number().optional(),
-  platform: z.string(),
-  kernel: z.string(),
-  governor: z.string().optional(),
-  /** The kernel's transparent huge page mode: always, madvise or never. */
-  hugePages: z.string().optional(),
-  fileSystem: z.string().optional(),
-  node: z.string(),
-  v8: z.string(),
-  ringbench: z.string(),
-  gitCommit: z.string().optional(),
-  /** When that commit was made: ISO 8601, UTC. */
-  gitCommittedAt: z.string().optional(),
-  gitDirty: z.boolean().optional(),
-  /** The SHA-256 of each file that differs from the commit; "" for a deleted file. */
-  gitChanges: z.record(z.string(), z.string()).optional(),
-  /** Cost of one reading of the clock, and the smallest step observed, in nanoseconds. */
-  clockCostNs: z.number(),
-  clockStepNs: z.number(),
-  loadAverage: z.number(),
-  /** Warnings about the reliability of measurements on this machine, shown in the report. */
-  warnings: z.array(z.string()),
 });
 
 /** The recommended quorum or engine settings, as prose. */

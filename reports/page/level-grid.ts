@@ -1,45 +1,61 @@
 // The grids of engines by consistency levels, which follow the answer of a report about clusters.
 
 import type { Group } from "../analysis/groups.ts";
-import { findMetric, formatMetric, OPS_PER_SEC, P99, readMedian } from "../analysis/metrics.ts";
+import { formatMetric, OPS_PER_SEC, readMedian } from "../analysis/metrics.ts";
 import { SPEED_METRICS } from "../analysis/problems.ts";
 import { describeClient, type QuorumCandidate } from "../analysis/quorum-candidates.ts";
+import { computeStaleShare } from "../analysis/quorums.ts";
 import { findDoubtfulLeads, type SetVerdict } from "../analysis/verdict.ts";
 import { formatCountWithNoun, formatNanoseconds, formatRate } from "../format.ts";
 import type { Row } from "../model/result.ts";
-import type { LevelGrid } from "../text/level-grid.ts";
+import {
+  describeGridEngines,
+  describeGridRuns,
+  type LevelGrid,
+  listGridGroups,
+  listRequestKinds,
+  listSharedConditions,
+} from "../text/level-grid.ts";
 import { countOverwrittenUpdates } from "../text/lost-updates.ts";
 import { OVERLOADED, showsOverload, showsThroughput } from "../text/simulated-values.ts";
 import { describeOperationMix, labelWorkload } from "../text/workload-names.ts";
 import { formatAdviceMark } from "./advice-marks.ts";
+import { renderChart } from "./chart-markup.ts";
+import type { BarChart, ChartSpec } from "./chart-spec.ts";
+import { createLevelCharts } from "./level-charts.ts";
 import { html, type Markup, renderNote } from "./markup.ts";
 import { buildVerdictLeaderboard } from "./overview/leaderboard.ts";
 import { renderProblemNote } from "./problem-note.ts";
 import { listMissLabels } from "./quorum-chart.ts";
 import { type PageCell, renderTable } from "./table.ts";
 
-const STALE_READS = findMetric("staleReads")!;
+interface GridOptions {
+  readonly verdicts: readonly SetVerdict[];
+  /** The settings whose reads were checked, with the advice on each. */
+  readonly candidates: readonly QuorumCandidate[];
+  /** Whether the report begins with the grids, which then have charts. */
+  readonly isLeading: boolean;
+}
 
-/** @param candidates the settings whose reads were checked, with the advice on each */
 export function renderLevelGrids(
   grids: readonly LevelGrid[],
-  verdicts: readonly SetVerdict[],
-  candidates: readonly QuorumCandidate[],
-): Markup | undefined {
+  { verdicts, candidates, isLeading }: GridOptions,
+): { readonly markup: Markup; readonly charts: readonly ChartSpec[] } | undefined {
   if (grids.length === 0) return undefined;
   const byRow = new Map(candidates.map((candidate) => [candidate.line.rows[0], candidate]));
   // The fastest cell may miss a requirement, so a recommendation replaces the comparison's marks.
   const hasAdvice = candidates.some(({ checked }) => checked !== undefined);
-  const marks = markLeaders(hasAdvice ? [] : verdicts);
-  const tables = grids.map((grid) => {
-    return renderGrid(grid, (group) =>
+  // The answer of a leading grid compares levels and engines apart.
+  const marks = markLeaders(hasAdvice || isLeading ? [] : verdicts);
+  const charts = grids.map((grid, i) => (isLeading ? createLevelCharts(grid, i) : []));
+  const tables = grids.map((grid, i) => {
+    return renderGrid(grid, charts[i]!, (group) =>
       renderCell(group, byRow.get(group.rows[0]), marks.get(group)),
     );
   });
-  const groups = grids.flatMap(({ sets }) => sets.flatMap((set) => set.groups));
-  const rows = groups.flatMap((group) => group.rows);
+  const rows = grids.flatMap(listGridGroups).flatMap((group) => group.rows);
   const legend = [
-    groups.some((group) => group.rows.length > 1) ? "Medians over the runs." : "One run each.",
+    rows.length > 0 && describeGridRuns(grids),
     "A stale read missed a write that was acknowledged before the read began.",
     describeClosedLoop(rows),
     showsOverload(rows) && "An overloaded cluster did not sustain the rate.",
@@ -48,8 +64,9 @@ export function renderLevelGrids(
       "Marks compare the levels of one line.",
     marks.size > 0 && "A mark compares the cells under equal conditions, and ignores stale reads.",
   ];
-  return html`<div id="grid"><div class="level-grids">${tables}</div>
+  const markup = html`<div id="grid"><div class="level-grids">${tables}</div>
 ${renderNote(legend.filter(Boolean).join(" "))}</div>`;
+  return { markup, charts: charts.flat() };
 }
 
 export function describeClosedLoop(rows: readonly Row[]): string | undefined {
@@ -79,24 +96,33 @@ function markLeaders(verdicts: readonly SetVerdict[]): Map<Group, string> {
 }
 
 function renderGrid(
-  { benchmark, sets, levels, lines }: LevelGrid,
+  grid: LevelGrid,
+  charts: readonly BarChart[],
   render: (group: Group) => PageCell,
 ): Markup {
-  const mix = describeOperationMix({ groups: sets.flatMap(({ groups }) => groups) });
-  const [first = [], ...others] = sets.map(({ conditionList }) => conditionList);
-  const shared = first.filter((text) => others.every((other) => other.includes(text)));
+  const { benchmark, levels, lines } = grid;
+  const groups = listGridGroups(grid);
+  const descriptions = describeGridEngines([grid]);
   const rows = lines.map(({ label, conditions, cells }) => {
     const values = levels.map((level) => {
       const group = cells.get(level);
       return group === undefined ? html`<small>not measured</small>` : render(group);
     });
-    const detail = conditions && html` <small>${conditions}</small>`;
-    return [html`${label}${detail}`, ...values];
+    const detail = conditions || descriptions.get(label);
+    return [html`${label}${detail && html` <small>${detail}</small>`}`, ...values];
   });
   const head = ["Engine", ...levels];
   const table = renderTable({ class: "level-grid", head, rows, textColumns: [...head.keys()] });
-  return html`<div class="board"><h2>${labelWorkload(benchmark)} <small>${mix}</small></h2>
-<p>${shared.join(" · ")}</p>${table}</div>`;
+  const rendered = charts.map((chart) => {
+    const isRepeated = chart.bars.some(({ runs }) => runs > 1);
+    const whiskers = isRepeated ? " Whiskers show the lowest and the highest run." : "";
+    return renderChart(chart, `${chart.y === "rate" ? "Longer" : "Shorter"} is better.${whiskers}`);
+  });
+  const mix = describeOperationMix({ groups });
+  return html`<div class="board${charts.length > 0 ? " charted" : ""}">
+<h2>${labelWorkload(benchmark)} <small>${mix}</small></h2>
+<p>${listSharedConditions(grid).join(" · ")}</p>
+${charts.length > 0 ? html`<div class="charts">${rendered}</div>` : undefined}${table}</div>`;
 }
 
 function renderCell(
@@ -129,14 +155,21 @@ ${renderProblemNote(group, SPEED_METRICS)}`;
   return { text, class: status };
 }
 
-/** Limits apply to reads and to writes, and the p99 of all operations hides that of the rarer. */
+/** A setting that was checked against limits shows the values that decided. */
 function listLatencies(rows: readonly Row[], candidate: QuorumCandidate | undefined): Markup[] {
-  const { checked, readP99Ns, writeP99Ns } = candidate ?? {};
-  const named = checked
-    ? { "read p99": readP99Ns, "write p99": writeP99Ns }
-    : { p99: readMedian(rows, P99) };
-  return Object.entries(named).flatMap(([name, ns]) => {
-    return ns === undefined ? [] : html`<b>${formatNanoseconds(ns)}</b> ${name}`;
+  if (candidate?.checked !== undefined) {
+    const named = { "read p99": candidate.readP99Ns, "write p99": candidate.writeP99Ns };
+    return Object.entries(named).flatMap(([name, ns]) => {
+      return ns === undefined ? [] : html`<b>${formatNanoseconds(ns)}</b> ${name}`;
+    });
+  }
+  return listRequestKinds(rows).flatMap(({ name, read }) => {
+    const [p50, p99] = (["p50", "p99"] as const).map((percentile) => {
+      return readMedian(rows, { read: (row) => read(row)?.[percentile] });
+    });
+    if (p50 === undefined) return [];
+    const tail = html`<span class="tail">(p99 ${formatNanoseconds(p99)})</span>`;
+    return html`<b>${formatNanoseconds(p50)}</b> ${name} ${tail}`;
   });
 }
 
@@ -148,14 +181,13 @@ function formatOutage(candidate: QuorumCandidate | undefined): Markup[] {
 }
 
 function formatStaleReads(rows: readonly Row[], candidate: QuorumCandidate | undefined): Markup {
-  const share = candidate?.checked?.client?.staleFraction ?? readMedian(rows, STALE_READS);
+  const share = candidate?.checked?.client?.staleFraction ?? computeStaleShare(rows);
   if (share === undefined) return html`stale reads not checked`;
   const { source = "observed", percent = 0 } = candidate?.stale ?? {};
   const worst = formatMetric("share", percent / 100);
   const note = {
     guaranteed: "guaranteed fresh",
-    // The median is 0 even if a minority of the runs had stale reads.
-    observed: share === 0 && rows.some(STALE_READS.read) ? "but some in one run" : undefined,
+    observed: share === 0 ? "not guaranteed" : undefined,
     partition: `${worst} in a partition`,
     predicted: `${worst} predicted`,
   }[source];

@@ -9,11 +9,13 @@ import {
   type WorstStaleness,
 } from "../analysis/quorum-candidates.ts";
 import { findFreshLeader } from "../analysis/quorum-leader.ts";
+import { guaranteesFreshReads } from "../analysis/quorums.ts";
 import { ABSENT, formatDigits, formatNanoseconds, formatRate } from "../format.ts";
 import type { Result } from "../model/result.ts";
 import type { Note } from "../model/row-notes.ts";
 import { isAnswerList } from "../stored/rows.ts";
 import { explainWithheldVerdict } from "../text/left-out-text.ts";
+import type { LevelAnswer } from "../text/level-answer.ts";
 import { describeFreshLeader } from "../text/quorum-leader-text.ts";
 import { OVERLOADED, showsOverload, showsThroughput } from "../text/simulated-values.ts";
 import { formatOverallVerdict, type StatedVerdict } from "../text/verdict-text.ts";
@@ -53,7 +55,10 @@ export function renderQuorumAnswer(
   results: readonly Result[],
   verdicts: readonly StatedVerdict[],
   notes: readonly Note[],
-  grid?: Markup,
+  {
+    grid,
+    levels,
+  }: { readonly grid?: Markup | undefined; readonly levels?: LevelAnswer | undefined },
 ): QuorumAnswer {
   const only = results.length === 1 ? results[0] : undefined;
   const stored = only?.quorumAdvice ?? [];
@@ -65,9 +70,11 @@ export function renderQuorumAnswer(
   const headline =
     only?.answer !== undefined
       ? { sentence: only.answer.text + describeFormerRisk(only), tiles }
-      : isAboutQuorums
-        ? summarizeRanking(candidates)
-        : undefined;
+      : levels !== undefined
+        ? { sentence: [...levels.sentences, ...levels.network].join(" "), tiles: [] }
+        : isAboutQuorums
+          ? summarizeRanking(candidates)
+          : undefined;
   const fallback = { sentence: formatOverallVerdict(verdicts), tiles: [] };
   const { markup, charts } = renderAnswerBody(
     candidates,
@@ -76,6 +83,16 @@ export function renderQuorumAnswer(
     grid,
   );
   return { markup: html`<div class="verdict" id="verdict">${markup}</div>`, charts };
+}
+
+/** Renders the first screen of a report that has a grid, and also other stores or questions. */
+export function renderLevelAnswer(
+  { sentences: [first, ...rest], network }: LevelAnswer,
+  grid: Markup | undefined,
+  alerts: Markup | undefined,
+): Markup {
+  const beside = html`${renderDetail([...rest, ...network].join(" "))}${alerts}`;
+  return html`<div class="verdict" id="levels">${renderHeadline(first!, [], beside)}${grid}</div>`;
 }
 
 /** Renders the answer as a part of the section on clusters. As for `start`, a safe one leads. */
@@ -92,9 +109,11 @@ function summarizeRanking(
   if (withheld !== undefined) return { sentence: withheld, tiles: [] };
   const leader = findFreshLeader(lines, prefersSafe);
   if (leader !== undefined) return summarizeLeader(leader, candidates);
-  const areAllStale = candidates.every(({ line }) => (line.stale?.median ?? 0) > 0);
-  return areAllStale
-    ? { sentence: "Every measured setting had stale reads.", tiles: [] }
+  if (lines.every(({ stale }) => (stale?.median ?? 0) > 0))
+    return { sentence: "Every measured setting had stale reads.", tiles: [] };
+  const allowsStale = lines.every(({ stale, rows }) => stale && !guaranteesFreshReads(rows));
+  return allowsStale
+    ? { sentence: "No measured setting guarantees fresh reads.", tiles: [] }
     : undefined;
 }
 

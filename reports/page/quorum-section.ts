@@ -284,8 +284,8 @@ export function renderQuorumSection(
   const markup = html`<div id="quorums">
 <p class="conditions">The same ${where}: ${shared.join(" · ")}</p>
 <p class="legend-text">Each cell shows the median over the runs, with the min–max range below it.
-For stale reads, the range spans the 95 % confidence intervals. A read is stale if it missed a write
-that was acknowledged before the read began.</p>
+Stale reads are pooled, and their range spans the 95 % confidence intervals. A read is stale if it
+missed a write that was acknowledged before the read began.</p>
 ${renderCostTable(candidates)}
 ${[explainLostUpdates(rows), describeCostProfiles(rows)].map(renderNote)}
 </div>${renderStalenessTable(candidates)}${chartMarkup}`;

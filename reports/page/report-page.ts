@@ -16,9 +16,6 @@ import {
   listReportSubjects,
 } from "../analysis/groups.ts";
 import type { Metric } from "../analysis/metrics.ts";
-import { listQuorumCandidates } from "../analysis/quorum-candidates.ts";
-import { buildQuorumLines } from "../analysis/quorums.ts";
-import { findSweeps } from "../analysis/sweeps.ts";
 import { isVirtual } from "../analysis/verdict.ts";
 import { formatCountWithNoun, formatDuration, formatInstant } from "../format.ts";
 import { listResumeTimes } from "../model/published.ts";
@@ -26,43 +23,28 @@ import type { Result, Row } from "../model/result.ts";
 import type { Note } from "../model/row-notes.ts";
 import { type ConsistencySummary, summariseConsistency } from "../text/consistency-summary.ts";
 import { describeCoreScaling } from "../text/core-scaling.ts";
-import { buildLevelGrids } from "../text/level-grid.ts";
-import { summarizeMixedStores } from "../text/mixed-stores.ts";
+import { isClusterSet } from "../text/level-grid.ts";
 import { isCritical, listNotes } from "../text/notes.ts";
-import { formatLineName } from "../text/quorum-names.ts";
 import { shortenStoreNames } from "../text/store-names.ts";
 import { type StatedVerdict, stateSetVerdict } from "../text/verdict-text.ts";
-import { weakenContestedAdvice } from "./advice-marks.ts";
-import { renderAgreement } from "./agreement-section.ts";
-import {
-  areSimulations,
-  deferToRaces,
-  findChoiceForSet,
-  renderAnswerSection,
-} from "./answer-section.ts";
+import { areSimulations, deferToRaces, findChoiceForSet } from "./answer-section.ts";
 import type { ChartSpec } from "./chart-spec.ts";
 import { createMetricBarChart } from "./charts.ts";
-import { renderClaimsSection } from "./claims-section.ts";
 import { createCompareChart, renderChangesSection, renderCompareSection } from "./comparisons.ts";
-import { renderComputedSection } from "./computed-section.ts";
 import { renderCostTable } from "./cost-table.ts";
 import { renderEngineStatistics } from "./engine-statistics.ts";
 import { renderExplanationSection } from "./explanation-section.ts";
-import { renderLevelGrids } from "./level-grid.ts";
 import { renderLibraries } from "./library-section.ts";
 import { html, type Markup, renderPanel } from "./markup.ts";
 import { renderMemorySections } from "./memory-section.ts";
 import { renderMethodSection } from "./method-section.ts";
 import { renderModelTable } from "./model-section.ts";
-import { renderAlerts, renderOtherNotes } from "./notes-section.ts";
+import { renderOtherNotes } from "./notes-section.ts";
+import { type ComparedResults, renderOpening } from "./opening.ts";
 import { renderHtmlPage, renderPageHeader } from "./page.ts";
-import { renderQuorumAnswer, renderQuorumSummary } from "./quorum-answer.ts";
-import { renderQuorumSection } from "./quorum-section.ts";
 import { placeRecoverySection } from "./recovery-section.ts";
-import { renderSameWorkloadSection } from "./same-workload-section.ts";
 import { renderSetSection } from "./set-section.ts";
 import { renderStepSection } from "./step-section.ts";
-import { hasOwnClaims, hasStoredAnswer, renderStudySection } from "./study-section.ts";
 import { renderSweepSection } from "./sweep-section.ts";
 import { chooseDetailLevel, type Detail, describeOmittedDetail } from "./thinning.ts";
 
@@ -112,60 +94,23 @@ export function createMetricCharts(result: Result, metric: Metric): readonly Cha
 /** Rows that were calculated from a model, rather than measured, get a separate section. */
 function buildReportParts(all: readonly Result[], options: ReportOptions) {
   const labels = labelResults(all, options.labels);
-  const { results, subjects, sets, clusterVerdicts, engineVerdicts } = compareResults(all, labels);
-  const isMeasured = results.some(({ rows }) => rows.length > 0);
+  const compared = compareResults(all, labels);
+  const { results, subjects, sets, clusterVerdicts, engineVerdicts } = compared;
   const [detail, notes] = [chooseDetailLevel(sets), listNotes(results, labels)];
-  const alerts = renderAlerts(notes);
   const explained = renderExplanationSection(all, labels);
   const context = { results, labels, detail, panelIds: explained?.panelIds };
-  const quorumLines = buildQuorumLines(results, sets, subjects);
-  const listed = listQuorumCandidates(quorumLines, results, formatLineName);
-  const candidates = weakenContestedAdvice(listed);
-  const isOnlyClusters = engineVerdicts.length === 0;
-  const hasRecommendation = results.some(hasStoredAnswer);
-  // Defined if different kinds of store (engines, clusters, databases) ran the same workload.
-  const mixed = hasRecommendation ? undefined : summarizeMixedStores(sets);
-  const hasChoices = results.some(({ choices }) => choices !== undefined);
-  // The report of `start` is about engines, and its cluster is only an example.
-  const isAboutEngines = hasChoices || (!isOnlyClusters && mixed === undefined);
-  const grids = isAboutEngines ? [] : buildLevelGrids(sets.filter(isClusterSet), subjects);
-  const grid = renderLevelGrids(grids, clusterVerdicts, candidates);
-  const quorums = renderQuorumSection(candidates, grid !== undefined);
-  const answerVerdicts = isOnlyClusters ? clusterVerdicts : engineVerdicts;
-  const swept = isMeasured ? subjects : listReportSubjects(all, labels);
-  const sweeps = renderSweepSection(swept);
-  const study =
-    mixed === undefined && (hasOwnClaims(results) || !isOnlyClusters || quorums === undefined)
-      ? renderStudySection(results, answerVerdicts, findSweeps(swept), sweeps.markup, alerts)
-      : undefined;
-  const isQuorumTableOnTop = isOnlyClusters && (mixed ?? study) === undefined && !hasChoices;
-  const hasSummary = quorums && !isQuorumTableOnTop && grid === undefined;
-  const summary = hasSummary ? renderQuorumSummary(candidates) : undefined;
+  const opening = renderOpening(all, labels, compared, notes);
   const engines = renderTargetSection("engines", "Engines", engineVerdicts, context);
   const memory = renderMemorySections(subjects, results[0]!.choices);
   const heading = getClustersTitle(clusterVerdicts);
-  const leading = [summary?.markup, quorums?.markup];
+  const leading = opening.quorumParts.map((part) => part?.markup);
   const clusters = renderTargetSection("clusters", heading, clusterVerdicts, context, leading);
   const { title = getReportTitle(results) } = options;
-  const { cores } = results[0]!.environment;
-  const answer =
-    mixed !== undefined
-      ? { markup: renderSameWorkloadSection(mixed, cores, alerts), charts: [] }
-      : isQuorumTableOnTop && quorums !== undefined
-        ? renderQuorumAnswer(candidates, results, clusterVerdicts, notes, grid)
-        : renderAnswerSection(results, answerVerdicts, notes, study === undefined);
-  const computed = renderComputedSection(all);
-  const answerMarkup =
-    isMeasured || computed === undefined ? answer.markup : (!study && alerts) || undefined;
-  const [agreements, claims] = [results.map(renderAgreement), renderClaimsSection(results)];
-  const ownGrid = isQuorumTableOnTop && quorums ? [] : grid && html`<section>${grid}</section>`;
-  const opening = [answerMarkup, ownGrid, sweeps.markup];
-  if (!hasRecommendation && grid === undefined) opening.reverse();
   const [recoveryAnswer, recovery] = placeRecoverySection(sets, detail.charts !== "none");
   const body = html`<main>
 ${renderHeader(title, results, notes)}${recoveryAnswer}
-${study ? [study.markup, ownGrid, claims, agreements, answerMarkup] : [opening, agreements, claims]}
-${computed}${renderStepSection(sets)}${recovery}
+${opening.markup}
+${renderStepSection(sets)}${recovery}
 ${renderConsistencyChecks(results)}${renderOtherNotes(notes)}
 ${memory.markup}
 ${engines.markup}
@@ -173,11 +118,12 @@ ${clusters.markup}${explained?.markup}
 ${renderThinningNote(describeOmittedDetail(detail))}
 ${renderMethodSection(results, labels)}
 </main>`;
-  const charts = listCharts(answer, sweeps, summary, quorums, memory, engines, clusters);
-  return { title, body, charts, studyCharts: study?.charts ?? [] };
+  const parts = [opening, ...opening.quorumParts, memory, engines, clusters];
+  const charts = parts.flatMap((part) => part?.charts ?? []);
+  return { title, body, charts, studyCharts: opening.studyCharts };
 }
 
-function compareResults(all: readonly Result[], labels: readonly string[]) {
+function compareResults(all: readonly Result[], labels: readonly string[]): ComparedResults {
   const results = all.map(omitComputedRows).map(withMedianChoices);
   const subjects = markSubjects(shortenStoreNames(listReportSubjects(results, labels)));
   const sets = buildComparisonSets(results, subjects);
@@ -185,20 +131,6 @@ function compareResults(all: readonly Result[], labels: readonly string[]) {
   const clusterVerdicts = verdicts.filter(({ set }) => isClusterSet(set));
   const engineVerdicts = verdicts.filter((verdict) => !clusterVerdicts.includes(verdict));
   return { results, subjects, sets, clusterVerdicts, engineVerdicts };
-}
-
-function listCharts(...parts: ({ readonly charts: readonly ChartSpec[] } | undefined)[]) {
-  return parts.flatMap((part) => part?.charts ?? []);
-}
-
-/**
- * Returns whether the set compares clusters. A row's `target` says where its store ran, and a set
- * never mixes targets.
- */
-function isClusterSet({ groups }: ComparisonSet): boolean {
-  return groups.every(
-    ({ rows }) => rows[0]!.cluster !== undefined && rows[0]!.target !== undefined,
-  );
 }
 
 function getClustersTitle(verdicts: readonly StatedVerdict[]): string {

@@ -224,6 +224,10 @@ table.works tbody th[colspan] { color: var(--muted); }
 .level-grids { display: flex; flex-wrap: wrap; gap: 14px 32px; margin-top: 14px; }
 .level-grids .board { flex: 1 1 auto; }
 .level-grids .board p { contain: inline-size; max-width: none; }
+.level-grids .charted { flex-basis: 100%; }
+.charted > .charts { margin: 10px 0 0; }
+.charted .canvas.bars { height: calc(0.7 * var(--wide)); }
+.level-grid .tail { white-space: nowrap; }
 .level-grid { width: 100%; font-size: 13px; }
 .level-grid thead th { white-space: normal; color: var(--text); font-weight: 600; }
 .level-grid th:first-child { position: sticky; left: 0; background: var(--card); padding-left: 0; }
@@ -237,6 +241,7 @@ table.works tbody th[colspan] { color: var(--muted); }
 #grid { margin-bottom: 12px; }
 @media (max-width: 700px) {
   .level-grid { font-size: 11.5px; }
+  .level-grid .tail { display: block; }
   .level-grid th, .level-grid td { padding: 5px 4px; }
   .level-grid tbody th { min-width: 4.8em; }
 }

@@ -11,7 +11,11 @@ import {
   isFailedRepeat,
   type Subject,
 } from "../analysis/groups.ts";
-import type { Row } from "../model/result.ts";
+import { OPERATIONS_BY_SIDE } from "../analysis/quorum-latency.ts";
+import { findDominantLatency } from "../analysis/quorums.ts";
+import { hasRounds } from "../analysis/rounds.ts";
+import { formatCountRange } from "../format.ts";
+import type { Result, Row } from "../model/result.ts";
 import { getEngineLabel } from "../stored/rows.ts";
 import { formatTrait, listTraits } from "./store-names.ts";
 
@@ -27,6 +31,8 @@ export interface GridLine {
   readonly label: string;
   /** The conditions that distinguish its set from the others of the workload; may be empty. */
   readonly conditions: string;
+  /** Undefined if all runs under these conditions failed. */
+  readonly set: ComparisonSet | undefined;
   /** A level that was not measured has no entry. */
   readonly cells: ReadonlyMap<string, Group>;
 }
@@ -45,17 +51,119 @@ export function buildLevelGrids(
   sets: readonly ComparisonSet[],
   subjects: readonly Subject[],
 ): LevelGrid[] {
+  const grids = arrangeGrids(sets, subjects);
+  const engines = new Set(grids.flatMap(listEngines));
+  if (grids.every(({ lines }) => lines.length === 1)) return [];
+  const isOneLevel = new Set(grids.flatMap(({ levels }) => levels)).size === 1;
+  const comparesLevels = grids.some(({ lines }) => lines.some(({ cells }) => cells.size > 1));
+  return comparesLevels || (isOneLevel && engines.size > 1) ? grids : [];
+}
+
+/**
+ * Returns the grids with which a result begins: those of several engines at several levels, and
+ * those of levels that `quorum` was asked to compare, or has measured in rounds. A test with faults
+ * is about what survives, and not about speed.
+ */
+export function findLeadingGrids(
+  results: readonly Result[],
+  sets: readonly ComparisonSet[],
+  subjects: readonly Subject[],
+): LevelGrid[] {
+  const isAsked = results.some(({ kind, config }) => kind === "quorum" && "level" in config);
+  // `engines --nodes` has its clusters in one set with the engines.
+  const clusters = sets.flatMap((set) => {
+    const groups = set.groups.filter(({ rows: [row] }) => row!.cluster && !row!.faults?.length);
+    return groups.length === 0 ? [] : [{ ...set, groups }];
+  });
+  return arrangeGrids(clusters, subjects).filter((grid) => {
+    if (grid.lines.every(({ cells }) => cells.size < 2) || grid.sets.length === 0) return false;
+    const isInRounds = grid.sets.some(({ groups }) => groups.some(hasRounds));
+    return isAsked || isInRounds || listEngines(grid).length > 1;
+  });
+}
+
+/** Returns the sets without the groups that the grids show, and without those that become empty. */
+export function omitGridGroups(
+  sets: readonly ComparisonSet[],
+  grids: readonly LevelGrid[],
+): ComparisonSet[] {
+  const shown = new Set(grids.flatMap(listGridGroups));
+  return sets.flatMap((set) => {
+    const groups = set.groups.filter((group) => !shown.has(group));
+    return groups.length === 0 ? [] : [{ ...set, groups }];
+  });
+}
+
+/** A row's `target` says where its store ran, and a set never mixes targets. */
+export function isClusterSet({ groups }: ComparisonSet): boolean {
+  return groups.every(
+    ({ rows }) => rows[0]!.cluster !== undefined && rows[0]!.target !== undefined,
+  );
+}
+
+export function listGridGroups({ lines }: LevelGrid): Group[] {
+  return lines.flatMap(({ cells }) => [...cells.values()]);
+}
+
+function listEngines(grid: LevelGrid): string[] {
+  const rows = listGridGroups(grid).map(({ rows, failed }) => rows[0] ?? failed[0]!);
+  return [...new Set(rows.map(getEngineLabel))];
+}
+
+/** Returns the conditions that all sets of a grid have. */
+export function listSharedConditions({ sets }: LevelGrid): string[] {
+  const [first = [], ...others] = sets.map(({ conditionList }) => conditionList);
+  return first.filter((text) => others.every((other) => other.includes(text)));
+}
+
+/** Returns the reads and the writes, as far as the rows have them, and otherwise all requests. */
+export function listRequestKinds(rows: readonly Row[]) {
+  const sides = Object.entries(OPERATIONS_BY_SIDE).map(([side, operations]) => {
+    return { name: side.slice(0, -1), read: (row: Row) => findDominantLatency(row, operations) };
+  });
+  const measured = sides.filter(({ read }) => rows.some(read));
+  return measured.length > 0 ? measured : [{ name: "request", read: (row: Row) => row.latencyNs }];
+}
+
+const ENGINE_DESCRIPTIONS = new Map([
+  ["hashlog", "an append-only log with a hash index"],
+  ["lsm", "a compressed LSM tree with Bloom filters"],
+  ["memory", "data in memory, backed by files"],
+]);
+
+/** Returns a few words on each of our own engines in the grids. */
+export function describeGridEngines(grids: readonly LevelGrid[]): Map<string, string> {
+  const rows = grids.flatMap(listGridGroups).flatMap((group) => group.rows);
+  const names = new Set(rows.filter(({ external }) => !external).map(getEngineLabel));
+  return new Map([...ENGINE_DESCRIPTIONS].filter(([name]) => names.has(name)));
+}
+
+/** Returns sentences on the clusters of the grids, and on how they were measured. */
+export function describeGridRuns(grids: readonly LevelGrid[]): string {
+  const groups = grids.flatMap(listGridGroups).filter(({ rows }) => rows.length > 0);
+  const traits = groups.map(({ subject }) => listTraits(subject).map(formatTrait));
+  const shared = traits[0]!.filter((text) => traits.every((each) => each.includes(text)));
+  const runs = groups.map(({ rows }) => rows.length);
+  const rounds = groups.flatMap(({ rows }) => rows.flatMap((it) => it.rounds?.slices.length ?? []));
+  const isOnce = runs.every((count) => count === 1);
+  return [
+    shared.length > 0 && `All clusters: ${shared.join(", ")}.`,
+    Math.max(0, ...rounds) > 1
+      ? `The levels alternate on one cluster, in ${formatCountRange(rounds)} rounds.`
+      : isOnce && "One run each.",
+    !isOnce && `Medians of ${formatCountRange(runs)} runs.`,
+  ]
+    .filter(Boolean)
+    .join(" ");
+}
+
+function arrangeGrids(sets: readonly ComparisonSet[], subjects: readonly Subject[]): LevelGrid[] {
   const measured = sets.flatMap((set) => {
     return set.groups.map((group) => ({ group, row: group.rows[0]!, set }));
   });
   const placed = [...measured, ...placeFailures(sets, subjects)];
   const byBenchmark = Map.groupBy(placed, ({ row }) => row.benchmark);
-  const grids = [...byBenchmark].map(([benchmark, own]) => buildGrid(benchmark, own));
-  const engines = new Set(placed.map(({ row }) => getEngineLabel(row)));
-  if (grids.every(({ lines }) => lines.length === 1)) return [];
-  const isOneLevel = new Set(grids.flatMap(({ levels }) => levels)).size === 1;
-  const comparesLevels = grids.some(({ lines }) => lines.some(({ cells }) => cells.size > 1));
-  return comparesLevels || (isOneLevel && engines.size > 1) ? grids : [];
+  return [...byBenchmark].map(([benchmark, own]) => buildGrid(benchmark, own));
 }
 
 function placeFailures(sets: readonly ComparisonSet[], subjects: readonly Subject[]): Placed[] {
@@ -77,7 +185,7 @@ function placeFailures(sets: readonly ComparisonSet[], subjects: readonly Subjec
 function buildGrid(benchmark: string, placed: readonly Placed[]): LevelGrid {
   const names = placed.map(listLineParts);
   const isShared = (part: string) => names.every((parts) => parts.includes(part));
-  const lines: (GridLine & { set: Placed["set"]; cells: Map<string, Group> })[] = [];
+  const lines: (GridLine & { cells: Map<string, Group> })[] = [];
   placed.forEach(({ group, row, set }, i) => {
     const label = names[i]!.filter((part, at) => at === 0 || !isShared(part)).join(" ");
     const level = formatLevel(row);
@@ -106,6 +214,11 @@ function listLineParts({ group: { subject } }: Placed): string[] {
 function getLevels({ cluster }: Row): (string | number | undefined)[] {
   const { reads, writes, r, w, level, readLevel, writeLevel } = cluster!;
   return [reads ?? r ?? level ?? readLevel, writes ?? w ?? level ?? writeLevel];
+}
+
+export function isSymmetricLevel(row: Row): boolean {
+  const [read, write] = getLevels(row);
+  return read === write;
 }
 
 function formatLevel(row: Row): string {

@@ -1,7 +1,6 @@
 // States which quorum setting is the fastest without stale reads (analysis/quorum-leader.ts).
 
 import { computeSpread } from "../analysis/groups.ts";
-import { findNodeLossEffect, survivesNodeLoss } from "../analysis/node-loss.ts";
 import { computeLineLatencyNs, isContradictedByModel } from "../analysis/quorum-candidates.ts";
 import { countLostWrites, type FreshLeader, isClean } from "../analysis/quorum-leader.ts";
 import type { QuorumLine } from "../analysis/quorums.ts";
@@ -52,10 +51,9 @@ export function describeFreshLeader(leader: FreshLeader, lines: readonly QuorumL
 function describeDrawbacks(line: QuorumLine): string {
   const stale = line.stale!.median;
   const lostWrites = countLostWrites(line);
-  if (isClean(line)) {
-    const survives = survivesNodeLoss(findNodeLossEffect(line.rows[0]!));
-    return survives ? "its reads may be stale" : "one lost node can stop it or lose its writes";
-  }
+  if (isClean(line)) return "one lost node can stop it or lose its writes";
+  if (stale === 0 && lostWrites === 0 && !isContradictedByModel(line))
+    return "its reads may be stale";
   return [
     ...(stale > 0
       ? [`${formatDigits(stale)} % of its reads were stale${describeStaleness(line)}`]

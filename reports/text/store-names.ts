@@ -29,8 +29,9 @@ export function shortenStoreNames(subjects: readonly Subject[]): Subject[] {
     }
     // A database keeps its full name if the report also has a ringbench cluster.
     if (databases.includes(subject) && own.length > 0) return subject;
+    const peers = own.filter((other) => isInStartGrid(other) === isInStartGrid(subject));
     const parts = own.includes(subject)
-      ? nameCluster(subject, own, own.length < subjects.length)
+      ? nameCluster(subject, peers, own.length < subjects.length)
       : listDistinguishing(subject, databases).map(formatTrait);
     if (parts.length === 0) return subject;
     return { ...subject, parts, name: parts.join(" ") + subject.name.slice(subject.store.length) };
@@ -176,6 +177,11 @@ export function isExternalDatabase({ cluster }: Row): boolean {
 
 function getFirstRow({ rows }: Subject): Row {
   return rows.values().next().value!;
+}
+
+/** `start` shows its grid and its simulated cluster apart, so their names need not differ. */
+function isInStartGrid(subject: Subject): boolean {
+  return subject.hasChoices === true && getFirstRow(subject).rounds !== undefined;
 }
 
 function isOwnCluster(subject: Subject): boolean {

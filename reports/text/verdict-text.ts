@@ -226,6 +226,8 @@ function describeObstacle(verdict: SetVerdict): string {
   if (obstacle === "faults") return describeFaultSurvival(set)!;
   if (obstacle === "no cost profile") return NO_THROUGHPUT;
   if (obstacle === "trace left out") return explainWithheldVerdict(set.groups)!;
+  if (obstacle === "shared clusters")
+    return "These settings shared clusters, so their levels and their engines are compared apart.";
   if (obstacle === "unequal recording") {
     const reason = "latencies were recorded for only some of the stores";
     return `No ranking: ${reason}, and recording adds overhead.`;

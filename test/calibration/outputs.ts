@@ -1,13 +1,11 @@
 // Extracts the ranking that each output of ringbench gives for a result, in one common form.
 
-import { inflateSync } from "node:zlib";
 import { buildChoice } from "../../bench/methods/choose/choice.ts";
 import { STAGE_ERROR_FRACTION } from "../../bench/methods/choose/spending.ts";
 import { groupIntoCells } from "../../bench/methods/claims/cells.ts";
 import { evaluateClaims } from "../../bench/methods/claims/evaluate-claims.ts";
 import { findAgreement } from "../../bench/methods/claims/repeated.ts";
 import { listRunAdvice } from "../../bench/methods/quorum/run-advice.ts";
-import type { PlannedRun } from "../../bench/plan/planned-run.ts";
 import {
   buildComparisonSets,
   type ComparisonSet,
@@ -15,8 +13,6 @@ import {
 } from "../../reports/analysis/groups.ts";
 import { computeSetVerdict } from "../../reports/analysis/verdict.ts";
 import { formatPublishedResult } from "../../reports/files/published-text.ts";
-import { encodeBase64 } from "../../reports/hdr/codec.ts";
-import { Histogram } from "../../reports/hdr/histogram.ts";
 import { parsePublished } from "../../reports/model/published.ts";
 import type { Result, Row } from "../../reports/model/result.ts";
 import { buildRanking, type QuestionRanking, summariseResult } from "../../reports/site/summary.ts";
@@ -104,26 +100,6 @@ function toSiteAnswer(ranking: QuestionRanking | undefined): Answer {
   };
 }
 
-const { layout } = new Histogram();
-/** Encoded histograms by cell index. A few thousand cells cover all generated runs. */
-const encodedLatencies = new Map<number, string>();
-
-/** Encodes a histogram with a single value, because a generated run has only one latency. */
-function encodeLatency(latencyNs: number): string {
-  const cell = layout.indexOf(Math.round(latencyNs));
-  if (!encodedLatencies.has(cell)) {
-    const histogram = new Histogram();
-    histogram.addToCell(cell, 1);
-    // The plain payload, which follows 8 bytes of envelope, is much faster to decode.
-    const plain = inflateSync(Buffer.from(encodeBase64(histogram), "base64").subarray(8));
-    encodedLatencies.set(cell, plain.toString("base64"));
-  }
-  return encodedLatencies.get(cell)!;
-}
-
-const QUORUM = { count: 2 };
-const QUORUM_RUN = { target: "sim", cluster: { replicas: { dc: 3 }, read: QUORUM, write: QUORUM } };
-
 /**
  * Returns the recommendation of `run`, treating each store as a cluster setting without stale
  * reads. A generated run has only one latency, so all its operations are given as reads.
@@ -131,13 +107,14 @@ const QUORUM_RUN = { target: "sim", cluster: { replicas: { dc: 3 }, read: QUORUM
 export function queryAdvice(result: Result): Answer {
   const staleness = { reads: 1000, staleReads: 0, interval: [0, 0.004], lostUpdates: 0 };
   const rows = result.rows.map((row) => {
-    const serviceHistogram = encodeLatency(row.latencyNs!.p50);
     const count = row.operations;
-    const perOperation = [{ operation: "READ", count, returns: { OK: count }, serviceHistogram }];
+    const perOperation = [
+      { operation: "READ", count, returns: { OK: count }, service: row.latencyNs },
+    ];
     const cluster = { nodes: 3, n: 3, r: 2, w: 2 };
     return { ...row, perOperation, staleness, cluster } as unknown as Row;
   });
-  const advice = listRunAdvice({ ...result, rows }, () => QUORUM_RUN as unknown as PlannedRun);
+  const advice = listRunAdvice({ ...result, rows });
   const [, better] = /Recommended: (\w+)[;,]/.exec(advice.at(-1)!) ?? [];
   if (better === undefined) return { leads: [] };
   const others = listStores(result).filter((name) => name !== better);

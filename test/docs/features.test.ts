@@ -143,7 +143,8 @@ const FEATURES: Readonly<Record<string, Feature>> = {
   resuming: {
     settings: () => ({ repeat: 3 }),
     getFlags: (command) => {
-      const more = { engines: ["--repeat", "3"], quorum: ["--n", "2", "--target", "process"] };
+      const quorum = ["--n", "2", "--target", "process", "--repeat", "2"];
+      const more = { engines: ["--repeat", "3"], quorum };
       return withReads(command, ...(more[command as "engines"] ?? []));
     },
     isShownBy: (_, { sessions }) => sessions?.length === 2,

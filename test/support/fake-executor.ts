@@ -19,6 +19,7 @@ import { systemTimer } from "../../bench/measure/timer.ts";
 import type { PlannedRun, PlannedTrial } from "../../bench/plan/planned-run.ts";
 import { executeOnSameDataSet, executeRealTimeTrial } from "../../bench/run/execute-run.ts";
 import { type ExecuteTrial, executeTrial } from "../../bench/run/execute-trial.ts";
+import { executeInRounds, identifyCluster } from "../../bench/run/rounds/shared-cluster.ts";
 import { Slicer } from "../../bench/run/slices/slicer.ts";
 import { markStoreClosed, markStoreOpen } from "../../bench/run/store-state.ts";
 import { loadMeasuredEngine } from "../../bench/stores/measured-engine.ts";
@@ -36,8 +37,9 @@ export interface FakeOptions {
   /** The latency of every operation. Default: the number of clients divided by the throughput. */
   readonly latencyNs?: (run: PlannedRun) => number;
   /**
-   * Called in the measured phase of each run. If it throws, the trial fails with that error. If it
-   * aborts the benchmark's signal, the row is partial and no further rows follow.
+   * Called in the measured phase of each run, or in each slice of a trial in rounds. If it throws,
+   * the trial fails with that error. If it aborts the benchmark's signal, the row is partial and no
+   * further rows follow.
    */
   readonly onRun?: (run: PlannedRun) => void | Promise<void>;
   /** Modifies a row, for example to add staleness, which the fake does not measure. */
@@ -68,6 +70,21 @@ export function createFakeExecutor(options: FakeOptions = {}): FakeExecutor {
     }
     trials.push(trial);
     if (trial.runs[0]!.target === "computed") return yield* executeTrial(trial, observer, host);
+    const { rounds } = trial;
+    if (rounds !== undefined) {
+      using timeShare = host.timeSlices.join(identifyCluster(trial.runs));
+      const target = await createTarget(trial.runs[0]!, host.dataParent, false, options);
+      let count = 0;
+      for await (const row of executeInRounds(
+        target,
+        { ...trial, rounds },
+        { ...observer, timeShare },
+      )) {
+        nowNs += row.elapsedNs;
+        yield options.amendRow?.(row, trial.runs[count++]!) ?? row;
+      }
+      return;
+    }
     const { isAged = false } = trial.runs[0]!;
     let { kept, runs: pending } = trial;
     while (pending.length > 0) {
@@ -164,6 +181,7 @@ async function createTarget(
     closeTemporarily: async () => dir,
     close: () => store.close(),
     injectFaults: () => {},
+    switchQuorum: (other) => describeClusterForRows(other, other.cluster!),
     measure: (phase, _shared, planned) => measure(phase, planned, options),
   };
 }
@@ -186,8 +204,9 @@ async function measure(
     Math.round((maxSeconds ?? Number.POSITIVE_INFINITY) * opsPerSec),
   );
   const planned = total === 0 ? operationsInTimeLimit : Math.min(total, operationsInTimeLimit);
-  // A timed warm-up is a separate phase, for which onRun must not be called.
-  if (maxSeconds === run.workload.seconds) await options.onRun?.(run);
+  // A timed warm-up is a separate phase, for which onRun must not be called. A slice has no limit.
+  if (maxSeconds === run.workload.seconds || maxSeconds === Number.POSITIVE_INFINITY)
+    await options.onRun?.(run);
   const count = signal.aborted ? Math.ceil(planned / 2) : planned;
 
   const recorder = new Recorder({

@@ -233,7 +233,7 @@ function reportWrongWork<Details>(
   return stores.size > 0;
 }
 
-function formatCommandLine({ program }: CliContext, args: readonly string[]): string {
+export function formatCommandLine({ program }: CliContext, args: readonly string[]): string {
   return `${program} ${formatCommand(redactCommand(args))}`;
 }
 

@@ -8,17 +8,16 @@ import {
   labelResults,
   listReportSubjects,
 } from "../../../reports/analysis/groups.ts";
-import { METRICS } from "../../../reports/analysis/metrics.ts";
-import { summarizeProblems } from "../../../reports/analysis/problems.ts";
 import { findDoubtfulLeads, findSetLead } from "../../../reports/analysis/verdict.ts";
 import type { Result } from "../../../reports/model/result.ts";
 import { explainCallSizes } from "../../../reports/text/call-sizes.ts";
 import { summariseConsistency } from "../../../reports/text/consistency-summary.ts";
 import { describeCoreScaling } from "../../../reports/text/core-scaling.ts";
+import { composeLevelAnswer } from "../../../reports/text/level-answer.ts";
+import { findLeadingGrids, omitGridGroups } from "../../../reports/text/level-grid.ts";
 import { summarizeMixedStores } from "../../../reports/text/mixed-stores.ts";
 import { describeSimulatedRecovery } from "../../../reports/text/outage-text.ts";
 import { toSingleLine } from "../../../reports/text/plain-text.ts";
-import { listShownMetrics } from "../../../reports/text/simulated-values.ts";
 import { formatSharedTraits, shortenStoreNames } from "../../../reports/text/store-names.ts";
 import {
   formatLegend,
@@ -33,16 +32,15 @@ import {
   stateSetVerdict,
 } from "../../../reports/text/verdict-text.ts";
 import { formatAnswerLines, splitSentences, wrapText } from "../../../reports/text/wrap.ts";
-import { labelProblems } from "../../../reports/text/wrong-work.ts";
 import type { Outcome } from "../../run/lifecycle.ts";
 import { Exit } from "../../system/usage.ts";
 import type { CliContext } from "../context.ts";
 import { computeClaimsExitCode, formatClaimsTable } from "./claims-text.ts";
 import { formatRowHistograms } from "./histogram-text.ts";
+import { formatLevelAnswer, formatLevelGrids } from "./level-table.ts";
 import { formatOutageLines } from "./outage-lines.ts";
 import { getOutputWidth, printLines } from "./print-lines.ts";
-import { buildSetTable, markGroups, sortGroups } from "./set-table.ts";
-import { formatStatsLine } from "./stats-line.ts";
+import { buildSetTable, formatRemarks, markGroups, sortGroups } from "./set-table.ts";
 import { buildStepTable } from "./step-table.ts";
 
 interface PrintOptions {
@@ -51,17 +49,19 @@ interface PrintOptions {
   readonly histogram?: boolean;
   /** Lines of advice below the table; the default is none. */
   readonly advice?: readonly string[];
+  /** Whether to print the full tables of the clusters that a grid shows. Default: false. */
+  readonly isVerbose?: boolean;
 }
 
 /** Prints a result as tables or as JSON, and returns the exit code of its claims. */
 export function printResult(
   context: CliContext,
   { result, failures, isInterrupted }: Outcome<unknown>,
-  { json, advice = [], histogram }: PrintOptions,
+  { json, advice = [], histogram, isVerbose = false }: PrintOptions,
 ): Exit {
   if (json) context.out(`${JSON.stringify(result)}\n`);
   else if (result.rows.length > 0) {
-    printLines(context, formatResult(result, getOutputWidth(context)));
+    printLines(context, formatResult(result, getOutputWidth(context), isVerbose));
     printLines(
       context,
       advice.flatMap((text) => wrapText(text, getOutputWidth(context), "  ")),
@@ -78,7 +78,7 @@ const PROVISIONAL = "Blocks are missing, so all of these verdicts are provisiona
 
 // Tables for the terminal: one per benchmark, followed by the verdict.
 
-function formatResult(fullResult: Result, width: number): TextLine[] {
+function formatResult(fullResult: Result, width: number, isVerbose: boolean): TextLine[] {
   // "Computed" rows hold the metrics of an algorithm, such as key placement, and involve no store.
   const computed = createComputedTables(fullResult).flatMap(({ title, head, rows, legend }) => {
     return [title, ...formatTable({ head, rows }), "", ...legend, ""];
@@ -89,37 +89,20 @@ function formatResult(fullResult: Result, width: number): TextLine[] {
   // A subject is one of the things being compared: an engine, a cluster or a database.
   const subjects = markSubjects(shortenStoreNames(listReportSubjects([result], labels)));
   const sets = buildComparisonSets([result], subjects);
-  const verdicts = sets.map(stateSetVerdict);
+  const grids = findLeadingGrids([result], sets, subjects);
+  const levels = composeLevelAnswer(grids);
+  const others = omitGridGroups(sets, grids);
   // A result that mixes different kinds of store has its own summary instead of the usual verdict.
   // It ranks across the tables, so a mark within one table would mislead.
   const mixed = summarizeMixedStores(sets);
-  const marks = markGroups(mixed === undefined ? verdicts : []);
-  const tables = sets.map((set) => buildSetTable(set, marks));
-  const outages = formatOutageLines(sets);
-  const doubtful = findDoubtfulLeads(verdicts);
+  const tabled = isVerbose ? sets : others;
+  const { lines, legend: marks } = formatSets(tabled, mixed === undefined, width);
   const wrap = (text: string) => wrapText(text, width, "  ");
-  const sections = verdicts.flatMap((verdict, i) => {
-    const { set } = verdict;
-    const isDoubtful = doubtful.includes(verdict);
-    const lead = sets.length > 1 && !mixed ? findSetLead(verdict, isDoubtful) : undefined;
-    return [
-      [
-        { text: toSingleLine(set.title), style: "bold" } as const,
-        { text: toSingleLine(` (${set.conditions})`) },
-      ],
-      ...formatTable(tables[i]!, width),
-      ...formatRemarks(set, width),
-      ...outages[i]!,
-      ...formatSteps(set, width),
-      ...(lead === undefined ? [] : wrap(describeSetLead(verdict, lead, isDoubtful))),
-      "",
-    ];
-  });
-  const shared = formatSharedTraits(subjects);
+  const shared = grids.length > 0 ? "" : formatSharedTraits(subjects);
   const hasOpenLoop = result.rows.some((row) => row.loop.kind === "open");
   const captions = [
     shared && `All clusters: ${shared}`,
-    describeSimulatedRecovery(outages.flat().length > 0 ? result.rows : []),
+    describeSimulatedRecovery(formatOutageLines(sets).flat().length > 0 ? result.rows : []),
     explainCallSizes(result.rows),
     hasOpenLoop && "Latencies are response times, measured from each operation's intended start.",
   ];
@@ -129,20 +112,52 @@ function formatResult(fullResult: Result, width: number): TextLine[] {
       ...example.map((line) => `  ${toSingleLine(line)}`),
     ];
   });
-  const legend = [
-    ...formatLegend(tables, describeMarks(sets)),
-    ...captions.flatMap((text) => (text ? wrap(text) : [])),
-    ...checkLines,
-  ];
+  const legend = [...marks, ...captions.flatMap((text) => (text ? wrap(text) : [])), ...checkLines];
+  const ranked = (levels === undefined ? sets : others).map(stateSetVerdict);
+  const isStated = levels !== undefined && ranked.length === 0;
+  const verdict =
+    mixed === undefined && isStated
+      ? []
+      : splitSentences(mixed?.text ?? formatOverallVerdict(ranked));
   return [
     ...computed,
-    ...sections,
+    ...formatLevelGrids(grids, width),
+    ...lines,
     ...(legend.length > 0 ? [...legend, ""] : []),
     ...formatClaimsTable(result),
-    ...formatAnswerLines(splitSentences(mixed?.text ?? formatOverallVerdict(verdicts)), width),
+    ...(levels === undefined
+      ? formatAnswerLines(verdict, width)
+      : [...formatLevelAnswer(levels, width), ...verdict.flatMap(wrap)]),
     ...describeCoreScaling(sets).flatMap(wrap),
     ...(result.merge?.missingBlockCount ? [withStyle("yellow", PROVISIONAL)] : []),
   ];
+}
+
+/** @param hasLeads whether each table says which of its stores leads */
+function formatSets(sets: readonly ComparisonSet[], hasLeads: boolean, width: number) {
+  const verdicts = sets.map(stateSetVerdict);
+  const marks = markGroups(hasLeads ? verdicts : []);
+  const tables = sets.map((set) => buildSetTable(set, marks));
+  const outages = formatOutageLines(sets);
+  const doubtful = findDoubtfulLeads(verdicts);
+  const lines = verdicts.flatMap((verdict, i) => {
+    const { set } = verdict;
+    const isDoubtful = doubtful.includes(verdict);
+    const lead = sets.length > 1 && hasLeads ? findSetLead(verdict, isDoubtful) : undefined;
+    return [
+      [
+        { text: toSingleLine(set.title), style: "bold" } as const,
+        { text: toSingleLine(` (${set.conditions})`) },
+      ],
+      ...formatTable(tables[i]!, width),
+      ...formatRemarks(set, width),
+      ...outages[i]!,
+      ...formatSteps(set, width),
+      ...(lead ? wrapText(describeSetLead(verdict, lead, isDoubtful), width, "  ") : []),
+      "",
+    ];
+  });
+  return { lines, legend: formatLegend(tables, describeMarks(sets)) };
 }
 
 /** An open loop is ranked by its latency, and a closed loop by its throughput. */
@@ -158,21 +173,4 @@ function describeMarks(sets: readonly ComparisonSet[]): Record<Mark, string> {
 function formatSteps(set: ComparisonSet, width: number): TextLine[] {
   const table = buildStepTable(sortGroups(set));
   return table === undefined ? [] : ["", ...formatTable(table, width)];
-}
-
-/** Formats the statistics and problems of each store, which are too long for a column. */
-function formatRemarks(set: ComparisonSet, width: number): TextLine[] {
-  return sortGroups(set).flatMap((group) => {
-    const stats = formatStatsLine(group);
-    const problems = summarizeProblems(group, listShownMetrics(group.rows, METRICS));
-    const label = (text: string) => toSingleLine(`  ${group.subject.name}: ${text}`);
-    return [
-      ...(stats === ""
-        ? []
-        : wrapText(label(stats), width, "    ").map((line) => withStyle("dim", line))),
-      ...(problems.length === 0
-        ? []
-        : [withStyle("yellow", label(labelProblems(problems, "unusable: ")))]),
-    ];
-  });
 }

@@ -6,13 +6,15 @@ import { type ComparisonSet, computeSpread, type Group } from "../../../reports/
 import { getRowRate, isAllFailed } from "../../../reports/analysis/latencies.ts";
 import {
   ENGINE_CPU,
+  METRICS,
   type Metric,
   OPS_PER_SEC,
   P99,
   SETTLED_OPS_PER_SEC,
   TOTAL_CPU,
 } from "../../../reports/analysis/metrics.ts";
-import { findGroupProblem } from "../../../reports/analysis/problems.ts";
+import { findGroupProblem, summarizeProblems } from "../../../reports/analysis/problems.ts";
+import { computeStaleShare } from "../../../reports/analysis/quorums.ts";
 import { findUnreclaimed, hidesDebt } from "../../../reports/analysis/unreclaimed.ts";
 import {
   chooseRankingMetric,
@@ -32,6 +34,7 @@ import type { Row } from "../../../reports/model/result.ts";
 import { isTooShort } from "../../../reports/text/core-scaling.ts";
 import { formatDriverShare } from "../../../reports/text/driver-share-text.ts";
 import { countOverwrittenUpdates } from "../../../reports/text/lost-updates.ts";
+import { toSingleLine } from "../../../reports/text/plain-text.ts";
 import {
   getShownRate,
   listShownMetrics,
@@ -40,8 +43,11 @@ import {
   showsThroughput,
 } from "../../../reports/text/simulated-values.ts";
 import { describeFaultSurvival } from "../../../reports/text/survival.ts";
-import type { Mark, Table } from "../../../reports/text/table.ts";
+import { type Mark, type Table, type TextLine, withStyle } from "../../../reports/text/table.ts";
 import { formatUnreclaimed } from "../../../reports/text/unreclaimed-text.ts";
+import { wrapText } from "../../../reports/text/wrap.ts";
+import { labelProblems } from "../../../reports/text/wrong-work.ts";
+import { formatStatsLine } from "./stats-line.ts";
 
 interface Column {
   readonly title: string | readonly string[];
@@ -146,6 +152,25 @@ export function buildSetTable(set: ComparisonSet, marks: ReadonlyMap<Group, Mark
   return { head: [nameStoreKind(set), "runs", ...titles], rows };
 }
 
+/** Formats the statistics and problems of each store, which are too long for a column. */
+export function formatRemarks(set: ComparisonSet, width: number): TextLine[] {
+  return sortGroups(set).flatMap((group) => {
+    const stats = formatStatsLine(group);
+    const lines = stats === "" ? [] : wrapText(labelRemark(group, stats), width, "    ");
+    return [...lines.map((line) => withStyle("dim", line)), ...formatProblems(group)];
+  });
+}
+
+export function formatProblems(group: Group): TextLine[] {
+  const problems = summarizeProblems(group, listShownMetrics(group.rows, METRICS));
+  if (problems.length === 0) return [];
+  return [withStyle("yellow", labelRemark(group, labelProblems(problems, "unusable: ")))];
+}
+
+function labelRemark({ subject }: Group, text: string): string {
+  return toSingleLine(`  ${subject.name}: ${text}`);
+}
+
 /** Returns the groups that may be ranked, best first, and then the others. */
 export function sortGroups(set: ComparisonSet): Group[] {
   return [...new Set([...readRankedValues(set).keys(), ...set.groups])];
@@ -226,7 +251,6 @@ function formatLatency(group: Group, name: "p50" | "p99" | "p999" | "p9999" | "m
 
 /** Formats the fraction of stale reads over all repeats; "" if no reads were checked. */
 function formatStaleReads(group: Group): string {
-  const reads = sumRows(group, ({ staleness }) => staleness?.reads ?? 0);
-  const stale = sumRows(group, ({ staleness }) => staleness?.staleReads ?? 0);
-  return reads === 0 ? "" : formatPercent(stale / reads);
+  const share = computeStaleShare(group.rows);
+  return share === undefined ? "" : formatPercent(share);
 }

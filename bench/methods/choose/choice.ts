@@ -14,6 +14,7 @@ import {
   readSamples,
 } from "../../../reports/analysis/metrics.ts";
 import type { Samples } from "../../../reports/analysis/noise.ts";
+import { STORE_DEVIATION } from "../../../reports/analysis/noise.ts";
 import { evaluateRace, type Look, type Race } from "../../../reports/analysis/race.ts";
 import { findUnreclaimed, hidesDebt } from "../../../reports/analysis/unreclaimed.ts";
 import { findProblem } from "../../../reports/analysis/validity.ts";
@@ -37,9 +38,6 @@ import type { Requirement } from "./requirements.ts";
 import { findShortfall } from "./shortfall.ts";
 import { checkTrialSteadiness } from "./steady.ts";
 import { evaluateSustainedRuns, LEADERS_MAX, MAX_LATENCY } from "./sustained-run.ts";
-
-/** The assumed standard deviation between stores, where too few were loaded to measure it. */
-const STORE_DEVIATION = 0.05;
 
 export interface ChoiceOptions {
   /** The workload that the choice is for. */

@@ -53,6 +53,8 @@ const ONE_RUN_NOTE = "Each setting was measured once, so the run-to-run variatio
 
 interface Conditions extends Pick<MeasuredCluster, "replicas" | "latency"> {
   readonly wanMs?: number;
+  /** Default: 1. */
+  readonly repeats?: number;
   /** The mode of the reads in the survey; undefined if the store has no modes. */
   readonly surveyMode?: ReadMode | undefined;
 }
@@ -64,7 +66,7 @@ interface Conditions extends Pick<MeasuredCluster, "replicas" | "latency"> {
 export function composeAnswer(
   advice: QuorumAdvice,
   requirements: QuorumRequirements,
-  { replicas, latency, wanMs = 0, surveyMode }: Conditions,
+  { replicas, latency, wanMs = 0, repeats = 1, surveyMode }: Conditions,
   warnings: readonly string[],
   leftOut: readonly string[] = [],
 ): Result["answer"] {
@@ -98,7 +100,7 @@ export function composeAnswer(
       ...(surveyMode ? [describeSurveyMode(surveyMode)] : []),
       ...describeWeights(row),
       ...describeNearTies(setting, nearTies),
-      ONE_RUN_NOTE,
+      repeats === 1 ? ONE_RUN_NOTE : `The values cover ${repeats} runs of each setting.`,
       describeFreshness(row, requirements),
       describeSurvival(row),
       ...describeDurability(row, requirements),
@@ -116,7 +118,9 @@ export function composeAnswer(
 }
 
 function describeSurveyMode(mode: ReadMode): string {
-  return `The settings are compared ${nameOmissions(mode)}: ${formatModeOption(mode)}.`;
+  if (isDefaultMode(mode)) return "The settings are compared with a default client.";
+  const how = nameOmissions(mode) || "with another mode";
+  return `The settings are compared ${how}: ${formatModeOption(mode)}.`;
 }
 
 function describeTradeoff(checked: CheckedQuorum, required: QuorumRequirements): string {

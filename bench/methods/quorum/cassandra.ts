@@ -10,7 +10,7 @@ import { UsageError } from "../../system/usage.ts";
 export const CASSANDRA = "cassandra";
 /** The fields that describe our own nodes. */
 const OWN_NODE_FIELDS =
-  "engine nodes n dc wan latency conflicts slow hedge costs memory durability";
+  "engine nodes n dc wan latency conflicts slow hedge repair costs memory durability";
 
 export interface CassandraCluster {
   readonly address: string;

@@ -31,6 +31,7 @@ export function planConfirmation(tied: readonly Findings[]) {
   const rows = tied.map(({ advice }) => advice!.best!);
   const readLevel = joinLevels(rows, (row) => row.readLevel ?? findLevel(row.r, row));
   const writeLevel = joinLevels(rows, (row) => row.writeLevel ?? findLevel(row.w, row));
+  if (tied[0]!.question.levels?.isTied) return planRealComparison(tied, { level: readLevel! });
   // One level flag would make the command compare levels on both sides, and so skip the count.
   if (readLevel !== undefined && writeLevel !== undefined)
     return planRealComparison(tied, { readLevel, writeLevel });

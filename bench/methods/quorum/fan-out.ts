@@ -28,7 +28,8 @@ export interface FanOutRuns extends Pick<FanOutComparison, "all" | "r"> {
 export function considersFanOut({ run, cluster, requirements }: Question): boolean {
   // Without CPU costs, a message to a further replica delays nothing.
   const isFree = run.target === "sim" && cluster.costs === undefined;
-  return cluster.fanOut === "all" && !isFree && Object.keys(requirements).length > 0;
+  const isSurveyMode = cluster.fanOut === "all" && cluster.repair === "off";
+  return isSurveyMode && !isFree && Object.keys(requirements).length > 0;
 }
 
 /** Performs step 4. */

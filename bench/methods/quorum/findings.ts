@@ -48,7 +48,7 @@ export function collectFindings(
   survey: QuorumSurvey,
   leftOut: readonly string[],
 ): Findings {
-  const { requirements, cluster } = question;
+  const { requirements, cluster, repeats } = question;
   const partial = survey.isPartial();
   const advice = partial ? undefined : recommendQuorum(survey.summarize(), requirements);
   const rows = survey.listRuns().map(({ row }) => row);
@@ -65,7 +65,7 @@ export function collectFindings(
   const surveyMode = survey.getReadMode();
   const answer =
     advice && hasRequirements(question)
-      ? composeAnswer(advice, requirements, { ...cluster, surveyMode }, warnings, leftOut)
+      ? composeAnswer(advice, requirements, { ...cluster, repeats, surveyMode }, warnings, leftOut)
       : undefined;
   const fanOut = answer && survey.fanOuts && compareFanOuts(survey.fanOuts, question);
   const complete = { ...findings, advice, answer, fanOut, isWithheld: false };

@@ -2,7 +2,8 @@
 //
 //  1. The spec is expanded into questions, one for each combination of its values (questions.ts).
 //  2. For each question, a survey measures every 1 <= R, W <= N, or pairs of consistency levels
-//     (search.ts). All runs of a question have the same seed.
+//     (search.ts). All runs of a question have the same seed. Real nodes measure all of them on one
+//     cluster (run/rounds/).
 //  3. Each question is answered as soon as its survey has ended. An engine that fails a check loses
 //     all its recommendations, including earlier ones.
 //  4. Questions that differ only in the engine and the nodes get one common answer (sizing.ts).
@@ -15,6 +16,7 @@ import type { QuorumDocument } from "../../../reports/model/quorum.ts";
 import { findDurabilityProblem } from "../../plan/engine-limits.ts";
 import { formatFactors } from "../../plan/format-plan.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
+import { canShareCluster } from "../../plan/rounds.ts";
 import { listTraces } from "../../plan/user-code.ts";
 import { hashInputs } from "../../plan/user-modules.ts";
 import type { Benchmark, Session } from "../../run/benchmark.ts";
@@ -32,12 +34,7 @@ import { CASSANDRA, describeCassandra, inspectCassandra, isCassandraAddress } fr
 import { describeSharedCores } from "./confirm.ts";
 import { reportMachineSpeed, withFormerCosts } from "./costs.ts";
 import { createDocument } from "./document.ts";
-import {
-  collectFindings,
-  type Findings,
-  formatQuestionLabel,
-  rejectFailedEngine,
-} from "./findings.ts";
+import { collectFindings, type Findings, rejectFailedEngine } from "./findings.ts";
 import { describePlan, type PlannedQuestion, planQuestion } from "./plan.ts";
 import { countNodes, getSharedFactors, parseQuestions, type Question } from "./questions.ts";
 import { summarizeAnswers } from "./result.ts";
@@ -106,7 +103,8 @@ export async function prepareQuorum(
   if (cold) checkColdCacheSupport(dataParent);
   if (target !== "sim" && !cassandra) await checkEngines(representativeRuns, session);
   for (const line of listWarnings(values, questions)) session.warn(line);
-  const planned = await Promise.all(questions.map(planQuestion));
+  const { isSeparate, marker } = decideSharing(questions, session);
+  const planned = await Promise.all(questions.map((each) => planQuestion(each, isSeparate)));
   const recorded = recordSpec(spec, questions, session);
   return {
     dataParent,
@@ -115,11 +113,11 @@ export async function prepareQuorum(
     externalStores: cassandra ? [{ name: CASSANDRA, version: cassandra.version }] : [],
     withCode: values.withCode,
     plan: {
-      runs: planned.flatMap(({ runs }) => runs).map((run, index) => ({ ...run, index })),
+      runs: planned.flatMap(({ sweep }) => sweep.runs).map((run, index) => ({ ...run, index })),
       // The reasons why consistency levels were skipped.
       leftOut: [...new Set(planned.flatMap(({ leftOut }) => leftOut))],
     },
-    journal: { spec: { ...recorded, ...identifyTraces(representativeRuns) } },
+    journal: { spec: { ...recorded, ...identifyTraces(representativeRuns), ...marker } },
     describe: (scheduler) => describePlan(planned, scheduler),
     async measure(scheduler) {
       const isSized = needsSizing(questions);
@@ -182,6 +180,14 @@ function recordSpec(spec: Spec, questions: readonly Question[], { out }: Session
   });
 }
 
+/** A journal without the marker is of a release that gave each setting a cluster of its own. */
+function decideSharing(questions: readonly Question[], { out }: Session) {
+  const begun = readJournalPlan(out)?.spec;
+  const isFormer = begun !== undefined && !("sharesClusters" in begun);
+  const isSeparate = isFormer || !questions.some(({ run }) => canShareCluster(run));
+  return { isSeparate, marker: isSeparate ? {} : { sharesClusters: true } };
+}
+
 /** A resumed run must not mix the rows of two recordings that had the same file name. */
 function identifyTraces(runs: readonly PlannedRun[]) {
   const traces = hashInputs(runs).filter(({ path }) => listTraces(runs).includes(path));
@@ -212,14 +218,13 @@ async function answerQuestions(
 }
 
 async function answerQuestion(
-  { question, leftOut }: PlannedQuestion,
+  { question, leftOut, sweep }: PlannedQuestion,
   signal: AbortSignal,
   measure: (sweep: Sweep) => Promise<SweepOutcome>,
 ): Promise<Findings> {
-  const scope = formatQuestionLabel(question);
   const survey = new QuorumSurvey({
     ...question,
-    sweep: (runs) => measure({ runs, scope }),
+    sweep: (runs) => measure({ ...sweep, runs }),
     signal,
   });
   const hasSkipped = await surveyQuestion(survey, question);

@@ -1,50 +1,59 @@
 // The runs of `quorum` that are known before anything is measured, and their description. A
 // question is one combination of the settings that the user listed (questions.ts).
 
-import { formatRoughly } from "../../../reports/format.ts";
-import type { PlannedRun } from "../../plan/planned-run.ts";
+import { formatCountWithNoun, formatRoughly } from "../../../reports/format.ts";
 import type { PlanDescription } from "../../run/benchmark.ts";
 import type { Scheduler } from "../../run/scheduler.ts";
 import { formatQuestionLabel } from "./findings.ts";
 import type { Quorum } from "./pairs.ts";
 import type { Question } from "./questions.ts";
 import { planSurvey, type SurveyPlan } from "./search.ts";
-import { identifyRun } from "./sweep.ts";
+import { requestTrials, type Sweep, type SweepTrial } from "./sweep.ts";
 
 export interface PlannedQuestion extends SurveyPlan {
   readonly question: Question;
-  /** The planned run for each entry of `quorums`. */
-  readonly runs: readonly PlannedRun[];
+  /** It has a run for each entry of `quorums`. */
+  readonly sweep: Sweep;
 }
 
-export async function planQuestion(question: Question): Promise<PlannedQuestion> {
+export async function planQuestion(
+  question: Question,
+  isSeparate: boolean,
+): Promise<PlannedQuestion> {
   const plan = await planSurvey(question);
-  return { ...plan, question, runs: plan.quorums.map(question.planRun) };
+  const runs = plan.quorums.map(question.planRun);
+  const scope = formatQuestionLabel(question);
+  return { ...plan, question, sweep: { runs, scope, repeats: question.repeats, isSeparate } };
 }
 
 export async function describePlan(
   planned: readonly PlannedQuestion[],
   scheduler: Scheduler,
 ): Promise<PlanDescription> {
-  const total = planned.reduce((sum, { runs }) => sum + runs.length, 0);
-  const remaining = planned.flatMap(({ question, runs }) => {
-    return runs.filter((run) => !scheduler.isDone(identifyRun(run, formatQuestionLabel(question))));
-  });
-  const done = total - remaining.length;
-  const estimatedMs = await scheduler.estimateMs(remaining);
+  const trials = planned.flatMap(({ sweep }) => requestTrials(sweep));
+  const remaining = trials.filter(({ key }) => !scheduler.isDone(key));
+  const done = countRuns(trials) - countRuns(remaining);
+  const estimatedMs = await scheduler.estimateMs(remaining.flatMap(({ estimated }) => estimated));
   const further = [...new Set(planned.flatMap((plan) => plan.possibleRuns))];
   const common = planned[0]!.leftOut.filter((reason) => {
     return planned.every(({ leftOut }) => leftOut.includes(reason));
   });
   const mayAddRuns = further.length > 0;
-  const settings = `${total} ${total === 1 ? "setting" : "settings"}, each measured once`;
+  const { repeats } = planned[0]!.question;
+  const isShared = trials.length < countRuns(trials);
+  const settings = [
+    formatCountWithNoun(countRuns(trials) / repeats, "setting"),
+    isShared ? ` on ${formatCountWithNoun(trials.length, "cluster")}` : "",
+    repeats > 1 ? `, each measured ${repeats} times` : isShared ? "" : ", each measured once",
+  ].join("");
+  const all = repeats > 1 ? "the runs" : "them";
   const time = remaining.length === 0 ? "" : `; about ${formatRoughly(estimatedMs)}`;
   return {
     estimatedMs,
-    runs: mayAddRuns ? undefined : remaining.length,
+    runs: mayAddRuns || isShared ? undefined : remaining.length,
     summary: [
       `${settings}${time}${mayAddRuns ? "; more runs may follow, depending on the results" : ""}`,
-      ...(done === 0 ? [] : [`${done} of them ${done === 1 ? "is" : "are"} already done`]),
+      ...(done === 0 ? [] : [`${done} of ${all} ${done === 1 ? "is" : "are"} already done`]),
     ],
     details: [
       ...planned.flatMap((plan) => listSettings(plan, common)),
@@ -55,6 +64,10 @@ export async function describePlan(
         : []),
     ],
   };
+}
+
+function countRuns(trials: readonly SweepTrial[]): number {
+  return trials.reduce((sum, { planned }) => sum + planned.runs.length, 0);
 }
 
 function listSettings({ question, quorums, leftOut }: PlannedQuestion, common: string[]): string[] {

@@ -32,6 +32,7 @@ import { QUORUM_FIELDS, type QuorumValues } from "./spec.ts";
 import { planWorkload } from "./workload.ts";
 
 const REPLICAS_MAX = 9;
+const REPEATS_MAX = 100;
 /** At the default sizes, this many combinations take hours. */
 const COMBINATIONS_MAX = 256;
 /** The range of `cluster.wan` in an experiment file, in milliseconds. */
@@ -44,6 +45,8 @@ const ADDRESS = /^[^\s/,]+:\d+$/;
 export interface GivenLevels {
   readonly reads?: readonly Level[] | undefined;
   readonly writes?: readonly Level[] | undefined;
+  /** Whether reads and writes always have the same level, so that the two lists are equal. */
+  readonly isTied?: true;
 }
 
 /** One combination of field values, for which the quorums are measured and compared. */
@@ -59,6 +62,8 @@ export interface Question {
   /** Undefined if R and W are replica counts instead of levels. */
   readonly levels: GivenLevels | undefined;
   readonly requirements: QuorumRequirements;
+  /** The number of fresh clusters on which each setting is measured. */
+  readonly repeats: number;
   /** At a fixed rate: the number of clients that would not limit the load. */
   readonly clientsNeeded: number | undefined;
 }
@@ -69,6 +74,7 @@ export async function parseQuestions(
   cassandra?: CassandraCluster,
 ): Promise<Question[]> {
   checkCombinationCount(values);
+  const repeats = parseCount("--repeat", values.repeat ?? "1", { min: 1, max: REPEATS_MAX });
   const traces = new TraceCache();
   const engines = parseList("--engine", values.engine);
   const costs =
@@ -97,7 +103,7 @@ export async function parseQuestions(
   const derived = listDerivedFactors(values);
   return all.map((question) => {
     const own = Object.entries(question.factors).filter(([name]) => !derived.includes(name));
-    return { ...question, factors: Object.fromEntries(own) };
+    return { ...question, repeats, factors: Object.fromEntries(own) };
   });
 }
 
@@ -207,7 +213,7 @@ async function planCombination(values: QuorumValues, traces: TraceCache) {
       // The prediction that is shown next to the measured staleness assumes a read of all replicas
       // without repair. Such a read cannot be hedged.
       fanOut: values.hedge === undefined ? "all" : "r",
-      repair: "off",
+      repair: values.repair === undefined ? "off" : part.consistency[0]!.repair[0]!,
       ...(target === "sim" && { latency: values.latency }),
       ...(costs !== "none" && { costs }),
       ...(slow > 1 && { slow }),
@@ -219,10 +225,10 @@ async function planCombination(values: QuorumValues, traces: TraceCache) {
 
 /** Returns undefined if R and W are replica counts. Throws UsageError for impossible levels. */
 function parseLevels(
-  { dc, readLevel, writeLevel }: QuorumValues,
+  { dc, level, readLevel, writeLevel }: QuorumValues,
   { replicas }: MeasuredCluster,
 ): GivenLevels | undefined {
-  if (dc === undefined && readLevel === undefined && writeLevel === undefined) return undefined;
+  if ((dc ?? level ?? readLevel ?? writeLevel) === undefined) return undefined;
   const parse = (flag: string, text: string | undefined, operation: "read" | "write") => {
     if (text === undefined) return undefined;
     const levels = parseList(flag, text).map((name): Level => {
@@ -233,6 +239,9 @@ function parseLevels(
     });
     return sortLevels([...new Set(levels)]);
   };
+  // Every level of reads is also one of writes.
+  const tied = parse("--level", level, "read");
+  if (tied !== undefined) return { reads: tied, writes: tied, isTied: true };
   return {
     reads: parse("--read-level", readLevel, "read"),
     writes: parse("--write-level", writeLevel, "write"),

@@ -74,20 +74,22 @@ function listStoredAdvice(
   let firstRow = 0;
   const chosen = sizings.flatMap(({ tied = [] }) => tied.map(({ question }) => question));
   return answers.map(({ question, survey, advice }) => {
-    const runs = survey.listRuns();
-    const rowIndexes = runs.map((_, index) => firstRow + index);
-    firstRow += runs.length;
+    const rowIndexes: number[] = [];
+    for (const { rows } of survey.listRuns()) {
+      rowIndexes.push(firstRow);
+      firstRow += rows.length;
+    }
     return toStoredAdvice(advice!, question.requirements, rowIndexes, chosen.includes(question));
   });
 }
 
 /** If there are several questions, labels each row with the factors of its question. */
 function labelRows({ question: { factors }, survey }: Findings): Row[] {
-  return survey.listRuns().map(({ run, row }) => {
-    if (Object.keys(factors).length === 0) return row;
+  return survey.listRuns().flatMap(({ run, rows }) => {
+    if (Object.keys(factors).length === 0) return rows;
     const { r, w, level } = toClusterFactors(run.cluster!);
     const quorum = level === undefined ? { r: r!, w: w! } : { level };
-    return { ...row, factors: { ...factors, ...quorum } };
+    return rows.map((row) => ({ ...row, factors: { ...factors, ...quorum } }));
   });
 }
 
@@ -128,7 +130,8 @@ function combineAnswers(answers: readonly Findings[]): ResultInputs["answer"] {
   return { text: `The answer for each value of ${names}:`, isList: true, about: texts, others: [] };
 }
 
-function formatTitle({ n, dc, readLevel, writeLevel }: QuorumValues): string {
+function formatTitle({ n, dc, level, readLevel, writeLevel }: QuorumValues): string {
+  if (level !== undefined) return `N=${n}${dc ? ` in each of ${dc}` : ""}: consistency levels`;
   if (dc !== undefined) return `N=${n} in each of ${dc}: read and write levels`;
   const isByLevel = readLevel !== undefined || writeLevel !== undefined;
   return isByLevel ? `N=${n}: read and write levels` : `N=${n}: every R and W`;

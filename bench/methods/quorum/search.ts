@@ -2,7 +2,8 @@
 //
 //  1. With a staleness limit, the levels along the boundary of that limit are tried (pairs.ts).
 //     Otherwise, commonly used levels or all counts are tried, except those that cannot survive.
-//     Each level that the user named is searched by itself, so that it has a row.
+//     Each level that the user named is searched by itself, so that it has a row. With
+//     `--level`, only the named levels are tried.
 //  2. If the best pair can lose acknowledged writes during a loss, the cheapest pairs that cannot
 //     are added.
 //  3. If no setting qualifies, the weakest ones are added, and each trade-off (tradeoffs.ts) is
@@ -48,9 +49,11 @@ export async function surveyQuestion(survey: QuorumSurvey, question: Question): 
     requirements,
   } = question;
   await survey.measure((await planSurvey(question)).quorums);
-  if (levels !== undefined && requirements.staleness !== undefined)
-    await surveyLevels(survey, replicas, requirements, levels);
-  if (levels !== undefined) await surveyDurableLevels(survey, replicas, requirements, levels);
+  if (levels !== undefined && !levels.isTied) {
+    if (requirements.staleness !== undefined)
+      await surveyLevels(survey, replicas, requirements, levels);
+    await surveyDurableLevels(survey, replicas, requirements, levels);
+  }
   const measuresSkipped = await surveyTradeoffs(survey, question);
   await survey.measureClients(considersFanOut(question));
   await survey.measureHeadroom();
@@ -64,7 +67,7 @@ async function surveyTradeoffs(survey: QuorumSurvey, question: Question): Promis
   // Giving up durability may allow counts that were skipped for it.
   const measuresSkipped = levels === undefined && requirements.durable === true;
   if (measuresSkipped) await survey.measureNew(listCounts(Number(question.values.n)));
-  if (levels !== undefined)
+  if (levels !== undefined && !levels.isTied)
     await survey.measureNew(listWeakestPairs(cluster.replicas, requirements, levels));
   await survey.measureTradeoffs();
   return measuresSkipped;
@@ -108,6 +111,10 @@ export async function planSurvey(question: Question): Promise<SurveyPlan> {
   if (levels === undefined) {
     const counts = skipExcluded(listCounts(Number(values.n)), replicas, requirements);
     return { ...counts, possibleRuns: further };
+  }
+  if (levels.isTied) {
+    const quorums = levels.reads!.map((level) => ({ read: { level }, write: { level } }));
+    return { quorums, leftOut: [], possibleRuns: further };
   }
   const plans = await Promise.all(
     splitNamedLevels(levels).map((part) => planLevels(replicas, requirements, part)),
@@ -177,15 +184,16 @@ function skipExcluded(
 
 function describeFurtherRuns(question: Question): string[] {
   const { run, cluster, levels, requirements } = question;
+  const searchesLevels = levels !== undefined && !levels.isTied;
   const hasLimit = requirements.staleness !== undefined;
   const hasLoss = requiresLossTolerance(requirements);
   const hasDistance =
     cluster.wanMs > 0 || (run.target === "sim" && loadLatencyModel(cluster.latency).remoteMs > 0);
   return [
-    levels !== undefined &&
+    searchesLevels &&
       hasLimit &&
       "other pairs of levels, until the cheapest one within the staleness limit is found",
-    levels !== undefined &&
+    searchesLevels &&
       hasLoss &&
       "the cheapest pairs that preserve acknowledged writes during a loss, if the best does not",
     hasDistance &&
@@ -197,7 +205,7 @@ function describeFurtherRuns(question: Question): string[] {
     canKillNodes(run) &&
       hasLoss &&
       "a run with the lost nodes killed, for each setting that meets all other requirements",
-    run.target !== "store" &&
+    cluster.repair === "off" &&
       Object.keys(requirements).length > 0 &&
       "a run of each setting that may win with a default client, and with others if that is slow",
     run.offer.kind === "open" &&

@@ -21,13 +21,18 @@ export const QUORUM_FIELDS = new SpecFields(
       text: "data centres, each with its nodes or else --nodes; compares levels",
     },
     {
+      flag: "--level <level,...>",
+      text: "levels of both reads and writes: ONE,QUORUM,ALL",
+    },
+    { flag: "--consistency <level,...>", text: "", isHidden: true },
+    {
       flag: "--read-level <level,...>",
       text: "measure only these read levels, such as LOCAL_QUORUM",
     },
     { flag: "--write-level <level,...>", text: "measure only these write levels" },
     {
       flag: "--wan <time>",
-      text: "one-way latency between data centres, on sim and processes (default: 0)",
+      text: "one-way latency between data centres (default: 0)",
     },
     {
       flag: "--target <target>",
@@ -63,6 +68,7 @@ export const QUORUM_FIELDS = new SpecFields(
       isRepeatable: true,
     },
     { flag: "--durable", text: "acknowledged writes must survive those failures too" },
+    { flag: "--repeat <n>", text: "fresh clusters on which each setting is measured (default: 1)" },
     WITH_CODE,
   ],
   {
@@ -73,6 +79,7 @@ export const QUORUM_FIELDS = new SpecFields(
     "cluster.costs": {},
     "cluster.slow": LIST,
     "consistency.hedge": LIST,
+    "consistency.repair": { defaultDescription: "off, which the prediction assumes" },
     workload: LIST,
     "workload.warmup": false,
     "workload.time": false,
@@ -107,6 +114,9 @@ export interface QuorumValues {
   readonly hedge?: string;
   readonly rate?: string;
   readonly conflicts: string;
+  readonly repeat?: string;
+  readonly repair?: string;
+  readonly level?: string;
   readonly readLevel?: string;
   readonly writeLevel?: string;
   readonly p99?: string;
@@ -120,8 +130,13 @@ export interface QuorumValues {
 }
 
 /** Adds the defaults. Throws UsageError for a field that would have no effect. */
-export function completeSpec(spec: Spec): QuorumValues {
+export function completeSpec(given: Spec): QuorumValues {
+  const spec = resolveLevelAlias(given);
   const values = QUORUM_FIELDS.withDefaults<QuorumValues>(spec);
+  if (values.level !== undefined && (values.readLevel ?? values.writeLevel) !== undefined) {
+    const flag = values.readLevel === undefined ? "--write-level" : "--read-level";
+    throw new UsageError(`--level sets the level of both reads and writes; remove it, or ${flag}`);
+  }
   const { target, dc, wan, durable, survive } = values;
   if (isCassandraAddress(target)) checkCassandraSpec(spec);
   if (durable && survive.length === 0) {
@@ -154,6 +169,12 @@ export function completeSpec(spec: Spec): QuorumValues {
   if (spec.arrivals !== undefined && spec.rate === undefined)
     throw new UsageError("--arrivals spaces the operations of a fixed rate; add --rate");
   return values;
+}
+
+function resolveLevelAlias({ consistency, ...spec }: Spec): Spec {
+  if (consistency === undefined) return spec;
+  if (spec.level === undefined) return { ...spec, level: consistency };
+  throw new UsageError("--level and --consistency are aliases; use only one of them");
 }
 
 function checkClusterFlags(values: QuorumValues): void {

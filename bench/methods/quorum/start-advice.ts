@@ -4,21 +4,22 @@
 import { computeWeightedLatencyNs } from "../../../reports/analysis/quorum-latency.ts";
 import { formatNanoseconds, formatPercent } from "../../../reports/format.ts";
 import type { QuorumRow } from "../../../reports/model/quorum.ts";
-import type { Row } from "../../../reports/model/result.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
 import { loadLatencyModel } from "../../spec/latency-model.ts";
 import { isDurable, recommendQuorum } from "./advice.ts";
 import { formatQuorumName } from "./answer.ts";
-import { summarizeQuorumRuns } from "./summary.ts";
+import { summarizeRun } from "./summary.ts";
+import type { SweepOutcome } from "./sweep.ts";
 
 const SAFE = { staleness: 0, surviveNodes: 1, durable: true } as const;
 
-/** @param rows indexed by run; undefined for a run that produced no row */
 export function describeStartQuorums(
-  rows: readonly (Row | undefined)[],
+  rows: SweepOutcome["rows"],
   runs: readonly PlannedRun[],
 ): string[] {
-  const settings = summarizeQuorumRuns(rows, runs);
+  const settings = runs
+    .toSorted((a, b) => a.index - b.index)
+    .flatMap((run) => (rows[run.index] ?? []).map((row) => summarizeRun(row, run)));
   if (settings.length === 0) return [];
   const { description } = loadLatencyModel(runs[0]!.cluster!.latency);
   const { n } = settings[0]!;

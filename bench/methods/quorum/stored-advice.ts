@@ -16,7 +16,7 @@ import { describeRequirements, describeShortfall, listQuorumCaveats } from "./an
 import { hasOwnClient, nameClient } from "./read-mode.ts";
 import { describeConcession, listTradeoffs } from "./tradeoffs.ts";
 
-/** @param rowIndexes for each checked setting, the index of its run in the rows of the result */
+/** @param rowIndexes for each checked setting, the index of its first row in the result */
 export function toStoredAdvice(
   advice: QuorumAdvice,
   required: QuorumRequirements,

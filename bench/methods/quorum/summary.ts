@@ -120,22 +120,6 @@ function summarizeStaleReads({
   };
 }
 
-/**
- * Summarizes each run that produced a row.
- *
- * @param rows indexed by run; undefined for a run that produced no row
- */
-export function summarizeQuorumRuns(
-  rows: readonly (Row | undefined)[],
-  runs: readonly PlannedRun[],
-): QuorumRow[] {
-  const byIndex = runs.toSorted((a, b) => a.index - b.index);
-  return byIndex.flatMap((run) => {
-    const row = rows[run.index];
-    return row === undefined ? [] : [summarizeRun(row, run)];
-  });
-}
-
 /** These fields are computed from the setting, without a measurement. */
 export type Guarantees = Pick<QuorumRow, "r" | "w"> & Partial<QuorumRow>;
 

@@ -15,10 +15,12 @@
 import { READ_MODE } from "../../../cluster/client/options.ts";
 import type { ReadMode } from "../../../cluster/wire/message.ts";
 import { getModelError } from "../../../reports/analysis/model-error.ts";
+import { isOverloaded } from "../../../reports/analysis/overload.ts";
 import { findWrongWork } from "../../../reports/analysis/validity.ts";
 import type { QuorumRow } from "../../../reports/model/quorum.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
+import { poolRows } from "../../run/rounds/pool-rows.ts";
 import { getReadMode, type MeasuredCluster } from "../../stores/measured-cluster.ts";
 import {
   getP99LimitNs,
@@ -43,11 +45,15 @@ interface SurveyOptions {
   readonly signal: AbortSignal;
   readonly requirements: QuorumRequirements;
   readonly planRun: (quorum: Quorum) => PlannedRun;
+  /** The number of rows that `sweep` returns for a complete run. */
+  readonly repeats: number;
 }
 
 interface MeasuredSetting {
   readonly run: PlannedRun;
-  /** Undefined if the run produced no row. */
+  /** One row for each repeat. */
+  readonly rows: readonly Row[];
+  /** The row that stands for all repeats; undefined if the run produced none. */
   readonly row: Row | undefined;
   readonly duringLoss?: QuorumRow["duringLoss"];
   readonly atHigherRate?: QuorumRow["atHigherRate"];
@@ -80,13 +86,15 @@ export class QuorumSurvey {
   async measure(quorums: readonly Quorum[]): Promise<void> {
     const first = await this.#run(quorums.map(this.#options.planRun));
     const paced = await this.#followUp(first, planPacing, (setting, second) => {
-      return { ...setting, row: mergePacedRun(setting.row, second.row) };
+      return this.#mergeRepeats(setting, second, mergePacedRun);
     });
     const { requirements } = this.#options;
     const planPartitions = ({ run, row }: CompletedRun) => {
       return this.#needsPartitionRun(run, row) ? planPartitionRuns(run, row, requirements) : [];
     };
-    const partitioned = await this.#followUp(paced, planPartitions, mergePartitionRun);
+    const partitioned = await this.#followUp(paced, planPartitions, (setting, loss) => {
+      return this.#mergeRepeats(setting, loss, mergePartitionRun);
+    });
     const candidates = this.#selectForKillRuns(partitioned);
     const planKills = ({ run }: CompletedRun) => {
       return candidates.includes(run) ? planKillRuns(run, requirements) : [];
@@ -141,7 +149,8 @@ export class QuorumSurvey {
   /** Performs step 5, and compares the fan-outs of the answer's setting if `triesFanOut`. */
   async measureClients(triesFanOut: boolean): Promise<void> {
     const { requirements } = this.#options;
-    if (Object.keys(requirements).length === 0 || this.getReadMode() === undefined) return;
+    // A mode with read repair is the user's own choice.
+    if (Object.keys(requirements).length === 0 || this.getReadMode()?.repair !== "off") return;
     const findIndex = (find: typeof findAnswerSetting) => {
       if (this.isPartial()) return -1;
       const rows = this.summarize();
@@ -224,8 +233,8 @@ export class QuorumSurvey {
     await survey.measure([setting.run.cluster!]);
     this.failure = survey.failure;
     this.#hasMissingFollowUps ||= survey.isPartial();
-    for (const { row } of survey.listRuns())
-      this.#measured[index] = { ...setting, row: mergeFailedChecks(setting.row, row) };
+    for (const further of survey.listRuns())
+      this.#measured[index] = this.#mergeRepeats(setting, further, mergeFailedChecks);
     const [row] = survey.summarize();
     return survey.isPartial() || row!.failedCheck !== undefined ? undefined : row;
   }
@@ -239,7 +248,7 @@ export class QuorumSurvey {
    * Summarizes the settings that produced rows. With `isCompleteOnly`, partial rows are skipped.
    */
   summarize(isCompleteOnly = false): QuorumRow[] {
-    return this.#measured.flatMap(({ run, row, ...further }) => {
+    return this.#measured.flatMap(({ run, row, rows: _, ...further }) => {
       if (row === undefined || (isCompleteOnly && row.partial)) return [];
       return [{ ...summarizeRun(row, run), ...further }];
     });
@@ -254,7 +263,7 @@ export class QuorumSurvey {
 
   /** Returns the runs that produced rows. */
   listRuns(): CompletedRun[] {
-    return this.#measured.flatMap(({ run, row }) => (row === undefined ? [] : [{ run, row }]));
+    return this.#measured.flatMap(({ run, rows, row }) => (row ? [{ run, rows, row }] : []));
   }
 
   /** The number of settings that were to be measured. */
@@ -283,19 +292,40 @@ export class QuorumSurvey {
     plan: (setting: CompletedRun) => PlannedRun[],
     merge: (setting: CompletedRun, further: CompletedRun) => CompletedRun,
   ): Promise<MeasuredSetting[]> {
-    const planned = settings.flatMap(({ run, row }, setting) => {
-      return row?.partial === false ? plan({ run, row }).map((next) => ({ setting, next })) : [];
+    const planned = settings.flatMap(({ run, rows, row }, setting) => {
+      if (row?.partial !== false) return [];
+      return plan({ run, rows, row }).map((next) => ({ setting, next }));
     });
     const executed = await this.#run(planned.map(({ next }) => next));
     const merged = [...settings];
-    for (const [i, { run, row }] of executed.entries()) {
+    for (const [i, { run, rows, row }] of executed.entries()) {
       this.#hasMissingFollowUps ||= row?.partial !== false;
       if (row === undefined) continue;
       const { setting } = planned[i]!;
-      const next = merge(merged[setting] as CompletedRun, { run, row });
-      merged[setting] = { ...next, row: mergeFailedChecks(next.row, row) };
+      const next = merge(merged[setting] as CompletedRun, { run, rows, row });
+      merged[setting] = this.#mergeRepeats(next, { run, rows, row }, mergeFailedChecks);
     }
     return merged;
+  }
+
+  /** Merges each repeat of a further run into the same repeat of its setting. */
+  #mergeRepeats(
+    setting: CompletedRun,
+    further: CompletedRun,
+    merge: (row: Row, furtherRow: Row, furtherRun: PlannedRun) => Row,
+  ): CompletedRun {
+    const rows = setting.rows.map((row, i) => {
+      return further.rows[i] ? merge(row, further.rows[i], further.run) : row;
+    });
+    return { ...setting, rows, row: this.#poolRepeats(rows)! };
+  }
+
+  /** A repeat that went wrong stands for all, because an average would hide it. */
+  #poolRepeats(rows: readonly Row[]): Row | undefined {
+    if (rows.length === 0) return undefined;
+    const row = rows.find(findWrongWork) ?? rows.find(isOverloaded) ?? poolRows(rows);
+    const isCut = rows.length < this.#options.repeats || rows.some(({ partial }) => partial);
+    return isCut && !row.partial ? { ...row, partial: true } : row;
   }
 
   /** Without a limit on latency or a rate, only the best setting's latency is of interest. */
@@ -315,10 +345,11 @@ export class QuorumSurvey {
     const { sweep, signal } = this.#options;
     const indexed = runs.map((run, index) => ({ ...run, index }));
     const hasEnded = this.failure !== undefined || signal.aborted;
-    if (hasEnded || runs.length === 0) return indexed.map((run) => ({ run, row: undefined }));
+    if (hasEnded || runs.length === 0)
+      return indexed.map((run) => ({ run, rows: [], row: undefined }));
     const { rows, failure } = await sweep(indexed);
     this.failure = failure;
-    return indexed.map((run, i) => ({ run, row: rows[i] }));
+    return indexed.map((run, i) => ({ run, rows: rows[i]!, row: this.#poolRepeats(rows[i]!) }));
   }
 
   #findShortfalls(run: PlannedRun, row: Row): readonly Shortfall[] {
@@ -349,7 +380,7 @@ function toClusterReads({ hedge, ...mode }: ReadMode): Partial<MeasuredCluster> 
   return { ...mode, ...(hedge && { hedge }) };
 }
 
-/** A result has only the first row of each setting, so that row takes over a later failure. */
+/** A result has only the first run of each setting, so its row takes over a later failure. */
 function mergeFailedChecks(row: Row, further: Row): Row {
   if (findWrongWork(row) !== undefined || findWrongWork(further) === undefined) return row;
   const lost = (further.faults ?? []).flatMap(({ of }) => of);
@@ -361,7 +392,9 @@ function mergeFailedChecks(row: Row, further: Row): Row {
   return { ...row, checks: { ...row.checks, ...Object.fromEntries(failed) } };
 }
 
-function planPacing({ run, row }: CompletedRun): PlannedRun[] {
+/** The length of one repeat decides, because each begins with a fresh cluster. */
+function planPacing({ run, rows }: CompletedRun): PlannedRun[] {
+  const row = rows[0]!;
   const paced = summarizeRun(row, run).promisesFresh === true ? undefined : planPacedRun(run, row);
   return paced === undefined ? [] : [paced];
 }
@@ -371,14 +404,13 @@ function planPacing({ run, row }: CompletedRun): PlannedRun[] {
  * highest upper bound on stale reads. `of` lists the isolated nodes or data centres, and `behindMs`
  * is how far out of date the stale reads were.
  */
-function mergePartitionRun(setting: CompletedRun, loss: CompletedRun): CompletedRun {
-  const { row } = setting;
-  const { reads, staleReads, interval, behindMs } = loss.row.staleness!;
+function mergePartitionRun(row: Row, loss: Row, { faults }: PlannedRun): Row {
+  const { reads, staleReads, interval, behindMs } = loss.staleness!;
   const earlier = row.staleness!.withLoss;
-  if (earlier !== undefined && earlier.interval[1] >= interval[1]) return setting;
-  const of = loss.run.faults.flatMap((fault) => fault.of);
+  if (earlier !== undefined && earlier.interval[1] >= interval[1]) return row;
+  const of = faults.flatMap((fault) => fault.of);
   const withLoss = { of, reads, staleReads, interval, ...(behindMs && { behindMs }) };
-  return { ...setting, row: { ...row, staleness: { ...row.staleness!, withLoss } } };
+  return { ...row, staleness: { ...row.staleness!, withLoss } };
 }
 
 function mergeKillRun(setting: CompletedRun, { run, row }: CompletedRun): CompletedRun {

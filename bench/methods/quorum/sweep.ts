@@ -2,19 +2,21 @@
 
 import { hashJsonValue } from "../../../reports/model/digest.ts";
 import type { Row } from "../../../reports/model/result.ts";
-import type { PlannedRun } from "../../plan/planned-run.ts";
-import { planSingleRun } from "../../plan/protocol.ts";
+import type { PlannedRun, PlannedTrial } from "../../plan/planned-run.ts";
+import { deriveSeed, planSingleRun } from "../../plan/protocol.ts";
+import { planSharedTrials, sumRounds } from "../../plan/rounds.ts";
 import type { Session } from "../../run/benchmark.ts";
 import type { LoadSource } from "../../run/execute-trial.ts";
 import { createExecutor } from "../../run/executor.ts";
-import type { Scheduler } from "../../run/scheduler.ts";
+import type { Demand, Scheduler } from "../../run/scheduler.ts";
 import { driveTrials, type TrialRequest } from "../../run/trial-driver.ts";
+import { sumCentreCounts } from "../../stores/measured-cluster.ts";
 import { checkDataFolder } from "../../system/folders.ts";
 import { toRedactedJson } from "../../system/without-passwords.ts";
 
 export interface SweepOutcome {
-  /** Rows by the index of their run; undefined for a run that did not start or produced no row. */
-  readonly rows: readonly (Row | undefined)[];
+  /** For each run, by its index, the rows of those repeats that produced one. */
+  readonly rows: readonly (readonly Row[])[];
   /** The error that ended the sweep early. An interrupt does not count as an error. */
   readonly failure?: unknown;
 }
@@ -29,9 +31,14 @@ export interface SweepOptions {
 }
 
 export interface Sweep {
+  /** To be measured, they must have the indexes from 0, in any order. */
   readonly runs: readonly PlannedRun[];
   /** Distinguishes equal runs of several sweeps in one journal. */
   readonly scope?: string;
+  /** How often each run is measured, each time on a fresh cluster. Default: 1. */
+  readonly repeats?: number;
+  /** Whether each run has a cluster of its own, even if it could share one. Default: false. */
+  readonly isSeparate?: boolean;
 }
 
 /** The first failure ends the sweep, since no quorum can be recommended from incomplete results. */
@@ -45,7 +52,10 @@ export async function measureSweep(
   return (await measureSweeps([{ runs }], scheduler, session, options))[0]!;
 }
 
-/** Measures sweeps as one, so that their simulations share the threads. None may be empty. */
+/**
+ * Measures sweeps as one, so that their simulations share the threads, and their real clusters
+ * alternate. None may be empty.
+ */
 async function measureSweeps(
   sweeps: readonly Sweep[],
   scheduler: Scheduler,
@@ -57,15 +67,24 @@ async function measureSweeps(
     options.dataParent ??
     (first.target === "sim" ? "" : checkDataFolder(session, "--dir", undefined));
   const execute = createExecutor(session, { dataParent, source: options.source });
-  const all = sweeps.map(({ runs, scope }) => runs.map((run) => requestTrial(run, scope)));
-  const schedule = { planRound: () => all.flat(), stopsAtError: true };
-  const { results, failure } = await driveTrials(scheduler, execute, schedule);
-  return all.map((requests) => {
-    const rows: (Row | undefined)[] = requests.map(() => undefined);
-    for (const { trial, rows: measured } of results) {
-      if (requests.includes(trial.request))
-        rows[trial.request.planned.runs[0]!.index] = measured[0];
+  const all = sweeps.map((sweep) => {
+    return requestTrials(sweep).map((request): TrialRequest => {
+      if (request.demand === undefined) return request;
+      // The checks of an engine must not run beside the slice of another cluster.
+      return { ...request, prepare: (observer) => execute.prepare(request.planned, observer) };
+    });
+  });
+  const getRepeat = ({ planned }: TrialRequest) => planned.runs[0]!.repeat;
+  const planRound = () => all.flat().sort((a, b) => getRepeat(a) - getRepeat(b));
+  const outcome = await driveTrials(scheduler, execute, { planRound, stopsAtError: true });
+  return sweeps.map(({ runs }, sweep) => {
+    const rows = runs.map((): Row[] => []);
+    for (const { trial, rows: measured } of outcome.results) {
+      if (!all[sweep]!.includes(trial.request)) continue;
+      for (const [i, row] of measured.entries())
+        rows[trial.request.planned.runs[i]!.index]!.push(row);
     }
+    const { failure } = outcome;
     return { rows, ...(failure !== undefined && { failure }) };
   });
 }
@@ -102,11 +121,48 @@ export function runWithSharedSweeps<T>(
   return Promise.all(tasks.map((task) => task(measure).finally(finish)));
 }
 
-/** The key of a run in the journal. It covers all settings, but not the position in the sweep. */
-export function identifyRun({ index: _, ...settings }: PlannedRun, scope = ""): string {
-  return `quorum ${hashJsonValue([scope, toRedactedJson(settings)])}`;
+export interface SweepTrial extends TrialRequest {
+  readonly key: string;
+  readonly estimated: readonly PlannedRun[];
 }
 
-function requestTrial(run: PlannedRun, scope: string | undefined): TrialRequest {
-  return { planned: planSingleRun(run), key: identifyRun(run, scope), rejectsInvalid: true };
+/** Returns the trials of all repeats. */
+export function requestTrials({ runs, scope = "", repeats = 1, isSeparate }: Sweep): SweepTrial[] {
+  const planRepeat = (repeat: number): PlannedTrial[] => {
+    const repeated = runs.map((run) => {
+      if (repeat === 1) return run;
+      return { ...run, repeat, seed: deriveSeed("per-repeat", run.seed, repeat, 0) };
+    });
+    return isSeparate ? repeated.map(planSingleRun) : planSharedTrials(repeated);
+  };
+  const trials = Array.from({ length: repeats }, (_, i) => planRepeat(i + 1)).flat();
+  return trials.map((planned) => ({
+    planned,
+    key: identifyTrial(planned, scope),
+    estimated: planned.rounds === undefined ? planned.runs : [sumRounds(planned)],
+    demand: estimateClusterDemand(planned),
+    rejectsInvalid: true,
+  }));
+}
+
+/** The key of a trial in the journal. It covers all settings, but not the position in the sweep. */
+function identifyTrial({ runs }: PlannedTrial, scope: string): string {
+  const texts = runs.map(({ index: _, ...settings }) => toRedactedJson(settings));
+  return `quorum ${hashJsonValue([scope, ...texts])}`;
+}
+
+/** The resident memory of a node's process without records. */
+const NODE_BYTES = 128 * 2 ** 20;
+
+/**
+ * Lets the clusters of a repeat alternate. Those in this process would share its heap, and so pay
+ * for each other's garbage.
+ */
+function estimateClusterDemand({ runs, rounds }: PlannedTrial): Demand | undefined {
+  const { target, cluster, workload, repeat, cacheBytes, memoryBytes } = runs[0]!;
+  if (rounds === undefined || target !== "processes") return undefined;
+  const nodes = sumCentreCounts(cluster!.nodes);
+  const dataBytes = sumCentreCounts(cluster!.replicas) * workload.records * workload.valueBytes;
+  const bytes = memoryBytes ? nodes * memoryBytes : nodes * NODE_BYTES + dataBytes + cacheBytes;
+  return { group: JSON.stringify([repeat, workload]), bytes };
 }

@@ -1,16 +1,18 @@
-// The method of `npm start`: recommends an engine for each of YCSB's core workloads, and measures
-// the quorums of a cluster, in three to four minutes.
+// The method of `npm start`, which takes about four minutes.
 //
-//  1. The `first-look` preset defines the engines, workloads and quorums.
-//  2. The engines are measured side by side (choose/trials.ts), on data larger than their caches.
-//     In each trial, an engine runs all workloads one after the other.
+//  1. Our engines are measured at each consistency level, on node processes (grid.ts).
+//  2. The engines of the `first-look` preset are measured side by side (choose/trials.ts), on data
+//     larger than their caches. In each trial, an engine runs YCSB's core workloads one after the
+//     other, and each workload gets a recommendation.
 //  3. Every combination of R and W is measured on a simulated cluster, in virtual time.
 
 import path from "node:path";
 import { isUnbuiltDriver } from "../../../engines/registry.ts";
+import { hasRounds } from "../../../reports/analysis/rounds.ts";
 import { formatRoughly } from "../../../reports/format.ts";
 import type { Protocol } from "../../../reports/model/protocol.ts";
-import type { Row } from "../../../reports/model/result.ts";
+import type { Result, Row } from "../../../reports/model/result.ts";
+import { makeResult } from "../../measure/result.ts";
 import { formatFactors } from "../../plan/format-plan.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
 import { EXPERIMENT_PROTOCOL } from "../../plan/protocol.ts";
@@ -39,7 +41,7 @@ import {
 } from "../choose/estimate.ts";
 import { listComparedEngines, listProtocols, planFirstRound } from "../choose/experiment.ts";
 import { findInstalled, type InstalledEngines } from "../choose/installed.ts";
-import { measureSweep, type SweepOutcome } from "../quorum/sweep.ts";
+import { measureSweep, requestTrials, type SweepOutcome } from "../quorum/sweep.ts";
 import {
   type Choices,
   type Comparison,
@@ -47,12 +49,15 @@ import {
   chooseTrialTiming,
   compareEngines,
 } from "./comparison.ts";
+import { measureGrid, planGrid } from "./grid.ts";
 import { type PresetComparison, planSweep, readComparison, readPreset } from "./preset.ts";
 import { START_FIELDS, type StartSpec } from "./spec.ts";
 
 export interface StartOptions {
   /** The output folder, which also holds the temporary data during the run. */
   readonly out: string;
+  /** Receives a result with only the grid of engines and levels, as soon as that is measured. */
+  readonly onGrid?: (result: Result) => void;
   /**
    * Receives the recommended engine for each workload when a comparison ends. There is one
    * comparison per combination of the listed settings; its name is empty if it is the only one.
@@ -90,6 +95,8 @@ export async function prepareStart(
   warnAboutLeftovers(session, path.dirname(dataParent));
   const protocol = { ...EXPERIMENT_PROTOCOL, seeds: findSeedRule(session, "per-run") };
   const sweep = await planSweep(experiment, quorumOperations, dataParent, protocol);
+  const grid =
+    quorumOperations === 0 || repeatsResultWithoutGrid(session) ? [] : await planGrid(seconds);
   const validator = new SettingsValidator(dataParent);
   const seeds = findSeedRule(session, "consecutive");
   const cores = runs.map(({ load }) => load.cores ?? 1);
@@ -119,19 +126,23 @@ export async function prepareStart(
   };
   const protocols = listProtocols(comparisons.map(({ settings }) => settings));
   if (sweep.length > 0) protocols.push(protocol);
-  const plan = { experiment, comparisons, sweep, seconds, skipped, dataParent, protocols };
+  const plan = { experiment, grid, comparisons, sweep, seconds, skipped, dataParent, protocols };
   return {
     dataParent,
     spec: START_FIELDS.record(given, { targets: ["engine"], derived }),
     engines: requested.map(({ engine }) => ({ engine, cacheBytes: runWithMostCores.cacheBytes })),
     withCode: spec.withCode,
     plan: {
-      runs: [...rounds.flat(), ...sweep],
+      runs: [...rounds.flat(), ...sweep, ...grid],
       leftOut: skipped.map(({ engine, reason }) => `${engine}: ${reason}`),
     },
     describe: (scheduler) => describePlan(plan, requested, scheduler),
     measure: (scheduler) => measurePlan(plan, options, session, scheduler),
   };
+}
+
+function repeatsResultWithoutGrid({ earlier }: Session): boolean {
+  return earlier !== undefined && !hasRounds(earlier);
 }
 
 /** Returns the entries of `--engines`. Throws UsageError. */
@@ -161,6 +172,7 @@ interface Plan {
   readonly experiment: Experiment;
   readonly dataParent: string;
   readonly skipped: InstalledEngines["skipped"];
+  readonly grid: readonly PlannedRun[];
   readonly comparisons: readonly Comparison[];
   readonly sweep: readonly PlannedRun[];
   readonly protocols: Protocol[];
@@ -169,7 +181,7 @@ interface Plan {
 }
 
 async function describePlan(
-  { comparisons, sweep, seconds }: Plan,
+  { grid, comparisons, sweep, seconds }: Plan,
   requested: InstalledEngines["found"],
   scheduler: Scheduler,
 ): Promise<PlanDescription> {
@@ -183,12 +195,19 @@ async function describePlan(
   }, 0);
   const { workloads } = comparisons[0]!.settings;
   const listNames = (all: readonly { readonly name: string }[]) => all.map(({ name }) => name);
-  const estimatedMs = enginesMs + (await scheduler.estimateMs(sweep));
-  const quorumSuffix = sweep.length === 0 ? "" : ", then the quorums";
+  const clusters = requestTrials({ runs: grid }).flatMap(({ estimated }) => estimated);
+  const estimatedMs = enginesMs + (await scheduler.estimateMs([...clusters, ...sweep]));
+  const parts = [
+    ...(grid.length > 0 ? ["the consistency levels"] : []),
+    "the engines",
+    ...(sweep.length > 0 ? ["the quorums"] : []),
+  ];
+  const gridEngines = clusters.map(({ engine }) => engine).join(", ");
   return {
     estimatedMs,
-    summary: [`about ${formatRoughly(estimatedMs)} in total for the engines${quorumSuffix}`],
+    summary: [`about ${formatRoughly(estimatedMs)} in total for ${parts.join(", then ")}`],
     details: [
+      ...(grid.length > 0 ? [`levels: ${grid.length} settings on nodes of ${gridEngines}`] : []),
       `engines: ${listNames(engines).join(", ")}`,
       `workloads: ${listNames(workloads).toSorted().join(", ")}`,
       ...(comparisons.length > 1 ? [`comparisons: ${listNames(comparisons).join("; ")}`] : []),
@@ -198,32 +217,38 @@ async function describePlan(
 }
 
 async function measurePlan(
-  { experiment, comparisons, sweep, seconds, skipped, dataParent, protocols }: Plan,
+  { experiment, grid, comparisons, sweep, seconds, skipped, dataParent, protocols }: Plan,
   options: StartOptions,
   session: Session,
   scheduler: Scheduler,
 ): Promise<Measurement<StartDetails>> {
   const { signal } = session;
+  const identity = { kind: "engines", title: experiment.title!, seed: experiment.seed } as const;
+  const levels = await measureGrid(grid, scheduler, session, dataParent);
+  if (levels.rows.length > 0) {
+    const environment = scheduler.environment!;
+    const rest = { argv: [], config: {}, skipped: [], startedAtMs: 0, partial: true };
+    options.onGrid?.(makeResult({ ...identity, ...rest, environment, rows: levels.rows }));
+  }
   const outcomes: ComparisonOutcome[] = [];
   const shared = { session, scheduler, seconds, onChoices: options.onChoices };
   for (const comparison of comparisons) {
+    if (signal.aborted) break;
     if (comparison.name !== "") session.warn(`measuring ${comparison.name}`);
     using dataDir = new DataDir(dataParent);
     outcomes.push(await compareEngines(comparison, { ...shared, dir: dataDir.path }));
-    if (signal.aborted) break;
   }
   const quorums = await measureSweep(signal.aborted ? [] : sweep, scheduler, session);
   const rows = outcomes.flatMap((outcome) => outcome.rows);
   const failed = outcomes.flatMap((outcome) => outcome.failed);
   const hasAllFailed = failed.length > 0 && rows.length === 0 && !signal.aborted;
   return {
-    kind: "engines",
-    title: experiment.title!,
-    seed: experiment.seed,
+    ...identity,
     protocols,
+    warnings: levels.warnings,
     config: mergeConfigs(outcomes.map(({ config }) => config)),
     skipped: [...skipped, ...failed],
-    rows: [...rows, ...quorums.rows.filter((row) => row !== undefined)],
+    rows: [...rows, ...quorums.rows.flat(), ...levels.rows],
     choices: Object.assign({}, ...outcomes.map(({ choices }) => choices)),
     partial: signal.aborted || quorums.failure !== undefined,
     failure: hasAllFailed

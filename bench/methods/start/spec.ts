@@ -21,7 +21,7 @@ export const START_FIELDS = new SpecFields(
     },
     {
       flag: "--quorum-operations <n>",
-      text: "operations for each R and W; 0 skips the quorums (default: as in the preset)",
+      text: "operations for each R and W; 0 skips all clusters (default: as in the preset)",
     },
     WITH_CODE,
   ],

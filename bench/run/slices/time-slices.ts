@@ -6,10 +6,19 @@ import { systemTimer } from "../../measure/timer.ts";
 
 interface Participant {
   sliceCount: number;
-  /** Whether another participant was ever active at the same time. */
-  isShared: boolean;
+  /** The names of all participants that were ever active at the same time, including its own. */
+  readonly peers: Set<string>;
+  readonly name: string;
   /** Starts the participant's next slice; undefined while the participant is running. */
   begin: (() => void) | undefined;
+}
+
+/** A measurement's share of the machine. Disposing it ends its last slice. */
+export interface TimeShare extends Disposable {
+  /** Ends the current slice, if there is one, and resolves when the next one begins. */
+  nextSlice(): Promise<void>;
+  /** The names of the measurements that have alternated with this one, including its own. */
+  readonly peers: ReadonlySet<string>;
 }
 
 export class TimeSliceScheduler {
@@ -17,7 +26,8 @@ export class TimeSliceScheduler {
   core: number | undefined;
   readonly #random: Random;
   readonly #participants = new Set<Participant>();
-  #isSliceRunning = false;
+  #running: Participant | undefined;
+  #joinedCount = 0;
 
   constructor(random: Random) {
     this.#random = random;
@@ -32,33 +42,50 @@ export class TimeSliceScheduler {
    * must be the same for all stores.
    */
   async runInSlices<T>(work: (isAlone: boolean) => Promise<T | undefined>): Promise<T> {
-    const participant: Participant = { sliceCount: 0, isShared: false, begin: undefined };
-    this.#participants.add(participant);
-    if (this.#participants.size > 1) for (const each of this.#participants) each.isShared = true;
-    try {
-      let result: T | undefined;
-      while (result === undefined) {
-        await new Promise<void>((begin) => {
-          participant.begin = begin;
-          // Wait one event-loop tick, so that participants that start together are all registered
-          // before one is chosen.
-          systemTimer.nextTurn(() => this.#startNextSlice());
-        });
-        result = await work(!participant.isShared).finally(() => {
-          participant.sliceCount++;
-          this.#isSliceRunning = false;
-        });
-      }
-      return result;
-    } finally {
-      this.#participants.delete(participant);
-      this.#startNextSlice();
+    using share = this.join();
+    let result: T | undefined;
+    while (result === undefined) {
+      await share.nextSlice();
+      result = await work(share.peers.size === 1);
     }
+    return result;
+  }
+
+  /** Adds a participant that asks for its slices by itself. */
+  join(name = `${++this.#joinedCount}`): TimeShare {
+    const participant: Participant = { name, sliceCount: 0, peers: new Set(), begin: undefined };
+    this.#participants.add(participant);
+    for (const other of this.#participants) {
+      other.peers.add(name);
+      participant.peers.add(other.name);
+    }
+    const endSlice = () => {
+      if (this.#running !== participant) return;
+      participant.sliceCount++;
+      this.#running = undefined;
+    };
+    return {
+      peers: participant.peers,
+      nextSlice: () => {
+        endSlice();
+        // Wait one event-loop tick, so that participants that start together are all registered
+        // before one is chosen.
+        systemTimer.nextTurn(() => this.#startNextSlice());
+        return new Promise((begin) => {
+          participant.begin = begin;
+        });
+      },
+      [Symbol.dispose]: () => {
+        endSlice();
+        this.#participants.delete(participant);
+        this.#startNextSlice();
+      },
+    };
   }
 
   /** Gives the next slice to a random participant among those that have had the fewest. */
   #startNextSlice(): void {
-    if (this.#isSliceRunning) return;
+    if (this.#running !== undefined) return;
     const waiting = [...this.#participants].filter(({ begin }) => begin !== undefined);
     const fewest = Math.min(...waiting.map(({ sliceCount }) => sliceCount));
     const candidates = waiting.filter(({ sliceCount }) => sliceCount === fewest);
@@ -66,7 +93,7 @@ export class TimeSliceScheduler {
     const chosen = candidates[this.#random.nextBelow(candidates.length)]!;
     const begin = chosen.begin!;
     chosen.begin = undefined;
-    this.#isSliceRunning = true;
+    this.#running = chosen;
     begin();
   }
 }

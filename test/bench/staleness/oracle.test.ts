@@ -385,3 +385,19 @@ test("stale reads are still detected after a key's old writes have been pruned",
   expect(oracle.computeStaleness()).toMatchObject({ staleReads: 1, readsGoneBack: 1 });
   expect(oracle.computeStaleness().versionsBehindMax).toBeGreaterThan(50);
 });
+
+test("measurements that alternate get their own stale reads, and their own lost writes", () => {
+  const { oracle, write, read } = setUp();
+  const [one, two] = [oracle.createCounts(), oracle.createCounts()];
+  oracle.countIn(one);
+  const first = write(ANN);
+  write(ANN);
+  read(BOB, first);
+  oracle.countIn(undefined);
+  read(BOB, first);
+  oracle.countIn(two);
+  for (const writes of oracle.listWrittenKeys()) oracle.checkFinalValues(writes, [first]);
+  expect(oracle.computeStaleness()).toMatchObject({ reads: 0, writes: 0, gone: 0 });
+  oracle.countIn(one);
+  expect(oracle.computeStaleness()).toMatchObject({ reads: 1, staleReads: 1, writes: 2, gone: 1 });
+});

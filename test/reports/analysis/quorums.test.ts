@@ -34,14 +34,14 @@ describe("the quorum summary", () => {
     ]);
     expect(lines.map(({ rows }) => rows.length)).toEqual([3, 1]);
     const [first] = lines;
-    expect(first!.stale).toMatchObject({ median: 5, count: 3 });
+    expect(first!.stale, "pooled over the runs").toMatchObject({ median: 6, count: 3 });
     expect(first!.stale!.min, "the interval of the lowest run").toBeCloseTo(3.88, 1);
     expect(first!.stale!.max, "the interval of the highest run").toBeCloseTo(9.18, 1);
     expect(first!.predicted).toBe(5);
     // The predictions are off by 0 and by 3 percentage points.
     expect(computePredictionRmse(lines)).toBeCloseTo(Math.sqrt(4.5), 10);
     const [bar] = createStalenessChart(lines)!.bars;
-    expect(bar).toMatchObject({ label: "memory r1 w1", value: 5, predicted: 5, runs: 3 });
+    expect(bar).toMatchObject({ label: "memory r1 w1", value: 6, predicted: 5, runs: 3 });
   });
 
   test("labels a bar with its conditions if the setting ran under several", () => {

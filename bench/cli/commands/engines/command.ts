@@ -8,10 +8,11 @@ import { type Exit, UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
 import { readSpec } from "../../flags/spec-flags.ts";
 import { IntervalLines } from "../../terminal/interval-lines.ts";
-import { runMeasuringCommand } from "../../terminal/measuring.ts";
+import { formatCommandLine, runMeasuringCommand } from "../../terminal/measuring.ts";
 import { suggestAfterComparison } from "../../terminal/next-step.ts";
 import { printResult } from "../../terminal/print-result.ts";
 import { checkFaultFlags, defineEnginesFlags, type EnginesFlags } from "./flags.ts";
+import { NO_NETWORK, planNetworkCommand } from "./network-notice.ts";
 
 export function createEnginesCommand(context: CliContext, done: (exit: Exit) => void): Command {
   return defineEnginesFlags().action(async (_flags: EnginesFlags, command: Command) => {
@@ -37,7 +38,12 @@ async function compare(context: CliContext, command: Command, spec: Spec): Promi
     out,
     printsReportPath: true,
     isWatching: flags.watch === true,
-    prepare: (session) => prepareEngines(spec, { dir, keep }, session),
+    prepare: async (session) => {
+      const benchmark = await prepareEngines(spec, { dir, keep }, session);
+      const args = planNetworkCommand(benchmark.plan.runs, spec);
+      if (args !== undefined) session.warn(`${NO_NETWORK} ${formatCommandLine(context, args)}`);
+      return benchmark;
+    },
     onEvent: (event, display) => intervalLines?.onEvent(event, display),
     findEngine: (row, { details }) => details.labels.findEngine(row),
     suggest: suggestAfterComparison,
@@ -45,6 +51,7 @@ async function compare(context: CliContext, command: Command, spec: Spec): Promi
       return printResult(context, outcome, {
         json: flags.json === true,
         histogram: flags.histogram === true,
+        isVerbose: command.opts().verbose === true,
       });
     },
   });

@@ -13,6 +13,7 @@ import type { CliContext } from "../../context.ts";
 import { saveCommand } from "../../flags/save-command.ts";
 import { printSchema } from "../../schema-flag.ts";
 import { reportClaims } from "../../terminal/claims-text.ts";
+import { formatLevels } from "../../terminal/level-table.ts";
 import { runMeasuringCommand } from "../../terminal/measuring.ts";
 import {
   type FinishedCommand,
@@ -59,15 +60,26 @@ function measure(
     out,
     prepare: async (session, terminal) => {
       const source = tls === undefined ? undefined : await readTlsSource(tls);
-      const onAnswer = (findings: Findings) => terminal.printLines(formatAnswer(findings, layout));
+      const onAnswer = (findings: Findings) => {
+        if (layout.isVerbose || findings.answer !== undefined || !isInGrid(findings))
+          terminal.printLines(formatAnswer(findings, layout));
+      };
       const options = { outputFlags, source, onAnswer: json ? undefined : onAnswer };
       return prepareQuorum(spec, options, session);
     },
     print: ({ result, details: { document, answers, sizings } }) => {
       if (json) context.out(`${JSON.stringify(document)}\n`);
-      else if (sizings === undefined)
-        printLines(context, [...describeHedging(answers), ...formatOverview(answers)]);
-      else printLines(context, formatSizings(sizings, answers, context.program, layout));
+      else {
+        const levels = formatLevels(result, layout.width, {
+          hasTables: answers.some(isInGrid),
+          hasAnswer: !result.partial && answers.every(({ answer }) => answer === undefined),
+        });
+        const closing = sizings
+          ? formatSizings(sizings, answers, context.program, layout)
+          : [...describeHedging(answers), ...formatOverview(answers)];
+        const gap = levels.length > 0 && answers.length === 1 ? [""] : [];
+        printLines(context, [...gap, ...levels, ...closing]);
+      }
       const exit = reportClaims(context, result, json);
       if (answers.some(({ failedCheck }) => failedCheck !== undefined)) return Exit.bad;
       const codes =
@@ -77,6 +89,11 @@ function measure(
     },
     suggest: suggestAfterQuorum,
   });
+}
+
+/** Whether the settings are printed together with those of the other engines. */
+function isInGrid({ question, survey, partial }: Findings): boolean {
+  return question.factors.engine !== undefined && survey.settings > 1 && !partial;
 }
 
 /** Imports gRPC only now, because virtual time does not need it. Rejects with UsageError. */

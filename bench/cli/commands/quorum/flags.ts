@@ -13,10 +13,11 @@ const formatModelLine = ([name, { description }]: [string, LatencyModel]) =>
 
 const EXAMPLE = `
 Examples:
-  $ ringbench quorum --latency wan
+  $ ringbench quorum --engine hashlog,lsm --level ONE,QUORUM,ALL --target processes
   $ ringbench quorum --n 3 --latency lnkd-disk --p99 50 --staleness 0.001 --survive nodes=1
   $ ringbench quorum --engine lsm,rocksdb --workload workloada --rate 20k --nodes 3,6 --p99 20
   $ ringbench quorum --dc eu,us --wan 40ms --nodes 3,6 --durability group --rate 20k --p99 200
+  $ ringbench quorum --latency wan
   $ ringbench quorum --slow 4 --hedge off,on --rate 5k --p99 20
   $ ringbench quorum --n 5 --target process --engine lsm --workload workloada --out results/quorum
   $ ringbench quorum --dc eu:3,us:3,ap:3 --wan 40ms --staleness 0 --survive dc=1

@@ -64,7 +64,8 @@ function formatMeasurements(findings: Findings, { width, isVerbose }: Layout): T
     return wrapText(`The row of ${formatQuorumName(row)} is for ${client}.`, width);
   });
   const exception = clientNotes.length > 0 ? " unless noted" : "";
-  const runsNote = `One run of each setting${mode ? `, ${nameOmissions(mode)}${exception}` : ""}.`;
+  const omissions = mode && nameOmissions(mode);
+  const runsNote = `${describeRuns(findings)}${omissions ? `, ${omissions}${exception}` : ""}.`;
   const title = [required && `Required: ${required}.`, runsNote];
   const heading = wrapText(title.filter(Boolean).join(" "), width);
   if (answer !== undefined && !isVerbose) {
@@ -84,6 +85,13 @@ function formatMeasurements(findings: Findings, { width, isVerbose }: Layout): T
       : [];
   const details = [...opening, ...about, ...answer.others];
   return [...table, ...clientNotes, "", ...details.map(toSingleLine)];
+}
+
+function describeRuns({ question: { repeats }, survey }: Findings): string {
+  const rounds = survey.listRuns()[0]?.row.rounds?.slices.length ?? 1;
+  if (rounds === 1) return `${repeats === 1 ? "One run" : `${repeats} runs`} of each setting`;
+  const clusters = repeats === 1 ? "one cluster" : `each of ${repeats} clusters`;
+  return `The settings alternate on ${clusters}, in ${rounds} rounds`;
 }
 
 /** The answer itself names a single trade-off. */
@@ -136,7 +144,7 @@ export function formatOverview(answers: readonly Findings[]): TextLine[] {
   const names = Object.keys(question.factors);
   if (!hasRequirements(question)) {
     if (advice === undefined || isWithheld || answers.some((each) => each.failedCheck)) return [];
-    if (names.includes("engine") || names.includes("nodes"))
+    if (names.includes("nodes"))
       return ["One answer across engines and nodes needs at least one limit.", QUORUM_HINT];
     return names.length === 0 ? ["", QUORUM_HINT] : [QUORUM_HINT];
   }

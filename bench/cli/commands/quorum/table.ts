@@ -91,9 +91,8 @@ const STALENESS_MAX: Column = {
 const FRESHNESS_GUARANTEE: Column = {
   name: "fresh reads",
   text: ({ promisesFresh, staleReadFraction }) => {
-    if (promisesFresh === true && !staleReadFraction) return "guaranteed";
-    if (staleReadFraction === null) return "not guaranteed";
-    return staleReadFraction === 0 ? "if all replicas respond" : "no";
+    if (promisesFresh !== true) return "not guaranteed";
+    return staleReadFraction ? "guarantee broken" : "guaranteed";
   },
 };
 /** `withLoss` comes from a separate run in which some nodes were partitioned from the rest. */

@@ -33,6 +33,7 @@ import { findFormerCosts } from "../../../run/resume.ts";
 import { checkRepeatFolder, readSavedResult } from "../../../run/row-origins.ts";
 import { experimentJsonSchema } from "../../../spec/experiment-file.ts";
 import {
+  findPresetPath,
   formatPresetList,
   listPresetNames,
   PUBLISHED_PRESETS_DIR,
@@ -79,6 +80,7 @@ const AS_IN_FILE = { defaultDescription: "as set in the file" };
 const FIELDS = new SpecFields("run", [], { repeat: AS_IN_FILE, "cluster.costs": AS_IN_FILE });
 
 interface RunFlags extends LoadFlags, ShardFlags {
+  readonly verbose?: true;
   readonly repeat?: string;
   readonly costs?: string;
   readonly dir?: string;
@@ -178,7 +180,8 @@ async function dispatch(
     const defaults = await findChangedDefaults(earlier.engineDefaults);
     return createRerunCommand(file, earlier, { text, by: command, out, defaults });
   }
-  const saved = earlier === undefined ? SavedCommand.read(file, command) : undefined;
+  const saved =
+    earlier === undefined ? SavedCommand.read(findPresetPath(file) ?? file, command) : undefined;
   checkShardFlags(flags, saved && "a saved command");
   return saved ?? run(context, file, { ...flags, out }, command, earlier);
 }
@@ -315,9 +318,9 @@ function print(
   flags: RunFlags,
 ): Exit {
   const { result, details } = outcome;
-  const { runs, merged } = details;
-  const advice = listRunAdvice(result, (row) => runs[result.rows.indexOf(row)]);
-  const exit = printResult(context, outcome, { json: flags.json === true, advice });
+  const { merged } = details;
+  const options = { json: flags.json === true, isVerbose: flags.verbose === true };
+  const exit = printResult(context, outcome, { ...options, advice: listRunAdvice(result) });
   if (merged === undefined || merged.missingBlockCount === 0) return exit;
   const allowed = merged.hasCommands ? ["--allow-commands"] : [];
   printMissingShards(context, merged, [...listPlanArgs(file, flags), ...allowed]);

@@ -3,6 +3,7 @@
 import path from "node:path";
 import { Command, Option } from "commander";
 import { wallClockMs } from "../../../../engines/storage/machine.ts";
+import type { Result } from "../../../../reports/model/result.ts";
 import { adviseOnWorkloads } from "../../../../reports/text/start-advice.ts";
 import type { TextLine } from "../../../../reports/text/table.ts";
 import { wrapText } from "../../../../reports/text/wrap.ts";
@@ -20,6 +21,7 @@ import type { CliContext } from "../../context.ts";
 import { EXPLAIN, EXPLAIN_INLINING } from "../../flags/explain-flags.ts";
 import { addFields, DRY_RUN, readSpec, SAVE, VERBOSE } from "../../flags/spec-flags.ts";
 import { reportClaims } from "../../terminal/claims-text.ts";
+import { formatLevels } from "../../terminal/level-table.ts";
 import { runMeasuringCommand } from "../../terminal/measuring.ts";
 import { findNextFolder, type NextStep } from "../../terminal/next-step.ts";
 import { getOutputWidth, printLines } from "../../terminal/print-lines.ts";
@@ -67,9 +69,10 @@ function start(context: CliContext, command: Command): Promise<Exit> {
     out,
     printsReportPath: true,
     isBrief: true,
-    prepare: async (session, _, save) => {
+    prepare: async (session, terminal, save) => {
+      const onGrid = (result: Result) => terminal.printLines([...formatLevels(result, width), ""]);
       const spec = readSpec(command, START_FIELDS.all);
-      const benchmark = await prepareStart(spec, { out, onChoices }, session);
+      const benchmark = await prepareStart(spec, { out, onGrid, onChoices }, session);
       const engines = benchmark.engines.map(({ engine }) => engine);
       await save({
         engines: spec.engines ? parseList("--engines", String(spec.engines)) : engines,

@@ -2,12 +2,22 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterEach, expect, test, vi } from "vitest";
+import { type ExecuteTrial, executeTrial } from "../../../../bench/run/execute-trial.ts";
 import { resultSchema } from "../../../../reports/model/result.ts";
 import { expectRecordedPlan } from "../../../promises/plans.ts";
+import { createFakeExecutor } from "../../../support/fake-executor.ts";
 import { repeatFirstTrials } from "../../../support/repeated-trials.ts";
-import { cli } from "../run-cli.ts";
+import { cli, cliWith } from "../run-cli.ts";
 
 afterEach(() => void vi.restoreAllMocks());
+
+const fake = createFakeExecutor();
+
+/** The notes of real node processes vary from run to run. */
+const executeWithoutNodes: ExecuteTrial = (trial, ...rest) => {
+  const isGrid = trial.runs[0]!.target === "processes";
+  return (isGrid ? fake.executeTrial : executeTrial)(trial, ...rest);
+};
 
 test("start reports YCSB workloads A to F in order, then each quorum pair R and W", async () => {
   const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-start-"));
@@ -24,7 +34,7 @@ test("start reports YCSB workloads A to F in order, then each quorum pair R and 
       "--out",
       out,
     ];
-    const outcome = await cli("start", ...args);
+    const outcome = await cliWith({ executeTrial: executeWithoutNodes }, "start", ...args);
     expect(outcome.exit).toBe(0);
     expect(outcome.out).toContain(`report: ${path.join(out, "report.html")}\n`);
     expect(outcome.out).toMatch(

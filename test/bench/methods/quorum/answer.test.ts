@@ -87,7 +87,10 @@ test("`start` leads with the setting that survives a lost node, and then names t
     const cluster = { replicas: { dc: 3 }, latency: "lnkd-ssd", ...levels };
     return { index, target: "sim", cluster } as unknown as PlannedRun;
   });
-  const lines = describeStartQuorums(pairs.map(makeQuorumRow), runs);
+  const lines = describeStartQuorums(
+    pairs.map((pair) => [makeQuorumRow(pair)]),
+    runs,
+  );
   expect(lines.map((line) => line.replaceAll(/\s/g, " "))).toEqual([
     expect.stringMatching(/^Quorums of N=3, simulated once each /),
     expect.stringMatching(/^Recommended: R=2 W=2, .*; no read is stale, and it survives the loss/),

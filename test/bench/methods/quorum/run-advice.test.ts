@@ -1,6 +1,5 @@
 import { expect, test } from "vitest";
 import { listRunAdvice } from "../../../../bench/methods/quorum/run-advice.ts";
-import type { PlannedRun } from "../../../../bench/plan/planned-run.ts";
 import type { Row } from "../../../../reports/model/result.ts";
 import { makeResult, makeRow } from "../../../reports/fixture.ts";
 
@@ -26,14 +25,7 @@ function getAdvice(settings: Readonly<Record<string, Setting>>, all: Partial<Row
       return { ...row, engine, run: i + 1, cluster, staleness, ...all, ...over } as Row;
     });
   });
-  const findRun = ({ cluster }: Row) => {
-    const [read, write] = [{ count: cluster!.r }, { count: cluster!.w }];
-    return {
-      target: "sim",
-      cluster: { replicas: { dc: 3 }, read, write },
-    } as unknown as PlannedRun;
-  };
-  return listRunAdvice(makeResult(rows), findRun).at(-1)!;
+  return listRunAdvice(makeResult(rows)).at(-1)!;
 }
 
 test("a setting is recommended if it is significantly faster than all others", () => {
@@ -109,7 +101,7 @@ test("if all settings are stale, one is called freshest only with a significant 
     /allows stale reads, and the lowest stale fraction is inconclusive between one .* and two/,
   );
   expect(getAdvice({ one, two: { micros, stale: [4000, 4300, 3900] } })).toMatch(
-    /allows stale reads; one has the fewest, at 5\.00 % \(measured\)\.$/,
+    /allows stale reads; one has the fewest, at 5\.10 % \(measured\)\.$/,
   );
 });
 

@@ -1,0 +1,162 @@
+// Prints a grid of engines and consistency levels as one table for each workload, and its answer.
+// Values are medians over the runs, except that stale reads are pooled.
+
+import {
+  buildComparisonSets,
+  computeSpread,
+  type Group,
+  labelResults,
+  listReportSubjects,
+} from "../../../reports/analysis/groups.ts";
+import { getRowRate } from "../../../reports/analysis/latencies.ts";
+import { computeStaleShare, guaranteesFreshReads } from "../../../reports/analysis/quorums.ts";
+import {
+  ABSENT,
+  formatCount,
+  formatNanoseconds,
+  formatPercent,
+  formatRate,
+} from "../../../reports/format.ts";
+import type { Result, Row } from "../../../reports/model/result.ts";
+import { composeLevelAnswer, type LevelAnswer } from "../../../reports/text/level-answer.ts";
+import {
+  describeGridEngines,
+  describeGridRuns,
+  findLeadingGrids,
+  type LevelGrid,
+  listGridGroups,
+  listRequestKinds,
+  listSharedConditions,
+} from "../../../reports/text/level-grid.ts";
+import { toSingleLine } from "../../../reports/text/plain-text.ts";
+import {
+  OVERLOADED,
+  showsOverload,
+  showsThroughput,
+} from "../../../reports/text/simulated-values.ts";
+import { shortenStoreNames } from "../../../reports/text/store-names.ts";
+import {
+  formatTable,
+  type Table,
+  type TableCell,
+  type TextLine,
+  withStyle,
+} from "../../../reports/text/table.ts";
+import { labelWorkload } from "../../../reports/text/workload-names.ts";
+import { formatAnswerLines, wrapText } from "../../../reports/text/wrap.ts";
+import { formatProblems } from "./set-table.ts";
+
+interface Column {
+  readonly title: string | readonly string[];
+  readonly format: (rows: readonly Row[]) => TableCell;
+}
+
+/**
+ * Formats the leading grids of a result, and their answer.
+ *
+ * @param parts each is printed by default
+ */
+export function formatLevels(
+  result: Result,
+  width: number,
+  { hasTables = true, hasAnswer = true } = {},
+): TextLine[] {
+  const subjects = shortenStoreNames(listReportSubjects([result], labelResults([result])));
+  const grids = findLeadingGrids([result], buildComparisonSets([result], subjects), subjects);
+  const answer = hasAnswer ? composeLevelAnswer(grids) : undefined;
+  return [
+    ...(hasTables ? formatLevelGrids(grids, width) : []),
+    ...(answer ? formatLevelAnswer(answer, width) : []),
+  ];
+}
+
+export function formatLevelGrids(grids: readonly LevelGrid[], width: number): TextLine[] {
+  if (grids.length === 0) return [];
+  const tables = grids.flatMap((grid) => [
+    withStyle("bold", toSingleLine(labelWorkload(grid.benchmark))),
+    ...joinConditions(listSharedConditions(grid), width),
+    ...formatTable(buildTable(grid), width),
+    ...listGridGroups(grid).flatMap(formatProblems),
+    "",
+  ]);
+  const engines = [...describeGridEngines(grids)].map((entry) => entry.join(": "));
+  const legend = [
+    ...(engines.length > 0 ? [`${engines.join("; ")}.`] : []),
+    describeGridRuns(grids),
+  ];
+  const lines = legend.flatMap((text) => wrapText(text, width, "  "));
+  return [...tables, ...lines.map((line) => withStyle("dim", line)), ""];
+}
+
+export function formatLevelAnswer({ sentences, network }: LevelAnswer, width: number): TextLine[] {
+  return formatAnswerLines([...sentences, ...network], width);
+}
+
+/** Breaks lines only between conditions. */
+function joinConditions(conditions: readonly string[], width: number): string[] {
+  const lines: string[] = [];
+  for (const text of conditions.map(toSingleLine)) {
+    const fits = lines.length > 0 && `${lines.at(-1)} · ${text}`.length <= width;
+    lines.push(fits ? `${lines.pop()} · ${text}` : text);
+  }
+  return lines;
+}
+
+function buildTable(grid: LevelGrid): Table {
+  const columns = selectColumns(listGridGroups(grid));
+  const rows = grid.lines.flatMap(({ label, conditions, cells }) => {
+    const name = [label, conditions].filter(Boolean).join(" · ");
+    const levels = grid.levels.filter((level) => cells.has(level));
+    return levels.map((level, i) => {
+      const { rows } = cells.get(level)!;
+      const values = columns.map(({ format }) => (rows.length > 0 ? format(rows) : ABSENT));
+      return [i === 0 ? name : "", level, ...values];
+    });
+  });
+  const head = ["engine", "level", ...columns.map(({ title }) => title)];
+  return { head, rows, textColumns: [0, 1] };
+}
+
+function selectColumns(groups: readonly Group[]): Column[] {
+  const all = groups.flatMap(({ rows }) => rows);
+  // At a fixed rate, bars would all have the same length.
+  const hasBars = all.every(({ loop }) => loop.kind === "closed");
+  const formatThroughput = (rows: readonly Row[]) => {
+    const opsPerSec = findMedian(rows, getRowRate);
+    return { text: formatRate(opsPerSec), bar: hasBars ? opsPerSec : undefined };
+  };
+  const latencies = listRequestKinds(all).flatMap(({ name, read }) => {
+    return (["p50", "p99"] as const).map((percentile) => ({
+      title: [name, percentile],
+      format: (rows: readonly Row[]) => {
+        if (showsOverload(rows)) return percentile === "p99" ? OVERLOADED : ABSENT;
+        return formatNanoseconds(findMedian(rows, (row) => read(row)?.[percentile]));
+      },
+    }));
+  });
+  const defineCount = (title: Column["title"], read: (row: Row) => number | undefined) => {
+    const sum = (rows: readonly Row[]) => rows.reduce((total, row) => total + (read(row) ?? 0), 0);
+    return sum(all) === 0
+      ? []
+      : [{ title, format: (rows: readonly Row[]) => formatCount(sum(rows)) }];
+  };
+  return [
+    ...(showsThroughput(all) ? [{ title: "ops/s", format: formatThroughput }] : []),
+    ...latencies,
+    { title: ["stale", "reads"], format: formatStaleReads },
+    ...defineCount("errors", (row) => row.errors),
+    ...defineCount(["lost", "writes"], (row) => row.staleness?.gone),
+  ];
+}
+
+/** "0 %" would look like a guarantee. */
+function formatStaleReads(rows: readonly Row[]): string {
+  const share = computeStaleShare(rows);
+  if (share) return formatPercent(share);
+  if (share === undefined) return "not checked";
+  return guaranteesFreshReads(rows) ? "never" : "possible";
+}
+
+function findMedian(rows: readonly Row[], read: (row: Row) => number | undefined) {
+  return computeSpread(rows.map(read))?.median;
+}

@@ -1,0 +1,14 @@
+# title: Our engines at ONE, QUORUM and ALL, on node processes, under YCSB A, B and C
+#
+# `npm start` begins with the first workload of this grid. With few clients and synced writes, a
+# request waits for its replicas, and not for a processor.
+quorum:
+  engine: [hashlog, lsm, memory]
+  level: [ONE, QUORUM, ALL]
+  workload: [workloada, workloadb, workloadc]
+  target: processes
+  clients: 4
+  durability: group
+  repair: background # as a default client reads
+  value: 1000
+  operations: 12000

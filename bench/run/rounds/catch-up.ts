@@ -1,0 +1,58 @@
+// Waits until the replicas of a cluster have done the work that their clients did not wait for.
+
+import { ClusterError } from "../../../cluster/errors.ts";
+import type { NodeCounters } from "../../measure/node-counters.ts";
+import type { MeasuredStore } from "../../measure/store.ts";
+import type { RunTarget } from "../../targets/run-target.ts";
+
+const POLL_INTERVAL_NS = 1e6;
+/** A node gives a write up after 10 s, and stores a hint instead. */
+const STALL_SECONDS_MAX = 15;
+
+/**
+ * Resolves to the time for which the nodes were seen to have open requests. It also waits for their
+ * hints, whose delivery follows a schedule and is therefore not timed. Rejects with ClusterError if
+ * the nodes make no progress.
+ */
+export async function waitForCatchUp(
+  store: MeasuredStore,
+  { clock, timer }: Pick<RunTarget, "clock" | "timer">,
+  signal: AbortSignal,
+): Promise<number> {
+  const readCounters = "newTarget" in store ? store.readNodeCounters : undefined;
+  const startNs = clock.now();
+  let busyUntilNs = startNs;
+  let fewest = { count: Number.POSITIVE_INFINITY, atNs: startNs };
+  while (readCounters !== undefined && !signal.aborted) {
+    const nodes = await readCounters();
+    const nowNs = clock.now();
+    if (nodes.some(({ openRequests }) => openRequests)) busyUntilNs = nowNs;
+    const count = countPending(nodes);
+    if (count === 0) break;
+    if (count < fewest.count) fewest = { count, atNs: nowNs };
+    if (nowNs - fewest.atNs > 1e9 * STALL_SECONDS_MAX) throw createStallError(nodes);
+    await new Promise<void>((resolve) => void timer.after(POLL_INTERVAL_NS, resolve));
+  }
+  return busyUntilNs - startNs;
+}
+
+/** A node that does not respond may have any backlog, so it counts too. */
+function countPending(nodes: NodeCounters): number {
+  let count = 0;
+  for (const { activity, openRequests = 1 } of nodes) {
+    count += openRequests;
+    for (const { pendingHints } of activity?.members ?? []) count += pendingHints;
+  }
+  return count;
+}
+
+function createStallError(nodes: NodeCounters): ClusterError {
+  const problem = nodes.some(({ activity }) => activity === undefined)
+    ? "a node has stopped responding"
+    : `the replicas have not caught up, and made no progress for ${STALL_SECONDS_MAX} s`;
+  const fix = "test the engine with `ringbench conform`, or lower the load";
+  return new ClusterError(
+    "CLUSTER_CLOSED",
+    `${problem}, so no further setting can be measured; ${fix}`,
+  );
+}

@@ -1,0 +1,247 @@
+// Measures runs that differ only in R and W on one cluster. A level belongs to a request, so the
+// runs share the nodes, their records and their warm-up, and one workload continues through all.
+//
+//  1. The records are loaded, and a few rounds, which are discarded, warm up every setting.
+//  2. In each round, each setting gets one slice of its operations. The order rotates.
+//  3. After a slice the replicas catch up, so that the next setting inherits neither a backlog nor
+//     stale reads. The slice is charged for that time, which a long run could not escape.
+//  4. Between rounds, the other clusters of the batch have theirs, so that a change in the speed of
+//     the machine affects all of them.
+//  5. Every written key is read back, and the slices of each setting become one row.
+
+import { computeSpread } from "../../../reports/analysis/groups.ts";
+import { computeRowLatencyNs } from "../../../reports/analysis/quorum-latency.ts";
+import { formatCountWithNoun } from "../../../reports/format.ts";
+import { hashJsonValue } from "../../../reports/model/digest.ts";
+import type { Row } from "../../../reports/model/result.ts";
+import type { RoundSlice } from "../../../reports/model/rounds.ts";
+import { addNotes } from "../../../reports/model/row-notes.ts";
+import type { Workload, WorkloadClient } from "../../../workloads/workload.ts";
+import { checkCompactions } from "../../measure/background-failure.ts";
+import { divideOperations } from "../../measure/loop.ts";
+import { SILENT_PROGRESS } from "../../measure/progress.ts";
+import { makeWorkload } from "../../measure/shared-workload.ts";
+import type { MeasuredStore } from "../../measure/store.ts";
+import type { PlannedRun, PlannedTrial } from "../../plan/planned-run.ts";
+import { sumRounds, WARMUP } from "../../plan/rounds.ts";
+import type { AnomalyCounts } from "../../staleness/anomaly-counts.ts";
+import { toRedactedJson } from "../../system/without-passwords.ts";
+import { formatProgressName } from "../../targets/row-names.ts";
+import { type RunTarget, toSharedWorkload } from "../../targets/run-target.ts";
+import { checkCrash } from "../crash-check.ts";
+import { createStoreState, Execution, type StoreState } from "../execution.ts";
+import type { PhaseSettings } from "../measurement/measurement.ts";
+import type { RunObserver } from "../run-observer.ts";
+import { listUnreadNotes } from "../run-row.ts";
+import { waitForCatchUp } from "./catch-up.ts";
+import { poolRows } from "./pool-rows.ts";
+
+type TrialInRounds = Required<Pick<PlannedTrial, "runs" | "rounds">>;
+
+interface Setting {
+  readonly run: PlannedRun;
+  /** Undefined if the reads are not checked. */
+  readonly counts: AnomalyCounts | undefined;
+  readonly slices: (RoundSlice & { readonly row: Row })[];
+}
+
+export function identifyCluster(runs: readonly PlannedRun[]): string {
+  return hashJsonValue(toRedactedJson(runs)).slice(0, 10);
+}
+
+/**
+ * Yields one row for each run, and closes the target. After an interrupt the rows are partial, and
+ * there are none unless every run has had a slice.
+ *
+ * @param tempDir a folder for the files of the crash check, which is omitted without one
+ */
+export async function* executeInRounds(
+  target: RunTarget,
+  trial: TrialInRounds,
+  observer: RunObserver,
+  tempDir?: string,
+): AsyncGenerator<Row, void, undefined> {
+  try {
+    const storeState = createStoreState(target, trial.runs[0]!);
+    const rows = await new SharedCluster(target, trial, observer, storeState).measure();
+    // The trials of a batch yield their rows together, so none may keep the others waiting.
+    observer.timeShare?.[Symbol.dispose]();
+    yield* rows;
+    // The cluster still has the settings of the last run.
+    if (tempDir !== undefined)
+      await checkCrash(trial.runs.slice(-1), { ...storeState, target, tempDir }, observer);
+  } catch (error) {
+    // Report an exceeded memory limit first, because it is the cause of any other error.
+    target.checkMemory?.();
+    throw error;
+  } finally {
+    await target.close();
+  }
+}
+
+class SharedCluster {
+  readonly #target: RunTarget;
+  readonly #observer: RunObserver;
+  readonly #storeState: StoreState;
+  readonly #rounds: number;
+  readonly #settings: readonly Setting[];
+  readonly #workload: Workload;
+  readonly #clients: readonly WorkloadClient[];
+
+  constructor(target: RunTarget, trial: TrialInRounds, observer: RunObserver, state: StoreState) {
+    const oracle = target.checked?.oracle;
+    const total = sumRounds(trial);
+    this.#target = target;
+    this.#observer = observer;
+    this.#storeState = state;
+    this.#rounds = trial.rounds;
+    this.#settings = trial.runs.map((run) => ({ run, counts: oracle?.createCounts(), slices: [] }));
+    this.#workload = makeWorkload(toSharedWorkload(total, oracle?.centres));
+    this.#clients = Array.from({ length: total.clients }, (_, client) => {
+      return this.#workload.runClient(client, total.clients);
+    });
+  }
+
+  async measure(): Promise<Row[]> {
+    const { progress, signal } = this.#observer;
+    const { run } = this.#settings[0]!;
+    // The name leaves out the levels, which change.
+    const name = formatProgressName(this.#target.module, { hasLevels: false });
+    const note = run.progressNote === undefined ? "" : ` (${run.progressNote})`;
+    const label = `${name}${note} ${this.#workload.name}`;
+    const loading = { ...progress, begin: () => progress.begin(`${label} load`, false) };
+    const first = this.#createExecution(run, this.#target, {
+      ...this.#observer,
+      progress: loading,
+    });
+    this.#target.checked?.oracle.reset();
+    this.#target.checked?.oracle.countIn(undefined);
+    await first.load();
+    const store = this.#storeState.check.begin(await this.#target.open(run.durability));
+    await this.#observer.timeShare?.nextSlice();
+    const settings = formatCountWithNoun(this.#settings.length, "setting");
+    progress.begin(`${label}, ${settings} in ${formatCountWithNoun(this.#rounds, "round")}`, true);
+    await this.#measureRounds(store, await this.#warmUp(store));
+    progress.end(undefined);
+    if (this.#settings.some(({ slices }) => slices.length === 0)) return [];
+    await this.#observer.timeShare?.nextSlice();
+    this.#target.checkMemory?.();
+    checkCompactions(store.stats());
+    const unread = await first.readBack();
+    const sampleCheck = await this.#storeState.check.end(this.#workload, signal.aborted);
+    return this.#settings.map((setting) => {
+      const execution = this.#select(setting);
+      this.#target.checked?.oracle.countIn(setting.counts);
+      const staleness = execution.computeStaleness(unread);
+      const row = addNotes(
+        { ...this.#poolSlices(setting), ...(staleness && { staleness }) },
+        listUnreadNotes(staleness),
+      );
+      return { ...row, ...execution.evaluateChecks(row, sampleCheck, signal.aborted) };
+    });
+  }
+
+  /** Resolves to the operations that each setting is measured for. */
+  async #warmUp(store: MeasuredStore): Promise<number> {
+    const { signal } = this.#observer;
+    const { operations, seconds = 0 } = this.#settings[0]!.run.workload;
+    const length =
+      operations === 0
+        ? limitTime((1e9 * seconds) / WARMUP.parts)
+        : { operations: Math.ceil(operations / WARMUP.parts) };
+    const rates: number[] = [];
+    for (let i = 0; i < WARMUP.rounds * this.#settings.length && !signal.aborted; i++) {
+      const execution = this.#select(this.#settings[i % this.#settings.length]!);
+      const row = await execution.measureSlice(store, { ...length, runClients: this.#clients });
+      rates.push((1e9 * row.operations) / (row.elapsedNs || 1));
+      await waitForCatchUp(store, this.#target, signal);
+    }
+    // A time becomes a count, because one stall of the disk could fill a slice of a fixed length.
+    const fitting = Math.round(seconds * (computeSpread(rates)?.median ?? 0));
+    return operations || Math.max(fitting, this.#rounds * this.#clients.length);
+  }
+
+  async #measureRounds(store: MeasuredStore, operations: number): Promise<void> {
+    const { progress, signal, timeShare } = this.#observer;
+    const { length } = this.#settings;
+    const measured = { finished: 0, elapsedNs: 0 };
+    const [total, parts] = [length * operations, divideOperations(operations, this.#rounds)];
+    for (let round = 0; round < this.#rounds && !signal.aborted; round++) {
+      await timeShare?.nextSlice();
+      for (let i = 0; i < length && !signal.aborted; i++) {
+        const setting = this.#settings[(round + i) % length]!;
+        const slice = await this.#measureSlice(store, setting, {
+          operations: parts[round]!,
+          maxSeconds: Number.POSITIVE_INFINITY,
+          runClients: this.#clients,
+          onProgress: (now) => {
+            const finished = measured.finished + now.finished;
+            const elapsedNs = measured.elapsedNs + now.elapsedNs;
+            progress.update({
+              finished,
+              total,
+              elapsedNs,
+              opsPerSec: (1e9 * finished) / (elapsedNs || 1),
+            });
+          },
+        });
+        measured.finished += slice.operations;
+        measured.elapsedNs += slice.elapsedNs;
+      }
+    }
+  }
+
+  async #measureSlice(store: MeasuredStore, setting: Setting, phase: PhaseSettings): Promise<Row> {
+    const oracle = this.#target.checked?.oracle;
+    const execution = this.#select(setting);
+    const roundTripNs = 2e6 * setting.run.cluster!.wanMs;
+    // In a long run, there are always writes on their way to distant replicas.
+    if (roundTripNs > 0 && this.#rounds > 1)
+      await execution.measureSlice(store, { ...limitTime(roundTripNs), runClients: this.#clients });
+    oracle?.countIn(setting.counts);
+    const row = await execution.measureSlice(store, phase);
+    oracle?.countIn(undefined);
+    const busyNs = await waitForCatchUp(store, this.#target, this.#observer.signal);
+    // A message that is only travelling is no work, and holds up no later request.
+    const catchUpNs = Math.max(0, busyNs - roundTripNs);
+    const rateNs = Math.ceil((row.rateNs ?? row.elapsedNs) + catchUpNs);
+    const opsPerSec = rateNs > 0 ? (1e9 * row.succeeded!) / rateNs : 0;
+    const latencyNs = computeRowLatencyNs(row);
+    if (row.operations === 0) return row;
+    setting.slices.push({
+      row: { ...row, rateNs, opsPerSec },
+      opsPerSec,
+      ...(latencyNs !== undefined && { latencyNs }),
+      catchUpMs: catchUpNs / 1e6,
+    });
+    return row;
+  }
+
+  /** Gives the cluster the R and W of a setting. */
+  #select({ run }: Setting): Execution {
+    const module = { ...this.#target.module, ...this.#target.switchQuorum!(run) };
+    const observer = { ...this.#observer, progress: SILENT_PROGRESS };
+    return this.#createExecution(run, { ...this.#target, module }, observer);
+  }
+
+  #createExecution(run: PlannedRun, target: RunTarget, observer: RunObserver): Execution {
+    return new Execution(run, observer, target, this.#storeState, this.#workload);
+  }
+
+  #poolSlices(setting: Setting): Row {
+    const cluster = identifyCluster(this.#settings.map(({ run }) => run));
+    const peers = [...(this.#observer.timeShare?.peers ?? [cluster])].sort();
+    const slices = setting.slices.map(({ row: _, ...slice }) => slice);
+    const pooled = poolRows(setting.slices.map(({ row }) => row));
+    return {
+      ...pooled,
+      partial: pooled.partial || slices.length < this.#rounds,
+      rounds: { cluster, batch: hashJsonValue(peers).slice(0, 10), slices },
+    };
+  }
+}
+
+/** The time limit is checked at heartbeats, which may come slightly early. */
+function limitTime(ns: number): PhaseSettings {
+  return { operations: 0, heartbeatNs: ns, maxSeconds: ns / 2e9 };
+}

@@ -1,0 +1,130 @@
+// Chooses and orders the answers with which a report begins. A result may have several:
+//
+//  1. A study says whether its claims hold, or how a swept setting acts.
+//  2. A grid says what each consistency level costs.
+//  3. The main answer is about mixed stores, about quorums, or about engines.
+
+import { type ComparisonSet, listReportSubjects, type Subject } from "../analysis/groups.ts";
+import { listQuorumCandidates } from "../analysis/quorum-candidates.ts";
+import { buildQuorumLines } from "../analysis/quorums.ts";
+import { findSweeps } from "../analysis/sweeps.ts";
+import type { Result } from "../model/result.ts";
+import type { Note } from "../model/row-notes.ts";
+import { composeLevelAnswer } from "../text/level-answer.ts";
+import { buildLevelGrids, findLeadingGrids, isClusterSet } from "../text/level-grid.ts";
+import { summarizeMixedStores } from "../text/mixed-stores.ts";
+import { formatLineName } from "../text/quorum-names.ts";
+import type { StatedVerdict } from "../text/verdict-text.ts";
+import { weakenContestedAdvice } from "./advice-marks.ts";
+import { renderAgreement } from "./agreement-section.ts";
+import { renderAnswerSection } from "./answer-section.ts";
+import { renderClaimsSection } from "./claims-section.ts";
+import { renderComputedSection } from "./computed-section.ts";
+import { renderLevelGrids } from "./level-grid.ts";
+import { html } from "./markup.ts";
+import { renderAlerts } from "./notes-section.ts";
+import { renderLevelAnswer, renderQuorumAnswer, renderQuorumSummary } from "./quorum-answer.ts";
+import { renderQuorumSection } from "./quorum-section.ts";
+import { renderSameWorkloadSection } from "./same-workload-section.ts";
+import { hasOwnClaims, hasStoredAnswer, renderStudySection } from "./study-section.ts";
+import { renderSweepSection } from "./sweep-section.ts";
+
+export interface ComparedResults {
+  /** Without the rows that were calculated from a model. */
+  readonly results: readonly Result[];
+  readonly subjects: readonly Subject[];
+  readonly sets: readonly ComparisonSet[];
+  readonly clusterVerdicts: readonly StatedVerdict[];
+  readonly engineVerdicts: readonly StatedVerdict[];
+}
+
+/** Also returns the parts on quorums with which the section on clusters begins. */
+export function renderOpening(
+  all: readonly Result[],
+  labels: readonly string[],
+  compared: ComparedResults,
+  notes: readonly Note[],
+) {
+  const { results, subjects, sets, clusterVerdicts, engineVerdicts } = compared;
+  const isMeasured = results.some(({ rows }) => rows.length > 0);
+  const isOnlyClusters = engineVerdicts.length === 0;
+  const hasRecommendation = results.some(hasStoredAnswer);
+  // Defined if different kinds of store (engines, clusters, databases) ran the same workload.
+  const mixed = hasRecommendation ? undefined : summarizeMixedStores(sets);
+  const hasChoices = results.some(({ choices }) => choices !== undefined);
+  const isAboutEngines = hasChoices || (!isOnlyClusters && mixed === undefined);
+  const { candidates, others, grid, levels } = buildClusterParts(compared, isAboutEngines);
+  const quorums = renderQuorumSection(candidates, grid !== undefined);
+  const verdicts = isOnlyClusters ? clusterVerdicts : engineVerdicts;
+  const swept = isMeasured ? subjects : listReportSubjects(all, labels);
+  const sweeps = renderSweepSection(swept);
+  const alerts = renderAlerts(notes);
+  const isStudy = hasOwnClaims(results) || (!levels && (!isOnlyClusters || quorums === undefined));
+  const study =
+    mixed === undefined && isStudy
+      ? renderStudySection(results, verdicts, findSweeps(swept), sweeps.markup, alerts)
+      : undefined;
+  const isAboutQuorums =
+    isOnlyClusters && (mixed ?? study) === undefined && (!hasChoices || levels !== undefined);
+  const hasQuorumAnswer = isAboutQuorums && quorums !== undefined;
+  const summary = others.length > 0 && !isAboutQuorums ? renderQuorumSummary(others) : undefined;
+  const isSecond = levels !== undefined && !hasQuorumAnswer;
+  // The alerts of `start` are about its engines, and so stay with them.
+  const movesAlerts = isSecond && !hasChoices;
+  const ownGrid = hasQuorumAnswer
+    ? undefined
+    : levels
+      ? renderLevelAnswer(levels, grid?.markup, movesAlerts && !study ? alerts : undefined)
+      : grid && html`<section>${grid.markup}</section>`;
+  const answer = mixed
+    ? {
+        markup: renderSameWorkloadSection(
+          mixed,
+          results[0]!.environment.cores,
+          movesAlerts ? undefined : alerts,
+        ),
+        charts: [],
+      }
+    : hasQuorumAnswer
+      ? renderQuorumAnswer(candidates, results, verdicts, notes, { grid: grid?.markup, levels })
+      : renderAnswerSection(results, verdicts, movesAlerts ? [] : notes, study === undefined);
+  const computed = renderComputedSection(all);
+  const main =
+    isMeasured || computed === undefined ? answer.markup : (!study && alerts) || undefined;
+  const [agreements, claims] = [results.map(renderAgreement), renderClaimsSection(results)];
+  const first = [...(isSecond ? [ownGrid, main] : [main, ownGrid]), sweeps.markup];
+  if (!hasRecommendation && grid === undefined && !levels) first.reverse();
+  const ordered = study
+    ? [study.markup, ownGrid, claims, agreements, main]
+    : [first, agreements, claims];
+  return {
+    markup: html`${ordered}
+${computed}`,
+    charts: [...(grid?.charts ?? []), ...answer.charts, ...sweeps.charts],
+    studyCharts: study?.charts ?? [],
+    quorumParts: [summary, quorums],
+  };
+}
+
+/** @param isAboutEngines whether clusters are only an example, unless they form a leading grid */
+function buildClusterParts(
+  { results, subjects, sets, clusterVerdicts: verdicts }: ComparedResults,
+  isAboutEngines: boolean,
+) {
+  const lines = buildQuorumLines(results, sets, subjects);
+  const candidates = weakenContestedAdvice(listQuorumCandidates(lines, results, formatLineName));
+  const leading = findLeadingGrids(results, sets, subjects);
+  const all = isAboutEngines ? leading : buildLevelGrids(sets.filter(isClusterSet), subjects);
+  const isLeading = leading.length > 0;
+  const grid = renderLevelGrids(all, { verdicts, candidates, isLeading });
+  const shown = new Set(all.flatMap((each) => each.sets).map(({ id }) => id));
+  return {
+    candidates,
+    /** The settings that no grid shows. */
+    others: candidates.filter(({ line: { set } }) =>
+      set ? !shown.has(set.id) : grid === undefined,
+    ),
+    grid,
+    levels: results.some(({ answer }) => answer) ? undefined : composeLevelAnswer(leading),
+  };
+}
