@@ -1,6 +1,10 @@
 // Waits until the replicas of a cluster have done the work that their clients did not wait for.
 
 import { ClusterError } from "../../../cluster/errors.ts";
+import { countSucceeded } from "../../../reports/analysis/latencies.ts";
+import { computeRowLatencyNs } from "../../../reports/analysis/quorum-latency.ts";
+import type { Row } from "../../../reports/model/result.ts";
+import type { RoundSlice } from "../../../reports/model/rounds.ts";
 import type { NodeCounters } from "../../measure/node-counters.ts";
 import type { MeasuredStore } from "../../measure/store.ts";
 import type { RunTarget } from "../../targets/run-target.ts";
@@ -34,6 +38,27 @@ export async function waitForCatchUp(
     await new Promise<void>((resolve) => void timer.after(POLL_INTERVAL_NS, resolve));
   }
   return busyUntilNs - startNs;
+}
+
+export interface MeasuredSlice extends RoundSlice {
+  readonly row: Row;
+}
+
+/**
+ * Adds the time for which the replicas were still busy to that of a slice's rate. A message that is
+ * only travelling between data centres is no work, and holds up no later request.
+ */
+export function chargeCatchUp(row: Row, busyNs: number, roundTripNs: number): MeasuredSlice {
+  const catchUpNs = Math.max(0, busyNs - roundTripNs);
+  const rateNs = Math.ceil((row.rateNs ?? row.elapsedNs) + catchUpNs);
+  const opsPerSec = rateNs > 0 ? (1e9 * countSucceeded(row)) / rateNs : 0;
+  const latencyNs = computeRowLatencyNs(row);
+  return {
+    row: { ...row, rateNs, opsPerSec },
+    opsPerSec,
+    ...(latencyNs !== undefined && { latencyNs }),
+    catchUpMs: catchUpNs / 1e6,
+  };
 }
 
 /** A node that does not respond may have any backlog, so it counts too. */

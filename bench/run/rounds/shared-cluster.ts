@@ -10,11 +10,9 @@
 //  5. Every written key is read back, and the slices of each setting become one row.
 
 import { computeSpread } from "../../../reports/analysis/groups.ts";
-import { computeRowLatencyNs } from "../../../reports/analysis/quorum-latency.ts";
 import { formatCountWithNoun } from "../../../reports/format.ts";
 import { hashJsonValue } from "../../../reports/model/digest.ts";
 import type { Row } from "../../../reports/model/result.ts";
-import type { RoundSlice } from "../../../reports/model/rounds.ts";
 import { addNotes } from "../../../reports/model/row-notes.ts";
 import type { Workload, WorkloadClient } from "../../../workloads/workload.ts";
 import { checkCompactions } from "../../measure/background-failure.ts";
@@ -33,7 +31,7 @@ import { createStoreState, Execution, type StoreState } from "../execution.ts";
 import type { PhaseSettings } from "../measurement/measurement.ts";
 import type { RunObserver } from "../run-observer.ts";
 import { listUnreadNotes } from "../run-row.ts";
-import { waitForCatchUp } from "./catch-up.ts";
+import { chargeCatchUp, type MeasuredSlice, waitForCatchUp } from "./catch-up.ts";
 import { poolRows } from "./pool-rows.ts";
 
 type TrialInRounds = Required<Pick<PlannedTrial, "runs" | "rounds">>;
@@ -42,7 +40,7 @@ interface Setting {
   readonly run: PlannedRun;
   /** Undefined if the reads are not checked. */
   readonly counts: AnomalyCounts | undefined;
-  readonly slices: (RoundSlice & { readonly row: Row })[];
+  readonly slices: MeasuredSlice[];
 }
 
 export function identifyCluster(runs: readonly PlannedRun[]): string {
@@ -202,18 +200,7 @@ class SharedCluster {
     const row = await execution.measureSlice(store, phase);
     oracle?.countIn(undefined);
     const busyNs = await waitForCatchUp(store, this.#target, this.#observer.signal);
-    // A message that is only travelling is no work, and holds up no later request.
-    const catchUpNs = Math.max(0, busyNs - roundTripNs);
-    const rateNs = Math.ceil((row.rateNs ?? row.elapsedNs) + catchUpNs);
-    const opsPerSec = rateNs > 0 ? (1e9 * row.succeeded!) / rateNs : 0;
-    const latencyNs = computeRowLatencyNs(row);
-    if (row.operations === 0) return row;
-    setting.slices.push({
-      row: { ...row, rateNs, opsPerSec },
-      opsPerSec,
-      ...(latencyNs !== undefined && { latencyNs }),
-      catchUpMs: catchUpNs / 1e6,
-    });
+    if (row.operations > 0) setting.slices.push(chargeCatchUp(row, busyNs, roundTripNs));
     return row;
   }
 

@@ -10,7 +10,7 @@ import type { Timer } from "../../../bench/measure/timer.ts";
 import { parseQuestions } from "../../../bench/methods/quorum/questions.ts";
 import { completeSpec } from "../../../bench/methods/quorum/spec.ts";
 import { planSharedTrials } from "../../../bench/plan/rounds.ts";
-import { waitForCatchUp } from "../../../bench/run/rounds/catch-up.ts";
+import { chargeCatchUp, waitForCatchUp } from "../../../bench/run/rounds/catch-up.ts";
 import { poolRows } from "../../../bench/run/rounds/pool-rows.ts";
 import type { Spec } from "../../../bench/spec/fields.ts";
 import { parseResult, type Row, type Staleness } from "../../../reports/model/result.ts";
@@ -78,6 +78,14 @@ describe("catching up", () => {
     expect(outcome).toEqual({ busyMs: 7, waitedMs: 50 });
   });
 
+  test("counts for the rate of its slice, except for one round trip", () => {
+    const row = makeRow({ opsPerSec: 1000 });
+    const slice = chargeCatchUp(row, row.elapsedNs + 1e7, 1e7);
+    expect(slice.opsPerSec).toBeCloseTo(500);
+    expect(slice.row.opsPerSec).toBe(slice.opsPerSec);
+    expect(slice.catchUpMs).toBeCloseTo(row.elapsedNs / 1e6);
+  });
+
   test("fails if the replicas make no progress", async () => {
     await expect(catchUp(() => [1, 0])).rejects.toThrow(/have not caught up/);
   });
@@ -122,7 +130,7 @@ export const engine = {
   },
 };`;
 
-test("a slice waits for the backlog that it leaves, and pays for it", async () => {
+test("a slice waits for the backlog that it leaves, and the slices add up to a row", async () => {
   const [engine, out] = [path.join(dir, "slow-replica.mjs"), path.join(dir, "backlog")];
   fs.writeFileSync(engine, SLOW_REPLICA);
   const sizes = "--operations 150 --clients 2 --records 20".split(" ");
@@ -138,8 +146,6 @@ test("a slice waits for the backlog that it leaves, and pays for it", async () =
   expect(slices).toHaveLength(6);
   expect(slices.some(({ catchUpMs }) => catchUpMs > 0)).toBe(true);
   const durationsMs = slices.map(({ opsPerSec }) => (1000 * 50) / opsPerSec);
-  for (const [i, { catchUpMs }] of slices.entries())
-    expect(durationsMs[i]).toBeGreaterThan(catchUpMs);
   const totalMs = durationsMs.slice(0, 3).reduce((sum, ms) => sum + ms);
   expect(one.opsPerSec).toBeCloseTo((1000 * 150) / totalMs);
 });
