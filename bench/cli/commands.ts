@@ -15,8 +15,8 @@ const INSPECT = "Inspect data";
 export const COMMANDS: CommandTable = {
   start: {
     group: COMPARE,
-    summary: "for a first look: compare every engine, then every quorum",
-    about: "run YCSB A to F on every installed engine, then a cluster at every R and W",
+    summary: "for a first look: compare consistency levels, then every engine",
+    about: "compare consistency levels, then run YCSB A to F on every installed engine",
     load: async () => (await import("./commands/start/command.ts")).createStartCommand,
   },
   choose: {

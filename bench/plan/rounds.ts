@@ -1,6 +1,8 @@
 // Decides which runs can share a cluster, and in how many rounds they alternate on it.
 
-import { isSteadyWorkload } from "../../workloads/catalogue.ts";
+import { RANKING_RUNS_MIN } from "../../reports/analysis/verdict.ts";
+import { createWorkloadByName, isSteadyWorkload } from "../../workloads/catalogue.ts";
+import { OperationKind } from "../../workloads/workload.ts";
 import { toRedactedJson } from "../system/without-passwords.ts";
 import { hasWorkloadFile } from "../system/workload-file.ts";
 import type { PlannedRun, PlannedTrial } from "./planned-run.ts";
@@ -38,7 +40,16 @@ export function planSharedTrials(runs: readonly PlannedRun[]): PlannedTrial[] {
 export function canShareCluster(run: PlannedRun): boolean {
   const isStartedHere = run.target === "process" || run.target === "processes";
   const isDivisible = isSteadyWorkload(run.workload.name) && !hasWorkloadFile(run);
-  return isStartedHere && isDivisible && run.faults.length === 0 && !run.cold;
+  if (!isStartedHere || !isDivisible || run.faults.length > 0 || run.cold) return false;
+  // In few rounds, the later settings would find more records than the earlier ones.
+  return countRounds(run) >= RANKING_RUNS_MIN || !insertsRecords(run);
+}
+
+function insertsRecords({ workload, clients, seed }: PlannedRun): boolean {
+  const { name, records, valueBytes, properties } = workload;
+  const sizes = { records, valueBytes, operations: 1, clients };
+  const { kinds } = createWorkloadByName(name, { ...sizes, properties, seed });
+  return kinds.includes(OperationKind.insert);
 }
 
 function identifyWithoutQuorum({ index: _, cluster, ...settings }: PlannedRun): string {

@@ -43,10 +43,7 @@ export function listQuorumCandidates(
   results: readonly Result[],
   nameLine: (line: QuorumLine, all: readonly QuorumLine[]) => string,
 ): QuorumCandidate[] {
-  // The settings of different results were not checked against the same requirements.
-  const { rows: all = [], quorumAdvice = [] } = results.length === 1 ? results[0]! : {};
-  const settings = quorumAdvice.flatMap((advice) => advice.settings);
-  const checkedByRow = new Map(settings.map((setting) => [all[setting.row], setting]));
+  const checkedByRow = mapCheckedSettings(results);
   return lines.map((line) => {
     const checked = checkedByRow.get(line.rows[0]);
     const hasOverload = checked?.client?.isOverloaded ?? line.rows.some(isOverloaded);
@@ -68,6 +65,14 @@ export function listQuorumCandidates(
       stale: findWorstStaleness(line, checked),
     };
   });
+}
+
+/** Returns the stored advice on each setting, by the first of its rows. */
+export function mapCheckedSettings(results: readonly Result[]) {
+  // The settings of different results were not checked against the same requirements.
+  const { rows = [], quorumAdvice = [] } = results.length === 1 ? results[0]! : {};
+  const settings = quorumAdvice.flatMap((advice) => advice.settings);
+  return new Map(settings.map((setting) => [rows[setting.row], setting]));
 }
 
 /** Returns the percentage of stale reads during a partition; undefined if there was none. */

@@ -1,16 +1,23 @@
 // The charts of a grid of engines and consistency levels. Each cell is a bar.
 
-import { computeSpread } from "../analysis/groups.ts";
+import { computeSpread, type Group } from "../analysis/groups.ts";
 import { type Metric, OPS_PER_SEC } from "../analysis/metrics.ts";
 import { findGroupProblem } from "../analysis/problems.ts";
-import { MEDIAN_LATENCY } from "../analysis/quorum-latency.ts";
+import { computeWeightedLatencyNs, MEDIAN_LATENCY } from "../analysis/quorum-latency.ts";
+import type { CheckedSetting } from "../model/quorum-advice.ts";
 import { type LevelGrid, listGridGroups } from "../text/level-grid.ts";
 import { showsOverload, showsThroughput } from "../text/simulated-values.ts";
 import { labelWorkload } from "../text/workload-names.ts";
 import type { Bar, BarChart } from "./chart-spec.ts";
 
-/** @param index the position of the grid in the page */
-export function createLevelCharts(grid: LevelGrid, index: number): BarChart[] {
+type FindChecked = (group: Group) => CheckedSetting | undefined;
+
+/**
+ * A setting that was checked against requirements shows the values that decided, as in the table.
+ *
+ * @param index the position of the grid in the page
+ */
+export function createLevelCharts(grid: LevelGrid, index: number, find: FindChecked): BarChart[] {
   const rows = listGridGroups(grid).flatMap((group) => group.rows);
   const workload = labelWorkload(grid.benchmark);
   const latency: BarChart = {
@@ -19,7 +26,7 @@ export function createLevelCharts(grid: LevelGrid, index: number): BarChart[] {
     title: `Median latency, ${workload}`,
     y: "nanoseconds",
     axis: "reads and writes, weighted by their shares",
-    bars: listBars(grid, MEDIAN_LATENCY),
+    bars: listBars(grid, MEDIAN_LATENCY, find),
   };
   // At a fixed rate, the bars would all have the same length.
   const hasRates = showsThroughput(rows) && rows.every(({ loop }) => loop.kind === "closed");
@@ -29,27 +36,37 @@ export function createLevelCharts(grid: LevelGrid, index: number): BarChart[] {
     title: `Throughput, ${workload}`,
     y: "rate",
     axis: "operations per second",
-    bars: hasRates ? listBars(grid, OPS_PER_SEC) : [],
+    bars: hasRates ? listBars(grid, OPS_PER_SEC, find) : [],
   };
   return [latency, rate].filter(({ bars }) => bars.length > 0);
 }
 
-function listBars({ levels, lines }: LevelGrid, metric: Metric): Bar[] {
-  return lines.flatMap(({ label, conditions, cells }) => {
-    const { slot } = [...cells.values()][0]!.subject;
+/** Each cell is a subject with a colour of its own, so a line takes that of its position. */
+function listBars({ levels, lines }: LevelGrid, metric: Metric, find: FindChecked): Bar[] {
+  return lines.flatMap(({ label, conditions, cells }, slot) => {
     return levels.flatMap((level): Bar[] => {
       const group = cells.get(level);
       const spread = group && computeSpread(group.rows.map(metric.read));
-      if (spread === undefined || showsOverload(group!.rows)) return [];
-      const problem = findGroupProblem(group!, metric);
+      if (group === undefined || spread === undefined) return [];
+      const checked = find(group);
+      const { client } = checked ?? {};
+      if (client?.isOverloaded ?? showsOverload(group.rows)) return [];
+      const decided =
+        metric === OPS_PER_SEC ? client?.opsPerSec : checked && computeWeightedLatencyNs(checked);
+      const value = decided ?? spread.median;
+      const [low, high] = client
+        ? [value, value]
+        : [Math.min(value, spread.min), Math.max(value, spread.max)];
+      const parts = [`${label} ${level}`, conditions, client && `with ${client.name}`];
       const bar = {
-        label: [`${label} ${level}`, conditions].filter(Boolean).join(" · "),
+        label: parts.filter(Boolean).join(" · "),
         slot,
-        value: spread.median,
-        low: spread.min,
-        high: spread.max,
+        value,
+        low,
+        high,
         runs: spread.count,
       };
+      const problem = findGroupProblem(group, metric);
       return [{ ...bar, ...(problem && { problem }) }];
     });
   });

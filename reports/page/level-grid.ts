@@ -16,7 +16,7 @@ import {
   listRequestKinds,
   listSharedConditions,
 } from "../text/level-grid.ts";
-import { countOverwrittenUpdates } from "../text/lost-updates.ts";
+import { countOverwrittenUpdates, explainLostUpdates } from "../text/lost-updates.ts";
 import { OVERLOADED, showsOverload, showsThroughput } from "../text/simulated-values.ts";
 import { describeOperationMix, labelWorkload } from "../text/workload-names.ts";
 import { formatAdviceMark } from "./advice-marks.ts";
@@ -47,7 +47,8 @@ export function renderLevelGrids(
   const hasAdvice = candidates.some(({ checked }) => checked !== undefined);
   // The answer of a leading grid compares levels and engines apart.
   const marks = markLeaders(hasAdvice || isLeading ? [] : verdicts);
-  const charts = grids.map((grid, i) => (isLeading ? createLevelCharts(grid, i) : []));
+  const findChecked = ({ rows }: Group) => byRow.get(rows[0])?.checked;
+  const charts = grids.map((grid, i) => (isLeading ? createLevelCharts(grid, i, findChecked) : []));
   const tables = grids.map((grid, i) => {
     return renderGrid(grid, charts[i]!, (group) =>
       renderCell(group, byRow.get(group.rows[0]), marks.get(group)),
@@ -57,6 +58,7 @@ export function renderLevelGrids(
   const legend = [
     rows.length > 0 && describeGridRuns(grids),
     "A stale read missed a write that was acknowledged before the read began.",
+    explainLostUpdates(rows),
     describeClosedLoop(rows),
     showsOverload(rows) && "An overloaded cluster did not sustain the rate.",
     hasAdvice &&

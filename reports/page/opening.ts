@@ -11,7 +11,12 @@ import { findSweeps } from "../analysis/sweeps.ts";
 import type { Result } from "../model/result.ts";
 import type { Note } from "../model/row-notes.ts";
 import { composeLevelAnswer } from "../text/level-answer.ts";
-import { buildLevelGrids, findLeadingGrids, isClusterSet } from "../text/level-grid.ts";
+import {
+  buildLevelGrids,
+  findLeadingGrids,
+  hasOnlySymmetricLevels,
+  isClusterSet,
+} from "../text/level-grid.ts";
 import { summarizeMixedStores } from "../text/mixed-stores.ts";
 import { formatLineName } from "../text/quorum-names.ts";
 import type { StatedVerdict } from "../text/verdict-text.ts";
@@ -114,7 +119,14 @@ function buildClusterParts(
   const lines = buildQuorumLines(results, sets, subjects);
   const candidates = weakenContestedAdvice(listQuorumCandidates(lines, results, formatLineName));
   const leading = findLeadingGrids(results, sets, subjects);
-  const all = isAboutEngines ? leading : buildLevelGrids(sets.filter(isClusterSet), subjects);
+  const plain = isAboutEngines ? [] : buildLevelGrids(sets.filter(isClusterSet), subjects);
+  const levels =
+    results.length === 1 && results[0]!.answer ? undefined : composeLevelAnswer(leading);
+  // A single line with every R and W reads better as a table with a row for each setting.
+  const shownLeading = leading.filter((each) => {
+    return each.lines.length > 1 || (levels !== undefined && hasOnlySymmetricLevels(each));
+  });
+  const all = plain.length > 0 ? plain : shownLeading;
   const isLeading = leading.length > 0;
   const grid = renderLevelGrids(all, { verdicts, candidates, isLeading });
   const shown = new Set(all.flatMap((each) => each.sets).map(({ id }) => id));
@@ -125,6 +137,6 @@ function buildClusterParts(
       set ? !shown.has(set.id) : grid === undefined,
     ),
     grid,
-    levels: results.some(({ answer }) => answer) ? undefined : composeLevelAnswer(leading),
+    levels,
   };
 }

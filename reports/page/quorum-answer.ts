@@ -71,7 +71,7 @@ export function renderQuorumAnswer(
     only?.answer !== undefined
       ? { sentence: only.answer.text + describeFormerRisk(only), tiles }
       : levels !== undefined
-        ? { sentence: [...levels.sentences, ...levels.network].join(" "), tiles: [] }
+        ? { sentence: [...levels.sentences, ...levels.notes].join(" "), tiles: [] }
         : isAboutQuorums
           ? summarizeRanking(candidates)
           : undefined;
@@ -87,11 +87,11 @@ export function renderQuorumAnswer(
 
 /** Renders the first screen of a report that has a grid, and also other stores or questions. */
 export function renderLevelAnswer(
-  { sentences: [first, ...rest], network }: LevelAnswer,
+  { sentences: [first, ...rest], notes }: LevelAnswer,
   grid: Markup | undefined,
   alerts: Markup | undefined,
 ): Markup {
-  const beside = html`${renderDetail([...rest, ...network].join(" "))}${alerts}`;
+  const beside = html`${renderDetail([...rest, ...notes].join(" "))}${alerts}`;
   return html`<div class="verdict" id="levels">${renderHeadline(first!, [], beside)}${grid}</div>`;
 }
 

@@ -14,6 +14,7 @@ import { compareLevels, findLatencyExclusion, rankLines } from "../analysis/leve
 import { findNodeLossEffect } from "../analysis/node-loss.ts";
 import { computeStaleShare } from "../analysis/quorums.ts";
 import { geometricMean } from "../analysis/ranking.ts";
+import { RANKING_RUNS_MIN } from "../analysis/verdict.ts";
 import {
   formatDigits,
   formatDuration,
@@ -31,8 +32,8 @@ import { labelWorkload } from "./workload-names.ts";
 export interface LevelAnswer {
   /** The first is the headline. */
   readonly sentences: readonly string[];
-  /** Sentences on where the nodes ran. */
-  readonly network: readonly string[];
+  /** Sentences on what was compared, and on where the nodes ran. */
+  readonly notes: readonly string[];
 }
 
 /** The lines of one comparison set. */
@@ -65,7 +66,7 @@ export function composeLevelAnswer(grids: readonly LevelGrid[]): LevelAnswer | u
   const rows = groups.flatMap((group) => group.rows);
   return {
     sentences: [...costs, ...describeEngines(sections), ...describeExcluded(groups)],
-    network: describeNetwork(rows),
+    notes: ["The factors compare median latencies.", ...describeNetwork(rows)],
   };
 }
 
@@ -111,6 +112,8 @@ function selectLevels(all: readonly string[], lines: readonly GridLine[]): strin
   return levels.filter((_, i) => guarantees.indexOf(guarantees[i]!) === i);
 }
 
+const NO_VERDICT = `a verdict needs --repeat ${RANKING_RUNS_MIN}`;
+
 type LineComparison = Comparison & { readonly line: GridLine };
 
 function describeCost(from: string, all: readonly LineComparison[], hasSets: boolean): string {
@@ -121,9 +124,11 @@ function describeCost(from: string, all: readonly LineComparison[], hasSets: boo
   const interval = [Math.min(...lows!), Math.max(...highs!)] as const;
   const range = formatInterval({ interval: [Math.min(...ratios), Math.max(...ratios)] });
   const mean = formatDigits(geometricMean(ratios));
+  const cause = hasSets ? "conditions" : nameLines(all.map(({ line }) => line));
   if (!Number.isFinite(interval[1])) {
-    const times = new Set(ratios.map(formatDigits)).size > 1 ? range : mean;
-    return `took ${times} times as long as ${from} (too few runs for a verdict)`;
+    if (new Set(ratios.map(formatDigits)).size === 1)
+      return `took ${mean} times as long as ${from} (${NO_VERDICT})`;
+    return `took ${range} times as long as ${from} (depending on the ${cause}; ${NO_VERDICT})`;
   }
   const open = all.filter(({ verdict }) => verdict === "inconclusive");
   if (Math.max(...lows!) <= Math.min(...highs!)) {
@@ -133,7 +138,6 @@ function describeCost(from: string, all: readonly LineComparison[], hasSets: boo
     const doubt = open.length === 0 ? "" : `; ${reason}`;
     return `takes ${mean} times as long as ${from} (${formatInterval({ interval })}${doubt})`;
   }
-  const cause = hasSets ? "conditions" : nameLines(all.map(({ line }) => line));
   const doubt = open.length === 0 ? "" : `; inconclusive in ${open.length} of ${all.length} cases`;
   return `takes ${range} times as long as ${from} (depending on the ${cause}${doubt})`;
 }
@@ -175,7 +179,8 @@ function listBenefits(from: string, before: readonly Row[], after: readonly Row[
 function describeFreshness(from: string, before: readonly Row[], after: readonly Row[]): Benefit[] {
   const isPromised = (rows: readonly Row[]) => rows.every((it) => findQuorumOverlap(it) === "yes");
   const [old, now] = [before, after].map(computeStaleShare);
-  const against = old ? ` (${formatPercent(old)} at ${from})` : "";
+  const scope = new Set(before.map(({ engine }) => engine)).size > 1 ? " overall" : "";
+  const against = old ? ` (${formatPercent(old)}${scope} at ${from})` : "";
   if (now) {
     const state = isPromised(after) ? "were stale in spite of its guarantee" : "are stale";
     return [
@@ -239,6 +244,8 @@ function describeExcluded(groups: readonly Group[]): string[] {
   return texts.length === 0 ? [] : [`Not compared: ${texts.join("; ")}.`];
 }
 
+const WAN_EXAMPLE = "`ringbench quorum --level ONE,QUORUM,ALL --dc eu:3,us:3 --wan 40ms`";
+
 /** The cost of a level depends on the network, so the answer names the one that was measured. */
 function describeNetwork(rows: readonly Row[]): string[] {
   const own = rows.filter((row) => !isExternalDatabase(row));
@@ -253,10 +260,11 @@ function describeNetwork(rows: readonly Row[]): string[] {
       ];
     }
     if (target !== "processes") return [];
-    const distance = wanMs
-      ? `, with ${formatDuration(wanMs)} added between data centres`
-      : "; for a real distance, try `quorum --dc eu:3,us:3 --wan 40ms`";
-    return [`These nodes share one machine${distance}.`];
+    if (wanMs) {
+      const delay = formatDuration(wanMs);
+      return [`These nodes share one machine, with ${delay} added between data centres.`];
+    }
+    return [`These nodes share one machine; to simulate a real distance, run ${WAN_EXAMPLE}.`];
   });
   return [...new Set(sentences)];
 }

@@ -221,6 +221,10 @@ export function isSymmetricLevel(row: Row): boolean {
   return read === write;
 }
 
+export function hasOnlySymmetricLevels(grid: LevelGrid): boolean {
+  return listGridGroups(grid).every(({ rows }) => rows.every(isSymmetricLevel));
+}
+
 function formatLevel(row: Row): string {
   const [read, write] = getLevels(row);
   if (read === undefined) return row.cluster!.conflicts;

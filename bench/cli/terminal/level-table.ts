@@ -1,5 +1,6 @@
 // Prints a grid of engines and consistency levels as one table for each workload, and its answer.
-// Values are medians over the runs, except that stale reads are pooled.
+// Values are medians over the runs, except that stale reads are pooled. A setting that was checked
+// against requirements shows the values that decided, as in the report.
 
 import {
   buildComparisonSets,
@@ -9,6 +10,7 @@ import {
   listReportSubjects,
 } from "../../../reports/analysis/groups.ts";
 import { getRowRate } from "../../../reports/analysis/latencies.ts";
+import { mapCheckedSettings } from "../../../reports/analysis/quorum-candidates.ts";
 import { computeStaleShare, guaranteesFreshReads } from "../../../reports/analysis/quorums.ts";
 import {
   ABSENT,
@@ -16,7 +18,9 @@ import {
   formatNanoseconds,
   formatPercent,
   formatRate,
+  joinWithConjunction,
 } from "../../../reports/format.ts";
+import type { CheckedSetting } from "../../../reports/model/quorum-advice.ts";
 import type { Result, Row } from "../../../reports/model/result.ts";
 import { composeLevelAnswer, type LevelAnswer } from "../../../reports/text/level-answer.ts";
 import {
@@ -48,8 +52,10 @@ import { formatProblems } from "./set-table.ts";
 
 interface Column {
   readonly title: string | readonly string[];
-  readonly format: (rows: readonly Row[]) => TableCell;
+  readonly format: (rows: readonly Row[], checked: CheckedSetting | undefined) => TableCell;
 }
+
+type CheckedSettings = ReturnType<typeof mapCheckedSettings>;
 
 /**
  * Formats the leading grids of a result, and their answer.
@@ -65,17 +71,22 @@ export function formatLevels(
   const grids = findLeadingGrids([result], buildComparisonSets([result], subjects), subjects);
   const answer = hasAnswer ? composeLevelAnswer(grids) : undefined;
   return [
-    ...(hasTables ? formatLevelGrids(grids, width) : []),
+    ...(hasTables ? formatLevelGrids(grids, width, mapCheckedSettings([result])) : []),
     ...(answer ? formatLevelAnswer(answer, width) : []),
   ];
 }
 
-export function formatLevelGrids(grids: readonly LevelGrid[], width: number): TextLine[] {
+export function formatLevelGrids(
+  grids: readonly LevelGrid[],
+  width: number,
+  checked: CheckedSettings = new Map(),
+): TextLine[] {
   if (grids.length === 0) return [];
   const tables = grids.flatMap((grid) => [
     withStyle("bold", toSingleLine(labelWorkload(grid.benchmark))),
     ...joinConditions(listSharedConditions(grid), width),
-    ...formatTable(buildTable(grid), width),
+    ...formatTable(buildTable(grid, checked), width),
+    ...describeClients(grid, checked).flatMap((text) => wrapText(text, width, "  ")),
     ...listGridGroups(grid).flatMap(formatProblems),
     "",
   ]);
@@ -88,8 +99,8 @@ export function formatLevelGrids(grids: readonly LevelGrid[], width: number): Te
   return [...tables, ...lines.map((line) => withStyle("dim", line)), ""];
 }
 
-export function formatLevelAnswer({ sentences, network }: LevelAnswer, width: number): TextLine[] {
-  return formatAnswerLines([...sentences, ...network], width);
+export function formatLevelAnswer({ sentences, notes }: LevelAnswer, width: number): TextLine[] {
+  return formatAnswerLines([...sentences, ...notes], width);
 }
 
 /** Breaks lines only between conditions. */
@@ -102,14 +113,28 @@ function joinConditions(conditions: readonly string[], width: number): string[] 
   return lines;
 }
 
-function buildTable(grid: LevelGrid): Table {
+function describeClients({ lines }: LevelGrid, checked: CheckedSettings): string[] {
+  const cells = lines.flatMap(({ label, cells }) => {
+    return [...cells].map(([level, { rows }]) => {
+      return { name: `${label} ${level}`, client: checked.get(rows[0])?.client?.name };
+    });
+  });
+  return [...Map.groupBy(cells, ({ client }) => client)].flatMap(([client, own]) => {
+    const names = joinWithConjunction(own.map(({ name }) => name));
+    return client === undefined ? [] : [`From a further run with ${client}: ${names}.`];
+  });
+}
+
+function buildTable(grid: LevelGrid, checked: CheckedSettings): Table {
   const columns = selectColumns(listGridGroups(grid));
   const rows = grid.lines.flatMap(({ label, conditions, cells }) => {
     const name = [label, conditions].filter(Boolean).join(" · ");
     const levels = grid.levels.filter((level) => cells.has(level));
     return levels.map((level, i) => {
       const { rows } = cells.get(level)!;
-      const values = columns.map(({ format }) => (rows.length > 0 ? format(rows) : ABSENT));
+      const values = columns.map(({ format }) =>
+        rows.length > 0 ? format(rows, checked.get(rows[0])) : ABSENT,
+      );
       return [i === 0 ? name : "", level, ...values];
     });
   });
@@ -121,16 +146,19 @@ function selectColumns(groups: readonly Group[]): Column[] {
   const all = groups.flatMap(({ rows }) => rows);
   // At a fixed rate, bars would all have the same length.
   const hasBars = all.every(({ loop }) => loop.kind === "closed");
-  const formatThroughput = (rows: readonly Row[]) => {
-    const opsPerSec = findMedian(rows, getRowRate);
+  const formatThroughput: Column["format"] = (rows, checked) => {
+    const opsPerSec = checked?.client?.opsPerSec ?? findMedian(rows, getRowRate);
     return { text: formatRate(opsPerSec), bar: hasBars ? opsPerSec : undefined };
   };
   const latencies = listRequestKinds(all).flatMap(({ name, read }) => {
     return (["p50", "p99"] as const).map((percentile) => ({
       title: [name, percentile],
-      format: (rows: readonly Row[]) => {
-        if (showsOverload(rows)) return percentile === "p99" ? OVERLOADED : ABSENT;
-        return formatNanoseconds(findMedian(rows, (row) => read(row)?.[percentile]));
+      format: (rows: readonly Row[], checked: CheckedSetting | undefined) => {
+        if (checked?.client?.isOverloaded ?? showsOverload(rows))
+          return percentile === "p99" ? OVERLOADED : ABSENT;
+        const decided = name === "read" ? checked?.readLatencyNs : checked?.writeLatencyNs;
+        const ns = decided?.[percentile] ?? findMedian(rows, (row) => read(row)?.[percentile]);
+        return formatNanoseconds(ns);
       },
     }));
   });
@@ -150,8 +178,8 @@ function selectColumns(groups: readonly Group[]): Column[] {
 }
 
 /** "0 %" would look like a guarantee. */
-function formatStaleReads(rows: readonly Row[]): string {
-  const share = computeStaleShare(rows);
+function formatStaleReads(rows: readonly Row[], checked: CheckedSetting | undefined): string {
+  const share = checked?.client?.staleFraction ?? computeStaleShare(rows);
   if (share) return formatPercent(share);
   if (share === undefined) return "not checked";
   return guaranteesFreshReads(rows) ? "never" : "possible";

@@ -35,7 +35,7 @@ export function considersFanOut({ run, cluster, requirements }: Question): boole
 /** Performs step 4. */
 export function compareFanOuts(
   { all, r, mode }: FanOutRuns,
-  question: Pick<Question, "run" | "requirements">,
+  question: Pick<Question, "run" | "requirements" | "repeats">,
 ): FanOutComparison {
   const findShortfalls = (row: QuorumRow) => {
     return recommendQuorum([row], question.requirements).checked[0]!.shortfalls;

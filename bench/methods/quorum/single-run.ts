@@ -18,8 +18,9 @@ export function getError({ costProfile }: QuorumRow, { run }: Pick<Question, "ru
   return costProfile === undefined ? NO_ERROR : getModelError(costProfile);
 }
 
-export function nameError({ run }: Pick<Question, "run">): string {
-  return run.target === "sim" ? "the model's error" : "the noise of a single run";
+export function nameError({ run, repeats }: Pick<Question, "run" | "repeats">): string {
+  if (run.target === "sim") return "the model's error";
+  return repeats > 1 ? "the assumed noise" : "the noise of a single run";
 }
 
 /** Whether the setting may meet all requirements if its values are off by their usual error. */

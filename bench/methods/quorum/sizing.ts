@@ -8,7 +8,11 @@
 // Engines that failed a check are left out first. There is no answer from a simulation of work that
 // its model does not price.
 
-import { computeWeightedLatencyNs, isNearTie } from "../../../reports/analysis/quorum-latency.ts";
+import {
+  computeWeightedLatencyNs,
+  isNearTie,
+  type ModelledValue,
+} from "../../../reports/analysis/quorum-latency.ts";
 import { formatCountWithNoun, formatNames } from "../../../reports/format.ts";
 import type { QuorumRow, QuorumSizing } from "../../../reports/model/quorum.ts";
 import { describeUnmodelledWork } from "../../../reports/text/simulated-values.ts";
@@ -159,9 +163,23 @@ function chooseCombinations(group: readonly Findings[]) {
   const [leader] = smallest.toSorted((a, b) => estimate(a).value - estimate(b).value);
   const tied = smallest.filter((each) => {
     // Without costs, no engine takes any time.
-    return leader!.advice!.best!.hasNoCapacity || isNearTie(estimate(each), estimate(leader!));
+    if (leader!.advice!.best!.hasNoCapacity) return true;
+    return isNearTie(estimate(each), estimate(leader!)) || keptUpInSurvey(each, leader!);
   });
   return { nodes, leader, tied };
+}
+
+/**
+ * On real nodes, the run with a setting's client is a second sample. An engine is slower only if
+ * the survey, whose values the grid shows, has found the same.
+ */
+function keptUpInSurvey(findings: Findings, leader: Findings): boolean {
+  if (leader.question.run.target === "sim") return false;
+  const [own, other] = [findings, leader].map(({ advice, question }) => {
+    const row = advice!.best!;
+    return { value: computeWeightedLatencyNs(row), error: getError(row, question).p50 };
+  }) as [ModelledValue, ModelledValue];
+  return own.value < other.value || isNearTie(own, other);
 }
 
 function explainRejection(findings: Findings, leader: Findings | undefined): string {

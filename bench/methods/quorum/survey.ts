@@ -71,8 +71,8 @@ export class QuorumSurvey {
   readonly #options: SurveyOptions;
   /** In the order of the settings. */
   readonly #measured: MeasuredSetting[] = [];
-  /** Whether a paced run, or one with a loss, is missing or incomplete. */
-  #hasMissingFollowUps = false;
+  /** Whether a repeat, a paced run, or one with a loss is missing or incomplete. */
+  #hasMissingRuns = false;
   /** The error that ended the survey early. An interrupt does not count as an error. */
   failure: unknown;
   /** The answer's setting with each fan-out; undefined unless both were measured completely. */
@@ -232,7 +232,7 @@ export class QuorumSurvey {
     const survey = new QuorumSurvey({ ...this.#options, planRun });
     await survey.measure([setting.run.cluster!]);
     this.failure = survey.failure;
-    this.#hasMissingFollowUps ||= survey.isPartial();
+    this.#hasMissingRuns ||= survey.isPartial();
     for (const further of survey.listRuns())
       this.#measured[index] = this.#mergeRepeats(setting, further, mergeFailedChecks);
     const [row] = survey.summarize();
@@ -273,7 +273,7 @@ export class QuorumSurvey {
 
   /** Whether runs are missing or incomplete. */
   isPartial(): boolean {
-    return this.#hasMissingFollowUps || this.#measured.some(({ row }) => row?.partial !== false);
+    return this.#hasMissingRuns || this.#measured.some(({ row }) => row?.partial !== false);
   }
 
   #find({ read, write }: Quorum): MeasuredSetting | undefined {
@@ -299,7 +299,7 @@ export class QuorumSurvey {
     const executed = await this.#run(planned.map(({ next }) => next));
     const merged = [...settings];
     for (const [i, { run, rows, row }] of executed.entries()) {
-      this.#hasMissingFollowUps ||= row?.partial !== false;
+      this.#hasMissingRuns ||= row?.partial !== false;
       if (row === undefined) continue;
       const { setting } = planned[i]!;
       const next = merge(merged[setting] as CompletedRun, { run, rows, row });
@@ -317,15 +317,7 @@ export class QuorumSurvey {
     const rows = setting.rows.map((row, i) => {
       return further.rows[i] ? merge(row, further.rows[i], further.run) : row;
     });
-    return { ...setting, rows, row: this.#poolRepeats(rows)! };
-  }
-
-  /** A repeat that went wrong stands for all, because an average would hide it. */
-  #poolRepeats(rows: readonly Row[]): Row | undefined {
-    if (rows.length === 0) return undefined;
-    const row = rows.find(findWrongWork) ?? rows.find(isOverloaded) ?? poolRows(rows);
-    const isCut = rows.length < this.#options.repeats || rows.some(({ partial }) => partial);
-    return isCut && !row.partial ? { ...row, partial: true } : row;
+    return { ...setting, rows, row: poolRepeats(rows)! };
   }
 
   /** Without a limit on latency or a rate, only the best setting's latency is of interest. */
@@ -349,7 +341,13 @@ export class QuorumSurvey {
       return indexed.map((run) => ({ run, rows: [], row: undefined }));
     const { rows, failure } = await sweep(indexed);
     this.failure = failure;
-    return indexed.map((run, i) => ({ run, rows: rows[i]!, row: this.#poolRepeats(rows[i]!) }));
+    return indexed.map((run, i) => {
+      // An interrupted repeat would make the complete ones unusable.
+      const complete = rows[i]!.filter(({ partial }) => !partial);
+      const kept = complete.length > 0 ? complete : rows[i]!;
+      this.#hasMissingRuns ||= complete.length < this.#options.repeats;
+      return { run, rows: kept, row: poolRepeats(kept) };
+    });
   }
 
   #findShortfalls(run: PlannedRun, row: Row): readonly Shortfall[] {
@@ -369,6 +367,12 @@ export class QuorumSurvey {
     const decisive = ["survive", "surviveCentres", "overloaded"];
     return this.#findShortfalls(run, row).every(({ kind }) => !decisive.includes(kind));
   }
+}
+
+/** A repeat that went wrong stands for all, because an average would hide it. */
+function poolRepeats(rows: readonly Row[]): Row | undefined {
+  if (rows.length === 0) return undefined;
+  return rows.find(findWrongWork) ?? rows.find(isOverloaded) ?? poolRows(rows);
 }
 
 function applyClient({ run, client }: MeasuredSetting): PlannedRun {

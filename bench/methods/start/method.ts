@@ -216,6 +216,8 @@ async function describePlan(
   };
 }
 
+const TITLE_WITH_GRID = "Consistency levels on nodes, and YCSB A to F on every engine present";
+
 async function measurePlan(
   { experiment, grid, comparisons, sweep, seconds, skipped, dataParent, protocols }: Plan,
   options: StartOptions,
@@ -223,7 +225,8 @@ async function measurePlan(
   scheduler: Scheduler,
 ): Promise<Measurement<StartDetails>> {
   const { signal } = session;
-  const identity = { kind: "engines", title: experiment.title!, seed: experiment.seed } as const;
+  const title = grid.length > 0 ? TITLE_WITH_GRID : experiment.title!;
+  const identity = { kind: "engines", title, seed: experiment.seed } as const;
   const levels = await measureGrid(grid, scheduler, session, dataParent);
   if (levels.rows.length > 0) {
     const environment = scheduler.environment!;

@@ -12,7 +12,7 @@ export const START_FIELDS = new SpecFields(
   [
     {
       flag: "--engines <name,...>",
-      text: "engines to compare (default: those of the preset first-look, with built drivers)",
+      text: "engines to compare alone (default: the preset first-look, with built drivers)",
     },
     {
       flag: "--seconds <n>",

@@ -2,7 +2,8 @@
 // runs share the nodes, their records and their warm-up, and one workload continues through all.
 //
 //  1. The records are loaded, and a few rounds, which are discarded, warm up every setting.
-//  2. In each round, each setting gets one slice of its operations. The order rotates.
+//  2. In each round, each setting gets one slice of its operations. The order rotates, and
+//     continues to do so in the next repeat.
 //  3. After a slice the replicas catch up, so that the next setting inherits neither a backlog nor
 //     stale reads. The slice is charged for that time, which a long run could not escape.
 //  4. Between rounds, the other clusters of the batch have theirs, so that a change in the speed of
@@ -162,12 +163,13 @@ class SharedCluster {
   async #measureRounds(store: MeasuredStore, operations: number): Promise<void> {
     const { progress, signal, timeShare } = this.#observer;
     const { length } = this.#settings;
+    const earlierRounds = (this.#settings[0]!.run.repeat - 1) * this.#rounds;
     const measured = { finished: 0, elapsedNs: 0 };
     const [total, parts] = [length * operations, divideOperations(operations, this.#rounds)];
     for (let round = 0; round < this.#rounds && !signal.aborted; round++) {
       await timeShare?.nextSlice();
       for (let i = 0; i < length && !signal.aborted; i++) {
-        const setting = this.#settings[(round + i) % length]!;
+        const setting = this.#settings[(earlierRounds + round + i) % length]!;
         const slice = await this.#measureSlice(store, setting, {
           operations: parts[round]!,
           maxSeconds: Number.POSITIVE_INFINITY,

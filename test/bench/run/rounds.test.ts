@@ -43,6 +43,13 @@ describe("the plan", () => {
       expect(planSharedTrials(runs).map(({ rounds }) => rounds)).toEqual([undefined, undefined]);
   });
 
+  test("shares no cluster among inserts, unless rounds spread them over all settings", async () => {
+    const count = async (spec: Spec) => {
+      return planSharedTrials(await planRuns({ workload: "workloadd", ...spec })).length;
+    };
+    expect([await count({}), await count({ rate: "1000" })]).toEqual([1, 2]);
+  });
+
   test.each([
     [{ operations: "100000", clients: "4" }, 24],
     [{ operations: "500", clients: "4" }, 5],

@@ -61,15 +61,17 @@ function analyse(rows: readonly Row[]) {
 
 function answer(rows: readonly Row[]): string[] {
   const { results, sets, subjects } = analyse(rows);
-  const { sentences, network } = composeLevelAnswer(findLeadingGrids(results, sets, subjects))!;
-  return [...sentences, ...network].map((text) => text.replaceAll(/\s/g, " "));
+  const { sentences, notes } = composeLevelAnswer(findLeadingGrids(results, sets, subjects))!;
+  return [...sentences, ...notes].map((text) => text.replaceAll(/\s/g, " "));
 }
 
 test("the answer says what each level costs and buys, and where the nodes ran", () => {
   expect(answer(makeRows([{ engine: "a" }, { engine: "b" }]))).toEqual([
-    "QUORUM takes 1.30 times as long as ONE (1.26 to 1.34), and no read is stale (2 % at ONE).",
+    "QUORUM takes 1.30 times as long as ONE (1.26 to 1.34), and no read is stale " +
+      "(2 % overall at ONE).",
     expect.stringMatching(/^ALL takes 1\.\d\d times .*\d\), and fails while a node is down\.$/),
     "This run cannot rank the engines.",
+    "The factors compare median latencies.",
     expect.stringMatching(/^These nodes share one machine; .*--wan/),
   ]);
 });

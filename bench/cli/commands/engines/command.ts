@@ -34,19 +34,23 @@ async function compare(context: CliContext, command: Command, spec: Spec): Promi
       ? undefined
       : new IntervalLines(parseTimeIn("s", "--stats-interval-seconds", interval, { min: 0.1 }));
   const { prepareEngines } = await import("../../../methods/engines/method.ts");
+  let onNetwork: string[] | undefined;
   return runMeasuringCommand(context, command, {
     out,
     printsReportPath: true,
     isWatching: flags.watch === true,
     prepare: async (session) => {
       const benchmark = await prepareEngines(spec, { dir, keep }, session);
-      const args = planNetworkCommand(benchmark.plan.runs, spec);
-      if (args !== undefined) session.warn(`${NO_NETWORK} ${formatCommandLine(context, args)}`);
+      onNetwork = planNetworkCommand(benchmark.plan.runs, spec);
+      if (onNetwork) session.warn(`${NO_NETWORK} ${formatCommandLine(context, onNetwork)}`);
       return benchmark;
     },
     onEvent: (event, display) => intervalLines?.onEvent(event, display),
     findEngine: (row, { details }) => details.labels.findEngine(row),
-    suggest: suggestAfterComparison,
+    suggest: (finished) => {
+      if (onNetwork === undefined) return suggestAfterComparison(finished);
+      return { purpose: "compare the levels on node processes", args: onNetwork };
+    },
     print: (outcome) => {
       return printResult(context, outcome, {
         json: flags.json === true,

@@ -9,7 +9,7 @@ export const NO_NETWORK =
   "even seem faster; to compare levels on node processes, run:";
 
 /** The fields that mean the same in `quorum`. */
-const SHARED_FIELDS = ["nodes", "n", "records", "operations", "value", "rate", "memory"];
+const SHARED_FIELDS = ["nodes", "n", "records", "operations", "rate", "memory"];
 
 /** Returns the arguments of the `quorum` command; undefined unless the runs have several levels. */
 export function planNetworkCommand(all: readonly PlannedRun[], spec: Spec): string[] | undefined {
@@ -32,6 +32,7 @@ export function planNetworkCommand(all: readonly PlannedRun[], spec: Spec): stri
       ({ workload: { name, trace } }) => trace ?? (isCatalogueName(name) ? name : undefined),
     ),
     target: "processes",
+    value: join(({ workload }) => (workload.trace ? undefined : workload.valueBytes)),
     clients: join(({ clients }) => clients),
     durability: join(({ durability }) => durability),
     conflicts: join(({ cluster }) => cluster!.conflicts),

@@ -1,6 +1,9 @@
 // `ringbench quorum`: measures the cost and benefit of N, R and W, or predicts them from a model.
 
 import type { Command } from "commander";
+import type { Result } from "../../../../reports/model/result.ts";
+import type { TextLine } from "../../../../reports/text/table.ts";
+import { formatAnswerLines } from "../../../../reports/text/wrap.ts";
 import { isUndecided } from "../../../methods/quorum/advice.ts";
 import { type Findings, hasRequirements } from "../../../methods/quorum/findings.ts";
 import { describeHedging } from "../../../methods/quorum/hedging.ts";
@@ -23,7 +26,7 @@ import {
 } from "../../terminal/next-step.ts";
 import { getOutputWidth, printLines } from "../../terminal/print-lines.ts";
 import { checkModeFlags, defineQuorumFlags, type QuorumFlags, readQuorumSpec } from "./flags.ts";
-import { formatAnswer, formatOverview, formatSizings } from "./output.ts";
+import { formatAnswer, formatOverview, formatSizings, type Layout } from "./output.ts";
 import { printPrediction } from "./predict.ts";
 
 const EXIT_BY_STATUS = { met: Exit.ok, unmet: Exit.bad, undecided: Exit.inconclusive };
@@ -61,7 +64,7 @@ function measure(
     prepare: async (session, terminal) => {
       const source = tls === undefined ? undefined : await readTlsSource(tls);
       const onAnswer = (findings: Findings) => {
-        if (layout.isVerbose || findings.answer !== undefined || !isInGrid(findings))
+        if (layout.isVerbose || !isInGrid(findings))
           terminal.printLines(formatAnswer(findings, layout));
       };
       const options = { outputFlags, source, onAnswer: json ? undefined : onAnswer };
@@ -69,17 +72,8 @@ function measure(
     },
     print: ({ result, details: { document, answers, sizings } }) => {
       if (json) context.out(`${JSON.stringify(document)}\n`);
-      else {
-        const levels = formatLevels(result, layout.width, {
-          hasTables: answers.some(isInGrid),
-          hasAnswer: !result.partial && answers.every(({ answer }) => answer === undefined),
-        });
-        const closing = sizings
-          ? formatSizings(sizings, answers, context.program, layout)
-          : [...describeHedging(answers), ...formatOverview(answers)];
-        const gap = levels.length > 0 && answers.length === 1 ? [""] : [];
-        printLines(context, [...gap, ...levels, ...closing]);
-      }
+      else
+        printLines(context, formatClosing(result, { answers, sizings }, context.program, layout));
       const exit = reportClaims(context, result, json);
       if (answers.some(({ failedCheck }) => failedCheck !== undefined)) return Exit.bad;
       const codes =
@@ -91,9 +85,35 @@ function measure(
   });
 }
 
-/** Whether the settings are printed together with those of the other engines. */
+/** Formats all that follows the tables of the single questions. */
+function formatClosing(
+  result: Result,
+  { answers, sizings }: Omit<QuorumDetails, "document">,
+  program: string,
+  layout: Layout,
+): TextLine[] {
+  const levels = formatLevels(result, layout.width, {
+    hasTables: answers.some(isInGrid),
+    hasAnswer: !result.partial && answers.every(({ answer }) => answer === undefined),
+  });
+  // Without requirements, an answer says only why nothing can be recommended.
+  const unsaid = layout.isVerbose ? [] : answers.filter(isInGrid);
+  const refusals = formatAnswerLines(
+    [...new Set(unsaid.flatMap(({ answer }) => answer?.text ?? []))],
+    layout.width,
+  );
+  const closing = sizings
+    ? formatSizings(sizings, answers, program, layout)
+    : [...refusals, ...describeHedging(answers), ...formatOverview(answers)];
+  const gap = levels.length > 0 && answers.length === 1 && !isInGrid(answers[0]!) ? [""] : [];
+  return [...gap, ...levels, ...closing];
+}
+
+/** Whether a grid replaces the table of the settings, which shows what a requirement needs. */
 function isInGrid({ question, survey, partial }: Findings): boolean {
-  return question.factors.engine !== undefined && survey.settings > 1 && !partial;
+  const isAsked = question.levels?.isTied === true && !hasRequirements(question);
+  const hasRivals = question.factors.engine !== undefined;
+  return (isAsked || hasRivals) && survey.settings > 1 && !partial;
 }
 
 /** Imports gRPC only now, because virtual time does not need it. Rejects with UsageError. */

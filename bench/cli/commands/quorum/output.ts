@@ -89,9 +89,9 @@ function formatMeasurements(findings: Findings, { width, isVerbose }: Layout): T
 
 function describeRuns({ question: { repeats }, survey }: Findings): string {
   const rounds = survey.listRuns()[0]?.row.rounds?.slices.length ?? 1;
-  if (rounds === 1) return `${repeats === 1 ? "One run" : `${repeats} runs`} of each setting`;
-  const clusters = repeats === 1 ? "one cluster" : `each of ${repeats} clusters`;
-  return `The settings alternate on ${clusters}, in ${rounds} rounds`;
+  if (repeats > 1) return `Each row pools ${repeats} runs on fresh clusters`;
+  if (rounds === 1) return "One run of each setting";
+  return `The settings alternate on one cluster, in ${rounds} rounds`;
 }
 
 /** The answer itself names a single trade-off. */

@@ -107,7 +107,13 @@ test("the closing table withdraws an answer that was printed before the failure"
 
 test("a failure in the journal counts after resuming", async () => {
   const out = path.join(newDir(), "out");
-  const spec = QUORUM_FIELDS.parse({ n: 2, operations: 200, p99: 50, target: "process" });
+  const spec = QUORUM_FIELDS.parse({
+    n: 2,
+    operations: 200,
+    p99: 50,
+    target: "process",
+    repeat: 2,
+  });
   const measure = (fails: Selector, interrupts: Selector) => {
     const controller = new AbortController();
     const onRun = (run: PlannedRun) => void (interrupts(run) && controller.abort());
@@ -118,7 +124,8 @@ test("a failure in the journal counts after resuming", async () => {
       allowMemoryLimits: async () => {},
     });
   };
-  expect(await measure(({ index }) => index === 0, isStrongest)).toMatchObject({ canResume: true });
+  const isSecond: Selector = ({ repeat }) => repeat === 2;
+  expect(await measure(({ index }) => index === 0, isSecond)).toMatchObject({ canResume: true });
   const never = () => false;
   const { result, details } = await measure(never, never);
   expect(result.rows.filter(findWrongWork)).toHaveLength(1);

@@ -5,7 +5,10 @@ import os from "node:os";
 import path from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
 import type { PlannedRun } from "../../../../../bench/plan/planned-run.ts";
+import { AnomalyCounts } from "../../../../../bench/staleness/anomaly-counts.ts";
 import { parseResult } from "../../../../../reports/model/result.ts";
+import type { BarChart } from "../../../../../reports/page/chart-spec.ts";
+import { reportCharts } from "../../../../../reports/page/report-page.ts";
 import { createFakeExecutor, type FakeOptions } from "../../../../support/fake-executor.ts";
 import { cli, cliWith } from "../../run-cli.ts";
 
@@ -48,6 +51,13 @@ describe("--level", () => {
     expect(order.join("")).toBe(warmup + rounds);
   });
 
+  test("rotates it from repeat to repeat too, if there is only one round", async () => {
+    const order: string[] = [];
+    const onRun = ({ cluster }: PlannedRun) => void order.push(cluster!.read.level![0]!);
+    await run(`quorum ${REAL} --rate 1k --level ONE,QUORUM,ALL --repeat 2`, { onRun });
+    expect(order.join("")).toBe(["OQAOQA", "OQA", "OQAOQA", "QAO"].join(""));
+  });
+
   test.each(["quorum --target process", "engines --suite ycsb --nodes 3"])(
     "is also spelled --consistency in %s",
     async (command) => {
@@ -82,6 +92,39 @@ test("--repeat counts fresh clusters, and --json keeps one row for each setting"
   expect(new Set(rows.map(({ rounds }) => rounds!.cluster)).size).toBe(3);
 });
 
+test("the terminal and the report show the same values for a setting with a client", async () => {
+  const out = path.join(dir, "client");
+  const opsPerSec = ({ cluster }: PlannedRun) => (cluster!.repair === "off" ? 4000 : 7770);
+  const line = `quorum ${REAL} --engine lsm,memory --level ONE,ALL --p99 50 --out ${out}`;
+  const staleness = { ...new AnomalyCounts(["dc"], 0).toStaleness(0), reads: 300 };
+  const { text } = await run(line, { opsPerSec, amendRow: (row) => ({ ...row, staleness }) });
+  expect(text).toMatch(/lsm ONE 7\.77 k .* ALL 4\.00 k .*From a further run with a default client/);
+  const chart = reportCharts([readResult(out)]).find(({ id }) => id === "levels-1-throughput");
+  const bar = { label: "lsm ONE · with a default client", value: expect.closeTo(7770, 0) };
+  expect((chart as BarChart).bars[0]).toMatchObject(bar);
+});
+
+test("an engine that kept up in the grid does not lose by its client's run alone", async () => {
+  const opsPerSec = ({ engine, cluster }: PlannedRun) => {
+    return engine === "lsm" && cluster!.repair !== "off" ? 2000 : 4000;
+  };
+  const line = `quorum ${REAL} --engine lsm,memory --level ONE --p99 50`;
+  expect((await run(line, { opsPerSec })).text).toMatch(/Recommended: lsm or memory/);
+});
+
+test("an interrupt keeps the repeats that were complete", async () => {
+  const out = path.join(dir, "interrupted");
+  const onRun = ({ repeat }: PlannedRun) => void (repeat === 2 && process.emit("SIGINT"));
+  const { exit, text } = await run(`quorum ${REAL} --level ONE,ALL --repeat 3 --out ${out}`, {
+    onRun,
+  });
+  expect([exit, text]).toEqual([
+    130,
+    expect.stringMatching(/ONE ONE 4\.00 k .*only the first runs/),
+  ]);
+  expect(readResult(out).rows.map(({ partial }) => partial)).toEqual([false, false]);
+});
+
 test("the preset has a table for each workload, and its report begins with a chart", async () => {
   const out = path.join(dir, "preset");
   const { text, exit, clusters } = await run(`run levels --out ${out}`);
@@ -92,7 +135,11 @@ test("the preset has a table for each workload, and its report begins with a cha
   const answer = "In YCSB A, QUORUM takes 1.50 times as long as ONE (1.50 to 1.50)";
   expect(text).toContain(answer);
   expect(text).toMatch(/ALL takes 2\.00 times .*, and fails while a node is down\./);
-  expect(text).toMatch(/This run cannot rank the engines\. These nodes share one machine; .*--wan/);
+  expect(text).toMatch(
+    /This run cannot rank the engines\. .* These nodes share one machine; .*--wan/,
+  );
+  const [, suggested] = /run `ringbench (.*?)`/.exec(text)!;
+  expect((await run(`${suggested} --dry-run`)).exit).toBe(0);
   const page = fs.readFileSync(path.join(out, "report.html"), "utf8");
   const positions = [answer, 'id="levels-1-latency"', 'class="level-grid"'].map((part) => {
     return page.indexOf(part, page.indexOf("<main>"));
@@ -151,7 +198,7 @@ describe("engines --nodes", () => {
   test("with several levels names a command with a network, and prints a grid", async () => {
     const { err, out } = await run(`${ENGINES} --level ONE,ALL`);
     const [, command] = /have no network.*run: ringbench (.*)/.exec(err)!;
-    expect(command).toMatch(/^quorum --engine lsm,memory --level ONE,ALL .*--target processes/);
+    expect(command).toMatch(/^quorum --engine lsm,memory --level ONE,ALL .*processes --value 1000/);
     expect((await run(`${command} --operations 100`)).clusters).toHaveLength(2);
     expect(out).toMatch(/^YCSB A\n.*^engine +level.*^ALL took 3\.00 times as long as ONE/ms);
   });
