@@ -104,7 +104,7 @@ function renderGrid(
 ): Markup {
   const { benchmark, levels, lines } = grid;
   const groups = listGridGroups(grid);
-  const descriptions = describeGridEngines([grid]);
+  const descriptions = describeGridEngines(charts.length > 0 ? [grid] : []);
   const rows = lines.map(({ label, conditions, cells }) => {
     const values = levels.map((level) => {
       const group = cells.get(level);

@@ -143,7 +143,7 @@ const FEATURES: Readonly<Record<string, Feature>> = {
   resuming: {
     settings: () => ({ repeat: 3 }),
     getFlags: (command) => {
-      const quorum = ["--n", "2", "--target", "process", "--repeat", "2"];
+      const quorum = ["--n", "2", "--target", "process", "--repeat", "3"];
       const more = { engines: ["--repeat", "3"], quorum };
       return withReads(command, ...(more[command as "engines"] ?? []));
     },

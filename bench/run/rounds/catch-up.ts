@@ -14,9 +14,9 @@ const POLL_INTERVAL_NS = 1e6;
 const STALL_SECONDS_MAX = 15;
 
 /**
- * Resolves to the time for which the nodes were seen to have open requests. It also waits for their
- * hints, whose delivery follows a schedule and is therefore not timed. Rejects with ClusterError if
- * the nodes make no progress.
+ * Resolves to the time until the nodes have no open requests. It also waits for their hints, whose
+ * delivery follows a schedule and is therefore not timed. Rejects with ClusterError if the nodes
+ * make no progress.
  */
 export async function waitForCatchUp(
   store: MeasuredStore,
@@ -26,11 +26,14 @@ export async function waitForCatchUp(
   const readCounters = "newTarget" in store ? store.readNodeCounters : undefined;
   const startNs = clock.now();
   let busyUntilNs = startNs;
+  let isBusy = true;
   let fewest = { count: Number.POSITIVE_INFINITY, atNs: startNs };
   while (readCounters !== undefined && !signal.aborted) {
     const nodes = await readCounters();
     const nowNs = clock.now();
-    if (nodes.some(({ openRequests }) => openRequests)) busyUntilNs = nowNs;
+    // A busy node answers late, so the first reply without open requests still counts.
+    if (isBusy) busyUntilNs = nowNs;
+    isBusy &&= nodes.some(({ openRequests }) => openRequests);
     const count = countPending(nodes);
     if (count === 0) break;
     if (count < fewest.count) fewest = { count, atNs: nowNs };

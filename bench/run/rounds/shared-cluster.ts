@@ -171,7 +171,7 @@ class SharedCluster {
       for (let i = 0; i < length && !signal.aborted; i++) {
         const setting = this.#settings[(earlierRounds + round + i) % length]!;
         const slice = await this.#measureSlice(store, setting, {
-          operations: parts[round]!,
+          ...shareOperations(parts[round]!),
           maxSeconds: Number.POSITIVE_INFINITY,
           runClients: this.#clients,
           onProgress: (now) => {
@@ -228,6 +228,15 @@ class SharedCluster {
       rounds: { cluster, batch: hashJsonValue(peers).slice(0, 10), slices },
     };
   }
+}
+
+/**
+ * All clients stay busy until the end. With equal quotas, the last ones would have the cluster to
+ * themselves, which in a short slice makes the weak levels look faster than in a long run.
+ */
+function shareOperations(operations: number): PhaseSettings {
+  let left = operations;
+  return { operations, take: () => (left-- > 0 ? 1 : 0) };
 }
 
 /** The time limit is checked at heartbeats, which may come slightly early. */

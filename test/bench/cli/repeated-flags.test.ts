@@ -54,7 +54,7 @@ const SET_FLAGS = [
   ...["--cluster", "--agents", "--hosts", "--maker-of", "--only-faults", "--only-operations"],
   ...["quorum --dc", "cluster up --dc", "quorum --read-level", "quorum --write-level"],
   ...["certs cluster --nodes", "certs cluster --clients", "--workload"],
-  ...["quorum --nodes", "quorum --hedge"],
+  ...["quorum --nodes", "quorum --hedge", "quorum --level", "quorum --consistency"],
 ];
 
 const topCommands = await Promise.all(

@@ -82,7 +82,7 @@ describe("catching up", () => {
 
   test("waits for requests and hints, and times only the requests", async () => {
     const outcome = await catchUp((ms) => [ms <= 7 ? 3 : 0, ms < 50 ? 1 : 0]);
-    expect(outcome).toEqual({ busyMs: 7, waitedMs: 50 });
+    expect(outcome).toEqual({ busyMs: 8, waitedMs: 50 });
   });
 
   test("counts for the rate of its slice, except for one round trip", () => {
@@ -151,7 +151,8 @@ test("a slice waits for the backlog that it leaves, and the slices add up to a r
   expect(quorum.staleness).toMatchObject({ staleReads: 0, gone: 0 });
   const slices = rows.flatMap(({ rounds }) => rounds!.slices);
   expect(slices).toHaveLength(6);
-  expect(slices.some(({ catchUpMs }) => catchUpMs > 0)).toBe(true);
+  // The nodes are asked once in a millisecond.
+  expect(slices.some(({ catchUpMs }) => catchUpMs > 1)).toBe(true);
   const durationsMs = slices.map(({ opsPerSec }) => (1000 * 50) / opsPerSec);
   const totalMs = durationsMs.slice(0, 3).reduce((sum, ms) => sum + ms);
   expect(one.opsPerSec).toBeCloseTo((1000 * 150) / totalMs);

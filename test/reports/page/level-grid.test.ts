@@ -57,18 +57,27 @@ const listLabels = (rows: Row[]) =>
     .map(([label]) => label);
 
 describe("the grid of engines by levels", () => {
-  test("each workload has one, before every chart and other table", () => {
+  test("each workload has one, under its charts and before every other table", () => {
     const rows = ["workloada", "workloadb"].flatMap((benchmark) => {
       return ["lsm", "hashlog"].flatMap((engine) => makeCells(engine, {}, { benchmark }));
     });
     const grids = readGrids(rows);
     expect(grids).toHaveLength(2);
-    expect(grids[1]!.map(([label]) => label)).toEqual(["Engine", "lsm", "hashlog"]);
+    expect(grids[1]!.map(([label]) => label)).toEqual([
+      "Engine",
+      "lsm a compressed LSM tree with Bloom filters",
+      "hashlog an append-only log with a hash index",
+    ]);
     expect(grids[1]![0]).toEqual(["Engine", "ONE", "QUORUM", "ALL"]);
-    expect(grids[1]![1]![1]).toMatch(/^77.7 k ops\/s [\d.]+ ms p99 2.50 % stale$/);
-    expect(/<(table|figure)[^>]*>/.exec(reportHtml([makeResult(rows)]))![0]).toContain(
-      "level-grid",
+    expect(grids[1]![1]![1]).toMatch(
+      /^77.7 k ops\/s .* read \(p99 .* write \(p99 .* 2.50 % stale$/,
     );
+    const parts = reportHtml([makeResult(rows)]).match(/<(?:table|canvas)[^>]*>/g)!;
+    expect(parts.slice(0, 3).map((tag) => /"(level[\w-]*)/.exec(tag)?.[1])).toEqual([
+      "levels-1-latency",
+      "levels-1-throughput",
+      "level-grid",
+    ]);
   });
 
   test("a single line is a table with a row for each setting instead", () => {
@@ -102,7 +111,9 @@ describe("the grid of engines by levels", () => {
   test("repeats give the median, and only a conclusive lead is marked", () => {
     const repeat = (factors: number[]) => {
       return factors.flatMap((factor, i) => {
-        return [...makeCells("lsm"), ...OTHER_LINE].map((row) => ({
+        // With several engines, the answer compares the cells instead.
+        const larger = makeCells("lsm", { nodes: 6 }, { opsPerSec: 1000 });
+        return [...makeCells("lsm"), ...larger].map((row) => ({
           ...row,
           run: i + 1,
           opsPerSec: factor * row.opsPerSec,

@@ -108,7 +108,11 @@ describe("with requirements", () => {
     const find = (name: string) => chart.points.find(({ label }) => label === name);
     expect(find("R=2 W=2")).toMatchObject({ status: "recommended", p99Ns: 40 * MS });
     expect(find("R=3 W=1")).toMatchObject({ status: "rejected", note: "fails in an outage" });
-    expect(find("R=1 W=1")).toMatchObject({ status: "rejected", note: "", stalePercent: 9.18 });
+    expect(find("R=1 W=1")).toMatchObject({
+      status: "rejected",
+      note: "",
+      stalePercent: expect.closeTo(9.18, 9),
+    });
     expect(formatChartPointsCsv(chart, [])).toContain("R=2 W=2,0,true,40000000,recommended");
   });
 
@@ -165,10 +169,9 @@ describe("without requirements", () => {
 
   test("stale reads that were only not observed are not shown as guaranteed", () => {
     const rows = [makeQuorumRow({ r: 1, w: 1 }), makeQuorumRow({ r: 2, w: 2 })];
-    const { tiles, chart } = readAnswer(makeResult(rows));
-    expect(tiles[2]).toMatch(
-      /^Stale reads None observed not guaranteed: 0 of 100,000 reads, up to/,
-    );
+    const { answer, text, chart } = readAnswer(makeResult(rows));
+    expect(answer).toMatch(/^R=2 W=2 is the only measured setting without stale reads/);
+    expect(text).toMatch(/R=1 W=1 [^R]* none observed/);
     expect(chart.points.map(({ isGuaranteed }) => isGuaranteed)).toEqual([false, true]);
   });
 

@@ -54,7 +54,8 @@ test("a dry run of start prints its plan and writes no files", async () => {
   const args = ["start", "--engines", "lsm,memory", "--out", path.join(dir, "out"), "--dry-run"];
   const { exit, out } = await cliWith(fake, ...args);
   expect(exit).toBe(0);
-  expect(out).toMatch(/^about .* for the engines, then the quorums\nengines: lsm, memory\n/);
+  expect(out).toMatch(/^about .* levels, then the engines, then the quorums\nlevels: 9 settings/);
+  expect(out).toContain("\nengines: lsm, memory\n");
   expect(out).toContain("quorums: 9 runs");
   expect([fake.trials, fs.readdirSync(dir)]).toEqual([[], []]);
 });

@@ -11,6 +11,7 @@ import { countedCli } from "../../counted-cli.ts";
 import { cli, fakeCli, inProcessCli } from "../../run-cli.ts";
 import { unwrap } from "../../unwrap.ts";
 
+/** The presets that are experiments. `levels` is a saved command (quorum-levels.test.ts). */
 const PRESETS = [
   ...[
     "cassandra",
@@ -45,13 +46,14 @@ test("--help shows examples and lists every preset", async () => {
   const { exit, out } = await cli("run", "--help", "--all");
   expect(exit).toBe(0);
   expect(out).toContain("$ ringbench run quorum --dry-run");
-  expect(out).toContain(`Presets: ${PRESETS.join(", ")}.`);
+  expect(out).toContain(`Presets: ${[...PRESETS, "levels"].sort().join(", ")}.`);
 });
 
 test("--list shows the title of each preset, including those of published results", async () => {
   const { exit, out } = await cli("run", "--list");
   expect(exit).toBe(0);
   expect(out).toMatch(/^quorum +Quorums of three replicas$/m);
+  expect(out).toMatch(/^levels +Our engines at ONE, QUORUM and ALL/m);
   expect(out).toMatch(/^wisckey +Key-value separation$/m);
 });
 
