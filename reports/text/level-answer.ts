@@ -264,7 +264,7 @@ function describeNetwork(rows: readonly Row[]): string[] {
       const delay = formatDuration(wanMs);
       return [`These nodes share one machine, with ${delay} added between data centres.`];
     }
-    return [`These nodes share one machine; to simulate a real distance, run ${WAN_EXAMPLE}.`];
+    return ["These nodes share one machine.", `To simulate a distance, run ${WAN_EXAMPLE}.`];
   });
   return [...new Set(sentences)];
 }

@@ -72,7 +72,8 @@ test("the answer says what each level costs and buys, and where the nodes ran", 
     expect.stringMatching(/^ALL takes 1\.\d\d times .*\d\), and fails while a node is down\.$/),
     "This run cannot rank the engines.",
     "The factors compare median latencies.",
-    expect.stringMatching(/^These nodes share one machine; .*--wan/),
+    "These nodes share one machine.",
+    expect.stringContaining("--wan"),
   ]);
 });
 

@@ -136,7 +136,7 @@ test("the preset has a table for each workload, and its report begins with a cha
   expect(text).toContain(answer);
   expect(text).toMatch(/ALL takes 2\.00 times .*, and fails while a node is down\./);
   expect(text).toMatch(
-    /This run cannot rank the engines\. .* These nodes share one machine; .*--wan/,
+    /This run cannot rank the engines\. .* These nodes share one machine\. .*--wan/,
   );
   const [, suggested] = /run `ringbench (.*?)`/.exec(text)!;
   expect((await run(`${suggested} --dry-run`)).exit).toBe(0);
