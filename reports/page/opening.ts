@@ -23,10 +23,11 @@ import type { StatedVerdict } from "../text/verdict-text.ts";
 import { weakenContestedAdvice } from "./advice-marks.ts";
 import { renderAgreement } from "./agreement-section.ts";
 import { renderAnswerSection } from "./answer-section.ts";
+import type { ChartSpec } from "./chart-spec.ts";
 import { renderClaimsSection } from "./claims-section.ts";
 import { renderComputedSection } from "./computed-section.ts";
 import { renderLevelGrids } from "./level-grid.ts";
-import { html } from "./markup.ts";
+import { html, type Markup } from "./markup.ts";
 import { renderAlerts } from "./notes-section.ts";
 import { renderLevelAnswer, renderQuorumAnswer, renderQuorumSummary } from "./quorum-answer.ts";
 import { renderQuorumSection } from "./quorum-section.ts";
@@ -43,13 +44,23 @@ export interface ComparedResults {
   readonly engineVerdicts: readonly StatedVerdict[];
 }
 
-/** Also returns the parts on quorums with which the section on clusters begins. */
+interface Part {
+  readonly markup: Markup;
+  readonly charts: readonly ChartSpec[];
+}
+
+interface Opening extends Part {
+  readonly studyCharts: readonly ChartSpec[];
+  /** The parts with which the section on clusters begins. */
+  readonly quorumParts: readonly (Part | undefined)[];
+}
+
 export function renderOpening(
   all: readonly Result[],
   labels: readonly string[],
   compared: ComparedResults,
   notes: readonly Note[],
-) {
+): Opening {
   const { results, subjects, sets, clusterVerdicts, engineVerdicts } = compared;
   const isMeasured = results.some(({ rows }) => rows.length > 0);
   const isOnlyClusters = engineVerdicts.length === 0;
