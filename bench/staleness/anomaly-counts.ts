@@ -1,4 +1,4 @@
-// What the staleness oracle has counted for one measurement (oracle.ts).
+// Holds the counts of the staleness oracle (oracle.ts) for one measurement.
 
 import { Histogram } from "../../reports/hdr/histogram.ts";
 import type { Staleness } from "../../reports/model/result.ts";

@@ -79,9 +79,8 @@ export function buildQuorumLines(
 
 function buildLine(set: ComparisonSet, { subject, rows }: Group): QuorumLine {
   const checked = rows.flatMap(({ staleness }) => (staleness?.reads ? [staleness] : []));
-  const share = computeStaleShare(rows);
-  const stale = share !== undefined && {
-    median: 100 * share,
+  const stale = checked.length > 0 && {
+    median: (100 * sumReads(rows, "staleReads")) / sumReads(rows, "reads"),
     count: checked.length,
     min: 100 * Math.min(...checked.map(({ interval }) => interval[0])),
     max: 100 * Math.max(...checked.map(({ interval }) => interval[1])),
@@ -101,10 +100,12 @@ function buildLine(set: ComparisonSet, { subject, rows }: Group): QuorumLine {
 
 /** Returns the share of stale reads in all rows, 0 to 1; undefined if no read was checked. */
 export function computeStaleShare(rows: readonly Row[]): number | undefined {
-  const sum = (field: "reads" | "staleReads") => {
-    return rows.reduce((total, { staleness }) => total + (staleness?.[field] ?? 0), 0);
-  };
-  return sum("reads") === 0 ? undefined : sum("staleReads") / sum("reads");
+  const reads = sumReads(rows, "reads");
+  return reads === 0 ? undefined : sumReads(rows, "staleReads") / reads;
+}
+
+function sumReads(rows: readonly Row[], field: "reads" | "staleReads"): number {
+  return rows.reduce((total, { staleness }) => total + (staleness?.[field] ?? 0), 0);
 }
 
 /** A measurement never creates a guarantee, but one stale read refutes it. */

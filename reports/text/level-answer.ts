@@ -45,7 +45,7 @@ interface Section {
 
 /** More workloads than this share their sentences. */
 const SECTIONS_MAX = 3;
-/** Of more levels than this, the answer names only those that change a guarantee. */
+/** If there are more levels, the answer names only those that change a guarantee. */
 const LEVELS_MAX = 4;
 
 /** Returns undefined if no two levels can be compared. */
