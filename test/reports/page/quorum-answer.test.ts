@@ -102,6 +102,17 @@ describe("with requirements", () => {
     );
   });
 
+  test("the tile of a recommendation does not call unobserved stale reads guaranteed", () => {
+    const result = advise({ surviveNodes: 1 });
+    const rows = result.rows.map((row) => ({
+      ...row,
+      staleness: { ...row.staleness!, staleReads: 0 },
+    }));
+    expect(readAnswer({ ...result, rows }).tiles[2]).toMatch(
+      /^Stale reads None observed not guaranteed: 0 of 100,000 reads, up to/,
+    );
+  });
+
   test("the chart has the limits, and names the misses that a position does not show", () => {
     const { chart } = readAnswer(advise({ staleness: 0.001, surviveNodes: 1, p99Ns: 50 * MS }));
     expect(chart).toMatchObject({ p99LimitNs: 50 * MS, staleLimitPercent: 0.1 });
