@@ -7,13 +7,13 @@ import { EngineError, ignoreIoErrors } from "../engines/errors.ts";
 import type { Keyspace } from "./keyspace.ts";
 import type { ClockWatch } from "./membership/clock-watch.ts";
 import { fitKeyspace } from "./node-engine.ts";
-import { Completeness } from "./repair/completeness.ts";
 import type { AntiEntropyEvent, StoreHealthEvent } from "./repair/events.ts";
-import { fingerprintFiles, type IndexedData, IndexFolder } from "./repair/index-folder.ts";
-import type { Partition } from "./repair/key-index.ts";
+import { fingerprintFiles, type IndexedData, IndexFolder } from "./repair/index/folder.ts";
+import type { Partition } from "./repair/index/key-index.ts";
 import type { KeyspaceRepair, KeyspaceRepairParts } from "./repair/keyspace-repair.ts";
 import { InterruptiblePauses } from "./repair/pacing.ts";
-import { Rebuild, salvageStores } from "./repair/rebuild.ts";
+import { Completeness } from "./repair/rebuild/completeness.ts";
+import { Rebuild, salvageStores } from "./repair/rebuild/rebuild.ts";
 import type { Repairs } from "./repair/repairs.ts";
 import { Scrubber } from "./repair/scrub.ts";
 import type { StoreFolder } from "./repair/store-folder.ts";
@@ -126,7 +126,7 @@ export class HostedStore {
     repair?.serve(replica);
     const hedges = new HedgeBudget({ delayMaxMs: HEDGE_DELAY_MAX_MS });
     // Dropping a copy counts as a transfer, which the tombstone reaper must take into account
-    // (repair/witness.ts).
+    // (repair/tombstones/witness.ts).
     const onKeySent = (key: Uint8Array): void => {
       repair?.witness.recordTransfer(repair.index.partitionOf(positionOf(key)));
     };
@@ -249,7 +249,7 @@ export class HostedStore {
       settings: repairs!.scrub,
       onLost: () => {
         // Data was lost, so this node's earlier confirmations of tombstones no longer hold
-        // (repair/witness.ts).
+        // (repair/tombstones/witness.ts).
         repair.witness.recordStall();
         this.#rebuildIfIncomplete();
       },

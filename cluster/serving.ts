@@ -16,12 +16,12 @@ import type { PartitionHandedOffEvent, ReapingEvent } from "./repair/events.ts";
 import { Handoff, Transfers } from "./repair/handoff.ts";
 import type { KeyspaceRepair } from "./repair/keyspace-repair.ts";
 import { ByteBudget } from "./repair/pacing.ts";
-import { Reaper } from "./repair/reaper.ts";
 import {
   checkReplicas,
   type ReplicaCheck,
   type ReplicaCheckOptions,
 } from "./repair/replica-check.ts";
+import { Reaper } from "./repair/tombstones/reaper.ts";
 import { type HintCounters, type HintsEvent, ZERO_HINT_COUNTERS } from "./replication/backlog.ts";
 import { Coordinator } from "./replication/coordinator.ts";
 import { HintDelivery } from "./replication/hint-delivery.ts";
@@ -222,7 +222,7 @@ export class Serving {
  *   replication/hint-delivery.ts  delivers hinted writes to their replicas
  *   repair/handoff.ts             fetches keys that the node will own, and removes keys it gave up
  *   consensus/sweep.ts            transfers registers to their next voters, and then drops them
- *   repair/reaper.ts              removes tombstones on all nodes
+ *   repair/tombstones/reaper.ts              removes tombstones on all nodes
  *   repair/anti-entropy.ts        compares replicas and repairs them (opened by hosting.ts)
  */
 class Maintenance {

@@ -12,7 +12,7 @@ import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { systemTimer } from "../bench/measure/timer.ts";
+import { systemTimer } from "../bench/measure/time/timer.ts";
 import { hasEtcd, measureEtcd } from "./etcd.ts";
 import { collectStdout, spawnRingbench } from "./ringbench-process.ts";
 

@@ -15,7 +15,7 @@ import { formatGateText } from "../bench/methods/gate/evaluation-text.ts";
 import { planMeasuring } from "../bench/methods/gate/measuring-plan.ts";
 import { parseMetricRequest } from "../bench/methods/gate/metric-request.ts";
 import { DataDir } from "../bench/system/data-dir.ts";
-import type { GateVerdict } from "../reports/model/gate.ts";
+import type { GateVerdict } from "../reports/model/commands/gate.ts";
 
 const MAX_RUNS = 20;
 const ROOT = fileURLToPath(new URL("..", import.meta.url));

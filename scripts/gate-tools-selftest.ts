@@ -14,7 +14,7 @@ import path from "node:path";
 import { parseArgs } from "node:util";
 import { DataDir } from "../bench/system/data-dir.ts";
 import { systemClock } from "../engines/storage/machine.ts";
-import type { GateDocument } from "../reports/model/gate.ts";
+import type { GateDocument } from "../reports/model/commands/gate.ts";
 
 interface Tool {
   readonly build: string;

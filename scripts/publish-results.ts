@@ -11,7 +11,7 @@ import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { captureEnvironment } from "../bench/doctor/environment.ts";
 import { readExperiment } from "../bench/spec/experiment-input.ts";
-import { canLimitMemory } from "../bench/system/memory-group.ts";
+import { canLimitMemory } from "../bench/system/process/memory-group.ts";
 import { getSourceHash, hashSource } from "../bench/system/source-hash.ts";
 import { Exit } from "../bench/system/usage.ts";
 import { loadEngine } from "../engines/registry.ts";

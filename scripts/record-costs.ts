@@ -6,7 +6,7 @@
 import { fileURLToPath } from "node:url";
 import { loadCostProfile } from "../bench/costs/profile.ts";
 import { COST_BY_UNIT } from "../bench/costs/work.ts";
-import { systemTimer as timer } from "../bench/measure/timer.ts";
+import { systemTimer as timer } from "../bench/measure/time/timer.ts";
 import { calibrateCosts } from "../bench/methods/calibrate/calibrate.ts";
 import { listBuiltInEngines } from "../engines/registry.ts";
 import { systemClock as clock } from "../engines/storage/machine.ts";

@@ -3,10 +3,10 @@
 // of result-tables.ts.
 
 import path from "node:path";
-import { findDriverShare } from "../reports/analysis/driver-share.ts";
-import { formatMetric, readMedian } from "../reports/analysis/metrics.ts";
+import { findDriverShare } from "../reports/analysis/metrics/driver-share.ts";
+import { formatMetric, readMedian } from "../reports/analysis/metrics/metrics.ts";
 import { compareEnvironments } from "../reports/analysis/provenance.ts";
-import { listPossibleLeaders } from "../reports/analysis/ranking.ts";
+import { listPossibleLeaders } from "../reports/analysis/statistics/ranking.ts";
 import {
   ABSENT,
   formatBytes,
@@ -14,12 +14,12 @@ import {
   formatDigits,
   formatNanoseconds,
 } from "../reports/format.ts";
-import { getLibraryFacts } from "../reports/model/library.ts";
 import type { Result, Row } from "../reports/model/result.ts";
+import { getLibraryFacts } from "../reports/model/row/library.ts";
 import { formatInterval } from "../reports/text/comparison-text.ts";
 import { formatDriverShare } from "../reports/text/driver-share-text.ts";
-import { formatMarkdownTable } from "../reports/text/markdown-table.ts";
-import { joinCell } from "../reports/text/table.ts";
+import { formatMarkdownTable } from "../reports/text/layout/markdown-table.ts";
+import { joinCell } from "../reports/text/layout/table.ts";
 import { type Entry, getEngineName, type RankedLine, rankLine } from "./result-ranking.ts";
 import {
   B_TREES,

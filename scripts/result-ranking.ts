@@ -6,8 +6,8 @@ import {
   PEAK_MEMORY,
   readSamples,
   SETTLED_OPS_PER_SEC,
-} from "../reports/analysis/metrics.ts";
-import { type Ranking, rank } from "../reports/analysis/ranking.ts";
+} from "../reports/analysis/metrics/metrics.ts";
+import { type Ranking, rank } from "../reports/analysis/statistics/ranking.ts";
 import { findProblem } from "../reports/analysis/validity.ts";
 import { RANKING_RUNS_MIN } from "../reports/analysis/verdict.ts";
 import type { Result, Row } from "../reports/model/result.ts";

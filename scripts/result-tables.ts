@@ -10,7 +10,7 @@ import {
   P99,
   PEAK_MEMORY,
   WRITE_AMPLIFICATION,
-} from "../reports/analysis/metrics.ts";
+} from "../reports/analysis/metrics/metrics.ts";
 
 export const EXPERIMENTS_DIR = "docs/results/experiments";
 export const TABLE_PAGES = ["docs/results/engines.md", "README.md"];

@@ -13,7 +13,7 @@ import assert from "node:assert";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
-import { readTrace } from "../bench/system/trace-file.ts";
+import { readTrace } from "../bench/system/input/trace-file.ts";
 import type { Engine } from "../engines/engine.ts";
 import { openEngine } from "../engines/registry.ts";
 import { createWorkloadByName } from "../workloads/catalogue.ts";

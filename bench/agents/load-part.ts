@@ -6,13 +6,13 @@ import { encodeBase64 } from "../../reports/hdr/codec.ts";
 import type { Lane, Workload, WorkloadClient } from "../../workloads/workload.ts";
 import { withSample } from "../measure/checks/checked-engine.ts";
 import { KeySample, type SavedSample } from "../measure/checks/key-sample.ts";
-import { scaleLoadModel } from "../measure/load-model.ts";
-import { divideOperations } from "../measure/loop.ts";
+import { scaleLoadModel } from "../measure/loops/load-model.ts";
+import { divideOperations } from "../measure/loops/loop.ts";
 import { type RunOptions, runPhase } from "../measure/phase.ts";
 import { makeWorkload, type SharedWorkload } from "../measure/shared-workload.ts";
 import type { MeasuredStore } from "../measure/store.ts";
-import { systemTimer } from "../measure/timer.ts";
-import { loadTraceReaders } from "../system/run-trace.ts";
+import { systemTimer } from "../measure/time/timer.ts";
+import { loadTraceReaders } from "../system/input/run-trace.ts";
 import type { GeneratorPart } from "./merge-generators.ts";
 
 export interface LoadPart {

@@ -2,9 +2,9 @@
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { fileURLToPath } from "node:url";
-import { waitForFirstLine } from "../stores/process-cluster.ts";
-import { createChildEnvironment } from "../system/child-environment.ts";
-import { killOnExit } from "../system/reaper.ts";
+import { waitForFirstLine } from "../stores/cluster/process-cluster.ts";
+import { createChildEnvironment } from "../system/process/child-environment.ts";
+import { killOnExit } from "../system/process/reaper.ts";
 import type { OnOutput } from "../system/usage.ts";
 import { Agents } from "./agents.ts";
 

@@ -1,15 +1,15 @@
 // Merges the measurements of several concurrent load generators into one run with all their
 // clients.
 
-import { countSucceeded } from "../../reports/analysis/latencies.ts";
+import { countSucceeded } from "../../reports/analysis/metrics/latencies.ts";
 import { decodeBase64, encodeBase64 } from "../../reports/hdr/codec.ts";
 import { Histogram } from "../../reports/hdr/histogram.ts";
 import type { Interval, Loop, OperationResult } from "../../reports/model/result.ts";
-import { getNoteText } from "../../reports/model/row-notes.ts";
+import { getNoteText } from "../../reports/model/row/row-notes.ts";
 import type { SampleReport } from "../measure/checks/key-sample.ts";
-import { mergeCosts } from "../measure/costs.ts";
-import { encodeByName, HistogramMap, type IntervalPart } from "../measure/interval.ts";
+import { mergeCosts } from "../measure/costs/costs.ts";
 import type { RunOptions, RunOutcome } from "../measure/phase.ts";
+import { encodeByName, HistogramMap, type IntervalPart } from "../measure/record/interval.ts";
 import type { MeasuredOutcome } from "../measure/shared-workload.ts";
 
 export interface GeneratorPart {

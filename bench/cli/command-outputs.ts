@@ -2,13 +2,14 @@
 
 import path from "node:path";
 import type { Command, OptionValues } from "commander";
-import { FILE_KINDS } from "../system/file-kinds.ts";
-import { guardOutputs, type Output } from "../system/outputs.ts";
+import { FILE_KINDS } from "../system/output/file-kinds.ts";
+import { guardOutputs, type Output } from "../system/output/outputs.ts";
 import { getFullCommandName } from "./command-name.ts";
 import { FLAME_GRAPH_FILE, findPathRole } from "./command-paths.ts";
 
 /**
- * Rejects with UsageError if an output of the command would destroy a file (system/outputs.ts).
+ * Rejects with UsageError if an output of the command would destroy a file
+ * (system/output/outputs.ts).
  *
  * @param more outputs that the command line does not determine
  */
@@ -30,7 +31,7 @@ export async function guardCommandOutputs(
       const { SAVED_COMMAND_KIND: kind } = await import("./flags/saved-command.ts");
       outputs.push({ label, file: given, kind, updates: command.args[0] });
     } else if (role?.type === "summary") {
-      const { SUMMARY_KIND: kind } = await import("../system/summary-kind.ts");
+      const { SUMMARY_KIND: kind } = await import("../system/output/summary-kind.ts");
       outputs.push({ label, file: given, kind });
     }
   }

@@ -6,15 +6,15 @@
 
 import path from "node:path";
 import type { OptionValues } from "commander";
-import { FILE_KINDS, type FileKind } from "../system/file-kinds.ts";
-import type { FolderEntry } from "../system/outputs.ts";
+import { FILE_KINDS, type FileKind } from "../system/output/file-kinds.ts";
+import type { FolderEntry } from "../system/output/outputs.ts";
 import {
   BENCHMARK_ENTRIES,
   DERIVED_ENTRIES,
   FAULT_ENTRIES,
   JOURNAL_ENTRIES,
   PAGE_ENTRY,
-} from "../system/report-entries.ts";
+} from "../system/output/report-entries.ts";
 
 /** The workflow of `new gate` uploads this path. */
 export const FLAME_GRAPH_FILE = "results/gate-flame-graph.html";

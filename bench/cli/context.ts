@@ -4,9 +4,9 @@
 import { styleText } from "node:util";
 import { type Clock, systemClock } from "../../engines/storage/machine.ts";
 import type { Result } from "../../reports/model/result.ts";
-import { escapeControlCharacters, toSingleLine } from "../../reports/text/plain-text.ts";
-import type { TextStyle } from "../../reports/text/table.ts";
-import { systemTimer, type Timer } from "../measure/timer.ts";
+import { escapeControlCharacters, toSingleLine } from "../../reports/text/layout/plain-text.ts";
+import type { TextStyle } from "../../reports/text/layout/table.ts";
+import { systemTimer, type Timer } from "../measure/time/timer.ts";
 import type { ExecuteTrial } from "../run/execute-trial.ts";
 import { findInvocation } from "./invocation.ts";
 

@@ -18,7 +18,7 @@ import {
   RUNNER_GROUP,
   readControlFile,
   readOwnGroup,
-} from "../system/memory-group.ts";
+} from "../system/process/memory-group.ts";
 
 /** A member may start another process while the group is being emptied. */
 const MOVE_ATTEMPTS = 3;

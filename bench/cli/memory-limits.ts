@@ -2,7 +2,7 @@
 
 import fs from "node:fs";
 import { createMemoryGroup } from "../run/worker/trial-process.ts";
-import { canLimitMemory, explainNoLimit } from "../system/memory-group.ts";
+import { canLimitMemory, explainNoLimit } from "../system/process/memory-group.ts";
 import { type Exit, UsageError } from "../system/usage.ts";
 import { isLimited, restartInCgroup, startDelegated } from "./restart.ts";
 

@@ -6,7 +6,7 @@ import module from "node:module";
 module.enableCompileCache?.();
 const { systemClock } = await import("../../engines/storage/machine.ts");
 const { serveCpuMeter } = await import("../costs/cpu-meter.ts");
-const { systemTimer } = await import("../measure/timer.ts");
+const { systemTimer } = await import("../measure/time/timer.ts");
 const { runProgram } = await import("./program.ts");
 const { createNodeCommand } = await import("./commands/node.ts");
 

@@ -6,8 +6,8 @@ import { type MeterCommand, serveCpuMeter } from "../costs/cpu-meter.ts";
 import type { NodeCommand, NodeReply } from "../explain/node-process-observer.ts";
 import { ProcessProfiler } from "../explain/profiler.ts";
 import { QuorumRecorder } from "../explain/quorum-recorder.ts";
-import { systemTimer } from "../measure/timer.ts";
-import type { ActivityRequest } from "../stores/activity-channel.ts";
+import { systemTimer } from "../measure/time/timer.ts";
+import type { ActivityRequest } from "../stores/cluster/activity-channel.ts";
 import { createNodeCommand } from "./commands/node.ts";
 import { runProgram } from "./program.ts";
 

@@ -3,15 +3,15 @@
 
 import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
-import { createChildEnvironment } from "../system/child-environment.ts";
-import { readJobMemory } from "../system/job-memory.ts";
+import { createChildEnvironment } from "../system/process/child-environment.ts";
+import { readJobMemory } from "../system/process/job-memory.ts";
 import {
   canLimitMemory,
   findWritableV2Group,
   hasControlGroups,
   type MemoryGroup,
-} from "../system/memory-group.ts";
-import { killOnExit } from "../system/reaper.ts";
+} from "../system/process/memory-group.ts";
+import { killOnExit } from "../system/process/reaper.ts";
 import { enableMemoryController } from "./delegated-group.ts";
 
 /**

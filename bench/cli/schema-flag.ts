@@ -1,7 +1,7 @@
 // `--schema`, which prints the JSON Schema of a command's `--json` output.
 
 import type { Command } from "commander";
-import type { DocumentName, JsonDocument } from "../../reports/model/documents.ts";
+import type { DocumentName, JsonDocument } from "../../reports/model/commands/documents.ts";
 import type { CliContext } from "./context.ts";
 
 /** Thrown to stop parsing early, as `--help` does, before missing arguments cause an error. */
@@ -38,7 +38,7 @@ export async function printSchema(
   document: DocumentName | JsonDocument,
 ): Promise<void> {
   const { z } = await import("zod");
-  const { DOCUMENTS } = await import("../../reports/model/documents.ts");
+  const { DOCUMENTS } = await import("../../reports/model/commands/documents.ts");
   // A flag may select another document, as in `get --replicas`. Parsing may have ended before it.
   const selectVariant = (name: DocumentName): DocumentName => {
     const variants = context.argv.filter((arg) => arg.startsWith("--")).map((a) => `${name} ${a}`);

@@ -8,8 +8,8 @@ import process from "node:process";
 import type { FrameObserver } from "../../cluster/runtime.ts";
 import { decodeFrame } from "../../cluster/transport/grpc/link.ts";
 import type { Clock } from "../../engines/storage/machine.ts";
-import { readOwnThreadCpuNs } from "../measure/thread-times.ts";
-import type { Timer } from "../measure/timer.ts";
+import { readOwnThreadCpuNs } from "../measure/costs/thread-times.ts";
+import type { Timer } from "../measure/time/timer.ts";
 import { countMessage, countSentBytes, countSocketRead, createWork, type Work } from "./work.ts";
 
 /** The work of a step, and the CPU time of the main thread for it. */

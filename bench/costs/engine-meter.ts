@@ -22,8 +22,8 @@ import type {
   Snapshot,
 } from "../../engines/engine.ts";
 import { type Clock, systemClock } from "../../engines/storage/machine.ts";
-import { BackgroundTimes, readOwnThreadCpuNs } from "../measure/thread-times.ts";
-import type { Timer } from "../measure/timer.ts";
+import { BackgroundTimes, readOwnThreadCpuNs } from "../measure/costs/thread-times.ts";
+import type { Timer } from "../measure/time/timer.ts";
 
 const SAMPLE_BITS = 6;
 const SAMPLE_PERIOD = 2 ** SAMPLE_BITS;

@@ -14,7 +14,7 @@ import {
 } from "../../reports/model/cost-profile.ts";
 import { hashJsonValue } from "../../reports/model/digest.ts";
 import { parseJson, ReportError } from "../../reports/model/document.ts";
-import { readInput } from "../system/input-file.ts";
+import { readInput } from "../system/input/input-file.ts";
 import { UsageError } from "../system/usage.ts";
 
 /** One profile on each line; `npm run costs:record` writes it. */

@@ -8,10 +8,10 @@
 
 import { type Clock, rawClock } from "../../engines/storage/machine.ts";
 import type { Row } from "../../reports/model/result.ts";
-import { type ProcessUsage, readProcessTree } from "../measure/process-costs.ts";
+import { type ProcessUsage, readProcessTree } from "../measure/costs/process-costs.ts";
 import { markInvalid } from "../measure/result.ts";
-import { describeClockMismatch } from "../measure/stopwatch.ts";
-import { systemTimer, type Timer } from "../measure/timer.ts";
+import { describeClockMismatch } from "../measure/time/stopwatch.ts";
+import { systemTimer, type Timer } from "../measure/time/timer.ts";
 
 /** The kernel counts CPU time in ticks of 10 ms, so more frequent samples would add little. */
 const SAMPLE_EVERY_NS = 2e7;

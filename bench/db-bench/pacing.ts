@@ -10,7 +10,7 @@ import { encodeBase64 } from "../../reports/hdr/codec.ts";
 import { Histogram } from "../../reports/hdr/histogram.ts";
 import type { Row } from "../../reports/model/result.ts";
 import type { DbBenchmark } from "../../workloads/db-bench/benchmarks.ts";
-import { evaluateLateness } from "../measure/lateness.ts";
+import { evaluateLateness } from "../measure/loops/lateness.ts";
 
 export const RATE_FLAG = "--ops_per_sec";
 

@@ -3,9 +3,9 @@
 
 import { spawn, spawnSync } from "node:child_process";
 import { EngineError } from "../../engines/errors.ts";
-import { createChildEnvironment } from "../system/child-environment.ts";
-import type { MemoryGroup } from "../system/memory-group.ts";
-import { killOnExit } from "../system/reaper.ts";
+import { createChildEnvironment } from "../system/process/child-environment.ts";
+import type { MemoryGroup } from "../system/process/memory-group.ts";
+import { killOnExit } from "../system/process/reaper.ts";
 import { RATE_FLAG } from "./pacing.ts";
 
 export interface BenchmarkProgram {

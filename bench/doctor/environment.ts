@@ -5,9 +5,9 @@ import os from "node:os";
 import path from "node:path";
 import { wallClockMs } from "../../engines/storage/machine.ts";
 import type { Environment } from "../../reports/model/result.ts";
-import { measureClock } from "../measure/clock.ts";
-import { readJobMemory } from "../system/job-memory.ts";
+import { measureClock } from "../measure/time/clock.ts";
 import { getGitState, getPackageDir, getRingbenchVersion } from "../system/package-info.ts";
+import { readJobMemory } from "../system/process/job-memory.ts";
 import { createGoodCheck, createPoorCheck, createUnknownCheck, type DoctorCheck } from "./check.ts";
 import { isBusy, isLoadFromInstall } from "./machine-load.ts";
 

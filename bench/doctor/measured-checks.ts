@@ -6,7 +6,7 @@ import type { FileSystem } from "../../engines/storage/filesystem.ts";
 import type { Clock } from "../../engines/storage/machine.ts";
 import { formatBytes, formatDigits, formatNanoseconds } from "../../reports/format.ts";
 import { Histogram } from "../../reports/hdr/histogram.ts";
-import type { Timer } from "../measure/timer.ts";
+import type { Timer } from "../measure/time/timer.ts";
 import {
   type CheckName,
   createGoodCheck,

@@ -6,7 +6,7 @@ import path from "node:path";
 import { inflateRawSync } from "node:zlib";
 import type { DriverName } from "../../engines/drivers/catalog.ts";
 import { computeSha256 } from "../system/package-info.ts";
-import { getToolCommand } from "../system/tool-command.ts";
+import { getToolCommand } from "../system/process/tool-command.ts";
 import { type Crate, createChecksumError, fetchCrates } from "./crates.ts";
 import { createGoRecipe } from "./go-recipe.ts";
 import { FROM_SOURCE, type Recipe } from "./recipe.ts";

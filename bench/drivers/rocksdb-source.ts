@@ -7,7 +7,7 @@
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
-import { getToolCommand } from "../system/tool-command.ts";
+import { getToolCommand } from "../system/process/tool-command.ts";
 import { fetchCrates } from "./crates.ts";
 import type { Workspace } from "./workspace.ts";
 

@@ -16,7 +16,7 @@ import {
 import { removeAdapterRevision } from "../../engines/native/package.ts";
 import { isCatalogDriver, loadEngine } from "../../engines/registry.ts";
 import { loadFfi } from "../../engines/storage/c-library.ts";
-import type { DriverStatus } from "../../reports/model/drivers.ts";
+import type { DriverStatus } from "../../reports/model/commands/drivers.ts";
 import { UsageError } from "../system/usage.ts";
 import { findInstalledRecipe, listRecipes } from "./build.ts";
 import { NO_FFI } from "./provide.ts";

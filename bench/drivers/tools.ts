@@ -4,7 +4,7 @@ import { spawnSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
 import { DRIVER_SOURCES_DIR } from "../../engines/drivers/catalog.ts";
-import { getToolCommand } from "../system/tool-command.ts";
+import { getToolCommand } from "../system/process/tool-command.ts";
 
 /** Distributions often have a Go or a Rust that is too old for the engines. */
 const FIXES = {

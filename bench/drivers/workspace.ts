@@ -13,9 +13,9 @@ import {
 } from "../../engines/drivers/catalog.ts";
 import { saveDerivedFile } from "../../engines/storage/save-file.ts";
 import { toShortLine } from "../../reports/model/document.ts";
-import type { Timer } from "../measure/timer.ts";
+import type { Timer } from "../measure/time/timer.ts";
 import { computeSha256 } from "../system/package-info.ts";
-import { killOnExit } from "../system/reaper.ts";
+import { killOnExit } from "../system/process/reaper.ts";
 
 const PROGRESS_PERIOD_SECONDS = 15;
 

@@ -3,7 +3,7 @@
 //
 // Invariant: a node that exits or does not respond never fails or hangs the run. It gets a note.
 
-import type { Timer } from "../measure/timer.ts";
+import type { Timer } from "../measure/time/timer.ts";
 import type { NodeObserver } from "./node-observer.ts";
 import type { ProcessProfile } from "./profiler.ts";
 import { summarizeQuorumWaits, type WaitBucket } from "./quorum-recorder.ts";

@@ -2,8 +2,8 @@
 
 import type { Session } from "node:inspector";
 import { systemClock } from "../../engines/storage/machine.ts";
-import { SamplerTimes } from "../measure/thread-times.ts";
-import { systemTimer, type Timer } from "../measure/timer.ts";
+import { SamplerTimes } from "../measure/costs/thread-times.ts";
+import { systemTimer, type Timer } from "../measure/time/timer.ts";
 import {
   type CpuProfile,
   cutProfile,

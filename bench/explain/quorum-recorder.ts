@@ -9,7 +9,7 @@
 import type { NodeId, RequestTrace, RequestTracer } from "../../cluster/runtime.ts";
 import type { Clock } from "../../engines/storage/machine.ts";
 import { ALL_NODES, COORDINATOR_STEP, type QuorumWait } from "../../reports/model/explanation.ts";
-import type { Timer } from "../measure/timer.ts";
+import type { Timer } from "../measure/time/timer.ts";
 
 const SLOW_FRACTION = 0.01;
 /** The durations in a bucket differ by less than 4.5 %. */

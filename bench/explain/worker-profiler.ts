@@ -3,7 +3,7 @@
 // interrupts, so it also replies while it computes or is in Atomics.wait, but not in native code.
 
 import type { Session } from "node:inspector";
-import { readThreadCpuNs, type SamplerTimes } from "../measure/thread-times.ts";
+import { readThreadCpuNs, type SamplerTimes } from "../measure/costs/thread-times.ts";
 import { type CpuProfile, SAMPLING_INTERVAL_US } from "./cpu-profile.ts";
 
 /** Both expressions run in the worker. The link has the form `PID/task/TID`; see proc(5). */

@@ -15,8 +15,8 @@ import { ConformanceFailure } from "../../engines/conformance/expect.ts";
 import { HangFailure, launchChild, ProcessExitFailure } from "../../engines/conformance/process.ts";
 import type { Durability, EngineModule, EngineOptions } from "../../engines/engine.ts";
 import type { Clock } from "../../engines/storage/machine.ts";
+import type { FaultRow } from "../../reports/model/commands/fault-result.ts";
 import type { FaultName } from "../../reports/model/fault-kinds.ts";
-import type { FaultRow } from "../../reports/model/fault-result.ts";
 import { EngineChild, type FaultSuiteLimits, StartTimeoutError } from "./engine-child.ts";
 import { ENGINE_PROCESS_PATH, ExternalWriterCases } from "./external-writer.ts";
 import {

@@ -6,7 +6,7 @@
 
 import http2 from "node:http2";
 import net from "node:net";
-import { systemTimer } from "../measure/timer.ts";
+import { systemTimer } from "../measure/time/timer.ts";
 
 const STALLED_CONNECTIONS = 300;
 const INTERVAL_NS = 10e6;

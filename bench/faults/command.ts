@@ -8,8 +8,8 @@ import { type ChildProcess, spawn } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
 import { formatCommand } from "../../reports/format.ts";
-import type { Timer } from "../measure/timer.ts";
-import { killOnExit } from "../system/reaper.ts";
+import type { Timer } from "../measure/time/timer.ts";
+import { killOnExit } from "../system/process/reaper.ts";
 import { StoreError } from "../system/store-error.ts";
 import { redactCommand, redactCommandOutput } from "../system/without-passwords.ts";
 

@@ -5,7 +5,7 @@ import { ClusterError } from "../../cluster/errors.ts";
 import { EngineError } from "../../engines/errors.ts";
 import type { FolderLock } from "../../engines/storage/filesystem.ts";
 import { nodeFileSystem } from "../../engines/storage/machine.ts";
-import type { Timer } from "../measure/timer.ts";
+import type { Timer } from "../measure/time/timer.ts";
 
 export const HOST = "127.0.0.1";
 /**

@@ -3,7 +3,7 @@
 
 import type { Clock } from "../../engines/storage/machine.ts";
 import { Random } from "../../workloads/random.ts";
-import type { Timer } from "../measure/timer.ts";
+import type { Timer } from "../measure/time/timer.ts";
 import { HOST } from "./free-ports.ts";
 import { ServerPartitions } from "./server-partitions.ts";
 import { TcpProxy } from "./tcp-proxy.ts";

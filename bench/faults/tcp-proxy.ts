@@ -10,7 +10,7 @@
 import net from "node:net";
 import type { RandomStream } from "../../cluster/runtime.ts";
 import type { Clock } from "../../engines/storage/machine.ts";
-import type { Timer } from "../measure/timer.ts";
+import type { Timer } from "../measure/time/timer.ts";
 
 const BUFFER_BYTES = 1024 * 1024;
 /** Each direction ends separately, after all its data has arrived. */

@@ -2,8 +2,8 @@
 // call, so that importing the library is fast and `require` can load it.
 
 import type { Choice } from "../../reports/model/choice.ts";
-import type { TuningDocument } from "../../reports/model/choose.ts";
-import type { QuorumSizing, QuorumSweep } from "../../reports/model/quorum.ts";
+import type { TuningDocument } from "../../reports/model/commands/choose.ts";
+import type { QuorumSizing, QuorumSweep } from "../../reports/model/commands/quorum.ts";
 import type { Result } from "../../reports/model/result.ts";
 import type { BenchEvent } from "../run/events.ts";
 import type { ChooseSpec, QuorumSpec } from "./command-types.ts";

@@ -1,12 +1,12 @@
 // Exposes the verdicts of a report as data. All ranking logic is shared with the report.
 
-import { omitComputedRows } from "../../reports/analysis/computed.ts";
 import {
   buildComparisonSets,
   labelResults,
   listReportSubjects,
 } from "../../reports/analysis/groups.ts";
-import { listStepMetrics } from "../../reports/analysis/metrics.ts";
+import { omitComputedRows } from "../../reports/analysis/metrics/computed.ts";
+import { listStepMetrics } from "../../reports/analysis/metrics/metrics.ts";
 import { computeMetricVerdict } from "../../reports/analysis/verdict.ts";
 import type { Result } from "../../reports/model/result.ts";
 import {

@@ -7,7 +7,7 @@ import {
   prepareExperiment,
 } from "../methods/experiment/method.ts";
 import type { Method } from "../run/benchmark.ts";
-import { findFormerCosts } from "../run/resume.ts";
+import { findFormerCosts } from "../run/journal/resume.ts";
 import { parseExperiment } from "../spec/experiment-file.ts";
 import { withFileContext } from "../spec/experiment-input.ts";
 import { UsageError } from "../system/usage.ts";

@@ -10,11 +10,11 @@ import type { Result } from "../../reports/model/result.ts";
 import { formatTimestampName } from "../measure/result.ts";
 import { updateClaims } from "../methods/claims/reevaluate.ts";
 import { saveReport } from "../run/save-report.ts";
-import { FILE_KINDS } from "../system/file-kinds.ts";
 import { checkFolder } from "../system/folders.ts";
-import { readInput } from "../system/input-file.ts";
-import { guardOutputs } from "../system/outputs.ts";
-import { listDerivedEntries } from "../system/report-entries.ts";
+import { readInput } from "../system/input/input-file.ts";
+import { FILE_KINDS } from "../system/output/file-kinds.ts";
+import { guardOutputs } from "../system/output/outputs.ts";
+import { listDerivedEntries } from "../system/output/report-entries.ts";
 import { UsageError } from "../system/usage.ts";
 
 export function writeNewReport(results: readonly Result[], given?: string): Promise<string> {

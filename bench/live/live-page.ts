@@ -6,7 +6,7 @@ import type { Row } from "../../reports/model/result.ts";
 import type { RunProgress } from "../measure/progress.ts";
 import type { PlannedRun } from "../plan/planned-run.ts";
 import type { TrialExecutor } from "../run/execute-run.ts";
-import { planEvenRing } from "../stores/measured-cluster.ts";
+import { planEvenRing } from "../stores/cluster/measured-cluster.ts";
 
 /** Listens on a free port. */
 export function openLivePage(state: LiveExperiment): Promise<LoopbackServer> {

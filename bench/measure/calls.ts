@@ -1,7 +1,7 @@
 // Users and rows count keys, but the load loops count calls, which may have several.
 
 import type { Workload } from "../../workloads/workload.ts";
-import { scaleLoadModel } from "./load-model.ts";
+import { scaleLoadModel } from "./loops/load-model.ts";
 import type { RunOptions, RunOutcome } from "./phase.ts";
 
 type Amounts = Pick<RunOptions, "workload" | "operations" | "warmupOperations" | "offer">;

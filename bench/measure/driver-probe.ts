@@ -6,7 +6,7 @@ import { fileURLToPath } from "node:url";
 import type { EngineOptions, ExportedSettings } from "../../engines/engine.ts";
 import { EngineError, type EngineErrorCode } from "../../engines/errors.ts";
 import { nodeFileSystem } from "../../engines/storage/machine.ts";
-import { createChildEnvironment } from "../system/child-environment.ts";
+import { createChildEnvironment } from "../system/process/child-environment.ts";
 
 export type ProbeOptions = Partial<
   Pick<EngineOptions, "durability" | "cacheBytes" | "settings" | "scratch">

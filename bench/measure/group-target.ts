@@ -6,7 +6,7 @@
 import { WriteBatch } from "../../engines/batch.ts";
 import type { Engine } from "../../engines/engine.ts";
 import { type KeyGroup, type Operation, OperationKind } from "../../workloads/workload.ts";
-import type { Recorder } from "./recorder.ts";
+import type { Recorder } from "./record/recorder.ts";
 import { EngineTarget, type TargetOptions } from "./store.ts";
 import { Outcome, PENDING, type TargetResult } from "./target.ts";
 

@@ -5,15 +5,15 @@ import type { Cursor, ScanChunk } from "../../engines/engine.ts";
 import { formatCount, formatRate } from "../../reports/format.ts";
 import { encodeBase64 } from "../../reports/hdr/codec.ts";
 import { Histogram } from "../../reports/hdr/histogram.ts";
-import type { RowNote } from "../../reports/model/row-notes.ts";
+import type { RowNote } from "../../reports/model/row/row-notes.ts";
 import { OperationKind, type Workload } from "../../workloads/workload.ts";
 import { measureInCalls } from "./calls.ts";
-import type { LoadModel } from "./load-model.ts";
+import type { LoadModel } from "./loops/load-model.ts";
 import { findDriverEngine } from "./native/native-clients.ts";
 import { type RunOptions, type RunOutcome, runPhase } from "./phase.ts";
-import { Recorder } from "./recorder.ts";
-import { Stopwatch } from "./stopwatch.ts";
+import { Recorder } from "./record/recorder.ts";
 import { readChunk } from "./target.ts";
+import { Stopwatch } from "./time/stopwatch.ts";
 
 /** Nanoseconds between progress reports. The event loop also runs at each report. */
 const REPORT_NS = 1e8;

@@ -12,7 +12,7 @@ import type { DriverEngine } from "../../engines/drivers/driver-engine.ts";
 import type { Engine } from "../../engines/engine.ts";
 import type { Clock } from "../../engines/storage/machine.ts";
 import type { Loop as LoopResult, StoreCalls } from "../../reports/model/result.ts";
-import type { RowNote } from "../../reports/model/row-notes.ts";
+import type { RowNote } from "../../reports/model/row/row-notes.ts";
 import { TraceWorkload } from "../../workloads/patterns/trace.ts";
 import { StepWorkload } from "../../workloads/steps/step-workload.ts";
 import {
@@ -21,15 +21,18 @@ import {
   type Workload,
   type WorkloadClient,
 } from "../../workloads/workload.ts";
-import { BacklogDetector } from "./backlog.ts";
 import type { KeySample } from "./checks/key-sample.ts";
 import type { TakeTurn } from "./checks/thread-turns.ts";
-import { SparseClock } from "./clock.ts";
-import { ClosedLoop } from "./closed-loop.ts";
 import { GroupTarget } from "./group-target.ts";
-import { evaluateLateness } from "./lateness.ts";
-import { createDispatch, getReplaySpeed, type LoadModel } from "./load-model.ts";
-import { computeQuotas, divideOperations, type OperationLoop } from "./loop.ts";
+import { BacklogDetector } from "./loops/backlog.ts";
+import { ClosedLoop } from "./loops/closed-loop.ts";
+import { evaluateLateness } from "./loops/lateness.ts";
+import { createDispatch, getReplaySpeed, type LoadModel } from "./loops/load-model.ts";
+import { computeQuotas, divideOperations, type OperationLoop } from "./loops/loop.ts";
+import { OpenLoop } from "./loops/open-loop.ts";
+import { ClosedRateTime, OpenRateTime, type RateTime } from "./loops/rate-time.ts";
+import type { Dispatch } from "./loops/schedule.ts";
+import { TraceReplay } from "./loops/trace-replay.ts";
 import {
   delegateWrites,
   estimateWriteBytes,
@@ -40,23 +43,20 @@ import {
 } from "./native/native-clients.ts";
 import { NativeLoop } from "./native/native-loop.ts";
 import type { ScanSource } from "./native/scan-source.ts";
-import { diffNodeCounters, type NodeCounters } from "./node-counters.ts";
-import { createRecorder } from "./observed-recorder.ts";
-import { OpenLoop } from "./open-loop.ts";
 import type { Progress } from "./progress.ts";
-import { ClosedRateTime, OpenRateTime, type RateTime } from "./rate-time.ts";
-import type { Recorder, Recording } from "./recorder.ts";
-import type { Dispatch } from "./schedule.ts";
-import type { OperationStatus } from "./series.ts";
+import { diffNodeCounters, type NodeCounters } from "./record/node-counters.ts";
+import { createRecorder } from "./record/observed-recorder.ts";
+import type { Recorder, Recording } from "./record/recorder.ts";
+import type { OperationStatus } from "./record/series.ts";
+import type { Watch, WatchedFields } from "./record/watch.ts";
+import type { WarmupCounts } from "./steadiness/warmup.ts";
 import { createEngineDriver } from "./steps/backend.ts";
 import { StepTarget } from "./steps/step-target.ts";
-import { Stopwatch } from "./stopwatch.ts";
 import { EngineTarget, type InsertRetry, type MeasuredStore, type TargetOptions } from "./store.ts";
 import type { Target } from "./target.ts";
-import type { Timer } from "./timer.ts";
-import { TraceReplay } from "./trace-replay.ts";
-import type { WarmupCounts } from "./warmup.ts";
-import type { Watch, WatchedFields } from "./watch.ts";
+import { SparseClock } from "./time/clock.ts";
+import { Stopwatch } from "./time/stopwatch.ts";
+import type { Timer } from "./time/timer.ts";
 
 const HEARTBEAT_NS = 1e8;
 

@@ -3,19 +3,19 @@
 
 import type { Capabilities, Durability, Engine, EngineStats } from "../../engines/engine.ts";
 import { wallClockMs } from "../../engines/storage/machine.ts";
-import { countSucceeded } from "../../reports/analysis/latencies.ts";
+import { countSucceeded } from "../../reports/analysis/metrics/latencies.ts";
+import { countStepWrites } from "../../reports/analysis/metrics/steps.ts";
 import { addEnvironmentHash } from "../../reports/analysis/provenance.ts";
-import { countStepWrites } from "../../reports/analysis/steps.ts";
 import { describePendingCompaction } from "../../reports/format.ts";
 import { encodeBase64 } from "../../reports/hdr/codec.ts";
 import { RESULT_SCHEMA_VERSION } from "../../reports/model/document.ts";
 import type { Environment, Result, Row } from "../../reports/model/result.ts";
-import { addNotes, type RowNote } from "../../reports/model/row-notes.ts";
+import { addNotes, type RowNote } from "../../reports/model/row/row-notes.ts";
 import { redactPasswords, toRedactedJson } from "../system/without-passwords.ts";
-import { mergeCosts } from "./costs.ts";
+import { mergeCosts } from "./costs/costs.ts";
 import type { RunOutcome } from "./phase.ts";
-import { computeStatsDelta } from "./stats-delta.ts";
-import { evaluateSteadiness } from "./steady-state.ts";
+import { computeStatsDelta } from "./record/stats-delta.ts";
+import { evaluateSteadiness } from "./steadiness/steady-state.ts";
 import type { StoreModule } from "./store.ts";
 
 export interface ResultInputs {

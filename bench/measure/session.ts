@@ -6,8 +6,8 @@
 import assert from "node:assert/strict";
 import { DURABILITIES, type Durability, type EngineOptions } from "../../engines/engine.ts";
 import { completeOptions } from "../../engines/options.ts";
+import type { Watch } from "./record/watch.ts";
 import type { MeasuredStore, StoreModule } from "./store.ts";
-import type { Watch } from "./watch.ts";
 
 export interface SessionOptions<S extends MeasuredStore> {
   readonly module: StoreModule<S>;

@@ -12,9 +12,9 @@ import type { Lane, Workload } from "../../workloads/workload.ts";
 import type { ResolvedProperties } from "../../workloads/ycsb/core-settings.ts";
 import { CoreWorkload, type CoreWorkloadOptions } from "../../workloads/ycsb/core-workload.ts";
 import { PRESETS } from "../../workloads/ycsb/presets.ts";
-import { openRunTrace } from "../system/run-trace.ts";
-import type { ModelDraw } from "../system/trace-source.ts";
-import { createFileWorkload, isWorkloadFile } from "../system/workload-file.ts";
+import { openRunTrace } from "../system/input/run-trace.ts";
+import type { ModelDraw } from "../system/input/trace-source.ts";
+import { createFileWorkload, isWorkloadFile } from "../system/input/workload-file.ts";
 import type { RunOptions, RunOutcome } from "./phase.ts";
 
 /** A YCSB core workload, described by its complete set of properties. */

@@ -14,14 +14,14 @@ import { completeOptions } from "../../engines/options.ts";
 import { isDriverEngine, loadEngine } from "../../engines/registry.ts";
 import type { Clock } from "../../engines/storage/machine.ts";
 import type { ClusterSettings } from "../../reports/model/result.ts";
-import type { RowNote } from "../../reports/model/row-notes.ts";
-import type { Store } from "../../reports/model/store.ts";
+import type { RowNote } from "../../reports/model/row/row-notes.ts";
+import type { Store } from "../../reports/model/row/store.ts";
 import { type Operation, OperationKind, type Workload } from "../../workloads/workload.ts";
 import { DataDir } from "../system/data-dir.ts";
 import type { KeySample } from "./checks/key-sample.ts";
 import { type ProbeOptions, probeDriver } from "./driver-probe.ts";
-import type { NodeCounters } from "./node-counters.ts";
-import { ExtraMeasurement, type Recorder } from "./recorder.ts";
+import type { NodeCounters } from "./record/node-counters.ts";
+import { ExtraMeasurement, type Recorder } from "./record/recorder.ts";
 import type { StoreClient } from "./store-client.ts";
 import {
   finishScan,

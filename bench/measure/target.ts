@@ -3,9 +3,9 @@
 import type { Cursor, ScanChunk, ScanOptions } from "../../engines/engine.ts";
 import type { Clock } from "../../engines/storage/machine.ts";
 import type { StoreCalls } from "../../reports/model/result.ts";
-import type { RowNote } from "../../reports/model/row-notes.ts";
+import type { RowNote } from "../../reports/model/row/row-notes.ts";
 import { type Operation, OperationKind } from "../../workloads/workload.ts";
-import type { Timer } from "./timer.ts";
+import type { Timer } from "./time/timer.ts";
 
 export const Outcome = {
   ok: 0,

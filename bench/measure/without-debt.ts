@@ -6,7 +6,7 @@
 import { WriteBatch } from "../../engines/batch.ts";
 import type { Engine, MaybePromise } from "../../engines/engine.ts";
 import type { Clock } from "../../engines/storage/machine.ts";
-import type { Timer } from "./timer.ts";
+import type { Timer } from "./time/timer.ts";
 
 const POLL_INTERVAL_NS = 1e6;
 /**

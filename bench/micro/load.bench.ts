@@ -8,7 +8,7 @@ import type { WorkloadClient } from "../../workloads/workload.ts";
 import { resolveProperties } from "../../workloads/ycsb/core-settings.ts";
 import { CoreWorkload } from "../../workloads/ycsb/core-workload.ts";
 import { findPreset, toPresetOverrides } from "../../workloads/ycsb/presets.ts";
-import { Recorder } from "../measure/recorder.ts";
+import { Recorder } from "../measure/record/recorder.ts";
 import { newOperation, Outcome } from "../measure/target.ts";
 import type { MicroBenchmark } from "./micro-benchmark.ts";
 

@@ -23,7 +23,7 @@ import { systemClock } from "../../engines/storage/machine.ts";
 import { Generators } from "../agents/generators.ts";
 import { loadInBatches } from "../measure/load.ts";
 import { makeWorkload } from "../measure/shared-workload.ts";
-import { systemTimer } from "../measure/timer.ts";
+import { systemTimer } from "../measure/time/timer.ts";
 import { loadMeasuredEngine } from "../stores/measured-engine.ts";
 
 const LOOP = "loop";

@@ -3,7 +3,7 @@
 import { isBuiltInEngine } from "../../engines/registry.ts";
 import { getDefaultCallSizes } from "../../workloads/db-bench/benchmarks.ts";
 import type { BatchTask } from "../measure/batches/messages.ts";
-import { getFileRequirements, isWorkloadFile } from "../system/workload-file.ts";
+import { getFileRequirements, isWorkloadFile } from "../system/input/workload-file.ts";
 import { pickAccess } from "./access.ts";
 import type { RunSettings } from "./combinations.ts";
 

@@ -6,22 +6,22 @@
 //  2. Convert each combination to a run, filling in all derived settings.
 
 import type { Consistency } from "../../cluster/replication/consistency.ts";
-import { COMPUTATIONS } from "../../reports/analysis/computed.ts";
+import { COMPUTATIONS } from "../../reports/analysis/metrics/computed.ts";
 import { getDefaultCompressionRatio, isSteadyWorkload } from "../../workloads/catalogue.ts";
 import { isDbBenchmark } from "../../workloads/db-bench/benchmarks.ts";
-import { DEFAULT_CENTRE } from "../measure/centres.ts";
+import { DEFAULT_CENTRE } from "../measure/loops/centres.ts";
 import {
   computeOfferedRate,
   createClosedLoadModel,
   type LoadModel,
-} from "../measure/load-model.ts";
+} from "../measure/loops/load-model.ts";
 import type { Computation } from "../spec/computed.ts";
 import type { Path } from "../spec/experiment-error.ts";
 import type { OneOfEach } from "../spec/kinds.ts";
 import type { PartSettings } from "../spec/table.ts";
 import type { TargetKind } from "../spec/targets.ts";
 import { hasEffect } from "../spec/unused-settings.ts";
-import type { ByCentre, MeasuredCluster } from "../stores/measured-cluster.ts";
+import type { ByCentre, MeasuredCluster } from "../stores/cluster/measured-cluster.ts";
 import { parseScheme } from "../stores/served/scheme.ts";
 import { parseEngineSetting } from "../system/quantity.ts";
 import { omitDefaultAccess } from "./access.ts";

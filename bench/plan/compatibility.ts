@@ -21,15 +21,15 @@ import {
   createMeasuredKeyspace,
   type MeasuredCluster,
   sumCentreCounts,
-} from "../stores/measured-cluster.ts";
+} from "../stores/cluster/measured-cluster.ts";
 import { VALUE_BYTES_MAX } from "../stores/served/measured-store.ts";
 import {
   LOCAL_KINDS,
   type LocalKind,
   normaliseServerCounts,
 } from "../stores/served/start-local.ts";
+import { hasWorkloadFile, loadWorkloadFiles } from "../system/input/workload-file.ts";
 import { UsageError } from "../system/usage.ts";
-import { hasWorkloadFile, loadWorkloadFiles } from "../system/workload-file.ts";
 import { findAccessProblem } from "./access.ts";
 import type { Combination, RunSettings } from "./combinations.ts";
 import { isDbBenchRun } from "./db-bench-runs.ts";

@@ -8,7 +8,7 @@
 
 import type { Capabilities } from "../../engines/engine.ts";
 import { CoreWorkload } from "../../workloads/ycsb/core-workload.ts";
-import { getReplaySpeed } from "../measure/load-model.ts";
+import { getReplaySpeed } from "../measure/loops/load-model.ts";
 import type { Path } from "../spec/experiment-error.ts";
 import type { ExperimentPart } from "../spec/experiment-file.ts";
 import {

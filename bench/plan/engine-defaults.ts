@@ -3,7 +3,7 @@
 
 import { isBuiltInEngine, isUnbuiltDriver, loadEngine } from "../../engines/registry.ts";
 import type { Result } from "../../reports/model/result.ts";
-import { sumCentreCounts } from "../stores/measured-cluster.ts";
+import { sumCentreCounts } from "../stores/cluster/measured-cluster.ts";
 import { fitSettingsToCache } from "../stores/measured-engine.ts";
 import type { PlannedRun } from "./planned-run.ts";
 

@@ -2,7 +2,7 @@
 
 import { splitEngineName } from "../spec/engine-list.ts";
 import { hasEffect } from "../spec/unused-settings.ts";
-import { toClusterFactors } from "../stores/measured-cluster.ts";
+import { toClusterFactors } from "../stores/cluster/measured-cluster.ts";
 import { redactPasswords } from "../system/without-passwords.ts";
 import { pickAccess } from "./access.ts";
 import { type Combination, NAMED_GROUPS, type RunSettings } from "./combinations.ts";

@@ -8,7 +8,7 @@
 // all limits hold and no operation failed. Latencies include any delay in the load generator; if
 // that delay caused a limit to be exceeded, a note is added to the row.
 
-import { isGeneratorLate } from "../../reports/analysis/late-generator.ts";
+import { isGeneratorLate } from "../../reports/analysis/metrics/late-generator.ts";
 import { findBacklogProblem } from "../../reports/analysis/overload.ts";
 import { formatNanoseconds, formatRate } from "../../reports/format.ts";
 import type { Row } from "../../reports/model/result.ts";

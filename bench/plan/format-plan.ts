@@ -7,7 +7,7 @@ import {
   formatDuration,
   formatRoughly,
 } from "../../reports/format.ts";
-import { toSingleLine } from "../../reports/text/plain-text.ts";
+import { toSingleLine } from "../../reports/text/layout/plain-text.ts";
 import type { RunProgress } from "../measure/progress.ts";
 import { splitEngineName } from "../spec/engine-list.ts";
 import type { Factors } from "./factors.ts";

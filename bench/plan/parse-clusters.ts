@@ -2,7 +2,7 @@
 
 import type { Keyspace } from "../../cluster/keyspace.ts";
 import type { Durability } from "../../engines/engine.ts";
-import { DEFAULT_CENTRE } from "../measure/centres.ts";
+import { DEFAULT_CENTRE } from "../measure/loops/centres.ts";
 import {
   CLUSTER_FIELDS,
   CLUSTER_SETTINGS,
@@ -17,7 +17,7 @@ import {
   formatClusterLabel,
   type MeasuredCluster,
   sumCentreCounts,
-} from "../stores/measured-cluster.ts";
+} from "../stores/cluster/measured-cluster.ts";
 import { UsageError } from "../system/usage.ts";
 import { listCombinations, makeRun } from "./combinations.ts";
 

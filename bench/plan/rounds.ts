@@ -3,8 +3,8 @@
 import { RANKING_RUNS_MIN } from "../../reports/analysis/verdict.ts";
 import { createWorkloadByName, isSteadyWorkload } from "../../workloads/catalogue.ts";
 import { OperationKind } from "../../workloads/workload.ts";
+import { hasWorkloadFile } from "../system/input/workload-file.ts";
 import { toRedactedJson } from "../system/without-passwords.ts";
-import { hasWorkloadFile } from "../system/workload-file.ts";
 import type { PlannedRun, PlannedTrial } from "./planned-run.ts";
 import { planSingleRun } from "./protocol.ts";
 

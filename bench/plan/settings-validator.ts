@@ -2,7 +2,7 @@
 
 import type { Capabilities } from "../../engines/engine.ts";
 import { EngineError } from "../../engines/errors.ts";
-import { createNote } from "../../reports/model/row-notes.ts";
+import { createNote } from "../../reports/model/row/row-notes.ts";
 import { createWorkloadByName, PATTERNS } from "../../workloads/catalogue.ts";
 import { DB_BENCHMARK_NAMES, getDefaultCallSizes } from "../../workloads/db-bench/benchmarks.ts";
 import { DbBenchWorkload } from "../../workloads/db-bench/db-bench-workload.ts";
@@ -14,15 +14,15 @@ import type { Workload } from "../../workloads/workload.ts";
 import { PRESETS } from "../../workloads/ycsb/presets.ts";
 import { describeShape, findRefusedBatch } from "../measure/batches/check.ts";
 import type { BatchTask } from "../measure/batches/messages.ts";
-import { getReplaySpeed } from "../measure/load-model.ts";
+import { getReplaySpeed } from "../measure/loops/load-model.ts";
 import { probeEngine } from "../measure/store.ts";
 import type { Path } from "../spec/experiment-error.ts";
 import { hasEffect } from "../spec/unused-settings.ts";
-import { sumCentreCounts } from "../stores/measured-cluster.ts";
+import { sumCentreCounts } from "../stores/cluster/measured-cluster.ts";
 import { readGateOrder } from "../system/gate-link.ts";
-import { readModelSize, TraceCache } from "../system/trace-source.ts";
+import { readModelSize, TraceCache } from "../system/input/trace-source.ts";
+import { createFileWorkload, isWorkloadFile } from "../system/input/workload-file.ts";
 import { UsageError } from "../system/usage.ts";
-import { createFileWorkload, isWorkloadFile } from "../system/workload-file.ts";
 import { pickAccess } from "./access.ts";
 import { identifyBatchTask, toBatchTask, toUsersBatchTask } from "./batch-task.ts";
 import type { Combination, RunSettings } from "./combinations.ts";

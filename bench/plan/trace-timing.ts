@@ -1,8 +1,8 @@
 // Plans a run that replays a trace at its recorded times (the setting `speed`), or from a model.
 
 import type { OperationTrace } from "../../workloads/traces/operation-trace.ts";
-import { getReplaySpeed } from "../measure/load-model.ts";
-import { planDraw } from "../system/trace-source.ts";
+import { getReplaySpeed } from "../measure/loops/load-model.ts";
+import { planDraw } from "../system/input/trace-source.ts";
 import type { PlannedRun } from "./planned-run.ts";
 
 /** Keeps the mean rate finite if all replayed operations have the same time. */

@@ -9,9 +9,9 @@ import { fileURLToPath, pathToFileURL } from "node:url";
 import { initSync, parse } from "es-module-lexer";
 import type { Result } from "../../reports/model/result.ts";
 import { hashCostProfile, loadCostProfile } from "../costs/profile.ts";
+import { locateTrace } from "../system/input/piped-traces.ts";
+import { findMapping } from "../system/input/trace-source.ts";
 import { computeSha256 } from "../system/package-info.ts";
-import { locateTrace } from "../system/piped-traces.ts";
-import { findMapping } from "../system/trace-source.ts";
 import { type EngineRun, isLocallyOpened } from "./engine-defaults.ts";
 import {
   type CodeFile,

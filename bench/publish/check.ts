@@ -2,12 +2,12 @@
 
 import { getResultAddress } from "../../reports/analysis/address.ts";
 import { formatPublishedResult } from "../../reports/files/published-text.ts";
+import type { CheckedResultFile } from "../../reports/model/commands/publish.ts";
 import { hashJsonValue } from "../../reports/model/digest.ts";
 import { parseJson, ReportError } from "../../reports/model/document.ts";
-import type { CheckedResultFile } from "../../reports/model/publish.ts";
 import { isPublished, type Published, parsePublished } from "../../reports/model/published.ts";
 import { parseResult, type Result } from "../../reports/model/result.ts";
-import { readInput } from "../system/input-file.ts";
+import { readInput } from "../system/input/input-file.ts";
 import { listCodePaths, omitCode } from "./code.ts";
 import { findPublishedFileProblems, type Site } from "./site.ts";
 import { findRepeatBlocker, findResultContradictions, findResultGaps } from "./validate-result.ts";

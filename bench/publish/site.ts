@@ -22,15 +22,15 @@ import type { FolderLock } from "../../engines/storage/filesystem.ts";
 import { nodeFileSystem } from "../../engines/storage/machine.ts";
 import { saveDerivedFile, saveFile } from "../../engines/storage/save-file.ts";
 import { getResultAddress } from "../../reports/analysis/address.ts";
-import { METHOD_VERSION } from "../../reports/analysis/compare.ts";
-import { hashJsonValue } from "../../reports/model/digest.ts";
-import { parseJson, ReportError } from "../../reports/model/document.ts";
+import { METHOD_VERSION } from "../../reports/analysis/statistics/compare.ts";
 import {
   type Notice,
   noticeSchema,
   type SiteSettings,
   settingsSchema,
-} from "../../reports/model/publish.ts";
+} from "../../reports/model/commands/publish.ts";
+import { hashJsonValue } from "../../reports/model/digest.ts";
+import { parseJson, ReportError } from "../../reports/model/document.ts";
 import { type Published, parsePublished } from "../../reports/model/published.ts";
 import { buildChartScript } from "../../reports/page/page.ts";
 import {
@@ -49,11 +49,11 @@ import {
 import { renderListPages } from "../../reports/site/lists.ts";
 import { renderQuestionPage, renderResultPage } from "../../reports/site/pages.ts";
 import { type Summary, summariseResult } from "../../reports/site/summary.ts";
-import { CHANGE_POINT_DEFAULTS, findChangePoints } from "../measure/change-points.ts";
+import { CHANGE_POINT_DEFAULTS, findChangePoints } from "../measure/steadiness/change-points.ts";
 import { updateClaims } from "../methods/claims/reevaluate.ts";
 import { findAgreement } from "../methods/claims/repeated.ts";
 import { makeFolders } from "../system/data-dir.ts";
-import { readInput } from "../system/input-file.ts";
+import { readInput } from "../system/input/input-file.ts";
 import { getRingbenchVersion } from "../system/package-info.ts";
 import { UsageError } from "../system/usage.ts";
 import { findResultContradictions } from "./validate-result.ts";

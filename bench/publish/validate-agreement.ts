@@ -6,9 +6,12 @@ import {
   CLAIM_VERDICT_BY_OUTCOME,
   comparePairs,
 } from "../../reports/analysis/agreement.ts";
-import { CLAIMS_METHOD_VERSION_MIN, METHOD_VERSION } from "../../reports/analysis/compare.ts";
 import { buildComparisonSets, listReportSubjects } from "../../reports/analysis/groups.ts";
-import { findMetric } from "../../reports/analysis/metrics.ts";
+import { findMetric } from "../../reports/analysis/metrics/metrics.ts";
+import {
+  CLAIMS_METHOD_VERSION_MIN,
+  METHOD_VERSION,
+} from "../../reports/analysis/statistics/compare.ts";
 import { hashJsonValue } from "../../reports/model/digest.ts";
 import type { Result } from "../../reports/model/result.ts";
 

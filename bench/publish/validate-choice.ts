@@ -2,17 +2,17 @@
 // from the result's rows. `choice.starts` is the number of trials per engine, and `choice.answer`
 // names the recommended engines.
 
-import { selectWinners } from "../../reports/analysis/choice-lead.ts";
+import { selectWinners } from "../../reports/analysis/choice/lead.ts";
 import {
   computeStoredRate,
   isBasedOn,
   listChoiceTrials,
   sortChoiceRows,
-} from "../../reports/analysis/choice-metrics.ts";
-import { isRanked } from "../../reports/analysis/choice-rivals.ts";
-import { METHOD_VERSION } from "../../reports/analysis/compare.ts";
-import { P99, readMedian, readSamples } from "../../reports/analysis/metrics.ts";
-import { geometricMean, rank } from "../../reports/analysis/ranking.ts";
+} from "../../reports/analysis/choice/metrics.ts";
+import { isRanked } from "../../reports/analysis/choice/rivals.ts";
+import { P99, readMedian, readSamples } from "../../reports/analysis/metrics/metrics.ts";
+import { METHOD_VERSION } from "../../reports/analysis/statistics/compare.ts";
+import { geometricMean, rank } from "../../reports/analysis/statistics/ranking.ts";
 import { findProblem } from "../../reports/analysis/validity.ts";
 import { formatDigits } from "../../reports/format.ts";
 import { CHOICE_ERROR_RATE, type Choice, type ChoiceRow } from "../../reports/model/choice.ts";

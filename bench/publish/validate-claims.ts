@@ -2,8 +2,8 @@
 // from the rows. Each claim is re-evaluated with the method version that produced its verdict;
 // otherwise a stricter method would invalidate every older site.
 
-import { METHOD_VERSION } from "../../reports/analysis/compare.ts";
-import { listRowsAsEvaluated } from "../../reports/analysis/disk-size.ts";
+import { listRowsAsEvaluated } from "../../reports/analysis/metrics/disk-size.ts";
+import { METHOD_VERSION } from "../../reports/analysis/statistics/compare.ts";
 import { formatDigits } from "../../reports/format.ts";
 import type { ClaimCase, EvaluatedClaim } from "../../reports/model/claims.ts";
 import type { Result } from "../../reports/model/result.ts";

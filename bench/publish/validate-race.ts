@@ -1,9 +1,13 @@
 // Checks the race that a recommendation records, by evaluating its looks again on the rows.
 
-import { type Comparison, compare } from "../../reports/analysis/compare.ts";
-import { CHOICE_OPS_PER_SEC, readMedian, readSamples } from "../../reports/analysis/metrics.ts";
-import type { Samples } from "../../reports/analysis/noise.ts";
-import type { Look, Race } from "../../reports/analysis/race.ts";
+import {
+  CHOICE_OPS_PER_SEC,
+  readMedian,
+  readSamples,
+} from "../../reports/analysis/metrics/metrics.ts";
+import { type Comparison, compare } from "../../reports/analysis/statistics/compare.ts";
+import type { Samples } from "../../reports/analysis/statistics/noise.ts";
+import type { Look, Race } from "../../reports/analysis/statistics/race.ts";
 import { formatDigits } from "../../reports/format.ts";
 import { CHOICE_ERROR_RATE, type Choice } from "../../reports/model/choice.ts";
 import type { Row } from "../../reports/model/result.ts";

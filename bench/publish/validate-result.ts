@@ -9,7 +9,7 @@ import {
   decodeHistogram,
   decodeRowHistogram,
   getRowClock,
-} from "../../reports/analysis/latencies.ts";
+} from "../../reports/analysis/metrics/latencies.ts";
 import { RANKING_RUNS_MIN } from "../../reports/analysis/verdict.ts";
 import { formatDigits } from "../../reports/format.ts";
 import type { Publisher } from "../../reports/model/published.ts";

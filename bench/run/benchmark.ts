@@ -5,7 +5,7 @@ import type { ResultInputs } from "../measure/result.ts";
 import type { EngineRun } from "../plan/engine-defaults.ts";
 import type { PlannedRun } from "../plan/planned-run.ts";
 import type { BenchContext, HostContext } from "./context.ts";
-import type { JournalPlan } from "./journal.ts";
+import type { JournalPlan } from "./journal/journal.ts";
 import type { Scheduler } from "./scheduler.ts";
 
 /** The context of a benchmark method, from its preparation to the end of the benchmark. */

@@ -2,8 +2,8 @@
 
 import type { Clock } from "../../engines/storage/machine.ts";
 import type { Result, Row } from "../../reports/model/result.ts";
-import type { Timer } from "../measure/timer.ts";
-import type { LiveState } from "../measure/watch.ts";
+import type { LiveState } from "../measure/record/watch.ts";
+import type { Timer } from "../measure/time/timer.ts";
 import type { PlannedTrial } from "../plan/planned-run.ts";
 import type { WarningSink } from "../system/usage.ts";
 import type { Emit } from "./events.ts";

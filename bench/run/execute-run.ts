@@ -9,27 +9,27 @@ import assert from "node:assert";
 import type { Clock } from "../../engines/storage/machine.ts";
 import type { Row } from "../../reports/model/result.ts";
 import { GeneratorThreads } from "../agents/generators.ts";
-import { processTreeCounters } from "../measure/costs.ts";
+import { processTreeCounters } from "../measure/costs/costs.ts";
 import { SILENT_PROGRESS } from "../measure/progress.ts";
-import type { Timer } from "../measure/timer.ts";
-import { Watch } from "../measure/watch.ts";
+import { Watch } from "../measure/record/watch.ts";
+import type { Timer } from "../measure/time/timer.ts";
 import type { KeptFolder, PlannedRun, PlannedTrial } from "../plan/planned-run.ts";
 import type { TargetKind } from "../spec/targets.ts";
 import { DataDir } from "../system/data-dir.ts";
-import { loadTraceReaders } from "../system/run-trace.ts";
-import { hasWorkloadFile, loadWorkloadFiles } from "../system/workload-file.ts";
+import { loadTraceReaders } from "../system/input/run-trace.ts";
+import { hasWorkloadFile, loadWorkloadFiles } from "../system/input/workload-file.ts";
 import { withCommandFaults } from "../targets/command-faults.ts";
 import {
   createEngineTarget,
   type RunTarget,
   type RunTargetOptions,
 } from "../targets/run-target.ts";
-import { checkCrash } from "./crash-check.ts";
-import { createStoreState, Execution } from "./execution.ts";
-import { prepareProfiling } from "./profiled-run.ts";
+import { createStoreState, Execution } from "./measurement/execution.ts";
+import { prepareProfiling } from "./measurement/profiled-run.ts";
 import { executeInRounds } from "./rounds/shared-cluster.ts";
 import type { RunObserver } from "./run-observer.ts";
-import { markStoreClosed, markStoreOpen } from "./store-state.ts";
+import { markStoreClosed, markStoreOpen } from "./stores/store-state.ts";
+import { checkCrash } from "./verify/crash-check.ts";
 
 /** Resolves to a partial row when the signal of the observer is aborted. */
 export type ExecuteRun = (run: PlannedRun, observer: RunObserver) => Promise<Row>;

@@ -8,11 +8,11 @@
 import { isDriverEngine } from "../../engines/registry.ts";
 import type { Clock } from "../../engines/storage/machine.ts";
 import type { Row } from "../../reports/model/result.ts";
-import type { Timer } from "../measure/timer.ts";
+import type { Timer } from "../measure/time/timer.ts";
 import type { PlannedRun, PlannedTrial } from "../plan/planned-run.ts";
 import { isVirtual } from "../spec/targets.ts";
-import { locateTrace } from "../system/piped-traces.ts";
-import { hasWorkloadFile } from "../system/workload-file.ts";
+import { locateTrace } from "../system/input/piped-traces.ts";
+import { hasWorkloadFile } from "../system/input/workload-file.ts";
 import type { RunTargetOptions } from "../targets/run-target.ts";
 import { executeRealTimeTrial } from "./execute-run.ts";
 import { identifyCluster } from "./rounds/shared-cluster.ts";

@@ -6,12 +6,14 @@ import { SILENT_PROGRESS } from "../measure/progress.ts";
 import type { PlannedTrial } from "../plan/planned-run.ts";
 import { planSingleRun } from "../plan/protocol.ts";
 import { GateLink, readGateOrder } from "../system/gate-link.ts";
-import type { MemoryGroup } from "../system/memory-group.ts";
+import type { MemoryGroup } from "../system/process/memory-group.ts";
 import { executeRivalTrial } from "../targets/rival-target.ts";
 import type { RunTarget } from "../targets/run-target.ts";
+import { DriverOverheads } from "./checks/driver-overhead.ts";
+import { DurabilityChecks } from "./checks/durability.ts";
+import { chargeOwnDelays, type ExecuteControl } from "./checks/generator-control.ts";
+import { SpaceProbes } from "./checks/space.ts";
 import type { HostContext } from "./context.ts";
-import { DriverOverheads } from "./driver-overheads.ts";
-import { DurabilityChecks } from "./durability-check.ts";
 import {
   awaitSingleRow,
   type ExecuteRun,
@@ -19,13 +21,11 @@ import {
   type TrialExecutor,
 } from "./execute-run.ts";
 import { executeTrial, type LoadSource } from "./execute-trial.ts";
-import { chargeOwnDelays, type ExecuteControl } from "./generator-control.ts";
-import type { KeptStores } from "./kept-stores.ts";
 import type { RunObserver } from "./run-observer.ts";
 import { PlainFallback, type Sharing } from "./slices/plain-fallback.ts";
 import { TimeSliceScheduler } from "./slices/time-slices.ts";
-import { SpaceProbes } from "./space-probe.ts";
-import { isKeptByUser } from "./store-state.ts";
+import type { KeptStores } from "./stores/kept-stores.ts";
+import { isKeptByUser } from "./stores/store-state.ts";
 
 export interface ExecutorOptions {
   /** The parent of the temporary data directories. */

@@ -21,10 +21,10 @@ import { collectEngineDefaults } from "../plan/engine-defaults.ts";
 import { listLatencyInputs, listTraces } from "../plan/user-code.ts";
 import { collectModules, hashTraces } from "../plan/user-modules.ts";
 import { readGateOrder } from "../system/gate-link.ts";
-import { guardOutputs } from "../system/outputs.ts";
-import { holdPipedTraces } from "../system/piped-traces.ts";
-import { excludeCurrentChildren } from "../system/process-tree.ts";
-import { BENCHMARK_ENTRIES, JOURNAL_ENTRIES } from "../system/report-entries.ts";
+import { holdPipedTraces } from "../system/input/piped-traces.ts";
+import { guardOutputs } from "../system/output/outputs.ts";
+import { BENCHMARK_ENTRIES, JOURNAL_ENTRIES } from "../system/output/report-entries.ts";
+import { excludeCurrentChildren } from "../system/process/process-tree.ts";
 import { UsageError } from "../system/usage.ts";
 import type {
   Benchmark,
@@ -34,14 +34,14 @@ import type {
   Provenance,
   Session,
 } from "./benchmark.ts";
-import { computeCapacityBytes } from "./capacity.ts";
 import type { BenchContext, MeasuredTrial } from "./context.ts";
 import { createRunExecutor } from "./executor.ts";
 import { explainTrials } from "./explain-trials.ts";
-import type { JournalSession } from "./journal-entry.ts";
-import { Resume } from "./resume.ts";
+import type { JournalSession } from "./journal/journal-entry.ts";
+import { Resume } from "./journal/resume.ts";
+import { checkJournalVersions } from "./journal/store-versions.ts";
 import { Scheduler, type SchedulerOptions } from "./scheduler.ts";
-import { checkJournalVersions } from "./store-versions.ts";
+import { computeCapacityBytes } from "./stores/capacity.ts";
 
 export interface Outcome<Details> {
   readonly result: Result;

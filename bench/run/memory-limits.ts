@@ -1,9 +1,9 @@
 // Rejects, before anything is measured, a memory limit that is too low for an engine to open.
 
-import { getReplaySpeed } from "../measure/load-model.ts";
+import { getReplaySpeed } from "../measure/loops/load-model.ts";
 import { SILENT_PROGRESS } from "../measure/progress.ts";
 import type { PlannedRun } from "../plan/planned-run.ts";
-import { readJobMemory } from "../system/job-memory.ts";
+import { readJobMemory } from "../system/process/job-memory.ts";
 import { formatMegabytes } from "../system/quantity.ts";
 import { UsageError } from "../system/usage.ts";
 import type { ExecuteRun } from "./execute-run.ts";

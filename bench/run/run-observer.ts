@@ -1,13 +1,13 @@
 // What the caller of a trial learns about its runs while they execute.
 
 import type { HistoryEvent } from "../../cluster/checking/history.ts";
-import type { RowCheck } from "../../reports/model/checks.ts";
+import type { RowCheck } from "../../reports/model/row/checks.ts";
 import type { RunFindings } from "../explain/run-explainer.ts";
 import type { SavedKey } from "../measure/checks/key-sample.ts";
 import type { RunOptions } from "../measure/phase.ts";
 import type { RunProgress } from "../measure/progress.ts";
+import type { LiveState, Watch } from "../measure/record/watch.ts";
 import type { Settle } from "../measure/result.ts";
-import type { LiveState, Watch } from "../measure/watch.ts";
 import type { PlannedRun, RecordChanges } from "../plan/planned-run.ts";
 import type { OnOutput } from "../system/usage.ts";
 import type { TimeShare } from "./slices/time-slices.ts";

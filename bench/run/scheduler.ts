@@ -16,14 +16,14 @@ import type { Environment, Row } from "../../reports/model/result.ts";
 import type { RunSettings } from "../plan/combinations.ts";
 import { isVirtual } from "../spec/targets.ts";
 import type { BenchContext } from "./context.ts";
-import { type Deadline, UNKNOWN_FRACTION } from "./deadline.ts";
-import { type EstimatedRun, estimatePlanMs, probeEngineRates } from "./estimate.ts";
 import type { ExecuteRun } from "./execute-run.ts";
-import type { Journal, TrialKey } from "./journal.ts";
+import type { Journal, TrialKey } from "./journal/journal.ts";
 import { emitPhases } from "./phase-events.ts";
-import { RemainingTime } from "./remaining-time.ts";
 import type { RunObserver } from "./run-observer.ts";
-import { WorkMeter } from "./work-meter.ts";
+import { type Deadline, UNKNOWN_FRACTION } from "./time/deadline.ts";
+import { type EstimatedRun, estimatePlanMs, probeEngineRates } from "./time/estimate.ts";
+import { RemainingTime } from "./time/remaining-time.ts";
+import { WorkMeter } from "./time/work-meter.ts";
 
 export interface Trial {
   /** The trial's runs in order, for the time estimate; empty if they are unknown. */

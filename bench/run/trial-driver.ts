@@ -7,12 +7,12 @@ import { InvalidRowError } from "../measure/result.ts";
 import type { Configuration } from "../plan/configurations.ts";
 import { findRate } from "../plan/find-rate.ts";
 import type { PlannedTrial } from "../plan/planned-run.ts";
-import type { EstimatedRun } from "./estimate.ts";
 import { awaitSingleRow } from "./execute-run.ts";
 import type { Executor } from "./executor.ts";
 import type { RunObserver } from "./run-observer.ts";
 import type { Schedule, ScheduleOutcome, Scheduler, Trial } from "./scheduler.ts";
 import { FRESH_STORE, type TrialStore } from "./stores/trial-store.ts";
+import type { EstimatedRun } from "./time/estimate.ts";
 
 export interface TrialRequest extends Pick<Trial, "key" | "demand"> {
   /** It has no runs if the trial consists only of `prepare`. */

@@ -13,7 +13,7 @@ import {
   normaliseEngineName,
 } from "../../engines/registry.ts";
 import { isPath } from "../../engines/user-module.ts";
-import type { Store } from "../../reports/model/store.ts";
+import type { Store } from "../../reports/model/row/store.ts";
 import {
   BYTE_UNITS,
   explainSeparators,

@@ -2,7 +2,7 @@
 
 import { z } from "zod";
 import type { GivenClaim } from "../methods/claims/evaluate-claims.ts";
-import { readModelSize } from "../system/trace-source.ts";
+import { readModelSize } from "../system/input/trace-source.ts";
 import { UsageError } from "../system/usage.ts";
 import { resolveEngineGroups, unpinBesideVersions } from "./engine-groups.ts";
 import { expandDefaults } from "./expand-defaults.ts";

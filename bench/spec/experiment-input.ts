@@ -15,7 +15,7 @@ import {
 } from "../../engines/registry.ts";
 import { quoteInput, suggestNames } from "../../workloads/nearest.ts";
 import { probeEngine } from "../measure/store.ts";
-import { readInput } from "../system/input-file.ts";
+import { readInput } from "../system/input/input-file.ts";
 import { UsageError } from "../system/usage.ts";
 import type { SkippedEngine } from "./engine-list.ts";
 import { nameEngineAmong } from "./engine-list.ts";

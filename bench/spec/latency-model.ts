@@ -8,7 +8,7 @@ import {
   LATENCY_MODEL_NAMES,
   type LatencyModel,
 } from "../staleness/latency-model.ts";
-import { readInput } from "../system/input-file.ts";
+import { readInput } from "../system/input/input-file.ts";
 import { UsageError } from "../system/usage.ts";
 
 /** Loads a latency model. Throws UsageError naming the line at fault if the file is invalid. */

@@ -16,11 +16,11 @@ import { describeUnknownName } from "../../workloads/nearest.ts";
 import { TRACE } from "../../workloads/patterns/trace.ts";
 import { mergeProperties } from "../../workloads/properties.ts";
 import { resolveProperties } from "../../workloads/ycsb/core-settings.ts";
-import { readInput } from "../system/input-file.ts";
-import { isModelFile } from "../system/model-file.ts";
-import { readModelSize } from "../system/trace-source.ts";
+import { readInput } from "../system/input/input-file.ts";
+import { isModelFile } from "../system/input/model-file.ts";
+import { readModelSize } from "../system/input/trace-source.ts";
+import { isWorkloadFile } from "../system/input/workload-file.ts";
 import { UsageError } from "../system/usage.ts";
-import { isWorkloadFile } from "../system/workload-file.ts";
 import { COMMAND_SETTINGS } from "./table.ts";
 
 type WorkloadKind = "name" | "ycsb" | "code" | "trace" | "model";

@@ -31,7 +31,7 @@ import assert from "node:assert";
 import type { Clock } from "../../engines/storage/machine.ts";
 import type { Histogram } from "../../reports/hdr/histogram.ts";
 import type { Staleness } from "../../reports/model/result.ts";
-import { DEFAULT_CENTRE, selectForClient } from "../measure/centres.ts";
+import { DEFAULT_CENTRE, selectForClient } from "../measure/loops/centres.ts";
 import { AnomalyCounts } from "./anomaly-counts.ts";
 import { formatHistoryKey, type HistoryLog } from "./history-log.ts";
 import {

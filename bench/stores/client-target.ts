@@ -11,7 +11,7 @@
 // siblings.
 
 import { type Operation, OperationKind } from "../../workloads/workload.ts";
-import { selectForClient } from "../measure/centres.ts";
+import { selectForClient } from "../measure/loops/centres.ts";
 import { OperationStep, StoreTarget, type TargetOptions } from "../measure/store.ts";
 import type { Found, StoreClient } from "../measure/store-client.ts";
 import { Outcome, PENDING, type TargetResult } from "../measure/target.ts";

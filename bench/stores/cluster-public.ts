@@ -152,4 +152,4 @@ export { createPolicy } from "../../cluster/versioning/policy.ts";
 export { type Repair, type Reply, repairs } from "../../cluster/versioning/repair-plan.ts";
 export { mergeClocks } from "../../cluster/versioning/vector-clock.ts";
 export type { AnsweredBy, ManyEntry, ReadMode } from "../../cluster/wire/message.ts";
-export { type ConnectClusterOptions, connectCluster } from "./connect-cluster.ts";
+export { type ConnectClusterOptions, connectCluster } from "./cluster/connect-cluster.ts";

@@ -4,8 +4,8 @@
 import fs from "node:fs";
 import path from "node:path";
 import { ioError } from "../../engines/errors.ts";
-import { removeOnExit } from "./reaper.ts";
-import { removeFolders } from "./resources.ts";
+import { removeOnExit } from "./process/reaper.ts";
+import { removeFolders } from "./process/resources.ts";
 
 const DATA_DIR_NAME = /^ringbench-data-(?:(\d+)-)?\w{6}$/;
 

@@ -5,7 +5,7 @@ import path from "node:path";
 import { EngineError } from "../../engines/errors.ts";
 import { quoteShellArg } from "../../reports/format.ts";
 import { findLeftoverDataDirs, makeFolders } from "./data-dir.ts";
-import { removeFolders } from "./resources.ts";
+import { removeFolders } from "./process/resources.ts";
 import type { WarningSink } from "./usage.ts";
 import { UsageError } from "./usage.ts";
 

@@ -1,7 +1,7 @@
 // Adds up the counters of all nodes, across their restarts, and keeps them as a series.
 
 import type { NodeActivity } from "../../cluster/activity.ts";
-import type { RecoverySample } from "../../reports/model/recovery.ts";
+import type { RecoverySample } from "../../reports/model/row/recovery.ts";
 
 /** A chart has no pixels for more samples, and a long run would make its result large. */
 const SAMPLES_MAX = 600;

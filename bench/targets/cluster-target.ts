@@ -7,13 +7,13 @@ import type { StoreClient } from "../measure/store-client.ts";
 import type { PlannedRun } from "../plan/planned-run.ts";
 import { StalenessOracle } from "../staleness/oracle.ts";
 import { checkRegisterHistory } from "../staleness/registers.ts";
-import { type ClusterStore, ClusterStoreClient } from "../stores/cluster-client.ts";
+import { type ClusterStore, ClusterStoreClient } from "../stores/cluster/cluster-client.ts";
 import {
   computePromises,
   formatClusterNote,
   keepsSiblings,
   type MeasuredCluster,
-} from "../stores/measured-cluster.ts";
+} from "../stores/cluster/measured-cluster.ts";
 import { loadMeasuredEngine } from "../stores/measured-engine.ts";
 import { describeClusterForRows } from "./row-names.ts";
 import {
@@ -63,7 +63,7 @@ export async function createInProcessTarget(options: RunTargetOptions): Promise<
     run.isJudged === false ? undefined : new StalenessOracle(clock, keepsSiblings(cluster));
   // Import lazily: the node code is a third of all modules, and is not needed if the nodes run in
   // other processes.
-  const { createClusterModule } = await import("../stores/in-process-cluster.ts");
+  const { createClusterModule } = await import("../stores/cluster/in-process-cluster.ts");
   const recorder = run.explain && new QuorumRecorder({ clock, timer, isThreadShared: true });
   const engine = await loadMeasuredEngine(run.engine, run.engineSettings);
   const module = createClusterModule(engine, cluster, timer, oracle, recorder?.traceRequest);

@@ -4,7 +4,7 @@
 import type { ActivityReport } from "../../cluster/activity.ts";
 import type { ClusterNode } from "../../cluster/node.ts";
 import type { World } from "../../cluster/simulation/world/world.ts";
-import type { NodeCounters } from "../measure/node-counters.ts";
+import type { NodeCounters } from "../measure/record/node-counters.ts";
 import { type ObservedNodes, RecoveryRecorder } from "./recovery-recorder.ts";
 
 export class ObservedSimulation implements ObservedNodes {

@@ -5,15 +5,15 @@ import { ClusterError } from "../../cluster/errors.ts";
 import type { Connection } from "../../cluster/transport/grpc/connect.ts";
 import { completeOptions } from "../../engines/options.ts";
 import { isDriverEngine, loadEngine } from "../../engines/registry.ts";
-import { createNote, type Note } from "../../reports/model/row-notes.ts";
+import { createNote, type Note } from "../../reports/model/row/row-notes.ts";
 import { NodeMeters } from "../costs/node-meters.ts";
 import { NodeProcessObserver } from "../explain/node-process-observer.ts";
-import { DEFAULT_CENTRE } from "../measure/centres.ts";
-import { createProcessCounters } from "../measure/process-costs.ts";
+import { createProcessCounters } from "../measure/costs/process-costs.ts";
+import { DEFAULT_CENTRE } from "../measure/loops/centres.ts";
 import type { RunFault } from "../plan/planned-run.ts";
 import { StalenessOracle } from "../staleness/oracle.ts";
-import { ClusterStoreClient } from "../stores/cluster-client.ts";
-import { type ClientConnections, connectClients } from "../stores/cluster-clients.ts";
+import { ClusterStoreClient } from "../stores/cluster/cluster-client.ts";
+import { type ClientConnections, connectClients } from "../stores/cluster/cluster-clients.ts";
 import {
   createMeasuredKeyspace,
   getNodeSlowness,
@@ -21,15 +21,15 @@ import {
   listClientCentres,
   type MeasuredCluster,
   sumCentreCounts,
-} from "../stores/measured-cluster.ts";
-import { loadMeasuredEngine } from "../stores/measured-engine.ts";
-import { NodeLinks } from "../stores/node-links.ts";
+} from "../stores/cluster/measured-cluster.ts";
+import { NodeLinks } from "../stores/cluster/node-links.ts";
 import {
   type CounterSource,
   connectCounterSource,
   createRemoteClusterModule,
-} from "../stores/remote-cluster.ts";
-import { MemoryGroups } from "../system/memory-group.ts";
+} from "../stores/cluster/remote-cluster.ts";
+import { loadMeasuredEngine } from "../stores/measured-engine.ts";
+import { MemoryGroups } from "../system/process/memory-group.ts";
 import { createCheckedCluster, describeQuorum } from "./cluster-target.ts";
 import { type LoadSources, startLoadSources } from "./load-sources.ts";
 import { ObservedProcesses } from "./observed-processes.ts";

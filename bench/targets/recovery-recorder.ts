@@ -17,8 +17,8 @@
 import type { ActivityReport } from "../../cluster/activity.ts";
 import type { ReplicaCheck, ReplicaCheckOptions } from "../../cluster/repair/replica-check.ts";
 import type { Clock } from "../../engines/storage/machine.ts";
-import type { Outage, Recovery } from "../../reports/model/recovery.ts";
-import type { Timer } from "../measure/timer.ts";
+import type { Outage, Recovery } from "../../reports/model/row/recovery.ts";
+import type { Timer } from "../measure/time/timer.ts";
 import type { PlannedRun } from "../plan/planned-run.ts";
 import { ActivityTotals, type RepairsByNode } from "./activity-totals.ts";
 

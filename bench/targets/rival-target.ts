@@ -17,7 +17,7 @@ import path from "node:path";
 import { EngineError } from "../../engines/errors.ts";
 import { nodeFileSystem } from "../../engines/storage/machine.ts";
 import type { Row } from "../../reports/model/result.ts";
-import { addNotes, createNote } from "../../reports/model/row-notes.ts";
+import { addNotes, createNote } from "../../reports/model/row/row-notes.ts";
 import { ProgramMonitor } from "../db-bench/monitor.ts";
 import { DbBenchOutput, DbBenchProgress, type NativeReport } from "../db-bench/output.ts";
 import { isPaced, toPacedRow } from "../db-bench/pacing.ts";
@@ -29,7 +29,7 @@ import { stampMeasuredAt } from "../measure/result.ts";
 import type { PlannedRun, PlannedTrial } from "../plan/planned-run.ts";
 import { DataDir } from "../system/data-dir.ts";
 import { syncFiles } from "../system/data-files.ts";
-import { MemoryGroup } from "../system/memory-group.ts";
+import { MemoryGroup } from "../system/process/memory-group.ts";
 import { createEmptyRow } from "./empty-row.ts";
 
 /** The settings that all benchmarks of a trial share. */

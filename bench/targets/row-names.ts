@@ -2,7 +2,7 @@
 
 import { formatVersionedEngine } from "../../reports/stored/rows.ts";
 import { formatExternalLevels } from "../../reports/stored/store-keys.ts";
-import { listLevels } from "../../reports/text/store-names.ts";
+import { listLevels } from "../../reports/text/names/store-names.ts";
 import type { StoreModule } from "../measure/store.ts";
 import type { PlannedRun } from "../plan/planned-run.ts";
 import type { TargetKind } from "../spec/targets.ts";
@@ -10,7 +10,7 @@ import {
   formatClusterLabel,
   type MeasuredCluster,
   toClusterSettings,
-} from "../stores/measured-cluster.ts";
+} from "../stores/cluster/measured-cluster.ts";
 import { describeEngineForRows, type RunTarget, withSettings } from "./run-target.ts";
 
 const TARGET_LABELS: Readonly<Record<TargetKind, string>> = {

@@ -5,22 +5,22 @@
 import { ClusterError } from "../../cluster/errors.ts";
 import type { Durability } from "../../engines/engine.ts";
 import type { Clock } from "../../engines/storage/machine.ts";
-import type { Recovery } from "../../reports/model/recovery.ts";
 import type { Linearizable, StorePromise } from "../../reports/model/result.ts";
-import type { Store } from "../../reports/model/store.ts";
+import type { Recovery } from "../../reports/model/row/recovery.ts";
+import type { Store } from "../../reports/model/row/store.ts";
 import { formatVersionedEngine } from "../../reports/stored/rows.ts";
 import { findMix } from "../../workloads/patterns/mix.ts";
 import type { Agents } from "../agents/agents.ts";
 import type { GeneratorThreads } from "../agents/generators.ts";
 import type { LoadDestination } from "../agents/protocol.ts";
 import type { NodeObserver } from "../explain/node-observer.ts";
-import { getReplaySpeed } from "../measure/load-model.ts";
+import { getReplaySpeed } from "../measure/loops/load-model.ts";
+import type { Watch } from "../measure/record/watch.ts";
 import { StoreSession } from "../measure/session.ts";
 import type { MeasuredOutcome, MeasureShared } from "../measure/shared-workload.ts";
 import type { MeasuredStore, StoreModule } from "../measure/store.ts";
 import type { StoreClient } from "../measure/store-client.ts";
-import type { Timer } from "../measure/timer.ts";
-import type { Watch } from "../measure/watch.ts";
+import type { Timer } from "../measure/time/timer.ts";
 import { pickAccess } from "../plan/access.ts";
 import type {
   KeptFolder,
@@ -33,7 +33,7 @@ import { splitEngineName } from "../spec/engine-list.ts";
 import type { HistoryLog } from "../staleness/history-log.ts";
 import type { LatencyModel } from "../staleness/latency-model.ts";
 import type { StalenessOracle } from "../staleness/oracle.ts";
-import type { Credentials } from "../stores/cluster-clients.ts";
+import type { Credentials } from "../stores/cluster/cluster-clients.ts";
 import { loadMeasuredEngine } from "../stores/measured-engine.ts";
 import type { DataDir } from "../system/data-dir.ts";
 import type { OnOutput } from "../system/usage.ts";

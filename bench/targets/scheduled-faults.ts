@@ -1,6 +1,6 @@
 // Base class that injects the faults of a run at their scheduled times during the measurement.
 
-import type { Timer } from "../measure/timer.ts";
+import type { Timer } from "../measure/time/timer.ts";
 import type { RunFault } from "../plan/planned-run.ts";
 
 export abstract class ScheduledFaults {

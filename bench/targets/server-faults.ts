@@ -1,8 +1,8 @@
 // Injects faults into the database servers that were started for a run.
 
-import type { Timer } from "../measure/timer.ts";
+import type { Timer } from "../measure/time/timer.ts";
 import type { RunFault } from "../plan/planned-run.ts";
-import type { LocalServers } from "../stores/served/local-servers.ts";
+import type { LocalServers } from "../stores/served/servers/local-servers.ts";
 import { ScheduledFaults } from "./scheduled-faults.ts";
 
 export class ServerFaults extends ScheduledFaults {

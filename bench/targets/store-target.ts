@@ -27,7 +27,7 @@ import {
   normaliseServerCounts,
 } from "../stores/served/start-local.ts";
 import { parseStoreAddress } from "../stores/served/store-kinds.ts";
-import { loadTraceReaders } from "../system/run-trace.ts";
+import { loadTraceReaders } from "../system/input/run-trace.ts";
 import { StoreError } from "../system/store-error.ts";
 import { redactPasswords } from "../system/without-passwords.ts";
 import { startLoadSources } from "./load-sources.ts";

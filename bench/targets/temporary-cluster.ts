@@ -10,13 +10,13 @@ import type { NodeMeters } from "../costs/node-meters.ts";
 import type { NodeProcessObserver } from "../explain/node-process-observer.ts";
 import { lockPorts } from "../faults/free-ports.ts";
 import { checkCompactions } from "../measure/background-failure.ts";
-import type { NodeCounters } from "../measure/node-counters.ts";
-import type { Timer } from "../measure/timer.ts";
-import { ActivityReader } from "../stores/activity-channel.ts";
-import { readWanMs, waitForClusterReady } from "../stores/cluster-ready.ts";
-import { toMeteredCommand, toProfiledCommand } from "../stores/node-command.ts";
-import type { NodeLinks } from "../stores/node-links.ts";
-import { WITHOUT_SWITCH_VARIABLES } from "../stores/node-switches.ts";
+import type { NodeCounters } from "../measure/record/node-counters.ts";
+import type { Timer } from "../measure/time/timer.ts";
+import { ActivityReader } from "../stores/cluster/activity-channel.ts";
+import { readWanMs, waitForClusterReady } from "../stores/cluster/cluster-ready.ts";
+import { toMeteredCommand, toProfiledCommand } from "../stores/cluster/node-command.ts";
+import type { NodeLinks } from "../stores/cluster/node-links.ts";
+import { WITHOUT_SWITCH_VARIABLES } from "../stores/cluster/node-switches.ts";
 import {
   addNodes,
   createClusterFolder,
@@ -26,8 +26,8 @@ import {
   startNodeProcess,
   stopAll,
   wipeNodeData,
-} from "../stores/process-cluster.ts";
-import type { MemoryGroups } from "../system/memory-group.ts";
+} from "../stores/cluster/process-cluster.ts";
+import type { MemoryGroups } from "../system/process/memory-group.ts";
 
 /** First port to try; `cluster up` uses another range. */
 const FIRST_PORT = 7301;

@@ -6,7 +6,7 @@ import type { SimulatedConnections } from "../../cluster/simulation/world/connec
 import { beginFault, revertFault } from "../../cluster/simulation/world/fault-injector.ts";
 import type { SimulatedFault } from "../../cluster/simulation/world/faults.ts";
 import type { World } from "../../cluster/simulation/world/world.ts";
-import type { Timer } from "../measure/timer.ts";
+import type { Timer } from "../measure/time/timer.ts";
 import type { RunFault } from "../plan/planned-run.ts";
 import type { RecoveryRecorder } from "./recovery-recorder.ts";
 import { createUnsupportedFaultError } from "./run-target.ts";

@@ -7,7 +7,7 @@ import type { FileSystem } from "../../engines/storage/filesystem.ts";
 import type { CostProfile } from "../../reports/model/cost-profile.ts";
 import { type FramePart, VirtualProcessor } from "../costs/processor.ts";
 import type { LatencyModel } from "../staleness/latency-model.ts";
-import { getNodeSlowness, type MeasuredCluster } from "../stores/measured-cluster.ts";
+import { getNodeSlowness, type MeasuredCluster } from "../stores/cluster/measured-cluster.ts";
 import type { MessageLegs } from "./message-legs.ts";
 
 /**

@@ -16,7 +16,7 @@ import { World } from "../../cluster/simulation/world/world.ts";
 import type { Engine, EngineModule } from "../../engines/engine.ts";
 import { completeOptions } from "../../engines/options.ts";
 import type { Clock } from "../../engines/storage/machine.ts";
-import { syncsWrites } from "../../reports/analysis/model-limits.ts";
+import { syncsWrites } from "../../reports/analysis/quorum/model-limits.ts";
 import type { CostProfile } from "../../reports/model/cost-profile.ts";
 import { Random } from "../../workloads/random.ts";
 import {
@@ -26,20 +26,20 @@ import {
   loadCostProfile,
 } from "../costs/profile.ts";
 import type { NonEngineStore } from "../measure/store.ts";
-import type { Timer } from "../measure/timer.ts";
+import type { Timer } from "../measure/time/timer.ts";
 import type { PlannedRun } from "../plan/planned-run.ts";
 import type { LatencyModel } from "../staleness/latency-model.ts";
 import { StalenessOracle } from "../staleness/oracle.ts";
 import { createClientTarget } from "../stores/client-backend.ts";
 import type { UserBytes } from "../stores/client-target.ts";
-import { ClusterStoreClient } from "../stores/cluster-client.ts";
+import { ClusterStoreClient } from "../stores/cluster/cluster-client.ts";
 import {
   computePromises,
   createMeasuredKeyspace,
   keepsSiblings,
   listClientCentres,
   planEvenRing,
-} from "../stores/measured-cluster.ts";
+} from "../stores/cluster/measured-cluster.ts";
 import { loadMeasuredEngine } from "../stores/measured-engine.ts";
 import { sumStats } from "../stores/sum-stats.ts";
 import { createCheckedCluster } from "./cluster-target.ts";

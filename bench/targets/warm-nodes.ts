@@ -9,9 +9,9 @@ import type { Keyspace } from "../../cluster/keyspace.ts";
 import type { Connection } from "../../cluster/transport/grpc/connect.ts";
 import { planNodeWarmup } from "../plan/node-warmup.ts";
 import type { PlannedRun } from "../plan/planned-run.ts";
-import { ClusterStoreClient } from "../stores/cluster-client.ts";
-import { createMeasuredKeyspace } from "../stores/measured-cluster.ts";
-import { runPlainLoad } from "../stores/plain-load.ts";
+import { ClusterStoreClient } from "../stores/cluster/cluster-client.ts";
+import { createMeasuredKeyspace } from "../stores/cluster/measured-cluster.ts";
+import { runPlainLoad } from "../stores/cluster/plain-load.ts";
 import type { RunTargetOptions } from "./run-target.ts";
 
 const VALUE_BYTES_MAX = 1000;

@@ -14,7 +14,7 @@ import {
   createComparisonCounts,
   type Direction,
 } from "./events.ts";
-import type { Partition } from "./key-index.ts";
+import type { Partition } from "./index/key-index.ts";
 import type { LocalReplica } from "./local-replica.ts";
 import type { ByteBudget } from "./pacing.ts";
 import { PendingRepairRequests, RemoteReplica } from "./remote-replica.ts";

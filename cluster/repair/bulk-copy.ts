@@ -19,7 +19,7 @@ import type { NodeId, Runtime } from "../runtime.ts";
 import { NO_HASH } from "../versioning/codec.ts";
 import { VersioningError } from "../versioning/errors.ts";
 import type { ComparisonCounts } from "./events.ts";
-import type { Partition } from "./key-index.ts";
+import type { Partition } from "./index/key-index.ts";
 import { type KeyVersions, type LocalReplica, mergeAll } from "./local-replica.ts";
 import { STEP_BYTES, STEP_KEYS, waitForTurn } from "./pacing.ts";
 import { ComparisonEndedError, type RemoteReplica } from "./remote-replica.ts";

@@ -6,7 +6,7 @@
 // expire when their holder has gone silent.
 
 import type { NodeClock, NodeId } from "../runtime.ts";
-import type { Partition } from "./key-index.ts";
+import type { Partition } from "./index/key-index.ts";
 
 interface Claim {
   readonly holder: NodeId;

@@ -39,7 +39,8 @@ import { createOutline } from "../versioning/outline.ts";
 import { toMapKey } from "../wire/bytes.ts";
 import type { PartitionClaims } from "./claims.ts";
 import type { Direction, EndReason } from "./events.ts";
-import type { Span } from "./key-index.ts";
+import type { Span } from "./index/key-index.ts";
+import { findDifferingOffsets } from "./index/version-index.ts";
 import { findVersions, type KeyVersions, mergeAll } from "./local-replica.ts";
 import { pause, ReadStep, STEP_KEYS } from "./pacing.ts";
 import { ComparisonEndedError, type RemoteReplica } from "./remote-replica.ts";
@@ -49,7 +50,6 @@ import {
   NODES_MAX,
   type RepairResponse,
 } from "./repair-messages.ts";
-import { findDifferingOffsets } from "./version-index.ts";
 
 /** The tree levels descended per request, which fetches 16 sums for each differing tree node. */
 const STEP_LEVELS = 4;

@@ -2,7 +2,7 @@
 // checkers.
 
 import type { NodeId } from "../runtime.ts";
-import type { Partition } from "./key-index.ts";
+import type { Partition } from "./index/key-index.ts";
 import type { CompletenessState } from "./repair-messages.ts";
 
 /** Which node receives missing versions: both, the initiator, or the peer (comparison.ts). */

@@ -10,7 +10,7 @@ import type { NodeId, Runtime } from "../runtime.ts";
 import type { BulkProgress } from "./bulk-copy.ts";
 import type { BeforeCopy } from "./comparison.ts";
 import type { PartitionHandedOffEvent } from "./events.ts";
-import type { Partition } from "./key-index.ts";
+import type { Partition } from "./index/key-index.ts";
 import type { KeyspaceRepair } from "./keyspace-repair.ts";
 import { estimateSpan } from "./local-replica.ts";
 import { forEachConcurrently, InterruptiblePauses, STEP_KEYS, waitForTurn } from "./pacing.ts";

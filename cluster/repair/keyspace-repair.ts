@@ -9,16 +9,16 @@ import type { Replica } from "../replication/replica.ts";
 import type { Topology } from "../replication/topology.ts";
 import type { NodeId, Runtime } from "../runtime.ts";
 import { AntiEntropy } from "./anti-entropy.ts";
-import type { Completeness } from "./completeness.ts";
 import type { AntiEntropyEvent, IndexEvent } from "./events.ts";
-import { type ClosedIndex, type IndexedData, IndexFolder } from "./index-folder.ts";
-import { hasLostWrites, RULED_OUT } from "./index-recovery.ts";
-import { type Partition, splitIntoPartitions } from "./key-index.ts";
+import { type ClosedIndex, type IndexedData, IndexFolder } from "./index/folder.ts";
+import { type Partition, splitIntoPartitions } from "./index/key-index.ts";
+import { hasLostWrites, RULED_OUT } from "./index/recovery.ts";
+import { VersionIndex } from "./index/version-index.ts";
 import { hashReplicationRule, type VersionStore } from "./local-replica.ts";
 import type { ByteBudget } from "./pacing.ts";
-import { Reclaimer } from "./reclaimer.ts";
-import { VersionIndex } from "./version-index.ts";
-import { Witness } from "./witness.ts";
+import type { Completeness } from "./rebuild/completeness.ts";
+import { Reclaimer } from "./tombstones/reclaimer.ts";
+import { Witness } from "./tombstones/witness.ts";
 
 export interface KeyspaceRepairParts {
   readonly runtime: Runtime;

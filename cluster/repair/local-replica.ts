@@ -7,10 +7,10 @@ import { hashKey } from "../../engines/storage/record.ts";
 import type { ReplicationRule } from "../ring/ring.ts";
 import type { NodeId, Runtime } from "../runtime.ts";
 import { VersioningError } from "../versioning/errors.ts";
-import type { Partition, Span } from "./key-index.ts";
+import type { Partition, Span } from "./index/key-index.ts";
+import type { VersionIndex } from "./index/version-index.ts";
 import type { CompletenessState, FoundVersions, PlanId } from "./repair-messages.ts";
-import type { VersionIndex } from "./version-index.ts";
-import type { Witness } from "./witness.ts";
+import type { Witness } from "./tombstones/witness.ts";
 
 export interface VersionStore {
   /** Returns the encoded versions of a key, or undefined if it has none. Throws EngineError. */

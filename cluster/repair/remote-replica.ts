@@ -23,8 +23,8 @@ import {
   createComparisonCounts,
   type EndReason,
 } from "./events.ts";
-import type { HashTree } from "./hash-trees.ts";
-import type { Partition } from "./key-index.ts";
+import type { HashTree } from "./index/hash-trees.ts";
+import type { Partition } from "./index/key-index.ts";
 import type { LocalReplica } from "./local-replica.ts";
 import { type ByteBudget, pause, waitForTurn } from "./pacing.ts";
 import {

@@ -37,7 +37,7 @@ import {
   record,
   reserve,
 } from "../wire/description.ts";
-import { LEVEL_MAX, Partition, type Span } from "./key-index.ts";
+import { LEVEL_MAX, Partition, type Span } from "./index/key-index.ts";
 
 /** The maximum number of items of each kind in one message. */
 export const NODES_MAX = 4096;

@@ -19,7 +19,7 @@
 
 import type { NodeId, Runtime } from "../runtime.ts";
 import type { ComparisonReport } from "./events.ts";
-import type { Partition } from "./key-index.ts";
+import type { Partition } from "./index/key-index.ts";
 
 interface ScheduleOptions {
   /** The time between two comparisons of a pair. Default: 600,000. */

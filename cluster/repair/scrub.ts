@@ -27,10 +27,10 @@ import type { Runtime } from "../runtime.ts";
 import { computeRecordHash, NO_HASH } from "../versioning/codec.ts";
 import { VersioningError } from "../versioning/errors.ts";
 import { copyView } from "../wire/bytes.ts";
-import type { Completeness } from "./completeness.ts";
 import type { ScrubEvent } from "./events.ts";
+import type { VersionIndex } from "./index/version-index.ts";
 import { ByteBudget, pause, STEP_KEYS, waitForTurn } from "./pacing.ts";
-import type { VersionIndex } from "./version-index.ts";
+import type { Completeness } from "./rebuild/completeness.ts";
 
 /**
  * - `damaged`: if `to` equals `after`, the engine reports ENGINE_CORRUPTION for that key. Otherwise

@@ -11,7 +11,7 @@
 //     ACCEPTED          nor since its rollback was accepted, because it has no other replica
 //     WHOLE             the completeness marker: the store has all its data (completeness.ts)
 //     SERVED            the store has been complete at some point
-//     REBUILD           the progress of a rebuild (rebuild-progress.ts)
+//     REBUILD           the progress of a rebuild (rebuild/progress.ts)
 //
 // A store that is set aside gets a note file: DAMAGED if it is corrupt, ROLLED_BACK if it has gone
 // back in time, or OUTDATED if other nodes have taken over its keys or a snapshot has replaced it,

@@ -2,7 +2,7 @@
 // the tombstones removed, so they are merged into its replacement only in two cases:
 //
 //  - The store coordinated a write before a peer revealed the rollback. It may have the only copy.
-//  - No replica of the key is complete (repair/rebuild.ts).
+//  - No replica of the key is complete (repair/rebuild/rebuild.ts).
 
 import type { Engine } from "../../engines/engine.ts";
 import { isCorruptionError } from "../../engines/errors.ts";

@@ -8,7 +8,7 @@ import { flushCompileCache } from "node:module";
 import type { Engine } from "../engine.ts";
 import { completeOptions } from "../options.ts";
 import { loadEngine } from "../registry.ts";
-import { applyConcurrently } from "./crash-plan.ts";
+import { applyConcurrently } from "./cases/crash-plan.ts";
 import { describeError, getEngineErrorCode } from "./expect.ts";
 import { sendLineToParent } from "./parent-pipe.ts";
 import type { ChildTask, EngineTask } from "./process.ts";

@@ -5,8 +5,6 @@
 // its own folders and yields one result. The suite does not depend on a test framework.
 
 import type { EngineModule } from "../engine.ts";
-import { basicsCases } from "./basics.ts";
-import { batchesCases } from "./batches.ts";
 import {
   CaseContext,
   type ConformanceCase,
@@ -15,22 +13,24 @@ import {
   listTestedCapabilities,
   type Rule,
 } from "./case.ts";
-import { crashCases } from "./crash.ts";
-import { damageCases } from "./damage.ts";
-import { durabilityCases } from "./durability.ts";
-import { errorsCases } from "./errors.ts";
+import { basicsCases } from "./cases/basics.ts";
+import { batchesCases } from "./cases/batches.ts";
+import { crashCases } from "./cases/crash.ts";
+import { damageCases } from "./cases/damage.ts";
+import { durabilityCases } from "./cases/durability.ts";
+import { errorsCases } from "./cases/errors.ts";
+import { deletedRangeCases } from "./cases/gaps.ts";
+import { limitsCases } from "./cases/limits.ts";
+import { lockingCases } from "./cases/locking.ts";
+import { maintenanceCases } from "./cases/maintenance.ts";
+import { tuningProfileCases } from "./cases/profiles.ts";
+import { randomizedCases } from "./cases/randomized.ts";
+import { reopenCases } from "./cases/reopen.ts";
+import { cursorsCases, scansCases } from "./cases/scans.ts";
+import { snapshotsCases } from "./cases/snapshots.ts";
+import { statsCases } from "./cases/stats.ts";
+import { threadsCases } from "./cases/threads.ts";
 import { describeError, InconclusiveError } from "./expect.ts";
-import { deletedRangeCases } from "./gaps.ts";
-import { limitsCases } from "./limits.ts";
-import { lockingCases } from "./locking.ts";
-import { maintenanceCases } from "./maintenance.ts";
-import { tuningProfileCases } from "./profiles.ts";
-import { randomizedCases } from "./randomized.ts";
-import { reopenCases } from "./reopen.ts";
-import { cursorsCases, scansCases } from "./scans.ts";
-import { snapshotsCases } from "./snapshots.ts";
-import { statsCases } from "./stats.ts";
-import { threadsCases } from "./threads.ts";
 
 export type { ConformanceCase, ConformanceOptions } from "./case.ts";
 export { RULES, type Rule } from "./case.ts";

@@ -16,10 +16,10 @@ import {
   type RepeatedSet,
 } from "../model/agreement.ts";
 import type { ClaimVerdict } from "../model/claims.ts";
-import { type Comparison, DEFAULT_ERROR_RATE } from "./compare.ts";
-import { findMetric } from "./metrics.ts";
-import { restoreSamples } from "./noise.ts";
-import { rank } from "./ranking.ts";
+import { findMetric } from "./metrics/metrics.ts";
+import { type Comparison, DEFAULT_ERROR_RATE } from "./statistics/compare.ts";
+import { restoreSamples } from "./statistics/noise.ts";
+import { rank } from "./statistics/ranking.ts";
 
 /** Ratios differ between machines, so one that changes by less than this factor still agrees. */
 export const RATIO_CHANGE_MAX = 1.5;

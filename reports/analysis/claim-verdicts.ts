@@ -2,7 +2,7 @@
 // is its verdict in the original result.
 
 import type { ClaimVerdict, EvaluatedClaim } from "../model/claims.ts";
-import { findMetric, type Metric } from "./metrics.ts";
+import { findMetric, type Metric } from "./metrics/metrics.ts";
 import { parseStatement } from "./statement.ts";
 
 /** Returns the metric on the left side of a claim, which is the last word before its test. */

@@ -25,7 +25,7 @@ import { getStore } from "../stored/rows.ts";
 import { createKeyLabeller, formatStoreKey, type KeyLabels } from "../stored/store-keys.ts";
 import { listUnlikeFormerRows } from "./client-method.ts";
 import { assignSlots } from "./colour-slots.ts";
-import { isAllFailed } from "./latencies.ts";
+import { isAllFailed } from "./metrics/latencies.ts";
 
 /** The repeats of one benchmark of one subject, sorted by run; never empty. */
 export interface Group {

@@ -1,8 +1,8 @@
-// Decides whether a store kept up with a fixed rate. bench/measure/backlog.ts collects the
+// Decides whether a store kept up with a fixed rate. bench/measure/loops/backlog.ts collects the
 // evidence.
 
 import type { Row } from "../model/result.ts";
-import { countRowCalls, getOfferedOpsPerSec } from "./calls.ts";
+import { countRowCalls, getOfferedOpsPerSec } from "./metrics/calls.ts";
 
 /** Whether the rate was beyond capacity, so that latencies depend on the length of the run. */
 export function isOverloaded(row: Row): boolean {

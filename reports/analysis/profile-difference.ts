@@ -8,8 +8,8 @@
 //  4. A difference counts if it exceeds the sampling error, corrected for the number of activities.
 
 import type { Profile, ProfiledFunction } from "../model/explanation.ts";
-import { DEFAULT_ERROR_RATE } from "./compare.ts";
-import { quantileOfNormal } from "./distributions.ts";
+import { DEFAULT_ERROR_RATE } from "./statistics/compare.ts";
+import { quantileOfNormal } from "./statistics/distributions.ts";
 
 const ENGINE_ACTIVITIES = ["script", "read", "write", "sync", "native", "idle"] as const;
 const ACTIVITIES = [...ENGINE_ACTIVITIES, "gc", "harness", "cluster", "loop", "core"] as const;

@@ -15,8 +15,8 @@ import { getKnownCacheBytes } from "../stored/conditions.ts";
 import { findPlainBenchmark, getEngineLabel } from "../stored/rows.ts";
 import { findBinding, markBinding, removeBindingMarks } from "./bindings.ts";
 import { computeSpread, measuresHarness, type Subject } from "./groups.ts";
-import { getRowRate, getTotalLatencies, isAllFailed, isShort } from "./latencies.ts";
-import { P99 } from "./metrics.ts";
+import { getRowRate, getTotalLatencies, isAllFailed, isShort } from "./metrics/latencies.ts";
+import { P99 } from "./metrics/metrics.ts";
 import { findGroupProblem } from "./problems.ts";
 
 const VALUES_MIN = 3;

@@ -1,8 +1,8 @@
 // Decides whether a rate includes the compactions that its writes call for.
 
 import type { Row } from "../model/result.ts";
-import type { Unreclaimed } from "../model/unreclaimed.ts";
-import { type Metric, SETTLED_OPS_PER_SEC } from "./metrics.ts";
+import type { Unreclaimed } from "../model/row/unreclaimed.ts";
+import { type Metric, SETTLED_OPS_PER_SEC } from "./metrics/metrics.ts";
 
 /** The rows of a result, or those of a choice. */
 type Rows = readonly (Pick<Row, "unreclaimed"> &

@@ -4,10 +4,10 @@
 import { formatBytes, formatCount } from "../format.ts";
 import type { Row } from "../model/result.ts";
 import { explainPartialRow } from "./groups.ts";
-import { findMissingTime, isAllFailed, NOT_FOUND } from "./latencies.ts";
-import { DISK_BYTES, type Metric } from "./metrics.ts";
+import { findMissingTime, isAllFailed, NOT_FOUND } from "./metrics/latencies.ts";
+import { DISK_BYTES, type Metric } from "./metrics/metrics.ts";
+import { countStepErrors, hasSteps } from "./metrics/steps.ts";
 import { findBacklogProblem } from "./overload.ts";
-import { countStepErrors, hasSteps } from "./steps.ts";
 
 export const PROBLEM_KINDS = [
   "failed",

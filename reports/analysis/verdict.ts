@@ -10,7 +10,6 @@
 //     cluster, which level-comparison.ts compares.
 //  4. `rank` orders the remaining groups, with the default error rate and margin.
 
-import { type Comparison, DEFAULT_ERROR_RATE, RUNS_NEEDED_MAX } from "./compare.ts";
 import {
   type ComparisonSet,
   computeSpread,
@@ -25,10 +24,11 @@ import {
   OPS_PER_SEC,
   P99,
   SETTLED_OPS_PER_SEC,
-} from "./metrics.ts";
+} from "./metrics/metrics.ts";
 import { findGroupProblem } from "./problems.ts";
-import { listPossibleLeaders, type Ranking, rank } from "./ranking.ts";
-import { hasRounds, readComparedSamples } from "./rounds.ts";
+import { hasRounds, readComparedSamples } from "./quorum/rounds.ts";
+import { type Comparison, DEFAULT_ERROR_RATE, RUNS_NEEDED_MAX } from "./statistics/compare.ts";
+import { listPossibleLeaders, type Ranking, rank } from "./statistics/ranking.ts";
 import type { RowProblem } from "./validity.ts";
 
 /** Number of runs that each group needs for a ranking. */

@@ -11,8 +11,8 @@ import {
   isCustomMetric,
   nameCustomMetric,
   TIME,
-} from "../analysis/external-metrics.ts";
-import { type Metric, OPS_PER_SEC } from "../analysis/metrics.ts";
+} from "../analysis/metrics/external-metrics.ts";
+import { type Metric, OPS_PER_SEC } from "../analysis/metrics/metrics.ts";
 import { createJsonReader, type JsonRun, type Refuse } from "./json-documents.ts";
 import type { Reader } from "./reader.ts";
 

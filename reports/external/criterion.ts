@@ -6,7 +6,7 @@
 //    `test sum ... bench: 12 ns/iter (+/- 1)` (BencherReport in the same file).
 // 3. The JSON messages of cargo-criterion (src/message_formats/json.rs of that crate).
 
-import { BYTES_PER_SEC, nameCustomMetric, TIME } from "../analysis/external-metrics.ts";
+import { BYTES_PER_SEC, nameCustomMetric, TIME } from "../analysis/metrics/external-metrics.ts";
 import { addCargoLabels } from "./cargo.ts";
 import {
   createLineError,

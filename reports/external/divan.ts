@@ -6,7 +6,12 @@
 //  4. Counters and allocations follow in rows without a name.
 //  5. A process ends where a name returns.
 
-import { ALLOCATED_BYTES, ALLOCATIONS, BYTES_PER_SEC, TIME } from "../analysis/external-metrics.ts";
+import {
+  ALLOCATED_BYTES,
+  ALLOCATIONS,
+  BYTES_PER_SEC,
+  TIME,
+} from "../analysis/metrics/external-metrics.ts";
 import { addCargoLabels } from "./cargo.ts";
 import {
   createLineError,

@@ -13,7 +13,7 @@ import {
   BYTES_PER_SEC,
   nameCustomMetric,
   TIME,
-} from "../analysis/external-metrics.ts";
+} from "../analysis/metrics/external-metrics.ts";
 import { applySettings, findSettings } from "./labels.ts";
 import { screenRuns } from "./non-conditions.ts";
 import {

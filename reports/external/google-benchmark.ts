@@ -10,8 +10,8 @@ import {
   isCustomMetric,
   nameCustomMetric,
   TIME,
-} from "../analysis/external-metrics.ts";
-import { OPS_PER_SEC } from "../analysis/metrics.ts";
+} from "../analysis/metrics/external-metrics.ts";
+import { OPS_PER_SEC } from "../analysis/metrics/metrics.ts";
 import { type JsonRun, listScalars, parseOrRefuse, type Refuse } from "./json-documents.ts";
 import { hasMeasuredNumber } from "./labels.ts";
 import { MachineDetail } from "./machine-details.ts";

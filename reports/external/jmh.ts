@@ -10,8 +10,8 @@ import {
   isCustomMetric,
   nameCustomMetric,
   TIME,
-} from "../analysis/external-metrics.ts";
-import { OPS_PER_SEC } from "../analysis/metrics.ts";
+} from "../analysis/metrics/external-metrics.ts";
+import { OPS_PER_SEC } from "../analysis/metrics/metrics.ts";
 import { listScalars, parseOrRefuse, type Refuse } from "./json-documents.ts";
 import { joinDetails, MachineDetail } from "./machine-details.ts";
 import { createLineError, type Reader } from "./reader.ts";

@@ -1,9 +1,9 @@
 // Summarises the output of another tool for a report. As in a gate, one process is one sample: the
 // median of what it printed.
 
-import { findAnyMetric, TIME } from "../analysis/external-metrics.ts";
 import { computeSpread, type Spread } from "../analysis/groups.ts";
-import { METRICS, type Metric } from "../analysis/metrics.ts";
+import { findAnyMetric, TIME } from "../analysis/metrics/external-metrics.ts";
+import { METRICS, type Metric } from "../analysis/metrics/metrics.ts";
 import type { ExternalOutput } from "./formats.ts";
 import type { ExternalRun } from "./reader.ts";
 

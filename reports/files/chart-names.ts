@@ -1,8 +1,8 @@
 // Names the files of figures by what they show: `write-amplification-by-value-size-fillrandom`.
 
 import { removeBindingMarks } from "../analysis/bindings.ts";
-import { omitComputedRows } from "../analysis/computed.ts";
 import { buildComparisonSets, labelResults, listReportSubjects } from "../analysis/groups.ts";
+import { omitComputedRows } from "../analysis/metrics/computed.ts";
 import type { Result } from "../model/result.ts";
 import type { ChartSpec } from "../page/chart-spec.ts";
 

@@ -1,6 +1,6 @@
 // Gives each metric a column in rows.csv and medians.csv, without moving the existing columns.
 
-import { ENGINE_CPU, METRICS, type Metric } from "../analysis/metrics.ts";
+import { ENGINE_CPU, METRICS, type Metric } from "../analysis/metrics/metrics.ts";
 import type { Row } from "../model/result.ts";
 
 /** Metrics that already have a column whose name predates METRICS and must not change. */

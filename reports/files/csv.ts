@@ -3,10 +3,10 @@
 // include the unit, and a missing value is an empty cell.
 
 import { findBinding } from "../analysis/bindings.ts";
-import { omitComputedRows } from "../analysis/computed.ts";
-import { computeCostMetrics } from "../analysis/costs.ts";
 import { getEventBusyMs } from "../analysis/events.ts";
 import { buildComparisonSets, computeSpread, listReportSubjects } from "../analysis/groups.ts";
+import { omitComputedRows } from "../analysis/metrics/computed.ts";
+import { computeCostMetrics } from "../analysis/metrics/costs.ts";
 import {
   computeOperationRate,
   countMeasuredOperations,
@@ -15,11 +15,10 @@ import {
   getRowRate,
   getSettledRate,
   getTotalLatencies,
-} from "../analysis/latencies.ts";
+} from "../analysis/metrics/latencies.ts";
+import { countStepErrors, listStepNames } from "../analysis/metrics/steps.ts";
 import { describeProblems } from "../analysis/problems.ts";
-import { buildQuorumLines, computePredictionRmse } from "../analysis/quorums.ts";
-import { countStepErrors, listStepNames } from "../analysis/steps.ts";
-import { listOmittedChecks } from "../model/checks.ts";
+import { buildQuorumLines, computePredictionRmse } from "../analysis/quorum/quorums.ts";
 import type {
   ClusterSettings,
   Latency,
@@ -28,9 +27,10 @@ import type {
   RowFault,
   Staleness,
 } from "../model/result.ts";
+import { listOmittedChecks } from "../model/row/checks.ts";
 import { getKnownCacheBytes } from "../stored/conditions.ts";
 import { createSettingDescriber, type Setting } from "../stored/store-keys.ts";
-import { showsThroughput } from "../text/simulated-values.ts";
+import { showsThroughput } from "../text/quorum/simulated-values.ts";
 import { listAddedColumns, METRIC_COLUMNS, toAccessCells, toMetricCells } from "./csv-metrics.ts";
 import { formatCsv } from "./csv-text.ts";
 
@@ -50,7 +50,7 @@ const CLUSTER_FIELDS: readonly Exclude<keyof ClusterSettings, PerCentreField>[] 
 ];
 
 /**
- * The numeric fields of `staleness` (see model/cluster-row.ts). Its nested fields are exported
+ * The numeric fields of `staleness` (see model/row/cluster-row.ts). Its nested fields are exported
  * separately. `readsGoneBack` counts monotonic-reads violations, and `ownWritesMissed`
  * read-your-writes violations.
  */

@@ -1,6 +1,6 @@
 // Formats verdicts as a JUnit XML test report, which CI systems can display.
 
-import { escapeMarkup, toSingleLine } from "../text/plain-text.ts";
+import { escapeMarkup, toSingleLine } from "../text/layout/plain-text.ts";
 
 interface TestCase {
   readonly name: string;

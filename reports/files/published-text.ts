@@ -4,10 +4,10 @@
 // profiles are dropped. A large result also loses its values by operation and by device.
 
 import { findClaimMetric } from "../analysis/claim-verdicts.ts";
-import { listRowsAsEvaluated } from "../analysis/disk-size.ts";
-import { NOT_FOUND } from "../analysis/latencies.ts";
-import { SPACE_AMPLIFICATION } from "../analysis/metrics.ts";
-import { hasSteps } from "../analysis/steps.ts";
+import { listRowsAsEvaluated } from "../analysis/metrics/disk-size.ts";
+import { NOT_FOUND } from "../analysis/metrics/latencies.ts";
+import { SPACE_AMPLIFICATION } from "../analysis/metrics/metrics.ts";
+import { hasSteps } from "../analysis/metrics/steps.ts";
 import type { Choice } from "../model/choice.ts";
 import { hashJsonValue, roundMeasurement } from "../model/digest.ts";
 import { type Publisher, rowsToColumns } from "../model/published.ts";

@@ -1,10 +1,14 @@
 // Exports the recovery of clusters from faults as CSV. What was not measured is an empty cell.
 
-import { measuresCount, measuresDetection, type RecoveryCount } from "../analysis/recovery.ts";
-import type { Recovery } from "../model/recovery.ts";
+import {
+  measuresCount,
+  measuresDetection,
+  type RecoveryCount,
+} from "../analysis/quorum/recovery.ts";
 import type { Result, Row } from "../model/result.ts";
+import type { Recovery } from "../model/row/recovery.ts";
 import { createSettingDescriber } from "../stored/store-keys.ts";
-import { describeOutage } from "../text/outage-text.ts";
+import { describeOutage } from "../text/quorum/outage-text.ts";
 import { RUN_COLUMNS, toCsv, toRunCells } from "./csv.ts";
 
 const COUNTS = ["pendingHints", "deliveredHints", "readRepairs", "antiEntropyRepairs"] as const;

@@ -25,13 +25,13 @@ import {
   formatIntervalName,
   type LatencyClock,
   readHistogram,
-} from "../analysis/latencies.ts";
+} from "../analysis/metrics/latencies.ts";
 import { formatLogHeader, formatLogInterval } from "../hdr/interval-log.ts";
+import type { ReportPaths } from "../model/commands/written-files.ts";
 import type { Result, Row } from "../model/result.ts";
-import type { ReportPaths } from "../model/written-files.ts";
 import { type ReportOptions, reportHtml } from "../page/report-page.ts";
 import { createSettingDescriber } from "../stored/store-keys.ts";
-import { toSingleLine } from "../text/plain-text.ts";
+import { toSingleLine } from "../text/layout/plain-text.ts";
 import { CLAIM_FILES } from "./claims.ts";
 import {
   formatEventsCsv,

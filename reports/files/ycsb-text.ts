@@ -6,13 +6,13 @@
 //  2. A block lists operations, average, minimum, maximum, percentiles, then the return codes.
 //  3. Latencies are integer microseconds, truncated as in YCSB; only the average is a double.
 
-import { findDriverShare } from "../analysis/driver-share.ts";
+import { findDriverShare } from "../analysis/metrics/driver-share.ts";
 import {
   countMeasuredOperations,
   decodeHistogram,
   type LatencyClock,
-} from "../analysis/latencies.ts";
-import { OPS_PER_SEC } from "../analysis/metrics.ts";
+} from "../analysis/metrics/latencies.ts";
+import { OPS_PER_SEC } from "../analysis/metrics/metrics.ts";
 import { Histogram } from "../hdr/histogram.ts";
 import { formatJavaDouble } from "../hdr/java-numbers.ts";
 import type { OperationResult, Row } from "../model/result.ts";

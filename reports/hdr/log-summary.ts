@@ -8,7 +8,7 @@
 // Without a filter, all intervals are included regardless of their tag, as in HdrHistogram, so an
 // interval logged under two tags counts twice. Each tag is also summarised separately.
 
-import type { LogStatistics, LogSummary } from "../model/hlog.ts";
+import type { LogStatistics, LogSummary } from "../model/commands/hlog.ts";
 import { Histogram } from "./histogram.ts";
 import { IntervalLogReader, type LogFilter } from "./interval-log.ts";
 

@@ -3,8 +3,8 @@
 
 import { z } from "zod";
 import { settingValuesSchema } from "./engine-settings.ts";
-import { storeSchema } from "./store.ts";
-import { unreclaimedSchema } from "./unreclaimed.ts";
+import { storeSchema } from "./row/store.ts";
+import { unreclaimedSchema } from "./row/unreclaimed.ts";
 
 /** The allowed probability that any best engine is called slower, in total over all looks. */
 export const CHOICE_ERROR_RATE = 0.01;

@@ -8,7 +8,7 @@ export const COST_PROFILE_FORMAT = "ringbench-costs-1";
 /** The largest values to which a profile is fitted. */
 export const CALIBRATED_VALUE_BYTES = 4000;
 
-/** The kinds of work that a profile does not price (analysis/model-limits.ts). */
+/** The kinds of work that a profile does not price (analysis/quorum/model-limits.ts). */
 export const unmodelledWorkSchema = z.enum([
   "scans",
   "large values",

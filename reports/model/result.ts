@@ -5,15 +5,8 @@
 
 import { z } from "zod";
 import { agreementSchema } from "./agreement.ts";
-import { checksSchema } from "./checks.ts";
 import { choiceSchema } from "./choice.ts";
 import { claimSchema } from "./claims.ts";
-import {
-  type CONSISTENCY_GUARANTEES,
-  clusterSchema,
-  type linearizableSchema,
-  stalenessSchema,
-} from "./cluster-row.ts";
 import {
   checkVersion,
   parseJson,
@@ -21,20 +14,27 @@ import {
   ReportError,
   toShortLine,
 } from "./document.ts";
-import { driverOverheadSchema } from "./driver-overhead.ts";
 import { environmentSchema } from "./environment.ts";
 import { explanationSchema } from "./explanation.ts";
-import { faultSchema } from "./fault.ts";
-import { latencySchema, loopSchema } from "./loop.ts";
 import { protocolSchema } from "./protocol.ts";
 import { quorumAdviceSchema } from "./quorum-advice.ts";
-import { recoverySchema } from "./recovery.ts";
-import { roundsSchema } from "./rounds.ts";
-import { slicesSchema } from "./slices.ts";
-import { noteSchema, storeSchema } from "./store.ts";
+import { checksSchema } from "./row/checks.ts";
+import {
+  type CONSISTENCY_GUARANTEES,
+  clusterSchema,
+  type linearizableSchema,
+  stalenessSchema,
+} from "./row/cluster-row.ts";
+import { driverOverheadSchema } from "./row/driver-overhead.ts";
+import { faultSchema } from "./row/fault.ts";
+import { latencySchema, loopSchema } from "./row/loop.ts";
+import { recoverySchema } from "./row/recovery.ts";
+import { roundsSchema } from "./row/rounds.ts";
+import { slicesSchema } from "./row/slices.ts";
+import { noteSchema, storeSchema } from "./row/store.ts";
+import { treeModelSchema } from "./row/tree-model.ts";
+import { unreclaimedSchema } from "./row/unreclaimed.ts";
 import { traceIdentitySchema } from "./trace.ts";
-import { treeModelSchema } from "./tree-model.ts";
-import { unreclaimedSchema } from "./unreclaimed.ts";
 
 /** The settings that were varied, by name, with their values. */
 export const factorsSchema = z.record(z.string(), z.union([z.string(), z.number()]));

@@ -1,7 +1,7 @@
 // Marks settings with their stored advice. That advice compares the levels of one engine on one
 // number of nodes, so it is no recommendation if other engines or numbers of nodes compete.
 
-import type { QuorumCandidate } from "../analysis/quorum-candidates.ts";
+import type { QuorumCandidate } from "../analysis/quorum/candidates.ts";
 
 export interface MarkedCandidate extends QuorumCandidate {
   /** Replaces the mark of a setting that leads only among the levels of its engine and nodes. */

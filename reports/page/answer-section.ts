@@ -3,23 +3,23 @@
 // engine recommendation that the `choose` or `start` command stored in the result.
 
 import { type ComparisonSet, computeSpread } from "../analysis/groups.ts";
-import { OPS_PER_SEC, SETTLED_OPS_PER_SEC } from "../analysis/metrics.ts";
+import { OPS_PER_SEC, SETTLED_OPS_PER_SEC } from "../analysis/metrics/metrics.ts";
 import { findDoubtfulLeads } from "../analysis/verdict.ts";
 import type { Choice } from "../model/choice.ts";
 import type { Result } from "../model/result.ts";
-import type { Note } from "../model/row-notes.ts";
+import type { Note } from "../model/row/row-notes.ts";
 import {
   adviseOnChoice,
   describeChoice,
   formatStoredChoice,
   summarizeChoices,
-} from "../text/choice-answer.ts";
-import { listChoiceReasons } from "../text/choice-sentences.ts";
-import { buildTuningTable, listTuningReasons } from "../text/choice-tunings.ts";
-import { adviseOnWorkloads } from "../text/start-advice.ts";
+} from "../text/choice/answer.ts";
+import { listChoiceReasons } from "../text/choice/sentences.ts";
+import { adviseOnWorkloads } from "../text/choice/start-advice.ts";
+import { buildTuningTable, listTuningReasons } from "../text/choice/tunings.ts";
+import { splitSentences } from "../text/layout/wrap.ts";
+import { labelWorkload } from "../text/names/workload-names.ts";
 import { formatOverallVerdict, type StatedVerdict } from "../text/verdict-text.ts";
-import { labelWorkload } from "../text/workload-names.ts";
-import { splitSentences } from "../text/wrap.ts";
 import { renderChart } from "./chart-markup.ts";
 import type { Bar, BarChart } from "./chart-spec.ts";
 import { renderDetail, renderHeadline } from "./headline.ts";

@@ -1,9 +1,9 @@
 // Adapts metrics to charts, which have fewer units and show fractions as percentages.
 
 import { computeSpread, type Spread } from "../analysis/groups.ts";
-import type { Metric, MetricUnit } from "../analysis/metrics.ts";
+import type { Metric, MetricUnit } from "../analysis/metrics/metrics.ts";
 import type { Row } from "../model/result.ts";
-import { showsMetric } from "../text/simulated-values.ts";
+import { showsMetric } from "../text/quorum/simulated-values.ts";
 import type { ChartUnit } from "./chart-spec.ts";
 
 const CHART_UNITS: Readonly<Record<MetricUnit, ChartUnit>> = {

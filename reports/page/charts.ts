@@ -5,14 +5,14 @@
 //  - percentiles: latency over 1/(1-p), runs merged, one view per operation.
 //  - charts over time: time-charts.ts.
 
-import { findDriverShare } from "../analysis/driver-share.ts";
 import { type ComparisonSet, type Group, measuresHarness } from "../analysis/groups.ts";
+import { findDriverShare } from "../analysis/metrics/driver-share.ts";
 import {
   type LatencyClock,
   listHistogramOperations,
   mergeOperationHistograms,
-} from "../analysis/latencies.ts";
-import type { Metric } from "../analysis/metrics.ts";
+} from "../analysis/metrics/latencies.ts";
+import type { Metric } from "../analysis/metrics/metrics.ts";
 import { findGroupProblem } from "../analysis/problems.ts";
 import { includesCompactions } from "../analysis/unreclaimed.ts";
 import { chooseRankingMetric } from "../analysis/verdict.ts";

@@ -3,14 +3,14 @@
 // under equal conditions), so they cannot contradict that verdict.
 
 import { describeAdapterChanges, listAdapterRevisions } from "../analysis/bindings.ts";
-import { findDriverShare } from "../analysis/driver-share.ts";
 import {
   type ComparisonSet,
   computeSpread,
   type Group,
   measuresHarness,
 } from "../analysis/groups.ts";
-import { LATE_GENERATOR } from "../analysis/late-generator.ts";
+import { findDriverShare } from "../analysis/metrics/driver-share.ts";
+import { LATE_GENERATOR } from "../analysis/metrics/late-generator.ts";
 import {
   formatMetric,
   listSelectableMetrics,
@@ -18,9 +18,9 @@ import {
   type Metric,
   P99,
   readSamples,
-} from "../analysis/metrics.ts";
+} from "../analysis/metrics/metrics.ts";
 import { findGroupProblem } from "../analysis/problems.ts";
-import type { Ranking } from "../analysis/ranking.ts";
+import type { Ranking } from "../analysis/statistics/ranking.ts";
 import { getMetricTitle } from "../analysis/unreclaimed.ts";
 import {
   chooseRankingMetric,
@@ -31,7 +31,7 @@ import {
 } from "../analysis/verdict.ts";
 import { ABSENT, formatDigits } from "../format.ts";
 import { describeVerdict, formatInterval } from "../text/comparison-text.ts";
-import { showsMetric, showsValue } from "../text/simulated-values.ts";
+import { showsMetric, showsValue } from "../text/quorum/simulated-values.ts";
 import { NOT_INTERLEAVED } from "../text/verdict-text.ts";
 import { renderChart } from "./chart-markup.ts";
 import { getChartLabel, toChartValue } from "./chart-metrics.ts";

@@ -1,7 +1,7 @@
 // Renders results that were calculated from a model rather than measured on a store, with one table
 // per computation.
 
-import { createComputedTables } from "../analysis/computed.ts";
+import { createComputedTables } from "../analysis/metrics/computed.ts";
 import type { Result } from "../model/result.ts";
 import { html, type Markup } from "./markup.ts";
 import { renderTable } from "./table.ts";

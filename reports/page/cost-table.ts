@@ -1,8 +1,14 @@
 // Renders the resource usage of each store as one collapsed table.
 
-import { type CostMetrics, computeCostMetrics } from "../analysis/costs.ts";
 import type { ComparisonSet, Group } from "../analysis/groups.ts";
-import { ENGINE_CPU, METRICS, type Metric, readMedian, TOTAL_CPU } from "../analysis/metrics.ts";
+import { type CostMetrics, computeCostMetrics } from "../analysis/metrics/costs.ts";
+import {
+  ENGINE_CPU,
+  METRICS,
+  type Metric,
+  readMedian,
+  TOTAL_CPU,
+} from "../analysis/metrics/metrics.ts";
 import { ABSENT, formatBytes, formatDigits, formatNanoseconds } from "../format.ts";
 import { html, type Markup, renderPanel, renderSubjectName } from "./markup.ts";
 import { renderProblemNote } from "./problem-note.ts";

@@ -1,7 +1,7 @@
 // Renders the statistics that each engine reports about itself, as one collapsed table.
 
 import { type ComparisonSet, computeSpread, type Group } from "../analysis/groups.ts";
-import { METRICS } from "../analysis/metrics.ts";
+import { METRICS } from "../analysis/metrics/metrics.ts";
 import {
   ABSENT,
   formatBytes,

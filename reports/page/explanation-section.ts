@@ -9,9 +9,9 @@ import {
   type Profile,
 } from "../model/explanation.ts";
 import type { Result, Row } from "../model/result.ts";
-import { describeQuorumWaits } from "../text/quorum-wait-text.ts";
-import { describeShortProfiles, describeSlowdowns } from "../text/slowdown-text.ts";
-import { CAUSE_NAMES, describeTail, describeUnmeasuredCauses } from "../text/tail-text.ts";
+import { describeQuorumWaits } from "../text/explain/quorum-wait-text.ts";
+import { describeShortProfiles, describeSlowdowns } from "../text/explain/slowdown-text.ts";
+import { CAUSE_NAMES, describeTail, describeUnmeasuredCauses } from "../text/explain/tail-text.ts";
 import type { Spike, SpikeSpec } from "./explanation-spec.ts";
 import {
   buildFlameSpec,

@@ -1,8 +1,8 @@
 // The page for the output of other benchmark tools, with one section per file. It keeps the order
 // of the output and marks no value, because nothing shows that two benchmarks did the same work.
 
-import { TIME } from "../analysis/external-metrics.ts";
-import { formatMetric, type Metric, OPS_PER_SEC } from "../analysis/metrics.ts";
+import { TIME } from "../analysis/metrics/external-metrics.ts";
+import { formatMetric, type Metric, OPS_PER_SEC } from "../analysis/metrics/metrics.ts";
 import type { BenchmarkSummary, OutputSummary } from "../external/summary.ts";
 import { ABSENT, formatCountWithNoun, formatPercent } from "../format.ts";
 import { renderChart } from "./chart-markup.ts";

@@ -2,13 +2,13 @@
 // consequence for a user if an engine mishandles the fault.
 
 import { formatCount, formatInstant } from "../format.ts";
-import { FAULT_NAMES, FAULTS } from "../model/fault-kinds.ts";
 import {
   countIncorrectOutcomes,
   type FaultResult,
   type FaultRow,
   INCORRECT_OUTCOMES,
-} from "../model/fault-result.ts";
+} from "../model/commands/fault-result.ts";
+import { FAULT_NAMES, FAULTS } from "../model/fault-kinds.ts";
 import {
   COLUMN_TITLES,
   describeFaultVerdict,

@@ -1,13 +1,13 @@
 // The charts of a grid of engines and consistency levels. Each cell is a bar.
 
 import { computeSpread, type Group } from "../analysis/groups.ts";
-import { type Metric, OPS_PER_SEC } from "../analysis/metrics.ts";
+import { type Metric, OPS_PER_SEC } from "../analysis/metrics/metrics.ts";
 import { findGroupProblem } from "../analysis/problems.ts";
-import { computeWeightedLatencyNs, MEDIAN_LATENCY } from "../analysis/quorum-latency.ts";
+import { computeWeightedLatencyNs, MEDIAN_LATENCY } from "../analysis/quorum/latency.ts";
 import type { CheckedSetting } from "../model/quorum-advice.ts";
-import { type LevelGrid, listGridGroups } from "../text/level-grid.ts";
-import { showsOverload, showsThroughput } from "../text/simulated-values.ts";
-import { labelWorkload } from "../text/workload-names.ts";
+import { labelWorkload } from "../text/names/workload-names.ts";
+import { type LevelGrid, listGridGroups } from "../text/quorum/level-grid.ts";
+import { showsOverload, showsThroughput } from "../text/quorum/simulated-values.ts";
 import type { Bar, BarChart } from "./chart-spec.ts";
 
 type FindChecked = (group: Group) => CheckedSetting | undefined;

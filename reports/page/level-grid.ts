@@ -1,13 +1,14 @@
 // The grids of engines by consistency levels, which follow the answer of a report about clusters.
 
 import type { Group } from "../analysis/groups.ts";
-import { formatMetric, OPS_PER_SEC, readMedian } from "../analysis/metrics.ts";
+import { formatMetric, OPS_PER_SEC, readMedian } from "../analysis/metrics/metrics.ts";
 import { SPEED_METRICS } from "../analysis/problems.ts";
-import { describeClient, type QuorumCandidate } from "../analysis/quorum-candidates.ts";
-import { computeStaleShare } from "../analysis/quorums.ts";
+import { describeClient, type QuorumCandidate } from "../analysis/quorum/candidates.ts";
+import { computeStaleShare } from "../analysis/quorum/quorums.ts";
 import { findDoubtfulLeads, type SetVerdict } from "../analysis/verdict.ts";
 import { formatCountWithNoun, formatNanoseconds, formatRate } from "../format.ts";
 import type { Row } from "../model/result.ts";
+import { describeOperationMix, labelWorkload } from "../text/names/workload-names.ts";
 import {
   describeGridEngines,
   describeGridRuns,
@@ -15,10 +16,9 @@ import {
   listGridGroups,
   listRequestKinds,
   listSharedConditions,
-} from "../text/level-grid.ts";
-import { countOverwrittenUpdates, explainLostUpdates } from "../text/lost-updates.ts";
-import { OVERLOADED, showsOverload, showsThroughput } from "../text/simulated-values.ts";
-import { describeOperationMix, labelWorkload } from "../text/workload-names.ts";
+} from "../text/quorum/level-grid.ts";
+import { countOverwrittenUpdates, explainLostUpdates } from "../text/quorum/lost-updates.ts";
+import { OVERLOADED, showsOverload, showsThroughput } from "../text/quorum/simulated-values.ts";
 import { formatAdviceMark } from "./advice-marks.ts";
 import { renderChart } from "./chart-markup.ts";
 import type { BarChart, ChartSpec } from "./chart-spec.ts";

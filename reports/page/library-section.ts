@@ -2,7 +2,7 @@
 
 import type { ComparisonSet } from "../analysis/groups.ts";
 import { ABSENT } from "../format.ts";
-import { getEffectiveOptions, getLibraryFacts, LIBRARY_HASH_DIGITS } from "../model/library.ts";
+import { getEffectiveOptions, getLibraryFacts, LIBRARY_HASH_DIGITS } from "../model/row/library.ts";
 import { html, type Markup, renderPanel } from "./markup.ts";
 import { renderSettingsTable } from "./method-section.ts";
 

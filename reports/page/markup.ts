@@ -1,7 +1,7 @@
 // HTML templates that escape every value unless it is markup already.
 
 import type { Subject } from "../analysis/groups.ts";
-import { escapeControlCharacters, escapeMarkup } from "../text/plain-text.ts";
+import { escapeControlCharacters, escapeMarkup } from "../text/layout/plain-text.ts";
 
 /** A piece of HTML, created only by `html` and `raw`. */
 export class Markup {

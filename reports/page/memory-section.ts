@@ -6,7 +6,7 @@ import { removeBindingMarks } from "../analysis/bindings.ts";
 import type { Subject } from "../analysis/groups.ts";
 import { mayOweCompactions } from "../analysis/unreclaimed.ts";
 import type { Choice } from "../model/choice.ts";
-import { buildGrowthTable } from "../text/choice-growth.ts";
+import { buildGrowthTable } from "../text/choice/growth.ts";
 import { renderChart } from "./chart-markup.ts";
 import type { LineChart } from "./chart-spec.ts";
 import { html, type Markup } from "./markup.ts";

@@ -7,7 +7,7 @@ import {
   type Metric,
   SPACE_AMPLIFICATION,
   TABLE_WRITE_AMPLIFICATION,
-} from "../analysis/metrics.ts";
+} from "../analysis/metrics/metrics.ts";
 import { ABSENT, formatDigits } from "../format.ts";
 import { html, type Markup, renderPanel, renderSubjectName } from "./markup.ts";
 import { renderProblemNote } from "./problem-note.ts";

@@ -1,7 +1,7 @@
 // Renders the notes on a report. Those that make the comparison unfair or unsafe stand beside the
 // answer, and the others below it.
 
-import type { Note } from "../model/row-notes.ts";
+import type { Note } from "../model/row/row-notes.ts";
 import { findExplanation, isCritical } from "../text/notes.ts";
 import { renderTermLink } from "./glossary.ts";
 import { preventFlagBreaks } from "./headline.ts";

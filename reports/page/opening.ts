@@ -5,20 +5,20 @@
 //  3. The main answer is about mixed stores, about quorums, or about engines.
 
 import { type ComparisonSet, listReportSubjects, type Subject } from "../analysis/groups.ts";
-import { listQuorumCandidates } from "../analysis/quorum-candidates.ts";
-import { buildQuorumLines } from "../analysis/quorums.ts";
+import { listQuorumCandidates } from "../analysis/quorum/candidates.ts";
+import { buildQuorumLines } from "../analysis/quorum/quorums.ts";
 import { findSweeps } from "../analysis/sweeps.ts";
 import type { Result } from "../model/result.ts";
-import type { Note } from "../model/row-notes.ts";
-import { composeLevelAnswer } from "../text/level-answer.ts";
+import type { Note } from "../model/row/row-notes.ts";
+import { composeLevelAnswer } from "../text/quorum/level-answer.ts";
 import {
   buildLevelGrids,
   findLeadingGrids,
   hasOnlySymmetricLevels,
   isClusterSet,
-} from "../text/level-grid.ts";
-import { summarizeMixedStores } from "../text/mixed-stores.ts";
-import { formatLineName } from "../text/quorum-names.ts";
+} from "../text/quorum/level-grid.ts";
+import { summarizeMixedStores } from "../text/quorum/mixed-stores.ts";
+import { formatLineName } from "../text/quorum/names.ts";
 import type { StatedVerdict } from "../text/verdict-text.ts";
 import { weakenContestedAdvice } from "./advice-marks.ts";
 import { renderAgreement } from "./agreement-section.ts";

@@ -128,11 +128,11 @@ export function renderPageHeader(title: string, meta: Markup | string | undefine
  */
 const CLIENT_MODULES = [
   new URL("../format.ts", import.meta.url),
-  new URL("../analysis/distributions.ts", import.meta.url),
+  new URL("../analysis/statistics/distributions.ts", import.meta.url),
   new URL("../analysis/blocks.ts", import.meta.url),
-  new URL("../analysis/noise.ts", import.meta.url),
-  new URL("../analysis/compare.ts", import.meta.url),
-  new URL("../analysis/ranking.ts", import.meta.url),
+  new URL("../analysis/statistics/noise.ts", import.meta.url),
+  new URL("../analysis/statistics/compare.ts", import.meta.url),
+  new URL("../analysis/statistics/ranking.ts", import.meta.url),
   new URL("../text/comparison-text.ts", import.meta.url),
   new URL("../text/wrong-work.ts", import.meta.url),
   new URL("./client/page.ts", import.meta.url),

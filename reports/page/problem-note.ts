@@ -1,8 +1,8 @@
 // The note shown below a store's name in a table when some of the store's values are unusable.
 
-import { METRICS } from "../analysis/metrics.ts";
+import { METRICS } from "../analysis/metrics/metrics.ts";
 import { type describeProblems, summarizeProblems } from "../analysis/problems.ts";
-import { listShownMetrics } from "../text/simulated-values.ts";
+import { listShownMetrics } from "../text/quorum/simulated-values.ts";
 import { labelProblems } from "../text/wrong-work.ts";
 import { html, type Markup } from "./markup.ts";
 

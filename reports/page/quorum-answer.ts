@@ -7,19 +7,19 @@ import {
   describeClient,
   type QuorumCandidate,
   type WorstStaleness,
-} from "../analysis/quorum-candidates.ts";
-import { findFreshLeader } from "../analysis/quorum-leader.ts";
-import { guaranteesFreshReads } from "../analysis/quorums.ts";
+} from "../analysis/quorum/candidates.ts";
+import { findFreshLeader } from "../analysis/quorum/leader.ts";
+import { guaranteesFreshReads } from "../analysis/quorum/quorums.ts";
 import { ABSENT, formatDigits, formatNanoseconds, formatRate } from "../format.ts";
 import type { Result } from "../model/result.ts";
-import type { Note } from "../model/row-notes.ts";
+import type { Note } from "../model/row/row-notes.ts";
 import { isAnswerList } from "../stored/rows.ts";
+import { splitSentences } from "../text/layout/wrap.ts";
 import { explainWithheldVerdict } from "../text/left-out-text.ts";
-import type { LevelAnswer } from "../text/level-answer.ts";
-import { describeFreshLeader } from "../text/quorum-leader-text.ts";
-import { OVERLOADED, showsOverload, showsThroughput } from "../text/simulated-values.ts";
+import { describeFreshLeader } from "../text/quorum/leader-text.ts";
+import type { LevelAnswer } from "../text/quorum/level-answer.ts";
+import { OVERLOADED, showsOverload, showsThroughput } from "../text/quorum/simulated-values.ts";
 import { formatOverallVerdict, type StatedVerdict } from "../text/verdict-text.ts";
-import { splitSentences } from "../text/wrap.ts";
 import { renderChart } from "./chart-markup.ts";
 import type { ChartSpec } from "./chart-spec.ts";
 import { preventFlagBreaks, renderDetail, renderHeadline } from "./headline.ts";

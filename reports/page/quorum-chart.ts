@@ -2,7 +2,7 @@
 // setting and shows the required limits. client/tradeoff.ts draws it.
 
 import { isAcrossSplit } from "../analysis/blocks.ts";
-import type { QuorumCandidate } from "../analysis/quorum-candidates.ts";
+import type { QuorumCandidate } from "../analysis/quorum/candidates.ts";
 import type { CheckedSetting, StoredQuorumAdvice } from "../model/quorum-advice.ts";
 import type { TradeoffChart, TradeoffPoint } from "./chart-spec.ts";
 

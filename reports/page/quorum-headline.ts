@@ -1,14 +1,14 @@
 // The sentence and the tiles with which a comparison of quorum settings begins. They restate the
 // recommendation that the result has stored or, without requirements, the ranking of the settings.
 
-import { describeNodeLoss, findNodeLossEffect } from "../analysis/node-loss.ts";
 import {
   computeLineLatencyNs,
   describeClient,
   type QuorumCandidate,
-} from "../analysis/quorum-candidates.ts";
-import { computeWeightedLatencyNs } from "../analysis/quorum-latency.ts";
-import type { FreshLeader } from "../analysis/quorum-leader.ts";
+} from "../analysis/quorum/candidates.ts";
+import { computeWeightedLatencyNs } from "../analysis/quorum/latency.ts";
+import type { FreshLeader } from "../analysis/quorum/leader.ts";
+import { describeNodeLoss, findNodeLossEffect } from "../analysis/quorum/node-loss.ts";
 import {
   formatCount,
   formatCountWithNoun,
@@ -17,7 +17,7 @@ import {
   formatRate,
 } from "../format.ts";
 import type { CheckedSetting } from "../model/quorum-advice.ts";
-import { LEADER_CRITERIA } from "../text/quorum-leader-text.ts";
+import { LEADER_CRITERIA } from "../text/quorum/leader-text.ts";
 import type { Tile } from "./headline.ts";
 
 export interface QuorumHeadline {

@@ -3,20 +3,20 @@
 // `QuorumLine` holds the runs of one setting. In a run's `staleness`, `withLoss` describes a second
 // run during a partition, and `gone` counts lost acknowledged writes.
 
-import { findQuorumOverlap } from "../analysis/acknowledgements.ts";
 import { computeSpread, type Spread } from "../analysis/groups.ts";
 import { SPEED_METRICS } from "../analysis/problems.ts";
+import { findQuorumOverlap } from "../analysis/quorum/acknowledgements.ts";
 import {
   computePartitionedStalePercent,
   type QuorumCandidate,
-} from "../analysis/quorum-candidates.ts";
+} from "../analysis/quorum/candidates.ts";
 import {
   computePredictionRmse,
   findDominantLatency,
   QUORUM_READ_OPERATIONS,
   QUORUM_WRITE_OPERATIONS,
   type QuorumLine,
-} from "../analysis/quorums.ts";
+} from "../analysis/quorum/quorums.ts";
 import {
   ABSENT,
   formatCount,
@@ -28,15 +28,15 @@ import {
 import type { Latency, Row, Staleness } from "../model/result.ts";
 import { formatRowFault, formatRowTarget } from "../stored/conditions.ts";
 import { getEngineLabel } from "../stored/rows.ts";
-import { explainLostUpdates } from "../text/lost-updates.ts";
+import { isExternalDatabase } from "../text/names/store-names.ts";
+import { explainLostUpdates } from "../text/quorum/lost-updates.ts";
 import {
   describeCostProfiles,
   getShownRate,
   OVERLOADED,
   showsOverload,
   showsThroughput,
-} from "../text/simulated-values.ts";
-import { isExternalDatabase } from "../text/store-names.ts";
+} from "../text/quorum/simulated-values.ts";
 import { formatAdviceMark } from "./advice-marks.ts";
 import { renderChart } from "./chart-markup.ts";
 import type { ChartSpec } from "./chart-spec.ts";

@@ -2,9 +2,9 @@
 // chart. Each mechanism has its own chart, since their counts differ by orders of magnitude.
 
 import type { ComparisonSet, Group } from "../analysis/groups.ts";
-import { hasCounted, measuresCount, type RecoveryCount } from "../analysis/recovery.ts";
+import { hasCounted, measuresCount, type RecoveryCount } from "../analysis/quorum/recovery.ts";
 import type { Row } from "../model/result.ts";
-import { describeSimulatedRecovery } from "../text/outage-text.ts";
+import { describeSimulatedRecovery } from "../text/quorum/outage-text.ts";
 import type { LineChart } from "./chart-spec.ts";
 import { roundForChart } from "./charts.ts";
 import { html, type Markup } from "./markup.ts";

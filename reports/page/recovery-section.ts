@@ -1,13 +1,13 @@
 // The section that gives the outcome of each outage, in a report and on a site.
 
 import type { ComparisonSet } from "../analysis/groups.ts";
-import { selectOutageRuns, variesRepairSwitches } from "../analysis/recovery.ts";
+import { selectOutageRuns, variesRepairSwitches } from "../analysis/quorum/recovery.ts";
 import type { Row } from "../model/result.ts";
 import {
   describeSimulatedRecovery,
   type OutageSummary,
   summarizeOutages,
-} from "../text/outage-text.ts";
+} from "../text/quorum/outage-text.ts";
 import { html, type Markup, renderNote } from "./markup.ts";
 
 /**

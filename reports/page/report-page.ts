@@ -7,25 +7,28 @@
 //  3. The methodology.
 
 import { markSubjects } from "../analysis/bindings.ts";
-import { withMedianChoices } from "../analysis/choice-metrics.ts";
-import { omitComputedRows } from "../analysis/computed.ts";
+import { withMedianChoices } from "../analysis/choice/metrics.ts";
 import {
   buildComparisonSets,
   type ComparisonSet,
   labelResults,
   listReportSubjects,
 } from "../analysis/groups.ts";
-import type { Metric } from "../analysis/metrics.ts";
+import { omitComputedRows } from "../analysis/metrics/computed.ts";
+import type { Metric } from "../analysis/metrics/metrics.ts";
 import { isVirtual } from "../analysis/verdict.ts";
 import { formatCountWithNoun, formatDuration, formatInstant } from "../format.ts";
 import { listResumeTimes } from "../model/published.ts";
 import type { Result, Row } from "../model/result.ts";
-import type { Note } from "../model/row-notes.ts";
-import { type ConsistencySummary, summariseConsistency } from "../text/consistency-summary.ts";
+import type { Note } from "../model/row/row-notes.ts";
 import { describeCoreScaling } from "../text/core-scaling.ts";
-import { isClusterSet } from "../text/level-grid.ts";
+import { shortenStoreNames } from "../text/names/store-names.ts";
 import { isCritical, listNotes } from "../text/notes.ts";
-import { shortenStoreNames } from "../text/store-names.ts";
+import {
+  type ConsistencySummary,
+  summariseConsistency,
+} from "../text/quorum/consistency-summary.ts";
+import { isClusterSet } from "../text/quorum/level-grid.ts";
 import { type StatedVerdict, stateSetVerdict } from "../text/verdict-text.ts";
 import { areSimulations, deferToRaces, findChoiceForSet } from "./answer-section.ts";
 import type { ChartSpec } from "./chart-spec.ts";

@@ -2,23 +2,23 @@
 // databases: the conclusion, and one table with each store's performance and the failures in which
 // it may lose data. The table has few columns so that it fits on a phone.
 
-import { describeWriteLossCondition } from "../analysis/acknowledgements.ts";
-import { findDriverShare } from "../analysis/driver-share.ts";
 import { computeSpread, type Group, type Spread } from "../analysis/groups.ts";
+import { findDriverShare } from "../analysis/metrics/driver-share.ts";
 import {
   getRowClock,
   getRowRate,
   getSettledRate,
   getTotalLatencies,
-} from "../analysis/latencies.ts";
-import { type Metric, OPS_PER_SEC, P99 } from "../analysis/metrics.ts";
+} from "../analysis/metrics/latencies.ts";
+import { type Metric, OPS_PER_SEC, P99 } from "../analysis/metrics/metrics.ts";
 import { SPEED_METRICS } from "../analysis/problems.ts";
+import { describeWriteLossCondition } from "../analysis/quorum/acknowledgements.ts";
 import { type SetVerdict, summarizeRankingMetric } from "../analysis/verdict.ts";
 import { ABSENT, formatCount, formatNanoseconds, formatRate } from "../format.ts";
 import type { Row } from "../model/result.ts";
-import type { MixedStoreSummary } from "../text/mixed-stores.ts";
+import { describeOperationMix } from "../text/names/workload-names.ts";
+import type { MixedStoreSummary } from "../text/quorum/mixed-stores.ts";
 import { labelSettledRate } from "../text/unreclaimed-text.ts";
-import { describeOperationMix } from "../text/workload-names.ts";
 import { renderDriverShare } from "./driver-share-markup.ts";
 import { html, type Markup, renderSubjectName } from "./markup.ts";
 import { renderProblemNote } from "./problem-note.ts";

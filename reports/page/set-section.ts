@@ -1,7 +1,6 @@
 // The section of one comparison set (the stores that ran one benchmark under equal conditions):
 // verdict, charts, table and notes.
 
-import { findDriverShare } from "../analysis/driver-share.ts";
 import {
   type ComparisonSet,
   computeSpread,
@@ -9,6 +8,7 @@ import {
   measuresHarness,
   type Spread,
 } from "../analysis/groups.ts";
+import { findDriverShare } from "../analysis/metrics/driver-share.ts";
 import {
   computeOperationRate,
   countMeasuredOperations,
@@ -19,10 +19,10 @@ import {
   type LatencyClock,
   NOT_FOUND,
   SUCCESS_OUTCOMES,
-} from "../analysis/latencies.ts";
-import { type Metric, OPS_PER_SEC, P99, WRITE_AMPLIFICATION } from "../analysis/metrics.ts";
+} from "../analysis/metrics/latencies.ts";
+import { type Metric, OPS_PER_SEC, P99, WRITE_AMPLIFICATION } from "../analysis/metrics/metrics.ts";
+import { computeFoundKeyFraction, hasSteps } from "../analysis/metrics/steps.ts";
 import { formatNameWithProblem, SPEED_METRICS } from "../analysis/problems.ts";
-import { computeFoundKeyFraction, hasSteps } from "../analysis/steps.ts";
 import { summarizeRankingMetric } from "../analysis/verdict.ts";
 import {
   ABSENT,
@@ -37,18 +37,18 @@ import type { Choice } from "../model/choice.ts";
 import type { Latency, OperationResult, Row } from "../model/result.ts";
 import { getKnownCacheBytes } from "../stored/conditions.ts";
 import { listNotesOfKind } from "../stored/rows.ts";
-import { formatStoredChoice } from "../text/choice-answer.ts";
-import { listChoiceReasons } from "../text/choice-sentences.ts";
+import { formatStoredChoice } from "../text/choice/answer.ts";
+import { listChoiceReasons } from "../text/choice/sentences.ts";
 import { isTooShort } from "../text/core-scaling.ts";
+import { nameWorkload } from "../text/names/workload-names.ts";
 import {
   getShownRate,
   OVERLOADED,
   showsOverload,
   showsThroughput,
-} from "../text/simulated-values.ts";
+} from "../text/quorum/simulated-values.ts";
 import { labelSettledRate } from "../text/unreclaimed-text.ts";
 import type { StatedVerdict } from "../text/verdict-text.ts";
-import { nameWorkload } from "../text/workload-names.ts";
 import { renderChart } from "./chart-markup.ts";
 import type { ChartSpec } from "./chart-spec.ts";
 import { createPercentileChart, createRankingBarChart } from "./charts.ts";

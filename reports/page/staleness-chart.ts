@@ -1,7 +1,7 @@
 // The chart that compares the measured stale reads with their prediction.
 
-import type { QuorumLine } from "../analysis/quorums.ts";
-import { formatConditionsSuffix } from "../text/quorum-names.ts";
+import type { QuorumLine } from "../analysis/quorum/quorums.ts";
+import { formatConditionsSuffix } from "../text/quorum/names.ts";
 import type { BarChart } from "./chart-spec.ts";
 
 /** Creates a bar chart of the measured and predicted stale reads of each setting. */

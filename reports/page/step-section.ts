@@ -1,8 +1,8 @@
 // The steps of workload files. They are what such a result is about, so they are never folded.
 
 import type { ComparisonSet } from "../analysis/groups.ts";
-import { getStepMetric } from "../analysis/metrics.ts";
-import { listStepNames } from "../analysis/steps.ts";
+import { getStepMetric } from "../analysis/metrics/metrics.ts";
+import { listStepNames } from "../analysis/metrics/steps.ts";
 import { formatStepCells, STEP_COLUMNS } from "../text/step-cells.ts";
 import { html, type Markup, renderSubjectName } from "./markup.ts";
 import { renderProblemNote } from "./problem-note.ts";

@@ -3,11 +3,11 @@
 
 import { findClaimMetric } from "../analysis/claim-verdicts.ts";
 import type { ComparisonSet } from "../analysis/groups.ts";
-import { type Metric, OPS_PER_SEC, P99, SETTLED_OPS_PER_SEC } from "../analysis/metrics.ts";
+import { type Metric, OPS_PER_SEC, P99, SETTLED_OPS_PER_SEC } from "../analysis/metrics/metrics.ts";
 import { formatSweepValue, type Sweep } from "../analysis/sweeps.ts";
 import { chooseRankingMetric } from "../analysis/verdict.ts";
 import type { EvaluatedClaim } from "../model/claims.ts";
-import { labelWorkload } from "../text/workload-names.ts";
+import { labelWorkload } from "../text/names/workload-names.ts";
 import { summarizeForChart } from "./chart-metrics.ts";
 import type { Bar, BarChart, LineChart } from "./chart-spec.ts";
 import { createMetricBarChart, listStoreGroups } from "./charts.ts";

@@ -5,9 +5,9 @@
 import type { Sweep } from "../analysis/sweeps.ts";
 import { isDerivedClaim } from "../model/claims.ts";
 import type { Result } from "../model/result.ts";
+import { nameWorkload } from "../text/names/workload-names.ts";
 import { describeFaultSurvival } from "../text/survival.ts";
 import type { StatedVerdict } from "../text/verdict-text.ts";
-import { nameWorkload } from "../text/workload-names.ts";
 import { renderChart } from "./chart-markup.ts";
 import type { ChartSpec } from "./chart-spec.ts";
 import { renderClaimsHeadline } from "./claims-section.ts";

@@ -1,15 +1,15 @@
 // Charts of metrics against a swept setting: one line per store, and one chart per benchmark and
 // per value of a second swept setting. A single control selects the metric of all these charts.
 
-import { findDriverShare } from "../analysis/driver-share.ts";
 import type { Spread, Subject } from "../analysis/groups.ts";
+import { findDriverShare } from "../analysis/metrics/driver-share.ts";
 import {
   listSelectableMetrics,
   type Metric,
   OPS_PER_SEC,
   P99,
   SETTLED_OPS_PER_SEC,
-} from "../analysis/metrics.ts";
+} from "../analysis/metrics/metrics.ts";
 import { describeProblems, findGroupProblem } from "../analysis/problems.ts";
 import {
   findSweeps,
@@ -20,7 +20,7 @@ import {
 } from "../analysis/sweeps.ts";
 import type { Row } from "../model/result.ts";
 import { formatDriverShare } from "../text/driver-share-text.ts";
-import { showsValue } from "../text/simulated-values.ts";
+import { showsValue } from "../text/quorum/simulated-values.ts";
 import { renderChart, renderChartControls } from "./chart-markup.ts";
 import { getChartLabel, summarizeForChart } from "./chart-metrics.ts";
 import type { ChartProblem, ChartSeries, ChartUnit, LineChart } from "./chart-spec.ts";

@@ -1,7 +1,7 @@
 // Renders a table as HTML. Every `Table` can be rendered, and a page may add markup, spans and
 // groups of rows. Text is escaped.
 
-import type { Table } from "../text/table.ts";
+import type { Table } from "../text/layout/table.ts";
 import { html, Markup } from "./markup.ts";
 
 type Content = Markup | string | number | undefined;

@@ -9,8 +9,8 @@
 
 import { mergeEvents } from "../analysis/events.ts";
 import { type ComparisonSet, findMedianRun } from "../analysis/groups.ts";
-import type { Recovery } from "../model/recovery.ts";
 import type { Interval, Latency, Row } from "../model/result.ts";
+import type { Recovery } from "../model/row/recovery.ts";
 
 export interface Detail {
   /** Whether every run of a store can be selected; if not, only its median run is included. */

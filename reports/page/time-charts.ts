@@ -17,11 +17,11 @@ import {
   isAllFailed,
   type LatencyClock,
   mergeEncoded,
-} from "../analysis/latencies.ts";
-import { classifyOutage, measuresDetection } from "../analysis/recovery.ts";
+} from "../analysis/metrics/latencies.ts";
+import { classifyOutage, measuresDetection } from "../analysis/quorum/recovery.ts";
 import { formatNames } from "../format.ts";
 import type { Interval, Latency, Loop, Row, RowEvent } from "../model/result.ts";
-import { showsThroughput } from "../text/simulated-values.ts";
+import { showsThroughput } from "../text/quorum/simulated-values.ts";
 import type {
   ChartChoice,
   ChartSeries,

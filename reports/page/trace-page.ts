@@ -3,7 +3,7 @@
 import { basename } from "node:path";
 import { formatBytes, formatCount, formatPercent, formatRate } from "../format.ts";
 import type { TraceCurve, TraceDocument } from "../model/trace.ts";
-import { namePipedTrace } from "../text/trace-name.ts";
+import { namePipedTrace } from "../text/names/trace-name.ts";
 import {
   describeCacheNeed,
   describeTraceFile,

@@ -2,7 +2,7 @@
 // (reproduce) other results, and which store versions are outdated. A result's "address" is its
 // permanent ID on the site, and `by` is its publisher.
 
-import type { Notice } from "../model/publish.ts";
+import type { Notice } from "../model/commands/publish.ts";
 import type { QuestionRanking, RankedStore, Summary } from "./summary.ts";
 
 export interface ListedResult extends Summary {

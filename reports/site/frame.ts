@@ -6,7 +6,7 @@
 // directory. Only the filters and the charts of results need JavaScript.
 
 import type { Outcome } from "../model/agreement.ts";
-import type { SiteSettings } from "../model/publish.ts";
+import type { SiteSettings } from "../model/commands/publish.ts";
 import type { ChartSpec } from "../page/chart-spec.ts";
 import { bundleClientScript } from "../page/client-script.ts";
 import { html, type Markup } from "../page/markup.ts";

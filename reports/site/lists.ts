@@ -3,7 +3,7 @@
 // its rankings, one per question; a ranking's `sure` is the confidence in its leaders, as a label.
 
 import { RATIO_CHANGE_MAX } from "../analysis/agreement.ts";
-import type { SiteSettings } from "../model/publish.ts";
+import type { SiteSettings } from "../model/commands/publish.ts";
 import { html, type Markup, raw } from "../page/markup.ts";
 import { type PageRow, renderTable } from "../page/table.ts";
 import {

@@ -4,15 +4,15 @@
 
 import { describeClientChange } from "../analysis/client-method.ts";
 import { formatCommand, formatInstant, formatNanoseconds, formatRate } from "../format.ts";
-import type { SiteSettings } from "../model/publish.ts";
+import type { SiteSettings } from "../model/commands/publish.ts";
 import type { Result } from "../model/result.ts";
 import { renderAgreement } from "../page/agreement-section.ts";
 import { renderClaimsSection } from "../page/claims-section.ts";
 import { renderDriverShare } from "../page/driver-share-markup.ts";
 import { html, type Markup, renderNote, renderPanel } from "../page/markup.ts";
 import { renderTable } from "../page/table.ts";
-import { NO_THROUGHPUT_NOTE, showsThroughput } from "../text/simulated-values.ts";
-import { labelWorkload } from "../text/workload-names.ts";
+import { labelWorkload } from "../text/names/workload-names.ts";
+import { NO_THROUGHPUT_NOTE, showsThroughput } from "../text/quorum/simulated-values.ts";
 import {
   createOutdatedPredicate,
   isCurrentEntry,

@@ -2,8 +2,8 @@
 // with short names, and the code that its author included.
 
 import { markSubjects } from "../analysis/bindings.ts";
-import { omitComputedRows } from "../analysis/computed.ts";
 import { buildComparisonSets, listReportSubjects, type Subject } from "../analysis/groups.ts";
+import { omitComputedRows } from "../analysis/metrics/computed.ts";
 import { findSweeps, type Sweep } from "../analysis/sweeps.ts";
 import { formatCountWithNoun } from "../format.ts";
 import type { Result } from "../model/result.ts";
@@ -12,7 +12,7 @@ import { renderRecoverySection } from "../page/recovery-section.ts";
 import { renderStepSection } from "../page/step-section.ts";
 import { formatSettingValues } from "../page/study-charts.ts";
 import { renderStudySection } from "../page/study-section.ts";
-import { shortenStoreNames } from "../text/store-names.ts";
+import { shortenStoreNames } from "../text/names/store-names.ts";
 import { stateSetVerdict } from "../text/verdict-text.ts";
 import { buildRanking, markExternal } from "./summary.ts";
 

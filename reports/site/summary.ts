@@ -8,17 +8,16 @@
 import { getResultAddress } from "../analysis/address.ts";
 import { AGREEMENT_CLAIM } from "../analysis/agreement.ts";
 import { findBinding, markSubjects } from "../analysis/bindings.ts";
-import { findLossBound } from "../analysis/choice-lead.ts";
-import { withMedianChoices } from "../analysis/choice-metrics.ts";
+import { findLossBound } from "../analysis/choice/lead.ts";
+import { withMedianChoices } from "../analysis/choice/metrics.ts";
 import {
   findDurabilityOverride,
   findRivalEngines,
   listNotMeasured,
   listPossibleBest,
-} from "../analysis/choice-rivals.ts";
+} from "../analysis/choice/rivals.ts";
 import { computeRerunVerdict } from "../analysis/claim-verdicts.ts";
 import { type ClientMethod, getClientMethod } from "../analysis/client-method.ts";
-import { findDriverShare } from "../analysis/driver-share.ts";
 import {
   buildComparisonSets,
   type ComparisonSet,
@@ -28,10 +27,11 @@ import {
   measuresHarness,
   type Spread,
 } from "../analysis/groups.ts";
-import { type Metric, P99, readMedian } from "../analysis/metrics.ts";
+import { findDriverShare } from "../analysis/metrics/driver-share.ts";
+import { type Metric, P99, readMedian } from "../analysis/metrics/metrics.ts";
+import { listWorkloadModules } from "../analysis/metrics/steps.ts";
 import { findGroupProblem } from "../analysis/problems.ts";
 import { fingerprintRows } from "../analysis/provenance.ts";
-import { listWorkloadModules } from "../analysis/steps.ts";
 import { getMetricTitle } from "../analysis/unreclaimed.ts";
 import { chooseRankingMetric, listContenders } from "../analysis/verdict.ts";
 import { formatCsv } from "../files/csv-text.ts";
@@ -42,15 +42,15 @@ import { hashJsonValue } from "../model/digest.ts";
 import type { Published } from "../model/published.ts";
 import type { Environment, Result, Row } from "../model/result.ts";
 import { getConditionsKey, getMachineKey } from "../stored/conditions.ts";
-import { describeLeadObstacle, formatStoredChoice } from "../text/choice-answer.ts";
-import { explainRivals, formatEngineLabel, formatFactor } from "../text/choice-sentences.ts";
+import { describeLeadObstacle, formatStoredChoice } from "../text/choice/answer.ts";
+import { explainRivals, formatEngineLabel, formatFactor } from "../text/choice/sentences.ts";
 import { describeRatio, describeRunsNeeded, EQUIVALENT } from "../text/comparison-text.ts";
 import {
   describeCostProfiles,
   OVERLOADED,
   showsMetric,
   showsOverload,
-} from "../text/simulated-values.ts";
+} from "../text/quorum/simulated-values.ts";
 import { warnOfUnequalThreads } from "../text/thread-counts.ts";
 import { type StatedVerdict, stateSetVerdict } from "../text/verdict-text.ts";
 

@@ -2,8 +2,8 @@
 // this folder takes such texts apart.
 
 import type { Result, Row } from "../model/result.ts";
-import { createNote, type Note, type NoteKind } from "../model/row-notes.ts";
-import type { Store } from "../model/store.ts";
+import { createNote, type Note, type NoteKind } from "../model/row/row-notes.ts";
+import type { Store } from "../model/row/store.ts";
 import { getKeyEngine } from "./store-keys.ts";
 
 type StoreFields = Pick<Row, "engine" | "store" | "cluster" | "factors">;

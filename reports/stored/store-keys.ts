@@ -1,6 +1,6 @@
 // The keys by which baselines, histories, claims and CSV files identify a store: a row's `engine`,
 // followed by the settings in which the rows of that engine differ. Their wording must not change.
-// People see the names of reports/text/store-names.ts instead.
+// People see the names of reports/text/names/store-names.ts instead.
 
 import type { ClusterSettings, Result, Row } from "../model/result.ts";
 import { findDifferingIndexes, getConditionsKey, listRowConditions } from "./conditions.ts";

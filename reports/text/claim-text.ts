@@ -3,7 +3,7 @@
 // value that its source reports.
 
 import { failsAgain } from "../analysis/claim-verdicts.ts";
-import { formatMetric } from "../analysis/metrics.ts";
+import { formatMetric } from "../analysis/metrics/metrics.ts";
 import { ABSENT } from "../format.ts";
 import {
   CLAIM_VERDICTS,

@@ -5,7 +5,7 @@ import {
   DEFAULT_ERROR_RATE,
   DEFAULT_MARGIN,
   RUNS_NEEDED_MAX,
-} from "../analysis/compare.ts";
+} from "../analysis/statistics/compare.ts";
 import { formatCountWithNoun, formatDigits } from "../format.ts";
 
 export const WITHIN_OVERHEAD = "the lead is within the overhead of a driver";

@@ -6,9 +6,9 @@
 //     them.
 //  3. The other groups are ranked in the same way as those of a comparison set.
 
-import type { Comparison } from "../analysis/compare.ts";
 import type { ComparisonSet, Group } from "../analysis/groups.ts";
-import { isShort } from "../analysis/latencies.ts";
+import { isShort } from "../analysis/metrics/latencies.ts";
+import type { Comparison } from "../analysis/statistics/compare.ts";
 import { includesCompactions } from "../analysis/unreclaimed.ts";
 import {
   chooseRankingMetric,

@@ -7,8 +7,8 @@ import {
   type FaultRow,
   hasViolations,
   INCORRECT_OUTCOMES,
-} from "../model/fault-result.ts";
-import { formatPlainTable } from "./table.ts";
+} from "../model/commands/fault-result.ts";
+import { formatPlainTable } from "./layout/table.ts";
 
 /** The number of cases, then their outcomes. `prefix` means that only the last writes were lost. */
 export const FAULT_COLUMNS = [

@@ -1,7 +1,7 @@
 // The sentences with which every comparison states its lead: the measurement first, and the doubt
 // second.
 
-import type { Interval } from "../analysis/compare.ts";
+import type { Interval } from "../analysis/statistics/compare.ts";
 import { formatDigits, formatNames, joinWithConjunction } from "../format.ts";
 import { formatInterval } from "./comparison-text.ts";
 

@@ -3,17 +3,21 @@
 import { findUnlikeFormerRows, listReportSubjects } from "../analysis/groups.ts";
 import { formatNames } from "../format.ts";
 import type { Result, Row } from "../model/result.ts";
-import { createNote, type Note, type NoteKind, sortNotes, Weight } from "../model/row-notes.ts";
+import { createNote, type Note, type NoteKind, sortNotes, Weight } from "../model/row/row-notes.ts";
 import { getEngineLabel, getStore, listStoredNotes } from "../stored/rows.ts";
 import { describeRowBindings } from "./bindings-text.ts";
 import { explainCallSizes, warnOfUnusedSettings } from "./call-sizes.ts";
-import { listChoiceNotes } from "./choice-notes.ts";
-import { warnOfSmallEngineShare } from "./engine-share.ts";
-import { explainLostUpdates } from "./lost-updates.ts";
-import { formatSettingName } from "./quorum-names.ts";
-import { describePacedRuns, warnOfStaleness } from "./quorum-warnings.ts";
-import { describeCostProfiles, NO_THROUGHPUT_NOTE, showsThroughput } from "./simulated-values.ts";
-import { isExternalDatabase, nameSubjectEngines, shortenStoreNames } from "./store-names.ts";
+import { listChoiceNotes } from "./choice/notes.ts";
+import { isExternalDatabase, nameSubjectEngines, shortenStoreNames } from "./names/store-names.ts";
+import { warnOfSmallEngineShare } from "./quorum/engine-share.ts";
+import { explainLostUpdates } from "./quorum/lost-updates.ts";
+import { formatSettingName } from "./quorum/names.ts";
+import {
+  describeCostProfiles,
+  NO_THROUGHPUT_NOTE,
+  showsThroughput,
+} from "./quorum/simulated-values.ts";
+import { describePacedRuns, warnOfStaleness } from "./quorum/warnings.ts";
 import { warnOfUnequalThreads } from "./thread-counts.ts";
 import { listRunNotes } from "./warnings.ts";
 

@@ -2,12 +2,12 @@
 // medians over the runs, except for the errors, which are a total.
 
 import { computeSpread } from "../analysis/groups.ts";
-import { getStepMetric, type StepStatistic } from "../analysis/metrics.ts";
-import { countStepErrors } from "../analysis/steps.ts";
+import { getStepMetric, type StepStatistic } from "../analysis/metrics/metrics.ts";
+import { countStepErrors } from "../analysis/metrics/steps.ts";
 import { findRowProblems } from "../analysis/validity.ts";
 import { ABSENT, formatCount, formatNanoseconds, formatRate } from "../format.ts";
 import type { Row } from "../model/result.ts";
-import { OVERLOADED, showsOverload, showsThroughput } from "./simulated-values.ts";
+import { OVERLOADED, showsOverload, showsThroughput } from "./quorum/simulated-values.ts";
 
 export const STEP_COLUMNS = ["count", "steps/s", "p50", "p99", "p99.9", "errors"] as const;
 

@@ -1,9 +1,9 @@
 // Summarises runs with injected faults: which stores kept the writes that they had acknowledged.
 
 import type { ComparisonSet, Group } from "../analysis/groups.ts";
-import { findMetric } from "../analysis/metrics.ts";
+import { findMetric } from "../analysis/metrics/metrics.ts";
 import { findGroupProblem } from "../analysis/problems.ts";
-import { variesRepairSwitches } from "../analysis/recovery.ts";
+import { variesRepairSwitches } from "../analysis/quorum/recovery.ts";
 import { isFaultTest } from "../analysis/verdict.ts";
 import { formatCount, formatDigits } from "../format.ts";
 

@@ -3,7 +3,7 @@
 import { findUnreclaimed, hidesDebt } from "../analysis/unreclaimed.ts";
 import { formatBytes } from "../format.ts";
 import type { Row } from "../model/result.ts";
-import type { Unreclaimed } from "../model/unreclaimed.ts";
+import type { Unreclaimed } from "../model/row/unreclaimed.ts";
 
 function formatFactor({ allocatedBytes, liveBytes }: Unreclaimed): string {
   const factor = allocatedBytes / liveBytes;

@@ -1,9 +1,9 @@
 // States the verdicts of analysis/verdict.ts. For runs with faults, it describes what each store
 // lost instead (survival.ts).
 
-import { DEFAULT_ERROR_RATE } from "../analysis/compare.ts";
 import { type ComparisonSet, type Group, measuresHarness } from "../analysis/groups.ts";
-import { OPS_PER_SEC } from "../analysis/metrics.ts";
+import { OPS_PER_SEC } from "../analysis/metrics/metrics.ts";
+import { DEFAULT_ERROR_RATE } from "../analysis/statistics/compare.ts";
 import { findUnreclaimed, includesCompactions } from "../analysis/unreclaimed.ts";
 import { NO_COST_PROFILE } from "../analysis/validity.ts";
 import {

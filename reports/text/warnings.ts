@@ -1,23 +1,23 @@
 // The notes that follow from the rows of one result: reasons why its numbers may be unreliable.
 
 import { explainPartialRow, listReportSubjects } from "../analysis/groups.ts";
-import { getGeneratorLateness } from "../analysis/late-generator.ts";
-import { isShort } from "../analysis/latencies.ts";
-import { OPS_PER_SEC } from "../analysis/metrics.ts";
-import { hasSteps } from "../analysis/steps.ts";
+import { getGeneratorLateness } from "../analysis/metrics/late-generator.ts";
+import { isShort } from "../analysis/metrics/latencies.ts";
+import { OPS_PER_SEC } from "../analysis/metrics/metrics.ts";
+import { hasSteps } from "../analysis/metrics/steps.ts";
 import { findRowProblems, findWrongWork } from "../analysis/validity.ts";
 import { formatCount, formatCountWithNoun, formatNames, formatNanoseconds } from "../format.ts";
-import { listOmittedChecks } from "../model/checks.ts";
-import { listIgnoredOptions } from "../model/library.ts";
 import type { Result, Row } from "../model/result.ts";
-import { createNote, getNoteText, type Note, type NoteKind } from "../model/row-notes.ts";
+import { listOmittedChecks } from "../model/row/checks.ts";
+import { listIgnoredOptions } from "../model/row/library.ts";
+import { createNote, getNoteText, type Note, type NoteKind } from "../model/row/row-notes.ts";
 import { formatRowFault, getConditionsKey } from "../stored/conditions.ts";
 import { listNotesOfKind } from "../stored/rows.ts";
+import { toSingleLine } from "./layout/plain-text.ts";
 import { listMergeWarnings } from "./merge-warnings.ts";
-import { toSingleLine } from "./plain-text.ts";
-import { createRunNamer } from "./run-names.ts";
-import { shortenStoreNames } from "./store-names.ts";
-import { warnOfUnreachableNodes } from "./unreachable-nodes.ts";
+import { createRunNamer } from "./names/run-names.ts";
+import { shortenStoreNames } from "./names/store-names.ts";
+import { warnOfUnreachableNodes } from "./quorum/unreachable-nodes.ts";
 
 type RowName = ReturnType<typeof createRunNamer>;
 

@@ -4,10 +4,10 @@ import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
-import type { ClusterStoreClient } from "../../bench/stores/cluster-client.ts";
-import type { connectCluster } from "../../bench/stores/connect-cluster.ts";
-import type { buildNodeCommand } from "../../bench/stores/node-command.ts";
-import { removeOnExit } from "../../bench/system/reaper.ts";
+import type { ClusterStoreClient } from "../../bench/stores/cluster/cluster-client.ts";
+import type { connectCluster } from "../../bench/stores/cluster/connect-cluster.ts";
+import type { buildNodeCommand } from "../../bench/stores/cluster/node-command.ts";
+import { removeOnExit } from "../../bench/system/process/reaper.ts";
 import type { openEngine } from "../../engines/public.ts";
 
 export const THIS_CHECKOUT = fileURLToPath(new URL("../..", import.meta.url));
@@ -26,15 +26,15 @@ export interface CheckoutModules {
   readonly openEngine: typeof openEngine;
 }
 
-const MODULE_FILES = [
-  "bench/stores/node-command.ts",
-  "bench/stores/connect-cluster.ts",
-  "bench/stores/cluster-client.ts",
-  "engines/public.ts",
-];
+const CLUSTER_MODULES = ["node-command.ts", "connect-cluster.ts", "cluster-client.ts"];
 
 export async function loadCheckoutModules(dir: string): Promise<CheckoutModules> {
-  const urls = MODULE_FILES.map((file) => pathToFileURL(path.join(dir, file)).href);
+  // Older releases have these modules one folder higher.
+  const folder = ["bench/stores/cluster", "bench/stores"].find((each) => {
+    return fs.existsSync(path.join(dir, each));
+  });
+  const files = [...CLUSTER_MODULES.map((name) => `${folder}/${name}`), "engines/public.ts"];
+  const urls = files.map((file) => pathToFileURL(path.join(dir, file)).href);
   return Object.assign({}, ...(await Promise.all(urls.map((url) => import(url)))));
 }
 

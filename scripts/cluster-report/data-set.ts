@@ -12,7 +12,7 @@
 import assert from "node:assert";
 import fs from "node:fs";
 import path from "node:path";
-import { removeOnExit } from "../../bench/system/reaper.ts";
+import { removeOnExit } from "../../bench/system/process/reaper.ts";
 import { type DataShape, encodeLedgerKey, Ledger } from "./ledger.ts";
 import { FOUNDERS, GROUP_KEYSPACE, NodeGroup, type NodeGroupOptions } from "./node-group.ts";
 import { waitUntilServersIdle } from "./server-cpu.ts";
@@ -70,7 +70,7 @@ export async function startLoadedFounders(group: NodeGroup): Promise<void> {
 
 /**
  * A node would rebuild the index of a copied folder. This copy is exact, so it is made to look as
- * if an earlier release had just closed it (cluster/repair/index-folder.ts).
+ * if an earlier release had just closed it (cluster/repair/index/folder.ts).
  */
 export function keepClonedIndexes(group: NodeGroup): void {
   for (const id of FOUNDERS) {

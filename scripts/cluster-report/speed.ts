@@ -4,7 +4,7 @@
 import { type RunOutcome, runPhase } from "../../bench/measure/phase.ts";
 import type { NonEngineStore } from "../../bench/measure/store.ts";
 import type { StoreClient } from "../../bench/measure/store-client.ts";
-import { systemTimer } from "../../bench/measure/timer.ts";
+import { systemTimer } from "../../bench/measure/time/timer.ts";
 import { ClientTarget } from "../../bench/stores/client-target.ts";
 import { LOCAL_KINDS } from "../../bench/stores/served/start-local.ts";
 import { parseStoreAddress } from "../../bench/stores/served/store-kinds.ts";

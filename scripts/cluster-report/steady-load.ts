@@ -1,7 +1,7 @@
 // An open loop that runs until it is stopped, and afterwards gives the p99 of any period. The
 // periods of the report end with events of the nodes, so they are not known in advance.
 
-import { systemTimer } from "../../bench/measure/timer.ts";
+import { systemTimer } from "../../bench/measure/time/timer.ts";
 import { nowSeconds, pollUntil } from "./waiting.ts";
 
 /** A quick refusal must not improve the p99, so a failure takes at least the client's deadline. */

@@ -1,7 +1,7 @@
 // Turns the measurements into the tables of the report. A cell has the median of the runs, and
 // their range. A ratio is computed within each run.
 
-import type { Table } from "../../reports/text/table.ts";
+import type { Table } from "../../reports/text/layout/table.ts";
 import {
   type Measurement,
   type MeasurementName,

@@ -1,6 +1,6 @@
 // Reads the time, and waits for conditions, in seconds.
 
-import { systemTimer } from "../../bench/measure/timer.ts";
+import { systemTimer } from "../../bench/measure/time/timer.ts";
 import { systemClock } from "../../engines/storage/machine.ts";
 
 export function nowSeconds(): number {

@@ -6,7 +6,7 @@
 import fs from "node:fs";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
-import { findMetric } from "../../reports/analysis/metrics.ts";
+import { findMetric } from "../../reports/analysis/metrics/metrics.ts";
 import type { Result, Row } from "../../reports/model/result.ts";
 import type { ClientsWorkload, RunValues } from "./cases.ts";
 import { runProgram, withEmptyDir } from "./program.ts";

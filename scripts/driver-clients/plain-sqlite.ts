@@ -6,7 +6,7 @@ import { fileURLToPath } from "node:url";
 import { fetchCrates } from "../../bench/drivers/crates.ts";
 import { SQLITE_CRATE } from "../../bench/drivers/recipes.ts";
 import { computeSha256 } from "../../bench/system/package-info.ts";
-import { getToolCommand } from "../../bench/system/tool-command.ts";
+import { getToolCommand } from "../../bench/system/process/tool-command.ts";
 import { DRIVER_SOURCES_DIR } from "../../engines/drivers/catalog.ts";
 import { runProgram } from "./program.ts";
 

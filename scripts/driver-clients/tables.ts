@@ -1,8 +1,8 @@
 // The Markdown tables of the comparison.
 
 import { formatDigits, formatNanoseconds, formatRate } from "../../reports/format.ts";
-import { formatMarkdownTable } from "../../reports/text/markdown-table.ts";
-import type { Table } from "../../reports/text/table.ts";
+import { formatMarkdownTable } from "../../reports/text/layout/markdown-table.ts";
+import type { Table } from "../../reports/text/layout/table.ts";
 import {
   CASES,
   type CaseName,

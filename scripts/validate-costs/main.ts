@@ -8,7 +8,7 @@
 
 import path from "node:path";
 import { SILENT_PROGRESS } from "../../bench/measure/progress.ts";
-import { systemTimer } from "../../bench/measure/timer.ts";
+import { systemTimer } from "../../bench/measure/time/timer.ts";
 import {
   FITTED_LOADS,
   fitProfile,

@@ -4,7 +4,7 @@
 import fs from "node:fs";
 import path from "node:path";
 import { describe, expect, test } from "vitest";
-import { CHANGE_POINT_DEFAULTS } from "../../bench/measure/change-points.ts";
+import { CHANGE_POINT_DEFAULTS } from "../../bench/measure/steadiness/change-points.ts";
 import { evaluateReproduction } from "../../bench/methods/claims/reevaluate.ts";
 import { runAbTest } from "../../bench/methods/gate/ab-test.ts";
 import { DEFAULT_RULES } from "../../bench/methods/gate/comparison.ts";
@@ -26,7 +26,7 @@ import {
 } from "../../reports/analysis/client-method.ts";
 import { buildComparisonSets, listReportSubjects } from "../../reports/analysis/groups.ts";
 import type { Result, Row } from "../../reports/model/result.ts";
-import { createNote } from "../../reports/model/row-notes.ts";
+import { createNote } from "../../reports/model/row/row-notes.ts";
 import { makeResult, makeRow } from "../reports/fixture.ts";
 import { listNoteTexts } from "../reports/list-note-texts.ts";
 import { createFakeExecutor } from "../support/fake-executor.ts";

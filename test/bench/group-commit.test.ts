@@ -6,7 +6,7 @@ import os from "node:os";
 import path from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { runPhase } from "../../bench/measure/phase.ts";
-import { systemTimer } from "../../bench/measure/timer.ts";
+import { systemTimer } from "../../bench/measure/time/timer.ts";
 import type { Durability, Engine } from "../../engines/engine.ts";
 import { openEngine } from "../../engines/registry.ts";
 import { systemClock } from "../../engines/storage/machine.ts";

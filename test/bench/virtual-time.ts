@@ -1,7 +1,7 @@
 // Virtual time for scheduler tests: a clock that advances only when it is read or when no work is
 // pending, and a timer driven by that clock. Runs are deterministic; only microtasks are real.
 
-import type { Timer } from "../../bench/measure/timer.ts";
+import type { Timer } from "../../bench/measure/time/timer.ts";
 import type { Clock } from "../../engines/storage/machine.ts";
 
 /** The virtual duration of one event-loop tick. */

@@ -10,9 +10,9 @@ import {
   STAGE_ERROR_FRACTION,
   spendInRace,
 } from "../../bench/methods/choose/spending.ts";
-import type { Samples } from "../../reports/analysis/noise.ts";
-import { evaluateRace, type Look, type Race } from "../../reports/analysis/race.ts";
-import { geometricMean, rank } from "../../reports/analysis/ranking.ts";
+import type { Samples } from "../../reports/analysis/statistics/noise.ts";
+import { evaluateRace, type Look, type Race } from "../../reports/analysis/statistics/race.ts";
+import { geometricMean, rank } from "../../reports/analysis/statistics/ranking.ts";
 import { CHOICE_ERROR_RATE } from "../../reports/model/choice.ts";
 import { Random } from "../../workloads/random.ts";
 import { drawNormal, drawSamples } from "../reports/analysis/samples.ts";

@@ -10,11 +10,15 @@ import path from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterAll, expect, test, vi } from "vitest";
 import { parse, stringify } from "yaml";
-import { systemTimer } from "../../bench/measure/timer.ts";
-import { waitForClusterReady } from "../../bench/stores/cluster-ready.ts";
-import { connectCluster } from "../../bench/stores/connect-cluster.ts";
-import { readNodeConfig } from "../../bench/stores/node-settings.ts";
-import { findNodePid, processExists, readNodeList } from "../../bench/stores/process-cluster.ts";
+import { systemTimer } from "../../bench/measure/time/timer.ts";
+import { waitForClusterReady } from "../../bench/stores/cluster/cluster-ready.ts";
+import { connectCluster } from "../../bench/stores/cluster/connect-cluster.ts";
+import { readNodeConfig } from "../../bench/stores/cluster/node-settings.ts";
+import {
+  findNodePid,
+  processExists,
+  readNodeList,
+} from "../../bench/stores/cluster/process-cluster.ts";
 import type { RequestOptions } from "../../cluster/client/options.ts";
 import type { ClusterClient } from "../../cluster/client.ts";
 import { AdminClient } from "../../cluster/transport/grpc/admin-client.ts";

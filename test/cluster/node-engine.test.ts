@@ -4,7 +4,7 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { connectCluster } from "../../bench/stores/connect-cluster.ts";
+import { connectCluster } from "../../bench/stores/cluster/connect-cluster.ts";
 import { openNodeEngine } from "../../cluster/node-engine.ts";
 import { WatchedEngine } from "../../cluster/repair/store-keeper.ts";
 import type { Durability } from "../../engines/engine.ts";

@@ -1,6 +1,6 @@
 import fs from "node:fs";
 import { expect, test } from "vitest";
-import { METRICS } from "../../reports/analysis/metrics.ts";
+import { METRICS } from "../../reports/analysis/metrics/metrics.ts";
 
 test("docs/concepts/statistics.md lists every measured metric with all its aliases", () => {
   const page = fs.readFileSync(

@@ -5,7 +5,7 @@ import { execSync } from "node:child_process";
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
-import { systemTimer } from "../../bench/measure/timer.ts";
+import { systemTimer } from "../../bench/measure/time/timer.ts";
 import { cli, runCliWithListener } from "../bench/cli/run-cli.ts";
 
 /** Matches a command, the output of the command before it, or the file of a picture. */

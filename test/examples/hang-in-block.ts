@@ -2,7 +2,7 @@
 // killed. A test can therefore requeue it at a known point, without a race.
 
 import fs from "node:fs";
-import { Journal } from "../../bench/run/journal.ts";
+import { Journal } from "../../bench/run/journal/journal.ts";
 
 const ROWS_BEFORE_HANG = 3;
 

@@ -3,7 +3,7 @@
 
 import fs from "node:fs";
 import { expect, onTestFinished, test } from "vitest";
-import { METRICS, type Metric, P99 } from "../../reports/analysis/metrics.ts";
+import { METRICS, type Metric, P99 } from "../../reports/analysis/metrics/metrics.ts";
 import { formatChartPointsCsv } from "../../reports/files/chart-points.ts";
 import {
   formatEventsCsv,

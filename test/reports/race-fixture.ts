@@ -1,7 +1,7 @@
 // Builds the choice of a race by hand: memory leads, hashlog remains, and two engines are beaten.
 
 import type { Choice, ChoiceRow, InconclusivePair } from "../../reports/model/choice.ts";
-import { buildAnswer } from "../../reports/text/choice-answer.ts";
+import { buildAnswer } from "../../reports/text/choice/answer.ts";
 
 interface RaceChanges extends Partial<Omit<Choice, "rows">> {
   /** Changes to the rows, by engine. */

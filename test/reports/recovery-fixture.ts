@@ -1,7 +1,7 @@
 // Rows of a cluster in which n2 is killed at 1 s, returns at 3.4 s, and has caught up at 4.8 s.
 
-import type { Outage, Recovery } from "../../reports/model/recovery.ts";
 import type { Row } from "../../reports/model/result.ts";
+import type { Outage, Recovery } from "../../reports/model/row/recovery.ts";
 import { makeRow, type RowOptions } from "./fixture.ts";
 
 /** A field that is set to undefined is left out. */

@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
 import { html } from "../../reports/page/markup.ts";
 import { renderTable } from "../../reports/page/table.ts";
-import { formatMarkdownTable } from "../../reports/text/markdown-table.ts";
-import { formatPlainTable, type Table } from "../../reports/text/table.ts";
+import { formatMarkdownTable } from "../../reports/text/layout/markdown-table.ts";
+import { formatPlainTable, type Table } from "../../reports/text/layout/table.ts";
 
 const TABLE: Table = {
   head: ["store", ["p99", "<ms>"], "note"],

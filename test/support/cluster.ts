@@ -1,7 +1,7 @@
 // Starts clusters of node processes with `cluster up`. The command itself runs inside the test
 // process, which saves one process start per cluster.
 
-import { isCluster } from "../../bench/stores/process-cluster.ts";
+import { isCluster } from "../../bench/stores/cluster/process-cluster.ts";
 import type { Exit } from "../../bench/system/usage.ts";
 import { type CliOutcome, type CliOutput, cli, runCliWithListener } from "../bench/cli/run-cli.ts";
 import { type PortRange, reservePortRange } from "./free-port.ts";

@@ -9,19 +9,19 @@
 
 import fs from "node:fs";
 import path from "node:path";
-import { computeQuotas } from "../../bench/measure/loop.ts";
+import { computeQuotas } from "../../bench/measure/loops/loop.ts";
 import type { RunOptions } from "../../bench/measure/phase.ts";
-import { Recorder } from "../../bench/measure/recorder.ts";
+import { Recorder } from "../../bench/measure/record/recorder.ts";
 import type { Settle } from "../../bench/measure/result.ts";
 import type { MeasuredOutcome } from "../../bench/measure/shared-workload.ts";
 import { newOperation, Outcome } from "../../bench/measure/target.ts";
-import { systemTimer } from "../../bench/measure/timer.ts";
+import { systemTimer } from "../../bench/measure/time/timer.ts";
 import type { PlannedRun, PlannedTrial } from "../../bench/plan/planned-run.ts";
 import { executeOnSameDataSet, executeRealTimeTrial } from "../../bench/run/execute-run.ts";
 import { type ExecuteTrial, executeTrial } from "../../bench/run/execute-trial.ts";
 import { executeInRounds, identifyCluster } from "../../bench/run/rounds/shared-cluster.ts";
 import { Slicer } from "../../bench/run/slices/slicer.ts";
-import { markStoreClosed, markStoreOpen } from "../../bench/run/store-state.ts";
+import { markStoreClosed, markStoreOpen } from "../../bench/run/stores/store-state.ts";
 import { loadMeasuredEngine } from "../../bench/stores/measured-engine.ts";
 import { describeClusterForRows } from "../../bench/targets/row-names.ts";
 import { describeEngineForRows, type RunTarget } from "../../bench/targets/run-target.ts";

@@ -3,7 +3,7 @@
 // cursors that see later writes and reuse their Buffers.
 
 import path from "node:path";
-import { systemTimer } from "../../bench/measure/timer.ts";
+import { systemTimer } from "../../bench/measure/time/timer.ts";
 import {
   type Capabilities,
   type Cursor,

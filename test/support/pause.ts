@@ -1,6 +1,6 @@
 // A short delay between two polls of another process, which needs the CPU to get ready.
 
-import { systemTimer } from "../../bench/measure/timer.ts";
+import { systemTimer } from "../../bench/measure/time/timer.ts";
 
 const PAUSE_NS = 10e6;
 

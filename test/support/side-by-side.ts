@@ -2,7 +2,7 @@
 // `SideBySide` compares engines in rounds, with one trial of each engine per round.
 
 import os from "node:os";
-import { systemTimer } from "../../bench/measure/timer.ts";
+import { systemTimer } from "../../bench/measure/time/timer.ts";
 import type { SideBySideOptions } from "../../bench/methods/choose/trials.ts";
 import { SettingsValidator } from "../../bench/plan/settings-validator.ts";
 import type { BenchContext } from "../../bench/run/context.ts";

@@ -1,6 +1,6 @@
 // A fake executor whose loads and trials take virtual time, for tests of deadlines and estimates.
 
-import { systemTimer, type Timer } from "../../bench/measure/timer.ts";
+import { systemTimer, type Timer } from "../../bench/measure/time/timer.ts";
 import type { PlannedRun } from "../../bench/plan/planned-run.ts";
 import type { ExecuteTrial } from "../../bench/run/execute-trial.ts";
 import { createFakeExecutor, type FakeOptions } from "./fake-executor.ts";

@@ -26,19 +26,19 @@ const PACKAGE_INFO: Exemption = {
   reason: "finds package.json, and gets the measured commit from git",
 };
 const PROCESS_CLUSTER: Exemption = {
-  path: "bench/stores/process-cluster.ts",
+  path: "bench/stores/cluster/process-cluster.ts",
   reason: "starts nodes as local processes, each with its own folder and ports",
 };
 const RUNNING_NODES: Exemption = {
-  path: "bench/stores/running-nodes.ts",
+  path: "bench/stores/cluster/running-nodes.ts",
   reason: "reads the command lines of processes, from /proc or from ps",
 };
 const RESTORE: Exemption = {
-  path: "bench/stores/restore-snapshot.ts",
+  path: "bench/stores/cluster/restore-snapshot.ts",
   reason: "copies a snapshot to a new folder, which it renames once the copy is complete",
 };
 const SERVER_PROCESSES: Exemption = {
-  path: "bench/stores/served/server-processes.ts",
+  path: "bench/stores/served/servers/server-processes.ts",
   reason: "starts the servers of other stores on this machine",
 };
 const SERVER_NETWORK: Exemption = {
@@ -86,7 +86,7 @@ const RUNNER: Exemption = {
   reason: "measures engines in separate processes, with real resource limits and files",
 };
 const MEMORY_GROUP: Exemption = {
-  path: "bench/system/memory-group.ts",
+  path: "bench/system/process/memory-group.ts",
   reason: "configures control groups through their files",
 };
 const RESTART: Exemption = {
@@ -154,7 +154,7 @@ export const BANS: readonly Ban[] = [
     exemptions: [
       { path: "cluster/server/certificates.ts", reason: "private keys must be unpredictable" },
       {
-        path: "bench/stores/served/local-postgres.ts",
+        path: "bench/stores/served/postgres/local.ts",
         reason: "the password must be unpredictable",
       },
       GUARD_TEST,
@@ -167,13 +167,13 @@ export const BANS: readonly Ban[] = [
     members: ["util.setTimeout"],
     instead:
       "take timers as a parameter (the real ones are in " +
-      "bench/measure/timer.ts); in tests, wait for an event",
+      "bench/measure/time/timer.ts); in tests, wait for an event",
     exemptions: [
-      { path: "bench/measure/timer.ts", reason: "implements the only real timer" },
+      { path: "bench/measure/time/timer.ts", reason: "implements the only real timer" },
       CLUSTER_PAGE_SCRIPT,
       PAUSED_ENGINE,
       PAUSE_PROBES,
-      { path: "bench/system/reaper-main.ts", reason: "waits for killed processes to end" },
+      { path: "bench/system/process/reaper-main.ts", reason: "waits for killed processes to end" },
       {
         path: "engines/storage/machine.ts",
         reason: "yields to the event loop during long synchronous work, and stops idle threads",
@@ -200,7 +200,10 @@ export const BANS: readonly Ban[] = [
       { path: "engines/storage/mapped-tail.ts", reason: "is part of the real FileSystem" },
       { path: "engines/storage/folder-lock.ts", reason: "holds a lock on an open file" },
       { path: "engines/storage/process-limits.ts", reason: "reads the limits from /proc" },
-      { path: "bench/measure/thread-times.ts", reason: "reads the CPU time of threads from /proc" },
+      {
+        path: "bench/measure/costs/thread-times.ts",
+        reason: "reads the CPU time of threads from /proc",
+      },
       { path: "bench/explain/wait-lines.ts", reason: "reads the source of profiled functions" },
       {
         path: "engines/storage/save-file.ts",
@@ -241,27 +244,33 @@ export const BANS: readonly Ban[] = [
       SERVER_PROCESSES,
       FAULT_COMMANDS,
       {
-        path: "bench/stores/served/server-folder.ts",
+        path: "bench/stores/served/servers/server-folder.ts",
         reason: "creates and removes the data directories of local servers",
       },
       {
-        path: "bench/stores/served/server-control.ts",
+        path: "bench/stores/served/servers/server-control.ts",
         reason: "creates the private folder of the control channel",
       },
       {
-        path: "bench/stores/served/local-postgres.ts",
+        path: "bench/stores/served/postgres/local.ts",
         reason: "finds the PostgreSQL programs, and prepares the servers' data directories",
       },
       {
-        path: "bench/stores/served/local-cassandra.ts",
+        path: "bench/stores/served/cassandra/local.ts",
         reason: "writes the configuration of Cassandra nodes",
       },
-      { path: "bench/stores/served/cassandra-programs.ts", reason: "finds or downloads Cassandra" },
-      { path: "bench/stores/cluster-folder.ts", reason: "inspects the folder that the user names" },
-      { path: "bench/stores/node-settings.ts", reason: "finds the data of a moved or copied node" },
+      { path: "bench/stores/served/cassandra/programs.ts", reason: "finds or downloads Cassandra" },
+      {
+        path: "bench/stores/cluster/cluster-folder.ts",
+        reason: "inspects the folder that the user names",
+      },
+      {
+        path: "bench/stores/cluster/node-settings.ts",
+        reason: "finds the data of a moved or copied node",
+      },
       RUNNING_NODES,
-      { path: "bench/stores/cluster-problems.ts", reason: "inspects a folder for damage" },
-      { path: "bench/stores/repair-cluster.ts", reason: "copies a damaged folder" },
+      { path: "bench/stores/cluster/cluster-problems.ts", reason: "inspects a folder for damage" },
+      { path: "bench/stores/cluster/repair-cluster.ts", reason: "copies a damaged folder" },
       RUNNER,
       DRIVER_BUILDS,
       CLIENT_HOST,
@@ -294,7 +303,7 @@ export const BANS: readonly Ban[] = [
         reason: "a sync would give the engine time to save its last writes before the kill",
       },
       {
-        path: "bench/stores/repair-cluster.ts",
+        path: "bench/stores/cluster/repair-cluster.ts",
         reason: "writes to a folder that it has just created",
       },
       { path: "bench/cli/commands/sim/thread.ts", reason: "writes new files only" },
@@ -319,15 +328,15 @@ export const BANS: readonly Ban[] = [
       },
       { path: "bench/faults/free-ports.ts", reason: "probes for free ports for new nodes" },
       {
-        path: "bench/stores/served/local-redis.ts",
+        path: "bench/stores/served/redis/local.ts",
         reason: "configures replication between its servers",
       },
-      { path: "bench/stores/served/local-etcd.ts", reason: "queries its servers for their leader" },
+      { path: "bench/stores/served/etcd/local.ts", reason: "queries its servers for their leader" },
       {
-        path: "bench/stores/served/server-control.ts",
+        path: "bench/stores/served/servers/server-control.ts",
         reason: "receives commands for local servers",
       },
-      { path: "test/bench/stores/served/local-etcd.test.ts", reason: "writes to the etcd servers" },
+      { path: "test/bench/stores/served/etcd/local.test.ts", reason: "writes to the etcd servers" },
       { path: "bench/faults/", reason: "implements faulty links and misbehaving clients" },
       { path: "cluster/server/routes.ts", reason: "serves the pages of clusters and experiments" },
       CLUSTER_PAGE_SCRIPT,
@@ -344,9 +353,9 @@ export const BANS: readonly Ban[] = [
       { path: "cluster/transport/grpc/dial.ts", reason: "creates the TLS context of a client" },
       { path: "cluster/transport/grpc/socket-stream.ts", reason: "carries frames on sockets" },
       { path: "test/cluster/server/", reason: "connects to nodes as a misbehaving client" },
-      { path: "bench/stores/served/etcd.ts", reason: "compares certificates with addresses" },
+      { path: "bench/stores/served/etcd/etcd.ts", reason: "compares certificates with addresses" },
       {
-        path: "test/bench/stores/served/postgres.test.ts",
+        path: "test/bench/stores/served/postgres/postgres.test.ts",
         reason: "trusts the certificate of its test server",
       },
       { path: "test/support/free-port.ts", reason: "reserves ports" },
@@ -363,12 +372,12 @@ export const BANS: readonly Ban[] = [
     exemptions: [
       { path: "cluster/transport/grpc/", reason: "implements the transport between processes" },
       { path: "cluster/server/", reason: "opens the gRPC transport of a node" },
-      { path: "bench/run/credentials.ts", reason: "creates the client's credentials" },
+      { path: "bench/run/stores/credentials.ts", reason: "creates the client's credentials" },
       {
         path: "bench/agents/",
         reason: "connects the benchmark runner to its agents (remote load generators)",
       },
-      { path: "bench/stores/served/etcd.ts", reason: "etcd's API uses gRPC" },
+      { path: "bench/stores/served/etcd/etcd.ts", reason: "etcd's API uses gRPC" },
       SCRIPTS,
       TESTS,
     ],
@@ -410,13 +419,16 @@ export const BANS: readonly Ban[] = [
       { path: "bench/agents/local-agents.ts", reason: "starts agents on this machine" },
       { path: "bench/measure/driver-probe.ts", reason: "keeps native libraries apart" },
       {
-        path: "bench/stores/served/cassandra-programs.ts",
+        path: "bench/stores/served/cassandra/programs.ts",
         reason: "runs Maven to download Cassandra",
       },
       RUNNER,
       RESTART,
       { path: "bench/system/worker/", reason: "runs engines in processes of their own" },
-      { path: "bench/system/reaper.ts", reason: "only another process can clean up after kill -9" },
+      {
+        path: "bench/system/process/reaper.ts",
+        reason: "only another process can clean up after kill -9",
+      },
     ],
   },
   {
@@ -442,14 +454,20 @@ export const BANS: readonly Ban[] = [
       },
       { path: "bench/run/worker/thread-entry.ts", reason: "is the entry point of those threads" },
       {
-        path: "bench/system/decompress.ts",
+        path: "bench/system/input/decompress.ts",
         reason: "needs a thread to decompress a stream synchronously",
       },
-      { path: "bench/system/decompress-thread.ts", reason: "is the entry point of that thread" },
-      { path: "engines/threads/", reason: "lets several threads use an engine" },
-      { path: "engines/conformance/thread.ts", reason: "tests an engine from another thread" },
       {
-        path: "engines/conformance/threads.ts",
+        path: "bench/system/input/decompress-thread.ts",
+        reason: "is the entry point of that thread",
+      },
+      { path: "engines/threads/", reason: "lets several threads use an engine" },
+      {
+        path: "engines/conformance/cases/thread.ts",
+        reason: "tests an engine from another thread",
+      },
+      {
+        path: "engines/conformance/cases/threads.ts",
         reason: "starts the conformance suite's worker thread",
       },
       { path: "bench/agents/generators.ts", reason: "sends the load from several threads" },
@@ -534,12 +552,12 @@ export const TEST_ONLY_EXPORT_FILES: readonly Exemption[] = [
   { path: "docs/examples/", reason: "contains examples for engine authors, which tests run" },
   { path: "engines/power-loss/", reason: "models power loss for stores that bypass FileSystem" },
   {
-    path: "bench/measure/tree-model.ts",
+    path: "bench/measure/costs/tree-model.ts",
     reason: "its formulas are tested against a published example",
   },
   { path: "bench/cli/program.ts", reason: "tests run the command line in their own process" },
   {
-    path: "cluster/repair/hash-trees.ts",
+    path: "cluster/repair/index/hash-trees.ts",
     reason: "the algebraic properties of hash sums are tested directly",
   },
   {

@@ -82,12 +82,12 @@ describe("checkBans", () => {
 
   const clockBan: Ban = {
     ...bans[0]!,
-    exemptions: [{ path: "bench/measure/clock.ts", reason: "the real clock" }],
+    exemptions: [{ path: "bench/measure/time/clock.ts", reason: "the real clock" }],
   };
 
   test("the message says what to use instead", () => {
     const files = parseTestFiles({
-      "bench/measure/clock.ts": "Date.now();\n",
+      "bench/measure/time/clock.ts": "Date.now();\n",
       "bench/a.ts": "Date.now();\n",
     });
     const [problem, ...others] = checkBans(files, [clockBan]);
@@ -96,16 +96,16 @@ describe("checkBans", () => {
   });
 
   test("reports an exemption that is no longer needed", () => {
-    const [problem] = checkBans(parseTestFiles({ "bench/measure/clock.ts": "let a;\n" }), [
+    const [problem] = checkBans(parseTestFiles({ "bench/measure/time/clock.ts": "let a;\n" }), [
       clockBan,
     ]);
-    expect(problem?.message).toContain('"bench/measure/clock.ts" no longer uses a real clock');
+    expect(problem?.message).toContain('"bench/measure/time/clock.ts" no longer uses a real clock');
   });
 
   test("an exemption matches one file, or a folder if it ends with a slash", () => {
     expect(isPathInScope("engines/storage/", "engines/storage/x.ts")).toBe(true);
     expect(isPathInScope("engines/storage/", "engines/iota.ts")).toBe(false);
-    expect(isPathInScope("bench/measure/clock.ts", "bench/measure/clock.ts")).toBe(true);
-    expect(isPathInScope("bench/measure/clock.ts", "bench/clock.tsx")).toBe(false);
+    expect(isPathInScope("bench/measure/time/clock.ts", "bench/measure/time/clock.ts")).toBe(true);
+    expect(isPathInScope("bench/measure/time/clock.ts", "bench/clock.tsx")).toBe(false);
   });
 });

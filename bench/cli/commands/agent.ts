@@ -1,8 +1,8 @@
 // `ringbench agent`: generates load on a cluster on behalf of a runner on another machine.
 
 import { Command } from "commander";
-import type { StartedAgent } from "../../../reports/model/cluster.ts";
-import { readClientCredentials, readTlsIdentity } from "../../run/credentials.ts";
+import type { StartedAgent } from "../../../reports/model/commands/cluster.ts";
+import { readClientCredentials, readTlsIdentity } from "../../run/stores/credentials.ts";
 import { exitWhenStdinCloses } from "../../system/folders.ts";
 import { Exit, UsageError } from "../../system/usage.ts";
 import type { CliContext } from "../context.ts";

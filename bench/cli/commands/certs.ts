@@ -14,9 +14,9 @@ import { NODE_NAME } from "../../../cluster/wire/bytes.ts";
 import { wallClockMs } from "../../../engines/storage/machine.ts";
 import { saveFile } from "../../../engines/storage/save-file.ts";
 import { parseCount } from "../../spec/numbers.ts";
-import { FILE_KINDS } from "../../system/file-kinds.ts";
-import { readInput } from "../../system/input-file.ts";
-import { guardOutputs } from "../../system/outputs.ts";
+import { readInput } from "../../system/input/input-file.ts";
+import { FILE_KINDS } from "../../system/output/file-kinds.ts";
+import { guardOutputs } from "../../system/output/outputs.ts";
 import { parseChoice, parseList, UsageError } from "../../system/usage.ts";
 import type { CliContext } from "../context.ts";
 

@@ -10,8 +10,8 @@ import {
   METRICS,
   type Metric,
   SETTLED_OPS_PER_SEC,
-} from "../../../reports/analysis/metrics.ts";
-import { listStepNames } from "../../../reports/analysis/steps.ts";
+} from "../../../reports/analysis/metrics/metrics.ts";
+import { listStepNames } from "../../../reports/analysis/metrics/steps.ts";
 import {
   createPaperChart,
   listInitialOptions,
@@ -20,16 +20,16 @@ import {
 import { nameCharts } from "../../../reports/files/chart-names.ts";
 import { formatChartPointsCsv } from "../../../reports/files/chart-points.ts";
 import type { DrawnChart } from "../../../reports/files/draw-charts.ts";
+import type { ChartPaths } from "../../../reports/model/commands/written-files.ts";
 import { parseResult, type Result } from "../../../reports/model/result.ts";
-import type { ChartPaths } from "../../../reports/model/written-files.ts";
 import type { ChartSpec } from "../../../reports/page/chart-spec.ts";
 import { createMetricCharts, reportCharts } from "../../../reports/page/report-page.ts";
 import { quoteInput } from "../../../workloads/nearest.ts";
 import { explainStepMetric } from "../../methods/claims/step-names.ts";
 import { parseNumber } from "../../spec/numbers.ts";
-import { FILE_KINDS } from "../../system/file-kinds.ts";
 import { checkFolder, resolveResultFile } from "../../system/folders.ts";
-import { readInput } from "../../system/input-file.ts";
+import { readInput } from "../../system/input/input-file.ts";
+import { FILE_KINDS } from "../../system/output/file-kinds.ts";
 import { UsageError } from "../../system/usage.ts";
 import { guardCommandOutputs } from "../command-outputs.ts";
 import type { CliContext } from "../context.ts";

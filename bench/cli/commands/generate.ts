@@ -1,7 +1,7 @@
 // `ringbench generate`: counts how often a generator draws each item.
 
 import { Command } from "commander";
-import type { GenerateDocument } from "../../../reports/model/generate.ts";
+import type { GenerateDocument } from "../../../reports/model/commands/generate.ts";
 import { countDraws, DISTRIBUTIONS } from "../../../workloads/generators/draw-counts.ts";
 import { parseCount, parseNumber } from "../../spec/numbers.ts";
 import { type Exit, parseChoice } from "../../system/usage.ts";

@@ -5,9 +5,9 @@ import { describeKnownFormat } from "../../../reports/external/known-formats.ts"
 import { HistogramError } from "../../../reports/hdr/errors.ts";
 import type { LogFilter } from "../../../reports/hdr/interval-log.ts";
 import { summarizeLog } from "../../../reports/hdr/log-summary.ts";
-import type { LogSummary } from "../../../reports/model/hlog.ts";
+import type { LogSummary } from "../../../reports/model/commands/hlog.ts";
 import { parseTimeIn } from "../../spec/numbers.ts";
-import { readInput } from "../../system/input-file.ts";
+import { readInput } from "../../system/input/input-file.ts";
 import { type Exit, parseChoice, UsageError } from "../../system/usage.ts";
 import type { CliContext } from "../context.ts";
 

@@ -19,10 +19,10 @@ import type {
   KeyReplicasDocument,
   KeyValueDocument,
   ScanEntry,
-} from "../../../reports/model/cluster.ts";
-import { readClientCredentials } from "../../run/credentials.ts";
+} from "../../../reports/model/commands/cluster.ts";
+import { readClientCredentials } from "../../run/stores/credentials.ts";
 import { parseCount } from "../../spec/numbers.ts";
-import { createRuntimeWithoutNetwork } from "../../stores/real-runtime.ts";
+import { createRuntimeWithoutNetwork } from "../../stores/cluster/real-runtime.ts";
 import { Exit, parseChoice, parseExactChoice, UsageError } from "../../system/usage.ts";
 import type { CliContext } from "../context.ts";
 import { connectToCluster } from "../flags/cluster-connection.ts";

@@ -12,9 +12,12 @@ import {
   serializeResult,
 } from "../../../reports/files/published-text.ts";
 import { formatBytes } from "../../../reports/format.ts";
-import type { CheckedResultFile, PublishDocument } from "../../../reports/model/publish.ts";
+import type {
+  CheckedResultFile,
+  PublishDocument,
+} from "../../../reports/model/commands/publish.ts";
 import { getResultPagePath } from "../../../reports/site/frame.ts";
-import { toSingleLine } from "../../../reports/text/plain-text.ts";
+import { toSingleLine } from "../../../reports/text/layout/plain-text.ts";
 import {
   checkContribution,
   checkNotices,

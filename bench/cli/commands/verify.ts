@@ -8,14 +8,14 @@ import {
   verifyFolder,
 } from "../../../engines/verify/verify-folder.ts";
 import { formatBytes, formatCount } from "../../../reports/format.ts";
-import type { VerifyDocument } from "../../../reports/model/verify.ts";
-import { readFolderMarker } from "../../stores/cluster-folder.ts";
-import { CLUSTER_FORMAT } from "../../stores/cluster-mark.ts";
+import type { VerifyDocument } from "../../../reports/model/commands/verify.ts";
+import { readFolderMarker } from "../../stores/cluster/cluster-folder.ts";
+import { CLUSTER_FORMAT } from "../../stores/cluster/cluster-mark.ts";
 import {
   findClusterProblems,
   isClusterFolder,
   listStoreFolders,
-} from "../../stores/cluster-problems.ts";
+} from "../../stores/cluster/cluster-problems.ts";
 import { checkReadable } from "../../system/folders.ts";
 import { Exit, UsageError } from "../../system/usage.ts";
 import type { CliContext } from "../context.ts";

@@ -3,7 +3,7 @@
 
 import type { Command } from "commander";
 import { declareAddressFields } from "../../spec/address-fields.ts";
-import { NODE_ADDRESS } from "../../stores/node-address.ts";
+import { NODE_ADDRESS } from "../../stores/cluster/node-address.ts";
 import { UsageError } from "../../system/usage.ts";
 
 export interface AddressFlags {

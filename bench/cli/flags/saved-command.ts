@@ -16,8 +16,8 @@ import type { FileSpec } from "../../spec/fields.ts";
 import { commandSchema, SAVED_COMMANDS } from "../../spec/file.ts";
 import { YamlSource } from "../../spec/yaml-source.ts";
 import { makeFolders } from "../../system/data-dir.ts";
-import type { FileKind } from "../../system/file-kinds.ts";
-import { readInput } from "../../system/input-file.ts";
+import { readInput } from "../../system/input/input-file.ts";
+import type { FileKind } from "../../system/output/file-kinds.ts";
 import { UsageError } from "../../system/usage.ts";
 import { type GivenFlags, isRepeatable, listGivenFlags, toCanonicalFlag } from "./given-flags.ts";
 

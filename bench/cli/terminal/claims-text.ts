@@ -10,8 +10,8 @@ import {
 } from "../../../reports/text/agreement-text.ts";
 import { isProvisional, listClaimGaps } from "../../../reports/text/claim-gaps.ts";
 import { buildClaimRows, CLAIM_HEAD, summariseClaims } from "../../../reports/text/claim-text.ts";
-import { toSingleLine } from "../../../reports/text/plain-text.ts";
-import { formatPlainTable } from "../../../reports/text/table.ts";
+import { toSingleLine } from "../../../reports/text/layout/plain-text.ts";
+import { formatPlainTable } from "../../../reports/text/layout/table.ts";
 import { Exit } from "../../system/usage.ts";
 import type { CliContext } from "../context.ts";
 

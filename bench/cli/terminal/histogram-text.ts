@@ -2,7 +2,7 @@
 
 import { formatCount, formatDigits } from "../../../reports/format.ts";
 import type { Latency, Result, Row } from "../../../reports/model/result.ts";
-import { getLatencyBuckets, type LatencyBuckets } from "../../measure/latency-buckets.ts";
+import { getLatencyBuckets, type LatencyBuckets } from "../../measure/record/latency-buckets.ts";
 
 const SEPARATOR = "-".repeat(66);
 /** One # per 5 %, as in db_bench. */

@@ -9,9 +9,12 @@ import {
   labelResults,
   listReportSubjects,
 } from "../../../reports/analysis/groups.ts";
-import { getRowRate } from "../../../reports/analysis/latencies.ts";
-import { mapCheckedSettings } from "../../../reports/analysis/quorum-candidates.ts";
-import { computeStaleShare, guaranteesFreshReads } from "../../../reports/analysis/quorums.ts";
+import { getRowRate } from "../../../reports/analysis/metrics/latencies.ts";
+import { mapCheckedSettings } from "../../../reports/analysis/quorum/candidates.ts";
+import {
+  computeStaleShare,
+  guaranteesFreshReads,
+} from "../../../reports/analysis/quorum/quorums.ts";
 import {
   ABSENT,
   formatCount,
@@ -22,7 +25,18 @@ import {
 } from "../../../reports/format.ts";
 import type { CheckedSetting } from "../../../reports/model/quorum-advice.ts";
 import type { Result, Row } from "../../../reports/model/result.ts";
-import { composeLevelAnswer, type LevelAnswer } from "../../../reports/text/level-answer.ts";
+import { toSingleLine } from "../../../reports/text/layout/plain-text.ts";
+import {
+  formatTable,
+  type Table,
+  type TableCell,
+  type TextLine,
+  withStyle,
+} from "../../../reports/text/layout/table.ts";
+import { formatAnswerLines, wrapText } from "../../../reports/text/layout/wrap.ts";
+import { shortenStoreNames } from "../../../reports/text/names/store-names.ts";
+import { labelWorkload } from "../../../reports/text/names/workload-names.ts";
+import { composeLevelAnswer, type LevelAnswer } from "../../../reports/text/quorum/level-answer.ts";
 import {
   describeGridEngines,
   describeGridRuns,
@@ -31,23 +45,12 @@ import {
   listGridGroups,
   listRequestKinds,
   listSharedConditions,
-} from "../../../reports/text/level-grid.ts";
-import { toSingleLine } from "../../../reports/text/plain-text.ts";
+} from "../../../reports/text/quorum/level-grid.ts";
 import {
   OVERLOADED,
   showsOverload,
   showsThroughput,
-} from "../../../reports/text/simulated-values.ts";
-import { shortenStoreNames } from "../../../reports/text/store-names.ts";
-import {
-  formatTable,
-  type Table,
-  type TableCell,
-  type TextLine,
-  withStyle,
-} from "../../../reports/text/table.ts";
-import { labelWorkload } from "../../../reports/text/workload-names.ts";
-import { formatAnswerLines, wrapText } from "../../../reports/text/wrap.ts";
+} from "../../../reports/text/quorum/simulated-values.ts";
 import { formatProblems } from "./set-table.ts";
 
 interface Column {

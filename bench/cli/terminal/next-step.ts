@@ -4,18 +4,18 @@
 import fs from "node:fs";
 import path from "node:path";
 import type { Command } from "commander";
-import { PRACTICAL_SECONDS_MAX } from "../../../reports/analysis/choice-rivals.ts";
-import { RUNS_NEEDED_MAX } from "../../../reports/analysis/compare.ts";
-import { omitComputedRows } from "../../../reports/analysis/computed.ts";
+import { PRACTICAL_SECONDS_MAX } from "../../../reports/analysis/choice/rivals.ts";
 import {
   buildComparisonSets,
   labelResults,
   listReportSubjects,
 } from "../../../reports/analysis/groups.ts";
+import { omitComputedRows } from "../../../reports/analysis/metrics/computed.ts";
+import { RUNS_NEEDED_MAX } from "../../../reports/analysis/statistics/compare.ts";
 import { findSweeps } from "../../../reports/analysis/sweeps.ts";
 import { computeSetVerdict, countRunsToDecide } from "../../../reports/analysis/verdict.ts";
 import type { Result } from "../../../reports/model/result.ts";
-import { summarizeMixedStores } from "../../../reports/text/mixed-stores.ts";
+import { summarizeMixedStores } from "../../../reports/text/quorum/mixed-stores.ts";
 import { getFullCommandName } from "../command-name.ts";
 import { type GivenFlags, listGivenFlags } from "../flags/given-flags.ts";
 

@@ -1,10 +1,10 @@
 // Formats the notes on a result for the terminal.
 
 import { formatCountWithNoun } from "../../../reports/format.ts";
-import type { Note } from "../../../reports/model/row-notes.ts";
+import type { Note } from "../../../reports/model/row/row-notes.ts";
+import { type TextLine, withStyle } from "../../../reports/text/layout/table.ts";
+import { wrapText } from "../../../reports/text/layout/wrap.ts";
 import { findExplanation, isCritical, selectShownNotes } from "../../../reports/text/notes.ts";
-import { type TextLine, withStyle } from "../../../reports/text/table.ts";
-import { wrapText } from "../../../reports/text/wrap.ts";
 
 /** Without `isVerbose`, the last line says how many notes are left out. */
 export function formatNotes(notes: readonly Note[], width: number, isVerbose: boolean): TextLine[] {

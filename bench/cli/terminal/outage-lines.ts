@@ -2,9 +2,9 @@
 
 import type { ComparisonSet } from "../../../reports/analysis/groups.ts";
 import { formatCountWithNoun } from "../../../reports/format.ts";
-import { type OutageSummary, summarizeOutages } from "../../../reports/text/outage-text.ts";
-import { toSingleLine } from "../../../reports/text/plain-text.ts";
-import { type TextLine, withStyle } from "../../../reports/text/table.ts";
+import { toSingleLine } from "../../../reports/text/layout/plain-text.ts";
+import { type TextLine, withStyle } from "../../../reports/text/layout/table.ts";
+import { type OutageSummary, summarizeOutages } from "../../../reports/text/quorum/outage-text.ts";
 import { sortGroups } from "./set-table.ts";
 
 /** The tables share this number of sentences, but each gets at least one. */

@@ -1,6 +1,11 @@
 // Prints lines with styles to standard output: in colour on a terminal, and plain elsewhere.
 
-import { listSpans, PLAIN_WIDTH, type TextLine, toPlainText } from "../../../reports/text/table.ts";
+import {
+  listSpans,
+  PLAIN_WIDTH,
+  type TextLine,
+  toPlainText,
+} from "../../../reports/text/layout/table.ts";
 import type { CliContext } from "../context.ts";
 
 type Output = Pick<CliContext, "out" | "stdout">;

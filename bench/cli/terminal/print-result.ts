@@ -1,37 +1,40 @@
 // Prints the result of a benchmark command, and returns its exit code.
 
 import { markSubjects } from "../../../reports/analysis/bindings.ts";
-import { createComputedTables, omitComputedRows } from "../../../reports/analysis/computed.ts";
 import {
   buildComparisonSets,
   type ComparisonSet,
   labelResults,
   listReportSubjects,
 } from "../../../reports/analysis/groups.ts";
+import {
+  createComputedTables,
+  omitComputedRows,
+} from "../../../reports/analysis/metrics/computed.ts";
 import { findDoubtfulLeads, findSetLead } from "../../../reports/analysis/verdict.ts";
 import type { Result } from "../../../reports/model/result.ts";
 import { explainCallSizes } from "../../../reports/text/call-sizes.ts";
-import { summariseConsistency } from "../../../reports/text/consistency-summary.ts";
 import { describeCoreScaling } from "../../../reports/text/core-scaling.ts";
-import { composeLevelAnswer } from "../../../reports/text/level-answer.ts";
-import { findLeadingGrids, omitGridGroups } from "../../../reports/text/level-grid.ts";
-import { summarizeMixedStores } from "../../../reports/text/mixed-stores.ts";
-import { describeSimulatedRecovery } from "../../../reports/text/outage-text.ts";
-import { toSingleLine } from "../../../reports/text/plain-text.ts";
-import { formatSharedTraits, shortenStoreNames } from "../../../reports/text/store-names.ts";
+import { toSingleLine } from "../../../reports/text/layout/plain-text.ts";
 import {
   formatLegend,
   formatTable,
   type Mark,
   type TextLine,
   withStyle,
-} from "../../../reports/text/table.ts";
+} from "../../../reports/text/layout/table.ts";
+import { formatAnswerLines, splitSentences, wrapText } from "../../../reports/text/layout/wrap.ts";
+import { formatSharedTraits, shortenStoreNames } from "../../../reports/text/names/store-names.ts";
+import { summariseConsistency } from "../../../reports/text/quorum/consistency-summary.ts";
+import { composeLevelAnswer } from "../../../reports/text/quorum/level-answer.ts";
+import { findLeadingGrids, omitGridGroups } from "../../../reports/text/quorum/level-grid.ts";
+import { summarizeMixedStores } from "../../../reports/text/quorum/mixed-stores.ts";
+import { describeSimulatedRecovery } from "../../../reports/text/quorum/outage-text.ts";
 import {
   describeSetLead,
   formatOverallVerdict,
   stateSetVerdict,
 } from "../../../reports/text/verdict-text.ts";
-import { formatAnswerLines, splitSentences, wrapText } from "../../../reports/text/wrap.ts";
 import type { Outcome } from "../../run/lifecycle.ts";
 import { Exit } from "../../system/usage.ts";
 import type { CliContext } from "../context.ts";

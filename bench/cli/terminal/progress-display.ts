@@ -5,8 +5,8 @@
 // The terminal's modes are never changed (hidden cursor, alternate screen), so it stays usable
 // however the process ends.
 
-import { formatComputedValues } from "../../../reports/analysis/computed.ts";
-import { isAllFailed } from "../../../reports/analysis/latencies.ts";
+import { formatComputedValues } from "../../../reports/analysis/metrics/computed.ts";
+import { isAllFailed } from "../../../reports/analysis/metrics/latencies.ts";
 import {
   formatCount,
   formatNanoseconds,
@@ -18,11 +18,11 @@ import {
   OVERLOADED,
   showsOverload,
   showsThroughput,
-} from "../../../reports/text/simulated-values.ts";
+} from "../../../reports/text/quorum/simulated-values.ts";
 import type { Progress } from "../../measure/progress.ts";
-import type { LiveState } from "../../measure/watch.ts";
+import type { LiveState } from "../../measure/record/watch.ts";
 import type { BenchEvent } from "../../run/events.ts";
-import { RemainingTime } from "../../run/remaining-time.ts";
+import { RemainingTime } from "../../run/time/remaining-time.ts";
 import { type CliContext, sanitizeTerminalLine } from "../context.ts";
 import { formatWatchLine, formatWatchLines } from "./watch-lines.ts";
 

@@ -7,8 +7,8 @@ import {
   type ReplicaReport,
 } from "../../../cluster/inspection/key-report.ts";
 import { formatBytes, formatPercent } from "../../../reports/format.ts";
-import { escapeControlCharacters, toSingleLine } from "../../../reports/text/plain-text.ts";
-import type { Span, TextLine } from "../../../reports/text/table.ts";
+import { escapeControlCharacters, toSingleLine } from "../../../reports/text/layout/plain-text.ts";
+import type { Span, TextLine } from "../../../reports/text/layout/table.ts";
 
 const GAP = "  ";
 const STATE_COLUMN = 3;

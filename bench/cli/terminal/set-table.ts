@@ -1,9 +1,9 @@
 // Builds the table of one comparison set for `engines` and `run`: a row for each store, best first.
 // Values are medians over the runs, as in the report.
 
-import { findDriverShare } from "../../../reports/analysis/driver-share.ts";
 import { type ComparisonSet, computeSpread, type Group } from "../../../reports/analysis/groups.ts";
-import { getRowRate, isAllFailed } from "../../../reports/analysis/latencies.ts";
+import { findDriverShare } from "../../../reports/analysis/metrics/driver-share.ts";
+import { getRowRate, isAllFailed } from "../../../reports/analysis/metrics/latencies.ts";
 import {
   ENGINE_CPU,
   METRICS,
@@ -12,9 +12,9 @@ import {
   P99,
   SETTLED_OPS_PER_SEC,
   TOTAL_CPU,
-} from "../../../reports/analysis/metrics.ts";
+} from "../../../reports/analysis/metrics/metrics.ts";
 import { findGroupProblem, summarizeProblems } from "../../../reports/analysis/problems.ts";
-import { computeStaleShare } from "../../../reports/analysis/quorums.ts";
+import { computeStaleShare } from "../../../reports/analysis/quorum/quorums.ts";
 import { findUnreclaimed, hidesDebt } from "../../../reports/analysis/unreclaimed.ts";
 import {
   chooseRankingMetric,
@@ -33,19 +33,24 @@ import {
 import type { Row } from "../../../reports/model/result.ts";
 import { isTooShort } from "../../../reports/text/core-scaling.ts";
 import { formatDriverShare } from "../../../reports/text/driver-share-text.ts";
-import { countOverwrittenUpdates } from "../../../reports/text/lost-updates.ts";
-import { toSingleLine } from "../../../reports/text/plain-text.ts";
+import { toSingleLine } from "../../../reports/text/layout/plain-text.ts";
+import {
+  type Mark,
+  type Table,
+  type TextLine,
+  withStyle,
+} from "../../../reports/text/layout/table.ts";
+import { wrapText } from "../../../reports/text/layout/wrap.ts";
+import { countOverwrittenUpdates } from "../../../reports/text/quorum/lost-updates.ts";
 import {
   getShownRate,
   listShownMetrics,
   OVERLOADED,
   showsOverload,
   showsThroughput,
-} from "../../../reports/text/simulated-values.ts";
+} from "../../../reports/text/quorum/simulated-values.ts";
 import { describeFaultSurvival } from "../../../reports/text/survival.ts";
-import { type Mark, type Table, type TextLine, withStyle } from "../../../reports/text/table.ts";
 import { formatUnreclaimed } from "../../../reports/text/unreclaimed-text.ts";
-import { wrapText } from "../../../reports/text/wrap.ts";
 import { labelProblems } from "../../../reports/text/wrong-work.ts";
 import { formatStatsLine } from "./stats-line.ts";
 

@@ -1,11 +1,11 @@
 // Formats an engine's own statistics, printed below its row in a table. Values are medians over the
 // runs.
 
-import { type CostMetrics, computeCostMetrics } from "../../../reports/analysis/costs.ts";
 import { computeSpread, type Group } from "../../../reports/analysis/groups.ts";
-import { NOT_FOUND } from "../../../reports/analysis/latencies.ts";
-import { SPACE_AMPLIFICATION } from "../../../reports/analysis/metrics.ts";
-import { computeFoundKeyFraction } from "../../../reports/analysis/steps.ts";
+import { type CostMetrics, computeCostMetrics } from "../../../reports/analysis/metrics/costs.ts";
+import { NOT_FOUND } from "../../../reports/analysis/metrics/latencies.ts";
+import { SPACE_AMPLIFICATION } from "../../../reports/analysis/metrics/metrics.ts";
+import { computeFoundKeyFraction } from "../../../reports/analysis/metrics/steps.ts";
 import {
   describePendingCompaction,
   formatBytes,

@@ -1,9 +1,9 @@
 // Builds the table of the steps of a workload file, which follows the table of its comparison set.
 
 import type { Group } from "../../../reports/analysis/groups.ts";
-import { listStepNames } from "../../../reports/analysis/steps.ts";
+import { listStepNames } from "../../../reports/analysis/metrics/steps.ts";
+import type { Table } from "../../../reports/text/layout/table.ts";
 import { formatStepCells, STEP_COLUMNS } from "../../../reports/text/step-cells.ts";
-import type { Table } from "../../../reports/text/table.ts";
 
 /**
  * Returns undefined for a built-in workload. The stores are listed below each step instead of in a

@@ -12,8 +12,8 @@ import {
   formatNanoseconds,
   formatRate,
 } from "../../../reports/format.ts";
-import type { LiveState } from "../../measure/watch.ts";
-import { sumCategories } from "../../measure/watch-series.ts";
+import type { LiveState } from "../../measure/record/watch.ts";
+import { sumCategories } from "../../measure/record/watch-series.ts";
 
 const NAME_WIDTH = 15;
 /** The age of the engine's statistics is shown once it reaches this many milliseconds. */

@@ -17,8 +17,11 @@ import type { NodeConfig } from "../../../cluster/server/node-config.ts";
 import { ABSENT, formatPercent } from "../../../reports/format.ts";
 import { html, type Markup } from "../../../reports/page/markup.ts";
 import { renderTable } from "../../../reports/page/table.ts";
-import { toSingleLine } from "../../../reports/text/plain-text.ts";
-import { createRuntimeWithoutNetwork, type RealRuntimeDeps } from "../../stores/real-runtime.ts";
+import { toSingleLine } from "../../../reports/text/layout/plain-text.ts";
+import {
+  createRuntimeWithoutNetwork,
+  type RealRuntimeDeps,
+} from "../../stores/cluster/real-runtime.ts";
 import { renderKeyMark } from "./ring.ts";
 import type { ClusterView } from "./view.ts";
 

@@ -3,7 +3,7 @@
 import type { NodePageSource } from "../../../cluster/server/http.ts";
 import type { NodeConfig } from "../../../cluster/server/node-config.ts";
 import type { Routes } from "../../../cluster/server/routes.ts";
-import type { RealRuntimeDeps } from "../../stores/real-runtime.ts";
+import type { RealRuntimeDeps } from "../../stores/cluster/real-runtime.ts";
 import { findClusterAccess } from "./key.ts";
 import { createPageRoutes } from "./page.ts";
 import type { NodeReport } from "./view.ts";

@@ -7,7 +7,7 @@
 import { createHash } from "node:crypto";
 import { type Routes, requireLoopbackHost } from "../../../cluster/server/routes.ts";
 import { html, type Markup } from "../../../reports/page/markup.ts";
-import type { RealRuntimeDeps } from "../../stores/real-runtime.ts";
+import type { RealRuntimeDeps } from "../../stores/cluster/real-runtime.ts";
 import { renderClusterDocument } from "./document.ts";
 import { type ClusterAccess, renderKeyLookup } from "./key.ts";
 import { renderRing } from "./ring.ts";

@@ -2,7 +2,7 @@
 
 import { formatBytes, formatCount, formatNames } from "../../../reports/format.ts";
 import { html, type Markup } from "../../../reports/page/markup.ts";
-import { listFaults } from "../../stores/node-faults.ts";
+import { listFaults } from "../../stores/cluster/node-faults.ts";
 import {
   type ClusterTotals,
   type ClusterView,

@@ -3,7 +3,7 @@
 import { formatBytes, formatCount, formatNames } from "../../../reports/format.ts";
 import { html, type Markup, renderNote } from "../../../reports/page/markup.ts";
 import { renderTable } from "../../../reports/page/table.ts";
-import { listFaults } from "../../stores/node-faults.ts";
+import { listFaults } from "../../stores/cluster/node-faults.ts";
 import { findCentreSlot } from "./ring.ts";
 import { conjugate, listNodeIds } from "./summary.ts";
 import { type ClusterView, findMemberActivity, type NodeView, sumKnown } from "./view.ts";

@@ -11,8 +11,8 @@
 import type { Capabilities } from "../../../engines/engine.ts";
 import { EngineError } from "../../../engines/errors.ts";
 import { formatBytes, formatCount } from "../../../reports/format.ts";
-import type { RowCheck } from "../../../reports/model/checks.ts";
-import { systemTimer } from "../timer.ts";
+import type { RowCheck } from "../../../reports/model/row/checks.ts";
+import { systemTimer } from "../time/timer.ts";
 import type {
   BatchFinding,
   BatchRound,

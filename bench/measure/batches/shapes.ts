@@ -15,7 +15,7 @@ import {
   createFileWorkload,
   isWorkloadFile,
   loadWorkloadFiles,
-} from "../../system/workload-file.ts";
+} from "../../system/input/workload-file.ts";
 import { createEngineDriver, type KeyWrite } from "../steps/backend.ts";
 import { StepStore } from "../steps/step-store.ts";
 import { createStoreCalls } from "../steps/step-target.ts";

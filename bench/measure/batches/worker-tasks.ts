@@ -12,7 +12,7 @@ import { completeOptions } from "../../../engines/options.ts";
 import { loadEngine } from "../../../engines/registry.ts";
 import { nodeFileSystem, systemClock } from "../../../engines/storage/machine.ts";
 import { isLibrary } from "../../../engines/user-module.ts";
-import { adoptOrphans, listDescendants } from "../../system/process-tree.ts";
+import { adoptOrphans, listDescendants } from "../../system/process/process-tree.ts";
 import { readTask, sendNote, serveRequests } from "../../system/worker/serve.ts";
 import { KeySets } from "./key-sets.ts";
 import type {

@@ -3,7 +3,7 @@
 
 import { DataDir, makeFolders } from "../../system/data-dir.ts";
 import { SuspendedProcess } from "../../system/worker/suspended-process.ts";
-import { systemTimer } from "../timer.ts";
+import { systemTimer } from "../time/timer.ts";
 import type { BatchRequests, BatchTask } from "./messages.ts";
 
 const ENTRY = new URL("./worker-entry.ts", import.meta.url);

@@ -3,7 +3,7 @@
 
 import { type PackedBatch, WriteBatch } from "../../../engines/batch.ts";
 import type { Engine } from "../../../engines/engine.ts";
-import { systemTimer } from "../timer.ts";
+import { systemTimer } from "../time/timer.ts";
 
 type Value = Uint8Array | undefined;
 

@@ -17,7 +17,7 @@ import { EngineError } from "../../../engines/errors.ts";
 import { discardPages, loadFfi } from "../../../engines/storage/c-library.ts";
 import { type Clock, systemClock } from "../../../engines/storage/machine.ts";
 import type { RecordLayout } from "../../../workloads/ycsb/record.ts";
-import { readOwnThreadCpuNs } from "../thread-times.ts";
+import { readOwnThreadCpuNs } from "../costs/thread-times.ts";
 import type { ClientHost } from "./host.ts";
 import { OperationQueue } from "./operation-queue.ts";
 import {

@@ -9,7 +9,7 @@ import path from "node:path";
 import { DRIVER_SOURCES_DIR, getDriverCacheDir } from "../../../engines/drivers/catalog.ts";
 import type { DriverDescription } from "../../../engines/drivers/description.ts";
 import { loadFfi } from "../../../engines/storage/c-library.ts";
-import { getToolCommand } from "../../system/tool-command.ts";
+import { getToolCommand } from "../../system/process/tool-command.ts";
 
 export interface ClientHost {
   readonly kind: "threads" | "goroutines";

@@ -11,14 +11,14 @@
 import os from "node:os";
 import { DriverEngine } from "../../../engines/drivers/driver-engine.ts";
 import type { Engine } from "../../../engines/engine.ts";
-import { createNote, type Note } from "../../../reports/model/row-notes.ts";
+import { createNote, type Note } from "../../../reports/model/row/row-notes.ts";
 import { DbBenchWorkload } from "../../../workloads/db-bench/db-bench-workload.ts";
 import { OperationKind, type Workload, type WorkloadClient } from "../../../workloads/workload.ts";
 import { CoreWorkload } from "../../../workloads/ycsb/core-workload.ts";
 import { CheckedEngine } from "../checks/checked-engine.ts";
 import type { TakeTurn } from "../checks/thread-turns.ts";
-import type { HarnessCosts } from "../costs.ts";
-import type { LoadModel } from "../load-model.ts";
+import type { HarnessCosts } from "../costs/costs.ts";
+import type { LoadModel } from "../loops/load-model.ts";
 import { CALL_BYTES_MAX, computeCallBytes } from "./call-sizes.ts";
 import { ClientPool } from "./client-pool.ts";
 import { DirectCalls } from "./direct-calls.ts";

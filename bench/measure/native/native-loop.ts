@@ -8,8 +8,8 @@
 // The last results are left to `collect`, so that recording them is not part of the elapsed time.
 
 import type { Histogram } from "../../../reports/hdr/histogram.ts";
-import type { OperationLoop } from "../loop.ts";
-import type { Pausable, Timer } from "../timer.ts";
+import type { OperationLoop } from "../loops/loop.ts";
+import type { Pausable, Timer } from "../time/timer.ts";
 import type { ClientPool } from "./client-pool.ts";
 import type { FeedPlan, OperationFeed } from "./operation-feed.ts";
 import { Mode } from "./protocol.ts";

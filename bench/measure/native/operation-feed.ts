@@ -18,7 +18,7 @@ import {
   type WorkloadClient,
 } from "../../../workloads/workload.ts";
 import { CoreWorkload } from "../../../workloads/ycsb/core-workload.ts";
-import type { Dispatch } from "../schedule.ts";
+import type { Dispatch } from "../loops/schedule.ts";
 import { newOperation } from "../target.ts";
 import type { ClientPool } from "./client-pool.ts";
 import { GroupCalls } from "./group-calls.ts";

@@ -4,7 +4,7 @@ import type { Clock } from "../../../engines/storage/machine.ts";
 import { Histogram } from "../../../reports/hdr/histogram.ts";
 import { OperationKind, type Workload } from "../../../workloads/workload.ts";
 import { CoreWorkload } from "../../../workloads/ycsb/core-workload.ts";
-import { ExtraMeasurement, type Recorder } from "../recorder.ts";
+import { ExtraMeasurement, type Recorder } from "../record/recorder.ts";
 import { newOperation, Outcome, type Target } from "../target.ts";
 import type { ClientPool } from "./client-pool.ts";
 import type { OperationFeed } from "./operation-feed.ts";

@@ -7,7 +7,7 @@
 //  I3. An error in the load phase ends the run, because the steps rely on the loaded records.
 
 import type { StoreCalls } from "../../../reports/model/result.ts";
-import { createNote, type Note } from "../../../reports/model/row-notes.ts";
+import { createNote, type Note } from "../../../reports/model/row/row-notes.ts";
 import { WorkloadError } from "../../../workloads/errors.ts";
 import type { StepWorkload } from "../../../workloads/steps/step-workload.ts";
 import { FIRST_STEP_KIND, type Operation } from "../../../workloads/workload.ts";

@@ -20,7 +20,11 @@ import {
 } from "../../../reports/model/cost-profile.ts";
 import { probeProcessorUs } from "../../costs/speed-probe.ts";
 import { readLatencies } from "../../staleness/latency-file.ts";
-import { type PlainLoadOutcome, runPlainLoad, writeRecords } from "../../stores/plain-load.ts";
+import {
+  type PlainLoadOutcome,
+  runPlainLoad,
+  writeRecords,
+} from "../../stores/cluster/plain-load.ts";
 import { DataDir } from "../../system/data-dir.ts";
 import { createVirtualTarget } from "../../targets/virtual-target.ts";
 import { LOOPBACK_LATENCIES, SLOWNESS, toSimulatedRun } from "./cluster-run.ts";

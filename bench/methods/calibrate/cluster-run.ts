@@ -1,9 +1,9 @@
 // Plans the same load for simulated and for real nodes, so that the two can be compared.
 
 import type { CostProfile } from "../../../reports/model/cost-profile.ts";
-import { DEFAULT_CENTRE } from "../../measure/centres.ts";
+import { DEFAULT_CENTRE } from "../../measure/loops/centres.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
-import type { MeasuredCluster } from "../../stores/measured-cluster.ts";
+import type { MeasuredCluster } from "../../stores/cluster/measured-cluster.ts";
 
 /**
  * The factor by which all nodes are slowed. Six nodes then need little more than one core together.

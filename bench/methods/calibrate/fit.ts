@@ -9,7 +9,7 @@
 //     Algorithm for the Non-negative Least Squares Problem", CAIP 2005).
 //  4. The ratios of actual to expected time of the single steps give the spread.
 
-import { geometricMean } from "../../../reports/analysis/ranking.ts";
+import { geometricMean } from "../../../reports/analysis/statistics/ranking.ts";
 import { sum } from "../../agents/merge-generators.ts";
 import type { MeteredStep } from "../../costs/cpu-meter.ts";
 import { COST_BY_UNIT, computeCostUs, WORK_UNITS, type WorkCosts } from "../../costs/work.ts";

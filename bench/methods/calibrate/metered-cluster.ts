@@ -5,17 +5,17 @@ import type { Connection } from "../../../cluster/transport/grpc/connect.ts";
 import type { Clock } from "../../../engines/storage/machine.ts";
 import type { MeteredStep } from "../../costs/cpu-meter.ts";
 import { NodeMeters } from "../../costs/node-meters.ts";
-import type { Timer } from "../../measure/timer.ts";
-import { ClusterStoreClient } from "../../stores/cluster-client.ts";
-import { connectClients } from "../../stores/cluster-clients.ts";
-import { createMeasuredKeyspace } from "../../stores/measured-cluster.ts";
+import type { Timer } from "../../measure/time/timer.ts";
+import { ClusterStoreClient } from "../../stores/cluster/cluster-client.ts";
+import { connectClients } from "../../stores/cluster/cluster-clients.ts";
+import { createMeasuredKeyspace } from "../../stores/cluster/measured-cluster.ts";
 import {
   type PlainLoad,
   type PlainLoadOutcome,
   runPlainLoad,
   writeRecords,
-} from "../../stores/plain-load.ts";
-import { MemoryGroups } from "../../system/memory-group.ts";
+} from "../../stores/cluster/plain-load.ts";
+import { MemoryGroups } from "../../system/process/memory-group.ts";
 import { TemporaryCluster } from "../../targets/temporary-cluster.ts";
 import { planClusterRun } from "./cluster-run.ts";
 

@@ -5,7 +5,7 @@
 // settings on freshly loaded stores (`proof`).
 
 import type { EngineProfile } from "../../../engines/engine.ts";
-import { readMedian } from "../../../reports/analysis/metrics.ts";
+import { readMedian } from "../../../reports/analysis/metrics/metrics.ts";
 import { findMissedReads } from "../../../reports/analysis/validity.ts";
 import { joinWithConjunction } from "../../../reports/format.ts";
 import type { Choice } from "../../../reports/model/choice.ts";
@@ -13,10 +13,10 @@ import type {
   ChooseDocument,
   SkippedProfile,
   TuningDocument,
-} from "../../../reports/model/choose.ts";
+} from "../../../reports/model/commands/choose.ts";
 import type { Row } from "../../../reports/model/result.ts";
-import { describeScaleDown } from "../../../reports/text/choice-growth.ts";
-import { describeCompression } from "../../../reports/text/choice-sentences.ts";
+import { describeScaleDown } from "../../../reports/text/choice/growth.ts";
+import { describeCompression } from "../../../reports/text/choice/sentences.ts";
 import type { ResultInputs } from "../../measure/result.ts";
 import { formatFactors } from "../../plan/format-plan.ts";
 import { mergeConfigs } from "../../run/config.ts";

@@ -2,8 +2,8 @@
 // answer. Some fields have historical names: `starts` are the trials (engine processes), `wishes`
 // the user's evaluated requirements, and `misses` the requirements that an engine fails.
 
-import { sortChoiceRows, summarizeRuns } from "../../../reports/analysis/choice-metrics.ts";
-import { isContender, isRanked, isRuledOut } from "../../../reports/analysis/choice-rivals.ts";
+import { sortChoiceRows, summarizeRuns } from "../../../reports/analysis/choice/metrics.ts";
+import { isContender, isRanked, isRuledOut } from "../../../reports/analysis/choice/rivals.ts";
 import { computeSpread } from "../../../reports/analysis/groups.ts";
 import {
   CHOICE_OPS_PER_SEC,
@@ -12,10 +12,10 @@ import {
   PEAK_MEMORY,
   readMedian,
   readSamples,
-} from "../../../reports/analysis/metrics.ts";
-import type { Samples } from "../../../reports/analysis/noise.ts";
-import { STORE_DEVIATION } from "../../../reports/analysis/noise.ts";
-import { evaluateRace, type Look, type Race } from "../../../reports/analysis/race.ts";
+} from "../../../reports/analysis/metrics/metrics.ts";
+import type { Samples } from "../../../reports/analysis/statistics/noise.ts";
+import { STORE_DEVIATION } from "../../../reports/analysis/statistics/noise.ts";
+import { evaluateRace, type Look, type Race } from "../../../reports/analysis/statistics/race.ts";
 import { findUnreclaimed, hidesDebt } from "../../../reports/analysis/unreclaimed.ts";
 import { findProblem } from "../../../reports/analysis/validity.ts";
 import {
@@ -27,10 +27,10 @@ import {
   type SustainedRun,
 } from "../../../reports/model/choice.ts";
 import type { Row } from "../../../reports/model/result.ts";
-import { buildAnswer } from "../../../reports/text/choice-answer.ts";
+import { buildAnswer } from "../../../reports/text/choice/answer.ts";
 import { labelProblems } from "../../../reports/text/wrong-work.ts";
 import { sum } from "../../agents/merge-generators.ts";
-import { mergeCosts } from "../../measure/costs.ts";
+import { mergeCosts } from "../../measure/costs/costs.ts";
 import { redactPasswords } from "../../system/without-passwords.ts";
 import type { EngineRecord, TrialSample } from "./engine-record.ts";
 import { orderEngines } from "./ordering.ts";

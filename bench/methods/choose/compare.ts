@@ -3,8 +3,8 @@
 // data. An engine's `starts` are its completed trials, and a question's `bounds` its memory limits.
 
 import type { Choice, ChoiceRow, CurvePoint } from "../../../reports/model/choice.ts";
-import { describeScaleDown } from "../../../reports/text/choice-growth.ts";
-import { describeNotMeasured } from "../../../reports/text/choice-sentences.ts";
+import { describeScaleDown } from "../../../reports/text/choice/growth.ts";
+import { describeNotMeasured } from "../../../reports/text/choice/sentences.ts";
 import { checkMemoryLimit } from "../../run/memory-limits.ts";
 import { DataDir } from "../../system/data-dir.ts";
 import { formatMegabytes } from "../../system/quantity.ts";

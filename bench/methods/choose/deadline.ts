@@ -1,7 +1,7 @@
 // Parses `choose --deadline`, and divides a comparison's time between loading and trials.
 
 import { quoteInput } from "../../../workloads/nearest.ts";
-import type { Deadline } from "../../run/deadline.ts";
+import type { Deadline } from "../../run/time/deadline.ts";
 import { parseTime } from "../../system/quantity.ts";
 import { UsageError } from "../../system/usage.ts";
 

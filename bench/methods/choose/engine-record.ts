@@ -2,7 +2,7 @@
 
 import type { Capabilities } from "../../../engines/engine.ts";
 import type { Row } from "../../../reports/model/result.ts";
-import type { MemoryGroup } from "../../system/memory-group.ts";
+import type { MemoryGroup } from "../../system/process/memory-group.ts";
 import type { ComparedEngine } from "./experiment.ts";
 
 /** The results of one trial of one engine. */

@@ -3,7 +3,7 @@
 import { formatRoughly } from "../../../reports/format.ts";
 import type { PlannedRun, RunWorkload } from "../../plan/planned-run.ts";
 import type { TrialShape } from "../../plan/protocol.ts";
-import { type EstimatedRun, VALUE_BYTES_PER_SEC } from "../../run/estimate.ts";
+import { type EstimatedRun, VALUE_BYTES_PER_SEC } from "../../run/time/estimate.ts";
 
 /** Fewer rounds are not enough to estimate the variance between trials. */
 export const ROUNDS_MIN = 4;

@@ -4,7 +4,7 @@
 import type { Capabilities, Durability, EngineOptions } from "../../../engines/engine.ts";
 import { EngineError } from "../../../engines/errors.ts";
 import type { Protocol } from "../../../reports/model/protocol.ts";
-import type { Store } from "../../../reports/model/store.ts";
+import type { Store } from "../../../reports/model/row/store.ts";
 import { formatVersionedEngine } from "../../../reports/stored/rows.ts";
 import { listConfigurations, type PlannedPart } from "../../plan/configurations.ts";
 import type { KeptFolder, PlannedRun, PlannedStore, RunWorkload } from "../../plan/planned-run.ts";

@@ -1,31 +1,31 @@
 // Formats a `Choice`, the outcome of `ringbench choose`, as text: a row per engine, and the answer.
 
-import { findChoiceLead, findPairLead } from "../../../reports/analysis/choice-lead.ts";
+import { findChoiceLead, findPairLead } from "../../../reports/analysis/choice/lead.ts";
 import {
   type ChoiceColumn,
   hasRequirementOnColumn,
   listChoiceColumns,
   TRIALS_COLUMN,
-} from "../../../reports/analysis/choice-metrics.ts";
+} from "../../../reports/analysis/choice/metrics.ts";
 import {
   findSecondsToDecide,
   isContender,
   isRanked,
   PRACTICAL_SECONDS_MAX,
-} from "../../../reports/analysis/choice-rivals.ts";
-import { DEFAULT_MARGIN } from "../../../reports/analysis/compare.ts";
-import { findMetric, P99 } from "../../../reports/analysis/metrics.ts";
+} from "../../../reports/analysis/choice/rivals.ts";
+import { findMetric, P99 } from "../../../reports/analysis/metrics/metrics.ts";
+import { DEFAULT_MARGIN } from "../../../reports/analysis/statistics/compare.ts";
 import { ABSENT, formatBytes, formatNanoseconds, formatRate } from "../../../reports/format.ts";
 import { CHOICE_ERROR_RATE, type Choice, type ChoiceRow } from "../../../reports/model/choice.ts";
-import { adviseOnChoice, describeChoice } from "../../../reports/text/choice-answer.ts";
-import { buildGrowthTable } from "../../../reports/text/choice-growth.ts";
+import { adviseOnChoice, describeChoice } from "../../../reports/text/choice/answer.ts";
+import { buildGrowthTable } from "../../../reports/text/choice/growth.ts";
 import {
   describeTrialCounts,
   formatEngineLabel,
   listChoiceReasons,
-} from "../../../reports/text/choice-sentences.ts";
+} from "../../../reports/text/choice/sentences.ts";
 import { formatDriverShare } from "../../../reports/text/driver-share-text.ts";
-import { toSingleLine } from "../../../reports/text/plain-text.ts";
+import { toSingleLine } from "../../../reports/text/layout/plain-text.ts";
 import {
   formatTable,
   PLAIN_WIDTH,
@@ -33,9 +33,9 @@ import {
   type TextLine,
   type ValueCell,
   withStyle,
-} from "../../../reports/text/table.ts";
+} from "../../../reports/text/layout/table.ts";
+import { formatAnswerLines, wrapText } from "../../../reports/text/layout/wrap.ts";
 import { formatUnreclaimed } from "../../../reports/text/unreclaimed-text.ts";
-import { formatAnswerLines, wrapText } from "../../../reports/text/wrap.ts";
 
 /** The columns of the short table besides the ranking and the requirements, by their metric. */
 const SHORT_TITLES = new Map([

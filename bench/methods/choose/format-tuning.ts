@@ -5,7 +5,7 @@
 // best settings on freshly loaded stores (tuning.ts). A candidate's `misses` are the user's
 // requirements that it fails.
 
-import { DEFAULT_MARGIN } from "../../../reports/analysis/compare.ts";
+import { DEFAULT_MARGIN } from "../../../reports/analysis/statistics/compare.ts";
 import {
   ABSENT,
   formatBytes,
@@ -19,12 +19,12 @@ import {
   describeTraceShares,
   describeTrialsNeeded,
   formatSpeedupRange,
-} from "../../../reports/text/choice-sentences.ts";
-import { explainExclusion } from "../../../reports/text/choice-tunings.ts";
+} from "../../../reports/text/choice/sentences.ts";
+import { explainExclusion } from "../../../reports/text/choice/tunings.ts";
 import { formatDriverShare } from "../../../reports/text/driver-share-text.ts";
+import { formatTable, type TextLine } from "../../../reports/text/layout/table.ts";
+import { formatAnswerLines, splitSentences } from "../../../reports/text/layout/wrap.ts";
 import { describeLeftOut } from "../../../reports/text/left-out-text.ts";
-import { formatTable, type TextLine } from "../../../reports/text/table.ts";
-import { formatAnswerLines, splitSentences } from "../../../reports/text/wrap.ts";
 import {
   type Candidate,
   DETECTABLE_GAIN,

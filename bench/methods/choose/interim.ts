@@ -1,11 +1,11 @@
 // Describes a comparison while it is running. The table has medians, and no verdicts.
 
-import { findDriverShare } from "../../../reports/analysis/driver-share.ts";
-import { P99, readMedian } from "../../../reports/analysis/metrics.ts";
+import { findDriverShare } from "../../../reports/analysis/metrics/driver-share.ts";
+import { P99, readMedian } from "../../../reports/analysis/metrics/metrics.ts";
 import { formatNanoseconds, formatRate } from "../../../reports/format.ts";
 import { formatDriverShare } from "../../../reports/text/driver-share-text.ts";
-import { formatPlainTable } from "../../../reports/text/table.ts";
-import { labelWorkload } from "../../../reports/text/workload-names.ts";
+import { formatPlainTable } from "../../../reports/text/layout/table.ts";
+import { labelWorkload } from "../../../reports/text/names/workload-names.ts";
 import { getTrialMetric } from "./choice.ts";
 import type { EngineRecord } from "./engine-record.ts";
 import { getTitle } from "./experiment.ts";

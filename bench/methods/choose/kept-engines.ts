@@ -1,7 +1,7 @@
 // Assigns kept stores to the engines that `choose` compares. With `--keep DIR`, loaded stores are
 // kept in that folder, so that later benchmarks can skip the load.
 
-import type { KeptStores } from "../../run/kept-stores.ts";
+import type { KeptStores } from "../../run/stores/kept-stores.ts";
 import type { WarningSink } from "../../system/usage.ts";
 import type { SharedSettings } from "./config.ts";
 import type { ComparedEngine, ComparedWorkload } from "./experiment.ts";

@@ -2,10 +2,10 @@
 // limit down by the same ratio, or fails before anything is loaded.
 
 import type { Scale } from "../../../reports/model/choice.ts";
-import { DISK_SPACE_FACTOR, getFreeDiskBytes } from "../../run/capacity.ts";
+import { DISK_SPACE_FACTOR, getFreeDiskBytes } from "../../run/stores/capacity.ts";
 import { findExistingAncestor } from "../../system/data-dir.ts";
-import { readJobMemory } from "../../system/job-memory.ts";
-import { hasControlGroups } from "../../system/memory-group.ts";
+import { readJobMemory } from "../../system/process/job-memory.ts";
+import { hasControlGroups } from "../../system/process/memory-group.ts";
 import { formatMegabytes } from "../../system/quantity.ts";
 import { UsageError } from "../../system/usage.ts";
 import type { ComparedWorkload } from "./experiment.ts";

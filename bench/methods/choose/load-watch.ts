@@ -3,8 +3,8 @@
 import type { RunProgress } from "../../measure/progress.ts";
 import type { RunWorkload } from "../../plan/planned-run.ts";
 import type { HostContext } from "../../run/context.ts";
-import { type Deadline, UNKNOWN_FRACTION } from "../../run/deadline.ts";
 import type { RunObserver } from "../../run/run-observer.ts";
+import { type Deadline, UNKNOWN_FRACTION } from "../../run/time/deadline.ts";
 import type { EngineRecord } from "./engine-record.ts";
 import { estimateLoadMs, formatTime } from "./estimate.ts";
 import type { ComparedEngine } from "./experiment.ts";

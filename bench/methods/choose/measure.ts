@@ -2,8 +2,8 @@
 
 import type { CurvePoint } from "../../../reports/model/choice.ts";
 import type { TrialShape } from "../../plan/protocol.ts";
-import type { Deadline } from "../../run/deadline.ts";
 import { type StoppingRule, stopAfter } from "../../run/scheduler.ts";
+import type { Deadline } from "../../run/time/deadline.ts";
 import { buildChoiceRow, toCurvePoints } from "./choice.ts";
 import type { EngineRecord } from "./engine-record.ts";
 import { READING_ROUNDS_PLANNED, ROUNDS_MIN, ROUNDS_PLANNED } from "./estimate.ts";

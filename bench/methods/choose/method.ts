@@ -3,18 +3,18 @@
 // be resumed, since each sample depends on the state that earlier trials left in the stores.
 
 import { isUnbuiltDriver } from "../../../engines/registry.ts";
-import { REOPEN } from "../../../reports/analysis/metrics.ts";
-import type { ChooseDocument } from "../../../reports/model/choose.ts";
-import { createNote } from "../../../reports/model/row-notes.ts";
-import { describeScaleDown } from "../../../reports/text/choice-growth.ts";
+import { REOPEN } from "../../../reports/analysis/metrics/metrics.ts";
+import type { ChooseDocument } from "../../../reports/model/commands/choose.ts";
+import { createNote } from "../../../reports/model/row/row-notes.ts";
+import { describeScaleDown } from "../../../reports/text/choice/growth.ts";
 import type { Benchmark, Measurement, PlanDescription, Session } from "../../run/benchmark.ts";
-import { checkColdCacheSupport } from "../../run/cold.ts";
-import type { Deadline } from "../../run/deadline.ts";
-import { openKeptStores, resolveDataFolder } from "../../run/kept-folder.ts";
-import type { KeptStores } from "../../run/kept-stores.ts";
-import { findSeedRule } from "../../run/resume.ts";
+import { findSeedRule } from "../../run/journal/resume.ts";
 import type { Scheduler } from "../../run/scheduler.ts";
-import { StartedServers } from "../../run/started-servers.ts";
+import { checkColdCacheSupport } from "../../run/stores/cold.ts";
+import { openKeptStores, resolveDataFolder } from "../../run/stores/kept-folder.ts";
+import type { KeptStores } from "../../run/stores/kept-stores.ts";
+import { StartedServers } from "../../run/stores/started-servers.ts";
+import type { Deadline } from "../../run/time/deadline.ts";
 import { warnIfTooFewCores } from "../../spec/engine-list.ts";
 import type { Spec } from "../../spec/fields.ts";
 import { checkReportFolder } from "../../system/folders.ts";

@@ -16,7 +16,7 @@ import { StepStore } from "../../measure/steps/step-store.ts";
 import { createStoreCalls } from "../../measure/steps/step-target.ts";
 import { newOperation } from "../../measure/target.ts";
 import { serveTasks } from "../../run/worker/work-thread.ts";
-import { createFileWorkload, loadWorkloadFiles } from "../../system/workload-file.ts";
+import { createFileWorkload, loadWorkloadFiles } from "../../system/input/workload-file.ts";
 
 export interface ProbeTask {
   readonly file: string;

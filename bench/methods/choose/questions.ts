@@ -7,7 +7,7 @@ import { LOGGED_VALUE_BYTES_MAX } from "../../../engines/storage/record.ts";
 import { LEFT_OUT_SHARE_MAX } from "../../../reports/analysis/left-out.ts";
 import { formatBytes } from "../../../reports/format.ts";
 import { listAccessConditions } from "../../../reports/stored/conditions.ts";
-import { namePipedTrace } from "../../../reports/text/trace-name.ts";
+import { namePipedTrace } from "../../../reports/text/names/trace-name.ts";
 import { DEFAULT_COMPRESSION_RATIO } from "../../../workloads/buffers.ts";
 import { YCSB_THETA } from "../../../workloads/generators/zipfian.ts";
 import { quoteInput } from "../../../workloads/nearest.ts";
@@ -18,7 +18,7 @@ import { SettingsValidator } from "../../plan/settings-validator.ts";
 import { PROBING_PASSES } from "../../plan/trace-passes.ts";
 import { buildTraffic, type Traffic } from "../../plan/traffic.ts";
 import { CACHE_MEMORY_FRACTION } from "../../run/memory-limits.ts";
-import { getStoreAddressFlags, type StoreAddressFlags } from "../../run/store-address.ts";
+import { getStoreAddressFlags, type StoreAddressFlags } from "../../run/stores/store-address.ts";
 import { combineFlags } from "../../spec/combine-lists.ts";
 import { parseSettings } from "../../spec/engine-list.ts";
 import type { Spec } from "../../spec/fields.ts";
@@ -29,7 +29,7 @@ import {
   parseWorkloadFlag,
   type WorkloadSource,
 } from "../../spec/workload-source.ts";
-import { planDraw, readModelSize } from "../../system/trace-source.ts";
+import { planDraw, readModelSize } from "../../system/input/trace-source.ts";
 import { parseChoice, parseList, UsageError } from "../../system/usage.ts";
 import { describeWorkloadConfig, readTrialSettings, type SharedSettings } from "./config.ts";
 import { type ComparedEngine, listComparedEngines } from "./experiment.ts";

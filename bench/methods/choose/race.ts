@@ -1,13 +1,14 @@
 // Measures engines in a race, in which the time goes to those that can still be the best.
 //
-//  1. After some rounds, a look compares the engines (reports/analysis/race.ts). An engine stops
-//     running each workload in which it is beaten or ruled out, and all stop one that is decided.
+//  1. After some rounds, a look compares the engines (reports/analysis/statistics/race.ts). An
+//     engine stops running each workload in which it is beaten or ruled out, and all stop one that
+//     is decided.
 //  2. A stage of the race ends when every workload is decided, or its time is up.
 //  3. The leaders are confirmed, if the command has sustained runs.
 //  4. If an engine that beat others was ruled out in step 1 or 3, those come back, and get a
 //     further stage.
 
-import type { Look } from "../../../reports/analysis/race.ts";
+import type { Look } from "../../../reports/analysis/statistics/race.ts";
 import { joinWithConjunction } from "../../../reports/format.ts";
 import { CHOICE_ERROR_RATE, type Choice } from "../../../reports/model/choice.ts";
 import { buildChoice, type ChoiceOptions, isConclusive, selectLeaders } from "./choice.ts";

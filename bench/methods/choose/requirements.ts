@@ -8,11 +8,6 @@
 // size is met if that run violates it.
 
 import {
-  countRunsNeeded,
-  DEFAULT_ERROR_RATE,
-  estimateInterval,
-} from "../../../reports/analysis/compare.ts";
-import {
   CHOICE_OPS_PER_SEC,
   DISK_BYTES,
   findMetric,
@@ -25,10 +20,18 @@ import {
   REOPEN,
   readMedian,
   readSamples,
-} from "../../../reports/analysis/metrics.ts";
-import { areAllPositive, computeSampleVariance } from "../../../reports/analysis/noise.ts";
-import { geometricMean } from "../../../reports/analysis/ranking.ts";
+} from "../../../reports/analysis/metrics/metrics.ts";
 import { parseStatement } from "../../../reports/analysis/statement.ts";
+import {
+  countRunsNeeded,
+  DEFAULT_ERROR_RATE,
+  estimateInterval,
+} from "../../../reports/analysis/statistics/compare.ts";
+import {
+  areAllPositive,
+  computeSampleVariance,
+} from "../../../reports/analysis/statistics/noise.ts";
+import { geometricMean } from "../../../reports/analysis/statistics/ranking.ts";
 import { findProblem } from "../../../reports/analysis/validity.ts";
 import type { EvaluatedRequirement } from "../../../reports/model/choice.ts";
 import type { Row } from "../../../reports/model/result.ts";

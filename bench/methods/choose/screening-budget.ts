@@ -5,7 +5,7 @@
 //  3. If that would be none, the screening of a single engine gets all the time. Its table is then
 //     the best answer. Several engines are compared with their defaults instead.
 
-import type { Deadline } from "../../run/deadline.ts";
+import type { Deadline } from "../../run/time/deadline.ts";
 import type { PreparedQuestion } from "./answers.ts";
 import { estimateLoadMs } from "./estimate.ts";
 import {

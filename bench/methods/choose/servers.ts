@@ -2,14 +2,14 @@
 // persist across all trials, and are removed at the end.
 
 import type { Durability } from "../../../engines/engine.ts";
-import { isLocalStoreName, type StartedServers } from "../../run/started-servers.ts";
+import { isLocalStoreName, type StartedServers } from "../../run/stores/started-servers.ts";
 import {
   connectSingleClient,
   describeDurabilityMismatch,
   describeWriteLocation,
   formatClearAdvice,
   type StoreAddressFlags,
-} from "../../run/store-address.ts";
+} from "../../run/stores/store-address.ts";
 import { clearSpace, createSpaceName } from "../../stores/served/served-store.ts";
 import { parseStoreAddress } from "../../stores/served/store-kinds.ts";
 import type { WarningSink } from "../../system/usage.ts";

@@ -7,9 +7,13 @@
 //  3. The operations completed in that time must be those that were due, within a tolerance.
 //  4. If the load generator was late, only an engine that is too slow by itself is to blame.
 
-import { countRowCalls, getOfferedOpsPerSec } from "../../../reports/analysis/calls.ts";
-import { countSucceeded, getTotalLatencies } from "../../../reports/analysis/latencies.ts";
-import { CHOICE_OPS_PER_SEC, OPS_PER_SEC, readMedian } from "../../../reports/analysis/metrics.ts";
+import { countRowCalls, getOfferedOpsPerSec } from "../../../reports/analysis/metrics/calls.ts";
+import { countSucceeded, getTotalLatencies } from "../../../reports/analysis/metrics/latencies.ts";
+import {
+  CHOICE_OPS_PER_SEC,
+  OPS_PER_SEC,
+  readMedian,
+} from "../../../reports/analysis/metrics/metrics.ts";
 import { findRowProblems } from "../../../reports/analysis/validity.ts";
 import { formatRate } from "../../../reports/format.ts";
 import type { Row } from "../../../reports/model/result.ts";

@@ -3,9 +3,9 @@
 
 import type { EngineProfile } from "../../../engines/engine.ts";
 import { formatBytes, joinWithConjunction } from "../../../reports/format.ts";
-import type { SkippedProfile } from "../../../reports/model/choose.ts";
+import type { SkippedProfile } from "../../../reports/model/commands/choose.ts";
 import { OperationKind } from "../../../workloads/workload.ts";
-import { hasWorkloadFile } from "../../system/workload-file.ts";
+import { hasWorkloadFile } from "../../system/input/workload-file.ts";
 import type { Question } from "./questions.ts";
 import { createSample } from "./workload.ts";
 

@@ -6,8 +6,7 @@
 //  3. The trials no longer describe the order of the leaders if the other one was faster in its
 //     sustained run, and clearly more so than in the trials, or was faster even after its fall.
 
-import { DEFAULT_MARGIN, predictInterval } from "../../../reports/analysis/compare.ts";
-import { countSucceeded } from "../../../reports/analysis/latencies.ts";
+import { countSucceeded } from "../../../reports/analysis/metrics/latencies.ts";
 import {
   CHOICE_OPS_PER_SEC,
   findMetric,
@@ -16,8 +15,9 @@ import {
   P99,
   readMedian,
   readSamples,
-} from "../../../reports/analysis/metrics.ts";
-import { poolNoise } from "../../../reports/analysis/noise.ts";
+} from "../../../reports/analysis/metrics/metrics.ts";
+import { DEFAULT_MARGIN, predictInterval } from "../../../reports/analysis/statistics/compare.ts";
+import { poolNoise } from "../../../reports/analysis/statistics/noise.ts";
 import { formatNanoseconds, formatRate } from "../../../reports/format.ts";
 import {
   CHOICE_ERROR_RATE,

@@ -4,7 +4,7 @@
 import type { DeadlineNote } from "../../../reports/model/choice.ts";
 import { sum } from "../../agents/merge-generators.ts";
 import type { PlanDescription, Session } from "../../run/benchmark.ts";
-import { Deadline } from "../../run/deadline.ts";
+import { Deadline } from "../../run/time/deadline.ts";
 import type { Cuts, PreparedQuestion } from "./answers.ts";
 import { formatDeadlineFlag, parseDeadlineSeconds } from "./deadline.ts";
 import { estimateLoadMs, formatTime } from "./estimate.ts";

@@ -5,9 +5,9 @@
 import { getDeclaredProfiles, mergeSettings } from "../../../engines/declarations.ts";
 import type { EngineModule, EngineOptions, EngineProfile } from "../../../engines/engine.ts";
 import { joinWithConjunction } from "../../../reports/format.ts";
-import type { SkippedProfile } from "../../../reports/model/choose.ts";
-import { describeNotMeasured } from "../../../reports/text/choice-sentences.ts";
-import type { KeptStores } from "../../run/kept-stores.ts";
+import type { SkippedProfile } from "../../../reports/model/commands/choose.ts";
+import { describeNotMeasured } from "../../../reports/text/choice/sentences.ts";
+import type { KeptStores } from "../../run/stores/kept-stores.ts";
 import { fitSettingsToCache, loadMeasuredEngine } from "../../stores/measured-engine.ts";
 import { DataDir } from "../../system/data-dir.ts";
 import { parseChoice, parseList, UsageError } from "../../system/usage.ts";

@@ -7,9 +7,9 @@
 //     otherwise an engine could lose only because its gain was hard to show.
 //  4. Sustained runs confirm each significant gain, and the leaders.
 
-import { isRanked, isRuledOut } from "../../../reports/analysis/choice-rivals.ts";
-import { DEFAULT_MARGIN } from "../../../reports/analysis/compare.ts";
-import { poolNoise } from "../../../reports/analysis/noise.ts";
+import { isRanked, isRuledOut } from "../../../reports/analysis/choice/rivals.ts";
+import { DEFAULT_MARGIN } from "../../../reports/analysis/statistics/compare.ts";
+import { poolNoise } from "../../../reports/analysis/statistics/noise.ts";
 import { CHOICE_ERROR_RATE, type Choice, type TunedEngine } from "../../../reports/model/choice.ts";
 import { formatVersionedEngine } from "../../../reports/stored/rows.ts";
 import { buildChoice, collectRateSamples, isConclusive, selectLeaders } from "./choice.ts";

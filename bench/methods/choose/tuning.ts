@@ -14,14 +14,17 @@
 
 import { isDeepStrictEqual } from "node:util";
 import type { EngineOptions, EngineProfile } from "../../../engines/engine.ts";
+import { DISK_BYTES } from "../../../reports/analysis/metrics/metrics.ts";
 import {
   compare,
   countRunsNeeded,
   DEFAULT_MARGIN,
   type Verdict,
-} from "../../../reports/analysis/compare.ts";
-import { DISK_BYTES } from "../../../reports/analysis/metrics.ts";
-import { type Noise as PooledNoise, poolNoise } from "../../../reports/analysis/noise.ts";
+} from "../../../reports/analysis/statistics/compare.ts";
+import {
+  type Noise as PooledNoise,
+  poolNoise,
+} from "../../../reports/analysis/statistics/noise.ts";
 import { describePendingCompaction, formatBytes } from "../../../reports/format.ts";
 import type { Choice, ChoiceRow, TrialsNeeded } from "../../../reports/model/choice.ts";
 import { describeUnreclaimed } from "../../../reports/text/unreclaimed-text.ts";

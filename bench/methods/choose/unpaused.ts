@@ -11,12 +11,12 @@
 // since a rate without a pause is not comparable with one in slices. Their trials so far get the
 // rates that they had without a pause.
 
-import { type Comparison, compare } from "../../../reports/analysis/compare.ts";
-import { mean, poolNoise, type Samples } from "../../../reports/analysis/noise.ts";
+import { type Comparison, compare } from "../../../reports/analysis/statistics/compare.ts";
+import { mean, poolNoise, type Samples } from "../../../reports/analysis/statistics/noise.ts";
 import { formatDigits } from "../../../reports/format.ts";
 import { CHOICE_ERROR_RATE } from "../../../reports/model/choice.ts";
 import type { Row } from "../../../reports/model/result.ts";
-import { addNotes, createNote } from "../../../reports/model/row-notes.ts";
+import { addNotes, createNote } from "../../../reports/model/row/row-notes.ts";
 import { AGREEMENT_FACTORS } from "../../run/slices/unpaused-check.ts";
 import type { EngineRecord } from "./engine-record.ts";
 import { getTitle } from "./experiment.ts";

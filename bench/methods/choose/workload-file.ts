@@ -2,8 +2,8 @@
 
 import type { StepWorkload } from "../../../workloads/steps/step-workload.ts";
 import { WorkThread } from "../../run/worker/work-thread.ts";
+import { hasWorkloadFile, loadWorkloadFiles } from "../../system/input/workload-file.ts";
 import { UsageError } from "../../system/usage.ts";
-import { hasWorkloadFile, loadWorkloadFiles } from "../../system/workload-file.ts";
 import type { ProbeResult, ProbeTask } from "./probe-thread.ts";
 import type { Question } from "./questions.ts";
 import { createSample, createUnsteadyError } from "./workload.ts";

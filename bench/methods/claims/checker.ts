@@ -4,18 +4,26 @@
 // (cells.ts).
 
 import { ACROSS_SPLIT, getBlockKey, isAcrossSplit } from "../../../reports/analysis/blocks.ts";
+import { computeSpread } from "../../../reports/analysis/groups.ts";
+import { computeFloor } from "../../../reports/analysis/metrics/late-generator.ts";
+import {
+  type EventCount,
+  type Metric,
+  readSamples,
+} from "../../../reports/analysis/metrics/metrics.ts";
 import {
   allowForModelError,
   allowForOverhead,
   compare,
   estimateInterval,
   type Interval,
-} from "../../../reports/analysis/compare.ts";
-import { quantileOfNormal } from "../../../reports/analysis/distributions.ts";
-import { computeSpread } from "../../../reports/analysis/groups.ts";
-import { computeFloor } from "../../../reports/analysis/late-generator.ts";
-import { type EventCount, type Metric, readSamples } from "../../../reports/analysis/metrics.ts";
-import { type Noise, poolNoise, restoreSamples } from "../../../reports/analysis/noise.ts";
+} from "../../../reports/analysis/statistics/compare.ts";
+import { quantileOfNormal } from "../../../reports/analysis/statistics/distributions.ts";
+import {
+  type Noise,
+  poolNoise,
+  restoreSamples,
+} from "../../../reports/analysis/statistics/noise.ts";
 import { findRowProblems, NO_COST_PROFILE } from "../../../reports/analysis/validity.ts";
 import { formatCount, formatDigits } from "../../../reports/format.ts";
 import { type ClaimCase, type ClaimVerdict, UNBOUNDED } from "../../../reports/model/claims.ts";

@@ -8,8 +8,8 @@
 // engine and a metric. The right-hand side inherits every setting that it does not name from the
 // left. A cell is a set of runs with identical settings (cells.ts).
 
-import { findComputation } from "../../../reports/analysis/computed.ts";
-import { findMetric, METRICS, type Metric } from "../../../reports/analysis/metrics.ts";
+import { findComputation } from "../../../reports/analysis/metrics/computed.ts";
+import { findMetric, METRICS, type Metric } from "../../../reports/analysis/metrics/metrics.ts";
 import { parseStatement, type Statement } from "../../../reports/analysis/statement.ts";
 import { joinClauses } from "../../../workloads/errors.ts";
 import { describeUnknownName, quoteInput } from "../../../workloads/nearest.ts";

@@ -5,12 +5,12 @@
 //  2. All checks of all claims share the error rate (Bonferroni correction).
 //  3. The case that is farthest from holding determines the claim's verdict and values.
 
+import { OPS_PER_SEC, SETTLED_OPS_PER_SEC } from "../../../reports/analysis/metrics/metrics.ts";
 import {
   countRunsNeeded,
   DEFAULT_ERROR_RATE,
   METHOD_VERSION,
-} from "../../../reports/analysis/compare.ts";
-import { OPS_PER_SEC, SETTLED_OPS_PER_SEC } from "../../../reports/analysis/metrics.ts";
+} from "../../../reports/analysis/statistics/compare.ts";
 import type { ClaimVerdict, EvaluatedClaim } from "../../../reports/model/claims.ts";
 import { describeCase } from "../../../reports/text/claim-text.ts";
 import { type Cell, sortCells } from "./cells.ts";

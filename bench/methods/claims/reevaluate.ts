@@ -2,7 +2,10 @@
 // claims derived from a result that is being reproduced.
 
 import { findClaimMetric } from "../../../reports/analysis/claim-verdicts.ts";
-import { CLAIMS_METHOD_VERSION_MIN, METHOD_VERSION } from "../../../reports/analysis/compare.ts";
+import {
+  CLAIMS_METHOD_VERSION_MIN,
+  METHOD_VERSION,
+} from "../../../reports/analysis/statistics/compare.ts";
 import type { Agreement } from "../../../reports/model/agreement.ts";
 import {
   type EvaluatedClaim,

@@ -18,8 +18,6 @@ import {
   roundValue,
 } from "../../../reports/analysis/agreement.ts";
 import { describeClientChange, getClientMethod } from "../../../reports/analysis/client-method.ts";
-import { METHOD_VERSION } from "../../../reports/analysis/compare.ts";
-import { canCompareSpace } from "../../../reports/analysis/disk-size.ts";
 import {
   buildComparisonSets,
   type ComparisonSet,
@@ -27,9 +25,11 @@ import {
   listReportSubjects,
   measuresHarness,
 } from "../../../reports/analysis/groups.ts";
-import { LATE_GENERATOR } from "../../../reports/analysis/late-generator.ts";
-import { findMetric, readSamples } from "../../../reports/analysis/metrics.ts";
-import type { Samples } from "../../../reports/analysis/noise.ts";
+import { canCompareSpace } from "../../../reports/analysis/metrics/disk-size.ts";
+import { LATE_GENERATOR } from "../../../reports/analysis/metrics/late-generator.ts";
+import { findMetric, readSamples } from "../../../reports/analysis/metrics/metrics.ts";
+import { METHOD_VERSION } from "../../../reports/analysis/statistics/compare.ts";
+import type { Samples } from "../../../reports/analysis/statistics/noise.ts";
 import {
   computeSetVerdict,
   findExclusionReason,

@@ -4,7 +4,7 @@ import {
   findMetric,
   STEP_STATISTIC_NAMES,
   splitStepMetricName,
-} from "../../../reports/analysis/metrics.ts";
+} from "../../../reports/analysis/metrics/metrics.ts";
 import { describeUnknownName, quoteInput } from "../../../workloads/nearest.ts";
 import type { Cell } from "./cells.ts";
 

@@ -1,6 +1,6 @@
 // Parses the value of a metric as users write it in claims, gates and `--need`.
 
-import type { MetricUnit } from "../../../reports/analysis/metrics.ts";
+import type { MetricUnit } from "../../../reports/analysis/metrics/metrics.ts";
 import {
   BYTE_UNITS,
   COUNT_UNITS,

@@ -3,7 +3,7 @@
 import type { ClusterSettings } from "../../../reports/model/result.ts";
 import { isSteadyWorkload } from "../../../workloads/catalogue.ts";
 import { measureCompression } from "../../../workloads/compression.ts";
-import { getReplaySpeed } from "../../measure/load-model.ts";
+import { getReplaySpeed } from "../../measure/loops/load-model.ts";
 import { makeWorkload } from "../../measure/shared-workload.ts";
 import type { RunSettings } from "../../plan/combinations.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";

@@ -18,7 +18,7 @@ import { type Incompatibility, SettingsValidator } from "../../plan/settings-val
 import type { SkippedEngine } from "../../spec/engine-list.ts";
 import { probeEngines } from "../../spec/experiment-input.ts";
 import type { CommandSettings, PartSettings } from "../../spec/table.ts";
-import { formatClusterLabel } from "../../stores/measured-cluster.ts";
+import { formatClusterLabel } from "../../stores/cluster/measured-cluster.ts";
 import { withSettings } from "../../targets/run-target.ts";
 import type { ServedStore } from "./served-store.ts";
 import type { SuiteRequest } from "./spec.ts";

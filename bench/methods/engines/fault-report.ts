@@ -5,7 +5,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { ioError } from "../../../engines/errors.ts";
 import { saveFile } from "../../../engines/storage/save-file.ts";
-import type { FaultResult } from "../../../reports/model/fault-result.ts";
+import type { FaultResult } from "../../../reports/model/commands/fault-result.ts";
 import { renderFaultPage } from "../../../reports/page/fault-page.ts";
 
 /** The name of the result file in the report folder. */

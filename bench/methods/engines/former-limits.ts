@@ -3,7 +3,7 @@
 
 import { isSteadyWorkload } from "../../../workloads/catalogue.ts";
 import type { Session } from "../../run/benchmark.ts";
-import { readJournalPlan } from "../../run/resume.ts";
+import { readJournalPlan } from "../../run/journal/resume.ts";
 import type { Spec } from "../../spec/fields.ts";
 import type { CommandSettings } from "../../spec/table.ts";
 

@@ -1,25 +1,25 @@
 // The method of `engines`: compares several stores under the same workload and durability.
 
 import { isUnbuiltDriver } from "../../../engines/registry.ts";
-import { decodeRowHistogram } from "../../../reports/analysis/latencies.ts";
+import { decodeRowHistogram } from "../../../reports/analysis/metrics/latencies.ts";
 import type { ClusterSettings, Row } from "../../../reports/model/result.ts";
 import { findDbBenchmark } from "../../../workloads/db-bench/benchmarks.ts";
-import { getLatencyBuckets } from "../../measure/latency-buckets.ts";
+import { getLatencyBuckets } from "../../measure/record/latency-buckets.ts";
 import type { RunSettings } from "../../plan/combinations.ts";
 import { listMixWarnings } from "../../plan/mix-warnings.ts";
 import { type ExperimentPlan, planRepeats, replaceRuns } from "../../plan/plan.ts";
 import { SUITE_PROTOCOL } from "../../plan/protocol.ts";
 import { hashCode } from "../../plan/user-modules.ts";
 import type { Benchmark, Session } from "../../run/benchmark.ts";
-import { checkColdCacheSupport } from "../../run/cold.ts";
 import type { TrialExecutor } from "../../run/execute-run.ts";
 import { createExecutor, createRunExecutor } from "../../run/executor.ts";
-import { openKeptStores, resolveDataFolder } from "../../run/kept-folder.ts";
+import { checkResumableFolder, findSeedRule, statFiles } from "../../run/journal/resume.ts";
 import { listRivalWarnings, measurePlan } from "../../run/measure-plan.ts";
 import { checkMemoryLimits } from "../../run/memory-limits.ts";
-import { checkResumableFolder, findSeedRule, statFiles } from "../../run/resume.ts";
+import { describeShortRuns } from "../../run/rows/short-runs.ts";
 import type { Scheduler } from "../../run/scheduler.ts";
-import { describeShortRuns } from "../../run/short-runs.ts";
+import { checkColdCacheSupport } from "../../run/stores/cold.ts";
+import { openKeptStores, resolveDataFolder } from "../../run/stores/kept-folder.ts";
 import { withEngineGroups } from "../../spec/engine-groups.ts";
 import {
   checkCores,
@@ -28,10 +28,10 @@ import {
   warnIfTooFewCores,
 } from "../../spec/engine-list.ts";
 import type { Spec } from "../../spec/fields.ts";
-import { toClusterSettings } from "../../stores/measured-cluster.ts";
+import { toClusterSettings } from "../../stores/cluster/measured-cluster.ts";
 import { checkDataFolder } from "../../system/folders.ts";
+import { loadWorkloadFiles } from "../../system/input/workload-file.ts";
 import { UsageError } from "../../system/usage.ts";
-import { loadWorkloadFiles } from "../../system/workload-file.ts";
 import { describeConfig } from "./config.ts";
 import { type ComparedStores, listComparedStores, withCounts } from "./experiment.ts";
 import { isLimitedByTime, takeLimitKeyword } from "./former-limits.ts";

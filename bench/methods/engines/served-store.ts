@@ -3,13 +3,13 @@
 import type { Capabilities, Durability } from "../../../engines/engine.ts";
 import type { ClusterSettings } from "../../../reports/model/result.ts";
 import type { Session, StoreVersion } from "../../run/benchmark.ts";
-import { isLocalStoreName, StartedServers } from "../../run/started-servers.ts";
+import { isLocalStoreName, StartedServers } from "../../run/stores/started-servers.ts";
 import {
   connectSingleClient,
   describeDurabilityMismatch,
   describeWriteLocation,
   getStoreAddressFlags,
-} from "../../run/store-address.ts";
+} from "../../run/stores/store-address.ts";
 import type { SkippedEngine } from "../../spec/engine-list.ts";
 import type { PartSettings } from "../../spec/table.ts";
 import { createSpaceName } from "../../stores/served/served-store.ts";

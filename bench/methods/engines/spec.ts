@@ -19,9 +19,9 @@ import {
 } from "../../spec/fields.ts";
 import { parseBytes, parseRate } from "../../spec/numbers.ts";
 import type { CommandSettings } from "../../spec/table.ts";
-import { readModelSize, TraceCache } from "../../system/trace-source.ts";
+import { readModelSize, TraceCache } from "../../system/input/trace-source.ts";
+import { isWorkloadFile } from "../../system/input/workload-file.ts";
 import { parseChoice, parseList, UsageError } from "../../system/usage.ts";
-import { isWorkloadFile } from "../../system/workload-file.ts";
 import { COUNT_FLAGS, explainDbBenchBenchmarks, isInteger } from "./db-bench-names.ts";
 import { dbBenchSuite, FILES_SUITE, listEntireSuite, SUITES, type Suite } from "./suites.ts";
 

@@ -2,7 +2,7 @@
 // them against the measured rows afterwards.
 
 import { isVersionedDriver } from "../../../engines/registry.ts";
-import { listStepNames } from "../../../reports/analysis/steps.ts";
+import { listStepNames } from "../../../reports/analysis/metrics/steps.ts";
 import type { EvaluatedClaim } from "../../../reports/model/claims.ts";
 import type { Result, Row } from "../../../reports/model/result.ts";
 import { getKeyEngine } from "../../../reports/stored/store-keys.ts";
@@ -12,7 +12,7 @@ import { ExperimentError } from "../../spec/experiment-error.ts";
 import type { Experiment } from "../../spec/experiment-file.ts";
 import { claims } from "../../spec/file.ts";
 import { YamlSource } from "../../spec/yaml-source.ts";
-import { hasWorkloadFile } from "../../system/workload-file.ts";
+import { hasWorkloadFile } from "../../system/input/workload-file.ts";
 import { toSharedWorkload } from "../../targets/run-target.ts";
 import { type Cell, groupIntoCells } from "../claims/cells.ts";
 import { listCases } from "../claims/checks.ts";

@@ -7,10 +7,10 @@ import { parseAnyResult } from "../../../reports/model/published.ts";
 import type { Result } from "../../../reports/model/result.ts";
 import { listUserCode } from "../../plan/user-code.ts";
 import type { Experiment } from "../../spec/experiment-file.ts";
-import { readInput } from "../../system/input-file.ts";
+import { readInput } from "../../system/input/input-file.ts";
+import { isWorkloadFile } from "../../system/input/workload-file.ts";
 import { UsageError } from "../../system/usage.ts";
 import { redactPasswords } from "../../system/without-passwords.ts";
-import { isWorkloadFile } from "../../system/workload-file.ts";
 
 /** A result that includes its experiment, read from a result file or folder. */
 export interface EarlierResult extends Result {

@@ -5,7 +5,7 @@ import path from "node:path";
 import { EngineError } from "../../../engines/errors.ts";
 import { nodeFileSystem } from "../../../engines/storage/machine.ts";
 import type { HostContext } from "../../run/context.ts";
-import { Journal } from "../../run/journal.ts";
+import { Journal } from "../../run/journal/journal.ts";
 import { findLeftoverDataDirs } from "../../system/data-dir.ts";
 
 /**
@@ -47,7 +47,7 @@ async function removeData(context: HostContext, data: string): Promise<void> {
   const subdirs = fs.readdirSync(data).map((name) => path.join(data, name));
   // Imported lazily: loading gRPC takes longer than starting an experiment, and most experiments
   // have no cluster to stop.
-  const { isCluster, stopAll } = await import("../../stores/process-cluster.ts");
+  const { isCluster, stopAll } = await import("../../stores/cluster/process-cluster.ts");
   const sleep = (ms: number) =>
     new Promise<void>((resolve) => void context.timer.after(ms * 1e6, resolve));
   for (const dir of subdirs.filter(isCluster)) await stopAll(dir, sleep, "SIGKILL");

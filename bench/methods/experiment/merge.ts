@@ -1,8 +1,8 @@
 // Combines the journals of an experiment's shards into the rows of one result. It never measures.
 //
 //  1. Each journal must come from the same plan, build and user code as this command.
-//  2. Each block contributes the rows of one attempt (bench/run/attempts.ts), or none: the rows of
-//     an unfinished block would have no partners to be compared with.
+//  2. Each block contributes the rows of one attempt (bench/run/journal/attempts.ts), or none: the
+//     rows of an unfinished block would have no partners to be compared with.
 //  3. Each row is labelled with its machine, and the result describes every machine.
 
 import fs from "node:fs";
@@ -15,12 +15,12 @@ import { DB_BENCH } from "../../db-bench/program.ts";
 import { type Block, listBlocks, type Shard, selectBlocks } from "../../plan/blocks.ts";
 import { listFaultCommands } from "../../plan/format-plan.ts";
 import type { ExperimentRun } from "../../plan/plan.ts";
-import { chooseAttempt, listAttempts } from "../../run/attempts.ts";
 import type { Provenance, Session } from "../../run/benchmark.ts";
-import { JOURNAL_NAME, Journal } from "../../run/journal.ts";
-import type { JournalEntry } from "../../run/journal-entry.ts";
-import { listSessions, readSavedResult } from "../../run/row-origins.ts";
-import { readShardJournal, type ShardJournal } from "../../run/shard-journal.ts";
+import { chooseAttempt, listAttempts } from "../../run/journal/attempts.ts";
+import { JOURNAL_NAME, Journal } from "../../run/journal/journal.ts";
+import type { JournalEntry } from "../../run/journal/journal-entry.ts";
+import { listSessions, readSavedResult } from "../../run/journal/row-origins.ts";
+import { readShardJournal, type ShardJournal } from "../../run/journal/shard-journal.ts";
 import { checkFolder, checkReportFolder } from "../../system/folders.ts";
 import { UsageError } from "../../system/usage.ts";
 import { toRedactedJson } from "../../system/without-passwords.ts";

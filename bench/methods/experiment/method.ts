@@ -14,12 +14,12 @@ import { EXPERIMENT_PROTOCOL } from "../../plan/protocol.ts";
 import { buildRecordedExperiment } from "../../plan/recorded-experiment.ts";
 import { listRivalCommands } from "../../plan/rivals.ts";
 import type { Benchmark, Measurement, Session } from "../../run/benchmark.ts";
-import { checkColdCacheSupport } from "../../run/cold.ts";
 import type { TrialExecutor } from "../../run/execute-run.ts";
 import type { LoadSource } from "../../run/execute-trial.ts";
 import { createExecutor, createRunExecutor } from "../../run/executor.ts";
-import { Journal } from "../../run/journal.ts";
-import { openKeptStores } from "../../run/kept-folder.ts";
+import { Journal } from "../../run/journal/journal.ts";
+import { checkResumableFolder, findSeedRule } from "../../run/journal/resume.ts";
+import { findEngineChange } from "../../run/journal/store-versions.ts";
 import {
   collectRows,
   identifyByIndexes,
@@ -28,10 +28,10 @@ import {
   type PlanOutcome,
 } from "../../run/measure-plan.ts";
 import { checkMemoryLimits } from "../../run/memory-limits.ts";
-import { checkResumableFolder, findSeedRule } from "../../run/resume.ts";
+import { describeShortRuns } from "../../run/rows/short-runs.ts";
 import type { Scheduler } from "../../run/scheduler.ts";
-import { describeShortRuns } from "../../run/short-runs.ts";
-import { findEngineChange } from "../../run/store-versions.ts";
+import { checkColdCacheSupport } from "../../run/stores/cold.ts";
+import { openKeptStores } from "../../run/stores/kept-folder.ts";
 import { markVersion, warnIfTooFewCores } from "../../spec/engine-list.ts";
 import type { Experiment } from "../../spec/experiment-file.ts";
 import {
@@ -322,7 +322,7 @@ async function openExecutor(
 async function probeStores({ warn }: Session, { runs }: ExperimentPlan): Promise<void> {
   if (!runs.some(({ store }) => store?.address !== undefined)) return;
   const target = await import("../../targets/store-target.ts");
-  const { describeWriteLocation } = await import("../../run/store-address.ts");
+  const { describeWriteLocation } = await import("../../run/stores/store-address.ts");
   for (const location of await target.probeStores(runs))
     warn(describeWriteLocation(location, "run-..."));
 }

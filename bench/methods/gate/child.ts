@@ -8,8 +8,8 @@ import {
 } from "node:child_process";
 import { stripVTControlCharacters } from "node:util";
 import { toShortLine } from "../../../reports/model/document.ts";
-import { systemTimer } from "../../measure/timer.ts";
-import { killOnExit } from "../../system/reaper.ts";
+import { systemTimer } from "../../measure/time/timer.ts";
+import { killOnExit } from "../../system/process/reaper.ts";
 import { GateError } from "./gate-error.ts";
 
 interface ChildOptions {

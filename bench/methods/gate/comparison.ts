@@ -1,9 +1,9 @@
 // Compares the runs of two versions, metric by metric. "Base" is the reference version, and "head"
 // is the version under test.
 
-import { ALLOCATIONS, isExternalCost } from "../../../reports/analysis/external-metrics.ts";
 import { computeSpread } from "../../../reports/analysis/groups.ts";
-import type { GateVerdict } from "../../../reports/model/gate.ts";
+import { ALLOCATIONS, isExternalCost } from "../../../reports/analysis/metrics/external-metrics.ts";
+import type { GateVerdict } from "../../../reports/model/commands/gate.ts";
 import { describeExtremeRuns, type ExtremeRuns, findExtremeRuns } from "./extreme-runs.ts";
 import type { Limit } from "./metric-request.ts";
 import {

@@ -4,15 +4,19 @@
 
 import { formatJunitReport } from "../../../reports/files/junit.ts";
 import { formatCount, formatCountWithNoun, formatFirstNames } from "../../../reports/format.ts";
-import type { GateDocument } from "../../../reports/model/gate.ts";
+import type { GateDocument } from "../../../reports/model/commands/gate.ts";
 import { formatDriverShare } from "../../../reports/text/driver-share-text.ts";
-import { formatMarkdownTable } from "../../../reports/text/markdown-table.ts";
+import { formatMarkdownTable } from "../../../reports/text/layout/markdown-table.ts";
 import {
   escapeMarkdownBlock,
   escapeMarkdownLine,
   toSingleLine,
-} from "../../../reports/text/plain-text.ts";
-import { formatPlainTable, type Table, type TableCell } from "../../../reports/text/table.ts";
+} from "../../../reports/text/layout/plain-text.ts";
+import {
+  formatPlainTable,
+  type Table,
+  type TableCell,
+} from "../../../reports/text/layout/table.ts";
 import {
   computeRegression,
   type GateRules,

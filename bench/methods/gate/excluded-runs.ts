@@ -4,7 +4,7 @@ import {
   type Metric,
   OPS_PER_SEC,
   SETTLED_OPS_PER_SEC,
-} from "../../../reports/analysis/metrics.ts";
+} from "../../../reports/analysis/metrics/metrics.ts";
 import { findRowProblems, type RowProblem } from "../../../reports/analysis/validity.ts";
 import type { Result, Row } from "../../../reports/model/result.ts";
 import { formatUnreclaimed } from "../../../reports/text/unreclaimed-text.ts";

@@ -1,12 +1,16 @@
 // Formats the explanation of a regression for the terminal, and as Markdown for a CI job.
 
 import { formatDigits, formatNanoseconds } from "../../../reports/format.ts";
-import type { GateCounter, GateExplanation, GateSuspect } from "../../../reports/model/gate.ts";
+import type {
+  GateCounter,
+  GateExplanation,
+  GateSuspect,
+} from "../../../reports/model/commands/gate.ts";
 import {
   escapeMarkdownBlock,
   escapeMarkdownLine,
   toSingleLine,
-} from "../../../reports/text/plain-text.ts";
+} from "../../../reports/text/layout/plain-text.ts";
 
 const REMARKS: Readonly<Record<GateSuspect["kind"], string>> = {
   function: "",

@@ -10,8 +10,8 @@
 import fs from "node:fs";
 import path from "node:path";
 import { formatDuration } from "../../../reports/format.ts";
-import type { GateExplanation, GateSuspect } from "../../../reports/model/gate.ts";
-import { systemTimer } from "../../measure/timer.ts";
+import type { GateExplanation, GateSuspect } from "../../../reports/model/commands/gate.ts";
+import { systemTimer } from "../../measure/time/timer.ts";
 import { type ProfiledVersion, ProfileSampler } from "./profile-sampler.ts";
 import type { Side } from "./round.ts";
 import { addTimeLimit } from "./shared-core.ts";

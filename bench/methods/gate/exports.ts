@@ -8,8 +8,8 @@ import {
   ALLOCATIONS,
   isCustomMetric,
   TIME,
-} from "../../../reports/analysis/external-metrics.ts";
-import type { Metric } from "../../../reports/analysis/metrics.ts";
+} from "../../../reports/analysis/metrics/external-metrics.ts";
+import type { Metric } from "../../../reports/analysis/metrics/metrics.ts";
 import { toBencherMeasure } from "../../../reports/external/bencher.ts";
 import { FOUND_READS, getMetric, getOutputFormat, type RunSet, summarizeRuns } from "./run-set.ts";
 

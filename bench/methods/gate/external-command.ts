@@ -11,9 +11,9 @@ import {
 } from "../../../reports/external/formats.ts";
 import { formatDuration, formatFirstNames } from "../../../reports/format.ts";
 import { ReportError } from "../../../reports/model/document.ts";
-import { atExit } from "../../system/at-exit.ts";
 import { DataDir } from "../../system/data-dir.ts";
-import { readInput } from "../../system/input-file.ts";
+import { readInput } from "../../system/input/input-file.ts";
+import { atExit } from "../../system/process/at-exit.ts";
 import { UsageError } from "../../system/usage.ts";
 import { createSequentialMeasurer } from "./ab-test.ts";
 import { type ChildResult, createChildError, runChild } from "./child.ts";

@@ -5,7 +5,7 @@
 // conditions are compatible, and neither has another such partner. Where that leaves a doubt, the
 // benchmark cannot pass.
 
-import { OPS_PER_SEC, P99 } from "../../../reports/analysis/metrics.ts";
+import { OPS_PER_SEC, P99 } from "../../../reports/analysis/metrics/metrics.ts";
 import {
   areCompatible,
   listConflicts,

@@ -1,7 +1,7 @@
 // Converts the output of another benchmark tool to the data that a gate compares.
 
-import { isExternalCost, TIME } from "../../../reports/analysis/external-metrics.ts";
-import { type Metric, OPS_PER_SEC, P99 } from "../../../reports/analysis/metrics.ts";
+import { isExternalCost, TIME } from "../../../reports/analysis/metrics/external-metrics.ts";
+import { type Metric, OPS_PER_SEC, P99 } from "../../../reports/analysis/metrics/metrics.ts";
 import { describeUnknownThreads } from "../../../reports/external/db-bench-work.ts";
 import type { ExternalOutput } from "../../../reports/external/formats.ts";
 import { identifyRuns } from "../../../reports/external/identity.ts";

@@ -1,7 +1,7 @@
 // Allows for runs in which the load generator was late. Their true latency lies between a floor and
 // the measured value, so the versions are compared at both extremes.
 
-import { LATE_GENERATOR } from "../../../reports/analysis/late-generator.ts";
+import { LATE_GENERATOR } from "../../../reports/analysis/metrics/late-generator.ts";
 import { compareMetrics, type GateRules, type MetricVerdict } from "./comparison.ts";
 import type { MetricRuns } from "./run-set.ts";
 import type { MetricPair } from "./selection.ts";

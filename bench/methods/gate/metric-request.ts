@@ -1,7 +1,10 @@
 // Parses the metrics that a user asks a gate to check, with their limits.
 
-import { findAnyMetric, isExternalCost } from "../../../reports/analysis/external-metrics.ts";
-import { findMetric, type Metric } from "../../../reports/analysis/metrics.ts";
+import {
+  findAnyMetric,
+  isExternalCost,
+} from "../../../reports/analysis/metrics/external-metrics.ts";
+import { findMetric, type Metric } from "../../../reports/analysis/metrics/metrics.ts";
 import { parseStatement } from "../../../reports/analysis/statement.ts";
 import { quoteInput } from "../../../workloads/nearest.ts";
 import { COUNT_UNITS, explainSeparators } from "../../system/quantity.ts";

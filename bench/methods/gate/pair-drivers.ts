@@ -6,7 +6,7 @@ import { DRIVER_NAMES } from "../../../engines/drivers/catalog.ts";
 import { isVersionedDriver, normaliseEngineName } from "../../../engines/registry.ts";
 import { findOwnEngine } from "../../drivers/own-engine.ts";
 import { provideEngines } from "../../drivers/provide.ts";
-import { systemTimer } from "../../measure/timer.ts";
+import { systemTimer } from "../../measure/time/timer.ts";
 import { GateError } from "./gate-error.ts";
 import type { Side } from "./round.ts";
 import type { VersionPair } from "./version-pair.ts";

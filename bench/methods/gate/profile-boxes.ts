@@ -1,8 +1,8 @@
 // Reduces a profile to "boxes": the units that the gate compares between two versions. A box is a
 // function of the program, garbage collection, native code, or waiting.
 
+import type { GateSuspect } from "../../../reports/model/commands/gate.ts";
 import type { Profile, ProfiledFunction } from "../../../reports/model/explanation.ts";
-import type { GateSuspect } from "../../../reports/model/gate.ts";
 
 export interface Box extends Pick<GateSuspect, "kind" | "name" | "file" | "line" | "otherLines"> {
   /** Identifies the box in both versions. It omits the line, which an edit shifts. */

@@ -3,7 +3,7 @@
 // the version under test.
 
 import assert from "node:assert";
-import { normalCdf } from "../../../reports/analysis/distributions.ts";
+import { normalCdf } from "../../../reports/analysis/statistics/distributions.ts";
 
 /** Largest number of values per side for the exact test. */
 const EXACT_MAX = 50;

@@ -4,16 +4,16 @@
 
 import { type AdapterRevisions, listAdapterRevisions } from "../../../reports/analysis/bindings.ts";
 import { getClientMethod } from "../../../reports/analysis/client-method.ts";
-import { findDriverShare } from "../../../reports/analysis/driver-share.ts";
-import { findAnyMetric, TIME } from "../../../reports/analysis/external-metrics.ts";
 import {
   buildComparisonSets,
   computeSpread,
   type Group,
   listReportSubjects,
 } from "../../../reports/analysis/groups.ts";
-import { computeFloor } from "../../../reports/analysis/late-generator.ts";
-import { isAllFailed, NOT_FOUND } from "../../../reports/analysis/latencies.ts";
+import { findDriverShare } from "../../../reports/analysis/metrics/driver-share.ts";
+import { findAnyMetric, TIME } from "../../../reports/analysis/metrics/external-metrics.ts";
+import { computeFloor } from "../../../reports/analysis/metrics/late-generator.ts";
+import { isAllFailed, NOT_FOUND } from "../../../reports/analysis/metrics/latencies.ts";
 import {
   formatMetric,
   listStepMetrics,
@@ -21,8 +21,8 @@ import {
   type Metric,
   type MetricUnit,
   OPS_PER_SEC,
-} from "../../../reports/analysis/metrics.ts";
-import { computeFoundKeyFraction, hasSteps } from "../../../reports/analysis/steps.ts";
+} from "../../../reports/analysis/metrics/metrics.ts";
+import { computeFoundKeyFraction, hasSteps } from "../../../reports/analysis/metrics/steps.ts";
 import { findWrongWork } from "../../../reports/analysis/validity.ts";
 import type { ExternalOutput } from "../../../reports/external/formats.ts";
 import { ABSENT } from "../../../reports/format.ts";
@@ -35,9 +35,9 @@ import {
   SPEED_METRICS,
 } from "../../../reports/model/baseline.ts";
 import { ReportError } from "../../../reports/model/document.ts";
-import { listLibraryConditions } from "../../../reports/model/library.ts";
 import { listResumeTimes } from "../../../reports/model/published.ts";
 import type { Environment, Result, Row } from "../../../reports/model/result.ts";
+import { listLibraryConditions } from "../../../reports/model/row/library.ts";
 import { listRowConditions } from "../../../reports/stored/conditions.ts";
 import {
   formatCostsCondition,

@@ -3,13 +3,13 @@
 // readrandom`; `MetricRuns.of` holds it.
 
 import { isDeepStrictEqual } from "node:util";
-import { TIME } from "../../../reports/analysis/external-metrics.ts";
+import { TIME } from "../../../reports/analysis/metrics/external-metrics.ts";
 import {
   findMetric,
   OPS_PER_SEC,
   P99,
   SETTLED_OPS_PER_SEC,
-} from "../../../reports/analysis/metrics.ts";
+} from "../../../reports/analysis/metrics/metrics.ts";
 import { formatFirstNames } from "../../../reports/format.ts";
 import { explainStepMetric } from "../claims/step-names.ts";
 import { describeHiddenCrash, listExternalDefaults } from "./external-run-set.ts";

@@ -11,8 +11,8 @@
 //     speed of the machine. These conditions only remove suspects, so they need no correction.
 
 import { computeSpread } from "../../../reports/analysis/groups.ts";
+import type { GateCounter } from "../../../reports/model/commands/gate.ts";
 import type { Profile } from "../../../reports/model/explanation.ts";
-import type { GateCounter } from "../../../reports/model/gate.ts";
 import { type Box, collectBoxes } from "./profile-boxes.ts";
 import { adjustHolm, mannWhitney } from "./rank-tests.ts";
 import type { Side } from "./round.ts";

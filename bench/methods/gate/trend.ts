@@ -11,18 +11,18 @@ import {
   type MetricUnit,
   OPS_PER_SEC,
   SETTLED_OPS_PER_SEC,
-} from "../../../reports/analysis/metrics.ts";
+} from "../../../reports/analysis/metrics/metrics.ts";
 import { describeUnknownThreads } from "../../../reports/external/db-bench-work.ts";
 import { formatCount, formatInstant, formatNames } from "../../../reports/format.ts";
 import type { MetricTrend } from "../../../reports/index.ts";
-import type { TrendDocument, TrendVerdict } from "../../../reports/model/gate.ts";
-import { toSingleLine } from "../../../reports/text/plain-text.ts";
+import type { TrendDocument, TrendVerdict } from "../../../reports/model/commands/gate.ts";
+import { toSingleLine } from "../../../reports/text/layout/plain-text.ts";
 import {
   analyzeSeries,
   type ChangePoint,
   type ChangePointSettings,
   estimateChangeRange,
-} from "../../measure/change-points.ts";
+} from "../../measure/steadiness/change-points.ts";
 import { markNewSeries } from "./client-changes.ts";
 import { listExternalDefaults } from "./external-run-set.ts";
 import { type AlignedMetric, alignHistory, alignMachines } from "./external-series.ts";

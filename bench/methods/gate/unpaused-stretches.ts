@@ -2,8 +2,8 @@
 // run finds only a large contradiction (run/slices/unpaused-check.ts), but all pairs together also
 // find a small one.
 
-import { compare } from "../../../reports/analysis/compare.ts";
-import { geometricMean } from "../../../reports/analysis/ranking.ts";
+import { compare } from "../../../reports/analysis/statistics/compare.ts";
+import { geometricMean } from "../../../reports/analysis/statistics/ranking.ts";
 import type { Result } from "../../../reports/model/result.ts";
 import { LIKELY_ALPHA } from "./comparison.ts";
 

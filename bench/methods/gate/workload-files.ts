@@ -1,7 +1,7 @@
 // Records the workload files of a result as settings. A changed file is different work, so a gate
 // treats it like any other changed setting, and a history begins a new series.
 
-import { listWorkloadModules } from "../../../reports/analysis/steps.ts";
+import { listWorkloadModules } from "../../../reports/analysis/metrics/steps.ts";
 import type { Result } from "../../../reports/model/result.ts";
 import { nameWorkloadFileSetting } from "../../../reports/stored/gate-keys.ts";
 

@@ -1,11 +1,11 @@
 // Recommends the cheapest quorum setting that meets the user's requirements. A "loss" is a failure
 // of replicas or of entire data centres.
 
-import { getModelError } from "../../../reports/analysis/model-error.ts";
-import { computeWeightedLatencyNs, isNearTie } from "../../../reports/analysis/quorum-latency.ts";
-import type { AdvisedQuorum, QuorumRow } from "../../../reports/model/quorum.ts";
-import type { QuorumSpeed } from "../../../reports/model/quorum-row.ts";
-import type { Losses } from "../../stores/measured-cluster.ts";
+import { getModelError } from "../../../reports/analysis/metrics/model-error.ts";
+import { computeWeightedLatencyNs, isNearTie } from "../../../reports/analysis/quorum/latency.ts";
+import type { AdvisedQuorum, QuorumRow } from "../../../reports/model/commands/quorum.ts";
+import type { QuorumSpeed } from "../../../reports/model/commands/quorum-row.ts";
+import type { Losses } from "../../stores/cluster/measured-cluster.ts";
 import type { Guarantees } from "./summary.ts";
 
 /** Requirements for a quorum; absent ones are not checked. */

@@ -4,9 +4,9 @@
 // settings (`others`).
 
 import type { ReadMode } from "../../../cluster/wire/message.ts";
-import { getModelError } from "../../../reports/analysis/model-error.ts";
-import { describeNodeLoss } from "../../../reports/analysis/node-loss.ts";
-import { describeTieMargin } from "../../../reports/analysis/quorum-latency.ts";
+import { getModelError } from "../../../reports/analysis/metrics/model-error.ts";
+import { describeTieMargin } from "../../../reports/analysis/quorum/latency.ts";
+import { describeNodeLoss } from "../../../reports/analysis/quorum/node-loss.ts";
 import {
   formatCountWithNoun,
   formatDuration,
@@ -15,13 +15,13 @@ import {
   formatPercent,
   formatRate,
 } from "../../../reports/format.ts";
-import type { QuorumRow } from "../../../reports/model/quorum.ts";
-import type { QuorumSpeed } from "../../../reports/model/quorum-row.ts";
+import type { QuorumRow } from "../../../reports/model/commands/quorum.ts";
+import type { QuorumSpeed } from "../../../reports/model/commands/quorum-row.ts";
 import type { Result, Row } from "../../../reports/model/result.ts";
-import { listQuorumWarnings } from "../../../reports/text/quorum-warnings.ts";
-import { describeUnmodelledWork } from "../../../reports/text/simulated-values.ts";
+import { describeUnmodelledWork } from "../../../reports/text/quorum/simulated-values.ts";
+import { listQuorumWarnings } from "../../../reports/text/quorum/warnings.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
-import type { ByCentre, Losses, MeasuredCluster } from "../../stores/measured-cluster.ts";
+import type { ByCentre, Losses, MeasuredCluster } from "../../stores/cluster/measured-cluster.ts";
 import {
   type CheckedQuorum,
   estimateLatencyNs,

@@ -4,7 +4,7 @@
 import type { Durability } from "../../../engines/engine.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
 import type { Spec } from "../../spec/fields.ts";
-import type { ByCentre } from "../../stores/measured-cluster.ts";
+import type { ByCentre } from "../../stores/cluster/measured-cluster.ts";
 import { UsageError } from "../../system/usage.ts";
 
 export const CASSANDRA = "cassandra";
@@ -38,7 +38,7 @@ export async function inspectCassandra(
 ): Promise<CassandraCluster> {
   // These modules are slow to load, and other targets do not need them.
   const { checkStore } = await import("../../targets/store-target.ts");
-  const { connectSingleClient } = await import("../../run/store-address.ts");
+  const { connectSingleClient } = await import("../../run/stores/store-address.ts");
   const { createSpaceName } = await import("../../stores/served/served-store.ts");
   await checkStore({ address, replicas: 0 });
   if (isDryRun) return { address, replicas: { dc: 3 }, version: "", durability: "os" };

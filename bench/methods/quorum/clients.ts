@@ -6,8 +6,8 @@
 //  3. The best one that preserves acknowledged writes, which the answer offers too.
 //  4. If no setting qualifies, the closest one, provided that it was only too slow.
 
-import { computeWeightedLatencyNs } from "../../../reports/analysis/quorum-latency.ts";
-import type { QuorumRow } from "../../../reports/model/quorum.ts";
+import { computeWeightedLatencyNs } from "../../../reports/analysis/quorum/latency.ts";
+import type { QuorumRow } from "../../../reports/model/commands/quorum.ts";
 import {
   type CheckedQuorum,
   concernsSpeed,

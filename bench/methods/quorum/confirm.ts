@@ -2,10 +2,10 @@
 
 import os from "node:os";
 import { formatCountWithNoun } from "../../../reports/format.ts";
+import type { QuorumRow } from "../../../reports/model/commands/quorum.ts";
 import { hashJsonValue } from "../../../reports/model/digest.ts";
-import type { QuorumRow } from "../../../reports/model/quorum.ts";
 import { getFlagName, getSpecName, type Spec } from "../../spec/fields.ts";
-import { isPipe } from "../../system/piped-traces.ts";
+import { isPipe } from "../../system/input/piped-traces.ts";
 import type { Findings } from "./findings.ts";
 import { countNodes } from "./questions.ts";
 import { QUORUM_FIELDS } from "./spec.ts";

@@ -7,7 +7,7 @@ import { loadCostProfile } from "../../costs/profile.ts";
 import { probeProcessorUs } from "../../costs/speed-probe.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
 import type { Session } from "../../run/benchmark.ts";
-import { findFormerCosts } from "../../run/resume.ts";
+import { findFormerCosts } from "../../run/journal/resume.ts";
 import type { Spec } from "../../spec/fields.ts";
 import { parseList, UsageError } from "../../system/usage.ts";
 

@@ -2,7 +2,11 @@
 // question, that is, per combination of the settings that the user listed (questions.ts). `leftOut`
 // explains which consistency levels were skipped, and `misses` which requirements are not met.
 
-import type { QuorumDocument, QuorumSizing, QuorumSweep } from "../../../reports/model/quorum.ts";
+import type {
+  QuorumDocument,
+  QuorumSizing,
+  QuorumSweep,
+} from "../../../reports/model/commands/quorum.ts";
 import {
   identifyQuorum,
   identifyRecommendation,

@@ -7,10 +7,10 @@
 //  4. It wins if it meets them, and fan-out `all` is slower beyond a near tie, or misses them.
 
 import type { ReadMode } from "../../../cluster/wire/message.ts";
-import { computeWeightedLatencyNs, isNearTie } from "../../../reports/analysis/quorum-latency.ts";
+import { computeWeightedLatencyNs, isNearTie } from "../../../reports/analysis/quorum/latency.ts";
 import { formatCount, formatNanoseconds, formatPercent } from "../../../reports/format.ts";
-import type { FanOutComparison, QuorumRow } from "../../../reports/model/quorum.ts";
-import { splitSentences } from "../../../reports/text/wrap.ts";
+import type { FanOutComparison, QuorumRow } from "../../../reports/model/commands/quorum.ts";
+import { splitSentences } from "../../../reports/text/layout/wrap.ts";
 import { type QuorumAdvice, recommendQuorum } from "./advice.ts";
 import { describeP99s, describeShortfalls, formatQuorumName } from "./answer.ts";
 import type { Question } from "./questions.ts";

@@ -2,7 +2,7 @@
 // combination of the settings that the user listed (questions.ts), and its survey is the set of
 // runs that measure its quorums (survey.ts).
 
-import type { FanOutComparison } from "../../../reports/model/quorum.ts";
+import type { FanOutComparison } from "../../../reports/model/commands/quorum.ts";
 import { explainWithheldVerdict } from "../../../reports/text/left-out-text.ts";
 import type { ResultInputs } from "../../measure/result.ts";
 import { formatFactors } from "../../plan/format-plan.ts";

@@ -1,8 +1,8 @@
 // Says whether speculative reads help, if `quorum` has measured with and without them.
 
-import { isNearTie, type ModelledValue } from "../../../reports/analysis/quorum-latency.ts";
+import { isNearTie, type ModelledValue } from "../../../reports/analysis/quorum/latency.ts";
 import { formatNanoseconds } from "../../../reports/format.ts";
-import type { QuorumRow } from "../../../reports/model/quorum.ts";
+import type { QuorumRow } from "../../../reports/model/commands/quorum.ts";
 import { formatFactors } from "../../plan/format-plan.ts";
 import { getRecommendedValues } from "./advice.ts";
 import { formatQuorumName } from "./answer.ts";

@@ -3,9 +3,9 @@
 // capacity, because the others take over their load and store their hints.
 
 import type { Row } from "../../../reports/model/result.ts";
-import { ROUND_TRIPS_MIN } from "../../../reports/text/quorum-warnings.ts";
+import { ROUND_TRIPS_MIN } from "../../../reports/text/quorum/warnings.ts";
 import type { PlannedRun, RunFault } from "../../plan/planned-run.ts";
-import { listClientCentres, type MeasuredCluster } from "../../stores/measured-cluster.ts";
+import { listClientCentres, type MeasuredCluster } from "../../stores/cluster/measured-cluster.ts";
 import type { QuorumRequirements } from "./advice.ts";
 
 /** Requests to an isolated node take a second to time out before they are retried elsewhere. */

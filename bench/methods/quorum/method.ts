@@ -12,7 +12,7 @@
 // therefore plans the same runs again, and finds the finished ones in the journal.
 
 import { isUnbuiltDriver, loadEngine } from "../../../engines/registry.ts";
-import type { QuorumDocument } from "../../../reports/model/quorum.ts";
+import type { QuorumDocument } from "../../../reports/model/commands/quorum.ts";
 import { findDurabilityProblem } from "../../plan/engine-limits.ts";
 import { formatFactors } from "../../plan/format-plan.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
@@ -20,10 +20,10 @@ import { canShareCluster } from "../../plan/rounds.ts";
 import { listTraces } from "../../plan/user-code.ts";
 import { hashInputs } from "../../plan/user-modules.ts";
 import type { Benchmark, Session } from "../../run/benchmark.ts";
-import { checkColdCacheSupport } from "../../run/cold.ts";
 import type { LoadSource } from "../../run/execute-trial.ts";
-import { checkResumableFolder, readJournalPlan } from "../../run/resume.ts";
+import { checkResumableFolder, readJournalPlan } from "../../run/journal/resume.ts";
 import type { Scheduler } from "../../run/scheduler.ts";
+import { checkColdCacheSupport } from "../../run/stores/cold.ts";
 import { withEngineGroups } from "../../spec/engine-groups.ts";
 import type { Spec } from "../../spec/fields.ts";
 import { omitFileSizes } from "../../spec/workload-source.ts";

@@ -12,9 +12,9 @@
 // keeps all clients busy.
 
 import type { Row, Staleness } from "../../../reports/model/result.ts";
-import { isTooShort, ROUND_TRIPS_MIN } from "../../../reports/text/quorum-warnings.ts";
+import { isTooShort, ROUND_TRIPS_MIN } from "../../../reports/text/quorum/warnings.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
-import { listClientCentres } from "../../stores/measured-cluster.ts";
+import { listClientCentres } from "../../stores/cluster/measured-cluster.ts";
 
 /** Operations per client during one WAN crossing, so that reads sample that entire period. */
 const OPERATIONS_PER_CROSSING = 10;

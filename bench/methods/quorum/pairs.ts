@@ -16,7 +16,7 @@ import {
   countDurableLosses,
   countTolerableLosses,
   type MeasuredCluster,
-} from "../../stores/measured-cluster.ts";
+} from "../../stores/cluster/measured-cluster.ts";
 import { type QuorumRequirements, toleratesLosses } from "./advice.ts";
 
 /** The consistency settings for reads and for writes. */

@@ -1,6 +1,6 @@
 // Predicts latency and staleness for N, R and W from a model, without a cluster.
 
-import type { QuorumPrediction } from "../../../reports/model/quorum.ts";
+import type { QuorumPrediction } from "../../../reports/model/commands/quorum.ts";
 import type { Spec } from "../../spec/fields.ts";
 import { loadLatencyModel } from "../../spec/latency-model.ts";
 import { parseCount } from "../../spec/numbers.ts";

@@ -4,7 +4,7 @@
 import type { ConflictMode } from "../../../cluster/keyspace.ts";
 import { LEVELS, type Level } from "../../../cluster/replication/consistency.ts";
 import { formatCountWithNoun } from "../../../reports/format.ts";
-import { DEFAULT_CENTRE } from "../../measure/centres.ts";
+import { DEFAULT_CENTRE } from "../../measure/loops/centres.ts";
 import { deduplicateRuns, type Factors } from "../../plan/factors.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
 import { combineFlags } from "../../spec/combine-lists.ts";
@@ -20,8 +20,8 @@ import {
 } from "../../spec/numbers.ts";
 import { findWorkloadKind, type WorkloadSource } from "../../spec/workload-source.ts";
 import { LATENCY_MODEL_NAMES } from "../../staleness/latency-model.ts";
-import { type MeasuredCluster, sumCentreCounts } from "../../stores/measured-cluster.ts";
-import { TraceCache } from "../../system/trace-source.ts";
+import { type MeasuredCluster, sumCentreCounts } from "../../stores/cluster/measured-cluster.ts";
+import { TraceCache } from "../../system/input/trace-source.ts";
 import { parseChoice, parseList, UsageError } from "../../system/usage.ts";
 import { redactPasswords } from "../../system/without-passwords.ts";
 import type { QuorumRequirements } from "./advice.ts";

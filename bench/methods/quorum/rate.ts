@@ -3,7 +3,7 @@
 // By Little's law, rate × latency requests are in flight, and each needs a client. The clients
 // therefore cover a latency (the horizon) well above any that could meet the limits.
 
-import { isGeneratorLate } from "../../../reports/analysis/late-generator.ts";
+import { isGeneratorLate } from "../../../reports/analysis/metrics/late-generator.ts";
 import { formatCount } from "../../../reports/format.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import type { TargetKind } from "../../spec/targets.ts";

@@ -3,7 +3,7 @@
 import { READ_MODE } from "../../../cluster/client/options.ts";
 import type { ReadMode } from "../../../cluster/wire/message.ts";
 import { joinWithConjunction } from "../../../reports/format.ts";
-import type { QuorumRow } from "../../../reports/model/quorum.ts";
+import type { QuorumRow } from "../../../reports/model/commands/quorum.ts";
 
 /** The fields of a mode, each with its flag. Experiments use the names of the fields. */
 const FLAGS: Readonly<Record<keyof ReadMode, string>> = {

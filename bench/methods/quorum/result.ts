@@ -3,13 +3,13 @@
 // has a headline (`text`), details (`about`) and the rejected settings (`others`).
 
 import { formatCommand } from "../../../reports/format.ts";
-import type { QuorumSizing } from "../../../reports/model/quorum.ts";
+import type { QuorumSizing } from "../../../reports/model/commands/quorum.ts";
 import type { Row } from "../../../reports/model/result.ts";
-import { createNote, type Note } from "../../../reports/model/row-notes.ts";
+import { createNote, type Note } from "../../../reports/model/row/row-notes.ts";
 import type { ResultInputs } from "../../measure/result.ts";
 import { formatFactors } from "../../plan/format-plan.ts";
 import { mergeConfigs } from "../../run/config.ts";
-import { toClusterFactors } from "../../stores/measured-cluster.ts";
+import { toClusterFactors } from "../../stores/cluster/measured-cluster.ts";
 import { isDurable } from "./advice.ts";
 import { formatQuorumName, suggestDurable, UNCHECKED_STEPS } from "./answer.ts";
 import { type Findings, formatQuestionLabel, hasRequirements } from "./findings.ts";

@@ -3,7 +3,7 @@
 //
 //  1. A setting with an unusable or overloaded run is excluded, and listed with the reason.
 //  2. The settings that guarantee fresh reads are ranked by latency, as in the report
-//     (quorum-leader.ts). If there are none, all settings are ranked by their stale reads.
+//     (quorum/leader.ts). If there are none, all settings are ranked by their stale reads.
 //  3. A setting is recommended only if it is better than every other one, and with what the loss
 //     of a node does to it.
 
@@ -12,24 +12,31 @@ import {
   labelResults,
   listReportSubjects,
 } from "../../../reports/analysis/groups.ts";
-import { findMetric, formatMetric, readSamples } from "../../../reports/analysis/metrics.ts";
-import { describeNodeLoss, findNodeLossEffect } from "../../../reports/analysis/node-loss.ts";
+import {
+  findMetric,
+  formatMetric,
+  readSamples,
+} from "../../../reports/analysis/metrics/metrics.ts";
 import { isOverloaded } from "../../../reports/analysis/overload.ts";
 import { findGroupProblem } from "../../../reports/analysis/problems.ts";
-import { computeLineLatencyNs } from "../../../reports/analysis/quorum-candidates.ts";
-import { MEDIAN_LATENCY } from "../../../reports/analysis/quorum-latency.ts";
+import { computeLineLatencyNs } from "../../../reports/analysis/quorum/candidates.ts";
+import { MEDIAN_LATENCY } from "../../../reports/analysis/quorum/latency.ts";
 import {
   type FreshLeader,
   findFreshLeader,
   isClean,
-} from "../../../reports/analysis/quorum-leader.ts";
+} from "../../../reports/analysis/quorum/leader.ts";
+import {
+  describeNodeLoss,
+  findNodeLossEffect,
+} from "../../../reports/analysis/quorum/node-loss.ts";
 import {
   buildQuorumLines,
   guaranteesFreshReads,
   type QuorumLine,
-} from "../../../reports/analysis/quorums.ts";
-import { rank } from "../../../reports/analysis/ranking.ts";
-import { variesRepairSwitches } from "../../../reports/analysis/recovery.ts";
+} from "../../../reports/analysis/quorum/quorums.ts";
+import { variesRepairSwitches } from "../../../reports/analysis/quorum/recovery.ts";
+import { rank } from "../../../reports/analysis/statistics/ranking.ts";
 import { formatNames, formatNanoseconds } from "../../../reports/format.ts";
 import type { Result, Row } from "../../../reports/model/result.ts";
 import {
@@ -38,7 +45,7 @@ import {
   EQUIVALENT,
 } from "../../../reports/text/comparison-text.ts";
 import { explainWithheldVerdict } from "../../../reports/text/left-out-text.ts";
-import { isExternalDatabase, shortenStoreNames } from "../../../reports/text/store-names.ts";
+import { isExternalDatabase, shortenStoreNames } from "../../../reports/text/names/store-names.ts";
 
 const STALE_READS = findMetric("staleReads")!;
 

@@ -18,7 +18,7 @@ import {
   type ByCentre,
   quorumsAlwaysOverlap,
   sumCentreCounts,
-} from "../../stores/measured-cluster.ts";
+} from "../../stores/cluster/measured-cluster.ts";
 import {
   findComputedShortfalls,
   isDurable,

@@ -1,8 +1,8 @@
 // The error that `quorum` assumes for the single run of each setting.
 
-import { getModelError } from "../../../reports/analysis/model-error.ts";
+import { getModelError } from "../../../reports/analysis/metrics/model-error.ts";
+import type { QuorumRow } from "../../../reports/model/commands/quorum.ts";
 import type { ModelError } from "../../../reports/model/cost-profile.ts";
-import type { QuorumRow } from "../../../reports/model/quorum.ts";
 import { type CheckedQuorum, getP99LimitNs, getRecommendedValues, isUndecided } from "./advice.ts";
 import type { Question } from "./questions.ts";
 

@@ -12,10 +12,10 @@ import {
   computeWeightedLatencyNs,
   isNearTie,
   type ModelledValue,
-} from "../../../reports/analysis/quorum-latency.ts";
+} from "../../../reports/analysis/quorum/latency.ts";
 import { formatCountWithNoun, formatNames } from "../../../reports/format.ts";
-import type { QuorumRow, QuorumSizing } from "../../../reports/model/quorum.ts";
-import { describeUnmodelledWork } from "../../../reports/text/simulated-values.ts";
+import type { QuorumRow, QuorumSizing } from "../../../reports/model/commands/quorum.ts";
+import { describeUnmodelledWork } from "../../../reports/text/quorum/simulated-values.ts";
 import {
   type CheckedQuorum,
   concernsSpeed,

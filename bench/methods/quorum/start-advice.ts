@@ -1,9 +1,9 @@
 // The three lines of `start` on quorums. It has no requirements from the user, and recommends a
 // safe setting, because the first number that a newcomer sees is the one that gets copied.
 
-import { computeWeightedLatencyNs } from "../../../reports/analysis/quorum-latency.ts";
+import { computeWeightedLatencyNs } from "../../../reports/analysis/quorum/latency.ts";
 import { formatNanoseconds, formatPercent } from "../../../reports/format.ts";
-import type { QuorumRow } from "../../../reports/model/quorum.ts";
+import type { QuorumRow } from "../../../reports/model/commands/quorum.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
 import { loadLatencyModel } from "../../spec/latency-model.ts";
 import { isDurable, recommendQuorum } from "./advice.ts";

@@ -1,6 +1,6 @@
 // Converts the recommendation for one question into the data that a result stores for its report.
 
-import type { QuorumRow } from "../../../reports/model/quorum.ts";
+import type { QuorumRow } from "../../../reports/model/commands/quorum.ts";
 import type { CheckedSetting, StoredQuorumAdvice } from "../../../reports/model/quorum-advice.ts";
 import {
   type CheckedQuorum,

@@ -1,19 +1,19 @@
 // Summarizes the run of one quorum setting as a row of `quorum --json`. A "loss" is a failure of
 // replicas or of entire data centres.
 
-import { listUnmodelledWork } from "../../../reports/analysis/model-limits.ts";
+import { hasSteps } from "../../../reports/analysis/metrics/steps.ts";
 import { isOverloaded } from "../../../reports/analysis/overload.ts";
-import { isFarFromPrediction } from "../../../reports/analysis/quorum-candidates.ts";
-import { computeReadShare, OPERATIONS_BY_SIDE } from "../../../reports/analysis/quorum-latency.ts";
-import { hasSteps } from "../../../reports/analysis/steps.ts";
+import { isFarFromPrediction } from "../../../reports/analysis/quorum/candidates.ts";
+import { computeReadShare, OPERATIONS_BY_SIDE } from "../../../reports/analysis/quorum/latency.ts";
+import { listUnmodelledWork } from "../../../reports/analysis/quorum/model-limits.ts";
 import { findWrongWork, isSimulatedWithoutCosts } from "../../../reports/analysis/validity.ts";
 import { decodeBase64 } from "../../../reports/hdr/codec.ts";
 import { Histogram } from "../../../reports/hdr/histogram.ts";
-import type { QuorumRow } from "../../../reports/model/quorum.ts";
-import type { QuorumSpeed } from "../../../reports/model/quorum-row.ts";
+import type { QuorumRow } from "../../../reports/model/commands/quorum.ts";
+import type { QuorumSpeed } from "../../../reports/model/commands/quorum-row.ts";
 import type { Row, Staleness } from "../../../reports/model/result.ts";
-import { SAMPLES_MIN } from "../../measure/backlog.ts";
-import { DEFAULT_CENTRE } from "../../measure/centres.ts";
+import { SAMPLES_MIN } from "../../measure/loops/backlog.ts";
+import { DEFAULT_CENTRE } from "../../measure/loops/centres.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
 import { computePercentileRange } from "../../staleness/confidence.ts";
 import {
@@ -23,7 +23,7 @@ import {
   countTolerableLosses,
   type MeasuredCluster,
   quorumsAlwaysOverlap,
-} from "../../stores/measured-cluster.ts";
+} from "../../stores/cluster/measured-cluster.ts";
 import { DEFAULT_OPERATIONS, HORIZON_MS_MIN } from "./rate.ts";
 
 const MAJORITY_LEVELS = { read: { level: "QUORUM" }, write: { level: "QUORUM" } } as const;

@@ -14,14 +14,14 @@
 
 import { READ_MODE } from "../../../cluster/client/options.ts";
 import type { ReadMode } from "../../../cluster/wire/message.ts";
-import { getModelError } from "../../../reports/analysis/model-error.ts";
+import { getModelError } from "../../../reports/analysis/metrics/model-error.ts";
 import { isOverloaded } from "../../../reports/analysis/overload.ts";
 import { findWrongWork } from "../../../reports/analysis/validity.ts";
-import type { QuorumRow } from "../../../reports/model/quorum.ts";
+import type { QuorumRow } from "../../../reports/model/commands/quorum.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
 import { poolRows } from "../../run/rounds/pool-rows.ts";
-import { getReadMode, type MeasuredCluster } from "../../stores/measured-cluster.ts";
+import { getReadMode, type MeasuredCluster } from "../../stores/cluster/measured-cluster.ts";
 import {
   getP99LimitNs,
   listMissed,

@@ -10,7 +10,7 @@ import type { LoadSource } from "../../run/execute-trial.ts";
 import { createExecutor } from "../../run/executor.ts";
 import type { Demand, Scheduler } from "../../run/scheduler.ts";
 import { driveTrials, type TrialRequest } from "../../run/trial-driver.ts";
-import { sumCentreCounts } from "../../stores/measured-cluster.ts";
+import { sumCentreCounts } from "../../stores/cluster/measured-cluster.ts";
 import { checkDataFolder } from "../../system/folders.ts";
 import { toRedactedJson } from "../../system/without-passwords.ts";
 

@@ -3,15 +3,15 @@
 // a slow machine does not make a newcomer wait.
 
 import type { Row } from "../../../reports/model/result.ts";
-import { START_SECONDS } from "../../../reports/text/start-advice.ts";
+import { START_SECONDS } from "../../../reports/text/choice/start-advice.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
 import type { Session } from "../../run/benchmark.ts";
 import type { Scheduler } from "../../run/scheduler.ts";
 import { getPresetPath } from "../../spec/experiment-input.ts";
 import type { FileSpec } from "../../spec/fields.ts";
 import { YamlSource } from "../../spec/yaml-source.ts";
-import { sumCentreCounts } from "../../stores/measured-cluster.ts";
-import { readInput } from "../../system/input-file.ts";
+import { sumCentreCounts } from "../../stores/cluster/measured-cluster.ts";
+import { readInput } from "../../system/input/input-file.ts";
 import { parseQuestions } from "../quorum/questions.ts";
 import { planSurvey } from "../quorum/search.ts";
 import { completeSpec, QUORUM_FIELDS } from "../quorum/spec.ts";

@@ -8,7 +8,7 @@
 
 import path from "node:path";
 import { isUnbuiltDriver } from "../../../engines/registry.ts";
-import { hasRounds } from "../../../reports/analysis/rounds.ts";
+import { hasRounds } from "../../../reports/analysis/quorum/rounds.ts";
 import { formatRoughly } from "../../../reports/format.ts";
 import type { Protocol } from "../../../reports/model/protocol.ts";
 import type { Result, Row } from "../../../reports/model/result.ts";
@@ -18,10 +18,10 @@ import type { PlannedRun } from "../../plan/planned-run.ts";
 import { EXPERIMENT_PROTOCOL } from "../../plan/protocol.ts";
 import { SettingsValidator } from "../../plan/settings-validator.ts";
 import type { Benchmark, Measurement, PlanDescription, Session } from "../../run/benchmark.ts";
-import { checkColdCacheSupport } from "../../run/cold.ts";
 import { mergeConfigs } from "../../run/config.ts";
-import { findFormerCosts, findSeedRule } from "../../run/resume.ts";
+import { findFormerCosts, findSeedRule } from "../../run/journal/resume.ts";
 import type { Scheduler } from "../../run/scheduler.ts";
+import { checkColdCacheSupport } from "../../run/stores/cold.ts";
 import { combineFlags } from "../../spec/combine-lists.ts";
 import { preferDrivers } from "../../spec/default-engines.ts";
 import { withEngineGroups } from "../../spec/engine-groups.ts";

@@ -1,6 +1,6 @@
 // The fields of the spec of `start`.
 
-import { START_SECONDS } from "../../../reports/text/start-advice.ts";
+import { START_SECONDS } from "../../../reports/text/choice/start-advice.ts";
 import { WITHOUT_ACCESS_SETTINGS } from "../../spec/access.ts";
 import { SpecFields, WITH_CODE } from "../../spec/fields.ts";
 import { SIDE_BY_SIDE_SETTINGS } from "../choose/spec.ts";

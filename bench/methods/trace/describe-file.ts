@@ -7,7 +7,7 @@ import { describeTrace } from "../../../workloads/traces/description.ts";
 import { assessModel, describeAssessment } from "../../../workloads/traces/model/assess.ts";
 import { fitModel } from "../../../workloads/traces/model/fit.ts";
 import { formatModel } from "../../../workloads/traces/model/model.ts";
-import { loadTrace } from "../../system/trace-file.ts";
+import { loadTrace } from "../../system/input/trace-file.ts";
 
 export interface TraceTask {
   readonly file: string;

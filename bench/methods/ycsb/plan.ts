@@ -7,14 +7,14 @@ import { getSingleCombination, getSingleRun, type RunSettings } from "../../plan
 import { deduplicateRuns, type Factors } from "../../plan/factors.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
 import { listCoreWorkloadNotes } from "../../plan/sequence.ts";
-import { checkColdCacheSupport } from "../../run/cold.ts";
-import { isLocalStoreName } from "../../run/started-servers.ts";
+import { checkColdCacheSupport } from "../../run/stores/cold.ts";
+import { isLocalStoreName } from "../../run/stores/started-servers.ts";
 import { combineFlags } from "../../spec/combine-lists.ts";
 import { checkCores } from "../../spec/engine-list.ts";
 import type { Spec } from "../../spec/fields.ts";
 import type { PartSettings } from "../../spec/table.ts";
 import { checkFolder } from "../../system/folders.ts";
-import { readInput } from "../../system/input-file.ts";
+import { readInput } from "../../system/input/input-file.ts";
 import { UsageError } from "../../system/usage.ts";
 import { type ExplainProperty, readPropertyTexts, resolveSpecProperties } from "./properties.ts";
 import {

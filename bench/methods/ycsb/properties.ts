@@ -10,7 +10,7 @@ import {
   resolveProperties,
 } from "../../../workloads/ycsb/core-settings.ts";
 import { findPreset, PRESETS, toPresetOverrides } from "../../../workloads/ycsb/presets.ts";
-import { readInput } from "../../system/input-file.ts";
+import { readInput } from "../../system/input/input-file.ts";
 import { parseCountText, parsePerSecond } from "../../system/quantity.ts";
 import { UsageError } from "../../system/usage.ts";
 import { RUN_SETTINGS, type YcsbSpec } from "./spec.ts";

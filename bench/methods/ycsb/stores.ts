@@ -8,9 +8,9 @@ import { EngineError } from "../../../engines/errors.ts";
 import { OperationKind } from "../../../workloads/workload.ts";
 import type { CoreWorkload } from "../../../workloads/ycsb/core-workload.ts";
 import { createSingleThreadError, supportsThreads } from "../../agents/generators.ts";
-import { processTreeCounters } from "../../measure/costs.ts";
+import { processTreeCounters } from "../../measure/costs/costs.ts";
+import { Watch } from "../../measure/record/watch.ts";
 import type { StoreModule } from "../../measure/store.ts";
-import { Watch } from "../../measure/watch.ts";
 import {
   findDurabilityProblem,
   findSizeProblem,
@@ -18,10 +18,10 @@ import {
 } from "../../plan/engine-limits.ts";
 import { parseClusters, parseRemoteCluster } from "../../plan/parse-clusters.ts";
 import type { Session } from "../../run/benchmark.ts";
-import { StartedServers } from "../../run/started-servers.ts";
-import { connectYcsbStore, getStoreAddressFlags } from "../../run/store-address.ts";
+import { StartedServers } from "../../run/stores/started-servers.ts";
+import { connectYcsbStore, getStoreAddressFlags } from "../../run/stores/store-address.ts";
 import { checkEngineFile } from "../../spec/engine-list.ts";
-import { checkClusterFolder } from "../../stores/cluster-folder.ts";
+import { checkClusterFolder } from "../../stores/cluster/cluster-folder.ts";
 import { loadMeasuredEngine } from "../../stores/measured-engine.ts";
 import { checkDataFolder } from "../../system/folders.ts";
 import { UsageError } from "../../system/usage.ts";
@@ -153,13 +153,13 @@ export class YcsbStores {
       mustExist: hasExistingData,
     });
     if (cluster === undefined) return engine;
-    const { createClusterModule } = await import("../../stores/in-process-cluster.ts");
+    const { createClusterModule } = await import("../../stores/cluster/in-process-cluster.ts");
     return createClusterModule(engine, cluster, this.#session.timer);
   }
 
   async #connectCluster(spec: YcsbSpec): Promise<KeptStore> {
     const { PeerEvents, connectCounterSource, createRemoteClusterModule } = await import(
-      "../../stores/remote-cluster.ts"
+      "../../stores/cluster/remote-cluster.ts"
     );
     const peers = new PeerEvents();
     const { connection, addresses } = await this.#options.connect(peers.onPeer);

@@ -7,7 +7,7 @@
 //  3. The residual variance is pooled over all settings, so that a few repeats are enough. Some
 //     settings vary more than others, so the pool has only the weight of POOLED_RUNS extra runs.
 
-import { quantileOfT } from "../../../reports/analysis/distributions.ts";
+import { quantileOfT } from "../../../reports/analysis/statistics/distributions.ts";
 
 /** The logarithms of a metric, by repeat. */
 export type Runs = ReadonlyMap<number, number>;

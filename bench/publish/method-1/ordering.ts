@@ -5,7 +5,7 @@
 // It is a two-way ANOVA of the logarithms, by engine and trial. All pairs share its residual
 // variance, and the error rate is divided among them (Bonferroni).
 
-import { quantileOfT } from "../../../reports/analysis/distributions.ts";
+import { quantileOfT } from "../../../reports/analysis/statistics/distributions.ts";
 import type { Choice, OrderedPair } from "../../../reports/model/choice.ts";
 
 const ERROR_RATE = 0.01;

@@ -10,7 +10,7 @@ import (
 // A sleep may end late, so it ends this much before the due time. The rest is spent spinning.
 const sleepSlack = 1200 * time.Microsecond
 
-// pacer issues operations at a fixed rate, as bench/measure/open-loop.ts does for ringbench's
+// pacer issues operations at a fixed rate, as bench/measure/loops/open-loop.ts does for ringbench's
 // engines. Operation k is due k / rate seconds after the start, and none is skipped. Its response
 // time counts from then, so a stall affects every operation that is due during it.
 type pacer struct {
@@ -22,7 +22,7 @@ type pacer struct {
 	// When the last operation would have been sent if the store took no time at all.
 	ideal             time.Duration
 	response, service fineHistogram
-	// The delay that this program itself causes, as defined in bench/measure/lateness.ts.
+	// The delay that this program itself causes, as defined in bench/measure/loops/lateness.ts.
 	lateness fineHistogram
 }
 

@@ -5,10 +5,10 @@ import { OperationKind, type Workload } from "../../../workloads/workload.ts";
 import type { Settling } from "../../measure/result.ts";
 import type { MeasuredOutcome } from "../../measure/shared-workload.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
-import { splitOperations } from "../phase-settings.ts";
 import type { RunSlices } from "../run-observer.ts";
 import { computeOpsPerSec, UnpausedCheck } from "../slices/unpaused-check.ts";
 import type { Measure, Measurement } from "./measurement.ts";
+import { splitOperations } from "./phase-settings.ts";
 
 export class PlainRun implements Measurement {
   readonly fields: Pick<Row, "slices"> = {};

@@ -1,6 +1,6 @@
 // Makes a run of a few seconds stand for a long one, in `choose` and `start`.
 //
-//  1. The warm-up lasts until the rate is steady (measure/warmup.ts).
+//  1. The warm-up lasts until the rate is steady (measure/steadiness/warmup.ts).
 //  2. The measurement follows without a wait for compactions, so they overlap it as in real use.
 //  3. Short time slices have an unpaused stretch in their middle, which does not count for the
 //     rate. The method compares it and the warm-up with the slices (methods/choose/unpaused.ts).
@@ -10,15 +10,15 @@
 import type { Engine } from "../../../engines/engine.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import type { Workload } from "../../../workloads/workload.ts";
-import { chargePostponedWork } from "../../measure/postponed-work.ts";
+import { chargePostponedWork } from "../../measure/costs/postponed-work.ts";
 import { countWrites, type Settling } from "../../measure/result.ts";
 import type { MeasuredOutcome } from "../../measure/shared-workload.ts";
-import { WarmupCheck } from "../../measure/warmup.ts";
+import { WarmupCheck } from "../../measure/steadiness/warmup.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
 import type { RunObserver } from "../run-observer.ts";
 import { MiddleStretch } from "../slices/middle-stretch.ts";
 import { computeOpsPerSec } from "../slices/unpaused-check.ts";
-import { getDrainableDebtBytes } from "../until-idle.ts";
+import { getDrainableDebtBytes } from "../stores/until-idle.ts";
 import type { Measure, Measurement, PhaseSettings } from "./measurement.ts";
 
 const HEARTBEAT_NS = { warmup: 3e7, measured: 5e7 };

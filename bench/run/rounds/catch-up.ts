@@ -1,11 +1,11 @@
 // Waits until the replicas of a cluster have done the work that their clients did not wait for.
 
 import { ClusterError } from "../../../cluster/errors.ts";
-import { countSucceeded } from "../../../reports/analysis/latencies.ts";
-import { computeRowLatencyNs } from "../../../reports/analysis/quorum-latency.ts";
+import { countSucceeded } from "../../../reports/analysis/metrics/latencies.ts";
+import { computeRowLatencyNs } from "../../../reports/analysis/quorum/latency.ts";
 import type { Row } from "../../../reports/model/result.ts";
-import type { RoundSlice } from "../../../reports/model/rounds.ts";
-import type { NodeCounters } from "../../measure/node-counters.ts";
+import type { RoundSlice } from "../../../reports/model/row/rounds.ts";
+import type { NodeCounters } from "../../measure/record/node-counters.ts";
 import type { MeasuredStore } from "../../measure/store.ts";
 import type { RunTarget } from "../../targets/run-target.ts";
 

@@ -5,13 +5,13 @@ import {
   countSucceeded,
   getRowClock,
   mergeOperationHistograms,
-} from "../../../reports/analysis/latencies.ts";
+} from "../../../reports/analysis/metrics/latencies.ts";
 import type { Row, Staleness } from "../../../reports/model/result.ts";
 import { mergePerOperation, sum } from "../../agents/merge-generators.ts";
-import { mergeCosts } from "../../measure/costs.ts";
+import { mergeCosts } from "../../measure/costs/costs.ts";
+import { addStatsDeltas } from "../../measure/record/stats-delta.ts";
 import { toLatencyFields } from "../../measure/result.ts";
-import { addStatsDeltas } from "../../measure/stats-delta.ts";
-import { evaluateSteadiness } from "../../measure/steady-state.ts";
+import { evaluateSteadiness } from "../../measure/steadiness/steady-state.ts";
 import { computeWilsonInterval } from "../../staleness/confidence.ts";
 
 /**

@@ -8,7 +8,7 @@
 
 import { formatRate } from "../../../reports/format.ts";
 import type { Row } from "../../../reports/model/result.ts";
-import { addNotes, createNote } from "../../../reports/model/row-notes.ts";
+import { addNotes, createNote } from "../../../reports/model/row/row-notes.ts";
 import { Random } from "../../../workloads/random.ts";
 import type { RunProgress } from "../../measure/progress.ts";
 import type { PlannedTrial } from "../../plan/planned-run.ts";

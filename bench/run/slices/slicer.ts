@@ -12,17 +12,17 @@
 
 import { systemClock } from "../../../engines/storage/machine.ts";
 import { describePendingCompaction } from "../../../reports/format.ts";
-import { PausableTime } from "../../measure/pausable-time.ts";
 import type { RunProgress } from "../../measure/progress.ts";
 import type { Settle } from "../../measure/result.ts";
-import { StoppableClock } from "../../measure/stopwatch.ts";
-import { systemTimer } from "../../measure/timer.ts";
+import { PausableTime } from "../../measure/time/pausable-time.ts";
+import { StoppableClock } from "../../measure/time/stopwatch.ts";
+import { systemTimer } from "../../measure/time/timer.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
 import { syncFiles } from "../../system/data-files.ts";
-import { readProcFile } from "../../system/process-tree.ts";
+import { readProcFile } from "../../system/process/process-tree.ts";
 import type { RunSlices } from "../run-observer.ts";
-import { readWrittenBytes, settle } from "../settle.ts";
-import { getDrainableDebtBytes } from "../until-idle.ts";
+import { readWrittenBytes, settle } from "../stores/settle.ts";
+import { getDrainableDebtBytes } from "../stores/until-idle.ts";
 import type { Counts, PauseRule } from "./unpaused-check.ts";
 
 const LONG_SLICE_NS = { reading: 2e8, writing: 2e9 };

@@ -2,7 +2,7 @@
 // each gets the same number of slices, and the order changes from round to round.
 
 import type { Random } from "../../../workloads/random.ts";
-import { systemTimer } from "../../measure/timer.ts";
+import { systemTimer } from "../../measure/time/timer.ts";
 
 interface Participant {
   sliceCount: number;

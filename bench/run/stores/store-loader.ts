@@ -6,7 +6,7 @@ import type { Row } from "../../../reports/model/result.ts";
 import { SILENT_PROGRESS } from "../../measure/progress.ts";
 import { InvalidRowError } from "../../measure/result.ts";
 import type { KeptFolder, PlannedRun, RecordChanges } from "../../plan/planned-run.ts";
-import { hasWorkloadFile } from "../../system/workload-file.ts";
+import { hasWorkloadFile } from "../../system/input/workload-file.ts";
 import type { TrialExecutor } from "../execute-run.ts";
 import type { RunObserver } from "../run-observer.ts";
 

@@ -2,7 +2,7 @@
 // loop. The worker's own time limit cannot fire then, because it needs the event loop.
 
 import { createTimeoutError } from "../../measure/steps/step-target.ts";
-import { systemTimer } from "../../measure/timer.ts";
+import { systemTimer } from "../../measure/time/timer.ts";
 import type { StepLimit } from "../run-observer.ts";
 import type { RunNote } from "./trial-messages.ts";
 

@@ -1,11 +1,11 @@
 // Messages between the runner and the process or thread that executes a trial.
 
 import type { HistoryEvent } from "../../../cluster/checking/history.ts";
-import type { RowCheck } from "../../../reports/model/checks.ts";
 import type { Row } from "../../../reports/model/result.ts";
+import type { RowCheck } from "../../../reports/model/row/checks.ts";
 import type { RunFindings } from "../../explain/run-explainer.ts";
 import type { Progress } from "../../measure/progress.ts";
-import type { LiveState } from "../../measure/watch.ts";
+import type { LiveState } from "../../measure/record/watch.ts";
 import type { PlannedTrial } from "../../plan/planned-run.ts";
 import type {
   CrashVerdict,

@@ -4,16 +4,16 @@
 
 import path from "node:path";
 import type { Row } from "../../../reports/model/result.ts";
-import { systemTimer } from "../../measure/timer.ts";
+import { systemTimer } from "../../measure/time/timer.ts";
 import type { KeptFolder, PlannedTrial } from "../../plan/planned-run.ts";
 import { suitsShortSlices } from "../../plan/protocol.ts";
 import { DataDir } from "../../system/data-dir.ts";
 import { readIntoPageCache } from "../../system/data-files.ts";
 import type { GateLink } from "../../system/gate-link.ts";
-import { MemoryGroup } from "../../system/memory-group.ts";
-import { evictFromPageCache } from "../cold.ts";
+import { MemoryGroup } from "../../system/process/memory-group.ts";
 import type { RunObserver } from "../run-observer.ts";
 import type { TimeSliceScheduler } from "../slices/time-slices.ts";
+import { evictFromPageCache } from "../stores/cold.ts";
 import { StepWatchdog } from "./step-watchdog.ts";
 import { dispatchRunNote, isEngineLike, type RunNote, type TrialTask } from "./trial-messages.ts";
 import { TrialWorker } from "./trial-worker.ts";

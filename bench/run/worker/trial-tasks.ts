@@ -6,22 +6,22 @@ import assert from "node:assert";
 import fs from "node:fs";
 import v8 from "node:v8";
 import type { Row } from "../../../reports/model/result.ts";
+import { Watch } from "../../measure/record/watch.ts";
 import { describeStepError } from "../../measure/steps/step-error.ts";
-import { Watch } from "../../measure/watch.ts";
 import { DataDir } from "../../system/data-dir.ts";
-import { adoptOrphans, listDescendants, signalAll } from "../../system/process-tree.ts";
+import { hasWorkloadFile } from "../../system/input/workload-file.ts";
+import { adoptOrphans, listDescendants, signalAll } from "../../system/process/process-tree.ts";
 import {
   describeUncaughtErrors,
   readTask,
   sendNote,
   serveRequests,
 } from "../../system/worker/serve.ts";
-import { hasWorkloadFile } from "../../system/workload-file.ts";
-import { compareRecords } from "../crash-check.ts";
 import { executeRealTimeTrial, TARGETS } from "../execute-run.ts";
 import type { CrashVerdict, LastWrites } from "../run-observer.ts";
 import { findCore, moveToCore } from "../slices/same-core.ts";
 import { Slicer } from "../slices/slicer.ts";
+import { compareRecords } from "../verify/crash-check.ts";
 import {
   createForwardingObserver,
   isEngineLike,
@@ -59,7 +59,7 @@ const observer = {
 const credentials =
   tls === undefined
     ? undefined
-    : (await import("../credentials.ts")).readClientCredentials({ tls });
+    : (await import("../stores/credentials.ts")).readClientCredentials({ tls });
 const environment = { clock: time, timer: time, dataParent, tls, credentials, allowsCommands };
 const rows = executeRealTimeTrial(trial, observer, environment);
 const workloadFile = trial.runs.find(hasWorkloadFile)?.workload.name;

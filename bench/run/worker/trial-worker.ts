@@ -5,12 +5,12 @@
 import fs from "node:fs";
 import v8 from "node:v8";
 import { isDriverEngine } from "../../../engines/registry.ts";
-import type { RowCheck } from "../../../reports/model/checks.ts";
-import { systemTimer } from "../../measure/timer.ts";
-import type { MemoryGroup } from "../../system/memory-group.ts";
+import type { RowCheck } from "../../../reports/model/row/checks.ts";
+import { systemTimer } from "../../measure/time/timer.ts";
+import type { MemoryGroup } from "../../system/process/memory-group.ts";
 import { SuspendedProcess } from "../../system/worker/suspended-process.ts";
-import { combineVerdicts } from "../crash-check.ts";
 import type { LastWrites, RunObserver } from "../run-observer.ts";
+import { combineVerdicts } from "../verify/crash-check.ts";
 import type { TrialRequests, TrialTask } from "./trial-messages.ts";
 
 const CHILD_ENTRY = new URL("./trial-entry.ts", import.meta.url);

@@ -4,7 +4,7 @@
 
 import { deepStrictEqual } from "node:assert/strict";
 import type { StoreClient } from "../../measure/store-client.ts";
-import { systemTimer } from "../../measure/timer.ts";
+import { systemTimer } from "../../measure/time/timer.ts";
 import {
   type ClaimSpaceOptions,
   claimSpace,

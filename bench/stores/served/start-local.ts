@@ -4,7 +4,7 @@ import type { Durability } from "../../../engines/engine.ts";
 import type { ServerLinkDeps } from "../../faults/server-links.ts";
 import { findNamespaceProblem } from "../../faults/server-network.ts";
 import { StoreError } from "../../system/store-error.ts";
-import type { LocalOptions, LocalServers } from "./local-servers.ts";
+import type { LocalOptions, LocalServers } from "./servers/local-servers.ts";
 
 export interface LocalStoreOptions extends LocalOptions {
   /** The number of servers that accept writes. */
@@ -66,10 +66,10 @@ export const LOCAL_KINDS = {
       // event-loop iteration.
       const level = durability === "sync" ? "group" : durability;
       if (options.nodes > 1) {
-        const { startLocalRedisCluster } = await import("./local-redis-cluster.ts");
+        const { startLocalRedisCluster } = await import("./redis/local-cluster.ts");
         return startLocalRedisCluster(dir, { ...options, durability: level }, linkDeps);
       }
-      const { startLocalRedis } = await import("./local-redis.ts");
+      const { startLocalRedis } = await import("./redis/local.ts");
       return startLocalRedis(dir, { ...options, durability: level }, linkDeps);
     },
   },
@@ -78,7 +78,7 @@ export const LOCAL_KINDS = {
     nodes: { default: 3, max: 7 },
     replicasMax: 0,
     async start(dir, { nodes, ...options }, linkDeps) {
-      const { startLocalEtcd } = await import("./local-etcd.ts");
+      const { startLocalEtcd } = await import("./etcd/local.ts");
       return startLocalEtcd(dir, { ...options, members: nodes }, linkDeps);
     },
   },
@@ -86,7 +86,7 @@ export const LOCAL_KINDS = {
     nodes: { default: 1, max: 1 },
     replicasMax: 5,
     async start(dir, options, linkDeps) {
-      const { startLocalPostgres } = await import("./local-postgres.ts");
+      const { startLocalPostgres } = await import("./postgres/local.ts");
       return startLocalPostgres(dir, options, linkDeps);
     },
   },
@@ -95,7 +95,7 @@ export const LOCAL_KINDS = {
     replicasMax: 0,
     findIncompatibility: ({ canCut }) => (canCut === true ? findNamespaceProblem() : undefined),
     async start(dir, options, linkDeps) {
-      const { startLocalCassandra } = await import("./local-cassandra.ts");
+      const { startLocalCassandra } = await import("./cassandra/local.ts");
       return startLocalCassandra(dir, options, linkDeps);
     },
   },

@@ -9,14 +9,14 @@ import type { ServedKind } from "./served-store.ts";
 
 /** Each adapter and its driver are imported on first use. */
 const KINDS: Readonly<Record<string, () => Promise<ServedKind>>> = {
-  cassandra: async () => (await import("./cassandra.ts")).cassandraKind,
-  etcd: async () => (await import("./etcd.ts")).etcdKind,
-  etcds: async () => (await import("./etcd.ts")).etcdKind,
-  postgres: async () => (await import("./postgres.ts")).postgresKind,
-  postgresql: async () => (await import("./postgres.ts")).postgresKind,
-  redis: async () => (await import("./redis.ts")).redisKind,
-  "redis-cluster": async () => (await import("./redis-cluster.ts")).redisClusterKind,
-  rediss: async () => (await import("./redis.ts")).redisKind,
+  cassandra: async () => (await import("./cassandra/cassandra.ts")).cassandraKind,
+  etcd: async () => (await import("./etcd/etcd.ts")).etcdKind,
+  etcds: async () => (await import("./etcd/etcd.ts")).etcdKind,
+  postgres: async () => (await import("./postgres/postgres.ts")).postgresKind,
+  postgresql: async () => (await import("./postgres/postgres.ts")).postgresKind,
+  redis: async () => (await import("./redis/redis.ts")).redisKind,
+  "redis-cluster": async () => (await import("./redis/cluster.ts")).redisClusterKind,
+  rediss: async () => (await import("./redis/redis.ts")).redisKind,
 };
 
 async function loadBuiltInKind(scheme: string): Promise<ServedKind | undefined> {

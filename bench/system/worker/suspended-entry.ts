@@ -2,7 +2,7 @@
 
 import module from "node:module";
 import { registerOwnImports } from "../own-imports.ts";
-import { disableReaper } from "../reaper.ts";
+import { disableReaper } from "../process/reaper.ts";
 
 export function initWorkerProcess(): void {
   // An engine's process is started many times, and compilation takes most of the startup time.

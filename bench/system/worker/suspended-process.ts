@@ -11,10 +11,10 @@ import { fileURLToPath } from "node:url";
 import { ClusterError, type ClusterErrorCode } from "../../../cluster/errors.ts";
 import { EngineError, type EngineErrorCode } from "../../../engines/errors.ts";
 import { WorkloadError, type WorkloadErrorCode } from "../../../workloads/errors.ts";
-import { createChildEnvironment } from "../child-environment.ts";
-import type { MemoryGroup } from "../memory-group.ts";
-import { listDescendantsOf, signalAll } from "../process-tree.ts";
-import { killOnExit, removeOnExit } from "../reaper.ts";
+import { createChildEnvironment } from "../process/child-environment.ts";
+import type { MemoryGroup } from "../process/memory-group.ts";
+import { listDescendantsOf, signalAll } from "../process/process-tree.ts";
+import { killOnExit, removeOnExit } from "../process/reaper.ts";
 import type { OnOutput } from "../usage.ts";
 import {
   type RequestMap,

@@ -4,7 +4,7 @@
 import { EngineError } from "../../../engines/errors.ts";
 import type { Verdict } from "../../checking/history.ts";
 import type { ClusterNode } from "../../node.ts";
-import { addHash } from "../../repair/hash-trees.ts";
+import { addHash } from "../../repair/index/hash-trees.ts";
 import type { KeyspaceRepair } from "../../repair/keyspace-repair.ts";
 import { positionOf } from "../../ring/ring.ts";
 import type { NodeId } from "../../runtime.ts";

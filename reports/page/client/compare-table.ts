@@ -2,9 +2,9 @@
 // the comparison modules from reports/analysis/ and compares the selected pair on demand.
 
 import { ACROSS_SPLIT, isAcrossSplit } from "../../analysis/blocks.ts";
-import { type Comparison, compare } from "../../analysis/compare.ts";
-import { restoreSamples, type Samples } from "../../analysis/noise.ts";
-import { rank } from "../../analysis/ranking.ts";
+import { type Comparison, compare } from "../../analysis/statistics/compare.ts";
+import { restoreSamples, type Samples } from "../../analysis/statistics/noise.ts";
+import { rank } from "../../analysis/statistics/ranking.ts";
 import { ABSENT, formatDigits } from "../../format.ts";
 import { describeVerdict, formatInterval } from "../../text/comparison-text.ts";
 import type { CompareChart, ComparedEntry, ComparedValues } from "../chart-spec.ts";

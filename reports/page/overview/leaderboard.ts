@@ -3,22 +3,21 @@
 // result (a "choice"), or else from the comparison of the runs.
 
 import { removeBindingMarks } from "../../analysis/bindings.ts";
-import { findChoiceLead } from "../../analysis/choice-lead.ts";
-import { isBasedOn, summarizeRuns } from "../../analysis/choice-metrics.ts";
+import { findChoiceLead } from "../../analysis/choice/lead.ts";
+import { isBasedOn, summarizeRuns } from "../../analysis/choice/metrics.ts";
 import {
   findRivalEngines,
   isRuledOut,
   listTrialCounts,
   mayMeetRequirements,
-} from "../../analysis/choice-rivals.ts";
-import { DEFAULT_ERROR_RATE, estimateInterval, type Interval } from "../../analysis/compare.ts";
-import { findDriverShare } from "../../analysis/driver-share.ts";
+} from "../../analysis/choice/rivals.ts";
 import {
   type ComparisonSet,
   type Group,
   measuresHarness,
   type Subject,
 } from "../../analysis/groups.ts";
+import { findDriverShare } from "../../analysis/metrics/driver-share.ts";
 import {
   CHOICE_OPS_PER_SEC,
   findMetric,
@@ -27,19 +26,24 @@ import {
   P99,
   readMedian,
   readSamples,
-} from "../../analysis/metrics.ts";
-import { poolNoise } from "../../analysis/noise.ts";
+} from "../../analysis/metrics/metrics.ts";
 import { findGroupProblem } from "../../analysis/problems.ts";
+import {
+  DEFAULT_ERROR_RATE,
+  estimateInterval,
+  type Interval,
+} from "../../analysis/statistics/compare.ts";
+import { poolNoise } from "../../analysis/statistics/noise.ts";
 import { includesCompactions } from "../../analysis/unreclaimed.ts";
 import { findSetLead, type SetVerdict } from "../../analysis/verdict.ts";
 import { formatCountWithNoun } from "../../format.ts";
 import { CHOICE_ERROR_RATE, type Choice, type ChoiceRow } from "../../model/choice.ts";
-import { describeChoice, toMargin } from "../../text/choice-answer.ts";
-import { describeTrialCounts, formatEngineLabel } from "../../text/choice-sentences.ts";
+import { describeChoice, toMargin } from "../../text/choice/answer.ts";
+import { describeTrialCounts, formatEngineLabel } from "../../text/choice/sentences.ts";
 import type { Margin } from "../../text/lead-text.ts";
-import { showsMetric } from "../../text/simulated-values.ts";
+import { labelWorkload, nameWorkload, type WorkloadName } from "../../text/names/workload-names.ts";
+import { showsMetric } from "../../text/quorum/simulated-values.ts";
 import { describeSetLead } from "../../text/verdict-text.ts";
-import { labelWorkload, nameWorkload, type WorkloadName } from "../../text/workload-names.ts";
 import type { ChartProblem } from "../chart-spec.ts";
 
 export type Mark = "best" | "ahead" | "as fast" | "undecided" | "ruled out";

@@ -1,6 +1,6 @@
 // A word-sized chart of one store over time, which shows stalls and drift that a median hides.
 
-import { countSucceeded } from "../../analysis/latencies.ts";
+import { countSucceeded } from "../../analysis/metrics/latencies.ts";
 import type { Interval, Row } from "../../model/result.ts";
 import { html, type Markup } from "../markup.ts";
 

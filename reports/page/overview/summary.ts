@@ -1,7 +1,7 @@
 // States the outcome of the leaderboards for a reader who knows no statistics, in tiles that say
 // which store is ahead, by how much, at what latency, and how sure that is.
 
-import { P99 } from "../../analysis/metrics.ts";
+import { P99 } from "../../analysis/metrics/metrics.ts";
 import { findGroupProblem } from "../../analysis/problems.ts";
 import {
   ABSENT,

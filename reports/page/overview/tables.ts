@@ -6,12 +6,12 @@ import {
   hasRequirementOnColumn,
   listChoiceColumns,
   TRIALS_COLUMN,
-} from "../../analysis/choice-metrics.ts";
-import { P99 } from "../../analysis/metrics.ts";
+} from "../../analysis/choice/metrics.ts";
+import { P99 } from "../../analysis/metrics/metrics.ts";
 import { SPEED_METRICS } from "../../analysis/problems.ts";
 import { findUnreclaimed } from "../../analysis/unreclaimed.ts";
 import { ABSENT, formatNanoseconds, formatRate, joinWithConjunction } from "../../format.ts";
-import { OVERLOADED, showsOverload, showsThroughput } from "../../text/simulated-values.ts";
+import { OVERLOADED, showsOverload, showsThroughput } from "../../text/quorum/simulated-values.ts";
 import { formatUnreclaimed } from "../../text/unreclaimed-text.ts";
 import { renderDriverShare } from "../driver-share-markup.ts";
 import { renderTermLink } from "../glossary.ts";

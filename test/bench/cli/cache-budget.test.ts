@@ -6,7 +6,7 @@ import os from "node:os";
 import path from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { parse } from "yaml";
-import { createClusterFolder } from "../../../bench/stores/process-cluster.ts";
+import { createClusterFolder } from "../../../bench/stores/cluster/process-cluster.ts";
 import { openEngine } from "../../../engines/registry.ts";
 import { resultSchema } from "../../../reports/model/result.ts";
 import { inProcessCli } from "./run-cli.ts";

@@ -2,7 +2,7 @@
 // check rejects unknown fields, so that every printed field must be declared in the schema.
 
 import { z } from "zod";
-import { DOCUMENTS, type DocumentName } from "../../../reports/model/documents.ts";
+import { DOCUMENTS, type DocumentName } from "../../../reports/model/commands/documents.ts";
 
 /** With any of these flags, a command prints something other than its usual JSON document. */
 const OTHER_OUTPUT = ["--help", "-h", "--schema", "--list", "--case"];

@@ -8,7 +8,7 @@ import {
   addNodes,
   createClusterFolder,
   writeNodes,
-} from "../../../bench/stores/process-cluster.ts";
+} from "../../../bench/stores/cluster/process-cluster.ts";
 import { newDir } from "./new-dir.ts";
 import { fakeCli } from "./run-cli.ts";
 

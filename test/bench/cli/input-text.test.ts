@@ -5,7 +5,7 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { readInput } from "../../../bench/system/input-file.ts";
+import { readInput } from "../../../bench/system/input/input-file.ts";
 import { cli } from "./run-cli.ts";
 
 let dir: string;

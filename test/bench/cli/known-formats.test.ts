@@ -6,7 +6,7 @@ import os from "node:os";
 import path from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
 import { loadLatencyModel } from "../../../bench/spec/latency-model.ts";
-import { readTrace } from "../../../bench/system/trace-file.ts";
+import { readTrace } from "../../../bench/system/input/trace-file.ts";
 import { readExternalOutput } from "../../../reports/external/formats.ts";
 import { describeKnownFormat } from "../../../reports/external/known-formats.ts";
 import { cli } from "./run-cli.ts";

@@ -5,7 +5,7 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { canLimitMemory } from "../../../bench/system/memory-group.ts";
+import { canLimitMemory } from "../../../bench/system/process/memory-group.ts";
 import { resultSchema } from "../../../reports/model/result.ts";
 import { checkOutput } from "./check-output.ts";
 

@@ -5,7 +5,7 @@ import { syncBuiltinESMExports } from "node:module";
 import path from "node:path";
 import { afterEach, expect, test, vi } from "vitest";
 import { enableMemoryLimits } from "../../../bench/cli/memory-limits.ts";
-import { fakeCgroups } from "../system/fake-cgroups.ts";
+import { fakeCgroups } from "../system/process/fake-cgroups.ts";
 import { newDir } from "./new-dir.ts";
 
 const realSpawnSync = childProcess.spawnSync;

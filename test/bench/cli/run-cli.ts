@@ -4,7 +4,7 @@
 import { COMMANDS } from "../../../bench/cli/commands.ts";
 import type { CliContext } from "../../../bench/cli/context.ts";
 import { main } from "../../../bench/cli/program.ts";
-import { systemTimer } from "../../../bench/measure/timer.ts";
+import { systemTimer } from "../../../bench/measure/time/timer.ts";
 import type { Exit } from "../../../bench/system/usage.ts";
 import { systemClock } from "../../../engines/storage/machine.ts";
 import { createFakeExecutor, executeInProcess } from "../../support/fake-executor.ts";

@@ -2,7 +2,7 @@
 // their output against these schemas (see check-output.ts).
 
 import { expect, test } from "vitest";
-import { DOCUMENTS } from "../../../reports/model/documents.ts";
+import { DOCUMENTS } from "../../../reports/model/commands/documents.ts";
 import { readCommandSurface } from "../../promises/surface.ts";
 import { checkOutput } from "./check-output.ts";
 import { cli } from "./run-cli.ts";

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { buildStepTable } from "../../../bench/cli/terminal/step-table.ts";
 import { compare } from "../../../bench/library/compare.ts";
 import { buildComparisonSets, listReportSubjects } from "../../../reports/analysis/groups.ts";
-import { findMetric } from "../../../reports/analysis/metrics.ts";
+import { findMetric } from "../../../reports/analysis/metrics/metrics.ts";
 import { nameCharts } from "../../../reports/files/chart-names.ts";
 import { formatRowsCsv } from "../../../reports/files/csv.ts";
 import { formatPublishedResult } from "../../../reports/files/published-text.ts";
@@ -13,8 +13,8 @@ import { createMetricCharts, reportCharts } from "../../../reports/page/report-p
 import { renderStepSection } from "../../../reports/page/step-section.ts";
 import { renderSiteSteps } from "../../../reports/site/study.ts";
 import { buildRanking } from "../../../reports/site/summary.ts";
-import { formatTable, toPlainText } from "../../../reports/text/table.ts";
-import { describeOperationMix } from "../../../reports/text/workload-names.ts";
+import { formatTable, toPlainText } from "../../../reports/text/layout/table.ts";
+import { describeOperationMix } from "../../../reports/text/names/workload-names.ts";
 import { makeResult, makeRow } from "../../reports/fixture.ts";
 import { makeStepResult, makeStepRow, makeStepRows } from "../../reports/step-fixture.ts";
 

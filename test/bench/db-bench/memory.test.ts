@@ -7,7 +7,7 @@ import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { type BenchmarkProgram, findRival } from "../../../bench/db-bench/program.ts";
 import { SILENT_PROGRESS } from "../../../bench/measure/progress.ts";
 import type { PlannedRun } from "../../../bench/plan/planned-run.ts";
-import { canLimitMemory } from "../../../bench/system/memory-group.ts";
+import { canLimitMemory } from "../../../bench/system/process/memory-group.ts";
 import { executeRivalTrial } from "../../../bench/targets/rival-target.ts";
 import { type Row, resultSchema } from "../../../reports/model/result.ts";
 import { listRowConditions } from "../../../reports/stored/conditions.ts";

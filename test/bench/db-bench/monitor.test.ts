@@ -3,8 +3,8 @@
 
 import { expect, test } from "vitest";
 import { ProgramMonitor } from "../../../bench/db-bench/monitor.ts";
-import { readProcessTree } from "../../../bench/measure/process-costs.ts";
-import { computeCostMetrics } from "../../../reports/analysis/costs.ts";
+import { readProcessTree } from "../../../bench/measure/costs/process-costs.ts";
+import { computeCostMetrics } from "../../../reports/analysis/metrics/costs.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { createFakeSystemFiles } from "../doctor/machine.ts";
 import { VirtualTime } from "../virtual-time.ts";

@@ -3,7 +3,7 @@
 import { expect, it } from "vitest";
 import { QuorumRecorder, summarizeQuorumWaits } from "../../../bench/explain/quorum-recorder.ts";
 import type { QuorumWait } from "../../../reports/model/explanation.ts";
-import { describeQuorumWaits } from "../../../reports/text/quorum-wait-text.ts";
+import { describeQuorumWaits } from "../../../reports/text/explain/quorum-wait-text.ts";
 import { bytes, runInCluster } from "../../cluster/replication/small-cluster.ts";
 
 it("names the replica that did not respond to requests that timed out", async () => {

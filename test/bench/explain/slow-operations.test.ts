@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { type PauseListener, startPauseProbes } from "../../../bench/explain/pause-probes.ts";
 import { SlowOperations } from "../../../bench/explain/slow-operations.ts";
 import type { MeasuredStore } from "../../../bench/measure/store.ts";
-import { describeTail, describeUnmeasuredCauses } from "../../../reports/text/tail-text.ts";
+import { describeTail, describeUnmeasuredCauses } from "../../../reports/text/explain/tail-text.ts";
 import { OperationKind } from "../../../workloads/workload.ts";
 
 const MS = 1e6;

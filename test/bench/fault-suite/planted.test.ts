@@ -10,8 +10,8 @@ import { runFaultSuiteOnEngine } from "../../../bench/fault-suite/suite.ts";
 import type { Durability } from "../../../engines/engine.ts";
 import { loadEngine } from "../../../engines/registry.ts";
 import { systemClock } from "../../../engines/storage/machine.ts";
+import { countIncorrectOutcomes } from "../../../reports/model/commands/fault-result.ts";
 import type { FaultName } from "../../../reports/model/fault-kinds.ts";
-import { countIncorrectOutcomes } from "../../../reports/model/fault-result.ts";
 import { type PlantedBug, writeEngineWithBug } from "../../support/planted-engine.ts";
 
 const isNightly = process.env.RINGBENCH_NIGHTLY === "1";

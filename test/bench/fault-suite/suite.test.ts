@@ -15,8 +15,11 @@ import {
 import type { Durability } from "../../../engines/engine.ts";
 import { loadEngine } from "../../../engines/registry.ts";
 import { systemClock } from "../../../engines/storage/machine.ts";
+import {
+  countIncorrectOutcomes,
+  hasViolations,
+} from "../../../reports/model/commands/fault-result.ts";
 import type { FaultName } from "../../../reports/model/fault-kinds.ts";
-import { countIncorrectOutcomes, hasViolations } from "../../../reports/model/fault-result.ts";
 import { hasProgram } from "../../skips/skips.ts";
 
 const isNightly = process.env.RINGBENCH_NIGHTLY === "1";

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { lockPorts } from "../../../bench/faults/free-ports.ts";
-import { systemTimer, type Timer } from "../../../bench/measure/timer.ts";
+import { systemTimer, type Timer } from "../../../bench/measure/time/timer.ts";
 
 test("a caller that must wait for the port lock is notified once", async () => {
   const first = await lockPorts(systemTimer);

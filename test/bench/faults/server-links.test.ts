@@ -7,7 +7,7 @@ import net from "node:net";
 import { afterEach, expect, test } from "vitest";
 import { PeerProxy } from "../../../bench/faults/peer-proxy.ts";
 import { ServerLinks } from "../../../bench/faults/server-links.ts";
-import { systemTimer } from "../../../bench/measure/timer.ts";
+import { systemTimer } from "../../../bench/measure/time/timer.ts";
 import { systemClock } from "../../../engines/storage/machine.ts";
 
 const HOST = "127.0.0.1";

@@ -1,7 +1,7 @@
 import net from "node:net";
 import { afterEach, describe, expect, test } from "vitest";
 import { TcpProxy } from "../../../bench/faults/tcp-proxy.ts";
-import { systemTimer, type Timer } from "../../../bench/measure/timer.ts";
+import { systemTimer, type Timer } from "../../../bench/measure/time/timer.ts";
 import { type Clock, systemClock } from "../../../engines/storage/machine.ts";
 import { Random } from "../../../workloads/random.ts";
 

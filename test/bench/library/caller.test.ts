@@ -10,7 +10,7 @@ import readline from "node:readline";
 import { fileURLToPath } from "node:url";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import type { ExperimentSpec } from "../../../bench/public.ts";
-import { canLimitMemory } from "../../../bench/system/memory-group.ts";
+import { canLimitMemory } from "../../../bench/system/process/memory-group.ts";
 import { isAlive, listDescendants, listReapers } from "../../support/process-tree.ts";
 
 const CALLER = new URL("./caller.ts", import.meta.url);

@@ -3,12 +3,12 @@
 
 import { describe, expect, test } from "vitest";
 import { mergeGenerators } from "../../../bench/agents/merge-generators.ts";
-import type { LoadModel } from "../../../bench/measure/load-model.ts";
+import type { LoadModel } from "../../../bench/measure/loops/load-model.ts";
 import { type RunOptions, type RunOutcome, runPhase } from "../../../bench/measure/phase.ts";
 import type { Progress } from "../../../bench/measure/progress.ts";
 import { computeAvailability, makeRow } from "../../../bench/measure/result.ts";
 import { EngineError } from "../../../engines/errors.ts";
-import { mergeOperationHistograms } from "../../../reports/analysis/latencies.ts";
+import { mergeOperationHistograms } from "../../../reports/analysis/metrics/latencies.ts";
 import { encodeBase64 } from "../../../reports/hdr/codec.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { Random } from "../../../workloads/random.ts";

@@ -1,7 +1,7 @@
 // Fake resource counters of a process, in the format of Linux's /proc, with values that the test
 // sets.
 
-import type { ProcessCounters } from "../../../bench/measure/costs.ts";
+import type { ProcessCounters } from "../../../bench/measure/costs/costs.ts";
 
 export class FakeProcessCounters implements ProcessCounters {
   cpu = { user: 0, system: 0 };

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { divideOperations } from "../../../bench/measure/loop.ts";
+import { divideOperations } from "../../../bench/measure/loops/loop.ts";
 import { type RunOptions, runPhase } from "../../../bench/measure/phase.ts";
 import { corruption, EngineError } from "../../../engines/errors.ts";
 import { resolveProperties } from "../../../workloads/ycsb/core-settings.ts";

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { systemTimer } from "../../../bench/measure/timer.ts";
+import { systemTimer } from "../../../bench/measure/time/timer.ts";
 import { throttleToCompactions } from "../../../bench/measure/without-debt.ts";
 import type { Engine } from "../../../engines/engine.ts";
 

@@ -4,7 +4,10 @@ import path from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { agentLoadSchema } from "../../../bench/agents/protocol.ts";
 import { formatPlanSummary } from "../../../bench/plan/format-plan.ts";
-import { createClusterFolder, readSharedSettings } from "../../../bench/stores/process-cluster.ts";
+import {
+  createClusterFolder,
+  readSharedSettings,
+} from "../../../bench/stores/cluster/process-cluster.ts";
 import { describeClusterForRows } from "../../../bench/targets/row-names.ts";
 import { reservePort } from "../../support/free-port.ts";
 import { planYamlLines } from "./plans.ts";

@@ -3,7 +3,7 @@ import path from "node:path";
 import { pathToFileURL } from "node:url";
 import { expect, onTestFinished, test } from "vitest";
 import { computeSha256, getRingbenchVersion } from "../../../bench/system/package-info.ts";
-import { METHOD_VERSION } from "../../../reports/analysis/compare.ts";
+import { METHOD_VERSION } from "../../../reports/analysis/statistics/compare.ts";
 import { hashJsonValue } from "../../../reports/model/digest.ts";
 import type { Result } from "../../../reports/model/result.ts";
 import type { PageData } from "../../../reports/page/chart-spec.ts";

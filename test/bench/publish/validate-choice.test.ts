@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
 import { buildChoice } from "../../../bench/methods/choose/choice.ts";
 import { findChoiceContradictions } from "../../../bench/publish/validate-choice.ts";
-import { METHOD_VERSION } from "../../../reports/analysis/compare.ts";
-import { geometricMean } from "../../../reports/analysis/ranking.ts";
+import { METHOD_VERSION } from "../../../reports/analysis/statistics/compare.ts";
+import { geometricMean } from "../../../reports/analysis/statistics/ranking.ts";
 import type { Choice } from "../../../reports/model/choice.ts";
 import { makeRow } from "../../reports/fixture.ts";
 

@@ -5,7 +5,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { expect, test } from "vitest";
 import { SILENT_PROGRESS } from "../../../bench/measure/progress.ts";
-import { systemTimer } from "../../../bench/measure/timer.ts";
+import { systemTimer } from "../../../bench/measure/time/timer.ts";
 import type { PlannedRun, PlannedTrial } from "../../../bench/plan/planned-run.ts";
 import type { ExecuteTrial } from "../../../bench/run/execute-trial.ts";
 import { createExecutor } from "../../../bench/run/executor.ts";

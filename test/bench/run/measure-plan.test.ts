@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import type { ExperimentPlan } from "../../../bench/plan/plan.ts";
 import type { PlannedRun } from "../../../bench/plan/planned-run.ts";
 import type { ExecuteRun } from "../../../bench/run/execute-run.ts";
-import { Journal } from "../../../bench/run/journal.ts";
+import { Journal } from "../../../bench/run/journal/journal.ts";
 import { measurePlan } from "../../../bench/run/measure-plan.ts";
 import { Scheduler } from "../../../bench/run/scheduler.ts";
 import { yieldToEventLoop } from "../../../engines/storage/machine.ts";

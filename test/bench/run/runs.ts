@@ -3,7 +3,7 @@
 
 import type { PlannedRun } from "../../../bench/plan/planned-run.ts";
 import { awaitSingleRow, executeRealTimeTrial } from "../../../bench/run/execute-run.ts";
-import type { MeasuredCluster } from "../../../bench/stores/measured-cluster.ts";
+import type { MeasuredCluster } from "../../../bench/stores/cluster/measured-cluster.ts";
 import type { Row } from "../../../reports/model/result.ts";
 
 export function createClusterSpec(

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { Journal } from "../../../bench/run/journal.ts";
+import { Journal } from "../../../bench/run/journal/journal.ts";
 import {
   type RoundProgress,
   Scheduler,

@@ -7,7 +7,7 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { expect, test } from "vitest";
-import { systemTimer } from "../../../bench/measure/timer.ts";
+import { systemTimer } from "../../../bench/measure/time/timer.ts";
 import type { PlannedRun } from "../../../bench/plan/planned-run.ts";
 import { executeOnTarget } from "../../../bench/run/execute-run.ts";
 import { getLatencyModel } from "../../../bench/staleness/latency-model.ts";

@@ -7,7 +7,7 @@ import { afterAll, expect, test } from "vitest";
 import { makeWorkload } from "../../../bench/measure/shared-workload.ts";
 import type { PlannedRun } from "../../../bench/plan/planned-run.ts";
 import { toSharedWorkload } from "../../../bench/targets/run-target.ts";
-import { OPS_PER_SEC } from "../../../reports/analysis/metrics.ts";
+import { OPS_PER_SEC } from "../../../reports/analysis/metrics/metrics.ts";
 import { findRowProblems } from "../../../reports/analysis/validity.ts";
 import type { Result } from "../../../reports/model/result.ts";
 import { createFakeExecutor, type FakeOptions } from "../../support/fake-executor.ts";

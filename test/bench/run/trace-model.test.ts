@@ -4,7 +4,7 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { openTrace, planDraw } from "../../../bench/system/trace-source.ts";
+import { openTrace, planDraw } from "../../../bench/system/input/trace-source.ts";
 import { parseResult } from "../../../reports/model/result.ts";
 import { TraceWorkload } from "../../../workloads/patterns/trace.ts";
 import { cli, inProcessCli } from "../cli/run-cli.ts";

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { Recorder } from "../../../bench/measure/recorder.ts";
+import { Recorder } from "../../../bench/measure/record/recorder.ts";
 import type { StoreClient } from "../../../bench/measure/store-client.ts";
 import { newOperation, Outcome, PENDING, type Target } from "../../../bench/measure/target.ts";
 import { ClientTarget } from "../../../bench/stores/client-target.ts";

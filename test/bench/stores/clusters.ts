@@ -2,9 +2,9 @@
 
 import { type RunOptions, type RunOutcome, runPhase } from "../../../bench/measure/phase.ts";
 import type { MeasuredStore } from "../../../bench/measure/store.ts";
-import { systemTimer, type Timer } from "../../../bench/measure/timer.ts";
-import { createClusterModule } from "../../../bench/stores/in-process-cluster.ts";
-import type { MeasuredCluster } from "../../../bench/stores/measured-cluster.ts";
+import { systemTimer, type Timer } from "../../../bench/measure/time/timer.ts";
+import { createClusterModule } from "../../../bench/stores/cluster/in-process-cluster.ts";
+import type { MeasuredCluster } from "../../../bench/stores/cluster/measured-cluster.ts";
 import type { Durability } from "../../../engines/engine.ts";
 import { completeOptions } from "../../../engines/options.ts";
 import { loadEngine } from "../../../engines/registry.ts";

@@ -8,7 +8,7 @@ import os from "node:os";
 import path from "node:path";
 import { pathToFileURL } from "node:url";
 import { afterAll, beforeAll, beforeEach, expect, test, vi } from "vitest";
-import { systemTimer, type Timer } from "../../../bench/measure/timer.ts";
+import { systemTimer, type Timer } from "../../../bench/measure/time/timer.ts";
 import type { RunFault } from "../../../bench/plan/planned-run.ts";
 import { withCommandFaults } from "../../../bench/targets/command-faults.ts";
 import {
@@ -220,7 +220,7 @@ test("a run that fails also undoes its commands", async () => {
 
 test("process.exit() undoes the faults, and leaves no command running", async () => {
   const source = pathToFileURL(path.resolve("bench/targets/command-faults.ts"));
-  const timer = pathToFileURL(path.resolve("bench/measure/timer.ts"));
+  const timer = pathToFileURL(path.resolve("bench/measure/time/timer.ts"));
   const faults = [
     {
       kind: "command",

@@ -4,9 +4,9 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { systemTimer as timer } from "../../../bench/measure/timer.ts";
-import { connectCluster } from "../../../bench/stores/connect-cluster.ts";
-import { MemoryGroups } from "../../../bench/system/memory-group.ts";
+import { systemTimer as timer } from "../../../bench/measure/time/timer.ts";
+import { connectCluster } from "../../../bench/stores/cluster/connect-cluster.ts";
+import { MemoryGroups } from "../../../bench/system/process/memory-group.ts";
 import { ObservedProcesses } from "../../../bench/targets/observed-processes.ts";
 import { TemporaryCluster } from "../../../bench/targets/temporary-cluster.ts";
 

@@ -6,7 +6,7 @@ import os from "node:os";
 import path from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { SILENT_PROGRESS } from "../../../bench/measure/progress.ts";
-import { systemTimer as timer } from "../../../bench/measure/timer.ts";
+import { systemTimer as timer } from "../../../bench/measure/time/timer.ts";
 import { calibrateCosts } from "../../../bench/methods/calibrate/calibrate.ts";
 import { systemClock as clock } from "../../../engines/storage/machine.ts";
 import { costProfileSchema } from "../../../reports/model/cost-profile.ts";

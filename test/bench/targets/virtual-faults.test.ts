@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import type { RunFault } from "../../../bench/plan/planned-run.ts";
 import { executeOnTarget } from "../../../bench/run/execute-run.ts";
 import { getLatencyModel } from "../../../bench/staleness/latency-model.ts";
-import type { MeasuredCluster } from "../../../bench/stores/measured-cluster.ts";
+import type { MeasuredCluster } from "../../../bench/stores/cluster/measured-cluster.ts";
 import { createVirtualTarget } from "../../../bench/targets/virtual-target.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { createClusterSpec, createTestRun } from "../run/runs.ts";

@@ -8,7 +8,7 @@ import type { PlannedRun } from "../../../bench/plan/planned-run.ts";
 import { executeOnTarget } from "../../../bench/run/execute-run.ts";
 import { readLatencies } from "../../../bench/staleness/latency-file.ts";
 import { getLatencyModel } from "../../../bench/staleness/latency-model.ts";
-import type { MeasuredCluster } from "../../../bench/stores/measured-cluster.ts";
+import type { MeasuredCluster } from "../../../bench/stores/cluster/measured-cluster.ts";
 import { createVirtualTarget } from "../../../bench/targets/virtual-target.ts";
 import type { CostProfile } from "../../../reports/model/cost-profile.ts";
 import type { Row } from "../../../reports/model/result.ts";

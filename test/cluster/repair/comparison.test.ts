@@ -3,12 +3,12 @@
 // differences remain, and "other-plan" that the nodes have different rings or replication rules.
 
 import { describe, expect, test } from "vitest";
-import { splitIntoPartitions } from "../../../cluster/repair/key-index.ts";
+import { splitIntoPartitions } from "../../../cluster/repair/index/key-index.ts";
+import { findDifferingOffsets } from "../../../cluster/repair/index/version-index.ts";
 import {
   decodeRepairMessage,
   encodeRepairMessage,
 } from "../../../cluster/repair/repair-messages.ts";
-import { findDifferingOffsets } from "../../../cluster/repair/version-index.ts";
 import { positionOf } from "../../../cluster/ring/ring.ts";
 import { EngineError } from "../../../engines/errors.ts";
 import { Random } from "../../../workloads/random.ts";

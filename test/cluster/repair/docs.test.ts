@@ -2,8 +2,8 @@
 
 import fs from "node:fs";
 import { describe, expect, test } from "vitest";
-import type { ClosedIndex } from "../../../cluster/repair/index-folder.ts";
-import { KeyHashIndex, Partition } from "../../../cluster/repair/key-index.ts";
+import type { ClosedIndex } from "../../../cluster/repair/index/folder.ts";
+import { KeyHashIndex, Partition } from "../../../cluster/repair/index/key-index.ts";
 import {
   decodeRepairMessage as decode,
   encodeRepairMessage as encode,

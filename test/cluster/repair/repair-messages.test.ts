@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { Partition } from "../../../cluster/repair/key-index.ts";
+import { Partition } from "../../../cluster/repair/index/key-index.ts";
 import {
   decodeRepairMessage as decode,
   encodeRepairMessage as encode,

@@ -4,10 +4,10 @@
 import { openNodeEngine } from "../../../cluster/node-engine.ts";
 import { AntiEntropy } from "../../../cluster/repair/anti-entropy.ts";
 import type { AntiEntropyEvent, IndexStart } from "../../../cluster/repair/events.ts";
-import { fingerprintFiles, IndexFolder } from "../../../cluster/repair/index-folder.ts";
-import { type Partition, splitIntoPartitions } from "../../../cluster/repair/key-index.ts";
+import { fingerprintFiles, IndexFolder } from "../../../cluster/repair/index/folder.ts";
+import { type Partition, splitIntoPartitions } from "../../../cluster/repair/index/key-index.ts";
+import { VersionIndex } from "../../../cluster/repair/index/version-index.ts";
 import { ByteBudget } from "../../../cluster/repair/pacing.ts";
-import { VersionIndex } from "../../../cluster/repair/version-index.ts";
 import type { NodeId, Runtime } from "../../../cluster/runtime.ts";
 import { Scheduler } from "../../../cluster/simulation/world/scheduler.ts";
 import { ActorEpochs } from "../../../cluster/versioning/actor-epochs.ts";

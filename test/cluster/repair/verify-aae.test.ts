@@ -3,7 +3,7 @@
 // exchanges.
 
 import { describe, expect, test } from "vitest";
-import type { Partition } from "../../../cluster/repair/key-index.ts";
+import type { Partition } from "../../../cluster/repair/index/key-index.ts";
 import { Schedule } from "../../../cluster/repair/schedule.ts";
 import { positionOf } from "../../../cluster/ring/ring.ts";
 import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";

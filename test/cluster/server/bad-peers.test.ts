@@ -4,7 +4,7 @@
 import http2 from "node:http2";
 import net from "node:net";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { systemTimer } from "../../../bench/measure/timer.ts";
+import { systemTimer } from "../../../bench/measure/time/timer.ts";
 import { createAuthority, signCredential } from "../../../cluster/server/certificates.ts";
 import { Access, type Identity } from "../../../cluster/transport/grpc/access.ts";
 import { encodeGreeting } from "../../../cluster/transport/grpc/handshake.ts";

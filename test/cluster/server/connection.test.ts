@@ -5,7 +5,7 @@ import { once } from "node:events";
 import http2 from "node:http2";
 import net from "node:net";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { systemTimer } from "../../../bench/measure/timer.ts";
+import { systemTimer } from "../../../bench/measure/time/timer.ts";
 import { Access } from "../../../cluster/transport/grpc/access.ts";
 import { CHANNEL_OPTIONS } from "../../../cluster/transport/grpc/dial.ts";
 import { encodeGreeting } from "../../../cluster/transport/grpc/handshake.ts";

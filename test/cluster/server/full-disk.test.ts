@@ -9,7 +9,7 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { listFaults } from "../../../bench/stores/node-faults.ts";
+import { listFaults } from "../../../bench/stores/cluster/node-faults.ts";
 import { ClusterError } from "../../../cluster/errors.ts";
 import { AdminClient } from "../../../cluster/transport/grpc/admin-client.ts";
 import { type Connection, connect } from "../../../cluster/transport/grpc/connect.ts";

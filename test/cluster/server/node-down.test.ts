@@ -3,7 +3,7 @@
 import fs from "node:fs";
 import path from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { readNodeList } from "../../../bench/stores/process-cluster.ts";
+import { readNodeList } from "../../../bench/stores/cluster/process-cluster.ts";
 import { connect } from "../../../cluster/transport/grpc/connect.ts";
 import { newDir } from "../../bench/cli/new-dir.ts";
 import { cli } from "../../bench/cli/run-cli.ts";

@@ -1,8 +1,8 @@
 // Starts a single-node cluster inside the test process.
 
 import { createNodePage } from "../../../bench/live/cluster/node-page.ts";
-import { systemTimer } from "../../../bench/measure/timer.ts";
-import { createRuntimeWithoutNetwork } from "../../../bench/stores/real-runtime.ts";
+import { systemTimer } from "../../../bench/measure/time/timer.ts";
+import { createRuntimeWithoutNetwork } from "../../../bench/stores/cluster/real-runtime.ts";
 import { type NodeConfig, parseNodeConfig } from "../../../cluster/server/node-config.ts";
 import { NodeProcess } from "../../../cluster/server/node-process.ts";
 import type { EngineModule } from "../../../engines/engine.ts";

@@ -13,7 +13,7 @@ import {
   status,
 } from "@grpc/grpc-js";
 import { afterEach, beforeAll, describe, expect, test, vi } from "vitest";
-import { systemTimer } from "../../../bench/measure/timer.ts";
+import { systemTimer } from "../../../bench/measure/time/timer.ts";
 import type { FrameObserver } from "../../../cluster/runtime.ts";
 import { createAuthority, signCredential } from "../../../cluster/server/certificates.ts";
 import {

@@ -3,7 +3,7 @@
 
 import { expect, test } from "vitest";
 import { buildSimDocument, formatSimDocument } from "../../../bench/cli/commands/sim/document.ts";
-import { systemTimer } from "../../../bench/measure/timer.ts";
+import { systemTimer } from "../../../bench/measure/time/timer.ts";
 import type { HistoryEvent } from "../../../cluster/checking/history.ts";
 import { checkRequestLiveness } from "../../../cluster/simulation/checkers/liveness.ts";
 import type { ClusterPlan } from "../../../cluster/simulation/cluster/plan.ts";

@@ -3,7 +3,7 @@
 // appended as one record to a single log file.
 
 import path from "node:path";
-import type { OperationKind } from "../../../engines/conformance/crash-plan.ts";
+import type { OperationKind } from "../../../engines/conformance/cases/crash-plan.ts";
 import { Model } from "../../../engines/conformance/model.ts";
 import {
   type Batch,

@@ -1,7 +1,7 @@
 // The log of the model engine: one record per write, prefixed with its length and checksum.
 
 import { crc32 } from "node:zlib";
-import type { OperationKind } from "../../../engines/conformance/crash-plan.ts";
+import type { OperationKind } from "../../../engines/conformance/cases/crash-plan.ts";
 import type { Durability } from "../../../engines/engine.ts";
 import type { File } from "../../../engines/storage/filesystem.ts";
 import type { Bug } from "./bugs.ts";

@@ -6,7 +6,7 @@ import path from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { DRIVER_NAMES } from "../../../engines/drivers/catalog.ts";
 import { openEngine } from "../../../engines/registry.ts";
-import type { ConformDocument } from "../../../reports/model/conform.ts";
+import type { ConformDocument } from "../../../reports/model/commands/conform.ts";
 import type { Result } from "../../../reports/model/result.ts";
 import { newDir } from "../../bench/cli/new-dir.ts";
 import { cli } from "../../bench/cli/run-cli.ts";

@@ -3,7 +3,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
 import { describe, expect, onTestFinished, test } from "vitest";
-import { readWrittenBytes } from "../../../bench/run/settle.ts";
+import { readWrittenBytes } from "../../../bench/run/stores/settle.ts";
 import { WriteBatch } from "../../../engines/batch.ts";
 import type { Engine, EngineOptions } from "../../../engines/engine.ts";
 import { openEngine } from "../../../engines/registry.ts";

@@ -1,7 +1,7 @@
 // Builds each driver with the oldest release of its range that can be built, from the registries.
 
 import { expect, test, vi } from "vitest";
-import type { ConformDocument } from "../../../reports/model/conform.ts";
+import type { ConformDocument } from "../../../reports/model/commands/conform.ts";
 import { newDir } from "../../bench/cli/new-dir.ts";
 import { cli } from "../../bench/cli/run-cli.ts";
 

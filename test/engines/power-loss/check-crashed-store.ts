@@ -2,7 +2,7 @@
 // writes that includes all acknowledged ones, and otherwise a description of the error.
 
 import { CaseContext } from "../../../engines/conformance/case.ts";
-import { type CrashedStore, expectPrefix } from "../../../engines/conformance/crash-plan.ts";
+import { type CrashedStore, expectPrefix } from "../../../engines/conformance/cases/crash-plan.ts";
 import { describeError } from "../../../engines/conformance/expect.ts";
 import type { EngineModule } from "../../../engines/engine.ts";
 import type { FileSystem } from "../../../engines/storage/filesystem.ts";

@@ -1,7 +1,7 @@
 // A child process that opens each store left by a power loss, and prints the outcome. It is a
 // separate process because a native engine may abort on damaged files.
 
-import type { CrashedStore } from "../../../engines/conformance/crash-plan.ts";
+import type { CrashedStore } from "../../../engines/conformance/cases/crash-plan.ts";
 import { loadEngine } from "../../../engines/registry.ts";
 import { nodeFileSystem } from "../../../engines/storage/machine.ts";
 import { checkCrashedStore } from "./check-crashed-store.ts";

@@ -9,7 +9,7 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import type { CrashedStore } from "../../../engines/conformance/crash-plan.ts";
+import type { CrashedStore } from "../../../engines/conformance/cases/crash-plan.ts";
 import type { Durability, EngineModule, EngineOptions } from "../../../engines/engine.ts";
 import {
   computeFilesAfterPowerLoss,

@@ -4,7 +4,7 @@
 
 import fs from "node:fs";
 import path from "node:path";
-import { applyToEngine } from "../../../engines/conformance/crash-plan.ts";
+import { applyToEngine } from "../../../engines/conformance/cases/crash-plan.ts";
 import type { EngineOptions } from "../../../engines/engine.ts";
 import { openEngine } from "../../../engines/registry.ts";
 

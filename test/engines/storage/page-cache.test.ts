@@ -3,7 +3,7 @@
 import fs from "node:fs";
 import path from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { evictFromPageCache } from "../../../bench/run/cold.ts";
+import { evictFromPageCache } from "../../../bench/run/stores/cold.ts";
 import { openCached } from "../../../engines/storage/file-cache.ts";
 import { nodeFileSystem } from "../../../engines/storage/machine.ts";
 import { canReadCached, ProbeSchedule } from "../../../engines/storage/page-cache.ts";

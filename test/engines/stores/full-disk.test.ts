@@ -3,7 +3,7 @@
 // mounting is permitted) as a real mount, and then free some space.
 
 import { describe, expect, it } from "vitest";
-import { systemTimer } from "../../../bench/measure/timer.ts";
+import { systemTimer } from "../../../bench/measure/time/timer.ts";
 import { WriteBatch } from "../../../engines/batch.ts";
 import type { Durability, Engine, EngineEvent, EngineModule } from "../../../engines/engine.ts";
 import { EngineError } from "../../../engines/errors.ts";

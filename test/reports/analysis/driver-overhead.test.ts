@@ -4,8 +4,8 @@ import { expect, test } from "vitest";
 import { groupIntoCells } from "../../../bench/methods/claims/cells.ts";
 import { evaluateClaims } from "../../../bench/methods/claims/evaluate-claims.ts";
 import { evaluateReproduction } from "../../../bench/methods/claims/reevaluate.ts";
-import { compare } from "../../../reports/analysis/compare.ts";
-import { OPS_PER_SEC, P99, readSamples } from "../../../reports/analysis/metrics.ts";
+import { OPS_PER_SEC, P99, readSamples } from "../../../reports/analysis/metrics/metrics.ts";
+import { compare } from "../../../reports/analysis/statistics/compare.ts";
 import { describeVerdict } from "../../../reports/text/comparison-text.ts";
 import { makeResult, makeRow } from "../fixture.ts";
 

@@ -1,7 +1,7 @@
 // Goal: every output format marks exactly the values that the row validity check rejects.
 
 import { expect, test } from "vitest";
-import { METRICS } from "../../../reports/analysis/metrics.ts";
+import { METRICS } from "../../../reports/analysis/metrics/metrics.ts";
 import { formatMediansCsv, formatRowsCsv } from "../../../reports/files/csv.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { reportCharts, reportHtml } from "../../../reports/page/report-page.ts";

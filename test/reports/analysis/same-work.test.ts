@@ -12,7 +12,7 @@ import type { Row } from "../../../reports/model/result.ts";
 import {
   type MixedStoreSummary,
   summarizeMixedStores,
-} from "../../../reports/text/mixed-stores.ts";
+} from "../../../reports/text/quorum/mixed-stores.ts";
 import { makeComparison, makeResult, makeRow } from "../fixture.ts";
 import { CLUSTER, makeMixedRows, makeThreeRuns } from "../mixed-fixture.ts";
 import { makeStartResult } from "../quorum-fixture.ts";

@@ -1,6 +1,6 @@
 // Generates the runs of stores whose true speeds are known.
 
-import type { Samples } from "../../../reports/analysis/noise.ts";
+import type { Samples } from "../../../reports/analysis/statistics/noise.ts";
 import type { Random } from "../../../workloads/random.ts";
 
 /** A standard normal draw (Box and Muller). */

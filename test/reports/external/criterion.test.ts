@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
-import { findAnyMetric } from "../../../reports/analysis/external-metrics.ts";
+import { findAnyMetric } from "../../../reports/analysis/metrics/external-metrics.ts";
 import { CRITERION } from "../../../reports/external/criterion.ts";
 import { fuzz } from "../../support/fuzz.ts";
 

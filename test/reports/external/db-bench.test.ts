@@ -2,7 +2,7 @@
 
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
-import { findAnyMetric } from "../../../reports/analysis/external-metrics.ts";
+import { findAnyMetric } from "../../../reports/analysis/metrics/external-metrics.ts";
 import { readExternalOutput } from "../../../reports/external/formats.ts";
 import { fuzz } from "../../support/fuzz.ts";
 import { sliceBetween } from "../slice-between.ts";

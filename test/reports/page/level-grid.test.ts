@@ -6,7 +6,7 @@ import type { LineChart } from "../../../reports/page/chart-spec.ts";
 import { reportCharts, reportHtml } from "../../../reports/page/report-page.ts";
 import { renderResultPage } from "../../../reports/site/pages.ts";
 import { summariseResult } from "../../../reports/site/summary.ts";
-import { describeCostProfiles } from "../../../reports/text/simulated-values.ts";
+import { describeCostProfiles } from "../../../reports/text/quorum/simulated-values.ts";
 import { parseCsv } from "../files/parse-csv.ts";
 import { makeResult } from "../fixture.ts";
 import { makeQuorumRow } from "../quorum-fixture.ts";

@@ -2,7 +2,7 @@
 
 import { describe, expect, test } from "vitest";
 import type { Result } from "../../../reports/model/result.ts";
-import { addNotes, createNote, type NoteKind } from "../../../reports/model/row-notes.ts";
+import { addNotes, createNote, type NoteKind } from "../../../reports/model/row/row-notes.ts";
 import { reportHtml } from "../../../reports/page/report-page.ts";
 import { makeComparison, makeResult } from "../fixture.ts";
 import { makeMixedRows, makeThreeRuns } from "../mixed-fixture.ts";

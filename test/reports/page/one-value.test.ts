@@ -3,7 +3,7 @@
 import { describe, expect, test } from "vitest";
 import { buildChoice, toCurvePoints } from "../../../bench/methods/choose/choice.ts";
 import { findChoiceContradictions } from "../../../bench/publish/validate-choice.ts";
-import { geometricMean } from "../../../reports/analysis/ranking.ts";
+import { geometricMean } from "../../../reports/analysis/statistics/ranking.ts";
 import { formatRate } from "../../../reports/format.ts";
 import type { Choice } from "../../../reports/model/choice.ts";
 import type { Result, Row } from "../../../reports/model/result.ts";

@@ -3,7 +3,7 @@ import { type QuorumRequirements, recommendQuorum } from "../../../bench/methods
 import { composeAnswer } from "../../../bench/methods/quorum/answer.ts";
 import { toStoredAdvice } from "../../../bench/methods/quorum/stored-advice.ts";
 import { formatChartPointsCsv } from "../../../reports/files/chart-points.ts";
-import type { QuorumRow } from "../../../reports/model/quorum.ts";
+import type { QuorumRow } from "../../../reports/model/commands/quorum.ts";
 import type { Result } from "../../../reports/model/result.ts";
 import type { PageData } from "../../../reports/page/chart-spec.ts";
 import { reportHtml } from "../../../reports/page/report-page.ts";

@@ -11,7 +11,7 @@ import { reportCharts, reportHtml } from "../../../reports/page/report-page.ts";
 import { chooseDetailLevel, thinSet } from "../../../reports/page/thinning.ts";
 import { renderResultPage } from "../../../reports/site/pages.ts";
 import { summariseResult } from "../../../reports/site/summary.ts";
-import { toPlainText } from "../../../reports/text/table.ts";
+import { toPlainText } from "../../../reports/text/layout/table.ts";
 import { parseCsv } from "../files/parse-csv.ts";
 import { makeResult, makeRow } from "../fixture.ts";
 import { makeOutage, makeRecoveryRow } from "../recovery-fixture.ts";

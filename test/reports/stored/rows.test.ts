@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { addNotes, createNote, Weight } from "../../../reports/model/row-notes.ts";
+import { addNotes, createNote, Weight } from "../../../reports/model/row/row-notes.ts";
 import { getStore, listNotesOfKind } from "../../../reports/stored/rows.ts";
 import { makeRow } from "../fixture.ts";
 

@@ -1,7 +1,7 @@
 // Goal: the output of `engines --suite faults` makes claims only about cases that were run.
 
 import { expect, test } from "vitest";
-import type { FaultResult, FaultRow } from "../../../reports/model/fault-result.ts";
+import type { FaultResult, FaultRow } from "../../../reports/model/commands/fault-result.ts";
 import { describeFaultVerdict, formatFaultResult } from "../../../reports/text/fault-text.ts";
 
 /** The number of cases with each outcome. `prefix` means that only the last writes were lost. */

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { createNote, type NoteKind } from "../../../reports/model/row-notes.ts";
+import { createNote, type NoteKind } from "../../../reports/model/row/row-notes.ts";
 import { findExplanation, listNotes, selectShownNotes } from "../../../reports/text/notes.ts";
 import { ENVIRONMENT, makeResult, makeRow } from "../fixture.ts";
 import { listNoteTexts } from "../list-note-texts.ts";

@@ -10,8 +10,8 @@ import {
   parseHistory,
 } from "../../../../cluster/checking/parse-history.ts";
 import { systemClock } from "../../../../engines/storage/machine.ts";
-import type { FileResult } from "../../../../reports/model/check-history.ts";
-import { readInput } from "../../../system/input-file.ts";
+import type { FileResult } from "../../../../reports/model/commands/check-history.ts";
+import { readInput } from "../../../system/input/input-file.ts";
 import { UsageError } from "../../../system/usage.ts";
 
 export interface HistoryCheckOptions {

@@ -14,7 +14,10 @@ import {
 import type { Scalar } from "../../../../cluster/checking/operation.ts";
 import { HISTORY_FORMATS, type HistoryFormat } from "../../../../cluster/checking/parse-history.ts";
 import { formatCount } from "../../../../reports/format.ts";
-import type { CheckHistoryDocument, FileResult } from "../../../../reports/model/check-history.ts";
+import type {
+  CheckHistoryDocument,
+  FileResult,
+} from "../../../../reports/model/commands/check-history.ts";
 import { type Failure, toFailure } from "../../../run/failure.ts";
 import { WorkThread } from "../../../run/worker/work-thread.ts";
 import { parseCount } from "../../../spec/numbers.ts";

@@ -3,7 +3,7 @@
 // recommendation.
 
 import type { Command } from "commander";
-import { isUnconfirmed, mayMeetRequirements } from "../../../../reports/analysis/choice-rivals.ts";
+import { isUnconfirmed, mayMeetRequirements } from "../../../../reports/analysis/choice/rivals.ts";
 import { type AnsweredQuestion, hasFailed } from "../../../methods/choose/answers.ts";
 import { getChosenCandidate } from "../../../methods/choose/format-tuning.ts";
 import {
@@ -16,7 +16,7 @@ import { listNotMeasuredProfiles, type Tuning } from "../../../methods/choose/tu
 import type { Outcome } from "../../../run/lifecycle.ts";
 import { describeOmittedDrivers } from "../../../spec/default-engines.ts";
 import { explainWorkloadArgument } from "../../../spec/workload-source.ts";
-import { readInput } from "../../../system/input-file.ts";
+import { readInput } from "../../../system/input/input-file.ts";
 import { Exit, UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
 import { SavedCommand } from "../../flags/saved-command.ts";

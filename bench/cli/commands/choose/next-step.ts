@@ -7,8 +7,8 @@ import {
   findSecondsToDecide,
   listNotMeasured,
   PRACTICAL_SECONDS_MAX,
-} from "../../../../reports/analysis/choice-rivals.ts";
-import { RUNS_NEEDED_MAX } from "../../../../reports/analysis/compare.ts";
+} from "../../../../reports/analysis/choice/rivals.ts";
+import { RUNS_NEEDED_MAX } from "../../../../reports/analysis/statistics/compare.ts";
 import type { AnsweredQuestion } from "../../../methods/choose/answers.ts";
 import { formatDeadline } from "../../../methods/choose/deadline.ts";
 import { findProfiles } from "../../../methods/choose/try.ts";

@@ -7,7 +7,7 @@ import type { EngineOptions } from "../../../../engines/engine.ts";
 import { addBudgetComment, describeBudget } from "../../../../engines/export-budget.ts";
 import { saveFile } from "../../../../engines/storage/save-file.ts";
 import { firstLine } from "../../../../engines/user-module.ts";
-import { isRanked, isRuledOut } from "../../../../reports/analysis/choice-rivals.ts";
+import { isRanked, isRuledOut } from "../../../../reports/analysis/choice/rivals.ts";
 import { formatBytes } from "../../../../reports/format.ts";
 import { exportEngineSettings } from "../../../measure/store.ts";
 import type { AnsweredQuestion, SavedFiles } from "../../../methods/choose/answers.ts";

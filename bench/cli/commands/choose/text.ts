@@ -2,9 +2,9 @@
 // (`asked`), which is a combination of the listed flag values. Its `choice` holds the ranking of
 // the engines, and its `tuning` the outcome of `--try`.
 
-import { findChoiceLead } from "../../../../reports/analysis/choice-lead.ts";
-import { isUnconfirmed, mayMeetRequirements } from "../../../../reports/analysis/choice-rivals.ts";
-import { readMedian } from "../../../../reports/analysis/metrics.ts";
+import { findChoiceLead } from "../../../../reports/analysis/choice/lead.ts";
+import { isUnconfirmed, mayMeetRequirements } from "../../../../reports/analysis/choice/rivals.ts";
+import { readMedian } from "../../../../reports/analysis/metrics/metrics.ts";
 import {
   formatBytes,
   formatCommand,
@@ -16,12 +16,12 @@ import {
 } from "../../../../reports/format.ts";
 import type { Choice } from "../../../../reports/model/choice.ts";
 import { explainCallSizes } from "../../../../reports/text/call-sizes.ts";
-import { toMargin } from "../../../../reports/text/choice-answer.ts";
-import { formatEngineLabel } from "../../../../reports/text/choice-sentences.ts";
-import { buildTuningTable, listTuningReasons } from "../../../../reports/text/choice-tunings.ts";
+import { toMargin } from "../../../../reports/text/choice/answer.ts";
+import { formatEngineLabel } from "../../../../reports/text/choice/sentences.ts";
+import { buildTuningTable, listTuningReasons } from "../../../../reports/text/choice/tunings.ts";
 import { EQUIVALENT, formatInterval } from "../../../../reports/text/comparison-text.ts";
-import { formatTable, type TextLine, withStyle } from "../../../../reports/text/table.ts";
-import { wrapText } from "../../../../reports/text/wrap.ts";
+import { formatTable, type TextLine, withStyle } from "../../../../reports/text/layout/table.ts";
+import { wrapText } from "../../../../reports/text/layout/wrap.ts";
 import {
   type AnsweredQuestion,
   formatQuestionName,

@@ -7,8 +7,8 @@
 //     pending.
 
 import { Command } from "commander";
-import type { AddedNode } from "../../../../reports/model/cluster.ts";
-import { findNodePid, readNodeList } from "../../../stores/process-cluster.ts";
+import type { AddedNode } from "../../../../reports/model/commands/cluster.ts";
+import { findNodePid, readNodeList } from "../../../stores/cluster/process-cluster.ts";
 import { UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
 import { requireMembersUp, requireNoChange, sendChange } from "./change-steps.ts";

@@ -2,7 +2,7 @@
 // they agree, and every suggested command has the flags that select the cluster.
 
 import type { StatusResponse } from "../../../../cluster/transport/grpc/admin-service.ts";
-import { findNodePid, readNodeList } from "../../../stores/process-cluster.ts";
+import { findNodePid, readNodeList } from "../../../stores/cluster/process-cluster.ts";
 import { adviseOnLocalNode, hasSettings } from "./folder.ts";
 import { lacksMajority, listSilentNodes, type MemberSurvey } from "./survey.ts";
 import type { AdminTarget } from "./target.ts";

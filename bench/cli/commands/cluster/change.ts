@@ -4,8 +4,12 @@
 import { Command } from "commander";
 import { createChangeError } from "../../../../cluster/ownership/change-plan.ts";
 import type { ChangeProto } from "../../../../cluster/transport/grpc/admin-service.ts";
-import type { RingChange } from "../../../../reports/model/cluster.ts";
-import { findNodePid, getNewNodeName, readNodeList } from "../../../stores/process-cluster.ts";
+import type { RingChange } from "../../../../reports/model/commands/cluster.ts";
+import {
+  findNodePid,
+  getNewNodeName,
+  readNodeList,
+} from "../../../stores/cluster/process-cluster.ts";
 import { UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
 import { adviseNewNode, appendSteps, listNextSteps, suggestName } from "./advice.ts";

@@ -2,7 +2,7 @@
 
 import { Command } from "commander";
 import { ClusterError } from "../../../../cluster/errors.ts";
-import { requireOwnData } from "../../../stores/node-settings.ts";
+import { requireOwnData } from "../../../stores/cluster/node-settings.ts";
 import {
   findRespondingNodes,
   listNodeEngines,
@@ -10,8 +10,8 @@ import {
   setStopped,
   startNodeProcess,
   stopAll,
-} from "../../../stores/process-cluster.ts";
-import { checkNoTwinRuns } from "../../../stores/running-nodes.ts";
+} from "../../../stores/cluster/process-cluster.ts";
+import { checkNoTwinRuns } from "../../../stores/cluster/running-nodes.ts";
 import type { Exit } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
 import { provideNamedEngines } from "../../terminal/named-engines.ts";

@@ -11,13 +11,13 @@ import { readStoredOwnership } from "../../../../cluster/server/seeds.ts";
 import { nodeFileSystem } from "../../../../engines/storage/machine.ts";
 import { saveFile } from "../../../../engines/storage/save-file.ts";
 import { quoteShellArg } from "../../../../reports/format.ts";
-import { resolveDataDir } from "../../../stores/node-settings.ts";
+import { resolveDataDir } from "../../../stores/cluster/node-settings.ts";
 import {
   readNodeList,
   readSettings,
   readSharedSettings,
   SETTINGS_NAME,
-} from "../../../stores/process-cluster.ts";
+} from "../../../stores/cluster/process-cluster.ts";
 import { CLUSTER_VARIABLE } from "../../flags/cluster-address.ts";
 
 /** The file in a node's folder that names the node it replaces. The ring does not record this. */

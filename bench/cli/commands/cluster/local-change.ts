@@ -10,7 +10,12 @@ import type {
   ChangeResponse,
 } from "../../../../cluster/transport/grpc/admin-service.ts";
 import { lockPorts } from "../../../faults/free-ports.ts";
-import { addNodes, readNodeList, removeNode, stopAll } from "../../../stores/process-cluster.ts";
+import {
+  addNodes,
+  readNodeList,
+  removeNode,
+  stopAll,
+} from "../../../stores/cluster/process-cluster.ts";
 import { isRingMember, sendChange, waitForChange } from "./change-steps.ts";
 import { describeMove } from "./status.ts";
 import { listSilentNodes, type MemberSurvey, surveyMembers } from "./survey.ts";

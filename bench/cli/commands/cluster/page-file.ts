@@ -4,7 +4,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { ignoreIoErrors } from "../../../../engines/errors.ts";
 import { saveFile } from "../../../../engines/storage/save-file.ts";
-import { processExists } from "../../../stores/process-cluster.ts";
+import { processExists } from "../../../stores/cluster/process-cluster.ts";
 
 const PAGE_FILE = "page.json";
 

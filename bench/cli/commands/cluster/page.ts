@@ -9,7 +9,11 @@ import { NodeProbe } from "../../../live/cluster/node-probe.ts";
 import { createPageRoutes } from "../../../live/cluster/page.ts";
 import type { ClusterSample, NodeReport } from "../../../live/cluster/view.ts";
 import { TOKEN_VARIABLE } from "../../../spec/address-fields.ts";
-import { findNodePid, readNodeList, readSharedSettings } from "../../../stores/process-cluster.ts";
+import {
+  findNodePid,
+  readNodeList,
+  readSharedSettings,
+} from "../../../stores/cluster/process-cluster.ts";
 import type { CliContext } from "../../context.ts";
 import { readNewestOwnership } from "./folder.ts";
 import { readPageRecord, writePageRecord } from "./page-file.ts";

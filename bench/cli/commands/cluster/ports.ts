@@ -10,7 +10,7 @@ import {
   parsePort,
   readNodeList,
   SETTINGS_NAME,
-} from "../../../stores/process-cluster.ts";
+} from "../../../stores/cluster/process-cluster.ts";
 import { hasSettings } from "./folder.ts";
 
 /** Matches the ports of nodes in the files of a cluster. */

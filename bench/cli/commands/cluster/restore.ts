@@ -5,8 +5,8 @@ import { ClusterError } from "../../../../cluster/errors.ts";
 import type { NodeConfig } from "../../../../cluster/server/node-config.ts";
 import type { RestoredNode } from "../../../../cluster/snapshot/restore.ts";
 import { quoteShellArg } from "../../../../reports/format.ts";
-import { readConfigFile, readNodeConfig } from "../../../stores/node-settings.ts";
-import { findNodePid } from "../../../stores/process-cluster.ts";
+import { readConfigFile, readNodeConfig } from "../../../stores/cluster/node-settings.ts";
+import { findNodePid } from "../../../stores/cluster/process-cluster.ts";
 import { UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
 import { hasSettings, listFolderMembers } from "./folder.ts";
@@ -52,7 +52,7 @@ export function createRestoreCommand(context: CliContext): Command {
       }
       words.push(...(all ? ["--all"] : []), ...(newCluster ? ["--new-cluster"] : []));
       // The module is loaded late, because the other subcommands do not need it.
-      const { restoreSnapshot } = await import("../../../stores/restore-snapshot.ts");
+      const { restoreSnapshot } = await import("../../../stores/cluster/restore-snapshot.ts");
       const restored = restoreSnapshot({
         name,
         nodes,

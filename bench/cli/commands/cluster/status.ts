@@ -5,10 +5,10 @@ import { decodeRing, RING_POSITIONS, type Ring } from "../../../../cluster/ring/
 import { OTHER_RING } from "../../../../cluster/snapshot/parts.ts";
 import type { StatusResponse } from "../../../../cluster/transport/grpc/admin-service.ts";
 import { formatBytes, formatCount } from "../../../../reports/format.ts";
-import type { ClusterStatus } from "../../../../reports/model/cluster.ts";
-import { formatPlainTable } from "../../../../reports/text/table.ts";
+import type { ClusterStatus } from "../../../../reports/model/commands/cluster.ts";
+import { formatPlainTable } from "../../../../reports/text/layout/table.ts";
 import { parseDuration } from "../../../spec/numbers.ts";
-import { listFaults, listRebuilding } from "../../../stores/node-faults.ts";
+import { listFaults, listRebuilding } from "../../../stores/cluster/node-faults.ts";
 import type { CliContext } from "../../context.ts";
 import { adviseOnWaits, describeWaits, listNextSteps } from "./advice.ts";
 import { findPageUrl } from "./page-file.ts";

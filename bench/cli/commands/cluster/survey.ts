@@ -5,8 +5,12 @@ import path from "node:path";
 import { ClusterError } from "../../../../cluster/errors.ts";
 import { decodeRing, type Ring } from "../../../../cluster/ring/ring.ts";
 import type { StatusResponse } from "../../../../cluster/transport/grpc/admin-service.ts";
-import { listFaults } from "../../../stores/node-faults.ts";
-import { findNodePid, isCluster, readSharedSettings } from "../../../stores/process-cluster.ts";
+import { listFaults } from "../../../stores/cluster/node-faults.ts";
+import {
+  findNodePid,
+  isCluster,
+  readSharedSettings,
+} from "../../../stores/cluster/process-cluster.ts";
 import { type AdminTarget, PROBE_TIMEOUT_MS } from "./target.ts";
 
 export interface MemberSurvey {

@@ -5,8 +5,8 @@ import { ClusterError } from "../../../../cluster/errors.ts";
 import { AdminClient } from "../../../../cluster/transport/grpc/admin-client.ts";
 import { wallClockMs } from "../../../../engines/storage/machine.ts";
 import { quoteShellArg } from "../../../../reports/format.ts";
-import { readClientCredentials } from "../../../run/credentials.ts";
-import { findRunningTwin, selectRunningNodes } from "../../../stores/running-nodes.ts";
+import { readClientCredentials } from "../../../run/stores/credentials.ts";
+import { findRunningTwin, selectRunningNodes } from "../../../stores/cluster/running-nodes.ts";
 import { UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
 import {

@@ -13,7 +13,7 @@ import { loadEngine, normaliseEngineName } from "../../../../engines/registry.ts
 import type { FolderLock } from "../../../../engines/storage/filesystem.ts";
 import { MARKER_NAME } from "../../../../engines/storage/folder.ts";
 import { quoteShellArg } from "../../../../reports/format.ts";
-import type { ClusterUpDocument, StartedNode } from "../../../../reports/model/cluster.ts";
+import type { ClusterUpDocument, StartedNode } from "../../../../reports/model/commands/cluster.ts";
 import { Random } from "../../../../workloads/random.ts";
 import { lockPorts } from "../../../faults/free-ports.ts";
 import {
@@ -24,11 +24,15 @@ import {
   parseRate,
   parseTimeIn,
 } from "../../../spec/numbers.ts";
-import { ActivityReader } from "../../../stores/activity-channel.ts";
-import { isEmpty } from "../../../stores/cluster-folder.ts";
-import { type ReadinessReader, readWanMs, waitForReaders } from "../../../stores/cluster-ready.ts";
-import { requireOwnData } from "../../../stores/node-settings.ts";
-import { readDisabledSwitches } from "../../../stores/node-switches.ts";
+import { ActivityReader } from "../../../stores/cluster/activity-channel.ts";
+import { isEmpty } from "../../../stores/cluster/cluster-folder.ts";
+import {
+  type ReadinessReader,
+  readWanMs,
+  waitForReaders,
+} from "../../../stores/cluster/cluster-ready.ts";
+import { requireOwnData } from "../../../stores/cluster/node-settings.ts";
+import { readDisabledSwitches } from "../../../stores/cluster/node-switches.ts";
 import {
   createClusterFolder,
   findNodePid,
@@ -44,9 +48,9 @@ import {
   setStopped,
   startNodeProcess,
   stopAll,
-} from "../../../stores/process-cluster.ts";
-import { checkNoTwinRuns } from "../../../stores/running-nodes.ts";
-import { serveProvider } from "../../../stores/serve-provider.ts";
+} from "../../../stores/cluster/process-cluster.ts";
+import { checkNoTwinRuns } from "../../../stores/cluster/running-nodes.ts";
+import { serveProvider } from "../../../stores/cluster/serve-provider.ts";
 import { Exit, parseChoice, UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
 import { Interrupt } from "../../terminal/interrupt.ts";

@@ -9,8 +9,8 @@
 import { ClusterError } from "../../../../cluster/errors.ts";
 import type { StatusResponse } from "../../../../cluster/transport/grpc/admin-service.ts";
 import { splitAddress } from "../../../../cluster/transport/grpc/network.ts";
-import type { StartedNode } from "../../../../reports/model/cluster.ts";
-import { listRebuilding } from "../../../stores/node-faults.ts";
+import type { StartedNode } from "../../../../reports/model/commands/cluster.ts";
+import { listRebuilding } from "../../../stores/cluster/node-faults.ts";
 import { appendSteps, listNextSteps } from "./advice.ts";
 import { listDegradations, type MemberSurvey, surveyMembers } from "./survey.ts";
 import { type AdminTarget, PROBE_TIMEOUT_MS } from "./target.ts";

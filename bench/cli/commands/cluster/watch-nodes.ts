@@ -1,12 +1,12 @@
 // Watches the node processes of `cluster up`.
 
-import { isNodeResponding } from "../../../stores/cluster-ready.ts";
+import { isNodeResponding } from "../../../stores/cluster/cluster-ready.ts";
 import {
   findNodePid,
   isStopped,
   processExists,
   readNodeList,
-} from "../../../stores/process-cluster.ts";
+} from "../../../stores/cluster/process-cluster.ts";
 import type { CliContext } from "../../context.ts";
 import { adviseOnLocalNode, listFolderMembers } from "./folder.ts";
 

@@ -17,8 +17,8 @@ import {
   formatRate,
   quoteShellArg,
 } from "../../../../reports/format.ts";
-import type { ConformDocument } from "../../../../reports/model/conform.ts";
-import { toSingleLine } from "../../../../reports/text/plain-text.ts";
+import type { ConformDocument } from "../../../../reports/model/commands/conform.ts";
+import { toSingleLine } from "../../../../reports/text/layout/plain-text.ts";
 import { prepareEngines } from "../../../methods/engines/method.ts";
 import { dbBenchSuite } from "../../../methods/engines/suites.ts";
 import { runBenchmark } from "../../../run/lifecycle.ts";

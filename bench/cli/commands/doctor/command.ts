@@ -2,7 +2,7 @@
 
 import { Command } from "commander";
 import { nodeFileSystem } from "../../../../engines/storage/machine.ts";
-import type { DoctorDocument } from "../../../../reports/model/doctor.ts";
+import type { DoctorDocument } from "../../../../reports/model/commands/doctor.ts";
 import { evaluateFitness, type Fitness, sortWorstFirst } from "../../../doctor/check.ts";
 import { captureEnvironment, readFreeBytes } from "../../../doctor/environment.ts";
 import { examineMachine } from "../../../doctor/examine.ts";

@@ -11,7 +11,7 @@ import {
   OWN_DRIVER_ADVICE,
 } from "../../../../engines/drivers/catalog.ts";
 import { EngineError } from "../../../../engines/errors.ts";
-import type { DriverStatus } from "../../../../reports/model/drivers.ts";
+import type { DriverStatus } from "../../../../reports/model/commands/drivers.ts";
 import { quoteInput } from "../../../../workloads/nearest.ts";
 import { buildDriver } from "../../../drivers/build.ts";
 import { getDriverStatus, listDriverIds } from "../../../drivers/status.ts";

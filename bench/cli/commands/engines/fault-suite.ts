@@ -7,7 +7,7 @@ import {
   countIncorrectOutcomes,
   type FaultRow,
   hasViolations,
-} from "../../../../reports/model/fault-result.ts";
+} from "../../../../reports/model/commands/fault-result.ts";
 import { formatFaultResult } from "../../../../reports/text/fault-text.ts";
 import { saveFaults } from "../../../methods/engines/fault-report.ts";
 import { measureFaults, planFaults } from "../../../methods/engines/faults.ts";

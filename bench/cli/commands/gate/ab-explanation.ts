@@ -3,7 +3,7 @@
 import fs from "node:fs";
 import path from "node:path";
 import { saveFile } from "../../../../engines/storage/save-file.ts";
-import type { GateExplanation } from "../../../../reports/model/gate.ts";
+import type { GateExplanation } from "../../../../reports/model/commands/gate.ts";
 import type { GateEvaluation } from "../../../methods/gate/evaluation.ts";
 import { type ExplanationOptions, explainVersions } from "../../../methods/gate/explanation.ts";
 import { formatExplanationMarkdown } from "../../../methods/gate/explanation-text.ts";

@@ -3,7 +3,7 @@
 
 import { Command } from "commander";
 import { formatCountWithNoun, formatFirstNames } from "../../../../reports/format.ts";
-import type { GateAbDocument, GateExplanation } from "../../../../reports/model/gate.ts";
+import type { GateAbDocument, GateExplanation } from "../../../../reports/model/commands/gate.ts";
 import { runAbTest } from "../../../methods/gate/ab-test.ts";
 import { findBaseVersion } from "../../../methods/gate/base-version.ts";
 import type { GateEvaluation } from "../../../methods/gate/evaluation.ts";

@@ -3,8 +3,8 @@
 
 import { Command } from "commander";
 import { computeSpread } from "../../../../reports/analysis/groups.ts";
-import type { CalibrationDocument } from "../../../../reports/model/gate.ts";
-import { formatPlainTable } from "../../../../reports/text/table.ts";
+import type { CalibrationDocument } from "../../../../reports/model/commands/gate.ts";
+import { formatPlainTable } from "../../../../reports/text/layout/table.ts";
 import {
   CALIBRATION_RUNS_MIN,
   type Calibration,

@@ -9,8 +9,12 @@ import { saveFile } from "../../../../engines/storage/save-file.ts";
 import { FORMATS, type Format, readExternalOutput } from "../../../../reports/external/formats.ts";
 import { describeKnownFormat } from "../../../../reports/external/known-formats.ts";
 import { parseResult } from "../../../../reports/index.ts";
+import type {
+  GateAbDocument,
+  GateDocument,
+  GateVerdict,
+} from "../../../../reports/model/commands/gate.ts";
 import { ReportError } from "../../../../reports/model/document.ts";
-import type { GateAbDocument, GateDocument, GateVerdict } from "../../../../reports/model/gate.ts";
 import { DEFAULT_RULES } from "../../../methods/gate/comparison.ts";
 import type { GateEvaluationOptions } from "../../../methods/gate/evaluation.ts";
 import {
@@ -34,7 +38,7 @@ import { isBaseline, parseBaseline, type RunSet, toRunSet } from "../../../metho
 import { toFailure } from "../../../run/failure.ts";
 import { parseNumber } from "../../../spec/numbers.ts";
 import { resolveResultFile } from "../../../system/folders.ts";
-import { readInput } from "../../../system/input-file.ts";
+import { readInput } from "../../../system/input/input-file.ts";
 import { Exit, parseChoice, parseList, UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
 import { mergeRepeatedFlags } from "../../flags/repeated-flags.ts";

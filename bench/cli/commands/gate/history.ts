@@ -5,12 +5,12 @@ import path from "node:path";
 import { Command } from "commander";
 import { saveFile } from "../../../../engines/storage/save-file.ts";
 import { renderTrendPage } from "../../../../reports/index.ts";
-import type { GateHistoryDocument } from "../../../../reports/model/gate.ts";
+import type { GateHistoryDocument } from "../../../../reports/model/commands/gate.ts";
 import {
   analyzeSeries,
   CHANGE_POINT_DEFAULTS,
   type ChangePointSettings,
-} from "../../../measure/change-points.ts";
+} from "../../../measure/steadiness/change-points.ts";
 import { GateError } from "../../../methods/gate/gate-error.ts";
 import type { MetricRequest } from "../../../methods/gate/metric-request.ts";
 import { addToHistory, readHistory } from "../../../methods/gate/run-history.ts";
@@ -26,7 +26,7 @@ import {
 } from "../../../methods/gate/trend.ts";
 import { parseCount, parseNumber } from "../../../spec/numbers.ts";
 import { checkFolder } from "../../../system/folders.ts";
-import { readInput } from "../../../system/input-file.ts";
+import { readInput } from "../../../system/input/input-file.ts";
 import { Exit, parseList, UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
 import { addFormatFlag, type FormatFlags, parseFormat, parseMetrics, readRunSet } from "./flags.ts";

@@ -13,7 +13,7 @@ import { quoteShellArg } from "../../../../reports/format.ts";
 import { makeFolders } from "../../../system/data-dir.ts";
 import { checkFolder } from "../../../system/folders.ts";
 import { getRingbenchVersion } from "../../../system/package-info.ts";
-import { removeFolders } from "../../../system/resources.ts";
+import { removeFolders } from "../../../system/process/resources.ts";
 import { parseChoice, UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
 import { Interrupt } from "../../terminal/interrupt.ts";

@@ -3,7 +3,7 @@
 import fs from "node:fs";
 import path from "node:path";
 import type { Format } from "../../../../reports/external/formats.ts";
-import { readInput } from "../../../system/input-file.ts";
+import { readInput } from "../../../system/input/input-file.ts";
 import { UsageError } from "../../../system/usage.ts";
 
 /** The folder that `new gate` writes. */

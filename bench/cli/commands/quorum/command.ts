@@ -2,8 +2,8 @@
 
 import type { Command } from "commander";
 import type { Result } from "../../../../reports/model/result.ts";
-import type { TextLine } from "../../../../reports/text/table.ts";
-import { formatAnswerLines } from "../../../../reports/text/wrap.ts";
+import type { TextLine } from "../../../../reports/text/layout/table.ts";
+import { formatAnswerLines } from "../../../../reports/text/layout/wrap.ts";
 import { isUndecided } from "../../../methods/quorum/advice.ts";
 import { type Findings, hasRequirements } from "../../../methods/quorum/findings.ts";
 import { describeHedging } from "../../../methods/quorum/hedging.ts";
@@ -118,7 +118,7 @@ function isInGrid({ question, survey, partial }: Findings): boolean {
 
 /** Imports gRPC only now, because virtual time does not need it. Rejects with UsageError. */
 async function readTlsSource(tls: string): Promise<LoadSource> {
-  const { readClientCredentials } = await import("../../../run/credentials.ts");
+  const { readClientCredentials } = await import("../../../run/stores/credentials.ts");
   return { credentials: readClientCredentials({ tls }), tls };
 }
 

@@ -2,9 +2,13 @@
 // the listed flag values. A question's `survey` holds its measurements of the quorum settings.
 
 import { formatCommand, formatNanoseconds } from "../../../../reports/format.ts";
-import { toSingleLine } from "../../../../reports/text/plain-text.ts";
-import { formatTable, type TextLine } from "../../../../reports/text/table.ts";
-import { formatAnswerLines, splitSentences, wrapText } from "../../../../reports/text/wrap.ts";
+import { toSingleLine } from "../../../../reports/text/layout/plain-text.ts";
+import { formatTable, type TextLine } from "../../../../reports/text/layout/table.ts";
+import {
+  formatAnswerLines,
+  splitSentences,
+  wrapText,
+} from "../../../../reports/text/layout/wrap.ts";
 import { getRecommendedValues, isDurable } from "../../../methods/quorum/advice.ts";
 import {
   describeRequirements,

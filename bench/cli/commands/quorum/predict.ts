@@ -1,8 +1,8 @@
 // `ringbench quorum --predict`: prints the prediction of the model as a table.
 
 import { formatCount } from "../../../../reports/format.ts";
-import type { QuorumPrediction } from "../../../../reports/model/quorum.ts";
-import { formatPlainTable } from "../../../../reports/text/table.ts";
+import type { QuorumPrediction } from "../../../../reports/model/commands/quorum.ts";
+import { formatPlainTable } from "../../../../reports/text/layout/table.ts";
 import { type PredictionState, predictQuorums, VERSIONS } from "../../../methods/quorum/predict.ts";
 import type { Spec } from "../../../spec/fields.ts";
 import { computeKStalenessProbability, type PredictionRow } from "../../../staleness/prediction.ts";

@@ -6,16 +6,16 @@ import {
   formatPercent,
   formatRate,
 } from "../../../../reports/format.ts";
-import type { QuorumRow } from "../../../../reports/model/quorum.ts";
+import type { QuorumRow } from "../../../../reports/model/commands/quorum.ts";
 import type { Row } from "../../../../reports/model/result.ts";
-import { OVERLOADED } from "../../../../reports/text/simulated-values.ts";
 import {
   formatTable,
   type Table,
   type TableCell,
   type TextLine,
   toPlainText,
-} from "../../../../reports/text/table.ts";
+} from "../../../../reports/text/layout/table.ts";
+import { OVERLOADED } from "../../../../reports/text/quorum/simulated-values.ts";
 import {
   type CheckedQuorum,
   getRecommendedValues,

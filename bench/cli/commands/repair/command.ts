@@ -13,8 +13,12 @@ import { STORE_FORMATS } from "../../../../engines/verify/check-store.ts";
 import type { KeyList, Loss } from "../../../../engines/verify/losses.ts";
 import { type RepairedStore, repairStore } from "../../../../engines/verify/repair-store.ts";
 import { formatBytes, formatCount, quoteShellArg } from "../../../../reports/format.ts";
-import type { RepairDocument } from "../../../../reports/model/repair.ts";
-import { hasLoss, type RepairedCluster, repairFolder } from "../../../stores/repair-cluster.ts";
+import type { RepairDocument } from "../../../../reports/model/commands/repair.ts";
+import {
+  hasLoss,
+  type RepairedCluster,
+  repairFolder,
+} from "../../../stores/cluster/repair-cluster.ts";
 import { DataDir } from "../../../system/data-dir.ts";
 import { checkReadable, warnAboutLeftovers } from "../../../system/folders.ts";
 import { Exit, parseChoice, UsageError } from "../../../system/usage.ts";

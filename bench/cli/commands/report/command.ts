@@ -9,16 +9,19 @@ import { saveDerivedFile, saveFile } from "../../../../engines/storage/save-file
 import { FORMATS } from "../../../../reports/external/formats.ts";
 import { type HistogramPaths, nameResultFiles } from "../../../../reports/files/write.ts";
 import { resultJsonSchema, writeReport } from "../../../../reports/index.ts";
-import { type FaultResult, parseDocument } from "../../../../reports/model/fault-result.ts";
+import {
+  type FaultResult,
+  parseDocument,
+} from "../../../../reports/model/commands/fault-result.ts";
+import type { ReportDocument } from "../../../../reports/model/commands/written-files.ts";
 import type { Result } from "../../../../reports/model/result.ts";
-import type { ReportDocument } from "../../../../reports/model/written-files.ts";
 import { FAULTS_FILE, saveFaults } from "../../../methods/engines/fault-report.ts";
 import { WorkThread } from "../../../run/worker/work-thread.ts";
-import { FILE_KINDS } from "../../../system/file-kinds.ts";
 import { checkFolder, resolveResultFile } from "../../../system/folders.ts";
-import { readInput } from "../../../system/input-file.ts";
-import { isSameFile } from "../../../system/outputs.ts";
-import { listDerivedEntries, PAGE_ENTRY } from "../../../system/report-entries.ts";
+import { readInput } from "../../../system/input/input-file.ts";
+import { FILE_KINDS } from "../../../system/output/file-kinds.ts";
+import { isSameFile } from "../../../system/output/outputs.ts";
+import { listDerivedEntries, PAGE_ENTRY } from "../../../system/output/report-entries.ts";
 import { type Exit, parseChoice, UsageError } from "../../../system/usage.ts";
 import { guardCommandOutputs } from "../../command-outputs.ts";
 import type { CliContext } from "../../context.ts";

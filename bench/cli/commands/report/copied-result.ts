@@ -5,11 +5,11 @@ import fs from "node:fs";
 import path from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { saveFile } from "../../../../engines/storage/save-file.ts";
+import { parseDocument } from "../../../../reports/model/commands/fault-result.ts";
 import { ReportError } from "../../../../reports/model/document.ts";
-import { parseDocument } from "../../../../reports/model/fault-result.ts";
-import { FILE_KINDS } from "../../../system/file-kinds.ts";
-import { readInput } from "../../../system/input-file.ts";
-import { type FolderEntry, isSameFile } from "../../../system/outputs.ts";
+import { readInput } from "../../../system/input/input-file.ts";
+import { FILE_KINDS } from "../../../system/output/file-kinds.ts";
+import { type FolderEntry, isSameFile } from "../../../system/output/outputs.ts";
 import { computeSha256 } from "../../../system/package-info.ts";
 import { UsageError } from "../../../system/usage.ts";
 

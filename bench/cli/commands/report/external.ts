@@ -9,11 +9,11 @@ import { type Format, readExternalOutput } from "../../../../reports/external/fo
 import { describeKnownFormat } from "../../../../reports/external/known-formats.ts";
 import { type OutputSummary, summarizeOutput } from "../../../../reports/external/summary.ts";
 import { formatExternalCsv } from "../../../../reports/files/external-csv.ts";
+import type { ExternalPaths } from "../../../../reports/model/commands/written-files.ts";
 import { ReportError } from "../../../../reports/model/document.ts";
-import type { ExternalPaths } from "../../../../reports/model/written-files.ts";
 import { renderExternalPage } from "../../../../reports/page/external-page.ts";
-import { FILE_KINDS } from "../../../system/file-kinds.ts";
 import { checkFolder } from "../../../system/folders.ts";
+import { FILE_KINDS } from "../../../system/output/file-kinds.ts";
 import { UsageError } from "../../../system/usage.ts";
 import { guardCommandOutputs } from "../../command-outputs.ts";
 

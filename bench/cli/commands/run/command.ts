@@ -28,9 +28,9 @@ import { applyEngineDefaults, findChangedDefaults } from "../../../plan/engine-d
 import { isCodePublic, listCodePaths } from "../../../publish/code.ts";
 import type { Session } from "../../../run/benchmark.ts";
 import type { TrialExecutor } from "../../../run/execute-run.ts";
+import { findFormerCosts } from "../../../run/journal/resume.ts";
+import { checkRepeatFolder, readSavedResult } from "../../../run/journal/row-origins.ts";
 import { type Outcome, removeEarlierVerdicts } from "../../../run/lifecycle.ts";
-import { findFormerCosts } from "../../../run/resume.ts";
-import { checkRepeatFolder, readSavedResult } from "../../../run/row-origins.ts";
 import { experimentJsonSchema } from "../../../spec/experiment-file.ts";
 import {
   findPresetPath,

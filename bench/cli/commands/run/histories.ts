@@ -5,8 +5,8 @@ import path from "node:path";
 import { saveFile } from "../../../../engines/storage/save-file.ts";
 import type { PlannedRun } from "../../../plan/planned-run.ts";
 import type { RunObserver } from "../../../run/run-observer.ts";
+import { hasWorkloadFile } from "../../../system/input/workload-file.ts";
 import { UsageError } from "../../../system/usage.ts";
-import { hasWorkloadFile } from "../../../system/workload-file.ts";
 import type { CliContext } from "../../context.ts";
 
 export class RunHistories {

@@ -3,8 +3,8 @@
 import type { ExperimentPlan } from "../../../plan/plan.ts";
 import type { PlannedRun } from "../../../plan/planned-run.ts";
 import type { LoadSource } from "../../../run/execute-trial.ts";
+import { hasWorkloadFile } from "../../../system/input/workload-file.ts";
 import { UsageError } from "../../../system/usage.ts";
-import { hasWorkloadFile } from "../../../system/workload-file.ts";
 import { parseAddressList } from "../../flags/cluster-address.ts";
 
 export interface LoadFlags {
@@ -19,7 +19,7 @@ export async function connectLoadSource(
 ): Promise<LoadSource> {
   const { agents, tls } = flags;
   if (agents === undefined && tls === undefined) return {};
-  const { readClientCredentials } = await import("../../../run/credentials.ts");
+  const { readClientCredentials } = await import("../../../run/stores/credentials.ts");
   const credentials = readClientCredentials(flags);
   if (agents === undefined) return { credentials, tls };
   const fileRun = runs.find(hasWorkloadFile);

@@ -13,13 +13,13 @@ import {
 } from "../../../methods/experiment/earlier-result.ts";
 import type { ChangedDefaults } from "../../../plan/engine-defaults.ts";
 import { listSettingCode, listUserCode } from "../../../plan/user-code.ts";
-import { isLocalStoreName } from "../../../run/started-servers.ts";
+import { isLocalStoreName } from "../../../run/stores/started-servers.ts";
 import { parseVariant, SETTING_PATTERN } from "../../../spec/engine-list.ts";
 import { normaliseFlag } from "../../../spec/names.ts";
 import { findWorkloadKind } from "../../../spec/workload-source.ts";
 import { YamlSource } from "../../../spec/yaml-source.ts";
+import { isWorkloadFile } from "../../../system/input/workload-file.ts";
 import { UsageError } from "../../../system/usage.ts";
-import { isWorkloadFile } from "../../../system/workload-file.ts";
 import { listGivenFlags, OUTPUT_AND_DATA_FLAGS } from "../../flags/given-flags.ts";
 import { SavedCommand } from "../../flags/saved-command.ts";
 import type { NextCommand } from "../../program.ts";

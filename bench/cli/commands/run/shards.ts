@@ -4,7 +4,7 @@ import path from "node:path";
 import { formatCommand, formatCountWithNoun } from "../../../../reports/format.ts";
 import type { MergedShards } from "../../../methods/experiment/merge.ts";
 import { formatShard } from "../../../plan/blocks.ts";
-import { JOURNAL_NAME } from "../../../run/journal.ts";
+import { JOURNAL_NAME } from "../../../run/journal/journal.ts";
 import type { Outcome } from "../../../run/lifecycle.ts";
 import { Exit, UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";

@@ -10,8 +10,8 @@ import type {
 } from "../../../../cluster/simulation/simulate.ts";
 import { describeFault } from "../../../../cluster/simulation/world/faults.ts";
 import { formatCount } from "../../../../reports/format.ts";
+import type { SimDocument } from "../../../../reports/model/commands/sim.ts";
 import type { Result } from "../../../../reports/model/result.ts";
-import type { SimDocument } from "../../../../reports/model/sim.ts";
 import { formatIndexes } from "../../../spec/numbers.ts";
 import type { SimTask } from "./thread.ts";
 

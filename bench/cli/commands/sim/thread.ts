@@ -13,12 +13,12 @@ import {
   simulate,
 } from "../../../../cluster/simulation/simulate.ts";
 import { systemClock } from "../../../../engines/storage/machine.ts";
-import { countSucceeded } from "../../../../reports/analysis/latencies.ts";
+import { countSucceeded } from "../../../../reports/analysis/metrics/latencies.ts";
 import { formatCountWithNoun } from "../../../../reports/format.ts";
 import type { Row } from "../../../../reports/model/result.ts";
 import { Random } from "../../../../workloads/random.ts";
 import { OperationKind } from "../../../../workloads/workload.ts";
-import { Recorder } from "../../../measure/recorder.ts";
+import { Recorder } from "../../../measure/record/recorder.ts";
 import { toLatencyFields } from "../../../measure/result.ts";
 import { Outcome } from "../../../measure/target.ts";
 import { serveTasks } from "../../../run/worker/work-thread.ts";

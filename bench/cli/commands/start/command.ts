@@ -4,9 +4,9 @@ import path from "node:path";
 import { Command, Option } from "commander";
 import { wallClockMs } from "../../../../engines/storage/machine.ts";
 import type { Result } from "../../../../reports/model/result.ts";
-import { adviseOnWorkloads } from "../../../../reports/text/start-advice.ts";
-import type { TextLine } from "../../../../reports/text/table.ts";
-import { wrapText } from "../../../../reports/text/wrap.ts";
+import { adviseOnWorkloads } from "../../../../reports/text/choice/start-advice.ts";
+import type { TextLine } from "../../../../reports/text/layout/table.ts";
+import { wrapText } from "../../../../reports/text/layout/wrap.ts";
 import { formatTimestampName } from "../../../measure/result.ts";
 import { describeStartQuorums } from "../../../methods/quorum/start-advice.ts";
 import {

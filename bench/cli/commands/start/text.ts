@@ -1,9 +1,9 @@
 // Formats the end of `start`: a table of engines by workloads, one sentence, and three lines on
 // quorums. The report has the rest.
 
-import { findChoiceLead } from "../../../../reports/analysis/choice-lead.ts";
-import { isRanked } from "../../../../reports/analysis/choice-rivals.ts";
-import type { Interval } from "../../../../reports/analysis/compare.ts";
+import { findChoiceLead } from "../../../../reports/analysis/choice/lead.ts";
+import { isRanked } from "../../../../reports/analysis/choice/rivals.ts";
+import type { Interval } from "../../../../reports/analysis/statistics/compare.ts";
 import {
   ABSENT,
   formatBytes,
@@ -13,8 +13,8 @@ import {
 } from "../../../../reports/format.ts";
 import type { Choice } from "../../../../reports/model/choice.ts";
 import type { Row } from "../../../../reports/model/result.ts";
-import { summarizeChoices, toMargin } from "../../../../reports/text/choice-answer.ts";
-import { formatEngineLabel } from "../../../../reports/text/choice-sentences.ts";
+import { summarizeChoices, toMargin } from "../../../../reports/text/choice/answer.ts";
+import { formatEngineLabel } from "../../../../reports/text/choice/sentences.ts";
 import { formatDriverShare } from "../../../../reports/text/driver-share-text.ts";
 import {
   formatLegend,
@@ -23,8 +23,8 @@ import {
   type Table,
   type TextLine,
   withStyle,
-} from "../../../../reports/text/table.ts";
-import { formatAnswerLines } from "../../../../reports/text/wrap.ts";
+} from "../../../../reports/text/layout/table.ts";
+import { formatAnswerLines } from "../../../../reports/text/layout/wrap.ts";
 import { describeConfidence } from "../../../methods/choose/format-choice.ts";
 import type { Choices } from "../../../methods/start/comparison.ts";
 

@@ -3,13 +3,13 @@
 
 import { Command } from "commander";
 import { DURABILITIES } from "../../../../engines/engine.ts";
-import type { StartedStore } from "../../../../reports/model/cluster.ts";
-import { toSingleLine } from "../../../../reports/text/plain-text.ts";
-import { YCSB_SPACE } from "../../../run/store-address.ts";
+import type { StartedStore } from "../../../../reports/model/commands/cluster.ts";
+import { toSingleLine } from "../../../../reports/text/layout/plain-text.ts";
+import { YCSB_SPACE } from "../../../run/stores/store-address.ts";
 import { parseCount } from "../../../spec/numbers.ts";
 import { MissingFeatureError, STORE_CASES } from "../../../stores/served/conformance.ts";
 import { clearSpace, type StoreUse } from "../../../stores/served/served-store.ts";
-import { serveCommands } from "../../../stores/served/server-control.ts";
+import { serveCommands } from "../../../stores/served/servers/server-control.ts";
 import {
   LOCAL_KINDS,
   LOCAL_STORES,

@@ -5,8 +5,8 @@
 import { Command } from "commander";
 import { quoteShellArg } from "../../../../reports/format.ts";
 import { quoteInput, suggestNames } from "../../../../workloads/nearest.ts";
-import type { LocalServers } from "../../../stores/served/local-servers.ts";
-import { type ServerCommand, sendCommand } from "../../../stores/served/server-control.ts";
+import type { LocalServers } from "../../../stores/served/servers/local-servers.ts";
+import { type ServerCommand, sendCommand } from "../../../stores/served/servers/server-control.ts";
 import { StoreError } from "../../../system/store-error.ts";
 import type { CliContext } from "../../context.ts";
 

@@ -2,14 +2,14 @@
 
 import type { TraceDocument } from "../../../../reports/model/trace.ts";
 import { wrapLabel } from "../../../../reports/page/client/label-lines.ts";
-import { toSingleLine } from "../../../../reports/text/plain-text.ts";
+import { toSingleLine } from "../../../../reports/text/layout/plain-text.ts";
 import {
   formatTable,
   PLAIN_WIDTH,
   type TextLine,
   withStyle,
-} from "../../../../reports/text/table.ts";
-import { namePipedTrace } from "../../../../reports/text/trace-name.ts";
+} from "../../../../reports/text/layout/table.ts";
+import { namePipedTrace } from "../../../../reports/text/names/trace-name.ts";
 import {
   describeCacheNeed,
   describeTraceFile,

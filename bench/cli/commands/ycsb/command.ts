@@ -16,7 +16,7 @@ import {
 } from "../../../methods/ycsb/spec.ts";
 import type { Emit } from "../../../run/events.ts";
 import { toFailure } from "../../../run/failure.ts";
-import { formatClearAdvice } from "../../../run/store-address.ts";
+import { formatClearAdvice } from "../../../run/stores/store-address.ts";
 import { getFlagName, WITH_CODE } from "../../../spec/fields.ts";
 import { LOCAL_STORES } from "../../../stores/served/start-local.ts";
 import { type Exit, UsageError } from "../../../system/usage.ts";

@@ -14,9 +14,9 @@ import { formatLogHeader, formatLogInterval } from "../../../../reports/hdr/inte
 import type { Interval, Result, Row } from "../../../../reports/model/result.ts";
 import type { ClientProperties } from "../../../../workloads/ycsb/core-settings.ts";
 import type { Progress } from "../../../measure/progress.ts";
-import type { OperationStatus } from "../../../measure/series.ts";
-import { FILE_KINDS } from "../../../system/file-kinds.ts";
-import type { Output } from "../../../system/outputs.ts";
+import type { OperationStatus } from "../../../measure/record/series.ts";
+import { FILE_KINDS } from "../../../system/output/file-kinds.ts";
+import type { Output } from "../../../system/output/outputs.ts";
 import type { CliContext } from "../../context.ts";
 
 /** Lists the files that the properties name. */

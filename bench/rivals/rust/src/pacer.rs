@@ -1,4 +1,4 @@
-//! Issues operations at a fixed rate, as bench/measure/open-loop.ts does for ringbench's engines.
+//! Issues operations at a fixed rate, as bench/measure/loops/open-loop.ts does for our engines.
 //!
 //! Operation k is due k / rate seconds after the start, and none is skipped. Its response time
 //! counts from then, so a stall affects every operation that is due during it.
@@ -21,7 +21,7 @@ pub struct Pacer {
     ideal_ns: u64,
     response: Histogram,
     service: Histogram,
-    /// The delay that this program itself causes, as defined in bench/measure/lateness.ts.
+    /// The delay that this program itself causes, as defined in bench/measure/loops/lateness.ts.
     lateness: Histogram,
 }
 

@@ -10,7 +10,7 @@ import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { conformanceCases, runConformanceCase } from "../../../../engines/conformance/suite.ts";
 import { nodeFileSystem } from "../../../../engines/storage/machine.ts";
-import type { ConformDocument } from "../../../../reports/model/conform.ts";
+import type { ConformDocument } from "../../../../reports/model/commands/conform.ts";
 import { engine as base } from "../../../fixtures/base-engine.ts";
 import { cli } from "../run-cli.ts";
 

@@ -8,10 +8,10 @@ import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { listUserCode } from "../../../../bench/plan/user-code.ts";
 import { nameEngineAmong, parseSettings } from "../../../../bench/spec/engine-list.ts";
 import { loadEngine } from "../../../../engines/registry.ts";
-import { driversSchema } from "../../../../reports/model/drivers.ts";
+import { driversSchema } from "../../../../reports/model/commands/drivers.ts";
 import { resultSchema } from "../../../../reports/model/result.ts";
 import { getEngineLabel } from "../../../../reports/stored/rows.ts";
-import { nameEngines } from "../../../../reports/text/engine-names.ts";
+import { nameEngines } from "../../../../reports/text/names/engine-names.ts";
 import { cli, fakeCli } from "../run-cli.ts";
 
 let dir: string;

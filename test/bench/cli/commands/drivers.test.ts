@@ -4,7 +4,7 @@ import path from "node:path";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { choose, plan, run } from "../../../../bench/library/benchmarks.ts";
 import { loadEngine } from "../../../../engines/registry.ts";
-import { driversSchema } from "../../../../reports/model/drivers.ts";
+import { driversSchema } from "../../../../reports/model/commands/drivers.ts";
 import { writeDescribedFile } from "../../../support/described-file.ts";
 import { createFakeExecutor } from "../../../support/fake-executor.ts";
 import { reservePort } from "../../../support/free-port.ts";

@@ -2,7 +2,7 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { reportPathsSchema } from "../../../../reports/model/written-files.ts";
+import { reportPathsSchema } from "../../../../reports/model/commands/written-files.ts";
 import { cli, fakeCli } from "../run-cli.ts";
 
 let dir = "";

@@ -6,7 +6,7 @@ import { formatTraceLines } from "../../../../bench/cli/commands/trace/text.ts";
 import { describeTraceTask } from "../../../../bench/methods/trace/describe-file.ts";
 import { traceSchema } from "../../../../reports/model/trace.ts";
 import { renderTracePage } from "../../../../reports/page/trace-page.ts";
-import { toPlainText } from "../../../../reports/text/table.ts";
+import { toPlainText } from "../../../../reports/text/layout/table.ts";
 import { parseModel } from "../../../../workloads/traces/model/model.ts";
 import { cli, fakeCli } from "../run-cli.ts";
 

@@ -3,7 +3,7 @@ import {
   type DisplayOptions,
   ProgressDisplay,
 } from "../../../../bench/cli/terminal/progress-display.ts";
-import type { LiveState } from "../../../../bench/measure/watch.ts";
+import type { LiveState } from "../../../../bench/measure/record/watch.ts";
 import { emitPhases } from "../../../../bench/run/phase-events.ts";
 import type { Row } from "../../../../reports/model/result.ts";
 import { VirtualTime } from "../../virtual-time.ts";

@@ -6,8 +6,8 @@ import { formatNotes } from "../../../../bench/cli/terminal/note-lines.ts";
 import { printLines } from "../../../../bench/cli/terminal/print-lines.ts";
 import { printResult } from "../../../../bench/cli/terminal/print-result.ts";
 import type { Row, Staleness } from "../../../../reports/model/result.ts";
+import { formatTable, type Table, toPlainText } from "../../../../reports/text/layout/table.ts";
 import { listNotes } from "../../../../reports/text/notes.ts";
-import { formatTable, type Table, toPlainText } from "../../../../reports/text/table.ts";
 import { makeResult, makeRow } from "../../../reports/fixture.ts";
 import { makeQuorumRow } from "../../../reports/quorum-fixture.ts";
 

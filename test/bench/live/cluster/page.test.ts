@@ -4,7 +4,7 @@ import { describe, expect, test } from "vitest";
 import type { ClusterAccess } from "../../../../bench/live/cluster/key.ts";
 import { createPageRoutes } from "../../../../bench/live/cluster/page.ts";
 import type { NodeReport } from "../../../../bench/live/cluster/view.ts";
-import { systemTimer } from "../../../../bench/measure/timer.ts";
+import { systemTimer } from "../../../../bench/measure/time/timer.ts";
 import type { NodeActivity } from "../../../../cluster/activity.ts";
 import { beginChange, foundingOwnership } from "../../../../cluster/ownership/ownership.ts";
 import { Ring } from "../../../../cluster/ring/ring.ts";

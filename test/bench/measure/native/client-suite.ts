@@ -2,10 +2,10 @@
 
 import { expect, test } from "vitest";
 import { checkThreads, type TakeTurn } from "../../../../bench/measure/checks/thread-turns.ts";
-import { PausableTime } from "../../../../bench/measure/pausable-time.ts";
 import type { RunOptions } from "../../../../bench/measure/phase.ts";
-import { systemTimer } from "../../../../bench/measure/timer.ts";
-import { measureShape } from "../../../../bench/run/shapes.ts";
+import { PausableTime } from "../../../../bench/measure/time/pausable-time.ts";
+import { systemTimer } from "../../../../bench/measure/time/timer.ts";
+import { measureShape } from "../../../../bench/run/measurement/shapes.ts";
 import type { ThreadSupport } from "../../../../engines/engine.ts";
 import { systemClock } from "../../../../engines/storage/machine.ts";
 import {

@@ -5,7 +5,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { onTestFinished } from "vitest";
 import { type RunOptions, runPhase } from "../../../../bench/measure/phase.ts";
-import { systemTimer } from "../../../../bench/measure/timer.ts";
+import { systemTimer } from "../../../../bench/measure/time/timer.ts";
 import { DRIVER_SOURCES_DIR } from "../../../../engines/drivers/catalog.ts";
 import type { Durability, Engine, ThreadSupport } from "../../../../engines/engine.ts";
 import { openEngine } from "../../../../engines/registry.ts";

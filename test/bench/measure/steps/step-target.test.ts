@@ -2,7 +2,7 @@ import { describe, expect, test } from "vitest";
 import { type RunOptions, runPhase } from "../../../../bench/measure/phase.ts";
 import type { Engine } from "../../../../engines/engine.ts";
 import { EngineError } from "../../../../engines/errors.ts";
-import { createNote } from "../../../../reports/model/row-notes.ts";
+import { createNote } from "../../../../reports/model/row/row-notes.ts";
 import type { Store, Workload } from "../../../../workloads/steps/public.ts";
 import { StepWorkload } from "../../../../workloads/steps/step-workload.ts";
 import { MapEngine } from "../../map-engine.ts";

@@ -7,11 +7,11 @@ import {
   type Requirement,
 } from "../../../../bench/methods/choose/requirements.ts";
 import { loadEngine } from "../../../../engines/registry.ts";
-import { findRivalEngines } from "../../../../reports/analysis/choice-rivals.ts";
-import { METHOD_VERSION } from "../../../../reports/analysis/compare.ts";
+import { findRivalEngines } from "../../../../reports/analysis/choice/rivals.ts";
+import { METHOD_VERSION } from "../../../../reports/analysis/statistics/compare.ts";
 import { type Choice, choiceSchema } from "../../../../reports/model/choice.ts";
 import type { Row } from "../../../../reports/model/result.ts";
-import { toPlainText } from "../../../../reports/text/table.ts";
+import { toPlainText } from "../../../../reports/text/layout/table.ts";
 import { makeResult, makeRow } from "../../../reports/fixture.ts";
 import { listNoteTexts } from "../../../reports/list-note-texts.ts";
 

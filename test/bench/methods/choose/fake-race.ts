@@ -9,8 +9,8 @@ import {
 } from "../../../../bench/methods/choose/requirements.ts";
 import { listResultRows, SideBySide } from "../../../../bench/methods/choose/trials.ts";
 import type { PlannedRun } from "../../../../bench/plan/planned-run.ts";
-import { Deadline } from "../../../../bench/run/deadline.ts";
 import type { ExecuteTrial } from "../../../../bench/run/execute-trial.ts";
+import { Deadline } from "../../../../bench/run/time/deadline.ts";
 import type { FakeOptions } from "../../../support/fake-executor.ts";
 import { createHost, withFlags } from "../../../support/side-by-side.ts";
 import { createTimedExecutor } from "../../../support/timed-executor.ts";

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { formatComparison } from "../../../../bench/cli/commands/start/text.ts";
 import { formatChoice } from "../../../../bench/methods/choose/format-choice.ts";
 import type { Choice, ChoiceRow } from "../../../../reports/model/choice.ts";
-import { toPlainText } from "../../../../reports/text/table.ts";
+import { toPlainText } from "../../../../reports/text/layout/table.ts";
 import { makeResult } from "../../../reports/fixture.ts";
 import { listNoteTexts } from "../../../reports/list-note-texts.ts";
 

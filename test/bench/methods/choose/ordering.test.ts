@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { orderEngines as orderSamples } from "../../../../bench/methods/choose/ordering.ts";
-import { evaluateRace } from "../../../../reports/analysis/race.ts";
+import { evaluateRace } from "../../../../reports/analysis/statistics/race.ts";
 import { Random } from "../../../../workloads/random.ts";
 
 function orderRates(rates: ReadonlyMap<string, number[]>, errorRate: number) {

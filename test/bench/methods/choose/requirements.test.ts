@@ -3,7 +3,7 @@ import {
   parseRequirements,
   type Requirement,
 } from "../../../../bench/methods/choose/requirements.ts";
-import { METRICS } from "../../../../reports/analysis/metrics.ts";
+import { METRICS } from "../../../../reports/analysis/metrics/metrics.ts";
 import type { Row } from "../../../../reports/model/result.ts";
 import { makeRow } from "../../../reports/fixture.ts";
 

@@ -13,9 +13,9 @@ import {
 } from "../../../../bench/methods/choose/trials.ts";
 import { stopAfter } from "../../../../bench/run/scheduler.ts";
 import { measureDiskUsage } from "../../../../bench/system/data-files.ts";
-import { DISK_BYTES } from "../../../../reports/analysis/metrics.ts";
+import { DISK_BYTES } from "../../../../reports/analysis/metrics/metrics.ts";
 import { choiceSchema } from "../../../../reports/model/choice.ts";
-import { toPlainText } from "../../../../reports/text/table.ts";
+import { toPlainText } from "../../../../reports/text/layout/table.ts";
 import { hasGnuDd, hasProc } from "../../../skips/skips.ts";
 import { createHost, withFlags } from "../../../support/side-by-side.ts";
 

@@ -3,7 +3,7 @@ import type { EngineRecord } from "../../../../bench/methods/choose/engine-recor
 import { type TunedRaceTask, tuneAndRace } from "../../../../bench/methods/choose/tuned-race.ts";
 import type { EngineOptions } from "../../../../engines/engine.ts";
 import type { Row } from "../../../../reports/model/result.ts";
-import { buildTuningTable, listTuningReasons } from "../../../../reports/text/choice-tunings.ts";
+import { buildTuningTable, listTuningReasons } from "../../../../reports/text/choice/tunings.ts";
 import { Random } from "../../../../workloads/random.ts";
 import { makeRow } from "../../../reports/fixture.ts";
 import { createHost } from "../../../support/side-by-side.ts";

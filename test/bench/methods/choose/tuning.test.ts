@@ -19,7 +19,7 @@ import {
 } from "../../../../bench/methods/choose/tuning.ts";
 import type { EngineOptions } from "../../../../engines/engine.ts";
 import type { Row } from "../../../../reports/model/result.ts";
-import { toPlainText } from "../../../../reports/text/table.ts";
+import { toPlainText } from "../../../../reports/text/layout/table.ts";
 import { Random } from "../../../../workloads/random.ts";
 import { makeRow } from "../../../reports/fixture.ts";
 import { createHost } from "../../../support/side-by-side.ts";

@@ -9,7 +9,7 @@ import { groupIntoCells } from "../../../../bench/methods/claims/cells.ts";
 import { evaluateClaims } from "../../../../bench/methods/claims/evaluate-claims.ts";
 import { updateClaims } from "../../../../bench/methods/claims/reevaluate.ts";
 import { findClaimContradictions } from "../../../../bench/publish/validate-claims.ts";
-import { getStepMetric } from "../../../../reports/analysis/metrics.ts";
+import { getStepMetric } from "../../../../reports/analysis/metrics/metrics.ts";
 import type { EvaluatedClaim } from "../../../../reports/model/claims.ts";
 import { makeResult, makeRow } from "../../../reports/fixture.ts";
 

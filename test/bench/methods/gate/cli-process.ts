@@ -6,7 +6,7 @@
 import { type ChildProcess, fork } from "node:child_process";
 import { once } from "node:events";
 import { afterAll, beforeAll } from "vitest";
-import { createChildEnvironment } from "../../../../bench/system/child-environment.ts";
+import { createChildEnvironment } from "../../../../bench/system/process/child-environment.ts";
 import type { CliOutcome } from "../../cli/run-cli.ts";
 
 export interface CliRequest {

@@ -6,7 +6,7 @@ import { expect, test } from "vitest";
 import {
   type ChangePointSettings,
   findChangePoints,
-} from "../../../../bench/measure/change-points.ts";
+} from "../../../../bench/measure/steadiness/change-points.ts";
 import type { StoredMetric } from "../../../../bench/methods/gate/run-history.ts";
 import { findTrends, getOverallTrendVerdict } from "../../../../bench/methods/gate/trend.ts";
 import { Random } from "../../../../workloads/random.ts";

@@ -4,7 +4,7 @@ import {
   formatBenchmarkActionJson,
 } from "../../../../bench/methods/gate/exports.ts";
 import { getMetric, type RunSet } from "../../../../bench/methods/gate/run-set.ts";
-import { METRICS } from "../../../../reports/analysis/metrics.ts";
+import { METRICS } from "../../../../reports/analysis/metrics/metrics.ts";
 import { BENCHER } from "../../../../reports/external/bencher.ts";
 import { makeRunSet } from "./run-sets.ts";
 

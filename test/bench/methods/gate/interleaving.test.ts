@@ -1,6 +1,6 @@
 import os from "node:os";
 import { expect, test } from "vitest";
-import { systemTimer } from "../../../../bench/measure/timer.ts";
+import { systemTimer } from "../../../../bench/measure/time/timer.ts";
 import { runInterleaved } from "../../../../bench/methods/gate/interleaving.ts";
 import type { Side } from "../../../../bench/methods/gate/round.ts";
 import { scaleOperations } from "../../../../bench/methods/gate/run-length.ts";

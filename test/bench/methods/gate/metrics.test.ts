@@ -8,7 +8,7 @@ import os from "node:os";
 import path from "node:path";
 import { DatabaseSync } from "node:sqlite";
 import { afterAll, describe, expect, test } from "vitest";
-import { CHANGE_POINT_DEFAULTS } from "../../../../bench/measure/change-points.ts";
+import { CHANGE_POINT_DEFAULTS } from "../../../../bench/measure/steadiness/change-points.ts";
 import { createSequentialMeasurer, runAbTest } from "../../../../bench/methods/gate/ab-test.ts";
 import { DEFAULT_RULES } from "../../../../bench/methods/gate/comparison.ts";
 import { evaluateRunSets, type GateEvaluation } from "../../../../bench/methods/gate/evaluation.ts";
@@ -38,7 +38,7 @@ import {
   getOverallTrendVerdict,
   toTrendChart,
 } from "../../../../bench/methods/gate/trend.ts";
-import { METRICS } from "../../../../reports/analysis/metrics.ts";
+import { METRICS } from "../../../../reports/analysis/metrics/metrics.ts";
 import type { Row } from "../../../../reports/model/result.ts";
 import { Random } from "../../../../workloads/random.ts";
 import { makeResult, makeRow } from "../../../reports/fixture.ts";

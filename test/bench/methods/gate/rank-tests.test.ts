@@ -13,7 +13,7 @@ import {
   mannWhitney,
   signedRank,
 } from "../../../../bench/methods/gate/rank-tests.ts";
-import { normalCdf, twoSidedP } from "../../../../reports/analysis/distributions.ts";
+import { normalCdf, twoSidedP } from "../../../../reports/analysis/statistics/distributions.ts";
 import { Random } from "../../../../workloads/random.ts";
 import { seededRandom } from "../../../reports/fixture.ts";
 import { drawBoxMullerNormal } from "./noise.ts";

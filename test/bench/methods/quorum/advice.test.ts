@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { isUndecided, recommendQuorum } from "../../../../bench/methods/quorum/advice.ts";
-import type { QuorumRow } from "../../../../reports/model/quorum.ts";
+import type { QuorumRow } from "../../../../reports/model/commands/quorum.ts";
 
 /**
  * Creates a row in which each awaited replica adds a millisecond, and reads are stale unless R + W

@@ -10,7 +10,7 @@ import {
 import { composeAnswer, describeShortfall } from "../../../../bench/methods/quorum/answer.ts";
 import { describeStartQuorums } from "../../../../bench/methods/quorum/start-advice.ts";
 import type { PlannedRun } from "../../../../bench/plan/planned-run.ts";
-import type { QuorumRow } from "../../../../reports/model/quorum.ts";
+import type { QuorumRow } from "../../../../reports/model/commands/quorum.ts";
 import { makeQuorumRow } from "../../../reports/quorum-fixture.ts";
 
 /**

@@ -1,12 +1,12 @@
 // Tests `quorum --target cassandra://...`. Only the last test connects to a server.
 
 import { expect, test } from "vitest";
-import { systemTimer } from "../../../../bench/measure/timer.ts";
+import { systemTimer } from "../../../../bench/measure/time/timer.ts";
 import { prepareQuorum } from "../../../../bench/methods/quorum/method.ts";
 import type { PlannedRun } from "../../../../bench/plan/planned-run.ts";
 import { runBenchmark } from "../../../../bench/run/lifecycle.ts";
 import type { Spec } from "../../../../bench/spec/fields.ts";
-import type { ByCentre } from "../../../../bench/stores/measured-cluster.ts";
+import type { ByCentre } from "../../../../bench/stores/cluster/measured-cluster.ts";
 import { createFakeExecutor } from "../../../support/fake-executor.ts";
 import { cli } from "../../cli/run-cli.ts";
 

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { planKillRuns, planPartitionRuns } from "../../../../bench/methods/quorum/losses.ts";
 import { planPacedRun } from "../../../../bench/methods/quorum/pacing.ts";
 import type { PlannedRun } from "../../../../bench/plan/planned-run.ts";
-import type { MeasuredCluster } from "../../../../bench/stores/measured-cluster.ts";
+import type { MeasuredCluster } from "../../../../bench/stores/cluster/measured-cluster.ts";
 import type { Row } from "../../../../reports/model/result.ts";
 
 const CENTRES = { eu: 3, us: 3, ap: 3 };

@@ -5,7 +5,7 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { systemTimer } from "../../../../bench/measure/timer.ts";
+import { systemTimer } from "../../../../bench/measure/time/timer.ts";
 import { prepareQuorum } from "../../../../bench/methods/quorum/method.ts";
 import { QUORUM_FIELDS } from "../../../../bench/methods/quorum/spec.ts";
 import type { PlannedRun } from "../../../../bench/plan/planned-run.ts";

@@ -7,7 +7,7 @@ import {
 } from "../../../../bench/methods/quorum/advice.ts";
 import { composeAnswer } from "../../../../bench/methods/quorum/answer.ts";
 import { describeConcession, listTradeoffs } from "../../../../bench/methods/quorum/tradeoffs.ts";
-import type { QuorumRow } from "../../../../reports/model/quorum.ts";
+import type { QuorumRow } from "../../../../reports/model/commands/quorum.ts";
 
 const NO_LOSS = { nodes: 0, centres: 0 };
 const ONE_LOSS = { nodes: 1, centres: 1 };

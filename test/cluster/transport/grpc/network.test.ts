@@ -2,7 +2,7 @@
 
 import { credentials } from "@grpc/grpc-js";
 import { afterEach, describe, expect, test, vi } from "vitest";
-import { systemTimer } from "../../../../bench/measure/timer.ts";
+import { systemTimer } from "../../../../bench/measure/time/timer.ts";
 import type { NodeTimers } from "../../../../cluster/runtime.ts";
 import { Access } from "../../../../cluster/transport/grpc/access.ts";
 import { createDialler } from "../../../../cluster/transport/grpc/dial.ts";

@@ -4,10 +4,10 @@ import {
   type AnsweredQuestion,
   describeResult,
 } from "../../../../../bench/methods/choose/answers.ts";
-import { OPS_PER_SEC } from "../../../../../reports/analysis/metrics.ts";
+import { OPS_PER_SEC } from "../../../../../reports/analysis/metrics/metrics.ts";
 import { findProblem } from "../../../../../reports/analysis/validity.ts";
 import type { Choice } from "../../../../../reports/model/choice.ts";
-import { toPlainText } from "../../../../../reports/text/table.ts";
+import { toPlainText } from "../../../../../reports/text/layout/table.ts";
 import { makeRow } from "../../../../reports/fixture.ts";
 import { parseChooseArgs } from "./parse-choose-args.ts";
 

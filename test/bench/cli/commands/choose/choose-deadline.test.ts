@@ -5,7 +5,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { expect, test } from "vitest";
 import type { PlannedRun } from "../../../../../bench/plan/planned-run.ts";
-import { findRivalEngines } from "../../../../../reports/analysis/choice-rivals.ts";
+import { findRivalEngines } from "../../../../../reports/analysis/choice/rivals.ts";
 import { createTimedExecutor, type TimedOptions } from "../../../../support/timed-executor.ts";
 import { newDir } from "../../new-dir.ts";
 import { withOneDataSet } from "../../one-data-set.ts";

@@ -3,17 +3,17 @@ import os from "node:os";
 import path from "node:path";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import type { CliContext } from "../../../../../bench/cli/context.ts";
-import { systemTimer } from "../../../../../bench/measure/timer.ts";
+import { systemTimer } from "../../../../../bench/measure/time/timer.ts";
 import { buildChoice } from "../../../../../bench/methods/choose/choice.ts";
 import { clearServers, connectServers } from "../../../../../bench/methods/choose/servers.ts";
 import { SideBySide } from "../../../../../bench/methods/choose/trials.ts";
 import { stopAfter } from "../../../../../bench/run/scheduler.ts";
-import { StartedServers } from "../../../../../bench/run/started-servers.ts";
+import { StartedServers } from "../../../../../bench/run/stores/started-servers.ts";
 import {
   sendRedisCommand,
   startLocalRedis,
-} from "../../../../../bench/stores/served/local-redis.ts";
-import type { LocalServers } from "../../../../../bench/stores/served/local-servers.ts";
+} from "../../../../../bench/stores/served/redis/local.ts";
+import type { LocalServers } from "../../../../../bench/stores/served/servers/local-servers.ts";
 import { LOCAL_KINDS } from "../../../../../bench/stores/served/start-local.ts";
 import { systemClock } from "../../../../../engines/storage/machine.ts";
 import type { Row } from "../../../../../reports/model/result.ts";

@@ -4,7 +4,7 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { findNodePid, readNodeList } from "../../../../../bench/stores/process-cluster.ts";
+import { findNodePid, readNodeList } from "../../../../../bench/stores/cluster/process-cluster.ts";
 import { engineNames, loadEngine } from "../../../../../engines/registry.ts";
 import { clusterDown, clusterUp, stopAllClusters } from "../../../../support/cluster.ts";
 import { cli } from "../../run-cli.ts";

@@ -7,7 +7,7 @@ import net from "node:net";
 import os from "node:os";
 import path from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { findNodePid } from "../../../../../bench/stores/process-cluster.ts";
+import { findNodePid } from "../../../../../bench/stores/cluster/process-cluster.ts";
 import { writeEngineVariant } from "../../../../support/changed-engine.ts";
 import {
   clusterDown,

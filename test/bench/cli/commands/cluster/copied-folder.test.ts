@@ -3,7 +3,7 @@
 import fs from "node:fs";
 import path from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { findNodePid } from "../../../../../bench/stores/process-cluster.ts";
+import { findNodePid } from "../../../../../bench/stores/cluster/process-cluster.ts";
 import { clusterUp, reserveClusterPorts, stopAllClusters } from "../../../../support/cluster.ts";
 import { newDir } from "../../new-dir.ts";
 import { cli } from "../../run-cli.ts";

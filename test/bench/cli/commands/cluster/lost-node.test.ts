@@ -8,7 +8,7 @@ import {
   addNodes,
   findNodePid,
   readNodeList,
-} from "../../../../../bench/stores/process-cluster.ts";
+} from "../../../../../bench/stores/cluster/process-cluster.ts";
 import { clusterDown, clusterUp, stopAllClusters } from "../../../../support/cluster.ts";
 import { cli } from "../../run-cli.ts";
 import { expectKeys, POLLING, paste, writeKeys } from "./operator.ts";

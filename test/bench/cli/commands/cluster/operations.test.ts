@@ -6,7 +6,7 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { findNodePid } from "../../../../../bench/stores/process-cluster.ts";
+import { findNodePid } from "../../../../../bench/stores/cluster/process-cluster.ts";
 import { writeEngineVariant } from "../../../../support/changed-engine.ts";
 import { clusterDown, clusterUp, stopAllClusters } from "../../../../support/cluster.ts";
 import { cli } from "../../run-cli.ts";

@@ -1,7 +1,7 @@
 // Acts as an operator who pastes the commands that ringbench prints, and checks the data.
 
 import { expect } from "vitest";
-import { connectCluster } from "../../../../../bench/stores/connect-cluster.ts";
+import { connectCluster } from "../../../../../bench/stores/cluster/connect-cluster.ts";
 import { type CliOutcome, cli } from "../../run-cli.ts";
 
 const KEYS = Array.from({ length: 40 }, (_, i) => `key${10 + i}`);

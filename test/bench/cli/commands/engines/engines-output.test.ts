@@ -8,7 +8,7 @@ import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { IntervalLines } from "../../../../../bench/cli/terminal/interval-lines.ts";
 import { ProgressDisplay } from "../../../../../bench/cli/terminal/progress-display.ts";
 import { formatStatsLine } from "../../../../../bench/cli/terminal/stats-line.ts";
-import { getLatencyBuckets } from "../../../../../bench/measure/latency-buckets.ts";
+import { getLatencyBuckets } from "../../../../../bench/measure/record/latency-buckets.ts";
 import { emitPhases } from "../../../../../bench/run/phase-events.ts";
 import { encodeBase64 } from "../../../../../reports/hdr/codec.ts";
 import { Histogram } from "../../../../../reports/hdr/histogram.ts";

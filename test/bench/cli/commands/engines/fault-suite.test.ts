@@ -5,11 +5,11 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterAll, expect, test } from "vitest";
-import { FAULTS } from "../../../../../reports/model/fault-kinds.ts";
 import {
   countIncorrectOutcomes,
   faultResultSchema,
-} from "../../../../../reports/model/fault-result.ts";
+} from "../../../../../reports/model/commands/fault-result.ts";
+import { FAULTS } from "../../../../../reports/model/fault-kinds.ts";
 import { formatFaultResult } from "../../../../../reports/text/fault-text.ts";
 import { runProgram } from "../../../../support/run-program.ts";
 import { cli } from "../../run-cli.ts";

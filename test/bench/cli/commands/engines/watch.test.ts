@@ -7,7 +7,7 @@ import {
   formatWatchLine,
   formatWatchLines,
 } from "../../../../../bench/cli/terminal/watch-lines.ts";
-import type { LiveState } from "../../../../../bench/measure/watch.ts";
+import type { LiveState } from "../../../../../bench/measure/record/watch.ts";
 import { emitPhases } from "../../../../../bench/run/phase-events.ts";
 import { type Result, resultSchema } from "../../../../../reports/model/result.ts";
 import { hasProc } from "../../../../skips/skips.ts";

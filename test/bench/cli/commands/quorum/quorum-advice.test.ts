@@ -4,7 +4,7 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterAll, expect, test } from "vitest";
-import type { QuorumSweep } from "../../../../../reports/model/quorum.ts";
+import type { QuorumSweep } from "../../../../../reports/model/commands/quorum.ts";
 import { cli } from "../../run-cli.ts";
 
 const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-advice-"));

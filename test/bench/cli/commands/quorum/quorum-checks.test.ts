@@ -3,7 +3,7 @@
 import fs from "node:fs";
 import path from "node:path";
 import { expect, test } from "vitest";
-import { systemTimer } from "../../../../../bench/measure/timer.ts";
+import { systemTimer } from "../../../../../bench/measure/time/timer.ts";
 import { prepareQuorum } from "../../../../../bench/methods/quorum/method.ts";
 import { QUORUM_FIELDS } from "../../../../../bench/methods/quorum/spec.ts";
 import type { PlannedRun } from "../../../../../bench/plan/planned-run.ts";

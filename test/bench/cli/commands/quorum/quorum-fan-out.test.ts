@@ -5,7 +5,7 @@ import os from "node:os";
 import path from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import type { PlannedRun } from "../../../../../bench/plan/planned-run.ts";
-import type { QuorumSweep } from "../../../../../reports/model/quorum.ts";
+import type { QuorumSweep } from "../../../../../reports/model/commands/quorum.ts";
 import type { Row } from "../../../../../reports/model/result.ts";
 import { createFakeExecutor } from "../../../../support/fake-executor.ts";
 import { cliWith } from "../../run-cli.ts";

@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { formatAnswer } from "../../../../../bench/cli/commands/quorum/output.ts";
 import type { Findings } from "../../../../../bench/methods/quorum/findings.ts";
 import { parseResult } from "../../../../../reports/model/result.ts";
-import { toPlainText } from "../../../../../reports/text/table.ts";
+import { toPlainText } from "../../../../../reports/text/layout/table.ts";
 import { expectRecordedPlan } from "../../../../promises/plans.ts";
 import { newDir } from "../../new-dir.ts";
 import { cli } from "../../run-cli.ts";

@@ -8,7 +8,7 @@ import os from "node:os";
 import path from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import type { z } from "zod";
-import type { predictionSchema } from "../../../../../reports/model/quorum.ts";
+import type { predictionSchema } from "../../../../../reports/model/commands/quorum.ts";
 import { cli } from "../../run-cli.ts";
 
 const FEW_SAMPLES = ["--samples", "20000"];

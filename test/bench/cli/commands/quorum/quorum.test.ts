@@ -8,8 +8,8 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import type { QuorumRow } from "../../../../../reports/model/quorum.ts";
-import { quorumSchema } from "../../../../../reports/model/quorum.ts";
+import type { QuorumRow } from "../../../../../reports/model/commands/quorum.ts";
+import { quorumSchema } from "../../../../../reports/model/commands/quorum.ts";
 import { parseResult } from "../../../../../reports/model/result.ts";
 import { createSharingCli } from "./sharing-cli.ts";
 

@@ -6,7 +6,7 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
-import { findNodePid } from "../../../../../bench/stores/process-cluster.ts";
+import { findNodePid } from "../../../../../bench/stores/cluster/process-cluster.ts";
 import { findLeftoverDataDirs } from "../../../../../bench/system/data-dir.ts";
 import { listReapers } from "../../../../support/process-tree.ts";
 import { inProcessCli } from "../../run-cli.ts";

@@ -1,0 +1,272 @@
+// Measures the resources that a part of a run used on this machine: CPU time, memory, and bytes
+// read from and written to the storage device. The values cover the whole process: the store with
+// all its threads and helper processes, and the harness. Only the load generator of native clients
+// is left out.
+//
+// - Memory comes from /proc/self/status: anonymous memory (RssAnon), and pages that are shared with
+//   files or other processes (RssFile and RssShmem, together SHR in `top`). The shared pages
+//   include the file that lmdb maps, and the Node executable itself. Anonymous pages that forked
+//   helpers share count once.
+// - Device bytes come from /proc/self/io, where the kernel counts complete pages. A write is
+//   counted when it dirties a clean page, although the page reaches the device later. If the file
+//   is deleted first, the page is never written, and the kernel reports it in
+//   `cancelled_write_bytes`, which we subtract: at durability `os`, leveldb deletes up to half of
+//   its writes that early.
+// - File systems cache files in blocks of many pages, and the kernel counts the entire block when
+//   one of its pages changes. Written bytes are therefore capped at the bytes passed to write
+//   calls, plus one page per call. The memory-mapped writes of our own engines (`MappedTail`) and
+//   of `lmdb-native` and `badger` are included in those calls; those of others are not.
+
+import type { FileSystem } from "../../../engines/storage/filesystem.ts";
+import { nodeFileSystem } from "../../../engines/storage/machine.ts";
+import { countMappedWrites } from "../../../engines/storage/mapped-tail.ts";
+import type { Row } from "../../../reports/model/result.ts";
+import { listDescendants, readProcFile } from "../../system/process/process-tree.ts";
+
+export interface Costs {
+  /** Processor time of the process with all its threads, user and system, in nanoseconds. */
+  readonly cpuNs: number;
+  /** Peak anonymous and shared memory in bytes; absent if the system does not report them. */
+  readonly peakAnonymousBytes?: number;
+  readonly peakSharedBytes?: number;
+  /**
+   * Bytes that the process caused to be read from and written to the device, if the system reports
+   * them.
+   */
+  readonly deviceBytesRead?: number;
+  readonly deviceBytesWritten?: number;
+  /** The file that the device bytes were read from: "/proc/self/io". */
+  readonly deviceSource?: string;
+}
+
+/** Access to the resource counters of a process: its CPU time, and its files under /proc/self. */
+export interface ProcessCounters {
+  /** User and system time in microseconds, as `process.cpuUsage` returns them. */
+  cpuUsage(): { readonly user: number; readonly system: number };
+  readonly files: Pick<FileSystem, "readFileSync">;
+  /** Returns the processes whose memory and I/O count too. Default: none. */
+  listHelpers?(): readonly number[];
+}
+
+/** The CPU time and memory of the native clients' generator, which are not the engine's. */
+export interface HarnessCosts {
+  /** Returns a counter of its CPU time. */
+  readonly readCpuNs: () => number;
+  readonly readResidentBytes: () => number;
+}
+
+const IO_PATH = "/proc/self/io";
+
+/** The counters of this process, including the memory-mapped writes of this thread. */
+const ownProcessCounters: ProcessCounters = {
+  cpuUsage: () => process.cpuUsage(),
+  files: {
+    readFileSync: (path) => {
+      if (path === IO_PATH) countMappedWrites();
+      return nodeFileSystem.readFileSync(path);
+    },
+  },
+};
+
+/** The unit of /proc/PID/stat, USER_HZ, is 1/100 s on all platforms that Node supports. */
+const TICK_US = 1e4;
+
+/** The counters of this process and all its descendants, which make up an engine. */
+export const processTreeCounters: ProcessCounters = {
+  files: ownProcessCounters.files,
+  listHelpers: listDescendants,
+  cpuUsage() {
+    let { user, system } = process.cpuUsage();
+    for (const pid of [process.pid, ...listDescendants()]) {
+      // Fields 14 to 17 of proc_pid_stat(5) are the times of the process and of its ended children.
+      // Field 2 ends with the last parenthesis.
+      const fields = readProcFile(`${pid}/stat`).split(")").at(-1)!.split(" ").slice(12, 16);
+      const [ownUser = 0, ownSystem = 0, endedUser = 0, endedSystem = 0] = fields.map(Number);
+      const isHelper = pid !== process.pid;
+      user += TICK_US * (endedUser + (isHelper ? ownUser : 0));
+      system += TICK_US * (endedSystem + (isHelper ? ownSystem : 0));
+    }
+    return { user, system };
+  },
+};
+
+/**
+ * Returns a function that sums a field of `/proc/self/NAME` over the process and its helpers. Its
+ * result is undefined if the system does not report the field.
+ */
+export function readTreeFile(
+  { files, listHelpers }: ProcessCounters,
+  name: "status" | "io" | "smaps_rollup",
+) {
+  const texts = ["self", ...(listHelpers?.() ?? [])].map((pid) => {
+    try {
+      return new TextDecoder().decode(files.readFileSync(`/proc/${pid}/${name}`));
+    } catch {
+      return undefined;
+    }
+  });
+  return (field: string): number | undefined => {
+    const [own, ...others] = texts.map((text) => parseField(text, field));
+    return own === undefined ? undefined : others.reduce((sum: number, n = 0) => sum + n, own);
+  };
+}
+
+const PAGE_BYTES = 4096;
+
+interface DeviceBytes {
+  readonly read: number;
+  readonly written: number;
+  /** Upper bound for the written bytes; undefined if the system does not report write calls. */
+  readonly writtenMax: number | undefined;
+}
+
+/** Measures resource usage from its construction until `end`, which may be called repeatedly. */
+export class CostMeter {
+  readonly #counters: ProcessCounters;
+  readonly #harness: HarnessCosts | undefined;
+  readonly #cpuAtStartNs: number;
+  readonly #deviceAtStart: DeviceBytes | undefined;
+  #anonymousBytes: number | undefined;
+  #sharedBytes: number | undefined;
+  /** The anonymous memory that the processes count more than once, and the helpers at that time. */
+  #forked = { helpers: "", bytes: 0 };
+
+  constructor(counters: ProcessCounters = ownProcessCounters, harness?: HarnessCosts) {
+    this.#counters = counters;
+    this.#harness = harness;
+    this.sample();
+    this.#deviceAtStart = this.#readDeviceBytes();
+    this.#cpuAtStartNs = this.#cpuNs();
+  }
+
+  /** Updates the peak memory. Call it about ten times per second; it takes about 30 µs. */
+  sample(): void {
+    const memory = toResidentMemory(readTreeFile(this.#counters, "status"));
+    if (memory === undefined) return;
+    const harnessBytes = this.#harness?.readResidentBytes() ?? 0;
+    const anonymousBytes = memory.anonymousBytes - this.#getForkedBytes() - harnessBytes;
+    this.#anonymousBytes = Math.max(this.#anonymousBytes ?? 0, anonymousBytes);
+    this.#sharedBytes = Math.max(this.#sharedBytes ?? 0, memory.sharedBytes);
+  }
+
+  end(): Costs {
+    const cpuNs = Math.max(0, this.#cpuNs() - this.#cpuAtStartNs);
+    const device = this.#readDeviceBytes();
+    // Writes since the fork have copied pages.
+    this.#forked = { helpers: "", bytes: 0 };
+    this.sample();
+    return { cpuNs, ...this.#getMemoryCosts(), ...computeDeviceCosts(this.#deviceAtStart, device) };
+  }
+
+  /**
+   * `Pss_Anon` divides each page among the processes that map it (proc_pid_smaps(5)). Reading it
+   * walks all page tables, so that is done only when the helpers have changed.
+   */
+  #getForkedBytes(): number {
+    const helpers = this.#counters.listHelpers?.().join() ?? "";
+    if (helpers === this.#forked.helpers) return this.#forked.bytes;
+    const readField = readTreeFile(this.#counters, "smaps_rollup");
+    const [all, once] = [readField("Anonymous"), readField("Pss_Anon")];
+    const bytes = all === undefined || once === undefined ? 0 : 1024 * (all - once);
+    this.#forked = { helpers, bytes };
+    return bytes;
+  }
+
+  #getMemoryCosts(): Pick<Costs, "peakAnonymousBytes" | "peakSharedBytes"> {
+    if (this.#anonymousBytes === undefined || this.#sharedBytes === undefined) return {};
+    return { peakAnonymousBytes: this.#anonymousBytes, peakSharedBytes: this.#sharedBytes };
+  }
+
+  #cpuNs(): number {
+    const { user, system } = this.#counters.cpuUsage();
+    return 1000 * (user + system) - Math.round(this.#harness?.readCpuNs() ?? 0);
+  }
+
+  #readDeviceBytes(): DeviceBytes | undefined {
+    const readField = readTreeFile(this.#counters, "io");
+    const read = readField("read_bytes");
+    const written = readField("write_bytes");
+    const cancelled = readField("cancelled_write_bytes");
+    if (read === undefined || written === undefined || cancelled === undefined) return undefined;
+    const writeCallBytes = readField("wchar");
+    const calls = readField("syscw");
+    const isKnown = writeCallBytes !== undefined && calls !== undefined;
+    const writtenMax = isKnown ? writeCallBytes + PAGE_BYTES * calls : undefined;
+    return { read, written: written - cancelled, writtenMax };
+  }
+}
+
+export interface ResidentMemory {
+  readonly anonymousBytes: number;
+  readonly sharedBytes: number;
+}
+
+/**
+ * Parses /proc/PID/status. Returns undefined if it has no memory fields, as for an exited process.
+ */
+export function parseMemory(status: string | undefined): ResidentMemory | undefined {
+  return toResidentMemory((field) => parseField(status, field));
+}
+
+function toResidentMemory(
+  readField: (name: string) => number | undefined,
+): ResidentMemory | undefined {
+  const anonymous = readField("RssAnon");
+  const file = readField("RssFile");
+  const shared = readField("RssShmem");
+  if (anonymous === undefined || file === undefined || shared === undefined) return undefined;
+  return { anonymousBytes: 1024 * anonymous, sharedBytes: 1024 * (file + shared) };
+}
+
+function computeDeviceCosts(
+  from: DeviceBytes | undefined,
+  to: DeviceBytes | undefined,
+): Partial<Costs> {
+  if (from === undefined || to === undefined) return {};
+  const writtenMax =
+    to.writtenMax === undefined ? Number.POSITIVE_INFINITY : to.writtenMax - (from.writtenMax ?? 0);
+  return {
+    deviceBytesRead: to.read - from.read,
+    // Deleting a file cancels writes made before this measurement, just as later deletes cancel
+    // writes made during it. In a long measurement both errors are small, because the kernel writes
+    // dirty pages back within half a minute.
+    deviceBytesWritten: Math.max(0, Math.min(writtenMax, to.written - from.written)),
+    deviceSource: IO_PATH,
+  };
+}
+
+/** Parses the number in a line of the form "name: 123". */
+function parseField(text: string | undefined, name: string): number | undefined {
+  const match = new RegExp(`^${name}:\\s+(\\d+)`, "m").exec(text ?? "");
+  return match === null ? undefined : Number(match[1]);
+}
+
+/** The costs in a result row, which also include the bytes that clients wrote. */
+type RowCosts = NonNullable<Row["costs"]>;
+
+const PEAKS: readonly string[] = ["peakAnonymousBytes", "peakSharedBytes"];
+
+/** Merges costs: counters are summed, and memory peaks take the maximum. */
+export function mergeCosts(all: readonly RowCosts[]): RowCosts {
+  const merged: Record<string, number | string> = {};
+  for (const [name, value] of all.flatMap((costs) =>
+    Object.entries(costs as Record<string, number | string>),
+  )) {
+    const before = merged[name];
+    if (typeof before !== "number" || typeof value !== "number") merged[name] = value;
+    else merged[name] = PEAKS.includes(name) ? Math.max(before, value) : before + value;
+  }
+  return merged as unknown as RowCosts;
+}
+
+/**
+ * Scales the counters, but not the memory peaks, to attribute a fraction of shared work to one
+ * workload.
+ */
+export function scaleCosts(costs: RowCosts, fraction: number): RowCosts {
+  const scaled = Object.entries(costs).map(([name, value]) => {
+    const isCounter = typeof value === "number" && !PEAKS.includes(name);
+    return [name, isCounter ? Math.round(value * fraction) : value];
+  });
+  return Object.fromEntries(scaled) as RowCosts;
+}

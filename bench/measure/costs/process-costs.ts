@@ -1,0 +1,119 @@
+// Measures the resource usage of other processes: cluster nodes and external benchmark programs.
+// Only Linux reports it.
+
+import { nodeFileSystem } from "../../../engines/storage/machine.ts";
+import {
+  CostMeter,
+  type Costs,
+  type ProcessCounters,
+  parseMemory,
+  type ResidentMemory,
+} from "./costs.ts";
+
+/** Microseconds per clock tick in /proc/PID/stat, which always uses hundredths of a second. */
+const TICK_US = 10_000;
+/**
+ * Indexes of the user and system time among the fields after the process name. The name itself may
+ * contain spaces and parentheses.
+ */
+const USER_TICKS_INDEX = 11;
+const SYSTEM_TICKS_INDEX = 12;
+/** The next two fields are the user and system time of reaped children (proc_pid_stat(5)). */
+const CHILDREN_SYSTEM_TICKS_INDEX = 14;
+
+function splitStat(bytes: Uint8Array): string[] {
+  const text = new TextDecoder().decode(bytes);
+  return text.slice(text.lastIndexOf(")") + 2).split(" ");
+}
+
+export interface ProcessUsage extends ResidentMemory {
+  /** CPU time since the process started. */
+  readonly cpuNs: number;
+}
+
+/**
+ * Sums the usage of a process and its descendants, since a script may start the program that does
+ * the work. Returns undefined when the process has exited, and on systems without /proc.
+ */
+export function readProcessTree(
+  pid: number,
+  files: ProcessCounters["files"] = nodeFileSystem,
+): ProcessUsage | undefined {
+  const read = (name: string) => tryRead(() => files.readFileSync(`/proc/${pid}/${name}`));
+  const decode = (name: string) => new TextDecoder().decode(read(name));
+  const stat = read("stat");
+  const memory = parseMemory(decode("status"));
+  if (stat === undefined || memory === undefined) return undefined;
+  const ticks = splitStat(stat).slice(USER_TICKS_INDEX, CHILDREN_SYSTEM_TICKS_INDEX + 1);
+  const usage = { ...memory, cpuNs: 0 };
+  for (const count of ticks) usage.cpuNs += 1000 * TICK_US * Number(count);
+  for (const child of decode(`task/${pid}/children`).match(/\d+/g) ?? []) {
+    const childUsage = readProcessTree(Number(child), files);
+    usage.cpuNs += childUsage?.cpuNs ?? 0;
+    usage.anonymousBytes += childUsage?.anonymousBytes ?? 0;
+    usage.sharedBytes += childUsage?.sharedBytes ?? 0;
+  }
+  return usage;
+}
+
+/**
+ * Returns the resource counters of another process. `cpuUsage` throws after the process has exited.
+ */
+export function createProcessCounters(
+  pid: number,
+  system: ProcessCounters["files"] = nodeFileSystem,
+): ProcessCounters {
+  const readFileSync = (path: string) =>
+    system.readFileSync(path.replace("/proc/self/", `/proc/${pid}/`));
+  return {
+    files: { readFileSync },
+    cpuUsage: () => {
+      const fields = splitStat(readFileSync("/proc/self/stat"));
+      const [user, system] = [fields[USER_TICKS_INDEX], fields[SYSTEM_TICKS_INDEX]];
+      return { user: TICK_US * Number(user), system: TICK_US * Number(system) };
+    },
+  };
+}
+
+/** Measures the resource usage of several processes from its construction until `end`. */
+export class ProcessCosts {
+  /** Undefined if one of the processes had already exited. */
+  readonly #meters: readonly CostMeter[] | undefined;
+
+  constructor(processes: readonly ProcessCounters[]) {
+    this.#meters = tryRead(() => processes.map((counters) => new CostMeter(counters)));
+  }
+
+  sample(): void {
+    for (const meter of this.#meters ?? []) meter.sample();
+  }
+
+  /**
+   * Returns the sums over all processes; the memory peaks may have occurred at different times. A
+   * metric is omitted if any process does not report it. Returns undefined if a process has exited,
+   * because its usage is then unknown.
+   */
+  end(): Costs | undefined {
+    const all = tryRead(() => this.#meters?.map((meter) => meter.end())) ?? [];
+    const [first, ...others] = all;
+    return first && others.reduce(addCosts, first);
+  }
+}
+
+function addCosts(a: Costs, b: Costs): Costs {
+  const sum: Record<string, number | string> = {};
+  for (const [name, value] of Object.entries(a)) {
+    const other = b[name as keyof Costs];
+    if (typeof value === "number" && typeof other === "number") sum[name] = value + other;
+    else if (value === other) sum[name] = value;
+  }
+  return sum as unknown as Costs;
+}
+
+function tryRead<T>(read: () => T): T | undefined {
+  try {
+    return read();
+  } catch {
+    return undefined;
+  }
+}

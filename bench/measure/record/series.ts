@@ -1,0 +1,115 @@
+// Collects latencies by operation name.
+//
+// A latency is recorded once, in the histograms of the current interval. When the interval ends,
+// its histograms are replaced by empty ones; they are added to the totals later.
+
+import { Histogram } from "../../../reports/hdr/histogram.ts";
+import { HistogramMap, type IntervalSeries, sumHistograms } from "./interval.ts";
+
+/** The latencies of one operation since the previous status line. */
+export interface OperationStatus {
+  readonly operation: string;
+  readonly histogram: Histogram;
+}
+
+/**
+ * The latencies of one operation. Its steps (such as the read of a read-modify-write) and value
+ * checks have separate series.
+ */
+export class LatencySeries {
+  readonly name: string;
+  /** Whether the series is included in the overall latencies, across all operation types. */
+  readonly counts: boolean;
+  service = new Histogram();
+  response: Histogram | undefined;
+  readonly totalService = new Histogram();
+  readonly totalResponse: Histogram | undefined;
+  readonly status: Histogram | undefined;
+
+  constructor(name: string, counts: boolean, openLoop: boolean, status: boolean) {
+    this.name = name;
+    this.counts = counts;
+    this.response = openLoop ? new Histogram() : undefined;
+    this.totalResponse = openLoop ? new Histogram() : undefined;
+    this.status = status ? new Histogram() : undefined;
+  }
+
+  /** Returns and resets the latencies of the ending interval; undefined when there are none. */
+  takeInterval(): IntervalSeries | undefined {
+    const { name, counts, service, response } = this;
+    if (service.totalCount === 0) return undefined;
+    this.status?.add(service);
+    this.service = new Histogram();
+    if (response !== undefined) this.response = new Histogram();
+    return { name, counts, service, response };
+  }
+}
+
+export interface SeriesTotals {
+  /** Service times by name. */
+  readonly services: HistogramMap;
+  /** Response times by name; empty in closed loop. */
+  readonly responses: HistogramMap;
+  /** Overall latencies (response times in open loop); undefined if there are none. */
+  readonly all: Histogram | undefined;
+}
+
+/** The series of a recorder. */
+export class SeriesList {
+  readonly #openLoop: boolean;
+  readonly #status: boolean;
+  readonly #all: LatencySeries[] = [];
+
+  /** @param status whether to keep the data for `takeStatus`. */
+  constructor(openLoop: boolean, status: boolean) {
+    this.#openLoop = openLoop;
+    this.#status = status;
+  }
+
+  /** Returns the series with this `name` and `counts` flag, creating it if necessary. */
+  findOrCreate(name: string, counts: boolean): LatencySeries {
+    const present = this.#all.find((each) => each.name === name && each.counts === counts);
+    if (present !== undefined) return present;
+    const series = new LatencySeries(name, counts, this.#openLoop, this.#status);
+    this.#all.push(series);
+    return series;
+  }
+
+  takeInterval(): IntervalSeries[] {
+    return this.#all.map((each) => each.takeInterval()).filter((taken) => taken !== undefined);
+  }
+
+  /** Adds the latencies of an interval to the totals. */
+  addToTotals(taken: readonly IntervalSeries[]): void {
+    for (const { name, counts, service, response } of taken) {
+      const series = this.findOrCreate(name, counts);
+      series.totalService.add(service);
+      if (response !== undefined) series.totalResponse!.add(response);
+    }
+  }
+
+  computeTotals(): SeriesTotals {
+    const services = new HistogramMap();
+    const responses = new HistogramMap();
+    for (const { name, totalService, totalResponse } of this.#all) {
+      services.add(name, totalService);
+      if (totalResponse !== undefined) responses.add(name, totalResponse);
+    }
+    const counted = this.#all.filter(({ counts }) => counts);
+    const all = sumHistograms(
+      counted.map(({ totalResponse, totalService }) => totalResponse ?? totalService),
+    );
+    return { services, responses, all: all.totalCount === 0 ? undefined : all };
+  }
+
+  /** Copies of the histograms since the last call, up to the end of the last interval. */
+  takeStatus(): OperationStatus[] {
+    const byName = new HistogramMap();
+    for (const { name, status } of this.#all) {
+      if (status === undefined || status.totalCount === 0) continue;
+      byName.add(name, status);
+      status.reset();
+    }
+    return [...byName.entries()].map(([operation, histogram]) => ({ operation, histogram }));
+  }
+}

@@ -1,0 +1,70 @@
+// Computes the engine statistics of one result row. Engines count from the time they were opened,
+// which may span several rows. Counters are therefore the difference between the end and the start
+// of the row, including the warm-up, and ratios are computed from these differences. Gauges (bytes
+// on disk, keys, memory) are the values at the end. A metric that an engine does not report is
+// absent, never 0.
+
+import { type EngineStats, STATS_COUNTERS } from "../../../engines/engine.ts";
+
+type Counts = Readonly<Record<string, number>>;
+
+/** The read categories that serve client requests. All other reads are background work. */
+const CLIENT_READ_CATEGORIES = ["get", "scan"] as const;
+
+export function computeStatsDelta(before: EngineStats, after: EngineStats): EngineStats {
+  return combineStats(before, after, -1);
+}
+
+/** Returns the statistics of two parts of a measurement together. */
+export function addStatsDeltas(earlier: EngineStats, later: EngineStats): EngineStats {
+  return combineStats(earlier, later, 1);
+}
+
+/** Adds the counters of `before` to those of `after`, or subtracts them. */
+function combineStats(before: EngineStats, after: EngineStats, sign: 1 | -1): EngineStats {
+  const { writeAmplification: _write, readAmplification: _read, ...rest } = after;
+  const delta: { -readonly [K in keyof EngineStats]: EngineStats[K] } = { ...rest };
+  for (const name of STATS_COUNTERS) {
+    const end = after[name];
+    if (end !== undefined) delta[name] = end + sign * (before[name] ?? 0);
+  }
+  const written = combineCounts(before.bytesWritten, after.bytesWritten, sign);
+  const read = combineCounts(before.bytesRead, after.bytesRead, sign);
+  if (written !== undefined) delta.bytesWritten = written;
+  if (read !== undefined) delta.bytesRead = read;
+  const writeRatio = computeAmplification(sumCounts(written), delta.userBytesWritten);
+  const readRatio = computeAmplification(
+    sumCounts(read, CLIENT_READ_CATEGORIES),
+    delta.userBytesRead,
+  );
+  if (writeRatio !== undefined) delta.writeAmplification = writeRatio;
+  if (readRatio !== undefined) delta.readAmplification = readRatio;
+  return delta;
+}
+
+function combineCounts(before: Counts | undefined, after: Counts | undefined, sign: 1 | -1) {
+  if (after === undefined) return undefined;
+  const counts = Object.entries(after).map(([name, end]) => {
+    return [name, end + sign * (before?.[name] ?? 0)] as const;
+  });
+  return Object.fromEntries(counts);
+}
+
+/**
+ * Sums the counts with these names (default: all). Returns undefined if none of them is present.
+ */
+function sumCounts(counts: Counts | undefined, names?: readonly string[]): number | undefined {
+  if (counts === undefined) return undefined;
+  const selected = Object.keys(counts).filter((name) => names?.includes(name) ?? true);
+  if (selected.length === 0) return undefined;
+  return selected.reduce((sum, name) => sum + counts[name]!, 0);
+}
+
+/** Returns undefined if either count is unknown, or clients transferred no bytes. */
+function computeAmplification(
+  bytes: number | undefined,
+  userBytes: number | undefined,
+): number | undefined {
+  if (bytes === undefined || userBytes === undefined || userBytes <= 0) return undefined;
+  return bytes / userBytes;
+}

@@ -1,0 +1,90 @@
+// Decides when a warm-up may end. It looks only at the warm-up, so it cannot select lucky samples.
+//
+// A warm-up keeps the reads of its workload. Leaving them out did not shorten it, because `lsm`
+// needs the time to be compiled, however many writes it gets.
+
+import { mean } from "../../../reports/analysis/statistics/noise.ts";
+
+/** The rates of the last two parts of the warm-up may differ by this factor, or by their noise. */
+const TOLERANCE = 1.05;
+const STANDARD_ERRORS = 2;
+/** The first window includes the start, and each of the two parts needs two more. */
+const WINDOWS_MIN = 5;
+/** V8 compiles in several tiers, and the rate of a new process levels off between them. */
+const NEW_PROCESS_WINDOWS_MIN = 10;
+/** For normal noise, the median difference of neighbours is this many standard deviations. */
+const MEDIAN_STEP_PER_DEVIATION = 0.954;
+
+/** A new store has no dead records, and its first compactions run code that is not yet compiled. */
+const WRITES_PER_RECORD_MIN = 4;
+/** V8 goes on compiling that code for seconds, during which the rate rises too slowly to tell. */
+const NEW_PROCESS_WRITING_NS_MIN = 3.5e9;
+/** A workload that writes less than this could not overwrite its store in any warm-up. */
+const WRITE_FRACTION_MIN = 0.1;
+
+export interface WarmupCounts {
+  readonly ns: number;
+  readonly operations: number;
+  readonly writes: number;
+}
+
+export class WarmupCheck {
+  /** Whether the rate has been steady at any time. */
+  wasSteady = false;
+  readonly #records: number;
+  readonly #windowsMin: number;
+  readonly #writingNsMin: number;
+  #startNs: number | undefined;
+  /** The logarithm of the rate in each window. */
+  readonly #rates: number[] = [];
+  /** The counts at the start of the first window, and at the end of each. */
+  readonly #counts: WarmupCounts[] = [];
+
+  constructor(records: number, isNewProcess: boolean) {
+    this.#windowsMin = isNewProcess ? NEW_PROCESS_WINDOWS_MIN : WINDOWS_MIN;
+    this.#writingNsMin = isNewProcess ? NEW_PROCESS_WRITING_NS_MIN : 0;
+    this.#records = records;
+  }
+
+  /** Adds the window that ends with these counts, and returns whether the warm-up may end. */
+  add(counts: WarmupCounts): boolean {
+    const { ns, operations, writes } = counts;
+    this.#startNs ??= ns;
+    const last = this.#counts.at(-1);
+    if (last !== undefined && operations === last.operations) return false;
+    this.#counts.push(counts);
+    if (last === undefined) return false;
+    this.#rates.push(Math.log((operations - last.operations) / (ns - last.ns)));
+    const isWriting = writes >= WRITE_FRACTION_MIN * operations;
+    const isCompiled = !isWriting || ns - this.#startNs >= this.#writingNsMin;
+    const isSteady = isCompiled && this.isLongEnough && hasLevelledOff(this.#rates);
+    this.wasSteady ||= isSteady;
+    return isSteady && (!isWriting || writes >= WRITES_PER_RECORD_MIN * this.#records);
+  }
+
+  /** The rate in the last third of the windows; undefined if there is none. */
+  get finalOpsPerSec(): number | undefined {
+    const windows = this.#rates.length;
+    if (windows === 0) return undefined;
+    const from = this.#counts[windows - Math.ceil(windows / 3)]!;
+    const to = this.#counts[windows]!;
+    return (1e9 * (to.operations - from.operations)) / (to.ns - from.ns);
+  }
+
+  /** Whether the warm-up was long enough to tell if its rate was steady. */
+  get isLongEnough(): boolean {
+    return this.#rates.length >= this.#windowsMin;
+  }
+}
+
+/** Compares the last quarter of the windows with the quarter before it. */
+function hasLevelledOff(rates: readonly number[]): boolean {
+  const count = Math.max(2, Math.floor(rates.length / 4));
+  const recent = rates.slice(-2 * count);
+  const steps = recent.slice(1).map((rate, i) => Math.abs(rate - recent[i]!));
+  const change = mean(recent.slice(count)) - mean(recent.slice(0, count));
+  // A trend would count as noise, so its part of each step is left out.
+  const step = steps.sort((a, b) => a - b)[count - 1]! - Math.abs(change) / count;
+  const error = (step / MEDIAN_STEP_PER_DEVIATION) * Math.sqrt(2 / count);
+  return Math.abs(change) <= Math.max(Math.log(TOLERANCE), STANDARD_ERRORS * error);
+}

@@ -1,0 +1,63 @@
+// The facts about a driver's row that change what its numbers mean.
+
+import { z } from "zod";
+import { isDriverBuilt } from "../../../engines/drivers/catalog.ts";
+import { isBuiltInDriver } from "../../../engines/registry.ts";
+import { formatBytes } from "../../../reports/format.ts";
+import type { Row } from "../../../reports/model/result.ts";
+import { getEffectiveOptions, getLibraryFacts } from "../../../reports/model/row/library.ts";
+import { createNote, type Note } from "../../../reports/model/row/row-notes.ts";
+import { findInstalledRecipe } from "../../drivers/build.ts";
+
+export function warnOfOutdatedDriver(engine: string): Note[] {
+  if (!isBuiltInDriver(engine) || !isDriverBuilt(engine) || findInstalledRecipe(engine)) return [];
+  const fix = `run \`ringbench drivers build ${engine}\``;
+  return [
+    createNote("driver", `its driver was built from other sources than this release's; ${fix}`),
+  ];
+}
+
+export function listRowWarnings(row: Row): Note[] {
+  return [...warnOfLibrary(row), ...warnOfMemtables(row), ...warnOfAssumption(row)];
+}
+
+function warnOfLibrary(row: Row): Note[] {
+  const { hasAssertions, hasHardwareCrc } = getLibraryFacts(row) ?? {};
+  const flaws = [hasAssertions && "assertions", hasHardwareCrc === false && "software CRC"];
+  const text = flaws.filter(Boolean).join(" and ");
+  // Only a named version records its method, and `--from-source` does not apply to it.
+  // `make shared_lib` builds a release for this processor (RocksDB's INSTALL.md).
+  const fix =
+    row.stats.buildMethod === undefined
+      ? "`ringbench drivers build rocksdb-native --from-source` builds a faster one"
+      : "run `make shared_lib` in RocksDB's sources, and measure rocksdb-native@FOLDER";
+  return text === ""
+    ? []
+    : [createNote("slow-library", `its library is slowed by ${text}; ${fix}`)];
+}
+
+const assumptionSchema = z.object({ assumption: z.string() });
+
+/** RocksDB's driver translates some values of old OPTIONS files. */
+function warnOfAssumption(row: Row): Note[] {
+  const text = assumptionSchema.safeParse(row.stats.recovery).data?.assumption;
+  return text === undefined ? [] : [createNote("driver", text)];
+}
+
+const recoverySchema = z.object({ blockCacheBytes: z.number() });
+
+/** RocksDB's driver keeps a part of the cache for blocks, however large a user's memtables are. */
+function warnOfMemtables(row: Row): Note[] {
+  const options = getEffectiveOptions(row) ?? {};
+  const blockBytes = recoverySchema.safeParse(row.stats.recovery).data?.blockCacheBytes ?? 0;
+  const memtableBytes = Math.min(
+    Number(options.write_buffer_size) * Number(options.max_write_buffer_number),
+    Number(options.db_write_buffer_size) || Infinity,
+  );
+  const budgetBytes = memtableBytes + blockBytes;
+  if (!(budgetBytes > Number(row.cacheBytes))) return [];
+  const [budget, cache] = [budgetBytes, row.cacheBytes].map(formatBytes);
+  const fix = "lower write_buffer_size or raise --cache";
+  const text = `its memtables and block cache have ${budget}, not the cache of ${cache}; ${fix}`;
+  return [createNote("memory-budget", text)];
+}

@@ -1,0 +1,56 @@
+// Charges an engine with what its process does between calls, such as the work of its timers.
+//
+// The load generator shares that process, so it sees such work only as its own lateness. A control
+// run tells them apart: `null` gets the same load in a process of its own, and its lateness is all
+// that the generator and the machine can be blamed for.
+
+import { isGeneratorLate } from "../../../reports/analysis/metrics/late-generator.ts";
+import type { Row } from "../../../reports/model/result.ts";
+import { isLatenessSignificant } from "../../measure/loops/lateness.ts";
+import type { PlannedRun, PlannedTrial } from "../../plan/planned-run.ts";
+
+/** A constant load shows the generator's lateness within this time. */
+const CONTROL_SECONDS_MAX = 2;
+
+/** Resolves to the row of a trial with one run, or to undefined if the trial failed. */
+export type ExecuteControl = (trial: PlannedTrial) => Promise<Row | undefined>;
+
+/** Returns the row with the lateness of a control as the generator's, if the generator was late. */
+export async function chargeOwnDelays(
+  row: Row,
+  run: PlannedRun,
+  { rehearsal = [] }: PlannedTrial,
+  execute: ExecuteControl,
+): Promise<Row> {
+  const hasControl = run.target === "engine" && run.engine !== "null" && !row.partial;
+  if (row.loop.kind !== "open" || !hasControl || !isGeneratorLate(row)) return row;
+  const control = await execute({
+    runs: [planControl(run)],
+    rehearsal: rehearsal.map(planControl),
+  });
+  if (control?.loop.kind !== "open" || control.partial) return row;
+  const { latenessNs, invalid } = control.loop;
+  // A rate beyond the generator stays invalid.
+  if (latenessNs === undefined || invalid) return row;
+  const { generatorLatenessNs: _, invalidReason: __, ...loop } = row.loop;
+  const least = latenessNs.p99 < loop.latenessNs!.p99 ? latenessNs : loop.latenessNs!;
+  const isUncertain = isLatenessSignificant(least.p99, row.latencyNs!.p99);
+  const uncertainty = isUncertain && { generatorLatenessNs: least };
+  return { ...row, loop: { ...loop, ...uncertainty, invalid: false } };
+}
+
+function planControl({ memoryBytes: _, explain: __, ...run }: PlannedRun): PlannedRun {
+  const { offer, workload } = run;
+  const isConstant = offer.kind === "open" && !offer.change && offer.speed === undefined;
+  const seconds = Math.min(workload.seconds ?? CONTROL_SECONDS_MAX, CONTROL_SECONDS_MAX);
+  return {
+    ...run,
+    engine: "null",
+    engineSettings: {},
+    workload: isConstant ? { ...workload, seconds } : workload,
+    // `null` answers every read, so it needs no records.
+    finds: "empty",
+    isAged: false,
+    cold: false,
+  };
+}

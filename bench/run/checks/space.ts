@@ -1,0 +1,107 @@
+// Finds an engine that never compacts, even if its runs leave too little garbage to show that.
+//
+// The files of a run prove it only if they exceed what logs may take (space-check.ts), which needs
+// many overwrites. So an engine that is not known to be sound first gets a trial that has them.
+// The verdict of this trial applies to all rows that write. With `lsm`, the trial takes about seven
+// seconds on two cores.
+
+import { isBuiltInEngine, loadEngine } from "../../../engines/registry.ts";
+import type { Row } from "../../../reports/model/result.ts";
+import type { Unreclaimed } from "../../../reports/model/row/unreclaimed.ts";
+import type { PlannedRun } from "../../plan/planned-run.ts";
+import type { RunObserver } from "../run-observer.ts";
+import { markUnreclaimed } from "../verify/space-check.ts";
+import { buildWorkload, mayWrite } from "./call-usage.ts";
+import { executeAside } from "./small-store.ts";
+
+/** The records are larger than a write buffer, and are overwritten 20 times. */
+const OVERWRITES = {
+  name: "overwrite",
+  dbBench: { seed: 1 },
+  records: 512,
+  valueBytes: 32 * 2 ** 10,
+  compressionRatio: 1,
+  operations: 10_240,
+  warmupOperations: 0,
+  // The limit is generous, so that a busy machine finds the same.
+  seconds: 15,
+  properties: {},
+} as const;
+const CACHE_BYTES = 8 * 2 ** 20;
+/** A run that writes less would see hardly any compaction in a sound engine either. */
+const WRITTEN_BYTES_MIN = 16 * 2 ** 20;
+
+export class SpaceProbes {
+  readonly #found = new Map<string, Unreclaimed | undefined>();
+  /** The runs that need no probe. Each is seen again before every time slice. */
+  readonly #spared = new Set<string>();
+  readonly #dataParent: string;
+
+  /** @param dataParent the parent of the temporary folders */
+  constructor(dataParent: string) {
+    this.#dataParent = dataParent;
+  }
+
+  /** Call it while nothing is timed. */
+  async probe(runs: readonly PlannedRun[], { signal }: RunObserver): Promise<void> {
+    for (const run of runs.filter(isEngineRun)) {
+      const key = JSON.stringify([identify(run), run.workload]);
+      if (this.#found.has(identify(run)) || this.#spared.has(key)) continue;
+      if ((await isKnown(run)) || !(await writesMuch(run))) {
+        this.#spared.add(key);
+        continue;
+      }
+      this.#found.set(identify(run), undefined);
+      // An engine that fails here either fails in its run too, or cannot take such values.
+      const row = await planProbe(run)
+        .then((probe) => executeAside(probe, this.#dataParent, { signal }))
+        .catch(() => undefined);
+      this.#found.set(identify(run), row?.unreclaimed);
+    }
+  }
+
+  addTo(row: Row, run: PlannedRun): Row {
+    const found = isEngineRun(run) ? this.#found.get(identify(run)) : undefined;
+    if (found === undefined || row.settled === undefined || row.unreclaimed) return row;
+    return markUnreclaimed(row, { ...found, inProbe: true });
+  }
+}
+
+function isEngineRun({ target, rival }: PlannedRun): boolean {
+  return target === "engine" && !rival;
+}
+
+/** Our engines and drivers compact with their defaults, and with the settings of their profiles. */
+async function isKnown({ engine, engineSettings, cacheBytes }: PlannedRun): Promise<boolean> {
+  const settings = Object.entries(engineSettings);
+  if (!isBuiltInEngine(engine) || settings.length === 0) return isBuiltInEngine(engine);
+  const profiles = (await loadEngine(engine)).profiles?.(cacheBytes) ?? [];
+  return settings.every(([name, value]) => profiles.some((each) => each.settings[name] === value));
+}
+
+async function writesMuch(run: PlannedRun): Promise<boolean> {
+  const { operations, valueBytes } = run.workload;
+  // A run without a number of operations ends by time.
+  if (operations > 0 && operations * valueBytes < WRITTEN_BYTES_MIN) return false;
+  return mayWrite(run, await buildWorkload(run));
+}
+
+function identify({ engine, engineSettings }: PlannedRun): string {
+  return JSON.stringify([engine, engineSettings]);
+}
+
+async function planProbe(run: PlannedRun): Promise<PlannedRun> {
+  const { index, repeat, seed, engine, engineSettings } = run;
+  const { supports } = await loadEngine(engine);
+  return {
+    ...{ index, repeat, seed, engine, engineSettings },
+    target: "engine",
+    durability: supports.durability.includes("os") ? "os" : run.durability,
+    // Settings may need the cache of the run.
+    cacheBytes: Object.keys(engineSettings).length > 0 ? run.cacheBytes : CACHE_BYTES,
+    clients: 1,
+    offer: { kind: "closed" },
+    faults: [],
+    workload: OVERWRITES,
+  };
+}

@@ -1,0 +1,217 @@
+// Opens the journal in a benchmark's output directory, so that an interrupted benchmark can resume.
+
+import fs from "node:fs";
+import path from "node:path";
+import { isDeepStrictEqual } from "node:util";
+import { nodeFileSystem, wallClockMs } from "../../../engines/storage/machine.ts";
+import { hasFormerClients } from "../../../reports/analysis/client-method.ts";
+import type { Result, Row } from "../../../reports/model/result.ts";
+import type { SeedRule } from "../../plan/protocol.ts";
+import { listTraces } from "../../plan/user-code.ts";
+import { hashInputs } from "../../plan/user-modules.ts";
+import { makeFolders } from "../../system/data-dir.ts";
+import { checkReportFolder } from "../../system/folders.ts";
+import { findMapping } from "../../system/input/trace-source.ts";
+import { removeFolders } from "../../system/process/resources.ts";
+import { UsageError } from "../../system/usage.ts";
+import { toRedactedJson } from "../../system/without-passwords.ts";
+import type { Benchmark, Session } from "../benchmark.ts";
+import { JOURNAL_NAME, Journal, type JournalHeader, type JournalPlan } from "./journal.ts";
+import type { JournalSession } from "./journal-entry.ts";
+import {
+  checkRepeatJournal,
+  computeRowProvenance,
+  findOriginConflict,
+  type OpenJournal,
+  readSavedResult,
+} from "./row-origins.ts";
+
+/** Throws UsageError unless the directory can take a new result or has a journal to resume from. */
+export function checkResumableFolder(out: string | undefined): void {
+  if (out === undefined || !Journal.isIn(nodeFileSystem, out)) checkReportFolder(out);
+}
+
+/** Returns the first line of the journal that a command would resume in this directory, if any. */
+export function readJournalPlan(out: string | undefined): JournalHeader | undefined {
+  if (out === undefined || !Journal.isIn(nodeFileSystem, out)) return undefined;
+  const bytes = nodeFileSystem.readFileSync(path.join(out, JOURNAL_NAME));
+  const [first = "", ...rows] = new TextDecoder().decode(bytes).split("\n").slice(0, -1);
+  try {
+    const plan: JournalHeader = JSON.parse(first);
+    // A temporary journal without rows and without a result is replaced.
+    const isBlank = rows.length === 0 && !nodeFileSystem.existsSync(path.join(out, "result.json"));
+    return isBlank && plan.spec !== undefined ? undefined : plan;
+  } catch {
+    // `Journal.open` reports the damage.
+    return undefined;
+  }
+}
+
+/** Returns the size and modification time of those paths that are files. */
+export function statFiles(paths: readonly string[]) {
+  return paths.filter(fs.existsSync).flatMap((path) => {
+    const stats = fs.statSync(path);
+    return stats.isFile() ? { path, sizeBytes: stats.size, modifiedMs: stats.mtimeMs } : [];
+  });
+}
+
+/**
+ * Earlier releases identified the trace of `engines` by its size and time. Returns the plan in that
+ * form if the directory has such a journal, and otherwise undefined.
+ */
+function toFormerPlan(plan: JournalPlan, traces: readonly string[], out: string) {
+  type Spec = { readonly inputs?: { readonly files?: readonly { readonly path: string }[] } };
+  const [first] = (readJournalPlan(out)?.spec as Spec | undefined)?.inputs?.files ?? [];
+  const { inputs }: Spec = plan.spec ?? {};
+  if (first === undefined || inputs?.files === undefined || !traces.includes(first.path)) return;
+  // Those releases replayed other commands of a Redis capture.
+  if (findMapping(first.path) !== undefined) return;
+  const files = [...statFiles([first.path]), ...inputs.files];
+  return { ...plan, runs: undefined, spec: { ...plan.spec, inputs: { ...inputs, files } } };
+}
+
+/**
+ * Returns the rule for the seeds. A result is repeated, and a journal resumed, with its own seeds.
+ *
+ * @param former the rule of this command before results recorded their protocols
+ */
+export function findSeedRule({ earlier, out }: Session, former: SeedRule): SeedRule {
+  const begun = readJournalPlan(out);
+  if (begun !== undefined) return begun.seeds ?? former;
+  const isFormer = earlier && !earlier.protocols?.some(({ seeds }) => seeds === "per-repeat");
+  return isFormer ? former : "per-repeat";
+}
+
+/**
+ * Returns `none` if that replaces the default of `costs`, because the benchmark continues one of a
+ * release without costs. Newer results record their costs, so the default does not affect them.
+ */
+export function findFormerCosts({ earlier, out }: Pick<Session, "earlier" | "out">) {
+  const begun = readJournalPlan(out);
+  const mayBeSimulated = begun?.spec ?? begun?.runs?.some(({ target }) => target === "sim");
+  const isResumed = mayBeSimulated && !begun?.knowsCosts;
+  // The gate sets the variable if its other version is such a release.
+  const isFormer = isResumed || earlier !== undefined || process.env.RINGBENCH_COSTS === "none";
+  return isFormer ? "none" : undefined;
+}
+
+/** Returns whether the benchmark may replace the saved result; true if there is no saved result. */
+function isOwnResult(saved: Result | undefined, plan: JournalPlan, spec: object): boolean {
+  if (saved === undefined) return true;
+  if (plan.spec === undefined) return saved.kind === "experiment";
+  return saved.partial && isDeepStrictEqual(saved.experiment, JSON.parse(toRedactedJson(spec)));
+}
+
+/**
+ * Makes the runs that an earlier release measured differently run again, unless no engine is left
+ * to be measured beside them.
+ */
+function discardFormerRows(
+  { out, journal }: OpenJournal,
+  { runs }: JournalPlan,
+  warn: Session["warn"],
+): void {
+  const former = journal.listRows().filter(hasFormerClients);
+  const isLeft = runs?.some(({ target, index }) => target === "engine" && !journal.find([index]));
+  if (former.length === 0 || isLeft === false) return;
+  journal.discard(new Set(former));
+  const problem = `--out ${out} contains runs whose clients an earlier release ran differently`;
+  warn(`${problem}; they are measured again`);
+}
+
+export class Resume {
+  readonly #open: OpenJournal;
+  /**
+   * Whether the journal is deleted once the result is complete. An experiment's journal is kept.
+   */
+  readonly #isTemporary: boolean;
+  readonly #isResumed: boolean;
+  #isFinished = false;
+
+  private constructor(open: OpenJournal, isTemporary: boolean) {
+    this.#open = open;
+    this.#isTemporary = isTemporary;
+    this.#isResumed = open.journal.listRows().length > 0;
+  }
+
+  /**
+   * Returns undefined if the benchmark is not resumable or has no output directory. Throws
+   * UsageError if the directory has the rows of another benchmark.
+   */
+  static open(
+    { journal: plan, plan: { runs }, engines, spec }: Benchmark<unknown>,
+    { out, earlier, defer, warn }: Session,
+    session: JournalSession,
+  ): Resume | undefined {
+    if (plan === undefined || out === undefined) return undefined;
+    checkResumableFolder(out);
+    const createdFolders = makeFolders(out);
+    defer(() => removeFolders(createdFolders));
+    const former = toFormerPlan(plan, listTraces(runs), out);
+    const code = hashInputs(engines, former ? [] : (plan.runs ?? runs));
+    const journal = Journal.open(nodeFileSystem, out, former ?? plan, code);
+    if (journal === undefined) {
+      throw new UsageError(
+        `--out ${out} contains the runs of another experiment or another version; use ` +
+          "another directory, or remove this one",
+      );
+    }
+    const open = { out, journal, session };
+    const resume = new Resume(open, plan.spec !== undefined);
+    defer(() => resume.#close());
+    // Another command may have written its own result to the journal's directory.
+    if (!isOwnResult(readSavedResult(out), plan, spec)) checkReportFolder(out);
+    if (plan.shard === undefined && earlier !== undefined) checkRepeatJournal(open, earlier);
+    journal.beginSession(session, wallClockMs);
+    if (resume.findConflict(plan) === undefined) discardFormerRows(open, plan, warn);
+    return resume;
+  }
+
+  get journal(): Journal {
+    return this.#open.journal;
+  }
+
+  /**
+   * A temporary journal records only complete trials, so it may be empty despite a partial result.
+   */
+  get isWorthResuming(): boolean {
+    return !this.#isTemporary || this.journal.listRows().length > 0;
+  }
+
+  /** Returns the reason why rows of this invocation cannot join those of the journal, if any. */
+  findConflict(plan: JournalPlan): string | undefined {
+    return plan.shard === undefined ? findOriginConflict(this.#open, plan) : undefined;
+  }
+
+  /** Whether the journal has rows that no result has, because their command was killed. */
+  hasUnsavedRows(): boolean {
+    const { out, journal } = this.#open;
+    const { partial = true, finishedAt = "" } = readSavedResult(out) ?? {};
+    const ends = journal.listRows().flatMap((row) => journal.findOrigin(row)?.at ?? []);
+    return partial && ends.some((at) => at > finishedAt);
+  }
+
+  /** Returns when and where the rows were measured; undefined if all come from this invocation. */
+  computeProvenance(rows: readonly Row[]): ReturnType<typeof computeRowProvenance> | undefined {
+    if (this.#isTemporary && !this.#isResumed) return undefined;
+    return computeRowProvenance(this.#open, rows, wallClockMs());
+  }
+
+  /** Call after the complete result has been written. */
+  finish(): void {
+    this.#isFinished = true;
+  }
+
+  #close(): void {
+    const { journal, out } = this.#open;
+    try {
+      // Keep the journal if a partial result was saved, even if the journal has no rows: without
+      // it, the next command would refuse to write to the directory.
+      const hasResult = nodeFileSystem.existsSync(path.join(out, "result.json"));
+      const isNeeded = !this.#isFinished && (hasResult || journal.listRows().length > 0);
+      if (this.#isTemporary && !isNeeded) journal.remove(nodeFileSystem);
+    } finally {
+      journal.close();
+    }
+  }
+}

@@ -1,0 +1,163 @@
+// Decides whether a benchmark may reuse the rows in its output directory, and derives the result's
+// dates and environment from them.
+//
+// Invariants:
+//  I1. All rows of a result were measured on one machine with one version of the code. The only
+//      exception is rows from earlier releases, whose origin is unknown; the result warns about
+//      them. Shards apply this rule to each block instead (attempts.ts).
+//  I2. A repeat (a reproduction of an earlier result) contains only rows that were measured for it.
+//  I3. The dates and the environment of a result are derived from its rows, so they do not change
+//      when a resumed benchmark measures nothing.
+
+import fs from "node:fs";
+import path from "node:path";
+import { getResultAddress } from "../../../reports/analysis/address.ts";
+import { compareEnvironments, fingerprintRows } from "../../../reports/analysis/provenance.ts";
+import { ReportError } from "../../../reports/model/document.ts";
+import { parseAnyResult } from "../../../reports/model/published.ts";
+import type { Result, Row } from "../../../reports/model/result.ts";
+import { getMachineKey } from "../../../reports/stored/conditions.ts";
+import { readInput } from "../../system/input/input-file.ts";
+import { UsageError } from "../../system/usage.ts";
+import type { Provenance } from "../benchmark.ts";
+import type { Journal, JournalPlan } from "./journal.ts";
+import type { JournalSession, Origin } from "./journal-entry.ts";
+
+export interface OpenJournal {
+  readonly out: string;
+  readonly journal: Journal;
+  /** This invocation of the command. */
+  readonly session: JournalSession;
+}
+
+/** Throws UsageError if a repeat would overwrite a result other than its own earlier attempt. */
+export function checkRepeatFolder(out: string, original: Result): void {
+  if (!fs.existsSync(path.join(out, "result.json"))) return;
+  if (readSavedResult(out)?.repeats !== getResultAddress(original))
+    throw createForeignRunsError(out);
+}
+
+function createForeignRunsError(out: string): UsageError {
+  const problem = `--out ${out} contains runs that were not measured for this repeat`;
+  return new UsageError(
+    `${problem}, and a repeat must measure every run again; use a new directory`,
+  );
+}
+
+/** Returns the completed rows, the sessions that measured them, and the rows without a session. */
+function readOrigins(journal: Journal) {
+  const done = journal.listRows();
+  const sessions = [...new Set(done.flatMap((row) => journal.findOrigin(row)?.session ?? []))];
+  return { done, sessions, unknown: done.filter((row) => journal.isOfEarlierRelease(row)) };
+}
+
+/**
+ * Throws UsageError if the rows in the journal would violate I2 (see the top of this file).
+ *
+ * @param original the result that is being repeated
+ */
+export function checkRepeatJournal({ out, journal, session }: OpenJournal, original: Result): void {
+  const { sessions, unknown } = readOrigins(journal);
+  const originalFingerprints = new Set(fingerprintRows(original));
+  // Pass kind "engines" so that only real-time rows are fingerprinted: virtual-time rows are
+  // identical in any repeat.
+  const fingerprints = fingerprintRows({ ...original, kind: "engines", rows: unknown });
+  const isForeign = sessions.some(({ repeats }) => repeats !== session.repeats);
+  if (isForeign || fingerprints.some((each) => originalFingerprints.has(each)))
+    throw createForeignRunsError(out);
+}
+
+/** Returns a message for the user if adding rows to the journal would violate I1. */
+export function findOriginConflict(
+  { out, journal, session }: OpenJournal,
+  { runs }: JournalPlan,
+): string | undefined {
+  const { done, sessions, unknown } = readOrigins(journal);
+  const isFinished = done.length === runs?.length;
+  const [newest, ...others] = isFinished ? sessions : [session, ...sessions];
+  if (newest === undefined) return undefined;
+  const environments = others.map(({ environment }) => environment);
+  // After an upgrade the code always differs, so for rows of an earlier release only the machine is
+  // compared.
+  const saved = unknown.length > 0 ? readSavedResult(out)?.environment : undefined;
+  if (saved && getMachineKey(saved) !== getMachineKey(newest.environment)) environments.push(saved);
+  for (const environment of environments) {
+    const differences = compareEnvironments(environment, newest.environment);
+    if (differences.length === 0) continue;
+    const list = differences.join("; ");
+    const problem = `--out ${out} contains runs from another machine or version (${list})`;
+    const fix = "resume where they were measured, or use a new directory to measure all runs here";
+    return `${problem}, which cannot be compared with new runs; ${fix}`;
+  }
+  return undefined;
+}
+
+function groupBySession(origins: readonly Origin[]): [JournalSession, Origin[]][] {
+  return [...Map.groupBy(origins, ({ session }) => session)].sort(([a], [b]) => {
+    return Date.parse(a.startedAt) - Date.parse(b.startedAt);
+  });
+}
+
+/** Returns the sessions in which rows were measured, oldest first. */
+export function listSessions(origins: readonly Origin[]): NonNullable<Result["sessions"]> {
+  return groupBySession(origins).map(([{ startedAt, environment, machine }, own]) => ({
+    startedAt,
+    finishedAt: own
+      .map(({ at }) => at)
+      .sort()
+      .at(-1)!,
+    rowCount: own.length,
+    loadAverage: environment.loadAverage,
+    ...(machine !== undefined && { machine }),
+  }));
+}
+
+/** Returns when and where the rows were measured (I3). Call before the result is saved. */
+export function computeRowProvenance(
+  resume: OpenJournal,
+  rows: readonly Row[],
+  nowMs: number,
+): Provenance {
+  const { out, journal, session: current } = resume;
+  // The origin of rows that are not in the journal, because they were interrupted or could not be
+  // written.
+  const unsaved = { session: current, at: new Date(nowMs).toISOString() };
+  const known = rows.filter((row) => !journal.isOfEarlierRelease(row));
+  const origins = known.map((row) => journal.findOrigin(row) ?? unsaved);
+  const sessions = listSessions(origins);
+  const unknownCount = rows.length - origins.length;
+  // For rows from an earlier release, the saved result is the only record of their origin.
+  const saved = unknownCount > 0 ? readSavedResult(out) : undefined;
+  const periods = [saved ?? [], sessions].flat();
+  const environments = groupBySession(origins).map(([{ environment }]) => environment);
+  if (environments.length === 0) environments.push((saved ?? current).environment);
+  const warnings = new Set(environments.flatMap((each) => each.warnings));
+  if (unknownCount > 0 && (saved === undefined || sessions.length > 0)) {
+    warnings.add(formatUnknownOriginWarning(unknownCount));
+  }
+  const endsMs = periods.map(({ finishedAt }) => Date.parse(finishedAt));
+  return {
+    startedAtMs: Date.parse((periods[0] ?? current).startedAt),
+    finishedAtMs: endsMs.length === 0 ? nowMs : Math.max(...endsMs),
+    environment: { ...environments[0]!, warnings: [...warnings] },
+    sessions,
+  };
+}
+
+function formatUnknownOriginWarning(count: number): string {
+  const rows = count === 1 ? "1 row comes" : `${count} rows come`;
+  return `${rows} from an earlier release, which recorded no date, machine or commit for its runs`;
+}
+
+/**
+ * Returns undefined if the directory has no result, or a damaged one that the journal can replace.
+ */
+export function readSavedResult(out: string): Result | undefined {
+  const file = path.join(out, "result.json");
+  try {
+    return fs.existsSync(file) ? parseAnyResult(readInput(file), file) : undefined;
+  } catch (error) {
+    if (error instanceof ReportError) return undefined;
+    throw error;
+  }
+}

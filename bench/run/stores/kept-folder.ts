@@ -1,0 +1,41 @@
+// Handles `--keep DIR` for the commands that load engines: the loaded stores are kept for later
+// commands to reuse.
+
+import fs from "node:fs";
+import path from "node:path";
+import { checkDataFolder, checkFolder, warnAboutLeftovers } from "../../system/folders.ts";
+import type { WarningSink } from "../../system/usage.ts";
+import { UsageError } from "../../system/usage.ts";
+import type { Session } from "../benchmark.ts";
+import { KeptStores } from "./kept-stores.ts";
+
+/** Returns the directory for all data. Throws UsageError as `checkFolder` does. */
+export function resolveDataFolder(
+  context: WarningSink,
+  { keep, dir }: { readonly keep?: string | undefined; readonly dir?: string | undefined },
+): string {
+  if (keep === undefined) return checkDataFolder(context, "--dir", dir);
+  if (dir === undefined) return path.resolve(keep);
+  throw new UsageError(
+    "--keep and --dir cannot be used together; use --keep to keep " +
+      "the data, or --dir for temporary data",
+  );
+}
+
+/**
+ * Opens the stores in the `--keep` directory, and closes them when the benchmark ends. Returns
+ * undefined if `--keep` is not set.
+ */
+export function openKeptStores(session: Session, keep: string | undefined): KeptStores | undefined {
+  if (keep === undefined) return undefined;
+  const dir = path.resolve(keep);
+  // Skip the check for an existing directory: the check writes a file, and the directory may not
+  // belong to ringbench.
+  if (fs.statSync(dir, { throwIfNoEntry: false })?.isDirectory() !== true) {
+    checkFolder("--keep", keep);
+  }
+  const stores = new KeptStores(dir);
+  session.defer(() => session.warn(stores.close()));
+  warnAboutLeftovers(session, dir);
+  return stores;
+}

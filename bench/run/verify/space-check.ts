@@ -1,0 +1,82 @@
+// Finds a store that has never done the compactions that its writes call for.
+//
+// A run waits for compactions and pays for them, but an engine that makes none has nothing to wait
+// for, and may report no debt either. Its files show the work that it has left out: once it is
+// idle, they are far larger than its data.
+
+import type { Row } from "../../../reports/model/result.ts";
+import { addNotes, createNote } from "../../../reports/model/row/row-notes.ts";
+import type { Unreclaimed } from "../../../reports/model/row/unreclaimed.ts";
+import { describeUnreclaimed } from "../../../reports/text/unreclaimed-text.ts";
+import { DbBenchWorkload } from "../../../workloads/db-bench/db-bench-workload.ts";
+import { TraceWorkload } from "../../../workloads/patterns/trace.ts";
+import { StepWorkload } from "../../../workloads/steps/step-workload.ts";
+import type { Workload } from "../../../workloads/workload.ts";
+import type { KeySample } from "../../measure/checks/key-sample.ts";
+import type { RecordChanges } from "../../plan/planned-run.ts";
+import { listAllocatedBytes } from "../../system/data-files.ts";
+
+/**
+ * These limits are above what sound engines need. They come from `overwrite` on all twelve engines
+ * and drivers, with values of 1 to 100 kB and 1 to 100 MB of data. With 100 MB, the largest factor
+ * was the 2.5 of `memory`.
+ */
+const FACTOR_MAX = 3.5;
+/** An engine adds headers, index entries and checksums, which matter for tiny records. */
+const RECORD_OVERHEAD_BYTES = 32;
+/** The buffers and segments of an engine have minimum sizes, however small its cache is. */
+const BUDGET_BYTES_MIN = 8 * 2 ** 20;
+/** fjall starts a new journal only after 64 MB, whatever its budget is (worker_pool.rs). */
+const LOG_BYTES_MAX = 64 * 2 ** 20;
+
+/**
+ * Returns the space that an engine may take however little data it has: logs and unmerged files in
+ * proportion to its write buffers, or one long log.
+ */
+function computeFixedBytes(fileBytes: readonly number[], cacheBytes: number): number {
+  const largestBytes = fileBytes.reduce((a, b) => Math.max(a, b), 0);
+  const budgetBytes = Math.max(cacheBytes, BUDGET_BYTES_MIN);
+  return budgetBytes + Math.max(budgetBytes, Math.min(largestBytes, LOG_BYTES_MAX));
+}
+
+export class SpaceCheck {
+  readonly #sample: KeySample | undefined;
+  readonly #dir: string | undefined;
+  /** A B-tree keeps its file when records are deleted, so the most data so far counts. */
+  #peak = { count: 0, bytes: 0 };
+
+  /** @param dir the folder of a single engine; other stores are not checked */
+  constructor(sample: KeySample | undefined, dir: string | undefined) {
+    this.#sample = sample;
+    this.#dir = dir;
+  }
+
+  /** Call before and after a run, while no write is in progress. */
+  sampleData(workload: Workload, { inserted, deleted }: RecordChanges): void {
+    const estimate = this.#sample?.estimateRecords();
+    if (estimate === undefined) return;
+    // The inserts of these workloads may overwrite records.
+    const isOpen = workload instanceof TraceWorkload || workload instanceof StepWorkload;
+    const added = workload instanceof DbBenchWorkload ? 0 : Math.max(0, inserted - deleted);
+    const count = isOpen ? estimate.count : workload.recordCount + added;
+    const bytes = Math.round(count * estimate.meanBytes);
+    if (bytes > this.#peak.bytes) this.#peak = { count, bytes };
+  }
+
+  /** Call after the store has settled. */
+  addTo(row: Row): Row {
+    const { count, bytes: liveBytes } = this.#peak;
+    if (this.#dir === undefined || row.settled === undefined || liveBytes === 0) return row;
+    const fileBytes = listAllocatedBytes(this.#dir);
+    const obsoleteBytes = Number(row.stats.obsoleteBytes ?? 0);
+    const allocatedBytes = fileBytes.reduce((sum, bytes) => sum + bytes, 0) - obsoleteBytes;
+    const neededBytes = liveBytes + count * RECORD_OVERHEAD_BYTES;
+    const bytesMax = FACTOR_MAX * neededBytes + computeFixedBytes(fileBytes, row.cacheBytes!);
+    return allocatedBytes <= bytesMax ? row : markUnreclaimed(row, { allocatedBytes, liveBytes });
+  }
+}
+
+export function markUnreclaimed(row: Row, unreclaimed: Unreclaimed): Row {
+  const note = createNote("unreclaimed", describeUnreclaimed(unreclaimed));
+  return addNotes({ ...row, unreclaimed }, [note]);
+}

@@ -1,0 +1,49 @@
+// Builds the command line that starts one of several nodes on this machine.
+
+import os from "node:os";
+import { fileURLToPath } from "node:url";
+
+const IS_SOURCE = import.meta.url.endsWith(".ts");
+const ENTRY = fileURLToPath(
+  new URL(IS_SOURCE ? "../../cli/node-main.ts" : "../../cli/node-main.js", import.meta.url),
+);
+const PROFILED_ENTRY = fileURLToPath(
+  new URL(
+    IS_SOURCE ? "../../cli/profiled-node-main.ts" : "../../cli/profiled-node-main.js",
+    import.meta.url,
+  ),
+);
+const METERED_ENTRY = fileURLToPath(
+  new URL(
+    IS_SOURCE ? "../../cli/metered-node-main.ts" : "../../cli/metered-node-main.js",
+    import.meta.url,
+  ),
+);
+/** The default of Node's `--v8-pool-size` (doc/api/cli.md, src/node_options.h). */
+const HELPER_THREADS_MAX = 4;
+
+/**
+ * V8 compiles and collects garbage on helper threads. Their number is limited to the node's share
+ * of the cores: extra helpers would take CPU time from the main thread, which would also wait for
+ * helpers that are not scheduled.
+ */
+export function buildNodeCommand(
+  settingsFile: string,
+  nodes: number,
+  cores = os.availableParallelism(),
+): string[] {
+  const helpers = Math.max(1, Math.min(HELPER_THREADS_MAX, Math.floor(cores / nodes)));
+  const program = [process.execPath, `--v8-pool-size=${helpers}`, ENTRY];
+  return [...program, "node", "--config", settingsFile, "--json"];
+}
+
+/** Changes the command of a node so that its parent can profile it over an IPC channel. */
+export function toProfiledCommand(command: readonly string[], hasInlining: boolean): string[] {
+  const flags = hasInlining ? [] : ["--no-turbo-inlining", "--no-maglev-inlining"];
+  return command.flatMap((word) => (word === ENTRY ? [...flags, PROFILED_ENTRY] : word));
+}
+
+/** Changes the command of a node so that its parent can meter and slow it over an IPC channel. */
+export function toMeteredCommand(command: readonly string[]): string[] {
+  return command.map((word) => (word === ENTRY ? METERED_ENTRY : word));
+}

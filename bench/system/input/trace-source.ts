@@ -1,0 +1,114 @@
+// Provides the operations that `--trace` names: those in a trace file, or those drawn from a model.
+
+import { WorkloadError } from "../../../workloads/errors.ts";
+import { generateTrace } from "../../../workloads/traces/model/generate.ts";
+import {
+  isMonitorOutput,
+  MONITOR_MAPPING,
+  SEARCHED_BYTES,
+} from "../../../workloads/traces/monitor-reader.ts";
+import {
+  type OperationTrace,
+  TRACE_OPERATIONS_MAX,
+} from "../../../workloads/traces/operation-trace.ts";
+import { UsageError } from "../usage.ts";
+import { isModelFile, readModel } from "./model-file.ts";
+import { locateTrace } from "./piped-traces.ts";
+import { TextStream } from "./text-stream.ts";
+import { readTrace } from "./trace-file.ts";
+
+/** The size of the trace to draw from a model. */
+export interface ModelDraw {
+  readonly operations: number;
+  /** The most keys to use. */
+  readonly records: number;
+}
+
+/**
+ * All stores and repeats get the same draw, as they get the same recorded trace. Another seed would
+ * load other records, and rows with different records are not compared.
+ */
+const SEED = 1;
+/** The length of a timed run is unknown. Drawing this many operations takes about a second. */
+const TIMED_OPERATIONS_MIN = 1_000_000;
+
+/**
+ * Throws UsageError for an invalid file.
+ *
+ * @param draw for a model; the default is the size of the trace that it was made from
+ */
+export function openTrace(file: string, draw?: ModelDraw): OperationTrace {
+  const model = findModel(file);
+  if (model === undefined) return readLocated(file, readTrace);
+  const { operations, records } = draw ?? { operations: model.operations, records: model.keys };
+  try {
+    return generateTrace(model, { operations, records, seed: SEED });
+  } catch (error) {
+    if (!(error instanceof WorkloadError)) throw error;
+    throw new UsageError(`${file}: ${error.message}`);
+  }
+}
+
+/**
+ * Returns the size of the trace that a model was made from, or undefined if the file is not a
+ * model. Throws UsageError for an invalid model.
+ */
+export function readModelSize(file: string): ModelDraw | undefined {
+  const model = findModel(file);
+  return model && { operations: model.operations, records: model.keys };
+}
+
+function findModel(file: string) {
+  return readLocated(file, (located) => (isModelFile(located) ? readModel(located) : undefined));
+}
+
+/** Errors name the file that the user gave, and not the copy of a pipe. */
+function readLocated<T>(file: string, read: (located: string) => T): T {
+  const located = locateTrace(file);
+  try {
+    return read(located);
+  } catch (error) {
+    if (error instanceof UsageError) error.message = error.message.replaceAll(located, () => file);
+    throw error;
+  }
+}
+
+/** Returns the version of the mapping of a file's commands; undefined unless it is a capture. */
+export function findMapping(file: string): number | undefined {
+  const chunks: Buffer[] = [];
+  try {
+    for (const chunk of new TextStream(locateTrace(file)).readChunks()) {
+      chunks.push(Buffer.from(chunk));
+      if (Buffer.concat(chunks).length >= SEARCHED_BYTES) break;
+    }
+    return isMonitorOutput(Buffer.concat(chunks)) ? MONITOR_MAPPING : undefined;
+  } catch {
+    // The reader of traces reports what is wrong with the file.
+    return undefined;
+  }
+}
+
+/**
+ * Returns the draw for a run, or undefined if the file is not a model. A run that is longer than
+ * the draw starts over.
+ *
+ * @param operations the operations of the run, with its warm-up; 0 if only a time limits it
+ */
+export function planDraw(file: string, operations: number, records: number): ModelDraw | undefined {
+  const size = readModelSize(file);
+  if (size === undefined) return undefined;
+  const wanted = operations || Math.max(size.operations, TIMED_OPERATIONS_MIN);
+  return { operations: Math.min(TRACE_OPERATIONS_MAX, wanted), records };
+}
+
+/** Opens each trace, or each draw from a model, only once. */
+export class TraceCache {
+  readonly #traces = new Map<string, OperationTrace>();
+
+  /** Throws like `openTrace`. */
+  readonly open = (file: string, draw?: ModelDraw): OperationTrace => {
+    const key = JSON.stringify([file, draw]);
+    if (!this.#traces.has(key)) this.#traces.set(key, openTrace(file, draw));
+    return this.#traces.get(key)!;
+  };
+}

@@ -1,0 +1,204 @@
+// Defines the metrics of the tables in which `choose` compares engines: their values and columns.
+
+import { formatRate } from "../../format.ts";
+import type { Choice, ChoiceRow } from "../../model/choice.ts";
+import type { Result, Row } from "../../model/result.ts";
+import { isRateStated } from "../../stored/answers.ts";
+import { findBinding } from "../bindings.ts";
+import { findDriverShare } from "../metrics/driver-share.ts";
+import {
+  CHOICE_OPS_PER_SEC,
+  findMetric,
+  formatMetric,
+  type Metric,
+  OPS_PER_SEC,
+  P99,
+  readMedian,
+  readSamples,
+} from "../metrics/metrics.ts";
+import { geometricMean } from "../statistics/ranking.ts";
+
+/** Returns the medians of the runs of one store, as the fields of a `ChoiceRow`. */
+export function summarizeRuns(rows: readonly Row[]): Omit<ChoiceRow, "engine"> {
+  const median = (name: string) => readMedian(rows, findMetric(name)!);
+  const ranking = rows[0]?.loop.kind === "open" ? P99 : CHOICE_OPS_PER_SEC;
+  const driverShare = findDriverShare(rows, ranking);
+  return {
+    ...(driverShare && { driverShare }),
+    opsPerSec: readMedian(rows, CHOICE_OPS_PER_SEC),
+    opsPerSecBusy: median("opsPerSec"),
+    readP99Ns: median("readP99"),
+    writeP99Ns: median("writeP99"),
+    cpuNsPerOperation: median("cpu"),
+    peakMemoryBytes: median("memory"),
+    peakSharedBytes: readMedian(rows, { read: ({ costs }) => costs?.peakSharedBytes }),
+    deviceBytesReadPerOperation: median("deviceBytesReadPerOperation"),
+    writeAmplification: median("deviceWriteAmplification"),
+    diskBytes: median("disk"),
+    reopenMs: readMedian(rows, { read: ({ reopenMs }) => reopenMs }),
+  };
+}
+
+/** Returns the metric of a row's `opsPerSec`. */
+function getRateMetric({ ratePerSec }: Choice): Metric {
+  return ratePerSec === undefined ? CHOICE_OPS_PER_SEC : OPS_PER_SEC;
+}
+
+/** Sorts the rows of a choice: the fastest first, and those that are not ranked last. */
+export function sortChoiceRows(rows: readonly ChoiceRow[]): ChoiceRow[] {
+  const getP99 = ({ p99Ns, shortfall }: ChoiceRow) => (!shortfall && p99Ns) || Number.MAX_VALUE;
+  return rows.toSorted((a, b) => getP99(a) - getP99(b) || (b.opsPerSec ?? 0) - (a.opsPerSec ?? 0));
+}
+
+/** Returns the rows of a result that the choice for a workload is based on. */
+export function listChoiceTrials(rows: readonly Row[], workload: string): Row[] {
+  return rows.filter(({ benchmark, cluster, target }) => {
+    return benchmark === workload && (!cluster || target === "store");
+  });
+}
+
+/** Returns the throughput that a choice must have stored for an engine with these trials. */
+export function computeStoredRate(choice: Choice, trials: readonly Row[]): number {
+  if (choice.aggregation === "median")
+    return readMedian(trials, getRateMetric(choice)) ?? Number.NaN;
+  return geometricMean([...readSamples(trials, CHOICE_OPS_PER_SEC).values()]);
+}
+
+/** Whether the stored throughput follows from these trials. Published values have five digits. */
+export function isBasedOn(choice: Choice, row: ChoiceRow, trials: readonly Row[]): boolean {
+  return Math.abs(computeStoredRate(choice, trials) / (row.opsPerSec ?? 0) - 1) <= 1e-3;
+}
+
+/**
+ * Replaces the values in the choices of earlier releases with the medians that the rest of a page
+ * shows, and adds their bindings. The verdicts and the answer stay as they were stored.
+ */
+export function withMedianChoices(result: Result): Result {
+  if (result.choices === undefined) return result;
+  const choices = Object.entries(result.choices).map(([workload, choice]) => {
+    const trials = listChoiceTrials(result.rows, workload);
+    const rows = choice.rows.map((row) => {
+      const binding = trials.flatMap(
+        (each) => (each.engine === row.engine && findBinding(each)) || [],
+      )[0];
+      return binding === undefined ? row : { ...row, binding };
+    });
+    return [workload, convertToMedians({ ...choice, rows }, trials)];
+  });
+  return { ...result, choices: Object.fromEntries(choices) };
+}
+
+const STORED_RATE_NOTE = "That rate is the geometric mean of the trials; the tables show medians.";
+
+function convertToMedians(choice: Choice, trials: readonly Row[]): Choice {
+  const getTrials = ({ engine }: ChoiceRow) => trials.filter((row) => row.engine === engine);
+  const measured = choice.rows.filter(({ opsPerSec }) => opsPerSec !== undefined);
+  const hasTrials = measured.every((row) => isBasedOn(choice, row, getTrials(row)));
+  if (choice.aggregation === "median" || !hasTrials) return choice;
+  const rows = choice.rows.map((row) => {
+    return measured.includes(row) ? { ...row, ...summarizeRuns(getTrials(row)) } : row;
+  });
+  const findRow = (name?: string) => rows.find(({ engine }) => engine === name);
+  const text = choice.answer.text + (isRateStated(choice) ? ` ${STORED_RATE_NOTE}` : "");
+  // The points under the first memory limit come from the same trials.
+  const curve = choice.curve?.map((point, _, [first]) => {
+    const row = point.memoryBytes === first!.memoryBytes ? findRow(point.engine) : undefined;
+    const { opsPerSecBusy: opsPerSec, deviceBytesReadPerOperation: deviceBytesRead } = row ?? {};
+    return {
+      ...point,
+      ...(opsPerSec && { opsPerSec }),
+      ...(deviceBytesRead && { deviceBytesRead }),
+    };
+  });
+  return { ...choice, aggregation: "median", answer: { ...choice.answer, text }, rows, curve };
+}
+
+export interface ChoiceColumn {
+  /** The title, split into lines to keep the column narrow. */
+  readonly title: readonly string[];
+  readonly read: (row: ChoiceRow) => number | undefined;
+  readonly format: (value: number) => string;
+  /** The corresponding entry in `METRICS`, whose name `--need` uses. */
+  readonly metric?: Metric;
+  /** Whether a row justifies showing the column. By default, any row with a value does. */
+  readonly isInformative?: (row: ChoiceRow) => boolean;
+}
+
+/** The rate without compactions gets a column only if it is higher by more than this fraction. */
+const MIN_SHOWN_DIFFERENCE = 0.02;
+/** Matches one line of a title: up to nine characters, or one longer word. */
+const TITLE_LINE = /\S.{0,8}(?= |$)|\S+/g;
+
+/** @param read returns the value in the unit of the metric */
+function defineColumn(name: string, read: ChoiceColumn["read"]): ChoiceColumn {
+  const metric = findMetric(name)!;
+  const format = (value: number) => formatMetric(metric.unit, value);
+  return { title: metric.title.match(TITLE_LINE)!, metric, read, format };
+}
+
+/** The most important columns come first, because a phone screen shows only three or four. */
+const COLUMNS: readonly ChoiceColumn[] = [
+  { title: ["Operations/s"], read: (row) => row.opsPerSec, format: formatRate },
+  { ...defineColumn("p99", (row) => row.p99Ns), title: ["Response", "time, p99"] },
+  defineColumn("memory", (row) => row.peakMemoryBytes),
+  defineColumn("disk", (row) => row.diskBytes),
+  defineColumn("readP99", (row) => row.readP99Ns),
+  defineColumn("writeP99", (row) => row.writeP99Ns),
+  {
+    title: ["Without", "compactions"],
+    // The rate while operations were being sent, excluding the compactions left pending.
+    read: (row) => row.opsPerSecBusy,
+    format: formatRate,
+    isInformative: ({ opsPerSec = 0, opsPerSecBusy = 0 }) =>
+      opsPerSecBusy > opsPerSec * (1 + MIN_SHOWN_DIFFERENCE),
+  },
+  defineColumn("cpu", (row) => row.cpuNsPerOperation),
+  {
+    ...defineColumn("deviceBytesReadPerOperation", readPerOperation),
+    title: ["Read from", "device per", "operation"],
+    // Less than half a byte would be displayed as 0.
+    isInformative: (row) => (readPerOperation(row) ?? 0) >= 0.5,
+  },
+  defineColumn("deviceWriteAmplification", (row) => row.writeAmplification),
+  defineColumn("reopen", ({ reopenMs }) => (reopenMs === undefined ? undefined : reopenMs * 1e6)),
+];
+
+function readPerOperation(row: ChoiceRow): number | undefined {
+  const { deviceBytesReadPerOperation, deviceBytesRead, operations } = row;
+  // Earlier releases stored only the totals.
+  const pooled =
+    operations && deviceBytesRead !== undefined ? deviceBytesRead / operations : undefined;
+  return deviceBytesReadPerOperation ?? pooled;
+}
+
+/**
+ * Whether any requirement of these rows sets a limit on the column's metric. Stored results call
+ * the user's requirements (`--need`) `wishes`.
+ */
+export function hasRequirementOnColumn(
+  { metric }: ChoiceColumn,
+  rows: readonly ChoiceRow[],
+): boolean {
+  const requirements = rows.flatMap(({ wishes: requirements = [] }) =>
+    requirements.map(({ wish: requirement }) => requirement),
+  );
+  // Removing the spaces and the limit turns `read p99 < 5 ms` into the metric name `readp99`.
+  const named = requirements.map((requirement) =>
+    findMetric(requirement.replace(/\s+|[<>].*/g, "")),
+  );
+  return metric !== undefined && named.includes(metric);
+}
+
+/** Returns the columns that are informative for at least one row. */
+export function listChoiceColumns(rows: readonly ChoiceRow[]): ChoiceColumn[] {
+  return COLUMNS.filter(({ read, isInformative = (row) => read(row) !== undefined }) => {
+    return rows.some(isInformative);
+  });
+}
+
+/** Tables add this column if some engines stopped earlier than others. */
+export const TRIALS_COLUMN: ChoiceColumn = {
+  title: ["Trials"],
+  read: ({ trials }) => trials,
+  format: String,
+};
