@@ -10,10 +10,10 @@ import path from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { runAbTest } from "../bench/methods/gate/ab-test.ts";
-import { DEFAULT_RULES } from "../bench/methods/gate/comparison.ts";
-import { formatGateText } from "../bench/methods/gate/evaluation-text.ts";
-import { planMeasuring } from "../bench/methods/gate/measuring-plan.ts";
-import { parseMetricRequest } from "../bench/methods/gate/metric-request.ts";
+import { planMeasuring } from "../bench/methods/gate/alternation/measuring-plan.ts";
+import { DEFAULT_RULES } from "../bench/methods/gate/verdict/comparison.ts";
+import { formatGateText } from "../bench/methods/gate/verdict/evaluation-text.ts";
+import { parseMetricRequest } from "../bench/methods/gate/verdict/metric-request.ts";
 import { DataDir } from "../bench/system/data-dir.ts";
 import type { GateVerdict } from "../reports/model/commands/gate.ts";
 

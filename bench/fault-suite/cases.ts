@@ -5,7 +5,7 @@
 // determined by the case number and the seed.
 
 import type { Engine } from "../../engines/engine.ts";
-import type { MemoryDisk } from "../../engines/storage/memory-disk.ts";
+import type { MemoryDisk } from "../../engines/storage/memory-disk/memory-disk.ts";
 import { Random } from "../../workloads/random.ts";
 import {
   checkPossibleValues,

@@ -1,6 +1,6 @@
 // The ways in which the files of a closed store can be damaged, and the numbering of their cases.
 
-import type { RandomLike } from "../../engines/storage/memory-file.ts";
+import type { RandomLike } from "../../engines/storage/memory-disk/memory-file.ts";
 
 /** File contents, keyed by path relative to the store's directory. */
 export type Files = ReadonlyMap<string, Uint8Array>;

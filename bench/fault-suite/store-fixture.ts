@@ -9,8 +9,8 @@ import { completeOptions } from "../../engines/options.ts";
 import { trimPadding } from "../../engines/storage/file-tree.ts";
 import type { FileSystem } from "../../engines/storage/filesystem.ts";
 import { nodeFileSystem } from "../../engines/storage/machine.ts";
-import { MemoryDisk } from "../../engines/storage/memory-disk.ts";
-import type { RandomLike } from "../../engines/storage/memory-file.ts";
+import { MemoryDisk } from "../../engines/storage/memory-disk/memory-disk.ts";
+import type { RandomLike } from "../../engines/storage/memory-disk/memory-file.ts";
 import type { Files } from "./damage.ts";
 import { readImage, type StoreImage, writeImage } from "./real-files.ts";
 

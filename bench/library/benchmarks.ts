@@ -120,7 +120,7 @@ export async function choose(
 ): Promise<ChooseOutput> {
   [spec, options] = copyArguments(spec, options);
   const { LibraryCall } = await import("./call.ts");
-  const { CHOOSE_FIELDS } = await import("../methods/choose/spec.ts");
+  const { CHOOSE_FIELDS } = await import("../methods/choose/questions/spec.ts");
   const { prepareChoose } = await import("../methods/choose/method.ts");
   const { hasFailed } = await import("../methods/choose/answers.ts");
   const call = new LibraryCall(options, ["keep"], CHOOSE_FIELDS.all);

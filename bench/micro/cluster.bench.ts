@@ -13,7 +13,7 @@ import { ActorEpochs } from "../../cluster/versioning/actor-epochs.ts";
 import type { DvvSet } from "../../cluster/versioning/dvv-set.ts";
 import { type ConflictPolicy, createPolicy } from "../../cluster/versioning/policy.ts";
 import { ReplicaVersions } from "../../cluster/versioning/replica-versions.ts";
-import { MemoryDisk } from "../../engines/storage/memory-disk.ts";
+import { MemoryDisk } from "../../engines/storage/memory-disk/memory-disk.ts";
 import { Random } from "../../workloads/random.ts";
 import type { MicroBenchmark } from "./micro-benchmark.ts";
 

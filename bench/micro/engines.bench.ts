@@ -7,7 +7,7 @@ import { hashlogModule } from "../../engines/hashlog/hashlog.ts";
 import { RingbenchLevel } from "../../engines/level/level.ts";
 import { completeOptions } from "../../engines/options.ts";
 import { openEngine } from "../../engines/registry.ts";
-import { KeyIndex } from "../../engines/storage/key-index.ts";
+import { KeyIndex } from "../../engines/storage/index/key-index.ts";
 import { systemClock } from "../../engines/storage/machine.ts";
 import {
   createRecordBuffer,

@@ -17,9 +17,9 @@ import { findProblem } from "../../reports/analysis/validity.ts";
 import { formatDigits } from "../../reports/format.ts";
 import { CHOICE_ERROR_RATE, type Choice, type ChoiceRow } from "../../reports/model/choice.ts";
 import type { Row } from "../../reports/model/result.ts";
-import { getTrialMetric } from "../methods/choose/choice.ts";
-import { orderEngines } from "../methods/choose/ordering.ts";
-import { findShortfall } from "../methods/choose/shortfall.ts";
+import { getTrialMetric } from "../methods/choose/choice/choice.ts";
+import { orderEngines } from "../methods/choose/choice/ordering.ts";
+import { findShortfall } from "../methods/choose/choice/shortfall.ts";
 import { orderByMethod1 } from "./method-1/ordering.ts";
 import { findRaceContradictions } from "./validate-race.ts";
 

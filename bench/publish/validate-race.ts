@@ -11,8 +11,8 @@ import type { Look, Race } from "../../reports/analysis/statistics/race.ts";
 import { formatDigits } from "../../reports/format.ts";
 import { CHOICE_ERROR_RATE, type Choice } from "../../reports/model/choice.ts";
 import type { Row } from "../../reports/model/result.ts";
-import { evaluateChoiceRace } from "../methods/choose/choice.ts";
-import type { Lead } from "../methods/choose/ordering.ts";
+import { evaluateChoiceRace } from "../methods/choose/choice/choice.ts";
+import type { Lead } from "../methods/choose/choice/ordering.ts";
 
 /** Relative tolerance: published values are rounded to five significant digits. */
 const ROUNDING = 1e-3;

@@ -1,7 +1,10 @@
 // The schema of a complete experiment file. Editors display its descriptions.
 
 import { z } from "zod";
-import { explainInvalidMetric, parseMetricRequest } from "../methods/gate/metric-request.ts";
+import {
+  explainInvalidMetric,
+  parseMetricRequest,
+} from "../methods/gate/verdict/metric-request.ts";
 import { name, oneOrMore, settings, withShorthand } from "./kinds.ts";
 import { seed, sharedPart } from "./table.ts";
 

@@ -5,8 +5,8 @@
 
 import fs from "node:fs";
 import { DRIVER_GROUP_NAMES } from "../../engines/drivers/catalog.ts";
-import { FILTER_KINDS } from "../../engines/lsm/filter.ts";
 import { listPolicyNames } from "../../engines/lsm/policies/load.ts";
+import { FILTER_KINDS } from "../../engines/lsm/table/filter.ts";
 import { isBuiltInEngine, normaliseEngineName } from "../../engines/registry.ts";
 import { normaliseModuleName } from "../../engines/user-module.ts";
 import { normaliseName } from "../../workloads/nearest.ts";

@@ -1,5 +1,6 @@
 // The link to the `gate ab` that has started this process. The gate runs two versions of ringbench
-// at once, and grants the machine to one of them at a time (methods/gate/slice-arbiter.ts).
+// at once, and grants the machine to one of them at a time
+// (methods/gate/alternation/slice-arbiter.ts).
 //
 // The gate may be of another release. It knows by the presence of this file that a version speaks
 // the protocol, so the file keeps its path, and the messages only gain optional fields.

@@ -19,7 +19,7 @@
 
 import assert from "node:assert";
 import { EngineError, ioError } from "../errors.ts";
-import type { OrderedIndex } from "../storage/ordered-index.ts";
+import type { OrderedIndex } from "../storage/index/ordered-index.ts";
 import { recordBytes } from "../storage/record.ts";
 import { type MergeContext, MergeOutput, MergeSync } from "./merge-output.ts";
 import type { RunReader } from "./record-reader.ts";

@@ -1,9 +1,9 @@
 // The hash log keeps values in append-only segments, and keys with the positions of their values in
 // memory (after Bitcask: Sheehy and Smith, 2010). A put is one append, a get one read.
 //
-// LoggedEngine (storage/logged-engine.ts) implements the write path. This class adds `roll`, which
-// begins a new segment when one is full, and the statistics of each segment. Merges, which reclaim
-// dead space, run as part of writes (merger.ts).
+// LoggedEngine (storage/log/logged-engine.ts) implements the write path. This class adds `roll`,
+// which begins a new segment when one is full, and the statistics of each segment. Merges, which
+// reclaim dead space, run as part of writes (merger.ts).
 //
 // Invariants:
 //  I1. The index entry of a live key is three 32-bit words: a = slot of the segment, b = offset of
@@ -27,17 +27,17 @@ import type { FlatChunk } from "../scan.ts";
 import { copyFiles, writeCheckpoint } from "../storage/checkpoint.ts";
 import type { FolderLock } from "../storage/filesystem.ts";
 import { claimFolder } from "../storage/folder.ts";
-import type { BatchReader } from "../storage/index-cursor.ts";
-import { LOG_HEADER_BYTES, verifyLogFiles } from "../storage/log-file.ts";
-import { attachToLog, type FileSlotUpdate } from "../storage/log-reader.ts";
-import { LoggedEngine } from "../storage/logged-engine.ts";
+import type { BatchReader } from "../storage/index/index-cursor.ts";
+import { LOG_HEADER_BYTES, verifyLogFiles } from "../storage/log/log-file.ts";
+import { attachToLog, type FileSlotUpdate } from "../storage/log/log-reader.ts";
+import { LoggedEngine } from "../storage/log/logged-engine.ts";
+import type { TailUpdate } from "../storage/log/tail-parts.ts";
 import {
   LOGGED_CAPABILITIES,
   RECORD_HEADER_BYTES,
   RecordKind,
   recordBytes,
 } from "../storage/record.ts";
-import type { TailUpdate } from "../storage/tail-parts.ts";
 import { PACKAGE_VERSION } from "../version.ts";
 import { compactInOrder } from "./compaction.ts";
 import { HintFileManager } from "./hint-file-manager.ts";

@@ -13,7 +13,7 @@
 import assert from "node:assert";
 import type { EngineOptions } from "../engine.ts";
 import { type EngineError, ignoreIoErrors, ioError } from "../errors.ts";
-import { LOG_HEADER_BYTES, scanLog } from "../storage/log-file.ts";
+import { LOG_HEADER_BYTES, scanLog } from "../storage/log/log-file.ts";
 import {
   keyLengthAt,
   kindAt,

@@ -20,8 +20,9 @@
 
 import assert from "node:assert";
 import path from "node:path";
+import { VARINT_BYTES_MAX, VarintReader, writeVarint } from "../storage/codecs/varint.ts";
 import type { File, FileSystem } from "../storage/filesystem.ts";
-import { LOG_HEADER_BYTES } from "../storage/log-file.ts";
+import { LOG_HEADER_BYTES } from "../storage/log/log-file.ts";
 import {
   checksumBytes,
   checksumWords,
@@ -31,7 +32,6 @@ import {
   RecordKind,
   recordBytes,
 } from "../storage/record.ts";
-import { VARINT_BYTES_MAX, VarintReader, writeVarint } from "../storage/varint.ts";
 import { formatHintName } from "./segments.ts";
 
 export const HINT_MAGIC = 0x54484252; // "RBHT" in little-endian

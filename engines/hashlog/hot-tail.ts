@@ -7,16 +7,16 @@
 
 import assert from "node:assert";
 import type { EngineOptions } from "../engine.ts";
-import type { LogTailOptions } from "../storage/log-options.ts";
-import type { LogWriter } from "../storage/log-writer.ts";
+import type { VersionedIndex } from "../storage/index/versioned-index.ts";
+import type { LogTailOptions } from "../storage/log/log-options.ts";
+import type { LogWriter } from "../storage/log/log-writer.ts";
+import { type TailPart, TailParts, type TailUpdate } from "../storage/log/tail-parts.ts";
 import {
   createRecordBuffer,
   createSharedRecordBuffer,
   type RecordBuffer,
   toSharedBuffer,
 } from "../storage/record.ts";
-import { type TailPart, TailParts, type TailUpdate } from "../storage/tail-parts.ts";
-import type { VersionedIndex } from "../storage/versioned-index.ts";
 
 /**
  * Returns the log options for the tail. Records are updated in place only if writes are buffered:

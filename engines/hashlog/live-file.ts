@@ -16,7 +16,7 @@ import path from "node:path";
 import { corruption } from "../errors.ts";
 import type { FileSystem } from "../storage/filesystem.ts";
 import { replaceFile } from "../storage/folder.ts";
-import type { KeyIndex } from "../storage/key-index.ts";
+import type { KeyIndex } from "../storage/index/key-index.ts";
 import type { ManifestEntry } from "../storage/manifest.ts";
 import { checksumWords, createRecordBuffer } from "../storage/record.ts";
 import { computeSegmentFingerprint } from "./hint.ts";

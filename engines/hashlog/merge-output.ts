@@ -10,7 +10,8 @@
 import assert from "node:assert";
 import type { EngineOptions } from "../engine.ts";
 import { type EngineError, ioError } from "../errors.ts";
-import type { LogWriter } from "../storage/log-writer.ts";
+import type { VersionedIndex } from "../storage/index/versioned-index.ts";
+import type { LogWriter } from "../storage/log/log-writer.ts";
 import {
   createRecordBuffer,
   keyLengthAt,
@@ -23,7 +24,6 @@ import {
   sequenceAt,
   valueLengthAt,
 } from "../storage/record.ts";
-import type { VersionedIndex } from "../storage/versioned-index.ts";
 import { HintWriter } from "./hint.ts";
 import type { Segment, SegmentTable } from "./segments.ts";
 

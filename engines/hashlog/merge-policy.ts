@@ -7,7 +7,7 @@
 // the remaining work divided by the bytes that may still be written. So the work depends only on
 // the amount of writes, not on their speed.
 
-import { LOG_HEADER_BYTES } from "../storage/log-file.ts";
+import { LOG_HEADER_BYTES } from "../storage/log/log-file.ts";
 import type { Segment } from "./segments.ts";
 
 /**

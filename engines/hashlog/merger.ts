@@ -26,7 +26,7 @@
 import assert from "node:assert";
 import type { EngineEvent } from "../engine.ts";
 import { corruption, EngineError, ioError } from "../errors.ts";
-import { LOG_HEADER_BYTES, LogWindow, readRecordLength } from "../storage/log-file.ts";
+import { LOG_HEADER_BYTES, LogWindow, readRecordLength } from "../storage/log/log-file.ts";
 import {
   keyLengthAt,
   kindAt,

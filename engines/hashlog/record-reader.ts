@@ -6,10 +6,11 @@
 import assert from "node:assert";
 import type { ScanChunk } from "../engine.ts";
 import { corruption, ioError } from "../errors.ts";
-import type { EntryArena } from "../storage/entry-arena.ts";
 import { allocateForCaller } from "../storage/garbage.ts";
-import type { BatchReader } from "../storage/index-cursor.ts";
-import type { LogWriter } from "../storage/log-writer.ts";
+import type { EntryArena } from "../storage/index/entry-arena.ts";
+import type { BatchReader } from "../storage/index/index-cursor.ts";
+import type { VersionedIndex } from "../storage/index/versioned-index.ts";
+import type { LogWriter } from "../storage/log/log-writer.ts";
 import {
   createRecordBuffer,
   keyLengthAt,
@@ -21,7 +22,6 @@ import {
   verifyRecord,
   viewRecordBuffer,
 } from "../storage/record.ts";
-import type { VersionedIndex } from "../storage/versioned-index.ts";
 import type { TailCache } from "./hot-tail.ts";
 import type { Segment, SegmentTable } from "./segments.ts";
 

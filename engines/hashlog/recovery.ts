@@ -15,15 +15,15 @@ import path from "node:path";
 import type { Durability, EngineOptions } from "../engine.ts";
 import { corruption } from "../errors.ts";
 import { openCached } from "../storage/file-cache.ts";
-import { SequenceTable } from "../storage/id-table.ts";
-import type { KeyIndex } from "../storage/key-index.ts";
+import { SequenceTable } from "../storage/index/id-table.ts";
+import type { KeyIndex } from "../storage/index/key-index.ts";
 import {
   getBootId,
   LOG_HEADER_BYTES,
   readLogHeader,
   scanLog,
   truncateLog,
-} from "../storage/log-file.ts";
+} from "../storage/log/log-file.ts";
 import {
   checkListed,
   MANIFEST_NAME,

@@ -16,7 +16,7 @@ import { ignoreIoErrors, ioError } from "../errors.ts";
 import { addToCache } from "../storage/file-cache.ts";
 import type { File } from "../storage/filesystem.ts";
 import type { FolderIdentity } from "../storage/folder.ts";
-import { createLogFile, LOG_HEADER_BYTES } from "../storage/log-file.ts";
+import { createLogFile, LOG_HEADER_BYTES } from "../storage/log/log-file.ts";
 import { writeManifest } from "../storage/manifest.ts";
 
 export const HASHLOG_IDENTITY: FolderIdentity = { engine: "hashlog", format: 1 };

@@ -25,12 +25,12 @@
 //      plus what they borrow.
 
 import assert from "node:assert";
-import type { BlockCache } from "./block-cache.ts";
+import type { BlockCache } from "./cache/block-cache.ts";
+import { SharedBlocks } from "./cache/shared-blocks.ts";
+import { releaseShared } from "./cache/shared-memory.ts";
 import type { LsmSettings } from "./settings.ts";
-import { SharedBlocks } from "./shared-blocks.ts";
-import { releaseShared } from "./shared-memory.ts";
-import type { Table } from "./table.ts";
-import { estimateTableImageBytes } from "./table-image.ts";
+import type { Table } from "./table/table.ts";
+import { estimateTableImageBytes } from "./table/table-image.ts";
 
 /** The approximate memory that a table's index takes per block. */
 const INDEX_BYTES_PER_BLOCK = 48;

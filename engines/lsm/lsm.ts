@@ -41,7 +41,7 @@ import { copyFiles, writeCheckpoint } from "../storage/checkpoint.ts";
 import type { FolderLock } from "../storage/filesystem.ts";
 import { claimFolder } from "../storage/folder.ts";
 import { countChunkGarbage } from "../storage/garbage.ts";
-import { PREFETCH_KEYS_MAX } from "../storage/key-index.ts";
+import { PREFETCH_KEYS_MAX } from "../storage/index/key-index.ts";
 import { yieldToEventLoop } from "../storage/machine.ts";
 import {
   checkLimits,
@@ -52,17 +52,22 @@ import {
 } from "../storage/record.ts";
 import { OwnedEngine, writeEach } from "../threads/owner.ts";
 import { PACKAGE_VERSION } from "../version.ts";
-import { BackPressure } from "./back-pressure.ts";
-import { type Background, InlineBackground, runsInline, WorkerBackground } from "./background.ts";
-import { computeSpareUsage, DELETES_SKIPPED_MAX } from "./compaction-plan.ts";
-import { Compactor } from "./compactor.ts";
-import { FirstRecordFinder } from "./first-record.ts";
-import { Pace } from "./job.ts";
+import { BackPressure } from "./compaction/back-pressure.ts";
+import {
+  type Background,
+  InlineBackground,
+  runsInline,
+  WorkerBackground,
+} from "./compaction/background.ts";
+import { computeSpareUsage, DELETES_SKIPPED_MAX } from "./compaction/compaction-plan.ts";
+import { Compactor } from "./compaction/compactor.ts";
+import { Pace } from "./compaction/job.ts";
 import { LsmSnapshot, SnapshotList } from "./memtable.ts";
 import { listLsmProfiles } from "./profiles.ts";
-import { attachToTree } from "./reader.ts";
+import { FirstRecordFinder } from "./read/first-record.ts";
+import { attachToTree } from "./read/reader.ts";
+import { scanTree } from "./read/scan.ts";
 import { LSM_IDENTITY } from "./recovery.ts";
-import { scanTree } from "./scan.ts";
 import {
   completeLsmSettings,
   createLsmSettingSpecs,
@@ -73,9 +78,9 @@ import {
 } from "./settings.ts";
 import { collectLsmStats, type LsmCounters } from "./stats.ts";
 import { SyncAhead, shouldSyncAhead } from "./sync-ahead.ts";
-import { formatTableName } from "./table-file.ts";
+import { formatTableName } from "./table/table-file.ts";
+import { formatValueFileName } from "./table/value-file.ts";
 import { Tree } from "./tree.ts";
-import { formatValueFileName } from "./value-file.ts";
 import { verifyTree } from "./verify.ts";
 
 export const lsmModule: EngineModule = {

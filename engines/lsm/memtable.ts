@@ -18,10 +18,10 @@ import assert from "node:assert";
 import type { Snapshot } from "../engine.ts";
 import { discardPages } from "../storage/c-library.ts";
 import type { File } from "../storage/filesystem.ts";
-import { IdTable } from "../storage/id-table.ts";
+import { IdTable } from "../storage/index/id-table.ts";
+import { OrderedIndex } from "../storage/index/ordered-index.ts";
 import { compareRanges, type KeySource } from "../storage/keys.ts";
-import { LOG_HEADER_BYTES } from "../storage/log-file.ts";
-import { OrderedIndex } from "../storage/ordered-index.ts";
+import { LOG_HEADER_BYTES } from "../storage/log/log-file.ts";
 import {
   createSharedRecordBuffer,
   hashKey,
@@ -36,7 +36,7 @@ import {
   valueLengthAt,
   viewRecordBuffer,
 } from "../storage/record.ts";
-import { EmptyRanges } from "./empty-ranges.ts";
+import { EmptyRanges } from "./read/empty-ranges.ts";
 
 const SLOTS_MIN = 16 * 1024;
 const RESIDENT_STEPS = 4;

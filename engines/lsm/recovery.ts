@@ -22,7 +22,7 @@ import {
   readLogHeader,
   scanLog,
   truncateLog,
-} from "../storage/log-file.ts";
+} from "../storage/log/log-file.ts";
 import {
   checkListed,
   MANIFEST_NAME,
@@ -32,8 +32,8 @@ import {
 } from "../storage/manifest.ts";
 import { sequenceAt } from "../storage/record.ts";
 import { LogImage, Memtable } from "./memtable.ts";
-import { readTableMetadata, type TableMetadata } from "./table-file.ts";
-import { formatValueFileName } from "./value-file.ts";
+import { readTableMetadata, type TableMetadata } from "./table/table-file.ts";
+import { formatValueFileName } from "./table/value-file.ts";
 import { LEVELS_MAX } from "./version.ts";
 
 /** A store's format version is the newest table format it has ever contained (table-file.ts). */

@@ -5,8 +5,7 @@ import type { EngineOptions, SettingSpecs } from "../engine.ts";
 import { EngineError } from "../errors.ts";
 import { readSettings } from "../options.ts";
 import { MARKER_NAME } from "../storage/folder.ts";
-import type { PlanSettings } from "./compaction-plan.ts";
-import { FILTER_KINDS, type FilterKind } from "./filter.ts";
+import type { PlanSettings } from "./compaction/compaction-plan.ts";
 import {
   createUnknownPolicyError,
   DEFAULT_POLICY,
@@ -14,7 +13,8 @@ import {
   loadPolicy,
 } from "./policies/load.ts";
 import type { CompactionPolicy } from "./policy.ts";
-import type { TableOptions } from "./table-writer.ts";
+import { FILTER_KINDS, type FilterKind } from "./table/filter.ts";
+import type { TableOptions } from "./table/table-writer.ts";
 
 const KIB = 1024;
 const MIB = 1024 * KIB;

@@ -1,11 +1,11 @@
 // Collects the statistics of a store from its parts.
 
 import type { EngineStats } from "../engine.ts";
-import type { BackPressure } from "./back-pressure.ts";
-import type { Background } from "./background.ts";
-import { sumValueGarbageBytes } from "./compaction-plan.ts";
-import type { Compactor } from "./compactor.ts";
-import type { ScanCounters } from "./scan.ts";
+import type { BackPressure } from "./compaction/back-pressure.ts";
+import type { Background } from "./compaction/background.ts";
+import { sumValueGarbageBytes } from "./compaction/compaction-plan.ts";
+import type { Compactor } from "./compaction/compactor.ts";
+import type { ScanCounters } from "./read/scan.ts";
 import type { Tree } from "./tree.ts";
 
 /** Counters since the store was opened, for `stats`. */

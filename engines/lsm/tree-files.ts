@@ -12,20 +12,20 @@ import { discardPages } from "../storage/c-library.ts";
 import { openCached } from "../storage/file-cache.ts";
 import type { File } from "../storage/filesystem.ts";
 import { raiseFormat } from "../storage/folder.ts";
-import { createLogFile } from "../storage/log-file.ts";
-import type { LogWriter } from "../storage/log-writer.ts";
+import { createLogFile } from "../storage/log/log-file.ts";
+import type { LogWriter } from "../storage/log/log-writer.ts";
 import { startBackgroundTimer } from "../storage/machine.ts";
 import type { ManifestEntry } from "../storage/manifest.ts";
-import { runsInline } from "./background.ts";
-import type { BlockCache } from "./block-cache.ts";
+import type { BlockCache } from "./cache/block-cache.ts";
 import { CloseQueue } from "./close-queue.ts";
+import { runsInline } from "./compaction/background.ts";
 import { ManifestWriter } from "./manifest-writer.ts";
 import { LogImage, Memtable } from "./memtable.ts";
 import { formatLogName, LSM_IDENTITY } from "./recovery.ts";
-import { Table, type TableCounters } from "./table.ts";
-import { formatTableName, getTablePath, type TableMetadata } from "./table-file.ts";
-import { formatValueFileName, getValueFilePath } from "./value-file.ts";
-import { ValueFiles } from "./value-reader.ts";
+import { Table, type TableCounters } from "./table/table.ts";
+import { formatTableName, getTablePath, type TableMetadata } from "./table/table-file.ts";
+import { formatValueFileName, getValueFilePath } from "./table/value-file.ts";
+import { ValueFiles } from "./table/value-reader.ts";
 import type { TreeVersion } from "./version.ts";
 
 // Creates the files of a tree, lists them in the manifest, and removes them.

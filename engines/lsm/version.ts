@@ -8,8 +8,8 @@
 
 import assert from "node:assert";
 import { compareKeys } from "../storage/keys.ts";
-import type { Table } from "./table.ts";
-import { getTableFormat } from "./table-file.ts";
+import type { Table } from "./table/table.ts";
+import { getTableFormat } from "./table/table-file.ts";
 
 /** The maximum number of levels, level 0 included. */
 export const LEVELS_MAX = 7;

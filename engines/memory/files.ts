@@ -14,8 +14,8 @@ import type { EngineOptions } from "../engine.ts";
 import { ioError } from "../errors.ts";
 import { addToCache, openCached } from "../storage/file-cache.ts";
 import type { File } from "../storage/filesystem.ts";
-import { createLogFile, LOG_HEADER_BYTES } from "../storage/log-file.ts";
-import type { LogWriter } from "../storage/log-writer.ts";
+import { createLogFile, LOG_HEADER_BYTES } from "../storage/log/log-file.ts";
+import type { LogWriter } from "../storage/log/log-writer.ts";
 import { writeManifest } from "../storage/manifest.ts";
 
 /** The index stores offsets of records in 32-bit words, in units of 4 bytes. */

@@ -1,7 +1,7 @@
 // Reads a store's hot (in-memory) values from a thread other than the one that opened the store
 // (the owner), directly from the owner's shared memory (hot-values.ts).
 //
-// A read uses a sequence lock (storage/seqlock.ts):
+// A read uses a sequence lock (storage/index/seqlock.ts):
 //  1. Read the version of the key's hash table. An odd version means that the owner is modifying
 //     the table.
 //  2. Find the key and copy its value. The owner may be writing to it concurrently.
@@ -13,8 +13,8 @@
 // These reads do not mark a value as used, so eviction is based only on the owner's reads and on
 // all writes.
 
+import { isUnchanged } from "../storage/index/seqlock.ts";
 import { hashKey } from "../storage/record.ts";
-import { isUnchanged } from "../storage/seqlock.ts";
 import { HotRecords } from "./hot-records.ts";
 import type { HotTableUpdate } from "./hot-table.ts";
 import { type HotUpdate, ValuePool } from "./hot-values.ts";

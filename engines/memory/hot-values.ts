@@ -24,7 +24,7 @@
 
 import assert from "node:assert";
 import { allocateForCaller } from "../storage/garbage.ts";
-import { PREFETCH_KEYS_MAX } from "../storage/key-index.ts";
+import { PREFETCH_KEYS_MAX } from "../storage/index/key-index.ts";
 import { hashKey } from "../storage/record.ts";
 import {
   computeHotRecordBytes,

@@ -2,7 +2,7 @@
 // from the owner's shared memory, and all other values from files.
 
 import type { Engine, EngineHandle } from "../engine.ts";
-import { LogReader, type LogUpdate } from "../storage/log-reader.ts";
+import { LogReader, type LogUpdate } from "../storage/log/log-reader.ts";
 import type { OwnerLink } from "../threads/attached-engine.ts";
 import { FollowingReader } from "../threads/following-reader.ts";
 import { OFFSET_UNIT_BYTES } from "./files.ts";

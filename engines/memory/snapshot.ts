@@ -20,12 +20,12 @@
 import path from "node:path";
 import type { EngineOptions } from "../engine.ts";
 import { ignoreIoErrors, ioError } from "../errors.ts";
-import type { EntryArena } from "../storage/entry-arena.ts";
 import type { File } from "../storage/filesystem.ts";
-import { createLogFile, LOG_HEADER_BYTES } from "../storage/log-file.ts";
-import type { LogWriter } from "../storage/log-writer.ts";
+import type { EntryArena } from "../storage/index/entry-arena.ts";
+import type { IndexSnapshot, VersionedIndex } from "../storage/index/versioned-index.ts";
+import { createLogFile, LOG_HEADER_BYTES } from "../storage/log/log-file.ts";
+import type { LogWriter } from "../storage/log/log-writer.ts";
 import { createRecordBuffer, encodeRecord, RecordKind, recordBytes } from "../storage/record.ts";
-import type { IndexSnapshot, VersionedIndex } from "../storage/versioned-index.ts";
 import {
   formatSnapshotName,
   OFFSET_UNIT_BYTES,

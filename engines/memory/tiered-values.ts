@@ -12,9 +12,10 @@
 import type { EngineStats, ScanChunk } from "../engine.ts";
 import { corruption, ioError } from "../errors.ts";
 import { FlatChunk } from "../scan.ts";
-import type { EntryArena } from "../storage/entry-arena.ts";
-import type { BatchReader } from "../storage/index-cursor.ts";
-import type { LogWriter } from "../storage/log-writer.ts";
+import type { EntryArena } from "../storage/index/entry-arena.ts";
+import type { BatchReader } from "../storage/index/index-cursor.ts";
+import type { VersionedIndex } from "../storage/index/versioned-index.ts";
+import type { LogWriter } from "../storage/log/log-writer.ts";
 import type { Clock } from "../storage/machine.ts";
 import {
   hashKey,
@@ -26,7 +27,6 @@ import {
   valueLengthAt,
   verifyRecord,
 } from "../storage/record.ts";
-import type { VersionedIndex } from "../storage/versioned-index.ts";
 import { type FileTable, OFFSET_UNIT_BYTES, type StoreFile } from "./files.ts";
 import { type HotUpdate, HotValues } from "./hot-values.ts";
 

@@ -12,7 +12,7 @@
 //    the rest of the file just before such a write.
 
 import path from "node:path";
-import { MemoryFile, type RandomLike } from "../storage/memory-file.ts";
+import { MemoryFile, type RandomLike } from "../storage/memory-disk/memory-file.ts";
 
 interface NameChange {
   readonly from: string | undefined;

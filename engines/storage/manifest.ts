@@ -16,7 +16,7 @@ import type { EngineOptions } from "../engine.ts";
 import { corruption } from "../errors.ts";
 import type { FileSystem } from "./filesystem.ts";
 import { replaceFile } from "./folder.ts";
-import { LOG_HEADER_BYTES } from "./log-file.ts";
+import { LOG_HEADER_BYTES } from "./log/log-file.ts";
 import { checksumBytes } from "./record.ts";
 
 export const MANIFEST_NAME = "MANIFEST";

@@ -20,9 +20,9 @@ import { endianness } from "node:os";
 import { checkBytes } from "../check-bytes.ts";
 import { type Capabilities, KEY_BYTES_MAX } from "../engine.ts";
 import { EngineError } from "../errors.ts";
+import { hash32, RunningHash32 } from "./codecs/xxhash.ts";
 import type { File } from "./filesystem.ts";
 import { allocateForCaller } from "./garbage.ts";
-import { hash32, RunningHash32 } from "./xxhash.ts";
 
 export const RECORD_HEADER_BYTES = 20;
 /** Up to this many 32-bit words, a loop is faster than creating a view and copying natively. */

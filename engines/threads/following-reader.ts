@@ -22,8 +22,8 @@ import type {
   Snapshot,
 } from "../engine.ts";
 import { EngineError } from "../errors.ts";
+import { isUnchanged } from "../storage/index/seqlock.ts";
 import { checkLimits, LOGGED_CAPABILITIES } from "../storage/record.ts";
-import { isUnchanged } from "../storage/seqlock.ts";
 import { attachTo, type OwnerLink } from "./attached-engine.ts";
 import { Control } from "./owner.ts";
 

@@ -28,7 +28,7 @@ import {
   readLogHeader,
   scanLog,
   truncateLog,
-} from "../storage/log-file.ts";
+} from "../storage/log/log-file.ts";
 import {
   checkListed,
   MANIFEST_NAME,

@@ -5,7 +5,7 @@
 //  2. With more damage, every well-formed line still yields a file and its length. But there is no
 //     way to know whether there were more files, or longer ones.
 
-import { findByteCorrections } from "../storage/changed-byte.ts";
+import { findByteCorrections } from "../storage/log/changed-byte.ts";
 import { formatChecksumLine, type ManifestEntry } from "../storage/manifest.ts";
 
 const LINES = /^(\d{6,10}\.(?:log|snap|sst|val)) (\d+|open)(?: ([0-6]))?$/gm;

@@ -20,14 +20,14 @@ import path from "node:path";
 import { corruption, ioError } from "../errors.ts";
 import { readHintCoveredBytes } from "../hashlog/check-hint-files.ts";
 import { readHint } from "../hashlog/hint.ts";
-import { EntryKind } from "../lsm/block.ts";
-import { findBlocks, isEntryBlock } from "../lsm/block-search.ts";
-import { EntryRun } from "../lsm/entry-run.ts";
-import { openFilter } from "../lsm/filter.ts";
-import { BlockReader, readTableMetadata, type TableMetadata } from "../lsm/table-file.ts";
-import { TableIndex } from "../lsm/table-index.ts";
-import { getValueFilePath } from "../lsm/value-file.ts";
-import { ValueReader } from "../lsm/value-reader.ts";
+import { EntryKind } from "../lsm/table/block.ts";
+import { findBlocks, isEntryBlock } from "../lsm/table/block-search.ts";
+import { EntryRun } from "../lsm/table/entry-run.ts";
+import { openFilter } from "../lsm/table/filter.ts";
+import { BlockReader, readTableMetadata, type TableMetadata } from "../lsm/table/table-file.ts";
+import { TableIndex } from "../lsm/table/table-index.ts";
+import { getValueFilePath } from "../lsm/table/value-file.ts";
+import { ValueReader } from "../lsm/table/value-reader.ts";
 import type { File, FileSystem } from "../storage/filesystem.ts";
 import {
   getBootId,
@@ -36,7 +36,7 @@ import {
   readLogHeader,
   readRecordLength,
   scanLog,
-} from "../storage/log-file.ts";
+} from "../storage/log/log-file.ts";
 import {
   hashKey,
   keyLengthAt,

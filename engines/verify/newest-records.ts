@@ -7,7 +7,7 @@
 //   c: its high bits, plus STALE_FLAG
 
 import assert from "node:assert";
-import { KeyIndex } from "../storage/key-index.ts";
+import { KeyIndex } from "../storage/index/key-index.ts";
 import type { Entry } from "./found-records.ts";
 
 const TWO_POW_32 = 0x1_0000_0000;

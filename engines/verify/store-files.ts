@@ -10,7 +10,7 @@
 
 import path from "node:path";
 import { EngineError } from "../errors.ts";
-import { readTableMetadata } from "../lsm/table-file.ts";
+import { readTableMetadata } from "../lsm/table/table-file.ts";
 import type { FileSystem } from "../storage/filesystem.ts";
 import { MANIFEST_NAME, type ManifestEntry, readManifest } from "../storage/manifest.ts";
 import { correctManifestEntries, decodeLatin1, parseReadableEntries } from "./damaged-manifest.ts";

@@ -15,7 +15,7 @@ import { listBuiltInEngines } from "../registry.ts";
 import { listDataFiles } from "../storage/file-tree.ts";
 import { type FileSystem, LOCK_NAME } from "../storage/filesystem.ts";
 import { claimFolder, type FolderIdentity, MARKER_NAME, readIdentity } from "../storage/folder.ts";
-import { LogWindow } from "../storage/log-file.ts";
+import { LogWindow } from "../storage/log/log-file.ts";
 import { nodeFileSystem } from "../storage/machine.ts";
 import { MANIFEST_NAME } from "../storage/manifest.ts";
 import { checkStore, STORE_FORMATS, type StoreFormat, type StoreReport } from "./check-store.ts";

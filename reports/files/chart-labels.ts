@@ -9,8 +9,8 @@
 
 import { PROBLEM_KINDS } from "../analysis/validity.ts";
 import type { BarChart, ChartSeries, ChartSpec, HeatChart, LineChart } from "../page/chart-spec.ts";
+import type { LegendEntry, PaperChart } from "../page/charts/paper-chart.ts";
 import { formatSeriesLabel } from "../page/client/label-lines.ts";
-import type { LegendEntry, PaperChart } from "../page/paper-chart.ts";
 
 export interface PaperLabels {
   readonly xTitle?: string | undefined;

@@ -11,8 +11,8 @@ import { Chart, Interaction, registerables } from "chart.js";
 import * as helpers from "chart.js/helpers";
 import { ReportError } from "../model/document.ts";
 import type { ChartTheme } from "../page/chart-spec.ts";
+import type { PaperChart, PaperSize } from "../page/charts/paper-chart.ts";
 import { createChartTheme } from "../page/page.ts";
-import type { PaperChart, PaperSize } from "../page/paper-chart.ts";
 
 export interface PaperFormat {
   readonly widthMm: number;

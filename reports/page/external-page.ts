@@ -5,13 +5,13 @@ import { TIME } from "../analysis/metrics/external-metrics.ts";
 import { formatMetric, type Metric, OPS_PER_SEC } from "../analysis/metrics/metrics.ts";
 import type { BenchmarkSummary, OutputSummary } from "../external/summary.ts";
 import { ABSENT, formatCountWithNoun, formatPercent } from "../format.ts";
-import { renderChart } from "./chart-markup.ts";
-import { getChartLabel, toChartValue } from "./chart-metrics.ts";
 import type { BarChart } from "./chart-spec.ts";
+import { renderChart } from "./charts/chart-markup.ts";
+import { getChartLabel, toChartValue } from "./charts/chart-metrics.ts";
 import { shortenText } from "./client/label-lines.ts";
-import { html, type Markup } from "./markup.ts";
+import { html, type Markup } from "./html/markup.ts";
+import { renderTable } from "./html/table.ts";
 import { renderHtmlPage, renderPageHeader } from "./page.ts";
-import { renderTable } from "./table.ts";
 
 /** A benchmark is drawn by the first of these metrics that it has, or else by its first. */
 const CHARTED_METRICS = [TIME.name, OPS_PER_SEC.name, "mean"];

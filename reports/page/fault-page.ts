@@ -16,9 +16,9 @@ import {
   formatFaultCell,
   listFaultNotes,
 } from "../text/fault-text.ts";
-import { html, type Markup } from "./markup.ts";
+import { html, type Markup } from "./html/markup.ts";
+import { renderTable } from "./html/table.ts";
 import { renderHtmlPage, renderPageHeader } from "./page.ts";
-import { renderTable } from "./table.ts";
 
 const OUTCOMES_LEGEND = html`<p class="legend-text">Detected: the engine reported an error, or the
 store did not open. Recovered: all data was intact. Prefix: the last writes were lost from the file

@@ -20,20 +20,20 @@ import {
 import { summarizeMixedStores } from "../text/quorum/mixed-stores.ts";
 import { formatLineName } from "../text/quorum/names.ts";
 import type { StatedVerdict } from "../text/verdict-text.ts";
-import { weakenContestedAdvice } from "./advice-marks.ts";
-import { renderAgreement } from "./agreement-section.ts";
-import { renderAnswerSection } from "./answer-section.ts";
 import type { ChartSpec } from "./chart-spec.ts";
-import { renderClaimsSection } from "./claims-section.ts";
-import { renderComputedSection } from "./computed-section.ts";
-import { renderLevelGrids } from "./level-grid.ts";
-import { html, type Markup } from "./markup.ts";
-import { renderAlerts } from "./notes-section.ts";
-import { renderLevelAnswer, renderQuorumAnswer, renderQuorumSummary } from "./quorum-answer.ts";
-import { renderQuorumSection } from "./quorum-section.ts";
-import { renderSameWorkloadSection } from "./same-workload-section.ts";
-import { hasOwnClaims, hasStoredAnswer, renderStudySection } from "./study-section.ts";
-import { renderSweepSection } from "./sweep-section.ts";
+import { html, type Markup } from "./html/markup.ts";
+import { weakenContestedAdvice } from "./quorum/advice-marks.ts";
+import { renderLevelAnswer, renderQuorumAnswer, renderQuorumSummary } from "./quorum/answer.ts";
+import { renderLevelGrids } from "./quorum/level-grid.ts";
+import { renderQuorumSection } from "./quorum/section.ts";
+import { renderAgreement } from "./sections/agreement-section.ts";
+import { renderAnswerSection } from "./sections/answer-section.ts";
+import { renderClaimsSection } from "./sections/claims-section.ts";
+import { renderComputedSection } from "./sections/computed-section.ts";
+import { renderAlerts } from "./sections/notes-section.ts";
+import { renderSameWorkloadSection } from "./sections/same-workload-section.ts";
+import { hasOwnClaims, hasStoredAnswer, renderStudySection } from "./sections/study-section.ts";
+import { renderSweepSection } from "./sections/sweep-section.ts";
 
 export interface ComparedResults {
   /** Without the rows that were calculated from a model. */

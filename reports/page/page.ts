@@ -9,8 +9,8 @@ import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import type { ChartSpec, ChartTheme, PageData } from "./chart-spec.ts";
 import { bundleClientScript } from "./client-script.ts";
-import { buildExplanationStyle } from "./explanation-style.ts";
-import { html, type Markup, raw, toScriptJson } from "./markup.ts";
+import { buildExplanationStyle } from "./explain/explanation-style.ts";
+import { html, type Markup, raw, toScriptJson } from "./html/markup.ts";
 import { CHART_BACKGROUND, EVENT_COLOURS, PALETTE } from "./palette.ts";
 import { buildStyleSheet } from "./style.ts";
 

@@ -30,26 +30,30 @@ import {
 } from "../text/quorum/consistency-summary.ts";
 import { isClusterSet } from "../text/quorum/level-grid.ts";
 import { type StatedVerdict, stateSetVerdict } from "../text/verdict-text.ts";
-import { areSimulations, deferToRaces, findChoiceForSet } from "./answer-section.ts";
 import type { ChartSpec } from "./chart-spec.ts";
-import { createMetricBarChart } from "./charts.ts";
-import { createCompareChart, renderChangesSection, renderCompareSection } from "./comparisons.ts";
-import { renderCostTable } from "./cost-table.ts";
-import { renderEngineStatistics } from "./engine-statistics.ts";
-import { renderExplanationSection } from "./explanation-section.ts";
-import { renderLibraries } from "./library-section.ts";
-import { html, type Markup, renderPanel } from "./markup.ts";
-import { renderMemorySections } from "./memory-section.ts";
-import { renderMethodSection } from "./method-section.ts";
-import { renderModelTable } from "./model-section.ts";
-import { renderOtherNotes } from "./notes-section.ts";
+import { createMetricBarChart } from "./charts/charts.ts";
+import { chooseDetailLevel, type Detail, describeOmittedDetail } from "./charts/thinning.ts";
+import { renderExplanationSection } from "./explain/explanation-section.ts";
+import { html, type Markup, renderPanel } from "./html/markup.ts";
 import { type ComparedResults, renderOpening } from "./opening.ts";
 import { renderHtmlPage, renderPageHeader } from "./page.ts";
-import { placeRecoverySection } from "./recovery-section.ts";
-import { renderSetSection } from "./set-section.ts";
-import { renderStepSection } from "./step-section.ts";
-import { renderSweepSection } from "./sweep-section.ts";
-import { chooseDetailLevel, type Detail, describeOmittedDetail } from "./thinning.ts";
+import { areSimulations, deferToRaces, findChoiceForSet } from "./sections/answer-section.ts";
+import {
+  createCompareChart,
+  renderChangesSection,
+  renderCompareSection,
+} from "./sections/comparisons.ts";
+import { renderCostTable } from "./sections/cost-table.ts";
+import { renderEngineStatistics } from "./sections/engine-statistics.ts";
+import { renderLibraries } from "./sections/library-section.ts";
+import { renderMemorySections } from "./sections/memory-section.ts";
+import { renderMethodSection } from "./sections/method-section.ts";
+import { renderModelTable } from "./sections/model-section.ts";
+import { renderOtherNotes } from "./sections/notes-section.ts";
+import { placeRecoverySection } from "./sections/recovery-section.ts";
+import { renderSetSection } from "./sections/set-section.ts";
+import { renderStepSection } from "./sections/step-section.ts";
+import { renderSweepSection } from "./sections/sweep-section.ts";
 
 export interface ReportOptions {
   /** Title of the page. Defaults to the result's title, or "Comparison of N results". */

@@ -11,13 +11,13 @@ import {
   listTraceSections,
   type TraceSection,
 } from "../text/trace-text.ts";
-import { renderChart } from "./chart-markup.ts";
 import type { ChartSeries, ChartUnit, LineChart } from "./chart-spec.ts";
-import { roundForChart } from "./charts.ts";
-import { preventFlagBreaks, renderHeadline, type Tile } from "./headline.ts";
-import { html, type Markup } from "./markup.ts";
+import { renderChart } from "./charts/chart-markup.ts";
+import { roundForChart } from "./charts/charts.ts";
+import { preventFlagBreaks, renderHeadline, type Tile } from "./html/headline.ts";
+import { html, type Markup } from "./html/markup.ts";
+import { renderTable } from "./html/table.ts";
 import { renderHtmlPage, renderPageHeader } from "./page.ts";
-import { renderTable } from "./table.ts";
 
 interface TraceChart {
   readonly section: TraceSection["id"];

@@ -1,10 +1,10 @@
 // The trend page: one chart per metric over commits, with its change points and the levels
 // (segments with a constant mean) between them.
 
-import { renderChart } from "./chart-markup.ts";
 import type { LineChart } from "./chart-spec.ts";
-import { roundForChart } from "./charts.ts";
-import { html } from "./markup.ts";
+import { renderChart } from "./charts/chart-markup.ts";
+import { roundForChart } from "./charts/charts.ts";
+import { html } from "./html/markup.ts";
 import { renderHtmlPage, renderPageHeader } from "./page.ts";
 
 export interface MetricTrend {

@@ -9,7 +9,7 @@ import type { Outcome } from "../model/agreement.ts";
 import type { SiteSettings } from "../model/commands/publish.ts";
 import type { ChartSpec } from "../page/chart-spec.ts";
 import { bundleClientScript } from "../page/client-script.ts";
-import { html, type Markup } from "../page/markup.ts";
+import { html, type Markup } from "../page/html/markup.ts";
 import { renderChartData } from "../page/page.ts";
 import { buildStyleSheet } from "../page/style.ts";
 import { countAgreeingPublishers, type ListedResult } from "./catalogue.ts";

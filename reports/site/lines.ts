@@ -3,7 +3,7 @@
 
 import { assignSlots } from "../analysis/colour-slots.ts";
 import { formatNanoseconds, formatRate } from "../format.ts";
-import { html, type Markup } from "../page/markup.ts";
+import { html, type Markup } from "../page/html/markup.ts";
 import { PALETTE } from "../page/palette.ts";
 import { compareVersions, type QuestionEntry } from "./catalogue.ts";
 

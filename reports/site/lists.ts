@@ -4,8 +4,8 @@
 
 import { RATIO_CHANGE_MAX } from "../analysis/agreement.ts";
 import type { SiteSettings } from "../model/commands/publish.ts";
-import { html, type Markup, raw } from "../page/markup.ts";
-import { type PageRow, renderTable } from "../page/table.ts";
+import { html, type Markup, raw } from "../page/html/markup.ts";
+import { type PageRow, renderTable } from "../page/html/table.ts";
 import {
   createOutdatedPredicate,
   getResultStatus,

@@ -6,11 +6,11 @@ import { describeClientChange } from "../analysis/client-method.ts";
 import { formatCommand, formatInstant, formatNanoseconds, formatRate } from "../format.ts";
 import type { SiteSettings } from "../model/commands/publish.ts";
 import type { Result } from "../model/result.ts";
-import { renderAgreement } from "../page/agreement-section.ts";
-import { renderClaimsSection } from "../page/claims-section.ts";
-import { renderDriverShare } from "../page/driver-share-markup.ts";
-import { html, type Markup, renderNote, renderPanel } from "../page/markup.ts";
-import { renderTable } from "../page/table.ts";
+import { renderDriverShare } from "../page/html/driver-share-markup.ts";
+import { html, type Markup, renderNote, renderPanel } from "../page/html/markup.ts";
+import { renderTable } from "../page/html/table.ts";
+import { renderAgreement } from "../page/sections/agreement-section.ts";
+import { renderClaimsSection } from "../page/sections/claims-section.ts";
 import { labelWorkload } from "../text/names/workload-names.ts";
 import { NO_THROUGHPUT_NOTE, showsThroughput } from "../text/quorum/simulated-values.ts";
 import {

@@ -7,17 +7,17 @@ import { describe, expect, test } from "vitest";
 import { CHANGE_POINT_DEFAULTS } from "../../bench/measure/steadiness/change-points.ts";
 import { evaluateReproduction } from "../../bench/methods/claims/reevaluate.ts";
 import { runAbTest } from "../../bench/methods/gate/ab-test.ts";
-import { DEFAULT_RULES } from "../../bench/methods/gate/comparison.ts";
-import { evaluateRunSets } from "../../bench/methods/gate/evaluation.ts";
-import { parseMetricRequest } from "../../bench/methods/gate/metric-request.ts";
-import { addToHistory, readHistory } from "../../bench/methods/gate/run-history.ts";
+import { addToHistory, readHistory } from "../../bench/methods/gate/history/run-history.ts";
+import { findTrends, formatTrendHeadline } from "../../bench/methods/gate/history/trend.ts";
 import {
   formatBaseline,
   mergeRuns,
   parseBaseline,
   toRunSet,
 } from "../../bench/methods/gate/run-set.ts";
-import { findTrends, formatTrendHeadline } from "../../bench/methods/gate/trend.ts";
+import { DEFAULT_RULES } from "../../bench/methods/gate/verdict/comparison.ts";
+import { evaluateRunSets } from "../../bench/methods/gate/verdict/evaluation.ts";
+import { parseMetricRequest } from "../../bench/methods/gate/verdict/metric-request.ts";
 import { checkAgreement } from "../../bench/publish/validate-agreement.ts";
 import {
   getClientMethod,

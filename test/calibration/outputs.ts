@@ -1,11 +1,11 @@
 // Extracts the ranking that each output of ringbench gives for a result, in one common form.
 
-import { buildChoice } from "../../bench/methods/choose/choice.ts";
-import { STAGE_ERROR_FRACTION } from "../../bench/methods/choose/spending.ts";
+import { buildChoice } from "../../bench/methods/choose/choice/choice.ts";
+import { STAGE_ERROR_FRACTION } from "../../bench/methods/choose/race/spending.ts";
 import { groupIntoCells } from "../../bench/methods/claims/cells.ts";
 import { evaluateClaims } from "../../bench/methods/claims/evaluate-claims.ts";
 import { findAgreement } from "../../bench/methods/claims/repeated.ts";
-import { listRunAdvice } from "../../bench/methods/quorum/run-advice.ts";
+import { listRunAdvice } from "../../bench/methods/quorum/answer/run-advice.ts";
 import {
   buildComparisonSets,
   type ComparisonSet,

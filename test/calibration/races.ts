@@ -3,13 +3,13 @@
 // numbers of equal cost, since building their rows would take a hundred times as long.
 
 import type { EngineRecord } from "../../bench/methods/choose/engine-record.ts";
-import { measureRounds, type Rounds } from "../../bench/methods/choose/measure.ts";
+import { measureRounds, type Rounds } from "../../bench/methods/choose/race/measure.ts";
 import {
   EXTRA_TIME_FRACTION,
   FIRST_LOOK,
   STAGE_ERROR_FRACTION,
   spendInRace,
-} from "../../bench/methods/choose/spending.ts";
+} from "../../bench/methods/choose/race/spending.ts";
 import type { Samples } from "../../reports/analysis/statistics/noise.ts";
 import { evaluateRace, type Look, type Race } from "../../reports/analysis/statistics/race.ts";
 import { geometricMean, rank } from "../../reports/analysis/statistics/ranking.ts";

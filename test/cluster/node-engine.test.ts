@@ -10,7 +10,7 @@ import { WatchedEngine } from "../../cluster/repair/store-keeper.ts";
 import type { Durability } from "../../engines/engine.ts";
 import { completeOptions } from "../../engines/options.ts";
 import { loadEngine } from "../../engines/registry.ts";
-import { MemoryDisk } from "../../engines/storage/memory-disk.ts";
+import { MemoryDisk } from "../../engines/storage/memory-disk/memory-disk.ts";
 import { bytes, runInCluster } from "./replication/small-cluster.ts";
 import { startSingleNode } from "./server/single-node.ts";
 

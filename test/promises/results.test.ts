@@ -11,7 +11,7 @@ import path from "node:path";
 import { expect, test } from "vitest";
 import { updateClaims } from "../../bench/methods/claims/reevaluate.ts";
 import type { Result } from "../../reports/model/result.ts";
-import { html } from "../../reports/page/markup.ts";
+import { html } from "../../reports/page/html/markup.ts";
 import { newDir } from "../bench/cli/new-dir.ts";
 import { cli } from "../bench/cli/run-cli.ts";
 import { TestSite } from "../bench/publish/results.ts";

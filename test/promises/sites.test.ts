@@ -10,7 +10,7 @@ import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
 import { expect, test } from "vitest";
-import { html } from "../../reports/page/markup.ts";
+import { html } from "../../reports/page/html/markup.ts";
 import { newDir } from "../bench/cli/new-dir.ts";
 import { cli } from "../bench/cli/run-cli.ts";
 import { TestSite } from "../bench/publish/results.ts";

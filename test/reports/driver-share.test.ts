@@ -2,14 +2,14 @@
 
 import fs from "node:fs";
 import { expect, test } from "vitest";
-import { DEFAULT_RULES } from "../../bench/methods/gate/comparison.ts";
-import { planMeasuring } from "../../bench/methods/gate/measuring-plan.ts";
+import { planMeasuring } from "../../bench/methods/gate/alternation/measuring-plan.ts";
+import { DEFAULT_RULES } from "../../bench/methods/gate/verdict/comparison.ts";
 import { findDriverShare } from "../../reports/analysis/metrics/driver-share.ts";
 import { findMetric, OPS_PER_SEC, P99 } from "../../reports/analysis/metrics/metrics.ts";
 import { formatYcsbText } from "../../reports/files/ycsb-text.ts";
 import type { Result, Row } from "../../reports/model/result.ts";
 import { formatPlainTable } from "../../reports/text/layout/table.ts";
-import { fillRegions } from "../../scripts/result-markdown.ts";
+import { fillRegions } from "../../scripts/publish-results/result-markdown.ts";
 import { newDir } from "../bench/cli/new-dir.ts";
 import { withOneDataSet } from "../bench/cli/one-data-set.ts";
 import { cli, cliWith } from "../bench/cli/run-cli.ts";

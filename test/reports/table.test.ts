@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { html } from "../../reports/page/markup.ts";
-import { renderTable } from "../../reports/page/table.ts";
+import { html } from "../../reports/page/html/markup.ts";
+import { renderTable } from "../../reports/page/html/table.ts";
 import { formatMarkdownTable } from "../../reports/text/layout/markdown-table.ts";
 import { formatPlainTable, type Table } from "../../reports/text/layout/table.ts";
 

@@ -2,10 +2,10 @@
 // has one trial (a run in a new process) of every remaining engine.
 //
 // Only the first round really runs, because each trial starts a process and takes a second.
-// test/bench/methods/choose/trials.test.ts runs real trials.
+// test/bench/methods/choose/race/trials.test.ts runs real trials.
 
 import { vi } from "vitest";
-import { listRemaining, SideBySide } from "../../bench/methods/choose/trials.ts";
+import { listRemaining, SideBySide } from "../../bench/methods/choose/race/trials.ts";
 import { stopAfter } from "../../bench/run/scheduler.ts";
 
 /**

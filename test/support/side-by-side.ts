@@ -3,7 +3,7 @@
 
 import os from "node:os";
 import { systemTimer } from "../../bench/measure/time/timer.ts";
-import type { SideBySideOptions } from "../../bench/methods/choose/trials.ts";
+import type { SideBySideOptions } from "../../bench/methods/choose/race/trials.ts";
 import { SettingsValidator } from "../../bench/plan/settings-validator.ts";
 import type { BenchContext } from "../../bench/run/context.ts";
 import { Scheduler } from "../../bench/run/scheduler.ts";

@@ -440,11 +440,11 @@ export const BANS: readonly Ban[] = [
     exemptions: [
       { path: "engines/storage/garbage.ts", reason: "tells workers that the flags are frozen" },
       {
-        path: "engines/lsm/background.ts",
+        path: "engines/lsm/compaction/background.ts",
         reason: "runs flushes and compactions off the thread that serves requests",
       },
       {
-        path: "engines/lsm/worker-thread.ts",
+        path: "engines/lsm/compaction/worker-thread.ts",
         reason: "is the entry point of the LSM background thread",
       },
       { path: "engines/storage/process-limits.ts", reason: "workers keep fewer files open" },
@@ -491,7 +491,7 @@ export const BANS: readonly Ban[] = [
       { path: "engines/native/sqlite.ts", reason: "is the SQLite adapter" },
       { path: "test/engines/storage/lock-holder.ts", reason: "locks a folder as release 0.1 did" },
       {
-        path: "bench/methods/gate/run-history.ts",
+        path: "bench/methods/gate/history/run-history.ts",
         reason: "stores the runs of many commits in one SQLite file",
       },
       {
@@ -520,13 +520,13 @@ export const BANS: readonly Ban[] = [
         path: "engines/native/package.ts",
         reason: "loads optional packages, or reports that they are missing",
       },
-      { path: "engines/storage/lz4.ts", reason: "loads a package whose binary is optional" },
+      { path: "engines/storage/codecs/lz4.ts", reason: "loads a package whose binary is optional" },
       { path: "reports/page/page.ts", reason: "resolves the file of chart.js" },
       {
         path: "reports/files/draw-charts.ts",
         reason: "runs the page's script, compiled for browsers",
       },
-      { path: "engines/storage/xxhash.ts", reason: "resolves the binary of xxhash-wasm" },
+      { path: "engines/storage/codecs/xxhash.ts", reason: "resolves the binary of xxhash-wasm" },
       { path: "scripts/cluster-report/checkout.ts", reason: "loads the client of another release" },
       {
         path: "test/engines/storage/mapped-tail.test.ts",
@@ -576,8 +576,8 @@ export const TEST_ONLY_EXPORT_FILES: readonly Exemption[] = [
     reason: "tests damage segment files, and need their names",
   },
   { path: "engines/lsm/lsm.ts", reason: "back-pressure is tested without a store" },
-  { path: "engines/lsm/table-writer.ts", reason: "tables are written without a store" },
-  { path: "engines/lsm/table.ts", reason: "the block cache is tested without tables" },
+  { path: "engines/lsm/table/table-writer.ts", reason: "tables are written without a store" },
+  { path: "engines/lsm/table/table.ts", reason: "the block cache is tested without tables" },
   {
     path: "engines/memory/hot-records.ts",
     reason: "pages of hot values are tested without a store",

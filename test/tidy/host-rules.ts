@@ -18,7 +18,10 @@ export const HOST_EXEMPTIONS: readonly Exemption[] = [
     path: "bench/system/worker/serve.ts",
     reason: "a worker exits when its parent process is gone",
   },
-  { path: "bench/methods/gate/known-engine.ts", reason: "returns its result as an exit code" },
+  {
+    path: "bench/methods/gate/checkout/known-engine.ts",
+    reason: "returns its result as an exit code",
+  },
   { path: "bench/fault-suite/engine-process.ts", reason: "exits without closing its engine" },
 ];
 

@@ -1,7 +1,7 @@
 // The frame of the cluster's page. Its script fills the empty elements from /view.json.
 
 import { bundleClientScript } from "../../../reports/page/client-script.ts";
-import { html } from "../../../reports/page/markup.ts";
+import { html } from "../../../reports/page/html/markup.ts";
 import { renderDocument, renderPageHeader } from "../../../reports/page/page.ts";
 import { buildStyleSheet } from "../../../reports/page/style.ts";
 

@@ -15,8 +15,8 @@ import { PreferenceLists } from "../../../cluster/ring/preference-list.ts";
 import { positionOf, RING_POSITIONS } from "../../../cluster/ring/ring.ts";
 import type { NodeConfig } from "../../../cluster/server/node-config.ts";
 import { ABSENT, formatPercent } from "../../../reports/format.ts";
-import { html, type Markup } from "../../../reports/page/markup.ts";
-import { renderTable } from "../../../reports/page/table.ts";
+import { html, type Markup } from "../../../reports/page/html/markup.ts";
+import { renderTable } from "../../../reports/page/html/table.ts";
 import { toSingleLine } from "../../../reports/text/layout/plain-text.ts";
 import {
   createRuntimeWithoutNetwork,

@@ -6,7 +6,7 @@
 
 import { createHash } from "node:crypto";
 import { type Routes, requireLoopbackHost } from "../../../cluster/server/routes.ts";
-import { html, type Markup } from "../../../reports/page/markup.ts";
+import { html, type Markup } from "../../../reports/page/html/markup.ts";
 import type { RealRuntimeDeps } from "../../stores/cluster/real-runtime.ts";
 import { renderClusterDocument } from "./document.ts";
 import { type ClusterAccess, renderKeyLookup } from "./key.ts";

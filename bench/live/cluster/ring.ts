@@ -4,7 +4,7 @@
 import { PreferenceLists } from "../../../cluster/ring/preference-list.ts";
 import { type ReplicationRule, RING_POSITIONS, type Ring } from "../../../cluster/ring/ring.ts";
 import { formatCount } from "../../../reports/format.ts";
-import { html, type Markup } from "../../../reports/page/markup.ts";
+import { html, type Markup } from "../../../reports/page/html/markup.ts";
 import type { ClusterView } from "./view.ts";
 
 const VIEW_BOX = "-250 -250 500 500";

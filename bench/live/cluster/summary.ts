@@ -1,7 +1,7 @@
 // The top of the cluster's page: the health of the cluster, its totals, and where views differ.
 
 import { formatBytes, formatCount, formatNames } from "../../../reports/format.ts";
-import { html, type Markup } from "../../../reports/page/markup.ts";
+import { html, type Markup } from "../../../reports/page/html/markup.ts";
 import { listFaults } from "../../stores/cluster/node-faults.ts";
 import {
   type ClusterTotals,

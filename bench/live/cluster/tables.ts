@@ -1,8 +1,8 @@
 // The tables of the cluster's page: nodes, hints, repairs and the ring change.
 
 import { formatBytes, formatCount, formatNames } from "../../../reports/format.ts";
-import { html, type Markup, renderNote } from "../../../reports/page/markup.ts";
-import { renderTable } from "../../../reports/page/table.ts";
+import { html, type Markup, renderNote } from "../../../reports/page/html/markup.ts";
+import { renderTable } from "../../../reports/page/html/table.ts";
 import { listFaults } from "../../stores/cluster/node-faults.ts";
 import { findCentreSlot } from "./ring.ts";
 import { conjugate, listNodeIds } from "./summary.ts";

@@ -13,9 +13,9 @@
 // 4. The last level holds every key. It does not grow, because each new value replaces an old one.
 
 import type { EngineStats } from "../../../engines/engine.ts";
-import { estimateFalsePositiveRate } from "../../../engines/lsm/filter.ts";
 import { computeRunMergeThresholdBytes } from "../../../engines/lsm/policies/lazy-leveled.ts";
 import { completeLsmSettings } from "../../../engines/lsm/settings.ts";
+import { estimateFalsePositiveRate } from "../../../engines/lsm/table/filter.ts";
 import type { Row } from "../../../reports/model/result.ts";
 
 interface TreeShape {

@@ -20,17 +20,17 @@ import { describeCompression } from "../../../reports/text/choice/sentences.ts";
 import type { ResultInputs } from "../../measure/result.ts";
 import { formatFactors } from "../../plan/format-plan.ts";
 import { mergeConfigs } from "../../run/config.ts";
+import type { InstalledEngines } from "./questions/installed.ts";
+import { describeConfig, formatTitle, type Question } from "./questions/questions.ts";
+import { listResultRows } from "./race/trials.ts";
 import {
   findChallenger,
   formatProfileLines,
   formatTuningAnswer,
   getChosenCandidate,
-} from "./format-tuning.ts";
-import type { InstalledEngines } from "./installed.ts";
-import { describeConfig, formatTitle, type Question } from "./questions.ts";
-import { describeSkippedProfiles } from "./skipped-profiles.ts";
-import { listResultRows } from "./trials.ts";
-import { findOutcome, formatSettingArgs, type Tuning } from "./tuning.ts";
+} from "./tuning/format-tuning.ts";
+import { describeSkippedProfiles } from "./tuning/skipped-profiles.ts";
+import { findOutcome, formatSettingArgs, type Tuning } from "./tuning/tuning.ts";
 
 /** A question that is ready to measure: `engines` has only installed engines, plus the servers. */
 export interface PreparedQuestion extends Question, Pick<InstalledEngines, "skipped"> {

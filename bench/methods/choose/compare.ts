@@ -10,15 +10,21 @@ import { DataDir } from "../../system/data-dir.ts";
 import { formatMegabytes } from "../../system/quantity.ts";
 import { UsageError } from "../../system/usage.ts";
 import type { AnsweredQuestion, Cuts, PreparedQuestion } from "./answers.ts";
-import { buildChoice, toCurvePoints } from "./choice.ts";
+import { buildChoice, toCurvePoints } from "./choice/choice.ts";
 import type { EngineRecord } from "./engine-record.ts";
-import { ROUNDS_MIN } from "./estimate.ts";
-import { CURVE_CUT, GROWTH_CUT, listOmissions, listSustainedCuts } from "./format-timing.ts";
 import { listTrialRows, measureGrowth } from "./growth.ts";
-import { chooseShape, measureCurve, measureHarness } from "./measure.ts";
-import { getFixedRate, type QuestionSettings } from "./questions.ts";
-import { raceEngines } from "./race.ts";
-import type { ChooseSpec } from "./spec.ts";
+import { getFixedRate, type QuestionSettings } from "./questions/questions.ts";
+import type { ChooseSpec } from "./questions/spec.ts";
+import { ROUNDS_MIN } from "./race/estimate.ts";
+import { chooseShape, measureCurve, measureHarness } from "./race/measure.ts";
+import { raceEngines } from "./race/race.ts";
+import {
+  listRemaining,
+  listResultRows,
+  SideBySide,
+  type SideBySideOptions,
+} from "./race/trials.ts";
+import { CURVE_CUT, GROWTH_CUT, listOmissions, listSustainedCuts } from "./time/format-timing.ts";
 import {
   ANSWER_ROUNDS_MIN,
   countOpenStores,
@@ -27,8 +33,7 @@ import {
   hasCurve,
   hasGrowth,
   planRace,
-} from "./timing.ts";
-import { listRemaining, listResultRows, SideBySide, type SideBySideOptions } from "./trials.ts";
+} from "./time/timing.ts";
 
 type Options = Omit<SideBySideOptions, "dir">;
 

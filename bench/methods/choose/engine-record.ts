@@ -3,7 +3,7 @@
 import type { Capabilities } from "../../../engines/engine.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import type { MemoryGroup } from "../../system/process/memory-group.ts";
-import type { ComparedEngine } from "./experiment.ts";
+import type { ComparedEngine } from "./questions/experiment.ts";
 
 /** The results of one trial of one engine. */
 export interface TrialSample {

@@ -3,10 +3,10 @@
 
 import type { ChoiceRow, Growth } from "../../../reports/model/choice.ts";
 import { stopAfter } from "../../run/scheduler.ts";
-import { buildChoiceRow } from "./choice.ts";
+import { buildChoiceRow } from "./choice/choice.ts";
 import type { EngineRecord } from "./engine-record.ts";
 import { estimateGrowth, type SizedRows } from "./growth-slopes.ts";
-import { SideBySide, type SideBySideOptions } from "./trials.ts";
+import { SideBySide, type SideBySideOptions } from "./race/trials.ts";
 
 /** The size of the smaller store, as a fraction of the records. */
 export const SMALLER_STORE_FRACTION = 1 / 4;

@@ -28,25 +28,25 @@ import {
   type SavedFiles,
 } from "./answers.ts";
 import { answerByComparing, checkMemoryBounds } from "./compare.ts";
-import { listProtocols, planFirstRound, type TrialSettings } from "./experiment.ts";
-import { findInstalled, type InstalledEngines } from "./installed.ts";
-import { assignKeptStores } from "./kept-engines.ts";
-import { checkDisk, scaleToFitDisk } from "./limits.ts";
+import { listProtocols, planFirstRound, type TrialSettings } from "./questions/experiment.ts";
+import { findInstalled, type InstalledEngines } from "./questions/installed.ts";
+import { assignKeptStores } from "./questions/kept-engines.ts";
+import { checkDisk, scaleToFitDisk } from "./questions/limits.ts";
 import {
   deriveDefaults,
   describeConfig,
   formatTitle,
   listQuestions,
   type Question,
-} from "./questions.ts";
-import { clearServers, connectServers, listServerNames } from "./servers.ts";
-import { describeSkippedProfiles } from "./skipped-profiles.ts";
-import { CHOOSE_FIELDS, type ChooseSpec, withDefaultEngines } from "./spec.ts";
-import { Timetable } from "./timetable.ts";
-import { chooseQuestionShape, computeLowerBoundMs, countOpenStores } from "./timing.ts";
-import { isLocal } from "./trials.ts";
+} from "./questions/questions.ts";
+import { clearServers, connectServers, listServerNames } from "./questions/servers.ts";
+import { CHOOSE_FIELDS, type ChooseSpec, withDefaultEngines } from "./questions/spec.ts";
+import { fitToWorkloadFile } from "./questions/workload-file.ts";
+import { isLocal } from "./race/trials.ts";
+import { Timetable } from "./time/timetable.ts";
+import { chooseQuestionShape, computeLowerBoundMs, countOpenStores } from "./time/timing.ts";
 import { answerByTuning, findProfiles } from "./try.ts";
-import { fitToWorkloadFile } from "./workload-file.ts";
+import { describeSkippedProfiles } from "./tuning/skipped-profiles.ts";
 
 export interface ChooseOptions {
   /** The parent of the temporary folders for data. Default: `results`. */

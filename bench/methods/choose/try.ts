@@ -12,16 +12,16 @@ import { fitSettingsToCache, loadMeasuredEngine } from "../../stores/measured-en
 import { DataDir } from "../../system/data-dir.ts";
 import { parseChoice, parseList, UsageError } from "../../system/usage.ts";
 import type { AnsweredQuestion, Cuts, OwnedProfile, PreparedQuestion } from "./answers.ts";
-import type { ComparedEngine } from "./experiment.ts";
-import { listSustainedCuts } from "./format-timing.ts";
-import { assignKeptStores } from "./kept-engines.ts";
-import { ScreeningBudget } from "./screening-budget.ts";
-import { createSkipRule } from "./skipped-profiles.ts";
-import type { ChooseSpec } from "./spec.ts";
-import { chooseScreeningShape, divideSeconds, estimateStages, isTunedRace } from "./timing.ts";
-import { listResultRows, SideBySide, type SideBySideOptions } from "./trials.ts";
-import { type TunedRace, tuneAndRace } from "./tuned-race.ts";
-import { listNotMeasuredProfiles, type Tuning, type TuningTask, tune } from "./tuning.ts";
+import type { ComparedEngine } from "./questions/experiment.ts";
+import { assignKeptStores } from "./questions/kept-engines.ts";
+import type { ChooseSpec } from "./questions/spec.ts";
+import { listResultRows, SideBySide, type SideBySideOptions } from "./race/trials.ts";
+import { listSustainedCuts } from "./time/format-timing.ts";
+import { ScreeningBudget } from "./time/screening-budget.ts";
+import { chooseScreeningShape, divideSeconds, estimateStages, isTunedRace } from "./time/timing.ts";
+import { createSkipRule } from "./tuning/skipped-profiles.ts";
+import { type TunedRace, tuneAndRace } from "./tuning/tuned-race.ts";
+import { listNotMeasuredProfiles, type Tuning, type TuningTask, tune } from "./tuning/tuning.ts";
 
 type Settings = EngineOptions["settings"];
 

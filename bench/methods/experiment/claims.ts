@@ -24,7 +24,7 @@ import {
 } from "../claims/evaluate-claims.ts";
 import { evaluateValidClaims, findClaimError, updateClaims } from "../claims/reevaluate.ts";
 import { explainMissingStep, explainStepMetric } from "../claims/step-names.ts";
-import { parseMetricRequest } from "../gate/metric-request.ts";
+import { parseMetricRequest } from "../gate/verdict/metric-request.ts";
 import { findClaimAcrossSplit } from "./split.ts";
 
 /** An engine that the experiment file names but that is not installed on this machine. */

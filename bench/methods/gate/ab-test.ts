@@ -16,6 +16,8 @@
 // A false alarm requires an error in both rounds, so each round may use the square root of the
 // allowed error.
 
+import { type AbTestOptions, type MeasurePair, Round, type RoundPlan, type Side } from "./round.ts";
+import { getMetric, type RunSet } from "./run-set.ts";
 import {
   computeRegression,
   type GateRules,
@@ -23,10 +25,8 @@ import {
   LIKELY_ALPHA,
   type MetricVerdict,
   RESOLUTION_FACTOR,
-} from "./comparison.ts";
-import { combineVerdicts, type GateEvaluation } from "./evaluation.ts";
-import { type AbTestOptions, type MeasurePair, Round, type RoundPlan, type Side } from "./round.ts";
-import { getMetric, type RunSet } from "./run-set.ts";
+} from "./verdict/comparison.ts";
+import { combineVerdicts, type GateEvaluation } from "./verdict/evaluation.ts";
 
 /**
  * The fraction of the allowed error for the round without a filter. Its metrics are selected by

@@ -5,19 +5,19 @@ import path from "node:path";
 import type { Clock } from "../../../engines/storage/machine.ts";
 import { formatFirstNames, formatRoughly } from "../../../reports/format.ts";
 import { DataDir } from "../../system/data-dir.ts";
-import type { GateEvaluationOptions } from "./evaluation.ts";
-import type { ExplanationOptions } from "./explanation.ts";
+import { planMeasuring, type RunOptions } from "./alternation/measuring-plan.ts";
+import { prepareCommand } from "./checkout/pair-command.ts";
+import { prepareModules } from "./checkout/pair-modules.ts";
+import { VersionPair } from "./checkout/version-pair.ts";
+import type { ExplanationOptions } from "./explain/explanation.ts";
 import {
   createExternalMeasurer,
   type ExternalCommand,
   findCheckoutParent,
-} from "./external-command.ts";
-import { settleLabels } from "./external-settings.ts";
-import { planMeasuring, type RunOptions } from "./measuring-plan.ts";
-import { prepareCommand } from "./pair-command.ts";
-import { prepareModules } from "./pair-modules.ts";
+} from "./external/external-command.ts";
+import { settleLabels } from "./external/external-settings.ts";
 import { type AbTestOptions, DECISIVE_RUNS_MIN, type MeasurePair, type Side } from "./round.ts";
-import { VersionPair } from "./version-pair.ts";
+import type { GateEvaluationOptions } from "./verdict/evaluation.ts";
 import { Checkout, findCheckoutRoot, findRingbenchEntry } from "./versions.ts";
 
 /** The measured command is one of ringbench, or that of another tool. */

@@ -21,21 +21,21 @@
 // of runs get two more analyses. These double the error of a round. Only one side of the two-sided
 // tests is an alarm, so the false alarms still stay within the allowed error.
 
+import type { UnpausedStretches } from "./alternation/stretches.ts";
+import { getMetric, mergeRuns, type RunSet } from "./run-set.ts";
 import {
   computeRegression,
   type GateRules,
   getMinChange,
   type MetricVerdict,
   rulesOutSlowdown,
-} from "./comparison.ts";
+} from "./verdict/comparison.ts";
 import {
   combineVerdicts,
   evaluateRunSets,
   type GateEvaluation,
   type GateEvaluationOptions,
-} from "./evaluation.ts";
-import { getMetric, mergeRuns, type RunSet } from "./run-set.ts";
-import type { UnpausedStretches } from "./unpaused-stretches.ts";
+} from "./verdict/evaluation.ts";
 
 /**
  * The interim analyses: when each happens, as a fraction of the maximum runs, and its fraction of

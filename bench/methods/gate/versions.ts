@@ -11,11 +11,11 @@ import { GATE_VARIABLE, type GateOrder } from "../../system/gate-link.ts";
 import { atExit } from "../../system/process/at-exit.ts";
 import { createChildEnvironment } from "../../system/process/child-environment.ts";
 import { tryRemove } from "../../system/process/resources.ts";
+import { getCloneAdvice, git, isTracked, tryGit } from "./checkout/git.ts";
+import { checkOutSubmodules } from "./checkout/submodules.ts";
 import { createChildError, formatLastLines, runChild } from "./child.ts";
 import { GateError } from "./gate-error.ts";
-import { getCloneAdvice, git, isTracked, tryGit } from "./git.ts";
 import { type RunSet, toRunSet } from "./run-set.ts";
-import { checkOutSubmodules } from "./submodules.ts";
 
 interface CheckoutOptions {
   /** A folder, or any name of a commit that git accepts. */

@@ -12,9 +12,9 @@ import { formatCount, formatNanoseconds, formatPercent } from "../../../reports/
 import type { FanOutComparison, QuorumRow } from "../../../reports/model/commands/quorum.ts";
 import { splitSentences } from "../../../reports/text/layout/wrap.ts";
 import { type QuorumAdvice, recommendQuorum } from "./advice.ts";
-import { describeP99s, describeShortfalls, formatQuorumName } from "./answer.ts";
+import { describeP99s, describeShortfalls, formatQuorumName } from "./answer/answer.ts";
+import { explainHowToSet } from "./answer/read-mode.ts";
 import type { Question } from "./questions.ts";
-import { explainHowToSet } from "./read-mode.ts";
 import { getError, nameError } from "./single-run.ts";
 
 export const FAN_OUT_R = { fanOut: "r", hedge: true } as const;

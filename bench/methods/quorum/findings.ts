@@ -13,12 +13,12 @@ import {
   rejectAllQuorums,
   waitsForFewer,
 } from "./advice.ts";
-import { composeAnswer, formatQuorumName, listWarnings } from "./answer.ts";
+import { composeAnswer, formatQuorumName, listWarnings } from "./answer/answer.ts";
 import { compareFanOuts, splitOutcome } from "./fan-out.ts";
 import type { Question } from "./questions.ts";
 import { listRateWarnings } from "./rate.ts";
+import type { QuorumSurvey } from "./search/survey.ts";
 import { missesWithinError, nameError } from "./single-run.ts";
-import type { QuorumSurvey } from "./survey.ts";
 
 export interface Findings {
   readonly question: Question;

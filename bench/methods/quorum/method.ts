@@ -30,18 +30,18 @@ import { omitFileSizes } from "../../spec/workload-source.ts";
 import { checkDataFolder } from "../../system/folders.ts";
 import { UsageError } from "../../system/usage.ts";
 import { redactPasswords } from "../../system/without-passwords.ts";
+import { describeSharedCores } from "./answer/confirm.ts";
+import { createDocument } from "./answer/document.ts";
+import { summarizeAnswers } from "./answer/result.ts";
+import { decideSizing, limitToThisMachine, needsSizing, type Sizing } from "./answer/sizing.ts";
 import { CASSANDRA, describeCassandra, inspectCassandra, isCassandraAddress } from "./cassandra.ts";
-import { describeSharedCores } from "./confirm.ts";
 import { reportMachineSpeed, withFormerCosts } from "./costs.ts";
-import { createDocument } from "./document.ts";
 import { collectFindings, type Findings, rejectFailedEngine } from "./findings.ts";
 import { describePlan, type PlannedQuestion, planQuestion } from "./plan.ts";
 import { countNodes, getSharedFactors, parseQuestions, type Question } from "./questions.ts";
-import { summarizeAnswers } from "./result.ts";
-import { surveyQuestion } from "./search.ts";
-import { decideSizing, limitToThisMachine, needsSizing, type Sizing } from "./sizing.ts";
+import { surveyQuestion } from "./search/search.ts";
+import { QuorumSurvey } from "./search/survey.ts";
 import { completeSpec, QUORUM_FIELDS, type QuorumValues } from "./spec.ts";
-import { QuorumSurvey } from "./survey.ts";
 import { runWithSharedSweeps, type Sweep, type SweepOptions, type SweepOutcome } from "./sweep.ts";
 
 export interface QuorumOptions {

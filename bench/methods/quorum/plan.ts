@@ -7,7 +7,7 @@ import type { Scheduler } from "../../run/scheduler.ts";
 import { formatQuestionLabel } from "./findings.ts";
 import type { Quorum } from "./pairs.ts";
 import type { Question } from "./questions.ts";
-import { planSurvey, type SurveyPlan } from "./search.ts";
+import { planSurvey, type SurveyPlan } from "./search/search.ts";
 import { requestTrials, type Sweep, type SweepTrial } from "./sweep.ts";
 
 export interface PlannedQuestion extends SurveyPlan {

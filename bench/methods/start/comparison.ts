@@ -9,17 +9,17 @@ import { measureCompression } from "../../../workloads/compression.ts";
 import type { ResultInputs } from "../../measure/result.ts";
 import type { TrialShape } from "../../plan/protocol.ts";
 import { buildCompressionConfig } from "../../run/config.ts";
-import { buildChoice } from "../choose/choice.ts";
-import { describeWorkloadConfig, type SharedSettings } from "../choose/config.ts";
+import { buildChoice } from "../choose/choice/choice.ts";
 import type { EngineRecord } from "../choose/engine-record.ts";
-import type { TrialSettings } from "../choose/experiment.ts";
-import { raceEngines } from "../choose/race.ts";
+import { describeWorkloadConfig, type SharedSettings } from "../choose/questions/config.ts";
+import type { TrialSettings } from "../choose/questions/experiment.ts";
+import { raceEngines } from "../choose/race/race.ts";
 import {
   listRemaining,
   listResultRows,
   SideBySide,
   type SideBySideOptions,
-} from "../choose/trials.ts";
+} from "../choose/race/trials.ts";
 import { getWriteFraction } from "./preset.ts";
 
 export interface Comparison {

@@ -13,7 +13,7 @@ import { YamlSource } from "../../spec/yaml-source.ts";
 import { sumCentreCounts } from "../../stores/cluster/measured-cluster.ts";
 import { readInput } from "../../system/input/input-file.ts";
 import { parseQuestions } from "../quorum/questions.ts";
-import { planSurvey } from "../quorum/search.ts";
+import { planSurvey } from "../quorum/search/search.ts";
 import { completeSpec, QUORUM_FIELDS } from "../quorum/spec.ts";
 import { measureSweep } from "../quorum/sweep.ts";
 

@@ -1,9 +1,9 @@
 // The method of `npm start`, which takes about four minutes.
 //
 //  1. Our engines are measured at each consistency level, on node processes (grid.ts).
-//  2. The engines of the `first-look` preset are measured side by side (choose/trials.ts), on data
-//     larger than their caches. In each trial, an engine runs YCSB's core workloads one after the
-//     other, and each workload gets a recommendation.
+//  2. The engines of the `first-look` preset are measured side by side (choose/race/trials.ts), on
+//     data larger than their caches. In each trial, an engine runs YCSB's core workloads one after
+//     the other, and each workload gets a recommendation.
 //  3. Every combination of R and W is measured on a simulated cluster, in virtual time.
 
 import path from "node:path";
@@ -32,15 +32,19 @@ import { parseCount, parseTimeIn } from "../../spec/numbers.ts";
 import { DataDir } from "../../system/data-dir.ts";
 import { checkFolder, warnAboutLeftovers } from "../../system/folders.ts";
 import { parseList } from "../../system/usage.ts";
-import { readTrialSettings } from "../choose/config.ts";
+import { readTrialSettings } from "../choose/questions/config.ts";
+import {
+  listComparedEngines,
+  listProtocols,
+  planFirstRound,
+} from "../choose/questions/experiment.ts";
+import { findInstalled, type InstalledEngines } from "../choose/questions/installed.ts";
 import {
   estimateAllLoadsMs,
   estimateLoadMs,
   estimateRoundsMs,
   estimateTrialMs,
-} from "../choose/estimate.ts";
-import { listComparedEngines, listProtocols, planFirstRound } from "../choose/experiment.ts";
-import { findInstalled, type InstalledEngines } from "../choose/installed.ts";
+} from "../choose/race/estimate.ts";
 import { measureSweep, requestTrials, type SweepOutcome } from "../quorum/sweep.ts";
 import {
   type Choices,

@@ -11,7 +11,7 @@ import {
   loadEngineCapabilities,
   readExperiment,
 } from "../../spec/experiment-input.ts";
-import type { TrialSettings } from "../choose/experiment.ts";
+import type { TrialSettings } from "../choose/questions/experiment.ts";
 
 const FILE = getPresetPath("first-look");
 const ENGINES_RULE = "only the engine and the workload may have several values";

@@ -3,7 +3,7 @@
 import { START_SECONDS } from "../../../reports/text/choice/start-advice.ts";
 import { WITHOUT_ACCESS_SETTINGS } from "../../spec/access.ts";
 import { SpecFields, WITH_CODE } from "../../spec/fields.ts";
-import { SIDE_BY_SIDE_SETTINGS } from "../choose/spec.ts";
+import { SIDE_BY_SIDE_SETTINGS } from "../choose/questions/spec.ts";
 
 const LIST = { isList: true } as const;
 

@@ -12,11 +12,11 @@
 import fs from "node:fs";
 import path from "node:path";
 import { EngineError } from "../../../engines/errors.ts";
+import { hash64 } from "../../../engines/storage/codecs/xxhash.ts";
 import { type FolderLock, LOCK_NAME } from "../../../engines/storage/filesystem.ts";
-import { getBootId } from "../../../engines/storage/log-file.ts";
+import { getBootId } from "../../../engines/storage/log/log-file.ts";
 import { nodeFileSystem } from "../../../engines/storage/machine.ts";
 import { saveFile } from "../../../engines/storage/save-file.ts";
-import { hash64 } from "../../../engines/storage/xxhash.ts";
 import { formatBytes } from "../../../reports/format.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import type { Workload } from "../../../workloads/workload.ts";

@@ -3,7 +3,7 @@
 
 import fs from "node:fs";
 import path from "node:path";
-import { getBootId } from "../../../engines/storage/log-file.ts";
+import { getBootId } from "../../../engines/storage/log/log-file.ts";
 import { nodeFileSystem } from "../../../engines/storage/machine.ts";
 import { saveFile } from "../../../engines/storage/save-file.ts";
 import { OperationKind, type Workload } from "../../../workloads/workload.ts";

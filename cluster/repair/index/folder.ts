@@ -37,7 +37,7 @@ import { ioError } from "../../../engines/errors.ts";
 import { listDataFiles, measureFiles } from "../../../engines/storage/file-tree.ts";
 import type { FileSystem } from "../../../engines/storage/filesystem.ts";
 import { MARKER_NAME, makeFolder, replaceFile } from "../../../engines/storage/folder.ts";
-import { getBootId } from "../../../engines/storage/log-file.ts";
+import { getBootId } from "../../../engines/storage/log/log-file.ts";
 import { checksumBytes } from "../../../engines/storage/record.ts";
 import { HASH_BYTES } from "../../versioning/codec.ts";
 import { stateError } from "../../versioning/errors.ts";

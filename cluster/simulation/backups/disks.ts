@@ -3,7 +3,7 @@
 import path from "node:path";
 import { listDataFiles, putFile } from "../../../engines/storage/file-tree.ts";
 import type { FileSystem } from "../../../engines/storage/filesystem.ts";
-import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";
+import { MemoryDisk } from "../../../engines/storage/memory-disk/memory-disk.ts";
 import type { Keyspace } from "../../keyspace.ts";
 import { DEFAULT_CLUSTER_NAME } from "../../ownership/ownership.ts";
 import { type RestoreExtent, StoreFolder } from "../../repair/store-folder.ts";

@@ -10,8 +10,8 @@ import {
   LOG_HEADER_BYTES,
   LogWindow,
   readRecordLength,
-} from "../../../engines/storage/log-file.ts";
-import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";
+} from "../../../engines/storage/log/log-file.ts";
+import { MemoryDisk } from "../../../engines/storage/memory-disk/memory-disk.ts";
 import { keyLengthAt, RECORD_HEADER_BYTES } from "../../../engines/storage/record.ts";
 import type { NodeId, NodeProbes, RandomStream, Runtime } from "../../runtime.ts";
 import type { FaultCounts, KeySubset } from "./faults.ts";

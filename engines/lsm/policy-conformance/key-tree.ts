@@ -5,10 +5,10 @@
 // An entry is encoded as a number: twice the sequence number of its write, plus 1 for a put. The
 // newest version of a key is therefore the largest number.
 
-import { MemoryDisk } from "../../storage/memory-disk.ts";
-import { BlockCache } from "../block-cache.ts";
-import type { CompactionPlan, PlanPart } from "../compaction-plan.ts";
-import { createTableCounters, Table } from "../table.ts";
+import { MemoryDisk } from "../../storage/memory-disk/memory-disk.ts";
+import { BlockCache } from "../cache/block-cache.ts";
+import type { CompactionPlan, PlanPart } from "../compaction/compaction-plan.ts";
+import { createTableCounters, Table } from "../table/table.ts";
 import { type LeveledTable, TreeVersion } from "../version.ts";
 
 /** The simulated sizes of keys and records. They do not affect how entries are merged. */

@@ -16,7 +16,7 @@ import {
   computeSpareUsageFromLevels,
   type PlanSettings,
   planCompaction,
-} from "../compaction-plan.ts";
+} from "../compaction/compaction-plan.ts";
 import {
   brokenRule,
   type CompactionChoice,

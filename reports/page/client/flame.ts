@@ -2,7 +2,7 @@
 // of the page, and the paper, without being drawn again.
 
 import { formatCountWithNoun, formatNanoseconds } from "../../format.ts";
-import type { FlameFunction, FlameSpec, FlameThread } from "../explanation-spec.ts";
+import type { FlameFunction, FlameSpec, FlameThread } from "../explain/explanation-spec.ts";
 import { appendElement, formatShare, readEmbeddedData } from "./elements.ts";
 
 const ROW_PX = 20;

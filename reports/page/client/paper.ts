@@ -7,7 +7,7 @@
 
 import type { BarElement, CartesianScaleOptions, ChartConfiguration, Plugin } from "chart.js";
 import type { ChartTheme } from "../chart-spec.ts";
-import type { LegendEntry, PaperChart, PaperSize } from "../paper-chart.ts";
+import type { LegendEntry, PaperChart, PaperSize } from "../charts/paper-chart.ts";
 import { getChartFont, measureTextPx } from "./axes.ts";
 import { buildChartConfig, createLiveChart } from "./drawing.ts";
 import { formatBarLabel, shortenText, wrapText } from "./label-lines.ts";

@@ -2,7 +2,7 @@
 // latency over time.
 
 import { formatDuration, formatNanoseconds } from "../../format.ts";
-import type { Spike, SpikeSpec } from "../explanation-spec.ts";
+import type { Spike, SpikeSpec } from "../explain/explanation-spec.ts";
 import { appendElement, formatShare, readEmbeddedData } from "./elements.ts";
 import { Chart } from "./page.ts";
 

@@ -2,7 +2,7 @@
 
 import { countSucceeded } from "../../analysis/metrics/latencies.ts";
 import type { Interval, Row } from "../../model/result.ts";
-import { html, type Markup } from "../markup.ts";
+import { html, type Markup } from "../html/markup.ts";
 
 const POINTS_MAX = 48;
 const WIDTH = 200;

@@ -13,7 +13,7 @@ import {
   formatRate,
 } from "../../format.ts";
 import { EQUIVALENT, formatInterval } from "../../text/comparison-text.ts";
-import type { Tile } from "../headline.ts";
+import type { Tile } from "../html/headline.ts";
 import type { Entry, Lead, Leaderboard } from "./leaderboard.ts";
 
 const NO_RATIO = "no ratio to the next store applies";

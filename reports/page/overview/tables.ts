@@ -13,11 +13,11 @@ import { findUnreclaimed } from "../../analysis/unreclaimed.ts";
 import { ABSENT, formatNanoseconds, formatRate, joinWithConjunction } from "../../format.ts";
 import { OVERLOADED, showsOverload, showsThroughput } from "../../text/quorum/simulated-values.ts";
 import { formatUnreclaimed } from "../../text/unreclaimed-text.ts";
-import { renderDriverShare } from "../driver-share-markup.ts";
-import { renderTermLink } from "../glossary.ts";
-import { html, type Markup, renderPanel, renderSubjectName } from "../markup.ts";
-import { renderProblemNote } from "../problem-note.ts";
-import { type PageCell, renderTable } from "../table.ts";
+import { renderDriverShare } from "../html/driver-share-markup.ts";
+import { renderTermLink } from "../html/glossary.ts";
+import { html, type Markup, renderPanel, renderSubjectName } from "../html/markup.ts";
+import { renderProblemNote } from "../html/problem-note.ts";
+import { type PageCell, renderTable } from "../html/table.ts";
 import type { Entry, Estimate, Leaderboard, Mark } from "./leaderboard.ts";
 import { renderSparkline } from "./sparkline.ts";
 

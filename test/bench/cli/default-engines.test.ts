@@ -2,7 +2,7 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { listQuestions } from "../../../bench/methods/choose/questions.ts";
+import { listQuestions } from "../../../bench/methods/choose/questions/questions.ts";
 import { collectEngineDefaults } from "../../../bench/plan/engine-defaults.ts";
 import { expandEngineGroups } from "../../../bench/spec/engine-groups.ts";
 import { type ExperimentPart, parseExperiment } from "../../../bench/spec/experiment-file.ts";

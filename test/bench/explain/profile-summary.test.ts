@@ -5,7 +5,7 @@ import { describe, expect, it } from "vitest";
 import { findOrigin } from "../../../bench/explain/code-origin.ts";
 import { cutProfile, type ThreadProfile } from "../../../bench/explain/cpu-profile.ts";
 import { summarizeProfiles } from "../../../bench/explain/profile-summary.ts";
-import { collectBoxes } from "../../../bench/methods/gate/profile-boxes.ts";
+import { collectBoxes } from "../../../bench/methods/gate/explain/profile-boxes.ts";
 
 const folders = { workingDir: "/app", packageDir: "/app/node_modules/ringbench" };
 const OWN = "file:///app/node_modules/ringbench/dist";

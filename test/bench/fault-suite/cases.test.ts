@@ -19,7 +19,7 @@ import { applyWrite, computeExpectedStates, KEY_BYTES } from "../../../bench/fau
 import type { Durability, EngineModule } from "../../../engines/engine.ts";
 import { completeOptions } from "../../../engines/options.ts";
 import { loadEngine } from "../../../engines/registry.ts";
-import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";
+import { MemoryDisk } from "../../../engines/storage/memory-disk/memory-disk.ts";
 import { FAULT_NAMES, type FaultName } from "../../../reports/model/fault-kinds.ts";
 import { Random } from "../../../workloads/random.ts";
 

@@ -2,7 +2,7 @@ import { execFileSync } from "node:child_process";
 import path from "node:path";
 import { assertType, test } from "vitest";
 import { z } from "zod";
-import { CHOOSE_FIELDS } from "../../../bench/methods/choose/spec.ts";
+import { CHOOSE_FIELDS } from "../../../bench/methods/choose/questions/spec.ts";
 import { QUORUM_FIELDS } from "../../../bench/methods/quorum/spec.ts";
 import type { ExperimentSpec } from "../../../bench/public.ts";
 import { fileSchema } from "../../../bench/spec/file.ts";

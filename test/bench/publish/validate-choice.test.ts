@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { buildChoice } from "../../../bench/methods/choose/choice.ts";
+import { buildChoice } from "../../../bench/methods/choose/choice/choice.ts";
 import { findChoiceContradictions } from "../../../bench/publish/validate-choice.ts";
 import { METHOD_VERSION } from "../../../reports/analysis/statistics/compare.ts";
 import { geometricMean } from "../../../reports/analysis/statistics/ranking.ts";

@@ -1,7 +1,7 @@
 // Tests that a recommendation from a race is accepted in its published form, and only as it was.
 
 import { expect, test } from "vitest";
-import { buildChoice } from "../../../bench/methods/choose/choice.ts";
+import { buildChoice } from "../../../bench/methods/choose/choice/choice.ts";
 import { findChoiceContradictions } from "../../../bench/publish/validate-choice.ts";
 import type { Choice } from "../../../reports/model/choice.ts";
 import type { Row } from "../../../reports/model/result.ts";

@@ -7,7 +7,7 @@ import { Journal } from "../../../bench/run/journal/journal.ts";
 import { measurePlan } from "../../../bench/run/measure-plan.ts";
 import { Scheduler } from "../../../bench/run/scheduler.ts";
 import { yieldToEventLoop } from "../../../engines/storage/machine.ts";
-import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";
+import { MemoryDisk } from "../../../engines/storage/memory-disk/memory-disk.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { fuzz } from "../../support/fuzz.ts";
 import { planYamlLines } from "../plan/plans.ts";

@@ -7,7 +7,7 @@ import {
   type Trial,
 } from "../../../bench/run/scheduler.ts";
 import { yieldToEventLoop } from "../../../engines/storage/machine.ts";
-import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";
+import { MemoryDisk } from "../../../engines/storage/memory-disk/memory-disk.ts";
 import { ENVIRONMENT, makeRow } from "../../reports/fixture.ts";
 
 const DIR = "/out";

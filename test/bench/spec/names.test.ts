@@ -4,7 +4,7 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { CHOOSE_FIELDS } from "../../../bench/methods/choose/spec.ts";
+import { CHOOSE_FIELDS } from "../../../bench/methods/choose/questions/spec.ts";
 import { parseExperiment } from "../../../bench/spec/experiment-file.ts";
 import { normaliseFlag } from "../../../bench/spec/names.ts";
 import { parseChoice } from "../../../bench/system/usage.ts";

@@ -3,8 +3,8 @@
 
 import { describe, expect, test } from "vitest";
 import { parseMetrics } from "../../../bench/cli/commands/gate/flags.ts";
-import { parseRequirements } from "../../../bench/methods/choose/requirements.ts";
-import { parseMetricRequest } from "../../../bench/methods/gate/metric-request.ts";
+import { parseRequirements } from "../../../bench/methods/choose/choice/requirements.ts";
+import { parseMetricRequest } from "../../../bench/methods/gate/verdict/metric-request.ts";
 import { parseSettingLists, parseSettings } from "../../../bench/spec/engine-list.ts";
 import {
   parseBytes,

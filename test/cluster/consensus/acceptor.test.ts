@@ -15,7 +15,7 @@ import type { NodeProbes, Runtime } from "../../../cluster/runtime.ts";
 import { toMapKey } from "../../../cluster/wire/bytes.ts";
 import type { Engine } from "../../../engines/engine.ts";
 import { EngineError } from "../../../engines/errors.ts";
-import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";
+import { MemoryDisk } from "../../../engines/storage/memory-disk/memory-disk.ts";
 import { Random } from "../../../workloads/random.ts";
 import { fuzzMessages } from "../wire/damaged-messages.ts";
 

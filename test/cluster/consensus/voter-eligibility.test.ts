@@ -9,7 +9,7 @@ import { Electorate } from "../../../cluster/consensus/electorate.ts";
 import type { DiskMessage } from "../../../cluster/consensus/vote-messages.ts";
 import { VoterEligibility, VoterFile } from "../../../cluster/consensus/voter-eligibility.ts";
 import type { NodeId, NodeProbes, Runtime } from "../../../cluster/runtime.ts";
-import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";
+import { MemoryDisk } from "../../../engines/storage/memory-disk/memory-disk.ts";
 import { Random } from "../../../workloads/random.ts";
 
 const FILE = "/voter/VOTER";

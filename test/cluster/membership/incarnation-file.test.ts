@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { IncarnationFile } from "../../../cluster/membership/incarnation-file.ts";
-import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";
+import { MemoryDisk } from "../../../engines/storage/memory-disk/memory-disk.ts";
 import { Random } from "../../../workloads/random.ts";
 import { fuzz } from "../../support/fuzz.ts";
 

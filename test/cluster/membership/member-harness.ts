@@ -13,7 +13,7 @@ import {
 import { Membership, type MembershipParts } from "../../../cluster/membership/membership.ts";
 import type { NodeId } from "../../../cluster/runtime.ts";
 import { Probes } from "../../../cluster/simulation/world/probes.ts";
-import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";
+import { MemoryDisk } from "../../../engines/storage/memory-disk/memory-disk.ts";
 import { Random } from "../../../workloads/random.ts";
 import { createVirtualTime, type VirtualTime } from "./virtual-time.ts";
 

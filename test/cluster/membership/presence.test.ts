@@ -5,7 +5,7 @@ import type { ClusterError } from "../../../cluster/errors.ts";
 import { Presence } from "../../../cluster/membership/presence.ts";
 import type { NodeEvent } from "../../../cluster/node-parts.ts";
 import { Probes } from "../../../cluster/simulation/world/probes.ts";
-import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";
+import { MemoryDisk } from "../../../engines/storage/memory-disk/memory-disk.ts";
 import { Random } from "../../../workloads/random.ts";
 import { bytes, runInCluster, toSortedTexts } from "../replication/small-cluster.ts";
 import { CLUSTER, createMemberDatagram, NO_META } from "./member-harness.ts";

@@ -5,7 +5,7 @@
 // list needs no response. A boot id (`boot`) identifies one process of a node.
 
 import { describe, expect, test } from "vitest";
-import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";
+import { MemoryDisk } from "../../../engines/storage/memory-disk/memory-disk.ts";
 import { createDead, createSuspect, startMember, startMemberWithPeers } from "./member-harness.ts";
 
 describe("merging another member's list (memberlist's MergeState)", () => {

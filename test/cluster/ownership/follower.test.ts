@@ -5,7 +5,7 @@ import { createIntroduction } from "../../../cluster/ownership/admission.ts";
 import { Follower } from "../../../cluster/ownership/follower.ts";
 import { beginChange, foundingOwnership } from "../../../cluster/ownership/ownership.ts";
 import type { OwnershipMessageBody } from "../../../cluster/ownership/ownership-messages.ts";
-import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";
+import { MemoryDisk } from "../../../engines/storage/memory-disk/memory-disk.ts";
 import { Random } from "../../../workloads/random.ts";
 import { createEvenRing, createRacks } from "../ring/clusters.ts";
 

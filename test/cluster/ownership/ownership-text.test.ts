@@ -10,7 +10,7 @@ import {
 } from "../../../cluster/ownership/ownership.ts";
 import { OwnershipFile } from "../../../cluster/ownership/ownership-file.ts";
 import { RingError } from "../../../cluster/ring/ring.ts";
-import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";
+import { MemoryDisk } from "../../../engines/storage/memory-disk/memory-disk.ts";
 import { fuzz } from "../../support/fuzz.ts";
 import { createEvenRing, createRacks } from "../ring/clusters.ts";
 

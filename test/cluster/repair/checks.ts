@@ -2,7 +2,7 @@
 // exchange repairs two replicas in both directions, and a pull only copies from the peer.
 
 import { expect } from "vitest";
-import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";
+import { MemoryDisk } from "../../../engines/storage/memory-disk/memory-disk.ts";
 import { Random } from "../../../workloads/random.ts";
 import { expectIndexMatchesData } from "./index-state.ts";
 import { bytes, type EntropyNode, exchangeAll, SmallNetwork } from "./small-network.ts";

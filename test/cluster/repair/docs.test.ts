@@ -10,7 +10,7 @@ import {
 } from "../../../cluster/repair/repair-messages.ts";
 import { completeOptions } from "../../../engines/options.ts";
 import { loadEngine } from "../../../engines/registry.ts";
-import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";
+import { MemoryDisk } from "../../../engines/storage/memory-disk/memory-disk.ts";
 import { bytes, openIndexFolder } from "./small-network.ts";
 
 const readSource = (file: string): string =>
@@ -40,11 +40,11 @@ describe("the examples in the headers of cluster/repair/", () => {
     index.put(0x0a0b0c0d, bytes("k7"), 0x1122334455aa);
     const chunk = (await engine.scan().next())!;
     const entry = [chunk.key(0), chunk.value(0)].map((part) => Buffer.from(part));
-    expect(readQuotedHex("key-index.ts")).toEqual(entry);
+    expect(readQuotedHex("index/key-index.ts")).toEqual(entry);
   });
 
   test("the TREES file decodes and re-encodes to the same bytes", () => {
-    const saved = () => readHexBlock("index-folder.ts");
+    const saved = () => readHexBlock("index/folder.ts");
     const files = new MemoryDisk(new Map([["/index/TREES", saved()]])).mount();
     const folder = openIndexFolder(files);
     // `claim` loads the saved trees, and `release` saves them.

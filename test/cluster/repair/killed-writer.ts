@@ -2,7 +2,7 @@
 
 import type { FileSystem } from "../../../engines/storage/filesystem.ts";
 import { nodeFileSystem } from "../../../engines/storage/machine.ts";
-import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";
+import { MemoryDisk } from "../../../engines/storage/memory-disk/memory-disk.ts";
 import { type EntropyNode, SmallNetwork } from "./small-network.ts";
 
 class RealDisk extends MemoryDisk {

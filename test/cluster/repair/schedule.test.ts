@@ -2,7 +2,7 @@ import { describe, expect, test } from "vitest";
 import { createComparisonCounts, type EndReason } from "../../../cluster/repair/events.ts";
 import { type Partition, splitIntoPartitions } from "../../../cluster/repair/index/key-index.ts";
 import { Schedule } from "../../../cluster/repair/schedule.ts";
-import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";
+import { MemoryDisk } from "../../../engines/storage/memory-disk/memory-disk.ts";
 import { SmallNetwork } from "./small-network.ts";
 
 const INTERVAL_MS = 10_000;

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { ByteBudget } from "../../../cluster/repair/pacing.ts";
 import { type Finding, Scrub } from "../../../cluster/repair/scrub.ts";
-import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";
+import { MemoryDisk } from "../../../engines/storage/memory-disk/memory-disk.ts";
 import { Random } from "../../../workloads/random.ts";
 import { bytes, type EntropyNode, SmallNetwork } from "./small-network.ts";
 

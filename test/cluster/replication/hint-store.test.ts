@@ -18,7 +18,7 @@ import {
 } from "../../../cluster/replication/hint-store.ts";
 import { completeOptions } from "../../../engines/options.ts";
 import { loadEngine } from "../../../engines/registry.ts";
-import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";
+import { MemoryDisk } from "../../../engines/storage/memory-disk/memory-disk.ts";
 import { fuzz } from "../../support/fuzz.ts";
 import { bytes } from "./small-cluster.ts";
 

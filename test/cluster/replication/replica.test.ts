@@ -11,7 +11,7 @@ import type { Engine, EngineOptions } from "../../../engines/engine.ts";
 import { completeOptions } from "../../../engines/options.ts";
 import { loadEngine } from "../../../engines/registry.ts";
 import type { FileSystem } from "../../../engines/storage/filesystem.ts";
-import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";
+import { MemoryDisk } from "../../../engines/storage/memory-disk/memory-disk.ts";
 import { Random } from "../../../workloads/random.ts";
 import { ColdFileSystem } from "../../engines/support/cold-filesystem.ts";
 

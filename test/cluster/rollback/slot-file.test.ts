@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { SlotFile } from "../../../cluster/rollback/slot-file.ts";
-import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";
+import { MemoryDisk } from "../../../engines/storage/memory-disk/memory-disk.ts";
 import { Random } from "../../../workloads/random.ts";
 
 const open = (disk: MemoryDisk) => new SlotFile<string>(disk.mount(), "/node/peers", "FILE");

@@ -3,7 +3,7 @@
 
 import { expect, it } from "vitest";
 import { ActorEpochs } from "../../../cluster/versioning/actor-epochs.ts";
-import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";
+import { MemoryDisk } from "../../../engines/storage/memory-disk/memory-disk.ts";
 import { Random } from "../../../workloads/random.ts";
 import { fuzz } from "../../support/fuzz.ts";
 

@@ -7,7 +7,7 @@ import { ActorEpochs } from "../../../cluster/versioning/actor-epochs.ts";
 import type { Context } from "../../../cluster/versioning/codec.ts";
 import { createPolicy } from "../../../cluster/versioning/policy.ts";
 import { ReplicaVersions } from "../../../cluster/versioning/replica-versions.ts";
-import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";
+import { MemoryDisk } from "../../../engines/storage/memory-disk/memory-disk.ts";
 import { Random } from "../../../workloads/random.ts";
 
 /**

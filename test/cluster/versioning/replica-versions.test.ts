@@ -10,7 +10,7 @@ import {
   type CoordinateResult,
   ReplicaVersions,
 } from "../../../cluster/versioning/replica-versions.ts";
-import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";
+import { MemoryDisk } from "../../../engines/storage/memory-disk/memory-disk.ts";
 import { Random } from "../../../workloads/random.ts";
 import { decodeVersionText } from "./notation.ts";
 

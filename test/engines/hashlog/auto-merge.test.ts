@@ -10,7 +10,7 @@ import { describe, expect, it } from "vitest";
 import { WriteBatch } from "../../../engines/batch.ts";
 import type { Durability, Engine } from "../../../engines/engine.ts";
 import { hashlogModule } from "../../../engines/hashlog/hashlog.ts";
-import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";
+import { MemoryDisk } from "../../../engines/storage/memory-disk/memory-disk.ts";
 import { FaultyFileSystem } from "../support/faulty-filesystem.ts";
 import {
   bytes,

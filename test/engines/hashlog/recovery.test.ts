@@ -4,7 +4,7 @@ import { describe, expect, it } from "vitest";
 import { hashlogModule } from "../../../engines/hashlog/hashlog.ts";
 import { formatSegmentName, getSegmentPath } from "../../../engines/hashlog/segments.ts";
 import { claimFolder } from "../../../engines/storage/folder.ts";
-import { createLogFile, LOG_HEADER_BYTES } from "../../../engines/storage/log-file.ts";
+import { createLogFile, LOG_HEADER_BYTES } from "../../../engines/storage/log/log-file.ts";
 import { writeManifest } from "../../../engines/storage/manifest.ts";
 import { createRecordBuffer, encodeRecord, RecordKind } from "../../../engines/storage/record.ts";
 import { FaultyFileSystem } from "../support/faulty-filesystem.ts";

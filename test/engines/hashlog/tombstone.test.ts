@@ -6,8 +6,9 @@ import type { MergeContext } from "../../../engines/hashlog/merge-output.ts";
 import { MergeJob } from "../../../engines/hashlog/merger.ts";
 import { type Segment, SegmentTable } from "../../../engines/hashlog/segments.ts";
 import { completeOptions } from "../../../engines/options.ts";
-import { LOG_HEADER_BYTES, scanLog } from "../../../engines/storage/log-file.ts";
-import { LogWriter } from "../../../engines/storage/log-writer.ts";
+import { VersionedIndex } from "../../../engines/storage/index/versioned-index.ts";
+import { LOG_HEADER_BYTES, scanLog } from "../../../engines/storage/log/log-file.ts";
+import { LogWriter } from "../../../engines/storage/log/log-writer.ts";
 import {
   createRecordBuffer,
   encodeRecord,
@@ -16,7 +17,6 @@ import {
   recordBytes,
   sequenceAt,
 } from "../../../engines/storage/record.ts";
-import { VersionedIndex } from "../../../engines/storage/versioned-index.ts";
 import { FaultyFileSystem } from "../support/faulty-filesystem.ts";
 import { bytes, inTempDir } from "../support/stores.ts";
 

@@ -3,12 +3,15 @@
 // are added and removed at random.
 
 import { expect, it } from "vitest";
-import { BlockCache } from "../../../engines/lsm/block-cache.ts";
+import { BlockCache } from "../../../engines/lsm/cache/block-cache.ts";
 import { CacheBudget } from "../../../engines/lsm/cache-budget.ts";
-import { runJob } from "../../../engines/lsm/compaction.ts";
+import { runJob } from "../../../engines/lsm/compaction/compaction.ts";
 import { readLsmSettings } from "../../../engines/lsm/settings.ts";
-import type { Table } from "../../../engines/lsm/table.ts";
-import { sumImageBufferBytes, type TableImageBuffers } from "../../../engines/lsm/table-image.ts";
+import type { Table } from "../../../engines/lsm/table/table.ts";
+import {
+  sumImageBufferBytes,
+  type TableImageBuffers,
+} from "../../../engines/lsm/table/table-image.ts";
 import { completeOptions } from "../../../engines/options.ts";
 import { MemoryFileSystem } from "../support/memory-filesystem.ts";
 import { bytes, createXorshift } from "../support/stores.ts";

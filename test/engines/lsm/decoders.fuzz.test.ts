@@ -3,15 +3,19 @@
 
 import assert from "node:assert";
 import { expect, test } from "vitest";
-import { EntryKind, LookupResult } from "../../../engines/lsm/block.ts";
-import { isEntryBlock } from "../../../engines/lsm/block-search.ts";
-import { buildBloomFilter } from "../../../engines/lsm/bloom.ts";
-import { EntryRun } from "../../../engines/lsm/entry-run.ts";
-import { EntrySource, TableFeeder } from "../../../engines/lsm/entry-source.ts";
-import { TableSeeker } from "../../../engines/lsm/table.ts";
-import { BlockReader, getTablePath, readTableMetadata } from "../../../engines/lsm/table-file.ts";
-import { getValueFilePath } from "../../../engines/lsm/value-file.ts";
-import { ValueFiles, ValueReader } from "../../../engines/lsm/value-reader.ts";
+import { EntryKind, LookupResult } from "../../../engines/lsm/table/block.ts";
+import { isEntryBlock } from "../../../engines/lsm/table/block-search.ts";
+import { buildBloomFilter } from "../../../engines/lsm/table/bloom.ts";
+import { EntryRun } from "../../../engines/lsm/table/entry-run.ts";
+import { EntrySource, TableFeeder } from "../../../engines/lsm/table/entry-source.ts";
+import { TableSeeker } from "../../../engines/lsm/table/table.ts";
+import {
+  BlockReader,
+  getTablePath,
+  readTableMetadata,
+} from "../../../engines/lsm/table/table-file.ts";
+import { getValueFilePath } from "../../../engines/lsm/table/value-file.ts";
+import { ValueFiles, ValueReader } from "../../../engines/lsm/table/value-reader.ts";
 import { compareRanges } from "../../../engines/storage/keys.ts";
 import { hashKey } from "../../../engines/storage/record.ts";
 import { Random } from "../../../workloads/random.ts";

@@ -1,13 +1,17 @@
 // Test helpers for lsm entries, tables and merges, and a brute-force model of the expected results.
 
-import { EntryKind } from "../../../engines/lsm/block.ts";
-import { BlockCache } from "../../../engines/lsm/block-cache.ts";
-import { EntryRun } from "../../../engines/lsm/entry-run.ts";
-import { EntrySource, MergedSources, TableFeeder } from "../../../engines/lsm/entry-source.ts";
-import { createTableCounters, Table } from "../../../engines/lsm/table.ts";
-import { getTablePath, type TableMetadata } from "../../../engines/lsm/table-file.ts";
-import { type TableOptions, TableWriter } from "../../../engines/lsm/table-writer.ts";
-import { ValueOutput } from "../../../engines/lsm/value-file.ts";
+import { BlockCache } from "../../../engines/lsm/cache/block-cache.ts";
+import { EntryKind } from "../../../engines/lsm/table/block.ts";
+import { EntryRun } from "../../../engines/lsm/table/entry-run.ts";
+import {
+  EntrySource,
+  MergedSources,
+  TableFeeder,
+} from "../../../engines/lsm/table/entry-source.ts";
+import { createTableCounters, Table } from "../../../engines/lsm/table/table.ts";
+import { getTablePath, type TableMetadata } from "../../../engines/lsm/table/table-file.ts";
+import { type TableOptions, TableWriter } from "../../../engines/lsm/table/table-writer.ts";
+import { ValueOutput } from "../../../engines/lsm/table/value-file.ts";
 import type { FileSystem } from "../../../engines/storage/filesystem.ts";
 import { STORE_DIR } from "../support/tiny-store.ts";
 

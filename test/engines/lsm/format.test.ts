@@ -4,8 +4,8 @@
 import fs from "node:fs";
 import { describe, expect, it } from "vitest";
 import { LSM_IDENTITY } from "../../../engines/lsm/recovery.ts";
-import { getTablePath, readTableMetadata } from "../../../engines/lsm/table-file.ts";
-import { getValueFilePath } from "../../../engines/lsm/value-file.ts";
+import { getTablePath, readTableMetadata } from "../../../engines/lsm/table/table-file.ts";
+import { getValueFilePath } from "../../../engines/lsm/table/value-file.ts";
 import { readManifest, writeManifest } from "../../../engines/storage/manifest.ts";
 import { MemoryFileSystem } from "../support/memory-filesystem.ts";
 import { bytes, text } from "../support/stores.ts";

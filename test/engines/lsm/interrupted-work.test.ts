@@ -4,7 +4,7 @@
 
 import { describe, expect, it } from "vitest";
 import type { Durability, Engine, EngineOptions } from "../../../engines/engine.ts";
-import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";
+import { MemoryDisk } from "../../../engines/storage/memory-disk/memory-disk.ts";
 import { Random } from "../../../workloads/random.ts";
 import { FaultyFileSystem } from "../support/faulty-filesystem.ts";
 import { bytes, createXorshift, readContents } from "../support/stores.ts";

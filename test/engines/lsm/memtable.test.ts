@@ -2,11 +2,11 @@
 // were rolled back. Random writes, rollbacks and snapshots are compared with a list of all writes.
 
 import { describe, expect, it } from "vitest";
-import { EntryRun } from "../../../engines/lsm/entry-run.ts";
-import { EntrySource, MemtableFeeder } from "../../../engines/lsm/entry-source.ts";
 import { LogImage, Memtable } from "../../../engines/lsm/memtable.ts";
+import { EntryRun } from "../../../engines/lsm/table/entry-run.ts";
+import { EntrySource, MemtableFeeder } from "../../../engines/lsm/table/entry-source.ts";
 import type { File } from "../../../engines/storage/filesystem.ts";
-import { LOG_HEADER_BYTES } from "../../../engines/storage/log-file.ts";
+import { LOG_HEADER_BYTES } from "../../../engines/storage/log/log-file.ts";
 import { encodeRecord, hashKey, RecordKind } from "../../../engines/storage/record.ts";
 import { MemoryFileSystem } from "../support/memory-filesystem.ts";
 import { bytes, createXorshift } from "../support/stores.ts";

@@ -8,7 +8,7 @@ import {
   VarintReader,
   varintBytes,
   writeVarint,
-} from "../../../engines/storage/varint.ts";
+} from "../../../engines/storage/codecs/varint.ts";
 import { createXorshift } from "../support/stores.ts";
 
 function createNumbers(): number[] {

@@ -12,7 +12,7 @@ import {
   LOG_HEADER_BYTES,
   readLogHeader,
   scanLog,
-} from "../../../engines/storage/log-file.ts";
+} from "../../../engines/storage/log/log-file.ts";
 import { MANIFEST_NAME, readManifest, writeManifest } from "../../../engines/storage/manifest.ts";
 import {
   createRecordBuffer,

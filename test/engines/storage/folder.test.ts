@@ -5,7 +5,7 @@ import { describe, expect, it } from "vitest";
 import type { Durability } from "../../../engines/engine.ts";
 import type { FileSystem } from "../../../engines/storage/filesystem.ts";
 import { claimFolder, makeFolder } from "../../../engines/storage/folder.ts";
-import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";
+import { MemoryDisk } from "../../../engines/storage/memory-disk/memory-disk.ts";
 import { overrideMembers } from "../support/override-members.ts";
 import { bytes, OWN_ENGINES, open, readContents } from "../support/stores.ts";
 

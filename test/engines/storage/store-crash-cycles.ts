@@ -10,7 +10,7 @@ import { WriteBatch } from "../../../engines/batch.ts";
 import type { Durability, Engine, EngineModule } from "../../../engines/engine.ts";
 import { EngineError } from "../../../engines/errors.ts";
 import type { FileSystem } from "../../../engines/storage/filesystem.ts";
-import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";
+import { MemoryDisk } from "../../../engines/storage/memory-disk/memory-disk.ts";
 import type { Random } from "../../../workloads/random.ts";
 import { bytes, getSmallFileSettings, open, readContents } from "../support/stores.ts";
 import { STORE_DIR } from "../support/tiny-store.ts";

@@ -7,7 +7,7 @@ import path from "node:path";
 import { describe, expect, it } from "vitest";
 import type { EngineModule } from "../../../engines/engine.ts";
 import { EngineError } from "../../../engines/errors.ts";
-import { LOG_HEADER_BYTES } from "../../../engines/storage/log-file.ts";
+import { LOG_HEADER_BYTES } from "../../../engines/storage/log/log-file.ts";
 import { checksumWords, createRecordBuffer } from "../../../engines/storage/record.ts";
 import { FaultyFileSystem } from "../support/faulty-filesystem.ts";
 import { type Files, MemoryFileSystem } from "../support/memory-filesystem.ts";

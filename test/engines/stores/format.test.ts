@@ -4,7 +4,7 @@
 import fs from "node:fs";
 import path from "node:path";
 import { describe, expect, it } from "vitest";
-import { LOG_HEADER_BYTES, readLogHeader, scanLog } from "../../../engines/storage/log-file.ts";
+import { LOG_HEADER_BYTES, readLogHeader, scanLog } from "../../../engines/storage/log/log-file.ts";
 import {
   createRecordBuffer,
   encodeRecord,

@@ -7,7 +7,7 @@ import os from "node:os";
 import path from "node:path";
 import type { FileSystem } from "../../../engines/storage/filesystem.ts";
 import { nodeFileSystem } from "../../../engines/storage/machine.ts";
-import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";
+import { MemoryDisk } from "../../../engines/storage/memory-disk/memory-disk.ts";
 
 export interface Disk {
   readonly fileSystem: FileSystem;

@@ -7,7 +7,7 @@ import type {
   FolderLock,
   OpenMode,
 } from "../../../engines/storage/filesystem.ts";
-import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";
+import { MemoryDisk } from "../../../engines/storage/memory-disk/memory-disk.ts";
 
 /** The bytes of each file, by path. */
 export type Files = ReadonlyMap<string, Uint8Array>;

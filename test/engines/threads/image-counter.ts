@@ -4,7 +4,7 @@
  */
 
 import { workerData } from "node:worker_threads";
-import { Table } from "../../../engines/lsm/table.ts";
+import { Table } from "../../../engines/lsm/table/table.ts";
 
 export interface CountedData {
   /** One counter per thread. `threadIndex` selects the counter of this thread. */

@@ -5,8 +5,8 @@ import { EventEmitter } from "node:events";
 import { syncBuiltinESMExports } from "node:module";
 import threads from "node:worker_threads";
 import { beforeEach, expect, it } from "vitest";
-import { WorkerBackground } from "../../../engines/lsm/background.ts";
-import type { Job, JobRequest } from "../../../engines/lsm/job.ts";
+import { WorkerBackground } from "../../../engines/lsm/compaction/background.ts";
+import type { Job, JobRequest } from "../../../engines/lsm/compaction/job.ts";
 import { yieldToEventLoop } from "../../../engines/storage/machine.ts";
 
 const workers: MockWorker[] = [];

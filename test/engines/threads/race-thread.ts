@@ -9,9 +9,9 @@ import fs from "node:fs";
 import { parentPort } from "node:worker_threads";
 import { WriteBatch } from "../../../engines/batch.ts";
 import type { Engine, EngineHandle } from "../../../engines/engine.ts";
-import { SharedBlocks } from "../../../engines/lsm/shared-blocks.ts";
+import { SharedBlocks } from "../../../engines/lsm/cache/shared-blocks.ts";
 import { loadEngine, openEngine } from "../../../engines/registry.ts";
-import { KeyIndex } from "../../../engines/storage/key-index.ts";
+import { KeyIndex } from "../../../engines/storage/index/key-index.ts";
 import { OwnerLink } from "../../../engines/threads/attached-engine.ts";
 import { Mailbox } from "../../../engines/threads/mailbox.ts";
 import {

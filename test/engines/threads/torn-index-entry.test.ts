@@ -2,7 +2,7 @@
 // the owner updates the index entry of a key.
 
 import { expect, test } from "vitest";
-import { KeyIndex } from "../../../engines/storage/key-index.ts";
+import { KeyIndex } from "../../../engines/storage/index/key-index.ts";
 
 test("an index entry that changes while it is being read is rejected", () => {
   const owner = new KeyIndex();

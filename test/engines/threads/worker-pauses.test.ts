@@ -4,9 +4,9 @@
 import { once } from "node:events";
 import { Worker } from "node:worker_threads";
 import { expect, it } from "vitest";
-import { type JobReport, type JobRequest, Pace } from "../../../engines/lsm/job.ts";
+import { type JobReport, type JobRequest, Pace } from "../../../engines/lsm/compaction/job.ts";
 import { LogImage } from "../../../engines/lsm/memtable.ts";
-import { LOG_HEADER_BYTES } from "../../../engines/storage/log-file.ts";
+import { LOG_HEADER_BYTES } from "../../../engines/storage/log/log-file.ts";
 import { yieldToEventLoop } from "../../../engines/storage/machine.ts";
 import { encodeWithoutChecksum, RecordKind } from "../../../engines/storage/record.ts";
 import { bytes, inTempDir } from "../support/stores.ts";
@@ -32,7 +32,7 @@ async function detectPause(dir: string, paceOfJob: Pace): Promise<boolean> {
     );
   }
   const pace = new Int32Array(new SharedArrayBuffer(4)).fill(paceOfJob);
-  const entry = new URL("../../../engines/lsm/worker-thread.ts", import.meta.url);
+  const entry = new URL("../../../engines/lsm/compaction/worker-thread.ts", import.meta.url);
   const worker = new Worker(entry, { workerData: { pace, yieldsCores: false } });
   await once(worker, "message");
   const tableOptions = { blockBytes: 4096, compress: true, filterBitsPerKey: 10 };

@@ -11,7 +11,7 @@ import path from "node:path";
 import { describe, expect, test } from "vitest";
 import type { EngineModule } from "../../../engines/engine.ts";
 import type { File, FileSystem, FolderLock } from "../../../engines/storage/filesystem.ts";
-import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";
+import { MemoryDisk } from "../../../engines/storage/memory-disk/memory-disk.ts";
 import { type RepairedStore, repairStore } from "../../../engines/verify/repair-store.ts";
 import { verifyFolder } from "../../../engines/verify/verify-folder.ts";
 import { Random } from "../../../workloads/random.ts";

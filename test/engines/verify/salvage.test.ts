@@ -2,7 +2,7 @@
 // not written. Method: a store of several files, with one random bit flipped in each run.
 
 import { describe, expect, test } from "vitest";
-import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";
+import { MemoryDisk } from "../../../engines/storage/memory-disk/memory-disk.ts";
 import { salvageRecords } from "../../../engines/verify/salvage.ts";
 import { Random } from "../../../workloads/random.ts";
 import {

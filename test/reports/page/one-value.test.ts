@@ -1,7 +1,7 @@
 // Checks that the headline, the tables and the charts of a page show one value for each metric.
 
 import { describe, expect, test } from "vitest";
-import { buildChoice, toCurvePoints } from "../../../bench/methods/choose/choice.ts";
+import { buildChoice, toCurvePoints } from "../../../bench/methods/choose/choice/choice.ts";
 import { findChoiceContradictions } from "../../../bench/publish/validate-choice.ts";
 import { geometricMean } from "../../../reports/analysis/statistics/ranking.ts";
 import { formatRate } from "../../../reports/format.ts";

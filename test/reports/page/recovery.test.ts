@@ -7,8 +7,8 @@ import { formatOutagesCsv, formatRecoveryCsv } from "../../../reports/files/reco
 import { parsePublished } from "../../../reports/model/published.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import type { LineChart } from "../../../reports/page/chart-spec.ts";
+import { chooseDetailLevel, thinSet } from "../../../reports/page/charts/thinning.ts";
 import { reportCharts, reportHtml } from "../../../reports/page/report-page.ts";
-import { chooseDetailLevel, thinSet } from "../../../reports/page/thinning.ts";
 import { renderResultPage } from "../../../reports/site/pages.ts";
 import { summariseResult } from "../../../reports/site/summary.ts";
 import { toPlainText } from "../../../reports/text/layout/table.ts";

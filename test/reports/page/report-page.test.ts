@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
 import { describe, expect, test } from "vitest";
 import type { Result, Row } from "../../../reports/model/result.ts";
-import { html, raw, toScriptJson } from "../../../reports/page/markup.ts";
+import { html, raw, toScriptJson } from "../../../reports/page/html/markup.ts";
 import { reportHtml } from "../../../reports/page/report-page.ts";
 import {
   ENVIRONMENT,

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { buildComparisonSets, listReportSubjects } from "../../../reports/analysis/groups.ts";
 import type { Row } from "../../../reports/model/result.ts";
-import { renderProblemNote } from "../../../reports/page/problem-note.ts";
+import { renderProblemNote } from "../../../reports/page/html/problem-note.ts";
 import { describeCase } from "../../../reports/text/claim-text.ts";
 import { stateSetVerdict } from "../../../reports/text/verdict-text.ts";
 import { makeResult, makeRow } from "../fixture.ts";

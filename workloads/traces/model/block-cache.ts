@@ -12,7 +12,7 @@ export const ASSUMED_VALUE_BYTES = 100;
 const CACHE_SHARE = 0.1;
 /** Memtables, indexes and filters may leave only this part of a small cache to the blocks. */
 const SMALL_CACHE_FRACTION = 1 / 4;
-/** The cache of `lsm` admits one in this many missed blocks (engines/lsm/block-cache.ts). */
+/** The cache of `lsm` admits one in this many missed blocks (engines/lsm/cache/block-cache.ts). */
 const MISSES_PER_ADMISSION = 16;
 /** A scan counts with at most this many blocks, which bounds the time of the simulation. */
 const SCAN_BLOCKS_MAX = 16;

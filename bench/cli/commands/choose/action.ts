@@ -5,14 +5,14 @@
 import type { Command } from "commander";
 import { isUnconfirmed, mayMeetRequirements } from "../../../../reports/analysis/choice/rivals.ts";
 import { type AnsweredQuestion, hasFailed } from "../../../methods/choose/answers.ts";
-import { getChosenCandidate } from "../../../methods/choose/format-tuning.ts";
 import {
   type ChooseDetails,
   type ChooseOptions,
   prepareChoose,
 } from "../../../methods/choose/method.ts";
-import { CHOOSE_FIELDS, withDefaultEngines } from "../../../methods/choose/spec.ts";
-import { listNotMeasuredProfiles, type Tuning } from "../../../methods/choose/tuning.ts";
+import { CHOOSE_FIELDS, withDefaultEngines } from "../../../methods/choose/questions/spec.ts";
+import { getChosenCandidate } from "../../../methods/choose/tuning/format-tuning.ts";
+import { listNotMeasuredProfiles, type Tuning } from "../../../methods/choose/tuning/tuning.ts";
 import type { Outcome } from "../../../run/lifecycle.ts";
 import { describeOmittedDrivers } from "../../../spec/default-engines.ts";
 import { explainWorkloadArgument } from "../../../spec/workload-source.ts";

@@ -2,7 +2,7 @@
 // This file contains only what `--help` needs; the rest is in action.ts.
 
 import { Command, Option } from "commander";
-import { CHOOSE_FIELDS } from "../../../methods/choose/spec.ts";
+import { CHOOSE_FIELDS } from "../../../methods/choose/questions/spec.ts";
 import { WITH_CODE } from "../../../spec/fields.ts";
 import { type Exit, UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";

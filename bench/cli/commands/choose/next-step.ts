@@ -10,9 +10,9 @@ import {
 } from "../../../../reports/analysis/choice/rivals.ts";
 import { RUNS_NEEDED_MAX } from "../../../../reports/analysis/statistics/compare.ts";
 import type { AnsweredQuestion } from "../../../methods/choose/answers.ts";
-import { formatDeadline } from "../../../methods/choose/deadline.ts";
+import { formatDeadline } from "../../../methods/choose/race/deadline.ts";
 import { findProfiles } from "../../../methods/choose/try.ts";
-import { formatSettingArgs } from "../../../methods/choose/tuning.ts";
+import { formatSettingArgs } from "../../../methods/choose/tuning/tuning.ts";
 import { findSelectedEngine, SETTING_PATTERN } from "../../../spec/engine-list.ts";
 import { UsageError } from "../../../system/usage.ts";
 import {

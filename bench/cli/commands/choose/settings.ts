@@ -11,8 +11,11 @@ import { isRanked, isRuledOut } from "../../../../reports/analysis/choice/rivals
 import { formatBytes } from "../../../../reports/format.ts";
 import { exportEngineSettings } from "../../../measure/store.ts";
 import type { AnsweredQuestion, SavedFiles } from "../../../methods/choose/answers.ts";
-import { formatTuningAnswer, getChosenCandidate } from "../../../methods/choose/format-tuning.ts";
-import { formatEngineEntry } from "../../../methods/choose/tuning.ts";
+import {
+  formatTuningAnswer,
+  getChosenCandidate,
+} from "../../../methods/choose/tuning/format-tuning.ts";
+import { formatEngineEntry } from "../../../methods/choose/tuning/tuning.ts";
 import type { WarningSink } from "../../../system/usage.ts";
 import { collectFlagsToSave } from "../../flags/given-flags.ts";
 import { findUnusedPath } from "../../terminal/next-step.ts";

@@ -27,15 +27,15 @@ import {
   formatQuestionName,
   listSettingArgs,
 } from "../../../methods/choose/answers.ts";
-import { formatChoice } from "../../../methods/choose/format-choice.ts";
+import { formatChoice } from "../../../methods/choose/choice/format-choice.ts";
+import { formatTitle } from "../../../methods/choose/questions/questions.ts";
+import { isLocal } from "../../../methods/choose/race/trials.ts";
 import {
   formatTuning,
   formatTuningCells,
   getChosenCandidate,
-} from "../../../methods/choose/format-tuning.ts";
-import { formatTitle } from "../../../methods/choose/questions.ts";
-import { describeSkippedProfiles } from "../../../methods/choose/skipped-profiles.ts";
-import { isLocal } from "../../../methods/choose/trials.ts";
+} from "../../../methods/choose/tuning/format-tuning.ts";
+import { describeSkippedProfiles } from "../../../methods/choose/tuning/skipped-profiles.ts";
 
 export function formatAnswer(
   answered: AnsweredQuestion,

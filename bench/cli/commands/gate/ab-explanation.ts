@@ -4,10 +4,13 @@ import fs from "node:fs";
 import path from "node:path";
 import { saveFile } from "../../../../engines/storage/save-file.ts";
 import type { GateExplanation } from "../../../../reports/model/commands/gate.ts";
-import type { GateEvaluation } from "../../../methods/gate/evaluation.ts";
-import { type ExplanationOptions, explainVersions } from "../../../methods/gate/explanation.ts";
-import { formatExplanationMarkdown } from "../../../methods/gate/explanation-text.ts";
-import type { SampleSet } from "../../../methods/gate/suspects.ts";
+import {
+  type ExplanationOptions,
+  explainVersions,
+} from "../../../methods/gate/explain/explanation.ts";
+import { formatExplanationMarkdown } from "../../../methods/gate/explain/format.ts";
+import type { SampleSet } from "../../../methods/gate/explain/suspects.ts";
+import type { GateEvaluation } from "../../../methods/gate/verdict/evaluation.ts";
 import { makeFolders } from "../../../system/data-dir.ts";
 import { FLAME_GRAPH_FILE } from "../../command-paths.ts";
 import type { ProgressDisplay } from "../../terminal/progress-display.ts";
@@ -51,7 +54,9 @@ function createUnprofiled(...notes: string[]): GateExplanation {
 }
 
 async function writeFlameGraph(sets: readonly SampleSet[]): Promise<void> {
-  const { renderDifferentialPage } = await import("../../../../reports/page/differential-page.ts");
+  const { renderDifferentialPage } = await import(
+    "../../../../reports/page/explain/differential-page.ts"
+  );
   const page = await renderDifferentialPage(
     sets.map(({ label, base, head }) => ({
       label,

@@ -3,7 +3,7 @@
 import fs from "node:fs";
 import path from "node:path";
 import type { Command } from "commander";
-import type { ExternalCommand } from "../../../methods/gate/external-command.ts";
+import type { ExternalCommand } from "../../../methods/gate/external/external-command.ts";
 import { parseDuration } from "../../../spec/numbers.ts";
 import { UsageError } from "../../../system/usage.ts";
 import { collect } from "../../flags/spec-flags.ts";

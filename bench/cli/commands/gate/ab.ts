@@ -5,16 +5,16 @@ import { Command } from "commander";
 import { formatCountWithNoun, formatFirstNames } from "../../../../reports/format.ts";
 import type { GateAbDocument, GateExplanation } from "../../../../reports/model/commands/gate.ts";
 import { runAbTest } from "../../../methods/gate/ab-test.ts";
-import { findBaseVersion } from "../../../methods/gate/base-version.ts";
-import type { GateEvaluation } from "../../../methods/gate/evaluation.ts";
-import { formatEstimate, sortByImportance } from "../../../methods/gate/evaluation-text.ts";
-import { formatExplanationText } from "../../../methods/gate/explanation-text.ts";
+import { findBaseVersion } from "../../../methods/gate/checkout/base-version.ts";
+import { formatExplanationText } from "../../../methods/gate/explain/format.ts";
 import { type Benchmark, prepareAbTest } from "../../../methods/gate/prepare-ab-test.ts";
 import {
   EXTRA_RUNS_FACTOR,
   type InterimAnalysis,
   type MeasurePair,
 } from "../../../methods/gate/round.ts";
+import type { GateEvaluation } from "../../../methods/gate/verdict/evaluation.ts";
+import { formatEstimate, sortByImportance } from "../../../methods/gate/verdict/evaluation-text.ts";
 import { toFailure } from "../../../run/failure.ts";
 import { parseCount } from "../../../spec/numbers.ts";
 import { Exit, UsageError } from "../../../system/usage.ts";

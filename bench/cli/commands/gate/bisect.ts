@@ -2,9 +2,9 @@
 // It reads every code from 1 to 127, except 125, as a bad commit, so an error must not use those.
 
 import fs from "node:fs";
-import { listUnresolved } from "../../../methods/gate/comparison.ts";
-import type { GateEvaluation } from "../../../methods/gate/evaluation.ts";
 import { GateError } from "../../../methods/gate/gate-error.ts";
+import { listUnresolved } from "../../../methods/gate/verdict/comparison.ts";
+import type { GateEvaluation } from "../../../methods/gate/verdict/evaluation.ts";
 import { isFolder } from "../../../methods/gate/versions.ts";
 import { Exit, UsageError } from "../../../system/usage.ts";
 

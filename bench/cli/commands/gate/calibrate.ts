@@ -5,14 +5,14 @@ import { Command } from "commander";
 import { computeSpread } from "../../../../reports/analysis/groups.ts";
 import type { CalibrationDocument } from "../../../../reports/model/commands/gate.ts";
 import { formatPlainTable } from "../../../../reports/text/layout/table.ts";
+import { formatGateValue, mergeRuns, type RunSet } from "../../../methods/gate/run-set.ts";
 import {
   CALIBRATION_RUNS_MIN,
   type Calibration,
   calibrate,
   explainUnusableRuns,
-} from "../../../methods/gate/calibration.ts";
-import { formatGateValue, mergeRuns, type RunSet } from "../../../methods/gate/run-set.ts";
-import { selectGateMetrics } from "../../../methods/gate/selection.ts";
+} from "../../../methods/gate/verdict/calibration.ts";
+import { selectGateMetrics } from "../../../methods/gate/verdict/selection.ts";
 import { findRingbenchEntry, measureRun } from "../../../methods/gate/versions.ts";
 import { parseCount } from "../../../spec/numbers.ts";
 import { Exit, UsageError } from "../../../system/usage.ts";

@@ -1,11 +1,11 @@
 // `ringbench gate`: decides in CI whether performance has regressed.
 
 import { Command } from "commander";
-import { evaluateRunSets } from "../../../methods/gate/evaluation.ts";
-import { alignOutputs } from "../../../methods/gate/external-matching.ts";
 import { describeSource } from "../../../methods/gate/external-run-set.ts";
 import { GateError } from "../../../methods/gate/gate-error.ts";
 import { formatBaseline, isExternalSet, mergeRuns } from "../../../methods/gate/run-set.ts";
+import { evaluateRunSets } from "../../../methods/gate/verdict/evaluation.ts";
+import { alignOutputs } from "../../../methods/gate/verdict/external-matching.ts";
 import { type Exit, UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
 import { createGateAbCommand } from "./ab.ts";

@@ -15,8 +15,12 @@ import type {
   GateVerdict,
 } from "../../../../reports/model/commands/gate.ts";
 import { ReportError } from "../../../../reports/model/document.ts";
-import { DEFAULT_RULES } from "../../../methods/gate/comparison.ts";
-import type { GateEvaluationOptions } from "../../../methods/gate/evaluation.ts";
+import { formatBencherJson, formatBenchmarkActionJson } from "../../../methods/gate/exports.ts";
+import { toExternalRunSet } from "../../../methods/gate/external-run-set.ts";
+import { GateError } from "../../../methods/gate/gate-error.ts";
+import { isBaseline, parseBaseline, type RunSet, toRunSet } from "../../../methods/gate/run-set.ts";
+import { DEFAULT_RULES } from "../../../methods/gate/verdict/comparison.ts";
+import type { GateEvaluationOptions } from "../../../methods/gate/verdict/evaluation.ts";
 import {
   formatGateAnnotations,
   formatGateJunit,
@@ -25,16 +29,12 @@ import {
   formatNoVerdict,
   type ReportedEvaluation,
   toGateDocument,
-} from "../../../methods/gate/evaluation-text.ts";
-import { formatBencherJson, formatBenchmarkActionJson } from "../../../methods/gate/exports.ts";
-import { toExternalRunSet } from "../../../methods/gate/external-run-set.ts";
-import { GateError } from "../../../methods/gate/gate-error.ts";
+} from "../../../methods/gate/verdict/evaluation-text.ts";
 import {
   explainInvalidMetric,
   type MetricRequest,
   parseMetricRequest,
-} from "../../../methods/gate/metric-request.ts";
-import { isBaseline, parseBaseline, type RunSet, toRunSet } from "../../../methods/gate/run-set.ts";
+} from "../../../methods/gate/verdict/metric-request.ts";
 import { toFailure } from "../../../run/failure.ts";
 import { parseNumber } from "../../../spec/numbers.ts";
 import { resolveResultFile } from "../../../system/folders.ts";

@@ -12,9 +12,7 @@ import {
   type ChangePointSettings,
 } from "../../../measure/steadiness/change-points.ts";
 import { GateError } from "../../../methods/gate/gate-error.ts";
-import type { MetricRequest } from "../../../methods/gate/metric-request.ts";
-import { addToHistory, readHistory } from "../../../methods/gate/run-history.ts";
-import { isSpeedMetric, type RunSet } from "../../../methods/gate/run-set.ts";
+import { addToHistory, readHistory } from "../../../methods/gate/history/run-history.ts";
 import {
   findTrends,
   formatTrendHeadline,
@@ -23,7 +21,9 @@ import {
   type Trend,
   toTrendChart,
   toTrendDocument,
-} from "../../../methods/gate/trend.ts";
+} from "../../../methods/gate/history/trend.ts";
+import { isSpeedMetric, type RunSet } from "../../../methods/gate/run-set.ts";
+import type { MetricRequest } from "../../../methods/gate/verdict/metric-request.ts";
 import { parseCount, parseNumber } from "../../../spec/numbers.ts";
 import { checkFolder } from "../../../system/folders.ts";
 import { readInput } from "../../../system/input/input-file.ts";

@@ -15,22 +15,22 @@ import {
   describeShortfalls,
   formatQuorumName,
   formatWithClient,
-} from "../../../methods/quorum/answer.ts";
-import {
-  type Findings,
-  formatQuestionLabel,
-  hasRequirements,
-} from "../../../methods/quorum/findings.ts";
-import { describeHedging } from "../../../methods/quorum/hedging.ts";
+} from "../../../methods/quorum/answer/answer.ts";
+import { describeHedging } from "../../../methods/quorum/answer/hedging.ts";
 import {
   formatModeOption,
   hasOwnClient,
   nameClient,
   nameOmissions,
-} from "../../../methods/quorum/read-mode.ts";
-import { formatSizing } from "../../../methods/quorum/result.ts";
-import type { Sizing } from "../../../methods/quorum/sizing.ts";
-import { listTradeoffs } from "../../../methods/quorum/tradeoffs.ts";
+} from "../../../methods/quorum/answer/read-mode.ts";
+import { formatSizing } from "../../../methods/quorum/answer/result.ts";
+import type { Sizing } from "../../../methods/quorum/answer/sizing.ts";
+import { listTradeoffs } from "../../../methods/quorum/answer/tradeoffs.ts";
+import {
+  type Findings,
+  formatQuestionLabel,
+  hasRequirements,
+} from "../../../methods/quorum/findings.ts";
 import { formatSettings, formatShortTable, formatTradeoffs } from "./table.ts";
 
 const QUORUM_HINT = "For a recommendation, add limits: --p99 MS --staleness P --survive nodes=1";

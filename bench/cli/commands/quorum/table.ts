@@ -24,9 +24,9 @@ import {
   type QuorumAdvice,
   type QuorumRequirements,
 } from "../../../methods/quorum/advice.ts";
-import { formatQuorumName } from "../../../methods/quorum/answer.ts";
-import { summarizeOutage } from "../../../methods/quorum/stored-advice.ts";
-import { describeConcession } from "../../../methods/quorum/tradeoffs.ts";
+import { formatQuorumName } from "../../../methods/quorum/answer/answer.ts";
+import { summarizeOutage } from "../../../methods/quorum/answer/stored-advice.ts";
+import { describeConcession } from "../../../methods/quorum/answer/tradeoffs.ts";
 
 interface Column {
   readonly name: string | readonly string[];

@@ -22,7 +22,7 @@ import {
   prepareMerge,
 } from "../../../methods/experiment/method.ts";
 import { restoreCode } from "../../../methods/experiment/restore-code.ts";
-import { listRunAdvice } from "../../../methods/quorum/run-advice.ts";
+import { listRunAdvice } from "../../../methods/quorum/answer/run-advice.ts";
 import { parseShard } from "../../../plan/blocks.ts";
 import { applyEngineDefaults, findChangedDefaults } from "../../../plan/engine-defaults.ts";
 import { isCodePublic, listCodePaths } from "../../../publish/code.ts";

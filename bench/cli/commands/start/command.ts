@@ -8,7 +8,7 @@ import { adviseOnWorkloads } from "../../../../reports/text/choice/start-advice.
 import type { TextLine } from "../../../../reports/text/layout/table.ts";
 import { wrapText } from "../../../../reports/text/layout/wrap.ts";
 import { formatTimestampName } from "../../../measure/result.ts";
-import { describeStartQuorums } from "../../../methods/quorum/start-advice.ts";
+import { describeStartQuorums } from "../../../methods/quorum/answer/start-advice.ts";
 import {
   prepareStart,
   type StartDetails,

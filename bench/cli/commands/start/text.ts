@@ -25,7 +25,7 @@ import {
   withStyle,
 } from "../../../../reports/text/layout/table.ts";
 import { formatAnswerLines } from "../../../../reports/text/layout/wrap.ts";
-import { describeConfidence } from "../../../methods/choose/format-choice.ts";
+import { describeConfidence } from "../../../methods/choose/choice/format-choice.ts";
 import type { Choices } from "../../../methods/start/comparison.ts";
 
 /** The letter of each workload of YCSB, and what it does. */

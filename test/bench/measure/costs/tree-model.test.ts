@@ -7,7 +7,7 @@ import {
   predictTree,
   predictWriteAmplification,
 } from "../../../../bench/measure/costs/tree-model.ts";
-import { estimateFalsePositiveRate } from "../../../../engines/lsm/filter.ts";
+import { estimateFalsePositiveRate } from "../../../../engines/lsm/table/filter.ts";
 import type { Row } from "../../../../reports/model/result.ts";
 import { makeRow } from "../../../reports/fixture.ts";
 

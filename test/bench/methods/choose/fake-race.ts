@@ -1,13 +1,13 @@
 // Runs a race on the fake executor, in virtual time. A trial of one workload takes 2 s.
 
 import path from "node:path";
-import { buildChoice } from "../../../../bench/methods/choose/choice.ts";
-import { raceEngines } from "../../../../bench/methods/choose/race.ts";
+import { buildChoice } from "../../../../bench/methods/choose/choice/choice.ts";
 import {
   parseRequirements,
   type Requirement,
-} from "../../../../bench/methods/choose/requirements.ts";
-import { listResultRows, SideBySide } from "../../../../bench/methods/choose/trials.ts";
+} from "../../../../bench/methods/choose/choice/requirements.ts";
+import { raceEngines } from "../../../../bench/methods/choose/race/race.ts";
+import { listResultRows, SideBySide } from "../../../../bench/methods/choose/race/trials.ts";
 import type { PlannedRun } from "../../../../bench/plan/planned-run.ts";
 import type { ExecuteTrial } from "../../../../bench/run/execute-trial.ts";
 import { Deadline } from "../../../../bench/run/time/deadline.ts";

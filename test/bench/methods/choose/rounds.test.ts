@@ -2,9 +2,12 @@
 // each round every engine runs one trial, which is recorded in `starts`.
 
 import { expect, test } from "vitest";
-import { measureRounds } from "../../../../bench/methods/choose/measure.ts";
-import { spendHalfway } from "../../../../bench/methods/choose/spending.ts";
-import { SideBySide, type SideBySideOptions } from "../../../../bench/methods/choose/trials.ts";
+import { measureRounds } from "../../../../bench/methods/choose/race/measure.ts";
+import { spendHalfway } from "../../../../bench/methods/choose/race/spending.ts";
+import {
+  SideBySide,
+  type SideBySideOptions,
+} from "../../../../bench/methods/choose/race/trials.ts";
 import type { ExecuteTrial } from "../../../../bench/run/execute-trial.ts";
 import { stopAfter } from "../../../../bench/run/scheduler.ts";
 import { createFakeExecutor } from "../../../support/fake-executor.ts";

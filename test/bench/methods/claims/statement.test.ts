@@ -2,8 +2,8 @@
 // grammar. These tests check how each of them interprets a statement.
 
 import { expect, test } from "vitest";
-import { parseRequirements } from "../../../../bench/methods/choose/requirements.ts";
-import { parseMetricRequest } from "../../../../bench/methods/gate/metric-request.ts";
+import { parseRequirements } from "../../../../bench/methods/choose/choice/requirements.ts";
+import { parseMetricRequest } from "../../../../bench/methods/gate/verdict/metric-request.ts";
 import { parseStatement } from "../../../../reports/analysis/statement.ts";
 
 const NS_PER_MS = 1e6;

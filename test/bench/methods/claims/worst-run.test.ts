@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import {
   parseRequirements,
   type Requirement,
-} from "../../../../bench/methods/choose/requirements.ts";
+} from "../../../../bench/methods/choose/choice/requirements.ts";
 import { groupIntoCells } from "../../../../bench/methods/claims/cells.ts";
 import { evaluateClaims } from "../../../../bench/methods/claims/evaluate-claims.ts";
 import { updateClaims } from "../../../../bench/methods/claims/reevaluate.ts";

@@ -6,8 +6,11 @@
 
 import { describe, expect, test } from "vitest";
 import { createSequentialMeasurer, runAbTest } from "../../../../bench/methods/gate/ab-test.ts";
-import { compareMetrics, DEFAULT_RULES } from "../../../../bench/methods/gate/comparison.ts";
 import type { InterimAnalysis } from "../../../../bench/methods/gate/round.ts";
+import {
+  compareMetrics,
+  DEFAULT_RULES,
+} from "../../../../bench/methods/gate/verdict/comparison.ts";
 import type { GateVerdict } from "../../../../reports/model/commands/gate.ts";
 import { Random } from "../../../../workloads/random.ts";
 import { createNoisyRuns, type Noise } from "./noise.ts";

@@ -7,8 +7,11 @@ import {
   type ChangePointSettings,
   findChangePoints,
 } from "../../../../bench/measure/steadiness/change-points.ts";
-import type { StoredMetric } from "../../../../bench/methods/gate/run-history.ts";
-import { findTrends, getOverallTrendVerdict } from "../../../../bench/methods/gate/trend.ts";
+import type { StoredMetric } from "../../../../bench/methods/gate/history/run-history.ts";
+import {
+  findTrends,
+  getOverallTrendVerdict,
+} from "../../../../bench/methods/gate/history/trend.ts";
 import { Random } from "../../../../workloads/random.ts";
 import { drawBoxMullerNormal } from "./noise.ts";
 

@@ -2,19 +2,19 @@
 // not to be one. The outputs follow the tools' formats, with invented settings and numbers.
 
 import { describe, expect, test } from "vitest";
-import { DEFAULT_RULES } from "../../../../bench/methods/gate/comparison.ts";
-import { evaluateRunSets } from "../../../../bench/methods/gate/evaluation.ts";
 import {
   addUncertainLabels,
   toExternalRunSet,
 } from "../../../../bench/methods/gate/external-run-set.ts";
-import { alignHistory } from "../../../../bench/methods/gate/external-series.ts";
-import { removeLogLabels } from "../../../../bench/methods/gate/history-labels.ts";
+import { alignHistory } from "../../../../bench/methods/gate/history/external-series.ts";
+import { removeLogLabels } from "../../../../bench/methods/gate/history/history-labels.ts";
 import {
   formatBaseline,
   parseBaseline,
   type RunSet,
 } from "../../../../bench/methods/gate/run-set.ts";
+import { DEFAULT_RULES } from "../../../../bench/methods/gate/verdict/comparison.ts";
+import { evaluateRunSets } from "../../../../bench/methods/gate/verdict/evaluation.ts";
 import { readExternalOutput } from "../../../../reports/external/formats.ts";
 
 type Settings = Readonly<Record<string, string>>;

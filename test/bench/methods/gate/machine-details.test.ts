@@ -1,16 +1,19 @@
 // Tests how comparisons and histories treat the machine that another tool reports.
 
 import { describe, expect, test } from "vitest";
-import { DEFAULT_RULES } from "../../../../bench/methods/gate/comparison.ts";
-import { evaluateRunSets } from "../../../../bench/methods/gate/evaluation.ts";
 import { toExternalRunSet } from "../../../../bench/methods/gate/external-run-set.ts";
-import { alignHistory, alignMachines } from "../../../../bench/methods/gate/external-series.ts";
-import type { StoredMetric } from "../../../../bench/methods/gate/run-history.ts";
+import {
+  alignHistory,
+  alignMachines,
+} from "../../../../bench/methods/gate/history/external-series.ts";
+import type { StoredMetric } from "../../../../bench/methods/gate/history/run-history.ts";
 import {
   formatBaseline,
   parseBaseline,
   type RunSet,
 } from "../../../../bench/methods/gate/run-set.ts";
+import { DEFAULT_RULES } from "../../../../bench/methods/gate/verdict/comparison.ts";
+import { evaluateRunSets } from "../../../../bench/methods/gate/verdict/evaluation.ts";
 import { readExternalOutput } from "../../../../reports/external/formats.ts";
 
 function read(...documents: unknown[]): RunSet {

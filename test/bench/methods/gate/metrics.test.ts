@@ -10,20 +10,14 @@ import { DatabaseSync } from "node:sqlite";
 import { afterAll, describe, expect, test } from "vitest";
 import { CHANGE_POINT_DEFAULTS } from "../../../../bench/measure/steadiness/change-points.ts";
 import { createSequentialMeasurer, runAbTest } from "../../../../bench/methods/gate/ab-test.ts";
-import { DEFAULT_RULES } from "../../../../bench/methods/gate/comparison.ts";
-import { evaluateRunSets, type GateEvaluation } from "../../../../bench/methods/gate/evaluation.ts";
+import { addToHistory, readHistory } from "../../../../bench/methods/gate/history/run-history.ts";
 import {
-  formatGateJunit,
-  formatGateMarkdown,
-  formatGateText,
-  toGateDocument,
-} from "../../../../bench/methods/gate/evaluation-text.ts";
-import {
-  explainInvalidMetric,
-  parseMetricRequest,
-} from "../../../../bench/methods/gate/metric-request.ts";
+  findTrends,
+  formatTrends,
+  getOverallTrendVerdict,
+  toTrendChart,
+} from "../../../../bench/methods/gate/history/trend.ts";
 import type { Side } from "../../../../bench/methods/gate/round.ts";
-import { addToHistory, readHistory } from "../../../../bench/methods/gate/run-history.ts";
 import {
   formatBaseline,
   isSpeedMetric,
@@ -32,12 +26,21 @@ import {
   type RunSet,
   toRunSet,
 } from "../../../../bench/methods/gate/run-set.ts";
+import { DEFAULT_RULES } from "../../../../bench/methods/gate/verdict/comparison.ts";
 import {
-  findTrends,
-  formatTrends,
-  getOverallTrendVerdict,
-  toTrendChart,
-} from "../../../../bench/methods/gate/trend.ts";
+  evaluateRunSets,
+  type GateEvaluation,
+} from "../../../../bench/methods/gate/verdict/evaluation.ts";
+import {
+  formatGateJunit,
+  formatGateMarkdown,
+  formatGateText,
+  toGateDocument,
+} from "../../../../bench/methods/gate/verdict/evaluation-text.ts";
+import {
+  explainInvalidMetric,
+  parseMetricRequest,
+} from "../../../../bench/methods/gate/verdict/metric-request.ts";
 import { METRICS } from "../../../../reports/analysis/metrics/metrics.ts";
 import type { Row } from "../../../../reports/model/result.ts";
 import { Random } from "../../../../workloads/random.ts";

@@ -1,14 +1,14 @@
 // The gate decides on data, so names and messages that contain its own phrases change nothing.
 
 import { expect, test } from "vitest";
-import { DEFAULT_RULES } from "../../../../bench/methods/gate/comparison.ts";
-import { evaluateRunSets } from "../../../../bench/methods/gate/evaluation.ts";
 import {
   formatBaseline,
   parseBaseline,
   type RunSet,
   toRunSet,
 } from "../../../../bench/methods/gate/run-set.ts";
+import { DEFAULT_RULES } from "../../../../bench/methods/gate/verdict/comparison.ts";
+import { evaluateRunSets } from "../../../../bench/methods/gate/verdict/evaluation.ts";
 import type { Row } from "../../../../reports/model/result.ts";
 import { makeResult, makeRow } from "../../../reports/fixture.ts";
 

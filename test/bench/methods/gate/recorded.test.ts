@@ -5,10 +5,10 @@
 
 import fs from "node:fs";
 import { expect, test } from "vitest";
-import { DEFAULT_RULES } from "../../../../bench/methods/gate/comparison.ts";
-import { evaluateRunSets } from "../../../../bench/methods/gate/evaluation.ts";
-import { parseMetricRequest } from "../../../../bench/methods/gate/metric-request.ts";
 import { parseBaseline } from "../../../../bench/methods/gate/run-set.ts";
+import { DEFAULT_RULES } from "../../../../bench/methods/gate/verdict/comparison.ts";
+import { evaluateRunSets } from "../../../../bench/methods/gate/verdict/evaluation.ts";
+import { parseMetricRequest } from "../../../../bench/methods/gate/verdict/metric-request.ts";
 
 function evaluateRecording(name: string) {
   const [base, head] = ["base", "head"].map((side) => {

@@ -1,13 +1,13 @@
 import { expect, test } from "vitest";
-import { DEFAULT_RULES } from "../../../../bench/methods/gate/comparison.ts";
-import { evaluateRunSets } from "../../../../bench/methods/gate/evaluation.ts";
-import { parseMetricRequest } from "../../../../bench/methods/gate/metric-request.ts";
 import {
   formatBaseline,
   parseBaseline,
   type RunSet,
   toRunSet,
 } from "../../../../bench/methods/gate/run-set.ts";
+import { DEFAULT_RULES } from "../../../../bench/methods/gate/verdict/comparison.ts";
+import { evaluateRunSets } from "../../../../bench/methods/gate/verdict/evaluation.ts";
+import { parseMetricRequest } from "../../../../bench/methods/gate/verdict/metric-request.ts";
 import { makeResult } from "../../../reports/fixture.ts";
 import { makeStepRow, makeStepRows } from "../../../reports/step-fixture.ts";
 

@@ -4,9 +4,12 @@
 
 import { describe, expect, test } from "vitest";
 import { createSequentialMeasurer, runAbTest } from "../../../../bench/methods/gate/ab-test.ts";
-import { DEFAULT_RULES, listUnresolved } from "../../../../bench/methods/gate/comparison.ts";
-import { formatGateText } from "../../../../bench/methods/gate/evaluation-text.ts";
 import { toExternalRunSet } from "../../../../bench/methods/gate/external-run-set.ts";
+import {
+  DEFAULT_RULES,
+  listUnresolved,
+} from "../../../../bench/methods/gate/verdict/comparison.ts";
+import { formatGateText } from "../../../../bench/methods/gate/verdict/evaluation-text.ts";
 import { Random } from "../../../../workloads/random.ts";
 import { drawBoxMullerNormal } from "./noise.ts";
 

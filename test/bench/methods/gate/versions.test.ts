@@ -7,7 +7,7 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
-import { getBaseArgs } from "../../../../bench/methods/gate/new-engines.ts";
+import { getBaseArgs } from "../../../../bench/methods/gate/checkout/new-engines.ts";
 import { Checkout, measureRun } from "../../../../bench/methods/gate/versions.ts";
 import { hasProc, hasProgram } from "../../../skips/skips.ts";
 import { cli } from "../../cli/run-cli.ts";

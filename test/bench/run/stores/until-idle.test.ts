@@ -7,7 +7,7 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
-import { SideBySide } from "../../../../bench/methods/choose/trials.ts";
+import { SideBySide } from "../../../../bench/methods/choose/race/trials.ts";
 import { stopAfter } from "../../../../bench/run/scheduler.ts";
 import { settle } from "../../../../bench/run/stores/settle.ts";
 import { getDrainableDebtBytes, waitUntilIdle } from "../../../../bench/run/stores/until-idle.ts";

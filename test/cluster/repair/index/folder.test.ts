@@ -10,7 +10,7 @@ import { Partition } from "../../../../cluster/repair/index/key-index.ts";
 import { EngineError } from "../../../../engines/errors.ts";
 import { completeOptions } from "../../../../engines/options.ts";
 import { loadEngine } from "../../../../engines/registry.ts";
-import { MemoryDisk } from "../../../../engines/storage/memory-disk.ts";
+import { MemoryDisk } from "../../../../engines/storage/memory-disk/memory-disk.ts";
 import { fuzz } from "../../../support/fuzz.ts";
 import { expectIndexMatchesData } from "../index-state.ts";
 import { bytes, openIndexFolder, SmallNetwork } from "../small-network.ts";

@@ -13,7 +13,7 @@ import type { Durability } from "../../../../engines/engine.ts";
 import { EngineError } from "../../../../engines/errors.ts";
 import { putFile } from "../../../../engines/storage/file-tree.ts";
 import type { FileSystem } from "../../../../engines/storage/filesystem.ts";
-import { MemoryDisk } from "../../../../engines/storage/memory-disk.ts";
+import { MemoryDisk } from "../../../../engines/storage/memory-disk/memory-disk.ts";
 import { Random } from "../../../../workloads/random.ts";
 import { hasProc } from "../../../skips/skips.ts";
 import { fuzz } from "../../../support/fuzz.ts";

@@ -6,7 +6,7 @@ import { describe, expect, test } from "vitest";
 import { splitIntoPartitions } from "../../../../cluster/repair/index/key-index.ts";
 import type { Durability } from "../../../../engines/engine.ts";
 import { EngineError } from "../../../../engines/errors.ts";
-import { MemoryDisk } from "../../../../engines/storage/memory-disk.ts";
+import { MemoryDisk } from "../../../../engines/storage/memory-disk/memory-disk.ts";
 import { Random } from "../../../../workloads/random.ts";
 import { expectIndexMatchesData } from "../index-state.ts";
 import { bytes, type EntropyNode, SmallNetwork } from "../small-network.ts";

@@ -5,8 +5,8 @@ import {
   computePredictionRmse,
 } from "../../../../reports/analysis/quorum/quorums.ts";
 import type { Row } from "../../../../reports/model/result.ts";
+import { createStalenessChart } from "../../../../reports/page/quorum/staleness-chart.ts";
 import { reportHtml } from "../../../../reports/page/report-page.ts";
-import { createStalenessChart } from "../../../../reports/page/staleness-chart.ts";
 import { makeResult, makeRow } from "../../fixture.ts";
 import { makeMixedRows } from "../../mixed-fixture.ts";
 import { makeQuorumResult, makeQuorumRow } from "../../quorum-fixture.ts";

@@ -3,7 +3,7 @@ import { buildSetTable } from "../../../../bench/cli/terminal/set-table.ts";
 import { buildComparisonSets, listReportSubjects } from "../../../../reports/analysis/groups.ts";
 import { toMetricCells } from "../../../../reports/files/csv-metrics.ts";
 import type { Row } from "../../../../reports/model/result.ts";
-import { renderCostTable } from "../../../../reports/page/cost-table.ts";
+import { renderCostTable } from "../../../../reports/page/sections/cost-table.ts";
 import { listNotes } from "../../../../reports/text/notes.ts";
 import { makeResult } from "../../fixture.ts";
 import { CLUSTER, makeThreeRuns } from "../../mixed-fixture.ts";

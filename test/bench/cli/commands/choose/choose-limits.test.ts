@@ -3,7 +3,7 @@ import os from "node:os";
 import path from "node:path";
 import { afterEach, expect, test, vi } from "vitest";
 import { estimateGrowth } from "../../../../../bench/methods/choose/growth-slopes.ts";
-import { checkDisk, scaleToFitDisk } from "../../../../../bench/methods/choose/limits.ts";
+import { checkDisk, scaleToFitDisk } from "../../../../../bench/methods/choose/questions/limits.ts";
 import { type Choice, choiceSchema } from "../../../../../reports/model/choice.ts";
 import { buildGrowthTable } from "../../../../../reports/text/choice/growth.ts";
 import { repeatFirstTrials } from "../../../../support/repeated-trials.ts";

@@ -4,9 +4,12 @@ import path from "node:path";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import type { CliContext } from "../../../../../bench/cli/context.ts";
 import { systemTimer } from "../../../../../bench/measure/time/timer.ts";
-import { buildChoice } from "../../../../../bench/methods/choose/choice.ts";
-import { clearServers, connectServers } from "../../../../../bench/methods/choose/servers.ts";
-import { SideBySide } from "../../../../../bench/methods/choose/trials.ts";
+import { buildChoice } from "../../../../../bench/methods/choose/choice/choice.ts";
+import {
+  clearServers,
+  connectServers,
+} from "../../../../../bench/methods/choose/questions/servers.ts";
+import { SideBySide } from "../../../../../bench/methods/choose/race/trials.ts";
 import { stopAfter } from "../../../../../bench/run/scheduler.ts";
 import { StartedServers } from "../../../../../bench/run/stores/started-servers.ts";
 import {

@@ -4,8 +4,11 @@
 import { createChooseCommand } from "../../../../../bench/cli/commands/choose/command.ts";
 import { createProcessContext } from "../../../../../bench/cli/context.ts";
 import { readSpec } from "../../../../../bench/cli/flags/spec-flags.ts";
-import { listQuestions, type Question } from "../../../../../bench/methods/choose/questions.ts";
-import { CHOOSE_FIELDS } from "../../../../../bench/methods/choose/spec.ts";
+import {
+  listQuestions,
+  type Question,
+} from "../../../../../bench/methods/choose/questions/questions.ts";
+import { CHOOSE_FIELDS } from "../../../../../bench/methods/choose/questions/spec.ts";
 
 export function parseChooseArgs(args: readonly string[], dataParent: string): Question[] {
   const command = createChooseCommand(createProcessContext([]), () => {}).action(() => {});

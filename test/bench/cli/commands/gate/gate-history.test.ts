@@ -176,8 +176,10 @@ describe("a history of benchmark results", () => {
 
   test("serialises concurrent writers without losing results", async () => {
     const db = file("busy.sqlite");
-    const module = new URL("../../../../../bench/methods/gate/run-history.ts", import.meta.url)
-      .href;
+    const module = new URL(
+      "../../../../../bench/methods/gate/history/run-history.ts",
+      import.meta.url,
+    ).href;
     const code = `
       import { addToHistory, readHistory } from ${JSON.stringify(module)};
       const metric = { of: "lsm fillseq", metricName: "p99", conditions: [], values: [1] };

@@ -1,0 +1,233 @@
+// Parses and checks `--need "read p99 < 1 ms, memory < 500 MB"`: the limits that an engine must
+// meet to be recommended.
+//
+// Each trial is one sample. The verdict is "kept" if the entire confidence interval of the samples
+// is within the limit, "broken" if it is entirely outside, and "undecided" otherwise. A single
+// trial breaks an upper limit on a metric that has `limitsEachRun`. Trials are too short for the
+// tail of the latencies, so only a sustained run can meet a limit on it. No limit on a speed or a
+// size is met if that run violates it.
+
+import {
+  CHOICE_OPS_PER_SEC,
+  DISK_BYTES,
+  findMetric,
+  formatMetric,
+  METRICS,
+  type Metric,
+  mergeP99,
+  OPS_PER_SEC,
+  PEAK_MEMORY,
+  REOPEN,
+  readMedian,
+  readSamples,
+} from "../../../../reports/analysis/metrics/metrics.ts";
+import { parseStatement } from "../../../../reports/analysis/statement.ts";
+import {
+  countRunsNeeded,
+  DEFAULT_ERROR_RATE,
+  estimateInterval,
+} from "../../../../reports/analysis/statistics/compare.ts";
+import {
+  areAllPositive,
+  computeSampleVariance,
+} from "../../../../reports/analysis/statistics/noise.ts";
+import { geometricMean } from "../../../../reports/analysis/statistics/ranking.ts";
+import { findProblem } from "../../../../reports/analysis/validity.ts";
+import type { EvaluatedRequirement } from "../../../../reports/model/choice.ts";
+import type { Row } from "../../../../reports/model/result.ts";
+import { explainBareShare, parseMetricValue } from "../../claims/values.ts";
+import { toTrialsNeeded } from "./ordering.ts";
+
+export interface Requirement {
+  /** The limit as the user wrote it. */
+  readonly text: string;
+  readonly metric: Metric;
+  /** Whether the metric depends on the data size, so that a scaled-down store cannot check it. */
+  readonly growsWithData: boolean;
+  /** Explains how an ambiguous limit was interpreted. */
+  readonly warning?: string | undefined;
+  /**
+   * @param rows one row per trial of an engine
+   * @param roundSeconds how much of `--seconds` one more round of trials takes, if known
+   * @param errorFraction the fraction of the usual error rate that this check may spend
+   */
+  evaluate(
+    rows: readonly Row[],
+    roundSeconds?: number,
+    sustained?: Sustained,
+    errorFraction?: number,
+  ): EvaluatedRequirement;
+}
+
+/** The sustained run of an engine, in a comparison that has such runs. */
+interface Sustained {
+  /** Absent if the engine had none. */
+  readonly row?: Row | undefined;
+  /** Whether the run was shorter than it should have been. */
+  readonly isCut?: boolean | undefined;
+}
+
+interface LimitedMetric extends Metric {
+  /** Returns a further value that must be within the limit, because a median would hide it. */
+  readStrict?(rows: readonly Row[]): number | undefined;
+}
+
+/** Parses a list of requirements, or returns an error message for the first invalid one. */
+export function parseRequirements(
+  text: string,
+): readonly Requirement[] | { readonly error: string } {
+  const requirements: Requirement[] = [];
+  // No metric name starts with a digit, so a comma before a digit is part of a number.
+  for (const part of text.split(/,(?!\d)/).map((each) => each.trim())) {
+    const requirement = parseRequirement(part);
+    if (typeof requirement === "string") {
+      const examples = 'examples: "read p99 < 1 ms", "memory < 500 MB"';
+      return { error: `invalid limit "${part}": ${requirement}; ${examples}` };
+    }
+    requirements.push(requirement);
+  }
+  return requirements;
+}
+
+/** Parses one requirement, or returns the reason why it is invalid. */
+function parseRequirement(text: string): Requirement | string {
+  const { subject = "", limit: compared, equals, within } = parseStatement(text) ?? {};
+  const isZero = equals !== undefined && /^0\s*%?$/.test(equals);
+  const condition = isZero ? ({ sign: "<", bound: equals } as const) : compared;
+  const metric = findLimitedMetric(subject);
+  // Without a comparison, "p99 fast" would be reported as an unknown metric.
+  const withoutLastWord = text.trim().replace(/\s+\S+$/, "");
+  if (metric === undefined && findLimitedMetric(withoutLastWord) !== undefined) {
+    return 'expected a metric, a comparison and a value, such as "p99 < 1 ms"';
+  }
+  if (metric === undefined) {
+    const names = METRICS.flatMap(({ name, computedBy }) => (computedBy ? [] : [name]));
+    const known = ["operations", "read p99", "write p99", "cpu", "memory", "disk", ...names];
+    return `unknown metric; expected one of ${known.join(", ")} or stats.NAME`;
+  }
+  if (condition === undefined || within !== undefined)
+    return "expected <, <=, > or >= followed by one value, or = 0";
+  const bound = condition.bound.replace(/\s+/g, "");
+  const limit = parseMetricValue(bound, { name: subject, unit: metric.unit });
+  if (typeof limit === "string") return limit;
+  // A bare number such as 100 is unlikely to mean bytes.
+  if (metric.unit === "bytes" && /\d$/.test(bound)) return "a size requires a unit";
+  const isSize = [PEAK_MEMORY.name, DISK_BYTES.name, REOPEN.name].includes(metric.name);
+  return {
+    text,
+    metric,
+    warning: explainBareShare(bound, metric),
+    growsWithData: isSize || (metric.better === undefined && metric.unit === "bytes"),
+    evaluate: (rows, roundSeconds, sustained, errorFraction = 1) => {
+      const errorRate = errorFraction * DEFAULT_ERROR_RATE;
+      const options = { metric, sign: condition.sign, limit, roundSeconds, errorRate };
+      const byTrials = checkLimit(rows, options);
+      // In results, `wish` is the text of the requirement.
+      return { wish: text, ...(sustained ? confirmLimit(byTrials, sustained, options) : byTrials) };
+    },
+  };
+}
+
+const P99_KINDS = new Map<string, "reads" | "writes">([
+  ["readp99", "reads"],
+  ["writep99", "writes"],
+]);
+
+/** Finds a metric by name. In `--need`, short names refer to the columns of the answer's table. */
+function findLimitedMetric(subject: string): LimitedMetric | undefined {
+  const name = subject.toLowerCase().replace(/\s+/g, " ");
+  if (OPS_PER_SEC.aliases.includes(name)) return CHOICE_OPS_PER_SEC;
+  const kind = P99_KINDS.get(name.replace(" ", ""));
+  const metric = findMetric(kind ? name.replace(" ", "") : subject);
+  if (kind !== undefined) return { ...metric!, readStrict: (rows) => mergeP99(rows, kind) };
+  // A store may grow from trial to trial, so its last size must be within the limit too.
+  if (metric === DISK_BYTES) return { ...metric, readStrict: (rows) => metric.read(rows.at(-1)!) };
+  const countsEvents = metric?.count !== undefined && metric.unit === "count";
+  if (metric === undefined || (metric !== PEAK_MEMORY && !countsEvents)) return metric;
+  return { ...metric, readStrict: (rows) => Math.max(...readSamples(rows, metric).values()) };
+}
+
+interface Limit {
+  readonly metric: LimitedMetric;
+  readonly sign: "<" | ">";
+  readonly limit: number;
+  readonly roundSeconds: number | undefined;
+  readonly errorRate: number;
+}
+
+type LimitVerdict = Omit<EvaluatedRequirement, "wish">;
+
+/** Whether the metric is the slowest operation or the p99.9, overall or of a step. */
+export function isTailMetric({ name, kind }: Metric): boolean {
+  return kind === "latency" && /(?:^|\.)(?:max|p999)$/.test(name);
+}
+
+function confirmLimit(byTrials: LimitVerdict, sustained: Sustained, options: Limit): LimitVerdict {
+  const { metric, sign, limit } = options;
+  const { row, isCut } = sustained;
+  const isTail = isTailMetric(metric);
+  // Other costs, such as the bytes written, grow with the length of a run.
+  const isComparable =
+    metric.kind !== "cost" || metric.limitsEachRun || metric.name === DISK_BYTES.name;
+  if (byTrials.verdict === "broken" || !isComparable) return byTrials;
+  const problem = row && findProblem([row], metric)?.reason;
+  const value = row && problem === undefined ? metric.read(row) : undefined;
+  if (value !== undefined) {
+    const range = `${formatMetric(metric.unit, value)} in its sustained run`;
+    const measured = { interval: [value, value] as [number, number], range };
+    const isViolated = sign === "<" ? value > limit : value < limit;
+    if (isViolated && (isTail || metric.limitsEachRun)) return { verdict: "broken", ...measured };
+    if (isViolated) return { verdict: "undecided", problem: `it measured ${range}` };
+    if (isTail && !isCut) return { verdict: "kept", ...measured };
+  }
+  if (!isTail) return byTrials;
+  if (row !== undefined && !isCut) return { verdict: "undecided", ...(problem && { problem }) };
+  const lack = `that needs a ${isCut ? "complete " : ""}sustained run`;
+  return { verdict: "undecided", problem: lack, needsSustainedRun: true };
+}
+
+function checkLimit(rows: readonly Row[], options: Limit): LimitVerdict {
+  const { metric, sign, limit, roundSeconds, errorRate } = options;
+  const problem = findProblem(rows, metric);
+  if (problem !== undefined) {
+    const advice =
+      "; use `disk` or `deviceWriteAmplification`, which are measured after compactions finish";
+    const isBehind = problem.kind === "compactions behind";
+    return { verdict: "undecided", problem: `${problem.reason}${isBehind ? advice : ""}` };
+  }
+  const samples = readSamples(rows, metric);
+  const highest = Math.max(...samples.values());
+  const isViolated = metric.limitsEachRun && sign === "<" && highest > limit;
+  if (samples.size < 2 && !isViolated) return { verdict: "undecided" };
+  // A single event violates a limit of zero, so no confidence interval is used for it.
+  const isDecisive = limit === 0 || isViolated;
+  const [low, high] = isDecisive ? [highest, highest] : estimateInterval(samples, { errorRate });
+  // Include the displayed value, so that a limit is never reported as met next to a value that
+  // violates it.
+  const values = [readMedian(rows, metric)!, metric.readStrict?.(rows) ?? low];
+  const ends = isDecisive
+    ? ([highest, highest] as const)
+    : ([Math.min(low, ...values), Math.max(high, ...values)] as const);
+  const endsWithinLimit = ends.filter((end) => (sign === "<" ? end <= limit : end >= limit)).length;
+  // For compatibility, `interval` gives the reopen time in milliseconds, like `reopenMs`.
+  const scale = metric === REOPEN ? 1e6 : 1;
+  const isNear = endsWithinLimit === 1 && low <= limit && limit <= high;
+  return {
+    verdict: (["broken", "undecided", "kept"] as const)[endsWithinLimit]!,
+    interval: [ends[0] / scale, ends[1] / scale],
+    range: [...new Set(ends.map((end) => formatMetric(metric.unit, end)))].join(" to "),
+    ...(isNear && toTrialsNeeded(countTrialsNeeded([...samples.values()], limit), roundSeconds)),
+  };
+}
+
+function countTrialsNeeded(values: readonly number[], limit: number): number | undefined {
+  if (!areAllPositive([...values, limit])) return undefined;
+  const ratio = geometricMean(values) / limit;
+  return countRunsNeeded({
+    ratio: Math.max(ratio, 1 / ratio),
+    // The limit is a constant, so the difference has half the variance of a two-engine comparison.
+    deviation: Math.sqrt(computeSampleVariance(values.map(Math.log)).variance / 2),
+    errorRate: DEFAULT_ERROR_RATE,
+    runsMin: values.length + 1,
+  });
+}

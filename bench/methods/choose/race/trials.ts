@@ -1,0 +1,507 @@
+// Runs engines side by side in rounds. A trial is one process of one engine, and yields one sample:
+// two processes with the same engine and data differ in speed for as long as they run.
+//
+//  1. Another process loads the store (run/stores/aged-store.ts).
+//  2. Equally loaded stores differ too, so each round has new ones. If that takes longer than the
+//     trials, or a store is kept, each trial continues the store of the last one instead.
+//  3. The trials of a round run the first workload in interleaved time slices, then the second.
+//     They leave out what a race has stopped, and end with `kill -9`.
+//  4. Under a deadline, each engine gets an equal share of the loading time that remains, and is
+//     dropped as not measured if it needs more.
+//  5. A trial replays a trace in whole passes, whose length follows from the engine's last trial.
+
+import path from "node:path";
+import type { Row } from "../../../../reports/model/result.ts";
+import type { OperationTrace } from "../../../../workloads/traces/operation-trace.ts";
+import { sum } from "../../../agents/merge-generators.ts";
+import { type RunProgress, SILENT_PROGRESS } from "../../../measure/progress.ts";
+import type { PlannedRun, PlannedTrial } from "../../../plan/planned-run.ts";
+import type { TrialShape } from "../../../plan/protocol.ts";
+import { planPasses } from "../../../plan/trace-passes.ts";
+import type { BenchContext, HostContext } from "../../../run/context.ts";
+import { stripPlanFields } from "../../../run/execute-run.ts";
+import { createExecutor, type PreparedExecutor } from "../../../run/executor.ts";
+import type { RunObserver } from "../../../run/run-observer.ts";
+import {
+  type Demand,
+  type Scheduler,
+  type StoppingRule,
+  stopAfter,
+} from "../../../run/scheduler.ts";
+import { AgedStore } from "../../../run/stores/aged-store.ts";
+import type { Deadline } from "../../../run/time/deadline.ts";
+import { driveTrials, type TrialRequest } from "../../../run/trial-driver.ts";
+import { createMemoryGroup } from "../../../run/worker/trial-process.ts";
+import { SUSTAINED_SECONDS_MIN } from "../choice/sustained-run.ts";
+import { type EngineRecord, type TrialSample, withDiskBytes } from "../engine-record.ts";
+import {
+  type ComparedEngine,
+  findCapabilities,
+  getTitle,
+  planRound,
+  type TrialSettings,
+} from "../questions/experiment.ts";
+import { toRepeatable } from "../questions/workload.ts";
+import { startLoading } from "./deadline.ts";
+import {
+  estimateSustainedOverheadMs,
+  estimateTrialMs,
+  RELOAD_SPEEDUP,
+  ROUNDS_MIN,
+  type RoundEstimate,
+  toEstimatedRuns,
+} from "./estimate.ts";
+import { formatInterimTable } from "./interim.ts";
+import { type LoadDelay, watchLoad } from "./load-watch.ts";
+import { findContradiction, needsPlainRound, usePlainRates } from "./unpaused.ts";
+
+export interface SideBySideOptions extends TrialSettings {
+  /** Folder for the data. */
+  readonly dir: string;
+  /** Aborting its signal stops all engines at once; the round in progress yields no samples. */
+  readonly session: HostContext & Pick<BenchContext, "signal" | "emit">;
+  readonly scheduler: Scheduler;
+  /** A prefix for progress labels, as in `smaller store: trial 2: lsm`. Default: none. */
+  readonly stage?: string;
+  /** Limits the loads and all rounds. Default: no limit. */
+  readonly deadline?: Deadline | undefined;
+  /** How many engines load at once; only without a deadline. Default: 1. */
+  readonly parallelLoads?: number;
+  /** Whether all trials of an engine use one store, even if new ones are cheap. Default: false. */
+  readonly continuesStores?: boolean;
+  /** Whether every trial needs the time to reopen its store, and not only one. Default: false. */
+  readonly timesEveryReopen?: boolean;
+  /** Whether the engines' rates so far are of no interest to the user. Default: false. */
+  readonly hidesInterimTable?: boolean;
+  /** Whether no workload is measured in time slices. Default: false. */
+  readonly isUnsliced?: boolean;
+  /** Called as a long load progresses, and when a load has ended. */
+  readonly onLoad?: (delay: LoadDelay) => void;
+}
+
+/**
+ * Schedules all trials of a round together, regardless of data size, because engines are comparable
+ * only if they run during the same period.
+ */
+const SAME_ROUND_DEMAND: Demand = { group: "round", bytes: 0 };
+
+interface EngineTrial extends TrialRequest {
+  readonly record: EngineRecord;
+  /** Present once the trial has completed. */
+  sample?: TrialSample;
+}
+
+const BRIEF_SHAPE: TrialShape = { warmupSeconds: 0, seconds: 0.01 };
+
+export class SideBySide {
+  readonly records: readonly EngineRecord[];
+  readonly deadline: Deadline | undefined;
+  /** The time that rounds have spent on loading new stores. */
+  reloadsMs = 0;
+  readonly #options: SideBySideOptions;
+  readonly #execute: PreparedExecutor;
+  readonly #trace: OperationTrace | undefined;
+  readonly #stores: ReadonlyMap<EngineRecord, AgedStore>;
+  /** The workloads that are measured without time slices. */
+  readonly #unsliced: Set<string>;
+  #rounds = 0;
+  /** The measured time of each workload in the next round. */
+  #seconds: number;
+  #reloads = false;
+  #memory: Pick<TrialSettings, "memoryBytes" | "cacheBytes">;
+
+  constructor(options: SideBySideOptions) {
+    this.#options = options;
+    this.deadline = options.deadline;
+    this.#unsliced = new Set(options.isUnsliced ? options.workloads.map(({ name }) => name) : []);
+    this.#seconds = options.shape.seconds;
+    const { session, dir, seed, memoryBytes, cacheBytes } = options;
+    this.#memory = { memoryBytes, cacheBytes };
+    const { trace, draw } = options.workloads[0]!;
+    this.#trace =
+      trace === undefined
+        ? undefined
+        : toRepeatable(options.validator.traces.open(trace, draw), trace);
+    this.records = options.engines.map((engine) => ({
+      engine,
+      starts: [],
+      loadRounds: [1],
+      group: engine.server ? undefined : createMemoryGroup(memoryBytes, engine.kept),
+    }));
+    const findGroup = ({ kept }: PlannedTrial) => {
+      return this.records.find((record) => this.#findFolder(record) === kept?.dir)?.group;
+    };
+    this.#execute = createExecutor(session, { dataParent: dir, seed, findGroup });
+    const createStore = (record: EngineRecord) => {
+      const folder = { ...record.engine.kept, dir: this.#findFolder(record) };
+      return new AgedStore(folder, this.#execute, () => this.#planBriefRun(record));
+    };
+    this.#stores = new Map(this.records.map((record) => [record, createStore(record)]));
+  }
+
+  getStore(record: EngineRecord): AgedStore {
+    return this.#stores.get(record)!;
+  }
+
+  /** Loads the stores of the first round. */
+  async load(): Promise<void> {
+    const { deadline } = this;
+    const { scheduler, shape, workloads, parallelLoads = 1, continuesStores } = this.#options;
+    const trials: EngineTrial[] = [];
+    for (const [i, record] of this.records.entries()) {
+      if (record.notMeasured) continue;
+      const { kept } = record.engine;
+      // The first trial of a trace needs the speed of a warm engine.
+      if (kept?.changes !== undefined && this.#trace === undefined) continue;
+      const label = `loading ${i + 1} of ${this.records.length}: ${getTitle(record.engine)}`;
+      const trial = await this.#createTrial(record, label, shape);
+      // These checks need a quiet machine, and are not part of an engine's time to load.
+      await this.#execute.prepare({ ...trial.planned, ...(kept && { kept }) }, this.#quietObserver);
+      trials.push(trial);
+    }
+    const { measuredMs, otherMs } = this.estimateRound();
+    const loading = deadline && startLoading(deadline, ROUNDS_MIN * (measuredMs + otherMs));
+    const loads = trials.map((trial, i): EngineTrial => {
+      const store = this.getStore(trial.record);
+      const laterLoads = trials.length - 1 - i;
+      return {
+        ...trial,
+        ...(this.#trace === undefined && { planned: { runs: [] } }),
+        demand: { group: `loads ${Math.floor(i / parallelLoads)}`, bytes: 0 },
+        observe: (observer) => {
+          return watchLoad(
+            trial.record,
+            trial.observe!(observer),
+            this.#options,
+            loading,
+            laterLoads,
+          );
+        },
+        // The progress counts all loads, also that of an engine that could not be planned.
+        isCancelled: () => false,
+        prepare: async (observer) => {
+          const isDue = trial.record.failure === undefined && store.changes === undefined;
+          if (isDue) await store.load(observer);
+        },
+      };
+    });
+    await driveTrials(scheduler, this.#execute, { planRound: () => loads });
+    const loadsMs = listRemaining(this.records).map(({ engine, loadMs }) => {
+      return (engine.kept ?? engine.server) ? Number.POSITIVE_INFINITY : loadMs!;
+    });
+    const trialsMs = loadsMs.length * estimateTrialMs(shape, workloads.length);
+    this.#reloads = continuesStores !== true && sum(loadsMs) <= trialsMs;
+    if (!this.#reloads) await this.#closeLoaders();
+  }
+
+  /** Runs rounds and adds their samples to the records until the stopping rule is satisfied. */
+  async runRounds(rule: StoppingRule): Promise<void> {
+    const { session, workloads, hidesInterimTable } = this.#options;
+    const names = workloads.map(({ name }) => name).toSorted();
+    const show = (lines: string[]) =>
+      hidesInterimTable || session.emit({ type: "interim-table", lines });
+    const showingRule: StoppingRule = (done) => {
+      const left = rule(done);
+      if (left > 0 && done.rounds > 0) show(formatInterimTable(this.records, names));
+      return left;
+    };
+    await this.#runRounds(this.records, showingRule, this.deadline, (record, sample) => {
+      record.starts.push(sample);
+    });
+    show([]);
+  }
+
+  /**
+   * Runs the leaders one after the other, without time slices, and adds the runs to their records.
+   *
+   * @param seconds the time that they share
+   * @param reservedMs the part of the deadline that they leave for later work
+   */
+  async sustain(leaders: readonly EngineRecord[], seconds: number, reservedMs = 0): Promise<void> {
+    const { scheduler, session, shape } = this.#options;
+    const wanted = seconds / leaders.length;
+    const overheadMs = estimateSustainedOverheadMs(shape);
+    let length = wanted;
+    this.#rounds++;
+    for (const [i, record] of leaders.entries()) {
+      const leftMs = (this.deadline?.remainingMs ?? Number.POSITIVE_INFINITY) - reservedMs;
+      // A later run is never the longer one, in which only the runner-up could fall.
+      length = Math.min(length, (leftMs / (leaders.length - i) - overheadMs) / 1000);
+      record.sustained = { isCut: true };
+      if (length < SUSTAINED_SECONDS_MIN || session.signal.aborted) continue;
+      const label = `sustained run ${i + 1} of ${leaders.length}: ${getTitle(record.engine)}`;
+      const trial = await this.#createTrial(record, label, { ...shape, seconds: length }, true);
+      const { results } = await driveTrials(scheduler, this.#execute, {
+        planRound: () => [trial],
+        deadline: this.deadline,
+      });
+      if (results.length === 0 || session.signal.aborted) continue;
+      record.sustained = { sample: trial.sample, isCut: length < wanted };
+    }
+  }
+
+  /**
+   * Runs rounds under a different memory limit, skipping servers, which have no limit. Returns the
+   * samples of the engines that completed all of these rounds, without adding them to the records.
+   */
+  async runWithMemoryLimit(
+    memory: { readonly memoryBytes: number; readonly cacheBytes: number },
+    rounds: number,
+    deadline?: Deadline,
+  ): Promise<ReadonlyMap<string, readonly TrialSample[]>> {
+    for (const { group } of this.records) group?.limit(memory.memoryBytes);
+    this.#memory = memory;
+    const limited = this.records.filter(({ engine }) => isLocal(engine));
+    for (const record of limited) delete record.stopped;
+    this.#reloads = false;
+    this.#seconds = this.#options.shape.seconds;
+    const samples = new Map<string, TrialSample[]>();
+    await this.#runRounds(limited, stopAfter(rounds), deadline, ({ engine: { name } }, sample) => {
+      samples.set(name, [...(samples.get(name) ?? []), sample]);
+    });
+    return new Map([...samples].filter(([, { length }]) => length === rounds));
+  }
+
+  estimateRound(): RoundEstimate {
+    const shape = { ...this.#options.shape, seconds: 0 };
+    const racing = this.#listRacing(this.records);
+    const counts = racing.map((record) => this.#countWorkloads(record));
+    const loadsMs =
+      this.#reloads && this.#rounds > 0 ? racing.map(({ loadMs }) => loadMs! / RELOAD_SPEEDUP) : [];
+    const otherMs = sum([...counts.map((count) => estimateTrialMs(shape, count)), ...loadsMs]);
+    return { measuredMs: 1000 * this.#seconds * this.#sumFactors(), otherMs };
+  }
+
+  /** Sets the measured time of all trials of the next round, within the limits of the shape. */
+  resize(measuredMs: number): void {
+    const { seconds, secondsMax = seconds } = this.#options.shape;
+    this.#seconds = Math.max(
+      seconds,
+      Math.min(secondsMax, measuredMs / 1000 / this.#sumFactors() || 0),
+    );
+  }
+
+  /** How much longer than the last trial one could be. */
+  get spareSeconds(): number {
+    const { shape, workloads } = this.#options;
+    const factors = workloads.map(({ name }) => shape.factors?.[name] ?? 1);
+    return ((shape.secondsMax ?? shape.seconds) - this.#seconds) * sum(factors);
+  }
+
+  readonly [Symbol.asyncDispose] = () => this.close();
+
+  async close(): Promise<void> {
+    await this.#closeLoaders();
+    for (const { group } of this.records) group?.close();
+  }
+
+  async #closeLoaders(): Promise<void> {
+    await Promise.all([...this.#stores.values()].map((store) => store.closeLoader()));
+  }
+
+  get #quietObserver(): RunObserver {
+    const { signal, warn } = this.#options.session;
+    return { signal, progress: { ...SILENT_PROGRESS, reportSkipped: warn } };
+  }
+
+  #listRacing(records: readonly EngineRecord[]): EngineRecord[] {
+    return listRemaining(records).filter((record) => this.#countWorkloads(record) > 0);
+  }
+
+  /** Returns the measured time of the next round, as a multiple of that of a usual workload. */
+  #sumFactors(): number {
+    const { workloads, shape } = this.#options;
+    const factors = listRemaining(this.records).flatMap(({ stopped }) => {
+      return workloads.map(({ name }) => (stopped?.has(name) ? 0 : (shape.factors?.[name] ?? 1)));
+    });
+    return sum(factors);
+  }
+
+  #countWorkloads({ stopped }: EngineRecord): number {
+    return this.#options.workloads.length - (stopped?.size ?? 0);
+  }
+
+  async #runRounds(
+    records: readonly EngineRecord[],
+    rule: StoppingRule,
+    deadline: Deadline | undefined,
+    onSample: (record: EngineRecord, sample: TrialSample) => void,
+  ): Promise<void> {
+    const { scheduler, session } = this.#options;
+    await driveTrials<EngineTrial>(scheduler, this.#execute, {
+      rule,
+      deadline,
+      roundsMin: ROUNDS_MIN,
+      planRound: () => {
+        this.#rounds++;
+        const [startNs, beforeMs] = [session.clock.now(), this.reloadsMs];
+        const trials = this.#listRacing(records).map(async (record) => {
+          const store = this.getStore(record);
+          store.changes ??= { inserted: 0, deleted: 0 };
+          const label = `trial ${this.#rounds}: ${getTitle(record.engine)}`;
+          const shape = { ...this.#options.shape, seconds: this.#seconds };
+          const trial = await this.#createTrial(record, label, shape);
+          const prepare = async (observer: RunObserver): Promise<void> => {
+            if (!this.#reloads || record.starts.length === 0) return;
+            await store.load({ ...observer, progress: SILENT_PROGRESS });
+            record.loadRounds!.push(this.#rounds);
+            this.reloadsMs = beforeMs + (session.clock.now() - startNs) / 1e6;
+          };
+          return Object.assign(trial, { demand: SAME_ROUND_DEMAND, prepare });
+        });
+        return Promise.all(trials);
+      },
+      onRound: (results) => {
+        // Samples are compared in pairs, so an interrupted round counts for no engine.
+        if (session.signal.aborted) return;
+        for (const { record, sample } of results.map(({ trial }) => trial.request)) {
+          if (sample !== undefined) onSample(record, sample);
+        }
+        this.#checkSlices();
+      },
+    });
+  }
+
+  #checkSlices(): void {
+    const { workloads, session } = this.#options;
+    for (const { name } of workloads.filter(({ name }) => !this.#unsliced.has(name))) {
+      const cause = findContradiction(listRemaining(this.records), name);
+      if (cause === undefined) continue;
+      this.#unsliced.add(name);
+      session.warn(
+        `measuring ${workloads.length > 1 ? `${name} ` : ""}without time slices: ${cause}`,
+      );
+    }
+    // Each trial without slices says more about the earlier ones.
+    for (const name of this.#unsliced) for (const each of this.records) usePlainRates(each, name);
+  }
+
+  async #planBriefRun({ engine }: EngineRecord): Promise<PlannedRun> {
+    const settings = { ...this.#options, ...this.#memory, shape: BRIEF_SHAPE };
+    const [run] = (await planRound(settings, engine, 0)) as [PlannedRun];
+    return { ...run, workload: { ...run.workload, operations: run.clients } };
+  }
+
+  async #createTrial(
+    record: EngineRecord,
+    label: string,
+    shape: TrialShape,
+    isSustained = false,
+  ): Promise<EngineTrial> {
+    const { engine, stopped, traceOpsPerSec } = record;
+    const { stage } = this.#options;
+    const isLoad = this.#rounds === 0;
+    record.supports = await findCapabilities(engine);
+    const settings = { ...this.#options, ...this.#memory, shape };
+    const fit =
+      traceOpsPerSec === undefined
+        ? undefined
+        : (clients: number) => {
+            const passes = planPasses(this.#trace!.length, shape.seconds * traceOpsPerSec, clients);
+            // A sustained run ends on time even if the engine slows down.
+            return isSustained ? { ...passes, count: undefined } : passes;
+          };
+    const all = await planRound(settings, engine, this.#rounds, fit).catch((error: Error) => {
+      record.failure = error.message;
+      return [];
+    });
+    const racing = all.filter(({ workload }) => isSustained || !stopped?.has(workload.name));
+    const runs = (isLoad ? racing.slice(0, 1) : racing).map((run) => {
+      const { name } = run.workload;
+      const isPlain =
+        this.#unsliced.has(name) || needsPlainRound(listRemaining(this.records), name);
+      return isPlain ? { ...run, allowsShortSlices: false } : run;
+    });
+    const store = this.getStore(record);
+    const names = this.#options.workloads.map(({ name }) => name);
+    const trial: EngineTrial = {
+      record,
+      store,
+      planned: { runs },
+      estimated: toEstimatedRuns(runs, shape, store.changes !== undefined),
+      positions: runs.map(({ workload }) => names.indexOf(workload.name)),
+      rejectsInvalid: true,
+      isCancelled: () => record.failure !== undefined,
+      observe: (observer) => {
+        return { ...observer, progress: labelPhases(observer.progress, label, stage, !isLoad) };
+      },
+      label: (row) => {
+        const { name, store: named = row.store } = engine;
+        return { ...stripPlanFields(row), engine: name, ...(named && { store: named }) };
+      },
+      onRows: async (rows, observer) => {
+        const trace = this.#recordPasses(record, runs[0]!, rows[0]!);
+        const addFiles = await this.#measureFiles(record, observer);
+        const entries = rows.map((row) => [row.benchmark, addFiles(row)] as const);
+        trial.sample = { rows: new Map(entries), ...(trace && { trace }) };
+      },
+      // An error excludes only its own engine from the rest of the comparison.
+      onFailure: (error, _rowCount, { signal }) => {
+        if (!signal.aborted) record.failure = (error as Error).message;
+        return [];
+      },
+    };
+    return trial;
+  }
+
+  /** Returns a function that adds the size of the store, and the time to reopen it, to a row. */
+  async #measureFiles(record: EngineRecord, observer: RunObserver): Promise<(row: Row) => Row> {
+    if (record.engine.server || this.#rounds === 0) return (row) => row;
+    const isNew = record.loadRounds!.at(-1) === this.#rounds;
+    const isTimed = this.#rounds === 1 || this.#options.timesEveryReopen === true;
+    const reopening = !isNew ? "by-trial" : isTimed ? "extra" : "skip";
+    const { diskBytes, reopenMs } = await this.getStore(record).measureFiles(reopening, observer);
+    const reopened = reopenMs !== undefined && { reopenMs };
+    return (row) => withDiskBytes({ ...row, ...reopened }, diskBytes);
+  }
+
+  /** Describes the passes of a run over a trace, and records the speed for the next trial. */
+  #recordPasses(record: EngineRecord, run: PlannedRun, row: Row): TrialSample["trace"] {
+    if (this.#trace === undefined) return undefined;
+    const { length, table } = this.#trace;
+    record.traceOpsPerSec = (1e9 * row.operations) / row.elapsedNs;
+    const passOperations = Math.min(length, run.workload.passOperations!);
+    return { passOperations, share: passOperations / length, keyCount: table.count };
+  }
+
+  #findFolder(record: EngineRecord): string {
+    const { name, kept } = record.engine;
+    const sanitized = name.replaceAll(/[^\w.-]+/g, "_");
+    // A name that includes settings can exceed the maximum length of a file name.
+    const folder = sanitized.length > 200 ? `${this.records.indexOf(record)}` : sanitized;
+    return kept?.dir ?? path.join(this.#options.dir, folder);
+  }
+}
+
+export function isLocal({ server }: ComparedEngine): boolean {
+  return server === undefined;
+}
+
+/** Returns the engines that have not failed. */
+export function listRemaining(records: readonly EngineRecord[]): EngineRecord[] {
+  return records.filter(({ failure }) => failure === undefined);
+}
+
+/**
+ * Reports a trial as one progress phase. Its rows are not shown, because a single row means little
+ * and `ringbench start` produces hundreds.
+ */
+function labelPhases(
+  progress: RunProgress,
+  label: string,
+  stage: string | undefined,
+  isMeasured: boolean,
+): RunProgress {
+  progress.begin(stage === undefined ? label : `${stage}: ${label}`, isMeasured);
+  return { ...progress, begin: () => {}, end: () => {} };
+}
+
+/** Returns the rows for a result, ordered by engine, then by the given workloads, then by trial. */
+export function listResultRows(
+  records: readonly EngineRecord[],
+  workloads: readonly string[],
+): Row[] {
+  return records.flatMap(({ starts }) =>
+    workloads.flatMap((name) => starts.flatMap(({ rows }) => rows.get(name) ?? [])),
+  );
+}

@@ -1,0 +1,124 @@
+// Tells the user how long `choose` will take, and afterwards what a deadline has cut.
+
+import { joinWithConjunction } from "../../../../reports/format.ts";
+import type { ChoiceRow, DeadlineNote } from "../../../../reports/model/choice.ts";
+import { sum } from "../../../agents/merge-generators.ts";
+import type { Cuts, PreparedQuestion } from "../answers.ts";
+import type { EngineRecord } from "../engine-record.ts";
+import { formatDeadlineFlag } from "../race/deadline.ts";
+import { formatTime } from "../race/estimate.ts";
+import { PROOF_ROUNDS_MAX } from "../tuning/tuning.ts";
+import {
+  countStores,
+  estimateStages,
+  estimateTotalMs,
+  hasCurve,
+  hasGrowth,
+  isTunedRace,
+  type Stages,
+} from "./timing.ts";
+
+const STAGE_NAMES: readonly (readonly [keyof Stages, string])[] = [
+  ["loadMs", "to load"],
+  ["trialsMs", "of trials"],
+  ["sustainedMs", "of sustained runs"],
+  ["curveMs", "for the other memory limits"],
+  ["growthMs", "for a smaller store, which shows how costs grow"],
+  ["proofMs", "to confirm"],
+];
+
+/** Formats the total time and its parts. It is never above `limitMs`, the deadline. */
+export function formatDuration(questions: readonly PreparedQuestion[], limitMs: number): string {
+  const [totalMs, subject] = [estimateTotalMs(questions), describeSubject(questions)];
+  if (totalMs > limitMs) return `at most ${formatTime(limitMs)} in total for ${subject}`;
+  const stages = questions.map((question) => estimateStages(question));
+  const parts = STAGE_NAMES.flatMap(([stage, name]) => {
+    const ms = sum(stages.map((each) => each[stage]));
+    return ms === 0 ? [] : [`${formatTime(ms)} ${name}`];
+  });
+  // The length of a confirmation run depends on the noise, which is not known yet.
+  const longest = formatTime(Math.min(limitMs, estimateTotalMs(questions, PROOF_ROUNDS_MAX)));
+  const total = formatTime(totalMs);
+  const noisy = longest === total ? "" : `; up to ${longest} on a noisy machine`;
+  return `about ${total} in total for ${subject}: ${parts.join(", ")}${noisy}`;
+}
+
+function describeSubject(questions: readonly PreparedQuestion[]): string {
+  const first = questions[0]!;
+  const prefix = questions.length === 1 ? "" : `${questions.length} configurations x `;
+  const count = first.profiles?.length ?? countStores(first);
+  const noun = `${first.profiles ? "tuning profile" : "engine"}${count === 1 ? "" : "s"}`;
+  const last = isTunedRace(first)
+    ? `a comparison of ${first.engines.length} engines`
+    : "a confirmation run";
+  return `${prefix}${count} ${noun}${first.profiles ? ` and ${last}` : ""}`;
+}
+
+/** A total that exceeds `--seconds` by less than this factor needs no explanation. */
+const NOTICEABLE_FACTOR = 1.1;
+
+/** Explains why the total is longer than `--seconds`, if it is. */
+export function explainDuration(questions: readonly PreparedQuestion[]): string[] {
+  const { seconds } = questions[0]!;
+  if (estimateTotalMs(questions) <= NOTICEABLE_FACTOR * 1000 * seconds) return [];
+  const meaning = `--seconds ${seconds} sizes the trials, without their warm-ups`;
+  return [`${meaning}; a clear lead ends them sooner, and --deadline limits the total`];
+}
+
+export const CURVE_CUT = "the other memory limits are left out";
+export const GROWTH_CUT = "the smaller store is left out";
+
+/** Says what the deadline has cut from the sustained runs of these engines. */
+export function listSustainedCuts(
+  records: readonly EngineRecord[],
+  rows: readonly ChoiceRow[],
+): Cuts {
+  const cut = records.filter(({ sustained }) => sustained?.isCut);
+  if (cut.length === 0) return { clauses: [], isIncomplete: false };
+  const names = joinWithConjunction(cut.map(({ engine }) => engine.name));
+  const hasAny = cut.some(({ sustained }) => sustained!.sample !== undefined);
+  return {
+    clauses: [`${names} had no ${hasAny ? "complete " : ""}sustained run`],
+    isIncomplete:
+      !hasAny || rows.some(({ wishes }) => wishes?.some((each) => each.needsSustainedRun)),
+  };
+}
+
+/** Lists the stages that were removed from a question in advance. */
+export function listOmissions(question: PreparedQuestion): string[] {
+  const { fit: _, ...complete } = question;
+  return [
+    ...(hasCurve(complete) && !hasCurve(question) ? [CURVE_CUT] : []),
+    ...(hasGrowth(complete) && !hasGrowth(question) ? [GROWTH_CUT] : []),
+  ];
+}
+
+/** Says how the plan was fitted into a deadline of `seconds`, if it had to be. */
+export function explainFit(questions: readonly PreparedQuestion[], seconds: number): string[] {
+  const isShorter = questions.some((question) => {
+    const { fit: _, ...complete } = question;
+    return estimateStages(question).trialsMs < estimateStages(complete).trialsMs;
+  });
+  const cuts = [
+    ...(isShorter ? ["the trials get less than --seconds"] : []),
+    ...new Set(questions.flatMap(listOmissions)),
+  ];
+  if (cuts.length === 0) return [];
+  return [`to meet ${formatDeadlineFlag(seconds)}, ${joinWithConjunction(cuts)}`];
+}
+
+/**
+ * Builds the note below an answer.
+ *
+ * @param secondsNeeded the deadline that would do, if the answer itself is incomplete
+ */
+export function buildDeadlineNote(
+  seconds: number,
+  cuts: readonly string[],
+  secondsNeeded: number | undefined,
+): DeadlineNote {
+  const text = `Cut short by ${formatDeadlineFlag(seconds)}: ${cuts.join("; ")}.`;
+  if (secondsNeeded === undefined) return { text };
+  const advice = `For a complete answer, try ${formatDeadlineFlag(secondsNeeded)}.`;
+  return { text: `${text} ${advice}`, secondsNeeded };
+}

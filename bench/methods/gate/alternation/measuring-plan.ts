@@ -1,0 +1,171 @@
+// Decides how `gate ab` measures two versions of a command of ringbench. A first pair of runs
+// checks the engines, and shows how long the runs take and which metrics are gated. The versions
+// then alternate as finely as both allow:
+//
+//  1. in slices of some milliseconds (interleaving.ts);
+//  2. on one core (shared-core.ts), if the user asks for that or a version is too old for slices,
+//     unless that would distort a gated metric;
+//  3. run by run.
+
+import { findWrongWork } from "../../../../reports/analysis/validity.ts";
+import { formatCount } from "../../../../reports/format.ts";
+import type { Row } from "../../../../reports/model/result.ts";
+import type { AbTestOptions, MeasurePair, Side } from "../round.ts";
+import { type RunSet, toRunSet } from "../run-set.ts";
+import type { MetricVerdict } from "../verdict/comparison.ts";
+import { evaluateRunSets, type GateEvaluationOptions } from "../verdict/evaluation.ts";
+import { canInterleave, type MeasuredRunOptions, runVersion } from "../versions.ts";
+import { type InterleavedPair, runInterleaved } from "./interleaving.ts";
+import { hasOwnLength, scaleOperations } from "./run-length.ts";
+import {
+  addTimeLimit,
+  createConcurrentMeasurer,
+  explainDistortion,
+  findSharedCore,
+  requireSharedCore,
+} from "./shared-core.ts";
+import { UnpausedStretches } from "./stretches.ts";
+
+export type RunOptions = Readonly<Record<Side, MeasuredRunOptions>>;
+type Pair = Readonly<Record<Side, RunSet>>;
+
+interface PlanOptions {
+  readonly together?: true;
+  readonly evaluation: GateEvaluationOptions;
+  /** Whether base has none of the engines, so that a second copy of head runs in its place. */
+  readonly isBaseEmpty: boolean;
+}
+
+export interface MeasuringPlan extends Pick<AbTestOptions, "fallback"> {
+  readonly measure: MeasurePair;
+  /** The options of each run after the first pair. */
+  readonly sides: RunOptions;
+  /** Whether the runs of a pair meet the same speed of the machine. */
+  readonly isPaired: boolean;
+  /** Says how the versions are measured; absent if the first pair has ended the gate. */
+  readonly method?: string;
+}
+
+export async function planMeasuring(
+  given: RunOptions,
+  options: PlanOptions,
+): Promise<MeasuringPlan> {
+  const core = options.together && requireSharedCore();
+  const hasSlices = canInterleave(given.base) && canInterleave(given.head);
+  const stretches = new UnpausedStretches();
+  const runPair: typeof runInterleaved = async (sides, order) => {
+    const pair = await (hasSlices ? runInterleaved : runSequentially)(sides, order);
+    if (pair !== undefined) stretches.add(pair);
+    return pair;
+  };
+  // Without runs of base, all metrics of head count as new.
+  const omitBase = (pair: Pair | undefined) =>
+    pair && options.isBaseEmpty
+      ? { ...pair, base: { ...pair.head, leftOut: [], metrics: [] } }
+      : pair;
+  const createMeasurer =
+    (sides: RunOptions, run = runPair): MeasurePair =>
+    async (order) =>
+      omitBase(toPair(await run(sides, order)));
+  const results = await runPair(given, ["base", "head"]);
+  const first = omitBase(toPair(results));
+  const rows = results === undefined ? [] : [...results.base.rows, ...results.head.rows];
+  if (first === undefined || rows.some(findWrongWork)) {
+    return { measure: beginWith(first, createMeasurer(given)), sides: given, isPaired: false };
+  }
+  const { metrics } = evaluateRunSets(first.base, first.head, options.evaluation);
+  const distortion = explainSharingObstacle(rows, metrics, first.head);
+  const { args } = given.head;
+  const suitsCore = !hasSlices && !hasOwnLength(args) && rows.every(isBoundByProcessor);
+  const sharedCore = core ?? (suitsCore ? findSharedCore() : undefined);
+  if (sharedCore !== undefined && distortion === undefined) {
+    const seconds = Math.ceil(Math.max(1, ...rows.map(({ elapsedNs }) => elapsedNs / 1e9)));
+    const sides = changeArgs(given, (own) => addTimeLimit(own, seconds));
+    const measureBoth = createConcurrentMeasurer(sides, sharedCore);
+    const measure = keepDriverShares(first, async (...step) =>
+      omitBase(await measureBoth(...step)),
+    );
+    return { measure, sides, isPaired: true, method: "both versions run at once on one core" };
+  }
+  const operations = hasOwnLength(args) ? undefined : scaleOperations(rows);
+  const sides = changeArgs(given, (own) =>
+    operations ? [...own, "--operations", `${operations}`] : own,
+  );
+  const measureNext = keepDriverShares(first, createMeasurer(sides));
+  const measure = operations ? measureNext : beginWith(first, measureNext);
+  const isPaired = results!.isInterleaved;
+  const method = [
+    `the versions alternate ${isPaired ? "in slices of milliseconds" : "run by run"}`,
+    operations === undefined ? "" : `, with --operations ${formatCount(operations)}`,
+    hasSlices ? "" : ", since one has an older ringbench",
+    sharedCore === undefined ? "" : `; they do not share a core, because ${distortion}`,
+  ].join("");
+  const measurePlainly = keepDriverShares(first, createMeasurer(sides, runSequentially));
+  const fallback = isPaired && { fallback: { stretches, measure: measurePlainly } };
+  return { measure, sides, isPaired, method, ...fallback };
+}
+
+function explainSharingObstacle(
+  rows: readonly Row[],
+  metrics: readonly MetricVerdict[],
+  head: RunSet,
+): string | undefined {
+  if (rows.some(({ nativeClients }) => nativeClients !== undefined)) {
+    return "a driver's clients would wait for their generator and for each other";
+  }
+  return metrics.map((metric) => explainDistortion(metric, head)).find(Boolean);
+}
+
+async function runSequentially(
+  sides: RunOptions,
+  order: readonly [Side, Side],
+): Promise<InterleavedPair | undefined> {
+  const first = await runVersion(sides[order[0]]);
+  const second = first && (await runVersion(sides[order[1]]));
+  if (first === undefined || second === undefined) return undefined;
+  const [base, head] = order[0] === "base" ? [first, second] : [second, first];
+  return { base, head, isInterleaved: false };
+}
+
+function toPair(results: InterleavedPair | undefined): Pair | undefined {
+  return results && { base: toRunSet(results.base), head: toRunSet(results.head) };
+}
+
+function beginWith(first: Pair | undefined, measure: MeasurePair): MeasurePair {
+  const waiting = [first];
+  return async (...step) => (waiting.length > 0 ? waiting.pop() : measure(...step));
+}
+
+/** Later runs do not measure the overhead of a driver, or share a core, which halves its share. */
+function keepDriverShares(first: Pair, measure: MeasurePair): MeasurePair {
+  const copyShares = (from: RunSet, to: RunSet): RunSet => {
+    const shares = new Map(from.metrics.map(({ name, driverShare }) => [name, driverShare]));
+    const metrics = to.metrics.map((runs) => ({ ...runs, driverShare: shares.get(runs.name) }));
+    return { ...to, metrics };
+  };
+  return async (...step) => {
+    const pair = await measure(...step);
+    return (
+      pair && { base: copyShares(first.base, pair.base), head: copyShares(first.head, pair.head) }
+    );
+  };
+}
+
+function changeArgs(
+  sides: RunOptions,
+  change: (args: readonly string[]) => readonly string[],
+): RunOptions {
+  const apply = (side: Side) => ({
+    ...sides[side],
+    args: change(sides[side].args),
+    isChecked: true,
+  });
+  return { base: apply("base"), head: apply("head") };
+}
+
+/** On one core, the waits of one version for a device, a server or a schedule help the other. */
+function isBoundByProcessor({ target = "engine", cluster, loop, durability, cores }: Row): boolean {
+  const isBuffered = durability === "memory" || durability === "os";
+  const isEngine = target === "engine" && cluster === undefined;
+  return isEngine && loop.kind === "closed" && isBuffered && (cores ?? 1) === 1;
+}

@@ -1,0 +1,304 @@
+// Stores the runs of many commits in one SQLite file.
+//
+// Invariants:
+//  I1. A result is identified by its start time, commit, machine and configuration. Adding it again
+//      has no effect. A copy changes the time of another tool's output, so its content and its name
+//      identify it too.
+//  I2. A damaged file, or a file that is not a history, is rejected and left unchanged.
+//  I3. Several results are added atomically. Concurrent writers wait.
+
+import path from "node:path";
+import { DatabaseSync } from "node:sqlite";
+import { isTraceSubject, TRACE_SETTING } from "../../../../reports/stored/gate-keys.ts";
+import { addUncertainLabels } from "../external-run-set.ts";
+import { GateError } from "../gate-error.ts";
+import { findStoredMetric, isExternalSet, isSpeedMetric, type RunSet } from "../run-set.ts";
+import { alignTrace } from "../traces.ts";
+
+/** The application id in the SQLite header: "ring" in ASCII. */
+const APPLICATION_ID = 0x72696e67;
+const FORMAT_VERSION = 1;
+/** The maximum time to wait for another writer. A write normally takes milliseconds. */
+const BUSY_TIMEOUT_MS = 10_000;
+
+const SQLITE_BUSY = 5;
+const SQLITE_CORRUPT = 11;
+const SQLITE_NOT_A_DATABASE = 26;
+
+/** `subject` is the store and benchmark, `figure` the metric's name, `runs` its values as JSON. */
+const METRIC_COLUMNS = `(
+    result INTEGER NOT NULL REFERENCES results (id),
+    position INTEGER NOT NULL,
+    subject TEXT NOT NULL,
+    figure TEXT NOT NULL,
+    conditions TEXT NOT NULL,
+    runs TEXT NOT NULL,
+    PRIMARY KEY (result, position)
+  ) STRICT, WITHOUT ROWID`;
+
+/**
+ * The table for all metrics other than throughput and latency. It is separate because earlier
+ * releases would misread such a metric in the `metrics` table as a latency; they ignore this table.
+ * In files written by those releases, it is created when the next result is added.
+ */
+const OTHER_METRICS = "other_metrics";
+
+/** The paths of the outputs of other tools. Outputs that earlier releases added are not in it. */
+const SAVED_OUTPUTS = `saved_outputs (
+    id INTEGER PRIMARY KEY REFERENCES results (id),
+    file TEXT NOT NULL
+  ) STRICT`;
+
+/** The `adapters` of a result as JSON, if it has any. Earlier releases ignore this table. */
+const ADAPTERS = `adapters (
+    id INTEGER PRIMARY KEY REFERENCES results (id),
+    revisions TEXT NOT NULL
+  ) STRICT`;
+
+const TABLES = `
+  CREATE TABLE results (
+    id INTEGER PRIMARY KEY,
+    started_at TEXT NOT NULL,
+    commit_id TEXT NOT NULL,
+    machine TEXT NOT NULL,
+    configuration TEXT NOT NULL,
+    UNIQUE (started_at, commit_id, machine, configuration)
+  ) STRICT;
+  CREATE TABLE metrics ${METRIC_COLUMNS};
+  PRAGMA application_id = ${APPLICATION_ID};
+  PRAGMA user_version = ${FORMAT_VERSION};`;
+
+/** One metric of a result, for one store and benchmark. */
+export interface StoredMetric {
+  readonly startedAt: string;
+  /** Empty when the result has no commit. */
+  readonly commit: string;
+  /** Set for the output of another tool. `id` grows in the order of adding. */
+  readonly output?: { readonly id: number; readonly file: string };
+  /** JSON with sorted keys, so that equal machines have equal texts. */
+  readonly machine: string;
+  readonly configuration: string;
+  readonly conditions: string;
+  /** The store and benchmark, such as `hashlog readrandom`. */
+  readonly subject: string;
+  /** Stored in the column `figure`. */
+  readonly metricName: string;
+  readonly runs: readonly number[];
+  readonly adapters?: RunSet["adapters"];
+  /** The stored conditions and labels by key. Only history-labels.ts sets and reads them. */
+  readonly labels?: ReadonlyMap<string, string>;
+}
+
+/** `file` is the path of another tool's output. Default: the title. */
+type AddedSet = RunSet & { readonly file?: string };
+
+/** Creates the file if necessary. Returns the number of new results (I1). */
+export function addToHistory(file: string, sets: readonly AddedSet[]): number {
+  return withDatabase(file, { readOnly: false }, (database) => {
+    return runInTransaction(database, () => {
+      if (readPragma(database, "schema_version") === 0) database.exec(TABLES);
+      checkHistoryFile(file, database);
+      database.exec(`CREATE TABLE IF NOT EXISTS ${OTHER_METRICS} ${METRIC_COLUMNS}`);
+      database.exec(`CREATE TABLE IF NOT EXISTS ${SAVED_OUTPUTS}`);
+      database.exec(`CREATE TABLE IF NOT EXISTS ${ADAPTERS}`);
+      return sets.filter((set) => insert(database, addUncertainLabels(set))).length;
+    });
+  });
+}
+
+/** Returns all metrics, ordered by the start time of their result, then by their position in it. */
+export function readHistory(file: string): StoredMetric[] {
+  return withDatabase(file, { readOnly: true }, (database) => {
+    checkHistoryFile(file, database);
+    const hasOtherMetrics = readPragma(database, `table_list(${OTHER_METRICS})`) !== undefined;
+    const unionClause = hasOtherMetrics ? `UNION ALL SELECT * FROM ${OTHER_METRICS}` : "";
+    const hasSavedOutputs = readPragma(database, "table_list(saved_outputs)") !== undefined;
+    const outputs = hasSavedOutputs ? "saved_outputs" : "(SELECT NULL AS id, NULL AS file)";
+    const select = `
+      SELECT started_at AS startedAt, commit_id AS "commit", machine, configuration, conditions,
+        subject, figure AS metricName, runs, result AS id, file
+      FROM (SELECT * FROM metrics ${unionClause}) JOIN results ON results.id = result
+        LEFT JOIN ${outputs} AS outputs ON outputs.id = result
+      ORDER BY started_at, results.id, position`;
+    const rows = database.prepare(select).all() as unknown as (Omit<StoredMetric, "runs"> & {
+      readonly runs: string;
+      readonly id: number;
+      readonly file: string | null;
+    })[];
+    const metricNames = [...new Set(rows.map(({ metricName }) => metricName))];
+    const known = new Set(metricNames.filter(findStoredMetric));
+    const texts = [...new Set(rows.map(({ configuration }) => configuration))];
+    const configurations = texts.map((text) => JSON.parse(text));
+    const adapters = readAdapters(database);
+    return rows
+      .filter(({ metricName }) => known.has(metricName))
+      .map(({ id, file, ...row }) => ({
+        ...row,
+        configuration: alignStoredTrace(row, configurations),
+        runs: JSON.parse(row.runs) as number[],
+        ...(file !== null && { output: { id, file } }),
+        ...(adapters.has(id) && { adapters: adapters.get(id) }),
+      }));
+  });
+}
+
+function readAdapters(database: DatabaseSync): Map<unknown, RunSet["adapters"]> {
+  if (readPragma(database, "table_list(adapters)") === undefined) return new Map();
+  const rows = database.prepare("SELECT id, revisions FROM adapters").all();
+  return new Map(rows.map(({ id, revisions }) => [id, JSON.parse(revisions as string)]));
+}
+
+/** A trace begins a new series only for the benchmark that replays it. */
+function alignStoredTrace(
+  { subject, configuration }: Pick<StoredMetric, "subject" | "configuration">,
+  all: readonly RunSet["configuration"][],
+): string {
+  if (isTraceSubject(subject)) return toSortedJson(alignTrace(JSON.parse(configuration), all));
+  if (!configuration.includes(TRACE_SETTING)) return configuration;
+  const { [TRACE_SETTING]: _, ...others } = JSON.parse(configuration);
+  return toSortedJson(others);
+}
+
+/** Returns whether the result is new. */
+function insert(database: DatabaseSync, set: AddedSet): boolean {
+  const { startedAt, commit = "", machine, configuration, file = set.title } = set;
+  if (isExternalSet(set) && isCopy(database, set)) return false;
+  const { changes, lastInsertRowid } = database
+    .prepare(
+      `INSERT OR IGNORE INTO results (started_at, commit_id, machine, configuration)
+        VALUES (?, ?, ?, ?)`,
+    )
+    .run(startedAt, commit, toSortedJson(machine), toSortedJson(configuration));
+  if (Number(changes) === 0) return false;
+  if (isExternalSet(set)) {
+    database.prepare("INSERT INTO saved_outputs VALUES (?, ?)").run(lastInsertRowid, file);
+  }
+  if (set.adapters !== undefined) {
+    const revisions = JSON.stringify(set.adapters);
+    database.prepare("INSERT INTO adapters VALUES (?, ?)").run(lastInsertRowid, revisions);
+  }
+  const [insertSpeed, insertOther] = ["metrics", OTHER_METRICS].map((table) => {
+    return database.prepare(`INSERT INTO ${table} VALUES (?, ?, ?, ?, ?, ?)`);
+  });
+  const metrics = set.metrics.filter(({ values }) => values.length > 0);
+  for (const [
+    position,
+    { of: subject, metricName, conditions, values, failed },
+  ] of metrics.entries()) {
+    // `failed` says how the values account for failed operations. The extra condition separates
+    // results that exclude them from the results of older versions, which include them in the
+    // throughput.
+    const extraConditions = failed === "left out" ? ["failed operations left out"] : [];
+    const texts = [JSON.stringify([...conditions, ...extraConditions]), JSON.stringify(values)];
+    (isSpeedMetric(metricName) ? insertSpeed : insertOther)!.run(
+      lastInsertRowid,
+      position,
+      subject,
+      metricName,
+      ...texts,
+    );
+  }
+  return true;
+}
+
+/**
+ * Whether the history has this output with another time (I1). Its time ends in a hash of the
+ * content, which is too short to be unique, so the values are compared too. Earlier releases did
+ * not store the name.
+ */
+function isCopy(database: DatabaseSync, { startedAt, commit = "", title, metrics }: RunSet) {
+  const candidates = database
+    .prepare(
+      `SELECT id, file FROM results LEFT JOIN saved_outputs USING (id)
+        WHERE commit_id = ? AND substr(started_at, -7) = substr(?, -7)`,
+    )
+    .all(commit, startedAt) as { id: number; file: string | null }[];
+  const texts = new Set(metrics.map(({ values }) => JSON.stringify(values)));
+  const selectRuns = database.prepare(
+    `SELECT runs FROM metrics WHERE result = :id
+      UNION ALL SELECT runs FROM ${OTHER_METRICS} WHERE result = :id`,
+  );
+  return candidates.some(({ id, file }) => {
+    if (file !== null && path.basename(file) !== title) return false;
+    return selectRuns.all({ id }).every(({ runs }) => texts.has(runs as string));
+  });
+}
+
+/** Throws GateError when the file is damaged or not a history (I2). */
+function checkHistoryFile(file: string, database: DatabaseSync): void {
+  if (readPragma(database, "application_id") !== APPLICATION_ID) throw createNotHistoryError(file);
+  const version = readPragma(database, "user_version");
+  if (version !== FORMAT_VERSION) {
+    const problem =
+      `${file} has format version ${version}, but this version of ` +
+      `ringbench reads ${FORMAT_VERSION}`;
+    throw new GateError(
+      "GATE_HISTORY_FOREIGN",
+      `${problem}; use the version of ringbench that wrote the file`,
+    );
+  }
+  if (readPragma(database, "quick_check") !== "ok") throw createDamagedError(file);
+}
+
+function readPragma(database: DatabaseSync, name: string): unknown {
+  return Object.values(database.prepare(`PRAGMA ${name}`).get() ?? {})[0];
+}
+
+/** Locks out other writers before the first read (I3). */
+function runInTransaction<T>(database: DatabaseSync, work: () => T): T {
+  database.exec("BEGIN IMMEDIATE");
+  try {
+    const result = work();
+    database.exec("COMMIT");
+    return result;
+  } catch (error) {
+    if (database.isTransaction) database.exec("ROLLBACK");
+    throw error;
+  }
+}
+
+/**
+ * Opens the database, runs `work` and closes it again. SQLite errors become GateErrors with advice.
+ */
+function withDatabase<T>(
+  file: string,
+  options: { readonly readOnly: boolean },
+  work: (database: DatabaseSync) => T,
+): T {
+  let database: DatabaseSync | undefined;
+  try {
+    database = new DatabaseSync(file, { ...options, timeout: BUSY_TIMEOUT_MS });
+    return work(database);
+  } catch (error) {
+    const { errcode, message } = error as { readonly errcode?: number; readonly message: string };
+    if (errcode === undefined) throw error;
+    // The low byte is the primary result code; the upper bytes only add detail.
+    const code = errcode & 0xff;
+    if (code === SQLITE_NOT_A_DATABASE) throw createNotHistoryError(file);
+    if (code === SQLITE_CORRUPT) throw createDamagedError(file);
+    const isBusy = code === SQLITE_BUSY;
+    const advice = isBusy
+      ? "another process has locked the file, so try again"
+      : "check the file's permissions and the disk";
+    throw new GateError("GATE_HISTORY_FAILED", `cannot use ${file}: ${message}; ${advice}`);
+  } finally {
+    database?.close();
+  }
+}
+
+function createNotHistoryError(file: string): GateError {
+  const problem = `${file} is not a ringbench history and was left unchanged`;
+  return new GateError("GATE_HISTORY_FOREIGN", `${problem}; use a different file`);
+}
+
+function createDamagedError(file: string): GateError {
+  const problem = `${file} is damaged and was left unchanged`;
+  const advice = "restore it from a backup, or start a new file and add the results again";
+  return new GateError("GATE_HISTORY_FAILED", `${problem}; ${advice}`);
+}
+
+/** Serialises a record with sorted keys, so that equal records produce equal strings. */
+function toSortedJson(record: Readonly<Record<string, string>>): string {
+  const entries = Object.entries(record).sort(([a], [b]) => (a < b ? -1 : 1));
+  return JSON.stringify(Object.fromEntries(entries));
+}

@@ -1,0 +1,598 @@
+// Finds trends in a store's metrics over many commits, and decides whether the latest change is a
+// regression.
+//
+// Each result contributes the median of its runs. Runs of one job share the state of the machine,
+// which varies more between jobs than between runs, so a test that treated runs as independent
+// would find a change in every job.
+
+import path from "node:path";
+import { describeAdapterChanges } from "../../../../reports/analysis/bindings.ts";
+import {
+  type MetricUnit,
+  OPS_PER_SEC,
+  SETTLED_OPS_PER_SEC,
+} from "../../../../reports/analysis/metrics/metrics.ts";
+import { describeUnknownThreads } from "../../../../reports/external/db-bench-work.ts";
+import { formatCount, formatInstant, formatNames } from "../../../../reports/format.ts";
+import type { MetricTrend } from "../../../../reports/index.ts";
+import type { TrendDocument, TrendVerdict } from "../../../../reports/model/commands/gate.ts";
+import { toSingleLine } from "../../../../reports/text/layout/plain-text.ts";
+import {
+  analyzeSeries,
+  type ChangePoint,
+  type ChangePointSettings,
+  estimateChangeRange,
+} from "../../../measure/steadiness/change-points.ts";
+import { markNewSeries } from "../client-changes.ts";
+import { listExternalDefaults } from "../external-run-set.ts";
+import { GateError } from "../gate-error.ts";
+import {
+  describeWorkDifference,
+  FORMAT_SETTING,
+  FOUND_READS,
+  formatGateValue,
+  getMetric,
+  isExternalConfiguration,
+  isSpeedMetric,
+  isWorse,
+  summarizeRuns,
+} from "../run-set.ts";
+import { findExtremeRuns } from "../verdict/extreme-runs.ts";
+import type { MetricRequest } from "../verdict/metric-request.ts";
+import {
+  explainUnknownStep,
+  formatMetricNames,
+  resolveMetricRequest,
+} from "../verdict/selection.ts";
+import { type AlignedMetric, alignHistory, alignMachines } from "./external-series.ts";
+import { listLabelChanges, removeLogLabels } from "./history-labels.ts";
+import { orderHistory } from "./history-order.ts";
+import type { StoredMetric } from "./run-history.ts";
+
+/** With fewer results, a change of 20 % is not detectable at a noise of 5 %. */
+const RESULTS_MIN = 10;
+
+interface TrendPoint {
+  readonly startedAt: string;
+  readonly commit: string;
+  /** Names the result in text. */
+  readonly label: string;
+  readonly value: number;
+}
+
+interface Change extends ChangePoint {
+  readonly isRegression: boolean;
+  /** With 95 % confidence, the change happened after `after` and no later than `until`. */
+  readonly after: TrendPoint;
+  readonly until: TrendPoint;
+}
+
+/** One metric, measured under constant conditions on the same machine. */
+export interface Trend {
+  /** The store, benchmark and metric, such as `lsm readrandom p99`. */
+  readonly name: string;
+  readonly unit: MetricUnit;
+  readonly machine: string;
+  readonly configuration: string;
+  readonly conditions: string;
+  readonly points: readonly TrendPoint[];
+  readonly changes: readonly Change[];
+  /** Indexes of the points that were excluded from the search for changes. */
+  readonly outliers: readonly number[];
+  /** Whether the newest commit has this metric. Only current trends count for the verdict. */
+  readonly isCurrent: boolean;
+  readonly verdict: TrendVerdict;
+  /** Sentences that qualify the verdict, or explain how the metric's name was interpreted. */
+  readonly notes: readonly string[];
+  /**
+   * Whether this trend prevents a pass, because its results are not comparable or are missing a
+   * requested metric.
+   */
+  readonly isBlocking?: true;
+  /** Whether the metric was due for a verdict and has none. The first note gives the reason. */
+  readonly isUnchecked?: true;
+  /** Those of the notes that contradict the verdict, and so belong in the headline. */
+  readonly doubts?: readonly string[];
+}
+
+interface TrendOptions {
+  readonly settings: ChangePointSettings;
+  /** A change counts as new if it is within this many of the latest results. */
+  readonly recent: number;
+  /**
+   * The requested metrics. If undefined, the first metric of each store and benchmark is used, plus
+   * the settled rate of benchmarks that write.
+   */
+  readonly wanted?: readonly MetricRequest[];
+}
+
+/** The results of one store and benchmark under constant conditions, by metric. */
+type Series = ReadonlyMap<string, readonly AlignedMetric[]>;
+
+/**
+ * Finds the trend of each selected metric. Trends that include the newest commit come first.
+ *
+ * @throws GateError GATE_METRIC when no result has a requested metric
+ */
+export function findTrends(stored: readonly StoredMetric[], options: TrendOptions): Trend[] {
+  const { metrics, others, isSettled } = orderHistory(stored);
+  const rivals = others.map((other) => ({ ...other, trends: listTrends(other.metrics, options) }));
+  const trends = listTrends(metrics, options).map((trend, _, all) => {
+    if (!isPassing(trend)) return trend;
+    const count = (list: readonly Trend[], verdict: TrendVerdict) =>
+      list.filter((each) => each.isCurrent && each.name === trend.name && each.verdict === verdict)
+        .length;
+    const worse = rivals.find(({ trends }) => count(trends, "regressed") > count(all, "regressed"));
+    const rival =
+      worse ?? rivals.find(({ trends }) => count(trends, "improved") < count(all, "improved"));
+    if (rival === undefined) return trend;
+    const outcome = worse ? "regressed" : "did not improve";
+    const problem = `it ${outcome} in the order of ${rival.evidence}`;
+    const doubt = `the files may be out of order, and ${problem}`;
+    return worse && !isSettled
+      ? withholdVerdict(trend, `${doubt}; ${ORDER_ADVICE}`)
+      : addDoubt(trend, doubt);
+  });
+  return markUnchecked(trends, metrics, options.recent);
+}
+
+const ORDER_ADVICE =
+  "give the files their true times (touch -d), and add them to a new history, oldest first";
+
+function isPassing({ isCurrent, verdict }: Trend): boolean {
+  return isCurrent && (verdict === "unchanged" || verdict === "improved");
+}
+
+function withholdVerdict(trend: Trend, reason: string): Trend {
+  return { ...trend, verdict: "insufficient", notes: [reason, ...trend.notes], isBlocking: true };
+}
+
+function addDoubt(trend: Trend, doubt: string): Trend {
+  return { ...trend, notes: [...trend.notes, doubt], doubts: [...(trend.doubts ?? []), doubt] };
+}
+
+function listTrends(stored: readonly StoredMetric[], options: TrendOptions): Trend[] {
+  const metrics = alignHistory(removeLogLabels(alignMachines(stored)));
+  const newest = metrics.at(-1);
+  if (newest === undefined) return [];
+  const subjects = [...new Set(metrics.map(({ subject }) => subject))];
+  const selectors = options.wanted?.map((request) => resolveMetricRequest(request, subjects));
+  const unknown = selectors?.find(({ matches }) => {
+    // `subject` and `of` both name the store and benchmark.
+    return !metrics.some(({ subject, metricName }) => matches({ of: subject, metricName }));
+  });
+  if (unknown !== undefined) {
+    const names = metrics.map(({ metricName }) => metricName);
+    const advice =
+      explainUnknownStep(unknown, names) ??
+      `available: ${formatMetricNames(names)} for ${subjects.join(", ")}`;
+    const message = `no metric in the history matches "${unknown.text}"; ${advice}`;
+    throw new GateError("GATE_METRIC", message);
+  }
+  const bySetup = Map.groupBy(metrics, ({ subject, conditions, machine, configuration }) => {
+    return JSON.stringify([subject, conditions, machine, configuration]);
+  });
+  const current = metrics.filter((metric) => isSameCommit(metric, newest));
+  const unmet = selectors?.filter(({ matches }) => {
+    return !current.some(({ subject, metricName }) => matches({ of: subject, metricName }));
+  });
+  const trends = markNewSeries([...bySetup.values()]).flatMap((all) => {
+    const series = Map.groupBy(all, ({ metricName }) => metricName);
+    const analyze = (metricName: string) => analyzeMetric(series, metricName, newest, options);
+    if (selectors === undefined) return listDefaults(series, all[0]!).map(analyze);
+    return [...series.keys()].flatMap((metricName) => {
+      const requests = selectors.filter(({ matches }) =>
+        matches({ of: all[0]!.subject, metricName }),
+      );
+      if (requests.length === 0) return [];
+      const trend = analyze(metricName);
+      const isUnmet = !trend.isBlocking && requests.some((request) => unmet!.includes(request));
+      const notes = [
+        ...(isUnmet ? [VANISHED] : trend.notes),
+        ...requests.flatMap(({ note }) => note ?? []),
+      ];
+      return { ...trend, notes, ...(isUnmet && { isBlocking: true as const }) };
+    });
+  });
+  return trends.sort((a, b) => Number(b.isCurrent) - Number(a.isCurrent));
+}
+
+const VANISHED = "missing from the newest result";
+
+/**
+ * Marks the trends that an overall verdict does not cover. A benchmark that vanished is marked only
+ * for `recent` commits, because it may have been removed on purpose.
+ */
+function markUnchecked(
+  trends: readonly Trend[],
+  metrics: readonly StoredMetric[],
+  recent: number,
+): Trend[] {
+  const recentCommits = [...new Set(metrics.map(getCommitKey))].slice(-recent - 1);
+  const currentNames = new Set(trends.filter(({ isCurrent }) => isCurrent).map(({ name }) => name));
+  const findReason = ({ name, isCurrent, verdict, points }: Trend) => {
+    if (isCurrent) {
+      const shortage = `only ${points.length} of the ${RESULTS_MIN} required results`;
+      return verdict === "insufficient" ? shortage : undefined;
+    }
+    const isRecent = recentCommits.includes(getCommitKey(points.at(-1)!));
+    return isRecent && !currentNames.has(name) ? VANISHED : undefined;
+  };
+  return trends.map((trend) => {
+    if (trend.isBlocking) return { ...trend, isUnchecked: true };
+    const reason = findReason(trend);
+    if (reason === undefined) return trend;
+    return { ...trend, notes: [reason, ...trend.notes], isUnchecked: true };
+  });
+}
+
+function getCommitKey({ commit, startedAt }: Pick<TrendPoint, "commit" | "startedAt">): string {
+  return commit || startedAt;
+}
+
+/**
+ * Returns the worst verdict of the newest commit's metrics. Series that are too short are ignored.
+ */
+export function getOverallTrendVerdict(trends: readonly Trend[]): TrendVerdict {
+  const verdicts = trends.filter(({ isCurrent }) => isCurrent).map(({ verdict }) => verdict);
+  if (verdicts.includes("regressed")) return "regressed";
+  if (trends.some(({ isBlocking }) => isBlocking)) return "insufficient";
+  const order = ["improved", "unchanged"] as const;
+  return order.find((verdict) => verdicts.includes(verdict)) ?? "insufficient";
+}
+
+/** Lists the default metrics of a series. Results store their most important metric first. */
+function listDefaults(series: Series, { configuration }: StoredMetric): string[] {
+  if (isExternalConfiguration(JSON.parse(configuration))) {
+    return listExternalDefaults([...series.keys()]);
+  }
+  const first = [...series.keys()].filter(isSpeedMetric).slice(0, 1);
+  const rates = new Set(series.get(OPS_PER_SEC.name)?.map(({ runs }) => runs.join()));
+  // Without writes, the settled rate (which includes compactions) equals the plain rate.
+  const hasWrites = series
+    .get(SETTLED_OPS_PER_SEC.name)
+    ?.some(({ runs }) => !rates.has(runs.join()));
+  return hasWrites ? [...first, SETTLED_OPS_PER_SEC.name] : first;
+}
+
+/**
+ * Finds the trend of a metric, and checks an improvement against the other metrics of the series.
+ */
+function analyzeMetric(
+  series: Series,
+  metricName: string,
+  newest: StoredMetric,
+  options: TrendOptions,
+): Trend {
+  const find = (name: string) => {
+    const metrics = series.get(name);
+    const isCurrent = metrics?.some((metric) => isSameCommit(metric, newest)) ?? false;
+    return metrics && computeTrend(metrics, isCurrent, options);
+  };
+  const trend = checkSameWork(find(metricName)!, series.get(metricName)!, options.recent);
+  const { gap } = series.get(metricName)!.at(-1)!;
+  if (gap && trend.isCurrent && trend.verdict === "insufficient") {
+    return { ...trend, notes: [gap], isBlocking: true };
+  }
+  const rates = series.get(OPS_PER_SEC.name) ?? [];
+  if (!rates.some((metric) => isSameCommit(metric, newest))) return trend;
+  const missingCount = rates.length - trend.points.length;
+  if (missingCount > 0 && (!trend.isCurrent || trend.verdict === "insufficient")) {
+    const notes = [
+      `no verdict, because the metric is missing from ${missingCount} of ${rates.length} results`,
+    ];
+    return { ...trend, notes, ...(options.wanted && { isBlocking: true }) };
+  }
+  const { kind } = getMetric({ metricName });
+  if (trend.verdict !== "improved" || kind === "outcome") return trend;
+  const getFoundFraction = ({ startedAt }: TrendPoint) => {
+    const reads = series.get(FOUND_READS.name)?.find((stored) => stored.startedAt === startedAt);
+    return reads && summarizeRuns({ ...reads, values: reads.runs });
+  };
+  const before = trend.changes.at(-1)!.after;
+  const workDifference = describeWorkDifference(
+    getFoundFraction(before),
+    getFoundFraction(trend.points.at(-1)!),
+  );
+  if (workDifference !== undefined) {
+    return {
+      ...trend,
+      verdict: "insufficient",
+      notes: [workDifference, ...trend.notes],
+      isBlocking: true,
+    };
+  }
+  if (kind === "cost" || find(OPS_PER_SEC.name)?.verdict !== "improved") return trend;
+  const { verdict = "insufficient" } = find(SETTLED_OPS_PER_SEC.name) ?? {};
+  if (verdict === "improved" || verdict === "insufficient") return trend;
+  const notes = [
+    "the improvement is ignored, because it is not significant when compactions are included",
+  ];
+  return { ...trend, verdict: "unchanged", notes: [...notes, ...trend.notes] };
+}
+
+/** Qualifies a verdict on results of another tool that may have done different work. */
+function checkSameWork(trend: Trend, metrics: readonly StoredMetric[], recent: number): Trend {
+  const { verdict, points, changes, configuration, conditions } = trend;
+  if (!trend.isCurrent || verdict === "insufficient") return trend;
+  if (JSON.parse(configuration)[FORMAT_SETTING] === "db_bench") {
+    const assumptions = describeUnknownThreads(JSON.parse(conditions));
+    return { ...trend, notes: [...trend.notes, ...assumptions] };
+  }
+  const change = verdict === "unchanged" ? undefined : changes.at(-1);
+  const first = change ? points.indexOf(change.after) : Math.max(0, points.length - recent - 1);
+  const advice = "if it is a setting, put it in the benchmark's name";
+  return listLabelChanges(metrics, first).reduce((result, { key, values, isErratic }) => {
+    const [from, to] = [values[first], change && values[points.indexOf(change.until)]];
+    if (verdict === "improved" && !isErratic && from && to && from !== to) {
+      const problem = `"${key}" changed from ${from} to ${to} with the improvement`;
+      return withholdVerdict(result, `${problem}, so the work may differ; ${advice}`);
+    }
+    if (isErratic && verdict !== "improved") return result;
+    return addDoubt(result, `results with different values of "${key}" are pooled; ${advice}`);
+  }, trend);
+}
+
+function isSameCommit(metric: StoredMetric, newest: StoredMetric): boolean {
+  if (metric.commit === "") return metric.startedAt === newest.startedAt;
+  return metric.commit === newest.commit;
+}
+
+function computeTrend(
+  metrics: readonly StoredMetric[],
+  isCurrent: boolean,
+  { settings, recent }: TrendOptions,
+): Trend {
+  const { metricName, machine, configuration, conditions } = metrics[0]!;
+  const metric = getMetric({ metricName });
+  const { unit } = metric;
+  // The name of a file identifies its result only if no other result has that name.
+  const fileNames = metrics.flatMap(({ output }) => (output ? path.basename(output.file) : []));
+  const isNameReused = new Set(fileNames).size < fileNames.length;
+  const points = metrics.map(({ startedAt, commit, output, runs }) => {
+    const fileName = output && path.basename(output.file);
+    const label = commit.slice(0, 8) || (!isNameReused && fileName) || formatInstant(startedAt);
+    return { startedAt, commit, label, value: summarizeRuns({ metricName, values: runs })! };
+  });
+  const values = points.map(({ value }) => value);
+  const { points: changePoints, outliers } = analyzeSeries(values, settings);
+  const changes = changePoints.map((found, i, all): Change => {
+    const isRegression = isWorse(metric, found.meanBefore, found.meanAfter);
+    const indexes = [...values.keys()]
+      .slice(all[i - 1]?.index, all[i + 1]?.index)
+      .filter((index) => !outliers.includes(index));
+    const levels = indexes.map((index) => values[index]!);
+    const [first, last] = estimateChangeRange(levels, indexes.indexOf(found.index));
+    return {
+      ...found,
+      isRegression,
+      after: points[indexes[first - 1]!]!,
+      until: points[indexes[last]!]!,
+    };
+  });
+  const newest = changes.at(-1);
+  const isRecent = newest !== undefined && newest.index >= points.length - recent;
+  const status = isRecent ? (newest.isRegression ? "regressed" : "improved") : "unchanged";
+  const trend: Trend = {
+    name: formatTrendName(metrics[0]!),
+    unit,
+    machine,
+    configuration,
+    conditions,
+    points,
+    changes,
+    outliers,
+    isCurrent,
+    notes: describeAdapterChanges(
+      [metrics[0]!.subject],
+      metrics.map(({ adapters = {} }) => adapters),
+    ),
+    verdict: points.length < RESULTS_MIN ? "insufficient" : status,
+  };
+  const doubt = isPassing(trend) ? describeExtremeResults(trend, metricName, recent) : undefined;
+  return doubt === undefined ? trend : addDoubt(trend, doubt);
+}
+
+/**
+ * Names the recent results that are far worse than their level, but too scattered to be a change.
+ * The best third of the level is the reference, because such results may be frequent in all of it.
+ */
+function describeExtremeResults(
+  { name, unit, points, changes }: Trend,
+  metricName: string,
+  recent: number,
+): string | undefined {
+  const level = points.slice(changes.at(-1)?.index);
+  if (level.some(({ value }) => value <= 0)) return undefined;
+  const sign = getMetric({ metricName }).better === "lower" ? 1 : -1;
+  const sortBestFirst = (all: TrendPoint[]) => all.toSorted((a, b) => sign * (a.value - b.value));
+  const toRuns = (all: TrendPoint[]) => {
+    const values = all.map(({ value }) => value);
+    return { name, of: name, metricName, unit, conditions: [], values };
+  };
+  const best = sortBestFirst(level).slice(0, Math.ceil(level.length / 3));
+  const latest = level.slice(-recent);
+  const count = findExtremeRuns(toRuns(best), toRuns(latest))?.count;
+  if (count === undefined) return undefined;
+  const extreme = sortBestFirst(latest).slice(-count);
+  const names = latest
+    .filter((point) => extreme.includes(point))
+    .map(({ label, value }) => `${label} (${formatGateValue(unit, value)})`);
+  const usual = formatGateValue(unit, summarizeRuns(toRuns(best))!);
+  const subject = `${count} of the last ${latest.length} results ${count === 1 ? "is" : "are"}`;
+  return `${subject} far worse than the usual ${usual}: ${names.join(", ")}`;
+}
+
+function formatTrendName({ subject, metricName }: StoredMetric): string {
+  return `${subject} ${metricName}`;
+}
+
+/** Smaller p-values are not exact, so they are shown as an upper bound. */
+const P_SHOWN_MIN = 0.0001;
+
+export function toTrendDocument(trends: readonly Trend[]): TrendDocument {
+  return {
+    verdict: getOverallTrendVerdict(trends),
+    metrics: trends.map((trend) => ({
+      name: trend.name,
+      unit: trend.unit,
+      machine: JSON.parse(trend.machine),
+      configuration: JSON.parse(trend.configuration),
+      conditions: JSON.parse(trend.conditions),
+      current: trend.isCurrent,
+      results: trend.points.length,
+      verdict: trend.verdict,
+      ...(trend.notes.length > 0 && { notes: trend.notes }),
+      changePoints: trend.changes.map((change) => ({
+        index: change.index,
+        commits: [change.after.commit || null, change.until.commit || null],
+        startedAt: trend.points[change.index]!.startedAt,
+        before: change.meanBefore,
+        after: change.meanAfter,
+        changePercent:
+          change.meanBefore === 0 ? null : Number((100 * computeRelativeChange(change)).toFixed(3)),
+        p: change.p,
+        verdict: change.isRegression ? "regressed" : "improved",
+      })),
+      ...(trend.outliers.length > 0 && {
+        outliers: trend.outliers.map((index) => {
+          const { commit, value } = trend.points[index]!;
+          return { index, commit: commit || null, value };
+        }),
+      }),
+    })),
+  };
+}
+
+export function formatTrends(trends: readonly Trend[]): string {
+  const names = trends.map(({ name }) => name);
+  const lines = trends.flatMap((trend) => {
+    const { name, unit, points, changes, verdict, isCurrent } = trend;
+    const latest = formatGateValue(unit, points.at(-1)!.value);
+    const status = isCurrent ? verdict : "no longer measured";
+    const hasDuplicateName = names.indexOf(name) !== names.lastIndexOf(name);
+    return [
+      `${name}: ${status}, ${latest}, ${formatCount(points.length)} results`,
+      ...(hasDuplicateName ? [`  ${describeSetup(trend)}`] : []),
+      ...changes.map((change) => `  ${formatChange(trend, change)}`),
+      ...[...describeOutliers(trend), ...trend.notes].map((line) => `  ${line}`),
+    ];
+  });
+  return `${[...lines, "", formatTrendHeadline(trends)].map(toSingleLine).join("\n")}\n`;
+}
+
+/** States the overall verdict, and the metrics that it does not cover. */
+export function formatTrendHeadline(trends: readonly Trend[]): string {
+  const verdict = getOverallTrendVerdict(trends);
+  const cause = trends.find(({ isBlocking }) => isBlocking && verdict === "insufficient");
+  const headline = cause
+    ? `${verdict}: ${cause.name}: ${cause.notes[0]}`
+    : formatVerdict(verdict, trends);
+  const formatGroups = (label: string, listReasons: (trend: Trend) => readonly string[]) => {
+    const pairs = trends
+      .filter((trend) => trend !== cause)
+      .flatMap((trend) => listReasons(trend).map((reason) => ({ reason, name: trend.name })));
+    const groups = [...Map.groupBy(pairs, ({ reason }) => reason)].map(([reason, all]) => {
+      return `${formatNames([...new Set(all.map(({ name }) => name))])} (${reason})`;
+    });
+    return groups.length === 0 ? [] : [`${label}: ${groups.join("; ")}`];
+  };
+  return [
+    headline,
+    ...formatGroups("in doubt", ({ doubts = [] }) => doubts),
+    ...formatGroups("not checked", ({ isUnchecked, notes }) => (isUnchecked ? [notes[0]!] : [])),
+  ].join("; ");
+}
+
+function formatVerdict(verdict: TrendVerdict, trends: readonly Trend[]): string {
+  if (verdict === "insufficient")
+    return `${verdict}: a verdict requires at least ${RESULTS_MIN} results`;
+  const matching = trends.filter((trend) => trend.isCurrent && trend.verdict === verdict);
+  return `${verdict}: ${matching.map(({ name }) => name).join(", ")}`;
+}
+
+const CHART_UNITS: Readonly<Record<MetricUnit, MetricTrend["y"]>> = {
+  "ops/s": "rate",
+  ns: "nanoseconds",
+  bytes: "bytes",
+  times: "times",
+  share: "percent",
+  "bytes/s": "bytes",
+  count: "count",
+  number: "count",
+  periods: "count",
+};
+
+/** Converts a trend to chart data for the HTML report. */
+export function toTrendChart(trend: Trend): MetricTrend {
+  const { name, unit, points, changes, outliers, verdict, isCurrent } = trend;
+  const values = points.filter((_, i) => !outliers.includes(i)).map(({ value }) => value);
+  const first =
+    changes[0]?.meanBefore ?? values.reduce((sum, value) => sum + value) / values.length;
+  const status = isCurrent ? verdict : "no longer measured";
+  const sentences = [
+    status,
+    ...changes.map((change) => formatChange(trend, change)),
+    ...describeOutliers(trend),
+    ...trend.notes,
+    describeSetup(trend),
+  ];
+  const scale = unit === "share" ? 100 : 1;
+  return {
+    name,
+    y: CHART_UNITS[unit],
+    points: points.map((point) => ({ commit: point.label, value: scale * point.value })),
+    levels: [
+      { from: 0, mean: scale * first },
+      ...changes.map(({ index, meanAfter }) => ({ from: index, mean: scale * meanAfter })),
+    ],
+    caption: `${sentences.join(". ")}.`,
+  };
+}
+
+/**
+ * Formats a change: `12.3 % worse between 9f8e7d6c and 1a2b3c4d: 105 k/s to 92.1 k/s, p 0.0003`.
+ */
+function formatChange({ unit }: Trend, change: Change): string {
+  const { after, until, meanBefore, meanAfter, isRegression, p } = change;
+  const percent =
+    meanBefore === 0 ? "" : `${Math.abs(100 * computeRelativeChange(change)).toFixed(1)} % `;
+  const means = [meanBefore, meanAfter].map((value) => formatGateValue(unit, value)).join(" to ");
+  const pText = p < P_SHOWN_MIN ? `p below ${P_SHOWN_MIN}` : `p ${p.toFixed(4)}`;
+  const where = `between ${after.label} and ${until.label}`;
+  return `${percent}${isRegression ? "worse" : "better"} ${where}: ${means}, ${pText}`;
+}
+
+/**
+ * Only the newest outliers are listed: a long history has too many, and the newest may be the start
+ * of a change.
+ */
+const OUTLIERS_SHOWN_MAX = 5;
+
+/**
+ * Returns a line such as `excluded as an outlier: 9f8e7d6c (10.2 k/s)`, or no line if there are no
+ * outliers.
+ */
+function describeOutliers({ unit, points, outliers }: Trend): string[] {
+  if (outliers.length === 0) return [];
+  const shown = outliers.slice(-OUTLIERS_SHOWN_MAX).map((index) => {
+    return `${points[index]!.label} (${formatGateValue(unit, points[index]!.value)})`;
+  });
+  const earlier = outliers.length - shown.length;
+  const list = [...shown, ...(earlier > 0 ? [`and ${earlier} earlier`] : [])].join(", ");
+  return [`excluded as ${outliers.length === 1 ? "an outlier" : "outliers"}: ${list}`];
+}
+
+/** Machine, configuration and conditions, which distinguish trends of the same name. */
+function describeSetup({ machine, configuration, conditions }: Trend): string {
+  const named = Object.entries(JSON.parse(configuration) as Record<string, string>);
+  return [
+    ...Object.values(JSON.parse(machine) as Record<string, string>),
+    ...named.map(([name, value]) => `${name} ${value}`),
+    ...(JSON.parse(conditions) as string[]),
+  ].join(", ");
+}
+
+function computeRelativeChange({ meanBefore, meanAfter }: Change): number {
+  return meanAfter / meanBefore - 1;
+}

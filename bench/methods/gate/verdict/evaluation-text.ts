@@ -1,0 +1,435 @@
+// Formats the gate's evaluation: a table for the terminal, Markdown for the page of a CI job, JSON
+// for programs, JUnit and annotations for test reports. The gate checks for performance
+// regressions: "base" is the reference version, and "head" is the version under test.
+
+import { formatJunitReport } from "../../../../reports/files/junit.ts";
+import { formatCount, formatCountWithNoun, formatFirstNames } from "../../../../reports/format.ts";
+import type { GateDocument } from "../../../../reports/model/commands/gate.ts";
+import { formatDriverShare } from "../../../../reports/text/driver-share-text.ts";
+import { formatMarkdownTable } from "../../../../reports/text/layout/markdown-table.ts";
+import {
+  escapeMarkdownBlock,
+  escapeMarkdownLine,
+  toSingleLine,
+} from "../../../../reports/text/layout/plain-text.ts";
+import {
+  formatPlainTable,
+  type Table,
+  type TableCell,
+} from "../../../../reports/text/layout/table.ts";
+import { formatGateValue, type MetricRuns } from "../run-set.ts";
+import {
+  computeRegression,
+  type GateRules,
+  isInconclusive,
+  isUnresolved,
+  listUnresolved,
+  type MetricVerdict,
+} from "./comparison.ts";
+import type { GateEvaluation } from "./evaluation.ts";
+
+export interface ReportedEvaluation extends GateEvaluation {
+  /** Whether only limits were checked. Head then also serves as base, which tables omit. */
+  readonly hasNoBase?: boolean;
+  /** A note that the terminal has shown already. */
+  readonly printedNote?: string;
+}
+
+const JUNIT_SUITE = "ringbench gate";
+const COLUMNS = ["metric", "base", "head", "change", "interval", "p", "runs", "verdict"] as const;
+const VERDICT_ICONS = {
+  regressed: "❌",
+  improved: "🎉",
+  unchanged: "✅",
+  new: "🆕",
+  insufficient: "❔",
+} as const;
+
+/** In a longer table, unchanged metrics would bury the changes, so they are counted or folded. */
+const ROWS_MAX = 30;
+const VERDICT_ORDER = ["regressed", "insufficient", "improved", "new", "unchanged"] as const;
+
+/**
+ * Orders the metrics by their verdict. Those of another tool, which may be hundreds, are then
+ * ordered by the size of their change.
+ */
+export function sortByImportance({ metrics, unpaired }: GateEvaluation): MetricVerdict[] {
+  const getSize = ({ ratio, verdict }: MetricVerdict) => {
+    if (ratio !== undefined) return Math.abs(Math.log(ratio));
+    // A change from or to 0 has no ratio.
+    return verdict === "regressed" || verdict === "improved" ? Number.MAX_VALUE : 0;
+  };
+  return metrics.toSorted((a, b) => {
+    const order = VERDICT_ORDER.indexOf(a.verdict) - VERDICT_ORDER.indexOf(b.verdict);
+    return order || (unpaired ? getSize(b) - getSize(a) : 0);
+  });
+}
+
+/**
+ * Returns the word for a row. `unchanged` is also the verdict of a metric that is merely too noisy
+ * to show a change, and of a limit, where that word would mislead.
+ */
+function labelVerdict(metric: MetricVerdict, rules: GateRules): string {
+  if (metric.violation !== undefined) return "violated";
+  if (metric.isLimitOnly && metric.verdict === "unchanged") return "met";
+  return isUnresolved(metric, rules) ? "inconclusive" : metric.verdict;
+}
+
+function splitRows(evaluation: GateEvaluation): Record<"shown" | "folded", MetricVerdict[]> {
+  const all = sortByImportance(evaluation);
+  const isLong = evaluation.unpaired !== undefined && all.length > ROWS_MAX;
+  const isFolded = (metric: MetricVerdict) =>
+    isLong && metric.verdict === "unchanged" && !isUnresolved(metric, evaluation.rules);
+  return { shown: all.filter((metric) => !isFolded(metric)), folded: all.filter(isFolded) };
+}
+
+export function formatGateText(evaluation: ReportedEvaluation): string {
+  const { shown, folded } = splitRows(evaluation);
+  const table = [
+    ...(shown.length === 0 ? [] : formatPlainTable(buildTable(shown, evaluation))),
+    ...(folded.length === 0 ? [] : [`${describeFolded(folded)}; --json and --summary list them`]),
+  ];
+  const remarks = listRemarks(evaluation).filter((line) => line !== evaluation.printedNote);
+  const lines = [...table, "", ...remarks, formatHeadline(evaluation), ""].map(toSingleLine);
+  // Narrow no-break spaces become plain spaces: tables do not wrap, and users search for plain
+  // ones.
+  return lines.join("\n").replaceAll("\u202f", " ");
+}
+
+function describeFolded({ length }: readonly MetricVerdict[]): string {
+  return formatCountWithNoun(length, "unchanged metric");
+}
+
+export function formatGateMarkdown(evaluation: ReportedEvaluation): string {
+  const formatTable = (metrics: readonly MetricVerdict[]) =>
+    metrics.length === 0 ? [] : [...formatMarkdownTable(buildTable(metrics, evaluation)), ""];
+  const { shown, folded } = splitRows(evaluation);
+  const isOpen = evaluation.verdict !== "regressed" && listInconclusive(evaluation).length > 0;
+  const icon = VERDICT_ICONS[isOpen ? "insufficient" : evaluation.verdict];
+  const summary = `<details><summary>${describeFolded(folded)}</summary>`;
+  return [
+    `### ${icon} ${escapeMarkdownLine(formatHeadline(evaluation))}`,
+    "",
+    ...formatTable(shown),
+    ...listRemarks(evaluation).map((line) => `- ${escapeMarkdownBlock(line)}`),
+    "",
+    ...(folded.length === 0 ? [] : [summary, "", ...formatTable(folded), "</details>", ""]),
+  ].join("\n");
+}
+
+function buildTable(
+  metrics: readonly MetricVerdict[],
+  { hasNoBase, rules }: ReportedEvaluation,
+): Table {
+  const rows = metrics.flatMap((metric) => {
+    const { name, head, medians, firstRound } = metric;
+    const cells = hasNoBase
+      ? [name, buildValueCell(head, medians[1]), `${head.values.length}`]
+      : formatCells(metric);
+    const earlier = firstRound
+      ? [[...formatCells({ ...firstRound, name: "  in round 1" }), ""]]
+      : [];
+    return [[...cells, labelVerdict(metric, rules)], ...earlier];
+  });
+  return { head: hasNoBase ? ["metric", "median", "runs", "verdict"] : COLUMNS, rows };
+}
+
+/** The headline names at most this many inconclusive metrics, or benchmarks of another tool. */
+const HEADLINE_NAMES_MAX = 3;
+
+/** Formats the summary line, such as `regressed: lsm readrandom p99 +23.1 % (+20.0 to +26.3)`. */
+function formatHeadline(evaluation: ReportedEvaluation): string {
+  const { verdict, unpaired } = evaluation;
+  const open = listInconclusive(evaluation);
+  // A metric that is probably much worse must not look like one that is merely noisy.
+  const [worse, noisy] = [open.filter(appearsWorse), open.filter((each) => !appearsWorse(each))];
+  const names = formatFirstNames(
+    [
+      ...worse.map((each) => `${each.name} ${formatEstimate(each)}`),
+      ...noisy.map(({ name }) => name),
+    ],
+    unpaired && HEADLINE_NAMES_MAX,
+  );
+  const others = Object.entries(unpaired ?? {}).flatMap(([change, { length }]) =>
+    length === 0 ? [] : `${formatCountWithNoun(length, "benchmark")} ${change}`,
+  );
+  const formatParts = (): string[] => {
+    if (verdict === "insufficient") {
+      const cause = evaluation.hasLostRuns ? ["head has more unusable runs than base"] : [];
+      const subject = `${names} ${open.length === 1 ? "is" : "are"} inconclusive`;
+      return [`insufficient: ${[...(open.length === 0 ? [] : [subject]), ...cause].join("; ")}`];
+    }
+    const shown =
+      verdict === "unchanged" ? describeUnchanged(evaluation) : describeChanges(evaluation);
+    if (open.length === 0) return [`${verdict}: ${shown}`];
+    // Only a regression is certain whatever the other metrics would show.
+    const parts = [`inconclusive: ${names}`, ...(shown === "" ? [] : [`${verdict}: ${shown}`])];
+    return verdict === "regressed" ? parts.reverse() : parts;
+  };
+  return [...formatParts(), ...others].join("; ");
+}
+
+/** Lists the metrics for which a slowdown of twice the minimum change is not ruled out. */
+function listInconclusive(evaluation: GateEvaluation): MetricVerdict[] {
+  return sortByImportance(evaluation).filter((metric) => isInconclusive(metric, evaluation.rules));
+}
+
+function appearsWorse(metric: MetricVerdict): boolean {
+  return metric.interval?.every((end) => computeRegression(metric, end) > 0) ?? false;
+}
+
+/** Returns an empty string if no metric was shown to be unchanged. */
+function describeUnchanged({ metrics, rules, hasNoBase }: ReportedEvaluation): string {
+  if (hasNoBase || metrics.every(({ isLimitOnly }) => isLimitOnly)) return "no limit is violated";
+  const shown = metrics.filter(
+    (each) => each.verdict === "unchanged" && !each.isLimitOnly && !isUnresolved(each, rules),
+  );
+  const bounds = shown.flatMap(
+    (metric) => metric.interval?.map((end) => computeRegression(metric, end)) ?? [],
+  );
+  const worst = Math.max(0, ...bounds);
+  const bound = worst === 0 ? "" : `, none worse by more than ${formatFraction(worst)} %`;
+  return shown.length === 0 ? "" : `${formatCountWithNoun(shown.length, "metric")}${bound}`;
+}
+
+function describeChanges(evaluation: GateEvaluation): string {
+  const { verdict, unpaired } = evaluation;
+  const metrics = sortByImportance(evaluation);
+  const matching = metrics.filter((metric) => metric.verdict === verdict && !metric.head.wrongWork);
+  // One change often moves several metrics of a benchmark, and should not hide another benchmark.
+  const named = unpaired
+    ? [...Map.groupBy(matching, ({ head }) => head.of).values()]
+    : matching.map((metric) => [metric]);
+  const names = named.map(([first, ...others]) => {
+    const more = others.map(({ firstRound: _, ...other }) => {
+      return ` and ${other.head.metricName} ${describeOutcome(other)}`;
+    });
+    return `${first!.name} ${describeOutcome(first!)}${more.join("")}`;
+  });
+  const wrong = new Set(metrics.flatMap(({ head }) => head.wrongStore?.summary ?? []));
+  const changes = formatFirstNames(names, unpaired ? HEADLINE_NAMES_MAX : names.length);
+  return [...wrong, changes].filter(Boolean).join("; ");
+}
+
+function describeOutcome(metric: MetricVerdict): string {
+  const { verdict, violation, head, medians, ratio, extremeRuns } = metric;
+  const format = (value: number | undefined) => formatGateValue(head.unit, value);
+  if (verdict === "new") return format(medians[1]);
+  if (violation !== undefined)
+    return `${format(violation.value)}, limit ${format(violation.limit)}`;
+  if (verdict === "regressed" && extremeRuns !== undefined)
+    return `in ${extremeRuns.count} of ${head.values.length} runs`;
+  return ratio === undefined ? `from ${medians.map(format).join(" to ")}` : formatEstimate(metric);
+}
+
+/** Formats a change with its interval, and with the first round's estimate if there were two. */
+export function formatEstimate(metric: MetricVerdict): string {
+  const format = (each: MetricVerdict) => {
+    const interval = formatInterval(each);
+    return `${formatChange(each)}${interval === "" ? "" : ` (${interval})`}`;
+  };
+  const { firstRound } = metric;
+  return firstRound ? `${format(metric)} after ${format(firstRound)} in round 1` : format(metric);
+}
+
+function formatInterval({ interval, isByValue }: MetricVerdict): string {
+  return isByValue ? "" : (interval?.map(formatRatioAsPercent).join(" to ") ?? "");
+}
+
+const TOO_NOISY =
+  "no change is proven, but a slowdown of twice the minimum change is not ruled out; add runs, " +
+  "or use a quieter machine";
+
+/**
+ * Lists the reasons and advice for the metrics that have any, followed by the differences and
+ * notes.
+ */
+function listRemarks(evaluation: ReportedEvaluation): string[] {
+  const { metrics, differences, notes, rules, hasNoBase } = evaluation;
+  const reasons = Object.groupBy(metrics, formatReason);
+  delete reasons[""];
+  const noisy = formatFirstNames(listUnresolved(evaluation).map(({ name }) => name));
+  const levels = metrics.map(({ alpha }) => Number((100 * (1 - alpha)).toFixed(3)));
+  const range = new Set([Math.min(...levels), Math.max(...levels)]);
+  const confidence = `${[...range].join(" to ")} % confidence interval`;
+  const threshold = `changes below ${Number((100 * rules.minChange).toFixed(3))} % are ignored`;
+  const change = "The change is the median ratio of the runs";
+  const method = `${change}, with its ${confidence}; ${threshold}.`;
+  return [
+    ...Object.entries(reasons).map(
+      ([reason, matching]) => `${formatFirstNames(matching!.map(({ name }) => name))}: ${reason}`,
+    ),
+    ...(noisy === "" ? [] : [`${noisy}: ${TOO_NOISY}`]),
+    ...Object.entries(evaluation.unpaired ?? {}).flatMap(([change, names]) =>
+      names.length === 0 ? [] : `${change} in head, so not compared: ${names.join(", ")}`,
+    ),
+    ...differences.map((line) => `allowed difference: ${line}`),
+    ...notes,
+    ...(hasNoBase ? [] : [method]),
+  ];
+}
+
+/** Returns an empty string if the verdict needs no explanation. */
+function formatReason({ reason, runsNeeded }: MetricVerdict): string {
+  if (reason === undefined) return "";
+  if (runsNeeded === undefined) return reason;
+  return `${reason}; about ${formatCount(runsNeeded)} runs per side are needed`;
+}
+
+function buildValueCell({ unit, driverShare }: MetricRuns, median: number | undefined): TableCell {
+  return { text: formatGateValue(unit, median), remark: formatDriverShare(driverShare) };
+}
+
+function formatCells(metric: MetricVerdict): TableCell[] {
+  const { base, head, medians, adjustedP, isNew, isByValue } = metric;
+  const p = adjustedP < 0.0001 ? "<0.0001" : adjustedP.toFixed(4);
+  return [
+    metric.name,
+    buildValueCell(base, medians[0]),
+    buildValueCell(head, medians[1]),
+    formatChange(metric),
+    formatInterval(metric),
+    isNew || metric.isLimitOnly || head.wrongWork ? "" : isByValue ? "exact" : p,
+    `${base.values.length}+${head.values.length}`,
+  ];
+}
+
+function formatChange({ ratio }: MetricVerdict): string {
+  return ratio === undefined ? "" : `${formatRatioAsPercent(ratio)} %`;
+}
+
+function formatRatioAsPercent(ratio: number): string {
+  const percent = 100 * (ratio - 1);
+  const text = percent.toFixed(Math.abs(percent) < 99.95 ? 1 : 0);
+  if (Number(text) === 0) return "0.0";
+  return percent > 0 ? `+${text}` : text;
+}
+
+function formatFraction(fraction: number): string {
+  return (100 * fraction).toFixed(fraction < 0.1 ? 1 : 0);
+}
+
+export function toGateDocument(evaluation: GateEvaluation): GateDocument {
+  const { rules, metrics } = evaluation;
+  return {
+    verdict: evaluation.verdict,
+    inconclusive: listInconclusive(evaluation).map(({ name }) => name),
+    metrics: metrics.map(({ medians, ratio, interval, base, head, ...metric }) => ({
+      name: metric.name,
+      unit: base.unit,
+      base: medians[0] ?? null,
+      head: medians[1] ?? null,
+      ...toEstimate({ ratio, interval }),
+      p: metric.p,
+      adjustedP: metric.adjustedP,
+      runs: { base: base.values.length, head: head.values.length },
+      verdict: metric.verdict,
+      ...(metric.isByValue && { byValue: true }),
+      ...(metric.firstRound && { firstRound: toEstimate(metric.firstRound) }),
+      ...(metric.reason === undefined ? {} : { reason: metric.reason }),
+      ...(metric.runsNeeded === undefined ? {} : { runsNeeded: metric.runsNeeded }),
+    })),
+    ...evaluation.unpaired,
+    differences: evaluation.differences,
+    notes: evaluation.notes,
+    rules: { alpha: rules.alpha, minChangePercent: 100 * rules.minChange },
+  };
+}
+
+function toEstimate({ ratio, interval }: Pick<MetricVerdict, "ratio" | "interval">) {
+  const ends = interval?.map(toPercentChange) as [number, number] | undefined;
+  return {
+    changePercent: ratio === undefined ? null : toPercentChange(ratio),
+    ciPercent: ends ?? null,
+  };
+}
+
+function toPercentChange(ratio: number): number {
+  return Number((100 * (ratio - 1)).toFixed(3));
+}
+
+/**
+ * One test per metric. A regression is a failure, and whatever has no answer is skipped.
+ *
+ * @param failsIfInconclusive whether an inconclusive metric fails the gate
+ */
+export function formatGateJunit(evaluation: GateEvaluation, failsIfInconclusive = false): string {
+  const { metrics, rules } = evaluation;
+  const cases = metrics.map((metric) => {
+    const open = failsIfInconclusive ? "failure" : "skipped";
+    const outcome =
+      metric.verdict === "regressed" ? "failure" : isInconclusive(metric, rules) ? open : "ok";
+    return { name: metric.name, outcome, text: describeMetric(metric, rules) } as const;
+  });
+  const skipped = listSkipped(evaluation).map(({ name, reason }) => {
+    return { name, outcome: "skipped", text: `not checked: ${reason}` } as const;
+  });
+  return formatJunitReport(JUNIT_SUITE, [...cases, ...skipped]);
+}
+
+/** Formats a gate without an evaluation, so that its reports are neither missing nor stale. */
+export function formatNoVerdict(
+  outcome: "failure" | "skipped",
+  message: string,
+): { junit: string; markdown: string } {
+  const text = `no verdict: ${message}`;
+  const icon = VERDICT_ICONS[outcome === "failure" ? "regressed" : "new"];
+  return {
+    junit: formatJunitReport(JUNIT_SUITE, [{ name: "gate", outcome, text }]),
+    markdown: `### ${icon} ${escapeMarkdownLine(text)}\n\n`,
+  };
+}
+
+function listSkipped({ unchecked, hasLostRuns }: GateEvaluation): GateEvaluation["unchecked"] {
+  const reason = "head has more unusable runs than base";
+  return hasLostRuns ? [...unchecked, { name: "unusable runs", reason }] : unchecked;
+}
+
+/** Annotations for metrics that need attention; GitHub reads these lines from the log of a job. */
+export function formatGateAnnotations(evaluation: GateEvaluation): string[] {
+  const { rules } = evaluation;
+  const levels = {
+    regressed: "error",
+    insufficient: "warning",
+    improved: "notice",
+    new: "notice",
+    unchanged: "notice",
+  } as const;
+  const format = (level: string, title: string, text: string) =>
+    `::${level} title=${escapeProperty(title)}::${escapeData(text)}`;
+  return [
+    ...sortByImportance(evaluation).flatMap((metric) => {
+      if (metric.verdict === "unchanged" && !isUnresolved(metric, rules)) return [];
+      const title = `${labelVerdict(metric, rules)}: ${metric.name}`;
+      return format(levels[metric.verdict], title, describeMetric(metric, rules));
+    }),
+    ...listSkipped(evaluation).map(({ name, reason }) => {
+      return format("warning", `not checked: ${name}`, reason);
+    }),
+  ];
+}
+
+function describeMetric(metric: MetricVerdict, rules: GateRules): string {
+  const { base, head, medians, ratio, adjustedP, isNew, isByValue, isLimitOnly } = metric;
+  const label = labelVerdict(metric, rules);
+  const verdict = label === "insufficient" ? "insufficient, so inconclusive" : label;
+  const reason = metric.reason ?? (isUnresolved(metric, rules) ? TOO_NOISY : undefined);
+  const change = ratio === undefined ? "" : `, ${formatEstimate(metric)}`;
+  const [before, after] = [
+    formatGateValue(base.unit, medians[0]),
+    formatGateValue(head.unit, medians[1]),
+  ];
+  const why = reason === undefined ? "" : `: ${reason}`;
+  if (head.wrongWork) return `${verdict}${why}`;
+  if (isNew || isLimitOnly) return `${verdict}: measured ${after}${why}`;
+  const test = isByValue ? "in every run" : `p = ${adjustedP.toPrecision(2)}`;
+  return `${verdict}: from ${before} to ${after}${change}, ${test}${why}`;
+}
+
+function escapeData(text: string): string {
+  return toSingleLine(text).replaceAll("%", "%25");
+}
+
+function escapeProperty(text: string): string {
+  return escapeData(text).replaceAll(":", "%3A").replaceAll(",", "%2C");
+}

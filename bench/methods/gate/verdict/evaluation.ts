@@ -1,0 +1,412 @@
+// Evaluates two sets of runs for the regression gate: selects the metrics, compares them, and lists
+// caveats. "Base" is the reference version, and "head" is the version under test.
+//
+// A metric's `of` names its store and benchmark, and its `gap` describes runs in which it is
+// missing. The "settled" rate is the throughput including pending compactions. A set's `leftOut`
+// describes its unusable runs.
+
+import { isDeepStrictEqual } from "node:util";
+import { describeAdapterChanges } from "../../../../reports/analysis/bindings.ts";
+import { findClientMethod } from "../../../../reports/analysis/client-method.ts";
+import { OPS_PER_SEC, SETTLED_OPS_PER_SEC } from "../../../../reports/analysis/metrics/metrics.ts";
+import {
+  adoptDetails,
+  listUncomparedDetails,
+} from "../../../../reports/external/machine-details.ts";
+import { formatFirstNames } from "../../../../reports/format.ts";
+import type { FailedOperations } from "../../../../reports/model/baseline.ts";
+import type { GateVerdict } from "../../../../reports/model/commands/gate.ts";
+import {
+  isCostsCondition,
+  isOperationsCondition,
+  isWorkloadFileSetting,
+  omitTraceMappings,
+  TRACE_SETTING,
+} from "../../../../reports/stored/gate-keys.ts";
+import { explainUnlikeClients } from "../client-changes.ts";
+import type { ExcludedRun } from "../excluded-runs.ts";
+import { describeSource } from "../external-run-set.ts";
+import { GateError } from "../gate-error.ts";
+import {
+  describeWorkDifference,
+  FOUND_READS,
+  getMetric,
+  getOutputFormat,
+  isExternalSet,
+  type MetricRuns,
+  type RunSet,
+  summarizeRuns,
+} from "../run-set.ts";
+import { alignTrace } from "../traces.ts";
+import { compareMetrics, type GateRules, type MetricVerdict } from "./comparison.ts";
+import { alignBase } from "./external-matching.ts";
+import { compareWithLateness } from "./late-runs.ts";
+import { explainInvalidMetric, type MetricRequest, parseMetricRequest } from "./metric-request.ts";
+import {
+  findPair,
+  listUnpairedBenchmarks,
+  type MetricPair,
+  selectGateMetrics,
+  type UnpairedBenchmarks,
+} from "./selection.ts";
+import { listUnchecked, type UncheckedItem } from "./unchecked.ts";
+
+export interface GateEvaluation {
+  readonly verdict: GateVerdict;
+  readonly metrics: readonly MetricVerdict[];
+  /** Differences between the sets other than the code, one per line. */
+  readonly differences: readonly string[];
+  /** Notes on the runs and metrics that were excluded from the verdict, one per line. */
+  readonly notes: readonly string[];
+  /** The benchmarks and metrics without a verdict, for outputs that do not show the notes. */
+  readonly unchecked: readonly UncheckedItem[];
+  readonly rules: GateRules;
+  /** Whether head has more unusable runs than base, in which case it cannot pass. */
+  readonly hasLostRuns?: true;
+  /** Present if the sets are the output of another tool. */
+  readonly unpaired?: UnpairedBenchmarks;
+  /** All runs of head, including those of metrics that are not gated. */
+  readonly head: RunSet;
+}
+
+export interface GateEvaluationOptions {
+  readonly rules: GateRules;
+  /**
+   * The requested metrics. If undefined, the experiment's `gate` metrics are used, or else the
+   * defaults in selection.ts.
+   */
+  readonly wanted: readonly MetricRequest[] | undefined;
+  /** Whether differences in machine and settings are only reported, instead of causing an error. */
+  readonly allowDifferent: boolean;
+  /**
+   * Whether stores and benchmarks that exist only in head are accepted as new. Otherwise they are
+   * excluded.
+   */
+  readonly allowNew?: true;
+  /** Restricts the selected metrics to these names; the default is all. */
+  readonly only?: ReadonlySet<string>;
+}
+
+/**
+ * Returns the gate's complete evaluation: verdict, metrics and caveats.
+ *
+ * @throws GateError if the sets have nothing in common, or were measured under different conditions
+ */
+export function evaluateRunSets(
+  givenBase: RunSet,
+  head: RunSet,
+  options: GateEvaluationOptions,
+): GateEvaluation {
+  const base = alignBase(givenBase, head);
+  const { only, wanted = getRequestedMetrics(head) } = options;
+  if (isExternalSet(base) !== isExternalSet(head)) {
+    const problem = `base is ${describeSource(base)}, and head is ${describeSource(head)}`;
+    const advice = "their durability and method may differ, so measure both with one tool";
+    throw new GateError("GATE_INCOMPARABLE", `${problem}; ${advice}`);
+  }
+  const { pairs: chosen, notes: omissions } = selectGateMetrics(
+    base,
+    head,
+    wanted,
+    options.allowNew,
+  );
+  const selected = chosen.filter((pair) => !only || only.has(pair.name) || pair.head.wrongWork);
+  const pairs = options.allowDifferent ? selected : selected.map(separateUnlikeClients);
+  if (chosen.length === 0) throw new GateError("GATE_INCOMPARABLE", describeNoOverlap(base, head));
+  const differences = listDifferences(base, head, pairs);
+  const setDifferences = [...new Set(differences.map(({ text }) => text))];
+  if (setDifferences.length > 0 && !options.allowDifferent) {
+    const advice = `${suggestEqualConditions(differences, pairs)}, or use --allow-different`;
+    throw new GateError(
+      "GATE_INCOMPARABLE",
+      "the base and head versions were measured under different conditions: " +
+        `${setDifferences.join("; ")}; ${advice}`,
+    );
+  }
+  const { rules } = options;
+  const metrics = compareWithLateness(pairs, rules, base.metrics).map((metric) =>
+    correctForWorkDone(metric, [base, head], rules),
+  );
+  // Wrong work has a verdict of its own, unless the user has left its store out.
+  const listLost = ({ leftOut }: RunSet) => leftOut.filter(({ kind }) => kind === "lost");
+  const hasLostRuns = listLost(head).length > listLost(base).length;
+  const hasExample = pairs.some((pair) => pair.head.wrongWork);
+  const notes = [
+    ...(hasLostRuns
+      ? ["the head version has more unusable runs than base, so it cannot pass"]
+      : []),
+    ...describeExcludedRuns("base", base.leftOut),
+    ...describeExcludedRuns("head", hasExample ? listLost(head) : head.leftOut),
+    ...omissions,
+    ...new Set([base, head].flatMap(({ warnings = [] }) => warnings)),
+    ...describeUncomparedDetails(base, head),
+    ...describeAdapterChanges(
+      pairs.map((pair) => pair.head.of),
+      [base.adapters ?? {}, head.adapters ?? {}],
+    ),
+  ];
+  return {
+    verdict: combineVerdicts(metrics, hasLostRuns),
+    metrics,
+    differences: setDifferences,
+    notes,
+    unchecked: listUnchecked({ base, head }, chosen, wanted),
+    rules,
+    ...(hasLostRuns && { hasLostRuns }),
+    ...(isExternalSet(head) && { unpaired: listUnpairedBenchmarks(base, head) }),
+    head,
+  };
+}
+
+/**
+ * Withholds the verdict on a metric if the clients of base and head ran differently. Limits, errors
+ * and lost writes do not depend on that, and are still checked.
+ */
+function separateUnlikeClients(pair: MetricPair): MetricPair {
+  const { base, head } = pair;
+  const gap = explainUnlikeClients(base, head);
+  if (gap === undefined) return pair;
+  // Any other difference in the conditions must still be refused.
+  const others = base.conditions.filter((text) => text !== findClientMethod(base.conditions));
+  const conditions = others.concat(findClientMethod(head.conditions) ?? []);
+  const isAffected = !pair.isLimitOnly && getMetric(head).kind !== "outcome";
+  return {
+    ...pair,
+    base: { ...base, conditions },
+    ...(isAffected && { gap, isIncomparable: true }),
+  };
+}
+
+/**
+ * Corrects the verdict on a metric if head did wrong work, different work than base, or deferred
+ * work by postponing compactions.
+ */
+function correctForWorkDone(
+  metric: MetricVerdict,
+  sets: readonly [base: RunSet, head: RunSet],
+  rules: GateRules,
+): MetricVerdict {
+  const { wrongWork } = metric.head;
+  if (wrongWork !== undefined) {
+    const { runsNeeded: _, isTooNoisy: __, ...rest } = metric;
+    return { ...rest, verdict: "regressed", reason: wrongWork };
+  }
+  const { kind } = getMetric(metric.head);
+  if (kind === "outcome" || metric.violation !== undefined) return metric;
+  const find = (name: string) => findPair(...sets, metric.head.of, name);
+  const reads = find(FOUND_READS.name);
+  const workDifference =
+    reads && describeWorkDifference(summarizeRuns(reads.base), summarizeRuns(reads.head));
+  if (workDifference !== undefined) {
+    const { runsNeeded: _, isTooNoisy: __, ...rest } = metric;
+    return { ...rest, verdict: "insufficient", reason: workDifference };
+  }
+  if (metric.verdict !== "improved" || kind === "cost") return metric;
+  const [rate, settled] = [find(OPS_PER_SEC.name), find(SETTLED_OPS_PER_SEC.name)];
+  if (rate === undefined || settled === undefined) return metric;
+  const countUnsettledRuns = (side: "base" | "head") =>
+    rate[side].values.length - settled[side].values.length;
+  if (countUnsettledRuns("head") > countUnsettledRuns("base")) {
+    const reason = "the head version leaves compactions unfinished";
+    return { ...metric, verdict: "insufficient", reason };
+  }
+  // The plain and the settled rate share the noise of the same run, so a gap of half the minimum
+  // change between them is already significant.
+  const isPostponed = divideMedians(rate) / divideMedians(settled) > 1 + rules.minChange / 2;
+  if (!isPostponed || compareMetrics([settled], rules)[0]!.verdict === "improved") return metric;
+  return { ...metric, verdict: "unchanged", reason: POSTPONED_COMPACTIONS, isPostponing: true };
+}
+
+const POSTPONED_COMPACTIONS =
+  "the head version postpones compactions, and settledOpsPerSec shows no significant improvement";
+
+/** Returns the ratio of head's median to base's, or NaN if either has no runs. */
+function divideMedians({ base, head }: MetricPair): number {
+  return (summarizeRuns(head) ?? Number.NaN) / (summarizeRuns(base) ?? Number.NaN);
+}
+
+function describeUncomparedDetails(base: RunSet, head: RunSet): string[] {
+  const details = listUncomparedDetails(base.machine, head.machine).join(", ");
+  const advice = "if it is a baseline of an earlier release, create it again";
+  return details === "" ? [] : [`only one version records these conditions: ${details}; ${advice}`];
+}
+
+/** Up to this many excluded runs are listed individually. */
+const MAX_LISTED_EXCLUSIONS = 5;
+
+function describeExcludedRuns(side: string, leftOut: readonly ExcludedRun[]): string[] {
+  const more =
+    leftOut.length > MAX_LISTED_EXCLUSIONS
+      ? [`${leftOut.length} runs excluded from ${side} in total`]
+      : [];
+  return [
+    ...leftOut.slice(0, MAX_LISTED_EXCLUSIONS).map(({ text }) => `excluded from ${side}: ${text}`),
+    ...more,
+  ];
+}
+
+/** Returns the metrics listed in the `gate` field of the result's experiment. */
+function getRequestedMetrics({ gate }: RunSet): readonly MetricRequest[] | undefined {
+  return gate?.map((text) => {
+    const wanted = parseMetricRequest(text);
+    if (wanted !== undefined) return wanted;
+    const problem = `invalid \`gate\` field in the experiment: ${explainInvalidMetric(text)}`;
+    throw new GateError("GATE_METRIC", `${problem}, or select other metrics with --metrics`);
+  });
+}
+
+/**
+ * Returns the worst verdict of all metrics. `insufficient` ranks as worse than any passing verdict.
+ */
+export function combineVerdicts(
+  metrics: readonly MetricVerdict[],
+  hasLostRuns: boolean,
+): GateVerdict {
+  const verdicts = selectDecisiveMetrics(metrics).map(({ verdict }) => verdict);
+  // A version that fails in more runs must not look faster because only its good runs count.
+  if (hasLostRuns) verdicts.push("insufficient");
+  const order = ["regressed", "insufficient", "improved", "unchanged", "new"] as const;
+  return order.find((verdict) => verdicts.includes(verdict)) ?? "unchanged";
+}
+
+/**
+ * Returns the metrics that determine the overall verdict. Default metrics that are too noisy to
+ * evaluate, as p99 often is, are excluded so that they do not block a verdict on the first metric
+ * of the same store and benchmark.
+ */
+function selectDecisiveMetrics(metrics: readonly MetricVerdict[]): readonly MetricVerdict[] {
+  const first = new Map([...metrics].reverse().map((metric) => [metric.base.of, metric]));
+  // If head postpones compactions, only the settled rate, which includes them, can show that it has
+  // not regressed.
+  const postponing = metrics.filter((metric) => metric.isPostponing).map(({ base }) => base.of);
+  return metrics.filter((metric) => {
+    if (metric.family === "settled" && postponing.includes(metric.base.of)) return true;
+    const isMain = metric.family === undefined && first.get(metric.base.of) === metric;
+    return metric.isTooNoisy === undefined || metric.isRequested || isMain;
+  });
+}
+
+function describeNoOverlap(base: RunSet, head: RunSet): string {
+  const empty = [base, head].find(({ metrics }) => metrics.length === 0);
+  if (empty !== undefined) return `"${empty.title}" has no usable runs; measure it again`;
+  const listNames = ({ metrics }: RunSet) =>
+    formatFirstNames([...new Set(metrics.map(({ of }) => of))]);
+  const advice =
+    getOutputFormat(head) === "go"
+      ? "; a Go name ends in the number of cores, which `go test -cpu N` keeps constant"
+      : "";
+  return (
+    "the two versions have no measurements in common: base has " +
+    `${listNames(base)}; head has ${listNames(head)}${advice}`
+  );
+}
+
+/** A difference between two sets other than the code. Its kind selects the advice. */
+interface SetDifference {
+  readonly kind: "workload file" | "trace" | "mapped trace" | "costs" | "other";
+  readonly text: string;
+}
+
+function listDifferences(
+  base: RunSet,
+  head: RunSet,
+  pairs: readonly MetricPair[],
+): SetDifference[] {
+  const machine = listChangedValues(
+    adoptDetails(base.machine, head.machine),
+    adoptDetails(head.machine, base.machine),
+  );
+  const both = [base.configuration, head.configuration];
+  const configuration = listChangedValues(alignTrace(both[0]!, both), alignTrace(both[1]!, both));
+  const conditions = pairs.flatMap(({ base, head }) => [
+    ...listChangedConditions(base, head),
+    ...listChangedFailureCounting(base, head),
+  ]);
+  return [...machine, ...configuration, ...conditions];
+}
+
+/** In earlier releases, `engines --time` also had a limit on operations. */
+function isCounted({ conditions }: MetricRuns): boolean {
+  return conditions.some(isOperationsCondition);
+}
+
+function listChangedValues(
+  base: Readonly<Record<string, string>>,
+  head: Readonly<Record<string, string>>,
+): SetDifference[] {
+  const names = [...new Set([...Object.keys(base), ...Object.keys(head)])];
+  return names
+    .filter((name) => !isSame(base[name], head[name]))
+    .map((name) => ({
+      kind: classifySetting(name, [base[name] ?? "", head[name] ?? ""]),
+      text: `${name}: ${base[name] ?? "none"} in base, ${head[name] ?? "none"} in head`,
+    }));
+}
+
+function classifySetting(name: string, values: readonly string[]): SetDifference["kind"] {
+  if (isWorkloadFileSetting(name)) return "workload file";
+  if (name !== TRACE_SETTING) return "other";
+  return values.some((value) => omitTraceMappings(value) !== value) ? "mapped trace" : "trace";
+}
+
+/** Compares two values. Settings are JSON, so the order of their keys is ignored. */
+function isSame(base: string | undefined, head: string | undefined): boolean {
+  if (base === head) return true;
+  if (!base?.startsWith("{") || !head?.startsWith("{")) return false;
+  try {
+    return isDeepStrictEqual(JSON.parse(base), JSON.parse(head));
+  } catch {
+    return false;
+  }
+}
+
+function suggestEqualConditions(
+  differences: readonly SetDifference[],
+  pairs: readonly Record<"base" | "head", MetricRuns>[],
+): string {
+  const kinds = new Set(differences.map(({ kind }) => kind));
+  if (kinds.has("mapped trace"))
+    return "replay the same trace in both, with the same release of ringbench";
+  if (kinds.has("trace")) return "replay the same trace in both";
+  if (kinds.has("costs"))
+    return "simulate both with the same --costs, which is `none` for earlier releases";
+  if (pairs.some((pair) => isCounted(pair.base) !== isCounted(pair.head)))
+    return "only one had a limit on operations, so give both the same --operations";
+  return differences.every(({ kind }) => kind === "workload file")
+    ? "the work may differ, so measure both with the same workload file"
+    : "measure both the same way on one machine (as `gate ab` does)";
+}
+
+function listChangedConditions(base: MetricRuns, head: MetricRuns): SetDifference[] {
+  const before = base.conditions.filter((text) => !head.conditions.includes(text));
+  const after = head.conditions.filter((text) => !base.conditions.includes(text));
+  if (before.length + after.length === 0) return [];
+  const formatList = (texts: readonly string[]) => (texts.length === 0 ? "none" : texts.join(", "));
+  const text = `${base.of}: ${formatList(before)} in base, ${formatList(after)} in head`;
+  return [{ kind: [...before, ...after].some(isCostsCondition) ? "costs" : "other", text }];
+}
+
+/** For each way of counting failed operations, the ways that it can be compared with. */
+const COMPARABLE_FAILURE_COUNTING: Readonly<Record<FailedOperations, readonly FailedOperations[]>> =
+  {
+    none: ["none", "left out", "unknown"],
+    "left out": ["none", "left out"],
+    unknown: ["none", "unknown", "counted"],
+    counted: ["unknown", "counted"],
+  };
+const FAILURE_COUNTING_TEXTS: Readonly<Record<FailedOperations, string>> = {
+  none: "no operation failed",
+  "left out": "failed operations are excluded from throughput",
+  unknown: "failed operations may be included in throughput",
+  counted: "failed operations are included in throughput",
+};
+
+function listChangedFailureCounting(base: MetricRuns, head: MetricRuns): SetDifference[] {
+  const { failed: before = "none" } = base;
+  const { failed: after = "none" } = head;
+  if (COMPARABLE_FAILURE_COUNTING[before].includes(after)) return [];
+  const text =
+    `${base.of}: ${FAILURE_COUNTING_TEXTS[before]} in base, ` +
+    `${FAILURE_COUNTING_TEXTS[after]} in head`;
+  return [{ kind: "other", text }];
+}

@@ -1,0 +1,525 @@
+// Selects the metrics to gate: those that the user names, or the defaults. "Base" is the reference
+// version, and "head" is the version under test. A "subject" is a store and benchmark, such as `lsm
+// readrandom`; `MetricRuns.of` holds it.
+
+import { isDeepStrictEqual } from "node:util";
+import { TIME } from "../../../../reports/analysis/metrics/external-metrics.ts";
+import {
+  findMetric,
+  OPS_PER_SEC,
+  P99,
+  SETTLED_OPS_PER_SEC,
+} from "../../../../reports/analysis/metrics/metrics.ts";
+import { formatFirstNames } from "../../../../reports/format.ts";
+import { explainStepMetric } from "../../claims/step-names.ts";
+import { describeHiddenCrash, listExternalDefaults } from "../external-run-set.ts";
+import { GateError } from "../gate-error.ts";
+import {
+  FOUND_READS,
+  getOutputFormat,
+  isExternalSet,
+  isSpeedMetric,
+  type MetricRuns,
+  type RunSet,
+} from "../run-set.ts";
+import { findMetricToken, type Limit, type MetricRequest } from "./metric-request.ts";
+
+export interface MetricPair {
+  readonly name: string;
+  readonly base: MetricRuns;
+  readonly head: MetricRuns;
+  /** Limits for head, the strictest first. */
+  readonly limits?: readonly Limit[];
+  /** Overrides `minChange` of the gate's rules. */
+  readonly minChange?: number;
+  /**
+   * Whether the metric was also requested without `within`, so that the general `minChange` applies
+   * too.
+   */
+  readonly usesGeneralMinChange?: true;
+  /** Whether the user requested the metric by name. */
+  readonly isRequested?: true;
+  /** Whether head is compared only with the limit, not with base. */
+  readonly isLimitOnly?: true;
+  /** Whether the store or benchmark is missing from base, which therefore has no runs. */
+  readonly isNew?: true;
+  /**
+   * The family in which a default metric is corrected for the number of metrics, unless it is in
+   * the main one: `settled` for the rates with compactions, and `secondary` for p99 and the rest.
+   */
+  readonly family?: "settled" | "secondary";
+  /**
+   * Set if some runs have a usable speed but are missing this metric, and describes them. The
+   * remaining runs may be a biased sample.
+   */
+  readonly gap?: string;
+  /** Whether more runs cannot close the gap. */
+  readonly isIncomparable?: true;
+}
+
+interface MetricSelection {
+  readonly pairs: readonly MetricPair[];
+  /** Notes on what is not gated and on how ambiguous names were interpreted, one per line. */
+  readonly notes: readonly string[];
+}
+
+/** The benchmarks of another tool that only one version has. */
+export interface UnpairedBenchmarks {
+  readonly added: readonly string[];
+  readonly removed: readonly string[];
+}
+
+/**
+ * Selects the metrics to gate. The selection must not depend on how the two sides differ, or it
+ * would find changes in pure noise.
+ *
+ * @throws GateError GATE_METRIC if a requested metric is missing from both sets
+ * @param wanted undefined selects the defaults (`selectDefaults`)
+ * @param allowNew whether stores and benchmarks that exist only in head are gated too
+ */
+export function selectGateMetrics(
+  base: RunSet,
+  head: RunSet,
+  wanted?: readonly MetricRequest[],
+  allowNew = false,
+): MetricSelection {
+  if (isExternalSet(head)) {
+    const { pairs, notes } = selectExternalMetrics(base, head, wanted);
+    const all = [...pairs.map(markUnmatched), ...listUnallowedErrors(base, head, pairs)];
+    const assumptions = new Set([base, head].flatMap((set) => set.assumptions ?? []));
+    const removed = formatFirstNames(listUnpairedBenchmarks(base, head).removed);
+    const doubts = removed === "" ? [] : [`head lacks ${removed}: ${describeHiddenCrash(head)}`];
+    return { pairs: pairs.length === 0 ? [] : all, notes: [...doubts, ...notes, ...assumptions] };
+  }
+  const [baseSubjects, headSubjects] = [listSubjects(base), listSubjects(head)];
+  const sharedSubjects = baseSubjects.filter((subject) => headSubjects.includes(subject));
+  const newSubjects = allowNew
+    ? headSubjects.filter((subject) => !baseSubjects.includes(subject))
+    : [];
+  const eligible = [...sharedSubjects, ...newSubjects];
+  const { pairs: selected, notes } =
+    wanted === undefined
+      ? selectDefaults(base, head, eligible)
+      : selectRequested(base, head, eligible, wanted);
+  const wrong = listWrongSubjects(head, wanted)
+    .filter((subject) => !selected.some((pair) => pair.head.of === subject))
+    .map((subject) => pairMetrics(base, head, subject).find((pair) => pair.head.wrongWork)!);
+  const pairs = [...selected, ...wrong];
+  const ungated = eligible.filter((subject) => !pairs.some((pair) => pair.base.of === subject));
+  const unpaired = [...baseSubjects, ...headSubjects].filter(
+    (subject) => !eligible.includes(subject),
+  );
+  return {
+    pairs,
+    notes: [
+      ...notes,
+      ...(ungated.length === 0
+        ? []
+        : [
+            `not gated: ${ungated.join(", ")}; use --metrics to select ` +
+              `${ungated.length === 1 ? "it" : "them"}`,
+          ]),
+      ...(unpaired.length === 0
+        ? []
+        : [`measured in only one of the two versions: ${unpaired.join(", ")}`]),
+    ],
+  };
+}
+
+/** Lists the subjects that failed a check, unless every request names another store. */
+function listWrongSubjects(head: RunSet, wanted: readonly MetricRequest[] | undefined): string[] {
+  const selectors = wanted?.map((request) => resolveMetricRequest(request, listSubjects(head)));
+  return listSubjects(head).filter((subject) => {
+    const store = indexMetrics(head)
+      .get(subject)!
+      .find((runs) => runs.wrongStore)?.wrongStore;
+    if (store === undefined) return false;
+    // A request names no other store if it still matches with this one in that store's place.
+    const all = head.metrics.map((runs) => ({
+      ...runs,
+      of: runs.of.replace(/\S+/, () => store.name),
+    }));
+    return selectors?.some(({ matches }) => all.some(matches)) ?? true;
+  });
+}
+
+export function listUnpairedBenchmarks(base: RunSet, head: RunSet): UnpairedBenchmarks {
+  const [before, after] = [indexMetrics(base), indexMetrics(head)];
+  return {
+    added: [...after.keys()].filter((subject) => !before.has(subject)),
+    removed: [...before.keys()].filter((subject) => !after.has(subject)),
+  };
+}
+
+/**
+ * Selects among the metrics of another tool. Every benchmark that both versions have is gated by
+ * default, however many there are. An added one is gated only by a limit.
+ */
+function selectExternalMetrics(
+  base: RunSet,
+  head: RunSet,
+  wanted: readonly MetricRequest[] | undefined,
+): MetricSelection {
+  const subjects = listSubjects(head);
+  const shared = subjects.filter((subject) => indexMetrics(base).has(subject));
+  if (shared.length === 0) return { pairs: [], notes: [] };
+  const describe = (label: string, names: readonly string[]) =>
+    names.length === 0 ? [] : [`${label}: ${formatFirstNames(names)}`];
+  if (wanted !== undefined) {
+    checkNotRemoved(base, head, wanted);
+    const { pairs, notes } = selectRequested(base, head, subjects, wanted);
+    const gated = new Set(pairs.map((pair) => pair.head.of));
+    const ungated = shared.filter((subject) => !gated.has(subject));
+    return { pairs, notes: [...notes, ...describe("not selected by --metrics", ungated)] };
+  }
+  const all = shared.flatMap((subject) => pairMetrics(base, head, subject));
+  const defaults = [...Map.groupBy(all, (pair) => pair.head.of).values()].flatMap((group) => {
+    const names = listExternalDefaults(group.map((pair) => pair.head.metricName));
+    return group.filter((pair) => names.includes(pair.head.metricName));
+  });
+  const undirected = all.filter((pair) => pair.head.metricName.startsWith("custom."));
+  const pairs = Object.groupBy(defaults, ({ head: { of, metricName } }) => {
+    // A benchmark without its time or rate in one version stays, so that it cannot pass unnoticed.
+    const isOptional = metricName !== TIME.name && metricName !== OPS_PER_SEC.name;
+    return isOptional && findPair(base, head, of, metricName) === undefined ? "oneSided" : "gated";
+  });
+  const listNames = (list: readonly MetricPair[] = []) => list.map(({ name }) => name);
+  if (pairs.gated === undefined) {
+    const problem = "no metric of both versions has a known direction, so name one with --metrics";
+    throw new GateError("GATE_METRIC", `${problem}: ${formatFirstNames(listNames(all))}`);
+  }
+  return {
+    pairs: pairs.gated,
+    notes: [
+      ...describe("not gated, because only one version reports them", listNames(pairs.oneSided)),
+      ...describe(
+        "not gated without --metrics, because their better direction is unknown",
+        listNames(undirected),
+      ),
+    ],
+  };
+}
+
+/** `alignBase` describes in `problem` why base has no runs for a benchmark of head. */
+function markUnmatched(pair: MetricPair): MetricPair {
+  const gap = pair.isLimitOnly ? undefined : pair.base.problem;
+  return gap === undefined ? pair : { ...pair, gap };
+}
+
+/**
+ * A few failed operations leave the times of a run usable. Unless `errors` is gated, they prevent a
+ * pass if all runs of head have them, or more runs than in base.
+ */
+function listUnallowedErrors(
+  base: RunSet,
+  head: RunSet,
+  gated: readonly MetricPair[],
+): MetricPair[] {
+  const countFailedRuns = ({ values }: MetricRuns) => values.filter((value) => value > 0).length;
+  const failing = head.metrics.filter(
+    (runs) => runs.metricName === "errors" && countFailedRuns(runs) > 0,
+  );
+  return failing.flatMap((runs) => {
+    const { name, of, metricName, values } = runs;
+    const before = findRuns(base, of, metricName) ?? { ...runs, values: [] };
+    const count = countFailedRuns(runs);
+    const isNoWorse = count < values.length && count <= countFailedRuns(before);
+    if (isNoWorse || gated.some((pair) => pair.name === name)) return [];
+    const problem = `operations failed in ${count} of ${values.length} runs of head`;
+    const gap = `${problem}; to allow some, add a limit such as "errors < 100" to --metrics`;
+    return { name, base: before, head: runs, gap };
+  });
+}
+
+/** A name that only base has is no mistake of the user's, but a property of this head. */
+function checkNotRemoved(base: RunSet, head: RunSet, wanted: readonly MetricRequest[]): void {
+  const matchesIn = (set: RunSet, request: MetricRequest) =>
+    set.metrics.some(resolveMetricRequest(request, listSubjects(set)).matches);
+  const removed = wanted.find((request) => matchesIn(base, request) && !matchesIn(head, request));
+  if (removed === undefined) return;
+  const problem = `only base reports "${removed.text}"`;
+  throw new GateError("GATE_INCOMPARABLE", `${problem}; restore it in head, or change --metrics`);
+}
+
+const metricsBySubject = new WeakMap<RunSet, ReadonlyMap<string, readonly MetricRuns[]>>();
+
+/** Groups a set's metrics by subject, once, because a set may have thousands. */
+function indexMetrics(set: RunSet): ReadonlyMap<string, readonly MetricRuns[]> {
+  const index = metricsBySubject.get(set) ?? Map.groupBy(set.metrics, ({ of }) => of);
+  metricsBySubject.set(set, index);
+  return index;
+}
+
+function listSubjects(set: RunSet): string[] {
+  return [...indexMetrics(set).keys()];
+}
+
+function findRuns(set: RunSet, subject: string, metricName: string): MetricRuns | undefined {
+  return indexMetrics(set)
+    .get(subject)
+    ?.find((runs) => runs.metricName === metricName);
+}
+
+/** Returns undefined unless both sides have the metric. */
+export function findPair(
+  baseSet: RunSet,
+  headSet: RunSet,
+  subject: string,
+  metricName: string,
+): MetricPair | undefined {
+  const [base, head] = [
+    findRuns(baseSet, subject, metricName),
+    findRuns(headSet, subject, metricName),
+  ];
+  return base && head && { name: base.name, base, head };
+}
+
+/**
+ * Pairs all metrics of a store and benchmark. If a metric is missing on one side, that side gets an
+ * entry with no runs.
+ */
+function pairMetrics(base: RunSet, head: RunSet, subject: string): MetricPair[] {
+  const isNew = !indexMetrics(base).has(subject);
+  const all = [base, head].flatMap((set) => indexMetrics(set).get(subject) ?? []);
+  return [...Map.groupBy(all, ({ name }) => name).values()].map(([runs]) => {
+    const { name, metricName } = runs!;
+    const getRuns = (set: RunSet) => findRuns(set, subject, metricName) ?? { ...runs!, values: [] };
+    return { name, base: getRuns(base), head: getRuns(head), ...(isNew && { isNew }) };
+  });
+}
+
+/**
+ * Earlier releases gated this many benchmarks. Keeping the main family at this size keeps every
+ * regression of throughput that they found.
+ */
+const MAIN_FAMILY_MAX = 5;
+
+/**
+ * Selects the throughput and p99 of every subject, and its settled rate if it writes. p50 is added
+ * for a single subject, and in an open loop, where the throughput is an input.
+ */
+function selectDefaults(base: RunSet, head: RunSet, subjects: readonly string[]): MetricSelection {
+  const pairs = subjects.flatMap((subject, index) => {
+    // A set lists the speed metrics of a subject by importance, so p99 leads in an open loop.
+    const all = pairMetrics(base, head, subject).filter(({ isNew, head: { metricName } }) => {
+      return isSpeedMetric(metricName) && (isNew || findPair(base, head, subject, metricName));
+    });
+    const hasMedian = subjects.length === 1 || all[0]?.head.metricName === P99.name;
+    const names = [OPS_PER_SEC.name, P99.name, ...(hasMedian ? ["p50"] : [])];
+    return all
+      .filter((pair) => names.includes(pair.head.metricName))
+      .map((pair, rank): MetricPair => {
+        return rank === 0 && index < MAIN_FAMILY_MAX ? pair : { ...pair, family: "secondary" };
+      });
+  });
+  // A workload may have many steps, and each tested metric would weaken the tests of the others.
+  // Baselines and histories still store the metrics of every step, so that they can be named later.
+  const [step] = listSteps(head.metrics.map(({ metricName }) => metricName));
+  const notes =
+    step === undefined
+      ? []
+      : [`steps are not gated by default; select one with --metrics steps.${step}.p99`];
+  const withoutP99 = subjects.filter(
+    (subject) => !pairs.some(({ name }) => name === `${subject} p99`),
+  );
+  if (withoutP99.length > 0) {
+    notes.push(`p99 is not gated, because a version has no latencies: ${withoutP99.join(", ")}`);
+  }
+  const settled = SETTLED_OPS_PER_SEC.name;
+  for (const subject of subjects.filter((each) => indexMetrics(base).has(each))) {
+    // Without writes, the settled rate (which includes compactions) equals the plain rate.
+    const hasWrites = [base, head].some((set) => {
+      const [settledRuns, rate] = [settled, OPS_PER_SEC.name].map((name) =>
+        findRuns(set, subject, name),
+      );
+      return settledRuns !== undefined && !isDeepStrictEqual(settledRuns.values, rate?.values);
+    });
+    if (!hasWrites) continue;
+    const gap =
+      describeGap("base", base, subject, settled) ?? describeGap("head", head, subject, settled);
+    if (gap === undefined)
+      pairs.push({ ...findPair(base, head, subject, settled)!, family: "settled" });
+    else notes.push(`postponed compactions would go unnoticed in ${subject}: ${gap}`);
+  }
+  return { pairs, notes };
+}
+
+/**
+ * Describes the runs that are missing a metric. Returns undefined if every run with a usable speed
+ * has it.
+ */
+function describeGap(
+  side: string,
+  set: RunSet,
+  subject: string,
+  metricName: string,
+): string | undefined {
+  const runs = findRuns(set, subject, metricName);
+  if (runs === undefined) {
+    return (
+      `${side} has no ${metricName}; if it was measured with an ` +
+      "earlier release, measure it again"
+    );
+  }
+  if (isSpeedMetric(metricName)) return undefined;
+  const total = findRuns(set, subject, OPS_PER_SEC.name)?.values.length ?? 0;
+  if (runs.values.length >= total) return undefined;
+  const affectedRuns = `${total - runs.values.length} of ${total} runs of ${side}`;
+  return (
+    `no usable ${metricName} in ` +
+    `${affectedRuns}${runs.problem === undefined ? "" : `: ${runs.problem}`}`
+  );
+}
+
+function selectRequested(
+  base: RunSet,
+  head: RunSet,
+  subjects: readonly string[],
+  wanted: readonly MetricRequest[],
+): MetricSelection {
+  const all = subjects.flatMap((subject) => pairMetrics(base, head, subject));
+  const skipped = listUnpairedBenchmarks(base, head).removed;
+  const selectors = wanted.map((request) =>
+    resolveMetricRequest(request, [...subjects, ...skipped]),
+  );
+  const unknown = selectors.find(({ matches }) => !all.some((pair) => matches(pair.head)));
+  if (unknown !== undefined) throw new GateError("GATE_METRIC", describeUnknown(unknown, head));
+  const pairs = all.flatMap((pair) => {
+    const requests = selectors.filter(({ matches }) => matches(pair.head));
+    if (requests.length === 0) return [];
+    const merged = mergeRequests(pair, requests);
+    const { of: subject, metricName } = pair.head;
+    const needsBase = !(merged.isNew || merged.isLimitOnly);
+    const gap =
+      describeGap("head", head, subject, metricName) ??
+      (needsBase ? describeGap("base", base, subject, metricName) : undefined);
+    return { ...merged, ...(gap && { gap }) };
+  });
+  const missing = skipped
+    .flatMap((subject) => pairMetrics(base, head, subject))
+    .filter((pair) =>
+      selectors.some(({ namesSubject, matches }) => namesSubject && matches(pair.base)),
+    )
+    .map((pair): MetricPair => ({ ...pair, isRequested: true, gap: "head did not run it" }));
+  return { pairs: [...pairs, ...missing], notes: selectors.flatMap(({ note }) => note ?? []) };
+}
+
+/**
+ * Merges several requests for one metric. All must hold, so the strictest limit and change apply.
+ */
+function mergeRequests(pair: MetricPair, requests: readonly MetricRequest[]): MetricPair {
+  const toSignedLimit = ({ side, value }: Limit) => (side === "below" ? value : -value);
+  const limits = requests
+    .flatMap((request) => request.limit ?? [])
+    .toSorted((a, b) => toSignedLimit(a) - toSignedLimit(b));
+  const [minChange] = requests
+    .flatMap((request) => request.minChange ?? [])
+    .toSorted((a, b) => a - b);
+  const isLimitOnly = requests.every((request) => request.limit && request.minChange === undefined);
+  const usesGeneralMinChange = requests.some(
+    (request) => (request.limit ?? request.minChange) === undefined,
+  );
+  return {
+    ...pair,
+    limits,
+    isRequested: true,
+    ...(usesGeneralMinChange && minChange !== undefined && { usesGeneralMinChange }),
+    ...(minChange === undefined ? {} : { minChange }),
+    ...(isLimitOnly ? { isLimitOnly } : {}),
+  };
+}
+
+function describeUnknown(request: MetricRequest, set: RunSet): string {
+  const { text } = request;
+  const reason = set.leftOut[0]?.text ?? "the result has no runs";
+  if (set.metrics.length === 0) return `no usable run for "${text}": ${reason}`;
+  const names = set.metrics.map(({ metricName }) => metricName);
+  const stepProblem = isExternalSet(set) ? undefined : explainUnknownStep(request, names);
+  if (stepProblem !== undefined) return `no metric matches "${text}": ${stepProblem}`;
+  const metrics = formatMetricNames(names);
+  const subjects = formatFirstNames(listSubjects(set));
+  const isGoCount = getOutputFormat(set) === "go" && /alloc|B\/op/.test(text);
+  const advice = isGoCount ? "; Go reports allocations with -benchmem" : "";
+  return `no metric matches "${text}"; available: ${metrics} for ${subjects}${advice}`;
+}
+
+/** Lists, for a message, the stored metrics that users can name. */
+export function formatMetricNames(metricNames: readonly string[]): string {
+  const names = [...new Set(metricNames)].filter((name) => name !== FOUND_READS.name);
+  const overall = names.filter((name) => findMetric(name)?.step === undefined);
+  return [...overall, ...listSteps(names).map((step) => `steps.${step}.*`)].join(", ");
+}
+
+function listSteps(metricNames: readonly string[]): string[] {
+  return [
+    ...new Set([...new Set(metricNames)].flatMap((name) => findMetric(name)?.step?.name ?? [])),
+  ];
+}
+
+/** Returns a message if the request has a misspelt step or statistic. */
+export function explainUnknownStep(
+  { tokens }: MetricRequest,
+  metricNames: readonly string[],
+): string | undefined {
+  const steps = listSteps(metricNames);
+  return tokens.map((token) => explainStepMetric(token, steps)).find(Boolean);
+}
+
+interface Selector extends MetricRequest {
+  matches(runs: Pick<MetricRuns, "of" | "metricName">): boolean;
+  /** Whether the request names a store or benchmark, instead of applying to all. */
+  readonly namesSubject: boolean;
+  /** Explains how a token was interpreted if it names both a metric and a store or benchmark. */
+  readonly note: string | undefined;
+}
+
+/**
+ * Decides which tokens name a store or benchmark, and which names a metric. If none names a metric,
+ * all speed metrics are selected. An ambiguous token, such as `memory`, is read as the metric only
+ * if it has a limit that is valid for that metric, or is directly followed by `within`.
+ *
+ * @param subjects the names of all stores and benchmarks, such as `lsm readrandom`
+ */
+export function resolveMetricRequest(wanted: MetricRequest, subjects: readonly string[]): Selector {
+  const { text, tokens, limit, minChange, hasNoMetric } = wanted;
+  const named = findMetricToken(tokens);
+  const token = named && tokens[named.index]!;
+  const isAmbiguous =
+    token !== undefined &&
+    !isSpeedMetric(token) &&
+    tokens.indexOf(token) === named?.index &&
+    subjects.some((subject) => subject.split(" ").includes(token));
+  const isTested = limit !== undefined || (minChange !== undefined && tokens.at(-1) === token);
+  const metric = hasNoMetric || (isAmbiguous && !isTested) ? undefined : named?.metric;
+  const names = metric === undefined ? tokens : tokens.toSpliced(named!.index, 1);
+  const isSelected = (metricName: string) => {
+    if (metric !== undefined) return metricName === metric.name;
+    const side = metricName === OPS_PER_SEC.name ? "above" : "below";
+    const isSpeed = isSpeedMetric(metricName) || metricName === TIME.name;
+    return isSpeed && (limit?.side ?? side) === side;
+  };
+  const matchers = names.map((name) => createNameMatcher(name, subjects));
+  const interpretation =
+    metric === undefined
+      ? `a store or a benchmark; for the metric, write ${named?.metric.name}`
+      : `the metric ${metric.name}; for the store or benchmark, add a metric: ${token} p99`;
+  return {
+    ...wanted,
+    matches: ({ of: subject, metricName }) => {
+      return (
+        isSelected(metricName) && matchers.every((matches) => subject.split(" ").some(matches))
+      );
+    },
+    namesSubject: names.length > 0,
+    note: isAmbiguous ? `in "${text}", ${token} was read as ${interpretation}` : undefined,
+  };
+}
+
+/**
+ * Matches a word of a subject. If no subject has the name as a word, it also selects the cases of a
+ * benchmark, so that `BenchmarkGet` matches `BenchmarkGet-8` and `BenchmarkGet/small-8`.
+ */
+function createNameMatcher(name: string, subjects: readonly string[]): (word: string) => boolean {
+  if (subjects.some((subject) => subject.split(" ").includes(name))) return (word) => word === name;
+  return (word) => word.startsWith(name) && /^(?:\/|-\d+$)/.test(word.slice(name.length));
+}

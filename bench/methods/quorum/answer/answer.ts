@@ -1,0 +1,567 @@
+// Writes the answer of `quorum` in prose: the recommended setting, its latency, which properties
+// are guaranteed and which were only measured, and which losses (failures of replicas or data
+// centres) it survives. The answer has a headline (`text`), details (`about`) and the rejected
+// settings (`others`).
+
+import type { ReadMode } from "../../../../cluster/wire/message.ts";
+import { getModelError } from "../../../../reports/analysis/metrics/model-error.ts";
+import { describeTieMargin } from "../../../../reports/analysis/quorum/latency.ts";
+import { describeNodeLoss } from "../../../../reports/analysis/quorum/node-loss.ts";
+import {
+  formatCountWithNoun,
+  formatDuration,
+  formatNames,
+  formatNanoseconds,
+  formatPercent,
+  formatRate,
+} from "../../../../reports/format.ts";
+import type { QuorumRow } from "../../../../reports/model/commands/quorum.ts";
+import type { QuorumSpeed } from "../../../../reports/model/commands/quorum-row.ts";
+import type { Result, Row } from "../../../../reports/model/result.ts";
+import { describeUnmodelledWork } from "../../../../reports/text/quorum/simulated-values.ts";
+import { listQuorumWarnings } from "../../../../reports/text/quorum/warnings.ts";
+import type { PlannedRun } from "../../../plan/planned-run.ts";
+import type {
+  ByCentre,
+  Losses,
+  MeasuredCluster,
+} from "../../../stores/cluster/measured-cluster.ts";
+import {
+  type CheckedQuorum,
+  estimateLatencyNs,
+  getDurableLosses,
+  getP99LimitNs,
+  getRecommendedValues,
+  isDurable,
+  isUndecided,
+  isWithinErrorOfLimit,
+  type QuorumAdvice,
+  type QuorumRequirements,
+  recommendDurableQuorum,
+  recommendQuorum,
+  requiresLossTolerance,
+  type Shortfall,
+} from "../advice.ts";
+import { acceptsWrites, listDurableLevels } from "../pairs.ts";
+import { summarizeRun } from "../summary.ts";
+import {
+  explainHowToSet,
+  formatModeOption,
+  isDefaultMode,
+  nameChanges,
+  nameOmissions,
+} from "./read-mode.ts";
+import { describeConcession, explainConflict, listTradeoffs } from "./tradeoffs.ts";
+
+const ONE_RUN_NOTE = "Each setting was measured once, so the run-to-run variation is unknown.";
+
+interface Conditions extends Pick<MeasuredCluster, "replicas" | "latency"> {
+  readonly wanMs?: number;
+  /** Default: 1. */
+  readonly repeats?: number;
+  /** The mode of the reads in the survey; undefined if the store has no modes. */
+  readonly surveyMode?: ReadMode | undefined;
+}
+
+/**
+ * @param warnings warnings about the measurement, which are listed first in the details
+ * @param leftOut why settings were not measured
+ */
+export function composeAnswer(
+  advice: QuorumAdvice,
+  requirements: QuorumRequirements,
+  { replicas, latency, wanMs = 0, repeats = 1, surveyMode }: Conditions,
+  warnings: readonly string[],
+  leftOut: readonly string[] = [],
+): Result["answer"] {
+  const { checked, best, nearTies, nearest } = advice;
+  const setting = best ?? nearest?.row;
+  if (setting === undefined) return undefined;
+  const row = getRecommendedValues(setting);
+  const centres = Object.entries(replicas).map(([dc, count]) => `${dc} ${count}`);
+  const where = centres.length === 1 ? "" : ` (${centres.join(", ")})`;
+  // Only simulated runs have a latency model.
+  const times = `${latency === undefined ? "" : "in virtual time, "}${describeLatencies(row)}.`;
+  const rejected = checked.filter(
+    (candidate) => candidate.row !== setting && candidate.shortfalls.length > 0,
+  );
+  const rows = checked.map((candidate) => candidate.row);
+  const tradeoffs = listTradeoffs(advice, requirements);
+  return {
+    text:
+      best === undefined
+        ? describeFailure(advice, requirements, centres.length > 1 ? wanMs : 0)
+        : describeBest(advice, requirements),
+    about: [
+      ...warnings,
+      ...(tradeoffs.length > 1
+        ? tradeoffs.map((each) => describeTradeoff(each, requirements))
+        : []),
+      `Required: ${describeRequirements(requirements).join("; ")}.`,
+      `A read waits for R=${row.r} and a write for W=${row.w} of N=${row.n} replicas${where}.`,
+      times[0]!.toUpperCase() + times.slice(1),
+      ...(best === undefined && !row.duringLoss ? [] : describeLossLatencies(row, requirements)),
+      ...(surveyMode ? [describeSurveyMode(surveyMode)] : []),
+      ...describeWeights(row),
+      ...describeNearTies(setting, nearTies),
+      repeats === 1 ? ONE_RUN_NOTE : `The values cover ${repeats} runs of each setting.`,
+      describeFreshness(row, requirements),
+      describeSurvival(row),
+      ...describeDurability(row, requirements),
+      ...(isDurable(row, requirements) ? [] : [suggestDurable(rows, requirements, replicas)]),
+    ],
+    others: [
+      ...rejected.map(
+        (candidate) =>
+          `rejected ${formatQuorumName(candidate.row)}: ` +
+          `${describeShortfalls(candidate, requirements)}`,
+      ),
+      ...leftOut.map((reason) => `skipped ${reason}`),
+    ],
+  };
+}
+
+function describeSurveyMode(mode: ReadMode): string {
+  if (isDefaultMode(mode)) return "The settings are compared with a default client.";
+  const how = nameOmissions(mode) || "with another mode";
+  return `The settings are compared ${how}: ${formatModeOption(mode)}.`;
+}
+
+function describeTradeoff(checked: CheckedQuorum, required: QuorumRequirements): string {
+  const concession = describeConcession(checked, required);
+  return `If you accept ${concession}, take ${formatQuorumName(checked.row)}.`;
+}
+
+export function describeRequirements(requirements: QuorumRequirements): string[] {
+  const { staleness, surviveNodes = 0, surviveCentres = 0 } = requirements;
+  const limits = [
+    ["p99", requirements.p99Ns],
+    ["p99 of reads", requirements.readP99Ns],
+    ["p99 of writes", requirements.writeP99Ns],
+  ] as const;
+  const stale =
+    staleness === 0 ? "no stale reads" : `at most ${formatPercent(staleness ?? 0)} stale reads`;
+  const lost = describeLoss(surviveNodes, surviveCentres);
+  return [
+    ...limits.flatMap(([name, ns]) => {
+      return ns === undefined ? [] : [`${name} at most ${formatNanoseconds(ns)}`];
+    }),
+    ...(staleness === undefined ? [] : [stale]),
+    ...(lost === "" ? [] : [`requests succeed after the loss of ${lost}`]),
+    ...(lost !== "" && requirements.durable === true
+      ? ["acknowledged writes survive that loss"]
+      : []),
+  ];
+}
+
+function describeDurability(row: QuorumRow, required: QuorumRequirements): string[] {
+  if (!requiresLossTolerance(required)) return [];
+  const { surviveNodes = 0, surviveCentres = 0 } = required;
+  if (isDurable(row, required)) {
+    return [
+      `Acknowledged writes survive the loss of ${describeLoss(surviveNodes, surviveCentres)}.`,
+    ];
+  }
+  const where = describeFatalLoss(getDurableLosses(row), required);
+  const why = `all copies of a new write may be held by ${where}`;
+  return [`Acknowledged writes can be lost, because ${why}.`];
+}
+
+/** Describes the cheapest setting that preserves acknowledged writes, or else the closest one. */
+export function suggestDurable(
+  rows: readonly QuorumRow[],
+  required: QuorumRequirements,
+  replicas: ByCentre,
+): string {
+  const { best, nearest } = recommendDurableQuorum(rows, required);
+  if (best !== undefined) {
+    return (
+      `The cheapest setting that preserves them is ${formatWithClient(best)}: ` +
+      `${describeLatencies(getRecommendedValues(best))}. Add --durable to require it.`
+    );
+  }
+  if (nearest !== undefined) {
+    const misses = describeShortfalls(nearest, required);
+    return `${formatQuorumName(nearest.row)} preserves acknowledged writes, but ${misses}.`;
+  }
+  const [level] = listDurableLevels(replicas, required);
+  const cheapest = `The cheapest write level that preserves them is ${level}`;
+  if (level !== undefined && acceptsWrites(replicas, level, required)) {
+    return `${cheapest}, which was not measured.`;
+  }
+  return (
+    `${cheapest}, but writes at that level fail during the loss. No ` +
+    "level is both durable and available."
+  );
+}
+
+/** Describes the smallest of the required losses that can destroy all copies of a write. */
+function describeFatalLoss({ nodes, centres }: Losses, required: QuorumRequirements): string {
+  const { surviveNodes = 0, surviveCentres = 0 } = required;
+  const formatLossCount = (n: number, noun: string) => (n === 1 ? `one ${noun}` : `${n} ${noun}s`);
+  return [
+    ...(nodes < surviveNodes ? [formatLossCount(nodes + 1, "replica")] : []),
+    ...(centres < surviveCentres ? [formatLossCount(centres + 1, "data centre")] : []),
+  ].join(" or ");
+}
+
+function describeLossLatencies(row: QuorumRow, required: QuorumRequirements): string[] {
+  if (!requiresLossTolerance(required)) return [];
+  if (row.duringLoss === undefined) {
+    return [
+      "The latency during the loss was not measured, so the limits were checked only with all " +
+        "nodes up. ringbench kills nodes only with --target sim or processes.",
+    ];
+  }
+  return row.duringLoss.map((loss) => {
+    const latencies = describeLatencies(row, loss);
+    return `With ${loss.of.join(", ")} down, once that is detected, ${latencies}.`;
+  });
+}
+
+function describeWeights({ readShare }: QuorumRow): string[] {
+  if (readShare === undefined) return [];
+  const reads = Math.round(100 * readShare);
+  const shares = `${reads} % reads and ${100 - reads} % writes`;
+  return [`Settings are ranked by their median latencies, weighted for ${shares}.`];
+}
+
+function describeLowest({ costProfile }: QuorumRow): string {
+  const error = costProfile && getModelError(costProfile).p50;
+  return `${describeTieMargin(error)} of the lowest latency`;
+}
+
+function describeNearTies(best: QuorumRow, nearTies: readonly QuorumRow[]): string[] {
+  if (nearTies.length === 0) return [];
+  const names = formatNames([best, ...nearTies].map(formatQuorumName));
+  return [
+    `Near ties, ${describeLowest(best)}: ${names}. Ties are broken by the fewest replicas that ` +
+      "an average request waits for, then by the lower latency." +
+      (nearTies.some(({ client }) => client?.rejected) && !best.client?.rejected
+        ? " A setting that needs no change of the client comes first."
+        : ""),
+  ];
+}
+
+function describeBest(advice: QuorumAdvice, requirements: QuorumRequirements): string {
+  const { checked, nearTies } = advice;
+  const row = advice.best!;
+  const replicaText = row.readLevel === undefined ? ` with N=${row.n}` : "";
+  const qualifying = checked.flatMap((each) => (each.shortfalls.length === 0 ? each.row : []));
+  const estimate = (each: QuorumRow) => estimateLatencyNs(each, qualifying);
+  const [next] = qualifying.filter((it) => it !== row).sort((a, b) => estimate(a) - estimate(b));
+  const ratio = next && estimate(row) / estimate(next);
+  const lead =
+    next === undefined
+      ? "No other measured setting was shown to meet all requirements."
+      : nearTies.length > 0
+        ? `Of the settings that qualify, it is the smallest quorum ${describeLowest(row)}.`
+        : `Its median latency is ${Math.round(100 * (1 - ratio!))} % below that of ` +
+          `${formatQuorumName(next)}, the next that qualifies.`;
+  return [
+    `Recommended: ${formatWithClient(row, replicaText)}${describeP99s(getRecommendedValues(row))}.`,
+    checked.length === 1 ? "It meets all requirements." : lead,
+    ...(row.client ? [describeClientChanges(row, requirements) ?? DEFAULT_CLIENT_NOTE] : []),
+    ...listQuorumCaveats(row, requirements),
+  ].join(" ");
+}
+
+const DEFAULT_CLIENT_NOTE = "The p99 values are those of a default client.";
+
+/** Names a setting, and how its client differs from a default one. */
+export function formatWithClient(row: QuorumRow, suffix = ""): string {
+  const changes = row.client && nameChanges(row.client.mode);
+  return formatQuorumName(row) + suffix + (changes ? `, ${changes}` : "");
+}
+
+/** Says what it costs not to change the client, and how to change it. */
+export function describeClientChanges(
+  row: QuorumRow,
+  required: QuorumRequirements,
+): string | undefined {
+  const { client } = row;
+  if (client === undefined || isDefaultMode(client.mode)) return undefined;
+  return [...describeRejectedClient(row, required), explainHowToSet(row, client.mode)].join(" ");
+}
+
+export function describeRejectedClient({ client }: QuorumRow, required: QuorumRequirements) {
+  if (client?.rejected === undefined) return [];
+  const [checked] = recommendQuorum([client.rejected], required).checked;
+  // With `--hedge`, every client has fan-out `r`.
+  const name = client.rejected.fanout === "r" ? "digests and read repair" : "a default client";
+  return [`With ${name}, ${describeShortfalls(checked!, required)}.`];
+}
+
+/** A workload may lack reads or writes, whose p99 is then 0. */
+export function describeP99s({ hasSteps, readLatencyNs, writeLatencyNs }: QuorumRow): string {
+  const sides = hasSteps
+    ? { steps: writeLatencyNs }
+    : { reads: readLatencyNs, writes: writeLatencyNs };
+  const texts = Object.entries(sides).flatMap(([side, { p99 }]) => {
+    return p99 > 0 ? `${formatNanoseconds(p99)} for ${side}` : [];
+  });
+  return texts.length === 0 ? "" : `, at a p99 of ${texts.join(" and ")}`;
+}
+
+/** Returns the sentences that go with every recommendation of the row. */
+export function listQuorumCaveats(row: QuorumRow, required: QuorumRequirements): string[] {
+  const margin = describeNarrowMargin(row, required);
+  return [...(margin === undefined ? [] : [margin]), describeRowNodeLoss(row, required)];
+}
+
+const LARGER_LOSS = " It can lose acknowledged writes in a larger loss.";
+
+export function describeRowNodeLoss(row: QuorumRow, required: QuorumRequirements): string {
+  const { n, r, w, readsSurvive, writesSurvive } = row;
+  if ((required.surviveCentres ?? 0) > 0 && readsSurvive && writesSurvive) {
+    const effect = {
+      servesReads: readsSurvive.centres > 0,
+      servesWrites: writesSurvive.centres > 0,
+      keepsWrites: isDurable(row, { surviveCentres: 1 }),
+    };
+    const isAtRisk = effect.keepsWrites && !isDurable(row, required);
+    return describeNodeLoss(effect, "data centre") + (isAtRisk ? LARGER_LOSS : "");
+  }
+  const keepsWrites = isDurable(row, { surviveNodes: 1 });
+  const servesReads = (readsSurvive?.nodes ?? n - r) > 0;
+  const servesWrites = (writesSurvive?.nodes ?? n - w) > 0;
+  const isAtRisk = keepsWrites && !isDurable(row, required);
+  const risk = isAtRisk ? LARGER_LOSS : "";
+  return describeNodeLoss({ servesReads, servesWrites, keepsWrites }) + risk;
+}
+
+/** Returns a clause to follow "because" if the error of the row's profile does not apply to it. */
+export function explainUnknownError({
+  unmodelledWork,
+  costProfile,
+}: QuorumRow): string | undefined {
+  if (unmodelledWork !== undefined) return describeUnmodelledWork(unmodelledWork);
+  if (costProfile?.syncUs === undefined) return undefined;
+  return `the model assumes syncs of ${formatNanoseconds(1000 * costProfile.syncUs)}`;
+}
+
+export function describeNarrowMargin(
+  setting: QuorumRow,
+  required: QuorumRequirements,
+): string | undefined {
+  const row = getRecommendedValues(setting);
+  const doubt = explainUnknownError(row);
+  if (doubt !== undefined)
+    return `Its speed needs confirming with --target processes, because ${doubt}.`;
+  const headroom = describeHeadroom(row);
+  if (!isWithinErrorOfLimit(row, required)) return headroom;
+  const percent = Math.round(100 * getModelError(row.costProfile!).p99);
+  return (
+    `Its p99 is below the limit by less than the model's error (${percent} %), so it needs ` +
+    `confirming with --target processes.${headroom === undefined ? "" : ` ${headroom}`}`
+  );
+}
+
+function describeHeadroom({ atHigherRate, costProfile }: QuorumRow): string | undefined {
+  if (atHigherRate === undefined) return undefined;
+  const percent = Math.round(100 * getModelError(costProfile!).throughput);
+  const rate = `${formatRate(atHigherRate.ratePerSec)} ops/s`;
+  if (atHigherRate.isOverloadUncertain) {
+    const flag = nameDecidingFlag(atHigherRate);
+    return `It may not keep up with ${percent} % more, the model's error; increase ${flag} to see.`;
+  }
+  if (!atHigherRate.overloaded && atHigherRate.failedRequests === undefined)
+    return `It also keeps up with ${rate}, which covers the model's error (${percent} %).`;
+  return (
+    `It is overloaded at ${rate}, so the rate is within the model's error (${percent} %) of its ` +
+    "capacity, and needs confirming with --target processes."
+  );
+}
+
+function nameDecidingFlag({ backlog }: Pick<QuorumSpeed, "backlog">): string {
+  return backlog === "too few clients" ? "--clients" : "--operations";
+}
+
+function describeFailure(
+  advice: QuorumAdvice,
+  required: QuorumRequirements,
+  wanMs: number,
+): string {
+  const nearest = advice.nearest!;
+  const settingKind = nearest.row.readLevel === undefined ? "combination of R and W" : "level";
+  const name = formatQuorumName(nearest.row);
+  const but = [
+    `but ${describeShortfalls(nearest, required)}.`,
+    ...describeRejectedClient(nearest.row, required),
+  ].join(" ");
+  if (isUndecided(nearest, required)) return `Undecided: ${name} may meet all requirements, ${but}`;
+  const unmet = `No ${settingKind} meets all requirements`;
+  const conflict =
+    advice.checked.length === 1 ? "" : `: ${explainConflict(advice.checked, required, wanMs)}`;
+  const isOnlyWay = listTradeoffs(advice, required).length === 1;
+  return `${unmet}${conflict}.${isOnlyWay ? ` The closest is ${name}, ${but}` : ""}`;
+}
+
+export function describeShortfalls(
+  { shortfalls }: Pick<CheckedQuorum, "shortfalls">,
+  requirements: QuorumRequirements,
+): string {
+  return shortfalls.map((shortfall) => describeShortfall(shortfall, requirements)).join("; ");
+}
+
+function describeLatencies(row: QuorumRow, speed: QuorumSpeed = row): string {
+  const { readLatencyNs, writeLatencyNs } = speed;
+  if (speed.isOverloadUncertain) return "the run does not show its latencies at a steady load";
+  if (speed.overloaded) return "it is overloaded, so its latencies only reflect its queues";
+  if (row.hasSteps) return `steps take ${formatLatency(readLatencyNs)}`;
+  return `reads take ${formatLatency(readLatencyNs)}, writes ${formatLatency(writeLatencyNs)}`;
+}
+
+function formatLatency({ p50, p99 }: QuorumRow["readLatencyNs"]): string {
+  return `${formatNanoseconds(p50)} (p99: ${formatNanoseconds(p99)})`;
+}
+
+function describeFreshness(row: QuorumRow, requirements: QuorumRequirements): string {
+  const hasLoss = requiresLossTolerance(requirements);
+  if (row.promisesFresh === true) {
+    const always = hasLoss ? ", even during such a loss" : "";
+    const why = "read and write quorums overlap, so reads see every acknowledged write";
+    return `Guaranteed: ${why}${always}.`;
+  }
+  const why = "read and write quorums may not overlap";
+  if (row.staleReadFraction === null) return `Fresh reads are not guaranteed, since ${why}.`;
+  // `withLoss` is the staleness measured while the nodes in `withLoss.of` were partitioned away.
+  const { withLoss } = row;
+  const measured = `${describeStaleReads(row)} while all nodes were reachable`;
+  const duringLoss =
+    withLoss === undefined
+      ? ""
+      : `, and ${describeStaleReads(withLoss)}${describePartition(withLoss.of)}`;
+  const lossNote =
+    hasLoss && withLoss === undefined ? ". Staleness during the loss was not measured" : "";
+  return (
+    `Fresh reads are not guaranteed, since ${why}. Measured: ` +
+    `${measured}${duringLoss}${lossNote}.`
+  );
+}
+
+function describeStaleReads({
+  staleReadFraction,
+  staleForMs,
+}: Pick<QuorumRow, "staleReadFraction" | "staleForMs">): string {
+  if (staleForMs === undefined) return "no read was stale";
+  const { p50, max } = staleForMs;
+  const age = `by ${formatDuration(p50)} at the median and ${formatDuration(max)} at most`;
+  return `${formatPercent(staleReadFraction!)} of the reads were stale (${age})`;
+}
+
+function describePartition(names: readonly string[] | undefined): string {
+  return names === undefined ? "" : ` with ${names.join(", ")} partitioned away`;
+}
+
+function describeOutage(names: readonly string[] | undefined): string {
+  return names === undefined ? "" : ` with ${names.join(", ")} down`;
+}
+
+function describeSurvival({ n, r, w, readsSurvive, writesSurvive }: QuorumRow): string {
+  const describe = (nodes: number, centres: number) => {
+    const lost = describeLoss(nodes, centres);
+    return lost === ""
+      ? "may fail when a replica is lost"
+      : `still succeed after the loss of ${lost}`;
+  };
+  const reads = describe(readsSurvive?.nodes ?? n - r, readsSurvive?.centres ?? 0);
+  const writes = describe(writesSurvive?.nodes ?? n - w, writesSurvive?.centres ?? 0);
+  if (reads === writes) return `Reads and writes ${reads}.`;
+  return `Reads ${reads}; writes ${writes}.`;
+}
+
+/**
+ * Formats a loss, such as `any 2 replicas, or any data centre`. Returns an empty string for no
+ * loss.
+ */
+function describeLoss(nodes: number, centres: number): string {
+  return [
+    ...(nodes === 0 ? [] : [nodes === 1 ? "any replica" : `any ${nodes} replicas`]),
+    ...(centres === 0 ? [] : [centres === 1 ? "any data centre" : `any ${centres} data centres`]),
+  ].join(", or ");
+}
+
+export const UNCHECKED_STEPS =
+  "Stale reads and lost updates are not checked in the steps of a workload file.";
+
+/** Returns the warnings about the measurement of these runs. */
+export function listWarnings(runs: readonly { run: PlannedRun; row: Row }[]): string[] {
+  const warnings = listQuorumWarnings(
+    runs.map(({ run, row }) => ({ name: formatQuorumName(summarizeRun(row, run)), row })),
+  );
+  return runs.some(({ row }) => row.staleness === undefined)
+    ? [UNCHECKED_STEPS, ...warnings]
+    : warnings;
+}
+
+export function formatQuorumName(
+  setting: Pick<QuorumRow, "r" | "w" | "level" | "readLevel" | "writeLevel">,
+): string {
+  const { r, w, level, readLevel, writeLevel } = setting;
+  if (level !== null) return level;
+  return readLevel === undefined
+    ? `R=${r} W=${w}`
+    : `${readLevel} for reads and ${writeLevel} for writes`;
+}
+
+/**
+ * Describes a missed requirement. A shortfall's `of` names the affected operations, and `atMost` is
+ * the upper end of a confidence interval that straddles the limit.
+ */
+export function describeShortfall(shortfall: Shortfall, requirements: QuorumRequirements): string {
+  const { staleness = 0 } = requirements;
+  if (shortfall.kind === "check") return shortfall.reason ?? "its engine failed a check";
+  if (shortfall.kind === "overloaded") {
+    const { failedRequests, without } = shortfall;
+    const when = describeOutage(without);
+    const flag = nameDecidingFlag(shortfall);
+    if (shortfall.isUncertain)
+      return `it may be overloaded${when} (increase ${flag} for a conclusive result)`;
+    if (shortfall.backlog === "saturated") return `it is overloaded${when}: a node is saturated`;
+    if (failedRequests === undefined)
+      return `it is overloaded${when}, and completes only ${formatRate(shortfall.opsPerSec)} ops/s`;
+    const failed = formatCountWithNoun(failedRequests, "request");
+    return `it is overloaded or unavailable${when}: ${failed} failed`;
+  }
+  if (shortfall.kind === "p99") {
+    const { atMost, ns } = shortfall;
+    const when = describeOutage(shortfall.without);
+    const [value, limitText] = [atMost ?? ns, getP99LimitNs(shortfall.of, requirements)].map(
+      formatNanoseconds,
+    );
+    const limit = `${value === limitText ? "just above the limit of" : "above"} ${limitText}`;
+    if (atMost === undefined) return `p99 of ${shortfall.of} is ${value}${when}, ${limit}`;
+    return (
+      `p99 of ${shortfall.of} may be up to ${value}${when}, ${limit} ` +
+      "(increase --operations for a conclusive result)"
+    );
+  }
+  if (shortfall.kind === "staleness") {
+    if (shortfall.isUnchecked) return "reads may be stale, since the quorums do not overlap";
+    const { fraction, atMost, without } = shortfall;
+    const when = shortfall.isPredicted
+      ? " according to the prediction"
+      : describePartition(without);
+    if (atMost === undefined) {
+      const limitText = staleness === 0 ? "" : `, above ${formatPercent(staleness)}`;
+      return `${formatPercent(fraction)} of the reads are stale${when}${limitText}`;
+    }
+    if (staleness === 0) return `reads may be stale${when}, although no stale read was observed`;
+    const percent = formatPercent(atMost);
+    return (
+      `up to ${percent} of the reads may be stale${when} (increase ` +
+      "--operations for a conclusive result)"
+    );
+  }
+  if (shortfall.kind === "durable") {
+    return `losing ${describeFatalLoss(shortfall, requirements)} can lose acknowledged writes`;
+  }
+  if (shortfall.kind === "surviveCentres") {
+    const lost =
+      shortfall.centres === 0 ? "a data centre is" : `${shortfall.centres + 1} data centres are`;
+    return `${shortfall.of} can fail while ${lost} down`;
+  }
+  const lost = shortfall.nodes === 0 ? "a replica is" : `more than ${shortfall.nodes} replicas are`;
+  return `${shortfall.of} fail when ${lost} lost`;
+}

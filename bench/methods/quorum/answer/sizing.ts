@@ -1,0 +1,360 @@
+// Gives one answer for the questions that differ only in their engine and their number of nodes.
+//
+//  1. Each question has its own recommended setting, or none (advice.ts).
+//  2. The fewest nodes with a recommendation win, since nodes are what the user pays for.
+//  3. Of the engines with that many nodes, the fastest and its near ties are named.
+//  4. So is a combination with no more nodes that fails only within the error of its values.
+//
+// Engines that failed a check are left out first. There is no answer from a simulation of work that
+// its model does not price.
+
+import {
+  computeWeightedLatencyNs,
+  isNearTie,
+  type ModelledValue,
+} from "../../../../reports/analysis/quorum/latency.ts";
+import { formatCountWithNoun, formatNames } from "../../../../reports/format.ts";
+import type { QuorumRow, QuorumSizing } from "../../../../reports/model/commands/quorum.ts";
+import { describeUnmodelledWork } from "../../../../reports/text/quorum/simulated-values.ts";
+import {
+  type CheckedQuorum,
+  concernsSpeed,
+  getRecommendedValues,
+  identifyRecommendation,
+  isDurable,
+  isUndecided,
+  type QuorumRequirements,
+  recommendDurableQuorum,
+  recommendQuorum,
+  requiresLossTolerance,
+} from "../advice.ts";
+import { splitOutcome } from "../fan-out.ts";
+import { describeSmallerNearMiss, type Findings, hasRequirements } from "../findings.ts";
+import { countNodes, getSharedFactors, type Question } from "../questions.ts";
+import { getError, missesWithinError, nameError } from "../single-run.ts";
+import {
+  describeClientChanges,
+  describeNarrowMargin,
+  describeP99s,
+  describeRejectedClient,
+  describeRowNodeLoss,
+  describeShortfalls,
+  formatQuorumName,
+  formatWithClient,
+} from "./answer.ts";
+import { describeSharedCores, planConfirmation, planRealComparison } from "./confirm.ts";
+
+export interface Sizing {
+  readonly document: QuorumSizing;
+  /** The combination whose details describe the answer; undefined if there is no answer. */
+  readonly leader?: Findings;
+  /** All combinations that the answer recommends. */
+  readonly tied?: readonly Findings[];
+  /** One reason against each combination that is not recommended. */
+  readonly others: readonly string[];
+}
+
+/** Whether the questions of a command get an answer across engines and numbers of nodes. */
+export function needsSizing(questions: readonly Question[]): boolean {
+  const [{ values, factors }] = questions as [Question];
+  const isAsked = (factors.engine ?? values.nodes ?? values.rate) !== undefined;
+  // The engine and the nodes of a running cluster are given.
+  return isAsked && hasRequirements(questions[0]!) && !values.target.includes(":");
+}
+
+/** @param group complete findings, whose questions have the same shared factors */
+export function decideSizing(group: readonly Findings[]): Sizing {
+  const failures = [...new Set(group.flatMap(({ failedCheck }) => failedCheck ?? []))];
+  const sound = group.filter(({ failedCheck }) => failedCheck === undefined);
+  const sizing =
+    sound.length > 0
+      ? (refuseUnmodelled(sound) ?? compareCombinations(sound))
+      : refuseSizing(group, { status: "unmet", text: "Nothing is recommended." });
+  const text = [sizing.document.text, ...failures].join(" ");
+  return { ...sizing, document: { ...sizing.document, text } };
+}
+
+function refuseSizing(
+  group: readonly Findings[],
+  reason: Pick<QuorumSizing, "status" | "text"> & Partial<QuorumSizing>,
+): Sizing {
+  const factors = getSharedFactors(group[0]!.question);
+  return { document: { factors, engines: [], nodes: null, about: [], ...reason }, others: [] };
+}
+
+/** Returns undefined if the model covers the work, or if speed does not decide the answer. */
+function refuseUnmodelled(group: readonly Findings[]): Sizing | undefined {
+  const checked = group.flatMap(({ advice, isWithheld }) => (isWithheld ? [] : advice!.checked));
+  const work = checked.flatMap(({ row }) => row.unmodelledWork ?? []);
+  const hasRate = group[0]!.question.run.offer.kind === "open";
+  const hasEngines = new Set(group.map(({ question }) => question.run.engine)).size > 1;
+  const mayQualify = checked.some(({ row, shortfalls }) => {
+    const rest = shortfalls.filter((each) => !concernsSpeed(each));
+    return isUndecided({ row, shortfalls: rest }, group[0]!.question.requirements);
+  });
+  if (work.length === 0 || !(hasRate || hasEngines) || !mayQualify) return undefined;
+  const refusal = hasRate ? "there is no node count" : "the engines cannot be compared";
+  const listEngines = (all: readonly Findings[]) =>
+    new Set(all.map(({ question }) => question.run.engine));
+  const uncovered = listEngines(
+    group.filter(({ advice }) => advice?.checked.some(({ row }) => row.unmodelledWork?.length)),
+  );
+  const isPartly = uncovered.size < listEngines(group).size;
+  const alternative = isPartly ? `, or leave out ${formatNames([...uncovered])}` : "";
+  const text =
+    `Undecided: ${refusal}, because ${describeUnmodelledWork(work)}. ` +
+    `Measure real nodes with --target processes${alternative}.`;
+  const { args, notes = [] } = planRealComparison(group) ?? {};
+  return refuseSizing(group, { status: "undecided", text, about: notes, confirm: args });
+}
+
+function compareCombinations(group: readonly Findings[]): Sizing {
+  const factors = getSharedFactors(group[0]!.question);
+  const { nodes, leader, tied } = chooseCombinations(group);
+  const others = group.flatMap((each) => {
+    if (tied.includes(each) || each.isWithheld) return [];
+    return [`${formatAll([each])}: ${explainRejection(each, leader)}`];
+  });
+  if (leader === undefined) return { ...refuseSizing(group, describeFailure(group)), others };
+  const { question } = leader;
+  const obstacle = explainMissingCount(question, group);
+  const hasCount = obstacle === undefined && question.run.offer.kind === "open";
+  const rivals = group.filter((each) => countNodes(each.question) <= nodes && !tied.includes(each));
+  const engines = tied.map((each) => {
+    return { engine: each.question.run.engine, ...identifyRecommendation(each.advice!.best!) };
+  });
+  const mayBeStale =
+    question.requirements.staleness === undefined &&
+    tied.some((each) => !each.advice!.best!.promisesFresh);
+  const text = [
+    `Recommended: ${formatChoices(tied, hasCount)}.`,
+    tied.length > 1 ? `The engines differ by less than ${nameError(question)}.` : undefined,
+    ...describeEach(tied, group.length === 1 ? describeClient : describeClientChanges),
+    obstacle,
+    ...describeEach(tied, describeNarrowMargin),
+    ...new Set(tied.map(describeSmallerNearMiss)),
+    ...describeNearMisses(rivals.filter(({ advice }) => !advice!.best)),
+    ...describeEach(tied, describeRowNodeLoss),
+    suggestDurable(group, tied, hasCount),
+    mayBeStale ? "Reads may be stale; --staleness limits that." : undefined,
+    ...describeFanOuts(tied),
+  ];
+  const slower = rivals.filter(({ advice }) => advice!.best);
+  const confirmation = planConfirmation(tied);
+  const about = [
+    ...(slower.length === 0 ? [] : [`Also within the limits, but slower: ${formatAll(slower)}.`]),
+    ...new Set(tied.flatMap(({ warnings }) => warnings)),
+    ...(confirmation?.notes ?? []),
+  ];
+  const document: QuorumSizing = {
+    ...{ factors, status: "met", engines, nodes: hasCount ? nodes : null },
+    ...(hasCount && question.values.dc !== undefined && { centres: question.cluster.nodes }),
+    ...{ text: text.filter(Boolean).join(" "), about },
+    ...(confirmation && { confirm: confirmation.args }),
+  };
+  return { document, leader, tied, others };
+}
+
+/** Performs steps 2 and 3. There is no leader if no combination has a recommendation. */
+function chooseCombinations(group: readonly Findings[]) {
+  const met = group.filter(({ advice }) => advice!.best !== undefined);
+  const nodes = Math.min(...met.map(({ question }) => countNodes(question)));
+  const smallest = met.filter(({ question }) => countNodes(question) === nodes);
+  const [leader] = smallest.toSorted((a, b) => estimate(a).value - estimate(b).value);
+  const tied = smallest.filter((each) => {
+    // Without costs, no engine takes any time.
+    if (leader!.advice!.best!.hasNoCapacity) return true;
+    return isNearTie(estimate(each), estimate(leader!)) || keptUpInSurvey(each, leader!);
+  });
+  return { nodes, leader, tied };
+}
+
+/**
+ * On real nodes, the run with a setting's client is a second sample. An engine is slower only if
+ * the survey, whose values the grid shows, has found the same.
+ */
+function keptUpInSurvey(findings: Findings, leader: Findings): boolean {
+  if (leader.question.run.target === "sim") return false;
+  const [own, other] = [findings, leader].map(({ advice, question }) => {
+    const row = advice!.best!;
+    return { value: computeWeightedLatencyNs(row), error: getError(row, question).p50 };
+  }) as [ModelledValue, ModelledValue];
+  return own.value < other.value || isNearTie(own, other);
+}
+
+function explainRejection(findings: Findings, leader: Findings | undefined): string {
+  const { question, advice } = findings;
+  const { nearest } = advice!;
+  if (nearest !== undefined) {
+    const misses = describeShortfalls(nearest, question.requirements);
+    return `its closest setting is ${formatQuorumName(nearest.row)}, but ${misses}`;
+  }
+  if (countNodes(question) > countNodes(leader!.question)) return "it has more nodes than needed";
+  const percent = Math.round(100 * (estimate(findings).value / estimate(leader!).value - 1));
+  return `its median latency is ${percent} % higher than that of ${formatEngines([leader!])}`;
+}
+
+/** Says how to rule out the loss of acknowledged writes, if the answer allows it. */
+function suggestDurable(group: readonly Findings[], tied: readonly Findings[], hasCount: boolean) {
+  const { requirements } = tied[0]!.question;
+  const rows = tied.map(({ advice }) => advice!.best!);
+  if (!requiresLossTolerance(requirements)) {
+    const isAvoidable = rows.some((row) => row.n > 2 && !isDurable(row, { surviveNodes: 1 }));
+    return isAvoidable ? "--survive nodes=1 --durable rules that out." : undefined;
+  }
+  if (rows.every((row) => isDurable(row, requirements))) return undefined;
+  const durable = group.map((each) => {
+    const measured = each.advice!.checked.map(({ row }) => row);
+    return { ...each, advice: recommendDurableQuorum(measured, requirements) };
+  });
+  const chosen = chooseCombinations(durable).tied;
+  const remedy = requirements.surviveCentres ? ", which may take another data centre" : "";
+  if (chosen.length === 0)
+    return `--durable rules that out, but no measured setting meets it${remedy}.`;
+  return `--durable rules that out, and gives ${formatChoices(chosen, hasCount)}.`;
+}
+
+/** Returns the closest setting that may be too slow only because real nodes share cores. */
+function findUnconfirmed({ question, advice }: Findings): CheckedQuorum | undefined {
+  const { run, values, requirements } = question;
+  // Without these flags, earlier releases answered for the machine at hand.
+  if (run.target !== "processes" || (values.rate ?? values.nodes) === undefined) return undefined;
+  if (!advice?.nearest || !describeSharedCores(countNodes(question))) return undefined;
+  const slow = advice.checked.flatMap(({ row, shortfalls }) => {
+    const rest = shortfalls.filter((each) => !concernsSpeed(each));
+    return rest.length < shortfalls.length && isUndecided({ row, shortfalls: rest }, requirements)
+      ? [row]
+      : [];
+  });
+  return recommendQuorum(slow, requirements).nearest;
+}
+
+/** Replaces the statement that no setting qualifies, if this machine cannot show that. */
+export function limitToThisMachine(findings: Findings): Findings {
+  const closest = findUnconfirmed(findings);
+  if (closest === undefined) return findings;
+  const misses = describeShortfalls(closest, findings.question.requirements);
+  const text = `On shared cores, ${formatQuorumName(closest.row)} is too slow: ${misses}.`;
+  const { fanOut, advice } = findings;
+  const remedy = fanOut ? ` ${splitOutcome(fanOut, advice).outcome}` : "";
+  return { ...findings, answer: { ...findings.answer!, text: text + remedy } };
+}
+
+function estimate({ question, advice }: Findings) {
+  const best = getRecommendedValues(advice!.best!);
+  return { value: computeWeightedLatencyNs(best), error: getError(best, question).p50 };
+}
+
+/** Says why the measurements do not show how many nodes are needed, if the user may think so. */
+function explainMissingCount(question: Question, group: readonly Findings[]): string | undefined {
+  const { run, cluster } = question;
+  const prefix = "There is no node count";
+  if (run.offer.kind === "closed") {
+    if (new Set(group.map((each) => countNodes(each.question))).size === 1) return undefined;
+    return `${prefix} without --rate, because clients then send less to a slower cluster.`;
+  }
+  if (run.target === "process") return `${prefix}, because the nodes share one thread.`;
+  if (run.target === "sim") {
+    return cluster.costs ? undefined : `${prefix}, because nodes without costs sustain any rate.`;
+  }
+  const shared = describeSharedCores(countNodes(question));
+  return shared && `${prefix}, because ${shared}.`;
+}
+
+/** Formats `lsm or rocksdb on 3 nodes, with QUORUM`, or each engine with its own setting. */
+function formatChoices(tied: readonly Findings[], hasCount: boolean): string {
+  const where = hasCount ? ` on ${formatNodes(tied[0]!.question)}` : "";
+  const bySetting = Map.groupBy(tied, ({ advice }) => {
+    return formatWithClient(advice!.best!);
+  });
+  const choices = [...bySetting].map(([setting, same]) => {
+    return `${formatEngines(same)}${where}, with ${setting}`;
+  });
+  return choices.join("; or ");
+}
+
+/** Several combinations have a table with these latencies instead. */
+function describeClient(row: QuorumRow, required: QuorumRequirements): string | undefined {
+  if (row.client === undefined) return undefined;
+  const changes = describeClientChanges(row, required);
+  const client = changes === undefined ? "a default client" : "its client";
+  const latencies = `It meets the limits with ${client}${describeP99s(row.client.row)}.`;
+  return changes === undefined ? latencies : `${latencies} ${changes}`;
+}
+
+/** Describes the recommended settings at once, or for each engine if they differ. */
+function describeEach(tied: readonly Findings[], describe: typeof describeNarrowMargin) {
+  const byText = Map.groupBy(tied, ({ advice, question }) => {
+    return describe(advice!.best!, question.requirements);
+  });
+  return [...byText].map(([text, same]) => {
+    return byText.size === 1 ? text : text && `With ${formatEngines(same)}: ${text}`;
+  });
+}
+
+function formatEngines(all: readonly Findings[]): string {
+  return all.map(({ question }) => question.run.engine).join(" or ");
+}
+
+function formatAll(all: readonly Findings[]): string {
+  return formatNames(
+    all.map(({ question }) => `${question.run.engine} on ${formatNodes(question)}`),
+  );
+}
+
+function formatNodes(question: Question): string {
+  const centres = Object.entries(question.cluster.nodes).map((entry) => entry.join(" "));
+  const total = formatCountWithNoun(countNodes(question), "node");
+  return centres.length === 1 ? total : `${total} (${centres.join(", ")})`;
+}
+
+function describeFailure(group: readonly Findings[]): Pick<QuorumSizing, "status" | "text"> {
+  const [{ question, isWithheld, answer }] = group as [Findings];
+  if (isWithheld) return { status: "undecided", text: answer!.text };
+  const unconfirmed = group.find(findUnconfirmed);
+  if (unconfirmed !== undefined) {
+    const nodes = countNodes(unconfirmed.question);
+    const text =
+      `Undecided: the limits cannot be confirmed here, because ${describeSharedCores(nodes)}. ` +
+      `Run this command on ${nodes + 1} cores or more.`;
+    return { status: "undecided", text };
+  }
+  const { requirements } = question;
+  const rows = group.flatMap(({ advice }) => advice!.nearest?.row ?? []);
+  const nearest = recommendQuorum(rows, requirements).nearest!;
+  const owner = group.find(({ advice }) => advice!.nearest?.row === nearest.row)!;
+  const name = `${formatAll([owner])}, with ${formatQuorumName(nearest.row)}`;
+  const misses = describeShortfalls(nearest, requirements);
+  if (isUndecided(nearest, requirements))
+    return { status: "undecided", text: `Undecided: ${name}, may qualify, but ${misses}.` };
+  const text = [
+    `Nothing meets all requirements. The closest is ${name}, but ${misses}.`,
+    ...describeRejectedClient(nearest.row, requirements),
+    ...describeNearMisses(group),
+    ...describeFanOuts(group),
+  ];
+  return { status: "unmet", text: text.join(" ") };
+}
+
+/** Gives the outcome of the first combination for which fan-out `r` wins, or else was measured. */
+function describeFanOuts(all: readonly Findings[]): string[] {
+  const first = all.find(({ fanOut }) => fanOut?.isRecommended) ?? all.find((it) => it.fanOut);
+  if (first === undefined) return [];
+  const { outcome } = splitOutcome(first.fanOut!, first.advice);
+  if (outcome === undefined) return [];
+  return [`${all.length === 1 ? "" : `With ${formatAll([first])}: `}${outcome}`];
+}
+
+function describeNearMisses(failed: readonly Findings[]): string[] {
+  const listNear = ({ question, advice }: Findings) => {
+    return advice!.checked.filter((checked) => missesWithinError(checked, question));
+  };
+  const near = failed.filter((each) => listNear(each).length > 0);
+  if (near.length === 0) return [];
+  const { question } = near[0]!;
+  // A setting that fails on a healthy cluster is not measured during a loss.
+  const isUntested = near.flatMap(listNear).every(({ row }) => row.duringLoss === undefined);
+  const when = isUntested && requiresLossTolerance(question.requirements) ? " before any loss" : "";
+  const miss = near.length === 1 ? "misses" : "miss";
+  return [`${formatAll(near)} ${miss} the limits${when} only within ${nameError(question)}.`];
+}

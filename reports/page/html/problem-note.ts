@@ -1,0 +1,16 @@
+// The note shown below a store's name in a table when some of the store's values are unusable.
+
+import { METRICS } from "../../analysis/metrics/metrics.ts";
+import { type describeProblems, summarizeProblems } from "../../analysis/problems.ts";
+import { listShownMetrics } from "../../text/quorum/simulated-values.ts";
+import { labelProblems } from "../../text/wrong-work.ts";
+import { html, type Markup } from "./markup.ts";
+
+/** Takes the arguments of `describeProblems`. Returns undefined if there is no problem. */
+export function renderProblemNote(
+  ...[runs, metrics = METRICS]: Parameters<typeof describeProblems>
+): Markup | undefined {
+  const problems = summarizeProblems(runs, listShownMetrics(runs.rows, metrics));
+  const note = labelProblems(problems, "Unusable: ");
+  return problems.length === 0 ? undefined : html`<small class="failed">${note}</small>`;
+}

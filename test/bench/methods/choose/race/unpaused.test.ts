@@ -1,0 +1,97 @@
+import { expect, test } from "vitest";
+import type { PlannedRun } from "../../../../../bench/plan/planned-run.ts";
+import type { Row } from "../../../../../reports/model/result.ts";
+import { isSustained, runFakeRace } from "../fake-race.ts";
+
+interface OtherRates {
+  /** What the stretches of `memory` and the ends of its warm-ups show. Default: the truth. */
+  readonly stretch?: number;
+  readonly warmup?: number;
+  /** The rate of `lsm`. */
+  readonly rival?: number;
+}
+
+/** `memory` makes 3,000 operations per second in time slices, and so many without a pause. */
+function runRace(unpausedOpsPerSec: number, rates: OtherRates = {}) {
+  const { stretch = unpausedOpsPerSec, warmup = unpausedOpsPerSec, rival = 2000 } = rates;
+  const isSliced = (run: PlannedRun) => run.allowsShortSlices === true;
+  const amendRow = (row: Row, run: PlannedRun): Row => {
+    if (!isSliced(run)) return row;
+    const noise = 1 + 0.02 * (run.repeat % 2);
+    const scale = (rate: number) => {
+      return noise * row.opsPerSec * (run.engine === "memory" ? rate / 3000 : 1);
+    };
+    const shown = {
+      slicedOpsPerSec: row.opsPerSec,
+      unpausedOpsPerSec: scale(stretch),
+      warmupOpsPerSec: scale(warmup),
+    };
+    return { ...row, slices: { count: 10, dropped: 0, ...shown } };
+  };
+  return runFakeRace({
+    speeds: { memory: 3000, lsm: rival, hashlog: 1500 },
+    changeSpeed: (run) =>
+      run.engine === "memory" && !isSliced(run) ? unpausedOpsPerSec : undefined,
+    amendRow,
+  });
+}
+
+test("an engine that is fast only in time slices gets its rate without a pause", async () => {
+  const { choice, rows } = await runRace(1000);
+  expect(choice.candidates).toEqual(["lsm"]);
+  const own = rows.filter(({ engine }) => engine === "memory");
+  for (const { opsPerSec } of own) expect(opsPerSec / 1000).toBeCloseTo(1, 1);
+  expect(rows.filter(({ slices }) => slices && !slices.contradicted)).toEqual([]);
+});
+
+test.each([3000, 2500])(
+  "a limiter whose credit lifts its stretches to %i is found",
+  async (stretch) => {
+    const { choice, rows } = await runRace(1000, { stretch });
+    expect(choice.candidates).toEqual(["lsm"]);
+    const own = rows.filter(({ engine }) => engine === "memory");
+    for (const { opsPerSec } of own) expect(opsPerSec / 1000).toBeCloseTo(1, 1);
+  },
+);
+
+test.each([2600, 6000])("a warm-up that ends at %i leaves the slices in place", async (warmup) => {
+  const { rows } = await runRace(3000, { warmup });
+  expect(rows.filter(({ slices }) => slices?.contradicted)).toEqual([]);
+});
+
+test("a sound engine with a slow warm-up costs one round without slices", async () => {
+  const { choice, rows } = await runRace(3000, { warmup: 1500, rival: 2990 });
+  expect(choice.rows[0]!.opsPerSec! / 3000).toBeCloseTo(1, 1);
+  expect(rows.filter(({ slices }) => slices?.contradicted)).toEqual([]);
+  const plain = rows.filter(({ engine, slices }) => engine === "memory" && slices === undefined);
+  expect(plain.map(({ run }) => run)).toEqual([3]);
+});
+
+test("an engine that time slices harm has none in its later trials", async () => {
+  const { rows } = await runRace(6000);
+  const own = rows.filter(({ engine }) => engine === "memory");
+  for (const { opsPerSec } of own) expect(opsPerSec / 6000).toBeCloseTo(1, 1);
+  expect(own.at(-1)!.slices).toBeUndefined();
+});
+
+test("slices that favour one engine by a tenth do not count", async () => {
+  const { rows } = await runRace(2700);
+  const own = rows.filter(({ engine }) => engine === "memory");
+  for (const { opsPerSec } of own) expect(opsPerSec).toBeLessThan(2800);
+});
+
+test("a difference within the margin leaves the slices in place", async () => {
+  const { choice, rows } = await runRace(2900);
+  expect(choice.candidates).toEqual(["memory"]);
+  expect(rows.filter(({ slices }) => slices?.contradicted)).toEqual([]);
+});
+
+test("a lead that the sustained runs reverse is not recommended", async () => {
+  const { choice } = await runFakeRace({
+    speeds: { memory: 2300, lsm: 2000 },
+    changeSpeed: (run) => (isSustained(run) ? (run.engine === "lsm" ? 2200 : 2150) : undefined),
+    hasSustainedRuns: true,
+  });
+  expect(choice.rows[0]!.sustained).toMatchObject({ outrunBy: "lsm" });
+  expect(choice.answer.text).not.toContain("Recommended");
+});

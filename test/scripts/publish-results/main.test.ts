@@ -1,0 +1,112 @@
+// Runs `results:publish` as a process, in a folder with copies of the pages and tiny experiments.
+
+import { spawnSync } from "node:child_process";
+import fs from "node:fs";
+import os from "node:os";
+import path from "node:path";
+import { expect, onTestFinished, test } from "vitest";
+import { readExperiment } from "../../../bench/spec/experiment-input.ts";
+import { parseEngineSetting } from "../../../bench/system/quantity.ts";
+import { loadEngine } from "../../../engines/registry.ts";
+import {
+  CHART,
+  EXPERIMENTS,
+  EXPERIMENTS_DIR,
+  TABLE_PAGES,
+} from "../../../scripts/publish-results/result-tables.ts";
+import { fakeCli } from "../../bench/cli/run-cli.ts";
+
+const SCRIPT = path.resolve("scripts/publish-results/main.ts");
+const TINY = "engine: lsm\nworkload: {name: [fillseq, overwrite], records: 100, operations: 100}\n";
+
+/** Settings that are no profiles of the drivers. docs/results/engines.md explains their names. */
+const EXTRA: Record<string, { name: string; settings: Record<string, string> }[]> = {
+  fjall: [{ name: "lz4", settings: { compression: "lz4" } }],
+  "rocksdb-native": [{ name: "recycled-logs", settings: { options: "recycle_log_file_num=4" } }],
+};
+
+function createCheckout() {
+  const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-results-"));
+  onTestFinished(() => fs.rmSync(dir, { recursive: true }));
+  const write = (name: string, text: string) => {
+    fs.writeFileSync(path.join(dir, EXPERIMENTS_DIR, `${name}.yaml`), text);
+  };
+  fs.mkdirSync(path.join(dir, EXPERIMENTS_DIR), { recursive: true });
+  for (const page of TABLE_PAGES) fs.copyFileSync(page, path.join(dir, page));
+  for (const name of EXPERIMENTS) write(name, TINY);
+  const env = { ...process.env, RINGBENCH_DRIVERS: path.join(dir, "drivers") };
+  const run = (...args: string[]) => {
+    return spawnSync(process.execPath, [SCRIPT, ...args], { cwd: dir, env, encoding: "utf8" });
+  };
+  const readPage = () => fs.readFileSync(path.join(dir, TABLE_PAGES[0]!), "utf8");
+  return { dir, write, run, readPage };
+}
+
+test("an experiment is measured once, and again after its file has changed", () => {
+  const { dir, write, run, readPage } = createCheckout();
+  const countPublished = () => fs.readdirSync(path.join(dir, "results/site/data")).length;
+  expect(run("sustained.yaml", "--by", "Ada")).toMatchObject({ status: 0 });
+  const page = readPage();
+  expect(page).toContain("sustained.yaml): 100 records");
+  expect(page).toContain("(experiments/ycsb.yaml) has not been measured.");
+  expect(page).toContain(`](${CHART.file})`);
+  const read = (file: string) => {
+    return fs.readFileSync(path.join(dir, file), "utf8").replaceAll(/ d="[^"]*"/g, "");
+  };
+  const [drawn] = fs.globSync("results/measured/*/*/chart/*-overwrite.svg", { cwd: dir });
+  expect(read(`docs/results/${CHART.file}`)).toBe(`${read(drawn!)}\n`);
+
+  const again = run("sustained.yaml");
+  expect([again.status, readPage(), countPublished()]).toEqual([0, page, 1]);
+  expect(again.stdout).toContain("already measured");
+
+  write("sustained", TINY.replace("records: 100", "records: 200"));
+  expect(run("sustained.yaml").stdout).toContain("not using results of other");
+  expect(readPage()).toContain("sustained.yaml): 200 records");
+  expect(countPublished()).toBe(2);
+}, 180_000);
+
+test("a missing driver of the last experiment is refused before the first one runs", () => {
+  const { dir, write, run } = createCheckout();
+  write(EXPERIMENTS.at(-1)!, TINY.replace("lsm", "pebble"));
+  const { status, stderr } = run();
+  expect(status).toBe(64);
+  expect(stderr).toContain("ringbench drivers build pebble");
+  expect(run("--list", "leads YCSB").stdout).toContain(
+    `ringbench run ${EXPERIMENTS_DIR}/ycsb.yaml`,
+  );
+  expect(fs.existsSync(path.join(dir, "results"))).toBe(false);
+}, 60_000);
+
+test.skipIf(!process.env.RINGBENCH_DRIVERS).each(EXPERIMENTS)(
+  "%s.yaml plans in a dry run (needs RINGBENCH_DRIVERS)",
+  async (name) => {
+    const { exit, out, err } = await fakeCli("run", `${EXPERIMENTS_DIR}/${name}.yaml`, "--dry-run");
+    expect(exit, err).toBe(0);
+    expect(out + err).not.toMatch(/skipping|left out/i);
+  },
+  60_000,
+);
+
+test.skipIf(!process.env.RINGBENCH_DRIVERS).each(EXPERIMENTS)(
+  "the stores of %s.yaml have the profiles that their labels name (needs RINGBENCH_DRIVERS)",
+  async (name) => {
+    const { parts } = await readExperiment(`${EXPERIMENTS_DIR}/${name}.yaml`, {});
+    for (const { settings } of parts) {
+      for (const { name: engine, as, own } of settings.engine) {
+        const module = await loadEngine(engine);
+        const merge = module.mergeSettings ?? ((base, changes) => ({ ...base, ...changes }));
+        const extra = EXTRA[engine] ?? [];
+        const offered = [...(module.profiles?.(settings.cache[0]!) ?? []), ...extra];
+        const expected = (as?.split(".").slice(1) ?? [])
+          .map((profile) => offered.find((each) => each.name === profile)!.settings)
+          .reduce((base, changes) => merge(base, changes), {});
+        const given = Object.entries(own).map(([setting, values]) => [
+          setting,
+          parseEngineSetting(setting, String(values[0])),
+        ]);
+        expect(Object.fromEntries(given), as ?? engine).toEqual(expected);
+      }
+    }
+  },
+);
