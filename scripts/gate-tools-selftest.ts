@@ -88,7 +88,8 @@ const { values } = parseArgs({
   },
 });
 const tool = { go: GO, criterion: CRITERION }[values.tool];
-const [pairs, benchmarks] = [Number(values.pairs), Number(values.benchmarks)];
+const pairs = Number(values.pairs);
+const benchmarks = Number(values.benchmarks);
 const work = (["hashes", "lookups"] as const).find((name) => name === values.work);
 if (tool === undefined || work === undefined || !(pairs >= 1 && benchmarks >= 1)) {
   process.stderr.write(
@@ -127,9 +128,11 @@ function runGate({ build, command }: Tool, head: string): string[] {
   return metrics.filter((metric) => metric.verdict === "regressed").map((metric) => metric.name);
 }
 
-let [found, falseAlarms] = [0, 0];
+let found = 0;
+let falseAlarms = 0;
 for (let pair = 0; pair < pairs; pair++) {
-  const [equal, slower] = [runGate(tool, "equal"), runGate(tool, "slower")];
+  const equal = runGate(tool, "equal");
+  const slower = runGate(tool, "slower");
   const isPlanted = (name: string) => /Get0(?:-\d+)? time$/.test(name);
   found += Number(slower.some(isPlanted));
   falseAlarms += Number(equal.length > 0) + Number(!slower.every(isPlanted));

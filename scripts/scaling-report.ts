@@ -135,7 +135,8 @@ async function printCentres(): Promise<void> {
     for (const f of ["get", "put"] as const) {
       for (const level of ["LOCAL_QUORUM", "QUORUM"] as const) {
         // The difference between two runs cancels out the final checks and the background traffic.
-        const [few, many] = [200, 600];
+        const few = 200;
+        const many = 600;
         const extraDatagrams =
           (await countDatagrams(centres, f, level, many)) -
           (await countDatagrams(centres, f, level, few));

@@ -59,7 +59,8 @@ async function measureBoth(store: string, address: string): Promise<string[]> {
     return JSON.parse(text).rows[0].opsPerSec;
   };
   await runYcsb("load");
-  const [ours, bare]: [number[], number[]] = [[], []];
+  const ours: number[] = [];
+  const bare: number[] = [];
   for (let pair = 0; pair < PAIRS; pair++) {
     const args = [BARE, address, `${operations}`, `${IN_FLIGHT}`];
     bare.push(Number(await collectOutput(start(process.execPath, ...args))));

@@ -109,7 +109,9 @@ async function replay(trace: OperationTrace, isForBlocks: boolean, cacheBytes?: 
     const engine = await openLoaded(dir, budget, isForBlocks, lastKey);
     const isInTables = engine.stats().levels!.some(({ bytes }) => bytes > 0);
     assert(isInTables || dataBytes === 0, "the loaded data must be in tables");
-    let [writeCount, keyBytes, valueBytes] = [0, 0, 0];
+    let writeCount = 0;
+    let keyBytes = 0;
+    let valueBytes = 0;
     for (const operation of listOperations(workload.runClient(0, 1), trace.length)) {
       await execute(engine, operation);
       keyBytes += operation.key.length;
@@ -163,7 +165,8 @@ async function report(name: string, trace: OperationTrace): Promise<string[][]> 
     ...[label, formatCount(trace.length), formatCount(model.keys), `${text.length} B`],
     ...[worstPoints.toFixed(1), drift.hitRatioPoints.toFixed(1)],
   );
-  const [readCells, writeRows]: [string[], string[]] = [[], []];
+  const readCells: string[] = [];
+  const writeRows: string[] = [];
   for (const isForBlocks of [true, false]) {
     const original = await replay(trace, isForBlocks);
     const runs: (typeof original)[] = [];

@@ -33,7 +33,8 @@ export function computePlacement(
   const members = Array.from({ length: nodes }, (_, i): RingNode => {
     return { id: `n${i + 1}`, capacity: 1, rack: `r${i + 1}`, dc: CENTRE };
   });
-  let [spread, efficiency] = [0, 0];
+  let spread = 0;
+  let efficiency = 0;
   for (let i = 0; i < rings; i++) {
     const rules = { replicas: { [CENTRE]: REPLICAS } };
     const { ring, imbalance } = plan(undefined, members, rules, strategy, random.split(i));

@@ -57,7 +57,8 @@ const BUSY_SAMPLE_MS = 300;
 /** Blocks for a moment, and returns how many of the machine's cores were not idle on average. */
 function measureBusyCores(): number {
   const readIdleMs = () => os.cpus().reduce((sum, { times }) => sum + times.idle, 0);
-  const [startMs, startIdleMs] = [wallClockMs(), readIdleMs()];
+  const startMs = wallClockMs();
+  const startIdleMs = readIdleMs();
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, BUSY_SAMPLE_MS);
   const idleCores = (readIdleMs() - startIdleMs) / (wallClockMs() - startMs);
   // If the system reports no cores, the load average alone decides.

@@ -119,7 +119,8 @@ export async function buildDriver(
   const dir = path.join(getDriverCacheDir(), "work", name);
   for (const each of [dir, getDriverDir(name)]) makeWritableDir(each);
   const lock = await waitForLock(dir, options);
-  const [buildDir, logFile] = [path.join(dir, "build"), path.join(dir, "build.log")];
+  const buildDir = path.join(dir, "build");
+  const logFile = path.join(dir, "build.log");
   const problems: string[] = [];
   try {
     fs.rmSync(logFile, { force: true });

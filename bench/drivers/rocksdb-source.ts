@@ -65,8 +65,10 @@ export async function compileRocksdb(workspace: Workspace): Promise<Buffer> {
 
 /** Returns the command for each source file, without its output. */
 function listCompilations([crate, lz4Crate, zstdCrate]: [string, string, string]): string[][] {
-  const [rocksdb, snappy] = [`${crate}/rocksdb`, `${crate}/snappy`];
-  const [lz4, zstd] = [`${lz4Crate}/liblz4/lib`, `${zstdCrate}/zstd/lib`];
+  const rocksdb = `${crate}/rocksdb`;
+  const snappy = `${crate}/snappy`;
+  const lz4 = `${lz4Crate}/liblz4/lib`;
+  const zstd = `${zstdCrate}/zstd/lib`;
   const listed = fs.readFileSync(`${crate}/rocksdb_lib_sources.txt`, "utf8").trim().split(/\s+/);
   const cxxFiles = [
     // The Makefile would generate this file.

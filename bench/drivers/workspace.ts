@@ -102,7 +102,8 @@ export class Workspace {
     killOnExit(child, "group");
     const stop = () => child.exitCode ?? child.signalCode ?? process.kill(-child.pid!, "SIGTERM");
     signal.addEventListener("abort", stop);
-    let [out, all] = ["", ""];
+    let out = "";
+    let all = "";
     child.stdin.end();
     child.stdout.setEncoding("utf8").on("data", (text) => (out += text));
     for (const stream of [child.stdout, child.stderr.setEncoding("utf8")]) {

@@ -135,7 +135,10 @@ export class ProcessProfiler {
 
   async #takeProfiles(): Promise<ProcessProfile> {
     this.endMeasurement();
-    const [name, session, begin, end] = [this.#name, this.#session, this.#begin, this.#end];
+    const name = this.#name;
+    const session = this.#session;
+    const begin = this.#begin;
+    const end = this.#end;
     if (session === undefined || begin === undefined || end === undefined) {
       const notes = this.#failure === undefined ? [] : [describeFailure(this.#failure)];
       return { name, cpuNs: 0, threads: [], notes };

@@ -354,7 +354,8 @@ class Phase {
     // Native clients leave their last results to `#finish`.
     if (this.#native && outcome.failure && !this.#options.keepsFailed) throw outcome.failure;
     if (this.#nodesAtStart === undefined) return outcome;
-    const [before, after] = [await this.#nodesAtStart, await this.#readNodes()!];
+    const before = await this.#nodesAtStart;
+    const after = await this.#readNodes()!;
     const fields = diffNodeCounters(before, after, outcome.watched?.costs);
     return { ...outcome, watched: { ...outcome.watched, ...fields } };
   }

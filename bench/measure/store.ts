@@ -116,7 +116,8 @@ export async function exportEngineSettings(
   given: ProbeOptions,
 ): Promise<ExportedSettings | undefined> {
   using data = new DataDir(dataParent);
-  const [dir, options] = [data.emptyDir("export"), { ...given, scratch: true }];
+  const dir = data.emptyDir("export");
+  const options = { ...given, scratch: true };
   if (isDriverEngine(name)) return await probeDriver(name, dir, options, true);
   const engine = await (await loadEngine(name)).open(completeOptions({ ...options, dir }));
   try {

@@ -22,7 +22,8 @@ export function throttleToCompactions(engine: Engine, timer: Timer, clock: Clock
   if (engine.supports.compactsOnWrites) return engine;
   const readDebtBytes = () => engine.stats().compactionDebtBytes ?? 0;
   const waitForCompactions = async () => {
-    let [lowest, sinceNs] = [readDebtBytes(), clock.now()];
+    let lowest = readDebtBytes();
+    let sinceNs = clock.now();
     while (lowest > 0 && clock.now() - sinceNs < STALL_TIMEOUT_NS) {
       await new Promise<void>((resolve) => timer.after(POLL_INTERVAL_NS, resolve));
       const left = readDebtBytes();
@@ -41,7 +42,8 @@ export function throttleToCompactions(engine: Engine, timer: Timer, clock: Clock
       write(
         () => engine.put(key, value),
         () => {
-          const [keyCopy, valueCopy] = [key.slice(), value.slice()];
+          const keyCopy = key.slice();
+          const valueCopy = value.slice();
           return () => engine.put(keyCopy, valueCopy);
         },
       ),

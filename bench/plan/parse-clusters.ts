@@ -39,7 +39,8 @@ export function parseClusters(spec: ClusterSpec, durability: Durability): Measur
     throw new UsageError(`${duplicate} is specified twice; use --repeat to run it several times`);
   }
   for (const cluster of clusters) {
-    const [nodes, n] = [sumCentreCounts(cluster.nodes), sumCentreCounts(cluster.replicas)];
+    const nodes = sumCentreCounts(cluster.nodes);
+    const n = sumCentreCounts(cluster.replicas);
     if (n > nodes) {
       throw new UsageError(`--n ${n} requires at least ${n} nodes, got --nodes ${nodes}`);
     }

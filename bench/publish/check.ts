@@ -102,7 +102,8 @@ export function checkNotices(site: Site | undefined): CheckedResultFile[] {
     return [];
   } catch (error) {
     if (!(error instanceof ReportError)) throw error;
-    const [file, problems] = [site!.dir, [error.message]];
+    const file = site!.dir;
+    const problems = [error.message];
     return [{ file, isSound: false, problems, missing: [], isRepeatable: false }];
   }
 }

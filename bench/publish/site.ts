@@ -153,7 +153,8 @@ export class Site {
     const known = new Set([...this.listAddresses(), ...incoming]);
     return new Map(
       names.map((name) => {
-        const [address, file] = [path.basename(name, NOTICE), `data/${name}`];
+        const address = path.basename(name, NOTICE);
+        const file = `data/${name}`;
         const notice = this.#parse(file, noticeSchema);
         const missing = [address, notice.correctedBy ?? address].find((each) => !known.has(each));
         if (missing === undefined) return [address, notice];
@@ -297,7 +298,8 @@ export class Site {
   }
 
   #readValidated(address: string): Published {
-    const [file, published] = [this.getResultFile(address), this.read(address)!];
+    const file = this.getResultFile(address);
+    const published = this.read(address)!;
     const problems = [
       ...findResultContradictions(published.result),
       ...findPublishedFileProblems(file, published),

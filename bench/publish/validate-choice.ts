@@ -93,7 +93,8 @@ function findRateContradiction(
   const isNear = (a = 0, b = 0) => Math.abs(a - b) <= ROUNDING * b;
   if (!rates.every((rate) => isNear(ratePerSec, rate))) return "ran at another rate than is stated";
   if (ratePerSec === undefined) return p99Ns === undefined ? undefined : "has a p99, but no rate";
-  const [shortfall, expected] = [findShortfall(trials), readMedian(trials, P99)];
+  const shortfall = findShortfall(trials);
+  const expected = readMedian(trials, P99);
   if (shortfall !== undefined) return `is ranked, but did not sustain the rate: ${shortfall}`;
   return isNear(p99Ns, expected)
     ? undefined
@@ -106,7 +107,8 @@ function recomputeOrder(
 ): Pick<Choice, "pairs" | "equal"> {
   if (method === 1) return orderByMethod1(samples);
   const byTrial = [...samples].map(([name, rates]) => [name, new Map(rates.entries())] as const);
-  const [rates, better] = [new Map(byTrial), ratePerSec ? "lower" : "higher"] as const;
+  const rates = new Map(byTrial);
+  const better = ratePerSec ? "lower" : "higher";
   return orderEngines(rates, rank(rates, { errorRate: CHOICE_ERROR_RATE, better }), better);
 }
 

@@ -132,7 +132,8 @@ function checkOperations(row: Row): string[] {
     const returned = sum(Object.values(returns));
     const isCounted = returned === 0 || returned === count || row.errors > 0;
     const latencyProblems = (["service", "response"] as const).flatMap((clock) => {
-      const [stored, encoded] = [each[clock], each[`${clock}Histogram`]];
+      const stored = each[clock];
+      const encoded = each[`${clock}Histogram`];
       const name = `${operation} ${clock}`;
       if (stored === undefined) return [];
       if (encoded === undefined) return checkLatency(name, stored);
@@ -153,7 +154,8 @@ function checkLatency(name: string, stored: Latency, recorded?: Latency): string
     ];
   }
   return PERCENTILES.flatMap((percentile, i) => {
-    const [value, next] = [stored[percentile], PERCENTILES[i + 1]];
+    const value = stored[percentile];
+    const next = PERCENTILES[i + 1];
     if (recorded !== undefined && differs(value, recorded[percentile], 0.01)) {
       return [
         `${name} ${percentile} is ${value} ns, but ${recorded[percentile]} ns in its histogram`,
@@ -191,13 +193,12 @@ function findUnequalSettings({ rows, choices = {}, config }: Result): string[] {
       return isRepeat && getConditionsKey(row) !== getConditionsKey(first!);
     });
     if (mismatch === undefined) return [];
-    const [ours, theirs] = [listRowConditions(mismatch), listRowConditions(first!)];
+    const ours = listRowConditions(mismatch);
+    const theirs = listRowConditions(first!);
     const listDifference = (a: string[], b: string[]) =>
       a.filter((text) => !b.includes(text)).join(", ");
-    const [has, other] = [
-      listDifference(ours, theirs) || "other settings",
-      listDifference(theirs, ours),
-    ];
+    const has = listDifference(ours, theirs) || "other settings";
+    const other = listDifference(theirs, ours);
     return [
       `unequal settings: ${describeRow(mismatch)} has ${has}, but ${describeRow(first!)} ` +
         `${other === "" ? "does not" : `has ${other}`}`,

@@ -136,7 +136,8 @@ export function parseVariant(text: string): Variant {
   const written: Record<string, string> = {};
   for (const assignment of assignments) {
     const at = assignment.indexOf("=");
-    const [name, value] = [assignment.slice(0, at), assignment.slice(at + 1)];
+    const name = assignment.slice(0, at);
+    const value = assignment.slice(at + 1);
     if (Object.hasOwn(settings, name))
       throw new UsageError(`--engines "${text}" sets ${name} twice`);
     settings[name] = parseSettingValues(`--engines "${text}"`, name, value, true)[0]!;

@@ -95,7 +95,10 @@ function splitLines(text: string): EventText[] {
 /** Splits a JSON array into the text of each element, followed by any text after the array. */
 function splitArrayElements(text: string): EventText[] {
   const elements: EventText[] = [];
-  let [line, depth, start, startLine] = [1, 0, 0, 1];
+  let line = 1;
+  let depth = 0;
+  let start = 0;
+  let startLine = 1;
   for (const { 0: token, index } of text.matchAll(/"(?:[^"\\\n]|\\.)*"|[[\]{},\n]/g)) {
     if (token === "\n") line++;
     if (token === "[" || token === "{") depth++;

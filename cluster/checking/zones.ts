@@ -99,7 +99,8 @@ function addRead(cluster: Cluster, read: RecordedOperation): void {
 
 /** Finds the last zone that begins before this position, by binary search. */
 function findLastZoneBefore(zones: readonly Cluster[], position: number): Cluster | undefined {
-  let [low, high] = [0, zones.length];
+  let low = 0;
+  let high = zones.length;
   while (low < high) {
     const middle = (low + high) >>> 1;
     if (zones[middle]!.firstEnd < position) low = middle + 1;

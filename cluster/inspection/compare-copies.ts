@@ -40,7 +40,8 @@ export function compareCopies(
 ): KeyReport {
   const { key, keyspace, ownership, omitsValues } = target;
   const format = createCopyFormat(keyspace);
-  const [earlier, records] = [listRecords(first), listRecords(latest)];
+  const earlier = listRecords(first);
+  const records = listRecords(latest);
   const describeNode = ({ node, role, standsInFor }: Placement): ReplicaReport => {
     const copy = latest.get(node)!;
     const placed = { node, dataCentre: findNodeCentre(ownership, node)!, role, standsInFor };

@@ -39,7 +39,8 @@ function createSetFormat(name: PolicyName, requestMemory: number): CopyFormat {
   const decode = (record: Uint8Array) => (record.length === 0 ? EMPTY_SET : policy.decode(record));
   return {
     compare(a, b) {
-      const [x, y] = [decode(a), decode(b)];
+      const x = decode(a);
+      const y = decode(b);
       if (name !== "lww") return policy.compare(x, y);
       // Concurrent writes do not conflict here: the copy whose version loses the merge is behind.
       const winner = listLiveVersions(policy.merge(x, y))[0]?.dot;

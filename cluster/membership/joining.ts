@@ -210,7 +210,8 @@ export class Joining {
 
   #admit(node: NodeId, admit: () => void): void {
     admit();
-    const [wallMs, members] = [this.#wallMs(), this.#countMembersUp()];
+    const wallMs = this.#wallMs();
+    const members = this.#countMembersUp();
     this.#parts.pushPull.welcome(node, encodePart({ kind: "welcome", wallMs, members }));
   }
 

@@ -138,7 +138,8 @@ function computeNeed(
       const load = loads.get(id);
       return sum + (load === undefined ? capacity : load[name] / settings[name]);
     }, 0);
-  const [requests, bytes] = [sumNeed("requestsPerSecond"), sumNeed("storedBytes")];
+  const requests = sumNeed("requestsPerSecond");
+  const bytes = sumNeed("storedBytes");
   return requests >= bytes
     ? { need: requests, metric: "requests" }
     : { need: bytes, metric: "stored bytes" };

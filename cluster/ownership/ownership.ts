@@ -223,10 +223,8 @@ export function decodeOwnership(text: string): Ownership {
     );
   }
   const { cluster } = fields;
-  const [firstEpoch, epoch] = [
-    parsePositiveInteger(fields.firstEpoch),
-    parsePositiveInteger(fields.epoch),
-  ];
+  const firstEpoch = parsePositiveInteger(fields.firstEpoch);
+  const epoch = parsePositiveInteger(fields.epoch);
   const founding = parsePositiveInteger(fields.founding);
   const step = fields.step as OwnershipStep;
   if (typeof cluster !== "string" || !NODE_NAME.test(cluster))

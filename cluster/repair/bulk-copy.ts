@@ -158,7 +158,8 @@ export async function scanPage(
   const wantedEnds = new Set(partitions.map(({ to }) => to));
   const entries: KeyVersions[] = [];
   let last: Uint8Array | undefined;
-  let [scanned, bytes] = [0, 0];
+  let scanned = 0;
+  let bytes = 0;
   const cursor = store.scan({ ...(after && { gt: after }), keysOnly, limit: PAGE_KEYS });
   try {
     for (let chunk = await cursor.next(); chunk !== undefined; chunk = await cursor.next()) {

@@ -254,7 +254,8 @@ export class KeyspaceRepair {
   get ownBytes(): number {
     const { runtime, data } = this.#parts;
     const { liveBytes, diskBytes = 0 } = data.stats();
-    let [ownKeys, totalKeys] = [0, 0];
+    let ownKeys = 0;
+    let totalKeys = 0;
     for (const partition of this.index.partitions) {
       const keys = this.index.treeOf(partition)?.keys ?? 0;
       totalKeys += keys;

@@ -94,7 +94,8 @@ export class Backlog {
    * Returns the change in the counters since the last call, or undefined if nothing has changed.
    */
   takeChanges(): HintCounters | undefined {
-    const [current, previous] = [this.counters, this.#lastReported];
+    const current = this.counters;
+    const previous = this.#lastReported;
     const changes = {
       stored: current.stored - previous.stored,
       delivered: current.delivered - previous.delivered,

@@ -55,7 +55,8 @@ export class MultiGetCollector implements ReadListener {
   }
 
   createResponse(attempt: number): ManyAnswerMessage {
-    const [primaries, fallbacks] = [[...this.#primaries], [...this.#fallbacks]];
+    const primaries = [...this.#primaries];
+    const fallbacks = [...this.#fallbacks];
     const stale = this.#entries.find((entry) => entry?.error?.code === "CLUSTER_EPOCH");
     return {
       kind: Kind.manyAnswer,

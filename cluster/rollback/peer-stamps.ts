@@ -120,7 +120,8 @@ export class PeerStamps {
   }
 
   async #save(): Promise<void> {
-    const [records, replies] = [new Map(this.#records), this.#owedReplies];
+    const records = new Map(this.#records);
+    const replies = this.#owedReplies;
     this.#owedReplies = new Map();
     this.#cancelTimer = undefined;
     this.#isUrgent = false;

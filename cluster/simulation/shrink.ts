@@ -82,7 +82,8 @@ async function findShortestFailingPrefix(
   items: readonly number[],
   fails: (items: readonly number[]) => Promise<boolean>,
 ): Promise<readonly number[]> {
-  let [passing, failing] = [0, items.length];
+  let passing = 0;
+  let failing = items.length;
   while (failing - passing > items.length / 16 && failing - passing > 1) {
     const middle = Math.floor((passing + failing) / 2);
     if (await fails(items.slice(0, middle))) failing = middle;

@@ -118,7 +118,11 @@ export async function simulate(options: SimulationOptions): Promise<SimulationRe
   };
   const violations: SimulationViolation[] = [];
   const seedsWithoutReads: number[] = [];
-  let [seeds, virtualMs, events, operations, runNs] = [0, 0, 0, 0, 0];
+  let seeds = 0;
+  let virtualMs = 0;
+  let events = 0;
+  let operations = 0;
+  let runNs = 0;
   let used = ZERO_ENVELOPE_USAGE;
   let measures: Measures = {};
   for (const seed of options.seeds) {

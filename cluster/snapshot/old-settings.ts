@@ -40,10 +40,8 @@ export function findOtherSettings(
 /** Says how to create a cluster into which the snapshot can be restored. */
 export function adviseOnNewCluster(files: FileSystem, snapshotDir: string): string {
   const bytes = readFile(files, snapshotDir, RING_FILE);
-  const [ownership, old] = [
-    bytes && decodeOwnershipFile(bytes),
-    bytes && decodeOwnerSettings(bytes),
-  ];
+  const ownership = bytes && decodeOwnershipFile(bytes);
+  const old = bytes && decodeOwnerSettings(bytes);
   if (!ownership || !old) return "create a new cluster with the nodes and settings of the old one";
   const engine = readEngine(files, path.join(snapshotDir, PLAN_NAME));
   const keyspaces = Object.entries(old.keyspaces).map(([name, settings]) => {

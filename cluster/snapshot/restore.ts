@@ -118,10 +118,8 @@ class Restore {
   /** The ring comes last, since it tells a repeated restore that this step is done. */
   restoreLostRing(node: NodeToRestore, snapshot: FoundSnapshot): void {
     const { files } = this.#task;
-    const [ringFile, file] = [
-      path.join(snapshot.dir, RING_FILE),
-      path.join(node.dir, OWNERSHIP_PATH),
-    ];
+    const ringFile = path.join(snapshot.dir, RING_FILE);
+    const file = path.join(node.dir, OWNERSHIP_PATH);
     if (readOwnership(files, file) !== undefined || !files.existsSync(ringFile)) return;
     const keyspace = { name: PLAN_NAME, conflicts: "linearizable" } as const;
     this.#replaceStore(getRegisterDir(node), "the ring was lost", (dir) =>

@@ -128,7 +128,8 @@ export class Snapshots {
   async #writePart(dir: string, epoch: number, round: SnapshotRound | undefined): Promise<void> {
     const { runtime, listSources, getOwnership } = this.#parts;
     const { files, nodeId: node } = runtime;
-    const [ownership, sources] = [getOwnership(), listSources()];
+    const ownership = getOwnership();
+    const sources = listSources();
     const takenAt = new Date(runtime.clock.wallMs()).toISOString();
     const writeManifest = (isComplete: boolean): void => {
       if (getOwnership().epoch !== epoch) throw createRingChangeError();

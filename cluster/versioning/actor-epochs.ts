@@ -113,7 +113,8 @@ export class ActorEpochs {
   isCurrent(epoch: number): boolean {
     if (epoch >= this.first && epoch < this.end) return true;
     const ranges = this.#earlier;
-    let [low, high] = [0, ranges.length];
+    let low = 0;
+    let high = ranges.length;
     while (low < high) {
       const middle = (low + high) >>> 1;
       if (ranges[middle]![0] <= epoch) low = middle + 1;

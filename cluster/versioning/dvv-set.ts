@@ -237,7 +237,8 @@ function reuseIfEqual(
 ): readonly DvvEntry[] {
   if (merged.length !== given.length) return merged;
   for (let i = 0; i < merged.length; i++) {
-    const [entry, other] = [merged[i]!, given[i]!];
+    const entry = merged[i]!;
+    const other = given[i]!;
     if (entry === other) continue;
     if (entry.slots.length !== other.slots.length || compareActors(entry, other) !== 0) {
       return merged;

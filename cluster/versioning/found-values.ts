@@ -72,7 +72,8 @@ export function readSingleValue(versions: Uint8Array, policy: PolicyName): Singl
   const count = reader.number();
   writer.number(count);
   let value: Uint8Array | undefined;
-  let [node, epoch] = ["", -1];
+  let node = "";
+  let epoch = -1;
   for (let i = 0; i < count; i++) {
     const start = reader.at;
     const previousNode = node;

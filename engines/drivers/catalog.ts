@@ -71,7 +71,8 @@ export function isDriverId(text: string): text is DriverId {
 export function parseDriverId(id: DriverId): DriverChoice {
   const at = id.indexOf("@");
   if (at < 0) return { name: id as DriverName };
-  const [name, version] = [id.slice(0, at) as DriverName, id.slice(at + 1)];
+  const name = id.slice(0, at) as DriverName;
+  const version = id.slice(at + 1);
   return /^[./]/.test(version) ? { name, folder: version } : { name, release: version };
 }
 

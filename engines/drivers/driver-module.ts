@@ -63,7 +63,8 @@ function openStore(description: DriverDescription, options: EngineOptions): Driv
     (durability === "memory" && description.supports.durability.includes("memory")
       ? OpenFlag.buffered
       : 0);
-  const [text, buffer] = [Buffer.from(`${settings.join("")}\0`), getThreadBuffer()];
+  const text = Buffer.from(`${settings.join("")}\0`);
+  const buffer = getThreadBuffer();
   const handle = functions.open(folder.dataDir, text, cacheBytes, flags, buffer, buffer.length);
   try {
     if (handle < 0) throw readError(handle, `cannot open ${dir}`, folder.dataDir);
@@ -79,7 +80,8 @@ function attachStore(description: DriverDescription, shared: EngineHandle) {
   const { threads } = description.supports;
   const functions = loadDriver(description);
   return attachTo(shared, (owner) => {
-    const [folder, buffer] = [getAttachedFolder(shared), getThreadBuffer()];
+    const folder = getAttachedFolder(shared);
+    const buffer = getThreadBuffer();
     const firstHandle = shared.native as number;
     const handle = functions.attach!(firstHandle, buffer, buffer.length);
     if (handle < 0) throw readError(handle, `engine ${description.name}: attach`, folder.dataDir);

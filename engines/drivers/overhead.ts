@@ -18,7 +18,8 @@ import { type LoopCost, type LoopPair, summarizePairs } from "./loop-cost.ts";
 
 /** These repeat the constants of `rb_loop` in sources/ringbench_driver.h. */
 const LOOPS = { get: 0, put: 1, scan: 2, record: 3 } as const;
-const [KEY_BYTES, PUT_BYTES] = [16, 100];
+const KEY_BYTES = 16;
+const PUT_BYTES = 100;
 export const SCAN_RECORDS = 50;
 
 /** `scan` reads 50 records, and `record` is one record of a full scan. */
@@ -58,7 +59,9 @@ async function fill(
   engine: DriverEngine,
   { records, valueBytes }: OverheadOptions,
 ): Promise<Uint8Array> {
-  const [key, value, batch] = [createKey(), Buffer.alloc(valueBytes), new WriteBatch()];
+  const key = createKey();
+  const value = Buffer.alloc(valueBytes);
+  const batch = new WriteBatch();
   const limit = getSafeBatchSize(engine.supports);
   let state = 1;
   for (let record = 0; record < records; record++) {
@@ -84,7 +87,8 @@ function comparePairs(
   { records, pairs, loopNs, readCpuNs, clock }: OverheadOptions,
 ): LoopCost {
   const { functions, handle } = engine.session;
-  const [head, rest] = [Buffer.concat([value], PUT_BYTES), value.subarray(PUT_BYTES)];
+  const head = Buffer.concat([value], PUT_BYTES);
+  const rest = value.subarray(PUT_BYTES);
   const runNative = (count: number, seed: number) => {
     getThreadBuffer().set(head);
     return engine.check(functions.loop!(handle, LOOPS[kind], count, records, seed), "native loop");
@@ -92,12 +96,15 @@ function comparePairs(
   const runAdapter = (count: number, seed: number) => {
     return ADAPTER_LOOPS[kind]({ engine, count, records, seed, head, rest });
   };
-  let [count, seed] = [kind === "record" ? 1 : 10, 1];
+  let count = kind === "record" ? 1 : 10;
+  let seed = 1;
   const time = (run: typeof runNative) => {
     seed = advance(seed);
-    const [startCpuNs, startNs] = [readCpuNs(), clock.now()];
+    const startCpuNs = readCpuNs();
+    const startNs = clock.now();
     const done = run(count, seed >>> 0);
-    const [cpuNs, elapsedNs] = [readCpuNs() - startCpuNs, clock.now() - startNs];
+    const cpuNs = readCpuNs() - startCpuNs;
+    const elapsedNs = clock.now() - startNs;
     assert(done >= count, `the ${kind} loop of ${engine.name} did not find its records`);
     const units = kind === "record" ? done : count;
     return { cpuNs: cpuNs / units, elapsedNs: elapsedNs / units };
@@ -106,7 +113,8 @@ function comparePairs(
   for (let pair = -WARMUP_PAIRS; pair < pairs; pair++) {
     if (kind === "get" && pair === -1) runAdapter(count * WARMUP_GET_LOOPS, seed >>> 0);
     const before = pair % 2 === 0 ? time(runAdapter) : undefined;
-    const [native, adapter] = [time(runNative), before ?? time(runAdapter)];
+    const native = time(runNative);
+    const adapter = before ?? time(runAdapter);
     if (pair >= 0) measured.push({ native, adapter });
     else count = Math.ceil(loopNs / estimateUnitNs(native) / (kind === "record" ? records : 1));
   }

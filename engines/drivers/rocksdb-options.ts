@@ -237,11 +237,13 @@ export function listDroppedOptions(
 function isSameValue(requested: string, used: string): boolean {
   if (requested === used) return true;
   if (NULL.test(requested) || NULL.test(used)) return NULL.test(requested) && NULL.test(used);
-  const [wanted, got] = [parseNumber(requested), parseNumber(used)];
+  const wanted = parseNumber(requested);
+  const got = parseNumber(used);
   // Files have six decimals. An unsigned option stores -1 as its largest value.
   if (wanted === -1 && (got === 2 ** 64 || got === 2 ** 32 - 1)) return true;
   if (wanted !== undefined && got !== undefined) return Math.abs(wanted - got) < 1e-6;
-  const [wantedItems, gotItems] = [splitList(requested), splitList(used)];
+  const wantedItems = splitList(requested);
+  const gotItems = splitList(used);
   if (wantedItems.length > 1 && wantedItems.every((item) => /^(?:k[A-Z]|[-\d])/.test(item))) {
     const isSameLength = wantedItems.length === gotItems.length;
     return isSameLength && wantedItems.every((item, i) => isSameValue(item, gotItems[i]!));

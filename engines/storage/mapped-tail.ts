@@ -198,7 +198,8 @@ export class MappedTail {
     const sizeBytes = Math.min(WINDOW_BYTES_MAX, Math.max(WINDOW_BYTES_MIN, 4 * this.#sizeBytes));
     this.#unmap();
     const start = position - (position % PAGE_BYTES);
-    const [from, size] = [BigInt(start), BigInt(sizeBytes)];
+    const from = BigInt(start);
+    const size = BigInt(sizeBytes);
     const { fallocate, mmap, toArrayBuffer } = native!;
     this.#isDisabled = true;
     // Set this first, because even a failed fallocate may have extended the file.

@@ -134,7 +134,8 @@ function replace(
   existing?: fs.Stats,
   mode?: number,
 ): void {
-  const [dir, name] = [path.dirname(target), path.basename(target)];
+  const dir = path.dirname(target);
+  const name = path.basename(target);
   const temporary = `${name.slice(0, TEMP_NAME_LENGTH_MAX)}.${process.pid}.tmp`;
   const fileSystem: FileSystem = {
     ...nodeFileSystem,

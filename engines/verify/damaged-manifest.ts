@@ -36,7 +36,8 @@ export function parseReadableEntries(text: string): readonly ManifestEntry[] {
 function* generateCorrections(manifest: Uint8Array): Generator<string> {
   const text = decodeLatin1(manifest);
   const bodyBytes = Math.max(0, manifest.length - CHECKSUM_LINE_BYTES);
-  const [body, line] = [text.slice(0, bodyBytes), text.slice(bodyBytes)];
+  const body = text.slice(0, bodyBytes);
+  const line = text.slice(bodyBytes);
   const expectedLine = formatChecksumLine(body);
   const mismatches = [...expectedLine].filter((character, i) => character !== line[i]);
   if (mismatches.length === 1) yield body + expectedLine;

@@ -53,7 +53,8 @@ export class NewestRecords {
     if (value === undefined) return false;
     const { entries } = this.#index;
     const id = this.#index.find(key);
-    const [low, high] = [entries.b(id), entries.c(id)];
+    const low = entries.b(id);
+    const high = entries.c(id);
     if (entries.a(id) !== rank * 4 + State.value) return false;
     if (low + (high % STALE_FLAG) * TWO_POW_32 !== sequence) return false;
     entries.set(id, rank * 4 + State.taken, low, high);
@@ -76,7 +77,8 @@ export class NewestRecords {
 
   getRecord(id: number): NewestRecord {
     const { entries } = this.#index;
-    const [a, high] = [entries.a(id), entries.c(id)];
+    const a = entries.a(id);
+    const high = entries.c(id);
     return {
       rank: Math.floor(a / 4),
       sequence: entries.b(id) + (high % STALE_FLAG) * TWO_POW_32,

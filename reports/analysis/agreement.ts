@@ -74,7 +74,8 @@ function compareSet({ title, metric, entries }: RepeatedSet, errorRate: number) 
       restoreSamples(entry[side]!, entry.overheadFactors?.[side], entry.modelErrors?.[side]);
     return rank(new Map(ranked.map((entry) => [entry, restore(entry)])), { better });
   };
-  const [originalRanking, rerunRanking] = [rankRuns("before"), rankRuns("now")];
+  const originalRanking = rankRuns("before");
+  const rerunRanking = rankRuns("now");
   const common = originalRanking.places.flat().filter((entry) => entry.now !== undefined);
   const changes = rank(new Map(common.map((item) => [item, divideRuns(item)])), {
     errorRate,
@@ -82,7 +83,8 @@ function compareSet({ title, metric, entries }: RepeatedSet, errorRate: number) 
   });
   return common.flatMap((a, i) => {
     return common.slice(i + 1).flatMap((b) => {
-      const [before, now] = [originalRanking.compare(a, b), rerunRanking.compare(a, b)];
+      const before = originalRanking.compare(a, b);
+      const now = rerunRanking.compare(a, b);
       // Skipped, because with fewer than two common repeats the interval is infinite, which JSON
       // cannot represent.
       if (Math.min(before.runs, now.runs) < 2) return [];

@@ -43,7 +43,8 @@ export function parseConditions(conditions: readonly string[]): ParsedConditions
 
 /** Lists the conditions of `own` that contradict `other`, or that `other` must have and lacks. */
 export function listConflicts(own: readonly string[], other: readonly string[]): string[] {
-  const [ownValues, otherValues] = [parseConditions(own), parseConditions(other)];
+  const ownValues = parseConditions(own);
+  const otherValues = parseConditions(other);
   const hasHeader = !other.every(isOptional);
   return own.filter((condition) => {
     const [key] = splitCondition(condition);
@@ -81,7 +82,8 @@ export function describeAmount(key: string, amount: number): string[] {
 function isSameEstimate(...values: [string, string]): boolean {
   const [first, second] = values.map((value) => ESTIMATE.exec(value));
   if (!first || !second || (first[1] ?? second[1]) === undefined) return false;
-  const [a, b] = [Number(first[2]), Number(second[2])];
+  const a = Number(first[2]);
+  const b = Number(second[2]);
   const tolerance = first[1] === "roughly " ? ROUGH_TOLERANCE : ESTIMATE_TOLERANCE;
   return Math.abs(a - b) <= tolerance * Math.max(a, b);
 }
@@ -114,7 +116,8 @@ function isSameMix(...values: [string, string]): boolean {
   const [first, second] = values.map(parseMix);
   if (first === undefined || second === undefined) return false;
   return [...first.shares.keys(), ...second.shares.keys()].every((name) => {
-    const [a, b] = [first.shares.get(name) ?? 0, second.shares.get(name) ?? 0];
+    const a = first.shares.get(name) ?? 0;
+    const b = second.shares.get(name) ?? 0;
     const pooled = (a * first.total + b * second.total) / (first.total + second.total);
     const error = Math.sqrt(pooled * (1 - pooled) * (1 / first.total + 1 / second.total));
     return Math.abs(a - b) <= Math.max(MIX_TOLERANCE_MIN, MIX_STANDARD_ERRORS * error);

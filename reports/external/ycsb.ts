@@ -208,7 +208,8 @@ function countByOperation(operations: readonly [string, Section][]): Map<string,
 function countOutcomes(operations: readonly [string, Section][], refuse: Refuse) {
   const failures = new Map<string, number>();
   const timedFailures = new Map<string, number>();
-  let [notFound, found] = [0, 0];
+  let notFound = 0;
+  let found = 0;
   for (const [name, section] of operations) {
     const count = countOperations(section)!;
     const failed = FAILED_SECTION.exec(name);

@@ -32,7 +32,8 @@ export function formatChartPointsCsv(
   const lines = shown.flatMap((index) => {
     const { label, points, ranges = [], gapsAt = [], problems = {} } = spec.series[index]!;
     return Array.from({ length: points.length / 2 }, (_, i): Cells => {
-      const [x, y] = [toXValue(spec, points[2 * i]!), points[2 * i + 1]];
+      const x = toXValue(spec, points[2 * i]!);
+      const y = points[2 * i + 1];
       const values = gapsAt.includes(i) ? [] : [y, ranges[2 * i], ranges[2 * i + 1]];
       return [removeBindingMarks(label), x, values[0], values[1], values[2], problems[i]?.reason];
     });

@@ -107,7 +107,8 @@ export function renderOpening(
   const computed = renderComputedSection(all);
   const main =
     isMeasured || computed === undefined ? answer.markup : (!study && alerts) || undefined;
-  const [agreements, claims] = [results.map(renderAgreement), renderClaimsSection(results)];
+  const agreements = results.map(renderAgreement);
+  const claims = renderClaimsSection(results);
   const first = [...(isSecond ? [ownGrid, main] : [main, ownGrid]), sweeps.markup];
   if (!hasRecommendation && grid === undefined && !levels) first.reverse();
   const ordered = study

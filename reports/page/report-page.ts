@@ -103,7 +103,8 @@ function buildReportParts(all: readonly Result[], options: ReportOptions) {
   const labels = labelResults(all, options.labels);
   const compared = compareResults(all, labels);
   const { results, subjects, sets, clusterVerdicts, engineVerdicts } = compared;
-  const [detail, notes] = [chooseDetailLevel(sets), listNotes(results, labels)];
+  const detail = chooseDetailLevel(sets);
+  const notes = listNotes(results, labels);
   const explained = renderExplanationSection(all, labels);
   const context = { results, labels, detail, panelIds: explained?.panelIds };
   const opening = renderOpening(all, labels, compared, notes);

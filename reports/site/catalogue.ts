@@ -102,7 +102,8 @@ function compareReleases(left: RankedStore, right: RankedStore): number {
 }
 
 export function compareVersions(left: RankedStore, right: RankedStore): number {
-  const [ours = "", theirs = ""] = [left.committedAt, right.committedAt];
+  const ours = left.committedAt ?? "";
+  const theirs = right.committedAt ?? "";
   return compareReleases(left, right) || Number(ours > theirs) - Number(ours < theirs);
 }
 

@@ -73,7 +73,8 @@ export function renderVersionChart(
   const drawn = series.map(([name, points], i) => {
     const changes = find(points.map(({ value }) => value));
     const changeItems = changes.map(({ index, meanBefore, meanAfter }) => {
-      const [before, after] = [points[index - 1]!, points[index]!];
+      const before = points[index - 1]!;
+      const after = points[index]!;
       const percent = (100 * (meanAfter / meanBefore - 1)).toFixed(0);
       const sign = meanAfter > meanBefore ? "+" : "";
       return html`<li>${name}: ${sign}${percent} %,

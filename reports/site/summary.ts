@@ -149,7 +149,8 @@ function findOutcome({ claims = [], agreement }: Result): Outcome {
     // A claim that is undecided in both results is no evidence for or against their agreement.
     return claim !== AGREEMENT_CLAIM && !(verdict === "undecided" && before === verdict);
   });
-  const [claimsOutcome, pairsOutcome] = [computeRerunVerdict(others), agreement?.outcome];
+  const claimsOutcome = computeRerunVerdict(others);
+  const pairsOutcome = agreement?.outcome;
   if (claimsOutcome === "fails") return "disagrees";
   if (pairsOutcome !== undefined && (pairsOutcome !== "agrees" || others.length === 0))
     return pairsOutcome;

@@ -108,7 +108,8 @@ function composeSummary(leads: readonly WorkloadLead[], noun: string, isCounted:
     return isFirst ? `${some.length} of ${leads.length} ${noun}` : `${some.length}`;
   };
   const select = (wanted: WorkloadLead["outcome"]) => leads.filter((it) => it.outcome === wanted);
-  const [wins, open] = [select("win"), select("inconclusive")];
+  const wins = select("win");
+  const open = select("inconclusive");
   const leading = wins.length > 0 ? wins : open;
   const byLeader = [...Map.groupBy(leading, ({ leader }) => leader)];
   byLeader.sort(([, a], [, b]) => b.length - a.length);

@@ -187,11 +187,9 @@ function describeConditions(all: readonly Row[]): string {
   const rows = all.filter(({ failure }) => failure === undefined);
   if (rows.length === 0) return "";
   const list = (format: (row: Row) => string) => listDistinct(rows.map(format), " and ");
-  const [records, values, caches] = [
-    list((row) => formatCount(row.records)),
-    list((row) => formatBytes(row.valueBytes)),
-    list((row) => formatBytes(row.cacheBytes)),
-  ];
+  const records = list((row) => formatCount(row.records));
+  const values = list((row) => formatBytes(row.valueBytes));
+  const caches = list((row) => formatBytes(row.cacheBytes));
   const counts = [...Map.groupBy(rows, ({ benchmark }) => benchmark).values()].map((each) => {
     return Math.max(...each.map(({ run }) => run));
   });

@@ -62,7 +62,8 @@ function subtractHarnessMemory(rows: readonly Row[]): Metric {
   const isHarness = (row: Row) => row.engine === "null" && !findProblem([row], PEAK_MEMORY);
   const harness = readSamples(rows.filter(isHarness), PEAK_MEMORY);
   const read = (row: Row) => {
-    const [peak, base] = [PEAK_MEMORY.read(row), harness.get(row.run)];
+    const peak = PEAK_MEMORY.read(row);
+    const base = harness.get(row.run);
     return peak === undefined || base === undefined ? undefined : Math.max(0, peak - base);
   };
   return { ...PEAK_MEMORY, read };

@@ -89,7 +89,8 @@ function createResult(isNew: boolean, day = isNew ? 28 : 1, over: Partial<Row> =
   return makeResult(rows, { startedAt: new Date(Date.UTC(2026, 0, day)).toISOString() });
 }
 
-const [OLD, NEW] = [createResult(false), createResult(true)];
+const OLD = createResult(false);
+const NEW = createResult(true);
 
 describe("the gate", () => {
   const OPTIONS = { rules: DEFAULT_RULES, allowDifferent: false, wanted: undefined };
@@ -116,7 +117,8 @@ describe("the gate", () => {
   });
 
   test("still checks limits and other conditions, and obeys --allow-different", () => {
-    const [base, head] = [toRunSet(OLD), toRunSet(NEW)];
+    const base = toRunSet(OLD);
+    const head = toRunSet(NEW);
     const wanted = [parseMetricRequest("pebble opsPerSec > 2500")!];
     expect(evaluateRunSets(base, head, { ...OPTIONS, wanted }).verdict).toBe("regressed");
     const larger = toRunSet(createResult(true, 28, { records: 5 }));
@@ -160,10 +162,8 @@ describe("the gate", () => {
 });
 
 test("a report of several results ranks the changed old runs apart, and says so", () => {
-  const [results, labels] = [
-    [OLD, NEW],
-    ["old", "new"],
-  ] as const;
+  const results = [OLD, NEW];
+  const labels = ["old", "new"];
   const sets = buildComparisonSets(results, listReportSubjects(results, labels));
   expect(sets.map(({ title, groups }) => [title, ...groups.map((it) => it.subject.name)])).toEqual([
     ["workloada", "lsm · old", "lsm · new", "pebble · new"],
@@ -198,7 +198,8 @@ test("a site finds no change between old and new results, and says that they dif
 
 test("a journal's changed runs are measured again if others are left to measure", async () => {
   const dir = newDir();
-  const [file, out] = [path.join(dir, "study.yaml"), path.join(dir, "out")];
+  const file = path.join(dir, "study.yaml");
+  const out = path.join(dir, "out");
   const workload = { name: "workloadc", records: 20, operations: 50 };
   const load = { clients: [1, 4] };
   fs.writeFileSync(file, JSON.stringify({ engine: "memory", repeat: 2, workload, load }));

@@ -89,7 +89,8 @@ function findContradictions(one: Answer, other: Answer): string[] {
 
 test(`no two outputs contradict each other on ${RESULTS} generated results`, () => {
   const problems: string[] = [];
-  let [leads, defects] = [0, 0];
+  let leads = 0;
+  let defects = 0;
   for (let seed = 1; seed <= RESULTS; seed++) {
     const { stores, result } = generateCase(new Random(seed));
     const answers = Object.entries(queryAllOutputs(result));

@@ -13,7 +13,8 @@ import { writeCostProfile } from "../support/cost-profile.ts";
 
 async function runExperiment(experiment: object) {
   const dir = newDir();
-  const [file, out] = [path.join(dir, "experiment.yaml"), path.join(dir, "out")];
+  const file = path.join(dir, "experiment.yaml");
+  const out = path.join(dir, "out");
   fs.writeFileSync(file, JSON.stringify(experiment));
   const outcome = await inProcessCli("run", file, "--out", out);
   expect(outcome.exit, outcome.err).toBeLessThanOrEqual(2);

@@ -81,7 +81,7 @@ class SimulatedRace {
       }),
       resize: () => {},
       runRounds: async (rule) => {
-        for (let [rounds, ms] = [0, 0]; rule({ rounds, roundMs: ms / rounds || 0 }) > 0; rounds++) {
+        for (let rounds = 0, ms = 0; rule({ rounds, roundMs: ms / rounds || 0 }) > 0; rounds++) {
           ms += 1000 * this.#racing.length;
           this.#runRound();
         }
@@ -105,7 +105,8 @@ class SimulatedRace {
     this.#round++;
     this.#pace += drift * drawNormal(this.#random);
     for (const name of this.#racing) {
-      const [i, samples] = [Number(name), this.samples.get(name)!];
+      const i = Number(name);
+      const samples = this.samples.get(name)!;
       if (trialsPerStore !== undefined && samples.size % trialsPerStore === 0) {
         this.#storeOffsets[i] = STORE_NOISE * drawNormal(this.#random);
         (samples.loads!.repeats as number[]).push(this.#round);

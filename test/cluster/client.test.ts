@@ -231,7 +231,8 @@ describe("retrying with another coordinator", () => {
         times.push(cluster.nowMs);
       }
       expect(new Set(cluster.asked.map(({ node }) => node)).size).toBe(3);
-      const [first, second] = [times[1]! - times[0]!, times[2]! - times[1]!];
+      const first = times[1]! - times[0]!;
+      const second = times[2]! - times[1]!;
       expect(first).toBeGreaterThanOrEqual(50);
       expect(first).toBeLessThanOrEqual(111);
       expect(second).toBeGreaterThanOrEqual(100);

@@ -206,7 +206,8 @@ async function waitForAntiEntropy(dir: string): Promise<void> {
 async function checkEngine(engine: string, supports: Capabilities): Promise<void> {
   const dir = path.join(root, path.basename(engine));
   const first = [...createKeys("a", supports), ...(supports.minKeyBytes === 0 ? [""] : [])];
-  const [hinted, missed] = [createKeys("b", supports), createKeys("c", supports)];
+  const hinted = createKeys("b", supports);
+  const missed = createKeys("c", supports);
   const all = [...first, ...hinted, ...missed];
   const hasGroup = supports.durability.includes("group");
   const durability = hasGroup ? "group" : supports.durability.at(-1)!;

@@ -32,7 +32,8 @@ function normalize(output: string): string[] {
 
 /** An output with the line `...` is an excerpt. */
 function matchesOutput(shown: string, actual: string): boolean {
-  const [expected, remaining] = [normalize(shown), normalize(actual)];
+  const expected = normalize(shown);
+  const remaining = normalize(actual);
   for (const line of expected.filter((each) => each !== "...")) {
     if (!remaining.includes(line)) return false;
     remaining.splice(remaining.indexOf(line), 1);

@@ -43,7 +43,8 @@ function runJob({ dir, work, env }: Workspace, steps: readonly Step[], shard?: n
     "runner.name": "runner",
     "github.run_attempt": 1,
   };
-  const [cwd, artifacts] = [fs.mkdtempSync(path.join(dir, "job-")), path.join(dir, "artifacts")];
+  const cwd = fs.mkdtempSync(path.join(dir, "job-"));
+  const artifacts = path.join(dir, "artifacts");
   const outcome = { exit: 0, output: "" };
   for (const { if: condition = "", ...given } of steps) {
     if (outcome.exit !== 0 && !AFTER_FAILURE.test(condition)) continue;

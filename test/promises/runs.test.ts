@@ -53,7 +53,8 @@ describe.each(fs.readdirSync(ARCHIVES_DIR))("%s", (archive) => {
 
   test("kept stores are found by their descriptions, and read without a new load", async () => {
     const dir = unpack(archive);
-    const [kept, out] = [path.join(dir, "kept"), path.join(dir, "out")];
+    const kept = path.join(dir, "kept");
+    const out = path.join(dir, "out");
     const trials: PlannedTrial[] = [];
     const executeTrial: ExecuteTrial = (trial, observer, host) => {
       trials.push(trial);

@@ -133,7 +133,8 @@ const CHANGED = /pebble was measured with different revisions of .* driver: its 
 test("gates and comparisons show it, and note a change of the driver's defaults", async () => {
   const dir = newDir();
   const site = new TestSite(dir);
-  const [old, now] = [site.save(createResult(1, "2.1.7")), site.save(createResult(2))];
+  const old = site.save(createResult(1, "2.1.7"));
+  const now = site.save(createResult(2));
   fs.writeFileSync(`${dir}/base.json`, (await cli("gate", "baseline", old)).out);
   const { out } = await cli("gate", "compare", `${dir}/base.json`, now, "--summary", `${dir}/a.md`);
   for (const text of [out, read(`${dir}/a.md`)]) {

@@ -14,7 +14,8 @@ const OWNER = "54321:54322";
 function prepareFolder(owner: string, chownExitCode = 0) {
   const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-entrypoint-"));
   onTestFinished(() => fs.rmSync(dir, { recursive: true, force: true }));
-  const [cwd, log] = [path.join(dir, "data"), path.join(dir, "log")];
+  const cwd = path.join(dir, "data");
+  const log = path.join(dir, "log");
   fs.mkdirSync(cwd);
   fs.writeFileSync(log, "");
   const programs = {

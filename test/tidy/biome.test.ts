@@ -36,6 +36,9 @@ const CASES: readonly (readonly [rule: string | undefined, text: string, file?: 
   [undefined, "export default 1;", "vitest.config.ts"],
   ["noReExportAll", 'export * from "zod";'],
   ["plugin", 'export type * from "zod";'],
+  ["plugin", "export const [a, b] = [1, 2];"],
+  [undefined, "export const [a, b] = [...new Set([1, 2])];"],
+  [undefined, "export function swap(a: number, b: number) { [a, b] = [b, a]; return a - b; }"],
 
   ["noImportCycles", 'import "./b.ts";', "cycle/a.ts"],
   ["noImportCycles", 'import type { C } from "./c.ts"; export type B = C;', "cycle/b.ts"],

@@ -96,7 +96,8 @@ describe("Random", () => {
     let agreeing = 0;
     const root = new Random(8);
     for (let i = 0; i < 2000; i++) {
-      const [a, b] = [root.split(i).nextInt32(), root.split(i + 1).nextInt32()];
+      const a = root.split(i).nextInt32();
+      const b = root.split(i + 1).nextInt32();
       for (let bits = ~(a ^ b); bits !== 0; bits &= bits - 1) agreeing++;
     }
     // 64,000 fair coins: the standard deviation is 126.

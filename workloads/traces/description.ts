@@ -61,7 +61,9 @@ function markStoredKeys({ kinds, keys, loaded, table, length }: OperationTrace):
 
 function describeOperations(trace: OperationTrace, isStored: Uint8Array) {
   const { kinds, keys, amounts, sizes, redirected, length } = trace;
-  const [written, read, scanned] = [new LogHistogram(), new LogHistogram(), new LogHistogram()];
+  const written = new LogHistogram();
+  const read = new LogHistogram();
+  const scanned = new LogHistogram();
   const counts = new Uint32Array(Object.keys(OperationKind).length);
   let recordedMisses = 0;
   for (let i = 0; i < length; i++) {
@@ -101,7 +103,9 @@ function listGrowth(
   const { kinds, amounts, sizes, firstSizes, keySizes, length } = trace;
   const pointCount = Math.min(GROWTH_POINTS, length);
   const growth: { operations: number; keys: number; bytes: number | null }[] = [];
-  let [keys, bytes, operations] = [0, 0, 0];
+  let keys = 0;
+  let bytes = 0;
+  let operations = 0;
   for (let point = 1; point <= pointCount; point++) {
     for (const end = Math.round((point * length) / pointCount); operations < end; operations++) {
       const key = trace.keys[operations]!;

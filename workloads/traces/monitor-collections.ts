@@ -127,10 +127,12 @@ export class MonitorCollections {
 
   /** Keeps or removes a range, of which both ends are inclusive. */
   #changeRanks(isKept: boolean): boolean {
-    const [first, last] = [this.#line.getInteger(2), this.#line.getInteger(3)];
+    const first = this.#line.getInteger(2);
+    const last = this.#line.getInteger(3);
     if (Number.isNaN(first + last)) return false;
     return this.#keys.changeMembers(1, false, (members) => {
-      const [start, end] = [members.toPosition(first), members.toPosition(last) + 1];
+      const start = members.toPosition(first);
+      const end = members.toPosition(last) + 1;
       if (isKept) members.removeRange(end, Number.POSITIVE_INFINITY);
       members.removeRange(isKept ? 0 : start, isKept ? start : end);
     });

@@ -16,12 +16,14 @@ export const FILL_SECONDS_MAX = 5;
 export function confirmMisses(trace: OperationTrace): number {
   const { kinds, keys, amounts, redirected, timesUs, table, loaded } = trace;
   // By key: the SETs that follow and have no GET yet, and the position of the earliest.
-  const [fillCounts, fills] = [new Uint32Array(table.count), new Uint32Array(table.count)];
+  const fillCounts = new Uint32Array(table.count);
+  const fills = new Uint32Array(table.count);
   const isLoaded = new Uint8Array(table.count);
   const twin = new Uint8Array(trace.longestKey.bytes);
   let missCount = 0;
   for (let i = trace.length - 1; i >= 0; i--) {
-    const [key, kind] = [keys[i]!, kinds[i] as OperationKind];
+    const key = keys[i]!;
+    const kind = kinds[i] as OperationKind;
     const gapUs = timesUs === undefined ? 0 : timesUs[fills[key]!]! - timesUs[i]!;
     const fillCount = gapUs <= FILL_SECONDS_MAX * SECOND_US ? fillCounts[key]! : 0;
     if (redirected[i] === 1 && fillCount > 0) {

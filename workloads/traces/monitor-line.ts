@@ -16,9 +16,17 @@ import { createMalformedError } from "./operation-trace.ts";
 import { SECOND_US } from "./timeline.ts";
 
 const toByte = (character: string) => character.charCodeAt(0);
-const [SPACE, QUOTE, MINUS] = [toByte(" "), toByte('"'), toByte("-")];
-const [OPEN, CLOSE, BACKSLASH, X] = [toByte("["), toByte("]"), toByte("\\"), toByte("x")];
-const [TAB, POINT, ZERO, NINE] = [toByte("\t"), toByte("."), toByte("0"), toByte("9")];
+const SPACE = toByte(" ");
+const QUOTE = toByte('"');
+const MINUS = toByte("-");
+const OPEN = toByte("[");
+const CLOSE = toByte("]");
+const BACKSLASH = toByte("\\");
+const X = toByte("x");
+const TAB = toByte("\t");
+const POINT = toByte(".");
+const ZERO = toByte("0");
+const NINE = toByte("9");
 const HASH = toByte("#");
 /** Namespaces are numbered from here, above the databases that servers have in practice. */
 const FIRST_NAMESPACE = 1000;

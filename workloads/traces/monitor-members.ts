@@ -67,7 +67,8 @@ export class Members {
   }
 
   countBelow(score: number, isInclusive: boolean): number {
-    let [low, high] = [0, this.ordered.length];
+    let low = 0;
+    let high = this.ordered.length;
     while (low < high) {
       const middle = (low + high) >>> 1;
       const other = this.ordered[middle]!.score;

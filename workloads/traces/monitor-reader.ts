@@ -156,7 +156,8 @@ export class MonitorReader {
       "MONITOR shows neither the sizes of reads nor whether they hit; a key that is read before " +
         "it is written is assumed to exist, with the size of its first write or else the default",
     ];
-    const [byCommand, byKey] = [toPercents(this.#commandCounts), toPercents(this.#keyCounts)];
+    const byCommand = toPercents(this.#commandCounts);
+    const byKey = toPercents(this.#keyCounts);
     if (byCommand.some((percent, kind) => Math.abs(percent - byKey[kind]!) >= 1)) {
       notes.push(
         "the shares count keys, since a command such as MGET is replayed as one operation per " +

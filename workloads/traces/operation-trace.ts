@@ -152,7 +152,9 @@ export class OperationTrace {
    */
   listKeysToLoad(clients: number, maySkip = false): readonly number[] {
     if (clients === 1 && !maySkip) return this.loaded;
-    const [UNUSED, WRITTEN, LOADED] = [0, 1, 2];
+    const UNUSED = 0;
+    const WRITTEN = 1;
+    const LOADED = 2;
     const states = new Uint8Array(this.table.count);
     for (const key of this.loaded) states[key] = LOADED;
     const keys = [...this.loaded];

@@ -89,7 +89,8 @@ export class AnalyzerReader {
       return;
     }
     if (this.#closeRange()) return;
-    const [trace, numbers] = [this.#trace, this.#numbers];
+    const trace = this.#trace;
+    const numbers = this.#numbers;
     if (numbers[Field.type] === RANGE_DELETE && !this.#hasEndKey) {
       this.#openRange = { family: numbers[Field.family]!, time: numbers[Field.time]! };
     }

@@ -21,7 +21,11 @@ export function createSampler(length: number, passOperations: number, seed: numb
   const strata = Math.min(STRATA_MAX, passOperations);
   const runLength = passOperations / strata;
   const phase = new Random(seed).split("sample").nextDouble();
-  let [runStart, runEnd, from, size, offset] = [0, 0, 0, 1, 0];
+  let runStart = 0;
+  let runEnd = 0;
+  let from = 0;
+  let size = 1;
+  let offset = 0;
   return (index: number): number => {
     if (index >= runEnd || index < runStart) {
       const run = Math.floor(index / runLength);

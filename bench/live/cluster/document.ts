@@ -101,6 +101,7 @@ ${renderPageHeader("ringbench cluster", html`<span id="source"></span>`)}
 <section><h2>Repairs and transfers</h2><div id="repairs"></div></section></div>
 </div>
 </main>`;
-  const [style, script] = [buildStyleSheet() + STYLE, bundleClientScript(CLIENT_MODULES)];
+  const style = buildStyleSheet() + STYLE;
+  const script = bundleClientScript(CLIENT_MODULES);
   return renderDocument("ringbench cluster", body, style, [], script, ["connect-src 'self'"]);
 }

@@ -65,7 +65,8 @@ export function renderRing(view: ClusterView, replicas: ReplicationRule): Markup
   const { ring, change } = view.ownership;
   const { pitch, tracks } = layOutTracks(view);
   const place = (each: Ring) => new PreferenceLists(each, replicas);
-  const [current, next] = [place(ring), change && place(change.ring)];
+  const current = place(ring);
+  const next = change && place(change.ring);
   const drawn = tracks.map(({ node: { id, dc, state }, isFirst, radius }) => {
     const draw = (name: string, ranges: readonly [number, number][]) =>
       html`<path class="${name}" d="${ranges.map((range) => formatArc(range, radius))}"/>`;

@@ -124,7 +124,8 @@ function listDifferences({ nodes, statuses }: ClusterView): string[] {
     });
     const list = (test: (opinion: (typeof opinions)[number]) => boolean) =>
       opinions.filter(test).map(({ node }) => node);
-    const [up, down] = [list(({ isUp }) => isUp), list(({ isUp }) => !isUp)];
+    const up = list(({ isUp }) => isUp);
+    const down = list(({ isUp }) => !isUp);
     const cut = list(({ isUp, isCut }) => isUp && isCut);
     const consider = (ids: string[]) => conjugate(ids, "considers", "consider");
     if (state === "up") {

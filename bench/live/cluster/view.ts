@@ -72,7 +72,8 @@ export class ViewBuilder {
       if (reply) this.#replies.set(id, { ...reply, rate: computeRate(earlier.get(id), reply) });
     }
     const { ring, change } = sample.ownership;
-    const [current, next] = [ring.nodes, (change?.ring ?? ring).nodes];
+    const current = ring.nodes;
+    const next = (change?.ring ?? ring).nodes;
     const joining = next.filter(({ id }) => !current.some((node) => node.id === id));
     const nodes = [...current, ...joining].map(({ id, dc, rack }, i): NodeView => {
       const { state = "unknown", address = "" } = reports.get(id) ?? {};
@@ -94,7 +95,8 @@ export class ViewBuilder {
 }
 
 function computeRate(earlier: RatedReply | undefined, reply: Omit<RatedReply, "rate">) {
-  const [before, after] = [earlier?.status.activity, reply.status.activity];
+  const before = earlier?.status.activity;
+  const after = reply.status.activity;
   if (!earlier || !before || !after || before.startedMs !== after.startedMs) return undefined;
   const elapsedMs = reply.atMs - earlier.atMs;
   if (elapsedMs === 0) return earlier.rate;

@@ -130,7 +130,8 @@ export class CheckedEngine implements Engine {
 
   /** This and the next methods are separate, since a function with a closure always allocates. */
   #getSampled(key: Uint8Array): MaybePromise<Uint8Array | undefined> {
-    const [copy, time] = [new Uint8Array(key), this.sample.time];
+    const copy = new Uint8Array(key);
+    const time = this.sample.time;
     const check = (value?: Uint8Array) => this.sample.checkRead("a get", copy, value, time);
     return observe(this.#get(key), check);
   }

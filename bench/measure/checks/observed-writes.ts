@@ -60,7 +60,8 @@ export class WriteLog {
     const text = Buffer.from(key).toString("latin1");
     const counts = this.#keys.get(text) ?? { begun: 0, pending: 0 };
     this.#keys.set(text, counts);
-    const [number, isFirst] = [++counts.begun, counts.pending++ === 0];
+    const number = ++counts.begun;
+    const isFirst = counts.pending++ === 0;
     const getPosition = this.#traced.length < TRACED_WRITES_MAX ? this.getPosition : undefined;
     return chain(getPosition && this.#prepare(value, calls), (kind) => {
       const begin = getPosition?.() ?? 0;

@@ -54,7 +54,8 @@ export async function readBack(
     // that starts one row later, and the last one with a get.
     const [, ...rows] = await scanEngine(engine, key, Math.min(scanLimitMax, SCAN_ROWS_MAX));
     if (rows.length === 0) continue;
-    const [first, last] = [rows[0]!, rows.at(-1)!];
+    const first = rows[0]!;
+    const last = rows.at(-1)!;
     if (!isDeepStrictEqual(rows, await scanEngine(engine, first.key, rows.length))) {
       sample.example ??= "two scans of one range returned different rows";
     }

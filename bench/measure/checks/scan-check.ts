@@ -102,7 +102,8 @@ export class ScanCheck {
 
 /** Returns the index of the first key that is not below `from`. */
 function findFirst(sorted: readonly SampledKey[], from: Uint8Array): number {
-  let [low, high] = [0, sorted.length];
+  let low = 0;
+  let high = sorted.length;
   while (low < high) {
     const middle = (low + high) >> 1;
     if (compareKeys(sorted[middle]!.key, from) < 0) low = middle + 1;

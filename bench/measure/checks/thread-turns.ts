@@ -50,7 +50,8 @@ export async function checkThreads(
     return values;
   };
   for (let i = 0; i < Math.max(KEYS_MIN, threads.length); i++) {
-    const [key, writer] = [keys[i % keys.length]!, threads[i % threads.length]!];
+    const key = keys[i % keys.length]!;
+    const writer = threads[i % threads.length]!;
     const [original] = await readInAll(key);
     const changed = original?.length ? original.map((byte) => ~byte) : new Uint8Array(1);
     let isSeen = true;

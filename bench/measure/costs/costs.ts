@@ -166,7 +166,8 @@ export class CostMeter {
     const helpers = this.#counters.listHelpers?.().join() ?? "";
     if (helpers === this.#forked.helpers) return this.#forked.bytes;
     const readField = readTreeFile(this.#counters, "smaps_rollup");
-    const [all, once] = [readField("Anonymous"), readField("Pss_Anon")];
+    const all = readField("Anonymous");
+    const once = readField("Pss_Anon");
     const bytes = all === undefined || once === undefined ? 0 : 1024 * (all - once);
     this.#forked = { helpers, bytes };
     return bytes;

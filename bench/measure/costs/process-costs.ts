@@ -69,7 +69,8 @@ export function createProcessCounters(
     files: { readFileSync },
     cpuUsage: () => {
       const fields = splitStat(readFileSync("/proc/self/stat"));
-      const [user, system] = [fields[USER_TICKS_INDEX], fields[SYSTEM_TICKS_INDEX]];
+      const user = fields[USER_TICKS_INDEX];
+      const system = fields[SYSTEM_TICKS_INDEX];
       return { user: TICK_US * Number(user), system: TICK_US * Number(system) };
     },
   };

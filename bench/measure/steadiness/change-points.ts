@@ -100,7 +100,8 @@ function splitWindow(
     const segment = findStrongestSplit(splits);
     const split = splits[segment];
     if (split === undefined) break;
-    const [from, to] = [bounds[segment]!, bounds[segment + 1]!];
+    const from = bounds[segment]!;
+    const to = bounds[segment + 1]!;
     if (testSplit(values, from, split.index, to, settings).p > settings.maxP) break;
     bounds.splice(segment + 1, 0, split.index);
     const halves = [
@@ -151,7 +152,8 @@ function findBestSplit(
     }
     withinLeft[last - from] = withinLeft[last - 1 - from]! + distances;
     for (let index = from + minSegment; index <= last - minSegment; index++) {
-      const [left, right] = [withinLeft[index - from]!, withinRight[index - from]!];
+      const left = withinLeft[index - from]!;
+      const right = withinRight[index - from]!;
       const across = withinLeft[last - from]! - left - right;
       const distance = computeEnergyDistance(across, left, right, index - from, last - index);
       const isTie = distance === best?.distance && index < best.index;
@@ -234,11 +236,10 @@ function testSplit(
   to: number,
   { likeOtava }: ChangePointSettings,
 ): ChangePoint {
-  const [n, m] = [index - from, to - index];
-  const [left, right] = [
-    computeMeanAndSquares(values, from, index),
-    computeMeanAndSquares(values, index, to),
-  ];
+  const n = index - from;
+  const m = to - index;
+  const left = computeMeanAndSquares(values, from, index);
+  const right = computeMeanAndSquares(values, index, to);
   const degreesOfFreedom = n + m - 2;
   const squares = likeOtava
     ? ((n - 1) / n) * left.squares + ((m - 1) / m) * right.squares
@@ -285,7 +286,9 @@ export function estimateChangeRange(values: readonly number[], index: number): [
   const positions = weights
     .map((_, position) => position)
     .sort((a, b) => weights[b]! - weights[a]!);
-  let [first, last, sum] = [index, index, 0];
+  let first = index;
+  let last = index;
+  let sum = 0;
   for (const position of positions) {
     if (sum >= CONFIDENCE * total) break;
     sum += weights[position]!;

@@ -213,7 +213,8 @@ function createTuningDocument(answered: AnsweredQuestion): TuningDocument {
   const tuning = answered.tuning!;
   const { verdict, tried, proof } = tuning;
   const challenger = findChallenger(tuning);
-  const [chosen, defaults] = [getChosenCandidate(tuning), (proof ?? tried).candidates[0]!];
+  const chosen = getChosenCandidate(tuning);
+  const defaults = (proof ?? tried).candidates[0]!;
   const compareCost = (name: "peakMemoryBytes" | "diskBytes") => {
     return { settings: chosen[name], defaults: defaults[name] };
   };

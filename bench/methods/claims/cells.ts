@@ -72,7 +72,8 @@ export function groupIntoCells(rows: readonly Row[], planned: readonly Planned[]
 /** Sorts cells by their settings, so that the random order of the runs does not affect output. */
 export function sortCells(cells: readonly Cell[]): Cell[] {
   return cells.toSorted((a, b) => {
-    const [ours, theirs] = [[...a.settings].flat(), [...b.settings].flat()];
+    const ours = [...a.settings].flat();
+    const theirs = [...b.settings].flat();
     for (const [i, value] of ours.entries()) {
       const other = theirs[i] ?? "";
       if (value !== other)

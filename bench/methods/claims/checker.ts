@@ -157,7 +157,8 @@ export class ClaimChecker {
     if (metric.count !== undefined && metric.unit === "share") {
       const runs = cell.rows.map((row) => metric.count!(row)!);
       const { count, total } = countAll(cell, metric)!;
-      const [measured, z] = [count / total, quantileOfNormal(this.#errorRate)];
+      const measured = count / total;
+      const z = quantileOfNormal(this.#errorRate);
       const operationInterval = computeWilsonInterval(count, total, z);
       // Treat operations as independent samples only if the runs agree with each other as closely
       // as independence predicts. Otherwise, also include the interval between runs.
@@ -188,10 +189,8 @@ export class ClaimChecker {
   }
 
   #estimateRatio({ cell, metric, other }: Check): Estimate {
-    const [left, right] = [
-      readSamples(cell.rows, metric),
-      readSamples(other!.cell.rows, other!.metric),
-    ];
+    const left = readSamples(cell.rows, metric);
+    const right = readSamples(other!.cell.rows, other!.metric);
     const noise = this.#poolNoise(metric, [cell, other!.cell]);
     const { ratio, interval, runs } = compare(left, right, { errorRate: this.#errorRate, noise });
     if (runs > 1) return { measured: ratio, interval };

@@ -170,7 +170,8 @@ function matchEntries(
   before: ComparisonSet,
   now: ComparisonSet | undefined,
 ): { set?: RepeatedSet; omitted: Omission[] } {
-  const [first, second] = [readRuns(before), now && readRuns(now)];
+  const first = readRuns(before);
+  const second = now && readRuns(now);
   const isRanked = [...(second?.entries.values() ?? [])].some((entry) => typeof entry !== "string");
   const hasOtherMetric = isRanked && second!.metric !== first.metric;
   const omitted: Omission[] = [];

@@ -60,7 +60,8 @@ export class StoreLabels {
 
   /** Sorts by store, benchmark and number of cores. Settings and repeats keep their order. */
   sort(rows: readonly Row[], benchmarks: readonly string[]): Row[] {
-    const [names, numbered] = [[...this.#names.values()], numberRepeated(benchmarks)];
+    const names = [...this.#names.values()];
+    const numbered = numberRepeated(benchmarks);
     const findPosition = ({ engine, benchmark }: Row) => {
       return names.indexOf(engine) * numbered.length + numbered.indexOf(benchmark);
     };

@@ -80,7 +80,8 @@ export async function runChild(
   killOnExit(child, "group");
   const cancelTimeout = timeoutMs && systemTimer.after(timeoutMs * 1e6, () => stopFor("time"));
   if (cancelTimeout) child.on("exit", () => kill(signal.aborted ? "SIGTERM" : "SIGKILL"));
-  let [out, err] = ["", ""];
+  let out = "";
+  let err = "";
   child.stdin.end();
   child.stdout.setEncoding("utf8").on("data", (text: string) => {
     out += text;

@@ -174,7 +174,8 @@ const FOUND_FACTOR_MAX = 3;
 /** Explains why versions with these values of `FOUND_READS` are not comparable, if they are not. */
 export function describeWorkDifference(before?: number, after?: number): string | undefined {
   if (before === undefined || after === undefined) return undefined;
-  const [lower, higher] = [Math.min(before, after), Math.max(before, after)];
+  const lower = Math.min(before, after);
+  const higher = Math.max(before, after);
   const isFarApart = higher >= FOUND_MIN && higher > FOUND_FACTOR_MAX * lower;
   if (Math.abs(after - before) <= FOUND_DIFFERENCE_MAX && !isFarApart) return undefined;
   const [beforePercent, afterPercent] = [before, after].map((fraction) =>

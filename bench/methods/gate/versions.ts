@@ -61,7 +61,8 @@ export class Checkout {
    * @throws GateError GATE_VERSION if the commit of a submodule cannot be obtained
    */
   async create(signal: AbortSignal): Promise<void> {
-    const [worktree, commit] = [this.worktree, this.#pendingCommit];
+    const worktree = this.worktree;
+    const commit = this.#pendingCommit;
     if (worktree === undefined || commit === undefined) return;
     this.#pendingCommit = undefined;
     removeDeadWorktrees();

@@ -47,9 +47,12 @@ export function compareFanOuts(
     return { all, r, isRecommended, text: `${text} ${describeEffects(all, r)}`.trim() };
   };
   const at = `At ${formatQuorumName(r)},`;
-  const [before, after] = [estimate(all), estimate(r)];
-  const [from, to] = [formatNanoseconds(before.value), formatNanoseconds(after.value)];
-  const [missed, shortfalls] = [findShortfalls(all), findShortfalls(r)];
+  const before = estimate(all);
+  const after = estimate(r);
+  const from = formatNanoseconds(before.value);
+  const to = formatNanoseconds(after.value);
+  const missed = findShortfalls(all);
+  const shortfalls = findShortfalls(r);
   const describe = (each: typeof missed) => {
     return describeShortfalls({ shortfalls: each }, question.requirements);
   };
@@ -88,7 +91,8 @@ const FEWER_REPAIRS = "Such a read repairs only the replicas that it asks.";
 
 function describeEffects(all: QuorumRow, r: QuorumRow): string {
   const describe = (name: string, format: (row: QuorumRow) => string | undefined) => {
-    const [before, after] = [format(all), format(r)];
+    const before = format(all);
+    const after = format(r);
     return before && after && before !== after ? [`${name} go from ${before} to ${after}`] : [];
   };
   const effects = [

@@ -116,7 +116,8 @@ export async function walkStalenessBoundary(
   writes: readonly Level[],
   isFreshEnough: (quorum: Quorum) => boolean | Promise<boolean>,
 ): Promise<void> {
-  let [r, w] = [0, writes.length - 1];
+  let r = 0;
+  let w = writes.length - 1;
   while (r < reads.length && w >= 0) {
     const quorum = { read: { level: reads[r]! }, write: { level: writes[w]! } };
     if (await isFreshEnough(quorum)) w--;

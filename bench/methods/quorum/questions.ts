@@ -90,10 +90,8 @@ export async function parseQuestions(
     };
     const run = planRun(R1_W1);
     const cluster = run.cluster!;
-    const [levels, requirements] = [
-      parseLevels(values, cluster),
-      parseRequirements(values, cluster),
-    ];
+    const levels = parseLevels(values, cluster);
+    const requirements = parseRequirements(values, cluster);
     // The name of a file stands for all the settings that come from it.
     const alias = hasFiles && { "workload.as": values.workload };
     const combination = { ...planned.combination, ...alias };

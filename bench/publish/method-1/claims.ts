@@ -67,7 +67,8 @@ class Method1Checker {
   #estimate({ cell, metric, other }: Check): Estimate {
     if (!isUsable(cell, metric) || (other && !isUsable(other.cell, other.metric))) return undefined;
     if (other === undefined) return this.#estimateValue(cell, metric, this.#errorRate);
-    const [left, right] = [readLogs(cell, metric), readLogs(other.cell, other.metric)];
+    const left = readLogs(cell, metric);
+    const right = readLogs(other.cell, other.metric);
     if (!isFraction(metric) && left !== undefined && right !== undefined) {
       if (hasOneSeed(cell) && hasOneSeed(other.cell)) return createExactEstimate(left, right);
       const noise = this.#poolNoise(metric, [cell, other.cell]);
@@ -98,7 +99,8 @@ class Method1Checker {
     if (logs === undefined) {
       if (rows.length < 2 && !hasOneSeed(cell)) return undefined;
       const values = rows.map((row) => read(row, metric)!);
-      const [low, high] = [Math.min(...values), Math.max(...values)];
+      const low = Math.min(...values);
+      const high = Math.max(...values);
       return { measured: high, interval: [low, high] };
     }
     if (hasOneSeed(cell)) return createExactEstimate(logs);

@@ -40,7 +40,8 @@ export interface OverheadOutcome {
 /** These take about two seconds. */
 const SIZES = { records: 10_000, pairs: 11, loopNs: 8e6 };
 /** Larger values get fewer records. Beyond the second limit, the cost is that of copying. */
-const [STORE_BYTES_MAX, VALUE_BYTES_MAX] = [16 * 2 ** 20, 64 * 1024];
+const STORE_BYTES_MAX = 16 * 2 ** 20;
+const VALUE_BYTES_MAX = 64 * 1024;
 const TIMEOUT_MS = 300_000;
 const ENTRY = fileURLToPath(new URL("./overhead-entry.ts", import.meta.url));
 
@@ -49,7 +50,8 @@ async function measureInChild(
   signal?: AbortSignal,
 ): Promise<OverheadOutcome> {
   using dataDir = new DataDir(request.dataParent);
-  const [dir, output] = [path.join(dataDir.path, "store"), path.join(dataDir.path, "costs.json")];
+  const dir = path.join(dataDir.path, "store");
+  const output = path.join(dataDir.path, "costs.json");
   try {
     const args = [ENTRY, JSON.stringify(request), dir, output];
     const options = { signal, timeout: TIMEOUT_MS, killSignal: "SIGKILL" } as const;

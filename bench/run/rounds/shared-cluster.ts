@@ -165,7 +165,8 @@ class SharedCluster {
     const { length } = this.#settings;
     const earlierRounds = (this.#settings[0]!.run.repeat - 1) * this.#rounds;
     const measured = { finished: 0, elapsedNs: 0 };
-    const [total, parts] = [length * operations, divideOperations(operations, this.#rounds)];
+    const total = length * operations;
+    const parts = divideOperations(operations, this.#rounds);
     for (let round = 0; round < this.#rounds && !signal.aborted; round++) {
       await timeShare?.nextSlice();
       for (let i = 0; i < length && !signal.aborted; i++) {

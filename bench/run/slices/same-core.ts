@@ -26,7 +26,8 @@ export function findCore(): number | undefined {
  */
 export function moveToCore(core: number | undefined): void {
   if (library === undefined || core === undefined || core === findCore()) return;
-  const [allowed, only] = [Buffer.alloc(MASK_BYTES), Buffer.alloc(MASK_BYTES)];
+  const allowed = Buffer.alloc(MASK_BYTES);
+  const only = Buffer.alloc(MASK_BYTES);
   if (library.sched_getaffinity(THIS_THREAD, BigInt(MASK_BYTES), allowed) !== 0) return;
   // All supported processors are little-endian. A core that is not allowed leaves the mask empty.
   only[core >> 3] = allowed[core >> 3]! & (1 << (core & 7));

@@ -89,14 +89,18 @@ export async function waitUntilIdle(
   options: IdleOptions,
 ): Promise<IdleOutcome> {
   const takeSample = (): Sample => {
-    const [ns, cpuNs, written] = [process.clock.now(), process.cpuNs(), process.writtenBytes()];
+    const ns = process.clock.now();
+    const cpuNs = process.cpuNs();
+    const written = process.writtenBytes();
     const debtBytes = options.debtBytes();
     return { ns, cpuNs, written, debtBytes: debtBytes ?? 0, reportsNoDebt: debtBytes === 0 };
   };
   const start = takeSample();
   let progress = new ProgressTracker(start);
   let lowest = start;
-  let [busyNs, reportedNs, lastDebtNs] = [start.ns, start.ns, start.ns];
+  let busyNs = start.ns;
+  let reportedNs = start.ns;
+  let lastDebtNs = start.ns;
   let before = start;
   for (let idle = 0; ; ) {
     await new Promise<void>((resolve) => process.timer.after(IDLE_CHECK_NS, resolve));

@@ -92,7 +92,8 @@ export class WorkMeter {
   }
 
   setScheduled({ pending, round, laterRounds, isNew }: ScheduledWork): void {
-    const [now, later] = [this.#estimateWork(pending), this.#estimateWork(round)];
+    const now = this.#estimateWork(pending);
+    const later = this.#estimateWork(round);
     for (const kind of KINDS) this.#scheduled[kind] = now[kind] + laterRounds * later[kind];
     if (isNew) this.#laterMs = Math.max(0, this.#laterMs - sum(this.#scheduled));
   }
@@ -192,7 +193,8 @@ export class WorkMeter {
     }
     let remainingMs = knownMs === 0 ? this.#laterMs : 0;
     for (const kind of KINDS) {
-      const [doneMs, scheduledMs] = [this.#done[kind], this.#scheduled[kind]];
+      const doneMs = this.#done[kind];
+      const scheduledMs = this.#scheduled[kind];
       if (doneMs + scheduledMs === 0) continue;
       // Later schedules are expected to have the same mix of work as those so far.
       const leftMs = scheduledMs + (this.#laterMs * (doneMs + scheduledMs)) / knownMs;

@@ -43,7 +43,8 @@ export class Ledger {
   }
 
   get verdict(): Verdict {
-    const [operations, violations] = [this.#readCount, this.#violations];
+    const operations = this.#readCount;
+    const violations = this.#violations;
     return { checker: "ledger", operations, violations, undecided: [] };
   }
 
@@ -104,9 +105,11 @@ export class Ledger {
   async #check(key: string, level: Level, cause: string): Promise<boolean> {
     if (!(await this.#perform("get", key, level))) return false;
     this.#readCount++;
-    const [found, expected] = [this.#getLastRead(), this.values.get(key) ?? ""];
+    const found = this.#getLastRead();
+    const expected = this.values.get(key) ?? "";
     if (found === expected) return true;
-    const [has, wanted] = [found || "no value", expected || "no value"];
+    const has = found || "no value";
+    const wanted = expected || "no value";
     const message = `after ${cause}, ${key} has ${has}, not ${wanted}`;
     this.#violations.push({ message, key, events: [this.history.length] });
     return true;

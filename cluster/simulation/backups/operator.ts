@@ -147,7 +147,8 @@ export class BackupOperator {
 
   /** @param missed a member that is restored only after the others have gone on without it */
   async #restoreAll(missed: NodeId | undefined): Promise<void> {
-    const [site, snapshot] = [this.#site, this.#pickSnapshot()];
+    const site = this.#site;
+    const snapshot = this.#pickSnapshot();
     if (snapshot === undefined) return;
     const restored = site.members.filter((id) => id !== missed);
     const stopped = this.#flipCoin() ? site.members : restored;

@@ -50,7 +50,8 @@ export function checkLastWriteWins(
   /** The keys of deletes with an unknown outcome, by process. */
   const indeterminateDeletes = new Map<number, string>();
   const stale: Violation[] = [];
-  let [writes, reads] = [0, 0];
+  let writes = 0;
+  let reads = 0;
   for (const [position, event] of history.entries()) {
     const { type, f, key, process } = event;
     if (type === "invoke") {

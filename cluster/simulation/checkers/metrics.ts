@@ -27,7 +27,8 @@ export function countSuccessfulRequests(
   isSelected: (invocation: HistoryEvent) => boolean,
 ): RequestCounts {
   const open = new Set<number>();
-  let [asked, answered] = [0, 0];
+  let asked = 0;
+  let answered = 0;
   for (const event of history) {
     const { type, process, error } = event;
     if (type !== "invoke") {
@@ -152,7 +153,9 @@ export function computeScenarioMetrics(counts: Counts): ScenarioMetrics {
 
 /** Counts the stored, delivered and expired hints. */
 export function countHints(events: NodeEvents) {
-  let [stored, delivered, expired] = [0, 0, 0];
+  let stored = 0;
+  let delivered = 0;
+  let expired = 0;
   for (const { event } of events) {
     if (event.kind !== "hints") continue;
     stored += event.stored;
@@ -164,7 +167,9 @@ export function countHints(events: NodeEvents) {
 
 /** Sums the keys, data bytes and hash tree bytes that repair sent between the two times. */
 export function countRepair(events: NodeEvents, fromMs: number, toMs: number) {
-  let [keys, dataBytes, treeBytes] = [0, 0, 0];
+  let keys = 0;
+  let dataBytes = 0;
+  let treeBytes = 0;
   for (const { event } of events) {
     // An exchange is an anti-entropy round; a pull copies a partition from another node.
     if (event.kind !== "exchange" && event.kind !== "pull") continue;

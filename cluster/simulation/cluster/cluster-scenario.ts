@@ -158,7 +158,10 @@ function mergeRuns(runs: readonly SettingRun[]): SeedOutcome {
   const faultsByKind: Record<string, number> = {};
   // How often each labelled code path was reached.
   const marks: Record<string, number> = {};
-  let [virtualMs, events, operations, processes] = [0, 0, 0, 0];
+  let virtualMs = 0;
+  let events = 0;
+  let operations = 0;
+  let processes = 0;
   for (const { name, outcome } of runs) {
     trace.addDigest(outcome.digest);
     runVerdicts.push(...outcome.verdicts.map((it) => rebaseVerdict(it, name, history.length)));

@@ -194,7 +194,8 @@ export class ClusterMachines {
     const isSafeFrom = (kind: "disk-loss" | "corruption" | "full-disk") => (node: NodeId) =>
       !this.world.machines.get(node)!.isOff &&
       !faults.some((fault) => fault.kind === kind && fault.node === node);
-    const [hasNoDiskLoss, hasNoCorruption] = [isSafeFrom("disk-loss"), isSafeFrom("corruption")];
+    const hasNoDiskLoss = isSafeFrom("disk-loss");
+    const hasNoCorruption = isSafeFrom("corruption");
     const lists = new PreferenceLists(
       findNewestRing(this.#ring, this.nodes),
       shape.keyspace.replicas,

@@ -135,7 +135,8 @@ function buildChangeRequest(
 ): ChangeRequest {
   const { nodes } = ownership.ring;
   const collectIds = (all: readonly RingNode[]): Set<NodeId> => new Set(all.map(({ id }) => id));
-  const [currentIds, targetIds] = [collectIds(nodes), collectIds(targetNodes)];
+  const currentIds = collectIds(nodes);
+  const targetIds = collectIds(targetNodes);
   const joining = targetNodes.filter(({ id }) => !currentIds.has(id));
   const leaving = nodes.filter(({ id }) => !targetIds.has(id)).map(({ id }) => id);
   const replace = leaving.slice(0, joining.length).map((old, i) => ({ old, by: joining[i]! }));

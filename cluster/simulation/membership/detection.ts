@@ -79,7 +79,8 @@ export async function measureDetection(settings: DetectionSettings): Promise<Det
   });
   // The simulation counts how often the code path for an unanswered probe is reached.
   const countUnanswered = (): number => cluster.world.probes.marks()[UNANSWERED_PROBE_LABEL] ?? 0;
-  let [before, after] = [0, 0];
+  let before = 0;
+  let after = 0;
   cluster.scheduleAt(SEED_LISTS_AT_MS, () => cluster.seedMemberLists());
   cluster.scheduleAt(QUIET_FROM_MS, () => (before = countUnanswered()));
   cluster.scheduleAt(quietToMs, () => {

@@ -103,7 +103,8 @@ export async function measureGossip(settings: GossipSettings): Promise<GossipMea
   });
   cluster.scheduleAt(SEED_LISTS_AT_MS, () => cluster.seedMemberLists());
   cluster.scheduleAt(IDLE_FROM_MS, () => cluster.takeTraffic());
-  let [idle, dying] = [cluster.takeTraffic(), cluster.takeTraffic()];
+  let idle = cluster.takeTraffic();
+  let dying = cluster.takeTraffic();
   cluster.scheduleAt(IDLE_FROM_MS + IDLE_MS, () => (idle = cluster.takeTraffic()));
   cluster.scheduleAt(JOIN_MS + 1, () => void cluster.join(newcomer));
   cluster.scheduleAt(META_MS, () => cluster.process(metaNode).changeMeta());
@@ -183,7 +184,8 @@ export async function measureColdStart(
 ): Promise<ColdStartMeasurement> {
   const { members, random, ...rest } = settings;
   let known = 0;
-  let [allMs, mostMs] = [Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY];
+  let allMs = Number.POSITIVE_INFINITY;
+  let mostMs = Number.POSITIVE_INFINITY;
   let sent = { messages: 0, bytes: 0 };
   const cluster = new GossipCluster({
     random,

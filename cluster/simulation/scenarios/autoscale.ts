@@ -170,7 +170,8 @@ class DailyLoad {
       1,
       points.findIndex(({ at }) => at >= dayFraction),
     );
-    const [a, b] = [points[next - 1]!, points[next]!];
+    const a = points[next - 1]!;
+    const b = points[next]!;
     const baseLevel = a.level + ((b.level - a.level) * (dayFraction - a.at)) / (b.at - a.at);
     const { at, until, level } = this.#spike;
     return dayFraction >= at && dayFraction < until ? Math.max(baseLevel, level) : baseLevel;

@@ -193,7 +193,8 @@ class DetectionTimes {
   readonly #deaths = new Map<NodeId, Death>();
 
   recordDeath(node: NodeId, atMs: number): void {
-    const [observers, firstMs] = [Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY];
+    const observers = Number.POSITIVE_INFINITY;
+    const firstMs = Number.POSITIVE_INFINITY;
     this.#deaths.set(node, { atMs, observers, firstMs, deadAt: new Map() });
   }
 

@@ -65,7 +65,8 @@ const TOTAL_LOSS_MS = 60;
 function draw(random: RandomStream, virtualMs: number): ClusterPlan {
   const nodes = drawNodes(random.split("shape"), SCRIPT_NODES);
   const ids = nodes.map(({ id }) => id);
-  const [writer, reader] = [SESSIONS, SESSIONS + 1];
+  const writer = SESSIONS;
+  const reader = SESSIONS + 1;
   const drawn = drawFaults(random.split("faults"), {
     nodes: ids,
     chaosMs: virtualMs,

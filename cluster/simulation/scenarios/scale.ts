@@ -249,7 +249,9 @@ function drawChangeOptions(
  * (`idealShare`), and the keys and bytes transferred (`keysTaken`, `bytesTaken`).
  */
 function collectCounts({ rings, transferred, world }: ClusterRun): Counts {
-  let [moved, ideal, changes] = [0, 0, 0];
+  let moved = 0;
+  let ideal = 0;
+  let changes = 0;
   const inOrder = [...new Map(rings.map((ring) => [ring.epoch, ring])).values()];
   inOrder.sort((a, b) => a.epoch - b.epoch);
   inOrder.forEach((ring, i) => {
@@ -274,7 +276,9 @@ function measureChangeTimes({ nodeEvents: events }: World): Counts {
   for (const { event } of events) {
     if (event.kind === "plan" && !steps.has(event.epoch)) steps.set(event.epoch, event);
   }
-  let [secondsToSettle, settled, givenUp] = [0, 0, 0];
+  let secondsToSettle = 0;
+  let settled = 0;
+  let givenUp = 0;
   for (const [epoch, { step, atMs }] of steps) {
     if (step === "stable" && steps.get(epoch - 1)?.step === "transfer") givenUp++;
     const begun = steps.get(epoch - 2);

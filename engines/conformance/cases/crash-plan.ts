@@ -31,7 +31,8 @@ export const SINGLE_CHANGES = [
   "a delete",
 ] as const;
 const [SAME_LENGTH, OTHER_LENGTH, DELETE] = SINGLE_CHANGES;
-const [PUT, BATCH] = ["a put", "a batch"] as const;
+const PUT = "a put";
+const BATCH = "a batch";
 const CYCLE = [PUT, PUT, PUT, SAME_LENGTH, BATCH, OTHER_LENGTH, PUT, PUT, DELETE, BATCH] as const;
 
 export type OperationKind = (typeof CYCLE)[number];
@@ -67,7 +68,8 @@ function listWrites(n: number, { atomicBatch, maxValueBytes }: Capabilities): Wr
   };
   // Two cycles change the same older one. The first lengthens a value, and the second shortens it.
   const cycle = Math.floor(n / CYCLE.length);
-  const [older, isFirst] = [Math.floor(cycle / 2) * CYCLE.length, cycle % 2 === 0];
+  const older = Math.floor(cycle / 2) * CYCLE.length;
+  const isFirst = cycle % 2 === 0;
   const kind = getKind(n);
   if (kind === SAME_LENGTH) return [put(older)];
   if (kind === OTHER_LENGTH) return [put(older + 1, isFirst ? 40 : 20)];
@@ -192,7 +194,8 @@ async function expectExactState(
 ): Promise<void> {
   const records = [];
   for (const name of [...state.keys()].sort()) {
-    const [key, value] = [encodeText(name), state.get(name)];
+    const key = encodeText(name);
+    const value = state.get(name);
     // `expectState` sees deleted keys only through a scan, which an engine may lack.
     const isWrong = value === undefined && (await engine.get(key)) !== undefined;
     expect(!isWrong, () => `${label}: key "${name}" exists, although it was deleted`);

@@ -78,7 +78,8 @@ class PoweredStore {
   }
 
   static async open(context: CaseContext, overrides: OpenOverrides): Promise<PoweredStore> {
-    const [dir, disk] = [context.newDir(), new CrashDisk(context.fileSystem)];
+    const dir = context.newDir();
+    const disk = new CrashDisk(context.fileSystem);
     const engine = await context.open(dir, { ...overrides, fileSystem: disk });
     return new PoweredStore(context, { dir, disk, engine }, overrides);
   }
@@ -100,7 +101,8 @@ class PoweredStore {
   }
 
   losePower(label: string): void {
-    const [dir, acknowledged] = [this.#context.newDir(), this.operations - 1];
+    const dir = this.#context.newDir();
+    const acknowledged = this.operations - 1;
     this.disk.copySurvivors(this.#dir, dir);
     const lost = this.disk.describeUnsynced(this.#dir);
     this.#losses.push({

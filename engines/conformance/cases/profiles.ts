@@ -31,7 +31,8 @@ function expectDeclared({ name, why, settings }: EngineProfile, specs: SettingSp
 
 async function expectRecordKept(context: CaseContext, { settings }: EngineProfile): Promise<void> {
   const dir = context.newDir();
-  const [key, value] = [encodeText("key"), encodeText("value")];
+  const key = encodeText("key");
+  const value = encodeText("value");
   const engine = await context.open(dir, { settings });
   await engine.put(key, value);
   if (!context.supports.persistent) return engine.close();

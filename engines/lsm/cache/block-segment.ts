@@ -76,7 +76,8 @@ export class BlockSegment {
 
   /** Evicts all blocks, or those not used since the last call. The others move to the front. */
   evictBlocks(which: "all" | "unused"): void {
-    const [words, owners] = [this.#words, this.#owners];
+    const words = this.#words;
+    const owners = this.#owners;
     let offset = 0;
     this.#end = 0;
     this.liveCount = 0;

@@ -123,7 +123,8 @@ const SPARE_MEMTABLES = 16;
  * since they replace nothing. Returns 0 for an `onlyRuns` policy, which has no such limit.
  */
 export function computeSpareUsage(version: TreeVersion, settings: SpaceSettings): number {
-  let [dataBytes, usedBytes] = [0, 0];
+  let dataBytes = 0;
+  let usedBytes = 0;
   for (const [at, { tables }] of version.sortedRuns.entries()) {
     const olderRuns = version.sortedRuns.slice(at + 1);
     for (const { metadata } of tables) {
@@ -423,7 +424,8 @@ function splitIntoParts(
   const count = Math.min(partsMax, below.length);
   const getFirstTableIndex = (part: number) => Math.round((part * below.length) / count);
   const parts = Array.from({ length: count }, (_, part) => {
-    const [first, end] = [getFirstTableIndex(part), getFirstTableIndex(part + 1)];
+    const first = getFirstTableIndex(part);
+    const end = getFirstTableIndex(part + 1);
     const range = {
       start: first === 0 ? undefined : below[first]!.metadata.smallest,
       end: below[end]?.metadata.smallest,

@@ -64,7 +64,9 @@ export class ScanRecords implements ScanChunk {
 
   /** Passes the memory on to later scans. The chunk must not be filled again. */
   release(): void {
-    const [bytes, memory, offsets] = [this.#bytes, this.#memory, this.#offsets];
+    const bytes = this.#bytes;
+    const memory = this.#memory;
+    const offsets = this.#offsets;
     const isReusable = bytes.length > 0 && bytes.length <= SPARE_BYTES_MAX;
     if (isReusable && spares.length < SPARES_MAX) spares.push({ bytes, memory, offsets });
     this.#bytes = NO_MEMORY.bytes;

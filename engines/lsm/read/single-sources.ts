@@ -163,8 +163,10 @@ export class SingleVersionMerger {
 }
 
 function compareNextKeys(left: EntrySource, right: EntrySource, from: number): number {
-  const [leftLength, rightLength] = [left.keyLength - from, right.keyLength - from];
-  const [leftAt, rightAt] = [left.keyStart + from, right.keyStart + from];
+  const leftLength = left.keyLength - from;
+  const rightLength = right.keyLength - from;
+  const leftAt = left.keyStart + from;
+  const rightAt = right.keyStart + from;
   return compareRanges(left.run.keys, leftAt, leftLength, right.run.keys, rightAt, rightLength);
 }
 

@@ -108,8 +108,10 @@ export function isEntryBlock(bytes: Uint8Array): boolean {
   const run = new EntryRun();
   run.decode(bytes, 1);
   for (let i = 1; i < run.count; i++) {
-    const [last, lastLength] = [run.keyStart(i - 1), run.keyLength(i - 1)];
-    const [start, length] = [run.keyStart(i), run.keyLength(i)];
+    const last = run.keyStart(i - 1);
+    const lastLength = run.keyLength(i - 1);
+    const start = run.keyStart(i);
+    const length = run.keyLength(i);
     const order = compareRanges(run.keys, last, lastLength, run.keys, start, length);
     if (order > 0 || (order === 0 && run.sequences[i - 1]! <= run.sequences[i]!)) return false;
   }

@@ -182,12 +182,10 @@ class FuseBuilder {
   }
 
   #peelOnce(keys: Uint32Array): boolean {
-    const [locator, counts, keyXors, singletonSlots] = [
-      this.#locator,
-      this.#counts,
-      this.#keyXors,
-      this.#singletonSlots,
-    ];
+    const locator = this.#locator;
+    const counts = this.#counts;
+    const keyXors = this.#keyXors;
+    const singletonSlots = this.#singletonSlots;
     counts.fill(0);
     keyXors.fill(0);
     for (let i = 0; i < keys.length; i++) {
@@ -225,7 +223,8 @@ class FuseBuilder {
 
   /** Step 2. The slots begin at byte `from`, and must be zero. */
   #fill(filter: Uint8Array, from: number, keyCount: number): void {
-    const [locator, width] = [this.#locator, this.#width];
+    const locator = this.#locator;
+    const width = this.#width;
     for (let i = keyCount - 1; i >= 0; i--) {
       const assignedSlot = this.#assignedSlots[i]!;
       locator.find(this.#peelOrder[i]!);
@@ -286,7 +285,9 @@ export class FuseFilter {
 
   /** Returns false only if no key with this hash was added. */
   mayContain(hash: number): boolean {
-    const [filter, locator, width] = [this.#filter, this.#locator, this.#width];
+    const filter = this.#filter;
+    const locator = this.#locator;
+    const width = this.#width;
     const partition = Math.floor((hash * this.#partitionCount) / 0x1_0000_0000);
     const from = HEADER_BYTES + partition * this.#partitionBytes + SEED_BYTES;
     locator.seed = this.#seeds[partition]!;

@@ -287,7 +287,8 @@ export function readTableMetadata(file: File, id: number): TableMetadata {
     (typeof METADATA_FIELDS)[number],
     number
   >;
-  const [smallest, largest] = [readKey(tail), readKey(tail)];
+  const smallest = readKey(tail);
+  const largest = readKey(tail);
   // Use the tail's length rather than the format number, which is not covered by a checksum.
   const useCount = tail.at < tail.bytes.length ? tail.next() : 0;
   const valueUses = Array.from({ length: useCount }, () => {

@@ -66,8 +66,12 @@ interface Lz4 {
 }
 
 // The indexes of the WebAssembly locals: first the parameters, then the variables.
-const [FROM, FROM_END, TO] = [0, 1, 2];
-const [LENGTH, SOURCE, STOP] = [4, 5, 6];
+const FROM = 0;
+const FROM_END = 1;
+const TO = 2;
+const LENGTH = 4;
+const SOURCE = 5;
+const STOP = 6;
 
 /** Returns code that copies from SOURCE to TO in steps of `bytes`, until TO reaches STOP. */
 const copy = (load: Code, store: Code, bytes: number): Code =>
@@ -78,7 +82,10 @@ const copy = (load: Code, store: Code, bytes: number): Code =>
 
 function buildDecoder(): Code {
   const TO_END = 3;
-  const [START, TOKEN, BYTE, DISTANCE] = [7, 8, 9, 10];
+  const START = 7;
+  const TOKEN = 8;
+  const BYTE = 9;
+  const DISTANCE = 10;
   const INVALID: Code = [int(0), RETURN];
   /** A length of 15 continues in the following bytes, up to the first byte that is not 255. */
   const readLength: Code = when(
@@ -136,7 +143,8 @@ const HASH_FACTOR = 2_654_435_761;
  * The format requires that a match starts at least 12 bytes before the end of the block, and that
  * the last 5 bytes are literals.
  */
-const [MATCH_START_MIN, LITERALS_MIN] = [12, 5];
+const MATCH_START_MIN = 12;
+const LITERALS_MIN = 5;
 /**
  * The step between match attempts grows by one byte after every `1 << SKIP_BITS` failures. Snappy
  * also starts to skip after 32 (`CompressFragment` in snappy.cc). LZ4's 64 would make a compressed
@@ -145,8 +153,16 @@ const [MATCH_START_MIN, LITERALS_MIN] = [12, 5];
 const SKIP_BITS = 5;
 
 // The indexes of the encoder's additional variables.
-const [ANCHOR, AT, MATCH, WORD, SLOT, TRIES] = [3, 7, 8, 9, 10, 11];
-const [TOKEN_AT, TOKEN, LAST_START, LAST_END] = [12, 13, 14, 15];
+const ANCHOR = 3;
+const AT = 7;
+const MATCH = 8;
+const WORD = 9;
+const SLOT = 10;
+const TRIES = 11;
+const TOKEN_AT = 12;
+const TOKEN = 13;
+const LAST_START = 14;
+const LAST_END = 15;
 
 /** Writes the extra bytes of a length of 15 or more. The token holds the first 15. */
 const writeLength: Code = when(

@@ -14,7 +14,9 @@ const PAGE_BYTES = 65_536;
 let memory = new DataView(new ArrayBuffer(0));
 
 // The XXH32 state consists of four accumulators, followed by fields at these byte offsets.
-const [LENGTH_AT, HAS_STRIPE_AT, PENDING_AT] = [16, 20, 32];
+const LENGTH_AT = 16;
+const HAS_STRIPE_AT = 20;
+const PENDING_AT = 32;
 const STRIPE_BYTES = 16;
 /** The accumulators of the current call. */
 const lanes = new Int32Array(4);

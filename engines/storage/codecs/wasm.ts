@@ -13,17 +13,32 @@ declare const WebAssembly: {
 /** Opcodes (see the specification's Index of Instructions) and their operands. */
 export type Code = readonly (number | Code)[];
 
-const [I32, NO_RESULT, SIMD] = [0x7f, 0x40, 0xfd];
-const [LOOP, IF, END, BRANCH, BRANCH_IF] = [0x03, 0x04, 0x0b, 0x0c, 0x0d];
+const I32 = 0x7f;
+const NO_RESULT = 0x40;
+const SIMD = 0xfd;
+const LOOP = 0x03;
+const IF = 0x04;
+const END = 0x0b;
+const BRANCH = 0x0c;
+const BRANCH_IF = 0x0d;
 export const RETURN = 0x0f;
-export const [IS_ZERO, EQUAL, BELOW, ABOVE, AT_MOST, AT_LEAST] = [
-  0x45, 0x46, 0x49, 0x4b, 0x4d, 0x4f,
-];
-export const [ADD, SUBTRACT, TIMES, AND, OR] = [0x6a, 0x6b, 0x6c, 0x71, 0x72];
-export const [SHIFT_LEFT, SHIFT_RIGHT] = [0x74, 0x76];
+export const IS_ZERO = 0x45;
+export const EQUAL = 0x46;
+export const BELOW = 0x49;
+export const ABOVE = 0x4b;
+export const AT_MOST = 0x4d;
+export const AT_LEAST = 0x4f;
+export const ADD = 0x6a;
+export const SUBTRACT = 0x6b;
+export const TIMES = 0x6c;
+export const AND = 0x71;
+export const OR = 0x72;
+export const SHIFT_LEFT = 0x74;
+export const SHIFT_RIGHT = 0x76;
 export const NOT_EQUAL = 0x47;
 /** These take two 64-bit integers. */
-export const [EQUAL_64, XOR_64] = [0x51, 0x85];
+export const EQUAL_64 = 0x51;
+export const XOR_64 = 0x85;
 /** Counts the trailing zero bits of an i64, and leaves the count as an i32. */
 export const TRAILING_ZEROS_64: Code = [0x7a, 0xa7];
 /** Selects one of two values by a condition. */

@@ -111,7 +111,8 @@ class Sorter {
     }
     const rows = this.#rows;
     const bits = end - from < ROW_LENGTH * MANY_ROWS ? DIGIT_BITS.few : DIGIT_BITS.many;
-    let [source, target] = [rows, this.#scratch];
+    let source = rows;
+    let target = this.#scratch;
     for (let shift = 0; shift < 32; shift += bits) {
       const digit = { word, shift, mask: 2 ** bits - 1 };
       this.#countBuckets(source, from, end, digit);

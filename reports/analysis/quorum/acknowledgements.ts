@@ -86,7 +86,8 @@ export function findQuorumOverlap({ cluster, staleness }: Row): "yes" | "no" | u
   const { n, pr = 0, pw = 0, sloppy, alwaysMeet } = cluster;
   if (pr + pw > n) return "yes";
   if (alwaysMeet !== undefined) return alwaysMeet ? "yes" : "no";
-  const [r, w] = [countRequiredReplies(cluster, "r"), countRequiredReplies(cluster, "w")];
+  const r = countRequiredReplies(cluster, "r");
+  const w = countRequiredReplies(cluster, "w");
   if (r === undefined || w === undefined) return undefined;
   // In a sloppy quorum, only the responses of primary replicas are certain to overlap.
   return sloppy !== true && Math.max(r, pr) + Math.max(w, pw) > n ? "yes" : "no";

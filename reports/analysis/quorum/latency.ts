@@ -34,7 +34,8 @@ export function computeReadShare(row: Row): number | undefined {
     const entries = row.perOperation.filter(({ operation }) => names.includes(operation));
     return entries.reduce((sum, entry) => sum + entry.count, 0);
   };
-  const [reads, writes] = [count(OPERATIONS_BY_SIDE.reads), count(OPERATIONS_BY_SIDE.writes)];
+  const reads = count(OPERATIONS_BY_SIDE.reads);
+  const writes = count(OPERATIONS_BY_SIDE.writes);
   return hasSteps(row) || reads + writes === 0 ? undefined : reads / (reads + writes);
 }
 

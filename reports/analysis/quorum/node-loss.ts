@@ -14,7 +14,8 @@ export interface NodeLossEffect {
 /** Returns undefined if the row does not say how many replicas its requests wait for. */
 export function findNodeLossEffect({ cluster }: Row): NodeLossEffect | undefined {
   if (cluster === undefined) return undefined;
-  const [r, w] = [countRequiredReplies(cluster, "r"), countRequiredReplies(cluster, "w")];
+  const r = countRequiredReplies(cluster, "r");
+  const w = countRequiredReplies(cluster, "w");
   if (r === undefined || w === undefined) return undefined;
   const { level, readLevel = level, writeLevel = level, pr = 0, pw = 0 } = cluster;
   return {

@@ -220,7 +220,8 @@ export function allowForOverhead(
 
 /** Extends an interval of A / B to all ratios of the ranges value × (1 ± the model's error). */
 export function allowForModelError([low, high]: Interval, a: Samples, b: Samples): Interval {
-  const [errorA, errorB] = [a.modelError ?? 0, b.modelError ?? 0];
+  const errorA = a.modelError ?? 0;
+  const errorB = b.modelError ?? 0;
   return [(low * (1 - errorA)) / (1 + errorB), (high * (1 + errorA)) / (1 - errorB)];
 }
 
@@ -258,7 +259,8 @@ function estimateMeasuredInterval(samples: Samples, options: EstimateOptions): I
     hasZero ? undefined : noise?.singleRun,
   );
   const halfWidth = quantileOfT(errorRate, degreesOfFreedom) * Math.sqrt(variance / values.length);
-  const [low, high] = [mean(scaled) - halfWidth, mean(scaled) + halfWidth];
+  const low = mean(scaled) - halfWidth;
+  const high = mean(scaled) + halfWidth;
   return hasZero ? [Math.max(low, Math.min(0, ...values)), high] : [Math.exp(low), Math.exp(high)];
 }
 
@@ -323,11 +325,13 @@ function limitDegreesOfFreedom(pooled: number, runs: number): number {
  * in Interval Estimation", 1954). They are the solutions of a quadratic inequality.
  */
 function findFiellerInterval(a: number[], b: number[], errorRate: number): Interval {
-  const [meanA, meanB] = [mean(a), mean(b)];
+  const meanA = mean(a);
+  const meanB = mean(b);
   if (meanA === 0 && meanB === 0) return [1, 1];
   const scale = quantileOfT(errorRate, a.length - 1) ** 2 / a.length / (a.length - 1);
   const sum = (x: number[], y: number[]) => {
-    const [meanX, meanY] = [mean(x), mean(y)];
+    const meanX = mean(x);
+    const meanY = mean(y);
     return x.reduce((total, value, i) => total + (value - meanX) * (y[i]! - meanY), 0);
   };
   const square = meanB ** 2 - scale * sum(b, b);
@@ -365,7 +369,8 @@ export function countRunsNeeded(planned: PlannedComparison): number {
   const { runsMin = 2, runsMax = RUNS_NEEDED_MAX } = planned;
   const powerQuantile = quantileOfNormal(2 * (1 - power));
   // Each further run lowers the smallest detectable ratio, so a binary search finds the count.
-  let [low, high] = [runsMin, runsMax];
+  let low = runsMin;
+  let high = runsMax;
   while (low < high) {
     const runs = Math.floor((low + high) / 2);
     const degreesOfFreedom = limitDegreesOfFreedom((entries - 1) * (runs - 1), runs);

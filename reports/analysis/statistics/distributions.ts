@@ -75,7 +75,8 @@ function findQuantile(
 }
 
 function bisectQuantile(probability: number, computeP: (value: number) => number): number {
-  let [low, high] = [0, 1];
+  let low = 0;
+  let high = 1;
   while (computeP(high) > probability) high *= 2;
   for (let step = 0; step < 60; step++) {
     const middle = (low + high) / 2;

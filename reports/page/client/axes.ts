@@ -64,7 +64,8 @@ export function placeTicks(
   format: (value: number) => string,
 ): void {
   const project = scale.type === "logarithmic" ? Math.log : Number;
-  const [min, max] = [project(scale.min), project(scale.max)];
+  const min = project(scale.min);
+  const max = project(scale.max);
   const getHalfWidthPx = (value: number) => measureTextPx(scale.ctx, format(value)) / 2;
   // The axis ends early enough for the last label to fit.
   const lengthPx = scale.maxWidth - getHalfWidthPx(values.at(-1) ?? 0);

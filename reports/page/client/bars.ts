@@ -89,7 +89,8 @@ export function drawBarMarks(liveChart: LiveChart, theme: ChartTheme): void {
     const element = elements[index];
     if (element === undefined) return;
     const y = element.y;
-    const [from, to] = [toPixel(bar.low), toPixel(bar.high)];
+    const from = toPixel(bar.low);
+    const to = toPixel(bar.high);
     ctx.beginPath();
     if (bar.high > bar.low) {
       ctx.moveTo(from, y);

@@ -79,7 +79,8 @@ async function lookUpKey(): Promise<void> {
   lookup.abort();
   lookup = new AbortController();
   const { signal } = lookup;
-  const [key, token] = [readField("key"), readField("token").trim()];
+  const key = readField("key");
+  const token = readField("token").trim();
   const query = new URLSearchParams({ key });
   if (!findElement("keyspace").hidden) query.set("keyspace", readField("keyspace"));
   history.replaceState(null, "", key === "" ? location.pathname : `?${query}`);

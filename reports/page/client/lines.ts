@@ -191,7 +191,8 @@ function buildXAxis(live: LiveChart, theme: ChartTheme): Axis {
 /** Builds the x axis of a sweep, with a tick at each measured value. */
 function buildSweepAxis({ x, xScale }: LineChart, theme: ChartTheme): Axis {
   const { isLog, ticks, texts } = xScale!;
-  const [first, last] = [ticks[0]!, ticks.at(-1)!];
+  const first = ticks[0]!;
+  const last = ticks.at(-1)!;
   const margin = isLog ? (last / first) ** 0.04 : (last - first) * 0.04;
   const format = (value: number | string) => texts[ticks.indexOf(Number(value))] ?? "";
   return buildAxis(theme, x!, {
@@ -392,7 +393,8 @@ export function drawRanges(live: LiveChart, theme: ChartTheme): void {
   const { chart, spec } = live;
   if (spec.kind !== "sweep") return;
   const { ctx, chartArea } = chart;
-  const [x, y] = [chart.scales.x!, chart.scales.y!];
+  const x = chart.scales.x!;
+  const y = chart.scales.y!;
   ctx.save();
   ctx.beginPath();
   ctx.rect(chartArea.left, chartArea.top, chartArea.width, chartArea.height);

@@ -160,7 +160,8 @@ function layOutLegend(entries: readonly LegendEntry[], widthPx: number, ctx: Con
     columns = Math.ceil(entries.length / rows);
   }
   const starts = listColumnStarts(columns);
-  let [top, bottom] = [0, 0];
+  let top = 0;
+  let bottom = 0;
   const cells = entries.map((entry, index) => {
     if (index % columns === 0) top = bottom;
     bottom = Math.max(bottom, top + LINE_PX * texts[index]!.length);

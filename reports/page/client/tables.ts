@@ -101,7 +101,8 @@ function buildPointRows(spec: LineChart, shown: readonly ChartSeries[]): TableRo
   };
   const formatCell = (line: ChartSeries, index: number) => {
     const { points } = line;
-    const [x, y] = [points[2 * index], points[2 * index + 1]];
+    const x = points[2 * index];
+    const y = points[2 * index + 1];
     if (x === undefined || y === undefined) return "–";
     const rate = spec.xLabels?.[x - 1] ?? formatChartValue(x, "rate");
     const position = isTime ? `${x.toFixed(1)} s` : rate;

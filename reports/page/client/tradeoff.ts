@@ -64,7 +64,8 @@ function layOutStalenessAxis({ points, staleLimitPercent }: TradeoffChart): Stal
 
 function buildLatencyAxis({ points, p99LimitNs, axis }: TradeoffChart, theme: ChartTheme): Axis {
   const values = [...points.map(({ p99Ns }) => p99Ns), ...(p99LimitNs ? [p99LimitNs] : [])];
-  const [lowest, highest] = [Math.min(...values), Math.max(...values)];
+  const lowest = Math.min(...values);
+  const highest = Math.max(...values);
   const callback = (value: number | string) => {
     return value === 0 ? "0" : formatTick(Number(value), "nanoseconds");
   };

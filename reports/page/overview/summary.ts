@@ -146,7 +146,8 @@ function describeFrontRunner(leads: readonly Lead[], total: string): Tile[] {
 
 export function formatRange(values: readonly number[], format: (value: number) => string): string {
   if (values.length === 0) return ABSENT;
-  const [low, high] = [format(Math.min(...values)), format(Math.max(...values))];
+  const low = format(Math.min(...values));
+  const high = format(Math.max(...values));
   return low === high ? low : `${low} to ${high}`;
 }
 

@@ -399,7 +399,8 @@ function renderMetricCell({ rows }: QuorumLine, { read, format, isLatency }: Met
 
 function renderSpreadCell(values: Spread | undefined, format: MetricColumn["format"]): Markup {
   if (values === undefined) return html`${ABSENT}`;
-  const [low, high] = [format(values.min), format(values.max)];
+  const low = format(values.min);
+  const high = format(values.max);
   const range = low === high ? undefined : html`<small class="range">${low}–${high}</small>`;
   return html`${format(values.median)}${range}`;
 }

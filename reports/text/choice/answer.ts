@@ -114,7 +114,8 @@ function describeRecommendation(choice: AnsweredChoice, lead: ChoiceLead, best: 
   const { rows, answer } = choice;
   const labels = answer.engines.map((engine) => formatEngineLabel(engine, rows));
   const names = joinWithConjunction(labels, "or");
-  const [margin, speed] = [toMargin(choice, lead), formatSpeed(choice, best)];
+  const margin = toMargin(choice, lead);
+  const speed = formatSpeed(choice, best);
   if (lead.outcome === "tie") return `Recommended: ${names}, which are ${EQUIVALENT} at ${speed}.`;
   if (lead.outcome === "win")
     return `Recommended: ${names}${margin ? formatShownLead(margin) : `, with ${speed}`}.`;
@@ -275,7 +276,8 @@ function describeUnconfirmed(
     return `${label(engine)} is not recommended: ${reason}.`;
   });
   if (faster !== undefined) {
-    const [name, other] = [label(faster.engine), label(outrun!.engine)];
+    const name = label(faster.engine);
+    const other = label(outrun!.engine);
     sentences.push(
       faster.sustained!.problem === undefined
         ? `${name} was faster than ${other} in them.`

@@ -77,7 +77,8 @@ function hasSameDurability({ faster, slower }: OrderedPair, rows: readonly Choic
 /** Says how long an engine ran without a pause, as a phrase without a subject. */
 export function describeSustainedRun(run: SustainedRun): string {
   const { seconds, opsPerSec, maxNs, overwrites } = run;
-  const [time, rate] = [formatNanoseconds(1e9 * seconds), formatRate(opsPerSec)];
+  const time = formatNanoseconds(1e9 * seconds);
+  const rate = formatRate(opsPerSec);
   const data = overwrites ? `its data ${formatDigits(overwrites)} times` : "none of its data";
   return joinWithConjunction([
     `ran for ${time} without a pause at ${rate} operations/s`,
@@ -169,7 +170,8 @@ export function toShownInterval(
   { ciPercent }: Pick<OrderedPair, "ciPercent">,
   { candidates }: Pick<Choice, "candidates">,
 ): Interval {
-  const [low, high] = [toSpeedup(ciPercent[0]), toSpeedup(ciPercent[1])];
+  const low = toSpeedup(ciPercent[0]);
+  const high = toSpeedup(ciPercent[1]);
   const isWide = candidates !== undefined && high > WIDE_FACTOR * low;
   return [low, isWide ? Number.POSITIVE_INFINITY : high];
 }

@@ -119,7 +119,8 @@ function describeSlowdown(
   isEstablished: boolean,
 ): string {
   const readExtraNs = (rate: Metric) => readTimeNs(slower, rate) - readTimeNs(faster, rate);
-  const [extraNs, runningNs] = [readExtraNs(metric), readExtraNs(OPS_PER_SEC)];
+  const extraNs = readExtraNs(metric);
+  const runningNs = readExtraNs(OPS_PER_SEC);
   const names = [slower.subject.name, faster.subject.name];
   const extra = `${formatNanoseconds(extraNs)} more per operation than ${names[1]}`;
   const clauses = [
@@ -156,7 +157,8 @@ function describeParts(
       });
     return joinWithConjunction(texts);
   };
-  const [more, less] = [list(1, "more"), list(-1, "less")];
+  const more = list(1, "more");
+  const less = list(-1, "less");
   const detail = more
     ? `with ${more}${less && `, but ${less}`}`
     : "but each increase is within the sampling error";

@@ -42,7 +42,8 @@ export function summariseConsistency(result: Result): ConsistencySummary[] {
   return rows.flatMap((row) => {
     const { staleness } = row;
     if (staleness === undefined || (staleness.promise === undefined && !hasLostWrites)) return [];
-    const [text, example] = [describeConsistency(staleness), pickExample(staleness)];
+    const text = describeConsistency(staleness);
+    const example = pickExample(staleness);
     return [{ name: getRunName(row), text, example, isSound: isClean(staleness) }];
   });
 }

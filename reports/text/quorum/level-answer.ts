@@ -170,7 +170,8 @@ function listBenefits(from: string, before: readonly Row[], after: readonly Row[
       old!.every((effect) => effect?.[name]) && now!.every((effect) => effect?.[name] === false)
     );
   };
-  const [reads, writes] = [loses("servesReads"), loses("servesWrites")];
+  const reads = loses("servesReads");
+  const writes = loses("servesWrites");
   const subject = reads && writes ? "fails" : `its ${reads ? "reads" : "writes"} fail`;
   const keepsWrites =
     old!.every((effect) => effect?.keepsWrites === false) && now!.every((it) => it?.keepsWrites);

@@ -51,7 +51,8 @@ test("two agents share the load of an experiment, and run every operation once",
   const workload = "{name: workloadd, records: 500, operations: 3001, warmup: 100, value: 100}";
   const settings = ["target: remote", `addresses: ["${node}"]`, `workload: ${workload}`];
   fs.writeFileSync(file, [...settings, "load: {clients: 5}"].join("\n"));
-  const [a, b] = [await startAgent(), await startAgent()];
+  const a = await startAgent();
+  const b = await startAgent();
   const addresses = [a.address, b.address];
   const out = ["--out", path.join(dir, "out"), "--json"];
   const outcome = await cli("run", file, "--agents", addresses.join(","), ...out);
@@ -200,7 +201,8 @@ test("a run and its faults begin only when all agents are ready", async () => {
 });
 
 test("an agent that is lost during a run is named, and makes the run partial", async () => {
-  const [surviving, lost] = [await startAgent(), await startAgent()];
+  const surviving = await startAgent();
+  const lost = await startAgent();
   const agentPool = await Agents.connect([surviving.address, lost.address]);
   const end = new AbortController();
   const { options, shared, destination } = createLoad({ seconds: 60, signal: end.signal });

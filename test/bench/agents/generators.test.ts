@@ -151,7 +151,9 @@ test.each([
   const single = createRecorder(false);
   const parts = [createRecorder(true), createRecorder(true)];
   for (let i = 1; i <= 200; i++) {
-    const [dueNs, sentNs, readNs] = [1e6 * i, 1e6 * i + 300 * i, 1e6 * i + 700 * i];
+    const dueNs = 1e6 * i;
+    const sentNs = 1e6 * i + 300 * i;
+    const readNs = 1e6 * i + 700 * i;
     for (const recorder of [single, parts[i % 2]!]) {
       recorder.record(OperationKind.read, Outcome.ok, dueNs, sentNs, readNs);
       recorder.recordStep(OperationKind.read, Outcome.ok, sentNs, readNs);

@@ -276,7 +276,8 @@ describe("check-history", () => {
     const child = spawn(process.execPath, [MAIN, "check-history", quick, slow, ...flags], {
       cwd: dir,
     });
-    let [out, err] = ["", ""];
+    let out = "";
+    let err = "";
     child.stderr.on("data", (chunk) => {
       err += chunk;
     });

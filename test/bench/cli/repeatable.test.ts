@@ -38,10 +38,12 @@ test.each([
   ["quorum", ["quorum", "--n", "2", "--records", "100", "--operations", "100"]],
   ["engines", [...ENGINES, "memory,null", "--dir", dir, ...SIZES]],
 ])("the result of %s records the complete command, which run repeats", async (name, args) => {
-  const [first, again] = [path.join(dir, name), path.join(dir, `${name}-again`)];
+  const first = path.join(dir, name);
+  const again = path.join(dir, `${name}-again`);
   expect(await inProcessCli(...args, "--out", first)).toMatchObject({ exit: 0 });
   expect(await inProcessCli("run", first, "--out", again)).toMatchObject({ exit: 0 });
-  const [original, other] = [readResult(first), readResult(again)];
+  const original = readResult(first);
+  const other = readResult(again);
   expect(original.experiment).toMatchObject({ [name]: { seed: "1", clients: expect.any(String) } });
   expect(other.experiment).toEqual(original.experiment);
   const listPlans = ({ rows }: Result) =>
@@ -52,14 +54,16 @@ test.each([
 });
 
 test("a rerun of ycsb run reloads the records, and ignores the result's output paths", async () => {
-  const [first, again] = [path.join(dir, "ycsb"), path.join(dir, "ycsb-again")];
+  const first = path.join(dir, "ycsb");
+  const again = path.join(dir, "ycsb-again");
   const store = ["--engine", "memory", "--dir", path.join(dir, "records"), "--preset", "workloada"];
   const sizes = ["-p", "recordcount=50", "-p", "operationcount=200"];
   await cli("ycsb", "load", ...store, ...sizes);
   expect(await cli("ycsb", "run", ...store, ...sizes, "--out", first)).toMatchObject({ exit: 0 });
   fs.rmSync(path.join(dir, "records"), { recursive: true });
   const { p } = readResult(first).experiment!["ycsb run"] as { readonly p: readonly string[] };
-  const [elsewhere, file] = [path.join(dir, "elsewhere"), path.join(dir, "results.txt")];
+  const elsewhere = path.join(dir, "elsewhere");
+  const file = path.join(dir, "results.txt");
   const withOutputPaths = copyWithFlags(first, "writing", {
     dir: elsewhere,
     p: [...p, `exportfile=${file}`],

@@ -18,7 +18,11 @@ afterEach(() => {
 
 const SELF = process.pid;
 // These are above the largest pid that Linux allows.
-const [SHELL, TEE, REAPER, STRANGER, ENDED] = [5e6, 5e6 + 1, 5e6 + 2, 5e6 + 3, 5e6 + 4] as const;
+const SHELL = 5e6;
+const TEE = 5e6 + 1;
+const REAPER = 5e6 + 2;
+const STRANGER = 5e6 + 3;
+const ENDED = 5e6 + 4;
 const PARENTS = { 1: 0, [SHELL]: 1, [SELF]: SHELL, [TEE]: SHELL, [REAPER]: SELF, [STRANGER]: 0 };
 const PANE = "/user.slice/user@1000.service/tmux-spawn-1.scope";
 

@@ -139,7 +139,8 @@ describe("checkStoreState", () => {
     const engine = await openWithWrites(20);
     const presentIndex = states.at(-1)!.findIndex((write) => write > 0);
     const deletedIndex = states.at(-1)!.indexOf(0);
-    const [key, absent] = [KEY_BYTES[presentIndex]!, KEY_BYTES[deletedIndex]!];
+    const key = KEY_BYTES[presentIndex]!;
+    const absent = KEY_BYTES[deletedIndex]!;
     const value = (await engine.get(key))!;
     const wrong = value.slice();
     wrong[wrong.length - 1]! ^= 1;

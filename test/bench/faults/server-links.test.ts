@@ -60,11 +60,9 @@ test("servers that are partitioned off together stay connected to each other", a
   const connectClient = async (from: string, to: string) => {
     return new EchoClient(net.connect(await links.getLinkPort(from, to), HOST));
   };
-  const [ab, ac, ca] = [
-    await connectClient("a", "b"),
-    await connectClient("a", "c"),
-    await connectClient("c", "a"),
-  ];
+  const ab = await connectClient("a", "b");
+  const ac = await connectClient("a", "c");
+  const ca = await connectClient("c", "a");
   for (const client of [ab, ac, ca]) {
     client.send("before");
     await client.waitFor("before");
@@ -93,10 +91,8 @@ test("connections through a server's proxy use that server's links", async () =>
       request.once("connect", (_, socket) => resolve(socket)).once("error", reject);
       request.end();
     });
-  const [toB, toC] = [
-    new EchoClient(await connect(ports.get("b")!)),
-    new EchoClient(await connect(ports.get("c")!)),
-  ];
+  const toB = new EchoClient(await connect(ports.get("b")!));
+  const toC = new EchoClient(await connect(ports.get("c")!));
   await links.cut("c");
   for (const client of [toC, toB]) client.send("x");
   await toB.waitFor("x");

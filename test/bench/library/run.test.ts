@@ -249,7 +249,8 @@ test("resuming from a journal does not overwrite another benchmark's result", as
 });
 
 test("a report replaces no file of another kind, and is refused before anything runs", async () => {
-  const [own, out] = [path.join(dir, "own"), path.join(dir, "out")];
+  const own = path.join(dir, "own");
+  const out = path.join(dir, "out");
   const spec = { n: 1, operations: 200, records: 100 };
   await quorum(spec, { out: own });
   fs.mkdirSync(out);

@@ -133,7 +133,8 @@ test.each<[string, unknown]>([
 test("detects a change to any number in a published result file", async () => {
   const site = new TestSite(newDir());
   const name = `data/${await site.add({ day: 1 }, "--by", "Ada")}.json`;
-  const [file, text] = [path.join(site.dir, name), site.read(name)];
+  const file = path.join(site.dir, name);
+  const text = site.read(name);
   expect(await site.run("--check")).toMatchObject({
     exit: 0,
     out: `${file}: sound; CI may rerun the benchmark\n`,
@@ -177,7 +178,8 @@ test("lists what a valid result is missing; its code is never rerun", async () =
 test("a real result is valid, and rerunning its published file counts as a repeat", async () => {
   const dir = newDir();
   const site = new TestSite(dir);
-  const [first, second] = [path.join(dir, "first"), path.join(dir, "second")];
+  const first = path.join(dir, "first");
+  const second = path.join(dir, "second");
   repeatFirstTrials();
   const args = ["--reads", "100%", "--data", "100kB", "--seconds", "1", "--engines", "lmdb"];
   await cli("choose", ...args, "--dir", path.join(dir, "data"), "--out", first);

@@ -49,7 +49,8 @@ test.each([
 test("a new result measured with --with-code keeps its code, even without Git", async () => {
   const dir = newDir();
   const site = new TestSite(dir);
-  const [workload, out] = [path.join(dir, "mine.ts"), path.join(dir, "out")];
+  const workload = path.join(dir, "mine.ts");
+  const out = path.join(dir, "out");
   fs.writeFileSync(workload, `export const workload = { steps: { a: { run() {} } } }; // ${MARK}`);
   const flags = ["--engines", "memory", "--benchmarks", workload, "--with-code", "--out", out];
   expect(await fakeCli("engines", "--records", "50", ...flags)).toMatchObject({ exit: 0 });

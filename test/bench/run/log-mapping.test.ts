@@ -34,7 +34,8 @@ const listMapped = ({ rows }: Result) => rows.map(({ logMapped }) => logMapped);
 
 test("rows record whether the log was mapped, and a report that mixes both warns", async () => {
   const engines = `${FILL} --engines lsm,memory,hashlog`;
-  const [usual, without] = [await measure(engines), await measure(engines, NO_FFI)];
+  const usual = await measure(engines);
+  const without = await measure(engines, NO_FFI);
   expect(listMapped(usual)).toEqual([canMap, canMap, canMap]);
   expect(listMapped(without)).toEqual([false, false, false]);
   const warnings = listNoteTexts([usual, without], ["a", "b"]).join("\n");

@@ -224,7 +224,8 @@ test.each([
   ["load: {clients: 1, cores: 1}", 1],
 ])("with %s, %i engines share the machine", async (load, expected) => {
   const plan = await planYamlLines("engine: [lsm, memory]", "workload: workloada", load);
-  let [openCount, openCountMax] = [0, 0];
+  let openCount = 0;
+  let openCountMax = 0;
   const execute: ExecuteRun = async (run) => {
     openCountMax = Math.max(openCountMax, ++openCount);
     await yieldToEventLoop();

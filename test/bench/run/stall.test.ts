@@ -52,10 +52,8 @@ test("a stall of 1.4 s shows in the p99 response time, not in the service time",
       await executeOnTarget(await createVirtualTarget(run, getLatencyModel("lan")), run, OBSERVER),
     );
   };
-  const [baseline, stalled] = [
-    await execute(createStalledRun(0)),
-    await execute(createStalledRun(STALL_MS)),
-  ];
+  const baseline = await execute(createStalledRun(0));
+  const stalled = await execute(createStalledRun(STALL_MS));
   expect(baseline.response).toBeLessThan(10);
   expect(stalled.response).toBeGreaterThan(1000);
   expect(stalled.service).toBeLessThan(1.2 * baseline.service);

@@ -11,7 +11,9 @@ import { StalenessOracle } from "../../../bench/staleness/oracle.ts";
 
 const KEY = new TextEncoder().encode("key");
 const VALUE = new Uint8Array(20);
-const [ANN, BOB, CAT] = [0, 1, 2];
+const ANN = 0;
+const BOB = 1;
+const CAT = 2;
 
 function setUp(keepsSiblings = false, centres?: readonly string[]) {
   const clock = { nowMs: 0, now: () => clock.nowMs * 1e6 };
@@ -85,7 +87,8 @@ test("stale reads are counted per reader's data centre, after the warm-up", () =
 describe("with a store that holds one value per key", () => {
   test("a read of an overwritten value is stale, with its lag in versions and time", () => {
     const { clock, oracle, write, read } = setUp();
-    const [first, second] = [write(ANN), write(ANN)];
+    const first = write(ANN);
+    const second = write(ANN);
     write(BOB);
     clock.nowMs += 10;
     read(BOB, first);
@@ -237,7 +240,8 @@ describe("with a store that holds one value per key", () => {
 describe("with a store that keeps siblings", () => {
   test("a read must return every sibling, or a value that replaced it", () => {
     const { oracle, write, read } = setUp(true);
-    const [first, second] = [write(ANN), write(BOB)];
+    const first = write(ANN);
+    const second = write(BOB);
     read(ANN, first, second);
     expect(oracle.computeStaleness().staleReads).toBe(0);
     read(ANN, second);
@@ -388,7 +392,8 @@ test("stale reads are still detected after a key's old writes have been pruned",
 
 test("measurements that alternate get their own stale reads, and their own lost writes", () => {
   const { oracle, write, read } = setUp();
-  const [one, two] = [oracle.createCounts(), oracle.createCounts()];
+  const one = oracle.createCounts();
+  const two = oracle.createCounts();
   oracle.countIn(one);
   const first = write(ANN);
   write(ANN);

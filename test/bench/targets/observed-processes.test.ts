@@ -41,7 +41,8 @@ test("a node without hints and anti-entropy is behind until reads repair it", as
   await expect.poll(() => check(false), { timeout: 60_000 }).toMatchObject({ isComplete: true });
   expect(await check(false)).toEqual({ keysBehind: 3, isComplete: true });
   const controller = new AbortController();
-  const [aborted, waiting] = [check(true, controller), check(true)];
+  const aborted = check(true, controller);
+  const waiting = check(true);
   controller.abort();
   expect(await aborted).toMatchObject({ isComplete: false });
   await expect.poll(isN2Up, { timeout: 60_000 }).toBe(true);

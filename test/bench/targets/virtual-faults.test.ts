@@ -84,7 +84,8 @@ test("a row has the hints for a killed node, and recording does not change the r
   const workload = { ...base.workload, name: "workloada", records: 5, operations: 1000 };
   const run = { ...base, workload };
   // The target records nothing if its own copy of the run has no faults.
-  const [row, unrecorded] = [await execute(run), await execute({ ...run, faults: [] })];
+  const row = await execute(run);
+  const unrecorded = await execute({ ...run, faults: [] });
   async function execute(ofTarget: typeof run): Promise<Row> {
     const target = await createVirtualTarget(ofTarget, getLatencyModel(undefined));
     return executeOnTarget(target, run, OBSERVER);

@@ -143,7 +143,8 @@ test("a killed node sends nothing more, and serves again after its restart", asy
 
 test("equal seeds give equal results, also with steps that vary", async () => {
   const varying = { profile: { spread: [0.5, 1.5] }, workload: { operations: 400 } };
-  const [first, again] = [await execute(2, varying), await execute(2, varying)];
+  const first = await execute(2, varying);
+  const again = await execute(2, varying);
   expect(again.latencyNs).toEqual(first.latencyNs);
   expect((await execute(2, { workload: varying.workload })).latencyNs).not.toEqual(first.latencyNs);
 });

@@ -36,7 +36,8 @@ describe("a cluster in virtual time", () => {
       const reads = { latency: "lnkd-disk", fanOut, repair: "background" } as const;
       return execute(createTestRun(createClusterSpec(1, 1, reads)));
     };
-    const [all, r] = [await measure("all"), await measure("r")];
+    const all = await measure("all");
+    const r = await measure("r");
     expect(all.readRepairs).toBeGreaterThan(0);
     expect(r.readRepairs).toBe(0);
     expect(all).not.toHaveProperty("costs");
@@ -73,7 +74,8 @@ describe("a cluster in virtual time", () => {
   test("gives equal results for equal seeds, and different results otherwise", async () => {
     const base = createTestRun(createClusterSpec(1, 2, { latency: "lnkd-ssd" }));
     const run = { ...base, workload: { ...base.workload, operations: 400 } };
-    const [first, again] = [await execute(run), await execute(run)];
+    const first = await execute(run);
+    const again = await execute(run);
     expect(again.latencyNs).toEqual(first.latencyNs);
     expect(again.staleness).toEqual(first.staleness);
     expect((await execute({ ...run, seed: 2 })).latencyNs).not.toEqual(first.latencyNs);

@@ -6,12 +6,15 @@ test("a WriteSet behaves like a Set of numbers", () => {
   for (const size of [1, 32, 33, 64, 150]) {
     const random = new Random(size);
     for (let round = 0; round < 300; round++) {
-      const [a, b] = [new Set<number>(), new Set<number>()];
-      const [expected, actual] = [new WriteSet(size), new WriteSet(size)];
+      const a = new Set<number>();
+      const b = new Set<number>();
+      const expected = new WriteSet(size);
+      const actual = new WriteSet(size);
       const label = `size ${size}, round ${round}`;
       expect(expected.isEmpty, label).toBe(true);
       for (let i = random.nextBelow(12); i >= 0; i--) {
-        const [x, y] = [random.nextBelow(size), random.nextBelow(size)];
+        const x = random.nextBelow(size);
+        const y = random.nextBelow(size);
         a.add(x);
         expected.add(x);
         b.add(y);

@@ -85,10 +85,8 @@ describe("the disk handshake", () => {
 
   test("completes even if a repeated hello arrives before the response", () => {
     const queue: Envelope[] = [];
-    const [a, b] = [
-      startVoter("a", new MemoryDisk(), queue),
-      startVoter("b", new MemoryDisk(), queue),
-    ];
+    const a = startVoter("a", new MemoryDisk(), queue);
+    const b = startVoter("b", new MemoryDisk(), queue);
     a.eligibility.isKnownTo(["b"]);
     const hello = queue.shift()!.message;
     b.eligibility.receive("a", hello);

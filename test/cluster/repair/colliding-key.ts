@@ -12,7 +12,8 @@ function invertOdd(odd: number): number {
  * last four bytes cancel the effect of the first four on the hash of engines/storage/record.ts.
  */
 export function createCollidingKey(i: number): Uint8Array {
-  const [c1, c2] = [0xcc9e2d51 | 0, 0x1b873593 | 0];
+  const c1 = 0xcc9e2d51 | 0;
+  const c2 = 0x1b873593 | 0;
   const scramble = (word: number): number => {
     const mixed = Math.imul(word, c1);
     return Math.imul((mixed << 15) | (mixed >>> 17), c2);

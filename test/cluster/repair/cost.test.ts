@@ -85,7 +85,8 @@ describe("the cost of finding differences", () => {
         expect(getCost(keys, differences), `${differences} of ${keys}`).toBeLessThan(bound);
       }
     }
-    const [smallest, largest] = [SIZES[0]!, SIZES.at(-1)!];
+    const smallest = SIZES[0]!;
+    const largest = SIZES.at(-1)!;
     // With 64 times as many keys (1000 times in the nightly run), the tree has only one or two more
     // levels.
     expect(getCost(largest, 1) / getCost(smallest, 1)).toBeLessThan(

@@ -23,7 +23,8 @@ export function createDelayedEngine(
       switch (name) {
         case "put":
           return (key: Uint8Array, value: Uint8Array) => {
-            const [keyCopy, valueCopy] = [key.slice(), value.slice()];
+            const keyCopy = key.slice();
+            const valueCopy = value.slice();
             return enqueueWrite(() => target.put(keyCopy, valueCopy));
           };
         case "delete":

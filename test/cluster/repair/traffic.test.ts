@@ -9,7 +9,9 @@ const VALUE = "v".repeat(1000);
 
 async function openNodes(options: NetworkOptions) {
   const network = new SmallNetwork(options);
-  const [a, b, c] = [await network.open("a"), await network.open("b"), await network.open("c")];
+  const a = await network.open("a");
+  const b = await network.open("b");
+  const c = await network.open("c");
   for (const node of [a, b, c]) await network.waitUntilReady(node);
   const kinds = new Set<string>();
   const send = network.send.bind(network);

@@ -324,7 +324,8 @@ function limitKeys(engine: Engine, maxKeyBytes: number): void {
     if (key.length <= maxKeyBytes) return key;
     throw new EngineError("ENGINE_LIMIT", `a key of ${key.length} bytes is too long`);
   };
-  const [put, get] = [engine.put.bind(engine), engine.get.bind(engine)];
+  const put = engine.put.bind(engine);
+  const get = engine.get.bind(engine);
   const remove = engine.delete.bind(engine);
   engine.put = (key, value) => put(check(key), value);
   engine.get = (key, snapshot) => get(check(key), snapshot);

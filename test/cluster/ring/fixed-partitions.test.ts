@@ -162,7 +162,8 @@ test("random clusters have valid preference lists and proportional shares", () =
     for (let step = 0; step < 4; step++) {
       nodes = nodes.filter(() => random.nextDouble() < 0.8);
       for (let i = random.nextBelow(5) + 1; i > 0; i--) {
-        const [dc, rack] = ["abc"[random.nextBelow(3)]!, `r${random.nextBelow(4)}`];
+        const dc = "abc"[random.nextBelow(3)]!;
+        const rack = `r${random.nextBelow(4)}`;
         nodes.push({ id: `${step}-${i}`, capacity: 1 + random.nextBelow(4), rack, dc });
       }
       const rules = { replicas: { a: random.nextBelow(5), b: 2 } };

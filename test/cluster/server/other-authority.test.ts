@@ -14,7 +14,8 @@ const warnings: string[] = [];
 let node: NodeProcess;
 
 function getFiles(trusted: string, issuer: string, name: string) {
-  const [cert, key] = [`${dir}/${issuer}/${name}.pem`, `${dir}/${issuer}/${name}-key.pem`];
+  const cert = `${dir}/${issuer}/${name}.pem`;
+  const key = `${dir}/${issuer}/${name}-key.pem`;
   return { ca: `${dir}/${trusted}/ca.pem`, cert, key };
 }
 

@@ -42,7 +42,8 @@ async function probe(address: string, route = "/ready"): Promise<string> {
 }
 
 test("a node that waits for its seeds is not ready", async () => {
-  const [readiness, seed] = [await findAddress(), await findAddress()];
+  const readiness = await findAddress();
+  const seed = await findAddress();
   const abort = new AbortController();
   const starting = start("n2", { readiness, nodes: [], seeds: [seed] }, abort.signal);
   await expect.poll(() => warnings.join()).toContain("no seed has responded");
@@ -68,11 +69,9 @@ test("a node is ready only once it is in the ring, and says how to add it", asyn
 });
 
 test("the first node is ready alone, but --wait returns only when all serve", async () => {
-  const [first, second, readiness] = [
-    await findAddress(),
-    await findAddress(),
-    await findAddress(),
-  ];
+  const first = await findAddress();
+  const second = await findAddress();
+  const readiness = await findAddress();
   const nodes = [first, second].map((address, i) => ({ id: `n${i + 1}`, address }));
   await start("n1", { nodes, listen: first, readiness });
   expect(await probe(readiness)).toBe("200 ready\n");

@@ -48,10 +48,8 @@ let identities: Record<"a" | "b" | "client" | "foreign", Identity>;
 
 beforeAll(async () => {
   const nowMs = wallClockMs();
-  const [ours, theirs] = [
-    await createAuthority("c", nowMs, 1),
-    await createAuthority("d", nowMs, 1),
-  ];
+  const ours = await createAuthority("c", nowMs, 1);
+  const theirs = await createAuthority("d", nowMs, 1);
   const sign = async (name: string, role: "node" | "read", ca = ours) => {
     return { ca: ours.cert, ...(await signCredential(ca, { name, role, hosts: [] }, nowMs, 1)) };
   };

@@ -56,7 +56,8 @@ describe("over HTTP", () => {
   });
 
   test("with tokens, a lookup needs the visitor's token, and not the process's", async () => {
-    const [token, tokens] = ["a-token-of-a-reader", path.join(dir, "tokens")];
+    const token = "a-token-of-a-reader";
+    const tokens = path.join(dir, "tokens");
     fs.writeFileSync(tokens, `${token} read\na-token-of-an-admin admin\n`);
     const http = `127.0.0.1:${await reservePort()}`;
     const guarded = await startSingleNode(path.join(dir, "guarded"), { http, tokens });

@@ -20,7 +20,8 @@ interface OpenOptions {
 
 function open(disk: MemoryDisk, seed: number, options: OpenOptions = {}) {
   const { node = "a", owner = OWNER, nowWallMs = 1000, isConfirmed = true } = options;
-  const [files, random] = [disk.mount(), new Random(seed)];
+  const files = disk.mount();
+  const random = new Random(seed);
   const epochs = new ActorEpochs({ files, dir: DIR, node, random, nowWallMs });
   return { epochs, wasClosed: epochs.load(owner, () => isConfirmed) };
 }

@@ -36,7 +36,8 @@ function createRandomStates(policy: ConflictPolicy, random: Random): Uint8Array[
 }
 
 it.each(["dvv", "vector-clock"] as const)("%s: merging a dominated set changes nothing", (name) => {
-  let [detected, missed] = [0, 0];
+  let detected = 0;
+  let missed = 0;
   for (let seed = 1; seed <= HISTORIES; seed++) {
     const random = new Random(seed);
     const rememberedRequests = random.nextBelow(5);
@@ -44,7 +45,8 @@ it.each(["dvv", "vector-clock"] as const)("%s: merging a dominated set changes n
     const states = createRandomStates(policy, random);
     for (let pair = 0; pair < 10; pair++) {
       const [a, b] = [states, states].map((all) => all[random.nextBelow(all.length)]!);
-      const [before, after] = [policy.decode(a!), policy.decode(b!)];
+      const before = policy.decode(a!);
+      const after = policy.decode(b!);
       const merged = policy.merge(before, after);
       const isDominated =
         Buffer.compare(policy.encode(merged), b!) === 0 && !policy.isEqual(merged, before);
@@ -60,7 +62,8 @@ it.each(["dvv", "vector-clock"] as const)("%s: merging a dominated set changes n
 });
 
 it("isPast is false for sets of another policy", () => {
-  const [dvv, plain] = [createPolicy("dvv"), createPolicy("vector-clock")];
+  const dvv = createPolicy("dvv");
+  const plain = createPolicy("vector-clock");
   const states = createRandomStates(plain, new Random(5));
   for (const a of states) for (const b of states) expect(dvv.isPast(a, 0, b, 0)).toBe(false);
 });

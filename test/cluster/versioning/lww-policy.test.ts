@@ -44,7 +44,8 @@ describe("the last-write-wins policy", () => {
   it.each(["ab", "ba"])(
     "keeps the later of two writes in the same millisecond, in actor order %s",
     ([firstActor, secondActor]) => {
-      const [firstPolicy, secondPolicy] = [createPolicy("lww"), createPolicy("lww")];
+      const firstPolicy = createPolicy("lww");
+      const secondPolicy = createPolicy("lww");
       const first = put(firstPolicy, undefined, {
         value: "v1",
         by: firstActor!,

@@ -106,7 +106,9 @@ function exchangeAll(replicas: readonly Replica[]): void {
 
 describe("a coordinator that lost its data", () => {
   const run = (mode: EpochMode) => {
-    const [a, b, c] = [new Replica("a", mode), new Replica("b", mode), new Replica("c", mode)];
+    const a = new Replica("a", mode);
+    const b = new Replica("b", mode);
+    const c = new Replica("c", mode);
     for (const name of ["phil", "bob"]) {
       a.coordinate(name);
       a.sendTo(b);
@@ -133,7 +135,8 @@ describe("a replica that lost a key and then receives a replicated write", () =>
   // p1 and p2 are primaries, and f1 to f3 are fallbacks. The handoffs arrive in such an order that
   // p1 learns of one of its old writes, but not of all of them.
   const run = (mode: EpochMode) => {
-    const [p1, p2] = [new Replica("p1", mode), new Replica("p2", mode)];
+    const p1 = new Replica("p1", mode);
+    const p2 = new Replica("p2", mode);
     const [f1, f2, f3] = ["f1", "f2", "f3"].map((name) => new Replica(name, mode)) as [
       Replica,
       Replica,
@@ -170,7 +173,8 @@ describe("a replica that lost a key and then receives a replicated write", () =>
 
 describe("a replica whose engine rolled back", () => {
   const prepareRollback = (mode: EpochMode) => {
-    const [a, b] = [new Replica("a", mode), new Replica("b", mode)];
+    const a = new Replica("a", mode);
+    const b = new Replica("b", mode);
     a.coordinate("v1");
     const old = a.record;
     a.coordinate("v2", a.context());
@@ -187,7 +191,8 @@ describe("a replica whose engine rolled back", () => {
   });
 
   it("writes under a new epoch after the engine failed to store a write", () => {
-    const [a, b] = [new Replica("a"), new Replica("b")];
+    const a = new Replica("a");
+    const b = new Replica("b");
     a.coordinate("v1");
     const kept = a.record;
     // The write was visible before it failed, and another replica read it.
@@ -237,7 +242,8 @@ describe("ReplicaVersions", () => {
   });
 
   it("does not send its local epoch to other replicas", () => {
-    const [a, b] = [new Replica("a"), new Replica("b")];
+    const a = new Replica("a");
+    const b = new Replica("b");
     a.coordinate("v1");
     a.sendTo(b);
     expect(b.versions.extractVersions(b.record!)).toEqual(a.versions.extractVersions(a.record!));
@@ -250,7 +256,8 @@ describe("ReplicaVersions", () => {
   it.each(["dvv", "vector-clock", "lww"] as const)(
     "%s: a retry counts as the same write",
     (policy) => {
-      const [a, b] = [new Replica("a", "on", policy), new Replica("b", "on", policy)];
+      const a = new Replica("a", "on", policy);
+      const b = new Replica("b", "on", policy);
       a.coordinate("v", undefined, 77_001);
       const record = a.record;
       expect(a.coordinate("v", undefined, 77_001)).toMatchObject({ outcome: "duplicate" });
@@ -263,7 +270,8 @@ describe("ReplicaVersions", () => {
   );
 
   it("rejects corrupted bytes, and changes nothing", () => {
-    const [a, b] = [new Replica("a"), new Replica("b")];
+    const a = new Replica("a");
+    const b = new Replica("b");
     a.coordinate("v1");
     b.coordinate("w1");
     const sent = b.versions.extractVersions(b.record!);

@@ -76,7 +76,8 @@ describe.each(SIBLING_POLICIES)("%s: a request that was coordinated by two nodes
 
   it("counts once among many siblings, and is overwritten as one write", () => {
     const remembering = createPolicy(name, { requestMemory: 100 });
-    let [here, there] = [EMPTY_SET as DvvSet, EMPTY_SET as DvvSet];
+    let here = EMPTY_SET as DvvSet;
+    let there = EMPTY_SET as DvvSet;
     for (let number = 0; number < 60; number++) {
       here = put(remembering, here, { value: `v${number}`, by: "a", number });
       there = put(remembering, there, { value: `v${number}`, by: "b", number });

@@ -105,7 +105,8 @@ for (const name of ["lmdb-native", "redb"]) {
 
     test("idle ones keep no pages from being reused", async () => {
       const { engine, sessions } = await openWithSessions(2);
-      const [writer, reader] = [sessions[0]!, sessions[1]!];
+      const writer = sessions[0]!;
+      const reader = sessions[1]!;
       writer.put("key", "first");
       expect([String(engine.get(KEY)), reader.get("key")]).toEqual(["first", "first"]);
       reader.scan();

@@ -110,7 +110,8 @@ describe.skipIf(!process.env.RINGBENCH_DRIVERS)("tuning fjall (RINGBENCH_DRIVERS
       const files = fs.globSync(`${dir}/**/blobs/*`);
       return files.reduce((sum, file) => sum + fs.statSync(file).size, 0);
     };
-    const [key, old] = [Buffer.from("key"), Buffer.alloc(100_000, 1)];
+    const key = Buffer.from("key");
+    const old = Buffer.alloc(100_000, 1);
     await engine.put(key, old);
     await engine.compact();
     const snapshot = engine.snapshot();

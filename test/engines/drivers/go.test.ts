@@ -48,7 +48,8 @@ describe.skipIf(!process.env.RINGBENCH_DRIVERS)("RINGBENCH_DRIVERS", { timeout: 
     const plan = (cache: string) => {
       return cli("engines", "--engines", "badger", ...workload, "--cache", cache, "--dry-run");
     };
-    const [small, large] = [await plan("32MiB"), await plan("64MiB")];
+    const small = await plan("32MiB");
+    const large = await plan("64MiB");
     expect([large.exit, large.err]).toEqual([0, expect.not.stringContaining("skipping")]);
     expect(small.err.replace(/\s+/g, " ")).toMatch(/refuses batches of 1,000 writes .* 614 KiB/);
   });

@@ -48,7 +48,8 @@ function waitUntil(isDone: () => boolean): void {
 async function haltInRotation(durability: Durability): Promise<void> {
   const engine = await fill(await open({ ...SMALL_MEMTABLES, durability }), 10);
   await engine.flush();
-  const [cursor, snapshot] = [engine.scan(), engine.snapshot()];
+  const cursor = engine.scan();
+  const snapshot = engine.snapshot();
   fs.renameSync(dataDir, `${dataDir}.away`);
   await assert.rejects(fill(engine, 1000), /Pebble has stopped.*no such file/);
   fs.renameSync(`${dataDir}.away`, dataDir);

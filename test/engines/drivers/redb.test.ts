@@ -63,7 +63,8 @@ describe.skipIf(!process.env.RINGBENCH_DRIVERS)("redb (RINGBENCH_DRIVERS)", () =
 
   test("compact shrinks the file, even after reads of several sessions", async () => {
     const engine = await open(true);
-    const [puts, deletes] = [new WriteBatch(), new WriteBatch()];
+    const puts = new WriteBatch();
+    const deletes = new WriteBatch();
     for (let i = 0; i < 4000; i++) {
       puts.put(Buffer.from(`key ${i}`), Buffer.alloc(1000));
       if (i < 3900) deletes.delete(Buffer.from(`key ${i}`));
@@ -71,7 +72,8 @@ describe.skipIf(!process.env.RINGBENCH_DRIVERS)("redb (RINGBENCH_DRIVERS)", () =
     await engine.batch(puts);
     await engine.batch(deletes);
     expect(await engine.get(Buffer.from("key 3999"))).toHaveLength(1000);
-    const [idle, closed] = [attachSession(engine), attachSession(engine)];
+    const idle = attachSession(engine);
+    const closed = attachSession(engine);
     for (const session of [idle, closed]) session.get("key 3999");
     closed.close();
     const before = engine.stats().diskBytes!;

@@ -93,7 +93,8 @@ function runScript(script: string, ...args: string[]): string {
 describe.skipIf(!process.env.RINGBENCH_DRIVERS)(`${ENGINE} (needs RINGBENCH_DRIVERS)`, () => {
   test("compares two libraries and options files, and notices when they change", async () => {
     const dir = newDir();
-    const [file, out] = [path.join(dir, "experiment.yaml"), path.join(dir, "out")];
+    const file = path.join(dir, "experiment.yaml");
+    const out = path.join(dir, "out");
     const bloom = writeOptionsFile(path.join(dir, "bloom.ini"), "bloomfilter:10:false");
     const none = writeOptionsFile(path.join(dir, "none.ini"), "nullptr");
     const library = copyLibrary();

@@ -97,7 +97,8 @@ describe("options of RocksDB", () => {
   });
 
   test("flags carry an option string unchanged", () => {
-    const [engine, options] = ["rocksdb-native", "a=1;b={c=2};d.e=0.5"];
+    const engine = "rocksdb-native";
+    const options = "a=1;b={c=2};d.e=0.5";
     expect(parseVariant(`${engine} options=${options}`).settings).toEqual({ options });
     const lists = parseSettingLists([`${engine}.options=${options}`], [engine]);
     expect(lists.get(engine)).toEqual({ options: [options] });

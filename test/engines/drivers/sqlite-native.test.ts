@@ -106,7 +106,8 @@ describe.skipIf(!hasDrivers)("connections of sqlite-native (RINGBENCH_DRIVERS)",
     snapshot.close();
     await load(engine, 5, "newest");
     await engine.compact();
-    const [old, current] = [Array(3).fill("old"), Array(4).fill("new")];
+    const old = Array(3).fill("old");
+    const current = Array(4).fill("new");
     expect(await Promise.all(cursors.map(readValues))).toEqual([old, old, current]);
     expect(await readValues(engine.scan())).toEqual(Array(5).fill("newest"));
   });
@@ -194,7 +195,8 @@ describe.skipIf(!hasDrivers)("the export of sqlite-native (RINGBENCH_DRIVERS)", 
     [1000, "off", true],
   ])("has the table that values of %i bytes get with rowid=%s", async (bytes, rowid, isWithout) => {
     const { engine, attach } = await open({ settings: { rowid } });
-    const [session, value] = [attach(), "x".repeat(bytes)];
+    const session = attach();
+    const value = "x".repeat(bytes);
     await engine.put(Buffer.from("first"), Buffer.from(value));
     expect(session.get("first")).toBe(value);
     const before = await engine.scan();

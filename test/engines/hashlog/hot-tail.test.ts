@@ -149,7 +149,8 @@ describe("the hot tail of the log", () => {
 
   it("serves records that merges moved from memory, while the cache has free space", async () => {
     await inTempDir(async (dir) => {
-      const [count, cacheBytes] = [8000, 8 * 1024 * 1024];
+      const count = 8000;
+      const cacheBytes = 8 * 1024 * 1024;
       const segments = { segmentSizeBytes: 256 * 1024 };
       const engine = await open(hashlogModule, dir, { settings: segments, cacheBytes });
       const countMisses = async (round: number) => {

@@ -132,8 +132,10 @@ function checkEntryBlock(block: Uint8Array): boolean {
       "a value extends beyond the block",
     );
     if (i === 0) continue;
-    const [last, lastLength] = [run.keyStart(i - 1), run.keyLength(i - 1)];
-    const [start, length] = [run.keyStart(i), run.keyLength(i)];
+    const last = run.keyStart(i - 1);
+    const lastLength = run.keyLength(i - 1);
+    const start = run.keyStart(i);
+    const length = run.keyLength(i);
     const order = compareRanges(run.keys, last, lastLength, run.keys, start, length);
     assert(
       order < 0 || (order === 0 && run.sequences[i - 1]! > run.sequences[i]!),

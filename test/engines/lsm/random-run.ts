@@ -203,7 +203,8 @@ export class RandomRun {
 
   #randomScanOptions(): ScanOptions {
     const ends = [this.#randomKey(), this.#randomKey()].sort();
-    const [low, high] = [bytes(ends[0]!), bytes(ends[1]!)];
+    const low = bytes(ends[0]!);
+    const high = bytes(ends[1]!);
     return {
       ...[{}, { gt: low }, { gte: low }][this.#options.random(3)],
       ...[{}, { lt: high }, { lte: high }][this.#options.random(3)],

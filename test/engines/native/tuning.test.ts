@@ -75,7 +75,8 @@ test("sqlite keeps a batch and earlier snapshots intact while it changes its tab
   await inTempDir(async (dir) => {
     const engine = await openEngine("sqlite", { dir });
     await engine.put(makeKey(0), makeValue(0, 2));
-    const [snapshot, cursor] = [engine.snapshot(), engine.scan()];
+    const snapshot = engine.snapshot();
+    const cursor = engine.scan();
     engine.snapshot().close();
     const batch = new WriteBatch();
     for (let i = 0; i < RECORDS; i++) batch.put(makeKey(i), makeValue(i, 1000));

@@ -84,7 +84,8 @@ export async function inTempDir<T>(run: (dir: string) => Promise<T>): Promise<T>
   }
 }
 
-const [ENCODER, DECODER] = [new TextEncoder(), new TextDecoder()];
+const ENCODER = new TextEncoder();
+const DECODER = new TextDecoder();
 
 export const bytes = (text: string): Uint8Array => ENCODER.encode(text);
 export const text = (value: Uint8Array | undefined): string | undefined =>

@@ -32,7 +32,8 @@ for (const step of steps) {
   if (step === "tick") await yieldToEventLoop();
   else if (step === "awaitWrites") await Promise.all(writes);
   else {
-    const [key, value] = [Buffer.from(step.put), Buffer.from(step.value)];
+    const key = Buffer.from(step.put);
+    const value = Buffer.from(step.value);
     const done = step.isBatch
       ? engine.batch(new WriteBatch().put(key, value))
       : engine.put(key, value);

@@ -35,7 +35,8 @@ test.each([
   ["a lead between two drivers with that overhead", 300, 300, "better"],
   ["a lead despite the winner's overhead", 300, undefined, "better"],
 ])("%s", (_, winnerNs, loserNs, verdict) => {
-  const [winner, loser] = [makeRows(1000, winnerNs), makeRows(1200, loserNs)];
+  const winner = makeRows(1000, winnerNs);
+  const loser = makeRows(1200, loserNs);
   for (const metric of [OPS_PER_SEC, P99]) {
     const [a, b] = [winner, loser].map((rows) => readSamples(rows, metric));
     const options = { better: metric.better! };

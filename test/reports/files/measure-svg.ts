@@ -39,7 +39,8 @@ function measureText(attributes: string, text: string, pointsPerUnit: number): T
   const [a = 1, b = 0, c = 0, d = 1, e = 0, f = 0] =
     transform.length === 6 ? transform : [1, 0, 0, 1, ...transform];
   // Capital letters rise by 0.72 of the font size, and descenders fall by 0.2.
-  const [top, bottom] = [baseline - 0.72 * size, baseline + 0.2 * size];
+  const top = baseline - 0.72 * size;
+  const bottom = baseline + 0.2 * size;
   const across = [a * xs[0]! + c * top + e, a * end + c * bottom + e];
   const down = [b * xs[0]! + d * top + f, b * end + d * bottom + f];
   return {

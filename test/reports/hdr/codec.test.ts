@@ -66,7 +66,8 @@ describe("the V2 encoding", () => {
         const histogram = recordAll(values, { significantDigits });
         const text = encodeBase64(histogram);
         expect(decodeMaxValue(text)).toBe(histogram.max);
-        const [sum, expected] = [recordAll([3]), recordAll([3])];
+        const sum = recordAll([3]);
+        const expected = recordAll([3]);
         addBase64(sum, text);
         expected.add(histogram);
         expect(sum.equals(expected)).toBe(true);

@@ -75,7 +75,8 @@ export const V2_HEADER_REST = `00000000 ${V0_RANGE} 3ff0000000000000`;
 /** Returns the cell of `value`: the range of values that share its counter. */
 export function findCell({ layout }: Histogram, value: number) {
   const index = layout.indexOf(value);
-  const [low, high] = [layout.valueAt(index), layout.highestAt(index)];
+  const low = layout.valueAt(index);
+  const high = layout.highestAt(index);
   return { low, high, size: layout.sizeAt(index), middle: layout.medianAt(index) };
 }
 

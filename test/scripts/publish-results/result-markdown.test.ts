@@ -161,7 +161,8 @@ function summarizeFeed(runs: Record<string, Row[]>): string[] {
 }
 
 test("the summary names the winner, and the best engine of each kind", () => {
-  const [pebble, redb] = [makeRuns("pebble", [150, 151, 149]), makeRuns("redb", [800, 801, 799])];
+  const pebble = makeRuns("pebble", [150, 151, 149]);
+  const redb = makeRuns("redb", [800, 801, 799]);
   const cells = summarizeFeed({ lsm: LSM, "rocksdb-native": TUNED, pebble, redb });
   expect(cells).toEqual(["`redb`", "`pebble` 150/s", "`redb` 800/s", "200/s"]);
   expect(fill("summary", LSM)).toContain(`[feed](${EXPERIMENTS_DIR}/feed.yaml) | not measured |`);

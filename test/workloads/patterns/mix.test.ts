@@ -30,7 +30,8 @@ test("operations occur in the configured proportions", () => {
 test("inserts add new keys, deletes remove the oldest, and the rest use live keys", () => {
   const workload = createTestWorkload("mix", { properties: CHURN });
   const clients = [workload.runClient(0, 2), workload.runClient(1, 2)];
-  let [oldest, next] = [0, 1000];
+  let oldest = 0;
+  let next = 1000;
   for (let step = 0; step < 20_000; step++) {
     const { kind, keyNumber } = takeClientOperations(clients[step % 2]!, 1)[0]!;
     if (kind === OperationKind.insert) expect(keyNumber).toBe(next++);

@@ -30,7 +30,9 @@ function createTrace(rows: readonly Row[]) {
 }
 
 describe("hit ratios", () => {
-  const [KEYS, LOADED_KEYS, LOADED_BYTES] = [120, 40, 70];
+  const KEYS = 120;
+  const LOADED_KEYS = 40;
+  const LOADED_BYTES = 70;
 
   /** Begins with a get of each loaded key, and continues with every kind of operation. */
   function createRows(seed: number): Row[] {
@@ -41,7 +43,8 @@ describe("hit ratios", () => {
       if (i < LOADED_KEYS) return { kind: read, key: i, size: UNKNOWN, atUs };
       atUs += draw(3);
       if (i < KEYS) return { kind: update, key: i, size: 1 + draw(300), atUs };
-      const [key, dice] = [draw(1 + draw(KEYS)), draw(100)];
+      const key = draw(1 + draw(KEYS));
+      const dice = draw(100);
       if (dice < 6) return { kind: remove, key, size: UNKNOWN, atUs };
       if (dice < 9) return { kind: scan, key, size: 5, atUs };
       if (dice < 12) return { kind: read, key, size: 0, atUs };
@@ -59,7 +62,8 @@ describe("hit ratios", () => {
       store.set(key, { size: first?.size ?? LOADED_BYTES, expiresUs: undefined });
     }
     const cache = new Map<number, number>();
-    let [hits, gets] = [0, 0];
+    let hits = 0;
+    let gets = 0;
     for (const { kind, key, size, atUs, ttlUs } of rows) {
       for (const [stored, { expiresUs = Number.POSITIVE_INFINITY }] of store) {
         if (expiresUs > atUs! && (kind !== remove || stored !== key)) continue;

@@ -76,7 +76,8 @@ describe("request distributions", () => {
       "requestdistribution=sequential",
       "insertstart=990",
     );
-    const [a, b] = [workload.runClient(0, 2), workload.runClient(1, 2)];
+    const a = workload.runClient(0, 2);
+    const b = workload.runClient(1, 2);
     const keys = Array.from(
       { length: 12 },
       (_, i) => takeClientOperations(i % 2 === 0 ? a : b, 1)[0]!.keyNumber,

@@ -86,7 +86,8 @@ describe("the load phase", () => {
 
 describe("the contents of operations", () => {
   test("reads and updates cover one field or all fields, as configured", () => {
-    const [read, update] = ["readproportion=1", "updateproportion=0"];
+    const read = "readproportion=1";
+    const update = "updateproportion=0";
     const one = takeClientOperations(
       createTestCoreWorkload(read!, update!, "readallfields=false").runClient(0, 1),
       20_000,
@@ -154,7 +155,8 @@ describe("the contents of operations", () => {
     expect(workload.check!(keyNumber, key, value.subarray(1))).toBe(false);
     expect(workload.check!(keyNumber, key, new Uint8Array(0))).toBe(false);
 
-    const [load, run] = [workload.loadClient(0, 1), workload.runClient(0, 1)];
+    const load = workload.loadClient(0, 1);
+    const run = workload.runClient(0, 1);
     const records = new Map(
       takeClientOperations(load, 1000).map((insert) => [insert.keyNumber, insert.value]),
     );
@@ -201,7 +203,8 @@ describe("replay", () => {
   test("a client's operations do not depend on other clients", () => {
     const alone = takeClientOperations(createTestCoreWorkload(...settings).runClient(1, 2), 100);
     const workload = createTestCoreWorkload(...settings);
-    const [other, same] = [workload.runClient(0, 2), workload.runClient(1, 2)];
+    const other = workload.runClient(0, 2);
+    const same = workload.runClient(1, 2);
     const together = Array.from({ length: 100 }, () => {
       takeClientOperations(other, 3);
       return takeClientOperations(same, 1)[0]!;

@@ -94,7 +94,8 @@ describe("64-bit arithmetic agrees with BigInt", () => {
         (d, x, near) => {
           const divisor = BigInt(d);
           const number = BigInt.asUintN(63, (x / divisor) * divisor + near);
-          const [high, low] = [Number(number >> 32n) | 0, Number(number & 0xffffffffn) | 0];
+          const high = Number(number >> 32n) | 0;
+          const low = Number(number & 0xffffffffn) | 0;
           expect(moduloPair(high, low, d)).toBe(Number(number % divisor));
         },
       ),

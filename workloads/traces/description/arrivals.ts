@@ -23,7 +23,9 @@ export interface Arrivals {
 export function describeArrivals(timesUs: Float64Array): Arrivals | null {
   const durationUs = timesUs.at(-1)!;
   if (durationUs < 1) return null;
-  let [resolutionUs, pauseUs, pauseStartUs] = [0, 0, 0];
+  let resolutionUs = 0;
+  let pauseUs = 0;
+  let pauseStartUs = 0;
   for (let i = 1; i < timesUs.length; i++) {
     const gapUs = timesUs[i]! - timesUs[i - 1]!;
     if (resolutionUs !== 1) resolutionUs = findCommonDivisor(Math.round(gapUs), resolutionUs);

@@ -87,7 +87,9 @@ function simulate(
   const exists = new Uint8Array(keyCount);
   for (const key of trace.loaded) exists[key] = 1;
   const depths = new LogHistogram();
-  let [firstAccesses, absentGets, expired] = [0, 0, 0];
+  let firstAccesses = 0;
+  let absentGets = 0;
+  let expired = 0;
   for (let position = 0; position < length; position++) {
     if (position % PROGRESS_OPERATIONS === 0) onProgress(position / length);
     while (expired < expiries.length && expiries[expired]! < (position + 1) * keyCount) {
@@ -146,7 +148,8 @@ export function listExpiries(trace: OperationTrace): Float64Array {
   const expiries = new Float64Array(length);
   let count = 0;
   const addExpiry = (key: number, from: number, atUs: number) => {
-    let [low, high] = [from, ends[key]!];
+    let low = from;
+    let high = ends[key]!;
     if (low > high || timesUs[high]! < atUs) return;
     while (low < high) {
       const middle = (low + high) >>> 1;

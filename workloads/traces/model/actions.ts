@@ -80,7 +80,8 @@ export function drawActions(
       rows[row * ACTION_COUNT + action] = (table[row]?.[action] ?? 0) + shares[action]!;
   }
   const previous = new Uint8Array(accesses.keyCount);
-  const [debts, sums] = [new Float64Array(ACTION_COUNT), new Float64Array(ACTION_COUNT)];
+  const debts = new Float64Array(ACTION_COUNT);
+  const sums = new Float64Array(ACTION_COUNT);
   const actions = new Uint8Array(keys.length);
   for (let i = 0; i < keys.length; i++) {
     const key = keys[i]!;

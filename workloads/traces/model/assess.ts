@@ -104,7 +104,8 @@ function measureWholeTrace(trace: OperationTrace, model: TraceModel) {
   const binErrorPoints = findLargestGap(model.keys, (size) => {
     return (estimateHits(model.reuse, size) - hits[size]!) / length;
   });
-  const [first, second] = [countHits(trace, 0, half), countHits(trace, length - half, length)];
+  const first = countHits(trace, 0, half);
+  const second = countHits(trace, length - half, length);
   let writeSurplus = 0;
   for (let i = 0; i < half; i++) {
     if (isWrite(trace.kinds[i] as OperationKind)) writeSurplus++;
@@ -162,8 +163,13 @@ function findLargestGap(keyCount: number, findGap: (cacheKeys: number) => number
 function measure(trace: OperationTrace, length: number) {
   const actions = listActions(trace, length);
   const storedSizes = trace.firstSizes.slice();
-  let [writeCount, hitCount, writtenBytes, readBytes] = [0, 0, 0, 0];
-  let [keyBytes, valueBytes, scannedRecords] = [0, 0, 0];
+  let writeCount = 0;
+  let hitCount = 0;
+  let writtenBytes = 0;
+  let readBytes = 0;
+  let keyBytes = 0;
+  let valueBytes = 0;
+  let scannedRecords = 0;
   let unknownCount = 0;
   for (let i = 0; i < length; i++) {
     const key = trace.keys[i]!;

@@ -43,9 +43,12 @@ export function simulateBlockMisses(trace: OperationTrace, actions: Uint8Array):
     bytes += trace.keySizes[key]! + (size === UNKNOWN ? ASSUMED_VALUE_BYTES : size);
   }
   const capacity = Math.ceil(CACHE_SHARE * (block + 1));
-  const [stack, clock] = [new RecencyStack(block + 1), new SamplingCache(block + 1, capacity)];
+  const stack = new RecencyStack(block + 1);
+  const clock = new SamplingCache(block + 1, capacity);
   const small = new SamplingCache(block + 1, Math.ceil(SMALL_CACHE_FRACTION * capacity));
-  let [lru, sampled, sampledInSmallCache] = [0, 0, 0];
+  let lru = 0;
+  let sampled = 0;
+  let sampledInSmallCache = 0;
   for (let i = 0; i < actions.length; i++) {
     if (actions[i] !== Action.hit && actions[i] !== Action.scan) continue;
     const position = positions[trace.keys[i]!]!;

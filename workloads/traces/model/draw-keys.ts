@@ -45,7 +45,8 @@ export function drawKeys(
   keyCount: number,
   random: Random,
 ): Accesses {
-  const [keys, depthClasses] = [new Uint32Array(operations), new Uint8Array(operations)];
+  const keys = new Uint32Array(operations);
+  const depthClasses = new Uint8Array(operations);
   const horizon = Math.min(HORIZON_OPERATIONS_MAX, Math.ceil(operations / 16));
   const drawer = new KeyDrawer(model, keyCount, horizon, random);
   for (let i = 0; i < operations; i++) {

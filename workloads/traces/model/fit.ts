@@ -88,9 +88,12 @@ function fitKeySizes(trace: OperationTrace, length: number) {
 
 /** A hit counts with the size that the replay has stored, even if the trace gives another. */
 function fitValueSizes(trace: OperationTrace, actions: Uint8Array) {
-  const [loaded, written, scans] = [new SizeCounter(), new SizeCounter(), new SizeCounter()];
+  const loaded = new SizeCounter();
+  const written = new SizeCounter();
+  const scans = new SizeCounter();
   const keyCount = trace.table.count;
-  const [reads, writes] = [new Uint32Array(keyCount), new Uint32Array(keyCount)];
+  const reads = new Uint32Array(keyCount);
+  const writes = new Uint32Array(keyCount);
   const sizes = new Int32Array(keyCount).fill(UNKNOWN);
   for (const key of trace.loaded) sizes[key] = trace.sizes[trace.firstSizes[key]!]!;
   const endValue = (key: number) => {
@@ -100,7 +103,8 @@ function fitValueSizes(trace: OperationTrace, actions: Uint8Array) {
     reads[key] = 0;
     writes[key] = 0;
   };
-  let [overwriteCount, resizeCount] = [0, 0];
+  let overwriteCount = 0;
+  let resizeCount = 0;
   const wasWritten = new Uint8Array(keyCount);
   for (let i = 0; i < actions.length; i++) {
     const key = trace.keys[i]!;

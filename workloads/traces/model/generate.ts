@@ -64,7 +64,8 @@ export function generateTrace(model: TraceModel, options: GenerateOptions): Oper
 /** Returns the amount of each operation for `OperationTrace.add`. */
 function drawAmounts(model: TraceModel, accesses: Accesses, actions: Uint8Array, random: Random) {
   const { keys, keyCount } = accesses;
-  let [writeCount, scanCount] = [0, 0];
+  let writeCount = 0;
+  let scanCount = 0;
   for (let i = 0; i < actions.length; i++) {
     if (isWriteAction(actions[i]!)) writeCount++;
     else if (actions[i] === Action.scan) scanCount++;
@@ -72,7 +73,8 @@ function drawAmounts(model: TraceModel, accesses: Accesses, actions: Uint8Array,
   // Each key starts with the value of its own number; a write of another size starts a new value.
   const current = new Uint32Array(keyCount).map((_, key) => key);
   const capacity = keyCount + (model.resizeShare > 0 ? writeCount : keyCount);
-  const [reads, writes] = [new Uint32Array(capacity), new Uint32Array(capacity)];
+  const reads = new Uint32Array(capacity);
+  const writes = new Uint32Array(capacity);
   const hasLoadedSizes = model.loadedSizes.some((tier) => tier.some(([size]) => size !== UNKNOWN));
   const amounts = new Int32Array(keys.length);
   let valueCount = keyCount;

@@ -29,7 +29,8 @@ export function sortKeys(trace: OperationTrace, length: number): KeyOrder {
 
 /** A radix sort from the first byte on: each round sorts by four bytes, with the native sort. */
 function sortByBytes({ table, longestKey }: OperationTrace, keys: Uint32Array): void {
-  const [bytes, otherBytes] = [Buffer.alloc(longestKey.bytes + 4), Buffer.alloc(longestKey.bytes)];
+  const bytes = Buffer.alloc(longestKey.bytes + 4);
+  const otherBytes = Buffer.alloc(longestKey.bytes);
   const compare = (key: number, other: number) =>
     bytes.compare(otherBytes, 0, table.copy(other, otherBytes), 0, table.copy(key, bytes));
   const pairs = new BigUint64Array(keys.length);
@@ -73,7 +74,8 @@ export function measureDistinctBytes(trace: OperationTrace, { sorted }: KeyOrder
     Buffer,
     Buffer,
   ];
-  let [sum, count] = [0, 0];
+  let sum = 0;
+  let count = 0;
   for (let i = 1; i < sorted.length; i += Math.ceil(sorted.length / SAMPLED_PAIRS), count++) {
     let end = trace.table.copy(sorted[i]!, bytes);
     let beforeEnd = trace.table.copy(sorted[i - 1]!, before);

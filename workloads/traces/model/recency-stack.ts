@@ -87,7 +87,9 @@ export class RecencyStack {
 
   /** Closes the gaps between the stamps. */
   #renumber(): void {
-    const [bits, tree, owners] = [this.#bits, this.#tree, this.#owners];
+    const bits = this.#bits;
+    const tree = this.#tree;
+    const owners = this.#owners;
     let next = 1;
     for (let stamp = 1; stamp < owners.length; stamp++) {
       if ((bits[stamp >>> 5]! & (1 << (stamp & 31))) === 0) continue;

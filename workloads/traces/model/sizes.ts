@@ -51,7 +51,8 @@ export class SizeCounter {
   }
 
   #summarize(from: number, to: number): SizeHistogram {
-    const [weights, bytes] = [new Float64Array(SIZE_BINS), new Float64Array(SIZE_BINS)];
+    const weights = new Float64Array(SIZE_BINS);
+    const bytes = new Float64Array(SIZE_BINS);
     for (let rank = 0, start = 0; start < to; rank++) {
       const row = this.#weights.subarray(rank * SIZE_BINS, (rank + 1) * SIZE_BINS);
       const weight = row.reduce((sum, each) => sum + each, 0);
@@ -119,7 +120,8 @@ export function assignSizes(
   }
   for (let rank = 0; rank < RANKS; rank++) starts[rank + 1]! += starts[rank]!;
   // Items of one rank are shuffled, or else their sizes would depend on their order.
-  const [order, ends] = [new Uint32Array(ranks.length), starts.slice()];
+  const order = new Uint32Array(ranks.length);
+  const ends = starts.slice();
   for (let item = 0; item < ranks.length; item++) {
     const rank = ranks[item]!;
     const end = ends[rank]!++;

@@ -62,7 +62,8 @@ function planLongerRun(
     return [...choice.candidates!, ...listNotMeasured(choice.rows)];
   });
   const isRemaining = ({ name }: { readonly name: string }) => remaining.includes(name);
-  const [local, servers] = [all.filter((each) => !each.server), all.filter((each) => each.server)];
+  const local = all.filter((each) => !each.server);
+  const servers = all.filter((each) => each.server);
   // `--engines` cannot be empty, and the names of servers do not identify their flags.
   const engines = local.some(isRemaining) ? local.filter(isRemaining) : local.slice(0, 1);
   const hasServers = servers.some(isRemaining);

@@ -246,7 +246,8 @@ class ChangeCommand {
   async #finish(survey: MemberSurvey, response: RingChange, nodes: ChangedNodes): Promise<void> {
     const target = this.#target;
     const { dir, dryRun, gone } = this.#flags;
-    const [[added], [removed]] = [nodes.added, nodes.removed];
+    const [added] = nodes.added;
+    const [removed] = nodes.removed;
     if (survey.dir !== undefined && !dryRun && added !== undefined && removed !== undefined) {
       recordPredecessor(survey.dir, added, removed);
     }

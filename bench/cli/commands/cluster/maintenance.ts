@@ -87,7 +87,8 @@ async function waitForRepair(
   const stop = new AbortController();
   let { peers } = started;
   let checks: Promise<void> | undefined;
-  let [isChecked, failingPolls] = [false, 0];
+  let isChecked = false;
+  let failingPolls = 0;
   try {
     for (let polls = 0; !isChecked; polls++) {
       const status = await admin.status();

@@ -60,7 +60,8 @@ function resolvePackageSource(from: string): string {
  * of the copy.
  */
 function copyOwnPackage(tempDir: string): string {
-  const [ownDir, copy] = [getPackageDir(), path.join(tempDir, "package")];
+  const ownDir = getPackageDir();
+  const copy = path.join(tempDir, "package");
   const manifest = JSON.parse(fs.readFileSync(path.join(ownDir, "package.json"), "utf8"));
   const build = path.join(ownDir, "scripts", "build.ts");
   const isClone = fs.existsSync(build);

@@ -53,7 +53,8 @@ export async function chooseExternalPaths(
     }
     checkFolder("the default of --out,", path.dirname(stem));
   }
-  const [dir, name] = [path.dirname(stem), path.basename(stem)];
+  const dir = path.dirname(stem);
+  const name = path.basename(stem);
   const entries = [
     { name: `${name}.html`, kind: FILE_KINDS.page },
     { name: `${name}.csv`, kind: FILE_KINDS.table },

@@ -27,11 +27,9 @@ export function listYcsbOutputs(client: ClientProperties): Output[] {
     outputs.push({ label: "exportfile", file: exportFile, kind: FILE_KINDS.ycsbExport });
   if (!client.histogramFileOutput) return outputs;
   // The prefix is followed by the name of an operation. READ also shows that the folder exists.
-  const [label, file, kind] = [
-    "hdrhistogram.output.path",
-    `${prefix}READ.hdr`,
-    FILE_KINDS.intervalLog,
-  ];
+  const label = "hdrhistogram.output.path";
+  const file = `${prefix}READ.hdr`;
+  const kind = FILE_KINDS.intervalLog;
   const start = path.basename(file).slice(0, -"READ.hdr".length).replaceAll(/\W/g, "\\$&");
   const pattern = new RegExp(`^${start}(?!READ\\.)(?:Intended-)?[A-Z_-]+\\.hdr$`);
   const others = { label, dir: path.dirname(file), entries: [{ name: ".", pattern, kind }] };

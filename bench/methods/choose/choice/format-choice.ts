@@ -96,7 +96,8 @@ function buildShortTable(choice: Choice): Table {
   const shares =
     rows.filter(isRanked).length > 2 ? rows.map((row) => formatShare(choice, row)) : [];
   const remarks = rows.map(formatRemark);
-  const [hasShares, hasRemarks] = [shares.some(Boolean), remarks.some(Boolean)];
+  const hasShares = shares.some(Boolean);
+  const hasRemarks = remarks.some(Boolean);
   const head = [
     "engine",
     ratePerSec === undefined ? "ops/s" : "p99",

@@ -127,7 +127,8 @@ function findFall({ run, trials, trace }: Leader, rateMetric: Metric, lowOpsPerS
 
 /** Returns the rate over the last intervals that cover at least `minMs`. */
 function measureEnd({ intervals }: Row, minMs: number) {
-  let [operations, ms] = [0, 0];
+  let operations = 0;
+  let ms = 0;
   for (const interval of intervals.toReversed()) {
     if (ms >= minMs) break;
     operations += countSucceeded(interval);

@@ -62,7 +62,8 @@ serveTasks<ProbeTask, number, ProbeResult>(async ({ file, options }, { notify })
   if (errors.length > 0) {
     throw new WorkloadError("WORKLOAD_STEP", `load failed: ${describeStepError(errors[0], file)}`);
   }
-  const [first, second] = [await runSteps(loaded, workload), await runSteps(loaded)];
+  const first = await runSteps(loaded, workload);
+  const second = await runSteps(loaded);
   const known = new Set([...log, ...first]);
   const continued = await runSteps(loaded, workload);
   const aged = new Map(loaded);

@@ -119,9 +119,11 @@ export function hasWrites(kinds: readonly OperationKind[]): boolean {
 /** Estimates the bytes of the loaded keys and values, and the mean size of a value. */
 export function measureLoad(sample: Workload): { dataBytes: number; meanValueBytes: number } {
   const stride = Math.ceil(sample.recordCount / SAMPLED_RECORDS);
-  const [client, count] = [sample.loadClient(0, stride), sample.loadCount(0, stride)];
+  const client = sample.loadClient(0, stride);
+  const count = sample.loadCount(0, stride);
   const operation = newOperation();
-  let [keyBytes, valueBytes] = [0, 0];
+  let keyBytes = 0;
+  let valueBytes = 0;
   for (let i = 0; i < count; i++) {
     client.next(operation);
     keyBytes += operation.key.length;

@@ -72,7 +72,9 @@ class EngineRace {
     const spent = this.looks.reduce((sum, { errorRate }) => sum + errorRate, 0);
     const errorRate = STAGE_ERROR_FRACTION * (CHOICE_ERROR_RATE - spent);
     const { records } = this.#run;
-    let [isDecided, remaining, lastFraction] = [false, listRemaining(records).length, 1];
+    let isDecided = false;
+    let remaining = listRemaining(records).length;
+    let lastFraction = 1;
     const measured = await measureRounds(this.#run, {
       ...this.#options,
       seconds,

@@ -334,7 +334,8 @@ export class SideBySide {
       roundsMin: ROUNDS_MIN,
       planRound: () => {
         this.#rounds++;
-        const [startNs, beforeMs] = [session.clock.now(), this.reloadsMs];
+        const startNs = session.clock.now();
+        const beforeMs = this.reloadsMs;
         const trials = this.#listRacing(records).map(async (record) => {
           const store = this.getStore(record);
           store.changes ??= { inserted: 0, deleted: 0 };

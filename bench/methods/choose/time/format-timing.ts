@@ -29,7 +29,8 @@ const STAGE_NAMES: readonly (readonly [keyof Stages, string])[] = [
 
 /** Formats the total time and its parts. It is never above `limitMs`, the deadline. */
 export function formatDuration(questions: readonly PreparedQuestion[], limitMs: number): string {
-  const [totalMs, subject] = [estimateTotalMs(questions), describeSubject(questions)];
+  const totalMs = estimateTotalMs(questions);
+  const subject = describeSubject(questions);
   if (totalMs > limitMs) return `at most ${formatTime(limitMs)} in total for ${subject}`;
   const stages = questions.map((question) => estimateStages(question));
   const parts = STAGE_NAMES.flatMap(([stage, name]) => {

@@ -71,7 +71,8 @@ const getPlannedSeconds = ({ fit, seconds }: PreparedQuestion) => fit?.seconds ?
 /** Divides `--seconds`, or what a deadline leaves of it, between trials and sustained runs. */
 export function divideSeconds(question: PreparedQuestion, seconds = getPlannedSeconds(question)) {
   const runs = Math.min(LEADERS_MAX, countStores(question));
-  const [share, shortest] = [SUSTAINED_FRACTION * seconds, runs * SUSTAINED_SECONDS_MIN];
+  const share = SUSTAINED_FRACTION * seconds;
+  const shortest = runs * SUSTAINED_SECONDS_MIN;
   // Only a sustained run can meet a limit on the tail, and none can lead to an answer for a trace
   // of which too much is left out.
   const isWanted = SUSTAINED_FRACTION * question.seconds >= shortest || hasTailLimit(question);
@@ -161,7 +162,8 @@ const CONTENDERS_MAX = 3;
  * sooner, so a faster machine has more trials in the same time.
  */
 export function planRace(question: PreparedQuestion) {
-  const [stores, trialMs] = [countStores(question), estimateStoreTrialMs(question)];
+  const stores = countStores(question);
+  const trialMs = estimateStoreTrialMs(question);
   // A single engine without limits leaves nothing to decide.
   if (stores === 1 && question.requirements.length === 0) {
     return { roundsMin: ROUNDS_MIN, trialsMs: ROUNDS_MIN * trialMs };
@@ -197,11 +199,13 @@ export interface Stages {
 export function estimateStages(question: PreparedQuestion, proofRounds = PROOF_ROUNDS_MIN): Stages {
   const { workload, bounds, engines, profiles } = question;
   const { trialSeconds: seconds, sustainedSeconds, runs } = divideSeconds(question);
-  const [stores, proofStores] = [countStoresPerRound(question), countProofStores(question)];
+  const stores = countStoresPerRound(question);
+  const proofStores = countProofStores(question);
   const overheadMs =
     (isTunedRace(question) ? proofStores : runs) *
     estimateSustainedOverheadMs(chooseQuestionShape(question));
-  const [loadMs, trialMs] = [estimateLoadMs(workload), estimateStoreTrialMs(question)];
+  const loadMs = estimateLoadMs(workload);
+  const trialMs = estimateStoreTrialMs(question);
   const local = engines.filter(isLocal).length;
   const smallerStoreMs = SMALLER_STORE_FRACTION * loadMs + GROWTH_ROUNDS * trialMs;
   const harnessTrials = (profiles ? 0 : 1) + (bounds.length > 0 ? 1 : 0);

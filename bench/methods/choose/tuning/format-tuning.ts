@@ -102,7 +102,8 @@ export function formatTuningAnswer(tuning: Tuning): string {
 
 /** Explains why the defaults are kept. */
 function describeOutcome(tuning: Tuning): string {
-  const [outcome, baseline] = [findOutcome(tuning), getBaselineName(tuning)];
+  const outcome = findOutcome(tuning);
+  const baseline = getBaselineName(tuning);
   if (outcome === "no-candidate") return `keep ${baseline}`;
   if (outcome === "no-gain") return `keep ${baseline}, since no profile is ${MARGIN_TEXT} faster`;
   return "too close to call";
@@ -146,7 +147,8 @@ function describeTimeNeeded(tuning: Tuning): string[] {
 
 function describeCost(chosen: Candidate, defaults: Candidate): string[] {
   const parts = (["peakMemoryBytes", "diskBytes"] as const).flatMap((name, i) => {
-    const [after, before] = [chosen[name], defaults[name]];
+    const after = chosen[name];
+    const before = defaults[name];
     if (after === undefined || before === undefined) return [];
     const resource = ["of memory", "on disk"][i];
     return [`${formatBytes(after)} ${resource} instead of ${formatBytes(before)}`];
@@ -160,7 +162,8 @@ export function formatTuningCells(tuning: Tuning): [answer: string, evidence: st
   const challenger = findChallenger(tuning);
   if (verdict !== "better" && verdict !== "as-good") return ["none", verdict.replace("-", " ")];
   if (challenger === undefined) return [getBaselineName(tuning), "no profile remains"];
-  const [name, gain] = [challenger.profiles.join(" + "), formatGain(challenger)];
+  const name = challenger.profiles.join(" + ");
+  const gain = formatGain(challenger);
   if (verdict === "better") return [name, gain];
   const answer = findOutcome(tuning) === "inconclusive" ? "inconclusive" : getBaselineName(tuning);
   return [answer, `${name}: ${gain}`];

@@ -466,7 +466,8 @@ function findUnboundedGrowth(record: EngineRecord, defaults: EngineRecord): stri
   const listDiskSizes = ({ starts }: EngineRecord) => {
     return starts.flatMap(({ rows }) => [...rows.values()].map((row) => DISK_BYTES.read(row) ?? 0));
   };
-  const [sizes, baselineSizes] = [listDiskSizes(record), listDiskSizes(defaults)];
+  const sizes = listDiskSizes(record);
+  const baselineSizes = listDiskSizes(defaults);
   const computeGrowth = (series: readonly number[]) => (series.at(-1) ?? 0) - (series[0] ?? 0);
   const isRising = sizes.every((bytes, i) => i === 0 || bytes > sizes[i - 1]!);
   const isExcessive =

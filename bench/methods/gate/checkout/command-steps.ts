@@ -21,7 +21,8 @@ export function listCommandSteps(command: string): CommandStep[] {
   if (command.includes("<<")) return [];
   const tokens = splitShellText(command);
   const steps: CommandStep[] = [];
-  let [start, wordStart] = [0, 0];
+  let start = 0;
+  let wordStart = 0;
   let quote: Quote = "";
   for (let index = 0; index <= tokens.length; index++) {
     const token = tokens[index];

@@ -43,7 +43,8 @@ export async function getBaseArgs(
   options: NewEngineOptions,
 ): Promise<readonly string[] | undefined> {
   const { base, head, buildBase } = options;
-  const [baseFiles, headFiles] = [listTrackedFiles(base), listTrackedFiles(head)];
+  const baseFiles = listTrackedFiles(base);
+  const headFiles = listTrackedFiles(head);
   const hasSource = (files: readonly string[], name: string) =>
     files.some((file) => isSourceFile(file, name));
   // git lists no files outside of a repository.

@@ -34,7 +34,8 @@ export interface Probe {
 }
 
 /** The shell finds these scripts on the PATH, so that they need no quotes in a quoted command. */
-const [START_PROBE, RECORD_SUCCESS] = ["ringbench-probe", "ringbench-success"];
+const START_PROBE = "ringbench-probe";
+const RECORD_SUCCESS = "ringbench-success";
 /** A script that ignores errors may print a result although it has found nothing to measure. */
 const MISSING_FILE = /no such file|not found|cannot open|ENOENT/i;
 /** Such a variable would still lead to the version after the move to the empty folder. */
@@ -61,7 +62,8 @@ export async function probeSteps(probe: Probe, isShared: (step: string) => boole
     const first = steps.find((each) => each === step || FOLDER_ASSIGNMENT.test(getText(each)))!;
     const script = extractSteps(command, [first, step], `. ${RECORD_SUCCESS}`);
     if (script === undefined) continue;
-    const [before, rest] = [command.slice(0, first.start), command.slice(first.start)];
+    const before = command.slice(0, first.start);
+    const rest = command.slice(first.start);
     const readTimes = () => readInputTimes(probe, command.slice(0, step.start), getText(step));
     const times = readTimes();
     // In `cc -o /head/bench bench.c && /head/bench`, the version reaches the step through a file.

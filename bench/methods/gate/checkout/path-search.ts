@@ -117,7 +117,8 @@ export function replaceTokens(
   replacements: readonly Replacement[],
 ): string {
   return replacements.reduceRight((result, replacement) => {
-    const [first, last] = [tokens[replacement.first]!, tokens[replacement.end - 1]!];
+    const first = tokens[replacement.first]!;
+    const last = tokens[replacement.end - 1]!;
     const inserted = `${first.quote}${replacement.text}${last.quote}`;
     return result.slice(0, first.start) + inserted + result.slice(last.end);
   }, text);

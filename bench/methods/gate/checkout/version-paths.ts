@@ -47,7 +47,8 @@ export class VersionPaths {
       const real = worktree ? path.resolve(dir) : fs.realpathSync(dir);
       return { dir: real, root: worktree ?? findCheckoutRoot(real) };
     };
-    const [base, head] = [locate(versions.base), locate(versions.head)];
+    const base = locate(versions.base);
+    const head = locate(versions.head);
     this.dirs = { base: base.dir, head: head.dir };
     const isAligned = path.relative(base.root, base.dir) === path.relative(head.root, head.dir);
     const roots = isAligned ? { base: base.root, head: head.root } : this.dirs;

@@ -144,7 +144,8 @@ class Investigation {
 
   #createSampler(hasInlining: boolean): ProfileSampler {
     const { subjects } = this.#options;
-    const [versions, signal] = [this.#versions, this.#signal];
+    const versions = this.#versions;
+    const signal = this.#signal;
     return new ProfileSampler({ versions, hasInlining, subjects, signal });
   }
 

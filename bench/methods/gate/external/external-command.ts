@@ -100,7 +100,8 @@ function checkNoCrash(
   outputs: ReadonlyMap<Side, CommandOutput>,
   warn: (line: string) => void,
 ): void {
-  const [base, head] = [outputs.get("base")!, outputs.get("head")!];
+  const base = outputs.get("base")!;
+  const head = outputs.get("head")!;
   rejectCrash("head", explainNewFailure(head, base) ?? explainCrash(head, base));
   rejectCrash("base", explainNewFailure(base, head) ?? explainCrash(base, head));
   for (const [side, { failures, crashLines }] of outputs) {

@@ -65,7 +65,8 @@ export function watchPipelines(command: string, statusFile: string): WatchedComm
       const lines = fs.existsSync(statusFile) ? fs.readFileSync(statusFile, "utf8") : "";
       return [...lines.matchAll(/^(\d+) (\d+)$/gm)].flatMap(([, index, status]) => {
         const { start, end, isLast } = stages[Number(index)]!;
-        const [text, code] = [command.slice(start, end).trim(), Number(status)];
+        const text = command.slice(start, end).trim();
+        const code = Number(status);
         const isExpected =
           code === SIGPIPE_CODE || (code === 1 && EARLY_READER.test(command.slice(end)));
         return code === 0 || isExpected ? [] : { index: Number(index), text, code, isLast };

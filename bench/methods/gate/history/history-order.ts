@@ -36,7 +36,8 @@ export function orderHistory(stored: readonly StoredMetric[]): HistoryOrder {
       getTimeMs(batch[0]!) < getTimeMs(batch.at(-1)!);
     return isConfirmed ? named! : sortByAdding(batch);
   });
-  const [byAdding, byName] = [sortByAdding(byTime), sortByName(chosen)];
+  const byAdding = sortByAdding(byTime);
+  const byName = sortByName(chosen);
   const orders = {
     "the numbers in the names": byName ?? chosen,
     // The stored order of equal times is that of a hash, which is no evidence.

@@ -323,7 +323,8 @@ function checkSameWork(trend: Trend, metrics: readonly StoredMetric[], recent: n
   const first = change ? points.indexOf(change.after) : Math.max(0, points.length - recent - 1);
   const advice = "if it is a setting, put it in the benchmark's name";
   return listLabelChanges(metrics, first).reduce((result, { key, values, isErratic }) => {
-    const [from, to] = [values[first], change && values[points.indexOf(change.until)]];
+    const from = values[first];
+    const to = change && values[points.indexOf(change.until)];
     if (verdict === "improved" && !isErratic && from && to && from !== to) {
       const problem = `"${key}" changed from ${from} to ${to} with the improvement`;
       return withholdVerdict(result, `${problem}, so the work may differ; ${advice}`);

@@ -108,7 +108,8 @@ function findSmallestSlowdown(
     return detected.length >= POWER * pairs.length;
   };
   if (!isReliable(SLOWDOWN_FACTOR_MAX)) return undefined;
-  let [low, high] = [0, Math.log(SLOWDOWN_FACTOR_MAX)];
+  let low = 0;
+  let high = Math.log(SLOWDOWN_FACTOR_MAX);
   for (let step = 0; step < BISECTION_STEPS; step++) {
     const middle = (low + high) / 2;
     if (isReliable(Math.exp(middle))) high = middle;

@@ -236,7 +236,8 @@ function hasNoNoise({ base, head, gap }: MetricPair): boolean {
 function compareByValue(statistics: MetricStatistics, rules: GateRules): MetricOutcome | undefined {
   if (!hasNoNoise(statistics)) return undefined;
   const { base, head, ratio } = statistics;
-  const [before, after] = [base.values[0]!, head.values[0]!];
+  const before = base.values[0]!;
+  const after = head.values[0]!;
   const interval = ratio === undefined ? undefined : ([ratio, ratio] as const);
   const exact = { isByValue: true, interval } as const;
   const smaller = Math.min(Math.abs(before), Math.abs(after));
@@ -376,7 +377,8 @@ function compareWithZeros(
   if (!hasZeros(statistics)) return undefined;
   const { base, head, adjustedP } = statistics;
   const metric = getMetric(base);
-  const [before, after] = [computeMean(base), computeMean(head)];
+  const before = computeMean(base);
+  const after = computeMean(head);
   const smaller = Math.min(Math.abs(before), Math.abs(after));
   const isLarge = Math.abs(after - before) > smaller * getMinChange(statistics, rules);
   const { less, greater } = mannWhitney(head.values, base.values);

@@ -142,7 +142,8 @@ function formatHeadline(evaluation: ReportedEvaluation): string {
   const { verdict, unpaired } = evaluation;
   const open = listInconclusive(evaluation);
   // A metric that is probably much worse must not look like one that is merely noisy.
-  const [worse, noisy] = [open.filter(appearsWorse), open.filter((each) => !appearsWorse(each))];
+  const worse = open.filter(appearsWorse);
+  const noisy = open.filter((each) => !appearsWorse(each));
   const names = formatFirstNames(
     [
       ...worse.map((each) => `${each.name} ${formatEstimate(each)}`),
@@ -415,10 +416,8 @@ function describeMetric(metric: MetricVerdict, rules: GateRules): string {
   const verdict = label === "insufficient" ? "insufficient, so inconclusive" : label;
   const reason = metric.reason ?? (isUnresolved(metric, rules) ? TOO_NOISY : undefined);
   const change = ratio === undefined ? "" : `, ${formatEstimate(metric)}`;
-  const [before, after] = [
-    formatGateValue(base.unit, medians[0]),
-    formatGateValue(head.unit, medians[1]),
-  ];
+  const before = formatGateValue(base.unit, medians[0]);
+  const after = formatGateValue(head.unit, medians[1]);
   const why = reason === undefined ? "" : `: ${reason}`;
   if (head.wrongWork) return `${verdict}${why}`;
   if (isNew || isLimitOnly) return `${verdict}: measured ${after}${why}`;

@@ -202,7 +202,8 @@ function correctForWorkDone(
     return { ...rest, verdict: "insufficient", reason: workDifference };
   }
   if (metric.verdict !== "improved" || kind === "cost") return metric;
-  const [rate, settled] = [find(OPS_PER_SEC.name), find(SETTLED_OPS_PER_SEC.name)];
+  const rate = find(OPS_PER_SEC.name);
+  const settled = find(SETTLED_OPS_PER_SEC.name);
   if (rate === undefined || settled === undefined) return metric;
   const countUnsettledRuns = (side: "base" | "head") =>
     rate[side].values.length - settled[side].values.length;

@@ -47,7 +47,8 @@ const MEASURE_AGAIN = "measure both the same way, or create the baseline again";
  */
 export function alignBase(base: RunSet, head: RunSet): RunSet {
   if (!isExternalSet(base) || !isExternalSet(head)) return base;
-  const [before, after] = [groupVariants(base), groupVariants(head)];
+  const before = groupVariants(base);
+  const after = groupVariants(head);
   const matched = [...before].flatMap(([name, variants]) =>
     matchVariants(variants, after.get(name) ?? []),
   );
@@ -151,10 +152,8 @@ function checkNotCutOff(base: RunSet, head: RunSet): void {
 /** Earlier releases pooled the histograms of a benchmark, and read no `found:N` or threads. */
 function markOldDbBench(base: RunSet, head: RunSet, unrecorded: ReadonlySet<string>): RunSet {
   const known = new Map(listVariants(base).map((variant) => [variant.name, variant]));
-  const [basePooled, headPooled] = [
-    listPooledHistograms(base, head),
-    listPooledHistograms(head, base),
-  ];
+  const basePooled = listPooledHistograms(base, head);
+  const headPooled = listPooledHistograms(head, base);
   for (const variant of listVariants(head)) {
     const own = known.get(variant.name);
     const name = removeLabels(variant);

@@ -61,7 +61,8 @@ function countExtremeRuns(
   head: MetricRuns,
   allBase: readonly MetricRuns[],
 ): ExtremeRuns | undefined {
-  const [before, after] = [listFactors(base, base), listFactors(head, base)];
+  const before = listFactors(base, base);
+  const after = listFactors(head, base);
   const usual = Math.max(1, before[Math.round(UNUSUAL_FRACTION * before.length)]!);
   const threshold = usual * Math.min(GAP_MAX, Math.max(GAP_MIN, usual));
   const select = (factors: readonly number[]) => {
@@ -69,8 +70,10 @@ function countExtremeRuns(
     const added = extreme.reduce((sum, factor) => sum + factor - 1, 0) / factors.length;
     return { count: extreme.length, runs: factors.length, added };
   };
-  const [old, own] = [select(before), select(after)];
-  const [added, share] = [own.added - old.added, own.count / own.runs];
+  const old = select(before);
+  const own = select(after);
+  const added = own.added - old.added;
+  const share = own.count / own.runs;
   if (share <= old.count / old.runs || added < ADDED_FRACTION_MIN) return undefined;
   const factor = after[Math.floor((own.count - 1) / 2)]!;
   const hasSimilarStall = allBase.some((runs) => {

@@ -20,7 +20,8 @@ export function compareWithLateness(
   });
   return measured.map((metric, index): MetricVerdict => {
     if (!isLate(metric)) return metric;
-    const [low, high] = [best![index]!, worst![index]!];
+    const low = best![index]!;
+    const high = worst![index]!;
     const interval =
       low.interval && high.interval && ([low.interval[0], high.interval[1]] as const);
     // The interval says how much of a slowdown is ruled out, so only alarms and passes must agree.

@@ -252,7 +252,8 @@ export function computePairedShift(ratios: readonly number[], error: number): Sh
   const distribution = computeSignedRankDistribution(logs.map((_, i) => i + 1));
   let trimmed = 0;
   for (let below = distribution[0]!; below <= error / 2; below += distribution[++trimmed]!);
-  const [low, high] = [means[trimmed - 1], means[means.length - trimmed]];
+  const low = means[trimmed - 1];
+  const high = means[means.length - trimmed];
   const interval = trimmed === 0 ? undefined : ([Math.exp(low!), Math.exp(high!)] as const);
   return { ratio: Math.exp(median), interval };
 }

@@ -91,7 +91,8 @@ export function selectGateMetrics(
     const doubts = removed === "" ? [] : [`head lacks ${removed}: ${describeHiddenCrash(head)}`];
     return { pairs: pairs.length === 0 ? [] : all, notes: [...doubts, ...notes, ...assumptions] };
   }
-  const [baseSubjects, headSubjects] = [listSubjects(base), listSubjects(head)];
+  const baseSubjects = listSubjects(base);
+  const headSubjects = listSubjects(head);
   const sharedSubjects = baseSubjects.filter((subject) => headSubjects.includes(subject));
   const newSubjects = allowNew
     ? headSubjects.filter((subject) => !baseSubjects.includes(subject))
@@ -144,7 +145,8 @@ function listWrongSubjects(head: RunSet, wanted: readonly MetricRequest[] | unde
 }
 
 export function listUnpairedBenchmarks(base: RunSet, head: RunSet): UnpairedBenchmarks {
-  const [before, after] = [indexMetrics(base), indexMetrics(head)];
+  const before = indexMetrics(base);
+  const after = indexMetrics(head);
   return {
     added: [...after.keys()].filter((subject) => !before.has(subject)),
     removed: [...before.keys()].filter((subject) => !after.has(subject)),
@@ -267,10 +269,8 @@ export function findPair(
   subject: string,
   metricName: string,
 ): MetricPair | undefined {
-  const [base, head] = [
-    findRuns(baseSet, subject, metricName),
-    findRuns(headSet, subject, metricName),
-  ];
+  const base = findRuns(baseSet, subject, metricName);
+  const head = findRuns(headSet, subject, metricName);
   return base && head && { name: base.name, base, head };
 }
 

@@ -18,7 +18,8 @@ export function listUnchecked(
   gated: readonly MetricPair[],
   wanted: readonly MetricRequest[] | undefined,
 ): UncheckedItem[] {
-  const [base, head] = [groupBySubject(sets.base), groupBySubject(sets.head)];
+  const base = groupBySubject(sets.base);
+  const head = groupBySubject(sets.head);
   const subjects = [...new Set([...base.keys(), ...head.keys()])];
   const selectors = wanted?.map((request) => resolveMetricRequest(request, subjects));
   const gatedSubjects = new Set(gated.flatMap((pair) => [pair.base.of, pair.head.of]));

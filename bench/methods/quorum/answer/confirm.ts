@@ -14,10 +14,8 @@ import { QUORUM_FIELDS } from "../spec.ts";
 export function describeSharedCores(nodes: number): string | undefined {
   const cores = os.availableParallelism();
   if (nodes + 1 <= cores) return undefined;
-  const [busy, available] = [
-    formatCountWithNoun(nodes, "node"),
-    formatCountWithNoun(cores, "core"),
-  ];
+  const busy = formatCountWithNoun(nodes, "node");
+  const available = formatCountWithNoun(cores, "core");
   return `${busy} and the load generator share the ${available} of this machine`;
 }
 
@@ -56,7 +54,8 @@ export function planRealComparison(group: readonly Findings[], levels?: Spec) {
     ...levels,
   };
   const args = QUORUM_FIELDS.all.flatMap((field) => {
-    const [flag, value] = [`--${getFlagName(field)}`, flags[getSpecName(field)]];
+    const flag = `--${getFlagName(field)}`;
+    const value = flags[getSpecName(field)];
     if (value === undefined || value === field.default) return [];
     return value === true ? [flag] : [value].flat().flatMap((each) => [flag, each]);
   });

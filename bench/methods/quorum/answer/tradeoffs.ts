@@ -26,7 +26,8 @@ export function listTradeoffs(
 ): CheckedQuorum[] {
   if (nearest === undefined || isUndecided(nearest, required)) return [];
   const isPartOf = (part: CheckedQuorum, all: CheckedQuorum) => {
-    const [ours, theirs] = [listMissed(part), listMissed(all)];
+    const ours = listMissed(part);
+    const theirs = listMissed(all);
     return ours.length < theirs.length && ours.every((kind) => theirs.includes(kind));
   };
   const minimal = checked.filter((each) => !checked.some((other) => isPartOf(other, each)));

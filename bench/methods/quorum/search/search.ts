@@ -260,7 +260,8 @@ async function surveyDurableLevels(
   if (required.staleness !== undefined) {
     return surveyBoundary(survey, replicas, required, { reads, writes });
   }
-  const [read, write] = [reads[0], writes[0]];
+  const read = reads[0];
+  const write = writes[0];
   if (read === undefined || write === undefined) return;
   await survey.measureNew([{ read: { level: read }, write: { level: write } }]);
 }

@@ -92,7 +92,8 @@ function createNoScansError(hostPort: string): StoreError {
 function parseCredentials({ username, password }: URL): Pick<ClientOptions, "credentials"> {
   if (username === "") return {};
   try {
-    const [name, secret] = [decodeURIComponent(username), decodeURIComponent(password)];
+    const name = decodeURIComponent(username);
+    const secret = decodeURIComponent(password);
     return { credentials: { username: name, password: secret } };
   } catch {
     const advice = "encode % as %25";

@@ -55,10 +55,8 @@ export function hasEnoughReplicas(level: string, replicas: Replicas): boolean {
 
 /** Whether each read sees the last acknowledged write. */
 export function seesWrites(read: string, write: string, replicas: Replicas): boolean {
-  const [readMinimum, writeMinimum] = [
-    countRequiredReplicas(read, replicas),
-    countRequiredReplicas(write, replicas),
-  ];
+  const readMinimum = countRequiredReplicas(read, replicas);
+  const writeMinimum = countRequiredReplicas(write, replicas);
   const overlapsLocally = readMinimum.near + writeMinimum.near > replicas.near;
   return overlapsLocally || readMinimum.all + writeMinimum.all > countReplicas(replicas);
 }

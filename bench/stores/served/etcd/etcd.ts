@@ -383,7 +383,8 @@ interface SpaceKeys {
 function createSpaceKeys(space: string): SpaceKeys {
   const marker = `ringbench:${space}`;
   // ";" is the character after ":".
-  const [records, end] = [Buffer.from(`${marker}:`), Buffer.from(`${marker};`)];
+  const records = Buffer.from(`${marker}:`);
+  const end = Buffer.from(`${marker};`);
   return { marker: Buffer.from(marker), records, end };
 }
 

@@ -117,7 +117,8 @@ test("a release is built once, with its own dependencies, and is listed", async 
 
 test("a folder is built again when it changes, and its version says so", async () => {
   const repo = createCheckout();
-  const [engine, commit] = [`bbolt@${repo}`, git(repo, "rev-parse", "HEAD").slice(0, 10)];
+  const engine = `bbolt@${repo}`;
+  const commit = git(repo, "rev-parse", "HEAD").slice(0, 10);
   await provide(engine);
   expect(await readVersion(engine)).toBe(`unreleased (commit ${commit})`);
   writeFiles(repo, { "results/settings-bbolt.go": "", "notes.txt": "" });

@@ -351,7 +351,8 @@ test("the time of a build does not count towards the deadline", async () => {
 test("the library's plan builds nothing, and an aborted build gives a partial result", async () => {
   fakeTool("cc");
   fakeTool("go");
-  const [spec, options] = [{ engine: "go", workload: "workloada" }, { dir: `${dir}/data` }];
+  const spec = { engine: "go", workload: "workloada" };
+  const options = { dir: `${dir}/data` };
   expect((await plan(spec, options)).runs).toEqual([]);
   expect(fs.existsSync(`${dir}/calls`)).toBe(false);
   const abortInBuild = () => {

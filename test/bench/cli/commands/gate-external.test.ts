@@ -196,7 +196,8 @@ describe("gate ab --command", () => {
   test("gates all of 200 benchmarks, and leads the summary with the change", async () => {
     const suite = Array.from({ length: 200 }, (_, i) => `Benchmark${i}<b>_ 100 0\n`).join("");
     fs.writeFileSync("../base/results.txt", suite);
-    const [summary, junit] = [path.join(dir, "summary.md"), path.join(dir, "junit.xml")];
+    const summary = path.join(dir, "summary.md");
+    const junit = path.join(dir, "junit.xml");
     const head = suite.replace("Benchmark150<b>_ 100", "Benchmark150<b>_ 130");
     const { exit, out } = await gate(head, "--summary", summary, "--junit", junit);
     expect([exit, out]).toEqual([1, expect.stringContaining("399 unchanged metrics")]);
@@ -262,7 +263,8 @@ describe("gate ab --command", () => {
   });
 
   test("exports the values of head", async () => {
-    const [bencher, action] = [path.join(dir, "bencher.json"), path.join(dir, "action.json")];
+    const bencher = path.join(dir, "bencher.json");
+    const action = path.join(dir, "action.json");
     await gate("BenchmarkGet 500 0\n", "--bencher-json", bencher, "--action-json", action);
     expect(JSON.parse(fs.readFileSync(bencher, "utf8")).BenchmarkGet.latency.value).toBeCloseTo(
       500,

@@ -113,7 +113,8 @@ describe("variants of a benchmark", () => {
   });
 
   test("are not compared with each other", async () => {
-    const [one, four] = [dbBench(2), dbBench(2, { threads: 4 })];
+    const one = dbBench(2);
+    const four = dbBench(2, { threads: 4 });
     expect(await compare(save(one), save(four))).toEqual(result(2, /threads: 1 in base/));
     expect((await compare(save(one), save(four), "--allow-different"))[0]).toBe(0);
     const changed = save(one, dbBench(2, { threads: 8 }));
@@ -121,7 +122,8 @@ describe("variants of a benchmark", () => {
   });
 
   test("follow the threads that LevelDB's writes imply, or else state the assumption", async () => {
-    const [one, four] = [levelDb(2, 1), levelDb(6, 4)];
+    const one = levelDb(2, 1);
+    const four = levelDb(6, 4);
     expect(await compare(save(four), save(one))).toEqual(result(2, /threads: 4 in base/));
     const [exit, out] = await compare(save(one, four), save(levelDb(4, 1), four));
     expect([exit, out]).toEqual(result(1, /regressed: readrandom threads=1 /));
@@ -131,7 +133,8 @@ describe("variants of a benchmark", () => {
   });
 
   test("match a benchmark that has no other variant", async () => {
-    const [base, other] = [save(dbBench(2)), dbBench(2, { size: 400 })];
+    const base = save(dbBench(2));
+    const other = dbBench(2, { size: 400 });
     expect((await compare(base, save(dbBench(4), other)))[0]).toBe(1);
     expect((await compare(save(dbBench(1), other), base))[0]).toBe(1);
     expect(await compare(base, save(dbBench(2), other))).toEqual(result(0, /added.*Values=400/));
@@ -229,7 +232,8 @@ describe("a label", () => {
   });
 
   test("that differs between the versions is refused, unless it names them", async () => {
-    const [large, small] = [labelled("keys: 1000000000", 200), labelled("keys: 1000", 100)];
+    const large = labelled("keys: 1000000000", 200);
+    const small = labelled("keys: 1000", 100);
     expect(await compare(save(large), save(small))).toEqual(result(2, /keys: 1000 in head/));
     const [base, head] = ["old", "new"].map((executable) => save(google(100, { executable })));
     expect((await compare(base!, head!))[0]).toBe(0);
@@ -240,7 +244,8 @@ describe("a label", () => {
       (digits: string, ns: number): Process =>
       (noise, index) =>
         labelled(`compactions: ${digits[index]}`, ns)(noise, index);
-    const [base, head] = [save(logged("3141522353", 100)), save(logged("0010110100", 300))];
+    const base = save(logged("3141522353", 100));
+    const head = save(logged("0010110100", 300));
     expect(await compare(base, head)).toEqual(result(1, /values of "compactions" are pooled/));
   });
 
@@ -278,7 +283,8 @@ test.each([
   [go("BenchmarkGet {9}\nBenchmarkPut {9}\nPASS\n"), go("BenchmarkGet {9}\nPASS\n"), /Put.*crash/],
 ])("every output says that a removed benchmark may have crashed: %#", async (base, head, text) => {
   const files = [save(base), save(head)];
-  const [summary, junit] = [path.join(dir, "summary.md"), path.join(dir, "junit.xml")];
+  const summary = path.join(dir, "summary.md");
+  const junit = path.join(dir, "junit.xml");
   expect(await compare(...files, "--summary", summary, "--junit", junit)).toEqual(result(0, text));
   const { notes } = JSON.parse((await cli("gate", "compare", ...files, "--json")).out);
   expect(notes).toContainEqual(expect.stringMatching(text));
@@ -367,7 +373,8 @@ describe("a history", () => {
     ["12345", "1234", 200, result(1, /regressed: .*in doubt: .*values of "keys"/)],
     ["12345", "12345", 50, result(0, /improved: p BenchmarkGet time\n$/)],
   ])("notices a label that goes from %s to %s, at %i ns", async (from, to, ns, expected) => {
-    const [before, after] = [labelled(`keys: ${from}`, 100), labelled(`keys: ${to}`, ns)];
+    const before = labelled(`keys: ${from}`, 100);
+    const after = labelled(`keys: ${to}`, ns);
     expect(await query(...times(10, before), ...times(5, after))).toEqual(expected);
   });
 
@@ -426,7 +433,8 @@ describe("Go's format without a trailer", () => {
   );
 
   test("does not pass a process that was cut off", async () => {
-    const [complete, cut] = [go(HEADER + both(100)), go(`${HEADER}BenchmarkA {100}\n`)];
+    const complete = go(HEADER + both(100));
+    const cut = go(`${HEADER}BenchmarkA {100}\n`);
     const base = save(complete, go("PASS\n"));
     expect(await compare(base, save(cut))).toEqual(result(2, /head ends without PASS/));
     expect(await compare(save(cut), base)).toEqual(result(2, /base ends without PASS/));

@@ -273,7 +273,8 @@ describe("index lists, ledgers and reports of sim", () => {
     const file = path.join(dir, "ledger.jsonl");
     const flags = ["--minutes", "0.02", "--seeds", "2", "--ledger", file, "--json"];
     const run = () => cli(...REGISTER, ...flags);
-    const [first, second] = [await run(), await run()];
+    const first = await run();
+    const second = await run();
     expect([first, second].map(({ out }) => JSON.parse(out).firstSeed)).toEqual([1, 3]);
     expect(second.err).toMatch(/ledger +0\.0 virtual hours in 2 runs, 0\.00 % of a year; 0 viol/);
     const lines = fs.readFileSync(file, "utf8").trimEnd().split("\n");

@@ -71,7 +71,8 @@ test.for(["1", "1,2"])("engines names no winner with --clients %s", async (clien
 });
 
 test("an experiment recommends no quorum, also for a model", async () => {
-  const [model, file] = [path.join(newDir(), "model.json"), path.join(newDir(), "study.json")];
+  const model = path.join(newDir(), "model.json");
+  const file = path.join(newDir(), "study.json");
   await inProcessCli("trace", writeCapture(11), "--save-model", model);
   const study = { target: "sim", consistency: { r: [1, 2], w: 2 }, workload: model, repeat: 1 };
   fs.writeFileSync(file, JSON.stringify(study));

@@ -38,13 +38,15 @@ test("an experiment repeats only the benchmark runs whose policy was edited", as
 
 test("the imports of a policy count as its code, and are embedded in the result", async () => {
   const home = path.join(dir, "imports");
-  const [policy, knobs] = [path.join(home, "policies", "p.mts"), path.join(home, "knobs.mts")];
+  const policy = path.join(home, "policies", "p.mts");
+  const knobs = path.join(home, "knobs.mts");
   fs.mkdirSync(path.dirname(policy), { recursive: true });
   const text = `export const policy = { name: "p", runs: RUNS, plan: () => undefined };`;
   fs.writeFileSync(policy, `import { RUNS } from "../knobs.mts";\n${text}`);
   const setSortedRuns = (sortedRuns: number) =>
     fs.writeFileSync(knobs, `export const RUNS = ${sortedRuns};`);
-  const [file, out] = [path.join(dir, "imports.yaml"), path.join(dir, "imports-out")];
+  const file = path.join(dir, "imports.yaml");
+  const out = path.join(dir, "imports-out");
   const lines = [
     `engine: {name: lsm, compaction: [leveled, ${policy}]}`,
     "workload: {name: workloada, records: 50, operations: 50}",

@@ -67,7 +67,8 @@ describe("on a terminal", () => {
 
   test("concurrent phases take turns on the bar each second, and keep their labels", () => {
     const { screen, begin, wait } = setUp();
-    const [a, b] = [begin("a"), begin("b")];
+    const a = begin("a");
+    const b = begin("b");
     b.update(HALF);
     a.update(HALF);
     expect(screen()).toEqual([`b ${BAR}`]);

@@ -91,7 +91,8 @@ function openPage(access: ClusterAccess = "open") {
 describe("the cluster's page", () => {
   test("adds up hints by target, and does not count those of a node that is down", async () => {
     const { show } = openPage();
-    const [n1, n3] = [{ hints: { n2: 1000 } }, { hints: { n2: 5 } }];
+    const n1 = { hints: { n2: 1000 } };
+    const n3 = { hints: { n2: 5 } };
     expect(await show({ n1, n3 })).toContain("n2 1,005 0 n1: 1,000 n3: 5");
     const text = await show({ n3 });
     expect(text).toContain("Pending hints 5 without n1 and n2");

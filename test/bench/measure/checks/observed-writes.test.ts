@@ -3,7 +3,8 @@ import { observeWrites, WriteLog } from "../../../../bench/measure/checks/observ
 import { WriteBatch } from "../../../../engines/batch.ts";
 import type { Engine } from "../../../../engines/engine.ts";
 
-const [KEY, VALUE] = [Buffer.from("key"), Buffer.from("value")];
+const KEY = Buffer.from("key");
+const VALUE = Buffer.from("value");
 
 /** Makes each kind of write twice, on an engine with one key. Returns the kinds that count. */
 function traceRepeatedWrites(hasOneClient: boolean): string[] {

@@ -164,7 +164,8 @@ function testFills(getFile: () => string, threads: ThreadSupport): void {
   }
 
   test.each([1, 3])("fillbatch equals that of JavaScript (clients: %i)", async (clients) => {
-    const [witness, plain] = [await openForTest("lsm"), await openForTest(getFile())];
+    const witness = await openForTest("lsm");
+    const plain = await openForTest(getFile());
     const sample = new KeySample({ salt: 1, mask: 0, beganEmpty: true, keys: [] }, false);
     const expected = await fill(witness, 40_500, { clients });
     const outcome = await fill(new CheckedEngine(plain, sample), 40_500, { clients });

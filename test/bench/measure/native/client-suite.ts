@@ -34,7 +34,8 @@ function createWorkload(name: string, options: Partial<WorkloadOptions> = {}): W
 
 /** Sets, gets and deletes of five keys, ten in each millisecond. */
 function createTrace(): OperationTrace {
-  const [trace, random] = [new OperationTrace(), new Random(SIZES.seed)];
+  const trace = new OperationTrace();
+  const random = new Random(SIZES.seed);
   const kinds = [OperationKind.update, OperationKind.read, OperationKind.delete];
   for (let i = 0; i < 300; i++) {
     trace.add(kinds[random.nextBelow(3)]!, trace.addKey(`${random.nextBelow(5)}`, 0, 1), 10 + i, 1);
@@ -69,7 +70,8 @@ function testWorkloads(getFile: () => string, threads: ThreadSupport): void {
     async (name) => {
       const create = () =>
         createWorkload(name, { properties: variants[name] ?? {}, ...sizesOf(name) });
-      const [expected, workload] = [await runSerially(create(), 1), create()];
+      const expected = await runSerially(create(), 1);
+      const workload = create();
       const { plain, engine, sample } = await load(getFile(), workload);
       const outcome = await run(engine, workload);
       expect(countReturns(outcome)).toEqual(expected.returns);
@@ -82,7 +84,8 @@ function testWorkloads(getFile: () => string, threads: ThreadSupport): void {
   test.each(WORKLOAD_NAMES)("slow writes of eight clients of %s cause no miss", async (name) => {
     const create = () =>
       createWorkload(name, { properties: variants[name] ?? {}, ...sizesOf(name) });
-    const [expected, workload] = [await runSerially(create(), 8), create()];
+    const expected = await runSerially(create(), 8);
+    const workload = create();
     const { plain, engine, sample } = await load(getFile(), workload, { writeUs: 1 });
     const outcome = await run(engine, workload, { clients: 8 });
     expect(countReturns(outcome)).toEqual(expected.returns);

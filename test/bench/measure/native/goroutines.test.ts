@@ -8,7 +8,8 @@ import { buildPlantedInGo, openForTest, run } from "./planted.ts";
 
 // Whoever has built all drivers has Go.
 describe.skipIf(!process.env.RINGBENCH_DRIVERS)("a driver in Go (RINGBENCH_DRIVERS)", () => {
-  let [dir, file] = ["", ""];
+  let dir = "";
+  let file = "";
 
   beforeAll(() => {
     dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-planted-"));

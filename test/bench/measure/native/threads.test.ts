@@ -54,7 +54,8 @@ describe.skipIf(!hasProgram(process.env, ["cc"]))("a driver with old clients (ne
 describe.skipIf(!hasProgram(process.env, ["cc"])).each(["all", "readers", "none"] as const)(
   "the clients of a driver with threads %s (needs cc)",
   (threads) => {
-    let [dir, file] = ["", ""];
+    let dir = "";
+    let file = "";
 
     beforeAll(() => {
       dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-planted-"));

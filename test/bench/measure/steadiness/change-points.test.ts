@@ -111,7 +111,8 @@ describe("the default mode", () => {
 });
 
 describe.each([0, 0.02])("spikes, with noise of standard deviation %d", (deviation) => {
-  const [LENGTH, STEP_AT] = [36, 24];
+  const LENGTH = 36;
+  const STEP_AT = 24;
 
   function makeSeries(step: number, spikes: readonly number[], factor: number): number[] {
     const random = new Random(3);

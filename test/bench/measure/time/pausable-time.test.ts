@@ -110,7 +110,8 @@ describe.each(MEASUREMENTS)("%s", (_, isAsync, start) => {
   }
 
   test("yields the same metrics with and without pauses", async () => {
-    const [unpaused, paused] = [await run(0), await run(3)];
+    const unpaused = await run(0);
+    const paused = await run(3);
     expect(paused.operations).toBe(unpaused.operations);
     expect(paused.elapsedNs / unpaused.elapsedNs).toBeCloseTo(1, 1);
     // An operation that falls due while the last requests drain is delayed by their remaining time.

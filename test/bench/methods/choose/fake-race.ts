@@ -64,7 +64,8 @@ export async function runFakeRace(options: FakeRace) {
       yield row;
     }
   };
-  const [dir, { signal }] = [newDir(), stop];
+  const dir = newDir();
+  const { signal } = stop;
   const run = new SideBySide({
     // Kept stores are never loaded again, so the tests do not depend on when others are.
     engines: names.map((name) => {

@@ -120,7 +120,8 @@ test("spare time makes trials longer, and only then more", async () => {
     await measureRounds(run, { seconds, spend: () => 0, isDecided: () => false });
     return run.records[0]!.starts.map(({ rows }) => rows.get("workloadc")!.elapsedNs / 1e9);
   };
-  const [some, much] = [await measure(24), await measure(60)];
+  const some = await measure(24);
+  const much = await measure(60);
   expect(some).toHaveLength(6);
   expect(some.at(-1)).toBeGreaterThan(1.4);
   expect(much.length).toBeGreaterThan(10);

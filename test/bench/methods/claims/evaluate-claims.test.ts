@@ -409,12 +409,14 @@ function simulate(
   random: Random,
 ) {
   const normal = () => {
-    const [u, v] = [1 - random.nextDouble(), random.nextDouble()];
+    const u = 1 - random.nextDouble();
+    const v = random.nextDouble();
     return Math.sqrt(-2 * Math.log(u)) * Math.cos(2 * Math.PI * v);
   };
   const claims = [{ claim: "a opsPerSec > b" }, { claim: "c opsPerSec < d" }];
   const experiments = 400;
-  let [wrong, found] = [0, 0];
+  let wrong = 0;
+  let found = 0;
   for (let experiment = 0; experiment < experiments; experiment++) {
     // In some repeats, the machine is slower for all engines.
     const slower = Array.from({ length: repeats }, () => 0.1 * normal());

@@ -85,7 +85,9 @@ describe.each([false, true])("error rates on simulated versions, paired: %s", (i
 
 // A large alpha makes false alarms frequent enough to count, and no minimum change hides them.
 test("three families of independent metrics stay within the allowed false alarms", () => {
-  const [random, gates, alpha] = [new Random(1), 1500, 0.2];
+  const random = new Random(1);
+  const gates = 1500;
+  const alpha = 0.2;
   const drawRuns = (metricName: string) => {
     const values = Array.from({ length: 12 }, () => 1 + random.nextDouble());
     return { name: metricName, of: "", metricName, unit: "ns", conditions: [], values } as const;

@@ -95,7 +95,8 @@ describe.each(TOOLS)("a setting that nobody listed, in %s,", (_, tool) => {
     ["connectionsPerHost", "2", "8"],
     ["policy", "lru2q7x", "lfu2q7x"],
   ])("must be equal: %s", (key, first, second) => {
-    const [base, head] = [measure(tool, { [key]: first }), measure(tool, { [key]: second }, 50)];
+    const base = measure(tool, { [key]: first });
+    const head = measure(tool, { [key]: second }, 50);
     expect(() => compare(save(base), head)).toThrow("different conditions");
     expect(countSeries(base, head)).toBe(2);
   });
@@ -120,7 +121,8 @@ describe.each(TOOLS)("a setting that nobody listed, in %s,", (_, tool) => {
   });
 
   test("gives a note if only one side has it, as a baseline of an earlier release", () => {
-    const [without, having] = [measure(tool, {}), measure(tool, { shards: "4" })];
+    const without = measure(tool, {});
+    const having = measure(tool, { shards: "4" });
     expect(compare(save(without), having).notes.join()).toMatch(/base does not record .*shards/);
     expect(compare(having, without).notes.join()).toMatch(/head does not record .*shards/);
     expect(compare(save(without), measure(tool, { shards: "4" }, 200)).verdict).toBe("regressed");
@@ -229,7 +231,8 @@ const cargo = (profile: string, warmup = "3.0000 s") =>
   `    Finished \`bench\` profile [${profile}] target(s) in 0.1s\n` +
   `Benchmarking sum: Warming up for ${warmup}\nsum  time:   [1 ns 2 ns 3 ns]\n`;
 const cargoCriterion = (per_iteration: number) => {
-  const [throughput, typical] = [[{ per_iteration, unit: "bytes" }], { estimate: 5, unit: "ns" }];
+  const throughput = [{ per_iteration, unit: "bytes" }];
+  const typical = { estimate: 5, unit: "ns" };
   return `${JSON.stringify({ reason: "benchmark-complete", id: "sum", throughput, typical })}\n`;
 };
 const withWarning = dbBench({}, 100).replace("---", "WARNING: Assertions are enabled\n$&");
@@ -292,7 +295,8 @@ describe("what a tool prints outside its list of settings", () => {
     ["TLS in a URL", ycsb, "redis.url", "rediss://a", "redis://a"],
     ["an agent of the JVM", withAgent, "options", "-javaagent:/a/cover.jar", ""],
   ])("must be equal: %s", (_, tool, key, first, second) => {
-    const [base, head] = [measure(tool, { [key]: first }), measure(tool, { [key]: second }, 50)];
+    const base = measure(tool, { [key]: first });
+    const head = measure(tool, { [key]: second }, 50);
     expect(() => compare(base, head)).toThrow("different conditions");
   });
 
@@ -300,7 +304,8 @@ describe("what a tool prints outside its list of settings", () => {
     ["rocksdb", "v8.1.1", "v8.3.2"],
     ["git", "v1.2-3-gabc1234", "v1.2-4-gdef5678"],
   ])("may differ if it is a version under any key: %s", (key, first, second) => {
-    const [base, head] = [measure(go, { [key]: first }), measure(go, { [key]: second }, 200)];
+    const base = measure(go, { [key]: first });
+    const head = measure(go, { [key]: second }, 200);
     expect(compare(base, head).verdict).toBe("regressed");
   });
 

@@ -57,7 +57,8 @@ describe.each([
   ["VM: One 1 in base, Two 1", jmh("One", "1"), jmh("Two", "1")],
   ["VM: One 1 in base, One 2", jmh("One", "1"), jmh("One", "2")],
 ])("the difference %s", (message, first, second) => {
-  const [base, head] = [read(first), read(second)];
+  const base = read(first);
+  const head = read(second);
   const save = (set: RunSet) => parseBaseline(JSON.parse(formatBaseline(set)), "baseline");
 
   test("is refused unless it is allowed, also against a baseline", () => {
@@ -93,7 +94,8 @@ function listSeries(...sets: RunSet[]): number[] {
 }
 
 test("results of earlier releases stay with the machine that followed them", () => {
-  const [first, second] = [read(google()), read(google({ caches: listCaches(512) }))];
+  const first = read(google());
+  const second = read(google({ caches: listCaches(512) }));
   expect(listSeries(removeDetails(first), first, second)).toEqual([0, 0, 2]);
   expect(listSeries(removeDetails(read(google({ num_cpus: 8 }))), first)).toEqual([0, 1]);
 });

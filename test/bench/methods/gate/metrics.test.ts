@@ -74,7 +74,8 @@ function generateRunSet(seed: number, version: Version = {}): RunSet {
   const noise = () => Math.exp(0.02 * drawBoxMullerNormal(() => random.nextDouble()));
   const rows = (version.benchmarks ?? ["fillrandom"]).flatMap((benchmark) => {
     return Array.from({ length: runs }, (_, i): Row => {
-      const [now, later] = [nowMs * noise(), laterMs * noise()];
+      const now = nowMs * noise();
+      const later = laterMs * noise();
       const ns = 1e6 * now;
       return {
         ...ROW,

@@ -36,7 +36,8 @@ test.each([
   ["the name of its engine", { engine: `${PHRASE}x` }, { failure: "killed" }],
   ["the name of its benchmark", { benchmark: `${PHRASE}x` }, { errors: 3 }],
 ])("a run is lost although %s reads like a failed check", (_, all, last) => {
-  const [sound, lossy] = [makeSet(all), makeSet(all, last)];
+  const sound = makeSet(all);
+  const lossy = makeSet(all, last);
   const { verdict, hasLostRuns, notes } = evaluate(sound, lossy);
   expect([verdict, hasLostRuns]).toEqual(["insufficient", true]);
   expect(notes.join()).toContain(PHRASE);
@@ -54,6 +55,7 @@ test.each([
   { engine: "trace", benchmark: "content" },
   { engine: "workload", benchmark: "file x" },
 ])("the advice on different conditions does not depend on the names in %j", (names) => {
-  const [base, head] = [makeSet(names), makeSet({ ...names, records: 7 })];
+  const base = makeSet(names);
+  const head = makeSet({ ...names, records: 7 });
   expect(() => evaluate(base, head)).toThrow("measure both the same way on one machine");
 });

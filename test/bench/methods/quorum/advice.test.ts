@@ -164,7 +164,8 @@ test("among quorums with nearly equal latency, the smallest is recommended", () 
     };
   };
   const large = createRowWithWriteLatency(3, 100);
-  const [near, far] = [createRowWithWriteLatency(2, 104), createRowWithWriteLatency(2, 106)];
+  const near = createRowWithWriteLatency(2, 104);
+  const far = createRowWithWriteLatency(2, 106);
   expect(recommendQuorum([large, near], {})).toMatchObject({ best: near, nearTies: [large] });
   expect(recommendQuorum([large, far], {})).toMatchObject({ best: large, nearTies: [] });
 });
@@ -197,7 +198,8 @@ test("a lead within the errors of the model is a tie, which the fewest replicas 
     return withError(row, 0.1);
   };
   const fastest = createTimedRow(3, 1, 100, 0.95);
-  const [near, far] = [createTimedRow(1, 3, 122, 0.95), createTimedRow(1, 3, 123, 0.95)];
+  const near = createTimedRow(1, 3, 122, 0.95);
+  const far = createTimedRow(1, 3, 123, 0.95);
   expect(recommendQuorum([fastest, near], {})).toMatchObject({ best: near, nearTies: [fastest] });
   expect(recommendQuorum([fastest, far], {})).toMatchObject({ best: fastest, nearTies: [] });
   // A share that differs from a half only by chance leaves the decision to the latency.
@@ -206,7 +208,8 @@ test("a lead within the errors of the model is a tie, which the fewest replicas 
 });
 
 test("an overloaded setting is never recommended, nor is one whose requests failed", () => {
-  const [row, other] = [ROWS[0]!, ROWS[1]!];
+  const row = ROWS[0]!;
+  const other = ROWS[1]!;
   const findShortfalls = (changed: Partial<QuorumRow>) => {
     const { best, checked } = recommendQuorum([{ ...row, ...changed }, other], {});
     expect(best).toBe(other);

@@ -114,7 +114,8 @@ describe("an interrupted sweep", () => {
   });
 
   test("cannot be resumed after its latency file has changed", async () => {
-    const [out, latency] = [path.join(dir, "edited"), path.join(dir, "latency.csv")];
+    const out = path.join(dir, "edited");
+    const latency = path.join(dir, "latency.csv");
     const writeLatencies = (maxMs: number) => {
       // The four legs of the WARS latency model: write, acknowledgement, read and response.
       const lines = [..."WARS"].map((leg) => `${leg},0,0.1\n${leg},1,${maxMs}\n`);

@@ -80,14 +80,16 @@ test.each<[string, (setup: Setup) => string[], number?]>([
 
 test("a merge refuses shards that all measured an earlier version", async () => {
   const { dir, engine, writeStudy, out } = setUp();
-  const [study, shard] = [writeStudy(`engine: ${engine}`), path.join(dir, "shard")];
+  const study = writeStudy(`engine: ${engine}`);
+  const shard = path.join(dir, "shard");
   await runVersion("1.0", ["run", study, "--shard", "1/1", "--out", shard]);
   const { exit, err } = await runVersion("2.0", ["run", study, "--merge", shard, "--out", out]);
   expect([exit, err]).toEqual([64, expect.stringMatching(REFUSAL)]);
 });
 
 describe("a journal of an earlier revision of ringbench's adapter", () => {
-  const [FORMER, REVISED] = ["1.0", "1.0, adapter 2"];
+  const FORMER = "1.0";
+  const REVISED = "1.0, adapter 2";
   const listRun = (s: Setup) => ["run", s.writeStudy(`engine: [memory, ${s.engine}]`)];
   const listEngines = (s: Setup) => ["engines", "--engines", `memory,${s.engine}`, ...SUITE];
   const listOwnVersions = (out: string) => {

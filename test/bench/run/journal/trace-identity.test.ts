@@ -148,7 +148,8 @@ test.each([
   ["the hash", (line: string) => line.replace(/,"mapping":\d+/, "")],
   ["no hash", (line: string) => line.replace(/"code":\[.*?\],/, "")],
 ])("an experiment reuses no rows of another mapping, in a journal with %s", async (name, age) => {
-  const [file, out] = [path.join(dir, "mapped.json"), path.join(dir, name)];
+  const file = path.join(dir, "mapped.json");
+  const out = path.join(dir, name);
   const workload = writeCapture("journal.log");
   fs.writeFileSync(file, JSON.stringify({ engine: "memory", repeat: 1, workload }));
   const countTrials = async () => {
@@ -156,7 +157,8 @@ test.each([
     await cliWith({ executeTrial }, "run", file, "--out", out);
     return trials.length;
   };
-  const [first, second] = [await countTrials(), await countTrials()];
+  const first = await countTrials();
+  const second = await countTrials();
   const journal = path.join(out, "runs.jsonl");
   fs.writeFileSync(journal, age(fs.readFileSync(journal, "utf8")));
   expect([second < first, await countTrials()]).toEqual([true, first]);

@@ -138,7 +138,8 @@ export const engine = {
 };`;
 
 test("a slice waits for the backlog that it leaves, and the slices add up to a row", async () => {
-  const [engine, out] = [path.join(dir, "slow-replica.mjs"), path.join(dir, "backlog")];
+  const engine = path.join(dir, "slow-replica.mjs");
+  const out = path.join(dir, "backlog");
   fs.writeFileSync(engine, SLOW_REPLICA);
   const sizes = "--operations 150 --clients 2 --records 20".split(" ");
   const flags = ["--target", "process", "--level", "ONE,QUORUM", "--engine", engine];

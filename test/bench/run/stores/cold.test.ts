@@ -129,7 +129,8 @@ coldTest("a cold run reopens the store after its compactions end (needs GNU dd)"
     settle: async () => void steps.push("settle"),
   });
   dataDir.close();
-  const [load, measured] = ["lsm write-read load", "lsm write-read"];
+  const load = "lsm write-read load";
+  const measured = "lsm write-read";
   expect(steps).toEqual([...[load, "fill", "open", "settle", "close", "open", measured, "settle"]]);
   expect(row.notes).toEqual([expect.stringContaining("cold")]);
   // A cold row must not be compared with a warm one.

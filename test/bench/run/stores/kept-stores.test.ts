@@ -68,7 +68,8 @@ async function runCommand(
 const LOAD_AND_RUN = ["load", "run"];
 
 test("a store is reloaded after a file that its engine imports has changed", async () => {
-  const [engine, knobs] = [path.join(parent, "mine.mjs"), path.join(parent, "knobs.mjs")];
+  const engine = path.join(parent, "mine.mjs");
+  const knobs = path.join(parent, "knobs.mjs");
   const hashlog = JSON.stringify(path.resolve("engines/hashlog/hashlog.ts"));
   const text = `import "./knobs.mjs"; export { hashlogModule as engine } from ${hashlog};`;
   fs.writeFileSync(engine, text);
@@ -287,7 +288,8 @@ test("a reused store keeps its sample, unless an earlier release has used it sin
   const findVerdict = async () => (await runCommand([READS])).rows[0]!.checks?.results?.verdict;
   const findFile = (pattern: string) => fs.globSync(path.join(dir, "*", pattern))[0]!;
   await runCommand([READS]);
-  const [sample, description] = [findFile("*.sample"), findFile("*.json")];
+  const sample = findFile("*.sample");
+  const description = findFile("*.json");
   const outdated = fs.readFileSync(sample);
   await runCommand([UPDATES]);
   expect(await findVerdict()).toBe("passed");

@@ -117,7 +117,9 @@ fs.writeFileSync(
 const bench = (name: string) => ({ name, dbBench: { seed: 1 } });
 const mix = (properties: Record<string, string>) => ({ name: "mix", properties });
 const CHURN = mix({ insertproportion: "0.2", deleteproportion: "0.2", scanproportion: "0.1" });
-const [READS, UPDATES, SCANS] = [{ name: "workloadc" }, { name: "workloada" }, bench("seekrandom")];
+const READS = { name: "workloadc" };
+const UPDATES = { name: "workloada" };
+const SCANS = bench("seekrandom");
 const RANGES = { name: "workloade" };
 
 const FEED = { name: "feed" };

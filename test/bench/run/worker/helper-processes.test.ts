@@ -68,7 +68,8 @@ test.skipIf(!hasProc())(
     expect(exit, err).toBe(0);
     const rows: Row[] = JSON.parse(out).rows;
     const findCosts = (name: string) => rows.find(({ engine }) => engine.includes(name))!.costs!;
-    const [helped, plain] = [findCosts("helped"), findCosts("memory")];
+    const helped = findCosts("helped");
+    const plain = findCosts("memory");
     expect(helped.peakAnonymousBytes! - plain.peakAnonymousBytes!).toBeGreaterThan(HELPER_BYTES);
     const files = fs.readdirSync(dir).filter((name) => name.startsWith("helper-"));
     const continued = files.map((name) => fs.readFileSync(path.join(dir, name)).length);

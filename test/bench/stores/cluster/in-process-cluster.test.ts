@@ -40,7 +40,8 @@ describe("an in-process cluster", () => {
     const cluster = { ...CLUSTER, conflicts };
     const module = createClusterModule(await loadEngine(name), cluster, systemTimer);
     expect(module.supports.maxKeyBytes).toBe(keyBytes);
-    const [key, tooLong] = [new Uint8Array(keyBytes).fill(7), new Uint8Array(keyBytes + 1)];
+    const key = new Uint8Array(keyBytes).fill(7);
+    const tooLong = new Uint8Array(keyBytes + 1);
     await inTempDir(async (dir) => {
       const options = completeOptions({ dir, durability: "group" });
       const first = await module.open(options);

@@ -11,7 +11,8 @@ const ENGINES = ["engines", "--engines", "memory", "--repeat", "2", "--trace"];
 const CAPTURE = '1.0 [0 lua] "INCR" "a"\n1.0 [0 lua] "GET" "a"\n'.repeat(20);
 
 function replayPipe(text: string, args = ENGINES, flags = ["--json"]) {
-  const [cwd, TMPDIR] = [newDir(), newDir()];
+  const cwd = newDir();
+  const TMPDIR = newDir();
   const command = [process.execPath, MAIN, ...args, "/dev/stdin", ...flags];
   const options = { cwd, input: text, env: { ...process.env, TMPDIR }, encoding: "utf8" } as const;
   const outcome = spawnSync("sh", ["-c", 'cat | "$@"', "sh", ...command], options);

@@ -28,7 +28,8 @@ describe("sums modulo 2^48", () => {
     const random = new Random(1);
     const bytes = new Uint8Array(10);
     for (let i = 0; i < 2000; i++) {
-      const [a, b] = [randomHash(random), randomHash(random)];
+      const a = randomHash(random);
+      const b = randomHash(random);
       const exact = Number((BigInt(a) + BigInt(b)) % BigInt(HASH_BOUND));
       expect(addHash(a, b)).toBe(exact);
       expect(subtractHash(exact, b)).toBe(a);

@@ -107,11 +107,13 @@ describe("after kills during writes, checkpoints, ring changes and recoveries", 
 });
 
 test("a recovery reads only the keys that were written since the last checkpoint", async () => {
-  let [gets, scans] = [0, 0];
+  let gets = 0;
+  let scans = 0;
   const node = await openJournalled({
     engine: "memory",
     wrapEngine: (engine) => {
-      const [get, scan] = [engine.get.bind(engine), engine.scan.bind(engine)];
+      const get = engine.get.bind(engine);
+      const scan = engine.scan.bind(engine);
       engine.get = (key) => {
         gets++;
         return get(key);
@@ -281,7 +283,8 @@ test.skipIf(!hasProc()).each(["lsm", "sqlite"])(
   async (engine) => {
     const root = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-journal-"));
     onTestFinished(() => fs.rmSync(root, { recursive: true }));
-    const [dir, copy] = [path.join(root, "node"), path.join(root, "copy")];
+    const dir = path.join(root, "node");
+    const copy = path.join(root, "copy");
     const program = fileURLToPath(new URL("../killed-writer.ts", import.meta.url));
     const child = spawnSync(process.execPath, [program, engine, dir], { encoding: "utf8" });
     expect(child.signal, child.stderr).toBe("SIGKILL");

@@ -49,7 +49,8 @@ function createRandomSets(policy: ConflictPolicy, random: Random): DvvSet[] {
 describe.each(POLICIES)("%s", (name) => {
   test("equal version sets have the same hash, and different sets do not", () => {
     const policy = createPolicy(name);
-    let [equal, different] = [0, 0];
+    let equal = 0;
+    let different = 0;
     for (let seed = 1; seed <= 1500; seed++) {
       const sets = createRandomSets(policy, new Random(seed));
       sets.push(policy.merge(sets[0]!, sets[1]!), policy.merge(sets[1]!, sets[0]!));

@@ -16,7 +16,8 @@ function measureStore(cluster: SmallCluster, node: string): number {
 
 async function fill(cluster: SmallCluster): Promise<void> {
   await cluster.sleep(4000);
-  const [client, random] = [cluster.client(), new Random(1)];
+  const client = cluster.client();
+  const random = new Random(1);
   for (const key of KEYS) {
     const value = Uint8Array.from({ length: 4000 }, () => random.nextBelow(256));
     await client.put("data", key, value, ALL);

@@ -123,7 +123,8 @@ test("the responders of a multi-key read must form a quorum for each key", () =>
 
 test("generated scans have several pages, and cover all keys or a range", () => {
   const sizes = new Set<number>();
-  let [ranges, pages] = [0, 0];
+  let ranges = 0;
+  let pages = 0;
   for (let seed = 1; seed <= 30; seed++) {
     const allowed = { untilMs: 20_000, hasDeletes: false, hasScans: true };
     for (const { key, alsoKeys, scan } of drawOperations(new Random(seed), allowed)) {

@@ -23,7 +23,8 @@ test("false suspicions match SWIM's formula, and more indirect probes reduce the
     const settings = { ...QUIET, protocol, lossPercent: 10, periods: 150, random: new Random(1) };
     return measureDetection(settings);
   };
-  const [paper, ours] = [await measureWithLoss("swim"), await measureWithLoss("ringbench")];
+  const paper = await measureWithLoss("swim");
+  const ours = await measureWithLoss("ringbench");
   const deliveryRate = 0.9;
   const expected = (1 - deliveryRate ** 2) * (1 - deliveryRate ** 4);
   expect(Math.abs(paper.falseSuspicions / expected - 1)).toBeLessThan(0.24);

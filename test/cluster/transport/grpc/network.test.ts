@@ -88,7 +88,8 @@ afterEach(() => {
 
 describe("nodes connected by streams", () => {
   test("receive datagrams in order, in both directions, on one stream", async () => {
-    const [a, b] = [await open("a"), await open("b")];
+    const a = await open("a");
+    const b = await open("b");
     await b.network.connect(a.address);
     const texts = Array.from({ length: 5000 }, (_, i) => `${i}`);
     const received = [receiveTexts(a, texts.length), receiveTexts(b, texts.length)];
@@ -106,7 +107,8 @@ describe("nodes connected by streams", () => {
     { what: "datagrams with a pause", perTick: [4, 1, 0, 1], frames: [5, 1] },
     { what: "many datagrams", perTick: [100, 28, 1], frames: [128, 1] },
   ])("batch $what into frames of $frames", async ({ perTick, frames }) => {
-    const [a, b] = [await open("a"), await open("b")];
+    const a = await open("a");
+    const b = await open("b");
     await a.network.connect(b.address);
     const send = vi.spyOn(Link.prototype, "send");
     const due: (() => void)[] = [];
@@ -119,7 +121,8 @@ describe("nodes connected by streams", () => {
   });
 
   test("transfer more than the window, including a datagram larger than it", async () => {
-    const [a, b] = [await open("a"), await open("b")];
+    const a = await open("a");
+    const b = await open("b");
     await b.network.connect(a.address);
     const sizes = [9 * 1024 * 1024, ...Array<number>(40).fill(500_000), 1];
     const lengths: number[] = [];
@@ -146,7 +149,9 @@ describe("nodes connected by streams", () => {
   });
 
   test("learn the address of a third node from each other", async () => {
-    const [a, b, c] = [await open("a"), await open("b"), await open("c")];
+    const a = await open("a");
+    const b = await open("b");
+    const c = await open("c");
     await b.network.connect(a.address);
     const receivedByC = receiveTexts(c, 1);
     await c.network.connect(a.address);
@@ -156,7 +161,9 @@ describe("nodes connected by streams", () => {
   });
 
   test("are rejected with a reason if the cluster differs or the name is the same", async () => {
-    const [a, b, a2] = [await open("a"), await open("b", "other"), await open("a")];
+    const a = await open("a");
+    const b = await open("b", "other");
+    const a2 = await open("a");
     const code = "CLUSTER_REFUSED";
     await expect(b.network.connect(a.address)).rejects.toMatchObject({ code });
     await expect(a2.network.connect(a.address)).rejects.toMatchObject({ code });
@@ -168,7 +175,8 @@ describe("nodes connected by streams", () => {
   });
 
   test("reconnect after one of them restarts", async () => {
-    const [a, b] = [await open("a"), await open("b", "c", `127.0.0.1:${await reservePort()}`)];
+    const a = await open("a");
+    const b = await open("b", "c", `127.0.0.1:${await reservePort()}`);
     await b.network.connect(a.address);
     b.close();
     const restarted = await open("b", "c", b.address);
@@ -188,7 +196,9 @@ describe("nodes connected by streams", () => {
   test.each(["grpc_proxy", "https_proxy", "http_proxy"])(
     "ignore the proxy in %s, unless RINGBENCH_USE_PROXY is set",
     async (variable) => {
-      const [a, b, notAProxy] = [await open("a"), await open("b"), await open("c")];
+      const a = await open("a");
+      const b = await open("b");
+      const notAProxy = await open("c");
       for (const name of ["no_proxy", "no_grpc_proxy"]) vi.stubEnv(name, "");
       vi.stubEnv(variable, `http://${notAProxy.address}`);
       expect(await b.network.connect(a.address)).toBe("a");
@@ -199,7 +209,8 @@ describe("nodes connected by streams", () => {
   );
 
   test("report whether a peer is connected, and dial it if it is not", async () => {
-    const [a, b] = [await open("a"), await open("b")];
+    const a = await open("a");
+    const b = await open("b");
     expect(a.network.checkConnection("b")).toBe(false);
     a.network.addAddresses([{ id: "b", address: b.address, sinceMs: 1 }]);
     while (!a.network.checkConnection("b")) await waitForTick();

@@ -32,7 +32,9 @@ test("a client's message above its share is refused, unless the limit is low", (
 
 test("the largest message gives way, but never that of a node to a client", () => {
   const { begin } = createLimits(1000);
-  const [node, large, medium] = [begin("node", 450), begin("client", 300), begin("client", 200)];
+  const node = begin("node", 450);
+  const large = begin("client", 300);
+  const medium = begin("client", 200);
   expect(begin("client", 300).state).toBe("RESOURCE_EXHAUSTED");
   expect(large.state).toBe("open");
   const states = [begin("client", 100), large, medium, node].map(({ state }) => state);
@@ -43,7 +45,8 @@ test("the largest message gives way, but never that of a node to a client", () =
 test("only a node that makes progress, or a stream that is not read, gets more time", () => {
   const { begin, timers, limits } = createLimits(256 * MIB);
   const [client, paused, complete] = [1, 2, 3].map(() => begin("client", 8 * MIB));
-  const [slow, steady] = [begin("node", 8 * MIB), begin("node", 8 * MIB)];
+  const slow = begin("node", 8 * MIB);
+  const steady = begin("node", 8 * MIB);
   client!.readBytes = steady.readBytes = MIB;
   slow.readBytes = 10_000;
   paused!.isHeld = true;

@@ -125,7 +125,8 @@ describe("a full block cache", () => {
   });
 
   it("frees its memory at once when it shrinks, and when a table is removed", () => {
-    const [cache, blocks] = [createCache(), new CachedBlocks(BLOCKS)];
+    const cache = createCache();
+    const blocks = new CachedBlocks(BLOCKS);
     listNumbers(0, BLOCKS).forEach(createReader(cache, blocks));
     const memory = [...listMemory(blocks)];
     const sumBytes = () => memory.reduce((sum, { byteLength }) => sum + byteLength, 0);
@@ -146,7 +147,8 @@ describe("a full block cache", () => {
   });
 
   it("returns the right bytes while tables come and go, and its size changes", () => {
-    const [cache, random] = [createCache(), createXorshift(5)];
+    const cache = createCache();
+    const random = createXorshift(5);
     const tables = [0, 1, 2].map(() => new CachedBlocks(BLOCKS));
     let hits = 0;
     for (let step = 0; step < 30_000; step++) {

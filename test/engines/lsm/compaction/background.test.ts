@@ -49,11 +49,13 @@ describe("the worker thread of lsm", () => {
   });
 
   it("unlinks files while they are open, so that an async close frees their blocks", async () => {
-    const [open, removedWhileOpen] = [new Set<File>(), new Set<string>()];
+    const open = new Set<File>();
+    const removedWhileOpen = new Set<string>();
     const { openSync, removeSync } = nodeFileSystem;
     vi.spyOn(nodeFileSystem, "openSync").mockImplementation((name, mode) => {
       const file = openSync(name, mode);
-      const [close, closeSync] = [file.close!.bind(file), file.closeSync.bind(file)];
+      const close = file.close!.bind(file);
+      const closeSync = file.closeSync.bind(file);
       open.add(file);
       file.close = () => close().then(() => void open.delete(file));
       file.closeSync = () => void (open.delete(file) && closeSync());

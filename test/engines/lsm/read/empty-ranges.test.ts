@@ -73,7 +73,8 @@ test("a scan whose own flush rolls the deletes back does not hide their keys", a
   const settings = { memtableBytes: 2 ** 24, tableBytes: 2 ** 24, levelBaseBytes: 2 ** 26 };
   const options = { durability: "group", cacheBytes: 2 ** 26, settings } as const;
   const engine = await openTinyLsm(fileSystem, options);
-  const [puts, deletes] = [new WriteBatch(), new WriteBatch()];
+  const puts = new WriteBatch();
+  const deletes = new WriteBatch();
   const keys = Array.from({ length: DELETES_SKIPPED_MAX + 1 }, (_, i) => `key${1e6 + i}`);
   for (const key of keys) puts.put(bytes(key), bytes("value"));
   for (const key of keys.slice(0, -1)) deletes.delete(bytes(key));
@@ -114,7 +115,8 @@ test.each([1, 2, 3])("the scans of several queues equal a model's (seed %i)", as
     if (random(4) > 0) continue;
     const revived = Math.min(KEYS - 1, from + random(40));
     isLive[revived] = true;
-    const [key, value] = [makeKey(revived), bytes("again")];
+    const key = makeKey(revived);
+    const value = bytes("again");
     await (step % 2 ? engine.put(key, value) : engine.batch(new WriteBatch().put(key, value)));
     for (const it of delayed.splice(0)) expect(readKeys(it.cursor)).toEqual(it.expected);
     expect(readKeys(engine.scan({ gte: makeKey(from), limit }))).toEqual(listLive(from, limit));

@@ -62,7 +62,8 @@ test("get always returns a value, and so does getOverlapped if nothing would wai
 test("a single caller mostly waits, and callers that join it overlap again", async () => {
   const fileSystem = new ColdFileSystem();
   // Such a block does not fit into the cache.
-  const [blockBytes, tableBytes] = [100_000, 200_000];
+  const blockBytes = 100_000;
+  const tableBytes = 200_000;
   const settings = { blockBytes, tableBytes, levelBaseBytes: tableBytes, memtableBytes: 90_000 };
   const engine = await openFilled(fileSystem, settings);
   const countDeferred = async (callers: number) => {
@@ -141,10 +142,13 @@ test.each(LAYOUTS)("gets see the state at their call (seed 11): %o", async (sett
   const engine = await openFilled(fileSystem, settings);
   const model: (string | undefined)[] = Array.from({ length: KEYS }, (_, i) => makeValue(i));
   for (let round = 1; round <= 30; round++) {
-    const [snapshot, atSnapshot] = [engine.snapshot(), [...model]];
-    const [found, expected]: [ReturnType<Engine["get"]>[], typeof model] = [[], []];
+    const snapshot = engine.snapshot();
+    const atSnapshot = [...model];
+    const found: ReturnType<Engine["get"]>[] = [];
+    const expected: typeof model = [];
     for (let step = 0; step < 100; step++) {
-      const [read, written] = [random(KEYS), random(KEYS)];
+      const read = random(KEYS);
+      const written = random(KEYS);
       const isOld = step % 2 === 0;
       found.push(engine.getOverlapped!(makeKey(read), isOld ? snapshot : undefined));
       expected.push((isOld ? atSnapshot : model)[read]);

@@ -85,7 +85,8 @@ test.each<Settings>([
   const { fileSystem, engine } = await openQueue(settings);
   const model = await readContents(engine);
   for (let round = 0; round < 25; round++) {
-    const [snapshot, oldKey] = [engine.snapshot(), makeKey(random(RECORDS))];
+    const snapshot = engine.snapshot();
+    const oldKey = makeKey(random(RECORDS));
     const oldValue = model.get(text(oldKey)!);
     const centres = Array.from({ length: 1 + random(6) }, () => random(RECORDS + 500));
     for (let write = 0; write < 600; write++) {

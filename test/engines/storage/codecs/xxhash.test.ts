@@ -13,7 +13,8 @@ test.each([0, 1, 3, 17, 1000, 70_000, 200_001])(
     const bytes = new Uint8Array(length).map((_, i) => i * 31 + length);
     for (const seed of [0, 5, -5, 0x7fffffff]) {
       const hash = xxhash.h32Raw(bytes, seed >>> 0);
-      const [running, other] = [new RunningHash32(seed), new RunningHash32(1)];
+      const running = new RunningHash32(seed);
+      const other = new RunningHash32(1);
       for (let at = 0; at < length; at += 777) {
         running.update(bytes.subarray(at, at + 777));
         // Updating another hash in between must not affect this one.

@@ -17,7 +17,8 @@ test.each([
   [6e6, "better"],
   [40e6, "inconclusive"],
 ])("20 ms against 55 ms, of which %d ns may be the generator's, is %s", (generatorNs, verdict) => {
-  const [fast, slow] = [readP99(20e6, 0), readP99(55e6, generatorNs)];
+  const fast = readP99(20e6, 0);
+  const slow = readP99(55e6, generatorNs);
   expect(compare(fast, slow, { better: "lower" }).verdict).toBe(verdict);
   expect(compare(slow, fast, { better: "lower" }).verdict).toBe(verdict.replace("better", "worse"));
 });

@@ -91,7 +91,8 @@ test("without a profile, throughput is ranked only in the rows of earlier releas
     ...makeRows("a", 2000, changes),
     ...makeRows("b", 1000, changes),
   ];
-  const [old, marked] = [make({}), make({ withoutCosts: true })];
+  const old = make({});
+  const marked = make({ withoutCosts: true });
   expect(computeVerdict(old).text).toMatch(
     /^a was the fastest, 2.00 times as fast as b(?!.*ops\/s)/,
   );

@@ -59,7 +59,8 @@ test("an error of a rare step counts", () => {
 test("a failing step invalidates the other steps, unless there were faults", () => {
   expect(listKinds("steps.browse.p99", makeStepRow({ failed: 1 }))).toEqual(["errors"]);
   const over = { faults: [{ kind: "kill", atMs: 0, of: ["n1"] }] };
-  const [few, most] = [makeStepRow({ failed: 1, over }), makeStepRow({ failed: 1001, over })];
+  const few = makeStepRow({ failed: 1, over });
+  const most = makeStepRow({ failed: 1001, over });
   expect(listKinds("steps.browse.p99", most)).toEqual([]);
   expect(listKinds("steps.checkout.p99", few)).toEqual(["errors under faults"]);
   expect(listKinds("steps.checkout.rate", few)).toEqual([]);
@@ -68,7 +69,8 @@ test("a failing step invalidates the other steps, unless there were faults", () 
 
 test("a report warns if the steps did different work on different stores", () => {
   const warn = (put: number) => {
-    const [lsm, leveldb] = [makeStepRow(), makeStepRow({ engine: "leveldb" })];
+    const lsm = makeStepRow();
+    const leveldb = makeStepRow({ engine: "leveldb" });
     const storeCalls = { ...leveldb.storeCalls!, put: leveldb.storeCalls!.put + put };
     const result = makeResult([lsm, { ...leveldb, storeCalls }]);
     return listNoteTexts([result], [""]).filter((text) => text.includes("different work"));

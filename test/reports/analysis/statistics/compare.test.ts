@@ -42,10 +42,8 @@ describe("compare", () => {
   });
 
   test("takes the direction, the margin and the error rate as arguments", () => {
-    const [a, b] = [
-      [120, 244, 59],
-      [100, 200, 50],
-    ];
+    const a = [120, 244, 59];
+    const b = [100, 200, 50];
     expect(compareValues(a, b, { better: "lower" }).verdict).toBe("worse");
     expect(compareValues(a, b, { margin: 6 * DEFAULT_MARGIN }).verdict).toBe("equivalent");
     expect(compareValues(a, b, { errorRate: DEFAULT_ERROR_RATE / 100 }).verdict).toBe(
@@ -77,10 +75,8 @@ describe("compare", () => {
     for (const seed of SEEDS.slice(0, 200)) {
       const all = drawSamples(new Random(seed), [{ speed: 1.1 }, { speed: 1 }, { speed: 2 }], 4);
       const noise = poolNoise(all);
-      const [forward, reversed] = [
-        compare(all[0]!, all[1]!, { noise }),
-        compare(all[1]!, all[0]!, { noise }),
-      ];
+      const forward = compare(all[0]!, all[1]!, { noise });
+      const reversed = compare(all[1]!, all[0]!, { noise });
       expect(forward.interval[0] * reversed.interval[1], `seed ${seed}`).toBeCloseTo(1, 9);
       expect(forward.verdict === "better", `seed ${seed}`).toBe(reversed.verdict === "worse");
     }

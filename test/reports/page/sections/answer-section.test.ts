@@ -246,7 +246,8 @@ test("engines and simulated clusters never share a table or a chart", () => {
   const page = reportHtml([makeStartResult()]);
   const tables = page.match(/<table[\s\S]*?<\/table>/g)!;
   const has = (text: string, names: readonly string[]) => names.some((name) => text.includes(name));
-  const [engineCells, clusterCells] = [[">hashlog<"], [">r1 w1<", ">R=1 W=1<"]];
+  const engineCells = [">hashlog<"];
+  const clusterCells = [">r1 w1<", ">R=1 W=1<"];
   expect(tables.filter((table) => has(table, engineCells)).length).toBeGreaterThan(6);
   expect(tables.filter((table) => has(table, clusterCells)).length).toBeGreaterThan(2);
   expect(tables.filter((table) => has(table, engineCells) && has(table, clusterCells))).toEqual([]);

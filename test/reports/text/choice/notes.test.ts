@@ -49,7 +49,8 @@ test("without the counters of the device, the size of the memory decides", () =>
 });
 
 test("several workloads share one note on caching, which holds for all of them", () => {
-  const [cached, cold] = [makeReadingRace(0, 0), makeReadingRace(4096, 4096)];
+  const cached = makeReadingRace(0, 0);
+  const cold = makeReadingRace(4096, 4096);
   expect(listNotesOn({ a: cached, b: cached }, CACHING)).toEqual([
     createNote("page-cache", ALL_CACHED),
   ]);

@@ -41,7 +41,8 @@ function loadSlowly(slow: string, ms = Number.POSITIVE_INFINITY): TimedOptions {
 
 test("a deadline that is long enough changes neither the trials nor the answer", async () => {
   const args = "--engines lsm,hashlog --seconds 40 --growth on --json";
-  const [free, limited] = [await choose(args, undefined), await choose(args, "60min")];
+  const free = await choose(args, undefined);
+  const limited = await choose(args, "60min");
   expect(limited.trials.map(({ runs }) => runs)).toEqual(free.trials.map(({ runs }) => runs));
   expect(limited.json.answer).toEqual(free.json.answer);
   expect([limited.json.deadline, limited.seconds]).toEqual([undefined, free.seconds]);
@@ -118,7 +119,8 @@ test.each<[string, string, TimedOptions]>([
 });
 
 test("the deadline that an incomplete answer names measures every engine", async () => {
-  const [args, options] = ["--engines memory,lsm,hashlog --json", loadSlowly("memory", 200_000)];
+  const args = "--engines memory,lsm,hashlog --json";
+  const options = loadSlowly("memory", 200_000);
   const { suggested } = await choose(args, "2min", options);
   expect((await choose(args, suggested, options)).json.answer.text).toContain(
     "Recommended: memory",

@@ -15,7 +15,8 @@ afterEach(() => void vi.restoreAllMocks());
 const SMALL = ["--reads", "100%", "--data", "10kB", "--seconds", "1"];
 
 test("a dry run of choose starts no server, runs no trial and writes no files", async () => {
-  const [dir, fake] = [newDir(), createFakeExecutor()];
+  const dir = newDir();
+  const fake = createFakeExecutor();
   const start = vi.spyOn(LOCAL_KINDS.redis, "start").mockRejectedValue(new Error("started"));
   const dirArgs = ["--keep", path.join(dir, "keep"), "--out", path.join(dir, "out")];
   const args = ["choose", ...SMALL, "--engines", "lsm", "--store", "redis", "--value", "100,200"];
@@ -50,7 +51,8 @@ test("a dry run rejects a malformed address", async () => {
 });
 
 test("a dry run of start prints its plan and writes no files", async () => {
-  const [dir, fake] = [newDir(), createFakeExecutor()];
+  const dir = newDir();
+  const fake = createFakeExecutor();
   const args = ["start", "--engines", "lsm,memory", "--out", path.join(dir, "out"), "--dry-run"];
   const { exit, out } = await cliWith(fake, ...args);
   expect(exit).toBe(0);

@@ -20,7 +20,8 @@ const SMALL = {
 const isTuned = ({ engineSettings }: PlannedRun) => engineSettings.compress === false;
 
 async function measure(command: keyof typeof SMALL, engines: string, options: FakeOptions) {
-  const [fake, out] = [withOneDataSet(createFakeExecutor(options)), path.join(newDir(), "out")];
+  const fake = withOneDataSet(createFakeExecutor(options));
+  const out = path.join(newDir(), "out");
   const run = await cliWith(fake, command, "--engines", engines, ...SMALL[command], "--out", out);
   expect(run.exit, run.err).toBe(0);
   const { rows, choices } = parseResult(fs.readFileSync(path.join(out, "result.json"), "utf8"));

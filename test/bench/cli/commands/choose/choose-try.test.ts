@@ -48,7 +48,9 @@ function writeSlowEngine(dir: string): string {
 
 test("--try finds a better profile, and outputs flags, a report and a runnable file", async () => {
   const dir = newDir();
-  const [engine, out, keep] = [writeSlowEngine(dir), path.join(dir, "out"), path.join(dir, "keep")];
+  const engine = writeSlowEngine(dir);
+  const out = path.join(dir, "out");
+  const keep = path.join(dir, "keep");
   repeatFirstTrials();
   const args = ["--engines", engine, "--try", "--keep", keep, "--out", out, "--json"];
   const run = await countedCli("choose", ...SMALL, ...args);
@@ -88,7 +90,8 @@ test("--try finds a better profile, and outputs flags, a report and a runnable f
 
 test("--try with several engines compares them tuned, and saves each one's settings", async () => {
   const dir = newDir();
-  const [engine, out] = [writeSlowEngine(dir), path.join(dir, "out")];
+  const engine = writeSlowEngine(dir);
+  const out = path.join(dir, "out");
   repeatFirstTrials();
   const engines = ["--engines", `mine=${engine},sqlite`, "--cache", "1MiB"];
   const run = await countedCli("choose", ...SMALL, ...engines, "--try", "--out", out, "--json");

@@ -75,7 +75,8 @@ describe("the sustained run", () => {
   test("tolerates a fall that is within the noise of the trials", async () => {
     const opsPerSec = ({ engine, repeat }: PlannedRun) => SPEEDS[engine]! * (1 + (repeat % 2) / 4);
     const fall = inSustainedRun("memory", slowDown(1.3, 15e3));
-    const [noisy, quiet] = [await choose(ALL, { ...fall, opsPerSec }), await choose(ALL, fall)];
+    const noisy = await choose(ALL, { ...fall, opsPerSec });
+    const quiet = await choose(ALL, fall);
     expect([noisy.choice.answer.engines, quiet.choice.answer.engines]).toEqual([["memory"], []]);
   });
 

@@ -13,7 +13,8 @@ test("a copy of a running cluster is refused until it has ports of its own", asy
   const root = fs.realpathSync(newDir());
   onTestFinished(stopAllClusters);
   // The names differ only in letters that are not ASCII.
-  const [live, copy] = [path.join(root, "данные"), path.join(root, "копия")];
+  const live = path.join(root, "данные");
+  const copy = path.join(root, "копия");
   const run = (dir: string, args: string) => cli(...args.split(" "), "--dir", dir);
   const { page } = await clusterUp(live, "--nodes", "2");
   await run(live, "put price 10");

@@ -119,7 +119,8 @@ describe("an operator on several machines", () => {
   });
 
   test("gets a rollback from a copy of a restored folder that had not been opened", async () => {
-    const [data, copy] = [path.join(dir, "n2", "data"), path.join(dir, "n2", "copy")];
+    const data = path.join(dir, "n2", "data");
+    const copy = path.join(dir, "n2", "copy");
     await clusterDown(dir);
     await succeed("cluster", "restore", "monday");
     fs.cpSync(data, copy, { recursive: true });

@@ -47,7 +47,8 @@ test("the table, the answer and the report show the label", async () => {
 
 test("a saved command and a result run again with the label and its settings", async () => {
   const dir = newDir();
-  const [file, out] = [path.join(dir, "saved.yaml"), path.join(dir, "out")];
+  const file = path.join(dir, "saved.yaml");
+  const out = path.join(dir, "out");
   await run(...LABELLED, "--save", file, "--out", out);
   const saved = parse(fs.readFileSync(file, "utf8"));
   expect(saved.engines.engines).toBe("lsm,plain=lsm compress=false");

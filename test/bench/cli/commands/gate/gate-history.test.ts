@@ -116,7 +116,8 @@ describe("a plain series of numbers (--series)", () => {
 
 describe("a history of benchmark results", () => {
   test("reports the two commits around a slowdown, and exits with 1", async () => {
-    const [db, out] = [file("slower.sqlite"), file("page")];
+    const db = file("slower.sqlite");
+    const out = file("page");
     const added = await runGateHistory("--db", db, "--add", ...writeResults(SLOWER_FROM));
     expect([added.exit, added.out]).toEqual([0, `added ${RESULT_COUNT}\n`]);
     const found = await runGateHistory("--db", db, "--json", "--out", out);

@@ -132,7 +132,8 @@ describe("what a history did not check", () => {
   test("is in its last line, its JSON and its page", async () => {
     const { dir, files, history } = saveNights((night) => night, listNames);
     await history("--add", ...files);
-    const [few, gone] = ["only 3 of the 10 required results", "missing from the newest result"];
+    const few = "only 3 of the 10 required results";
+    const gone = "missing from the newest result";
     const headline =
       "unchanged: BenchmarkGet-8 time; " +
       `not checked: BenchmarkNew-8 time (${few}); BenchmarkGone-8 time (${gone})`;

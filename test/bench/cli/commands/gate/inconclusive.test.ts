@@ -32,7 +32,8 @@ function write({
   hasLatency,
 }: Version) {
   const rows = Array.from({ length: runs * benchmarks }, (_, i) => {
-    const [run, index] = [1 + Math.floor(i / benchmarks), i % benchmarks];
+    const run = 1 + Math.floor(i / benchmarks);
+    const index = i % benchmarks;
     const factor = index === benchmarks - 1 ? tail * (1 + noise * run) : 1 + run / 1000;
     const opsPerSec = (1e5 + run) / (index === 0 ? slowdown : 1);
     const { latencyNs: __, ...row } = makeRow({
@@ -71,7 +72,8 @@ test("runs that just sufficed for five throughputs still do among twenty benchma
 
 test("a noisy p99 passes as inconclusive in every output, unless --fail-on says so", async () => {
   const noisy = { noise: 0.05 };
-  const [summary, junit] = [path.join(dir, "summary.md"), path.join(dir, "junit.xml")];
+  const summary = path.join(dir, "summary.md");
+  const junit = path.join(dir, "junit.xml");
   const passed = await compare(noisy, noisy, "--summary", summary, "--junit", junit);
   expect(passed.exit).toBe(0);
   expect(passed.headline).toMatch(/^inconclusive: hashlog b6 p99; unchanged: 13 metrics, none /);

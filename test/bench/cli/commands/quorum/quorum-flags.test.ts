@@ -82,7 +82,8 @@ describe("at a rate", () => {
   });
 
   test("a result runs again with the same clients and operations", async () => {
-    const [out, fake] = [path.join(newDir(), "out"), createFakeExecutor()];
+    const out = path.join(newDir(), "out");
+    const fake = createFakeExecutor();
     await cliWith(fake, "quorum", "--n", "1", "--rate", "1k,3k", "--out", out);
     await cliWith(fake, "run", path.join(out, "result.json"), "--out", `${out}-2`);
     expect(fake.trials.map(({ runs }) => runs[0]!.clients)).toEqual([100, 300, 100, 300]);

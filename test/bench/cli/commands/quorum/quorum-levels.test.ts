@@ -47,7 +47,8 @@ describe("--level", () => {
     const order: string[] = [];
     const onRun = ({ cluster }: PlannedRun) => void order.push(cluster!.read.level![0]!);
     await run(`quorum ${REAL} --level ONE,QUORUM,ALL`, { onRun });
-    const [warmup, rounds] = ["OQA".repeat(2), "OQAQAOAOQ".repeat(2)];
+    const warmup = "OQA".repeat(2);
+    const rounds = "OQAQAOAOQ".repeat(2);
     expect(order.join("")).toBe(warmup + rounds);
   });
 
@@ -63,7 +64,8 @@ describe("--level", () => {
     async (command) => {
       const plan = (flag: string) =>
         cli(...`${command} ${flag} ONE,ALL --dry-run --json`.split(" "));
-      const [level, alias] = [await plan("--level"), await plan("--consistency")];
+      const level = await plan("--level");
+      const alias = await plan("--consistency");
       expect(level.out).toContain('"ALL"');
       expect(alias).toEqual(level);
     },
@@ -227,10 +229,8 @@ describe("start", () => {
       const { clusters } = await run(`start --engines null ${flags} --out ${out}`);
       return clusters.flatMap(({ runs }) => runs).filter(({ target }) => target === "processes");
     };
-    const [full, short] = [
-      await planGrid("--seconds 40 --quorum-operations 9"),
-      await planGrid("--seconds 1 --quorum-operations 9"),
-    ];
+    const full = await planGrid("--seconds 40 --quorum-operations 9");
+    const short = await planGrid("--seconds 1 --quorum-operations 9");
     expect([...new Set(full.map(({ engine }) => engine))]).toEqual(["hashlog", "lsm", "memory"]);
     expect(full[0]).toMatchObject({
       clients: 4,

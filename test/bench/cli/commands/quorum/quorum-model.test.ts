@@ -100,11 +100,9 @@ test("the speed of this machine is named, and does not change the answer", async
     let nowNs = 0;
     return runQuorum(line, { ...plant(), clock: { now: () => (nowNs += 1e6 * stepMs) } });
   };
-  const [slow, same, fast] = [
-    await runOnMachine(250),
-    await runOnMachine(110),
-    await runOnMachine(50),
-  ];
+  const slow = await runOnMachine(250);
+  const same = await runOnMachine(110);
+  const fast = await runOnMachine(50);
   expect(slow.err).toMatch(/a test's processor .* 2\.50 times as slow, .*--calibrate/);
   expect(same.err).toContain("this machine is about as fast");
   expect(fast.err).toContain("2.00 times as fast");

@@ -35,7 +35,8 @@ async function runQuorum(...args: string[]) {
 async function runExperiment(name: string, settings: object) {
   const workload = { name: "write-read", records: 60, operations: 300, value: 100 };
   const experiment = { target: "sim", engine: "memory", workload, load: { clients: 6 } };
-  const [file, folder] = [path.join(dir, `${name}.json`), path.join(dir, name)];
+  const file = path.join(dir, `${name}.json`);
+  const folder = path.join(dir, name);
   fs.writeFileSync(file, JSON.stringify({ ...experiment, ...settings }));
   const { exit, out, err } = await cli("run", file, "--out", folder);
   expect(exit, err).toBe(0);
@@ -185,7 +186,8 @@ describe("a repeated --survive", () => {
   });
 
   test("is restored from a saved command and from a result", async () => {
-    const [file, out] = [path.join(dir, "saved.yaml"), path.join(dir, "saved")];
+    const file = path.join(dir, "saved.yaml");
+    const out = path.join(dir, "saved");
     const losses = ["--survive", "nodes=2", "--survive", "dc=1", "--save", file, "--out", out];
     await runQuorum("--dc", "a:3,b:3", ...LOCAL, ...losses);
     const required = "requests succeed after the loss of any 2 replicas, or any data centre";

@@ -16,7 +16,8 @@ const CLAIM = "claims: [memory errors = 0]";
 
 function createStudy() {
   const dir = newDir();
-  const [file, out] = [path.join(dir, "study.yaml"), path.join(dir, "out")];
+  const file = path.join(dir, "study.yaml");
+  const out = path.join(dir, "out");
   const run = (text: string, args: readonly string[] = ["--out", out], options?: FakeOptions) => {
     fs.writeFileSync(file, text);
     return cliWith(withOneDataSet(createFakeExecutor(options)), "run", file, ...args);

@@ -143,7 +143,8 @@ test("`run RESULT` detects that an engine writes 30 % more than before", async (
 
 /** Adds staleness to a row: 10 % of the reads are stale with R = 1, and none otherwise. */
 function addStaleReads(row: Row, run: PlannedRun): Row {
-  const [reads, staleReads] = [20_000, readsOneReplica(run) ? 2000 : 0];
+  const reads = 20_000;
+  const staleReads = readsOneReplica(run) ? 2000 : 0;
   const staleness = {
     reads,
     staleReads,
@@ -162,7 +163,8 @@ function addStaleReads(row: Row, run: PlannedRun): Row {
 test("`run RESULT` reruns the experiment, and reports which metrics agree", async () => {
   const fake = withOneDataSet(createFakeExecutor({ amendRow: addStaleReads }));
   const run = (source: string, out: string) => cliWith(fake, "run", source, "--out", out);
-  const [first, again] = [path.join(dir, "first"), path.join(dir, "again")];
+  const first = path.join(dir, "first");
+  const again = path.join(dir, "again");
   const file = writeExperiment("again.yaml", ["r=2 staleReads < 1 %", "r=2 staleReads > 50 %"]);
   expect(await run(file, first)).toMatchObject({ exit: 1 });
   fs.rmSync(file);

@@ -35,7 +35,8 @@ test("embedded code is shown first, and a forged hash cannot escape the output f
 
 test("restored imports stay in the output folder, despite `..` paths and symlinks", () => {
   const home = fs.mkdtempSync(path.join(dir, "restored-"));
-  const [out, outside] = [path.join(home, "out"), path.join(home, "outside")];
+  const out = path.join(home, "out");
+  const outside = path.join(home, "outside");
   const imports = ["../up.mjs", `${"../".repeat(20)}${outside}/a.mjs`, `${outside}/b.mjs`];
   const modules = ["./mine.mjs", ...imports].map((file, i) => {
     return { path: file, sha256: "", code: file, ...(i === 0 && { imports }) };

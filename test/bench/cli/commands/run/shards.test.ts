@@ -295,7 +295,8 @@ test("the machines of a split do not widen the interval of a claim", async () =>
     await sweep.merge("s1", "s2");
     return sweep.read().claims![0]!.interval!;
   };
-  const [equal, unequal] = [await measure(1), await measure(2)];
+  const equal = await measure(1);
+  const unequal = await measure(2);
   expect(unequal[0]).toBeCloseTo(equal[0], 3);
   expect(unequal[0]).toBeGreaterThan(1);
 });

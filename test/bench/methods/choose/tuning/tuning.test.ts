@@ -76,7 +76,8 @@ async function simulateTuning(scenario: Scenario) {
   const random = new Random(seed);
   const stop = new AbortController();
   const loads: string[][] = [];
-  let [nowNs, rounds] = [0, 0];
+  let nowNs = 0;
+  let rounds = 0;
   const { scheduler } = createHost({ clock: { now: () => nowNs }, signal: stop.signal });
   const withStores: TuningTask["withStores"] = (stage, engines, use) => {
     loads.push(engines.map(({ name }) => name));
@@ -139,7 +140,8 @@ function createSpeedModel(factors: Readonly<Record<string, number>>): Scenario["
 }
 
 /** The noise between trials on a quiet machine and on a noisy one (docs/results/verdicts.md). */
-const [QUIET, NOISY] = [0.08, 0.2];
+const QUIET = 0.08;
+const NOISY = 0.2;
 
 async function simulateTunings(count: number, deviation: number, gain: number, seconds = 120) {
   const noises = { noise: createNormalNoise(deviation), loadNoise: createNormalNoise(0.01) };

@@ -42,10 +42,8 @@ test.each([
   [["--time", "0.1s"], true],
   [["--time", "0.1s", "--rate", "100"], false],
 ])("two processes with %j alternate in slices: %s", async (flags, isInterleaved) => {
-  const [base, head] = [
-    createSide("base", "memory", ...flags),
-    createSide("head", "hashlog", ...flags),
-  ];
+  const base = createSide("base", "memory", ...flags);
+  const head = createSide("head", "hashlog", ...flags);
   const pair = await runInterleaved({ base, head }, ["base", "head"]);
   expect(pair).toMatchObject({
     isInterleaved,

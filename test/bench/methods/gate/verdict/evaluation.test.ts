@@ -120,10 +120,8 @@ describe("evaluateRunSets", () => {
   });
 
   test("a likely but not significant regression is neither a pass nor an alarm", () => {
-    const [one, two] = [
-      [10, 11, 12, 13, 14, 15, 16, 17],
-      [13.2, 14.2, 15.2, 16.2, 17.2, 18.2, 19.2, 20.2],
-    ];
+    const one = [10, 11, 12, 13, 14, 15, 16, 17];
+    const two = [13.2, 14.2, 15.2, 16.2, 17.2, 18.2, 19.2, 20.2];
     const withTimes = (values: number[]): RunSet => ({
       ...base,
       metrics: [{ ...base.metrics[1]!, values: values.map((value) => value * 1000) }],
@@ -384,14 +382,16 @@ test("a few extreme runs are inconclusive if another benchmark of base stalls as
 test("an extreme repeat in every run of head is a regression, unless base has one too", () => {
   const repeat = (factors: readonly number[]) =>
     mergeRuns(Array.from({ length: 10 }, () => makeTimedSet(factors)));
-  const [steady, stalling] = [repeat([1, 1, 1]), repeat([20, 1, 1])];
+  const steady = repeat([1, 1, 1]);
+  const stalling = repeat([20, 1, 1]);
   expect(evaluate(steady, stalling).verdict).toBe("regressed");
   expect(evaluate(stalling, stalling).verdict).toBe("unchanged");
 });
 
 test("a noisy row reads inconclusive, and a limit met or violated, with the same verdicts", () => {
   const factors = [0.8, 1.3, 1, 0.9, 1.2, 1.1, 0.85, 1.25, 0.95, 1.15];
-  const [base, head] = [makeTimedSet(factors), makeTimedSet(factors.map((each) => 1.1 * each))];
+  const base = makeTimedSet(factors);
+  const head = makeTimedSet(factors.map((each) => 1.1 * each));
   const passed = evaluate(base, head, "opsPerSec", "p99 < 1 s");
   expect([passed.verdict, ...passed.metrics.map(({ verdict }) => verdict)]).toEqual(
     Array(3).fill("unchanged"),

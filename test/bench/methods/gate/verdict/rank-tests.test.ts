@@ -37,7 +37,9 @@ describe("the rank-sum test", () => {
       return pairs.reduce((sum: number, wins) => sum + wins, 0);
     };
     const observed = computeU(createArray(a.length, (i) => i));
-    let [splits, less, greater] = [0, 0, 0];
+    let splits = 0;
+    let less = 0;
+    let greater = 0;
     const visitSplits = (from: number, chosen: readonly number[]): void => {
       if (chosen.length === a.length) {
         const u = computeU(chosen);
@@ -160,7 +162,8 @@ describe("the rank-sum test", () => {
       return Math.round(10 * Math.log(computeUnpairedShift(base, head, 2 * tail).interval![0])) + 1;
     };
     for (const tail of [0.0005, 0.005, 0.025]) {
-      const [exact, normal] = [findLowerRank(50, 50, tail), findLowerRank(51, 50, tail)];
+      const exact = findLowerRank(50, 50, tail);
+      const normal = findLowerRank(51, 50, tail);
       expect(Math.abs(normal - exact) / exact).toBeLessThan(0.04);
     }
   });
@@ -168,10 +171,8 @@ describe("the rank-sum test", () => {
 
 describe("the unpaired shift", () => {
   test("is the median ratio, and is inverted when the sides are swapped", () => {
-    const [base, head] = [
-      [1, 2, 3, 4, 5, 6],
-      [2, 4, 6, 8, 10, 12],
-    ];
+    const base = [1, 2, 3, 4, 5, 6];
+    const head = [2, 4, 6, 8, 10, 12];
     const forward = computeUnpairedShift(base, head, 0.05);
     const backward = computeUnpairedShift(head, base, 0.05);
     expect(forward.ratio).toBeCloseTo(2, 12);

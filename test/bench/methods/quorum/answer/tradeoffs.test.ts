@@ -61,7 +61,8 @@ describe("the closest setting", () => {
   });
 
   test("then has the fewest stale reads, the most spare nodes, and the lowest latency", () => {
-    const [fast, slow] = [createRow("fast", 1, stale(0.4)), createRow("slow", 9, stale(0.4))];
+    const fast = createRow("fast", 1, stale(0.4));
+    const slow = createRow("slow", 9, stale(0.4));
     const spare = createRow("spare", 9, stale(0.4), { survives: { nodes: 2, centres: 1 } });
     const fresher = createRow("fresher", 9, stale(0.2));
     expect(findClosest([fast, slow, spare, fresher])).toBe("fresher");

@@ -31,7 +31,8 @@ describe.skipIf(!hasProgram(process.env, ["etcd"]))("the etcd store (needs etcd)
 
   /** Starts a new etcd server, and resolves to its port. */
   const start = async (scheme: "http" | "https", ...more: string[]): Promise<number> => {
-    const [port, peerPort] = [await reservePort(), await reservePort()];
+    const port = await reservePort();
+    const peerPort = await reservePort();
     const url = `${scheme}://127.0.0.1:${port}`;
     const clientUrls = ["--listen-client-urls", url, "--advertise-client-urls", url];
     const peers = ["--listen-peer-urls", `http://127.0.0.1:${peerPort}`];
