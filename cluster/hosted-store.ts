@@ -21,7 +21,7 @@ import { EngineStore, type OnFailure, WatchedEngine } from "./repair/store-keepe
 import { HedgeBudget } from "./replication/hedge.ts";
 import { type LocalKeyspace, Replica } from "./replication/replica.ts";
 import type { Topology } from "./replication/topology.ts";
-import { positionOf } from "./ring/ring.ts";
+import { positionOf } from "./ring/position.ts";
 import { mergeOldStore, OLD_STORE_SUFFIX } from "./rollback/old-store.ts";
 import type { RollbackWatch } from "./rollback/rollback-watch.ts";
 import { RollbackError } from "./rollback/stamp.ts";

@@ -3,7 +3,7 @@
 
 import { DURABILITIES, type Durability, KEY_BYTES_MAX } from "../engines/engine.ts";
 import { ClusterError } from "./errors.ts";
-import type { ReplicationRule } from "./ring/ring.ts";
+import type { ReplicationRule } from "./ring/nodes.ts";
 import type { PolicyName } from "./versioning/policy.ts";
 import { NODE_BYTES_MAX, NODE_NAME } from "./wire/bytes.ts";
 

@@ -2,10 +2,11 @@
 // in docs/results/cluster.md is an excerpt. The tables are deterministic, except for the timings.
 
 import { fixedPartitions } from "../cluster/ring/fixed-partitions.ts";
+import type { PlacementRules, RingNode } from "../cluster/ring/nodes.ts";
 import { idealShare, movedShare, plan, type RingPlan } from "../cluster/ring/plan.ts";
+import { positionOf } from "../cluster/ring/position.ts";
 import { PreferenceLists } from "../cluster/ring/preference-list.ts";
 import { randomTokens } from "../cluster/ring/random-tokens.ts";
-import { type PlacementRules, positionOf, type RingNode } from "../cluster/ring/ring.ts";
 import type { RingStrategy } from "../cluster/ring/strategy.ts";
 import { systemClock } from "../engines/storage/machine.ts";
 import { Random } from "../workloads/random.ts";

@@ -7,9 +7,10 @@
 import { createKeyspace } from "../cluster/keyspace.ts";
 import { resolveMembershipSettings } from "../cluster/membership/settings.ts";
 import type { Level } from "../cluster/replication/consistency.ts";
+import { encodeRing } from "../cluster/ring/encoding.ts";
 import { fixedPartitions } from "../cluster/ring/fixed-partitions.ts";
+import type { RingNode } from "../cluster/ring/nodes.ts";
 import { idealShare, movedShare, plan } from "../cluster/ring/plan.ts";
-import { encodeRing, type RingNode } from "../cluster/ring/ring.ts";
 import { runCluster } from "../cluster/simulation/cluster/cluster-run.ts";
 import type { ClusterPlan } from "../cluster/simulation/cluster/plan.ts";
 import { measureGossip } from "../cluster/simulation/membership/gossip-cluster.ts";

@@ -7,9 +7,11 @@
 //   SOSP 2007, Figure 8).
 
 import { fixedPartitions } from "../../cluster/ring/fixed-partitions.ts";
+import type { RingNode } from "../../cluster/ring/nodes.ts";
 import { plan } from "../../cluster/ring/plan.ts";
+import { RING_POSITIONS } from "../../cluster/ring/position.ts";
 import { randomTokens } from "../../cluster/ring/random-tokens.ts";
-import { RING_POSITIONS, type Ring, type RingNode } from "../../cluster/ring/ring.ts";
+import type { Ring } from "../../cluster/ring/ring.ts";
 import { countWalkViolations, type RingStrategy } from "../../cluster/ring/strategy.ts";
 import type { RandomStream } from "../../cluster/runtime.ts";
 import type { PlacementSettings } from "../spec/computed.ts";

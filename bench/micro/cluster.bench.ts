@@ -2,9 +2,9 @@
 
 import { fixedPartitions } from "../../cluster/ring/fixed-partitions.ts";
 import { plan } from "../../cluster/ring/plan.ts";
+import { positionOf } from "../../cluster/ring/position.ts";
 import { PreferenceLists } from "../../cluster/ring/preference-list.ts";
 import { randomTokens } from "../../cluster/ring/random-tokens.ts";
-import { positionOf } from "../../cluster/ring/ring.ts";
 import { FaultCounts } from "../../cluster/simulation/world/faults.ts";
 import { SimulatedNetwork } from "../../cluster/simulation/world/network.ts";
 import { Scheduler } from "../../cluster/simulation/world/scheduler.ts";

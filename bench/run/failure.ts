@@ -3,7 +3,7 @@
 
 import { HistoryError } from "../../cluster/checking/history.ts";
 import { ClusterError, type ClusterErrorCode } from "../../cluster/errors.ts";
-import { RingError } from "../../cluster/ring/ring.ts";
+import { RingError } from "../../cluster/ring/ring-error.ts";
 import type { StrayCallError } from "../../cluster/simulation/world/guard.ts";
 import { VersioningError } from "../../cluster/versioning/errors.ts";
 import { EngineError, type EngineErrorCode } from "../../engines/errors.ts";

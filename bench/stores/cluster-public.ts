@@ -93,7 +93,9 @@ export { Steward } from "../../cluster/ownership/steward.ts";
 export { type Finding, Scrub } from "../../cluster/repair/scrub.ts";
 export type { Consistency, Level } from "../../cluster/replication/consistency.ts";
 export { topologyOf } from "../../cluster/replication/topology.ts";
+export { decodeRing, encodeRing } from "../../cluster/ring/encoding.ts";
 export { fixedPartitions } from "../../cluster/ring/fixed-partitions.ts";
+export type { PlacementRules, ReplicationRule, RingNode } from "../../cluster/ring/nodes.ts";
 export {
   idealShare,
   type Move,
@@ -101,6 +103,7 @@ export {
   plan,
   type RingPlan as Plan,
 } from "../../cluster/ring/plan.ts";
+export { positionOf } from "../../cluster/ring/position.ts";
 export {
   type ActiveList,
   type ActiveReplica,
@@ -110,14 +113,8 @@ export {
   PreferenceLists,
 } from "../../cluster/ring/preference-list.ts";
 export { randomTokens } from "../../cluster/ring/random-tokens.ts";
-export type { PlacementRules, ReplicationRule, Ring, RingNode } from "../../cluster/ring/ring.ts";
-export {
-  decodeRing,
-  encodeRing,
-  positionOf,
-  RingError,
-  type RingErrorCode,
-} from "../../cluster/ring/ring.ts";
+export type { Ring } from "../../cluster/ring/ring.ts";
+export { RingError, type RingErrorCode } from "../../cluster/ring/ring-error.ts";
 export type { RingStrategy } from "../../cluster/ring/strategy.ts";
 export type {
   NodeClock,

@@ -23,7 +23,7 @@ import { PLAN_KEYSPACE } from "../ownership/plan-register.ts";
 import type { Consistency, Contact, Level } from "../replication/consistency.ts";
 import { computeQuorumRequirement } from "../replication/quorum-count.ts";
 import { type Topology, topologyOf } from "../replication/topology.ts";
-import { RingError } from "../ring/ring.ts";
+import { RingError } from "../ring/ring-error.ts";
 import type { NodeId } from "../runtime.ts";
 import { encodeMessage } from "../wire/codec.ts";
 import { Kind } from "../wire/message.ts";

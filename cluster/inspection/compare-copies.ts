@@ -7,8 +7,8 @@
 import type { Keyspace } from "../keyspace.ts";
 import type { Ownership } from "../ownership/ownership.ts";
 import { topologyOf } from "../replication/topology.ts";
+import { positionOf, RING_POSITIONS } from "../ring/position.ts";
 import { activeList } from "../ring/preference-list.ts";
-import { positionOf, RING_POSITIONS } from "../ring/ring.ts";
 import type { NodeId } from "../runtime.ts";
 import { findNodeCentre } from "../transport/wan.ts";
 import { type CopyFormat, createCopyFormat } from "./copy-formats.ts";

@@ -23,7 +23,7 @@
 // The thresholds of steps 3 and 4 are twice the tolerance apart, so that a removed node is not
 // needed again at once.
 
-import type { RingNode } from "../ring/ring.ts";
+import type { RingNode } from "../ring/nodes.ts";
 import type { NodeId } from "../runtime.ts";
 import {
   decodeAs,

@@ -1,7 +1,7 @@
 // Settings of the autoscaler: the limits of the cluster's size, and the target load of a node.
 
 import { ClusterError } from "../errors.ts";
-import type { RingNode } from "../ring/ring.ts";
+import type { RingNode } from "../ring/nodes.ts";
 import type { NodeId } from "../runtime.ts";
 
 export interface AutoscaleSettings {

@@ -15,7 +15,7 @@ import type { FileSystem } from "../../engines/storage/filesystem.ts";
 import { makeFolder, readReplaced, replaceFile } from "../../engines/storage/folder.ts";
 import { ClusterError } from "../errors.ts";
 import type { Keyspace } from "../keyspace.ts";
-import type { RingNode } from "../ring/ring.ts";
+import type { RingNode } from "../ring/nodes.ts";
 import type { NodeClock, NodeId, NodeProbes, Runtime } from "../runtime.ts";
 import {
   type AutoscaleEvent,

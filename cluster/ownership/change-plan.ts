@@ -4,16 +4,12 @@
 import { ClusterError } from "../errors.ts";
 import { computeMaxReplicas, type Keyspace } from "../keyspace.ts";
 import { fixedPartitions } from "../ring/fixed-partitions.ts";
+import { checkNodes, type ReplicationRule, type RingNode } from "../ring/nodes.ts";
 import { type Imbalance, idealShare, movedShare, plan, type RingPlan } from "../ring/plan.ts";
 import { PreferenceLists } from "../ring/preference-list.ts";
 import { randomTokens } from "../ring/random-tokens.ts";
-import {
-  checkNodes,
-  type ReplicationRule,
-  type Ring,
-  RingError,
-  type RingNode,
-} from "../ring/ring.ts";
+import type { Ring } from "../ring/ring.ts";
+import { RingError } from "../ring/ring-error.ts";
 import type { RingStrategy, Violations } from "../ring/strategy.ts";
 import type { NodeId, RandomStream } from "../runtime.ts";
 import { NODE_NAME } from "../wire/bytes.ts";

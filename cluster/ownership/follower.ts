@@ -16,7 +16,7 @@ import assert from "node:assert";
 import type { MaybePromise } from "../../engines/engine.ts";
 import { EngineError } from "../../engines/errors.ts";
 import { ClusterError } from "../errors.ts";
-import { RingError } from "../ring/ring.ts";
+import { RingError } from "../ring/ring-error.ts";
 import type { NodeId, Runtime } from "../runtime.ts";
 import type { Introduction } from "./admission.ts";
 import { decodeOwnership, encodeOwnership, listRingNodes, type Ownership } from "./ownership.ts";

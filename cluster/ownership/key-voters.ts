@@ -4,7 +4,7 @@
 import type { VoterLists } from "../consensus/electorate.ts";
 import type { Keyspace } from "../keyspace.ts";
 import { Topology } from "../replication/topology.ts";
-import { positionOf } from "../ring/ring.ts";
+import { positionOf } from "../ring/position.ts";
 import type { NodeId, Runtime } from "../runtime.ts";
 import type { Ownership } from "./ownership.ts";
 

@@ -14,7 +14,7 @@
 //  I1. A node is terminated only after its promise. So no ring change that adds the node, whichever
 //      steward decided it, can reach the step in which clients read from it (steward.ts, I1).
 
-import type { RingNode } from "../ring/ring.ts";
+import type { RingNode } from "../ring/nodes.ts";
 import type { NodeClock, NodeId } from "../runtime.ts";
 import type { LoadReport, MachineEvent, ScalingFailedEvent } from "./autoscale-decision.ts";
 import type { Provider, Wish } from "./autoscale-settings.ts";

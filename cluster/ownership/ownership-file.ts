@@ -14,7 +14,7 @@ import type { FileSystem } from "../../engines/storage/filesystem.ts";
 import { makeFolder, readReplaced, replaceFile } from "../../engines/storage/folder.ts";
 import { checksumBytes } from "../../engines/storage/record.ts";
 import { ClusterError } from "../errors.ts";
-import { RingError } from "../ring/ring.ts";
+import { RingError } from "../ring/ring-error.ts";
 import {
   decodeIntroduction,
   describeKeyspaceDifference,

@@ -26,7 +26,9 @@
 import assert from "node:assert";
 import { checksumBytes } from "../../engines/storage/record.ts";
 import type { VoterLists } from "../consensus/electorate.ts";
-import { decodeRing, encodeRing, Ring, RingError } from "../ring/ring.ts";
+import { decodeRing, encodeRing } from "../ring/encoding.ts";
+import { Ring } from "../ring/ring.ts";
+import { RingError } from "../ring/ring-error.ts";
 import type { NodeId } from "../runtime.ts";
 import { NODE_NAME } from "../wire/bytes.ts";
 

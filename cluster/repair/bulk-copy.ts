@@ -14,7 +14,7 @@
 //  I1. Nothing relies on this copy: the pulls that follow compare every partition.
 
 import { EngineError } from "../../engines/errors.ts";
-import { positionOf } from "../ring/ring.ts";
+import { positionOf } from "../ring/position.ts";
 import type { NodeId, Runtime } from "../runtime.ts";
 import { NO_HASH } from "../versioning/codec.ts";
 import { VersioningError } from "../versioning/errors.ts";

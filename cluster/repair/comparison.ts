@@ -32,7 +32,7 @@
 //      the sender had at the beginning.
 
 import { EngineError } from "../../engines/errors.ts";
-import { positionOf } from "../ring/ring.ts";
+import { positionOf } from "../ring/position.ts";
 import { NO_HASH } from "../versioning/codec.ts";
 import { VersioningError } from "../versioning/errors.ts";
 import { createOutline } from "../versioning/outline.ts";

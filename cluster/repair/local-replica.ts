@@ -4,7 +4,7 @@
 import type { Cursor, MaybePromise, ScanOptions } from "../../engines/engine.ts";
 import { EngineError } from "../../engines/errors.ts";
 import { hashKey } from "../../engines/storage/record.ts";
-import type { ReplicationRule } from "../ring/ring.ts";
+import type { ReplicationRule } from "../ring/nodes.ts";
 import type { NodeId, Runtime } from "../runtime.ts";
 import { VersioningError } from "../versioning/errors.ts";
 import type { Partition, Span } from "./index/key-index.ts";

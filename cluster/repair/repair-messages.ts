@@ -18,7 +18,7 @@
 // Trade-off: every request identifies its partition, which costs about ten bytes.
 
 import { KEY_BYTES_MAX } from "../../engines/engine.ts";
-import { RING_POSITIONS } from "../ring/ring.ts";
+import { RING_POSITIONS } from "../ring/position.ts";
 import { HASH_BYTES, NO_HASH } from "../versioning/codec.ts";
 import { getUint48, putUint48 } from "../wire/bytes.ts";
 import {

@@ -18,14 +18,11 @@
 
 import type { RandomStream } from "../runtime.ts";
 import { type CircleConstraints, NO_NODE } from "./circle.ts";
+import type { PlacementRules, RingNode } from "./nodes.ts";
 import { placeSlots } from "./place-slots.ts";
-import {
-  type PlacementRules,
-  RING_POSITIONS,
-  type Ring,
-  RingError,
-  type RingNode,
-} from "./ring.ts";
+import { RING_POSITIONS } from "./position.ts";
+import type { Ring } from "./ring.ts";
+import { RingError } from "./ring-error.ts";
 import {
   type Centre,
   countWindowViolations,

@@ -3,18 +3,18 @@
 // placed by one of two strategies, fixed-partitions.ts or random-tokens.ts.
 
 import type { NodeId, RandomStream } from "../runtime.ts";
-import { PlacementWalk } from "./preference-list.ts";
 import {
   checkNodes,
   checkReplicas,
   checkRule,
   type PlacementRules,
   type ReplicationRule,
-  RING_POSITIONS,
-  Ring,
-  RingError,
   type RingNode,
-} from "./ring.ts";
+} from "./nodes.ts";
+import { RING_POSITIONS } from "./position.ts";
+import { PlacementWalk } from "./preference-list.ts";
+import { Ring } from "./ring.ts";
+import { RingError } from "./ring-error.ts";
 import { groupByDataCentre, type RingStrategy, type Violations } from "./strategy.ts";
 
 export interface RingPlan {

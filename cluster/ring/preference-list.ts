@@ -10,7 +10,8 @@
 // `missing` reports that.
 
 import type { NodeId } from "../runtime.ts";
-import { checkReplicas, type ReplicationRule, type Ring } from "./ring.ts";
+import { checkReplicas, type ReplicationRule } from "./nodes.ts";
+import type { Ring } from "./ring.ts";
 
 export interface PreferenceList {
   /** The nodes that hold the copies, each once, in the order of the walk. */

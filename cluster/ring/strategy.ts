@@ -2,7 +2,8 @@
 // violations of the placement rules.
 
 import type { NodeId, RandomStream } from "../runtime.ts";
-import type { PlacementRules, Ring, RingNode, StrategyName } from "./ring.ts";
+import type { PlacementRules, RingNode } from "./nodes.ts";
+import type { Ring, StrategyName } from "./ring.ts";
 
 /** One violation of the placement rules. */
 interface Violation {

@@ -10,7 +10,7 @@
 
 import assert from "node:assert";
 import { NO_NODE } from "./circle.ts";
-import { RING_POSITIONS } from "./ring.ts";
+import { RING_POSITIONS } from "./position.ts";
 
 export class TokenCircle {
   readonly tokens: number[];

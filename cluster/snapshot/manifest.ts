@@ -16,7 +16,7 @@ import { checksumBytes } from "../../engines/storage/record.ts";
 import { ClusterError } from "../errors.ts";
 import type { Ownership } from "../ownership/ownership.ts";
 import { OWNERSHIP_FILE_NAME } from "../ownership/ownership-file.ts";
-import { encodeRing } from "../ring/ring.ts";
+import { encodeRing } from "../ring/encoding.ts";
 import type { NodeId } from "../runtime.ts";
 import { NODE_NAME } from "../wire/bytes.ts";
 

@@ -13,7 +13,7 @@ import { StoreError, type StoreErrorCode } from "../../bench/system/store-error.
 import { Exit } from "../../bench/system/usage.ts";
 import { HistoryError, type HistoryErrorCode } from "../../cluster/checking/history.ts";
 import { ClusterError, type ClusterErrorCode } from "../../cluster/errors.ts";
-import { RingError, type RingErrorCode } from "../../cluster/ring/ring.ts";
+import { RingError, type RingErrorCode } from "../../cluster/ring/ring-error.ts";
 import { StrayCallError } from "../../cluster/simulation/world/guard.ts";
 import { VersioningError, type VersioningErrorCode } from "../../cluster/versioning/errors.ts";
 import { EngineError, type EngineErrorCode } from "../../engines/errors.ts";

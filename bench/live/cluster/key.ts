@@ -11,8 +11,8 @@ import {
   formatRole,
   type KeyReport,
 } from "../../../cluster/inspection/key-report.ts";
+import { positionOf, RING_POSITIONS } from "../../../cluster/ring/position.ts";
 import { PreferenceLists } from "../../../cluster/ring/preference-list.ts";
-import { positionOf, RING_POSITIONS } from "../../../cluster/ring/ring.ts";
 import type { NodeConfig } from "../../../cluster/server/node-config.ts";
 import { ABSENT, formatPercent } from "../../../reports/format.ts";
 import { html, type Markup } from "../../../reports/page/html/markup.ts";

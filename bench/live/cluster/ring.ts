@@ -1,8 +1,10 @@
 // Draws the ring with one track per node, which is filled where the node is a replica. The tracks
 // of a data centre are adjacent, and have one colour. The gap at the top holds their names.
 
+import type { ReplicationRule } from "../../../cluster/ring/nodes.ts";
+import { RING_POSITIONS } from "../../../cluster/ring/position.ts";
 import { PreferenceLists } from "../../../cluster/ring/preference-list.ts";
-import { type ReplicationRule, RING_POSITIONS, type Ring } from "../../../cluster/ring/ring.ts";
+import type { Ring } from "../../../cluster/ring/ring.ts";
 import { formatCount } from "../../../reports/format.ts";
 import { html, type Markup } from "../../../reports/page/html/markup.ts";
 import type { ClusterView } from "./view.ts";

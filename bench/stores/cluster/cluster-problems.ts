@@ -6,7 +6,7 @@ import {
   isOwnershipFileIntact,
   OWNERSHIP_FILE_NAME,
 } from "../../../cluster/ownership/ownership-file.ts";
-import { decodeRing } from "../../../cluster/ring/ring.ts";
+import { decodeRing } from "../../../cluster/ring/encoding.ts";
 import { MARKER_NAME } from "../../../engines/storage/folder.ts";
 import { MANIFEST_NAME } from "../../../engines/storage/manifest.ts";
 import type { FolderProblem } from "../../../engines/verify/verify-folder.ts";

@@ -14,7 +14,8 @@ import {
   computeNodeKeyBytesMax,
   openNodeEngine,
 } from "../../../cluster/node-engine.ts";
-import { decodeRing, encodeRing, type Ring } from "../../../cluster/ring/ring.ts";
+import { decodeRing, encodeRing } from "../../../cluster/ring/encoding.ts";
+import type { Ring } from "../../../cluster/ring/ring.ts";
 import type { RequestTracer } from "../../../cluster/runtime.ts";
 import { LocalNetwork } from "../../../cluster/transport/local.ts";
 import type {

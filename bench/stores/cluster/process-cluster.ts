@@ -11,7 +11,7 @@ import { parse, stringify } from "yaml";
 import { ClusterError } from "../../../cluster/errors.ts";
 import type { KeyspaceSettings } from "../../../cluster/keyspace.ts";
 import type { AutoscaleSettings, Wish } from "../../../cluster/ownership/autoscale-settings.ts";
-import type { RingNode } from "../../../cluster/ring/ring.ts";
+import type { RingNode } from "../../../cluster/ring/nodes.ts";
 import { divideCacheBytes } from "../../../cluster/server/cache-budget.ts";
 import type { NodeConfig } from "../../../cluster/server/node-config.ts";
 import { AdminClient } from "../../../cluster/transport/grpc/admin-client.ts";

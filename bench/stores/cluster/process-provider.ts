@@ -2,7 +2,7 @@
 // process, which starts and stops nodes in the same folder (serve-provider.ts).
 
 import type { Provider, Wish } from "../../../cluster/ownership/autoscale-settings.ts";
-import type { RingNode } from "../../../cluster/ring/ring.ts";
+import type { RingNode } from "../../../cluster/ring/nodes.ts";
 
 /** Starts `start` nodes in the data centre and racks of `placement`, or stops the node `stop`. */
 export type ProviderRequest =

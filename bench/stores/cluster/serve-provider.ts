@@ -1,7 +1,7 @@
 // The end of process-provider.ts that runs in `cluster up`.
 
 import type { ChildProcess } from "node:child_process";
-import type { RingNode } from "../../../cluster/ring/ring.ts";
+import type { RingNode } from "../../../cluster/ring/nodes.ts";
 import { addNodes, removeNode } from "./process-cluster.ts";
 import type { ProviderReply, ProviderRequest } from "./process-provider.ts";
 

@@ -15,7 +15,7 @@
 //  I2. The data is read only after every write that was reported earlier has become visible.
 
 import type { Engine } from "../../../engines/engine.ts";
-import { positionOf } from "../../ring/ring.ts";
+import { positionOf } from "../../ring/position.ts";
 import type { Runtime } from "../../runtime.ts";
 import { NO_HASH, tryComputeRecordHash } from "../../versioning/codec.ts";
 import { copyView } from "../../wire/bytes.ts";

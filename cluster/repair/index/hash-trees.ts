@@ -24,7 +24,7 @@
 
 import assert from "node:assert";
 import { EngineError } from "../../../engines/errors.ts";
-import { RING_POSITIONS } from "../../ring/ring.ts";
+import { RING_POSITIONS } from "../../ring/position.ts";
 import type { Runtime } from "../../runtime.ts";
 import { NO_HASH } from "../../versioning/codec.ts";
 import { pause } from "../pacing.ts";

@@ -28,7 +28,7 @@ import assert from "node:assert";
 import { WriteBatch } from "../../../engines/batch.ts";
 import type { Engine, MaybePromise, ScanChunk } from "../../../engines/engine.ts";
 import { EngineError } from "../../../engines/errors.ts";
-import { positionOf, RING_POSITIONS } from "../../ring/ring.ts";
+import { positionOf, RING_POSITIONS } from "../../ring/position.ts";
 import type { Runtime } from "../../runtime.ts";
 import { shortenKey } from "../../short-key.ts";
 import { HASH_BYTES, NO_HASH, tryComputeRecordHash } from "../../versioning/codec.ts";

@@ -15,7 +15,7 @@
 
 import type { Engine } from "../../../engines/engine.ts";
 import { EngineError } from "../../../engines/errors.ts";
-import { positionOf } from "../../ring/ring.ts";
+import { positionOf } from "../../ring/position.ts";
 import type { NodeProbes } from "../../runtime.ts";
 import { NO_HASH, tryComputeRecordHash } from "../../versioning/codec.ts";
 import { type ClosedIndex, decodeTrees, type IndexFolder } from "./folder.ts";

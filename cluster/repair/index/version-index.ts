@@ -16,7 +16,7 @@
 import assert from "node:assert";
 import type { Engine, MaybePromise } from "../../../engines/engine.ts";
 import { EngineError, ignoreIoErrors } from "../../../engines/errors.ts";
-import { positionOf, RING_POSITIONS } from "../../ring/ring.ts";
+import { positionOf, RING_POSITIONS } from "../../ring/position.ts";
 import type { Runtime } from "../../runtime.ts";
 import {
   computeRecordHash,

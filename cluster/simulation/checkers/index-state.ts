@@ -6,7 +6,7 @@ import type { Verdict } from "../../checking/history.ts";
 import type { ClusterNode } from "../../node.ts";
 import { addHash } from "../../repair/index/hash-trees.ts";
 import type { KeyspaceRepair } from "../../repair/keyspace-repair.ts";
-import { positionOf } from "../../ring/ring.ts";
+import { positionOf } from "../../ring/position.ts";
 import type { NodeId } from "../../runtime.ts";
 import { computeVersionsHash, NO_HASH } from "../../versioning/codec.ts";
 import { listPlannedKeys } from "../cluster/cluster-run.ts";

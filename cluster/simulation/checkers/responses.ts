@@ -20,8 +20,8 @@
 //  M4. A key returned by a scan is one that clients write, and has a value.
 
 import type { Verdict, Violation } from "../../checking/history.ts";
+import { positionOf } from "../../ring/position.ts";
 import { PreferenceLists } from "../../ring/preference-list.ts";
-import { positionOf } from "../../ring/ring.ts";
 import type { NodeId } from "../../runtime.ts";
 import type { ClusterRun } from "../cluster/cluster-run.ts";
 import type { SimulatedCluster } from "../cluster/plan.ts";

@@ -11,8 +11,9 @@
 
 import type { Keyspace } from "../../keyspace.ts";
 import type { ClusterNode } from "../../node.ts";
+import { positionOf } from "../../ring/position.ts";
 import { PreferenceLists } from "../../ring/preference-list.ts";
-import { positionOf, type Ring } from "../../ring/ring.ts";
+import type { Ring } from "../../ring/ring.ts";
 import type { NodeId } from "../../runtime.ts";
 import type { DvvSet } from "../../versioning/dvv-set.ts";
 import { type ConflictPolicy, createPolicy, type PolicyName } from "../../versioning/policy.ts";

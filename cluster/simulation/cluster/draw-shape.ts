@@ -5,7 +5,7 @@ import type { Durability } from "../../../engines/engine.ts";
 import { createKeyspace, type Keyspace } from "../../keyspace.ts";
 import type { SwimSettings } from "../../membership/settings.ts";
 import type { Consistency, Level } from "../../replication/consistency.ts";
-import type { ReplicationRule, RingNode } from "../../ring/ring.ts";
+import type { ReplicationRule, RingNode } from "../../ring/nodes.ts";
 import type { RandomStream } from "../../runtime.ts";
 import type { ReadMode } from "../../wire/message.ts";
 import type { SeedPlan } from "../scenario.ts";

@@ -9,7 +9,8 @@ import {
   foundingOwnership,
   getActiveRings,
 } from "../../ownership/ownership.ts";
-import type { Ring, RingNode } from "../../ring/ring.ts";
+import type { RingNode } from "../../ring/nodes.ts";
+import type { Ring } from "../../ring/ring.ts";
 import type { NodeId, RandomStream } from "../../runtime.ts";
 import type { World } from "../world/world.ts";
 import type { PlannedRingChange, SimulatedCluster } from "./plan.ts";

@@ -2,7 +2,7 @@
 // independent of the production implementation, which the checkers test against it.
 
 import type { Consistency } from "../../replication/consistency.ts";
-import type { ReplicationRule } from "../../ring/ring.ts";
+import type { ReplicationRule } from "../../ring/nodes.ts";
 
 /** The minimum numbers of responses: in total, from primaries, and per data centre. */
 export interface Quorum {

@@ -12,7 +12,7 @@ import type { Verdict } from "../../checking/history.ts";
 import { checkLostWrites } from "../../checking/lost-writes.ts";
 import { checkSiblings } from "../../checking/siblings.ts";
 import { createKeyspace } from "../../keyspace.ts";
-import type { RingNode } from "../../ring/ring.ts";
+import type { RingNode } from "../../ring/nodes.ts";
 import type { RandomStream } from "../../runtime.ts";
 import { type Claim, checkScenarioClaims } from "../checkers/claims.ts";
 import { checkReplicaConvergence } from "../checkers/guarantees.ts";

@@ -18,7 +18,8 @@ import {
   type Wish,
 } from "../../ownership/autoscale-settings.ts";
 import { encodeOwnership, getActiveRings } from "../../ownership/ownership.ts";
-import type { Ring, RingNode } from "../../ring/ring.ts";
+import type { RingNode } from "../../ring/nodes.ts";
+import type { Ring } from "../../ring/ring.ts";
 import type { NodeId, RandomStream } from "../../runtime.ts";
 import { checkReplicaConvergence } from "../checkers/guarantees.ts";
 import { checkProcessErrors, checkRequestLiveness } from "../checkers/liveness.ts";

@@ -23,7 +23,7 @@ import { checkSiblings } from "../../checking/siblings.ts";
 import { READ_MODE } from "../../client/options.ts";
 import { createKeyspace } from "../../keyspace.ts";
 import type { Level } from "../../replication/consistency.ts";
-import type { ReplicationRule, RingNode } from "../../ring/ring.ts";
+import type { ReplicationRule, RingNode } from "../../ring/nodes.ts";
 import type { RandomStream } from "../../runtime.ts";
 import { type Claim, checkScenarioClaims, divideOrZero } from "../checkers/claims.ts";
 import { checkReplicaConvergence } from "../checkers/guarantees.ts";

@@ -5,8 +5,9 @@
 // sloppy quorums this limit counts all nodes. It applies to the whole run, since the scenario
 // cannot count on anti-entropy to repair a disk in between.
 
+import { positionOf } from "../../ring/position.ts";
 import { PreferenceLists } from "../../ring/preference-list.ts";
-import { positionOf, type Ring } from "../../ring/ring.ts";
+import type { Ring } from "../../ring/ring.ts";
 import type { NodeId, RandomStream } from "../../runtime.ts";
 import { checkClusterGuarantees, preventsResurrection } from "../checkers/guarantees.ts";
 import { CLIENT_GRACE_MS, listPlannedKeys } from "../cluster/cluster-run.ts";

@@ -14,8 +14,8 @@
 
 import type { Verdict, Violation } from "../../checking/history.ts";
 import { createKeyspace } from "../../keyspace.ts";
+import { positionOf } from "../../ring/position.ts";
 import { PreferenceLists } from "../../ring/preference-list.ts";
-import { positionOf } from "../../ring/ring.ts";
 import type { NodeId, RandomStream } from "../../runtime.ts";
 import { VersionState } from "../../versioning/dvv-set.ts";
 import { createPolicy } from "../../versioning/policy.ts";

@@ -7,7 +7,7 @@
 // lost disks.
 
 import { createKeyspace } from "../../keyspace.ts";
-import type { ReplicationRule, RingNode } from "../../ring/ring.ts";
+import type { ReplicationRule, RingNode } from "../../ring/nodes.ts";
 import type { NodeId, RandomStream } from "../../runtime.ts";
 import {
   checkClusterGuarantees,

@@ -18,7 +18,7 @@ import type { HistoryEvent, HistoryFunction, Verdict } from "../../checking/hist
 import { checkLinearizability } from "../../checking/linearizability.ts";
 import { READ_MODE } from "../../client/options.ts";
 import { createKeyspace } from "../../keyspace.ts";
-import type { ReplicationRule, RingNode } from "../../ring/ring.ts";
+import type { ReplicationRule, RingNode } from "../../ring/nodes.ts";
 import type { RandomStream } from "../../runtime.ts";
 import { checkScenarioClaims, divideOrZero } from "../checkers/claims.ts";
 import { checkProcessErrors, checkRequestLiveness } from "../checkers/liveness.ts";

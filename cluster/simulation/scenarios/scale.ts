@@ -15,9 +15,9 @@
 //    its loss. The old keys are still read during the next period, and again at the end.
 
 import { createKeyspace } from "../../keyspace.ts";
+import type { ReplicationRule, RingNode } from "../../ring/nodes.ts";
 import { computeRingMoves, idealShare, movedShare } from "../../ring/plan.ts";
 import { PreferenceLists } from "../../ring/preference-list.ts";
-import type { ReplicationRule, RingNode } from "../../ring/ring.ts";
 import type { NodeId, RandomStream } from "../../runtime.ts";
 import { divideOrZero } from "../checkers/claims.ts";
 import { checkClusterGuarantees, checkRingChanges } from "../checkers/guarantees.ts";

@@ -4,7 +4,7 @@
 import { Metadata, type StatusObject, status } from "@grpc/grpc-js";
 import { EngineError } from "../../../engines/errors.ts";
 import { ClusterError, type ClusterErrorCode } from "../../errors.ts";
-import { RingError } from "../../ring/ring.ts";
+import { RingError } from "../../ring/ring-error.ts";
 
 const STATUS: Readonly<Record<ClusterErrorCode, status>> = {
   CLUSTER_SETTINGS: status.INVALID_ARGUMENT,

@@ -8,8 +8,9 @@ import { encodeOwnership, type Ownership } from "../../../cluster/ownership/owne
 import { encodeOwnershipMessage } from "../../../cluster/ownership/ownership-messages.ts";
 import { PLAN_KEYSPACE } from "../../../cluster/ownership/plan-register.ts";
 import { fixedPartitions } from "../../../cluster/ring/fixed-partitions.ts";
+import type { RingNode } from "../../../cluster/ring/nodes.ts";
 import { plan } from "../../../cluster/ring/plan.ts";
-import type { Ring, RingNode } from "../../../cluster/ring/ring.ts";
+import type { Ring } from "../../../cluster/ring/ring.ts";
 import type { NodeId, NodeNetwork } from "../../../cluster/runtime.ts";
 import { LocalNetwork } from "../../../cluster/transport/local.ts";
 import { decodeMessage, encodeMessage } from "../../../cluster/wire/codec.ts";

@@ -2,8 +2,8 @@ import { describe, expect, test } from "vitest";
 import { ClusterError, type ClusterErrorCode } from "../../../cluster/errors.ts";
 import { createKeyspace } from "../../../cluster/keyspace.ts";
 import { foundingOwnership } from "../../../cluster/ownership/ownership.ts";
+import { positionOf } from "../../../cluster/ring/position.ts";
 import { PreferenceLists } from "../../../cluster/ring/preference-list.ts";
-import { positionOf } from "../../../cluster/ring/ring.ts";
 import { encodeUtf8, FakeCluster, KV, planTestRing, trackPromise } from "./fake-cluster.ts";
 
 // In these tests, `cluster.asked` lists the requests that the fake nodes have received, in order.

@@ -7,7 +7,7 @@ import {
   type Load,
 } from "../../../cluster/ownership/autoscale-decision.ts";
 import { createAutoscale } from "../../../cluster/ownership/autoscale-settings.ts";
-import type { RingNode } from "../../../cluster/ring/ring.ts";
+import type { RingNode } from "../../../cluster/ring/nodes.ts";
 
 const SETTINGS = createAutoscale({
   min: 2,

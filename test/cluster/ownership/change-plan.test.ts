@@ -6,9 +6,10 @@ import {
   planChange,
 } from "../../../cluster/ownership/change-plan.ts";
 import { fixedPartitions } from "../../../cluster/ring/fixed-partitions.ts";
+import type { RingNode } from "../../../cluster/ring/nodes.ts";
 import { plan } from "../../../cluster/ring/plan.ts";
 import { randomTokens } from "../../../cluster/ring/random-tokens.ts";
-import type { Ring, RingNode } from "../../../cluster/ring/ring.ts";
+import type { Ring } from "../../../cluster/ring/ring.ts";
 import { Random } from "../../../workloads/random.ts";
 
 const createNodes = (count: number, dc = "a"): RingNode[] =>

@@ -9,7 +9,7 @@ import {
   switchOver,
 } from "../../../cluster/ownership/ownership.ts";
 import { OwnershipFile } from "../../../cluster/ownership/ownership-file.ts";
-import { RingError } from "../../../cluster/ring/ring.ts";
+import { RingError } from "../../../cluster/ring/ring-error.ts";
 import { MemoryDisk } from "../../../engines/storage/memory-disk/memory-disk.ts";
 import { fuzz } from "../../support/fuzz.ts";
 import { createEvenRing, createRacks } from "../ring/clusters.ts";

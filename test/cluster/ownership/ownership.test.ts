@@ -18,10 +18,11 @@ import {
 } from "../../../cluster/replication/quorum-count.ts";
 import { topologyOf } from "../../../cluster/replication/topology.ts";
 import { fixedPartitions } from "../../../cluster/ring/fixed-partitions.ts";
+import type { RingNode } from "../../../cluster/ring/nodes.ts";
 import { plan } from "../../../cluster/ring/plan.ts";
 import { PreferenceLists } from "../../../cluster/ring/preference-list.ts";
 import { randomTokens } from "../../../cluster/ring/random-tokens.ts";
-import type { Ring, RingNode } from "../../../cluster/ring/ring.ts";
+import type { Ring } from "../../../cluster/ring/ring.ts";
 import { Random } from "../../../workloads/random.ts";
 import { createUsersKeyspace } from "../replication/contacts.ts";
 import { createRacks } from "../ring/clusters.ts";

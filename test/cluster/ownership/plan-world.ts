@@ -10,8 +10,8 @@ import {
 } from "../../../cluster/ownership/ownership.ts";
 import type { Steward } from "../../../cluster/ownership/steward.ts";
 import { fixedPartitions } from "../../../cluster/ring/fixed-partitions.ts";
+import type { RingNode } from "../../../cluster/ring/nodes.ts";
 import { plan } from "../../../cluster/ring/plan.ts";
-import type { RingNode } from "../../../cluster/ring/ring.ts";
 import type { RingStrategy } from "../../../cluster/ring/strategy.ts";
 import type { NodeId } from "../../../cluster/runtime.ts";
 import { drawFaults } from "../../../cluster/simulation/world/nemesis.ts";

@@ -9,7 +9,7 @@ import {
   decodeRepairMessage,
   encodeRepairMessage,
 } from "../../../cluster/repair/repair-messages.ts";
-import { positionOf } from "../../../cluster/ring/ring.ts";
+import { positionOf } from "../../../cluster/ring/position.ts";
 import { EngineError } from "../../../engines/errors.ts";
 import { Random } from "../../../workloads/random.ts";
 import { createCollidingKey } from "./colliding-key.ts";

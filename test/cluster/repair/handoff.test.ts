@@ -2,8 +2,8 @@
 
 import { expect, test } from "vitest";
 import type { NodeEvent } from "../../../cluster/node-parts.ts";
+import { positionOf } from "../../../cluster/ring/position.ts";
 import { PreferenceLists } from "../../../cluster/ring/preference-list.ts";
-import { positionOf } from "../../../cluster/ring/ring.ts";
 import type { Distance } from "../../../cluster/simulation/world/wan.ts";
 import { bytes, runInCluster, type SmallCluster } from "../replication/small-cluster.ts";
 

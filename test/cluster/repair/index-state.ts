@@ -2,7 +2,7 @@
 
 import assert from "node:assert";
 import { expect } from "vitest";
-import { positionOf } from "../../../cluster/ring/ring.ts";
+import { positionOf } from "../../../cluster/ring/position.ts";
 import { computeRecordHash } from "../../../cluster/versioning/codec.ts";
 import type { EntropyNode } from "./small-network.ts";
 

@@ -5,7 +5,7 @@
 import { describe, expect, test } from "vitest";
 import type { Partition } from "../../../cluster/repair/index/key-index.ts";
 import { Schedule } from "../../../cluster/repair/schedule.ts";
-import { positionOf } from "../../../cluster/ring/ring.ts";
+import { positionOf } from "../../../cluster/ring/position.ts";
 import { MemoryDisk } from "../../../engines/storage/memory-disk/memory-disk.ts";
 import { Random } from "../../../workloads/random.ts";
 import { bytes, type EntropyNode, SmallNetwork } from "./small-network.ts";

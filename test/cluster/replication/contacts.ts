@@ -4,7 +4,7 @@
 
 import { createKeyspace, type Keyspace } from "../../../cluster/keyspace.ts";
 import type { Contact, QuorumRequirement } from "../../../cluster/replication/consistency.ts";
-import type { ReplicationRule } from "../../../cluster/ring/ring.ts";
+import type { ReplicationRule } from "../../../cluster/ring/nodes.ts";
 
 export function createUsersKeyspace(replicas: ReplicationRule): Keyspace {
   return createKeyspace({ name: "users", replicas });

@@ -8,8 +8,10 @@ import { createKeyspace, type Keyspace, type KeyspaceSettings } from "../../../c
 import type { Liveness } from "../../../cluster/membership/events.ts";
 import { ClusterNode } from "../../../cluster/node.ts";
 import type { NodeParts } from "../../../cluster/node-parts.ts";
+import type { RingNode } from "../../../cluster/ring/nodes.ts";
+import { positionOf } from "../../../cluster/ring/position.ts";
 import { PreferenceLists } from "../../../cluster/ring/preference-list.ts";
-import { positionOf, type Ring, type RingNode } from "../../../cluster/ring/ring.ts";
+import type { Ring } from "../../../cluster/ring/ring.ts";
 import type { NodeId, Runtime } from "../../../cluster/runtime.ts";
 import type { DistanceLookup } from "../../../cluster/simulation/world/network.ts";
 import { World } from "../../../cluster/simulation/world/world.ts";

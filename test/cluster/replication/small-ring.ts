@@ -1,8 +1,9 @@
 // Caches the rings of small clusters, because planning a ring takes longer than most tests.
 
 import { fixedPartitions } from "../../../cluster/ring/fixed-partitions.ts";
+import type { PlacementRules, RingNode } from "../../../cluster/ring/nodes.ts";
 import { plan } from "../../../cluster/ring/plan.ts";
-import type { PlacementRules, Ring, RingNode } from "../../../cluster/ring/ring.ts";
+import type { Ring } from "../../../cluster/ring/ring.ts";
 import type { Random } from "../../../workloads/random.ts";
 
 /** The planned rings, keyed by their nodes and placement rules. */

@@ -2,8 +2,8 @@ import { describe, expect, test } from "vitest";
 import { ClusterError } from "../../../cluster/errors.ts";
 import { foundingOwnership } from "../../../cluster/ownership/ownership.ts";
 import { Topology, topologyOf } from "../../../cluster/replication/topology.ts";
+import { positionOf } from "../../../cluster/ring/position.ts";
 import { fallbacksOf, PreferenceLists } from "../../../cluster/ring/preference-list.ts";
-import { positionOf } from "../../../cluster/ring/ring.ts";
 import { createEvenRing, createRacks } from "../ring/clusters.ts";
 import { createUsersKeyspace } from "./contacts.ts";
 

@@ -1,6 +1,7 @@
 // Builds node lists and rings for the ring tests.
 
-import { Ring, type RingNode } from "../../../cluster/ring/ring.ts";
+import type { RingNode } from "../../../cluster/ring/nodes.ts";
+import { Ring } from "../../../cluster/ring/ring.ts";
 
 /**
  * Returns nodes of capacity 1 in one data centre. `counts` has the number of nodes in each rack.

@@ -5,15 +5,12 @@
 
 import { describe, expect, test } from "vitest";
 import { checkLists, checkMovement, checkOwnership } from "../../../cluster/checking/placement.ts";
+import { encodeRing } from "../../../cluster/ring/encoding.ts";
 import { fixedPartitions } from "../../../cluster/ring/fixed-partitions.ts";
+import type { PlacementRules, RingNode } from "../../../cluster/ring/nodes.ts";
 import { plan } from "../../../cluster/ring/plan.ts";
 import { activeList, PreferenceLists } from "../../../cluster/ring/preference-list.ts";
-import {
-  encodeRing,
-  type PlacementRules,
-  type Ring,
-  type RingNode,
-} from "../../../cluster/ring/ring.ts";
+import type { Ring } from "../../../cluster/ring/ring.ts";
 import { Random } from "../../../workloads/random.ts";
 import { countVnodes, createRacks, createWeightedNodes } from "./clusters.ts";
 

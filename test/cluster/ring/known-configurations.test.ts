@@ -6,8 +6,9 @@
 
 import { describe, expect, test } from "vitest";
 import { fixedPartitions } from "../../../cluster/ring/fixed-partitions.ts";
+import type { RingNode } from "../../../cluster/ring/nodes.ts";
 import { plan } from "../../../cluster/ring/plan.ts";
-import type { Ring, RingNode } from "../../../cluster/ring/ring.ts";
+import type { Ring } from "../../../cluster/ring/ring.ts";
 import { Random } from "../../../workloads/random.ts";
 import { countVnodes, createEvenRing, createRacks, listOwners } from "./clusters.ts";
 

@@ -4,9 +4,9 @@
 import { describe, expect, test } from "vitest";
 import { checkMovement } from "../../../cluster/checking/placement.ts";
 import { fixedPartitions } from "../../../cluster/ring/fixed-partitions.ts";
+import type { RingNode } from "../../../cluster/ring/nodes.ts";
 import { idealShare, movedShare, plan, type RingPlan } from "../../../cluster/ring/plan.ts";
 import { randomTokens } from "../../../cluster/ring/random-tokens.ts";
-import type { RingNode } from "../../../cluster/ring/ring.ts";
 import { RIAK_MOVES, RIAK_STEPS } from "../../../scripts/riak-claim.ts";
 import { Random } from "../../../workloads/random.ts";
 import { createRacks, createWeightedNodes, listOwners } from "./clusters.ts";

@@ -5,10 +5,10 @@
 import { describe, expect, test } from "vitest";
 import { checkLists, checkOwnership } from "../../../cluster/checking/placement.ts";
 import { fixedPartitions } from "../../../cluster/ring/fixed-partitions.ts";
+import type { RingNode } from "../../../cluster/ring/nodes.ts";
 import { movedShare, plan } from "../../../cluster/ring/plan.ts";
 import { PreferenceLists } from "../../../cluster/ring/preference-list.ts";
 import { randomTokens } from "../../../cluster/ring/random-tokens.ts";
-import type { RingNode } from "../../../cluster/ring/ring.ts";
 import { Random } from "../../../workloads/random.ts";
 import { countVnodes, createRacks, createWeightedNodes } from "./clusters.ts";
 

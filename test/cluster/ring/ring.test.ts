@@ -2,11 +2,13 @@
 
 import assert from "node:assert";
 import { describe, expect, test } from "vitest";
+import { decodeRing, encodeRing } from "../../../cluster/ring/encoding.ts";
 import { fixedPartitions } from "../../../cluster/ring/fixed-partitions.ts";
 import { plan } from "../../../cluster/ring/plan.ts";
+import { positionOf } from "../../../cluster/ring/position.ts";
 import { PreferenceLists } from "../../../cluster/ring/preference-list.ts";
 import { randomTokens } from "../../../cluster/ring/random-tokens.ts";
-import { decodeRing, encodeRing, positionOf, Ring } from "../../../cluster/ring/ring.ts";
+import { Ring } from "../../../cluster/ring/ring.ts";
 import { hashKey } from "../../../engines/storage/record.ts";
 import { Random } from "../../../workloads/random.ts";
 import { fuzz } from "../../support/fuzz.ts";

@@ -3,8 +3,9 @@
 // compared with a second algorithm that handles each data centre separately.
 
 import { describe, expect, test } from "vitest";
+import type { ReplicationRule, RingNode } from "../../../cluster/ring/nodes.ts";
 import { activeList, fallbacksOf, PreferenceLists } from "../../../cluster/ring/preference-list.ts";
-import { type ReplicationRule, Ring, type RingNode } from "../../../cluster/ring/ring.ts";
+import { Ring } from "../../../cluster/ring/ring.ts";
 import { Random } from "../../../workloads/random.ts";
 import { createEvenRing, createRacks } from "./clusters.ts";
 

@@ -1,7 +1,9 @@
 // `ringbench cluster status` and `ringbench cluster ring`: the state of the nodes and of the ring.
 
 import { Command } from "commander";
-import { decodeRing, RING_POSITIONS, type Ring } from "../../../../cluster/ring/ring.ts";
+import { decodeRing } from "../../../../cluster/ring/encoding.ts";
+import { RING_POSITIONS } from "../../../../cluster/ring/position.ts";
+import type { Ring } from "../../../../cluster/ring/ring.ts";
 import { OTHER_RING } from "../../../../cluster/snapshot/parts.ts";
 import type { StatusResponse } from "../../../../cluster/transport/grpc/admin-service.ts";
 import { formatBytes, formatCount } from "../../../../reports/format.ts";

@@ -3,7 +3,8 @@
 
 import path from "node:path";
 import { ClusterError } from "../../../../cluster/errors.ts";
-import { decodeRing, type Ring } from "../../../../cluster/ring/ring.ts";
+import { decodeRing } from "../../../../cluster/ring/encoding.ts";
+import type { Ring } from "../../../../cluster/ring/ring.ts";
 import type { StatusResponse } from "../../../../cluster/transport/grpc/admin-service.ts";
 import { listFaults } from "../../../stores/cluster/node-faults.ts";
 import {

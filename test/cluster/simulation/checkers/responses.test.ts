@@ -1,8 +1,8 @@
 import { describe, expect, test } from "vitest";
 import type { HistoryEvent } from "../../../../cluster/checking/history.ts";
 import { createKeyspace } from "../../../../cluster/keyspace.ts";
+import { positionOf } from "../../../../cluster/ring/position.ts";
 import { PreferenceLists } from "../../../../cluster/ring/preference-list.ts";
-import { positionOf } from "../../../../cluster/ring/ring.ts";
 import {
   checkMultiKeyReads,
   checkResponseMetadata,
