@@ -17,6 +17,7 @@ import { getSettingDefault } from "../../engines/options.ts";
 import { engineNames, loadEngine, openEngine } from "../../engines/registry.ts";
 import { cli } from "../bench/cli/run-cli.ts";
 import { inTempDir } from "../engines/support/stores.ts";
+import { testWithEngine } from "../skips/engine-test.ts";
 import { expectRecorded } from "../support/recorded.ts";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
@@ -69,28 +70,26 @@ test("the tables match the declarations", () => {
   expectRecorded(PAGE, page);
 });
 
-/**
- * Returns the settings that an engine lists when it rejects an unknown one, or undefined if the
- * engine's package is not installed.
- */
-async function listAcceptedSettings(engine: string): Promise<string[] | undefined> {
+/** Returns the settings that an engine lists when it rejects an unknown one. */
+async function listAcceptedSettings(engine: string): Promise<string[]> {
   const settings = { noSuchSetting: 1 };
   const error = await inTempDir((dir) =>
     openEngine(engine, { dir, settings }).catch((thrown: unknown) => thrown),
   );
   expect(error, engine).toBeInstanceOf(EngineError);
   const { code, message } = error as EngineError;
-  if (code === "ENGINE_UNAVAILABLE") return undefined;
   expect(code, message).toBe("ENGINE_OPTION");
   if (message.includes("this engine has no settings")) return [];
   return /valid settings: (.*)$/.exec(message)![1]!.split(", ");
 }
 
-test.each(engineNames())("the docs list the settings of %s", async (engine) => {
-  const listed = rows.filter(([, owner]) => owner === engine).map(([, , name]) => name!);
-  const actual = await listAcceptedSettings(engine);
-  if (actual !== undefined) expect(listed.sort()).toEqual(actual.sort());
-});
+for (const engine of engineNames()) {
+  testWithEngine(engine, `the docs list the settings of ${engine}`, async () => {
+    const listed = rows.filter(([, owner]) => owner === engine).map(([, , name]) => name!);
+    const actual = await listAcceptedSettings(engine);
+    expect(listed.sort()).toEqual(actual.sort());
+  });
+}
 
 /**
  * Parses a documented default such as `4 KiB`, `10,000` or `true`. Returns undefined for a default

@@ -10,6 +10,7 @@ import {
 } from "../../engines/errors.ts";
 import { convertNativeError } from "../../engines/native/native-engine.ts";
 import { engineNames, openEngine } from "../../engines/registry.ts";
+import { testWithEngine } from "../skips/engine-test.ts";
 import { inTempDir } from "./support/stores.ts";
 
 /** The type makes a code that is missing here a compile error. */
@@ -61,33 +62,30 @@ describe("the error for a full disk", () => {
   });
 });
 
-test.each(engineNames())("%s gives advice for an oversized key and a missing store", (name) =>
-  inTempDir(async (dir) => {
-    const opened = await openEngine(name, { dir }).catch((error: EngineError) => error);
-    if (opened instanceof Error) {
-      expect((opened as EngineError).code).toBe("ENGINE_UNAVAILABLE");
-      return;
-    }
-    const engine = opened;
-    const long = new Uint8Array(70_000);
-    const put = async () => engine.put(long, new Uint8Array(1));
-    if (engine.supports.persistent) {
-      const error: EngineError = await put().then(
-        () => expect.fail("the oversized key was accepted"),
-        (thrown) => thrown,
-      );
-      expect(error.code).toBe("ENGINE_LIMIT");
-      expect(error.message).toMatch(ADVICE);
-    }
-    await engine.close();
-    const missing = openEngine(name, { dir: `${dir}/none`, errorIfMissing: true });
-    if (!engine.supports.persistent) return missing.then((other) => other.close());
-    await expect(missing).rejects.toMatchObject({
-      code: "ENGINE_NOT_FOUND",
-      message: expect.stringMatching(ADVICE),
-    });
-  }),
-);
+for (const name of engineNames()) {
+  testWithEngine(name, `${name} gives advice for an oversized key and a missing store`, () =>
+    inTempDir(async (dir) => {
+      const engine = await openEngine(name, { dir });
+      const long = new Uint8Array(70_000);
+      const put = async () => engine.put(long, new Uint8Array(1));
+      if (engine.supports.persistent) {
+        const error: EngineError = await put().then(
+          () => expect.fail("the oversized key was accepted"),
+          (thrown) => thrown,
+        );
+        expect(error.code).toBe("ENGINE_LIMIT");
+        expect(error.message).toMatch(ADVICE);
+      }
+      await engine.close();
+      const missing = openEngine(name, { dir: `${dir}/none`, errorIfMissing: true });
+      if (!engine.supports.persistent) return missing.then((other) => other.close());
+      await expect(missing).rejects.toMatchObject({
+        code: "ENGINE_NOT_FOUND",
+        message: expect.stringMatching(ADVICE),
+      });
+    }),
+  );
+}
 
 describe("an operating system error", () => {
   const getAdvice = (code: string) =>

@@ -9,9 +9,9 @@ import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { hashCostProfile, loadCostProfile } from "../../bench/costs/profile.ts";
 import { captureEnvironment } from "../../bench/doctor/environment.ts";
-import { EngineError } from "../../engines/errors.ts";
 import { openEngine } from "../../engines/public.ts";
 import { cli } from "../bench/cli/run-cli.ts";
+import { testWithEngine } from "../skips/engine-test.ts";
 import { reservePort } from "../support/free-port.ts";
 import { startProgram } from "./program.ts";
 import { getExpectedRecords } from "./records.ts";
@@ -24,12 +24,7 @@ afterAll(() => fs.rmSync(root, { recursive: true, force: true }));
 
 /** Checks every record with `get`, and the set of keys with a scan. */
 async function expectIntact(name: string, dir: string): Promise<void> {
-  const engine = await openEngine(name, { dir, errorIfMissing: true }).catch((error) => {
-    // Skip an engine whose native package is not installed.
-    if (error instanceof EngineError && error.code === "ENGINE_UNAVAILABLE") return undefined;
-    throw error;
-  });
-  if (engine === undefined) return;
+  const engine = await openEngine(name, { dir, errorIfMissing: true });
   const decoder = new TextDecoder();
   for (const [key, value] of getExpectedRecords()) {
     const found = await engine.get(new TextEncoder().encode(key));
@@ -219,9 +214,12 @@ describe.each(RELEASES)("data written by release $commit", (release) => {
 
   const written = listArchiveEntries(release);
   const stores = written.filter((name) => /^stores\/[^/]+$/.test(name));
-  test.each(stores)("%s is intact", async (name) => {
-    await expectIntact(path.basename(name).replace(/-.*/, ""), path.join(releaseDir, name));
-  });
+  for (const name of stores) {
+    const engine = path.basename(name).replace(/-.*/, "");
+    testWithEngine(engine, `${name} is intact`, () =>
+      expectIntact(engine, path.join(releaseDir, name)),
+    );
+  }
 
   test.each([
     ["lsm 2", {}],

@@ -6,7 +6,7 @@ import { once } from "node:events";
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
-import { expect, onTestFinished, test } from "vitest";
+import { describe, expect, onTestFinished, test } from "vitest";
 
 const SCRIPT = path.resolve("scripts/container-entrypoint.sh");
 const OWNER = "54321:54322";
@@ -31,7 +31,7 @@ function prepareFolder(owner: string, chownExitCode = 0) {
 }
 
 // The script requires GNU find, which the image has.
-if (process.platform === "linux") {
+describe.skipIf(process.platform !== "linux")("the entrypoint (needs Linux)", () => {
   test("new files get the folder's owner, and stdin and the exit code are passed on", () => {
     const { options, readChown } = prepareFolder(OWNER);
     const older = path.join(options.cwd, "older");
@@ -89,8 +89,8 @@ if (process.platform === "linux") {
       expect(readChown()).toContain("./partial");
     },
   );
-} else {
-  test("the script has valid syntax", () => {
-    expect(spawnSync("bash", ["-n", SCRIPT]).status).toBe(0);
-  });
-}
+});
+
+test("the script has valid syntax", () => {
+  expect(spawnSync("bash", ["-n", SCRIPT]).status).toBe(0);
+});

@@ -1,7 +1,8 @@
 import { beforeAll, describe, expect, test } from "vitest";
+import { engineNames, loadEngine } from "../../engines/registry.ts";
 import type { SourceFileInfo } from "../tidy/file-info.ts";
 import { listProblemLocations, parseTestFiles } from "../tidy/rule-test-helpers.ts";
-import { checkSkipNames, checkSkips, listSkipReasons } from "./skips.ts";
+import { checkSkipNames, checkSkips, isEngineInstalled, listSkipReasons } from "./skips.ts";
 
 const noneAvailable = listSkipReasons({});
 const dataAvailable = listSkipReasons({ RINGBENCH_VECTORS: "data", RINGBENCH_NIGHTLY: "1" });
@@ -43,6 +44,11 @@ test("a skip with two prerequisites is allowed if either one is missing", () => 
 test("Chromium is missing if the PATH is empty", () => {
   const chromium = noneAvailable.find(({ prerequisite }) => prerequisite === "Chromium");
   expect(chromium?.present).toBe(false);
+});
+
+test.each(engineNames())("%s counts as installed exactly if it finds its package", async (name) => {
+  const version = (await loadEngine(name)).version();
+  expect(isEngineInstalled(name)).toBe(!version.endsWith("not installed"));
 });
 
 describe("the static check of the names of skippable tests", () => {

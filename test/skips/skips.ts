@@ -4,7 +4,7 @@
 
 import { spawnSync } from "node:child_process";
 import { existsSync, globSync, mkdtempSync, rmdirSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { availableParallelism, tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 import { findNamespaceProblem } from "../../bench/faults/server-network.ts";
 import { checkColdCacheSupport } from "../../bench/run/stores/cold.ts";
@@ -40,8 +40,23 @@ export function hasProgram(env: Environment, names: readonly string[]): boolean 
   return folders.some((folder) => names.some((name) => existsSync(join(folder, name))));
 }
 
+const PACKAGES = join(import.meta.dirname, "../../node_modules");
+
 /** npm omits this package on platforms for which it has no binary. */
-export const ROCKSDB_PACKAGE = join(import.meta.dirname, "../../node_modules/@nxtedition/rocksdb");
+export const ROCKSDB_PACKAGE = join(PACKAGES, "@nxtedition/rocksdb");
+
+/** The folder of each engine's package, for the engines whose package is optional. */
+export const OPTIONAL_ENGINES: ReadonlyMap<string, string> = new Map([
+  ["leveldb", join(PACKAGES, "classic-level")],
+  ["lmdb", join(PACKAGES, "lmdb")],
+  ["rocksdb", ROCKSDB_PACKAGE],
+]);
+
+/** Returns false if a built-in engine needs an optional package that is missing. */
+export function isEngineInstalled(engine: string): boolean {
+  const folder = OPTIONAL_ENGINES.get(engine);
+  return folder === undefined || existsSync(folder);
+}
 
 /** Returns whether /proc exists, as it does on Linux but not on macOS. */
 export function hasProc(): boolean {
@@ -135,6 +150,24 @@ function listBuildReasons(env: Environment): SkipReason[] {
   ];
 }
 
+function listEngineReasons(): SkipReason[] {
+  return [...OPTIONAL_ENGINES.keys()].map((engine) => ({
+    prerequisite: engine,
+    pattern: new RegExp(`needs ${engine}`),
+    present: isEngineInstalled(engine),
+  }));
+}
+
+function listSystemReasons(): SkipReason[] {
+  return [
+    { prerequisite: "root", pattern: /needs root\b/, present: process.getuid?.() === 0 },
+    { prerequisite: "Linux", pattern: /needs Linux/, present: process.platform === "linux" },
+    { prerequisite: "/proc", pattern: /needs \/proc/, present: hasProc() },
+    { prerequisite: "/dev/full", pattern: /needs \/dev\/full/, present: existsSync("/dev/full") },
+    { prerequisite: "two cores", pattern: /needs two cores/, present: availableParallelism() >= 2 },
+  ];
+}
+
 export function listSkipReasons(env: Environment): SkipReason[] {
   return [
     {
@@ -179,10 +212,9 @@ export function listSkipReasons(env: Environment): SkipReason[] {
       present: findPostgresFolder() !== undefined,
     },
     ...listLabReasons(env),
-    { prerequisite: "root", pattern: /needs root\b/, present: process.getuid?.() === 0 },
-    { prerequisite: "/proc", pattern: /needs \/proc/, present: hasProc() },
+    ...listSystemReasons(),
     { prerequisite: "GNU dd", pattern: /needs GNU dd/, present: hasGnuDd() },
-    { prerequisite: "rocksdb", pattern: /needs rocksdb/, present: existsSync(ROCKSDB_PACKAGE) },
+    ...listEngineReasons(),
     { prerequisite: "a disk", pattern: /needs a disk/, present: findDiskFolder(env) !== undefined },
     { prerequisite: "mounting", pattern: /needs mount\b/, present: canMount() },
     { prerequisite: "control groups", pattern: /needs control groups/i, present: canLimitMemory() },

@@ -2,9 +2,9 @@
 
 import fs from "node:fs";
 import { expect, test } from "vitest";
-import { loadEngine } from "../../../engines/registry.ts";
 import type { Result } from "../../../reports/model/result.ts";
 import { inTempDir } from "../../engines/support/stores.ts";
+import { testWithEngine } from "../../skips/engine-test.ts";
 import { countedCli } from "./counted-cli.ts";
 import { cli, inProcessCli } from "./run-cli.ts";
 
@@ -49,22 +49,27 @@ test("run marks a binding, and the gate notes a baseline of an earlier adapter",
   });
 });
 
-test("choose measures lmdb at the requested level, and says what a kept store does", async () => {
-  if ((await loadEngine("lmdb")).version().endsWith("not installed")) return;
-  await inTempDir(async (dir) => {
-    const args = ["--engines", "lmdb,memory", "--data", "200kB", "--seconds", "1"];
-    const { out } = await countedCli("choose", ...args, "--out", `${dir}/new`);
-    const { rows } = JSON.parse(read(`${dir}/new/result.json`)) as Result;
-    expect(new Set(rows.map(({ engine }) => engine))).toEqual(new Set(["lmdb", "memory"]));
-    expect(rows.filter(({ stats }) => stats.durability !== undefined)).toEqual([]);
-    expect(out).toMatch(/^lmdb \(binding\) +\d/m);
-    expect(out).toMatch(/^! lmdb: the measured writes did not sync, so a power loss may destroy/m);
-    for (const result of [`${dir}/new`, writeAsOld(`${dir}/new`, `${dir}/old`)]) {
-      await cli("report", result);
-      const page = read(`${result}/report.html`);
-      expect(page).toContain("lmdb (binding)");
-      expect(page).toContain("lmdb: the measured writes did not sync");
-      expect(page).not.toContain("(binding) (binding)");
-    }
-  });
-});
+testWithEngine(
+  "lmdb",
+  "choose measures lmdb at the requested level, and says what a kept store does",
+  async () => {
+    await inTempDir(async (dir) => {
+      const args = ["--engines", "lmdb,memory", "--data", "200kB", "--seconds", "1"];
+      const { out } = await countedCli("choose", ...args, "--out", `${dir}/new`);
+      const { rows } = JSON.parse(read(`${dir}/new/result.json`)) as Result;
+      expect(new Set(rows.map(({ engine }) => engine))).toEqual(new Set(["lmdb", "memory"]));
+      expect(rows.filter(({ stats }) => stats.durability !== undefined)).toEqual([]);
+      expect(out).toMatch(/^lmdb \(binding\) +\d/m);
+      expect(out).toMatch(
+        /^! lmdb: the measured writes did not sync, so a power loss may destroy/m,
+      );
+      for (const result of [`${dir}/new`, writeAsOld(`${dir}/new`, `${dir}/old`)]) {
+        await cli("report", result);
+        const page = read(`${result}/report.html`);
+        expect(page).toContain("lmdb (binding)");
+        expect(page).toContain("lmdb: the measured writes did not sync");
+        expect(page).not.toContain("(binding) (binding)");
+      }
+    });
+  },
+);

@@ -205,24 +205,26 @@ test("a closed pipe on standard output is not an error", async () => {
   expect(exit).toBe(0);
 });
 
-test("unwritable standard output causes a one-line error and exit code 70", async () => {
-  if (!fs.existsSync("/dev/full")) return;
-  const full = fs.openSync("/dev/full", "w");
-  try {
-    for (const argv of [["--help"], ["sim", "--schema"], ["hlog", "--help"]]) {
-      const stdio = ["ignore", full, "pipe"] as const;
-      const { status, stderr } = spawnSync(process.execPath, [MAIN, ...argv], {
-        cwd: dir,
-        stdio: [...stdio],
-        encoding: "utf8",
-      });
-      expect({ argv, status }).toEqual({ argv, status: 70 });
-      expect(stderr).toMatch(/^ringbench: cannot write to standard output: ENOSPC.*\n$/);
+test.skipIf(!fs.existsSync("/dev/full"))(
+  "unwritable standard output causes a one-line error and exit code 70 (needs /dev/full)",
+  async () => {
+    const full = fs.openSync("/dev/full", "w");
+    try {
+      for (const argv of [["--help"], ["sim", "--schema"], ["hlog", "--help"]]) {
+        const stdio = ["ignore", full, "pipe"] as const;
+        const { status, stderr } = spawnSync(process.execPath, [MAIN, ...argv], {
+          cwd: dir,
+          stdio: [...stdio],
+          encoding: "utf8",
+        });
+        expect({ argv, status }).toEqual({ argv, status: 70 });
+        expect(stderr).toMatch(/^ringbench: cannot write to standard output: ENOSPC.*\n$/);
+      }
+    } finally {
+      fs.closeSync(full);
     }
-  } finally {
-    fs.closeSync(full);
-  }
-});
+  },
+);
 
 test("an outdated Node version is reported in one line, before anything is loaded", () => {
   const old = 'Object.defineProperty(process, "versions", { value: { node: "18.19.1" } })';

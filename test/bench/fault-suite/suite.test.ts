@@ -20,6 +20,7 @@ import {
   hasViolations,
 } from "../../../reports/model/commands/fault-result.ts";
 import type { FaultName } from "../../../reports/model/fault-kinds.ts";
+import { testWithEngine } from "../../skips/engine-test.ts";
 import { hasProgram } from "../../skips/skips.ts";
 
 const isNightly = process.env.RINGBENCH_NIGHTLY === "1";
@@ -262,28 +263,25 @@ test("a large sparse file keeps its size, and only its data is damaged", async (
 
 const NATIVE = ["rocksdb", "leveldb", "lmdb", "sqlite"];
 
-test.each(["hashlog", "lsm", "memory", ...NATIVE])(
-  "%s returns corrupted values only if it declares that reads are unverified",
-  async (name) => {
+for (const name of ["hashlog", "lsm", "memory", ...NATIVE]) {
+  const title = `${name} returns corrupted values only if it declares that reads are unverified`;
+  testWithEngine(name, title, async () => {
     const module = await loadEngine(name);
-    if (module.version().endsWith("not installed")) return;
     const [row] = await injectFault(name, "changed byte", 40);
     expect(row!.cases).toBe(40);
     const hasUnwrittenValue = row!.example?.what.includes("that was never written") === true;
     expect(hasUnwrittenValue, row!.example?.what).toBe(!module.supports.verifiesReads);
     expect(row!.violations, row!.example?.what).toBe(0);
-  },
-);
+  });
+}
 
-test.each(["hashlog", "lsm", "memory", ...(isNightly ? NATIVE : [])])(
-  "%s survives kills of its process",
-  async (name) => {
-    if ((await loadEngine(name)).version().endsWith("not installed")) return;
+for (const name of ["hashlog", "lsm", "memory", ...(isNightly ? NATIVE : [])]) {
+  testWithEngine(name, `${name} survives kills of its process`, async () => {
     const [row] = await injectFault(name, "kill -9", 3);
     expect(row!.cases).toBe(3);
     expect(countIncorrectOutcomes(row!), row!.example?.what).toBe(0);
-  },
-);
+  });
+}
 
 describe.skipIf(!hasProgram(process.env, ["strace"]))(
   "faults injected through recorded system calls (needs strace)",

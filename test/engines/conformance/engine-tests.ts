@@ -10,6 +10,7 @@ import type { EngineModule } from "../../../engines/engine.ts";
 import { EngineError } from "../../../engines/errors.ts";
 import { loadEngine, openEngine } from "../../../engines/registry.ts";
 import { nodeFileSystem } from "../../../engines/storage/machine.ts";
+import { testWithEngine } from "../../skips/engine-test.ts";
 import { OWN_ENGINES } from "../support/stores.ts";
 
 const isNightly = process.env.RINGBENCH_NIGHTLY === "1";
@@ -65,11 +66,9 @@ export async function defineConformanceTests(
 
   const unavailableReason = await findUnavailableReason(name, path.join(root, "probe"));
   if (unavailableReason !== undefined) {
-    process.stdout.write(`skipping the conformance tests of ${name}: ${unavailableReason}\n`);
     test(`${name}: a missing package is reported in one line`, () => {
       expect(unavailableReason).not.toContain("\n");
     });
-    return;
   }
   describe(`conformance of ${name}`, () => {
     for (const testCase of conformanceCases()) {
@@ -84,7 +83,7 @@ export async function defineConformanceTests(
         (OWN_ENGINE_NAMES.includes(name) ? REDUNDANT_CASES : SLOW_CASES).test(testCase.name)
       )
         continue;
-      test(testCase.name, async () => {
+      testWithEngine(name, testCase.name, async () => {
         const result = await runConformanceCase(testCase, module, options);
         // A case that has started may turn out not to apply for one reason only: the suite cannot
         // observe a native store's file I/O.

@@ -1,14 +1,10 @@
 // Runs the operation lists of one test file in sequence: chooses the seeds and the engines, and
 // reports the skipped operations.
 
-import fs from "node:fs";
-import os from "node:os";
-import path from "node:path";
 import { expect } from "vitest";
 import type { EngineModule } from "../../../engines/engine.ts";
-import { EngineError } from "../../../engines/errors.ts";
 import { engineNames, loadEngine } from "../../../engines/registry.ts";
-import { open } from "../support/stores.ts";
+import { isEngineInstalled } from "../../skips/skips.ts";
 import { compareEngines } from "./comparison.ts";
 import type { KeyLimits } from "./key-pool.ts";
 import { generateOperations } from "./operation-list.ts";
@@ -18,22 +14,10 @@ import { explainDivergence } from "./report.ts";
 const OPERATIONS = process.env.RINGBENCH_NIGHTLY === "1" ? 1_000_000 : 2000;
 const OPERATIONS_PER_LIST = 2000;
 
-/** Returns the installed engines except `null`, and prints the names of the missing ones. */
-export async function loadInstalledEngines(): Promise<EngineModule[]> {
-  const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-differential-"));
-  const installed: EngineModule[] = [];
-  for (const name of engineNames().filter((candidate) => candidate !== "null")) {
-    const module = await loadEngine(name);
-    try {
-      await (await open(module, path.join(dir, name))).close();
-      installed.push(module);
-    } catch (error) {
-      if (!(error instanceof EngineError && error.code === "ENGINE_UNAVAILABLE")) throw error;
-      process.stdout.write(`the differential test skips ${name}: ${error.message}\n`);
-    }
-  }
-  fs.rmSync(dir, { recursive: true, force: true });
-  return installed;
+/** Returns the installed engines except `null`. common-keys.test.ts counts the missing ones. */
+export function loadInstalledEngines(): Promise<EngineModule[]> {
+  const names = engineNames().filter((name) => name !== "null" && isEngineInstalled(name));
+  return Promise.all(names.map((name) => loadEngine(name)));
 }
 
 /** Returns the key lengths that all the engines accept. */

@@ -4,29 +4,24 @@
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
-import { afterAll, expect, test } from "vitest";
+import { afterAll, expect } from "vitest";
 import type { Engine } from "../../../engines/engine.ts";
-import { EngineError } from "../../../engines/errors.ts";
+import type { EngineError } from "../../../engines/errors.ts";
 import { openEngine } from "../../../engines/registry.ts";
+import { testWithEngine } from "../../skips/engine-test.ts";
 
 const root = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-damage-"));
 afterAll(() => fs.rmSync(root, { recursive: true, force: true }));
 
 const TOKEN = "a value that is easy to find in a file";
 
-async function openOrUndefined(dir: string): Promise<Engine | undefined> {
-  try {
-    return await openEngine("rocksdb", { dir, settings: { memtableBytes: 1024 * 1024 } });
-  } catch (error) {
-    if (error instanceof EngineError && error.code === "ENGINE_UNAVAILABLE") return undefined;
-    throw error;
-  }
+function openStore(dir: string): Promise<Engine> {
+  return openEngine("rocksdb", { dir, settings: { memtableBytes: 1024 * 1024 } });
 }
 
-test("rocksdb, if installed, reports a flipped bit in a table", async () => {
+testWithEngine("rocksdb", "rocksdb reports a flipped bit in a table", async () => {
   const dir = path.join(root, "d");
-  const engine = await openOrUndefined(dir);
-  if (engine === undefined) return;
+  const engine = await openStore(dir);
   const encoder = new TextEncoder();
   for (let i = 0; i < 30_000; i++) {
     await engine.put(encoder.encode(`key ${String(i).padStart(8, "0")}`), encoder.encode(TOKEN));
@@ -41,11 +36,11 @@ test("rocksdb, if installed, reports a flipped bit in a table", async () => {
     bytes[Math.floor(bytes.length / 3)]! ^= 1;
     fs.writeFileSync(file, bytes);
   }
-  const damaged = await openOrUndefined(dir);
+  const damaged = await openStore(dir);
   const errors: unknown[] = [];
   for (let i = 0; i < 30_000; i++) {
     try {
-      const value = await damaged!.get(encoder.encode(`key ${String(i).padStart(8, "0")}`));
+      const value = await damaged.get(encoder.encode(`key ${String(i).padStart(8, "0")}`));
       expect(new TextDecoder().decode(value)).toBe(TOKEN);
     } catch (error) {
       errors.push(error);
@@ -57,5 +52,5 @@ test("rocksdb, if installed, reports a flipped bit in a table", async () => {
     expect((error as EngineError).file).toMatch(/\.sst$/);
     expect((error as EngineError).offset).toBeGreaterThan(0);
   }
-  await damaged!.close();
+  await damaged.close();
 });

@@ -7,9 +7,9 @@ import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
-import { describe, expect, it } from "vitest";
-import { loadEngine } from "../../../engines/registry.ts";
-import { hasProgram } from "../../skips/skips.ts";
+import { beforeAll, describe, expect } from "vitest";
+import { testWithEngine } from "../../skips/engine-test.ts";
+import { hasProgram, isEngineInstalled } from "../../skips/skips.ts";
 import { inTempDir } from "../support/stores.ts";
 
 const isNightly = process.env.RINGBENCH_NIGHTLY === "1";
@@ -21,10 +21,7 @@ const ENGINES = ["hashlog", "lsm", "memory", "leveldb", "rocksdb", "lmdb", "sqli
 
 /** Fills a store of each installed engine, and counts the syncs of its files and folders. */
 async function countSyncs(dir: string, durability: string): Promise<Map<string, number>> {
-  const versions = await Promise.all(
-    ENGINES.map(async (name) => (await loadEngine(name)).version()),
-  );
-  const names = ENGINES.filter((_, i) => !versions[i]!.endsWith("not installed"));
+  const names = ENGINES.filter(isEngineInstalled);
   const getDataDir = (name: string) => path.join(dir, name);
   // `ycsb load` runs the engine in the command's own process. The `engines` command suspends and
   // resumes child processes, which sometimes makes strace fail.
@@ -56,22 +53,25 @@ async function countSyncs(dir: string, durability: string): Promise<Map<string, 
 
 describe.skipIf(!hasProgram(process.env, ["strace"]))("syncs, counted by strace", () => {
   // A normal run tests only the level at which most benchmarks are measured.
-  it.each(isNightly ? ["os", "group", "sync"] : ["group"])(
+  describe.each(isNightly ? ["os", "group", "sync"] : ["group"])(
     "occur once per put at group and sync, and rarely at os: %s",
-    async (level) => {
-      await inTempDir(async (dir) => {
-        const counts = await countSyncs(dir, level);
-        expect([...counts.keys()], "engines that need no optional package").toEqual(
-          expect.arrayContaining(["hashlog", "lsm", "memory", "sqlite"]),
-        );
-        for (const [engine, count] of counts) {
-          const what = `${engine} at ${level}`;
-          if (level !== "os") expect(count, what).toBeGreaterThanOrEqual(PUTS);
-          if (level === "group") continue;
+    (level) => {
+      let counts: ReadonlyMap<string, number> = new Map();
+      beforeAll(() =>
+        inTempDir(async (dir) => {
+          counts = await countSyncs(dir, level);
+        }),
+      );
+
+      for (const engine of ENGINES) {
+        testWithEngine(engine, engine, () => {
+          expect([...counts.keys()]).toContain(engine);
+          const count = counts.get(engine);
+          if (level !== "os") expect(count).toBeGreaterThanOrEqual(PUTS);
           const expectedSyncs = level === "os" ? 0 : PUTS;
-          expect(count, what).toBeLessThan(expectedSyncs + OTHER_SYNCS_MAX);
-        }
-      });
+          if (level !== "group") expect(count).toBeLessThan(expectedSyncs + OTHER_SYNCS_MAX);
+        });
+      }
     },
   );
 });

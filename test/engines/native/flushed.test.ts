@@ -10,16 +10,12 @@ import { afterEach, expect, test, vi } from "vitest";
 import type { Engine } from "../../../engines/engine.ts";
 import { loadEngine, openEngine } from "../../../engines/registry.ts";
 import type { Result } from "../../../reports/model/result.ts";
+import { testWithEngine } from "../../skips/engine-test.ts";
 import { bytes, inTempDir, readContents, text } from "../support/stores.ts";
 
 const MAIN = path.join(import.meta.dirname, "../../../bench/cli/main.ts");
 
 afterEach(() => vi.restoreAllMocks());
-
-/** The engine's package is optional, and may not be installed. */
-async function isInstalled(name: string): Promise<boolean> {
-  return !(await loadEngine(name)).version().endsWith("not installed");
-}
 
 async function collectReportedLevels(
   dir: string,
@@ -40,55 +36,62 @@ async function collectReportedLevels(
   return levels;
 }
 
-test("lmdb switches to its `osOnceFlushed` level at the first flush, and reports it", async () => {
-  if (!(await isInstalled("lmdb"))) return;
-  const { osOnceFlushed } = (await loadEngine("lmdb")).supports;
-  expect(osOnceFlushed).toBe("group");
-  await inTempDir(async (dir) => {
-    expect(await collectReportedLevels(`${dir}/kept`, false)).toEqual([
-      undefined,
-      "group",
-      "group",
-      "group",
+testWithEngine(
+  "lmdb",
+  "lmdb switches to its `osOnceFlushed` level at the first flush, and reports it",
+  async () => {
+    const { osOnceFlushed } = (await loadEngine("lmdb")).supports;
+    expect(osOnceFlushed).toBe("group");
+    await inTempDir(async (dir) => {
+      expect(await collectReportedLevels(`${dir}/kept`, false)).toEqual([
+        undefined,
+        "group",
+        "group",
+        "group",
+      ]);
+      expect(await collectReportedLevels(`${dir}/scratch`, true)).toEqual(Array(4).fill(undefined));
+    });
+  },
+);
+
+for (const name of ["lmdb", "sqlite"]) {
+  testWithEngine(name, `${name}: open readers survive the first flush`, async () => {
+    await inTempDir(async (dir) => {
+      const engine = await openEngine(name, { dir });
+      await engine.put(bytes("a"), bytes("1"));
+      const snapshot = engine.snapshot();
+      const cursor = engine.scan();
+      await engine.flush();
+      await engine.put(bytes("a"), bytes("2"));
+      await engine.put(bytes("b"), bytes("2"));
+      expect(text(await engine.get(bytes("a"), snapshot))).toBe("1");
+      expect((await cursor.next())?.count).toBe(1);
+      await cursor.close();
+      snapshot.close();
+      expect(await readContents(engine)).toEqual(
+        new Map([
+          ["a", "2"],
+          ["b", "2"],
+        ]),
+      );
+      await engine.close();
+    });
+  });
+}
+
+testWithEngine(
+  "lmdb",
+  "a benchmark that loads, flushes and reopens still measures lmdb at os",
+  async () => {
+    const selection = ["--engines", "lmdb", "--benchmarks", "overwrite", "--records", "500"];
+    const args = [MAIN, "engines", ...selection, "--durability", "os", "--json"];
+    const output = execFileSync(process.execPath, args, { encoding: "utf8", stdio: "pipe" });
+    const { rows } = JSON.parse(output) as Pick<Result, "rows">;
+    expect(rows.map(({ durability, stats }) => [durability, stats.durability])).toEqual([
+      ["os", undefined],
     ]);
-    expect(await collectReportedLevels(`${dir}/scratch`, true)).toEqual(Array(4).fill(undefined));
-  });
-});
-
-test.each(["lmdb", "sqlite"])("%s: open readers survive the first flush", async (name) => {
-  if (!(await isInstalled(name))) return;
-  await inTempDir(async (dir) => {
-    const engine = await openEngine(name, { dir });
-    await engine.put(bytes("a"), bytes("1"));
-    const snapshot = engine.snapshot();
-    const cursor = engine.scan();
-    await engine.flush();
-    await engine.put(bytes("a"), bytes("2"));
-    await engine.put(bytes("b"), bytes("2"));
-    expect(text(await engine.get(bytes("a"), snapshot))).toBe("1");
-    expect((await cursor.next())?.count).toBe(1);
-    await cursor.close();
-    snapshot.close();
-    expect(await readContents(engine)).toEqual(
-      new Map([
-        ["a", "2"],
-        ["b", "2"],
-      ]),
-    );
-    await engine.close();
-  });
-});
-
-test("a benchmark that loads, flushes and reopens still measures lmdb at os", async () => {
-  if (!(await isInstalled("lmdb"))) return;
-  const selection = ["--engines", "lmdb", "--benchmarks", "overwrite", "--records", "500"];
-  const args = [MAIN, "engines", ...selection, "--durability", "os", "--json"];
-  const output = execFileSync(process.execPath, args, { encoding: "utf8", stdio: "pipe" });
-  const { rows } = JSON.parse(output) as Pick<Result, "rows">;
-  expect(rows.map(({ durability, stats }) => [durability, stats.durability])).toEqual([
-    ["os", undefined],
-  ]);
-});
+  },
+);
 
 test("sqlite enables fullfsync, so that syncs reach the disk on macOS too", async () => {
   const exec = vi.spyOn(DatabaseSync.prototype, "exec");

@@ -8,16 +8,13 @@ import { WriteBatch } from "../../../engines/batch.ts";
 import type { Engine } from "../../../engines/engine.ts";
 import { readCompactionDebtBytes } from "../../../engines/native/rocksdb.ts";
 import { loadEngine, openEngine } from "../../../engines/registry.ts";
+import { testWithEngine } from "../../skips/engine-test.ts";
 import { inTempDir } from "../support/stores.ts";
 
 const GIB = 2 ** 30;
 const RECORDS = 1000;
 
 afterEach(() => vi.restoreAllMocks());
-
-async function isInstalled(name: string): Promise<boolean> {
-  return !(await loadEngine(name)).version().endsWith("not installed");
-}
 
 function makeKey(i: number): Buffer {
   return Buffer.from(String((i * 7919) % 100_003).padStart(16, "0"));
@@ -125,49 +122,55 @@ test("sqlite does not compile a scan again for each limit that is bound", async 
   });
 });
 
-test.each([
+for (const [name, cacheBytes] of [
   ["rocksdb", GIB / 32],
   ["leveldb", GIB / 32],
   ["leveldb", 8 * GIB],
   ["leveldb", 16 * GIB],
-])("scans of %s fill a cache of %i bytes", async (name, cacheBytes) => {
-  if (!(await isInstalled(name))) return;
-  await inTempDir(async (dir) => {
-    const loading = await openEngine(name, { dir });
-    await fill(loading, 1000);
-    await loading.close();
-    const engine = await openEngine(name, { dir, cacheBytes });
-    for (let i = 0; i < 100; i++) await scanFrom(engine, i);
-    const { cache, cacheAndMemtables } = engine.stats().memoryBytes!;
-    await engine.close();
-    expect(cache ?? cacheAndMemtables).toBeGreaterThan(500 * RECORDS);
+] as const) {
+  testWithEngine(name, `scans of ${name} fill a cache of ${cacheBytes} bytes`, async () => {
+    await inTempDir(async (dir) => {
+      const loading = await openEngine(name, { dir });
+      await fill(loading, 1000);
+      await loading.close();
+      const engine = await openEngine(name, { dir, cacheBytes });
+      for (let i = 0; i < 100; i++) await scanFrom(engine, i);
+      const { cache, cacheAndMemtables } = engine.stats().memoryBytes!;
+      await engine.close();
+      expect(cache ?? cacheAndMemtables).toBeGreaterThan(500 * RECORDS);
+    });
   });
-});
+}
 
-test("leveldb's memtable does not shrink to the minimum in a cache of 16 GiB", async () => {
-  if (!(await isInstalled("leveldb"))) return;
-  await inTempDir(async (dir) => {
-    const engine = await openEngine("leveldb", { dir, cacheBytes: 16 * GIB });
-    await fill(engine, 1000);
-    await engine.close();
-    expect(fs.readdirSync(`${dir}/data`).filter((name) => name.endsWith(".ldb"))).toEqual([]);
-  });
-});
+testWithEngine(
+  "leveldb",
+  "leveldb's memtable does not shrink to the minimum in a cache of 16 GiB",
+  async () => {
+    await inTempDir(async (dir) => {
+      const engine = await openEngine("leveldb", { dir, cacheBytes: 16 * GIB });
+      await fill(engine, 1000);
+      await engine.close();
+      expect(fs.readdirSync(`${dir}/data`).filter((name) => name.endsWith(".ldb"))).toEqual([]);
+    });
+  },
+);
 
-test.each([
+for (const [settings, expected] of [
   [{}, "kNoCompression"],
   [{ walCompression: true }, "kZSTD"],
-])("rocksdb with %o trains no dictionary, and its log has %s", async (settings, expected) => {
-  if (!(await isInstalled("rocksdb"))) return;
-  await inTempDir(async (dir) => {
-    await (await openEngine("rocksdb", { dir, settings })).close();
-    const name = fs.readdirSync(`${dir}/data`).findLast((each) => each.startsWith("OPTIONS"));
-    const options = fs.readFileSync(`${dir}/data/${name}`, "utf8");
-    expect(options).toContain(`wal_compression=${expected}`);
-    expect(options).toMatch(/compression_per_level=.*kZSTD/);
-    expect(options).not.toMatch(/max_dict_bytes=[1-9]/);
+] as const) {
+  const title = `rocksdb with ${JSON.stringify(settings)} trains no dictionary`;
+  testWithEngine("rocksdb", `${title}, and its log has ${expected}`, async () => {
+    await inTempDir(async (dir) => {
+      await (await openEngine("rocksdb", { dir, settings })).close();
+      const name = fs.readdirSync(`${dir}/data`).findLast((each) => each.startsWith("OPTIONS"));
+      const options = fs.readFileSync(`${dir}/data/${name}`, "utf8");
+      expect(options).toContain(`wal_compression=${expected}`);
+      expect(options).toMatch(/compression_per_level=.*kZSTD/);
+      expect(options).not.toMatch(/max_dict_bytes=[1-9]/);
+    });
   });
-});
+}
 
 test("rocksdb reports a compaction debt for as long as background work is due or running", () => {
   const read = (properties: Record<string, number>) =>

@@ -8,7 +8,7 @@ import { spawnSync } from "node:child_process";
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { afterAll, beforeAll, describe, expect } from "vitest";
 import type { CrashedStore } from "../../../engines/conformance/cases/crash-plan.ts";
 import type { Durability, EngineModule, EngineOptions } from "../../../engines/engine.ts";
 import {
@@ -18,7 +18,8 @@ import {
 import { buildStraceArgs, readTrace } from "../../../engines/power-loss/strace-output.ts";
 import { loadEngine } from "../../../engines/registry.ts";
 import { Random } from "../../../workloads/random.ts";
-import { hasProgram } from "../../skips/skips.ts";
+import { testWithEngine } from "../../skips/engine-test.ts";
+import { hasProgram, isEngineInstalled } from "../../skips/skips.ts";
 import { MemoryFileSystem } from "../support/memory-filesystem.ts";
 import { getSmallFileSettings, inTempDir, isOwnEngine, OWN_ENGINES } from "../support/stores.ts";
 import { checkCrashedStore } from "./check-crashed-store.ts";
@@ -192,21 +193,19 @@ function checkOnDisk(engine: string, losses: readonly PowerLoss[]): string {
 describe.skipIf(!hasProgram(process.env, ["strace"]))("a power loss, simulated from strace", () => {
   let root = "";
   let recorded: ReadonlyMap<Case, DiskEvent[]> = new Map();
-  beforeAll(async () => {
+  beforeAll(() => {
     root = fs.realpathSync(fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-power-")));
-    const modules = await Promise.all(CASES.map(({ engine }) => loadEngine(engine)));
-    const installed = CASES.filter((_, i) => !modules[i]!.version().endsWith("not installed"));
+    const installed = CASES.filter(({ engine }) => isEngineInstalled(engine));
     recorded = record(root, installed);
   });
   afterAll(() => {
     fs.rmSync(root, { recursive: true, force: true });
   });
 
-  it.each(CASES)(
-    "keeps the data that $engine made durable at $durability, if it is installed",
-    async (testCase) => {
-      const events = recorded.get(testCase);
-      if (events === undefined) return;
+  for (const testCase of CASES) {
+    const title = `keeps the data that ${testCase.engine} made durable at ${testCase.durability}`;
+    testWithEngine(testCase.engine, title, async () => {
+      const events = recorded.get(testCase)!;
       const module = await loadEngine(testCase.engine);
       await inTempDir(async (dir) => {
         const losses = drawPowerLosses(dir, events, testCase);
@@ -215,6 +214,6 @@ describe.skipIf(!hasProgram(process.env, ["strace"]))("a power loss, simulated f
           : checkOnDisk(testCase.engine, losses);
         expect(report).toBe(losses.map(({ store }) => `${store.at}: intact\n`).join(""));
       });
-    },
-  );
+    });
+  }
 });

@@ -7,6 +7,7 @@ import { systemTimer } from "../../../bench/measure/time/timer.ts";
 import { WriteBatch } from "../../../engines/batch.ts";
 import type { Durability, Engine, EngineEvent, EngineModule } from "../../../engines/engine.ts";
 import { EngineError } from "../../../engines/errors.ts";
+import { canMount } from "../../skips/skips.ts";
 import { createSmallMemoryDisk, type Disk, mountSmallDisk } from "../support/disk.ts";
 import {
   bytes,
@@ -172,12 +173,8 @@ describe.each(OWN_ENGINES)("$name on a disk that fills up", (module) => {
     (durability) => fillDiskAndResume(module, durability, createSmallMemoryDisk(DISK_BYTES)),
   );
 
-  it("behaves the same on a real tmpfs, if mounting is permitted", async () => {
+  it.skipIf(!canMount())("behaves the same on a real tmpfs (needs mount)", async () => {
     const disk = mountSmallDisk(DISK_BYTES);
-    if (disk === undefined) {
-      process.stdout.write("mounting is not permitted: a full disk was tested in memory only\n");
-      return;
-    }
     try {
       await fillDiskAndResume(module, "os", disk);
     } finally {

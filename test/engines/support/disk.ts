@@ -27,16 +27,16 @@ export function createSmallMemoryDisk(sizeBytes: number): Disk {
   return { fileSystem: disk.mount(), dir: "/store", free, remove: () => {} };
 }
 
-/** Mounts a tmpfs. Returns undefined if mounting is not permitted. */
-export function mountSmallDisk(sizeBytes: number): Disk | undefined {
+/** Mounts a tmpfs. Throws if mounting is not permitted, so check `canMount` first. */
+export function mountSmallDisk(sizeBytes: number): Disk {
   let capacityBytes = (sizeBytes / 8) * 6;
   const mountPoint = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-disk-"));
   try {
     const options = ["-t", "tmpfs", "-o", `size=${capacityBytes}`, "tmpfs", mountPoint];
     execFileSync("mount", options, { stdio: "ignore" });
-  } catch {
+  } catch (error) {
     fs.rmdirSync(mountPoint);
-    return undefined;
+    throw error;
   }
   return {
     fileSystem: nodeFileSystem,

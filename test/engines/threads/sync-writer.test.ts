@@ -3,9 +3,10 @@
 
 import { once } from "node:events";
 import { Worker } from "node:worker_threads";
-import { expect, test } from "vitest";
+import { expect } from "vitest";
 import type { Durability } from "../../../engines/engine.ts";
-import { loadEngine, openEngine } from "../../../engines/registry.ts";
+import { openEngine } from "../../../engines/registry.ts";
+import { testWithEngine } from "../../skips/engine-test.ts";
 import { inTempDir } from "../support/stores.ts";
 
 const REGISTRY = new URL("../../../engines/registry.ts", import.meta.url).href;
@@ -30,11 +31,9 @@ async function countOwnerBytes(name: string, durability: Durability): Promise<nu
   return bytes;
 }
 
-test("only the owner writes at sync", async () => {
-  for (const name of ["leveldb", "rocksdb"]) {
-    // Their packages are optional.
-    if ((await loadEngine(name)).version().endsWith("not installed")) continue;
+for (const name of ["leveldb", "rocksdb"]) {
+  testWithEngine(name, `only the owner of ${name} writes at sync`, async () => {
     expect(await countOwnerBytes(name, "sync"), name).toBe(8);
     expect(await countOwnerBytes(name, "group"), name).toBe(0);
-  }
-});
+  });
+}

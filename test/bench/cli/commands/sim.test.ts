@@ -192,18 +192,26 @@ describe("sim", () => {
     expect(cap).toMatch(/^ap {10}reads \d+, .*, staleReadFraction 0\.\d{4}$/m);
   });
 
-  test("the documented planted-bug example is the same everywhere, and finds the bug", async () => {
+  function readPlantedExamples(): string[] {
     const pages = ["docs/cluster/simulation.md", "bench/cli/commands/sim/command.ts"];
-    const lines = pages.map((page) => {
+    return pages.map((page) => {
       const text = fs.readFileSync(new URL(`../../../../${page}`, import.meta.url), "utf8");
       return /sim (--seeds? .*--plant ack-before-durable)/.exec(text)![1]!;
     });
-    expect(new Set(lines).size).toBe(1);
-    // Each seed takes seconds, so the example runs only nightly.
-    if (process.env.RINGBENCH_NIGHTLY !== "1") return;
-    const { exit } = await cli("sim", ...lines[0]!.split(" "), "--shrink", "0");
-    expect(exit).toBe(1);
+  }
+
+  test("the documented planted-bug example is the same everywhere", () => {
+    expect(new Set(readPlantedExamples()).size).toBe(1);
   });
+
+  // Each seed takes seconds.
+  test.skipIf(process.env.RINGBENCH_NIGHTLY !== "1")(
+    "the documented planted-bug example finds the bug (nightly)",
+    async () => {
+      const { exit } = await cli("sim", ...readPlantedExamples()[0]!.split(" "), "--shrink", "0");
+      expect(exit).toBe(1);
+    },
+  );
 
   test("--histories writes files for which check-history gives the same verdict", async () => {
     const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-sim-"));

@@ -56,7 +56,10 @@ test("measures the costs of the real process", () => {
   const meter = new CostMeter();
   const costs = meter.end();
   expect(costs.cpuNs).toBeGreaterThanOrEqual(0);
-  if (!hasProc()) return;
+});
+
+test.skipIf(!hasProc())("measures the memory of the real process (needs /proc)", () => {
+  const costs = new CostMeter().end();
   // Node alone uses tens of megabytes of both anonymous and shared memory.
   expect(costs.peakAnonymousBytes).toBeGreaterThan(1e6);
   expect(costs.peakSharedBytes).toBeGreaterThan(1e6);

@@ -114,38 +114,42 @@ describe("the default scenario", () => {
     expect([...found].sort()).toEqual([...listed].sort());
   });
 
-  if (!isNightly) return;
+  test.skipIf(!isNightly)(
+    "shrinks a failing plan to a smaller one that fails the same checker (nightly)",
+    async () => {
+      // With this bug, a read waits for one replica too few. `kept` is the subset of the plan's
+      // faults and operations that still fails.
+      const planted = { seeds: [1], planted: "read-one-less" };
+      const { violations } = await run({ ...planted, shrinkAttemptsMax: 6 });
+      const { plan, kept, checker } = violations.find(
+        (violation) => violation.checker === "answers",
+      )!;
+      const smaller = selectPlanSubset(plan, kept!);
+      expect(smaller.operations.length).toBeLessThan(plan.operations.length / 10);
+      const again = await run({ ...planted, kept: kept! });
+      expect(again.violations.map((violation) => violation.checker)).toContain(checker);
+    },
+  );
 
-  test("shrinks a failing plan to a smaller one that fails the same checker", async () => {
-    // With this bug, a read waits for one replica too few. `kept` is the subset of the plan's
-    // faults and operations that still fails.
-    const planted = { seeds: [1], planted: "read-one-less" };
-    const { violations } = await run({ ...planted, shrinkAttemptsMax: 6 });
-    const { plan, kept, checker } = violations.find(
-      (violation) => violation.checker === "answers",
-    )!;
-    const smaller = selectPlanSubset(plan, kept!);
-    expect(smaller.operations.length).toBeLessThan(plan.operations.length / 10);
-    const again = await run({ ...planted, kept: kept! });
-    expect(again.violations.map((violation) => violation.checker)).toContain(checker);
-  });
-
-  test("passes 200 one-minute seeds, which reach every fault kind and mark", async () => {
-    let fewest = Number.POSITIVE_INFINITY;
-    const { violations, faultsByKind, marks } = await run({
-      seeds: upTo(200),
-      minutes: 1,
-      onSeed: (_seed, outcome) => {
-        fewest = Math.min(fewest, outcome.operations);
-      },
-    });
-    expect(violations.map(({ seed, message }) => `seed ${seed}: ${message}`)).toEqual([]);
-    expect(fewest).toBeGreaterThanOrEqual(2000);
-    expect(Object.keys(faultsByKind).length).toBeGreaterThanOrEqual(15);
-    for (const [kind, count] of Object.entries(faultsByKind)) {
-      expect(count, kind).toBeGreaterThanOrEqual(200);
-    }
-    const unreached = Object.entries(marks).filter(([, count]) => count === 0);
-    expect(unreached).toEqual([]);
-  });
+  test.skipIf(!isNightly)(
+    "passes 200 one-minute seeds, which reach every fault kind and mark (nightly)",
+    async () => {
+      let fewest = Number.POSITIVE_INFINITY;
+      const { violations, faultsByKind, marks } = await run({
+        seeds: upTo(200),
+        minutes: 1,
+        onSeed: (_seed, outcome) => {
+          fewest = Math.min(fewest, outcome.operations);
+        },
+      });
+      expect(violations.map(({ seed, message }) => `seed ${seed}: ${message}`)).toEqual([]);
+      expect(fewest).toBeGreaterThanOrEqual(2000);
+      expect(Object.keys(faultsByKind).length).toBeGreaterThanOrEqual(15);
+      for (const [kind, count] of Object.entries(faultsByKind)) {
+        expect(count, kind).toBeGreaterThanOrEqual(200);
+      }
+      const unreached = Object.entries(marks).filter(([, count]) => count === 0);
+      expect(unreached).toEqual([]);
+    },
+  );
 });

@@ -4,17 +4,19 @@ import { expect, test } from "vitest";
 import { everything } from "../../../../cluster/simulation/scenarios/everything.ts";
 import { isNightly, runScenario, upTo } from "../run-scenario.ts";
 
-/** Each bug, with the first seed that exposes it. */
-test.each([
-  // A node takes over a partition without fetching its keys.
-  ["transfer-from-none", 1],
-  ["ack-before-durable", 13],
-])("the planted bug %s is caught", async (planted, seed) => {
-  // Each run takes seconds, so only the first bug is tested outside the nightly run.
-  if (!isNightly && seed > 1) return;
+/** `seed` is the first one that exposes the bug. */
+async function expectCaught(planted: string, seed: number): Promise<void> {
   const { violations } = await runScenario(everything, { seeds: [seed], minutes: 0.5, planted });
   expect(violations).not.toEqual([]);
-});
+}
+
+// A node takes over a partition without fetching its keys.
+test("the planted bug transfer-from-none is caught", () => expectCaught("transfer-from-none", 1));
+
+// Each run takes seconds, so only the first bug is tested outside the nightly run.
+test.skipIf(!isNightly)("the planted bug ack-before-durable is caught (nightly)", () =>
+  expectCaught("ack-before-durable", 13),
+);
 
 test("no guarantee is violated while the ring changes and disks are lost", async () => {
   const seeds = upTo(isNightly ? 300 : 2);

@@ -52,21 +52,19 @@ describe("a cluster of 100 members", () => {
   });
 });
 
-if (isNightly) {
-  describe("the scenario gossip-1000", () => {
-    test("passes all of its checks", async () => {
-      const { violations, measures } = await runScenario(gossip1000, { seeds: [1, 2], minutes: 1 });
-      expect(violations.map(({ message }) => message)).toEqual([]);
-      console.info(JSON.stringify(gossip1000.computeMetrics!(measures.counts!), null, 2));
-    });
-
-    test.each(gossip1000.bugs)("catches the planted bug $name: $description", async ({ name }) => {
-      const { violations } = await runScenario(gossip1000, {
-        seeds: [1],
-        minutes: 1,
-        planted: name,
-      });
-      expect(violations.length).toBeGreaterThan(0);
-    });
+describe.skipIf(!isNightly)("the scenario gossip-1000 (nightly)", () => {
+  test("passes all of its checks", async () => {
+    const { violations, measures } = await runScenario(gossip1000, { seeds: [1, 2], minutes: 1 });
+    expect(violations.map(({ message }) => message)).toEqual([]);
+    console.info(JSON.stringify(gossip1000.computeMetrics!(measures.counts!), null, 2));
   });
-}
+
+  test.each(gossip1000.bugs)("catches the planted bug $name: $description", async ({ name }) => {
+    const { violations } = await runScenario(gossip1000, {
+      seeds: [1],
+      minutes: 1,
+      planted: name,
+    });
+    expect(violations.length).toBeGreaterThan(0);
+  });
+});

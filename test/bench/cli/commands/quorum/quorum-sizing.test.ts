@@ -288,10 +288,12 @@ test("the printed command confirms the answer on processes", async () => {
   });
 }, 60_000);
 
-test("the combinations of one answer are simulated side by side", async () => {
-  if (os.availableParallelism() < 2) return;
-  const second = Promise.withResolvers<void>();
-  // The first run ends only after that of another combination has begun.
-  const onRun = (run: PlannedRun) => (countNodes(run) === 3 ? second.promise : second.resolve());
-  expect((await size("--nodes 3,6 --p99 200", {}, { onRun })).exit).toBe(0);
-});
+test.skipIf(os.availableParallelism() < 2)(
+  "the combinations of one answer are simulated side by side (needs two cores)",
+  async () => {
+    const second = Promise.withResolvers<void>();
+    // The first run ends only after that of another combination has begun.
+    const onRun = (run: PlannedRun) => (countNodes(run) === 3 ? second.promise : second.resolve());
+    expect((await size("--nodes 3,6 --p99 200", {}, { onRun })).exit).toBe(0);
+  },
+);

@@ -8,6 +8,7 @@ import path from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { resultSchema } from "../../../../../reports/model/result.ts";
 import { mountSmallDisk } from "../../../../engines/support/disk.ts";
+import { canMount } from "../../../../skips/skips.ts";
 import { cli } from "../../run-cli.ts";
 
 const MAIN = path.resolve("bench/cli/main.ts");
@@ -62,13 +63,9 @@ describe.each(["hashlog", "lsm", "memory"])("%s on a full disk", (name) => {
 
 // An lsm background thread is still running when the load stops. The process must wait for that
 // thread, and then report the error.
-test("an lsm load stops cleanly on a real full disk, if mounting is permitted", () => {
+test.skipIf(!canMount())("an lsm load stops cleanly on a real full disk (needs mount)", () => {
   for (let attempt = 0; attempt < (process.env.RINGBENCH_NIGHTLY === "1" ? 4 : 1); attempt++) {
     const disk = mountSmallDisk(64 * 1024 * 1024);
-    if (disk === undefined) {
-      process.stdout.write("mounting is not permitted: only the in-memory full disk was tested\n");
-      return;
-    }
     try {
       const args = ["--engine", "lsm", "--dir", disk.dir, "--preset", "workloada"];
       const argv = [MAIN, "ycsb", "load", ...args, "-p", "recordcount=200000"];
