@@ -3,16 +3,15 @@
 // that are rolled back in the meantime. The writer of the file pauses at each asynchronous read.
 
 import fs from "node:fs";
-import path from "node:path";
 import { describe, expect, it } from "vitest";
 import type { Engine, EngineEvent } from "../../../engines/engine.ts";
 import type { EngineError } from "../../../engines/errors.ts";
 import { memoryModule } from "../../../engines/memory/memory.ts";
 import { completeOptions } from "../../../engines/options.ts";
 import type { File, OpenMode } from "../../../engines/storage/filesystem.ts";
-import { nodeFileSystem, systemClock } from "../../../engines/storage/machine.ts";
+import { nodeFileSystem } from "../../../engines/storage/machine.ts";
 import { FaultyFileSystem } from "../support/faulty-filesystem.ts";
-import { bytes, createXorshift, inTempDir, open, readContents, text } from "../support/stores.ts";
+import { bytes, inTempDir, open, readContents, text } from "../support/stores.ts";
 import { TINY_SETTINGS, engine as tinyModule } from "./tiny-memory.ts";
 
 const COUNT = 1200;
@@ -157,49 +156,69 @@ describe("writing a snapshot file", () => {
   });
 });
 
-/** Measures the longest event-loop ticks while a million keys are written to a snapshot file. */
-async function measureLongestTicks(dir: string): Promise<string> {
-  const settings = { snapshotLogBytes: 2 ** 40 };
-  const engine = await memoryModule.open(completeOptions({ dir, settings }));
-  const value = new Uint8Array(100).fill(7);
-  const random = createXorshift(1);
-  for (let i = 0; i < 1_000_000; i++) await engine.put(bytes(`k${i}`.padStart(16, "0")), value);
-  await engine.flush();
-  const probe = nodeFileSystem.openSync(path.join(dir, "ENGINE"), "read");
-  const ticksMs: number[] = [];
-  let isDone = false;
-  const compacted = engine.compact().finally(() => {
-    isDone = true;
-  });
-  for (let last = systemClock.now(); !isDone; ) {
-    await probe.read(new Uint8Array(1), 0, 1, 0);
-    const key = bytes(`k${random(1_000_000)}`.padStart(16, "0"));
-    await engine.get(key);
-    await engine.put(key, value);
-    const now = systemClock.now();
-    ticksMs.push((now - last) / 1e6);
-    last = now;
+/** Records the work on snapshot files between two pauses of their writer, and between two syncs. */
+class StepFileSystem extends FaultyFileSystem {
+  /** The pauses before and after the manifest lists the snapshot file. */
+  readonly pauses = { copying: 0, indexing: 0 };
+  stepBytesMax = 0;
+  unsyncedBytesMax = 0;
+  #phase: "idle" | "copying" | "indexing" = "idle";
+  #stepBytes = 0;
+  #unsyncedBytes = 0;
+
+  override onBackgroundRead = () => {
+    if (this.#phase !== "idle") this.pauses[this.#phase]++;
+    this.#stepBytes = 0;
+  };
+
+  override openSync(filePath: string, mode: OpenMode): File {
+    const file = super.openSync(filePath, mode);
+    if (!filePath.endsWith(".snap") || mode === "read") return file;
+    this.#phase = "copying";
+    return {
+      ...file,
+      writeSync: (buffer, offset, length, position) => {
+        this.#stepBytes += length;
+        this.#unsyncedBytes += length;
+        this.stepBytesMax = Math.max(this.stepBytesMax, this.#stepBytes);
+        this.unsyncedBytesMax = Math.max(this.unsyncedBytesMax, this.#unsyncedBytes);
+        file.writeSync(buffer, offset, length, position);
+      },
+      sync: () => {
+        this.#unsyncedBytes = 0;
+        return file.sync();
+      },
+    };
   }
-  await compacted;
-  probe.closeSync();
-  await engine.close();
-  ticksMs.sort((left, right) => right - left);
-  const p999 = ticksMs[Math.floor(ticksMs.length / 1000)]!;
-  const longest = ticksMs.slice(0, 5).map((ms) => ms.toFixed(2));
-  return `${longest.join(", ")} ms; p99.9 ${p999.toFixed(2)} ms of ${ticksMs.length} ticks`;
+
+  override renameSync(from: string, to: string): void {
+    super.renameSync(from, to);
+    if (this.#phase === "copying") this.#phase = "indexing";
+  }
 }
 
-if (process.env.RINGBENCH_NIGHTLY === "1") {
-  describe("writing a snapshot file of a million keys", () => {
-    it("prints its longest pauses, for manual review on an idle machine", async () => {
-      await inTempDir(async (dir) => {
-        process.stdout.write(
-          `longest ticks during a snapshot: ${await measureLongestTicks(dir)}\n`,
-        );
-      });
+describe("writing a snapshot file of values that are in memory", () => {
+  const keys = process.env.RINGBENCH_NIGHTLY === "1" ? 1_000_000 : 100_000;
+
+  // The number of keys ends a step of small records, and the number of bytes one of large records.
+  it.each([1, 100])("bounds the work of each step, with values of %i bytes", async (valueBytes) => {
+    await inTempDir(async (dir) => {
+      const fileSystem = new StepFileSystem();
+      const settings = { snapshotLogBytes: 2 ** 40 };
+      const engine = await open(memoryModule, dir, { fileSystem, settings });
+      const value = new Uint8Array(valueBytes).fill(7);
+      for (let i = 0; i < keys; i++) await engine.put(bytes(key(i)), value);
+      await engine.compact();
+      await engine.close();
+      expect(fileSystem.pauses.copying).toBeGreaterThanOrEqual(Math.floor(keys / 512));
+      expect(fileSystem.pauses.indexing).toBeGreaterThanOrEqual(Math.floor(keys / 8192));
+      // A limit may be exceeded by the record or the step that reaches it.
+      expect(fileSystem.stepBytesMax).toBeGreaterThan(0);
+      expect(fileSystem.stepBytesMax).toBeLessThanOrEqual(33 * 1024);
+      expect(fileSystem.unsyncedBytesMax).toBeLessThanOrEqual(8 * 2 ** 20 + 33 * 1024);
     });
   });
-}
+});
 
 /** Asynchronous syncs of log files wait for `gate`. `renames` counts manifest updates. */
 class GatedFileSystem extends FaultyFileSystem {
