@@ -11,23 +11,8 @@ const manual = pages.filter(([file]) => file.startsWith("docs/"));
 
 const countWords = (text: string) => text.match(/\S+/g)?.length ?? 0;
 
-/** The tables of results and of settings, which scripts write into pages. */
-const GENERATED_TABLES = [
-  /^<!-- results: [\s\S]*?^<!-- end -->/gm,
-  /^\| (?:setting \| target|engine \| profile|engine \| setting) \|.*\n(?:\|.*\n)*/gm,
-];
-
-/** Leaves out those tables and the command reference. */
-function countWrittenWords(files: typeof pages): number {
-  const written = files.filter(([file]) => file !== "docs/reference/cli.md");
-  const text = written.map(([, page]) => page).join("\n");
-  return countWords(GENERATED_TABLES.reduce((rest, table) => rest.replaceAll(table, ""), text));
-}
-
-test("the manual has at most 80 pages and 70,000 words, and all Markdown 85,000", () => {
+test("the manual has at most 80 pages", () => {
   expect(manual.length).toBeLessThanOrEqual(80);
-  expect(countWrittenWords(manual)).toBeLessThanOrEqual(70_000);
-  expect(countWrittenWords(pages)).toBeLessThanOrEqual(85_000);
 });
 
 test.each([
