@@ -4,8 +4,9 @@ import fs from "node:fs";
 import { type LoopbackServer, serveOnLoopback } from "../../cluster/server/routes.ts";
 import type { Row } from "../../reports/model/result.ts";
 import type { RunProgress } from "../measure/progress.ts";
-import type { PlannedRun } from "../plan/planned-run.ts";
-import type { TrialExecutor } from "../run/execute-run.ts";
+import type { PlannedRun, PlannedTrial } from "../plan/planned-run.ts";
+import type { ExecuteSteps } from "../run/executor.ts";
+import type { RunObserver } from "../run/run-observer.ts";
 import { planEvenRing } from "../stores/cluster/measured-cluster.ts";
 
 /** Listens on a free port. */
@@ -48,13 +49,15 @@ export class LiveExperiment {
   }
 
   /** Wraps `execute` to observe its runs. */
-  observe(execute: TrialExecutor): TrialExecutor {
+  observe(execute: ExecuteSteps): ExecuteSteps {
     return (trial, observer) => this.#observeTrial(trial, observer, execute);
   }
 
   async *#observeTrial(
-    ...[trial, observer, execute]: [...Parameters<TrialExecutor>, TrialExecutor]
-  ): ReturnType<TrialExecutor> {
+    trial: PlannedTrial,
+    observer: RunObserver,
+    execute: ExecuteSteps,
+  ): ReturnType<ExecuteSteps> {
     const [{ workload, cluster }] = trial.runs as [PlannedRun];
     const current: ActiveRun = {
       label: workload.name,
@@ -69,9 +72,11 @@ export class LiveExperiment {
     try {
       const progress = trackProgress(current, observer.progress);
       for await (const row of execute(trial, { ...observer, progress })) {
-        if (row.skipped === undefined) this.#rows.push(summariseRow(row));
-        remaining--;
-        this.#ended++;
+        if (row !== undefined) {
+          if (row.skipped === undefined) this.#rows.push(summariseRow(row));
+          remaining--;
+          this.#ended++;
+        }
         yield row;
       }
     } finally {

@@ -56,12 +56,6 @@ export const TARGETS = {
   store: async (parts) => (await import("../targets/store-target.ts")).createStoreTarget(parts),
 } as const satisfies Partial<Record<TargetKind, (parts: RunTargetOptions) => Promise<RunTarget>>>;
 
-/** Executes a trial like `executeRealTimeTrial`, in whichever process or thread the store runs. */
-export type TrialExecutor = (
-  trial: PlannedTrial,
-  observer: RunObserver,
-) => AsyncGenerator<Row, void, undefined>;
-
 /**
  * Executes a trial in real time and yields one row per run. If the signal is aborted, the current
  * run yields a partial row and no further run starts. Rejects with EngineError, ClusterError,
@@ -171,7 +165,7 @@ export function executeOnTarget(
 }
 
 /** Waits for a single-run trial to finish and returns its row. */
-export async function awaitSingleRow(rows: AsyncIterable<Row>): Promise<Row> {
+export async function awaitSingleRow(rows: AsyncIterable<Row | undefined>): Promise<Row> {
   let only: Row | undefined;
   for await (const row of rows) only = row;
   return only!;

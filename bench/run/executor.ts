@@ -9,17 +9,10 @@ import { GateLink, readGateOrder } from "../system/gate-link.ts";
 import type { MemoryGroup } from "../system/process/memory-group.ts";
 import { executeRivalTrial } from "../targets/rival-target.ts";
 import type { RunTarget } from "../targets/run-target.ts";
-import { DriverOverheads } from "./checks/driver-overhead.ts";
-import { DurabilityChecks } from "./checks/durability.ts";
-import { chargeOwnDelays, type ExecuteControl } from "./checks/generator-control.ts";
-import { SpaceProbes } from "./checks/space.ts";
+import type { Observation } from "./checks/check.ts";
+import { type CheckedTrial, Checks } from "./checks/checks.ts";
 import type { HostContext } from "./context.ts";
-import {
-  awaitSingleRow,
-  type ExecuteRun,
-  executeOnSameDataSet,
-  type TrialExecutor,
-} from "./execute-run.ts";
+import { awaitSingleRow, type ExecuteRun, executeOnSameDataSet } from "./execute-run.ts";
 import { executeTrial, type LoadSource } from "./execute-trial.ts";
 import type { RunObserver } from "./run-observer.ts";
 import { PlainFallback, type Sharing } from "./slices/plain-fallback.ts";
@@ -43,8 +36,6 @@ export interface ExecutorOptions {
   readonly findGroup?: (trial: PlannedTrial) => MemoryGroup | undefined;
   /** After this time an engine's process is killed and its trial fails. Default: no limit. */
   readonly limitMs?: number;
-  /** Whether the rows serve only an estimate, so that their stores need no checks. */
-  readonly skipsChecks?: boolean;
 }
 
 /** A store that the caller has opened in this process. */
@@ -54,86 +45,112 @@ export interface OpenedStore {
   readonly isLimited: boolean;
 }
 
-/** Measures a trial, with the checks before and after it. */
-export type Executor = (
+/**
+ * Measures a trial, and yields its finished rows. If they have to wait for a crash check, it first
+ * yields undefined at the end of each run.
+ */
+export type ExecuteSteps = (
   trial: PlannedTrial,
   observer: RunObserver,
   opened?: OpenedStore,
-) => ReturnType<TrialExecutor>;
+) => AsyncGenerator<Row | undefined, void, undefined>;
 
-export interface PreparedExecutor extends Executor {
-  /** Makes the checks that the first trial of a store would otherwise begin with. */
+export interface Executor extends ExecuteSteps {
+  /**
+   * Makes the checks that precede a trial. Call it while no trial is timed. Without this call, a
+   * store that the executor opens gets no checks.
+   */
   prepare(trial: PlannedTrial, observer: RunObserver): Promise<void>;
 }
 
 /** Concurrent trials of one executor alternate in time slices, so they never run simultaneously. */
-export function createExecutor(context: HostContext, options: ExecutorOptions): PreparedExecutor {
-  const { clock, timer, executeTrial: execute = executeTrial } = context;
-  const { seed = 0, stores, findGroup, skipsChecks, ...shared } = options;
+export function createExecutor(context: HostContext, options: ExecutorOptions): Executor {
+  const { clock, timer, onTrial, executeTrial: execute = executeTrial } = context;
+  const { seed = 0, stores, findGroup, ...shared } = options;
+  const { dataParent, source } = options;
   const timeSlices = new TimeSliceScheduler(new Random(seed).split("turns"));
-  const fallback = new PlainFallback({ timeSlices, gate: GateLink.connect() });
-  const isChecked = readGateOrder()?.isChecked === true;
-  const durability = new DurabilityChecks(options.dataParent);
-  const spaces = new SpaceProbes(options.dataParent);
-  const overheads = new DriverOverheads();
+  const gate = GateLink.connect();
+  const fallback = new PlainFallback({ timeSlices, gate });
+  const checks = new Checks();
+  const describe = (trial: PlannedTrial, observer: RunObserver, opened?: OpenedStore) => {
+    const runAside: CheckedTrial["runAside"] = async (aside, crashObserver) => {
+      if (opened?.isLimited) throw new Error("another process would share the memory limit");
+      const silent = { ...crashObserver, signal: observer.signal, progress: SILENT_PROGRESS };
+      // No substitute replaces a store that the caller has opened.
+      const executeAside = opened ? executeTrial : execute;
+      return awaitSingleRow(executeAside(aside, silent, { dataParent, clock, timer, timeSlices }));
+    };
+    const isKept = stores !== undefined || isKeptByUser(trial.kept);
+    const origin = opened ? "opened" : isKept ? "kept" : "own";
+    return { trial, observer, origin, dataParent, runAside } satisfies CheckedTrial;
+  };
   // The checks start real processes, which a substitute for the trials is there to avoid.
-  const hasChecks = execute === executeTrial && !isChecked && !skipsChecks;
-  const prepare = async ({ runs, kept }: PlannedTrial, observer: RunObserver, isUsers = false) => {
-    // No substitute replaces a store that the caller has opened.
-    if (!hasChecks && !isUsers) return;
-    const isKept = isUsers || stores !== undefined || isKeptByUser(kept);
-    await durability.checkBefore(runs, isKept, observer);
-    if (!isUsers) await spaces.probe(runs, observer);
-    await overheads.measure(runs, options.dataParent, observer);
+  const hasChecks = execute === executeTrial && readGateOrder()?.isChecked !== true;
+  let lastCheck: Promise<unknown> = Promise.resolve();
+  const prepare = async (trial: PlannedTrial, observer: RunObserver) => {
+    const checked = describe(trial, observer);
+    const check = async () => {
+      if (!hasChecks || !checks.isDue(checked)) return;
+      const work = () => checks.before(checked).then(() => ({}));
+      await (gate?.runSlice(true, work) ?? work());
+    };
+    // The trials of a batch, and simulations, call this at the same time.
+    lastCheck = lastCheck.then(check, check);
+    await lastCheck;
   };
   const executeShared = (trial: PlannedTrial, observer: RunObserver, sharing: Sharing) => {
-    const executeObserved: TrialExecutor = (plannedTrial, ownObserver) => {
-      return execute(plannedTrial, ownObserver, {
-        ...shared,
-        ...sharing,
-        clock,
-        timer,
-        prepare: () => prepare(trial, observer),
-        group: findGroup?.(trial),
-      });
-    };
-    const executeOne = (plannedTrial: PlannedTrial) => {
-      if (!hasChecks || isKeptByUser(plannedTrial.kept))
-        return executeObserved(plannedTrial, observer);
-      return durability.checkAfter(plannedTrial, observer, executeObserved);
+    const trialOptions = { ...shared, ...sharing, clock, timer, group: findGroup?.(trial) };
+    const executeOne = (part: PlannedTrial) => {
+      const sparing = isKeptByUser(part.kept) && { onCrashCheck: undefined };
+      return execute(part, { ...observer, ...sparing }, trialOptions);
     };
     if (stores === undefined || trial.runs[0]!.target !== "engine") return executeOne(trial);
     const notify = (line: string) => observer.progress.reportSkipped(line);
     return stores.executeOnKeptStore(trial, { seed, notify }, executeOne);
   };
-  const { onTrial } = context;
-  const executeAndAnnotate: Executor = async function* (trial, observer, opened) {
-    if (trial.runs[0]!.rival) return yield* executeRival(trial, observer, options.dataParent);
-    const mayStartProcesses = opened?.isLimited !== true;
-    const executeControl: ExecuteControl = async (control) => {
-      if (!mayStartProcesses) return undefined;
-      const silent = { signal: observer.signal, progress: SILENT_PROGRESS };
-      const rows = execute(control, silent, { ...shared, clock, timer, timeSlices });
-      return awaitSingleRow(rows).catch(() => undefined);
-    };
-    // An engine in its own process is prepared in its time slice, and other stores run alone.
-    const runsAlone = opened !== undefined || trial.runs[0]!.target !== "engine";
-    if (runsAlone && mayStartProcesses) await prepare(trial, observer, opened !== undefined);
+  const executeChecked: ExecuteSteps = async function* (trial, observer, opened) {
+    if (trial.runs[0]!.rival) return yield* executeRival(trial, observer, dataParent);
+    const checked = describe(trial, observer, opened);
+    if (opened && !opened.isLimited) await checks.before(checked);
     const rows: Row[] = [];
-    onTrial?.({ trial, source: options.source, rows });
+    onTrial?.({ trial, source, rows });
+    const finish = async (measured: Row) => {
+      rows.push(await checks.after(measured, trial.runs[rows.length]!, checked));
+      return rows.at(-1)!;
+    };
+    const mayEnd = !opened && !trial.isUnmeasured && !observer.onHistory;
+    const observation = mayEnd ? checks.observe(checked) : undefined;
+    const { onCrashCheck, ending } = observation ?? {};
     const measuring = opened
       ? executeOnSameDataSet(opened.target, trial.runs, observer)
-      : fallback.execute(trial, observer, (...args) => executeShared(trial, ...args));
-    for await (const measured of measuring) {
-      const run = trial.runs[rows.length]!;
-      const charged = await chargeOwnDelays(measured, run, trial, executeControl);
-      const checked = durability.addTo(spaces.addTo(charged, run), run);
-      const row = overheads.addTo(checked, run, observer);
-      rows.push(row);
-      yield row;
-    }
+      : fallback.execute(trial, { ...observer, onCrashCheck, ending }, (...args) => {
+          return executeShared(trial, ...args);
+        });
+    if (observation === undefined) for await (const row of measuring) yield finish(row);
+    else yield* holdRows(measuring, observation, observer.signal, finish);
   };
-  return Object.assign(executeAndAnnotate, { prepare });
+  return Object.assign(executeChecked, { prepare });
+}
+
+/** Finishes the rows only after the crash check, whose verdict they carry. */
+async function* holdRows(
+  measuring: AsyncIterable<Row>,
+  { onComplete }: Observation,
+  signal: AbortSignal,
+  finish: (measured: Row) => Promise<Row>,
+): ReturnType<ExecuteSteps> {
+  const held: Row[] = [];
+  try {
+    for await (const row of measuring) {
+      held.push(row);
+      yield;
+    }
+    // Without its check the trial is incomplete, and must not be recorded in the journal.
+    if (signal.aborted && held.length > 0) held.push({ ...held.pop()!, partial: true });
+    if (!signal.aborted) onComplete();
+  } finally {
+    for (const row of held) yield finish(row);
+  }
 }
 
 async function* executeRival(trial: PlannedTrial, observer: RunObserver, dataParent: string) {
@@ -143,7 +160,7 @@ async function* executeRival(trial: PlannedTrial, observer: RunObserver, dataPar
   }
 }
 
-/** Like `createExecutor`, but for trials with a single run. */
+/** Like `createExecutor`, but for trials with a single run, which get no checks before them. */
 export function createRunExecutor(context: HostContext, options: ExecutorOptions): ExecuteRun {
   const execute = createExecutor(context, options);
   return (run, observer) => awaitSingleRow(execute(planSingleRun(run), observer));

@@ -146,7 +146,7 @@ function createScheduler(
   recording?: Pick<SchedulerOptions, "environment" | "journal" | "onState">,
 ): Scheduler {
   const { clock, signal, emit } = session;
-  const probing = { dataParent, limitMs: PROBE_MS_MAX, skipsChecks: true };
+  const probing = { dataParent, limitMs: PROBE_MS_MAX };
   return new Scheduler({
     ...recording,
     clock,

@@ -15,7 +15,7 @@ import { isDbBenchRun } from "../plan/db-bench-runs.ts";
 import { withFactors } from "../plan/format-plan.ts";
 import type { ExperimentPlan, ExperimentRun, ExperimentTrial } from "../plan/plan.ts";
 import { createEmptyRow } from "../targets/empty-row.ts";
-import type { TrialExecutor } from "./execute-run.ts";
+import type { Executor } from "./executor.ts";
 import type { TrialKey } from "./journal/journal.ts";
 import { markFoundKeys } from "./rows/found-keys.ts";
 import type { RunObserver } from "./run-observer.ts";
@@ -41,7 +41,7 @@ export interface PlanOutcome {
 }
 
 export interface PlanOptions {
-  readonly execute: TrialExecutor;
+  readonly execute: Executor;
   /** Returns the key of a trial in the journal. Default: the indexes of its runs. */
   readonly identify?: (trial: ExperimentTrial) => TrialKey;
   /** Names a row. Default: by the factors and aliases of its run. */

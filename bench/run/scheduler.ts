@@ -32,8 +32,11 @@ export interface Trial {
   readonly key?: TrialKey;
   /** The resources that the trial needs. A trial without a demand runs alone. */
   readonly demand?: Demand | undefined;
-  /** Yields the row of each run, or nothing for a step that only other trials of its batch have. */
-  execute(observer: RunObserver): AsyncIterable<Row | undefined>;
+  /**
+   * Yields once for each step of its batch: a finished row, or else the number of its runs that
+   * have ended.
+   */
+  execute(observer: RunObserver): AsyncIterable<Row | number>;
 }
 
 export interface Demand {
@@ -231,7 +234,8 @@ export class Scheduler {
     const rows: Row[] = [];
     try {
       for await (const measured of trial.execute({ signal, progress, onState, onOutput })) {
-        if (measured === undefined) {
+        if (typeof measured === "number") {
+          meter.finishRuns(measured);
           yield;
           continue;
         }
@@ -239,7 +243,7 @@ export class Scheduler {
           environment === undefined ? measured : addEnvironmentHash(measured, environment);
         rows.push(row);
         this.#addRow(row);
-        meter.finishRun();
+        meter.finishRuns(rows.length);
         yield;
       }
       const hasAllRows = rows.length > 0 && rows.length === trial.runs.length;

@@ -2,6 +2,7 @@
 // says what their rows mean. The scheduler orders them, their store provides the data, and the
 // executor measures and checks them.
 
+import { spreadEngineChecks } from "../../reports/analysis/engine-checks.ts";
 import type { Row } from "../../reports/model/result.ts";
 import { InvalidRowError } from "../measure/result.ts";
 import type { Configuration } from "../plan/configurations.ts";
@@ -51,8 +52,11 @@ export interface TrialSchedule<Request extends TrialRequest>
   planRound(round: number): readonly Request[] | Promise<readonly Request[]>;
 }
 
-/** Rejects only if a callback of the schedule fails. Only one schedule may run at a time. */
-export function driveTrials<Request extends TrialRequest>(
+/**
+ * Resolves to the rows of each trial, with the verdicts that later trials found for their engines.
+ * Rejects only if a callback of the schedule fails. Only one schedule may run at a time.
+ */
+export async function driveTrials<Request extends TrialRequest>(
   scheduler: Scheduler,
   execute: Executor,
   schedule: TrialSchedule<Request>,
@@ -68,30 +72,43 @@ export function driveTrials<Request extends TrialRequest>(
     };
   };
   const planRound = async (round: number) => (await schedule.planRound(round)).map(toTrial);
-  return scheduler.run({ ...schedule, planRound });
+  const outcome = await scheduler.run({ ...schedule, planRound });
+  const spread = spreadEngineChecks(outcome.results.flatMap(({ rows }) => rows));
+  const results = outcome.results.map((each) => {
+    return { ...each, rows: spread.splice(0, each.rows.length) };
+  });
+  return { ...outcome, results };
 }
 
-/** Yields undefined for each step at which the trial only waits for the others of its batch. */
 async function* executeRequest(
   request: TrialRequest,
   given: RunObserver,
   execute: Executor,
-): AsyncGenerator<Row | undefined, void, undefined> {
+): ReturnType<Trial["execute"]> {
   if (request.isCancelled?.()) return;
   const observer: RunObserver & Partial<Disposable> = request.observe?.(given) ?? given;
+  const { planned, store = FRESH_STORE } = request;
   const rows: Row[] = [];
+  let heldCount = 0;
   try {
     await request.prepare?.(observer);
-    if (request.planned.runs.length === 0) return;
-    if (request.prepare !== undefined) yield;
+    if (planned.runs.length === 0) return;
+    // A check may time something, so it waits for the loads of the batch, and the runs wait for it.
+    yield 0;
+    await store.prepare?.(planned, observer, execute);
+    yield 0;
     yield* listWaits(request, 0);
     for await (const measured of executeRuns(request, observer, execute)) {
+      if (measured === undefined) {
+        yield* [++heldCount, ...listWaits(request, heldCount)];
+        continue;
+      }
       if (measured.invalid && request.rejectsInvalid) throw new InvalidRowError(measured);
       const row = request.label ? request.label(measured, rows.length) : measured;
       if (row === undefined) continue;
       rows.push(row);
       yield row;
-      yield* listWaits(request, rows.length);
+      if (heldCount === 0) yield* listWaits(request, rows.length);
     }
     await request.onRows?.(rows, observer);
   } catch (error) {
@@ -102,16 +119,16 @@ async function* executeRequest(
   }
 }
 
-function listWaits({ positions = [] }: TrialRequest, runIndex: number): undefined[] {
+function listWaits({ positions = [] }: TrialRequest, runIndex: number): number[] {
   const skipped = (positions[runIndex] ?? 0) - (positions[runIndex - 1] ?? -1) - 1;
-  return Array.from({ length: Math.max(0, skipped) }, () => undefined);
+  return Array.from({ length: Math.max(0, skipped) }, () => runIndex);
 }
 
 async function* executeRuns(
   { planned, search, store = FRESH_STORE }: TrialRequest,
   observer: RunObserver,
   execute: Executor,
-): AsyncGenerator<Row, void, undefined> {
+): ReturnType<Executor> {
   const first = planned.runs[0]!;
   const { offer } = first;
   if (search === undefined || offer.kind === "closed") {

@@ -18,7 +18,7 @@ import { environmentSchema } from "./environment.ts";
 import { explanationSchema } from "./explanation.ts";
 import { protocolSchema } from "./protocol.ts";
 import { quorumAdviceSchema } from "./quorum-advice.ts";
-import { checksSchema } from "./row/checks.ts";
+import { checksSchema, engineCheckSchema } from "./row/checks.ts";
 import {
   type CONSISTENCY_GUARANTEES,
   clusterSchema,
@@ -272,6 +272,7 @@ const rowSchema = z.object({
   /** Why the metrics cannot be compared with those of other stores; absent if they can. */
   incomparable: z.string().optional(),
   checks: checksSchema.optional(),
+  engineCheck: engineCheckSchema.optional(),
   driverOverhead: driverOverheadSchema.optional(),
   /** Only in journals: why the store did not run this workload. Results omit such rows. */
   skipped: z.string().optional(),

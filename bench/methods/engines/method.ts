@@ -11,7 +11,7 @@ import { type ExperimentPlan, planRepeats, replaceRuns } from "../../plan/plan.t
 import { SUITE_PROTOCOL } from "../../plan/protocol.ts";
 import { hashCode } from "../../plan/user-modules.ts";
 import type { Benchmark, Session } from "../../run/benchmark.ts";
-import type { TrialExecutor } from "../../run/execute-run.ts";
+import type { Executor } from "../../run/executor.ts";
 import { createExecutor, createRunExecutor } from "../../run/executor.ts";
 import { checkResumableFolder, findSeedRule, statFiles } from "../../run/journal/resume.ts";
 import { listRivalWarnings, measurePlan } from "../../run/measure-plan.ts";
@@ -166,7 +166,7 @@ async function openStores(request: SuiteRequest, options: EnginesOptions, sessio
 async function compare(
   plan: ExperimentPlan,
   labels: StoreLabels,
-  execute: TrialExecutor,
+  execute: Executor,
   scheduler: Scheduler,
 ) {
   const errors: Error[] = [];

@@ -4,6 +4,7 @@
 import fs from "node:fs";
 import { isUnbuiltDriver, isVersionedDriver } from "../../../engines/registry.ts";
 import { nodeFileSystem } from "../../../engines/storage/machine.ts";
+import { spreadEngineChecks } from "../../../reports/analysis/engine-checks.ts";
 import { formatCommand } from "../../../reports/format.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { findNetworkWarning } from "../../doctor/environment.ts";
@@ -14,9 +15,13 @@ import { EXPERIMENT_PROTOCOL } from "../../plan/protocol.ts";
 import { buildRecordedExperiment } from "../../plan/recorded-experiment.ts";
 import { listRivalCommands } from "../../plan/rivals.ts";
 import type { Benchmark, Measurement, Session } from "../../run/benchmark.ts";
-import type { TrialExecutor } from "../../run/execute-run.ts";
 import type { LoadSource } from "../../run/execute-trial.ts";
-import { createExecutor, createRunExecutor } from "../../run/executor.ts";
+import {
+  createExecutor,
+  createRunExecutor,
+  type ExecuteSteps,
+  type Executor,
+} from "../../run/executor.ts";
 import { Journal } from "../../run/journal/journal.ts";
 import { checkResumableFolder, findSeedRule } from "../../run/journal/resume.ts";
 import { findEngineChange } from "../../run/journal/store-versions.ts";
@@ -78,10 +83,10 @@ export interface ExperimentOptions {
   readonly connect?: (plan: ExperimentPlan) => Promise<LoadSource>;
   /** Wraps the executor to observe the remaining runs. */
   readonly observe?: (
-    execute: TrialExecutor,
+    execute: ExecuteSteps,
     remainingRuns: number,
     title: string,
-  ) => Promise<TrialExecutor>;
+  ) => Promise<ExecuteSteps>;
 }
 
 export interface ExperimentDetails {
@@ -144,7 +149,8 @@ export async function prepareExperiment(
     async measure(scheduler) {
       const remaining = listRemainingRuns(scheduler);
       const observed = (await options.observe?.(execute, remaining.length, title)) ?? execute;
-      const outcome = await measurePlan(ownPlan, scheduler, { execute: observed });
+      const executor = Object.assign(observed, { prepare: execute.prepare });
+      const outcome = await measurePlan(ownPlan, scheduler, { execute: executor });
       // Claims are about the whole experiment, so only the merge evaluates them.
       const evaluated = shard ? { ...experiment, claims: undefined } : experiment;
       return createMeasurement(evaluated, planned, outcome, session);
@@ -166,7 +172,7 @@ export async function prepareMerge(
   const described = describeBenchmark(experiment, plan, options);
   const merged = mergeShards({ runs: plan.runs, spec: described.spec }, inputs, session);
   const { rows, runs, provenance, missingBlockCount } = merged;
-  const measured = rows.map((row, i) => ({ row, run: runs[i]! }));
+  const measured = spreadEngineChecks(rows).map((row, i) => ({ row, run: runs[i]! }));
   const change = await findEngineChange(measured);
   if (change !== undefined) {
     throw new UsageError(
@@ -299,7 +305,7 @@ async function openExecutor(
   plan: ExperimentPlan,
   options: ExperimentOptions & { readonly dataParent: string; readonly seed: number },
   session: Session,
-): Promise<{ readonly execute: TrialExecutor; readonly source: LoadSource }> {
+): Promise<{ readonly execute: Executor; readonly source: LoadSource }> {
   const { dataParent, seed, allowCommands = false } = options;
   const { out } = session;
   if (session.isDryRun) return { execute: createExecutor(session, { dataParent }), source: {} };

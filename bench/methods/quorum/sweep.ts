@@ -67,13 +67,7 @@ async function measureSweeps(
     options.dataParent ??
     (first.target === "sim" ? "" : checkDataFolder(session, "--dir", undefined));
   const execute = createExecutor(session, { dataParent, source: options.source });
-  const all = sweeps.map((sweep) => {
-    return requestTrials(sweep).map((request): TrialRequest => {
-      if (request.demand === undefined) return request;
-      // The checks of an engine must not run beside the slice of another cluster.
-      return { ...request, prepare: (observer) => execute.prepare(request.planned, observer) };
-    });
-  });
+  const all = sweeps.map((sweep): TrialRequest[] => requestTrials(sweep));
   const getRepeat = ({ planned }: TrialRequest) => planned.runs[0]!.repeat;
   const planRound = () => all.flat().sort((a, b) => getRepeat(a) - getRepeat(b));
   const outcome = await driveTrials(scheduler, execute, { planRound, stopsAtError: true });

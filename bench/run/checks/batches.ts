@@ -4,68 +4,55 @@
 import { createHash } from "node:crypto";
 import v8 from "node:v8";
 import { loadEngine } from "../../../engines/registry.ts";
-import type { Row } from "../../../reports/model/result.ts";
 import { listOmittedChecks } from "../../../reports/model/row/checks.ts";
 import { type BatchVerdict, checkShape, findShapes } from "../../measure/batches/check.ts";
 import type { BatchShape, BatchTask } from "../../measure/batches/messages.ts";
 import { BatchWorkers } from "../../measure/batches/workers.ts";
-import { identifyBatchTask, toUsersBatchTask } from "../../plan/batch-task.ts";
-import type { PlannedRun } from "../../plan/planned-run.ts";
+import { toUsersBatchTask } from "../../plan/batch-task.ts";
 import { loadWorkloadFiles } from "../../system/input/workload-file.ts";
-import { isExternal } from "../measurement/run-row.ts";
-import type { RunObserver } from "../run-observer.ts";
+import type { Check, CheckContext } from "./check.ts";
+import { identifyWorkload } from "./users-engine.ts";
 
 const TIMEOUT_MS = 120_000;
 
-export class BatchChecks {
-  /** Several workloads may have batches of one shape. */
-  readonly #byShape = new Map<string, BatchVerdict>();
-  readonly #byTask = new Map<string, BatchVerdict>();
-  readonly #dataParent: string;
+export const BATCH_CHECK: Check<BatchVerdict> = {
+  identify(run) {
+    const { cacheBytes, workload } = run;
+    const key = identifyWorkload(run);
+    return key && [key, cacheBytes, workload.compressionRatio];
+  },
 
-  /** @param dataParent the parent of the temporary folders */
-  constructor(dataParent: string) {
-    this.#dataParent = dataParent;
-  }
-
-  /** Call it while nothing is timed. Calls must not overlap. */
-  async check(run: PlannedRun, { signal, progress }: RunObserver): Promise<void> {
-    if (isExternal(run)) await loadWorkloadFiles([run.workload.name]);
+  async before(run, context) {
+    await loadWorkloadFiles([run.workload.name]);
     const task = toUsersBatchTask(run);
-    if (task === undefined || this.#byTask.has(identifyBatchTask(task))) return;
-    const verdict = await this.#checkTask(task, signal);
-    if (signal.aborted) return;
-    this.#byTask.set(identifyBatchTask(task), verdict);
+    if (task === undefined) return {};
+    const verdict = await checkTask(task, context);
     // The reason for a failure comes with the results.
-    const [omission] = listOmittedChecks(verdict);
-    if (!hasPassed(verdict))
-      progress.reportSkipped(`${run.engine}: ${omission ?? "failed the check of its batches"}`);
-  }
+    const [omission = "failed the check of its batches"] = listOmittedChecks(verdict);
+    if (!hasPassed(verdict)) context.notify(`${run.engine}: ${omission}`);
+    return verdict;
+  },
 
-  addTo(row: Row, run: PlannedRun): Row {
-    const task = toUsersBatchTask(run);
-    const verdict = task && this.#byTask.get(identifyBatchTask(task));
-    if (verdict === undefined || hasPassed(verdict)) return row;
-    // If the run's own check of results has failed too, this reason is the more exact one.
-    return { ...row, checks: { ...row.checks, ...verdict } };
-  }
+  // If the run's own check of results has failed too, this reason is the more exact one.
+  after: (row, { finding = {} }) =>
+    hasPassed(finding) ? row : { ...row, checks: { ...row.checks, ...finding } },
+};
 
-  async #checkTask(task: BatchTask, signal: AbortSignal): Promise<BatchVerdict> {
-    const options = { dataParent: this.#dataParent, timeoutMs: TIMEOUT_MS, signal };
-    await using workers = new BatchWorkers(task, options);
-    try {
-      const { supports } = await loadEngine(task.engine);
-      for (const shape of await findShapes(workers)) {
-        const key = identifyShape(task, shape);
-        const verdict = this.#byShape.get(key) ?? (await checkShape(workers, shape, supports));
-        this.#byShape.set(key, verdict);
-        if (!hasPassed(verdict)) return verdict;
-      }
-      return {};
-    } catch (error) {
-      const cause = workers.isStopped ? "did not finish" : `failed: ${(error as Error).message}`;
-      return { durability: { verdict: "not checked", reason: `the test of its batches ${cause}` } };
+async function checkTask(task: BatchTask, context: CheckContext): Promise<BatchVerdict> {
+  const { dataParent, signal, once } = context;
+  await using workers = new BatchWorkers(task, { dataParent, timeoutMs: TIMEOUT_MS, signal });
+  try {
+    const { supports } = await loadEngine(task.engine);
+    for (const shape of await findShapes(workers)) {
+      // Several workloads may have batches of one shape.
+      const key = identifyShape(task, shape);
+      const verdict = await once(key, () => checkShape(workers, shape, supports));
+      if (!hasPassed(verdict)) return verdict;
     }
+    return {};
+  } catch (error) {
+    const cause = workers.isStopped ? "did not finish" : `failed: ${(error as Error).message}`;
+    return { durability: { verdict: "not checked", reason: `the test of its batches ${cause}` } };
   }
 }
 
@@ -73,7 +60,7 @@ function hasPassed({ results, durability }: BatchVerdict): boolean {
   return results === undefined && durability === undefined;
 }
 
-function identifyShape({ engine, options, clients }: BatchTask, shape: BatchShape): string {
+function identifyShape({ engine, options, clients }: BatchTask, shape: BatchShape): unknown[] {
   const digest = createHash("sha256").update(v8.serialize(shape)).digest("hex");
-  return JSON.stringify([engine, options, clients, digest]);
+  return ["batches", engine, options, clients, digest];
 }

@@ -60,8 +60,3 @@ export async function runCases(
   }).catch(() => {});
   return results;
 }
-
-/** Nodes group the writes of their clients, whatever their number is. */
-export function getWriteGrouping({ clients, target }: PlannedRun): "one" | "tick" {
-  return clients > 1 || target !== "engine" ? "tick" : "one";
-}

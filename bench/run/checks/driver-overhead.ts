@@ -10,13 +10,11 @@ import { promisify } from "node:util";
 import type { Durability, EngineOptions } from "../../../engines/engine.ts";
 import { loadEngine } from "../../../engines/registry.ts";
 import { firstLine } from "../../../engines/user-module.ts";
-import type { Row } from "../../../reports/model/result.ts";
 import { addNotes, createNote } from "../../../reports/model/row/row-notes.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
 import { DataDir } from "../../system/data-dir.ts";
 import { hasWorkloadFile } from "../../system/input/workload-file.ts";
-import type { RunObserver } from "../run-observer.ts";
-import { listRowWarnings, warnOfOutdatedDriver } from "./driver-warnings.ts";
+import type { Check } from "./check.ts";
 import { computeRowOverhead, type LoopCosts } from "./row-overhead.ts";
 
 export interface OverheadRequest {
@@ -68,60 +66,44 @@ function describeEnd({ killed, signal, code }: ExecFileException): string {
   return `its process ended with ${signal ?? `code ${code}`}`;
 }
 
-export class DriverOverheads {
-  readonly #shown = new Set<string>();
-  readonly #outcomes = new Map<string, OverheadOutcome>();
+export const DRIVER_OVERHEAD: Check<OverheadOutcome> = {
+  // The overhead depends on the configuration, which decides whether a call waits for a thread.
+  identify(run) {
+    if (run.target !== "engine" || !hasWorkloadFile(run)) return undefined;
+    return [run.engine, run.engineSettings, chooseDurability(run), limitValueBytes(run)];
+  },
 
-  async measure(runs: readonly PlannedRun[], dataParent: string, observer: RunObserver) {
-    for (const run of runs) {
-      const { target, engine, engineSettings: settings } = run;
-      const key = identify(run);
-      if (target !== "engine" || !hasWorkloadFile(run) || this.#outcomes.has(key)) continue;
-      // An engine that cannot be loaded or that crashes fails in its run, with a better message.
-      const module = await loadEngine(engine).catch(() => undefined);
-      if (module?.isDriver !== true) return;
-      const valueBytes = Math.min(run.workload.valueBytes, VALUE_BYTES_MAX);
-      const records = Math.min(SIZES.records, Math.floor(STORE_BYTES_MAX / valueBytes));
-      const durability = chooseDurability(run);
-      const request = { engine, settings, durability, dataParent, ...SIZES, records, valueBytes };
-      const outcome = await measureInChild(request, observer.signal).catch((error: unknown) => {
-        return { failure: firstLine(error) };
-      });
-      if (!observer.signal.aborted) this.#outcomes.set(key, outcome);
-    }
-  }
+  async before(run, { dataParent, signal }) {
+    const { engine, engineSettings: settings } = run;
+    // An engine that cannot be loaded or that crashes fails in its run, with a better message.
+    const module = await loadEngine(engine).catch(() => undefined);
+    if (module?.isDriver !== true) return {};
+    const valueBytes = limitValueBytes(run);
+    const records = Math.min(SIZES.records, Math.floor(STORE_BYTES_MAX / valueBytes));
+    const durability = chooseDurability(run);
+    const request = { engine, settings, durability, dataParent, ...SIZES, records, valueBytes };
+    return measureInChild(request, signal).catch((error) => ({ failure: firstLine(error) }));
+  },
 
-  /** Adds the overhead and the warnings to a driver's row. The terminal gets each warning once. */
-  addTo(row: Row, run: PlannedRun, { progress }: RunObserver): Row {
+  after(row, { run, finding: { costs, failure } = {}, notify }) {
     const { storeCalls } = row;
-    const { costs, failure } = (storeCalls && this.#outcomes.get(identify(run))) ?? {};
-    const warnings = [
-      ...(failure === undefined ? [] : [createNote("driver", `overhead not measured: ${failure}`)]),
-      ...(run.store === undefined ? warnOfOutdatedDriver(run.engine) : []),
-      ...(row.via === "driver" ? listRowWarnings(row) : []),
-    ];
-    for (const line of warnings.map(({ text }) => `${run.engine}: ${text}`)) {
-      if (!this.#shown.has(line)) progress.reportSkipped(line);
-      this.#shown.add(line);
+    if (storeCalls === undefined || (costs ?? failure) === undefined) return row;
+    if (costs === undefined) {
+      const note = createNote("driver", `overhead not measured: ${failure}`);
+      notify(`${run.engine}: ${note.text}`);
+      return addNotes(row, [note]);
     }
-    if (storeCalls === undefined || costs === undefined) return addNotes(row, warnings);
     const scale = Math.max(1, run.workload.valueBytes / VALUE_BYTES_MAX);
-    const driverOverhead = {
-      ...computeRowOverhead(costs, { ...row, storeCalls }, scale),
-      durability: chooseDurability(run),
-    };
-    return addNotes({ ...row, driverOverhead }, warnings);
-  }
-}
+    const overhead = computeRowOverhead(costs, { ...row, storeCalls }, scale);
+    return { ...row, driverOverhead: { ...overhead, durability: chooseDurability(run) } };
+  },
+};
 
 /** The native loop never syncs, so at a higher level the syncs would count as overhead. */
 function chooseDurability({ durability }: PlannedRun): Durability {
   return durability === "memory" ? "memory" : "os";
 }
 
-/** The overhead depends on the configuration, which decides whether a call waits for a thread. */
-function identify(run: PlannedRun): string {
-  const { target, engine, engineSettings, workload } = run;
-  const valueBytes = Math.min(workload.valueBytes, VALUE_BYTES_MAX);
-  return JSON.stringify([target, engine, engineSettings, chooseDurability(run), valueBytes]);
+function limitValueBytes({ workload }: PlannedRun): number {
+  return Math.min(workload.valueBytes, VALUE_BYTES_MAX);
 }

@@ -6,19 +6,28 @@ import { isBuiltInDriver } from "../../../engines/registry.ts";
 import { formatBytes } from "../../../reports/format.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { getEffectiveOptions, getLibraryFacts } from "../../../reports/model/row/library.ts";
-import { createNote, type Note } from "../../../reports/model/row/row-notes.ts";
+import { addNotes, createNote, type Note } from "../../../reports/model/row/row-notes.ts";
 import { findInstalledRecipe } from "../../drivers/build.ts";
+import type { Check } from "./check.ts";
 
-export function warnOfOutdatedDriver(engine: string): Note[] {
+export const DRIVER_WARNINGS: Check = {
+  after(row, { run, notify }) {
+    const ofRow = row.via === "driver" ? [warnOfLibrary, warnOfMemtables, warnOfAssumption] : [];
+    const warnings = [
+      ...(run.store === undefined ? warnOfOutdatedDriver(run.engine) : []),
+      ...ofRow.flatMap((warn) => warn(row)),
+    ];
+    for (const { text } of warnings) notify(`${run.engine}: ${text}`);
+    return addNotes(row, warnings);
+  },
+};
+
+function warnOfOutdatedDriver(engine: string): Note[] {
   if (!isBuiltInDriver(engine) || !isDriverBuilt(engine) || findInstalledRecipe(engine)) return [];
   const fix = `run \`ringbench drivers build ${engine}\``;
   return [
     createNote("driver", `its driver was built from other sources than this release's; ${fix}`),
   ];
-}
-
-export function listRowWarnings(row: Row): Note[] {
-  return [...warnOfLibrary(row), ...warnOfMemtables(row), ...warnOfAssumption(row)];
 }
 
 function warnOfLibrary(row: Row): Note[] {

@@ -7,27 +7,20 @@
 import { isGeneratorLate } from "../../../reports/analysis/metrics/late-generator.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { isLatenessSignificant } from "../../measure/loops/lateness.ts";
-import type { PlannedRun, PlannedTrial } from "../../plan/planned-run.ts";
+import type { PlannedRun } from "../../plan/planned-run.ts";
+import type { Check, RowContext } from "./check.ts";
 
 /** A constant load shows the generator's lateness within this time. */
 const CONTROL_SECONDS_MAX = 2;
 
-/** Resolves to the row of a trial with one run, or to undefined if the trial failed. */
-export type ExecuteControl = (trial: PlannedTrial) => Promise<Row | undefined>;
+export const GENERATOR_CONTROL: Check = { after: chargeOwnDelays };
 
 /** Returns the row with the lateness of a control as the generator's, if the generator was late. */
-export async function chargeOwnDelays(
-  row: Row,
-  run: PlannedRun,
-  { rehearsal = [] }: PlannedTrial,
-  execute: ExecuteControl,
-): Promise<Row> {
+async function chargeOwnDelays(row: Row, { run, trial, runAside }: RowContext<unknown>) {
   const hasControl = run.target === "engine" && run.engine !== "null" && !row.partial;
   if (row.loop.kind !== "open" || !hasControl || !isGeneratorLate(row)) return row;
-  const control = await execute({
-    runs: [planControl(run)],
-    rehearsal: rehearsal.map(planControl),
-  });
+  const rehearsal = (trial.rehearsal ?? []).map(planControl);
+  const control = await runAside({ runs: [planControl(run)], rehearsal }).catch(() => undefined);
   if (control?.loop.kind !== "open" || control.partial) return row;
   const { latenessNs, invalid } = control.loop;
   // A rate beyond the generator stays invalid.

@@ -1,18 +1,15 @@
 // Makes the crash check (crash-check.ts) on a small store of a run's engine, with its workload.
 
-import type { Row, StoreCalls } from "../../../reports/model/result.ts";
-import type { RowCheck } from "../../../reports/model/row/checks.ts";
-import { Random } from "../../../workloads/random.ts";
+import type { StoreCalls } from "../../../reports/model/result.ts";
+import { type RowCheck, selectWorse } from "../../../reports/model/row/checks.ts";
 import { OperationKind } from "../../../workloads/workload.ts";
-import { SILENT_PROGRESS } from "../../measure/progress.ts";
 import type { SharedCoreWorkload } from "../../measure/shared-workload.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
-import { awaitSingleRow } from "../execute-run.ts";
 import type { Ending, RunObserver } from "../run-observer.ts";
-import { TimeSliceScheduler } from "../slices/time-slices.ts";
 import { countContinuedClients } from "../verify/continue-run.ts";
-import { selectWorse } from "../verify/crash-check.ts";
-import { executeInChildProcess } from "../worker/trial-process.ts";
+import { buildWorkload, mayWrite } from "./call-usage.ts";
+import type { CheckContext } from "./check.ts";
+import { identifyWorkload } from "./users-engine.ts";
 
 const RECORDS_MAX = 1000;
 const DATA_BYTES_MAX = 8 * 2 ** 20;
@@ -26,35 +23,31 @@ interface SmallStoreOutcome {
   readonly storeCalls?: StoreCalls | undefined;
 }
 
+/** The checks of durability and of calls share this trial. */
+export function closeSmallStore(run: PlannedRun, context: CheckContext) {
+  return context.once<SmallStoreOutcome>(["small store", identifyWorkload(run)], async () => {
+    if (!mayWrite(run, await buildWorkload(run))) return { check: { verdict: "passed" } };
+    return checkSmallStore(run, "close", context);
+  });
+}
+
 export async function checkSmallStore(
   run: PlannedRun,
   ending: Ending,
-  dataParent: string,
-  signal: AbortSignal,
+  { runAside }: CheckContext,
 ): Promise<SmallStoreOutcome> {
   let worst: RowCheck = { verdict: "passed" };
   const onCrashCheck: RunObserver["onCrashCheck"] = (verdicts) => {
     for (const { check } of verdicts) worst = selectWorse(worst, check);
   };
   try {
-    const row = await executeAside(shrinkRun(run), dataParent, { signal, onCrashCheck, ending });
-    return { check: worst, storeCalls: row?.storeCalls };
+    const trial = { runs: [shrinkRun(run)], isUnmeasured: true } as const;
+    const { storeCalls } = await runAside(trial, { onCrashCheck, ending });
+    return { check: worst, storeCalls };
   } catch (error) {
     const reason = `the workload failed on a small store: ${(error as Error).message}`;
     return { check: { verdict: "not checked", reason } };
   }
-}
-
-/** Executes a run at once, on a store and in a process of its own. */
-export async function executeAside(
-  run: PlannedRun,
-  dataParent: string,
-  observer: Omit<RunObserver, "progress">,
-): Promise<Row | undefined> {
-  const trial = { runs: [run], isUnmeasured: true } as const;
-  const options = { timeSlices: new TimeSliceScheduler(new Random(0)), dataParent };
-  const silent = { ...observer, progress: SILENT_PROGRESS };
-  return awaitSingleRow(executeInChildProcess(trial, silent, options));
 }
 
 function shrinkRun(run: PlannedRun): PlannedRun {

@@ -6,13 +6,11 @@
 // seconds on two cores.
 
 import { isBuiltInEngine, loadEngine } from "../../../engines/registry.ts";
-import type { Row } from "../../../reports/model/result.ts";
 import type { Unreclaimed } from "../../../reports/model/row/unreclaimed.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
-import type { RunObserver } from "../run-observer.ts";
 import { markUnreclaimed } from "../verify/space-check.ts";
 import { buildWorkload, mayWrite } from "./call-usage.ts";
-import { executeAside } from "./small-store.ts";
+import type { Check } from "./check.ts";
 
 /** The records are larger than a write buffer, and are overwritten 20 times. */
 const OVERWRITES = {
@@ -31,50 +29,36 @@ const CACHE_BYTES = 8 * 2 ** 20;
 /** A run that writes less would see hardly any compaction in a sound engine either. */
 const WRITTEN_BYTES_MIN = 16 * 2 ** 20;
 
-export class SpaceProbes {
-  readonly #found = new Map<string, Unreclaimed | undefined>();
-  /** The runs that need no probe. Each is seen again before every time slice. */
-  readonly #spared = new Set<string>();
-  readonly #dataParent: string;
+export const SPACE_CHECK: Check<{ readonly unreclaimed?: Unreclaimed | undefined }> = {
+  identify({ target, rival, engine, engineSettings }) {
+    // Our engines and drivers compact with their defaults.
+    const isSound = isBuiltInEngine(engine) && Object.keys(engineSettings).length === 0;
+    return target !== "engine" || rival || isSound ? undefined : [engine, engineSettings];
+  },
 
-  /** @param dataParent the parent of the temporary folders */
-  constructor(dataParent: string) {
-    this.#dataParent = dataParent;
-  }
-
-  /** Call it while nothing is timed. */
-  async probe(runs: readonly PlannedRun[], { signal }: RunObserver): Promise<void> {
-    for (const run of runs.filter(isEngineRun)) {
-      const key = JSON.stringify([identify(run), run.workload]);
-      if (this.#found.has(identify(run)) || this.#spared.has(key)) continue;
-      if ((await isKnown(run)) || !(await writesMuch(run))) {
-        this.#spared.add(key);
-        continue;
-      }
-      this.#found.set(identify(run), undefined);
+  async before(run, { origin, runAside }) {
+    if (origin === "opened" || (await hasProfileSettings(run))) return {};
+    if (!(await writesMuch(run))) return undefined;
+    try {
+      const { unreclaimed } = await runAside({ runs: [await planProbe(run)], isUnmeasured: true });
+      return { unreclaimed };
+    } catch {
       // An engine that fails here either fails in its run too, or cannot take such values.
-      const row = await planProbe(run)
-        .then((probe) => executeAside(probe, this.#dataParent, { signal }))
-        .catch(() => undefined);
-      this.#found.set(identify(run), row?.unreclaimed);
+      return {};
     }
-  }
+  },
 
-  addTo(row: Row, run: PlannedRun): Row {
-    const found = isEngineRun(run) ? this.#found.get(identify(run)) : undefined;
+  after(row, { finding }) {
+    const found = finding?.unreclaimed;
     if (found === undefined || row.settled === undefined || row.unreclaimed) return row;
     return markUnreclaimed(row, { ...found, inProbe: true });
-  }
-}
+  },
+};
 
-function isEngineRun({ target, rival }: PlannedRun): boolean {
-  return target === "engine" && !rival;
-}
-
-/** Our engines and drivers compact with their defaults, and with the settings of their profiles. */
-async function isKnown({ engine, engineSettings, cacheBytes }: PlannedRun): Promise<boolean> {
+/** Our engines and drivers also compact with the settings of their profiles. */
+async function hasProfileSettings({ engine, engineSettings, cacheBytes }: PlannedRun) {
+  if (!isBuiltInEngine(engine)) return false;
   const settings = Object.entries(engineSettings);
-  if (!isBuiltInEngine(engine) || settings.length === 0) return isBuiltInEngine(engine);
   const profiles = (await loadEngine(engine)).profiles?.(cacheBytes) ?? [];
   return settings.every(([name, value]) => profiles.some((each) => each.settings[name] === value));
 }
@@ -84,10 +68,6 @@ async function writesMuch(run: PlannedRun): Promise<boolean> {
   // A run without a number of operations ends by time.
   if (operations > 0 && operations * valueBytes < WRITTEN_BYTES_MIN) return false;
   return mayWrite(run, await buildWorkload(run));
-}
-
-function identify({ engine, engineSettings }: PlannedRun): string {
-  return JSON.stringify([engine, engineSettings]);
 }
 
 async function planProbe(run: PlannedRun): Promise<PlannedRun> {

@@ -1,7 +1,6 @@
 // A store that outlives its trials. Another process loads it, each trial ends with `kill -9`, and
 // the next one reopens it.
 
-import type { Row } from "../../../reports/model/result.ts";
 import { SILENT_PROGRESS } from "../../measure/progress.ts";
 import { InvalidRowError } from "../../measure/result.ts";
 import type {
@@ -64,7 +63,11 @@ export class AgedStore implements TrialStore {
     return this.#loader.close();
   }
 
-  async *execute(trial: PlannedTrial, observer: RunObserver): AsyncGenerator<Row> {
+  prepare(trial: PlannedTrial, observer: RunObserver): Promise<void> {
+    return this.#execute.prepare({ ...trial, kept: this.kept }, observer);
+  }
+
+  async *execute(trial: PlannedTrial, observer: RunObserver): ReturnType<Executor> {
     const onStoreActivity = (activity: StoreActivity) => {
       this.#activity = activity;
       this.changes = { inserted: activity.inserted, deleted: activity.deleted };
@@ -96,7 +99,7 @@ export class AgedStore implements TrialStore {
   async #timeReopen(observer: RunObserver): Promise<number> {
     const trial = { runs: [await this.#planBriefRun()] };
     for await (const row of this.execute(trial, { ...observer, progress: SILENT_PROGRESS })) {
-      if (row.invalid) throw new InvalidRowError(row);
+      if (row?.invalid) throw new InvalidRowError(row);
     }
     return this.#activity!.openMs;
   }

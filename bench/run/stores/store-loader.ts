@@ -7,21 +7,19 @@ import { SILENT_PROGRESS } from "../../measure/progress.ts";
 import { InvalidRowError } from "../../measure/result.ts";
 import type { KeptFolder, PlannedRun, RecordChanges } from "../../plan/planned-run.ts";
 import { hasWorkloadFile } from "../../system/input/workload-file.ts";
-import type { TrialExecutor } from "../execute-run.ts";
+import type { ExecuteSteps } from "../executor.ts";
 import type { RunObserver } from "../run-observer.ts";
 
 const LOADS_MAX = 16;
 
 export class StoreLoader {
-  readonly #execute: TrialExecutor;
-  #process:
-    | { readonly rows: ReturnType<TrialExecutor>; readonly stop: AbortController }
-    | undefined;
+  readonly #execute: ExecuteSteps;
+  #process: { readonly rows: ReturnType<ExecuteSteps>; readonly stop: AbortController } | undefined;
   #loadsLeft = 0;
   #observer: RunObserver | undefined;
   #changes: RecordChanges | undefined;
 
-  constructor(execute: TrialExecutor) {
+  constructor(execute: ExecuteSteps) {
     this.#execute = execute;
   }
 

@@ -1,29 +1,33 @@
 // A trial takes its data from a new store, from one that earlier trials have aged (aged-store.ts),
 // or from the user's (methods/ycsb/trials.ts).
 
-import type { Row } from "../../../reports/model/result.ts";
 import type { PlannedTrial } from "../../plan/planned-run.ts";
 import { createEmptyRow } from "../../targets/empty-row.ts";
 import type { Executor } from "../executor.ts";
 import type { RunObserver } from "../run-observer.ts";
 
 export interface TrialStore {
-  /** Executes the trial on this store, and yields one row for each run. */
-  execute(trial: PlannedTrial, observer: RunObserver, execute: Executor): AsyncIterable<Row>;
+  /** Makes the checks that precede the trial. It is absent if `execute` begins with them. */
+  readonly prepare?: (trial: PlannedTrial, observer: RunObserver, by: Executor) => Promise<void>;
+  /** Executes the trial on this store, and yields what the executor does. */
+  execute(trial: PlannedTrial, observer: RunObserver, by: Executor): ReturnType<Executor>;
 }
 
-export const FRESH_STORE: TrialStore = { execute: executeOnFreshStore };
+export const FRESH_STORE: TrialStore = {
+  prepare: (trial, observer, by) => by.prepare(trial, observer),
+  execute: executeOnFreshStore,
+};
 
 /** Some databases refuse scans only when asked. The rest of a sequence then gets a new store. */
 async function* executeOnFreshStore(
   trial: PlannedTrial,
   observer: RunObserver,
   execute: Executor,
-): AsyncGenerator<Row, void, undefined> {
+): ReturnType<Executor> {
   let count = 0;
   try {
     for await (const row of execute(trial, observer)) {
-      count++;
+      if (row !== undefined) count++;
       yield row;
     }
   } catch (error) {

@@ -30,8 +30,8 @@ type Work = Record<Kind, number>;
 export interface TrialMeter {
   /** Forwards all calls to the original listener, and counts the work that they report. */
   readonly progress: RunProgress;
-  /** Call after each row. */
-  finishRun(): void;
+  /** Call it with the number of runs that have ended. */
+  finishRuns(count: number): void;
   /** Call when the trial has ended, for any reason. */
   finish(): void;
 }
@@ -153,7 +153,9 @@ export class WorkMeter {
           progress.update(state);
         },
       },
-      finishRun: () => finishRuns(finished + 1),
+      finishRuns: (number) => {
+        if (number > finished) finishRuns(number);
+      },
       finish: () => finishRuns(runs.length),
     };
   }

@@ -10,7 +10,7 @@
 // An engine must return the last write of each key. What a cluster keeps of several writes depends
 // on its conflict policy, so it must return what all of its replicas together held before the kill.
 
-import type { RowCheck } from "../../../reports/model/row/checks.ts";
+import { type RowCheck, selectWorse } from "../../../reports/model/row/checks.ts";
 import {
   computeDigest,
   describeDifference,
@@ -181,12 +181,6 @@ async function traceWrites(
 /** Returns the verdicts on the syncs, unless that on the reopened store is worse. */
 export function combineVerdicts({ verdicts }: LastWrites, reopened: RowCheck): CrashVerdict[] {
   return verdicts.map(({ run, check }) => ({ run, check: selectWorse(reopened, check) }));
-}
-
-const SEVERITIES: readonly RowCheck["verdict"][] = ["passed", "not checked", "failed"];
-
-export function selectWorse(first: RowCheck, second: RowCheck): RowCheck {
-  return SEVERITIES.indexOf(second.verdict) > SEVERITIES.indexOf(first.verdict) ? second : first;
 }
 
 type Time = Pick<RunTarget, "clock" | "timer">;

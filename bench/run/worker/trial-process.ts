@@ -29,8 +29,6 @@ interface ChildProcessOptions {
   readonly group?: MemoryGroup | undefined;
   /** After this time the process is killed and the trial fails. Default: no limit. */
   readonly limitMs?: number;
-  /** Runs at the start of each time slice, when no other store is being measured. */
-  readonly prepare?: () => Promise<void>;
   readonly source?: Pick<TrialTask, "tls" | "allowsCommands"> | undefined;
 }
 
@@ -56,7 +54,7 @@ export async function* executeInChildProcess(
   observer: RunObserver,
   options: ChildProcessOptions,
 ): AsyncGenerator<Row, void, undefined> {
-  const { timeSlices, dataParent, group: sharedGroup, limitMs, source, prepare } = options;
+  const { timeSlices, dataParent, group: sharedGroup, limitMs, source } = options;
   const gate = suitsInterleaving(trial) ? options.gate : undefined;
   const { signal, onCrashCheck } = observer;
   const { memoryBytes, isAged } = trial.runs[0]!;
@@ -83,8 +81,7 @@ export async function* executeInChildProcess(
   const runInSlices: TimeSliceScheduler["runInSlices"] = trial.isUnmeasured
     ? async (work) => (await work(true))!
     : (work) => timeSlices.runInSlices(work);
-  const runSlice = async (isAlone: boolean, core: number | undefined) => {
-    await prepare?.();
+  const runSlice = (isAlone: boolean, core: number | undefined) => {
     const args = { isAlone: isAlone || !isSliced(trial), core };
     return watchdog.supervise((onNote) => {
       return worker.next(args, (note) => {

@@ -16,7 +16,20 @@ export const checksSchema = z.object({
   durability: checkSchema.optional(),
 });
 
+/** The part of `checks.durability` that applies to all rows with the same `id`. */
+export const engineCheckSchema = checkSchema.extend({
+  /** Identifies a user's engine with its settings and its durability. */
+  id: z.string(),
+});
+
 export type RowCheck = z.infer<typeof checkSchema>;
+export type EngineCheck = z.infer<typeof engineCheckSchema>;
+
+const SEVERITIES: readonly RowCheck["verdict"][] = ["passed", "not checked", "failed"];
+
+export function selectWorse<Check extends RowCheck>(first: Check, second: Check): Check {
+  return SEVERITIES.indexOf(second.verdict) > SEVERITIES.indexOf(first.verdict) ? second : first;
+}
 
 /** Describes the checks that could not be made, as phrases without a full stop. */
 export function listOmittedChecks(checks: z.infer<typeof checksSchema> = {}): string[] {

@@ -38,7 +38,7 @@ async function execute(
   const executor = createExecutor(context, { dataParent: newDir() });
   const onStoreActivity = (activity: StoreActivity) => void activities.push(activity);
   const rows: Row[] = [];
-  for await (const row of executor(trial, { signal, progress, onStoreActivity })) rows.push(row);
+  for await (const row of executor(trial, { signal, progress, onStoreActivity })) rows.push(row!);
   return { rows, phases, activities };
 }
 

@@ -3,6 +3,7 @@ import { expect, test } from "vitest";
 import type { ExperimentPlan } from "../../../bench/plan/plan.ts";
 import type { PlannedRun } from "../../../bench/plan/planned-run.ts";
 import type { ExecuteRun } from "../../../bench/run/execute-run.ts";
+import type { ExecuteSteps } from "../../../bench/run/executor.ts";
 import { Journal } from "../../../bench/run/journal/journal.ts";
 import { measurePlan } from "../../../bench/run/measure-plan.ts";
 import { Scheduler } from "../../../bench/run/scheduler.ts";
@@ -78,11 +79,11 @@ async function runExperiment({ plan, disk, execute, ...options }: InvocationOpti
       parallelSimulations: 2,
       findCapacityBytes: () => capacityBytes,
     });
-    return await measurePlan(plan, scheduler, {
-      async *execute({ runs }, observer) {
-        for (const run of runs) yield execute(run, observer);
-      },
-    });
+    const executeRuns: ExecuteSteps = async function* ({ runs }, observer) {
+      for (const run of runs) yield execute(run, observer);
+    };
+    const executor = Object.assign(executeRuns, { prepare: async () => {} });
+    return await measurePlan(plan, scheduler, { execute: executor });
   } finally {
     disk.kill();
   }

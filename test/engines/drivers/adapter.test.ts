@@ -4,10 +4,9 @@ import { execFileSync, spawnSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
-import { SILENT_PROGRESS } from "../../../bench/measure/progress.ts";
 import { exportEngineSettings } from "../../../bench/measure/store.ts";
 import type { PlannedRun } from "../../../bench/plan/planned-run.ts";
-import { DriverOverheads } from "../../../bench/run/checks/driver-overhead.ts";
+import { DRIVER_OVERHEAD } from "../../../bench/run/checks/driver-overhead.ts";
 import { DRIVER_SOURCES_DIR } from "../../../engines/drivers/catalog.ts";
 import { readDescription } from "../../../engines/drivers/description.ts";
 import { getThreadBuffer, loadDriver } from "../../../engines/drivers/library.ts";
@@ -19,6 +18,7 @@ import { newDir } from "../../bench/cli/new-dir.ts";
 import { cli } from "../../bench/cli/run-cli.ts";
 import { makeRow } from "../../reports/fixture.ts";
 import { hasProgram } from "../../skips/skips.ts";
+import { createChecks } from "../../support/run-checks.ts";
 
 const FIELDS = { name: "mine", description: "a test", version: "1" };
 
@@ -169,11 +169,10 @@ describe.skipIf(!hasProgram(process.env, ["cc"]))("a driver in C (needs cc)", ()
     const engine = compile((source) => source.replace(LOOP, replacement));
     const workload = { name: "./steps.ts", valueBytes: 100 };
     const run = { target: "engine", engine, engineSettings: {}, workload } as PlannedRun;
-    const observer = { signal: new AbortController().signal, progress: SILENT_PROGRESS };
-    const overheads = new DriverOverheads();
-    await overheads.measure([run], newDir(), observer);
+    const checks = createChecks([DRIVER_OVERHEAD], newDir());
+    await checks.before(run);
     const row = makeRow({ over: { storeCalls: { get: 1 } as StoreCalls, notes: [] } });
-    const { notes, driverOverhead } = overheads.addTo(row, run, observer);
+    const { notes, driverOverhead } = await checks.after(row, run);
     expect(notes).toEqual([expect.stringMatching(`^overhead not measured: ${reason}`)]);
     expect(driverOverhead).toBeUndefined();
   });

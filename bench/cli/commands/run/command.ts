@@ -27,7 +27,7 @@ import { parseShard } from "../../../plan/blocks.ts";
 import { applyEngineDefaults, findChangedDefaults } from "../../../plan/engine-defaults.ts";
 import { isCodePublic, listCodePaths } from "../../../publish/code.ts";
 import type { Session } from "../../../run/benchmark.ts";
-import type { TrialExecutor } from "../../../run/execute-run.ts";
+import type { ExecuteSteps } from "../../../run/executor.ts";
 import { findFormerCosts } from "../../../run/journal/resume.ts";
 import { checkRepeatFolder, readSavedResult } from "../../../run/journal/row-origins.ts";
 import { type Outcome, removeEarlierVerdicts } from "../../../run/lifecycle.ts";
@@ -251,7 +251,7 @@ async function run(
           return connectLoadSource(flags, plan);
         },
         observe: async (execute, runs, title) => {
-          const recording: TrialExecutor = (trial, observer) => {
+          const recording: ExecuteSteps = (trial, observer) => {
             return execute(trial, { ...observer, ...histories?.observe(trial.runs[0]!) });
           };
           return flags.live
@@ -350,8 +350,8 @@ function listPlanArgs(file: string, { repeat, costs }: RunFlags): string[] {
 async function showLive(
   session: Session,
   live: LiveExperiment,
-  execute: TrialExecutor,
-): Promise<TrialExecutor> {
+  execute: ExecuteSteps,
+): Promise<ExecuteSteps> {
   const page = await openLivePage(live);
   session.defer(() => page.close());
   session.emit({ type: "info", message: `live: ${page.url}` });

@@ -20,7 +20,7 @@ import type { TrialShape } from "../../../plan/protocol.ts";
 import { planPasses } from "../../../plan/trace-passes.ts";
 import type { BenchContext, HostContext } from "../../../run/context.ts";
 import { stripPlanFields } from "../../../run/execute-run.ts";
-import { createExecutor, type PreparedExecutor } from "../../../run/executor.ts";
+import { createExecutor, type Executor } from "../../../run/executor.ts";
 import type { RunObserver } from "../../../run/run-observer.ts";
 import {
   type Demand,
@@ -99,7 +99,7 @@ export class SideBySide {
   /** The time that rounds have spent on loading new stores. */
   reloadsMs = 0;
   readonly #options: SideBySideOptions;
-  readonly #execute: PreparedExecutor;
+  readonly #execute: Executor;
   readonly #trace: OperationTrace | undefined;
   readonly #stores: ReadonlyMap<EngineRecord, AgedStore>;
   /** The workloads that are measured without time slices. */
@@ -156,7 +156,7 @@ export class SideBySide {
       const label = `loading ${i + 1} of ${this.records.length}: ${getTitle(record.engine)}`;
       const trial = await this.#createTrial(record, label, shape);
       // These checks need a quiet machine, and are not part of an engine's time to load.
-      await this.#execute.prepare({ ...trial.planned, ...(kept && { kept }) }, this.#quietObserver);
+      await this.getStore(record).prepare(trial.planned, this.#quietObserver);
       trials.push(trial);
     }
     const { measuredMs, otherMs } = this.estimateRound();

@@ -5,11 +5,13 @@ import { afterAll, expect, test } from "vitest";
 import { makeWorkload } from "../../../../bench/measure/shared-workload.ts";
 import type { PlannedRun, RunWorkload } from "../../../../bench/plan/planned-run.ts";
 import { describeUsage, isRelevant } from "../../../../bench/run/checks/call-usage.ts";
-import { CallChecks } from "../../../../bench/run/checks/calls.ts";
+import { CALL_CHECK } from "../../../../bench/run/checks/calls.ts";
 import { toSharedWorkload } from "../../../../bench/targets/run-target.ts";
 import { conformanceCases } from "../../../../engines/conformance/suite.ts";
 import type { Result } from "../../../../reports/model/result.ts";
+import { makeRow } from "../../../reports/fixture.ts";
 import { writeEngineVariant } from "../../../support/changed-engine.ts";
+import { createChecks } from "../../../support/run-checks.ts";
 import { cli } from "../../cli/run-cli.ts";
 import { createClusterSpec, createTestRun } from "../runs.ts";
 
@@ -76,9 +78,10 @@ function writeEngine(name: string, members: string): string {
 }
 
 async function check(engine: string, name: string, own: Partial<RunWorkload> = {}) {
-  const { run, usage } = plan(name, own, { engine });
-  const { signal } = new AbortController();
-  return (await new CallChecks(root).check(run, usage, signal))?.results?.reason;
+  const { run } = plan(name, own, { engine });
+  const checks = createChecks([CALL_CHECK], root);
+  await checks.before(run);
+  return (await checks.after(makeRow(), run)).checks?.results?.reason;
 }
 
 test("values are found that are uncopied only at the run's length", async () => {

@@ -4,11 +4,12 @@ import fs from "node:fs";
 import path from "node:path";
 import { afterEach, expect, test, vi } from "vitest";
 import type { PlannedRun } from "../../../../bench/plan/planned-run.ts";
-import { DriverOverheads } from "../../../../bench/run/checks/driver-overhead.ts";
-import type { RunObserver } from "../../../../bench/run/run-observer.ts";
+import { DRIVER_OVERHEAD } from "../../../../bench/run/checks/driver-overhead.ts";
+import { DRIVER_WARNINGS } from "../../../../bench/run/checks/driver-warnings.ts";
 import { hashDriverSources } from "../../../../engines/drivers/catalog.ts";
 import type { Row, StoreCalls } from "../../../../reports/model/result.ts";
 import { makeRow } from "../../../reports/fixture.ts";
+import { createChecks } from "../../../support/run-checks.ts";
 import { newDir } from "../../cli/new-dir.ts";
 
 const STEPS = { name: "./steps.ts", valueBytes: 100 };
@@ -27,19 +28,16 @@ function installDriver(sources = hashDriverSources("redb")): void {
 }
 
 async function expectNotes(over: Partial<Row>, ...patterns: RegExp[]): Promise<void> {
-  const lines: string[] = [];
-  const progress = { reportSkipped: (line: string) => void lines.push(line) };
-  const observer = { signal: new AbortController().signal, progress } as RunObserver;
   const workload = over.storeCalls ? STEPS : { ...STEPS, name: "workloada" };
   const run = { target: "engine", engine: "redb", engineSettings: {}, workload } as PlannedRun;
   const row: Row = { ...makeRow({ engine: "redb" }), via: "driver", notes: [], ...over };
-  const overheads = new DriverOverheads();
+  const checks = createChecks([DRIVER_OVERHEAD, DRIVER_WARNINGS], newDir());
   const expected = patterns.map((each) => expect.stringMatching(each));
   for (let repeat = 0; repeat < 2; repeat++) {
-    await overheads.measure([run], newDir(), observer);
-    expect(overheads.addTo(row, run, observer).notes).toEqual(expected);
+    await checks.before(run);
+    expect((await checks.after(row, run)).notes).toEqual(expected);
   }
-  expect(lines).toEqual(expected);
+  expect(checks.lines).toEqual(expected);
 }
 
 test("a driver that was built from other sources is outdated", async () => {
@@ -54,14 +52,13 @@ test("a failed measurement of the overhead is stated for a workload file", async
 
 test("the overhead is not measured for a built-in workload", async () => {
   installDriver();
-  const observer = { signal: new AbortController().signal } as RunObserver;
   const workload = { ...STEPS, name: "workloada" };
   const run = { target: "engine", engine: "redb", engineSettings: {}, workload } as PlannedRun;
-  const overheads = new DriverOverheads();
-  await overheads.measure([run], newDir(), observer);
+  const checks = createChecks([DRIVER_OVERHEAD, DRIVER_WARNINGS], newDir());
+  await checks.before(run);
   // A row with steps would get the stub's failure, had it been measured.
   const row = makeRow({ over: { storeCalls, notes: [] } });
-  expect(overheads.addTo(row, run, observer)).toEqual(row);
+  expect(await checks.after(row, run)).toEqual(row);
 });
 
 test("a slow library and memtables beyond the cache are stated", async () => {
@@ -93,17 +90,11 @@ test.each<[Partial<PlannedRun>, boolean]>([
   "whether a run with %o reuses the measurement of a default run is %s",
   async (over, isReused) => {
     installDriver();
-    const progress = { reportSkipped: (_line: string) => {} };
-    const observer = { signal: new AbortController().signal, progress } as RunObserver;
     const fields = { target: "engine", engine: "redb", engineSettings: {}, durability: "os" };
     const run = { ...fields, workload: STEPS } as PlannedRun;
-    const overheads = new DriverOverheads();
-    await overheads.measure([run], newDir(), observer);
-    const { notes } = overheads.addTo(
-      makeRow({ over: { storeCalls } }),
-      { ...run, ...over },
-      observer,
-    );
+    const checks = createChecks([DRIVER_OVERHEAD, DRIVER_WARNINGS], newDir());
+    await checks.before(run);
+    const { notes } = await checks.after(makeRow({ over: { storeCalls } }), { ...run, ...over });
     // The stub fails every measurement, so this note shows that one applies to the run.
     expect(notes.join().includes("overhead not measured")).toBe(isReused);
   },

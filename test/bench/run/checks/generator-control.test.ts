@@ -1,8 +1,9 @@
 import { expect, test } from "vitest";
 import type { PlannedRun, PlannedTrial } from "../../../../bench/plan/planned-run.ts";
-import { chargeOwnDelays } from "../../../../bench/run/checks/generator-control.ts";
+import { GENERATOR_CONTROL } from "../../../../bench/run/checks/generator-control.ts";
 import type { Row } from "../../../../reports/model/result.ts";
 import { makeLateRow } from "../../../reports/late-rows.ts";
+import { createChecks } from "../../../support/run-checks.ts";
 
 const RUN: PlannedRun = {
   ...{ index: 0, repeat: 1, seed: 1, target: "engine", engine: "lsm", clients: 1, faults: [] },
@@ -20,10 +21,12 @@ function markInvalid(row: Row): Row {
 
 async function charge(row: Row, control: Row | undefined, run = RUN) {
   const trials: PlannedTrial[] = [];
-  const { loop } = await chargeOwnDelays(row, run, { runs: [run] }, async (trial) => {
+  const checks = createChecks([GENERATOR_CONTROL], "", async (trial) => {
     trials.push(trial);
+    if (control === undefined) throw new Error("the control failed");
     return control;
   });
+  const { loop } = await checks.after(row, run);
   return { loop, controls: trials.flatMap(({ runs }) => runs) };
 }
 

@@ -64,6 +64,34 @@ test("writes that are lost only late in a run fail every row of the engine", asy
   expect(exit).toBe(1);
 }, 120_000);
 
+test("interrupted, sharded and plain runs of a faulty engine give the same verdicts", async () => {
+  const engine = writeHoldingEngine("resumed", LATE);
+  const study = path.join(root, "resumed.yaml");
+  // Only `workloada` writes enough to lose something.
+  const workload = "{name: [workloadc, workloada], records: 200, operations: 12000}";
+  const fields = [`engine: ${engine}`, `workload: ${workload}`, "split: [workload]"];
+  fs.writeFileSync(study, [...fields, "repeat: 1", "seed: 2"].join("\n"));
+  const run = async (out: string, ...flags: string[]) => {
+    const { checks } = await measure("run", study, "--out", path.join(root, out), ...flags);
+    return checks.map((check) => check?.verdict);
+  };
+  const plain = await run("plain");
+  expect(plain).toEqual(["failed", "failed"]);
+
+  // With this seed, the journal has the first row before the failure is known.
+  const journal = fs.readFileSync(path.join(root, "plain", "runs.jsonl"), "utf8");
+  const interrupted = journal.replace(/.*\n$/, "");
+  expect(interrupted).toContain('"durability":{"verdict":"passed"}');
+  fs.mkdirSync(path.join(root, "resumed"));
+  fs.writeFileSync(path.join(root, "resumed", "runs.jsonl"), interrupted);
+  expect.soft(await run("resumed")).toEqual(plain);
+
+  const shards = ["1", "2"].map((shard) => path.join(root, `shard-${shard}`));
+  for (const [i, out] of shards.entries())
+    await cli("run", study, "--shard", `${i + 1}/2`, "--out", out);
+  expect(await run("merged", "--merge", ...shards)).toEqual(plain);
+}, 240_000);
+
 test("a trial goes on after each of its stores has been killed", async () => {
   const engine = writeHoldingEngine("sound", "false");
   const names = ["fillbatch", "fillrandom", "deleterandom", "readwhilewriting"];

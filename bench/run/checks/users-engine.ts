@@ -1,0 +1,22 @@
+// Selects the runs that get the checks of a user's engine, and identifies what these depend on.
+
+import { pickAccess } from "../../plan/access.ts";
+import type { PlannedRun } from "../../plan/planned-run.ts";
+import { isExternal } from "../measurement/run-row.ts";
+
+/** Nodes group the writes of their clients, whatever their number is. */
+export function getWriteGrouping({ clients, target }: PlannedRun): "one" | "tick" {
+  return clients > 1 || target !== "engine" ? "tick" : "one";
+}
+
+export function identifyEngine(run: PlannedRun): unknown[] {
+  return [run.engine, run.engineSettings, run.durability, getWriteGrouping(run)];
+}
+
+/** Returns undefined unless the run measures a user's engine, alone or in nodes. */
+export function identifyWorkload(run: PlannedRun): unknown[] | undefined {
+  if (run.target === "computed" || run.rival || !isExternal(run)) return undefined;
+  const { name, records, valueBytes, properties, trace } = run.workload;
+  const settings = [name, records, valueBytes, properties, trace, pickAccess(run.workload)];
+  return [...identifyEngine(run), run.target, run.clients, run.cores, run.isLoad, ...settings];
+}
