@@ -2,7 +2,13 @@
 // shard may have rows from before a failure was found.
 
 import type { Row } from "../model/result.ts";
-import { type EngineCheck, selectWorse } from "../model/row/checks.ts";
+import type { EngineCheck, RowCheck } from "../model/row/checks.ts";
+
+const SEVERITIES: readonly RowCheck["verdict"][] = ["passed", "not checked", "failed"];
+
+export function selectWorse<Check extends RowCheck>(first: Check, second: Check): Check {
+  return SEVERITIES.indexOf(second.verdict) > SEVERITIES.indexOf(first.verdict) ? second : first;
+}
 
 /** Gives each row the worst verdict that any of the `known` rows has for its engine. */
 export function spreadEngineChecks(rows: readonly Row[], known = rows): Row[] {

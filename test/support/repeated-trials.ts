@@ -5,7 +5,8 @@
 // test/bench/methods/choose/race/trials.test.ts runs real trials.
 
 import { vi } from "vitest";
-import { listRemaining, SideBySide } from "../../bench/methods/choose/race/trials.ts";
+import { listRemaining } from "../../bench/methods/choose/engine-record.ts";
+import { SideBySide } from "../../bench/methods/choose/race/trials.ts";
 import { stopAfter } from "../../bench/run/scheduler.ts";
 
 /**

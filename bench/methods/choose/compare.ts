@@ -11,19 +11,14 @@ import { formatMegabytes } from "../../system/quantity.ts";
 import { UsageError } from "../../system/usage.ts";
 import type { AnsweredQuestion, Cuts, PreparedQuestion } from "./answers.ts";
 import { buildChoice, toCurvePoints } from "./choice/choice.ts";
-import type { EngineRecord } from "./engine-record.ts";
+import { type EngineRecord, listRemaining } from "./engine-record.ts";
 import { listTrialRows, measureGrowth } from "./growth.ts";
 import { getFixedRate, type QuestionSettings } from "./questions/questions.ts";
 import type { ChooseSpec } from "./questions/spec.ts";
 import { ROUNDS_MIN } from "./race/estimate.ts";
 import { chooseShape, measureCurve, measureHarness } from "./race/measure.ts";
 import { raceEngines } from "./race/race.ts";
-import {
-  listRemaining,
-  listResultRows,
-  SideBySide,
-  type SideBySideOptions,
-} from "./race/trials.ts";
+import { listResultRows, SideBySide, type SideBySideOptions } from "./race/trials.ts";
 import { CURVE_CUT, GROWTH_CUT, listOmissions, listSustainedCuts } from "./time/format-timing.ts";
 import {
   ANSWER_ROUNDS_MIN,

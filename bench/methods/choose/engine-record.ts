@@ -41,6 +41,11 @@ export interface EngineRecord {
   sustained?: { readonly sample?: TrialSample | undefined; readonly isCut: boolean };
 }
 
+/** Returns the engines that have not failed. */
+export function listRemaining(records: readonly EngineRecord[]): EngineRecord[] {
+  return records.filter(({ failure }) => failure === undefined);
+}
+
 /** Returns the number of the round that a trial was part of. */
 export function getRound({ rows }: TrialSample): number {
   return rows.values().next().value?.run ?? 0;

@@ -16,7 +16,15 @@
 // A false alarm requires an error in both rounds, so each round may use the square root of the
 // allowed error.
 
-import { type AbTestOptions, type MeasurePair, Round, type RoundPlan, type Side } from "./round.ts";
+import { listFavoured, type SlicedRow } from "../../../reports/analysis/slice-agreement.ts";
+import {
+  type AbTestOptions,
+  type MeasurePair,
+  Round,
+  type RoundPlan,
+  type RowPair,
+  type Side,
+} from "./round.ts";
 import { getMetric, type RunSet } from "./run-set.ts";
 import {
   computeRegression,
@@ -54,7 +62,7 @@ export async function runAbTest(options: AbTestOptions): Promise<GateEvaluation 
   if (!(await abTest.run())) return undefined;
   const evaluation = abTest.combineRounds();
   const { doubt: reason, fallback, rules, ...rest } = options;
-  const contradicted = fallback?.stretches.findContradicted(rules.minChange);
+  const contradicted = fallback && findFavouredHead(fallback.pairs, rules.minChange);
   if (contradicted !== undefined && evaluation.verdict !== "regressed") {
     const { isPaired: _, ...unpaired } = rules;
     const again = await runAbTest({ ...rest, rules: unpaired, measure: fallback!.measure });
@@ -68,6 +76,22 @@ export async function runAbTest(options: AbTestOptions): Promise<GateEvaluation 
     return { ...kept, verdict: "insufficient", reason };
   });
   return { ...evaluation, metrics, verdict: combineVerdicts(metrics, !!evaluation.hasLostRuns) };
+}
+
+/** Returns a benchmark in which head is worse without a pause than the slices have shown. */
+function findFavouredHead(pairs: readonly RowPair[], margin: number): string | undefined {
+  const name = ({ engine, benchmark }: SlicedRow) => `${engine} ${benchmark}`;
+  const names = new Set(pairs.flatMap(({ head }) => head.filter(({ slices }) => slices).map(name)));
+  return [...names].find((benchmark) => {
+    const select = (side: Side) => {
+      return pairs.flatMap((pair, run) => {
+        return pair[side].filter((row) => name(row) === benchmark).map((row) => ({ ...row, run }));
+      });
+    };
+    const stores = new Map(Object.entries({ base: select("base"), head: select("head") }));
+    const favoured = listFavoured(stores, { margin, errorRate: LIKELY_ALPHA / names.size });
+    return favoured.some(({ store }) => store === "head");
+  });
 }
 
 class AbTest {

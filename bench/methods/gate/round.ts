@@ -21,7 +21,7 @@
 // of runs get two more analyses. These double the error of a round. Only one side of the two-sided
 // tests is an alarm, so the false alarms still stay within the allowed error.
 
-import type { UnpausedStretches } from "./alternation/stretches.ts";
+import type { SlicedRow } from "../../../reports/analysis/slice-agreement.ts";
 import { getMetric, mergeRuns, type RunSet } from "./run-set.ts";
 import {
   computeRegression,
@@ -82,10 +82,12 @@ export interface AbTestOptions extends GateEvaluationOptions {
   readonly decidesEach?: true;
   /** Why both sides may be one version, in which case no comparison can pass. */
   readonly doubt?: string;
-  /** If the versions are interleaved: their stretches, and how to measure them run by run. */
-  readonly fallback?: { readonly stretches: UnpausedStretches; readonly measure: MeasurePair };
+  /** If the versions are interleaved: their rows so far, and how to measure them run by run. */
+  readonly fallback?: { readonly pairs: readonly RowPair[]; readonly measure: MeasurePair };
   readonly onAnalysis?: (analysis: InterimAnalysis) => void;
 }
+
+export type RowPair = Readonly<Record<Side, readonly SlicedRow[]>>;
 
 export interface InterimAnalysis {
   /** The round number. Round 2 confirms the differences that round 1 found. */

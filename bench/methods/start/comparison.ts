@@ -10,16 +10,11 @@ import type { ResultInputs } from "../../measure/result.ts";
 import type { TrialShape } from "../../plan/protocol.ts";
 import { buildCompressionConfig } from "../../run/config.ts";
 import { buildChoice } from "../choose/choice/choice.ts";
-import type { EngineRecord } from "../choose/engine-record.ts";
+import { type EngineRecord, listRemaining } from "../choose/engine-record.ts";
 import { describeWorkloadConfig, type SharedSettings } from "../choose/questions/config.ts";
 import type { TrialSettings } from "../choose/questions/experiment.ts";
 import { raceEngines } from "../choose/race/race.ts";
-import {
-  listRemaining,
-  listResultRows,
-  SideBySide,
-  type SideBySideOptions,
-} from "../choose/race/trials.ts";
+import { listResultRows, SideBySide, type SideBySideOptions } from "../choose/race/trials.ts";
 import { getWriteFraction } from "./preset.ts";
 
 export interface Comparison {

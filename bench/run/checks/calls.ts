@@ -4,9 +4,8 @@
 // copy of a value that the caller is to own. The cases of `ringbench conform` do show that, and
 // each declares the calls that it is about. The check consists of the quick ones for a workload.
 
-import { hasOwnErrors } from "../../../reports/analysis/engine-checks.ts";
+import { hasOwnErrors, selectWorse } from "../../../reports/analysis/engine-checks.ts";
 import type { Row } from "../../../reports/model/result.ts";
-import { selectWorse } from "../../../reports/model/row/checks.ts";
 import { buildWorkload, describeUsage, isRelevant } from "./call-usage.ts";
 import { type CaseResult, listCases, runCases } from "./case-runs.ts";
 import type { Check } from "./check.ts";

@@ -1,8 +1,8 @@
 // Checks that a user's engine keeps its writes, alone or in the nodes of a cluster.
 //
 //  1. Before it is measured, it must pass the kill and power-loss cases of `ringbench conform`.
-//  2. A small store with the run's workload gets the crash check (verify/crash-check.ts), which ends
-//     with a clean close. Another one is killed, unless step 3 does that and the cases saw its files.
+//  2. A small store with the run's workload gets the crash check (crash-check.ts), which ends with
+//     a clean close. Another one is killed, unless step 3 does that and the cases saw its files.
 //  3. The measured store gets that check too: with a kill after the first trial of a workload, and
 //     with a clean close after the next.
 //
@@ -12,14 +12,14 @@
 import type { ConformanceCase } from "../../../engines/conformance/case.ts";
 import type { Durability } from "../../../engines/engine.ts";
 import { loadEngine } from "../../../engines/registry.ts";
-import { addEngineCheck, hasOwnErrors } from "../../../reports/analysis/engine-checks.ts";
+import {
+  addEngineCheck,
+  hasOwnErrors,
+  selectWorse,
+} from "../../../reports/analysis/engine-checks.ts";
 import { hashJsonValue } from "../../../reports/model/digest.ts";
 import type { Row } from "../../../reports/model/result.ts";
-import {
-  listOmittedChecks,
-  type RowCheck,
-  selectWorse,
-} from "../../../reports/model/row/checks.ts";
+import { listOmittedChecks, type RowCheck } from "../../../reports/model/row/checks.ts";
 import { countRowOperations } from "../../measure/result.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
 import type { Ending } from "../run-observer.ts";
@@ -72,11 +72,7 @@ export const DURABILITY_CHECK: Check<Finding> = {
       ending,
       onCrashCheck(verdicts) {
         for (const { run, check } of verdicts) {
-          // The continued run has other clients and another seed than the planned one.
-          const planned = runs.find(({ index, workload }) => {
-            return index === run.index && workload.name === run.workload.name;
-          });
-          const finding = find(planned!);
+          const finding = find(run);
           if (finding !== undefined) worsen(finding.engine, check, run, context);
         }
       },

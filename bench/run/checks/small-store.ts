@@ -1,7 +1,8 @@
 // Makes the crash check (crash-check.ts) on a small store of a run's engine, with its workload.
 
+import { selectWorse } from "../../../reports/analysis/engine-checks.ts";
 import type { StoreCalls } from "../../../reports/model/result.ts";
-import { type RowCheck, selectWorse } from "../../../reports/model/row/checks.ts";
+import type { RowCheck } from "../../../reports/model/row/checks.ts";
 import { OperationKind } from "../../../workloads/workload.ts";
 import type { SharedCoreWorkload } from "../../measure/shared-workload.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";

@@ -6,6 +6,7 @@
 //  2. The rows from before the contradiction stand.
 //  3. If the plain run confirms the contradiction, later repeats of the trial have no slices.
 
+import { compareWithUnpaused } from "../../../reports/analysis/slice-agreement.ts";
 import { formatRate } from "../../../reports/format.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { addNotes, createNote } from "../../../reports/model/row/row-notes.ts";
@@ -15,7 +16,6 @@ import type { PlannedTrial } from "../../plan/planned-run.ts";
 import type { GateLink } from "../../system/gate-link.ts";
 import type { RunObserver } from "../run-observer.ts";
 import { TimeSliceScheduler } from "./time-slices.ts";
-import { AGREEMENT_FACTORS } from "./unpaused-check.ts";
 
 /** The trials and the other version with which a trial shares the machine. */
 export interface Sharing {
@@ -56,9 +56,7 @@ export class PlainFallback {
     for await (const row of this.#executeAlone(repeated, execute, rowCount)) {
       if (++index > rowCount) yield row;
       if (index !== rowCount) continue;
-      const ratio = slices.slicedOpsPerSec! / row.opsPerSec;
-      const { faster, slower } = AGREEMENT_FACTORS;
-      if (ratio > faster || 1 / ratio > slower) this.#unsliced.add(key);
+      if (compareWithUnpaused(slices.slicedOpsPerSec! / row.opsPerSec)) this.#unsliced.add(key);
       yield { ...row, slices };
     }
   }

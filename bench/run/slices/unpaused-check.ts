@@ -1,6 +1,7 @@
 // Checks the time slices of a run against stretches without a pause. Whatever follows the clock,
 // such as a rate limiter or a timer, recovers or falls due while its process is suspended, so only
-// the stretches show what a plain program would get.
+// the stretches show what a plain program would get. slice-agreement.ts has the rule, and this file
+// places the stretches within one run.
 //
 //  1. Stretches last at least a quarter of the time in slices. Each lies between slices, since the
 //     start of a run is slow while its code is compiled.
@@ -11,11 +12,11 @@
 //  5. Long slices are also contradicted if all of them together are faster than the stretches. A
 //     run has so few that it may end before step 3, or outlast its rivals and so its pauses.
 
-/**
- * Slices agree with a stretch unless they are faster or slower by these factors. Any store is
- * somewhat slower in short slices, which begin with cold processor caches.
- */
-export const AGREEMENT_FACTORS = { faster: 1.25, slower: 1.4 };
+import {
+  AGREEMENT_FACTORS,
+  compareWithUnpaused,
+} from "../../../reports/analysis/slice-agreement.ts";
+
 /**
  * In step 5, the factor is as low as this if the stretches are steady, like those of a rate
  * limiter. It grows by a multiple of the relative range of the rates within them.
@@ -137,7 +138,8 @@ export class UnpausedCheck implements PauseRule {
     const sliced = this.#isUnpaused ? this.#sliced : addCounts(this.#sliced, current);
     const parts = { sliced, unpaused: subtractCounts(now, sliced) };
     const isFavoured =
-      this.#kind !== "short" && isFaster(sliced, parts.unpaused, this.#findAgreementFactor());
+      this.#kind !== "short" &&
+      compareRates(sliced, parts.unpaused, this.#findAgreementFactor()) > 0;
     return { ...parts, isContradicted: isFavoured || this.#isStillSuspect(current) };
   }
 
@@ -199,14 +201,15 @@ function findSuspect(
 }
 
 /** Returns 1 if the slices are clearly faster, -1 if they are clearly slower, and otherwise 0. */
-function compareRates(sliced: Counts, unpaused: Counts): number {
-  if (isFaster(sliced, unpaused, AGREEMENT_FACTORS.faster)) return 1;
-  return isFaster(unpaused, sliced, AGREEMENT_FACTORS.slower) ? -1 : 0;
-}
-
-function isFaster(a: Counts, b: Counts, factor: number): boolean {
+function compareRates(sliced: Counts, unpaused: Counts, faster?: number): number {
   // An operation may belong to either side of a window's end.
-  return (a.operations - 1) * b.ns > factor * (b.operations + 1) * a.ns;
+  const [least, most] = [-1, 1].map((moved) => {
+    const ratio =
+      ((sliced.operations + moved) * unpaused.ns) /
+      (Math.max(0, unpaused.operations - moved) * sliced.ns);
+    return compareWithUnpaused(ratio, faster);
+  });
+  return least === most ? least! : 0;
 }
 
 export function computeOpsPerSec({ ns, operations }: Counts): number {

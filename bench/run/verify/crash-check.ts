@@ -10,7 +10,8 @@
 // An engine must return the last write of each key. What a cluster keeps of several writes depends
 // on its conflict policy, so it must return what all of its replicas together held before the kill.
 
-import { type RowCheck, selectWorse } from "../../../reports/model/row/checks.ts";
+import { selectWorse } from "../../../reports/analysis/engine-checks.ts";
+import type { RowCheck } from "../../../reports/model/row/checks.ts";
 import {
   computeDigest,
   describeDifference,
@@ -85,7 +86,7 @@ export async function checkCrash(
         };
       },
     );
-    verdicts.push({ run: continued.run, check: syncs });
+    verdicts.push({ run, check: syncs });
   }
   if (store === undefined || signal.aborted) return;
   const records =

@@ -25,12 +25,6 @@ export const engineCheckSchema = checkSchema.extend({
 export type RowCheck = z.infer<typeof checkSchema>;
 export type EngineCheck = z.infer<typeof engineCheckSchema>;
 
-const SEVERITIES: readonly RowCheck["verdict"][] = ["passed", "not checked", "failed"];
-
-export function selectWorse<Check extends RowCheck>(first: Check, second: Check): Check {
-  return SEVERITIES.indexOf(second.verdict) > SEVERITIES.indexOf(first.verdict) ? second : first;
-}
-
 /** Describes the checks that could not be made, as phrases without a full stop. */
 export function listOmittedChecks(checks: z.infer<typeof checksSchema> = {}): string[] {
   return Object.entries(checks).flatMap(([name, check]) => {

@@ -282,9 +282,7 @@ export function buildChoiceRow(record: EngineRecord, workload: string): ChoiceRo
   const { deviceBytesRead, deviceBytesWritten } = mergeCosts(
     rows.flatMap((row) => row.costs ?? []),
   );
-  // A trial whose slices were contradicted still has their latencies.
-  const trusted = rows.filter(({ slices }) => !slices?.contradicted);
-  const medians = summarizeRuns(trusted.length > 0 ? trusted : rows);
+  const medians = summarizeRuns(rows);
   const { changing, hasEnoughData } = checkTrialSteadiness(starts, workload, record.loadRounds);
   return omitUndefined({
     ...name,

@@ -5,9 +5,9 @@ import type { TrialShape } from "../../../plan/protocol.ts";
 import { type StoppingRule, stopAfter } from "../../../run/scheduler.ts";
 import type { Deadline } from "../../../run/time/deadline.ts";
 import { buildChoiceRow, toCurvePoints } from "../choice/choice.ts";
-import type { EngineRecord } from "../engine-record.ts";
+import { type EngineRecord, listRemaining } from "../engine-record.ts";
 import { READING_ROUNDS_PLANNED, ROUNDS_MIN, ROUNDS_PLANNED } from "./estimate.ts";
-import { listRemaining, SideBySide, type SideBySideOptions } from "./trials.ts";
+import { SideBySide, type SideBySideOptions } from "./trials.ts";
 
 /** The bounds of a part of a trial, in seconds, and its fraction of the time that it depends on. */
 const READING = { min: 0.2, max: 2, fraction: 1 / 2 / READING_ROUNDS_PLANNED };

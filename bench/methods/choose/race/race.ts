@@ -13,11 +13,11 @@ import { joinWithConjunction } from "../../../../reports/format.ts";
 import { CHOICE_ERROR_RATE, type Choice } from "../../../../reports/model/choice.ts";
 import { buildChoice, type ChoiceOptions, isConclusive, selectLeaders } from "../choice/choice.ts";
 import { LEADERS_MAX } from "../choice/sustained-run.ts";
-import { type EngineRecord, getRound } from "../engine-record.ts";
+import { type EngineRecord, getRound, listRemaining } from "../engine-record.ts";
 import { ROUNDS_MIN } from "./estimate.ts";
 import { type Measured, type MeasureOptions, measureRounds } from "./measure.ts";
 import { EXTRA_TIME_FRACTION, FIRST_LOOK, STAGE_ERROR_FRACTION, spendInRace } from "./spending.ts";
-import { listRemaining, type SideBySide } from "./trials.ts";
+import type { SideBySide } from "./trials.ts";
 
 export interface RaceOptions extends Omit<MeasureOptions, "spend" | "isDecided"> {
   /** Each workload has its own options, such as the user's limits. */

@@ -33,7 +33,12 @@ import type { Deadline } from "../../../run/time/deadline.ts";
 import { driveTrials, type TrialRequest } from "../../../run/trial-driver.ts";
 import { createMemoryGroup } from "../../../run/worker/trial-process.ts";
 import { SUSTAINED_SECONDS_MIN } from "../choice/sustained-run.ts";
-import { type EngineRecord, type TrialSample, withDiskBytes } from "../engine-record.ts";
+import {
+  type EngineRecord,
+  listRemaining,
+  type TrialSample,
+  withDiskBytes,
+} from "../engine-record.ts";
 import {
   type ComparedEngine,
   findCapabilities,
@@ -53,7 +58,7 @@ import {
 } from "./estimate.ts";
 import { formatInterimTable } from "./interim.ts";
 import { type LoadDelay, watchLoad } from "./load-watch.ts";
-import { findContradiction, needsPlainRound, usePlainRates } from "./unpaused.ts";
+import { SliceRepeats } from "./repeats.ts";
 
 export interface SideBySideOptions extends TrialSettings {
   /** Folder for the data. */
@@ -91,6 +96,12 @@ interface EngineTrial extends TrialRequest {
   sample?: TrialSample;
 }
 
+interface TrialPurpose {
+  readonly isSustained?: boolean;
+  /** The sample whose discarded rows the trial measures again. */
+  readonly replaced?: TrialSample | undefined;
+}
+
 const BRIEF_SHAPE: TrialShape = { warmupSeconds: 0, seconds: 0.01 };
 
 export class SideBySide {
@@ -102,8 +113,7 @@ export class SideBySide {
   readonly #execute: Executor;
   readonly #trace: OperationTrace | undefined;
   readonly #stores: ReadonlyMap<EngineRecord, AgedStore>;
-  /** The workloads that are measured without time slices. */
-  readonly #unsliced: Set<string>;
+  readonly #repeats: SliceRepeats;
   #rounds = 0;
   /** The measured time of each workload in the next round. */
   #seconds: number;
@@ -113,7 +123,6 @@ export class SideBySide {
   constructor(options: SideBySideOptions) {
     this.#options = options;
     this.deadline = options.deadline;
-    this.#unsliced = new Set(options.isUnsliced ? options.workloads.map(({ name }) => name) : []);
     this.#seconds = options.shape.seconds;
     const { session, dir, seed, memoryBytes, cacheBytes } = options;
     this.#memory = { memoryBytes, cacheBytes };
@@ -128,6 +137,8 @@ export class SideBySide {
       loadRounds: [1],
       group: engine.server ? undefined : createMemoryGroup(memoryBytes, engine.kept),
     }));
+    const unsliced = options.isUnsliced ? options.workloads.map(({ name }) => name) : [];
+    this.#repeats = new SliceRepeats(this.records, unsliced);
     const findGroup = ({ kept }: PlannedTrial) => {
       return this.records.find((record) => this.#findFolder(record) === kept?.dir)?.group;
     };
@@ -200,14 +211,25 @@ export class SideBySide {
     const names = workloads.map(({ name }) => name).toSorted();
     const show = (lines: string[]) =>
       hidesInterimTable || session.emit({ type: "interim-table", lines });
-    const showingRule: StoppingRule = (done) => {
-      const left = rule(done);
-      if (left > 0 && done.rounds > 0) show(formatInterimTable(this.records, names));
-      return left;
-    };
-    await this.#runRounds(this.records, showingRule, this.deadline, (record, sample) => {
-      record.starts.push(sample);
-    });
+    // The rule sees neither the rounds that repeat others nor their time.
+    let counted = { rounds: 0, ms: 0 };
+    for (let isOver = false; !isOver && !session.signal.aborted; ) {
+      const earlier = counted;
+      isOver = true;
+      const countingRule: StoppingRule = (done) => {
+        const rounds = earlier.rounds + done.rounds;
+        counted = { rounds, ms: earlier.ms + done.rounds * done.roundMs };
+        isOver = this.#repeats.listDue().size === 0;
+        const left = isOver ? rule({ rounds, roundMs: counted.ms / (rounds || 1) }) : 0;
+        if (left > 0 && rounds > 0) show(formatInterimTable(this.records, names));
+        return left;
+      };
+      const select = () => this.#listRacing(this.records);
+      await this.#runRounds(select, countingRule, this.deadline, (record, sample) => {
+        record.starts.push(sample);
+      });
+      if (!(await this.#repeatWithoutSlices())) break;
+    }
     show([]);
   }
 
@@ -230,7 +252,12 @@ export class SideBySide {
       record.sustained = { isCut: true };
       if (length < SUSTAINED_SECONDS_MIN || session.signal.aborted) continue;
       const label = `sustained run ${i + 1} of ${leaders.length}: ${getTitle(record.engine)}`;
-      const trial = await this.#createTrial(record, label, { ...shape, seconds: length }, true);
+      const trial = await this.#createTrial(
+        record,
+        label,
+        { ...shape, seconds: length },
+        { isSustained: true },
+      );
       const { results } = await driveTrials(scheduler, this.#execute, {
         planRound: () => [trial],
         deadline: this.deadline,
@@ -256,7 +283,8 @@ export class SideBySide {
     this.#reloads = false;
     this.#seconds = this.#options.shape.seconds;
     const samples = new Map<string, TrialSample[]>();
-    await this.#runRounds(limited, stopAfter(rounds), deadline, ({ engine: { name } }, sample) => {
+    const select = () => this.#listRacing(limited);
+    await this.#runRounds(select, stopAfter(rounds), deadline, ({ engine: { name } }, sample) => {
       samples.set(name, [...(samples.get(name) ?? []), sample]);
     });
     return new Map([...samples].filter(([, { length }]) => length === rounds));
@@ -321,11 +349,30 @@ export class SideBySide {
     return this.#options.workloads.length - (stopped?.size ?? 0);
   }
 
+  /** Resolves to false if an interrupt or the deadline has prevented a repeat. */
+  async #repeatWithoutSlices(): Promise<boolean> {
+    let due = this.#repeats.listDue();
+    for (let isCut = false; due.size > 0 && !isCut; ) {
+      const replace = (record: EngineRecord, repeat: TrialSample) => {
+        const sample = due.get(record)!;
+        record.starts[record.starts.indexOf(sample)] = this.#repeats.combine(sample, repeat);
+      };
+      await this.#runRounds(() => [...due.keys()], stopAfter(1), this.deadline, replace, due);
+      const next = this.#repeats.listDue();
+      isCut = [...next].some(([record, sample]) => due.get(record) === sample);
+      due = next;
+    }
+    this.#repeats.dropDiscarded();
+    return due.size === 0;
+  }
+
+  /** @param repeated the samples whose discarded rows the round measures again */
   async #runRounds(
-    records: readonly EngineRecord[],
+    selectRecords: () => readonly EngineRecord[],
     rule: StoppingRule,
     deadline: Deadline | undefined,
     onSample: (record: EngineRecord, sample: TrialSample) => void,
+    repeated?: ReadonlyMap<EngineRecord, TrialSample>,
   ): Promise<void> {
     const { scheduler, session } = this.#options;
     await driveTrials<EngineTrial>(scheduler, this.#execute, {
@@ -336,12 +383,13 @@ export class SideBySide {
         this.#rounds++;
         const startNs = session.clock.now();
         const beforeMs = this.reloadsMs;
-        const trials = this.#listRacing(records).map(async (record) => {
+        const trials = selectRecords().map(async (record) => {
           const store = this.getStore(record);
           store.changes ??= { inserted: 0, deleted: 0 };
           const label = `trial ${this.#rounds}: ${getTitle(record.engine)}`;
           const shape = { ...this.#options.shape, seconds: this.#seconds };
-          const trial = await this.#createTrial(record, label, shape);
+          const replaced = repeated?.get(record);
+          const trial = await this.#createTrial(record, label, shape, { replaced });
           const prepare = async (observer: RunObserver): Promise<void> => {
             if (!this.#reloads || record.starts.length === 0) return;
             await store.load({ ...observer, progress: SILENT_PROGRESS });
@@ -365,16 +413,11 @@ export class SideBySide {
 
   #checkSlices(): void {
     const { workloads, session } = this.#options;
-    for (const { name } of workloads.filter(({ name }) => !this.#unsliced.has(name))) {
-      const cause = findContradiction(listRemaining(this.records), name);
-      if (cause === undefined) continue;
-      this.#unsliced.add(name);
-      session.warn(
-        `measuring ${workloads.length > 1 ? `${name} ` : ""}without time slices: ${cause}`,
-      );
+    for (const { name } of workloads) {
+      const cause = this.#repeats.check(name);
+      const subject = workloads.length > 1 ? `${name} ` : "";
+      if (cause !== undefined) session.warn(`measuring ${subject}without time slices: ${cause}`);
     }
-    // Each trial without slices says more about the earlier ones.
-    for (const name of this.#unsliced) for (const each of this.records) usePlainRates(each, name);
   }
 
   async #planBriefRun({ engine }: EngineRecord): Promise<PlannedRun> {
@@ -387,7 +430,7 @@ export class SideBySide {
     record: EngineRecord,
     label: string,
     shape: TrialShape,
-    isSustained = false,
+    { isSustained = false, replaced }: TrialPurpose = {},
   ): Promise<EngineTrial> {
     const { engine, stopped, traceOpsPerSec } = record;
     const { stage } = this.#options;
@@ -406,12 +449,13 @@ export class SideBySide {
       record.failure = error.message;
       return [];
     });
-    const racing = all.filter(({ workload }) => isSustained || !stopped?.has(workload.name));
+    const racing = all.filter(({ workload: { name } }) => {
+      if (replaced !== undefined) return this.#repeats.isDiscarded(replaced.rows.get(name));
+      return isSustained || !stopped?.has(name);
+    });
     const runs = (isLoad ? racing.slice(0, 1) : racing).map((run) => {
-      const { name } = run.workload;
-      const isPlain =
-        this.#unsliced.has(name) || needsPlainRound(listRemaining(this.records), name);
-      return isPlain ? { ...run, allowsShortSlices: false } : run;
+      const isSliced = this.#repeats.allowsSlices(run.workload.name);
+      return isSliced ? run : { ...run, allowsShortSlices: false };
     });
     const store = this.getStore(record);
     const names = this.#options.workloads.map(({ name }) => name);
@@ -428,11 +472,15 @@ export class SideBySide {
       },
       label: (row) => {
         const { name, store: named = row.store } = engine;
-        return { ...stripPlanFields(row), engine: name, ...(named && { store: named }) };
+        const labelled = { ...stripPlanFields(row), engine: name, ...(named && { store: named }) };
+        const { run, slices } = replaced?.rows.get(row.benchmark) ?? {};
+        return slices
+          ? { ...labelled, run: run!, slices: { ...slices, contradicted: true } }
+          : labelled;
       },
       onRows: async (rows, observer) => {
         const trace = this.#recordPasses(record, runs[0]!, rows[0]!);
-        const addFiles = await this.#measureFiles(record, observer);
+        const addFiles = await this.#measureFiles(record, rows[0]!.run, observer);
         const entries = rows.map((row) => [row.benchmark, addFiles(row)] as const);
         trial.sample = { rows: new Map(entries), ...(trace && { trace }) };
       },
@@ -446,10 +494,14 @@ export class SideBySide {
   }
 
   /** Returns a function that adds the size of the store, and the time to reopen it, to a row. */
-  async #measureFiles(record: EngineRecord, observer: RunObserver): Promise<(row: Row) => Row> {
+  async #measureFiles(
+    record: EngineRecord,
+    round: number,
+    observer: RunObserver,
+  ): Promise<(row: Row) => Row> {
     if (record.engine.server || this.#rounds === 0) return (row) => row;
     const isNew = record.loadRounds!.at(-1) === this.#rounds;
-    const isTimed = this.#rounds === 1 || this.#options.timesEveryReopen === true;
+    const isTimed = round === 1 || this.#options.timesEveryReopen === true;
     const reopening = !isNew ? "by-trial" : isTimed ? "extra" : "skip";
     const { diskBytes, reopenMs } = await this.getStore(record).measureFiles(reopening, observer);
     const reopened = reopenMs !== undefined && { reopenMs };
@@ -476,11 +528,6 @@ export class SideBySide {
 
 export function isLocal({ server }: ComparedEngine): boolean {
   return server === undefined;
-}
-
-/** Returns the engines that have not failed. */
-export function listRemaining(records: readonly EngineRecord[]): EngineRecord[] {
-  return records.filter(({ failure }) => failure === undefined);
 }
 
 /**

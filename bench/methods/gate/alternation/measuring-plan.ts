@@ -10,7 +10,7 @@
 import { findWrongWork } from "../../../../reports/analysis/validity.ts";
 import { formatCount } from "../../../../reports/format.ts";
 import type { Row } from "../../../../reports/model/result.ts";
-import type { AbTestOptions, MeasurePair, Side } from "../round.ts";
+import type { AbTestOptions, MeasurePair, RowPair, Side } from "../round.ts";
 import { type RunSet, toRunSet } from "../run-set.ts";
 import type { MetricVerdict } from "../verdict/comparison.ts";
 import { evaluateRunSets, type GateEvaluationOptions } from "../verdict/evaluation.ts";
@@ -24,7 +24,6 @@ import {
   findSharedCore,
   requireSharedCore,
 } from "./shared-core.ts";
-import { UnpausedStretches } from "./stretches.ts";
 
 export type RunOptions = Readonly<Record<Side, MeasuredRunOptions>>;
 type Pair = Readonly<Record<Side, RunSet>>;
@@ -52,10 +51,10 @@ export async function planMeasuring(
 ): Promise<MeasuringPlan> {
   const core = options.together && requireSharedCore();
   const hasSlices = canInterleave(given.base) && canInterleave(given.head);
-  const stretches = new UnpausedStretches();
+  const pairs: RowPair[] = [];
   const runPair: typeof runInterleaved = async (sides, order) => {
     const pair = await (hasSlices ? runInterleaved : runSequentially)(sides, order);
-    if (pair !== undefined) stretches.add(pair);
+    if (pair !== undefined) pairs.push({ base: pair.base.rows, head: pair.head.rows });
     return pair;
   };
   // Without runs of base, all metrics of head count as new.
@@ -101,7 +100,7 @@ export async function planMeasuring(
     sharedCore === undefined ? "" : `; they do not share a core, because ${distortion}`,
   ].join("");
   const measurePlainly = keepDriverShares(first, createMeasurer(sides, runSequentially));
-  const fallback = isPaired && { fallback: { stretches, measure: measurePlainly } };
+  const fallback = isPaired && { fallback: { pairs, measure: measurePlainly } };
   return { measure, sides, isPaired, method, ...fallback };
 }
 

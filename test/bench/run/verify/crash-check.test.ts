@@ -10,7 +10,7 @@ import { systemClock } from "../../../../engines/storage/machine.ts";
 import type { Result } from "../../../../reports/model/result.ts";
 import { hasProgram } from "../../../skips/skips.ts";
 import { writeEngineVariant } from "../../../support/changed-engine.ts";
-import { cli } from "../../cli/run-cli.ts";
+import { type CliOutput, cli, runCliWithListener } from "../../cli/run-cli.ts";
 
 const root = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-crash-check-"));
 afterAll(() => fs.rmSync(root, { recursive: true }));
@@ -91,6 +91,21 @@ test("interrupted, sharded and plain runs of a faulty engine give the same verdi
     await cli("run", study, "--shard", `${i + 1}/2`, "--out", out);
   expect(await run("merged", "--merge", ...shards)).toEqual(plain);
 }, 240_000);
+
+test("a trial that is interrupted before its crash check is measured again", async () => {
+  const study = path.join(root, "unchecked.yaml");
+  const workload = "workload: {name: workloada, records: 200, operations: 12000}";
+  fs.writeFileSync(study, `repeat: 1\nengine: ${writeHoldingEngine("cut", LATE)}\n${workload}\n`);
+  const args = ["run", study, "--out", path.join(root, "unchecked")];
+  let isInterrupted = false;
+  const interruptAfterRow = ({ err }: CliOutput) => {
+    if (isInterrupted || !err.includes("ops/s")) return;
+    isInterrupted = true;
+    process.emit("SIGINT", "SIGINT");
+  };
+  expect((await runCliWithListener(interruptAfterRow, args)).exit).toBe(130);
+  expect((await measure(...args)).checks[0]?.reason).toMatch(LOST);
+}, 120_000);
 
 test("a trial goes on after each of its stores has been killed", async () => {
   const engine = writeHoldingEngine("sound", "false");

@@ -1,6 +1,5 @@
 import { expect, test } from "vitest";
 import { createSequentialMeasurer, runAbTest } from "../../../../../bench/methods/gate/ab-test.ts";
-import { UnpausedStretches } from "../../../../../bench/methods/gate/alternation/stretches.ts";
 import { DEFAULT_RULES } from "../../../../../bench/methods/gate/verdict/comparison.ts";
 import { Random } from "../../../../../workloads/random.ts";
 import { makeRow } from "../../../../reports/fixture.ts";
@@ -10,15 +9,14 @@ const NOISE = { variation: 0.02, outliers: 0 };
 
 /** The versions are equal in slices. Without a pause, head is slower by this factor. */
 function runGate(slowdown: number) {
-  const stretches = new UnpausedStretches();
   const createSide = (factor: number) => {
     const row = makeRow();
-    const slices = { count: 10, dropped: 0, unpausedOpsPerSec: row.opsPerSec / factor };
-    return { rows: [{ ...row, slices }] };
+    const rates = { slicedOpsPerSec: row.opsPerSec, unpausedOpsPerSec: row.opsPerSec / factor };
+    return [{ ...row, slices: { count: 10, dropped: 0, ...rates } }];
   };
-  for (const noise of [0.98, 1, 1.02, 1.01, 0.99]) {
-    stretches.add({ base: createSide(1), head: createSide(slowdown * noise) });
-  }
+  const pairs = [0.98, 1, 1.02, 1.01, 0.99].map((noise) => {
+    return { base: createSide(1), head: createSide(slowdown * noise) };
+  });
   const createMeasurer = (factor: number) => {
     return createSequentialMeasurer(createNoisyRuns(NOISE, factor, new Random(1)));
   };
@@ -28,7 +26,7 @@ function runGate(slowdown: number) {
     allowDifferent: false,
     maxRuns: 20,
     measure: createMeasurer(1),
-    fallback: { stretches, measure: createMeasurer(slowdown) },
+    fallback: { pairs, measure: createMeasurer(slowdown) },
   });
 }
 

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import type { PlannedRun } from "../../../../../bench/plan/planned-run.ts";
 import type { Row } from "../../../../../reports/model/result.ts";
-import { isSustained, runFakeRace } from "../fake-race.ts";
+import { type FakeRace, isSustained, runFakeRace } from "../fake-race.ts";
 
 interface OtherRates {
   /** What the stretches of `memory` and the ends of its warm-ups show. Default: the truth. */
@@ -12,7 +12,7 @@ interface OtherRates {
 }
 
 /** `memory` makes 3,000 operations per second in time slices, and so many without a pause. */
-function runRace(unpausedOpsPerSec: number, rates: OtherRates = {}) {
+function runRace(unpausedOpsPerSec: number, rates: OtherRates = {}, race: Partial<FakeRace> = {}) {
   const { stretch = unpausedOpsPerSec, warmup = unpausedOpsPerSec, rival = 2000 } = rates;
   const isSliced = (run: PlannedRun) => run.allowsShortSlices === true;
   const amendRow = (row: Row, run: PlannedRun): Row => {
@@ -33,8 +33,41 @@ function runRace(unpausedOpsPerSec: number, rates: OtherRates = {}) {
     changeSpeed: (run) =>
       run.engine === "memory" && !isSliced(run) ? unpausedOpsPerSec : undefined,
     amendRow,
+    ...race,
   });
 }
+
+test("every row that counts is one that was measured without slices", async () => {
+  const { rows, trials, listRounds } = await runRace(1000);
+  const plain = trials.flatMap(({ runs }) => runs).filter((run) => run.allowsShortSlices === false);
+  expect(plain.length).toBe(rows.length);
+  for (const { operations, elapsedNs, opsPerSec } of rows)
+    expect((1e9 * operations) / elapsedNs / opsPerSec).toBeCloseTo(1, 3);
+  expect(listRounds("memory").slice(0, 2)).toEqual([1, 2]);
+});
+
+test("a workload whose slices agree is not repeated", async () => {
+  const amendRow = (row: Row, { allowsShortSlices, engine, workload }: PlannedRun): Row => {
+    const factor = engine === "memory" && workload.name === "workloadc" ? 1 / 3 : 1;
+    const rates = { slicedOpsPerSec: row.opsPerSec, unpausedOpsPerSec: factor * row.opsPerSec };
+    return allowsShortSlices ? { ...row, slices: { count: 10, dropped: 0, ...rates } } : row;
+  };
+  const workloads = ["workloadb", "workloadc"];
+  const { rows, trials } = await runRace(3000, {}, { amendRow, workloads });
+  const repeated = rows.filter(({ slices }) => slices?.contradicted);
+  expect(new Set(repeated.map(({ benchmark }) => benchmark))).toEqual(new Set(["workloadc"]));
+  const runs = trials.flatMap((trial) => trial.runs).filter(({ repeat }) => repeat > 0);
+  expect(runs.filter(({ workload }) => workload.name === "workloadb").length).toBe(
+    rows.filter(({ benchmark }) => benchmark === "workloadb").length,
+  );
+});
+
+test("no contradicted rate is left if an interrupt prevents the repeat", async () => {
+  const onTrial: FakeRace["onTrial"] = ({ allowsShortSlices, repeat }, interrupt) => {
+    if (repeat > 0 && allowsShortSlices === false) interrupt();
+  };
+  expect((await runRace(1000, {}, { onTrial })).rows).toEqual([]);
+});
 
 test("an engine that is fast only in time slices gets its rate without a pause", async () => {
   const { choice, rows } = await runRace(1000);

@@ -1,0 +1,108 @@
+// The one rule for whether time slices show the rate that a store has without a pause. If they do
+// not, the caller discards their rows and measures again without slices.
+//
+//  1. The slices must not be much faster or much slower than a stretch without a pause.
+//  2. They may cost all stores a little, but must not favour one over another.
+//  3. A stretch follows a pause, so it may be over before a rate limiter has spent the credit of
+//     that pause. The end of a warm-up has no such credit, but a sound engine may still be slow in
+//     it. So if the slices are much faster than that, a whole trial without slices decides.
+//
+// A long run applies the first part to itself (bench/run/slices/). The stretch of a short trial is
+// too short for that, so `findContradiction` compares all trials together.
+
+import type { Row } from "../model/result.ts";
+import { compare } from "./statistics/compare.ts";
+import { poolNoise, type Samples } from "./statistics/noise.ts";
+import { geometricMean } from "./statistics/ranking.ts";
+
+/** Any store is somewhat slower in short slices, which begin with cold processor caches. */
+export const AGREEMENT_FACTORS = { faster: 1.25, slower: 1.4 };
+/** A false suspicion costs only the precision of one round. */
+const SUSPICION_ERROR_RATE = 0.05;
+
+export type SlicedRow = Pick<Row, "engine" | "benchmark" | "run" | "opsPerSec" | "slices">;
+
+/** The rows of one workload by store. Rows with the same `run` were measured together. */
+type StoreRows = ReadonlyMap<string, readonly SlicedRow[]>;
+
+export interface Contradiction {
+  readonly store: string;
+  /** The rate in slices over that without a pause; with a rival, over the same ratio of that. */
+  readonly ratio: number;
+  /** The store over which the slices favoured this one. */
+  readonly rival?: string;
+}
+
+interface Evidence {
+  readonly errorRate: number;
+  /** Default: that of the comparison. */
+  readonly margin?: number;
+}
+
+/** Returns 1 if the slices are too fast, -1 if they are too slow, and otherwise 0. */
+export function compareWithUnpaused(ratio: number, faster = AGREEMENT_FACTORS.faster): number {
+  if (ratio > faster) return 1;
+  return ratio * AGREEMENT_FACTORS.slower < 1 ? -1 : 0;
+}
+
+export function findContradiction(stores: StoreRows, evidence: Evidence) {
+  const confirmed = listSuspects(stores).map(({ store }) => {
+    const rows = stores.get(store)!;
+    const sliced = geometricMean(rows.flatMap(({ slices }) => slices?.slicedOpsPerSec ?? []));
+    const plain = rows.flatMap(({ slices, opsPerSec }) => (slices ? [] : opsPerSec));
+    return { store, ratio: plain.length === 0 ? 1 : sliced / geometricMean(plain) };
+  });
+  const found: Contradiction[] = [
+    ...confirmed.filter(({ ratio }) => compareWithUnpaused(ratio) > 0),
+    ...listDisagreeing(stores, "unpausedOpsPerSec", evidence.errorRate),
+    ...listFavoured(stores, evidence),
+  ];
+  return found.at(0);
+}
+
+/** Returns the stores whose slices are much faster than the ends of their warm-ups. */
+export function listSuspects(stores: StoreRows): Contradiction[] {
+  const disagreeing = listDisagreeing(stores, "warmupOpsPerSec", SUSPICION_ERROR_RATE);
+  return disagreeing.filter(({ ratio }) => ratio > 1);
+}
+
+export function listFavoured(stores: StoreRows, evidence: Evidence): Contradiction[] {
+  const ratios = readRatios(stores, "unpausedOpsPerSec");
+  const pairs = Math.max(1, (ratios.size * (ratios.size - 1)) / 2);
+  const noise = poolNoise([...ratios.values()]);
+  const options = { ...evidence, errorRate: evidence.errorRate / pairs, noise, isModerated: true };
+  return [...ratios].flatMap(([store, own]) => {
+    return [...ratios].flatMap(([rival, other]) => {
+      const { verdict, ratio } = compare(own, other, options);
+      return verdict === "better" ? { store, ratio, rival } : [];
+    });
+  });
+}
+
+type PlainRate = "unpausedOpsPerSec" | "warmupOpsPerSec";
+
+function listDisagreeing(stores: StoreRows, field: PlainRate, errorRate: number): Contradiction[] {
+  const ratios = readRatios(stores, field);
+  const { singleRun } = poolNoise([...ratios.values()]);
+  const noise = { singleRun, pairedDifference: singleRun };
+  return [...ratios].flatMap(([store, own]) => {
+    const ones = new Map([...own.keys()].map((run) => [run, 1]));
+    const { verdict, ratio } = compare(own, ones, { errorRate, noise, isModerated: true });
+    const isCertain = verdict === "better" || verdict === "worse";
+    return isCertain && compareWithUnpaused(ratio) !== 0 ? { store, ratio } : [];
+  });
+}
+
+/** Returns the rate in slices over another rate of the same trial, by store and by round. */
+function readRatios(stores: StoreRows, field: PlainRate): Map<string, Samples> {
+  const readRatio = ({ slices }: SlicedRow) => {
+    const { slicedOpsPerSec: sliced, [field]: plain, contradicted } = slices ?? {};
+    return sliced && plain && !contradicted ? [sliced / plain] : [];
+  };
+  const readSamples = (rows: readonly SlicedRow[]): Samples => {
+    const sliced = rows.filter((row) => readRatio(row).length > 0);
+    const rounds = [...Map.groupBy(sliced, ({ run }) => run)];
+    return new Map(rounds.map(([run, own]) => [run, geometricMean(own.flatMap(readRatio))]));
+  };
+  return new Map([...stores].map(([store, rows]) => [store, readSamples(rows)]));
+}
