@@ -1,11 +1,11 @@
 // Finds and runs programs that accept db_bench's flags: db_bench itself, and "rivals", which are
 // external programs with the same interface that the user passes with --rival.
 
-import { spawn, spawnSync } from "node:child_process";
+import { spawnSync } from "node:child_process";
 import { EngineError } from "../../engines/errors.ts";
 import { createChildEnvironment } from "../system/process/child-environment.ts";
 import type { MemoryGroup } from "../system/process/memory-group.ts";
-import { killOnExit } from "../system/process/reaper.ts";
+import { runProcess } from "../system/process/run-process.ts";
 import { RATE_FLAG } from "./pacing.ts";
 
 export interface BenchmarkProgram {
@@ -108,46 +108,33 @@ export async function runProgram(
 ): Promise<void> {
   const { signal, group } = options;
   if (signal.aborted) return;
-  const [first, ...argv] = group?.wrapCommand(program.argv) ?? program.argv;
-  const child = spawn(first!, [...argv, ...options.flags], {
-    stdio: ["ignore", "pipe", "pipe"],
-    env: createChildEnvironment(),
-  });
-  killOnExit(child, "process");
-  if (child.pid !== undefined) options.onStart(child.pid);
-  const kill = () => child.kill("SIGKILL");
-  signal.addEventListener("abort", kill);
   let lastErrorLine = "";
   const onError = (line: string): void => {
     if (line.trim() !== "" && !line.includes("ops/second")) lastErrorLine = line.trim();
     options.onErrorOutput(line);
   };
-  readLines(child.stdout, options.onOutput);
-  readLines(child.stderr, onError);
-  try {
-    const failure = await new Promise<string | undefined>((resolve, reject) => {
-      child.on("error", reject);
-      child.on("close", (code, exitSignal) => {
-        resolve(
-          code === 0 ? undefined : exitSignal === null ? `code ${code}` : `signal ${exitSignal}`,
-        );
-      });
-    });
-    if (signal.aborted) return;
-    // The exit code does not tell: a script may outlive the child that the kernel killed.
-    const overLimit = group?.describeOomKill(program.name);
-    if (overLimit !== undefined) throw new EngineError("ENGINE_IO", `${overLimit}${MEMORY_ADVICE}`);
-    if (failure === undefined) return;
-    const code = /no space left/i.test(lastErrorLine) ? "ENGINE_NO_SPACE" : "ENGINE_IO";
-    throw new EngineError(code, `${program.name} exited with ${failure}: ${lastErrorLine}`);
-  } finally {
-    signal.removeEventListener("abort", kill);
-  }
+  const { code, exitSignal, startError } = await runProcess(
+    [...(group?.wrapCommand(program.argv) ?? program.argv), ...options.flags],
+    { stdio: ["ignore", "pipe", "pipe"], env: createChildEnvironment(), signal },
+    (child) => {
+      if (child.pid !== undefined) options.onStart(child.pid);
+      readLines(child.stdout!, options.onOutput);
+      readLines(child.stderr!, onError);
+    },
+  );
+  if (startError !== undefined) throw startError;
+  if (signal.aborted) return;
+  // The exit code does not tell: a script may outlive the child that the kernel killed.
+  const overLimit = group?.describeOomKill(program.name);
+  if (overLimit !== undefined) throw new EngineError("ENGINE_IO", `${overLimit}${MEMORY_ADVICE}`);
+  if (code === 0) return;
+  const failure = exitSignal ? `signal ${exitSignal}` : `code ${code}`;
+  const errorCode = /no space left/i.test(lastErrorLine) ? "ENGINE_NO_SPACE" : "ENGINE_IO";
+  throw new EngineError(errorCode, `${program.name} exited with ${failure}: ${lastErrorLine}`);
 }
 
 function readLines(stream: NodeJS.ReadableStream, onLine: (line: string) => void): void {
   let rest = "";
-  stream.setEncoding("utf8");
   stream.on("data", (text: string) => {
     const lines = (rest + text).split("\n");
     rest = lines.pop()!;

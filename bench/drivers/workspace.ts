@@ -1,6 +1,5 @@
 // The folder in which one driver is built, and the tools that run in it.
 
-import { spawn } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
 import { stripVTControlCharacters } from "node:util";
@@ -15,7 +14,7 @@ import { saveDerivedFile } from "../../engines/storage/save-file.ts";
 import { toShortLine } from "../../reports/model/document.ts";
 import type { Timer } from "../measure/time/timer.ts";
 import { computeSha256 } from "../system/package-info.ts";
-import { killOnExit } from "../system/process/reaper.ts";
+import { runProcess } from "../system/process/run-process.ts";
 
 const PROGRESS_PERIOD_SECONDS = 15;
 
@@ -94,21 +93,16 @@ export class Workspace {
     const { signal, timer } = this.#options;
     const report = isQuiet ? () => {} : this.#options.report;
     signal.throwIfAborted();
-    const [program = "", ...args] = command;
+    const [program] = command;
     fs.appendFileSync(this.#logFile, `$ ${command.join(" ")}\n`);
-    const env = { ...process.env, ...more };
     // In a process group, the compilers that the tool has started can be stopped with it.
-    const child = spawn(program, args, { cwd: this.dir, env, detached: true });
-    killOnExit(child, "group");
-    const stop = () => child.exitCode ?? child.signalCode ?? process.kill(-child.pid!, "SIGTERM");
-    signal.addEventListener("abort", stop);
+    const options = { cwd: this.dir, env: { ...process.env, ...more }, detached: true, signal };
     let out = "";
     let all = "";
-    child.stdin.end();
-    child.stdout.setEncoding("utf8").on("data", (text) => (out += text));
-    for (const stream of [child.stdout, child.stderr.setEncoding("utf8")]) {
-      stream.on("data", (text) => (all += text));
-    }
+    const ended = runProcess(command, options, ({ stdout, stderr }) => {
+      stdout?.on("data", (text) => (out += text));
+      for (const stream of [stdout, stderr]) stream?.on("data", (text) => (all += text));
+    });
     const reportLater = (seconds: number): (() => void) =>
       timer.after(PROGRESS_PERIOD_SECONDS * 1e9, () => {
         const last = listLines(all).at(-1);
@@ -116,14 +110,11 @@ export class Workspace {
         cancelReport = reportLater(seconds + PROGRESS_PERIOD_SECONDS);
       });
     let cancelReport = reportLater(PROGRESS_PERIOD_SECONDS);
-    const failure = await new Promise<string | undefined>((resolve) => {
-      child.on("error", (error) => resolve(error.message));
-      child.on("close", (code, name) => resolve(code === 0 ? undefined : (name ?? `exit ${code}`)));
-    });
+    const { code, exitSignal, startError } = await ended;
     cancelReport();
-    signal.removeEventListener("abort", stop);
     fs.appendFileSync(this.#logFile, all);
-    if (failure === undefined) return out;
+    if (code === 0) return out;
+    const failure = startError?.message ?? exitSignal ?? `exit ${code}`;
     const lines = listLines(all);
     const cause =
       lines.find((line) => /\berror(?:\[\w+\])?[:\]]|\.go:\d+:\d+: /i.test(line)) ?? lines.at(-1);

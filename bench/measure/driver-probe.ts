@@ -1,12 +1,12 @@
 // Probes a driver in a process of its own. A command compares stores that cannot share a process,
 // such as two builds of RocksDB, and it must outlive a library that crashes.
 
-import { execFile } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import type { EngineOptions, ExportedSettings } from "../../engines/engine.ts";
 import { EngineError, type EngineErrorCode } from "../../engines/errors.ts";
 import { nodeFileSystem } from "../../engines/storage/machine.ts";
 import { createChildEnvironment } from "../system/process/child-environment.ts";
+import { runProcess } from "../system/process/run-process.ts";
 
 export type ProbeOptions = Partial<
   Pick<EngineOptions, "durability" | "cacheBytes" | "settings" | "scratch">
@@ -33,9 +33,7 @@ export async function probeDriver(
   // A library may print anything, so the outcome comes in a file.
   const output = `${dir}.json`;
   const args = [ENTRY, name, JSON.stringify({ ...options, dir }), output, String(isExport)];
-  await new Promise((resolve) => {
-    execFile(process.execPath, args, { env: createChildEnvironment() }, resolve);
-  });
+  await runProcess([process.execPath, ...args], { env: createChildEnvironment(), stdio: "ignore" });
   // A library that has crashed will do so again in its trial, and then fail only its own rows.
   if (!nodeFileSystem.existsSync(output)) return undefined;
   const outcome = new TextDecoder().decode(nodeFileSystem.readFileSync(output));

@@ -417,7 +417,7 @@ export const BANS: readonly Ban[] = [
         reason: "runs npm to pack ringbench for a new project",
       },
       { path: "bench/agents/local-agents.ts", reason: "starts agents on this machine" },
-      { path: "bench/measure/driver-probe.ts", reason: "keeps native libraries apart" },
+      { path: "bench/system/process/run-process.ts", reason: "runs a program to its end" },
       {
         path: "bench/stores/served/cassandra/programs.ts",
         reason: "runs Maven to download Cassandra",

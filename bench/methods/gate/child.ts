@@ -1,15 +1,10 @@
 // Runs the builds and benchmarks of a gate as child processes.
 
-import {
-  type ChildProcess,
-  type ChildProcessWithoutNullStreams,
-  type StdioOptions,
-  spawn,
-} from "node:child_process";
+import type { ChildProcess, StdioOptions } from "node:child_process";
 import { stripVTControlCharacters } from "node:util";
 import { toShortLine } from "../../../reports/model/document.ts";
 import { systemTimer } from "../../measure/time/timer.ts";
-import { killOnExit } from "../../system/process/reaper.ts";
+import { runProcess, signalGroup } from "../../system/process/run-process.ts";
 import { GateError } from "./gate-error.ts";
 
 interface ChildOptions {
@@ -58,47 +53,31 @@ export async function runChild(
   // A process group allows stopping the children too, which a killed shell would leave running.
   const options = { cwd, env: omitRepositoryVariables(env ?? process.env), detached: true };
   const stdio: StdioOptions = onSpawn ? ["pipe", "pipe", "pipe", "ipc"] : "pipe";
-  const child = spawn(program, args, { ...options, stdio }) as ChildProcessWithoutNullStreams;
-  onSpawn?.(child);
-  const kill = (name: NodeJS.Signals) => {
-    try {
-      if (child.pid !== undefined) process.kill(-child.pid, name);
-    } catch {
-      // The process has just ended.
-    }
-  };
-  const stop = () => kill("SIGTERM");
   let exceeded: Pick<ChildResult, "stoppedFor"> = {};
-  const stopFor = (stoppedFor: "time" | "output") => {
-    exceeded = { stoppedFor };
-    kill("SIGKILL");
-    // A daemon that has left the group may still hold the pipes.
-    for (const stream of [child.stdout, child.stderr]) stream.destroy();
-  };
-  if (signal.aborted) stop();
-  signal.addEventListener("abort", stop);
-  killOnExit(child, "group");
-  const cancelTimeout = timeoutMs && systemTimer.after(timeoutMs * 1e6, () => stopFor("time"));
-  if (cancelTimeout) child.on("exit", () => kill(signal.aborted ? "SIGTERM" : "SIGKILL"));
+  let cancelTimeout = () => {};
   let out = "";
   let err = "";
-  child.stdin.end();
-  child.stdout.setEncoding("utf8").on("data", (text: string) => {
-    out += text;
-    if (out.length > OUTPUT_CHARS_MAX) stopFor("output");
-  });
-  child.stderr.setEncoding("utf8").on("data", (text: string) => {
-    err = (err.length > 2 * ERROR_CHARS_KEPT ? err.slice(-ERROR_CHARS_KEPT) : err) + text;
-  });
-  try {
-    return await new Promise((resolve) => {
-      child.on("error", (error) => resolve({ code: -1, out, err: error.message }));
-      child.on("close", (code) => resolve({ code: code ?? -1, out, err, ...exceeded }));
+  const end = await runProcess([program, ...args], { ...options, stdio, signal }, (child) => {
+    onSpawn?.(child);
+    const stopFor = (stoppedFor: "time" | "output") => {
+      exceeded = { stoppedFor };
+      signalGroup(child, "SIGKILL");
+      // A daemon that has left the group may still hold the pipes.
+      for (const stream of [child.stdout, child.stderr]) stream?.destroy();
+    };
+    child.stdout?.on("data", (text: string) => {
+      out += text;
+      if (out.length > OUTPUT_CHARS_MAX) stopFor("output");
     });
-  } finally {
-    if (cancelTimeout) cancelTimeout();
-    signal.removeEventListener("abort", stop);
-  }
+    child.stderr?.on("data", (text: string) => {
+      err = (err.length > 2 * ERROR_CHARS_KEPT ? err.slice(-ERROR_CHARS_KEPT) : err) + text;
+    });
+    if (!timeoutMs) return;
+    cancelTimeout = systemTimer.after(timeoutMs * 1e6, () => stopFor("time"));
+    child.on("exit", () => signalGroup(child, signal.aborted ? "SIGTERM" : "SIGKILL"));
+  });
+  cancelTimeout();
+  return { code: end.code ?? -1, out, err: end.startError?.message ?? err, ...exceeded };
 }
 
 /** Number of lines per stream that are shown when a command fails. */
