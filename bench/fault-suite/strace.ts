@@ -8,7 +8,7 @@
 import { spawnSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
-import { hidesWrites } from "../../engines/power-loss/strace-output.ts";
+import { hidesWrites, readTraceLines } from "../../engines/power-loss/strace-output.ts";
 
 /**
  * `-I 2` makes strace terminate the traced program on SIGTERM, even while strace is writing to an
@@ -88,9 +88,9 @@ export function readCalls(trace: string, dir: string, mark: string): Recording {
   const all: Call[] = [];
   let isAfterMark = false;
   let mappedFile: string | undefined;
-  for (const line of fs.readFileSync(trace, "latin1").split("\n")) {
-    const [, thread, name = ""] = /^(\d+) +(\w+)\(/.exec(line) ?? [];
-    if (name === "") continue;
+  for (const { thread, text: line, isStart } of readTraceLines(fs.readFileSync(trace))) {
+    if (!isStart) continue;
+    const name = line.slice(0, line.indexOf("("));
     if (!isAfterMark) isAfterMark = name === "write" && line.includes(`, "${mark}\\n"`);
     const at = line.indexOf(tail);
     if (at < 0) continue;

@@ -46,24 +46,55 @@ interface Descriptor {
  */
 export function readTrace(trace: Uint8Array, dir: string): DiskEvent[] {
   const reader = new TraceReader(dir);
-  const text = Buffer.from(trace.buffer, trace.byteOffset, trace.length);
-  for (let start = 0; start < text.length; ) {
-    const found = text.indexOf("\n", start);
-    const end = found < 0 ? text.length : found;
-    reader.parseLine(text.toString("latin1", start, end));
-    start = end + 1;
-  }
+  for (const line of readTraceLines(trace, true)) reader.add(line);
   return reader.events;
+}
+
+/** A line with a system call, or with one half of it. */
+interface TraceLine {
+  readonly thread: string;
+  /** The call so far: a second half comes joined to the first. */
+  readonly text: string;
+  readonly isStart: boolean;
+  readonly isFinished: boolean;
+  /** The offsets of the call's first line, and of the line after this one. */
+  readonly begin: number;
+  readonly end: number;
+}
+
+const UNFINISHED = "<unfinished ...>";
+
+/**
+ * Reads the output of `strace -f`. A line that is no call, or whose first half is missing, throws
+ * ENGINE_CORRUPTION if `isStrict`, and is skipped otherwise.
+ */
+export function* readTraceLines(trace: Uint8Array, isStrict = false): Generator<TraceLine> {
+  const bytes = Buffer.from(trace.buffer, trace.byteOffset, trace.length);
+  const unfinished = new Map<string, Pick<TraceLine, "text" | "begin">>();
+  for (let start = 0, end = 0; start < bytes.length; start = end) {
+    end = bytes.indexOf("\n", start) + 1 || bytes.length + 1;
+    const line = bytes.toString("latin1", start, end - 1);
+    const [, thread = "", resumed, rest = ""] = /^(\d+) +(<\.{3} [^>]*>)?(.*)$/s.exec(line) ?? [];
+    if (/^(?:\+\+\+|---) /.test(rest)) continue; // A thread exited or received a signal.
+    const first = resumed ? unfinished.get(thread) : { text: "", begin: start };
+    if (thread === "" || first === undefined) {
+      if (!isStrict) continue;
+      if (thread === "") throw createParseError(line, "a thread id and a system call");
+      throw createParseError(line, "an earlier line that starts this call");
+    }
+    const isFinished = !rest.endsWith(UNFINISHED);
+    const text = first.text + (isFinished ? rest : rest.slice(0, -UNFINISHED.length).trimEnd());
+    if (!isFinished) unfinished.set(thread, { text, begin: first.begin });
+    else if (resumed) unfinished.delete(thread);
+    yield { thread, text, isStart: !resumed, isFinished, begin: first.begin, end };
+  }
 }
 
 class TraceReader {
   readonly events: DiskEvent[] = [];
   readonly #dir: string;
-  /** By thread id: the first half of an unfinished call, and the sync that it started, if any. */
-  readonly #unfinishedCalls = new Map<
-    string,
-    { readonly text: string; readonly sync: number | undefined }
-  >();
+  /** By thread id: the sync that its latest call has started, if any. */
+  readonly #startedSyncs = new Map<string, number | undefined>();
   readonly #descriptors = new Map<number, Descriptor>();
   #syncs = 0;
 
@@ -71,19 +102,9 @@ class TraceReader {
     this.#dir = dir;
   }
 
-  parseLine(line: string): void {
-    const [, thread, rest = ""] = /^(\d+) +(.*)$/s.exec(line) ?? [];
-    if (thread === undefined) throw createParseError(line, "a thread id and a system call");
-    if (/^(?:\+\+\+|---) /.test(rest)) return; // A thread exited or received a signal.
-    if (rest.endsWith("<unfinished ...>")) {
-      const text = rest.slice(0, -"<unfinished ...>".length).trimEnd();
-      this.#unfinishedCalls.set(thread, { text, sync: this.#beginSync(text) });
-    } else if (rest.startsWith("<... ")) {
-      const half = this.#unfinishedCalls.get(thread);
-      this.#unfinishedCalls.delete(thread);
-      if (half === undefined) throw createParseError(line, "an earlier line that starts this call");
-      this.#handleCall(half.text + rest.slice(rest.indexOf(">") + 1), half.sync);
-    } else this.#handleCall(rest, this.#beginSync(rest));
+  add({ thread, text, isStart, isFinished }: TraceLine): void {
+    if (isStart) this.#startedSyncs.set(thread, this.#beginSync(text));
+    if (isFinished) this.#handleCall(text, this.#startedSyncs.get(thread));
   }
 
   /**
@@ -125,7 +146,7 @@ class TraceReader {
   }
 
   #changeName(name: string, args: readonly string[]): void {
-    const paths = args.filter((arg) => arg.startsWith('"')).map((arg) => decode(arg));
+    const paths = args.filter((arg) => arg.startsWith('"')).map((arg) => decodeTracedPath(arg));
     const [file, to] = paths.map((given) => this.#toRelativePath(given));
     if (file === undefined) return;
     if (name.startsWith("link")) throw createNotModelledError(name, file);
@@ -137,7 +158,7 @@ class TraceReader {
     const opened = args.find((arg) => /^\d+</.test(arg)) ?? "";
     const file =
       name === "truncate"
-        ? this.#toRelativePath(decode(args[0]!))
+        ? this.#toRelativePath(decodeTracedPath(args[0]!))
         : this.#parseDescriptorPath(opened);
     if (file === undefined) return;
     if (name === "lseek") this.#getDescriptor(name, opened, file).position = result;
@@ -192,7 +213,7 @@ class TraceReader {
    */
   #parseDescriptorPath(opened: string): string | undefined {
     const found = /^\d+<([^>]*)>/.exec(opened);
-    return found === null ? undefined : this.#toRelativePath(decode(found[1]!));
+    return found === null ? undefined : this.#toRelativePath(decodeTracedPath(found[1]!));
   }
 
   #toRelativePath(absolute: string): string | undefined {
@@ -239,8 +260,9 @@ function parseInteger(text = ""): number {
   throw createParseError(text, "a position or a size");
 }
 
-function decode(text: string): string {
-  return decodeBytes(text).toString("utf8");
+/** Decodes a path that `strace -xx` has escaped. */
+export function decodeTracedPath(text: string, encoding: BufferEncoding = "utf8"): string {
+  return decodeBytes(text).toString(encoding);
 }
 
 const BACKSLASH = 92;

@@ -5,6 +5,7 @@
 // sufficient: the fault suite replays a loss of power.
 
 import path from "node:path";
+import { decodeTracedPath, readTraceLines } from "../../../engines/power-loss/strace-output.ts";
 import type { RowCheck } from "../../../reports/model/row/checks.ts";
 import type { TracedWrite } from "../../measure/checks/observed-writes.ts";
 import { UNSYNCED } from "../../system/conform-advice.ts";
@@ -57,7 +58,7 @@ interface Call {
 
 /** Evaluates the output of `strace -f -y -xx`. */
 export function evaluateSyncs(
-  trace: string,
+  trace: Uint8Array,
   writes: readonly TracedWrite[],
   initial: OpenFiles,
 ): RowCheck {
@@ -88,11 +89,11 @@ function isSynced({ kind, begin }: TracedWrite, calls: readonly Call[], files: O
       if (files.synchronous.includes(call.descriptor) || /RWF_D?SYNC/.test(text)) return true;
       change(file, end);
     } else if (OPENS.includes(name) && /O_TRUNC|O_EXCL/.test(text))
-      change(readResultFile(text), end);
+      change(readDescriptor(text, RESULT_DESCRIPTOR).file, end);
     else if (NAME_CHANGES.includes(name)) {
       isNameChanged = true;
       const [from, to] = Array.from(text.matchAll(/"([^"]*)"/g), ([, each]) =>
-        path.basename(decode(each!)),
+        path.basename(decodeTracedPath(each!, "latin1")),
       );
       for (const [each, at] of [...changed])
         if (to && path.basename(each) === from) change(path.join(path.dirname(each), to), at);
@@ -123,7 +124,7 @@ function addOpenedFiles(initial: OpenFiles, calls: readonly Call[]): OpenFiles {
   const listOpened = (flag: RegExp) => {
     return calls
       .filter(({ name, text }) => OPENS.includes(name) && flag.test(text))
-      .map(({ text }) => decode(text.slice(text.lastIndexOf("= ") + 2, -1)));
+      .map(({ text }) => readDescriptor(text, RESULT_DESCRIPTOR).descriptor);
   };
   const mappings = calls.filter(
     ({ name, text }) => name === "mmap" && /PROT_WRITE.*MAP_SHARED/.test(text),
@@ -136,31 +137,19 @@ function addOpenedFiles(initial: OpenFiles, calls: readonly Call[]): OpenFiles {
   };
 }
 
-/** Returns the calls in the order of their ends. Another thread may split one in two lines. */
-function parseCalls(trace: string): Call[] {
-  const calls: Call[] = [];
-  const unfinished = new Map<string, { readonly text: string; readonly begin: number }>();
-  for (const { 0: line, 1: thread, 2: rest, index } of trace.matchAll(/^(\d+) +(.*)\n/gm)) {
-    const [, second] = /^<\.\.\. \w+ resumed>(.*)/.exec(rest!) ?? [];
-    const first = second === undefined ? undefined : unfinished.get(thread!);
-    const text = first === undefined ? rest! : first.text + second;
-    const begin = first?.begin ?? index;
-    if (text.endsWith("<unfinished ...>"))
-      unfinished.set(thread!, { text: text.slice(0, -16), begin });
+/** Returns the calls in the order of their ends. */
+function parseCalls(trace: Uint8Array): Call[] {
+  return [...readTraceLines(trace)].flatMap(({ text, begin, end }) => {
     const [, name] = /^(\w+)\(.*\) += \d/.exec(text) ?? [];
-    if (name === undefined) continue;
-    const [, fd = "", escaped = ""] = /(\d+)<([^>]*)>/.exec(text) ?? [];
-    const file = decode(escaped);
-    calls.push({ name, text, descriptor: `${fd}<${file}`, file, begin, end: index + line.length });
-  }
-  return calls;
+    return name === undefined ? [] : { name, text, ...readDescriptor(text), begin, end };
+  });
 }
 
-function readResultFile(text: string): string {
-  return decode(/= \d+<([^>]*)>/.exec(text)?.[1] ?? "");
-}
+const RESULT_DESCRIPTOR = /= (\d+)<([^>]*)>/;
 
-/** Returns one character for each byte. */
-function decode(text: string): string {
-  return text.replaceAll(/\\x(..)/g, (_, hex) => String.fromCharCode(Number.parseInt(hex, 16)));
+/** The path has one character for each byte, like those in `OpenFiles`. */
+function readDescriptor(text: string, pattern = /(\d+)<([^>]*)>/) {
+  const [, fd = "", escaped = ""] = pattern.exec(text) ?? [];
+  const file = decodeTracedPath(escaped, "latin1");
+  return { descriptor: `${fd}<${file}`, file };
 }

@@ -72,7 +72,7 @@ export class SyncTracer {
     const hasEnded = this.#strace.exitCode !== null || this.#strace.signalCode !== null;
     await this.detach();
     if (hasEnded) return { verdict: "not checked", reason: "strace ended early" };
-    return evaluateSyncs(fs.readFileSync(this.#file, "latin1"), writes, this.#files);
+    return evaluateSyncs(fs.readFileSync(this.#file), writes, this.#files);
   }
 
   async detach(): Promise<void> {

@@ -25,7 +25,10 @@ function evaluate(
     if (line === "call" || line === "ack") at[line] = trace.length;
     else trace += `${line.replaceAll(/(?<=\d<|")(?:\/|socket)[^>"]*/g, encode)}\n`;
   }
-  return evaluateSyncs(trace, [{ kind, begin: at.call, end: at.ack }], { ...NO_FILES, ...files });
+  return evaluateSyncs(Buffer.from(trace), [{ kind, begin: at.call, end: at.ack }], {
+    ...NO_FILES,
+    ...files,
+  });
 }
 
 test.each<[string, string, string[], Partial<OpenFiles>?]>([
