@@ -10,6 +10,7 @@ import path from "node:path";
 import { isLinux64, loadCLibrary } from "../../../engines/storage/c-library.ts";
 import type { RowCheck } from "../../../reports/model/row/checks.ts";
 import type { TracedWrite } from "../../measure/checks/observed-writes.ts";
+import { listDescendantsOf } from "../../system/process/process-tree.ts";
 import { killOnExit } from "../../system/process/reaper.ts";
 import { evaluateSyncs, type OpenFiles, TRACED_CALLS } from "./sync-trace.ts";
 
@@ -56,7 +57,8 @@ export class SyncTracer {
     // Under Yama, as on Ubuntu, only an ancestor may attach unless the process allows more. Naming
     // this process allows its descendants (kernel documentation, admin-guide/LSM/Yama).
     if (nodes === undefined) loadCLibrary(PRCTL)?.prctl(PR_SET_PTRACER, BigInt(process.pid));
-    const pids = (nodes ?? [process.pid]).flatMap(listProcessTree);
+    // An engine may leave its files to a process that it has started.
+    const pids = (nodes ?? [process.pid]).flatMap((pid) => [pid, ...listDescendantsOf(pid)]);
     const tracer = new SyncTracer(pids, path.join(dir, "syncs.trace"), nodes !== undefined);
     const obstacle = await tracer.#waitUntilAttached(pids.length);
     if (obstacle !== undefined) await tracer.detach();
@@ -109,13 +111,6 @@ function readProcLines(file: string): string[] {
 
 function listThreadDirs(pid: number): string[] {
   return tryProc(() => fs.readdirSync(`/proc/${pid}/task`)).map((id) => `/proc/${pid}/task/${id}`);
-}
-
-/** An engine may leave its files to a process that it has started. */
-function listProcessTree(pid: number): number[] {
-  const lines = listThreadDirs(pid).flatMap((dir) => readProcLines(`${dir}/children`));
-  const children = lines.flatMap((line) => line.split(" ")).filter((id) => id !== "");
-  return [pid, ...children.map(Number).flatMap(listProcessTree)];
 }
 
 /** Describes what the processes have opened so far (proc_pid_maps(5), proc_pid_fdinfo(5)). */
