@@ -9,6 +9,7 @@ import { PreferenceLists } from "../cluster/ring/preference-list.ts";
 import { randomTokens } from "../cluster/ring/random-tokens.ts";
 import type { RingStrategy } from "../cluster/ring/strategy.ts";
 import { systemClock } from "../engines/storage/machine.ts";
+import { sum } from "../engines/sum.ts";
 import { Random } from "../workloads/random.ts";
 import { RIAK_MOVES, RIAK_STEPS } from "./riak-claim.ts";
 
@@ -141,7 +142,6 @@ function printChanges(): void {
 }
 
 function printScenario(): void {
-  const sum = (numbers: readonly number[]) => numbers.reduce((a, b) => a + b, 0);
   const rows = RIAK_MOVES.map(([size, riak]) => {
     let last: RingPlan | undefined;
     const random = new Random(1);

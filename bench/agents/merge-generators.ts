@@ -1,6 +1,7 @@
 // Merges the measurements of several concurrent load generators into one run with all their
 // clients.
 
+import { sum } from "../../engines/sum.ts";
 import { countSucceeded } from "../../reports/analysis/metrics/latencies.ts";
 import { decodeBase64, encodeBase64 } from "../../reports/hdr/codec.ts";
 import { Histogram } from "../../reports/hdr/histogram.ts";
@@ -250,8 +251,4 @@ function mergeHistograms(encoded: readonly (string | undefined)[]): Histogram {
   const merged = new Histogram();
   for (const text of encoded) if (text !== undefined) merged.add(decodeBase64(text));
   return merged;
-}
-
-export function sum(values: readonly number[]): number {
-  return values.reduce((total, value) => total + value, 0);
 }

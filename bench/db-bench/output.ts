@@ -1,6 +1,7 @@
 // Follows the output of a running db_bench: reports on standard output, and progress on standard
 // error. The `Native` types hold the values as db_bench printed them.
 
+import { sum } from "../../engines/sum.ts";
 import {
   type NativeHistogram,
   parseResultLine,
@@ -205,7 +206,6 @@ export class DbBenchProgress {
     this.#finished[thread!] = all!;
     this.#rates[thread!] = rate!;
     this.#add(1000 * (sinceStart! - seconds!), 1000 * seconds!, operations!);
-    const sum = (numbers: readonly number[]) => numbers.reduce((total, each) => total + each, 0);
     return {
       finished: sum(this.#finished),
       total: this.#expected,
@@ -222,7 +222,7 @@ export class DbBenchProgress {
     if (this.#threads > 1) return [];
     const last = this.#intervals.at(-1);
     const startMs = last === undefined ? 0 : last.startMs + last.durationMs;
-    const left = operations - this.#intervals.reduce((sum, each) => sum + each.operations, 0);
+    const left = operations - sum(this.#intervals, (each) => each.operations);
     if (left > 0 && 1000 * seconds > startMs) this.#add(startMs, 1000 * seconds - startMs, left);
     return this.#intervals;
   }

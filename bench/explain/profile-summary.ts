@@ -1,5 +1,6 @@
 // Turns the samples of one or more processes into time per operation, by layer, function and stack.
 
+import { sum } from "../../engines/sum.ts";
 import { formatCount } from "../../reports/format.ts";
 import {
   LAYERS,
@@ -140,10 +141,6 @@ function formatFile(profile: CpuProfile, folders: Folders): string {
     callFrame: { ...node.callFrame, url: nameFile(node.callFrame.url, folders) },
   }));
   return JSON.stringify({ ...profile, nodes });
-}
-
-function sum(values: readonly number[]): number {
-  return values.reduce((total, value) => total + value, 0);
 }
 
 function createStack(name: string, layer: Layer, selfNs: number, parent?: Stack): Stack {

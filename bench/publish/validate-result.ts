@@ -4,6 +4,7 @@
 // from a histogram, and a verdict from the rows. Editing one of them makes it disagree with the
 // others.
 
+import { sum } from "../../engines/sum.ts";
 import { buildComparisonSets, listReportSubjects } from "../../reports/analysis/groups.ts";
 import {
   decodeHistogram,
@@ -16,7 +17,6 @@ import type { Publisher } from "../../reports/model/published.ts";
 import type { Latency, Result, Row } from "../../reports/model/result.ts";
 import { getConditionsKey, listRowConditions } from "../../reports/stored/conditions.ts";
 import { isCheckoutWarning } from "../../reports/stored/rows.ts";
-import { sum } from "../agents/merge-generators.ts";
 import { computeSha256 } from "../system/package-info.ts";
 import { checkAgreement } from "./validate-agreement.ts";
 import { findChoiceContradictions } from "./validate-choice.ts";

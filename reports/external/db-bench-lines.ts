@@ -3,6 +3,7 @@
 // of facebook/rocksdb, and in benchmarks/db_bench.cc of google/leveldb.
 
 import type { Latency } from "../model/result.ts";
+import { sum } from "../sum.ts";
 
 export interface ResultLine {
   readonly name: string;
@@ -119,16 +120,14 @@ export function readHistogramLine(histograms: NativeHistogram[], text: string): 
 export function computeNativeLatency(histograms: readonly NativeHistogram[]): Latency | undefined {
   const used = histograms.filter(({ count }) => count > 0);
   if (used.length === 0) return undefined;
-  const count = used.reduce((sum, histogram) => sum + histogram.count, 0);
+  const count = sum(used, (histogram) => histogram.count);
   const buckets = mergeBuckets(used);
   const min = Math.min(...used.map((histogram) => histogram.min));
   const max = Math.max(...used.map((histogram) => histogram.max));
   const at = (percentile: number) =>
     NS_PER_US * Math.min(max, Math.max(min, interpolatePercentile(buckets, count, percentile)));
   return {
-    mean:
-      (NS_PER_US * used.reduce((sum, histogram) => sum + histogram.average * histogram.count, 0)) /
-      count,
+    mean: (NS_PER_US * sum(used, (histogram) => histogram.average * histogram.count)) / count,
     p50: at(50),
     p95: at(95),
     p99: at(99),

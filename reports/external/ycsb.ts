@@ -9,6 +9,7 @@
 //     section: READ-FAILED, or READ-NOT_FOUND with `reportlatencyforeacherror`.
 //  4. The sections must account for all operations of the block; otherwise it was cut off.
 
+import { sum } from "../sum.ts";
 import { describeMix } from "./conditions.ts";
 import { createLineError, type ExternalResults, type ExternalRun, type Reader } from "./reader.ts";
 
@@ -248,8 +249,4 @@ function readLatencies({ index, measurements }: Section, refuse: Refuse): Record
     refuse(index, "the latencies of this section are damaged or cut off");
   }
   return values;
-}
-
-function sum(numbers: readonly number[]): number {
-  return numbers.reduce((total, each) => total + each, 0);
 }

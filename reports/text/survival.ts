@@ -6,6 +6,7 @@ import { findGroupProblem } from "../analysis/problems.ts";
 import { variesRepairSwitches } from "../analysis/quorum/recovery.ts";
 import { isFaultTest } from "../analysis/verdict.ts";
 import { formatCount, formatDigits } from "../format.ts";
+import { sum } from "../sum.ts";
 
 /**
  * Returns one or more sentences, or undefined unless every run had faults and checked its reads.
@@ -59,17 +60,14 @@ interface Survival {
 function computeSurvival(group: Group): Survival {
   const { subject, rows } = group;
   const { kind, reason } = findGroupProblem(group, findMetric("lostWrites")!) ?? {};
-  const sum = (read: (row: Group["rows"][number]) => number) => {
-    return rows.reduce((total, row) => total + read(row), 0);
-  };
   return {
     name: subject.name,
-    writes: sum(({ staleness }) => staleness!.writes),
-    gone: sum(({ staleness }) => staleness!.gone ?? 0),
-    goneEarlier: sum(({ staleness }) => staleness!.goneEarlier ?? 0),
-    reads: sum(({ staleness }) => staleness!.reads),
-    staleReads: sum(({ staleness }) => staleness!.staleReads),
-    failed: sum(({ errors }) => errors),
+    writes: sum(rows, ({ staleness }) => staleness!.writes),
+    gone: sum(rows, ({ staleness }) => staleness!.gone ?? 0),
+    goneEarlier: sum(rows, ({ staleness }) => staleness!.goneEarlier ?? 0),
+    reads: sum(rows, ({ staleness }) => staleness!.reads),
+    staleReads: sum(rows, ({ staleness }) => staleness!.staleReads),
+    failed: sum(rows, ({ errors }) => errors),
     problem: kind && `its runs are unusable (${reason})`,
   };
 }

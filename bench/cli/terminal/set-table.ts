@@ -1,6 +1,7 @@
 // Builds the table of one comparison set for `engines` and `run`: a row for each store, best first.
 // Values are medians over the runs, as in the report.
 
+import { sum } from "../../../engines/sum.ts";
 import { type ComparisonSet, computeSpread, type Group } from "../../../reports/analysis/groups.ts";
 import { findDriverShare } from "../../../reports/analysis/metrics/driver-share.ts";
 import { getRowRate, isAllFailed } from "../../../reports/analysis/metrics/latencies.ts";
@@ -120,14 +121,14 @@ function defineCpuColumn(part: string, metric: Metric): Column {
  * @param read returns undefined for a run that did not count, which must not pass for 0
  */
 function defineCountColumn(title: string, read: (row: Row) => number | undefined): Column {
-  const sum = (group: Group) => sumRows(group, (row) => read(row) ?? 0);
+  const count = (group: Group) => sum(group.rows, (row) => read(row) ?? 0);
   const isKnown = (group: Group) => {
-    return sum(group) > 0 || group.rows.every((row) => read(row) !== undefined);
+    return count(group) > 0 || group.rows.every((row) => read(row) !== undefined);
   };
   return {
     title,
-    format: (group) => (isKnown(group) ? formatCount(sum(group)) : "not checked"),
-    isNeeded: (group) => sum(group) > 0,
+    format: (group) => (isKnown(group) ? formatCount(count(group)) : "not checked"),
+    isNeeded: (group) => count(group) > 0,
   };
 }
 
@@ -225,10 +226,6 @@ function nameStoreKind({ groups }: ComparisonSet): string {
 
 function findMedian({ rows }: Group, read: (row: Row) => number | undefined): number | undefined {
   return computeSpread(rows.map(read))?.median;
-}
-
-function sumRows({ rows }: Group, read: (row: Row) => number): number {
-  return rows.reduce((sum, row) => sum + read(row), 0);
 }
 
 function formatRuns(group: Group, ranking: Metric): string {

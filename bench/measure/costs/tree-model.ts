@@ -16,6 +16,7 @@ import type { EngineStats } from "../../../engines/engine.ts";
 import { computeRunMergeThresholdBytes } from "../../../engines/lsm/policies/lazy-leveled.ts";
 import { completeLsmSettings } from "../../../engines/lsm/settings.ts";
 import { estimateFalsePositiveRate } from "../../../engines/lsm/table/filter.ts";
+import { sum } from "../../../engines/sum.ts";
 import type { Row } from "../../../reports/model/result.ts";
 
 interface TreeShape {
@@ -113,7 +114,7 @@ function computeTreeShape(
 ): TreeShape {
   const { levels = [] } = row.stats as EngineStats;
   const flushes = (row.events ?? []).filter(({ kind }) => kind === "flush");
-  const flushCount = flushes.reduce((sum, { count = 1 }) => sum + count, 0);
+  const flushCount = sum(flushes, ({ count = 1 }) => count);
   const flushBytes = getFlushedBytes(row) / flushCount;
   if (compaction === "tiered") {
     const unitShape = { flushBytes, trigger, levelBytes: [1] };
@@ -149,8 +150,4 @@ function findViolatedAssumption(
 
 function getFlushedBytes({ stats }: Row): number {
   return (stats as EngineStats).bytesWritten?.table ?? 0;
-}
-
-function sum(numbers: readonly number[]): number {
-  return numbers.reduce((total, value) => total + value, 0);
 }

@@ -17,6 +17,7 @@
 
 import assert from "node:assert/strict";
 import { EngineError } from "../../../engines/errors.ts";
+import { sum } from "../../../engines/sum.ts";
 import { encodeBase64 } from "../../../reports/hdr/codec.ts";
 import type { Histogram } from "../../../reports/hdr/histogram.ts";
 import type { Latency, OperationResult } from "../../../reports/model/result.ts";
@@ -269,10 +270,7 @@ export class Recorder {
 
   /** Number of those operations that have written. */
   get writes(): number {
-    return WRITE_KINDS.reduce(
-      (sum, kind) => sum + this.#returns[kind * OUTCOME_COUNT + Outcome.ok]!,
-      0,
-    );
+    return sum(WRITE_KINDS, (kind) => this.#returns[kind * OUTCOME_COUNT + Outcome.ok]!);
   }
 
   /** Number of operations that succeeded since the start, warm-up included. */
@@ -366,7 +364,7 @@ function buildOperationResults(
   const results: OperationResult[] = [];
   for (const [kind, name] of names.entries()) {
     const returns = countOutcomes(kind, counts);
-    const count = Object.values(returns).reduce((sum, value) => sum + value, 0);
+    const count = sum(Object.values(returns));
     if (count === 0) continue;
     results.push(buildOperationResult(name, count, returns, totals));
     const failed = toFailureName(name);

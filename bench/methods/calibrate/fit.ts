@@ -9,8 +9,8 @@
 //     Algorithm for the Non-negative Least Squares Problem", CAIP 2005).
 //  4. The ratios of actual to expected time of the single steps give the spread.
 
+import { sum } from "../../../engines/sum.ts";
 import { geometricMean } from "../../../reports/analysis/statistics/ranking.ts";
-import { sum } from "../../agents/merge-generators.ts";
 import type { MeteredStep } from "../../costs/cpu-meter.ts";
 import { COST_BY_UNIT, computeCostUs, WORK_UNITS, type WorkCosts } from "../../costs/work.ts";
 

@@ -1,13 +1,14 @@
 // Pools several rows of one setting, as if they had been measured in one run without a pause.
 
 import type { EngineStats } from "../../../engines/engine.ts";
+import { sum } from "../../../engines/sum.ts";
 import {
   countSucceeded,
   getRowClock,
   mergeOperationHistograms,
 } from "../../../reports/analysis/metrics/latencies.ts";
 import type { Row, Staleness } from "../../../reports/model/result.ts";
-import { mergePerOperation, sum } from "../../agents/merge-generators.ts";
+import { mergePerOperation } from "../../agents/merge-generators.ts";
 import { mergeCosts } from "../../measure/costs/costs.ts";
 import { addStatsDeltas } from "../../measure/record/stats-delta.ts";
 import { toLatencyFields } from "../../measure/result.ts";

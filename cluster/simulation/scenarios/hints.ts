@@ -17,6 +17,7 @@
 //  B2. Without a limit, no hint is rejected. No hint expires before the end of its window.
 //  B3. Some time after the last fault, no hints remain.
 
+import { sum } from "../../../engines/sum.ts";
 import type { Verdict, Violation } from "../../checking/history.ts";
 import { checkLostWrites } from "../../checking/lost-writes.ts";
 import { checkSiblings } from "../../checking/siblings.ts";
@@ -298,8 +299,6 @@ function checkHintLimits(
 function collectCounts(run: ClusterRun, { absences }: HintsPlan): Counts {
   const ledgers = [...run.hints.values()];
   const accounts = ledgers.map(({ account }) => account);
-  const sum = (select: (account: (typeof accounts)[number]) => number): number =>
-    accounts.reduce((total, account) => total + select(account), 0);
   const hintEvents = run.world.nodeEvents.flatMap(({ event }) =>
     event.kind === "hints" ? [event] : [],
   );
@@ -310,17 +309,17 @@ function collectCounts(run: ClusterRun, { absences }: HintsPlan): Counts {
   });
   return {
     seeds: 1,
-    stored: sum(({ stored }) => stored),
-    delivered: sum(({ delivered }) => delivered),
-    expired: sum(({ expired }) => expired),
-    superseded: sum(({ superseded }) => superseded),
-    pending: sum(({ pending }) => pending),
+    stored: sum(accounts, ({ stored }) => stored),
+    delivered: sum(accounts, ({ delivered }) => delivered),
+    expired: sum(accounts, ({ expired }) => expired),
+    superseded: sum(accounts, ({ superseded }) => superseded),
+    pending: sum(accounts, ({ pending }) => pending),
     refused: run.world.probes.marks()["a hint was refused"] ?? 0,
     // How often a fallback node deleted its copy of a key after delivering the hint.
     copiesGivenUp: run.world.probes.marks()["a copy was given up"] ?? 0,
     bytesMax: Math.max(0, ...hintEvents.map(({ bytes }) => bytes)),
     absences: absences.length,
-    drainedMs: drainTimesMs.reduce((total, ms) => total + ms, 0),
+    drainedMs: sum(drainTimesMs),
   };
 }
 

@@ -1,6 +1,7 @@
 // Scenario: five to fifteen members without stores run under all kinds of faults, and then follow a
 // script (membership/plan.ts) that tests each guarantee of the membership protocol once.
 
+import { sum } from "../../../engines/sum.ts";
 import type { MembershipEvent } from "../../membership/events.ts";
 import { resolveMembershipSettings } from "../../membership/settings.ts";
 import type { NodeId, RandomStream } from "../../runtime.ts";
@@ -151,7 +152,7 @@ function collectCounts(plan: MemberPlan, times: DetectionTimes): Counts {
   const { detector, profile } = plan.shape;
   const { detectMs } = computeMemberPlanBounds(plan);
   const { probeIntervalMs } = resolveMembershipSettings(profile);
-  const boundFractions = times.allDeadMs.reduce((sum, ms) => sum + ms / detectMs, 0);
+  const boundFractions = sum(times.allDeadMs, (ms) => ms / detectMs);
   return {
     [detector]: { ...times.sumCounts(), intervalsMs: probeIntervalMs, boundShares: boundFractions },
   };
@@ -214,14 +215,12 @@ class DetectionTimes {
   /** Returns sums over the deaths that all observers detected. */
   sumCounts(): Counts {
     const found = [...this.#deaths.values()].filter((it) => it.deadAt.size === it.observers);
-    const sum = (select: (death: Death) => number) =>
-      found.reduce((total, it) => total + select(it), 0);
     return {
       deaths: this.#deaths.size,
       found: found.length,
-      suspectedMs: sum((it) => it.firstMs),
-      firstDeadMs: sum((it) => Math.min(...it.deadAt.values())),
-      allDeadMs: sum((it) => Math.max(...it.deadAt.values())),
+      suspectedMs: sum(found, (it) => it.firstMs),
+      firstDeadMs: sum(found, (it) => Math.min(...it.deadAt.values())),
+      allDeadMs: sum(found, (it) => Math.max(...it.deadAt.values())),
     };
   }
 

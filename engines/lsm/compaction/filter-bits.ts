@@ -7,6 +7,7 @@
 // written. Older tables keep their filters until they are merged, so the memory budget is met only
 // on average.
 
+import { sum } from "../../sum.ts";
 import type { FilterKind } from "../table/filter.ts";
 import type { Table } from "../table/table.ts";
 import type { TreeVersion } from "../version.ts";
@@ -28,12 +29,12 @@ export function computeRunFilterBits(
   const keys = runs[at]!;
   // The largest runs get no filter if there is not enough memory for all runs.
   let runsWithFilter = runs.filter((count) => count > 0);
-  const allBits = bitsPerKey * addUp(runsWithFilter);
+  const allBits = bitsPerKey * sum(runsWithFilter);
   for (;;) {
-    const sum = addUp(runsWithFilter);
-    const entropy = addUp(runsWithFilter.map((count) => count * Math.log(count))) / sum;
+    const total = sum(runsWithFilter);
+    const entropy = sum(runsWithFilter.map((count) => count * Math.log(count))) / total;
     const computeBits = (count: number) => {
-      return allBits / sum + BITS_PER_FACTOR[kind] * (entropy - Math.log(count));
+      return allBits / total + BITS_PER_FACTOR[kind] * (entropy - Math.log(count));
     };
     const largest = Math.max(...runsWithFilter);
     if (computeBits(largest) >= 0 || runsWithFilter.length === 1)
@@ -70,9 +71,5 @@ export function listRunKeysAfterPlan(
 }
 
 function countKeys(tables: readonly Table[]): number {
-  return addUp(tables.map(({ metadata }) => metadata.keyCount));
-}
-
-function addUp(numbers: readonly number[]): number {
-  return numbers.reduce((sum, value) => sum + value, 0);
+  return sum(tables.map(({ metadata }) => metadata.keyCount));
 }

@@ -11,6 +11,7 @@ import { mergeEvents } from "../../analysis/events.ts";
 import { type ComparisonSet, findMedianRun } from "../../analysis/groups.ts";
 import type { Interval, Latency, Row } from "../../model/result.ts";
 import type { Recovery } from "../../model/row/recovery.ts";
+import { sum } from "../../sum.ts";
 
 export interface Detail {
   /** Whether every run of a store can be selected; if not, only its median run is included. */
@@ -145,8 +146,6 @@ function splitIntoChunks<T>(list: readonly T[], countMax: number): T[][] {
 function mergeIntervals(intervals: readonly Interval[]): Interval {
   const [first] = intervals;
   if (intervals.length === 1) return first!;
-  const sum = (read: (interval: Interval) => number) =>
-    intervals.reduce((total, interval) => total + read(interval), 0);
   const latencies = intervals.flatMap(({ latencyNs }) => (latencyNs ? [latencyNs] : []));
   const highest = latencies.reduce<Latency | undefined>(
     (a, b) => (a ? maxLatencies(a, b) : b),
@@ -154,11 +153,11 @@ function mergeIntervals(intervals: readonly Interval[]): Interval {
   );
   return {
     startMs: first!.startMs,
-    durationMs: sum(({ durationMs }) => durationMs),
+    durationMs: sum(intervals, ({ durationMs }) => durationMs),
     // The merged interval counts as measured if any part of it was measured.
     warmup: intervals.every(({ warmup }) => warmup),
-    operations: sum(({ operations }) => operations),
-    errors: sum(({ errors }) => errors),
+    operations: sum(intervals, ({ operations }) => operations),
+    errors: sum(intervals, ({ errors }) => errors),
     ...(highest && { latencyNs: highest }),
   };
 }

@@ -9,6 +9,7 @@ import {
 } from "../../analysis/groups.ts";
 import { ABSENT, formatBytes, formatCount, formatDigits, formatDuration } from "../../format.ts";
 import type { Row, RowEvent } from "../../model/result.ts";
+import { sum } from "../../sum.ts";
 import { html, type Markup, raw, renderSubjectName } from "../html/markup.ts";
 import { renderTable } from "../html/table.ts";
 import { EVENT_COLOURS } from "../palette.ts";
@@ -114,10 +115,6 @@ function formatTotalsCells(runs: readonly EventTotals[]): string[] {
     formatDuration(longest),
     formatBytes(median((totals) => totals.bytes)),
   ];
-}
-
-function sum(values: readonly number[]): number {
-  return values.reduce((total, value) => total + value, 0);
 }
 
 function renderDroppedNote(groups: readonly Group[]): Markup | undefined {

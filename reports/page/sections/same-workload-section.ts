@@ -16,6 +16,7 @@ import { describeWriteLossCondition } from "../../analysis/quorum/acknowledgemen
 import { type SetVerdict, summarizeRankingMetric } from "../../analysis/verdict.ts";
 import { ABSENT, formatCount, formatNanoseconds, formatRate } from "../../format.ts";
 import type { Row } from "../../model/result.ts";
+import { sum } from "../../sum.ts";
 import { describeOperationMix } from "../../text/names/workload-names.ts";
 import type { MixedStoreSummary } from "../../text/quorum/mixed-stores.ts";
 import { labelSettledRate } from "../../text/unreclaimed-text.ts";
@@ -104,12 +105,9 @@ function renderRange(
  * reads were not checked.
  */
 function renderObservedAnomalies(rows: readonly Row[]): Markup | undefined {
-  const sum = (read: (row: Row) => number | undefined) => {
-    return rows.reduce((total, row) => total + (read(row) ?? 0), 0);
-  };
   // `gone` counts the acknowledged writes that the store lost.
-  const lostWrites = sum(({ staleness }) => staleness?.gone);
-  const stale = sum(({ staleness }) => staleness?.staleReads);
+  const lostWrites = sum(rows, ({ staleness }) => staleness?.gone ?? 0);
+  const stale = sum(rows, ({ staleness }) => staleness?.staleReads ?? 0);
   const seen = [
     ...(lostWrites > 0
       ? [`${formatCount(lostWrites)} acknowledged writes lost in these runs`]

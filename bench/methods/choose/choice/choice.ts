@@ -2,6 +2,7 @@
 // answer. Some fields have historical names: `starts` are the trials (engine processes), `wishes`
 // the user's evaluated requirements, and `misses` the requirements that an engine fails.
 
+import { sum } from "../../../../engines/sum.ts";
 import { sortChoiceRows, summarizeRuns } from "../../../../reports/analysis/choice/metrics.ts";
 import { isContender, isRanked, isRuledOut } from "../../../../reports/analysis/choice/rivals.ts";
 import { computeSpread } from "../../../../reports/analysis/groups.ts";
@@ -33,7 +34,6 @@ import {
 import type { Row } from "../../../../reports/model/result.ts";
 import { buildAnswer } from "../../../../reports/text/choice/answer.ts";
 import { labelProblems } from "../../../../reports/text/wrong-work.ts";
-import { sum } from "../../../agents/merge-generators.ts";
 import { mergeCosts } from "../../../measure/costs/costs.ts";
 import { redactPasswords } from "../../../system/without-passwords.ts";
 import type { EngineRecord, TrialSample } from "../engine-record.ts";

@@ -7,6 +7,7 @@
 //  3. The operations completed in that time must be those that were due, within a tolerance.
 //  4. If the load generator was late, only an engine that is too slow by itself is to blame.
 
+import { sum } from "../../../../engines/sum.ts";
 import { countRowCalls, getOfferedOpsPerSec } from "../../../../reports/analysis/metrics/calls.ts";
 import {
   countSucceeded,
@@ -20,7 +21,6 @@ import {
 import { findRowProblems } from "../../../../reports/analysis/validity.ts";
 import { formatRate } from "../../../../reports/format.ts";
 import type { Row } from "../../../../reports/model/result.ts";
-import { sum } from "../../../agents/merge-generators.ts";
 
 /** Not all idle time is free: an engine's threads may already have been compacting in it. */
 const USABLE_IDLE_FRACTION = 1 / 4;

@@ -8,10 +8,10 @@
 //  - Size on disk and compaction debt outlive a process, so they are checked across the trials of
 //    the store that had the most.
 
+import { sum } from "../../../../engines/sum.ts";
 import { countSucceeded } from "../../../../reports/analysis/metrics/latencies.ts";
 import { DISK_BYTES } from "../../../../reports/analysis/metrics/metrics.ts";
 import type { Interval, Row } from "../../../../reports/model/result.ts";
-import { sum } from "../../../agents/merge-generators.ts";
 import {
   findUnsteadyMetrics,
   hasEnoughValues,

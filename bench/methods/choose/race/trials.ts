@@ -11,9 +11,9 @@
 //  5. A trial replays a trace in whole passes, whose length follows from the engine's last trial.
 
 import path from "node:path";
+import { sum } from "../../../../engines/sum.ts";
 import type { Row } from "../../../../reports/model/result.ts";
 import type { OperationTrace } from "../../../../workloads/traces/operation-trace.ts";
-import { sum } from "../../../agents/merge-generators.ts";
 import { type RunProgress, SILENT_PROGRESS } from "../../../measure/progress.ts";
 import type { PlannedRun, PlannedTrial } from "../../../plan/planned-run.ts";
 import type { TrialShape } from "../../../plan/protocol.ts";

@@ -1,8 +1,8 @@
 // Tells the user how long `choose` will take, and afterwards what a deadline has cut.
 
+import { sum } from "../../../../engines/sum.ts";
 import { joinWithConjunction } from "../../../../reports/format.ts";
 import type { ChoiceRow, DeadlineNote } from "../../../../reports/model/choice.ts";
-import { sum } from "../../../agents/merge-generators.ts";
 import type { Cuts, PreparedQuestion } from "../answers.ts";
 import type { EngineRecord } from "../engine-record.ts";
 import { formatDeadlineFlag } from "../race/deadline.ts";

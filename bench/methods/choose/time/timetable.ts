@@ -1,8 +1,8 @@
 // Keeps track of the time of one `choose` command: it announces the total, corrects it if it was
 // far too low, and gives each question its part of the deadline, if there is one.
 
+import { sum } from "../../../../engines/sum.ts";
 import type { DeadlineNote } from "../../../../reports/model/choice.ts";
-import { sum } from "../../../agents/merge-generators.ts";
 import type { PlanDescription, Session } from "../../../run/benchmark.ts";
 import { Deadline } from "../../../run/time/deadline.ts";
 import type { Cuts, PreparedQuestion } from "../answers.ts";

@@ -2,7 +2,7 @@
 // fits the stages into a deadline. A question is one combination of the settings of `choose`, and
 // its `bounds` are its memory limits.
 
-import { sum } from "../../../agents/merge-generators.ts";
+import { sum } from "../../../../engines/sum.ts";
 import type { TrialShape } from "../../../plan/protocol.ts";
 import { UNPAUSED_FRACTION } from "../../../run/slices/unpaused-check.ts";
 import type { PreparedQuestion } from "../answers.ts";
