@@ -5,10 +5,10 @@
 //
 // `npm run -s cassandra:report` takes 13 minutes on an otherwise idle machine.
 
-import { spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { readProcessTree } from "../bench/measure/costs/process-costs.ts";
 import { collectStdout, spawnRingbench } from "./ringbench-process.ts";
 
 const WARMUP_SECONDS = 300;
@@ -27,29 +27,11 @@ const STORES = {
   cassandra: { up: ["stores", "up", "cassandra", ...MEMORY_DURABILITY], flag: "--store" },
 } as const;
 
-/** Returns the CPU time that a process and all its descendants have used so far. */
-function readCpuSeconds(pid: number): number {
-  const { stdout } = spawnSync("ps", ["-eo", "pid=,ppid=,cputimes="], { encoding: "utf8" });
-  const processes = stdout
-    .trim()
-    .split("\n")
-    .map((line) => line.trim().split(/\s+/).map(Number) as [number, number, number]);
-  const sumTree = (rootPid: number): number =>
-    processes.reduce((sum, [processPid, parent, seconds]) => {
-      return (
-        sum +
-        (processPid === rootPid ? seconds : 0) +
-        (parent === rootPid ? sumTree(processPid) : 0)
-      );
-    }, 0);
-  return sumTree(pid);
-}
-
 async function runYcsb(phase: string, target: readonly string[], properties: object) {
   const entries = Object.entries({ ...DATA_SET, ...properties });
   const flags = entries.flatMap(([name, value]) => ["-p", `${name}=${value}`]);
   const args = ["--preset", "workloadb", ...flags, "-threads", `${IN_FLIGHT}`, "--json"];
-  const text = await collectStdout(spawnRingbench("ycsb", phase, ...target, ...args));
+  const text = await collectStdout(spawnRingbench("ycsb", phase, ...target, ...args), true);
   return JSON.parse(text).rows[0];
 }
 
@@ -68,9 +50,9 @@ async function measure(store: keyof typeof STORES): Promise<void> {
     await runYcsb("load", target, {});
     const endless = { operationcount: 1_000_000_000 };
     await runYcsb("run", target, { ...endless, maxexecutiontime: WARMUP_SECONDS });
-    const before = readCpuSeconds(servers.pid!);
+    const beforeNs = readProcessTree(servers.pid!)!.cpuNs;
     const row = await runYcsb("run", target, { ...endless, maxexecutiontime: SECONDS });
-    const cpu = ((readCpuSeconds(servers.pid!) - before) * 1e6) / row.operations;
+    const cpu = (readProcessTree(servers.pid!)!.cpuNs - beforeNs) / 1000 / row.operations;
     const ms = (ns: number) => (ns / 1e6).toFixed(1);
     const { p50, p99 } = row.latencyNs;
     const cells = [store, Math.round(row.opsPerSec), ms(p50), ms(p99), row.errors, Math.round(cpu)];

@@ -91,9 +91,8 @@ async function withCluster(
       const entries = Object.entries({ fieldcount: 1, ...dataSet, ...properties });
       const flags = entries.flatMap(([name, value]) => ["-p", `${name}=${value}`]);
       const args = ["--preset", "workloadb", ...flags, "-threads", String(clients)];
-      return collectStdout(
-        spawnRingbench("ycsb", phase, ...args, ...extraArgs, "--cluster", address, "--json"),
-      );
+      const target = ["--cluster", address, "--json"];
+      return collectStdout(spawnRingbench("ycsb", phase, ...args, ...extraArgs, ...target), true);
     };
     const loaded: Row = JSON.parse(await runYcsb("load", IN_FLIGHT, {})).rows[0];
     await use(

@@ -14,8 +14,8 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import type { Row } from "../reports/model/result.ts";
+import { collectStdout, spawnRingbench } from "./ringbench-process.ts";
 
-const MAIN = fileURLToPath(new URL("../bench/cli/main.ts", import.meta.url));
 const BARE = fileURLToPath(new URL("./bare-store.ts", import.meta.url));
 const PAIRS = 5;
 const IN_FLIGHT = 50;
@@ -32,16 +32,6 @@ function start(program: string, ...args: string[]): ChildProcess {
   return spawn(program, args, { stdio: ["ignore", "pipe", "ignore"] });
 }
 
-async function collectOutput(child: ChildProcess): Promise<string> {
-  let text = "";
-  child.stdout!.on("data", (chunk) => {
-    text += chunk;
-  });
-  const code = await new Promise((resolve) => child.once("close", resolve));
-  if (code !== 0) throw new Error(`command exited with code ${code}: ${child.spawnargs.join(" ")}`);
-  return text;
-}
-
 function median(values: readonly number[]): number {
   return values.toSorted((a, b) => a - b)[values.length >> 1]!;
 }
@@ -53,9 +43,7 @@ async function measureBoth(store: string, address: string): Promise<string[]> {
   const runYcsb = async (phase: string): Promise<number> => {
     const args = ["--store", address, "--preset", "workloadb", ...flags];
     const extraArgs = ["-threads", `${IN_FLIGHT}`, "--json"];
-    const text = await collectOutput(
-      start(process.execPath, MAIN, "ycsb", phase, ...args, ...extraArgs),
-    );
+    const text = await collectStdout(spawnRingbench("ycsb", phase, ...args, ...extraArgs));
     return JSON.parse(text).rows[0].opsPerSec;
   };
   await runYcsb("load");
@@ -63,7 +51,7 @@ async function measureBoth(store: string, address: string): Promise<string[]> {
   const bare: number[] = [];
   for (let pair = 0; pair < PAIRS; pair++) {
     const args = [BARE, address, `${operations}`, `${IN_FLIGHT}`];
-    bare.push(Number(await collectOutput(start(process.execPath, ...args))));
+    bare.push(Number(await collectStdout(start(process.execPath, ...args))));
     ours.push(await runYcsb("run"));
   }
   const ratios = ours.map((rate, pair) => rate / bare[pair]!);
@@ -75,7 +63,7 @@ async function measureBoth(store: string, address: string): Promise<string[]> {
 async function runRedisBenchmark(address: string): Promise<string> {
   const { port } = new URL(address);
   const load = ["-t", "set,get", "-n", "300000", "-r", `${RECORDS}`, "-d", "100", "--csv"];
-  const text = await collectOutput(
+  const text = await collectStdout(
     start("redis-benchmark", "-p", port, "-c", `${IN_FLIGHT}`, ...load),
   );
   const [set, get] = [...text.matchAll(/^"(?:SET|GET)","([\d.]+)"/gm)].map(([, rate]) => rate);
@@ -108,9 +96,7 @@ load: { clients: ${store === "cassandra" ? 8 : 16} }
 `,
   );
   const out = join(dir, "out");
-  const text = await collectOutput(
-    start(process.execPath, MAIN, "run", file, "--out", out, "--json"),
-  );
+  const text = await collectStdout(spawnRingbench("run", file, "--out", out, "--json"));
   const rows: readonly Pick<Row, "staleness">[] = JSON.parse(text).rows;
   const isConsistent = ({ staleness }: Pick<Row, "staleness">) => {
     // `gone` counts the acknowledged writes that were lost.
@@ -127,7 +113,7 @@ async function report(store: string, seeds: number): Promise<void> {
   // Otherwise Cassandra would sync each write, and the run would measure the disk.
   const level = store === "cassandra" ? ["--durability", "memory"] : [];
   const args = ["stores", "up", store, ...level, "--dir", join(dir, "data"), "--json"];
-  const servers = start(process.execPath, MAIN, ...args);
+  const servers = spawnRingbench(...args);
   const ended = new Promise((resolve) => servers.once("exit", resolve));
   try {
     const line = await new Promise<string>((resolve, reject) => {

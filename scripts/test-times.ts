@@ -5,6 +5,7 @@
 import fs from "node:fs";
 import path from "node:path";
 import { parseArgs } from "node:util";
+import { sum } from "../engines/sum.ts";
 import { chooseSlowFiles, type FileTime, QUICK_FRACTION, SLOW_LIST } from "../test/tiers/tiers.ts";
 
 const MEASURE_COMMAND = ".ci/run";
@@ -28,12 +29,8 @@ function formatSeconds(timeMs: number): string {
   return `${(timeMs / 1000).toFixed(1)} s`;
 }
 
-function sumTimesMs(times: readonly FileTime[]): number {
-  return times.reduce((sum, { timeMs }) => sum + timeMs, 0);
-}
-
 function formatTotal(times: readonly FileTime[]): string {
-  return `${times.length} files, ${formatSeconds(sumTimesMs(times))}`;
+  return `${times.length} files, ${formatSeconds(sum(times, ({ timeMs }) => timeMs))}`;
 }
 
 function main(): void {
@@ -43,7 +40,7 @@ function main(): void {
   });
   if (positionals.length === 0) fail("usage: npm run -s test:times -- REPORT... [--write]");
   const times = positionals.flatMap(readTimes).toSorted((a, b) => b.timeMs - a.timeMs);
-  const budgetMs = QUICK_FRACTION * sumTimesMs(times);
+  const budgetMs = QUICK_FRACTION * sum(times, ({ timeMs }) => timeMs);
   const slow = new Set(chooseSlowFiles(times, budgetMs));
   for (const { file, timeMs } of times) {
     const tier = slow.has(file) ? "slow " : "quick";

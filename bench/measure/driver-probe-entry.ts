@@ -1,17 +1,27 @@
 // The process of driver-probe.ts.
 
-import { EngineError } from "../../engines/errors.ts";
+import { measureOverhead } from "../../engines/drivers/overhead.ts";
 import { openEngine } from "../../engines/registry.ts";
-import { saveDerivedFile } from "../../engines/storage/save-file.ts";
+import { systemClock } from "../../engines/storage/machine.ts";
+import { serveRequests } from "../system/worker/serve.ts";
+import type { DriverRequests } from "./driver-probe.ts";
 
-const [name, options, output, isExport] = process.argv.slice(2) as [string, string, string, string];
-let outcome = {};
-try {
-  const engine = await openEngine(name, JSON.parse(options));
-  if (isExport === "true") outcome = { exported: engine.exportSettings?.() };
-  await engine.close();
-} catch (error) {
-  if (!(error instanceof EngineError)) throw error;
-  outcome = { code: error.code, message: error.message };
+function readCpuNs(): number {
+  const { user, system } = process.cpuUsage();
+  return 1000 * (user + system);
 }
-saveDerivedFile(output, JSON.stringify(outcome));
+
+serveRequests<DriverRequests>({
+  async probe({ name, options, isExport }) {
+    const engine = await openEngine(name, options);
+    const exported = isExport ? engine.exportSettings?.() : undefined;
+    await engine.close();
+    return { exported };
+  },
+  async measureOverhead({ name, options, sizes }) {
+    const engine = await openEngine(name, options);
+    const costs = await measureOverhead(engine, { ...sizes, readCpuNs, clock: systemClock });
+    await engine.close();
+    return { costs };
+  },
+});

@@ -1,24 +1,41 @@
 // Probes a driver in a process of its own. A command compares stores that cannot share a process,
 // such as two builds of RocksDB, and it must outlive a library that crashes.
 
-import { fileURLToPath } from "node:url";
+import type { measureOverhead } from "../../engines/drivers/overhead.ts";
 import type { EngineOptions, ExportedSettings } from "../../engines/engine.ts";
-import { EngineError, type EngineErrorCode } from "../../engines/errors.ts";
-import { nodeFileSystem } from "../../engines/storage/machine.ts";
-import { createChildEnvironment } from "../system/process/child-environment.ts";
-import { runProcess } from "../system/process/run-process.ts";
+import { EngineError } from "../../engines/errors.ts";
+import { SuspendedProcess } from "../system/worker/suspended-process.ts";
 
 export type ProbeOptions = Partial<
   Pick<EngineOptions, "durability" | "cacheBytes" | "settings" | "scratch">
 >;
 
-interface Outcome {
-  readonly code?: EngineErrorCode;
-  readonly message: string;
-  readonly exported?: ExportedSettings;
+type DriverStore = { readonly name: string; readonly options: ProbeOptions & { dir: string } };
+type LoopSizes = Omit<Parameters<typeof measureOverhead>[1], "readCpuNs" | "clock">;
+
+export interface DriverRequests {
+  probe: {
+    ask: DriverStore & { readonly isExport: boolean };
+    answer: { readonly exported: ExportedSettings | undefined };
+  };
+  measureOverhead: {
+    ask: DriverStore & { readonly sizes: LoopSizes };
+    answer: { readonly costs: Awaited<ReturnType<typeof measureOverhead>> };
+  };
 }
 
-const ENTRY = fileURLToPath(new URL("./driver-probe-entry.ts", import.meta.url));
+const ENTRY = new URL("./driver-probe-entry.ts", import.meta.url);
+
+/** Serves one request in a new process, which an abort kills. */
+export function askDriver<Kind extends keyof DriverRequests>(
+  kind: Kind,
+  ask: DriverRequests[Kind]["ask"],
+  signal?: AbortSignal,
+): Promise<DriverRequests[Kind]["answer"]> {
+  const worker = new SuspendedProcess<DriverRequests>(ENTRY, {}, {});
+  signal?.addEventListener("abort", () => void worker.kill());
+  return worker.request(kind, ask).finally(() => worker.kill());
+}
 
 /**
  * Opens and closes a store in `dir`, and resolves to its settings if they are to be exported.
@@ -30,14 +47,11 @@ export async function probeDriver(
   options: ProbeOptions,
   isExport = false,
 ): Promise<ExportedSettings | undefined> {
-  // A library may print anything, so the outcome comes in a file.
-  const output = `${dir}.json`;
-  const args = [ENTRY, name, JSON.stringify({ ...options, dir }), output, String(isExport)];
-  await runProcess([process.execPath, ...args], { env: createChildEnvironment(), stdio: "ignore" });
-  // A library that has crashed will do so again in its trial, and then fail only its own rows.
-  if (!nodeFileSystem.existsSync(output)) return undefined;
-  const outcome = new TextDecoder().decode(nodeFileSystem.readFileSync(output));
-  const { code, message, exported }: Outcome = JSON.parse(outcome);
-  if (code !== undefined) throw new EngineError(code, message);
-  return exported;
+  try {
+    return (await askDriver("probe", { name, options: { ...options, dir }, isExport })).exported;
+  } catch (error) {
+    if (error instanceof EngineError) throw error;
+    // A library that has crashed will do so again in its trial, and then fail only its own rows.
+    return undefined;
+  }
 }

@@ -9,7 +9,6 @@ import { GateLink, readGateOrder } from "../system/gate-link.ts";
 import type { MemoryGroup } from "../system/process/memory-group.ts";
 import { executeRivalTrial } from "../targets/rival-target.ts";
 import type { RunTarget } from "../targets/run-target.ts";
-import type { Observation } from "./checks/check.ts";
 import { type CheckedTrial, Checks } from "./checks/checks.ts";
 import type { HostContext } from "./context.ts";
 import { awaitSingleRow, type ExecuteRun, executeOnSameDataSet } from "./execute-run.ts";
@@ -119,15 +118,14 @@ export function createExecutor(context: HostContext, options: ExecutorOptions): 
       return rows.at(-1)!;
     };
     const mayEnd = !opened && !trial.isUnmeasured && !observer.onHistory;
-    const observation = mayEnd ? checks.observe(checked) : undefined;
-    const { onCrashCheck, ending } = observation ?? {};
+    const crashObserver = mayEnd ? checks.observe(checked) : undefined;
     const measuring = opened
       ? executeOnSameDataSet(opened.target, trial.runs, observer)
-      : fallback.execute(trial, { ...observer, onCrashCheck, ending }, (...args) => {
+      : fallback.execute(trial, { ...observer, ...crashObserver }, (...args) => {
           return executeShared(trial, ...args);
         });
-    if (observation === undefined) for await (const row of measuring) yield finish(row);
-    else yield* holdRows(measuring, observation, observer.signal, finish);
+    if (crashObserver === undefined) for await (const row of measuring) yield finish(row);
+    else yield* holdRows(measuring, observer.signal, finish);
   };
   return Object.assign(executeChecked, { prepare });
 }
@@ -135,7 +133,6 @@ export function createExecutor(context: HostContext, options: ExecutorOptions): 
 /** Finishes the rows only after the crash check, whose verdict they carry. */
 async function* holdRows(
   measuring: AsyncIterable<Row>,
-  { onComplete }: Observation,
   signal: AbortSignal,
   finish: (measured: Row) => Promise<Row>,
 ): ReturnType<ExecuteSteps> {
@@ -147,7 +144,6 @@ async function* holdRows(
     }
     // Without its check the trial is incomplete, and must not be recorded in the journal.
     if (signal.aborted && held.length > 0) held.push({ ...held.pop()!, partial: true });
-    if (!signal.aborted) onComplete();
   } finally {
     for (const row of held) yield finish(row);
   }

@@ -2,6 +2,7 @@
 // pure function: the same arguments and the same random seed give the same plan. Virtual nodes are
 // placed by one of two strategies, fixed-partitions.ts or random-tokens.ts.
 
+import { sum } from "../../engines/sum.ts";
 import type { NodeId, RandomStream } from "../runtime.ts";
 import {
   checkNodes,
@@ -115,10 +116,8 @@ export function idealShare(before: readonly RingNode[], after: readonly RingNode
     return new Map(nodes.map(({ id, capacity }) => [id, capacity / sum]));
   };
   const targetsBefore = computeTargets(before);
-  let gained = 0;
-  for (const [id, share] of computeTargets(after))
-    gained += Math.max(0, share - (targetsBefore.get(id) ?? 0));
-  return gained;
+  const targets = [...computeTargets(after)];
+  return sum(targets, ([id, share]) => Math.max(0, share - (targetsBefore.get(id) ?? 0)));
 }
 
 // The code below computes the load of each node relative to its capacity.

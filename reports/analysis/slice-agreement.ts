@@ -11,7 +11,7 @@
 // too short for that, so `findContradiction` compares all trials together.
 
 import type { Row } from "../model/result.ts";
-import { compare } from "./statistics/compare.ts";
+import { type CompareOptions, compare } from "./statistics/compare.ts";
 import { poolNoise, type Samples } from "./statistics/noise.ts";
 import { geometricMean } from "./statistics/ranking.ts";
 
@@ -20,24 +20,18 @@ export const AGREEMENT_FACTORS = { faster: 1.25, slower: 1.4 };
 /** A false suspicion costs only the precision of one round. */
 const SUSPICION_ERROR_RATE = 0.05;
 
-export type SlicedRow = Pick<Row, "engine" | "benchmark" | "run" | "opsPerSec" | "slices">;
-
 /** The rows of one workload by store. Rows with the same `run` were measured together. */
-type StoreRows = ReadonlyMap<string, readonly SlicedRow[]>;
+type StoreRows<Store> = ReadonlyMap<Store, readonly Row[]>;
 
-export interface Contradiction {
-  readonly store: string;
+interface Contradiction<Store> {
+  readonly store: Store;
   /** The rate in slices over that without a pause; with a rival, over the same ratio of that. */
   readonly ratio: number;
   /** The store over which the slices favoured this one. */
-  readonly rival?: string;
+  readonly rival?: Store;
 }
 
-interface Evidence {
-  readonly errorRate: number;
-  /** Default: that of the comparison. */
-  readonly margin?: number;
-}
+type Evidence = Pick<CompareOptions, "margin"> & { readonly errorRate: number };
 
 /** Returns 1 if the slices are too fast, -1 if they are too slow, and otherwise 0. */
 export function compareWithUnpaused(ratio: number, faster = AGREEMENT_FACTORS.faster): number {
@@ -45,28 +39,33 @@ export function compareWithUnpaused(ratio: number, faster = AGREEMENT_FACTORS.fa
   return ratio * AGREEMENT_FACTORS.slower < 1 ? -1 : 0;
 }
 
-export function findContradiction(stores: StoreRows, evidence: Evidence) {
+export function findContradiction<Store>(
+  stores: StoreRows<Store>,
+  evidence: Evidence,
+): Contradiction<Store> | undefined {
   const confirmed = listSuspects(stores).map(({ store }) => {
     const rows = stores.get(store)!;
     const sliced = geometricMean(rows.flatMap(({ slices }) => slices?.slicedOpsPerSec ?? []));
     const plain = rows.flatMap(({ slices, opsPerSec }) => (slices ? [] : opsPerSec));
     return { store, ratio: plain.length === 0 ? 1 : sliced / geometricMean(plain) };
   });
-  const found: Contradiction[] = [
+  return [
     ...confirmed.filter(({ ratio }) => compareWithUnpaused(ratio) > 0),
     ...listDisagreeing(stores, "unpausedOpsPerSec", evidence.errorRate),
     ...listFavoured(stores, evidence),
-  ];
-  return found.at(0);
+  ].at(0);
 }
 
 /** Returns the stores whose slices are much faster than the ends of their warm-ups. */
-export function listSuspects(stores: StoreRows): Contradiction[] {
+export function listSuspects<Store>(stores: StoreRows<Store>): Contradiction<Store>[] {
   const disagreeing = listDisagreeing(stores, "warmupOpsPerSec", SUSPICION_ERROR_RATE);
   return disagreeing.filter(({ ratio }) => ratio > 1);
 }
 
-export function listFavoured(stores: StoreRows, evidence: Evidence): Contradiction[] {
+export function listFavoured<Store>(
+  stores: StoreRows<Store>,
+  evidence: Evidence,
+): Contradiction<Store>[] {
   const ratios = readRatios(stores, "unpausedOpsPerSec");
   const pairs = Math.max(1, (ratios.size * (ratios.size - 1)) / 2);
   const noise = poolNoise([...ratios.values()]);
@@ -81,7 +80,11 @@ export function listFavoured(stores: StoreRows, evidence: Evidence): Contradicti
 
 type PlainRate = "unpausedOpsPerSec" | "warmupOpsPerSec";
 
-function listDisagreeing(stores: StoreRows, field: PlainRate, errorRate: number): Contradiction[] {
+function listDisagreeing<Store>(
+  stores: StoreRows<Store>,
+  field: PlainRate,
+  errorRate: number,
+): Contradiction<Store>[] {
   const ratios = readRatios(stores, field);
   const { singleRun } = poolNoise([...ratios.values()]);
   const noise = { singleRun, pairedDifference: singleRun };
@@ -94,12 +97,12 @@ function listDisagreeing(stores: StoreRows, field: PlainRate, errorRate: number)
 }
 
 /** Returns the rate in slices over another rate of the same trial, by store and by round. */
-function readRatios(stores: StoreRows, field: PlainRate): Map<string, Samples> {
-  const readRatio = ({ slices }: SlicedRow) => {
+function readRatios<Store>(stores: StoreRows<Store>, field: PlainRate): Map<Store, Samples> {
+  const readRatio = ({ slices }: Row) => {
     const { slicedOpsPerSec: sliced, [field]: plain, contradicted } = slices ?? {};
     return sliced && plain && !contradicted ? [sliced / plain] : [];
   };
-  const readSamples = (rows: readonly SlicedRow[]): Samples => {
+  const readSamples = (rows: readonly Row[]): Samples => {
     const sliced = rows.filter((row) => readRatio(row).length > 0);
     const rounds = [...Map.groupBy(sliced, ({ run }) => run)];
     return new Map(rounds.map(([run, own]) => [run, geometricMean(own.flatMap(readRatio))]));

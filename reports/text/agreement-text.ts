@@ -3,6 +3,7 @@
 import { formatPair, RATIO_CHANGE_MAX } from "../analysis/agreement.ts";
 import { formatCount, formatDigits } from "../format.ts";
 import { type Agreement, type ComparedPair, OUTCOMES, type Outcome } from "../model/agreement.ts";
+import { sum } from "../sum.ts";
 import { describeRunsNeeded, formatInterval } from "./comparison-text.ts";
 
 export const PAIR_COLUMNS = ["pair", "outcome", "original", "now"] as const;
@@ -28,13 +29,9 @@ export function formatCounts({ counts }: Pick<Agreement, "counts">): string {
   const parts = OUTCOMES.filter((outcome) => counts[outcome] > 0).map((outcome) => {
     return `${formatCount(counts[outcome])} ${phrases[outcome][counts[outcome] === 1 ? 0 : 1]}`;
   });
-  const total = countPairs(counts);
+  const total = sum(Object.values(counts));
   if (total === 0) return "no pair was compared";
   return `${formatCount(total)} ${total === 1 ? "pair" : "pairs"}: ${parts.join(", ")}`;
-}
-
-function countPairs(counts: Agreement["counts"]): number {
-  return Object.values(counts).reduce((sum, count) => sum + count, 0);
 }
 
 const CONCLUSIONS: Readonly<Record<Outcome, string>> = {
@@ -52,7 +49,7 @@ export function describeAgreement(agreement: Agreement): string[] {
       ? "No speeds were compared with the original."
       : `${CONCLUSIONS[outcome]} (${formatCounts(agreement)}).`,
   ];
-  if (countPairs(counts) > pairs.length) {
+  if (sum(Object.values(counts)) > pairs.length) {
     lines.push(`The table shows the ${pairs.length} most serious pairs.`);
   }
   const inconclusive = pairs

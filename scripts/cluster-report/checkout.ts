@@ -4,6 +4,7 @@ import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
+import { tryGit } from "../../bench/methods/gate/checkout/git.ts";
 import type { ClusterStoreClient } from "../../bench/stores/cluster/cluster-client.ts";
 import type { connectCluster } from "../../bench/stores/cluster/connect-cluster.ts";
 import type { buildNodeCommand } from "../../bench/stores/cluster/node-command.ts";
@@ -71,9 +72,5 @@ export function prepareCheckout(release: string, scratchDir: string): Checkout {
 
 function findCommit(dir: string, revision: string): string | undefined {
   const args = ["rev-parse", "--short=8", "--verify", "--end-of-options", `${revision}^{commit}`];
-  try {
-    return execFileSync("git", args, { cwd: dir, encoding: "utf8", stdio: "pipe" }).trim();
-  } catch {
-    return undefined;
-  }
+  return tryGit("-C", dir, ...args);
 }

@@ -18,19 +18,15 @@ const SWEEPS = 10_000;
 const SPREAD_LENGTH = 100;
 const TOTAL_WEIGHT = 4;
 
-function sumCpuUs(steps: readonly MeteredStep[]): number {
-  return sum(steps.map((step) => step.cpuUs));
-}
-
 /** Performs steps 1 and 2. Each sum has its units of work per microsecond. */
 function sumSimilarSteps(load: readonly MeteredStep[]) {
   const groups = Map.groupBy(load, ({ sentFrames, commits, requests, messages, wakes }) => {
     const size = Math.floor(Math.log2(messages + 1));
     return [sentFrames, commits, requests > 0, size, Math.round(wakes)].join();
   });
-  const totalUs = sumCpuUs(load);
+  const totalUs = sum(load, ({ cpuUs }) => cpuUs);
   return [load, ...groups.values()].flatMap((steps) => {
-    const cpuUs = sumCpuUs(steps);
+    const cpuUs = sum(steps, ({ cpuUs }) => cpuUs);
     if (cpuUs === 0) return [];
     const rates = WORK_UNITS.map((unit) => sum(steps.map((step) => step[unit])) / cpuUs);
     return [{ rates, weight: steps === load ? TOTAL_WEIGHT : cpuUs / totalUs }];
@@ -59,7 +55,7 @@ export function fitCosts(loads: readonly (readonly MeteredStep[])[]): WorkCosts 
 /** Returns how many times as much CPU time as the costs predict the loads took on average. */
 export function fitFactor(loads: readonly (readonly MeteredStep[])[], costs: WorkCosts): number {
   const ratios = loads.map((steps) => {
-    return sumCpuUs(steps) / sum(steps.map((step) => computeCostUs(step, costs)));
+    return sum(steps, ({ cpuUs }) => cpuUs) / sum(steps.map((step) => computeCostUs(step, costs)));
   });
   return roundToThreeDigits(geometricMean(ratios));
 }

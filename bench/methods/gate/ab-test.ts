@@ -16,13 +16,14 @@
 // A false alarm requires an error in both rounds, so each round may use the square root of the
 // allowed error.
 
-import { listFavoured, type SlicedRow } from "../../../reports/analysis/slice-agreement.ts";
+import { listFavoured } from "../../../reports/analysis/slice-agreement.ts";
+import type { Row } from "../../../reports/model/result.ts";
 import {
   type AbTestOptions,
   type MeasurePair,
+  type PairedRows,
   Round,
   type RoundPlan,
-  type RowPair,
   type Side,
 } from "./round.ts";
 import { getMetric, type RunSet } from "./run-set.ts";
@@ -62,7 +63,7 @@ export async function runAbTest(options: AbTestOptions): Promise<GateEvaluation 
   if (!(await abTest.run())) return undefined;
   const evaluation = abTest.combineRounds();
   const { doubt: reason, fallback, rules, ...rest } = options;
-  const contradicted = fallback && findFavouredHead(fallback.pairs, rules.minChange);
+  const contradicted = fallback && findFavouredHead(fallback.rows, rules.minChange);
   if (contradicted !== undefined && evaluation.verdict !== "regressed") {
     const { isPaired: _, ...unpaired } = rules;
     const again = await runAbTest({ ...rest, rules: unpaired, measure: fallback!.measure });
@@ -79,18 +80,14 @@ export async function runAbTest(options: AbTestOptions): Promise<GateEvaluation 
 }
 
 /** Returns a benchmark in which head is worse without a pause than the slices have shown. */
-function findFavouredHead(pairs: readonly RowPair[], margin: number): string | undefined {
-  const name = ({ engine, benchmark }: SlicedRow) => `${engine} ${benchmark}`;
-  const names = new Set(pairs.flatMap(({ head }) => head.filter(({ slices }) => slices).map(name)));
-  return [...names].find((benchmark) => {
-    const select = (side: Side) => {
-      return pairs.flatMap((pair, run) => {
-        return pair[side].filter((row) => name(row) === benchmark).map((row) => ({ ...row, run }));
-      });
-    };
-    const stores = new Map(Object.entries({ base: select("base"), head: select("head") }));
+function findFavouredHead({ base, head }: PairedRows, margin: number): string | undefined {
+  const name = ({ engine, benchmark }: Row) => `${engine} ${benchmark}`;
+  const names = new Set(head.filter(({ slices }) => slices).map(name));
+  return [...names].find((wanted) => {
+    const select = (rows: readonly Row[]) => rows.filter((row) => name(row) === wanted);
+    const stores = new Map([base, head].map((rows) => [rows, select(rows)]));
     const favoured = listFavoured(stores, { margin, errorRate: LIKELY_ALPHA / names.size });
-    return favoured.some(({ store }) => store === "head");
+    return favoured.some(({ store }) => store === head);
   });
 }
 

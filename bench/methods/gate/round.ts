@@ -21,7 +21,7 @@
 // of runs get two more analyses. These double the error of a round. Only one side of the two-sided
 // tests is an alarm, so the false alarms still stay within the allowed error.
 
-import type { SlicedRow } from "../../../reports/analysis/slice-agreement.ts";
+import type { Row } from "../../../reports/model/result.ts";
 import { getMetric, mergeRuns, type RunSet } from "./run-set.ts";
 import {
   computeRegression,
@@ -83,11 +83,12 @@ export interface AbTestOptions extends GateEvaluationOptions {
   /** Why both sides may be one version, in which case no comparison can pass. */
   readonly doubt?: string;
   /** If the versions are interleaved: their rows so far, and how to measure them run by run. */
-  readonly fallback?: { readonly pairs: readonly RowPair[]; readonly measure: MeasurePair };
+  readonly fallback?: { readonly rows: PairedRows; readonly measure: MeasurePair };
   readonly onAnalysis?: (analysis: InterimAnalysis) => void;
 }
 
-export type RowPair = Readonly<Record<Side, readonly SlicedRow[]>>;
+/** The rows of both versions, each with the number of its pair as `run`. */
+export type PairedRows = Readonly<Record<Side, Row[]>>;
 
 export interface InterimAnalysis {
   /** The round number. Round 2 confirms the differences that round 1 found. */

@@ -16,27 +16,17 @@ export interface Check<Finding = unknown> {
   observe?(
     find: (run: PlannedRun) => Finding | undefined,
     context: CheckContext,
-  ): Observation | undefined;
+  ): CrashObserver | undefined;
   /** Returns the finished row. It also runs if nothing was found, or if checks are turned off. */
   after(row: Row, context: RowContext<Finding>): Row | Promise<Row>;
 }
 
 export type CrashObserver = Pick<RunObserver, "onCrashCheck" | "ending">;
 
-export interface Observation extends CrashObserver {
-  /** Called unless the trial has failed or was interrupted. */
-  onComplete(): void;
-}
-
-/**
- * A trial's store is its `own`, or it is `kept` for the user and must not be written or killed by a
- * check, or the caller has `opened` such a store in this process.
- */
-export type StoreOrigin = "own" | "kept" | "opened";
-
 export interface CheckContext {
   readonly trial: PlannedTrial;
-  readonly origin: StoreOrigin;
+  /** A check must not write or kill a store that the user keeps, or that the caller has opened. */
+  readonly origin: "own" | "kept" | "opened";
   /** The parent of the temporary folders. */
   readonly dataParent: string;
   readonly signal: AbortSignal;

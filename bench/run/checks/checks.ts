@@ -5,7 +5,7 @@ import type { PlannedRun } from "../../plan/planned-run.ts";
 import type { RunObserver } from "../run-observer.ts";
 import { BATCH_CHECK } from "./batches.ts";
 import { CALL_CHECK } from "./calls.ts";
-import type { Check, CheckContext, Observation } from "./check.ts";
+import type { Check, CheckContext, CrashObserver } from "./check.ts";
 import { DRIVER_OVERHEAD } from "./driver-overhead.ts";
 import { DRIVER_WARNINGS } from "./driver-warnings.ts";
 import { DURABILITY_CHECK } from "./durability.ts";
@@ -63,7 +63,7 @@ export class Checks {
   }
 
   /** A store has only one ending, so the first check that asks for one gets it. */
-  observe(checked: CheckedTrial): Observation | undefined {
+  observe(checked: CheckedTrial): CrashObserver | undefined {
     const context = this.#createContext(checked);
     return this.#list
       .map((check) => check.observe?.((run) => this.#find(check, run), context))

@@ -2,35 +2,20 @@
 // calls once per command and configuration, while nothing is timed, and adds it to the rows. The
 // measurement has its own process, since a driver may crash.
 
-import { type ExecFileException, execFile } from "node:child_process";
-import fs from "node:fs";
 import path from "node:path";
-import { fileURLToPath } from "node:url";
-import { promisify } from "node:util";
-import type { Durability, EngineOptions } from "../../../engines/engine.ts";
+import type { Durability } from "../../../engines/engine.ts";
 import { loadEngine } from "../../../engines/registry.ts";
 import { firstLine } from "../../../engines/user-module.ts";
 import { addNotes, createNote } from "../../../reports/model/row/row-notes.ts";
+import { askDriver } from "../../measure/driver-probe.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
 import { DataDir } from "../../system/data-dir.ts";
 import { hasWorkloadFile } from "../../system/input/workload-file.ts";
 import type { Check } from "./check.ts";
 import { computeRowOverhead, type LoopCosts } from "./row-overhead.ts";
 
-export interface OverheadRequest {
-  readonly engine: string;
-  readonly settings: EngineOptions["settings"];
-  /** The default is `os`. */
-  readonly durability?: Durability;
-  readonly dataParent: string;
-  readonly records: number;
-  readonly valueBytes: number;
-  readonly pairs: number;
-  readonly loopNs: number;
-}
-
 /** It has either the costs, or the reason why they could not be measured. */
-export interface OverheadOutcome {
+interface OverheadOutcome {
   readonly costs?: LoopCosts;
   readonly failure?: string;
 }
@@ -41,30 +26,7 @@ const SIZES = { records: 10_000, pairs: 11, loopNs: 8e6 };
 const STORE_BYTES_MAX = 16 * 2 ** 20;
 const VALUE_BYTES_MAX = 64 * 1024;
 const TIMEOUT_MS = 300_000;
-const ENTRY = fileURLToPath(new URL("./overhead-entry.ts", import.meta.url));
-
-async function measureInChild(
-  request: OverheadRequest,
-  signal?: AbortSignal,
-): Promise<OverheadOutcome> {
-  using dataDir = new DataDir(request.dataParent);
-  const dir = path.join(dataDir.path, "store");
-  const output = path.join(dataDir.path, "costs.json");
-  try {
-    const args = [ENTRY, JSON.stringify(request), dir, output];
-    const options = { signal, timeout: TIMEOUT_MS, killSignal: "SIGKILL" } as const;
-    await promisify(execFile)(process.execPath, args, options);
-  } catch (error) {
-    // The file is saved atomically and last, so it is valid however the process ended afterwards.
-    if (!fs.existsSync(output)) return { failure: describeEnd(error as ExecFileException) };
-  }
-  return JSON.parse(fs.readFileSync(output, "utf8"));
-}
-
-function describeEnd({ killed, signal, code }: ExecFileException): string {
-  if (killed) return `its process did not finish within ${TIMEOUT_MS / 1000} s`;
-  return `its process ended with ${signal ?? `code ${code}`}`;
-}
+const CACHE_BYTES = 512 * 2 ** 20;
 
 export const DRIVER_OVERHEAD: Check<OverheadOutcome> = {
   // The overhead depends on the configuration, which decides whether a call waits for a thread.
@@ -81,8 +43,18 @@ export const DRIVER_OVERHEAD: Check<OverheadOutcome> = {
     const valueBytes = limitValueBytes(run);
     const records = Math.min(SIZES.records, Math.floor(STORE_BYTES_MAX / valueBytes));
     const durability = chooseDurability(run);
-    const request = { engine, settings, durability, dataParent, ...SIZES, records, valueBytes };
-    return measureInChild(request, signal).catch((error) => ({ failure: firstLine(error) }));
+    using dataDir = new DataDir(dataParent);
+    const dir = path.join(dataDir.path, "store");
+    const options = { dir, settings, durability, scratch: true, cacheBytes: CACHE_BYTES };
+    const ask = { name: engine, options, sizes: { ...SIZES, records, valueBytes } };
+    const timeout = AbortSignal.timeout(TIMEOUT_MS);
+    try {
+      const { costs } = await askDriver("measureOverhead", ask, AbortSignal.any([signal, timeout]));
+      return costs ? { costs } : { failure: "the driver has no native loop; add rb_loop to it" };
+    } catch (error) {
+      const late = `its process did not finish within ${TIMEOUT_MS / 1000} s`;
+      return { failure: timeout.aborted ? late : firstLine(error) };
+    }
   },
 
   after(row, { run, finding: { costs, failure } = {}, notify }) {

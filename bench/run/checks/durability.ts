@@ -25,7 +25,7 @@ import type { PlannedRun } from "../../plan/planned-run.ts";
 import type { Ending } from "../run-observer.ts";
 import { promisesWrites } from "../verify/crash-check.ts";
 import { type CaseResult, listCases, runCases } from "./case-runs.ts";
-import type { Check, CheckContext } from "./check.ts";
+import type { Check, CheckContext, CrashObserver } from "./check.ts";
 import { checkSmallStore, closeSmallStore } from "./small-store.ts";
 import { getWriteGrouping, identifyEngine, identifyWorkload } from "./users-engine.ts";
 
@@ -47,7 +47,7 @@ interface EngineVerdict {
 interface Finding {
   /** All workloads of the engine share this object. */
   readonly engine: EngineVerdict;
-  /** The endings that a measured store of this workload has had. */
+  /** The endings that a measured store of this workload has been given. */
   readonly ended: Set<Ending>;
 }
 
@@ -68,18 +68,11 @@ export const DURABILITY_CHECK: Check<Finding> = {
     const endings = runs[0]!.repeat % 2 === 0 ? ENDINGS.toReversed() : ENDINGS;
     const ending = endings.find((each) => runs.some((run) => isDue(each, run, find(run))));
     if (ending === undefined) return undefined;
-    return {
-      ending,
-      onCrashCheck(verdicts) {
-        for (const { run, check } of verdicts) {
-          const finding = find(run);
-          if (finding !== undefined) worsen(finding.engine, check, run, context);
-        }
-      },
-      onComplete() {
-        for (const run of runs) find(run)?.ended.add(ending);
-      },
+    for (const run of runs) find(run)?.ended.add(ending);
+    const onCrashCheck: CrashObserver["onCrashCheck"] = (verdicts) => {
+      for (const { run, check } of verdicts) worsen(find(run)!.engine, check, run, context);
     };
+    return { ending, onCrashCheck };
   },
 
   after(measured, { run, finding }) {

@@ -10,6 +10,7 @@
 //  I1. The world uses no real timers, files or connections, because they are not deterministic. A
 //      run that tries to use one fails.
 
+import { sum } from "../../../engines/sum.ts";
 import type { NodeEvent } from "../../node-parts.ts";
 import type { NodeId, RandomStream } from "../../runtime.ts";
 import { scheduleFaults } from "./fault-injector.ts";
@@ -111,9 +112,7 @@ export class World {
 
   /** The number of started processes. */
   get starts(): number {
-    let total = 0;
-    for (const machine of this.machines.values()) total += machine.starts;
-    return total;
+    return sum([...this.machines.values()], ({ starts }) => starts);
   }
 
   get nowMs(): number {

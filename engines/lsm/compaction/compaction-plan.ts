@@ -36,6 +36,7 @@
 
 import { EngineError } from "../../errors.ts";
 import { compareKeys } from "../../storage/keys.ts";
+import { sum } from "../../sum.ts";
 import { firstLine } from "../../user-module.ts";
 import {
   brokenRule,
@@ -216,10 +217,7 @@ export function listGarbageValueFiles(version: TreeVersion): number[] {
 
 /** Returns the number of bytes in value files that no table points to. */
 export function sumValueGarbageBytes(version: TreeVersion): number {
-  let bytes = 0;
-  for (const { fileBytes, liveBytes } of version.valueFiles.values())
-    bytes += fileBytes - liveBytes;
-  return bytes;
+  return sum([...version.valueFiles.values()], (file) => file.fileBytes - file.liveBytes);
 }
 
 /**
@@ -491,8 +489,7 @@ export function planValueGarbageCollection(
   version: TreeVersion,
   settings: PlanSettings,
 ): CompactionPlan | undefined {
-  let fileBytes = 0;
-  for (const file of version.valueFiles.values()) fileBytes += file.fileBytes;
+  const fileBytes = sum([...version.valueFiles.values()], (file) => file.fileBytes);
   if (2 * sumValueGarbageBytes(version) <= fileBytes) return undefined;
   const garbageFiles = new Set(listGarbageValueFiles(version));
   for (const [level, tables] of version.levels.entries()) {

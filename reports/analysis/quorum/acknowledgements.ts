@@ -8,6 +8,7 @@
 //     them.
 
 import type { ClusterSettings, Row } from "../../model/result.ts";
+import { sum } from "../../sum.ts";
 
 interface ComponentName {
   readonly singular: string;
@@ -122,7 +123,7 @@ function countReplicasForLevel(
   level: string,
   replicasPerCentre: readonly number[],
 ): number | undefined {
-  const n = sumCounts(replicasPerCentre);
+  const n = sum(replicasPerCentre);
   const majorities = replicasPerCentre.filter((count) => count > 0).map(computeMajority);
   const counts: Readonly<Record<string, number>> = {
     ANY: 1,
@@ -133,15 +134,11 @@ function countReplicasForLevel(
     ALL: n,
     QUORUM: computeMajority(n),
     LOCAL_QUORUM: Math.min(...majorities),
-    EACH_QUORUM: sumCounts(majorities),
+    EACH_QUORUM: sum(majorities),
   };
   return Object.hasOwn(counts, level) ? counts[level] : undefined;
 }
 
 function computeMajority(count: number): number {
   return Math.floor(count / 2) + 1;
-}
-
-function sumCounts(counts: readonly number[]): number {
-  return counts.reduce((sum, count) => sum + count, 0);
 }

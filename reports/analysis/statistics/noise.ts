@@ -1,6 +1,8 @@
 // Estimates how much a metric varies between runs with equal settings, pooled over all entries (the
 // compared configurations) of an experiment. With this estimate, `compare` needs fewer runs.
 
+import { sum } from "../../sum.ts";
+
 /** The values of one metric for one entry, keyed by repeat number. All values are finite. */
 export interface Samples extends ReadonlyMap<number, number> {
   /** For a driver: how many times better the values would be without its adapter. Default: 1. */
@@ -37,10 +39,7 @@ export function computeStoreVariance({ loads }: Samples, repeats: readonly numbe
   if (loads === undefined) return 0;
   const stores = Map.groupBy(repeats, (repeat) => loads.repeats.findLast((at) => at <= repeat));
   const { length: n } = repeats;
-  const samePairs = [...stores.values()].reduce(
-    (sum, { length }) => sum + length * (length - 1),
-    0,
-  );
+  const samePairs = sum([...stores.values()], ({ length }) => length * (length - 1));
   return (loads.deviation ** 2 * samePairs) / (n * (n - 1));
 }
 
@@ -104,7 +103,7 @@ export function areAllPositive(values: readonly number[]): boolean {
 /** Returns the unbiased sample variance. Requires at least two values. */
 export function computeSampleVariance(values: readonly number[]): Variance {
   const average = mean(values);
-  const squares = values.reduce((sum, value) => sum + (value - average) ** 2, 0);
+  const squares = values.reduce((total, value) => total + (value - average) ** 2, 0);
   return { variance: squares / (values.length - 1), degreesOfFreedom: values.length - 1 };
 }
 
@@ -118,11 +117,11 @@ function computeResidualVariance(block: readonly (readonly number[])[]): Varianc
 }
 
 export function poolVariances(estimates: readonly Variance[]): Variance {
-  const degreesOfFreedom = estimates.reduce((sum, estimate) => sum + estimate.degreesOfFreedom, 0);
-  const squares = estimates.reduce(
-    (sum, estimate) => sum + estimate.variance * estimate.degreesOfFreedom,
+  const degreesOfFreedom = estimates.reduce(
+    (total, estimate) => total + estimate.degreesOfFreedom,
     0,
   );
+  const squares = sum(estimates, (estimate) => estimate.variance * estimate.degreesOfFreedom);
   return { variance: degreesOfFreedom === 0 ? 0 : squares / degreesOfFreedom, degreesOfFreedom };
 }
 

@@ -2,6 +2,7 @@
 
 import { countSucceeded } from "../../analysis/metrics/latencies.ts";
 import type { Interval, Row } from "../../model/result.ts";
+import { sum } from "../../sum.ts";
 import { html, type Markup } from "../html/markup.ts";
 
 const POINTS_MAX = 48;
@@ -38,7 +39,7 @@ preserveAspectRatio="none" aria-hidden="true"><path d="${path}"/></svg>`;
  * may be too short for a meaningful rate, so a span has at least half the mean length.
  */
 function mergeIntervals(intervals: readonly Interval[]): Interval[][] {
-  const totalMs = sumDurations(intervals);
+  const totalMs = sum(intervals, ({ durationMs }) => durationMs);
   const spanMs = Math.max(totalMs / POINTS_MAX, totalMs / intervals.length / 2);
   const spans: Interval[][] = [];
   let span: Interval[] = [];
@@ -55,12 +56,11 @@ function mergeIntervals(intervals: readonly Interval[]): Interval[][] {
   return spans;
 }
 
-function sumDurations(intervals: readonly Interval[]): number {
-  return intervals.reduce((sum, { durationMs }) => sum + durationMs, 0);
-}
-
 function computeRate(span: readonly Interval[]): number {
-  return span.reduce((sum, interval) => sum + countSucceeded(interval), 0) / sumDurations(span);
+  return (
+    span.reduce((total, interval) => total + countSucceeded(interval), 0) /
+    sum(span, ({ durationMs }) => durationMs)
+  );
 }
 
 function findHighestP99(span: readonly Interval[]): number {

@@ -164,7 +164,7 @@ describe.skipIf(!hasProgram(process.env, ["cc"]))("a driver in C (needs cc)", ()
   test.each([
     ["is missing", "#define rb_loop other\n$&", "the driver has no native loop; add rb_loop"],
     ["finds nothing", "$& return 0;", "the get loop of .* did not find its records"],
-    ["crashes", "#include <signal.h>\n$& raise(SIGKILL);", "its process ended with SIGKILL"],
+    ["crashes", "#include <signal.h>\n$& raise(SIGKILL);", "the worker process exited: SIGKILL"],
   ])("is told why it has no overhead if its native loop %s", async (_, replacement, reason) => {
     const engine = compile((source) => source.replace(LOOP, replacement));
     const workload = { name: "./steps.ts", valueBytes: 100 };

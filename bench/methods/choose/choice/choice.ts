@@ -249,9 +249,10 @@ function checkRecord(
 ): Pick<ChoiceRow, "failure" | "notMeasured" | "shortfall"> {
   const { starts, failure, notMeasured } = record;
   if (failure !== undefined) return { failure, ...(notMeasured && { notMeasured }) };
-  if (starts.length === 0) return { failure: "no trial was run" };
-  if (!starts[0]!.rows.has(workload)) return { failure: "the engine does not support scans" };
   const rows = getWorkloadRows(starts, workload);
+  const lacksScans = starts.length > 0 && record.supports?.scan !== true;
+  if (rows.length === 0)
+    return { failure: lacksScans ? "the engine does not support scans" : "no trial was run" };
   const metric = getTrialMetric(rows);
   // A late load generator invalidates speeds but not costs, and is not the engine's fault.
   const all = [rows, getSustainedRow(record, workload) ?? []].flat();

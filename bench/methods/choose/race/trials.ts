@@ -58,7 +58,7 @@ import {
 } from "./estimate.ts";
 import { formatInterimTable } from "./interim.ts";
 import { type LoadDelay, watchLoad } from "./load-watch.ts";
-import { SliceRepeats } from "./repeats.ts";
+import { discardSlicedRows, explainContradiction, needsPlainRound } from "./slice-verdicts.ts";
 
 export interface SideBySideOptions extends TrialSettings {
   /** Folder for the data. */
@@ -96,13 +96,8 @@ interface EngineTrial extends TrialRequest {
   sample?: TrialSample;
 }
 
-interface TrialPurpose {
-  readonly isSustained?: boolean;
-  /** The sample whose discarded rows the trial measures again. */
-  readonly replaced?: TrialSample | undefined;
-}
-
 const BRIEF_SHAPE: TrialShape = { warmupSeconds: 0, seconds: 0.01 };
+const CONTRADICTED: Row["slices"] = { count: 1, dropped: 0, contradicted: true };
 
 export class SideBySide {
   readonly records: readonly EngineRecord[];
@@ -113,8 +108,11 @@ export class SideBySide {
   readonly #execute: Executor;
   readonly #trace: OperationTrace | undefined;
   readonly #stores: ReadonlyMap<EngineRecord, AgedStore>;
-  readonly #repeats: SliceRepeats;
+  /** The workloads whose time slices were contradicted. */
+  readonly #contradicted = new Set<string>();
   #rounds = 0;
+  /** The last of the rounds that replace contradicted ones. */
+  #lastRepeat = 0;
   /** The measured time of each workload in the next round. */
   #seconds: number;
   #reloads = false;
@@ -137,8 +135,6 @@ export class SideBySide {
       loadRounds: [1],
       group: engine.server ? undefined : createMemoryGroup(memoryBytes, engine.kept),
     }));
-    const unsliced = options.isUnsliced ? options.workloads.map(({ name }) => name) : [];
-    this.#repeats = new SliceRepeats(this.records, unsliced);
     const findGroup = ({ kept }: PlannedTrial) => {
       return this.records.find((record) => this.#findFolder(record) === kept?.dir)?.group;
     };
@@ -211,25 +207,15 @@ export class SideBySide {
     const names = workloads.map(({ name }) => name).toSorted();
     const show = (lines: string[]) =>
       hidesInterimTable || session.emit({ type: "interim-table", lines });
-    // The rule sees neither the rounds that repeat others nor their time.
-    let counted = { rounds: 0, ms: 0 };
-    for (let isOver = false; !isOver && !session.signal.aborted; ) {
-      const earlier = counted;
-      isOver = true;
-      const countingRule: StoppingRule = (done) => {
-        const rounds = earlier.rounds + done.rounds;
-        counted = { rounds, ms: earlier.ms + done.rounds * done.roundMs };
-        isOver = this.#repeats.listDue().size === 0;
-        const left = isOver ? rule({ rounds, roundMs: counted.ms / (rounds || 1) }) : 0;
-        if (left > 0 && rounds > 0) show(formatInterimTable(this.records, names));
-        return left;
-      };
-      const select = () => this.#listRacing(this.records);
-      await this.#runRounds(select, countingRule, this.deadline, (record, sample) => {
-        record.starts.push(sample);
-      });
-      if (!(await this.#repeatWithoutSlices())) break;
-    }
+    const showingRule: StoppingRule = (done) => {
+      // Nothing may be decided while a workload lacks its trials.
+      const left = Math.max(0, this.#lastRepeat - this.#rounds) || rule(done);
+      if (left > 0 && done.rounds > 0) show(formatInterimTable(this.records, names));
+      return left;
+    };
+    await this.#runRounds(this.records, showingRule, this.deadline, (record, sample) => {
+      record.starts.push(sample);
+    });
     show([]);
   }
 
@@ -252,12 +238,7 @@ export class SideBySide {
       record.sustained = { isCut: true };
       if (length < SUSTAINED_SECONDS_MIN || session.signal.aborted) continue;
       const label = `sustained run ${i + 1} of ${leaders.length}: ${getTitle(record.engine)}`;
-      const trial = await this.#createTrial(
-        record,
-        label,
-        { ...shape, seconds: length },
-        { isSustained: true },
-      );
+      const trial = await this.#createTrial(record, label, { ...shape, seconds: length }, true);
       const { results } = await driveTrials(scheduler, this.#execute, {
         planRound: () => [trial],
         deadline: this.deadline,
@@ -283,8 +264,7 @@ export class SideBySide {
     this.#reloads = false;
     this.#seconds = this.#options.shape.seconds;
     const samples = new Map<string, TrialSample[]>();
-    const select = () => this.#listRacing(limited);
-    await this.#runRounds(select, stopAfter(rounds), deadline, ({ engine: { name } }, sample) => {
+    await this.#runRounds(limited, stopAfter(rounds), deadline, ({ engine: { name } }, sample) => {
       samples.set(name, [...(samples.get(name) ?? []), sample]);
     });
     return new Map([...samples].filter(([, { length }]) => length === rounds));
@@ -349,30 +329,11 @@ export class SideBySide {
     return this.#options.workloads.length - (stopped?.size ?? 0);
   }
 
-  /** Resolves to false if an interrupt or the deadline has prevented a repeat. */
-  async #repeatWithoutSlices(): Promise<boolean> {
-    let due = this.#repeats.listDue();
-    for (let isCut = false; due.size > 0 && !isCut; ) {
-      const replace = (record: EngineRecord, repeat: TrialSample) => {
-        const sample = due.get(record)!;
-        record.starts[record.starts.indexOf(sample)] = this.#repeats.combine(sample, repeat);
-      };
-      await this.#runRounds(() => [...due.keys()], stopAfter(1), this.deadline, replace, due);
-      const next = this.#repeats.listDue();
-      isCut = [...next].some(([record, sample]) => due.get(record) === sample);
-      due = next;
-    }
-    this.#repeats.dropDiscarded();
-    return due.size === 0;
-  }
-
-  /** @param repeated the samples whose discarded rows the round measures again */
   async #runRounds(
-    selectRecords: () => readonly EngineRecord[],
+    records: readonly EngineRecord[],
     rule: StoppingRule,
     deadline: Deadline | undefined,
     onSample: (record: EngineRecord, sample: TrialSample) => void,
-    repeated?: ReadonlyMap<EngineRecord, TrialSample>,
   ): Promise<void> {
     const { scheduler, session } = this.#options;
     await driveTrials<EngineTrial>(scheduler, this.#execute, {
@@ -383,15 +344,14 @@ export class SideBySide {
         this.#rounds++;
         const startNs = session.clock.now();
         const beforeMs = this.reloadsMs;
-        const trials = selectRecords().map(async (record) => {
+        const trials = this.#listRacing(records).map(async (record) => {
           const store = this.getStore(record);
           store.changes ??= { inserted: 0, deleted: 0 };
           const label = `trial ${this.#rounds}: ${getTitle(record.engine)}`;
           const shape = { ...this.#options.shape, seconds: this.#seconds };
-          const replaced = repeated?.get(record);
-          const trial = await this.#createTrial(record, label, shape, { replaced });
+          const trial = await this.#createTrial(record, label, shape);
           const prepare = async (observer: RunObserver): Promise<void> => {
-            if (!this.#reloads || record.starts.length === 0) return;
+            if (!this.#reloads || this.#rounds === 1) return;
             await store.load({ ...observer, progress: SILENT_PROGRESS });
             record.loadRounds!.push(this.#rounds);
             this.reloadsMs = beforeMs + (session.clock.now() - startNs) / 1e6;
@@ -413,10 +373,15 @@ export class SideBySide {
 
   #checkSlices(): void {
     const { workloads, session } = this.#options;
-    for (const { name } of workloads) {
-      const cause = this.#repeats.check(name);
-      const subject = workloads.length > 1 ? `${name} ` : "";
-      if (cause !== undefined) session.warn(`measuring ${subject}without time slices: ${cause}`);
+    for (const { name } of workloads.filter(({ name }) => !this.#contradicted.has(name))) {
+      const cause = explainContradiction(listRemaining(this.records), name);
+      if (cause === undefined) continue;
+      this.#contradicted.add(name);
+      this.#lastRepeat = this.#rounds + ROUNDS_MIN;
+      for (const record of this.records) discardSlicedRows(record, name);
+      session.warn(
+        `measuring ${workloads.length > 1 ? `${name} ` : ""}without time slices: ${cause}`,
+      );
     }
   }
 
@@ -430,7 +395,7 @@ export class SideBySide {
     record: EngineRecord,
     label: string,
     shape: TrialShape,
-    { isSustained = false, replaced }: TrialPurpose = {},
+    isSustained = false,
   ): Promise<EngineTrial> {
     const { engine, stopped, traceOpsPerSec } = record;
     const { stage } = this.#options;
@@ -449,13 +414,14 @@ export class SideBySide {
       record.failure = error.message;
       return [];
     });
-    const racing = all.filter(({ workload: { name } }) => {
-      if (replaced !== undefined) return this.#repeats.isDiscarded(replaced.rows.get(name));
-      return isSustained || !stopped?.has(name);
-    });
+    const racing = all.filter(({ workload }) => isSustained || !stopped?.has(workload.name));
     const runs = (isLoad ? racing.slice(0, 1) : racing).map((run) => {
-      const isSliced = this.#repeats.allowsSlices(run.workload.name);
-      return isSliced ? run : { ...run, allowsShortSlices: false };
+      const { name } = run.workload;
+      const isPlain =
+        this.#options.isUnsliced ||
+        this.#contradicted.has(name) ||
+        needsPlainRound(listRemaining(this.records), name);
+      return isPlain ? { ...run, allowsShortSlices: false } : run;
     });
     const store = this.getStore(record);
     const names = this.#options.workloads.map(({ name }) => name);
@@ -472,15 +438,12 @@ export class SideBySide {
       },
       label: (row) => {
         const { name, store: named = row.store } = engine;
-        const labelled = { ...stripPlanFields(row), engine: name, ...(named && { store: named }) };
-        const { run, slices } = replaced?.rows.get(row.benchmark) ?? {};
-        return slices
-          ? { ...labelled, run: run!, slices: { ...slices, contradicted: true } }
-          : labelled;
+        const repeat = this.#contradicted.has(row.benchmark) && { slices: CONTRADICTED };
+        return { ...stripPlanFields(row), engine: name, ...(named && { store: named }), ...repeat };
       },
       onRows: async (rows, observer) => {
         const trace = this.#recordPasses(record, runs[0]!, rows[0]!);
-        const addFiles = await this.#measureFiles(record, rows[0]!.run, observer);
+        const addFiles = await this.#measureFiles(record, observer);
         const entries = rows.map((row) => [row.benchmark, addFiles(row)] as const);
         trial.sample = { rows: new Map(entries), ...(trace && { trace }) };
       },
@@ -494,14 +457,10 @@ export class SideBySide {
   }
 
   /** Returns a function that adds the size of the store, and the time to reopen it, to a row. */
-  async #measureFiles(
-    record: EngineRecord,
-    round: number,
-    observer: RunObserver,
-  ): Promise<(row: Row) => Row> {
+  async #measureFiles(record: EngineRecord, observer: RunObserver): Promise<(row: Row) => Row> {
     if (record.engine.server || this.#rounds === 0) return (row) => row;
     const isNew = record.loadRounds!.at(-1) === this.#rounds;
-    const isTimed = round === 1 || this.#options.timesEveryReopen === true;
+    const isTimed = record.starts.length === 0 || this.#options.timesEveryReopen === true;
     const reopening = !isNew ? "by-trial" : isTimed ? "extra" : "skip";
     const { diskBytes, reopenMs } = await this.getStore(record).measureFiles(reopening, observer);
     const reopened = reopenMs !== undefined && { reopenMs };

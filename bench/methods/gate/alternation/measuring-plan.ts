@@ -10,7 +10,7 @@
 import { findWrongWork } from "../../../../reports/analysis/validity.ts";
 import { formatCount } from "../../../../reports/format.ts";
 import type { Row } from "../../../../reports/model/result.ts";
-import type { AbTestOptions, MeasurePair, RowPair, Side } from "../round.ts";
+import type { AbTestOptions, MeasurePair, PairedRows, Side } from "../round.ts";
 import { type RunSet, toRunSet } from "../run-set.ts";
 import type { MetricVerdict } from "../verdict/comparison.ts";
 import { evaluateRunSets, type GateEvaluationOptions } from "../verdict/evaluation.ts";
@@ -51,10 +51,12 @@ export async function planMeasuring(
 ): Promise<MeasuringPlan> {
   const core = options.together && requireSharedCore();
   const hasSlices = canInterleave(given.base) && canInterleave(given.head);
-  const pairs: RowPair[] = [];
+  const paired: PairedRows = { base: [], head: [] };
   const runPair: typeof runInterleaved = async (sides, order) => {
     const pair = await (hasSlices ? runInterleaved : runSequentially)(sides, order);
-    if (pair !== undefined) pairs.push({ base: pair.base.rows, head: pair.head.rows });
+    const run = paired.head.length + 1;
+    for (const side of order)
+      paired[side].push(...(pair?.[side].rows ?? []).map((row) => ({ ...row, run })));
     return pair;
   };
   // Without runs of base, all metrics of head count as new.
@@ -100,7 +102,7 @@ export async function planMeasuring(
     sharedCore === undefined ? "" : `; they do not share a core, because ${distortion}`,
   ].join("");
   const measurePlainly = keepDriverShares(first, createMeasurer(sides, runSequentially));
-  const fallback = isPaired && { fallback: { pairs, measure: measurePlainly } };
+  const fallback = isPaired && { fallback: { rows: paired, measure: measurePlainly } };
   return { measure, sides, isPaired, method, ...fallback };
 }
 

@@ -9,14 +9,14 @@ const NOISE = { variation: 0.02, outliers: 0 };
 
 /** The versions are equal in slices. Without a pause, head is slower by this factor. */
 function runGate(slowdown: number) {
-  const createSide = (factor: number) => {
+  const createRow = (factor: number, run: number) => {
     const row = makeRow();
     const rates = { slicedOpsPerSec: row.opsPerSec, unpausedOpsPerSec: row.opsPerSec / factor };
-    return [{ ...row, slices: { count: 10, dropped: 0, ...rates } }];
+    return { ...row, run, slices: { count: 10, dropped: 0, ...rates } };
   };
-  const pairs = [0.98, 1, 1.02, 1.01, 0.99].map((noise) => {
-    return { base: createSide(1), head: createSide(slowdown * noise) };
-  });
+  const noises = [0.98, 1, 1.02, 1.01, 0.99];
+  const base = noises.map((_, run) => createRow(1, run));
+  const head = noises.map((noise, run) => createRow(slowdown * noise, run));
   const createMeasurer = (factor: number) => {
     return createSequentialMeasurer(createNoisyRuns(NOISE, factor, new Random(1)));
   };
@@ -26,7 +26,7 @@ function runGate(slowdown: number) {
     allowDifferent: false,
     maxRuns: 20,
     measure: createMeasurer(1),
-    fallback: { pairs, measure: createMeasurer(slowdown) },
+    fallback: { rows: { base, head }, measure: createMeasurer(slowdown) },
   });
 }
 

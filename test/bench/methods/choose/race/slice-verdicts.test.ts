@@ -43,17 +43,35 @@ test("every row that counts is one that was measured without slices", async () =
   expect(plain.length).toBe(rows.length);
   for (const { operations, elapsedNs, opsPerSec } of rows)
     expect((1e9 * operations) / elapsedNs / opsPerSec).toBeCloseTo(1, 3);
-  expect(listRounds("memory").slice(0, 2)).toEqual([1, 2]);
+  expect(listRounds("memory").slice(0, 4)).toEqual([3, 4, 5, 6]);
 });
 
-test("a workload whose slices agree is not repeated", async () => {
+/** Only the slices of `memory` in `workloadc` are contradicted. */
+function runTwoWorkloads(race: Partial<FakeRace> = {}) {
   const amendRow = (row: Row, { allowsShortSlices, engine, workload }: PlannedRun): Row => {
     const factor = engine === "memory" && workload.name === "workloadc" ? 1 / 3 : 1;
     const rates = { slicedOpsPerSec: row.opsPerSec, unpausedOpsPerSec: factor * row.opsPerSec };
     return allowsShortSlices ? { ...row, slices: { count: 10, dropped: 0, ...rates } } : row;
   };
   const workloads = ["workloadb", "workloadc"];
-  const { rows, trials } = await runRace(3000, {}, { amendRow, workloads });
+  return runRace(3000, {}, { amendRow, workloads, ...race });
+}
+
+test.each([0, 1])(
+  "an interrupt after %i repeats leaves the other workload's answer",
+  async (count) => {
+    const onTrial: FakeRace["onTrial"] = ({ repeat }, interrupt) => {
+      if (repeat > 2 + count) interrupt();
+    };
+    const { choices, listRounds } = await runTwoWorkloads({ onTrial });
+    expect(listRounds("memory", "workloadc")).toHaveLength(count);
+    expect(choices.map(({ starts }) => starts)).toEqual([2 + count, count]);
+    expect(choices[1]!.answer.text).not.toMatch(/Recommended|scans/);
+  },
+);
+
+test("a workload whose slices agree keeps its rows", async () => {
+  const { rows, trials } = await runTwoWorkloads();
   const repeated = rows.filter(({ slices }) => slices?.contradicted);
   expect(new Set(repeated.map(({ benchmark }) => benchmark))).toEqual(new Set(["workloadc"]));
   const runs = trials.flatMap((trial) => trial.runs).filter(({ repeat }) => repeat > 0);
@@ -104,7 +122,7 @@ test("an engine that time slices harm has none in its later trials", async () =>
   const { rows } = await runRace(6000);
   const own = rows.filter(({ engine }) => engine === "memory");
   for (const { opsPerSec } of own) expect(opsPerSec / 6000).toBeCloseTo(1, 1);
-  expect(own.at(-1)!.slices).toBeUndefined();
+  expect(own.at(-1)!.slices).toEqual({ count: 1, dropped: 0, contradicted: true });
 });
 
 test("slices that favour one engine by a tenth do not count", async () => {
