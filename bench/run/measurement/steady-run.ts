@@ -4,7 +4,7 @@
 //  2. The measurement follows without a wait for compactions, so they overlap it as in real use.
 //  3. Short time slices have an unpaused stretch in their middle, which does not count for the
 //     rate. The method compares it and the warm-up with the slices
-//     (methods/choose/race/unpaused.ts).
+//     (reports/analysis/slice-agreement.ts).
 //  4. The run is charged for the work that it has postponed, but not for a backlog that any run
 //     ends with, however long it is.
 

@@ -31,7 +31,7 @@ interface Planted extends PlantedBug {
   readonly runsAlways?: boolean;
 }
 
-const LOG = "storage/log-writer.ts";
+const LOG = "storage/log/log-writer.ts";
 const TRUNCATE_TORN_TAIL_SOURCE =
   "if (last !== undefined) truncateLog(last.memtable.log.file, last.endOffset);";
 const CLOSE_FILES_SOURCE = "\n    } finally {\n      await this.closeFiles()";
@@ -73,7 +73,7 @@ const BUGS: readonly Planted[] = [
     engine: "lsm",
     fault: "power loss",
     durability: "os",
-    file: "lsm/compaction.ts",
+    file: "lsm/compaction/compaction.ts",
     from: "if (!isKept) continue;",
     to: "if (!isKept || !image.isPut(offset)) continue;",
   },
@@ -100,7 +100,7 @@ const BUGS: readonly Planted[] = [
     engine: "lsm",
     fault: "power loss",
     durability: "os",
-    file: "lsm/background.ts",
+    file: "lsm/compaction/background.ts",
     from: "file.syncSync();",
     to: "",
   },
@@ -155,7 +155,7 @@ const BUGS: readonly Planted[] = [
     engine: "hashlog",
     fault: "failing disk",
     durability: "os",
-    file: "storage/logged-engine.ts",
+    file: "storage/log/logged-engine.ts",
     from: `      throw error;${CLOSE_FILES_SOURCE}`,
     to: CLOSE_FILES_SOURCE,
   },

@@ -89,7 +89,7 @@ test("a case is not applicable if `supports` omits its durability level or featu
 
 test("an engine that skips log checksums is caught, even if values have their own", async () => {
   const specifier = writeEngineWithBug(root, "hashlog", "trusting", {
-    file: "storage/log-file.ts",
+    file: "storage/log/log-file.ts",
     from: "return verifyRecord(window.buffer, at, length, fileId, offset) ? length : 0;",
     to: "return length;",
   });
