@@ -24,6 +24,7 @@ const OMITTED_FIELDS = new Set([
   ...["service", "response", "serviceHistogram", "responseHistogram"],
   // The check of durability gives up on a slow machine.
   "checks",
+  "engineCheck",
   // The source of the test engine contains a temp directory, so its hash varies.
   "sha256",
   // These follow from the timing, or from the measured values of a built-in cost profile.
