@@ -7,7 +7,7 @@ import type { CoreSettings } from "../../../workloads/ycsb/core-settings.ts";
 import { CoreWorkload } from "../../../workloads/ycsb/core-workload.ts";
 import { runPhase } from "../../measure/phase.ts";
 import type { HostContext } from "../../run/context.ts";
-import { awaitSingleRow, stripPlanFields } from "../../run/execute-run.ts";
+import { stripPlanFields } from "../../run/execute-run.ts";
 import { createExecutor, type Executor } from "../../run/executor.ts";
 import type { RunObserver } from "../../run/run-observer.ts";
 import type { Scheduler } from "../../run/scheduler.ts";
@@ -114,9 +114,10 @@ async function* executeRun(
   const { target, run, factors } = opened;
   const isReplacing = !run.isLoad && (await hasFirstInsert(opened, observer.signal));
   const hasFactors = Object.keys(factors).length > 0;
-  const row = await awaitSingleRow(execute({ runs: [run] }, observer, { target, isLimited }));
-  const notes = isReplacing ? [...row.notes, OVERWRITTEN_NOTE] : row.notes;
-  yield { ...stripPlanFields(row), notes, ...(hasFactors && { factors }) };
+  for await (const row of execute({ runs: [run] }, observer, { target, isLimited })) {
+    const notes = isReplacing ? [...row!.notes, OVERWRITTEN_NOTE] : row!.notes;
+    yield { ...stripPlanFields(row!), notes, ...(hasFactors && { factors }) };
+  }
 }
 
 /**
