@@ -128,6 +128,7 @@ export function renderPageHeader(title: string, meta: Markup | string | undefine
  */
 const CLIENT_MODULES = [
   new URL("../format.ts", import.meta.url),
+  new URL("../sum.ts", import.meta.url),
   new URL("../analysis/statistics/distributions.ts", import.meta.url),
   new URL("../analysis/blocks.ts", import.meta.url),
   new URL("../analysis/statistics/noise.ts", import.meta.url),
