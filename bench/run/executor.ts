@@ -75,8 +75,8 @@ export function createExecutor(context: HostContext, options: ExecutorOptions): 
     const runAside: CheckedTrial["runAside"] = async (aside, crashObserver) => {
       if (opened?.isLimited) throw new Error("another process would share the memory limit");
       const silent = { ...crashObserver, signal: observer.signal, progress: SILENT_PROGRESS };
-      // No substitute replaces a store that the caller has opened.
-      const executeAside = opened ? executeTrial : execute;
+      // A substitute stands only for measured trials, since the others may end with a kill.
+      const executeAside = aside.isUnmeasured ? executeTrial : execute;
       return awaitSingleRow(executeAside(aside, silent, { dataParent, clock, timer, timeSlices }));
     };
     const isKept = stores !== undefined || isKeptByUser(trial.kept);
