@@ -8,6 +8,7 @@
 //  2. A row is marked unless it agrees with more than half of the rows. If there are only two
 //     stores and they differ, both are marked, because either could be wrong.
 
+import { findWrongWork } from "../../../reports/analysis/validity.ts";
 import { formatCount } from "../../../reports/format.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { findDbBenchmark } from "../../../workloads/db-bench/benchmarks.ts";
@@ -68,6 +69,8 @@ function countFoundKeys(row: Row): number | undefined {
   if (!isReading || order === "mixgraph" || hasConcurrentWriter) return undefined;
   // The `null` engine reports every read as found.
   if (row.engine === "null" || row.partial || row.errors > 0) return undefined;
+  // A store that is known to be wrong says nothing about the others.
+  if (findWrongWork(row) !== undefined) return undefined;
   // A time limit ended a full scan early.
   if (row.cutShortOf !== undefined && !row.endedByTime) return undefined;
   return row.perOperation

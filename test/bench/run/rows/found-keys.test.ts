@@ -28,6 +28,12 @@ function listMarkedEngines(benchmark: string, results: readonly EngineHits[]): s
   return incomparable.map(({ engine }) => engine);
 }
 
+test("an engine with wrong results casts no doubt on a correct one", () => {
+  const over = { checks: { results: { verdict: "failed" } } } as const;
+  const wrong = { engine: "wrong", hits: 800_000, over };
+  expect(listMarkedEngines("readrandom", [{ engine: "a", hits: RECORDS }, wrong])).toEqual([]);
+});
+
 test("an engine whose hit count differs from the others by over 1 % is marked", () => {
   const usual = [
     { engine: "a", hits: 632_000 },
