@@ -4,7 +4,7 @@ import { z } from "zod";
 
 const checkSchema = z.object({
   verdict: z.enum(["passed", "failed", "not checked"]),
-  /** One example of what was wrong, or why nothing was checked. It has no key and no value. */
+  /** One example of what was wrong, or why nothing was checked. It has none of the user's data. */
   reason: z.string().optional(),
 });
 
