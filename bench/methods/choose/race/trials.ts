@@ -379,9 +379,8 @@ export class SideBySide {
       this.#contradicted.add(name);
       this.#lastRepeat = this.#rounds + ROUNDS_MIN;
       for (const record of this.records) discardSlicedRows(record, name);
-      session.warn(
-        `measuring ${workloads.length > 1 ? `${name} ` : ""}without time slices: ${cause}`,
-      );
+      const trials = workloads.length > 1 ? `the trials of ${name}` : "the trials so far";
+      session.warn(`discarding ${trials}, and measuring without time slices: ${cause}`);
     }
   }
 
