@@ -109,6 +109,11 @@ export function findDriverGroup(name: string): readonly DriverName[] | undefined
   return members === undefined || isInstalledPackage(group) ? undefined : members;
 }
 
+/** Whether the engine is known to do its work in native code, which V8 need not compile. */
+export function isNativeEngine(name: string): boolean {
+  return isDriverEngine(name) || ["leveldb", "rocksdb", "lmdb", "sqlite"].includes(name);
+}
+
 /** Whether the name or path is that of a driver. */
 export function isDriverEngine(name: string): boolean {
   return isCatalogDriver(name) || isLibrary(name);

@@ -28,6 +28,7 @@ export interface ResultInputs {
   /** The invocations that contributed rows, if the run was interrupted and resumed. */
   readonly sessions?: Result["sessions"];
   readonly merge?: Result["merge"];
+  readonly stages?: Result["stages"];
   /** The command-line arguments. */
   readonly argv: readonly string[];
   readonly seed: number;
@@ -63,6 +64,7 @@ export function makeResult(inputs: ResultInputs): Result {
     title: inputs.title,
     startedAt: new Date(inputs.startedAtMs).toISOString(),
     finishedAt: new Date(inputs.finishedAtMs ?? wallClockMs()).toISOString(),
+    ...(inputs.stages?.length && { stages: inputs.stages }),
     ...(inputs.sessions && { sessions: inputs.sessions }),
     ...(inputs.merge && { merge: inputs.merge }),
     partial: inputs.partial,

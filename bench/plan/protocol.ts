@@ -33,6 +33,8 @@ export const SUITE_PROTOCOL: Protocol = {
 export interface TrialShape {
   readonly warmupSeconds: number;
   readonly seconds: number;
+  /** The first trials of a race are this short. Default: `seconds`. */
+  readonly firstSeconds?: number;
   /** A race may lengthen later trials up to this. Default: `seconds`. */
   readonly secondsMax?: number;
   /** The factors of those times for the workloads that need longer. */

@@ -191,6 +191,7 @@ async function measure<Details>(
 
   const measured = await assembleResult(benchmark, measurement, session, {
     ...labels,
+    stages: [...scheduler.stagesMs].map(([name, ms]) => ({ name, ms: Math.round(ms) })),
     ...(measurement.provenance ??
       resume?.computeProvenance(scheduler.rows) ?? { startedAtMs, environment }),
   });
@@ -250,7 +251,7 @@ function guardReportFolder(dir: string, { journal, plan: { runs } }: Benchmark<u
   guardOutputs([{ label: "--out", dir, entries }], [...inputs]);
 }
 
-type ResultLabels = Pick<ResultInputs, "argv" | "repeats" | "modules" | "traces">;
+type ResultLabels = Pick<ResultInputs, "argv" | "repeats" | "modules" | "traces" | "stages">;
 
 /**
  * Returns undefined, or rejects, as `Resume.open` does. Also rejects for an upgraded store, and for

@@ -13,7 +13,7 @@
 import type { Clock } from "../../engines/storage/machine.ts";
 import { addEnvironmentHash } from "../../reports/analysis/provenance.ts";
 import type { Environment, Row } from "../../reports/model/result.ts";
-import type { RunSettings } from "../plan/combinations.ts";
+import type { RunWorkload } from "../plan/planned-run.ts";
 import { isVirtual } from "../spec/targets.ts";
 import type { BenchContext } from "./context.ts";
 import type { ExecuteRun } from "./execute-run.ts";
@@ -46,12 +46,18 @@ export interface Demand {
   readonly bytes: number;
 }
 
+interface DemandSettings {
+  readonly workload: Pick<RunWorkload, "records" | "valueBytes">;
+  readonly cacheBytes: number;
+  readonly memoryBytes?: number | undefined;
+}
+
 /**
  * Estimates the memory and disk that a run's store needs. Runs of equal workloads get the same
  * group.
  * @param scope separates trials that must not run together even though their workloads are equal
  */
-export function estimateDemand(run: RunSettings, scope = ""): Demand {
+export function estimateDemand(run: DemandSettings, scope = ""): Demand {
   const { workload, cacheBytes, memoryBytes } = run;
   const bytes = memoryBytes ?? workload.records * workload.valueBytes + cacheBytes;
   return { group: JSON.stringify([scope, workload]), bytes };
@@ -83,6 +89,8 @@ export function stopAfter(count: number): StoppingRule {
 export interface Schedule<T extends Trial> {
   /** @param round the zero-based index of the round */
   planRound(round: number): readonly T[] | Promise<readonly T[]>;
+  /** The name under which the result records the time of these rounds. Default: `trials`. */
+  readonly stage?: string | undefined;
   /** Default: one round. */
   readonly rule?: StoppingRule;
   /** Called after each round, before the stopping rule, with the results in trial order. */
@@ -118,6 +126,8 @@ export interface SchedulerOptions extends Pick<BenchContext, "signal" | "emit" |
 export class Scheduler {
   /** All rows produced or restored so far. These are the same objects that the journal holds. */
   readonly rows: Row[] = [];
+  /** The time that the rounds of each stage have taken. */
+  readonly stagesMs = new Map<string, number>();
   readonly #options: SchedulerOptions;
   readonly #meter: WorkMeter;
 
@@ -164,6 +174,7 @@ export class Scheduler {
   async run<T extends Trial>(schedule: Schedule<T>): Promise<ScheduleOutcome<T>> {
     const { signal, clock } = this.#options;
     const { rule = stopAfter(1), stopsAtError = false, deadline, roundsMin = 1 } = schedule;
+    const { stage = "trials" } = schedule;
     const results: TrialResult<T>[] = [];
     const startNs = clock.now();
     using expiry = deadline?.watch();
@@ -188,7 +199,12 @@ export class Scheduler {
         laterRounds: Math.min(wanted, possible) - 1,
         isNew: rounds === 0,
       });
+      const roundStartNs = clock.now();
       await this.#runRound(round);
+      this.stagesMs.set(
+        stage,
+        (this.stagesMs.get(stage) ?? 0) + (clock.now() - roundStartNs) / 1e6,
+      );
       if (expiry?.signal.aborted && !signal.aborted) return recordCut(rounds);
       results.push(...round.listResults());
       schedule.onRound?.(round.listResults());

@@ -12,6 +12,9 @@ export const CHOICE_ERROR_RATE = 0.01;
 /** From this value of `--seconds` on, the leaders get a sustained run. */
 export const SECONDS_WITH_SUSTAINED_RUN = 15;
 
+/** With fewer calls in a trial, its p99 is merely the slowest one or two. */
+export const P99_CALLS_MIN = 300;
+
 const pairSchema = z.object({
   faster: z.string(),
   slower: z.string(),

@@ -2,9 +2,10 @@
 // outcome is converted to text and an exit code.
 
 import type { Command } from "commander";
+import { sum } from "../../../engines/sum.ts";
 import { findWrongWork } from "../../../reports/analysis/validity.ts";
 import { formatCommand, formatCountWithNoun } from "../../../reports/format.ts";
-import type { Row } from "../../../reports/model/result.ts";
+import type { Result, Row } from "../../../reports/model/result.ts";
 import { formatExplanations } from "../../../reports/text/explain/explanation-text.ts";
 import { type TextLine, toPlainText } from "../../../reports/text/layout/table.ts";
 import { listNotes } from "../../../reports/text/notes.ts";
@@ -156,6 +157,13 @@ export async function runMeasuringCommand<Details>(
   }
 }
 
+/** The rest of the time went to planning, to the checks of engines, and to the report. */
+function formatStages({ stages = [] }: Result, elapsedMs: number): string[] {
+  const rest = { name: "the rest", ms: Math.max(0, elapsedMs - sum(stages, ({ ms }) => ms)) };
+  const parts = [...stages, rest].map(({ name, ms }) => `${name} ${Math.round(ms / 1000)} s`);
+  return stages.length === 0 ? [] : [`Time: ${parts.join(", ")}.`];
+}
+
 async function conclude<Details>(
   context: CliContext,
   measuring: MeasuringCommand<Details>,
@@ -175,6 +183,7 @@ async function conclude<Details>(
   });
   const closing = [
     ...formatNotes(notes, width, isVerbose),
+    ...(isVerbose ? formatStages(result, finished.elapsedMs) : []),
     ...formatExplanations(result, getOutputWidth(context)),
   ];
   if (isJson)

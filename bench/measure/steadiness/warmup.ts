@@ -15,9 +15,12 @@ const NEW_PROCESS_WINDOWS_MIN = 10;
 /** For normal noise, the median difference of neighbours is this many standard deviations. */
 const MEDIAN_STEP_PER_DEVIATION = 0.954;
 
-/** A new store has no dead records, and its first compactions run code that is not yet compiled. */
-const WRITES_PER_RECORD_MIN = 4;
-/** V8 goes on compiling that code for seconds, during which the rate rises too slowly to tell. */
+/**
+ * A new store has no dead records, so it is overwritten several times. If the time does not allow
+ * even one overwrite, the wait would change little, and the run pays for its postponed work anyway.
+ */
+const WRITES_PER_RECORD = { wanted: 4, worthwhile: 1 };
+/** V8 compiles an engine's compactions for seconds, and the rate rises too slowly to tell. */
 const NEW_PROCESS_WRITING_NS_MIN = 3.5e9;
 /** A workload that writes less than this could not overwrite its store in any warm-up. */
 const WRITE_FRACTION_MIN = 0.1;
@@ -28,10 +31,18 @@ export interface WarmupCounts {
   readonly writes: number;
 }
 
+interface WarmupPlan {
+  readonly records: number;
+  /** The time after which the warm-up ends in any case. */
+  readonly limitNs: number;
+  readonly isNewProcess: boolean;
+  readonly isNative: boolean;
+}
+
 export class WarmupCheck {
   /** Whether the rate has been steady at any time. */
   wasSteady = false;
-  readonly #records: number;
+  readonly #plan: WarmupPlan;
   readonly #windowsMin: number;
   readonly #writingNsMin: number;
   #startNs: number | undefined;
@@ -40,10 +51,10 @@ export class WarmupCheck {
   /** The counts at the start of the first window, and at the end of each. */
   readonly #counts: WarmupCounts[] = [];
 
-  constructor(records: number, isNewProcess: boolean) {
-    this.#windowsMin = isNewProcess ? NEW_PROCESS_WINDOWS_MIN : WINDOWS_MIN;
-    this.#writingNsMin = isNewProcess ? NEW_PROCESS_WRITING_NS_MIN : 0;
-    this.#records = records;
+  constructor(plan: WarmupPlan) {
+    this.#plan = plan;
+    this.#windowsMin = plan.isNewProcess ? NEW_PROCESS_WINDOWS_MIN : WINDOWS_MIN;
+    this.#writingNsMin = plan.isNewProcess && !plan.isNative ? NEW_PROCESS_WRITING_NS_MIN : 0;
   }
 
   /** Adds the window that ends with these counts, and returns whether the warm-up may end. */
@@ -59,7 +70,10 @@ export class WarmupCheck {
     const isCompiled = !isWriting || ns - this.#startNs >= this.#writingNsMin;
     const isSteady = isCompiled && this.isLongEnough && hasLevelledOff(this.#rates);
     this.wasSteady ||= isSteady;
-    return isSteady && (!isWriting || writes >= WRITES_PER_RECORD_MIN * this.#records);
+    const overwrites = writes / this.#plan.records;
+    const reachable = (overwrites * this.#plan.limitNs) / (ns - this.#startNs);
+    const { wanted, worthwhile } = WRITES_PER_RECORD;
+    return isSteady && (!isWriting || overwrites >= wanted || reachable < worthwhile);
   }
 
   /** The rate in the last third of the windows; undefined if there is none. */

@@ -15,9 +15,9 @@ import { type EngineRecord, listRemaining } from "./engine-record.ts";
 import { listTrialRows, measureGrowth } from "./growth.ts";
 import { getFixedRate, type QuestionSettings } from "./questions/questions.ts";
 import type { ChooseSpec } from "./questions/spec.ts";
-import { ROUNDS_MIN } from "./race/estimate.ts";
-import { chooseShape, measureCurve, measureHarness } from "./race/measure.ts";
+import { chooseShortestShape, measureCurve, measureHarness } from "./race/measure.ts";
 import { raceEngines } from "./race/race.ts";
+import { ROUNDS_MIN } from "./race/rounds.ts";
 import { listResultRows, SideBySide, type SideBySideOptions } from "./race/trials.ts";
 import { CURVE_CUT, GROWTH_CUT, listOmissions, listSustainedCuts } from "./time/format-timing.ts";
 import {
@@ -38,33 +38,25 @@ async function withDataDir<T>(question: QuestionSettings, use: (dir: string) => 
 }
 
 /** Resolves to undefined if an interrupt or the deadline came before an answer was possible. */
-export async function answerByComparing(
-  question: PreparedQuestion,
+export function answerByComparing(question: PreparedQuestion, options: Options) {
+  return withDataDir(question, (dir) => measureAnswer(question, { ...options, dir }));
+}
+
+/** Measures the smaller store, which no part of the answer depends on. */
+export async function addGrowth(
+  answered: MeasuredAnswer,
   options: Options,
-): Promise<AnsweredQuestion | undefined> {
-  const { dataBytes, scale, compressionRatio } = question;
-  const measured = await withDataDir(question, (dir) =>
-    measureAnswer(question, { ...options, dir }),
-  );
-  if (measured === undefined) return undefined;
-  const { trialRows, ...answered } = measured;
-  let choice: Choice = { ...answered.choice, compressionRatio };
-  if (scale !== undefined) {
-    const text = `${choice.answer.text} ${describeScaleDown(scale)}`;
-    choice = { ...choice, answer: { ...choice.answer, text }, scale };
-  }
-  if (!hasGrowth(question) || options.session.signal.aborted) return { ...answered, choice };
+): Promise<MeasuredAnswer> {
+  const { asked, choice, cuts, trialRows } = answered;
+  if (!hasGrowth(asked) || options.session.signal.aborted) return answered;
   const deadline = options.deadline?.startPart();
-  const growth = await withDataDir(question, (dir) => {
-    return measureGrowth(
-      { ...options, dir, deadline },
-      { dataBytes, rows: choice.rows, trialRows },
-    );
+  const shape = chooseShortestShape(asked.traffic.isWriting);
+  const full = { dataBytes: asked.dataBytes, rows: choice.rows, trialRows };
+  const growth = await withDataDir(asked, (dir) => {
+    return measureGrowth({ ...options, dir, deadline, shape }, full);
   });
-  if (deadline?.hasCut) {
-    const { cuts } = answered;
-    return { ...answered, choice, cuts: { ...cuts, clauses: [...cuts.clauses, GROWTH_CUT] } };
-  }
+  if (deadline?.hasCut)
+    return { ...answered, cuts: { ...cuts, clauses: [...cuts.clauses, GROWTH_CUT] } };
   return { ...answered, choice: { ...choice, ...(growth && { growth }) } };
 }
 
@@ -77,7 +69,7 @@ async function measureAnswer(
   question: PreparedQuestion,
   options: SideBySideOptions,
 ): Promise<MeasuredAnswer | undefined> {
-  const { seconds, requirements, leftOutShare } = question;
+  const { seconds, requirements, leftOutShare, scale, compressionRatio } = question;
   const { trialSeconds, sustainedSeconds } = divideSeconds(question, question.seconds);
   const { sustainedMs, harnessMs, curveMs, growthMs } = estimateStages(question);
   const { trialsMs, roundsMin } = planRace(question);
@@ -120,9 +112,13 @@ async function measureAnswer(
   const cuts = listCuts(choice, records, measured.isShortened, session.signal.aborted);
   const clauses = [...cuts.clauses, ...(isCut ? [CURVE_CUT] : []), ...listOmissions(question)];
   const points = curve.length === 0 ? {} : { curve: [...listPoints(choice, question), ...curve] };
+  const scaled = scale && {
+    answer: { ...choice.answer, text: `${choice.answer.text} ${describeScaleDown(scale)}` },
+    scale,
+  };
   return {
     asked: question,
-    choice: { ...choice, ...points },
+    choice: { ...choice, ...points, compressionRatio, ...scaled },
     rows: listResultRows(records, [workload]),
     isAllFailed: records.every(({ failure, notMeasured }) => failure !== undefined && !notMeasured),
     cuts: { ...cuts, clauses },
@@ -176,7 +172,7 @@ export async function checkMemoryBounds(
   const { bounds, workload, scale } = question;
   if (bounds.length === 0) return;
   const harness = await withDataDir(question, (dir) => {
-    const shape = chooseShape(false, { own: 0, all: 0 });
+    const shape = chooseShortestShape(false);
     return measureHarness({ ...options, engines: [], dir, shape });
   });
   const harnessBytes = harness?.starts[0]?.rows.get(workload.name)?.costs?.peakAnonymousBytes ?? 0;

@@ -27,7 +27,7 @@ import {
   type PreparedQuestion,
   type SavedFiles,
 } from "./answers.ts";
-import { answerByComparing, checkMemoryBounds } from "./compare.ts";
+import { addGrowth, answerByComparing, checkMemoryBounds } from "./compare.ts";
 import { listProtocols, planFirstRound, type TrialSettings } from "./questions/experiment.ts";
 import { findInstalled, type InstalledEngines } from "./questions/installed.ts";
 import { assignKeptStores } from "./questions/kept-engines.ts";
@@ -44,7 +44,7 @@ import { CHOOSE_FIELDS, type ChooseSpec, withDefaultEngines } from "./questions/
 import { fitToWorkloadFile } from "./questions/workload-file.ts";
 import { isLocal } from "./race/trials.ts";
 import { Timetable } from "./time/timetable.ts";
-import { chooseQuestionShape, computeLowerBoundMs, countOpenStores } from "./time/timing.ts";
+import { chooseRaceShape, computeLowerBoundMs, countOpenStores } from "./time/timing.ts";
 import { answerByTuning, findProfiles } from "./try.ts";
 import { describeSkippedProfiles } from "./tuning/skipped-profiles.ts";
 
@@ -57,6 +57,8 @@ export interface ChooseOptions {
   readonly program?: string;
   /** Called when the spec is known to be valid, before it is checked against this machine. */
   readonly onValid?: () => Promise<void>;
+  /** Whether only the answers are shown, which do not need the smaller store. Default: false. */
+  readonly omitsGrowth?: boolean;
   /** Optionally saves the recommended settings. Default: no files. */
   readonly saveSettings?: (answered: AnsweredQuestion) => Promise<SavedFiles | undefined>;
   /** Called with each answer as soon as it is measured. */
@@ -182,7 +184,8 @@ async function prepareQuestions(questions: readonly Question[], shared: SharedSt
     const skipped = [...local.skipped, ...served.skipped];
     for (const each of skipped) allSkipped.set(each.engine, each);
     if (engines.length + unreached.length === 0) continue;
-    prepared.push(await fitToDisk({ ...question, engines, skipped, unreached }, shared));
+    const hasGrowth = question.hasGrowth ?? (shared.options.omitsGrowth ? false : undefined);
+    prepared.push(await fitToDisk({ ...question, engines, skipped, unreached, hasGrowth }, shared));
   }
   // The estimate depends on which engines are already loaded, so the first question acquires its
   // stores now. Later questions may reuse the same stores, and acquire them only when measured.
@@ -236,7 +239,7 @@ function deriveScale(questions: readonly PreparedQuestion[]) {
 function toTrialSettings(question: PreparedQuestion, session: Session): TrialSettings {
   const { run, engines, workload, bounds, validator } = question;
   const seeds = findSeedRule(session, "consecutive");
-  const shape = chooseQuestionShape(question);
+  const shape = chooseRaceShape(question);
   return {
     ...run,
     engines,
@@ -283,7 +286,7 @@ async function answerAll(
     "failure" | "warnings" | "typedNotes"
   >
 > {
-  const { session, options, timetable } = shared;
+  const { session, timetable } = shared;
   const answers: AnsweredQuestion[] = [];
   const unanswered: string[] = [];
   try {
@@ -292,10 +295,7 @@ async function answerAll(
       const ready = i === 0 ? question : await acquireStores(question, shared);
       const deadline = timetable.startQuestion(questions.slice(i));
       const answered = await answerOne(ready, shared, scheduler, deadline);
-      if (answered !== undefined) {
-        answers.push({ ...answered, saved: await options.saveSettings?.(answered) });
-        options.onAnswer?.(answers.at(-1)!);
-      }
+      if (answered !== undefined) answers.push(answered);
       if (session.signal.aborted) break;
       if (answered === undefined) unanswered.push(formatQuestionName(question));
     }
@@ -332,12 +332,16 @@ async function answerOne(
     }
     if (scale !== undefined) session.warn(describeScaleDown(scale).replaceAll("\u202f", " "));
     await checkMemoryBounds(question, spec, options);
-    const answered = spec.try
-      ? await answerByTuning(question, options, stores)
-      : await answerByComparing(question, options);
-    const note = timetable.describeCuts(answered?.cuts);
-    if (answered === undefined || note === undefined) return answered;
-    return { ...answered, choice: { ...answered.choice, deadline: note } };
+    const compared = spec.try ? undefined : await answerByComparing(question, options);
+    const answered = spec.try ? await answerByTuning(question, options, stores) : compared;
+    if (answered === undefined) return undefined;
+    const saved = await shared.options.saveSettings?.(answered);
+    const complete = (each: AnsweredQuestion): AnsweredQuestion => {
+      const note = timetable.describeCuts(each.cuts);
+      return { ...each, saved, choice: { ...each.choice, ...(note && { deadline: note }) } };
+    };
+    shared.options.onAnswer?.(complete(answered));
+    return complete(compared ? await addGrowth(compared, options) : answered);
   } finally {
     for (const { kept } of engines) if (kept !== undefined) stores?.release(kept);
     await clearServers({ warn: session.warn, program }, engines);

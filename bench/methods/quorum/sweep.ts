@@ -28,6 +28,7 @@ export interface SweepOptions {
   readonly dataParent?: string;
   /** The credentials for a running cluster. */
   readonly source?: LoadSource | undefined;
+  readonly stage?: string;
 }
 
 export interface Sweep {
@@ -70,7 +71,8 @@ async function measureSweeps(
   const all = sweeps.map((sweep): TrialRequest[] => requestTrials(sweep));
   const getRepeat = ({ planned }: TrialRequest) => planned.runs[0]!.repeat;
   const planRound = () => all.flat().sort((a, b) => getRepeat(a) - getRepeat(b));
-  const outcome = await driveTrials(scheduler, execute, { planRound, stopsAtError: true });
+  const schedule = { planRound, stopsAtError: true, stage: options.stage };
+  const outcome = await driveTrials(scheduler, execute, schedule);
   return sweeps.map(({ runs }, sweep) => {
     const rows = runs.map((): Row[] => []);
     for (const { trial, rows: measured } of outcome.results) {

@@ -1,7 +1,6 @@
 // Runs one comparison of `start`: measures the engines side by side on all workloads, and
 // recommends an engine for each workload.
 
-import os from "node:os";
 import type { Choice } from "../../../reports/model/choice.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { createWorkloadByName } from "../../../workloads/catalogue.ts";
@@ -106,7 +105,7 @@ async function measureEngines(
 ): Promise<{ readonly records: readonly EngineRecord[]; readonly choices: Choices }> {
   if (options.engines.length === 0) return { records: [], choices: {} };
   const workloads = options.workloads.map(({ name }) => name).toSorted();
-  await using run = new SideBySide({ ...options, parallelLoads: os.availableParallelism() });
+  await using run = new SideBySide(options);
   const { signal, warn } = options.session;
   const asked = workloads.map((workload) => ({ workload }));
   const { looks, trialSeconds } = await raceEngines(run, { asked, seconds, signal, warn });

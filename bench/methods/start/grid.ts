@@ -48,7 +48,10 @@ export async function measureGrid(
   session: Session,
   dataParent: string,
 ): Promise<{ readonly rows: readonly Row[]; readonly warnings: readonly string[] }> {
-  const { rows, failure } = await measureSweep(runs, scheduler, session, { dataParent });
+  const { rows, failure } = await measureSweep(runs, scheduler, session, {
+    dataParent,
+    stage: "levels",
+  });
   // The engines have a workload of the same name, with which these rows must not be compared.
   const named = rows.flat().map((row) => {
     const benchmark = `${row.benchmark} on ${sumCentreCounts(runs[0]!.cluster!.nodes)} nodes`;

@@ -8,6 +8,7 @@
 
 import path from "node:path";
 import { isUnbuiltDriver } from "../../../engines/registry.ts";
+import { sum } from "../../../engines/sum.ts";
 import { hasRounds } from "../../../reports/analysis/quorum/rounds.ts";
 import { formatRoughly } from "../../../reports/format.ts";
 import type { Protocol } from "../../../reports/model/protocol.ts";
@@ -22,6 +23,7 @@ import { mergeConfigs } from "../../run/config.ts";
 import { findFormerCosts, findSeedRule } from "../../run/journal/resume.ts";
 import type { Scheduler } from "../../run/scheduler.ts";
 import { checkColdCacheSupport } from "../../run/stores/cold.ts";
+import { estimateLoadMs, estimateTrialMs } from "../../run/time/estimate.ts";
 import { combineFlags } from "../../spec/combine-lists.ts";
 import { preferDrivers } from "../../spec/default-engines.ts";
 import { withEngineGroups } from "../../spec/engine-groups.ts";
@@ -39,12 +41,7 @@ import {
   planFirstRound,
 } from "../choose/questions/experiment.ts";
 import { findInstalled, type InstalledEngines } from "../choose/questions/installed.ts";
-import {
-  estimateAllLoadsMs,
-  estimateLoadMs,
-  estimateRoundsMs,
-  estimateTrialMs,
-} from "../choose/race/estimate.ts";
+import { estimateAllLoadsMs, estimateRoundsMs } from "../choose/race/rounds.ts";
 import { measureSweep, requestTrials, type SweepOutcome } from "../quorum/sweep.ts";
 import {
   type Choices,
@@ -192,11 +189,13 @@ async function describePlan(
   // A dry run lists the drivers without building them.
   const unbuilt = requested.filter(({ engine }) => isUnbuiltDriver(engine));
   const engines = [...comparisons[0]!.settings.engines, ...unbuilt];
-  const enginesMs = comparisons.reduce((sum, { settings: { workloads, shape } }) => {
-    const trialMs = estimateTrialMs(shape, workloads.length);
+  const enginesMs = sum(comparisons, ({ settings: { workloads, shape } }) => {
+    const parts = sum(workloads, ({ name }) => shape.factors?.[name] ?? 1);
+    const warmupSeconds = workloads.length * shape.warmupSeconds;
+    const trialMs = estimateTrialMs({ warmupSeconds, seconds: parts * shape.seconds }, engines);
     const loadsMs = estimateAllLoadsMs(estimateLoadMs(workloads[0]!), trialMs);
-    return sum + engines.length * loadsMs + estimateRoundsMs(seconds, engines.length * trialMs);
-  }, 0);
+    return engines.length * loadsMs + estimateRoundsMs(seconds, engines.length * trialMs);
+  });
   const { workloads } = comparisons[0]!.settings;
   const listNames = (all: readonly { readonly name: string }[]) => all.map(({ name }) => name);
   const clusters = requestTrials({ runs: grid }).flatMap(({ estimated }) => estimated);
@@ -245,7 +244,9 @@ async function measurePlan(
     using dataDir = new DataDir(dataParent);
     outcomes.push(await compareEngines(comparison, { ...shared, dir: dataDir.path }));
   }
-  const quorums = await measureSweep(signal.aborted ? [] : sweep, scheduler, session);
+  const quorums = await measureSweep(signal.aborted ? [] : sweep, scheduler, session, {
+    stage: "quorums",
+  });
   const rows = outcomes.flatMap((outcome) => outcome.rows);
   const failed = outcomes.flatMap((outcome) => outcome.failed);
   const hasAllFailed = failed.length > 0 && rows.length === 0 && !signal.aborted;

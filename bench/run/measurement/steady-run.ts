@@ -9,6 +9,7 @@
 //     ends with, however long it is.
 
 import type { Engine } from "../../../engines/engine.ts";
+import { isNativeEngine } from "../../../engines/registry.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import type { Workload } from "../../../workloads/workload.ts";
 import { chargePostponedWork } from "../../measure/costs/postponed-work.ts";
@@ -82,7 +83,12 @@ export class SteadyRun implements Measurement {
       runClients: Array.from({ length: clients }, createClient),
     };
     const measure: Measure = (own) => measurePhase({ ...this.#settings, ...own });
-    const check = new WarmupCheck(workload.records, this.#parts.isFirst);
+    const check = new WarmupCheck({
+      records: workload.records,
+      limitNs: 1e9 * workload.warmupSeconds,
+      isNewProcess: this.#parts.isFirst,
+      isNative: isNativeEngine(this.#run.engine),
+    });
     // At a fixed rate, the rate is steady long before the latencies are.
     const isChecked = offer.kind === "closed" && this.#hasOneGenerator;
     const onHeartbeat: PhaseSettings["onHeartbeat"] = (counts) => {

@@ -3,7 +3,8 @@
 // estimate ignores the background work of large stores, so it is corrected while the plan runs
 // (remaining-time.ts).
 
-import { isBuiltInEngine } from "../../../engines/registry.ts";
+import { isBuiltInEngine, isNativeEngine } from "../../../engines/registry.ts";
+import { mean } from "../../../reports/analysis/statistics/noise.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { findDbBenchmark } from "../../../workloads/db-bench/benchmarks.ts";
 import { OperationKind } from "../../../workloads/workload.ts";
@@ -12,6 +13,7 @@ import { SILENT_PROGRESS } from "../../measure/progress.ts";
 import { planNodeWarmup } from "../../plan/node-warmup.ts";
 import type { ExperimentRun } from "../../plan/plan.ts";
 import type { PlannedRun, RunWorkload } from "../../plan/planned-run.ts";
+import type { TrialShape } from "../../plan/protocol.ts";
 import type { Computation } from "../../spec/computed.ts";
 import { isVirtual, type TargetKind } from "../../spec/targets.ts";
 import type { ExecuteRun } from "../execute-run.ts";
@@ -37,7 +39,7 @@ const TARGET_SPEEDS: Readonly<Record<Exclude<TargetKind, "computed">, TargetSpee
 };
 
 /** With large values, their bytes limit the speed. */
-export const VALUE_BYTES_PER_SEC = 60 * 2 ** 20;
+const VALUE_BYTES_PER_SEC = 60 * 2 ** 20;
 
 /** Operations per virtual second of a client in closed loop. */
 const VIRTUAL_OPS_PER_CLIENT = 300;
@@ -74,6 +76,11 @@ export function estimatePhases(
   // The speed of another program is unknown.
   if (run.rival !== undefined) return { loadMs: 0, measureMs: 0 };
   if (target === "computed") return { loadMs: 0, measureMs: estimateComputationMs(run.computed!) };
+  if (run.isAged) {
+    const { warmupSeconds = 0, seconds = 0 } = workload;
+    const measureMs = estimateTrialMs({ warmupSeconds, seconds }, [run]);
+    return { loadMs: isLoaded ? 0 : estimateLoadMs(workload), measureMs };
+  }
   const { opsPerSec, startMs } = TARGET_SPEEDS[target];
   const { records, operations, warmupOperations, seconds = Number.POSITIVE_INFINITY } = workload;
   const replicas = Object.values(cluster?.replicas ?? {}).reduce((sum, n) => sum + n, 0);
@@ -97,6 +104,31 @@ export function estimatePhases(
   // Nodes are warmed up while the records are loaded.
   const nodesMs = target === "processes" ? estimateNodeWarmupMs(workload, clientOpsPerSec) : 0;
   return { loadMs: isLoaded ? 0 : startMs + Math.max(nodesMs, 1000 * loaded), measureMs };
+}
+
+/** The time for a new process to start, to open an aged store, and to sync it at the end. */
+const OPENING_MS = 700;
+/** The warm-up of a native engine usually ends after this part of its limit. */
+const NATIVE_WARMUP_FRACTION = 1 / 3;
+
+/** Estimates the mean duration of one trial of these engines on their aged stores. */
+export function estimateTrialMs(
+  { warmupSeconds, seconds }: TrialShape,
+  engines: readonly { readonly engine: string }[],
+): number {
+  const fractions = engines.map(({ engine }) =>
+    isNativeEngine(engine) ? NATIVE_WARMUP_FRACTION : 1,
+  );
+  return OPENING_MS + 1000 * (warmupSeconds * (mean(fractions) || 1) + seconds);
+}
+
+/** Estimates the time in which a process of its own loads an aged store. */
+export function estimateLoadMs({
+  records,
+  valueBytes,
+}: Pick<RunWorkload, "records" | "valueBytes">) {
+  const perSec = Math.min(TARGET_SPEEDS.engine.opsPerSec, VALUE_BYTES_PER_SEC / valueBytes);
+  return OPENING_MS + (1000 * records) / perSec;
 }
 
 function estimateNodeWarmupMs(workload: RunWorkload, opsPerSec: number): number {

@@ -2,6 +2,7 @@
 
 import { listChoiceTrials } from "../../analysis/choice/metrics.ts";
 import { isRanked } from "../../analysis/choice/rivals.ts";
+import { countRowCalls } from "../../analysis/metrics/calls.ts";
 import {
   describePendingCompaction,
   formatCountRange,
@@ -9,7 +10,12 @@ import {
   formatNames,
   joinWithConjunction,
 } from "../../format.ts";
-import { type Choice, type ChoiceRow, SECONDS_WITH_SUSTAINED_RUN } from "../../model/choice.ts";
+import {
+  type Choice,
+  type ChoiceRow,
+  P99_CALLS_MIN,
+  SECONDS_WITH_SUSTAINED_RUN,
+} from "../../model/choice.ts";
 import type { Result } from "../../model/result.ts";
 import { createNote, type Note, type NoteKind } from "../../model/row/row-notes.ts";
 import { describeScaleDown } from "./growth.ts";
@@ -29,6 +35,9 @@ export function listChoiceNotes(result: Result): Note[] {
   const unconfirmed = choices.some(
     ({ leaders, answer }) => leaders?.length === 0 && answer.engines[0],
   );
+  const hasFewCalls = result.rows.some((row) => {
+    return row.loop.kind === "open" && !row.cluster && countRowCalls(row) < 0.9 * P99_CALLS_MIN;
+  });
   const isUnsliced = result.rows.some(({ slices }) => slices?.contradicted);
   return [
     // The answer of `--try` says why each profile was ruled out.
@@ -48,6 +57,7 @@ export function listChoiceNotes(result: Result): Note[] {
     ),
     ...create("workload", isTuning ? [] : choices.flatMap(({ rows }) => describeTraceShares(rows))),
     ...create("unsteady", describeUnsteady(choices)),
+    ...create("short-run", [hasFewCalls && FEW_CALLS]),
     ...create("short-run", [isUnsliced && NO_SLICES, unconfirmed && NO_SUSTAINED_RUN]),
     ...create("scope", describeEngines(rows, describeBacklog)),
     // The name of the `memory` engine wrongly suggests that it persists nothing.
@@ -56,6 +66,8 @@ export function listChoiceNotes(result: Result): Note[] {
     ...create("method", [describeSharedStores(choices)]),
   ];
 }
+
+const FEW_CALLS = "The trials had too few calls for a reliable p99; raise --seconds.";
 
 const NO_SLICES =
   "Time slices changed an engine's rate, as they do with a rate limiter or a timer; " +

@@ -60,6 +60,7 @@ export function runChooseCommand(context: CliContext, command: Command): Promise
         dir,
         keep,
         program: context.program,
+        omitsGrowth: !json && out === undefined,
         // Settings that are too large for this machine can still be saved to run on another.
         onValid: () => save({ engines: String(spec.engines).split(",") }),
         saveSettings: (answered) => saveSettings(answered, command, out ?? "results", session),

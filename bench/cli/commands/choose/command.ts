@@ -13,7 +13,7 @@ import type { NextCommand } from "../../program.ts";
 const EXAMPLE = `
 Examples:
   $ ringbench choose --reads 80% --value 400 --data 2GB --clients 16 --deadline 10min
-  $ ringbench choose --workload workloada --engines lsm,rocksdb --seconds 60
+  $ ringbench choose --workload workloada --engines lsm,rocksdb
   $ ringbench choose --engines go --reads 80% --clients 16 --durability group
   $ ringbench choose --reads 95% --need "read p99 < 1 ms, memory < 500 MB" --json
   $ ringbench choose --reads 90% --rate 20k --clients 16

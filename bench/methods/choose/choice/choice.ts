@@ -207,10 +207,9 @@ function getSustainedRow({ sustained }: EngineRecord, workload: string): Row | u
 
 /** Whether measuring the candidates for longer would change nothing. */
 export function isConclusive({ candidates = [], inconclusive = [], rows }: Choice): boolean {
-  const isFinal = ({ engine, steady, wishes = [] }: ChoiceRow) =>
+  const isFinal = ({ engine, wishes = [] }: ChoiceRow) =>
     !candidates.includes(engine) ||
-    (steady !== false &&
-      wishes.every(({ verdict, interval }) => verdict !== "undecided" || !interval));
+    wishes.every(({ verdict, interval }) => verdict !== "undecided" || !interval);
   const isOpen = ({ ahead, behind, isWithinOverhead }: InconclusivePair) =>
     !isWithinOverhead && candidates.includes(ahead) && candidates.includes(behind);
   return !inconclusive.some(isOpen) && rows.every(isFinal);

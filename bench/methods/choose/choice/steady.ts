@@ -44,12 +44,7 @@ export function checkTrialSteadiness(
     { name: "size on disk", values: oldest.flatMap((row) => DISK_BYTES.read(row) ?? []) },
     { name: "compaction debt", values: oldest.map(getCompactionDebtBytes) },
   ]);
-  const warm = rows.flatMap(({ timedWarmup }) => timedWarmup?.steady ?? []);
-  const isCold = 2 * warm.filter(Boolean).length < warm.length;
-  return {
-    changing: [...new Set([...(isCold ? ["rate"] : []), ...changing])],
-    hasEnoughData: isCold || hasEnoughValues(rates),
-  };
+  return { changing, hasEnoughData: hasEnoughValues(rates) };
 }
 
 /** Returns the bytes that still had to be compacted after the last operation. */

@@ -5,16 +5,15 @@ import type { RunWorkload } from "../../../plan/planned-run.ts";
 import type { HostContext } from "../../../run/context.ts";
 import type { RunObserver } from "../../../run/run-observer.ts";
 import { type Deadline, UNKNOWN_FRACTION } from "../../../run/time/deadline.ts";
+import { estimateLoadMs } from "../../../run/time/estimate.ts";
 import type { EngineRecord } from "../engine-record.ts";
 import type { ComparedEngine } from "../questions/experiment.ts";
-import { estimateLoadMs, formatTime } from "./estimate.ts";
+import { formatTime } from "./rounds.ts";
 
 export interface LoadDelay {
   readonly engine: ComparedEngine;
   /** How much longer than its estimate the load takes; negative if it is faster. */
   readonly excessMs: number;
-  /** The number of engines that load after this one. */
-  readonly laterLoads: number;
 }
 
 interface LoadWatchOptions {
@@ -43,7 +42,7 @@ export function watchLoad(
   const startNs = clock.now();
   const getElapsedMs = () => (clock.now() - startNs) / 1e6;
   const report = (ms: number) => {
-    onLoad?.({ engine: record.engine, excessMs: ms - loadMs, laterLoads });
+    onLoad?.({ engine: record.engine, excessMs: ms - loadMs });
   };
   let expectedMs: number | undefined;
   const update: RunProgress["update"] = (state) => {

@@ -1,12 +1,12 @@
 // Decides how long `choose` measures the engines, and when it can stop early.
 
-import type { CurvePoint } from "../../../../reports/model/choice.ts";
+import { type CurvePoint, P99_CALLS_MIN } from "../../../../reports/model/choice.ts";
 import type { TrialShape } from "../../../plan/protocol.ts";
 import { type StoppingRule, stopAfter } from "../../../run/scheduler.ts";
 import type { Deadline } from "../../../run/time/deadline.ts";
 import { buildChoiceRow, toCurvePoints } from "../choice/choice.ts";
 import { type EngineRecord, listRemaining } from "../engine-record.ts";
-import { READING_ROUNDS_PLANNED, ROUNDS_MIN, ROUNDS_PLANNED } from "./estimate.ts";
+import { READING_ROUNDS_PLANNED, ROUNDS_MIN, ROUNDS_PLANNED } from "./rounds.ts";
 import { SideBySide, type SideBySideOptions } from "./trials.ts";
 
 /** The bounds of a part of a trial, in seconds, and its fraction of the time that it depends on. */
@@ -16,8 +16,6 @@ const WRITING = { min: 1, max: 4, fraction: 1 / ROUNDS_MIN };
 const READING_WARMUP = { ...READING, min: 0.1, max: 4 };
 /** A cold start favours some engines, so this warm-up is not shortened for a larger field. */
 const WRITING_WARMUP = { ...READING_WARMUP, fraction: 4 / 30 };
-/** With fewer operations in a trial, its p99 is merely the slowest one or two. */
-const P99_OPERATIONS_MIN = 300;
 const FIXED_RATE = { warmupSeconds: 0.5, seconds: 2 };
 
 /** Chooses how long a trial warms up and measures, from the time for one engine and for all. */
@@ -30,7 +28,8 @@ export function chooseShape(
     Math.min(max, Math.max(min, fraction * from));
   const writingWarmup = isWriting ? take(WRITING_WARMUP, seconds.all) : 0;
   if (ratePerSec !== undefined) {
-    const enough = Math.max(FIXED_RATE.seconds, P99_OPERATIONS_MIN / ratePerSec);
+    const affordable = Math.min(P99_CALLS_MIN / ratePerSec, seconds.own / ROUNDS_MIN);
+    const enough = Math.max(FIXED_RATE.seconds, affordable);
     return { warmupSeconds: Math.max(FIXED_RATE.warmupSeconds, writingWarmup), seconds: enough };
   }
   const trial = isWriting ? WRITING : READING;
@@ -38,9 +37,8 @@ export function chooseShape(
   return { warmupSeconds, seconds: take(trial, seconds.own), secondsMax: trial.max };
 }
 
-/** Whether the user's time suffices only for trials of the least length. */
-export function isShortest(isWriting: boolean, { seconds, secondsMax }: TrialShape): boolean {
-  return secondsMax === undefined || seconds <= (isWriting ? WRITING : READING).min;
+export function chooseShortestShape(isWriting: boolean): TrialShape {
+  return chooseShape(isWriting, { own: 0, all: 0 });
 }
 
 const HARNESS = { durability: "memory", stage: "harness", hidesInterimTable: true } as const;
@@ -54,7 +52,7 @@ export async function measureHarness(
 ): Promise<EngineRecord | undefined> {
   const { memoryBytes: _, ...unlimited } = options;
   const engines = [{ name: "null", engine: "null", settings: {} }];
-  const seconds = Math.min(options.shape.seconds, options.shape.secondsMax ? 1 : Infinity);
+  const seconds = Math.min(options.shape.seconds, options.shape.secondsMax ? 0.5 : Infinity);
   const shape = { warmupSeconds: Math.min(options.shape.warmupSeconds, seconds / 2), seconds };
   await using harness = new SideBySide({ ...unlimited, engines, shape, ...HARNESS });
   await harness.runRounds(stopAfter(1));
@@ -69,7 +67,7 @@ export type Rounds = Pick<
 
 export interface MeasureOptions {
   /** Returns how much of the error rate the looks may have spent at this progress; both 0 to 1. */
-  readonly spend: (progress: number) => number;
+  readonly spend: (progress: number, rounds: number) => number;
   /** Takes an interim look, and returns whether the measurement may end. */
   readonly isDecided: (records: readonly EngineRecord[], errorFraction: number) => boolean;
   /** Called between two rounds. */
@@ -138,7 +136,7 @@ export async function measureRounds(run: Rounds, options: MeasureOptions): Promi
     Object.assign(done, { rounds, ms: rounds * roundMs });
     const left = planLeft();
     if (left <= 0) return 0;
-    const fraction = spend(done.ms / (done.ms + left * planNextMs())) - done.spent;
+    const fraction = spend(done.ms / (done.ms + left * planNextMs()), rounds) - done.spent;
     if (rounds >= firstLook && fraction > LOOK_GROWTH_MIN * done.spent) {
       done.spent += fraction;
       if (isDecided(records, fraction)) decidingFraction = fraction;

@@ -4,7 +4,7 @@
 //     engine stops running each workload in which it is beaten or ruled out, and all stop one that
 //     is decided.
 //  2. A stage of the race ends when every workload is decided, or its time is up.
-//  3. The leaders are confirmed, if the command has sustained runs.
+//  3. The leader is confirmed, and the runner-up if it is near, if the command has sustained runs.
 //  4. If an engine that beat others was ruled out in step 1 or 3, those come back, and get a
 //     further stage.
 
@@ -14,8 +14,8 @@ import { CHOICE_ERROR_RATE, type Choice } from "../../../../reports/model/choice
 import { buildChoice, type ChoiceOptions, isConclusive, selectLeaders } from "../choice/choice.ts";
 import { LEADERS_MAX } from "../choice/sustained-run.ts";
 import { type EngineRecord, getRound, listRemaining } from "../engine-record.ts";
-import { ROUNDS_MIN } from "./estimate.ts";
 import { type Measured, type MeasureOptions, measureRounds } from "./measure.ts";
+import { ROUNDS_MIN } from "./rounds.ts";
 import { EXTRA_TIME_FRACTION, FIRST_LOOK, STAGE_ERROR_FRACTION, spendInRace } from "./spending.ts";
 import type { SideBySide } from "./trials.ts";
 
@@ -33,6 +33,9 @@ export interface RaceOutcome extends Pick<Measured, "isShortened"> {
   /** The duration of a trial with so much time that it is as long as it may be. */
   readonly trialSeconds: number;
 }
+
+/** A beaten engine below this part of the leader's rate can win only if the leader falls back. */
+const NEAR_FRACTION = 1 / 2;
 
 /** Loads the engines and runs the race. The samples are added to the records of `run`. */
 export async function raceEngines(run: SideBySide, options: RaceOptions): Promise<RaceOutcome> {
@@ -120,11 +123,20 @@ class EngineRace {
     if (sustained === undefined || !isAnswerable) return false;
     const choice = buildChoice(records, { ...asked[0]!, looks: this.looks });
     const isFirst = records.every((record) => record.sustained === undefined);
-    const due = selectLeaders(records, choice).filter(({ engine, sustained: done }) => {
-      return done === undefined && (isFirst || choice.candidates!.includes(engine.name));
+    const leaders = selectLeaders(records, choice);
+    const findRate = ({ engine }: EngineRecord) => {
+      return choice.rows.find((row) => row.engine === engine.name)!.opsPerSec!;
+    };
+    // If the leader's run was cut, nothing shows that it does not fall back.
+    const isCut = leaders[0]?.sustained?.isCut === true && !leaders[0].sustained.sample;
+    const due = leaders.filter((record) => {
+      const isNear = isFirst && findRate(record) >= NEAR_FRACTION * findRate(leaders[0]!);
+      return (
+        !record.sustained && (isNear || isCut || choice.candidates!.includes(record.engine.name))
+      );
     });
     if (due.length === 0) return false;
-    const seconds = sustained.seconds * (isFirst ? 1 : due.length / LEADERS_MAX);
+    const seconds = (sustained.seconds * due.length) / (isFirst ? leaders.length : LEADERS_MAX);
     await this.#run.sustain(due, seconds, sustained.reservedMs);
     return true;
   }

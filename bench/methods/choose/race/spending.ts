@@ -10,9 +10,12 @@ export const FIRST_LOOK = 2;
 /** No interim look is planned later, so that the last look has two thirds of the error rate. */
 const LOOKING_PROGRESS_MAX = 0.7;
 
+/** The first rounds are short, but each still counts as this much progress. */
+const ROUND_PROGRESS = 1 / 12;
+
 /** Early looks get little of the error rate, since they can only decide what is obvious anyway. */
-export function spendInRace(progress: number): number {
-  return Math.min(progress, LOOKING_PROGRESS_MAX) ** 3;
+export function spendInRace(progress: number, rounds = 0): number {
+  return Math.min(Math.max(progress, ROUND_PROGRESS * rounds), LOOKING_PROGRESS_MAX) ** 3;
 }
 
 /** A stage of `--try` has one interim look, halfway through, with a fifth of the error rate. */

@@ -24,12 +24,14 @@ import { createExecutor, type Executor } from "../../../run/executor.ts";
 import type { RunObserver } from "../../../run/run-observer.ts";
 import {
   type Demand,
+  estimateDemand,
   type Scheduler,
   type StoppingRule,
   stopAfter,
 } from "../../../run/scheduler.ts";
 import { AgedStore } from "../../../run/stores/aged-store.ts";
 import type { Deadline } from "../../../run/time/deadline.ts";
+import { estimateTrialMs } from "../../../run/time/estimate.ts";
 import { driveTrials, type TrialRequest } from "../../../run/trial-driver.ts";
 import { createMemoryGroup } from "../../../run/worker/trial-process.ts";
 import { SUSTAINED_SECONDS_MIN } from "../choice/sustained-run.ts";
@@ -48,16 +50,9 @@ import {
 } from "../questions/experiment.ts";
 import { toRepeatable } from "../questions/workload.ts";
 import { startLoading } from "./deadline.ts";
-import {
-  estimateSustainedOverheadMs,
-  estimateTrialMs,
-  RELOAD_SPEEDUP,
-  ROUNDS_MIN,
-  type RoundEstimate,
-  toEstimatedRuns,
-} from "./estimate.ts";
 import { formatInterimTable } from "./interim.ts";
 import { type LoadDelay, watchLoad } from "./load-watch.ts";
+import { RELOAD_SPEEDUP, ROUNDS_MIN, type RoundEstimate, SUSTAINED_SETTLING_MS } from "./rounds.ts";
 import { discardSlicedRows, explainContradiction, needsPlainRound } from "./slice-verdicts.ts";
 
 export interface SideBySideOptions extends TrialSettings {
@@ -66,12 +61,10 @@ export interface SideBySideOptions extends TrialSettings {
   /** Aborting its signal stops all engines at once; the round in progress yields no samples. */
   readonly session: HostContext & Pick<BenchContext, "signal" | "emit">;
   readonly scheduler: Scheduler;
-  /** A prefix for progress labels, as in `smaller store: trial 2: lsm`. Default: none. */
+  /** The name of a later stage, which progress labels begin with. Default: none. */
   readonly stage?: string;
   /** Limits the loads and all rounds. Default: no limit. */
   readonly deadline?: Deadline | undefined;
-  /** How many engines load at once; only without a deadline. Default: 1. */
-  readonly parallelLoads?: number;
   /** Whether all trials of an engine use one store, even if new ones are cheap. Default: false. */
   readonly continuesStores?: boolean;
   /** Whether every trial needs the time to reopen its store, and not only one. Default: false. */
@@ -121,7 +114,7 @@ export class SideBySide {
   constructor(options: SideBySideOptions) {
     this.#options = options;
     this.deadline = options.deadline;
-    this.#seconds = options.shape.seconds;
+    this.#seconds = options.shape.firstSeconds ?? options.shape.seconds;
     const { session, dir, seed, memoryBytes, cacheBytes } = options;
     this.#memory = { memoryBytes, cacheBytes };
     const { trace, draw } = options.workloads[0]!;
@@ -153,7 +146,7 @@ export class SideBySide {
   /** Loads the stores of the first round. */
   async load(): Promise<void> {
     const { deadline } = this;
-    const { scheduler, shape, workloads, parallelLoads = 1, continuesStores } = this.#options;
+    const { scheduler, shape, workloads, continuesStores } = this.#options;
     const trials: EngineTrial[] = [];
     for (const [i, record] of this.records.entries()) {
       if (record.notMeasured) continue;
@@ -174,7 +167,8 @@ export class SideBySide {
       return {
         ...trial,
         ...(this.#trace === undefined && { planned: { runs: [] } }),
-        demand: { group: `loads ${Math.floor(i / parallelLoads)}`, bytes: 0 },
+        // Under a deadline, each load has its own share of the time.
+        demand: deadline ? undefined : estimateDemand({ ...this.#memory, workload: workloads[0]! }),
         observe: (observer) => {
           return watchLoad(
             trial.record,
@@ -192,12 +186,15 @@ export class SideBySide {
         },
       };
     });
-    await driveTrials(scheduler, this.#execute, { planRound: () => loads });
+    await driveTrials(scheduler, this.#execute, {
+      planRound: () => loads,
+      stage: this.#options.stage ?? "loading",
+    });
     const loadsMs = listRemaining(this.records).map(({ engine, loadMs }) => {
       return (engine.kept ?? engine.server) ? Number.POSITIVE_INFINITY : loadMs!;
     });
-    const trialsMs = loadsMs.length * estimateTrialMs(shape, workloads.length);
-    this.#reloads = continuesStores !== true && sum(loadsMs) <= trialsMs;
+    const roundMs = measuredMs + otherMs;
+    this.#reloads = !continuesStores && (deadline ? sum(loadsMs) : Math.max(...loadsMs)) <= roundMs;
     if (!this.#reloads) await this.#closeLoaders();
   }
 
@@ -228,7 +225,8 @@ export class SideBySide {
   async sustain(leaders: readonly EngineRecord[], seconds: number, reservedMs = 0): Promise<void> {
     const { scheduler, session, shape } = this.#options;
     const wanted = seconds / leaders.length;
-    const overheadMs = estimateSustainedOverheadMs(shape);
+    const engines = leaders.map(({ engine }) => engine);
+    const overheadMs = estimateTrialMs({ ...shape, seconds: 0 }, engines) + SUSTAINED_SETTLING_MS;
     let length = wanted;
     this.#rounds++;
     for (const [i, record] of leaders.entries()) {
@@ -241,6 +239,7 @@ export class SideBySide {
       const trial = await this.#createTrial(record, label, { ...shape, seconds: length }, true);
       const { results } = await driveTrials(scheduler, this.#execute, {
         planRound: () => [trial],
+        stage: "sustained runs",
         deadline: this.deadline,
       });
       if (results.length === 0 || session.signal.aborted) continue;
@@ -271,22 +270,25 @@ export class SideBySide {
   }
 
   estimateRound(): RoundEstimate {
-    const shape = { ...this.#options.shape, seconds: 0 };
+    const { shape } = this.#options;
     const racing = this.#listRacing(this.records);
-    const counts = racing.map((record) => this.#countWorkloads(record));
+    const overheadsMs = racing.map((record) => {
+      const warmupSeconds = this.#countWorkloads(record) * shape.warmupSeconds;
+      return estimateTrialMs({ warmupSeconds, seconds: 0 }, [record.engine]);
+    });
     const loadsMs =
       this.#reloads && this.#rounds > 0 ? racing.map(({ loadMs }) => loadMs! / RELOAD_SPEEDUP) : [];
-    const otherMs = sum([...counts.map((count) => estimateTrialMs(shape, count)), ...loadsMs]);
+    const otherMs = sum([...overheadsMs, ...loadsMs]);
     return { measuredMs: 1000 * this.#seconds * this.#sumFactors(), otherMs };
   }
 
   /** Sets the measured time of all trials of the next round, within the limits of the shape. */
   resize(measuredMs: number): void {
-    const { seconds, secondsMax = seconds } = this.#options.shape;
-    this.#seconds = Math.max(
-      seconds,
-      Math.min(secondsMax, measuredMs / 1000 / this.#sumFactors() || 0),
-    );
+    const { seconds, secondsMax = seconds, firstSeconds } = this.#options.shape;
+    const wanted = Math.max(seconds, measuredMs / 1000 / this.#sumFactors() || 0);
+    // A clear lead ends the race in its first rounds, so their length doubles only in steps.
+    const grown = (firstSeconds ?? secondsMax) * 2 ** Math.floor(this.#rounds / 2);
+    this.#seconds = Math.min(wanted, grown, secondsMax);
   }
 
   /** How much longer than the last trial one could be. */
@@ -338,6 +340,7 @@ export class SideBySide {
     const { scheduler, session } = this.#options;
     await driveTrials<EngineTrial>(scheduler, this.#execute, {
       rule,
+      stage: this.#options.stage,
       deadline,
       roundsMin: ROUNDS_MIN,
       planRound: () => {
@@ -428,7 +431,7 @@ export class SideBySide {
       record,
       store,
       planned: { runs },
-      estimated: toEstimatedRuns(runs, shape, store.changes !== undefined),
+      estimated: runs.map((run, i) => ({ ...run, isLoaded: i > 0 || store.changes !== undefined })),
       positions: runs.map(({ workload }) => names.indexOf(workload.name)),
       rejectsInvalid: true,
       isCancelled: () => record.failure !== undefined,

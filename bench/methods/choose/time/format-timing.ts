@@ -6,10 +6,11 @@ import type { ChoiceRow, DeadlineNote } from "../../../../reports/model/choice.t
 import type { Cuts, PreparedQuestion } from "../answers.ts";
 import type { EngineRecord } from "../engine-record.ts";
 import { formatDeadlineFlag } from "../race/deadline.ts";
-import { formatTime } from "../race/estimate.ts";
+import { formatTime } from "../race/rounds.ts";
 import { PROOF_ROUNDS_MAX } from "../tuning/tuning.ts";
 import {
   countStores,
+  estimateClearLeadMs,
   estimateStages,
   estimateTotalMs,
   hasCurve,
@@ -41,7 +42,9 @@ export function formatDuration(questions: readonly PreparedQuestion[], limitMs: 
   const longest = formatTime(Math.min(limitMs, estimateTotalMs(questions, PROOF_ROUNDS_MAX)));
   const total = formatTime(totalMs);
   const noisy = longest === total ? "" : `; up to ${longest} on a noisy machine`;
-  return `about ${total} in total for ${subject}: ${parts.join(", ")}${noisy}`;
+  const shortest = formatTime(sum(questions, estimateClearLeadMs));
+  const clear = shortest === total ? "" : `; about ${shortest} if one engine leads clearly`;
+  return `about ${total} in total for ${subject}: ${parts.join(", ")}${noisy}${clear}`;
 }
 
 function describeSubject(questions: readonly PreparedQuestion[]): string {
@@ -53,17 +56,6 @@ function describeSubject(questions: readonly PreparedQuestion[]): string {
     ? `a comparison of ${first.engines.length} engines`
     : "a confirmation run";
   return `${prefix}${count} ${noun}${first.profiles ? ` and ${last}` : ""}`;
-}
-
-/** A total that exceeds `--seconds` by less than this factor needs no explanation. */
-const NOTICEABLE_FACTOR = 1.1;
-
-/** Explains why the total is longer than `--seconds`, if it is. */
-export function explainDuration(questions: readonly PreparedQuestion[]): string[] {
-  const { seconds } = questions[0]!;
-  if (estimateTotalMs(questions) <= NOTICEABLE_FACTOR * 1000 * seconds) return [];
-  const meaning = `--seconds ${seconds} sizes the trials, without their warm-ups`;
-  return [`${meaning}; a clear lead ends them sooner, and --deadline limits the total`];
 }
 
 export const CURVE_CUT = "the other memory limits are left out";

@@ -6,8 +6,8 @@
 //     the best answer. Several engines are compared with their defaults instead.
 
 import type { Deadline } from "../../../run/time/deadline.ts";
+import { estimateLoadMs } from "../../../run/time/estimate.ts";
 import type { PreparedQuestion } from "../answers.ts";
-import { estimateLoadMs } from "../race/estimate.ts";
 import {
   ANSWER_ROUNDS_MIN,
   chooseScreeningShape,

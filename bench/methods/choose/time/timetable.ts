@@ -5,13 +5,14 @@ import { sum } from "../../../../engines/sum.ts";
 import type { DeadlineNote } from "../../../../reports/model/choice.ts";
 import type { PlanDescription, Session } from "../../../run/benchmark.ts";
 import { Deadline } from "../../../run/time/deadline.ts";
+import { estimateLoadMs } from "../../../run/time/estimate.ts";
 import type { Cuts, PreparedQuestion } from "../answers.ts";
 import { formatDeadlineFlag, parseDeadlineSeconds } from "../race/deadline.ts";
-import { estimateLoadMs, formatTime } from "../race/estimate.ts";
 import type { LoadDelay } from "../race/load-watch.ts";
+import { formatTime } from "../race/rounds.ts";
 import { isLocal } from "../race/trials.ts";
 import { PROOF_ROUNDS_MAX } from "../tuning/tuning.ts";
-import { buildDeadlineNote, explainDuration, explainFit, formatDuration } from "./format-timing.ts";
+import { buildDeadlineNote, explainFit, formatDuration } from "./format-timing.ts";
 import { estimateShortestMs, estimateTotalMs, fitQuestions, hasTailLimit } from "./timing.ts";
 
 /** The announced total is corrected once the expected one exceeds it by both of these. */
@@ -22,8 +23,6 @@ export class Timetable {
   /** The value of `--deadline`; infinite without one. */
   readonly #seconds: number = Number.POSITIVE_INFINITY;
   readonly #deadline: Deadline | undefined;
-  /** How much longer than its estimate each load took, or is expected to take. */
-  readonly #excessMs = new Map<LoadDelay["engine"], number>();
   #shortestMs = 0;
   #plannedMs = 0;
   #announcedMs = 0;
@@ -60,19 +59,14 @@ export class Timetable {
     };
   }
 
-  /** Corrects the announced total if the loads so far have made it far too low. */
-  readonly onLoad = ({ engine, excessMs, laterLoads }: LoadDelay): void => {
-    this.#excessMs.set(engine, excessMs);
-    const limitMs = 1000 * this.#seconds;
-    const totalMs = Math.min(limitMs, this.#plannedMs + sum([...this.#excessMs.values()]));
+  /** Corrects the announced total if a load has made it far too low. The loads run side by side. */
+  readonly onLoad = ({ engine, excessMs }: LoadDelay): void => {
+    const totalMs = Math.min(1000 * this.#seconds, this.#plannedMs + excessMs);
     const announcedMs = this.#announcedMs;
     if (totalMs <= Math.max(CORRECTION.factor * announcedMs, announcedMs + CORRECTION.ms)) return;
     this.#announcedMs = totalMs;
-    const total = formatTime(totalMs);
-    const worst = formatTime(Math.min(limitMs, totalMs + laterLoads * Math.max(0, excessMs)));
-    const others = worst === total ? "" : `, or ${worst} if the others load as slowly`;
     const cause = `${engine.name} loads more slowly than assumed`;
-    const message = `${cause}: about ${total} in total${others}`;
+    const message = `${cause}: about ${formatTime(totalMs)} in total`;
     this.#session.emit({ type: "info", message });
   };
 
@@ -112,7 +106,7 @@ export class Timetable {
   }
 
   #explain(questions: readonly PreparedQuestion[]): string[] {
-    if (this.#deadline === undefined) return explainDuration(questions);
+    if (this.#deadline === undefined) return [];
     const lines = explainFit(questions, this.#seconds);
     if (this.#shortestMs <= this.#deadline.remainingMs) return lines;
     const flag = formatDeadlineFlag(this.#suggestSeconds());

@@ -5,23 +5,22 @@
 import { sum } from "../../../../engines/sum.ts";
 import type { TrialShape } from "../../../plan/protocol.ts";
 import { UNPAUSED_FRACTION } from "../../../run/slices/unpaused-check.ts";
+import { estimateLoadMs, estimateTrialMs } from "../../../run/time/estimate.ts";
 import type { PreparedQuestion } from "../answers.ts";
 import { isTailMetric } from "../choice/requirements.ts";
 import { LEADERS_MAX, SUSTAINED_FRACTION, SUSTAINED_SECONDS_MIN } from "../choice/sustained-run.ts";
 import { GROWTH_DATA_BYTES_MIN, GROWTH_ROUNDS, SMALLER_STORE_FRACTION } from "../growth.ts";
 import { getFixedRate } from "../questions/questions.ts";
 import { estimateNeededMs } from "../race/deadline.ts";
+import { CURVE_ROUNDS, chooseShape, chooseShortestShape } from "../race/measure.ts";
 import {
   estimateAllLoadsMs,
-  estimateLoadMs,
   estimateRoundsMs,
-  estimateSustainedOverheadMs,
-  estimateTrialMs,
   READING_ROUNDS_PLANNED,
   ROUNDS_MIN,
   ROUNDS_PLANNED,
-} from "../race/estimate.ts";
-import { CURVE_ROUNDS, chooseShape, isShortest } from "../race/measure.ts";
+  SUSTAINED_SETTLING_MS,
+} from "../race/rounds.ts";
 import { isLocal } from "../race/trials.ts";
 import { FINALISTS_MAX } from "../tuning/tuned-race.ts";
 import { PROOF_ROUNDS_MIN, SCREENING_TIME_FRACTION } from "../tuning/tuning.ts";
@@ -91,7 +90,7 @@ const TUNING_SECONDS_MIN = 6;
 const TUNED_RACE_SECONDS_MIN = 12;
 
 /** Chooses how long each trial warms up and measures. */
-export function chooseQuestionShape(question: PreparedQuestion): TrialShape {
+function chooseQuestionShape(question: PreparedQuestion): TrialShape {
   const { traffic, profiles } = question;
   const seconds = divideSeconds(question).trialSeconds / countStores(question);
   if (isTunedRace(question)) {
@@ -110,6 +109,13 @@ export function chooseQuestionShape(question: PreparedQuestion): TrialShape {
   // The rate counts keys, so there are at least this many calls.
   const callsPerSec = ratePerSec && ratePerSec / Math.max(batch, multiGet);
   return chooseShape(traffic.isWriting, { own, all }, callsPerSec);
+}
+
+/** Returns the shape that a comparison begins with. A short part of a trace would be untypical. */
+export function chooseRaceShape(question: PreparedQuestion): TrialShape {
+  const shape = chooseQuestionShape(question);
+  if (question.profiles || question.workload.trace || !shape.secondsMax) return shape;
+  return { ...shape, firstSeconds: chooseShortestShape(question.traffic.isWriting).seconds };
 }
 
 /** A screening compares an engine only with itself, so a cold start favours none of its stores. */
@@ -151,7 +157,7 @@ export function estimateStoreTrialMs(
   const { traffic, dataBytes } = question;
   const extraMs = dataBytes / REOPENED_BYTES_PER_MS + (traffic.isWriting ? SETTLING_MS : 0);
   const stretchMs = countStores(question) > 1 ? 1000 * UNPAUSED_FRACTION * shape.seconds : 0;
-  return estimateTrialMs(shape) + stretchMs + extraMs;
+  return estimateTrialMs(shape, question.engines) + stretchMs + extraMs;
 }
 
 /** The time of a race allows this many engines to remain until its last round. */
@@ -170,7 +176,8 @@ export function planRace(question: PreparedQuestion) {
   }
   // Four trials need a lead that is half as large again as six do.
   const { isWriting } = question.traffic;
-  const isBrief = isShortest(isWriting, chooseQuestionShape(question));
+  const shape = chooseQuestionShape(question);
+  const isBrief = !shape.secondsMax || shape.seconds <= chooseShortestShape(isWriting).seconds;
   const closeRounds = isWriting ? ROUNDS_PLANNED : READING_ROUNDS_PLANNED;
   const closeTrials = isBrief ? 0 : closeRounds * Math.min(stores, CONTENDERS_MAX);
   const trials = Math.max(ROUNDS_MIN * stores, closeTrials);
@@ -203,11 +210,16 @@ export function estimateStages(question: PreparedQuestion, proofRounds = PROOF_R
   const proofStores = countProofStores(question);
   const overheadMs =
     (isTunedRace(question) ? proofStores : runs) *
-    estimateSustainedOverheadMs(chooseQuestionShape(question));
+    (estimateTrialMs({ ...chooseQuestionShape(question), seconds: 0 }, engines) +
+      SUSTAINED_SETTLING_MS);
   const loadMs = estimateLoadMs(workload);
   const trialMs = estimateStoreTrialMs(question);
   const local = engines.filter(isLocal).length;
-  const smallerStoreMs = SMALLER_STORE_FRACTION * loadMs + GROWTH_ROUNDS * trialMs;
+  const shortestMs = estimateStoreTrialMs(
+    question,
+    chooseShortestShape(question.traffic.isWriting),
+  );
+  const smallerStoreMs = SMALLER_STORE_FRACTION * loadMs + GROWTH_ROUNDS * shortestMs;
   const harnessTrials = (profiles ? 0 : 1) + (bounds.length > 0 ? 1 : 0);
   const screeningSeconds = SCREENING_TIME_FRACTION * seconds;
   const screeningRoundMs = stores * estimateStoreTrialMs(question, chooseScreeningShape(question));
@@ -227,6 +239,16 @@ export function estimateStages(question: PreparedQuestion, proofRounds = PROOF_R
     growthMs: hasGrowth(question) ? local * smallerStoreMs : 0,
     proofMs: profiles ? proofStores * loadMs + proofTrialsMs : 0,
   };
+}
+
+/** Estimates the time for an answer if one engine leads so far that the first rounds decide. */
+export function estimateClearLeadMs(question: PreparedQuestion): number {
+  const { trialsMs, sustainedMs, ...others } = estimateStages(question);
+  const { firstSeconds, ...shape } = chooseRaceShape(question);
+  if (firstSeconds === undefined || countStores(question) === 1) return estimateTotalMs([question]);
+  const trialMs = estimateStoreTrialMs(question, { ...shape, seconds: firstSeconds });
+  const raceMs = Math.min(trialsMs, ROUNDS_MIN * countStores(question) * trialMs);
+  return sum(Object.values(others)) + raceMs + sustainedMs / divideSeconds(question).runs;
 }
 
 export function estimateTotalMs(
@@ -253,8 +275,8 @@ export const ANSWER_ROUNDS_MIN = 2;
 
 /** Returns the time below which no machine can answer, since trials have a fixed length. */
 export function computeLowerBoundMs(question: PreparedQuestion): number {
-  const trials = ANSWER_ROUNDS_MIN * countStores(question);
-  return 1000 * trials * chooseQuestionShape(question).seconds;
+  const { seconds, firstSeconds = seconds } = chooseRaceShape(question);
+  return 1000 * ANSWER_ROUNDS_MIN * countStores(question) * firstSeconds;
 }
 
 /**

@@ -21,8 +21,8 @@ import { isTailMetric } from "../choice/requirements.ts";
 import { LEADERS_MAX, SUSTAINED_SECONDS_MIN } from "../choice/sustained-run.ts";
 import { type EngineRecord, getRound } from "../engine-record.ts";
 import type { ComparedEngine } from "../questions/experiment.ts";
-import { ROUNDS_PLANNED } from "../race/estimate.ts";
 import { measureRounds, type Rounds } from "../race/measure.ts";
+import { ROUNDS_PLANNED } from "../race/rounds.ts";
 import { spendHalfway } from "../race/spending.ts";
 import {
   type Candidate,

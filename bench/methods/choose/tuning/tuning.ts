@@ -34,8 +34,8 @@ import { type Lead, toLead, toTrialsNeeded } from "../choice/ordering.ts";
 import { isTailMetric, type Requirement } from "../choice/requirements.ts";
 import type { EngineRecord } from "../engine-record.ts";
 import type { ComparedEngine } from "../questions/experiment.ts";
-import { ROUNDS_MIN } from "../race/estimate.ts";
 import { type MeasureOptions, measureRounds, type Rounds } from "../race/measure.ts";
+import { ROUNDS_MIN } from "../race/rounds.ts";
 import { FIRST_LOOK, spendHalfway } from "../race/spending.ts";
 
 type Settings = EngineOptions["settings"];

@@ -4,8 +4,19 @@ import { WarmupCheck } from "../../../../bench/measure/steadiness/warmup.ts";
 const RECORDS = 1000;
 
 /** Returns the number of windows after which the warm-up ends; undefined if it never does. */
-function countWindows(rates: readonly number[], writeFraction = 0, isNewProcess = false) {
-  const check = new WarmupCheck(RECORDS, isNewProcess);
+function countWindows(
+  rates: readonly number[],
+  writeFraction = 0,
+  isNewProcess = false,
+  plan = {},
+) {
+  const check = new WarmupCheck({
+    records: RECORDS,
+    limitNs: 6e9,
+    isNewProcess,
+    isNative: false,
+    ...plan,
+  });
   let operations = 0;
   const end = [0, ...rates].findIndex((rate, window) => {
     operations += rate;
@@ -39,6 +50,15 @@ test("writes go on until they have overwritten the store four times, unless they
   expect(countWindows(repeat(200, 60), 0.5).windows).toBe(40);
   expect(countWindows(repeat(200, 10), 0.5)).toEqual({ windows: undefined, wasSteady: true });
   expect(countWindows(repeat(200, 40), 0.05).windows).toBe(5);
+});
+
+test("writes that could not overwrite the store once in the time are not waited for", () => {
+  expect(countWindows(repeat(30, 60), 0.5).windows).toBe(5);
+  expect(countWindows(repeat(40, 60), 0.5).windows).toBeUndefined();
+});
+
+test("a native engine needs no time for the compiler", () => {
+  expect(countWindows(repeat(5000, 60), 0.5, true, { isNative: true }).windows).toBe(10);
 });
 
 test("a new process that writes is not warm before 3.5 s", () => {

@@ -1,49 +1,91 @@
 // Tests what `choose` says about its duration. Loads and trials take virtual time.
 
+import fs from "node:fs";
 import { expect, test } from "vitest";
 import type { PlannedRun } from "../../../../../bench/plan/planned-run.ts";
+import { sum } from "../../../../../engines/sum.ts";
+import type { Result } from "../../../../../reports/model/result.ts";
 import { createTimedExecutor } from "../../../../support/timed-executor.ts";
 import { newDir } from "../../new-dir.ts";
 import { withOneDataSet } from "../../one-data-set.ts";
 import { cliWith, fakeCli } from "../../run-cli.ts";
 
-const EXPLANATION =
-  "sizes the trials, without their warm-ups; a clear lead ends them sooner, and --deadline " +
-  "limits the total";
-
-async function describePlan(args: string): Promise<string[]> {
+async function describePlan(args: string): Promise<string> {
   const { out } = await fakeCli("choose", ...args.split(" "), "--dir", newDir(), "--dry-run");
-  return out.split("\n").slice(0, 2);
+  return out.split("\n")[0]!;
 }
 
-test("the total covers every stage, and the reason for exceeding --seconds is given", async () => {
+test("the total covers every stage, and a clear lead has a time of its own", async () => {
   const args = "--engines lsm,hashlog,memory --seconds 30 --memory 1GB,500MB";
-  expect(await describePlan(`${args} --compression-ratio 0.5,1`)).toEqual([
-    "about 12 min in total for 2 configurations x 3 engines: 65 s to load, 5 min of " +
-      "trials, 55 s of sustained runs, 2 min for the other memory limits, 3 min for a " +
-      "smaller store, which shows how costs grow",
-    `--seconds 30 ${EXPLANATION}`,
-  ]);
+  expect(await describePlan(`${args} --compression-ratio 0.5,1`)).toBe(
+    "about 9 min in total for 2 configurations x 3 engines: 65 s to load, 5 min of trials, 50 s " +
+      "of sustained runs, 1.5 min for the other memory limits; about 6 min if one engine leads " +
+      "clearly",
+  );
 });
 
 test("the load time is estimated separately from the requested time", async () => {
-  expect(await describePlan("--engines lsm --seconds 60 --data 1GB --growth off")).toEqual([
+  expect(await describePlan("--engines lsm --seconds 60 --data 1GB")).toBe(
     "about 1.5 min in total for 1 engine: 20 s to load, 50 s of trials, 30 s of sustained runs",
-    `--seconds 60 ${EXPLANATION}`,
-  ]);
+  );
 });
 
-test("a total close to --seconds needs no explanation", async () => {
-  const lines = await describePlan("--engines lsm,hashlog --seconds 300 --data 1MB");
-  expect(lines[0]).toMatch(/^about 5 min in total/);
-  expect(lines[1]).not.toContain("--seconds");
+test("the smaller store is measured only if a report shows it", async () => {
+  const args = "--engines lsm,hashlog --data 1GB";
+  expect(await describePlan(args)).not.toContain("smaller store");
+  expect(await describePlan(`${args} --out ${newDir()}`)).toContain("for a smaller store");
+});
+
+test("--seconds limits the trials at a rate of few calls, and a note says so", async () => {
+  const args = [
+    "--engines",
+    "lsm,hashlog",
+    "--batch",
+    "32768",
+    "--rate",
+    "131072",
+    "--reads",
+    "0%",
+  ];
+  const timed = withOneDataSet(createTimedExecutor({ opsPerSec: () => 131_072 }));
+  const rest = ["--value", "8", "--data", "1MB", "--seconds", "16", "--dir", newDir()];
+  const { out } = await cliWith(timed, "choose", ...args, ...rest);
+  const seconds = timed.trials.map(({ runs }) => runs[0]!.workload.seconds!);
+  expect(Math.max(...seconds)).toBeLessThan(16 / 2);
+  expect(out).toContain("too few calls for a reliable p99");
+});
+
+test("trials begin short, and grow while the race is close", async () => {
+  const opsPerSec = ({ engine, repeat }: PlannedRun) => ((engine.length + repeat) % 2 ? 130 : 100);
+  const timed = withOneDataSet(createTimedExecutor({ opsPerSec }));
+  const args = ["--engines", "lsm,memory", "--data", "100kB", "--dir", newDir(), "--json"];
+  await cliWith(timed, "choose", ...args);
+  const runs = timed.trials.flatMap(({ runs }) => runs).filter(({ engine }) => engine === "lsm");
+  const seconds = runs.filter(({ repeat }) => repeat > 0).map(({ workload }) => workload.seconds);
+  expect(seconds.slice(0, 5)).toEqual([1, 1, 2, 2, 4]);
+});
+
+test("a result has the time of each stage, and --verbose prints it", async () => {
+  const timed = withOneDataSet(createTimedExecutor({ loadMs: () => 7000 }));
+  const dir = newDir();
+  const args = ["--engines", "lsm", "--data", "100kB", "--out", dir, "--verbose"];
+  const { out } = await cliWith(timed, "choose", ...args, "--dir", newDir());
+  const { stages = [] } = JSON.parse(fs.readFileSync(`${dir}/result.json`, "utf8")) as Result;
+  expect(stages.map(({ name }) => name)).toEqual([
+    "loading",
+    "trials",
+    "sustained runs",
+    "harness",
+  ]);
+  expect(sum(stages, ({ ms }) => ms)).toBeCloseTo(timed.clock.now() / 1e6, -1);
+  expect(out).toMatch(/^Time: loading [78] s, trials \d+ s, sustained runs 4\d s, harness /m);
 });
 
 test("the total of --try includes a confirmation that depends on the noise", async () => {
-  const [total] = await describePlan("--engines lsm --try --data 1MB");
+  const total = await describePlan("--engines lsm --try --data 1MB");
   expect(total).toBe(
-    "about 8 min in total for 8 tuning profiles and a confirmation run: 20 s to load, " +
-      "5 min of trials, 60 s of sustained runs, 2 min to confirm; up to 12 min on a " +
+    "about 8 min in total for 8 tuning profiles and a confirmation run: 15 s to load, " +
+      "5 min of trials, 55 s of sustained runs, 2 min to confirm; up to 12 min on a " +
       "noisy machine",
   );
 });
@@ -66,8 +108,7 @@ test.each([
   {
     loadMs: 300_000,
     corrections: [
-      "lsm loads more slowly than assumed: about 7 min in total, or 12 min if the others load " +
-        "as slowly",
+      "lsm loads more slowly than assumed: about 7 min in total",
       "hashlog loads more slowly than assumed: about 12 min in total",
     ],
   },

@@ -277,7 +277,7 @@ test("a limit on an unmeasured metric does not call for a longer run", () => {
   expect(isConclusive(choice)).toBe(true);
 });
 
-test("metrics that still rise within each trial are named, and need more time", () => {
+test("metrics that still rise within each trial are named, but do not prolong a decided race", () => {
   const level = [50, 50, 51, 50, 50, 51, 50, 50, 50, 51];
   const steady = createRecord("steady", [100, 101, 100, 101], { intervalOperations: level });
   const rising = createRecord("rising", [200, 201, 201, 200], {
@@ -289,7 +289,5 @@ test("metrics that still rise within each trial are named, and need more time", 
     ["steady", true, undefined],
     ["slow", undefined, undefined],
   ]);
-  expect(isConclusive(buildChoice([steady, rising], CHOICE_OPTIONS))).toBe(false);
-  const twice = createRecord("twice", [200, 201, 201, 200], { intervalOperations: level });
-  expect(isConclusive(buildChoice([steady, twice], CHOICE_OPTIONS))).toBe(true);
+  expect(isConclusive(buildChoice([steady, rising], CHOICE_OPTIONS))).toBe(true);
 });

@@ -63,6 +63,19 @@ test("after Ctrl-C in the trials, a leader is marked as lacking its sustained ru
   expect(choice.answer.text).not.toContain("Recommended");
 });
 
+test.each([
+  { hashlog: 900, confirmed: ["lsm"] },
+  { hashlog: 1100, confirmed: ["lsm", "hashlog"] },
+])(
+  "with a runner-up at $hashlog, $confirmed get sustained runs",
+  async ({ hashlog, confirmed }) => {
+    const { choice } = await race({ speeds: { lsm: 2000, hashlog }, hasSustainedRuns: true });
+    expect(listSustained(choice)).toEqual(confirmed);
+    expect(Math.round(getRow(choice, "lsm").sustained!.seconds)).toBe(5);
+    expect(choice.answer.text).toMatch(/^Recommended: lsm/);
+  },
+);
+
 test("an engine whose limit is undecided beats nobody", async () => {
   const { choice } = await race({ speeds: ONE_AHEAD, need: "operations < 2000" });
   expect(getRow(choice, "lsm").wishes).toMatchObject([{ verdict: "undecided" }]);
@@ -180,8 +193,8 @@ describe("if the leader falls in its sustained run", () => {
   });
 
   test.each([
-    { deadlineSeconds: 56, confirmed: ["lsm", "hashlog"] },
-    { deadlineSeconds: 76, confirmed: ["lsm", "hashlog", "memory"] },
+    { deadlineSeconds: 54, confirmed: ["lsm"] },
+    { deadlineSeconds: 62, confirmed: ["lsm", "hashlog", "memory"] },
   ])(
     "a deadline of $deadlineSeconds s shortens what follows",
     async ({ deadlineSeconds, confirmed }) => {
@@ -194,7 +207,7 @@ describe("if the leader falls in its sustained run", () => {
     },
   );
 
-  test.each([5, 6, 8])("after Ctrl-C in round %i, it beats nobody", async (round) => {
+  test.each([6, 7, 8])("after Ctrl-C in round %i, it beats nobody", async (round) => {
     const { choice, trials } = await race({
       ...falling,
       onTrial: ({ engine, repeat }, interrupt) => {
