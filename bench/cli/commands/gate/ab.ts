@@ -13,7 +13,10 @@ import {
   type InterimAnalysis,
   type MeasurePair,
 } from "../../../methods/gate/round.ts";
-import type { GateEvaluation } from "../../../methods/gate/verdict/evaluation.ts";
+import type {
+  GateEvaluation,
+  GateEvaluationOptions,
+} from "../../../methods/gate/verdict/evaluation.ts";
 import { formatEstimate, sortByImportance } from "../../../methods/gate/verdict/evaluation-text.ts";
 import { toFailure } from "../../../run/failure.ts";
 import { parseCount } from "../../../spec/numbers.ts";
@@ -144,9 +147,17 @@ async function provideDrivers(
   await provideMeasuredEngines(context, benchmark.args);
 }
 
+async function sizeBenchmark(given: Benchmark, { wanted }: GateEvaluationOptions) {
+  if (!("args" in given)) return { benchmark: given, notes: [] };
+  const { sizeMeasuredStores } = await import("./store-size.ts");
+  const size = sizeMeasuredStores(given.args, wanted);
+  const args = [...given.args, ...(size?.args ?? [])];
+  return { benchmark: { args }, notes: size ? [size.note] : [] };
+}
+
 async function compareVersions(
   context: CliContext,
-  benchmark: Benchmark,
+  given: Benchmark,
   flags: AbFlags,
   { maxRuns, env, evaluationSettings }: ReturnType<typeof parseAbTestFlags>,
 ): Promise<Exit> {
@@ -162,8 +173,9 @@ async function compareVersions(
     writeGithubVerdict("new");
     return Exit.ok;
   }
-  const note = `base is ${baseVersion.version}, ${baseVersion.reason}`;
-  context.warn(note);
+  const { benchmark, notes: sizeNotes } = await sizeBenchmark(given, evaluationSettings);
+  const printedNotes = [`base is ${baseVersion.version}, ${baseVersion.reason}`, ...sizeNotes];
+  for (const note of printedNotes) context.warn(note);
   await provideDrivers(context, benchmark, env);
   const display = new ProgressDisplay(context, { mayEndEarly: true });
   const interrupt = new Interrupt({ clock: context.clock, warn: display.warn });
@@ -197,7 +209,7 @@ async function compareVersions(
     reportNoVerdict(flags, "failure", "the gate was interrupted");
     return Exit.interrupted;
   }
-  const evaluation = { ...found, notes: [note, ...notes, ...found.notes], printedNote: note };
+  const evaluation = { ...found, notes: [...printedNotes, ...notes, ...found.notes], printedNotes };
   // A profile does not explain a wrong result.
   const isSlower = found.metrics.some(
     (each) => each.verdict === "regressed" && !each.head.wrongWork,

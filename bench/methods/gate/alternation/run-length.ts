@@ -1,8 +1,14 @@
-// Sizes the runs of `engines` by the time that a first pair took. Scaling the number of operations
-// gives both versions the same work, and never cuts a fill, a trace or a pattern short.
-// The number of records stays the same, so a longer `fillrandom` overwrites more of its keys.
+// Sizes the runs of `engines`, unless the user has done so.
+//
+//  1. Before the first pair, shrink the stores. Their size follows from the command alone, so that
+//     a gate measures the same stores on every machine and commit.
+//  2. Scale the number of operations by the time that the first pair took. That gives both versions
+//     the same work, and never cuts a fill, a trace or a pattern short. The number of records stays
+//     the same, so a longer `fillrandom` overwrites more of its keys.
 
+import { formatBytes, formatCount } from "../../../../reports/format.ts";
 import type { Row } from "../../../../reports/model/result.ts";
+import type { MetricRequest } from "../verdict/metric-request.ts";
 
 /** Below this, a measurement is mostly the compiler's warm-up and a few garbage collections. */
 const MEASURED_NS_MIN = 4e8;
@@ -10,6 +16,45 @@ const MEASURED_NS_MIN = 4e8;
 const MEASURED_NS_MAX = 7e8;
 /** A smaller gain is not worth losing the first pair. */
 const FACTOR_MIN = 1.25;
+/** A store of this many caches still evicts, flushes and compacts. */
+const CACHES_PER_STORE = 2;
+/** Sizes are rounded up to this, so that large values do not leave only a handful of keys. */
+const RECORDS_STEP = 1000;
+
+/** The stores of a command whose user has not set their size. */
+export interface DefaultStores {
+  readonly records: number;
+  /** The smallest of the values. */
+  readonly valueBytes: number;
+  /** The largest of the caches. */
+  readonly cacheBytes: number;
+}
+
+export interface StoreSize {
+  /** The flags to add for both versions. Every release has them. */
+  readonly args: readonly string[];
+  readonly note: string;
+}
+
+/** Returns undefined if the default is no larger than the cache requires. */
+export function chooseStoreSize(
+  stores: DefaultStores,
+  wanted: readonly MetricRequest[] = [],
+): StoreSize | undefined {
+  if (wanted.some(({ limit }) => limit !== undefined)) {
+    const size = `the default of ${formatCount(stores.records)} records`;
+    return { args: [], note: `the stores keep ${size}, because a metric has an absolute limit` };
+  }
+  const { valueBytes, cacheBytes } = stores;
+  const needed = (CACHES_PER_STORE * cacheBytes) / valueBytes;
+  const records = RECORDS_STEP * Math.max(1, Math.ceil(needed / RECORDS_STEP));
+  if (!(records < stores.records)) return undefined;
+  const size = `${formatCount(records)} records, at least twice the cache`;
+  return {
+    args: ["--records", `${records}`],
+    note: `the gate chose ${size} of ${formatBytes(cacheBytes)}; --records sets another size`,
+  };
+}
 
 export function hasFlag(args: readonly string[], ...names: readonly string[]): boolean {
   return args.some((arg) => names.some((name) => arg.split("=")[0] === `--${name}`));

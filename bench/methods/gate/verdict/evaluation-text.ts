@@ -31,8 +31,8 @@ import type { GateEvaluation } from "./evaluation.ts";
 export interface ReportedEvaluation extends GateEvaluation {
   /** Whether only limits were checked. Head then also serves as base, which tables omit. */
   readonly hasNoBase?: boolean;
-  /** A note that the terminal has shown already. */
-  readonly printedNote?: string;
+  /** The notes that the terminal has shown already. */
+  readonly printedNotes?: readonly string[];
 }
 
 const JUNIT_SUITE = "ringbench gate";
@@ -89,7 +89,9 @@ export function formatGateText(evaluation: ReportedEvaluation): string {
     ...(shown.length === 0 ? [] : formatPlainTable(buildTable(shown, evaluation))),
     ...(folded.length === 0 ? [] : [`${describeFolded(folded)}; --json and --summary list them`]),
   ];
-  const remarks = listRemarks(evaluation).filter((line) => line !== evaluation.printedNote);
+  const remarks = listRemarks(evaluation).filter(
+    (line) => !evaluation.printedNotes?.includes(line),
+  );
   const lines = [...table, "", ...remarks, formatHeadline(evaluation), ""].map(toSingleLine);
   // Narrow no-break spaces become plain spaces: tables do not wrap, and users search for plain
   // ones.
