@@ -55,5 +55,7 @@ function readDefaultStores(given: Spec): DefaultStores | undefined {
   if (isCounted || part.rival !== undefined) return undefined;
   const { records, value } = part.workload[0]!;
   const cacheBytes = Math.max(...part.cache);
-  return { records: records[0]!, valueBytes: Math.min(...value), cacheBytes };
+  const hasSettings = "setting" in given || String(given.engines).includes("=");
+  const isCacheFixed = hasSettings || "cache" in given || "cacheBytes" in given;
+  return { records: records[0]!, valueBytes: Math.min(...value), cacheBytes, isCacheFixed };
 }

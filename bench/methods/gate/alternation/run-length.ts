@@ -20,6 +20,10 @@ const FACTOR_MIN = 1.25;
 const CACHES_PER_STORE = 2;
 /** Sizes are rounded up to this, so that large values do not leave only a handful of keys. */
 const RECORDS_STEP = 1000;
+/** At 150,000 operations a second, two full rounds on such stores take under five minutes. */
+const RECORDS_MAX = 100_000;
+/** Below this, the smallest write buffers of some engines would take most of the cache. */
+const CACHE_BYTES_MIN = 4 * 2 ** 20;
 
 /** The stores of a command whose user has not set their size. */
 export interface DefaultStores {
@@ -28,6 +32,8 @@ export interface DefaultStores {
   readonly valueBytes: number;
   /** The largest of the caches. */
   readonly cacheBytes: number;
+  /** Whether the user has set the cache, or settings of an engine that may have to fit into it. */
+  readonly isCacheFixed: boolean;
 }
 
 export interface StoreSize {
@@ -45,13 +51,17 @@ export function chooseStoreSize(
     const size = `the default of ${formatCount(stores.records)} records`;
     return { args: [], note: `the stores keep ${size}, because a metric has an absolute limit` };
   }
-  const { valueBytes, cacheBytes } = stores;
-  const needed = (CACHES_PER_STORE * cacheBytes) / valueBytes;
-  const records = RECORDS_STEP * Math.max(1, Math.ceil(needed / RECORDS_STEP));
+  let { cacheBytes } = stores;
+  const countNeeded = () => (CACHES_PER_STORE * cacheBytes) / stores.valueBytes;
+  while (!stores.isCacheFixed && cacheBytes > CACHE_BYTES_MIN && countNeeded() > RECORDS_MAX)
+    cacheBytes /= 2;
+  const records = RECORDS_STEP * Math.max(1, Math.ceil(countNeeded() / RECORDS_STEP));
   if (!(records < stores.records)) return undefined;
   const size = `${formatCount(records)} records, at least twice the cache`;
+  // Earlier releases know `--cache` only by this name.
+  const cache = cacheBytes < stores.cacheBytes ? ["--cache-bytes", `${cacheBytes}`] : [];
   return {
-    args: ["--records", `${records}`],
+    args: ["--records", `${records}`, ...cache],
     note: `the gate chose ${size} of ${formatBytes(cacheBytes)}; --records sets another size`,
   };
 }

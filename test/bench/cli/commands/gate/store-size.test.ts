@@ -13,7 +13,13 @@ const size = (flags: string, metrics = ["p99"]) =>
   sizeMeasuredStores(`engines --engines ${flags}`.split(" "), parseMetrics(metrics, "--metrics"));
 
 test.each([
-  ["fjall@.", "--records 672000"],
+  ["fjall@.", "--records 84000 --cache-bytes 4194304"],
+  ["lsm --value 400", "--records 84000 --cache-bytes 16777216"],
+  ["lsm --value 20", "--records 420000 --cache-bytes 4194304"],
+  ["lsm --cache 32MiB", "--records 672000"],
+  ["lsm --cache-bytes 32MiB", "--records 672000"],
+  ["lsm --setting lsm.memtableBytes=8MiB", "--records 672000"],
+  ["lsm.memtableBytes=8MiB", "--records 672000"],
   ["./mine.ts --suite ycsb", "--records 68000"],
   ["lsm --workload workloada --operations 500", "--records 68000"],
   ["lsm --time 1s --cache 1MiB,8MiB,2MiB", "--records 168000"],
@@ -75,13 +81,14 @@ test("every run of both versions gets the size, and each output states it once",
   });
   const gate = (...flags: string[]) =>
     cli("gate", "ab", ...sides, "--runs", "6", ...flags, "--", "engines", "--time", "1s");
-  const stated = "672,000 records, at least twice the cache of 32";
+  const stated = "84,000 records, at least twice the cache of 4";
+  const sized = "engines --time 1s --records 84000 --cache-bytes 4194304 --json";
   const summary = path.join(dir, "summary.md");
   const { out, err } = await gate("--summary", summary);
   expect((out + err).split(stated), err).toHaveLength(2);
   expect(fs.readFileSync(summary, "utf8").split(stated)).toHaveLength(2);
   expect(new Set(fs.readFileSync(log, "utf8").trim().split("\n"))).toEqual(
-    new Set(["base", "head"].map((side) => `${side} engines --time 1s --records 672000 --json`)),
+    new Set(["base", "head"].map((side) => `${side} ${sized}`)),
   );
   const { notes } = JSON.parse((await gate("--json")).out);
   expect(notes).toContainEqual(expect.stringContaining(stated));
