@@ -3,7 +3,12 @@
 import { Command } from "commander";
 import { describeSource } from "../../../methods/gate/external-run-set.ts";
 import { GateError } from "../../../methods/gate/gate-error.ts";
-import { formatBaseline, isExternalSet, mergeRuns } from "../../../methods/gate/run-set.ts";
+import {
+  formatBaseline,
+  isExternalSet,
+  mergeRuns,
+  type RunSet,
+} from "../../../methods/gate/run-set.ts";
 import { evaluateRunSets } from "../../../methods/gate/verdict/evaluation.ts";
 import { alignOutputs } from "../../../methods/gate/verdict/external-matching.ts";
 import { type Exit, UsageError } from "../../../system/usage.ts";
@@ -116,7 +121,20 @@ function createBaselineCommand(context: CliContext): Command {
         const message = `${wrong.of} cannot be a baseline: ${wrong.wrongWork}; ${advice}`;
         throw new GateError("GATE_INCOMPARABLE", message);
       }
+      checkEqualSizes(sets);
       for (const warning of sets.flatMap(({ warnings = [] }) => warnings)) context.warn(warning);
       context.out(formatBaseline(sets.length === 1 ? sets[0]! : mergeRuns(alignOutputs(sets))));
     });
+}
+
+/** A baseline keeps only the conditions of its first result, so another size would go unnoticed. */
+function checkEqualSizes(sets: readonly RunSet[]): void {
+  const metrics = sets.flatMap((set) => set.metrics);
+  for (const [subject, all] of Map.groupBy(metrics, ({ of }) => of)) {
+    const conditions = new Set(all.flatMap((runs) => runs.conditions));
+    const sizes = [...conditions].filter((text) => /^[\d,]+ records$/.test(text));
+    if (sizes.length < 2) continue;
+    const problem = `the results of ${subject} cannot be joined: they have ${sizes.join(" and ")}`;
+    throw new GateError("GATE_INCOMPARABLE", `${problem}; measure all with the same --records`);
+  }
 }

@@ -94,3 +94,14 @@ test("every run of both versions gets the size, and each output states it once",
   expect(notes).toContainEqual(expect.stringContaining(stated));
   expect((await gate("--metrics", "errors = 0")).err).toContain("has an absolute limit");
 });
+
+test("a baseline joins results of one size, and refuses two sizes", async () => {
+  const files: string[] = [];
+  for (const records of [50, 50, 2000]) {
+    files.push(path.join(dir, `result-${files.length}.json`));
+    fs.writeFileSync(files.at(-1)!, await measureFake(records));
+  }
+  expect(await cli("gate", "baseline", ...files.slice(0, 2))).toMatchObject({ exit: 0 });
+  const err = expect.stringContaining("50 records and 2,000 records");
+  expect(await cli("gate", "baseline", ...files)).toMatchObject({ exit: 2, out: "", err });
+});
