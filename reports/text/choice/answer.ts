@@ -99,13 +99,12 @@ function formatSpeed({ ratePerSec }: RankedChoice, { opsPerSec, p99Ns }: ChoiceR
 }
 
 /** Returns the margin of a lead with the names that people see. */
-export function toMargin(choice: RankedChoice, { margin, rivals }: ChoiceLead): Margin | undefined {
+export function toMargin(choice: RankedChoice, { margin }: ChoiceLead): Margin | undefined {
   if (margin === undefined) return undefined;
   return {
     over: formatEngineLabel(margin.slower, choice.rows),
     ratio: margin.ratio,
-    // Both ends of an open lead matter, however far apart they are.
-    interval: toShownInterval(margin, rivals.length > 0 ? {} : choice),
+    interval: toShownInterval(margin, choice),
     latency: choice.ratePerSec === undefined ? undefined : "p99",
   };
 }

@@ -162,23 +162,23 @@ function toSpeedup(percent: number): number {
   return 1 + percent / 100;
 }
 
-/** If the ends of an interval differ by more than this factor, only the lower one says anything. */
-const WIDE_FACTOR = 4;
-
-/** Returns the interval of a lead as factors. A very wide one of a race has no upper end. */
+/**
+ * Returns the interval of a lead as factors. A lead over an engine that has left a race has no
+ * upper end: the race stops as soon as the lower end decides, at a look whose error rate is so
+ * small that the other end is far beyond anything that was measured.
+ */
 export function toShownInterval(
-  { ciPercent }: Pick<OrderedPair, "ciPercent">,
+  { slower, ciPercent }: Pick<OrderedPair, "slower" | "ciPercent">,
   { candidates }: Pick<Choice, "candidates">,
 ): Interval {
-  const low = toSpeedup(ciPercent[0]);
-  const high = toSpeedup(ciPercent[1]);
-  const isWide = candidates !== undefined && high > WIDE_FACTOR * low;
-  return [low, isWide ? Number.POSITIVE_INFINITY : high];
+  const [low, high] = ciPercent;
+  const isBeaten = low > 0 && candidates?.includes(slower) === false;
+  return [toSpeedup(low), isBeaten ? Number.POSITIVE_INFINITY : toSpeedup(high)];
 }
 
 /** Returns the parts of `2.00 times as fast (1.80 to 2.20)`, or with `(at least 1.80)`. */
 export function formatFactor(
-  pair: Pick<OrderedPair, "ratio" | "ciPercent">,
+  pair: OrderedPair,
   choice: Pick<Choice, "candidates">,
 ): [factor: string, range: string] {
   const interval = toShownInterval(pair, choice);
@@ -195,17 +195,20 @@ function describeLead(pair: OrderedPair, choice: Choice): string {
   return `${faster} was ${ratio} times as fast${range}`;
 }
 
+/** If the ends of an interval differ by more than this factor, its ratio says nothing. */
+const WIDE_FACTOR = 4;
+
 /**
  * Describes an inconclusive comparison. Results of version 1 of the ranking method store no ratio
  * for such a pair.
  */
 function describeInconclusiveComparison(choice: Choice, engine: string, best: string): string {
-  const { rows, inconclusive, ratePerSec } = choice;
+  const { rows, inconclusive, ratePerSec, candidates } = choice;
   const text = `inconclusive against ${formatEngineLabel(best, rows)}`;
   const pair = inconclusive?.find(({ ahead, behind }) => ahead === best && behind === engine);
   if (
     pair === undefined ||
-    !Number.isFinite(toShownInterval(pair, choice)[1]) ||
+    (candidates && toSpeedup(pair.ciPercent[1]) > WIDE_FACTOR * toSpeedup(pair.ciPercent[0])) ||
     findDurabilityOverride(best, rows) !== findDurabilityOverride(engine, rows)
   )
     return text;

@@ -97,7 +97,7 @@ describe.each([
     const [ranking] = summariseResult({ result, publisher, isSealed: true }).standings;
     expect(ranking!.stores[0]).toMatchObject({ median: 71_700, min: 40_000, max: 94_000 });
     expect(ranking!.text).toMatch(
-      /^Recommended: lsm, 100 times as fast as \w+ \(97\.3 to 103\)\.$/,
+      /^Recommended: lsm, 100 times as fast as \w+ \(at least 97\.3\)\.$/,
     );
   });
 

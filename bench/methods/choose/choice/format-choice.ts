@@ -27,6 +27,7 @@ import {
   describeTrialCounts,
   formatEngineLabel,
   listChoiceReasons,
+  toShownInterval,
 } from "../../../../reports/text/choice/sentences.ts";
 import { formatDriverShare } from "../../../../reports/text/driver-share-text.ts";
 import { toSingleLine } from "../../../../reports/text/layout/plain-text.ts";
@@ -118,16 +119,26 @@ function buildShortTable(choice: Choice): Table {
   };
 }
 
-/** Returns `86 % (80 to 93)`: the ranked value against the leader's, compared trial by trial. */
-function formatShare(choice: Choice, { engine }: ChoiceRow): string {
+/**
+ * Returns the ranked value against the leader's, compared trial by trial: `96 % (88 to 104)`, or
+ * `19 % (at most 64)` for a beaten engine.
+ */
+function formatShare(choice: Choice, { engine, beaten }: ChoiceRow): string {
   const [leader = engine] = choice.answer.engines;
   if (engine === leader) return "";
   if (choice.answer.engines.includes(engine)) return "equivalent";
   const lead = findPairLead(choice, leader, engine);
   if (lead === undefined) return "";
   const toPercent = (ratio: number) => Math.round(100 * ratio ** (choice.ratePerSec ? 1 : -1));
-  const ends = lead.ciPercent.map((percent) => toPercent(1 + percent / 100));
-  return `${toPercent(lead.ratio)} % (${Math.min(...ends)} to ${Math.max(...ends)})`;
+  const share = `${toPercent(lead.ratio)} %`;
+  const [low, high] = toShownInterval(lead, choice);
+  if (!Number.isFinite(high))
+    return `${share} (${choice.ratePerSec ? "at least" : "at most"} ${toPercent(low)})`;
+  // If only a third engine has beaten this one, no bound against the leader was shown.
+  if (beaten !== undefined && beaten.by !== leader)
+    return `${share} (behind ${formatEngineLabel(beaten.by, choice.rows)})`;
+  const ends = [toPercent(low), toPercent(high)];
+  return `${share} (${Math.min(...ends)} to ${Math.max(...ends)})`;
 }
 
 function formatRemark(row: ChoiceRow): string {

@@ -2,6 +2,7 @@
 
 import { expect, test } from "vitest";
 import { formatComparison } from "../../../../bench/cli/commands/start/text.ts";
+import { formatChoice } from "../../../../bench/methods/choose/choice/format-choice.ts";
 import { findLossBound } from "../../../../reports/analysis/choice/lead.ts";
 import { buildComparisonSets, listReportSubjects } from "../../../../reports/analysis/groups.ts";
 import type { Choice, ChoiceRow } from "../../../../reports/model/choice.ts";
@@ -46,7 +47,7 @@ test("a recommendation states the margin over the next engine", () => {
   ];
   const rows = { hashlog: { beaten: { by: "memory", round: 12 } } };
   expect(makeRace({ candidates: ["memory"], pairs, rows }).answer.text).toBe(
-    "Recommended: memory, 1.16 times as fast as hashlog (1.08 to 1.25).",
+    "Recommended: memory, 1.16 times as fast as hashlog (at least 1.08).",
   );
 });
 
@@ -78,10 +79,10 @@ test("a leader without its sustained run is not recommended, but the beaten stay
   );
 });
 
-test("the line of a beaten engine names its winner and its trials, without a wide interval", () => {
+test("the line of a beaten engine names its winner, its trials and one bound", () => {
   expect(listChoiceReasons(makeRace())).toEqual([
     "hashlog: inconclusive against memory, which was 1.06 times as fast (0.86 to 1.30)",
-    "lsm: beaten after 5 trials: hashlog was 2.00 times as fast (1.50 to 2.67)",
+    "lsm: beaten after 5 trials: hashlog was 2.00 times as fast (at least 1.50)",
     "leveldb: beaten after 3 trials: memory was 10.9 times as fast (at least 1.84)",
   ]);
 });
@@ -287,4 +288,18 @@ test("the bound is never below the loss in the sustained runs", () => {
     return findLossBound({ rows, candidates: ["a", "b"], ...verdicts }, "a").percent;
   };
   expect([400, 310, 200].map(findPercent)).toEqual([25, 9, 9]);
+});
+
+test("the table gives a beaten engine only the bound that was shown", () => {
+  const readShares = (choice: Choice) => {
+    const lines = formatChoice(choice, 200).map((line) => toPlain(JSON.stringify(line)));
+    return lines.flatMap((line) => /\d+ % \([^)]+\)/.exec(line) ?? []);
+  };
+  // The candidate keeps both ends, and nothing was shown between lsm and the leader.
+  expect(readShares(makeRace())).toEqual([
+    "94 % (77 to 116)",
+    "50 % (behind hashlog)",
+    "9 % (at most 54)",
+  ]);
+  expect(readShares(makeRace({ ratePerSec: 1000 })).at(-1)).toBe("1090 % (at least 184)");
 });

@@ -89,7 +89,7 @@ test("recommends the fastest engine, and states its lead", () => {
     CHOICE_OPTIONS,
   );
   const text = expect.stringMatching(
-    /^Recommended: fast, 2\.00 times as fast as slow \(1\.9\d to 2\.0\d\)\.$/,
+    /^Recommended: fast, 2\.00 times as fast as slow \(at least 1\.9\d\)\.$/,
   );
   expect(answer).toEqual({ engines: ["fast"], text, lossBoundPercent: 0 });
   expect(pairs).toHaveLength(1);
@@ -145,7 +145,9 @@ test("a significant lead wins, even if its interval extends below the 5 % margin
   const ahead = createRecord("ahead", [107, 109, 108, 107]);
   const choice = buildChoice([SLOW, ahead], CHOICE_OPTIONS);
   expect(choice.pairs[0]!.ciPercent[0]).toBeLessThan(5);
-  expect(choice.answer.text).toMatch(/^Recommended: ahead, 1\.07 times as fast as slow \(1\.0/);
+  expect(choice.answer.text).toMatch(
+    /^Recommended: ahead, 1\.07 times as fast as slow \(at least 1\.0/,
+  );
   // A choice stored by an older version of the statistical method describes such a lead as
   // doubtful, so the slower engine must still be listed as possibly as fast.
   const old = { ...choice, method: undefined, candidates: undefined };
