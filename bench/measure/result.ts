@@ -187,7 +187,9 @@ export function makeRow(
   const succeeded = countSucceeded(outcome);
   const isChanging =
     inputs.hasFaults === true || (loop.kind === "open" && ("change" in loop || "speed" in loop));
-  const note = describeDurability(inputs.durability, inputs.engine.supports, platform);
+  const note = hasWritten({ ...outcome, ...outcome.watched })
+    ? describeDurability(inputs.durability, inputs.engine.supports, platform)
+    : undefined;
   const stats = computeStatsDelta(inputs.statsBefore ?? {}, inputs.engine.stats());
   const row: Row = {
     engine: inputs.module.name,
@@ -335,11 +337,14 @@ export function countWrites(row: Pick<Row, "perOperation" | "storeCalls">): numb
   return countRowOperations(row, WRITE_OPERATION_NAMES) + countStepWrites(row);
 }
 
+/** A concurrent writer's puts are not among the row's operations, so its bytes count too. */
+function hasWritten(row: Pick<Row, "perOperation" | "storeCalls" | "costs">): boolean {
+  return countWrites(row) > 0 || (row.costs?.userBytesWritten ?? 0) > 0;
+}
+
 function toSettledFields(settling: Settling | undefined, row: Row): Pick<Row, "settled" | "costs"> {
   const { elapsedNs, rateNs = elapsedNs, costs } = row;
-  // A concurrent writer's puts are not among the row's operations, so check the written bytes too.
-  const wrote = countWrites(row) > 0 || (costs?.userBytesWritten ?? 0) > 0;
-  if (settling === undefined || !wrote) return {};
+  if (settling === undefined || !hasWritten(row)) return {};
   const ns = settling.syncNs + settling.compactionNs;
   return {
     settled: { ms: ns / 1e6, opsPerSec: (countSucceeded(row) * 1e9) / (rateNs + ns) },

@@ -50,6 +50,7 @@ export function listRunNotes(result: Result): Note[] {
     ["missed-fault", describeRuns(result, rowName, "Too short:", findLateFault)],
     [
       "durability",
+      // Earlier releases stored the note in rows without writes too.
       describeStores(result, (row) => (row.stats.writes !== 0 && row.durabilityNote) || []),
     ],
     ["unchecked", warnOfUncheckedRuns(result)],

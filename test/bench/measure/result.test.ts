@@ -31,8 +31,10 @@ async function getDurabilityNote(
   name: string,
   durability: Durability,
   platform: string,
+  operation = "UPDATE",
 ): Promise<string | undefined> {
-  return makeRow(await createRowMetadata(name, durability), OUTCOME, platform).durabilityNote;
+  const outcome = { ...OUTCOME, perOperation: [{ operation, count: 1, returns: {} }] };
+  return makeRow(await createRowMetadata(name, durability), outcome, platform).durabilityNote;
 }
 
 test("a disconnected agent still counts in `cores`, the number of load generators", async () => {
@@ -69,4 +71,15 @@ test("a row notes when a durability level means something else for its engine", 
   for (const name of ["hashlog", "sqlite"]) {
     expect(await getDurabilityNote(name, "sync", "darwin")).toBeUndefined();
   }
+});
+
+test("a row without writes has no note on durability", async () => {
+  expect(await getDurabilityNote("lmdb", "os", "linux", "READ")).toBeUndefined();
+  expect(await getDurabilityNote("leveldb", "sync", "darwin", "READ")).toBeUndefined();
+});
+
+test("the puts of a concurrent writer get the note on durability", async () => {
+  const outcome = { ...OUTCOME, watched: { costs: { cpuNs: 1, userBytesWritten: 100 } } };
+  const row = makeRow(await createRowMetadata("lmdb", "os"), outcome);
+  expect(row.durabilityNote).toContain("did not sync");
 });

@@ -211,7 +211,7 @@ test("without a boot id, a store that was left open is reloaded, with the reason
 });
 
 test("an engine syncs the same way whether or not its store is kept", async () => {
-  const { rows } = await runCommand([{ ...READS, engine: "lmdb" }]);
+  const { rows } = await runCommand([{ ...UPDATES, engine: "lmdb" }]);
   expect(rows[0]!.durabilityNote).toContain("a power loss may destroy the file");
 });
 
