@@ -6,7 +6,6 @@ export type CheckName =
   | "turbo"
   | "hyper-threading"
   | "cores"
-  | "load average"
   | "other processes"
   | "stolen time"
   | "CPU quota"

@@ -3,13 +3,15 @@
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
-import { wallClockMs } from "../../engines/storage/machine.ts";
+import { nodeFileSystem, wallClockMs } from "../../engines/storage/machine.ts";
 import type { Environment } from "../../reports/model/result.ts";
+import { sum } from "../../reports/sum.ts";
 import { measureClock } from "../measure/time/clock.ts";
-import { getGitState, getPackageDir, getRingbenchVersion } from "../system/package-info.ts";
+import { getGitState, getRingbenchVersion } from "../system/package-info.ts";
 import { readJobMemory } from "../system/process/job-memory.ts";
 import { createGoodCheck, createPoorCheck, createUnknownCheck, type DoctorCheck } from "./check.ts";
-import { isBusy, isLoadFromInstall } from "./machine-load.ts";
+import { readAllowedCores } from "./kernel-checks.ts";
+import { type CpuReading, checkLoad, createLoadMeter } from "./machine-load.ts";
 
 const GOVERNOR_FILE = "/sys/devices/system/cpu/cpu0/cpufreq/scaling_governor";
 const HUGE_PAGES_FILE = "/sys/kernel/mm/transparent_hugepage/enabled";
@@ -17,6 +19,9 @@ const MOUNTS_FILE = "/proc/self/mounts";
 
 /** @param dataDir the engines' data directory, which need not exist yet */
 export function captureEnvironment(dataDir: string): Environment {
+  const cores = Math.max(1, os.availableParallelism());
+  // This comes first, because the processes of git below would count as other programs.
+  const load = checkLoad(measureTakenCores(cores), cores);
   const cpus = os.cpus();
   const clock = measureClock();
   const governor = readLine(GOVERNOR_FILE);
@@ -25,7 +30,7 @@ export function captureEnvironment(dataDir: string): Environment {
   const memory = readJobMemory();
   const info = {
     cpuModel: cpus[0]?.model.trim() || "unknown",
-    cores: Math.max(1, os.availableParallelism()),
+    cores,
     // Baselines, histories and the addresses of results identify a machine by all of its memory.
     memoryBytes: memory.machineBytes,
     ...(memory.isLimited && { memoryLimitBytes: memory.usableBytes }),
@@ -42,28 +47,22 @@ export function captureEnvironment(dataDir: string): Environment {
     clockStepNs: clock.stepNs,
     loadAverage: os.loadavg()[0] ?? 0,
   };
-  const isOwnLoad = isLoadFromInstall(info, readInstallAgeMs(), measureBusyCores);
-  return { ...info, warnings: listWarnings(isOwnLoad ? { ...info, loadAverage: 0 } : info) };
+  return { ...info, warnings: listWarnings(info, load) };
 }
 
-/** npm writes this file at the end of an installation (see scripts/install-packages.js). */
-function readInstallAgeMs(): number {
-  const file = path.join(getPackageDir(), "node_modules", ".package-lock.json");
-  return wallClockMs() - (fs.statSync(file, { throwIfNoEntry: false })?.mtimeMs ?? 0);
+function readCounters(): CpuReading {
+  const all = os.cpus();
+  const allowed = readAllowedCores(nodeFileSystem, all.length);
+  const own = all.filter((_, core) => allowed?.has(core) ?? true);
+  const busyMs = sum(own, ({ times }) => times.user + times.nice + times.sys + times.irq);
+  const { user, system } = process.cpuUsage();
+  return { atMs: wallClockMs(), cores: own.length, othersMs: busyMs - (user + system) / 1000 };
 }
 
-const BUSY_SAMPLE_MS = 300;
-
-/** Blocks for a moment, and returns how many of the machine's cores were not idle on average. */
-function measureBusyCores(): number {
-  const readIdleMs = () => os.cpus().reduce((sum, { times }) => sum + times.idle, 0);
-  const startMs = wallClockMs();
-  const startIdleMs = readIdleMs();
-  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, BUSY_SAMPLE_MS);
-  const idleCores = (readIdleMs() - startIdleMs) / (wallClockMs() - startMs);
-  // If the system reports no cores, the load average alone decides.
-  return (os.cpus().length || Number.POSITIVE_INFINITY) - idleCores;
-}
+export const measureTakenCores = createLoadMeter({
+  read: readCounters,
+  pause: (ms) => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms),
+});
 
 /** Returns the bytes available to this user on the file system that contains `dir`. */
 export function readFreeBytes(dir: string): number {
@@ -135,8 +134,8 @@ const NETWORK: ReadonlySet<string> = new Set([
 const CLOCK_STEP_MAX_NS = 1000;
 
 /** Returns one warning for each reason to distrust the results. */
-function listWarnings(info: MachineInfo): string[] {
-  const warnings = runEnvironmentChecks(info)
+function listWarnings(info: MachineInfo, load: DoctorCheck): string[] {
+  const warnings = [load, ...runEnvironmentChecks(info)]
     .filter(({ state }) => state === "poor")
     .map(({ found }) => found);
   if (info.gitDirty === true) warnings.push("the checkout has uncommitted changes");
@@ -144,13 +143,7 @@ function listWarnings(info: MachineInfo): string[] {
 }
 
 export function runEnvironmentChecks(info: MachineInfo): DoctorCheck[] {
-  return [
-    checkGovernor(info),
-    checkLoadAverage(info),
-    checkCores(info),
-    checkFileSystem(info),
-    checkClock(info),
-  ];
+  return [checkGovernor(info), checkCores(info), checkFileSystem(info), checkClock(info)];
 }
 
 function checkGovernor({ governor }: MachineInfo): DoctorCheck {
@@ -161,17 +154,6 @@ function checkGovernor({ governor }: MachineInfo): DoctorCheck {
     "governor",
     `the CPU governor is ${governor}: the clock rate varies with the load`,
     "echo performance | sudo tee /sys/devices/system/cpu/cpu*/cpufreq/scaling_governor",
-  );
-}
-
-function checkLoadAverage({ loadAverage, cores }: MachineInfo): DoctorCheck {
-  const found = `load average ${loadAverage.toFixed(1)} on ${cores} cores`;
-  if (!isBusy(loadAverage, cores)) return createGoodCheck("load average", found);
-  return createPoorCheck(
-    "load average",
-    `the machine was busy before the run: ${found}`,
-    "wait for the load average to fall, which takes a minute or two " +
-      "after other work ends; check with: uptime",
   );
 }
 

@@ -9,6 +9,7 @@ import type { DoctorCheck } from "./check.ts";
 import { runEnvironmentChecks } from "./environment.ts";
 import { runCounterChecks, runSettingChecks, takeSample } from "./kernel-checks.ts";
 import { checkLogMapping } from "./log-mapping.ts";
+import { checkLoad } from "./machine-load.ts";
 import {
   checkFreeSpace,
   checkNoise,
@@ -24,6 +25,8 @@ export interface ExamineOptions {
   readonly dir: string;
   /** Free bytes on that disk. */
   readonly freeBytes: number;
+  /** Measures how many of our cores other programs use, on a system without /proc/stat. */
+  readonly measureTakenCores: (cores: number) => number;
   /** Ends the examination early; the remaining checks are unknown. */
   readonly signal: AbortSignal;
   /** Called before each measurement. */
@@ -45,9 +48,14 @@ export async function examineMachine(options: ExamineOptions): Promise<DoctorChe
   step("CPU noise");
   const noise = await checkNoise(machine, signal);
   const after = takeSample(files);
+  const { cores } = environment;
+  const counted = runCounterChecks(before, after, clock.now() - startNs).map((check) => {
+    const isMissing = check.name === "other processes" && after.cpu === undefined;
+    return isMissing ? checkLoad(options.measureTakenCores(cores), cores) : check;
+  });
   // List the likely causes before the measurements that they affect.
   return [
-    ...runCounterChecks(before, after, clock.now() - startNs),
+    ...counted,
     ...runEnvironmentChecks(environment),
     ...runSettingChecks(files),
     noise,

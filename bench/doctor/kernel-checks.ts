@@ -3,6 +3,7 @@
 
 import type { FileSystem } from "../../engines/storage/filesystem.ts";
 import { formatBytes, formatCount, formatDigits } from "../../reports/format.ts";
+import { sum } from "../../reports/sum.ts";
 import { createGoodCheck, createPoorCheck, createUnknownCheck, type DoctorCheck } from "./check.ts";
 
 type SystemFiles = Pick<FileSystem, "readFileSync" | "listSync">;
@@ -210,7 +211,7 @@ interface Sample {
   readonly memoryStallNs?: number | undefined;
 }
 
-/** Kernel clock ticks, summed over all cores. */
+/** Kernel clock ticks, summed over the cores on which this process may run. */
 interface CpuTicks {
   readonly cores: number;
   readonly total: number;
@@ -269,15 +270,33 @@ function parseField(text: string | undefined, name: string): number | undefined 
   return match === null ? undefined : Number(match[1]);
 }
 
+/**
+ * Returns the numbers of the cores on which this process may run, if they are fewer than the
+ * `listedCount` that the system has counters for. A container sees the counters of its whole host,
+ * unless lxcfs has already reduced and renumbered them.
+ */
+export function readAllowedCores(files: SystemFiles, listedCount: number): Set<number> | undefined {
+  const list = /^Cpus_allowed_list:\s*(\S+)/m.exec(readText(files, "/proc/self/status") ?? "")?.[1];
+  const cores = list?.split(",").flatMap((range) => {
+    const [first = 0, last = first] = range.split("-").map(Number);
+    return Array.from({ length: last - first + 1 }, (_, i) => first + i);
+  });
+  return cores !== undefined && cores.length < listedCount ? new Set(cores) : undefined;
+}
+
 function readCpuTicks(files: SystemFiles): CpuTicks | undefined {
-  const text = readText(files, "/proc/stat");
-  const line = /^cpu +(.*)$/m.exec(text ?? "")?.[1];
-  if (text === undefined || line === undefined) return undefined;
+  const lines = [...(readText(files, "/proc/stat") ?? "").matchAll(/^cpu(\d*) +(.*)$/gm)];
+  // The first line has the sums of all cores.
+  const [all, ...each] = lines;
+  if (all === undefined) return undefined;
+  const allowed = readAllowedCores(files, each.length);
+  const own = allowed ? each.filter(([, core]) => allowed.has(Number(core))) : [all];
+  const add = (field: number) => sum(own, ([, , ticks]) => Number(ticks!.split(" ")[field] ?? 0));
   // The guest time fields come next, but `user` and `nice` already include them.
   const [user = 0, nice = 0, system = 0, idle = 0, ioWait = 0, irq = 0, softIrq = 0, stolen = 0] =
-    line.split(" ").map(Number);
+    Array.from({ length: 8 }, (_, field) => add(field));
   const busy = user + nice + system + irq + softIrq;
-  const cores = text.match(/^cpu\d/gm)?.length ?? 1;
+  const cores = allowed?.size ?? Math.max(1, each.length);
   return { cores, total: busy + idle + ioWait + stolen, busy, stolen };
 }
 

@@ -4,7 +4,6 @@ import path from "node:path";
 import { describe, expect, test } from "vitest";
 import { formatYcsbStatusLine } from "../../bench/cli/commands/ycsb/files.ts";
 import { captureEnvironment, runEnvironmentChecks } from "../../bench/doctor/environment.ts";
-import { isLoadFromInstall } from "../../bench/doctor/machine-load.ts";
 import { evaluateLateness } from "../../bench/measure/loops/lateness.ts";
 import { measureClock, SparseClock } from "../../bench/measure/time/clock.ts";
 import { parseBytes, parseCount, parseNumber, parseTimeIn } from "../../bench/spec/numbers.ts";
@@ -106,15 +105,10 @@ describe("environment", () => {
     const { governor: _governor, fileSystem: _type, ...rest } = info;
     const quiet = { ...rest, cores: 8, loadAverage: 0.1, clockStepNs: 40, gitDirty: false };
     expect(listWarnings(quiet)).toEqual([]);
-    const noisy = { ...quiet, governor: "powersave", fileSystem: "tmpfs", loadAverage: 7 };
+    const noisy = { ...quiet, governor: "powersave", fileSystem: "tmpfs", clockStepNs: 1e6 };
     expect(listWarnings(noisy)).toHaveLength(3);
-  });
-
-  test("blames a high load on our installation only if that just ended and the CPU is idle", () => {
-    const loaded = { loadAverage: 1.6, cores: 2 };
-    expect(isLoadFromInstall(loaded, 2000, () => 0.1)).toBe(true);
-    expect(isLoadFromInstall(loaded, 2000, () => 0.95)).toBe(false);
-    expect(isLoadFromInstall(loaded, 600_000, () => 0.1)).toBe(false);
+    // The load average still shows work that has ended.
+    expect(listWarnings({ ...quiet, loadAverage: 7 })).toEqual([]);
   });
 });
 

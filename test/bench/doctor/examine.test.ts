@@ -35,6 +35,7 @@ interface MachineOverrides {
   readonly durations?: Durations;
   readonly texts?: SystemFileTexts;
   readonly environment?: Partial<typeof ENVIRONMENT>;
+  readonly takenCores?: number;
   readonly freeBytes?: number;
   readonly signal?: AbortSignal;
 }
@@ -44,7 +45,15 @@ async function examineFakeMachine(overrides: MachineOverrides = {}): Promise<Doc
   const { signal = new AbortController().signal, freeBytes = 2 ** 40 } = overrides;
   const environment = { ...ENVIRONMENT, ...overrides.environment };
   return machine.time.runUntil(
-    examineMachine({ machine, environment, dir: "/data", freeBytes, signal, onStep: () => {} }),
+    examineMachine({
+      machine,
+      environment,
+      dir: "/data",
+      freeBytes,
+      signal,
+      onStep: () => {},
+      measureTakenCores: () => overrides.takenCores ?? 0,
+    }),
   );
 }
 
@@ -92,7 +101,7 @@ test.each<[CheckName, string, MachineOverrides]>([
     "a rootless container's overlay",
     { environment: { fileSystem: "fuse.fuse-overlayfs" } },
   ],
-  ["load average", "a busy machine", { environment: { loadAverage: 5 } }],
+  ["other processes", "a busy machine", { takenCores: 5 }],
   ["clock", "a coarse clock", { environment: { clockStepNs: 1e6 } }],
 ])(
   "%s: %s fails only this check, and makes the machine unfit",

@@ -187,3 +187,18 @@ test("checks turbo and SMT, and gives the commands that disable them", () => {
     ]);
   }
 });
+
+test("cores on which this process may not run do not count", () => {
+  const check = (allowed: string) => {
+    const status = { "/proc/self/status": `Cpus_allowed_list:\t${allowed}\n` };
+    const stat =
+      "cpu  2200 100 300 9000 50 0 20 70 0 0\ncpu0 1100 50 150 4500 25 0 10 35 0 0\n" +
+      "cpu1 1100 50 150 4500 25 0 10 35 0 0\n";
+    const after = { ...QUIET, ...status, "/proc/stat": stat };
+    return runCheck("other processes", after, { ...BEFORE, ...status })?.state;
+  };
+  expect(check("1")).toBe("good");
+  expect(check("0-1")).toBe("poor");
+  // With lxcfs, the counters are those of the container's own cores, under other numbers.
+  expect(check("4,6")).toBe("poor");
+});

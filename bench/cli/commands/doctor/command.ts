@@ -4,7 +4,11 @@ import { Command } from "commander";
 import { nodeFileSystem } from "../../../../engines/storage/machine.ts";
 import type { DoctorDocument } from "../../../../reports/model/commands/doctor.ts";
 import { evaluateFitness, type Fitness, sortWorstFirst } from "../../../doctor/check.ts";
-import { captureEnvironment, readFreeBytes } from "../../../doctor/environment.ts";
+import {
+  captureEnvironment,
+  measureTakenCores,
+  readFreeBytes,
+} from "../../../doctor/environment.ts";
 import { examineMachine } from "../../../doctor/examine.ts";
 import { burnCpu } from "../../../doctor/measured-checks.ts";
 import { DataDir } from "../../../system/data-dir.ts";
@@ -48,6 +52,7 @@ async function runDoctor(context: CliContext, flags: DoctorFlags): Promise<Exit>
       environment: captureEnvironment(dataDir.path),
       dir: dataDir.path,
       freeBytes: readFreeBytes(dataDir.path),
+      measureTakenCores,
       signal: interrupt.signal,
       onStep: (step) => context.stderr.write(`measuring ${step} ...\n`),
     });

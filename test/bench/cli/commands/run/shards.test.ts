@@ -318,9 +318,13 @@ test("a result from unequal machines, or from shards that shared one, says so", 
   await sweep.shard("2/3", "a");
   vi.spyOn(os, "totalmem").mockReturnValue(os.totalmem() + 2 ** 36);
   await sweep.shard("3/3", "b");
+  for (const [i, used] of [2000, 1000, 1000].entries()) {
+    const warnings = `"warnings":["the machine was busy: other programs used ${used} cores"]`;
+    sweep.editJournal(`s${i + 1}`, (text) => text.replace(/"warnings":\[[^\]]*\]/, warnings));
+  }
   const { out } = await sweep.merge("s1", "s2", "s3");
   expect(out).toContain("The machines differ: memory");
-  expect(out.match(/average \d+/g)).toEqual(["average 2000"]);
+  expect(out.match(/used \d+/g)).toEqual(["used 2000"]);
   expect(out).not.toContain("at the same time");
   expect(sweep.read().environment.cpuModel).toContain("2 kinds of machine");
   sweep.editJournal("s2", (text) => text.replace(/"startedAt":"\d{4}/, '"startedAt":"2001'));
