@@ -23,9 +23,11 @@ import {
 } from "../stored/conditions.ts";
 import { getStore } from "../stored/rows.ts";
 import { createKeyLabeller, formatStoreKey, type KeyLabels } from "../stored/store-keys.ts";
+import { sum } from "../sum.ts";
 import { listUnlikeFormerRows } from "./client-method.ts";
 import { assignSlots } from "./colour-slots.ts";
 import { isAllFailed } from "./metrics/latencies.ts";
+import { estimateRepeatSeconds } from "./practical-time.ts";
 
 /** The repeats of one benchmark of one subject, sorted by run; never empty. */
 export interface Group {
@@ -54,6 +56,8 @@ export interface ComparisonSet {
   readonly open: boolean;
   /** Key of the machine; sets with equal keys may be compared. */
   readonly machine: string;
+  /** How long one more repeat of the commands that measured it would take, with all their sets. */
+  readonly repeatSeconds: number;
   readonly groups: readonly Group[];
 }
 
@@ -148,9 +152,12 @@ export function buildComparisonSets(
       findDifferences(siblingSets, getEnvironment),
     ]),
   );
+  const secondsByResult = results.map(estimateRepeatSeconds);
   return list.map((groups, index) => {
+    const own = new Set(groups.map(({ subject }) => subject.resultIndex));
+    const repeatSeconds = sum([...own], (i) => secondsByResult[i]!);
     const differences = distinguishing.get(getBenchmark(groups))!;
-    const set = toSet(groups, index, getEnvironment(groups), differences);
+    const set = { ...toSet(groups, index, getEnvironment(groups), differences), repeatSeconds };
     const isFormer = former.has(groups[0]!.rows[0]!);
     return isFormer ? { ...set, title: `${set.title} · earlier release` } : set;
   });
@@ -197,7 +204,7 @@ function toSet(
   index: number,
   environment: Environment,
   distinguishing: Differences,
-): ComparisonSet {
+): Omit<ComparisonSet, "repeatSeconds"> {
   const row = groups[0]!.rows[0]!;
   const conditions = listRowConditions(row);
   const labels = conditions.filter((text, i) => text !== "" && distinguishing.conditions[i]);

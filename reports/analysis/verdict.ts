@@ -25,6 +25,7 @@ import {
   P99,
   SETTLED_OPS_PER_SEC,
 } from "./metrics/metrics.ts";
+import { PRACTICAL_SECONDS_MAX } from "./practical-time.ts";
 import { findGroupProblem } from "./problems.ts";
 import { hasRounds, readComparedSamples } from "./quorum/rounds.ts";
 import { type Comparison, DEFAULT_ERROR_RATE, RUNS_NEEDED_MAX } from "./statistics/compare.ts";
@@ -189,15 +190,24 @@ export function countRunsToDecide(verdict: SetVerdict): number {
   if (findExcessiveOmission(set.groups) !== undefined) return 0;
   if (verdict.obstacle === "shared clusters") return 0;
   if (places.length > 0) {
-    const [first, ...tied] = places[0]!.map(({ group }) => group);
-    const undecided = tied
-      .map((group) => verdict.compare(first!, group)!)
+    const { leader, open } = findSetLead(verdict)!;
+    const undecided = open
+      .map((group) => verdict.compare(leader, group)!)
       .filter((comparison) => comparison.verdict === "inconclusive");
     if (undecided.some(({ isWithinModelError }) => isWithinModelError)) return 0;
     return Math.max(0, ...undecided.map(({ runsNeeded = RUNS_NEEDED_MAX }) => runsNeeded));
   }
   const usable = set.groups.filter((group) => findExclusionReason(group, metric) === undefined);
   return usable.length > 1 && !isFaultTest(set) ? RANKING_RUNS_MIN : 0;
+}
+
+/** Returns the open sets that one longer run of a practical duration would probably decide. */
+export function listDecidableSets(verdicts: readonly SetVerdict[]): SetVerdict[] {
+  return verdicts.filter((verdict) => {
+    const runs = countRunsToDecide(verdict);
+    const isShort = runs * verdict.set.repeatSeconds < PRACTICAL_SECONDS_MAX;
+    return runs > 0 && runs < RUNS_NEEDED_MAX && isShort;
+  });
 }
 
 /**

@@ -225,6 +225,8 @@ export interface CompareChart {
   }[];
   /** The number of runs that a verdict needs. */
   readonly runsMin: number;
+  /** How long one more run of each entry would take. */
+  readonly repeatSeconds: number;
   /** For each set, why its entries cannot be given a verdict; empty if they can. */
   readonly unranked: readonly string[];
   /** Benchmark and conditions of each set, as text. */

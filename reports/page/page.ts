@@ -134,6 +134,7 @@ const CLIENT_MODULES = [
   new URL("../analysis/statistics/noise.ts", import.meta.url),
   new URL("../analysis/statistics/compare.ts", import.meta.url),
   new URL("../analysis/statistics/ranking.ts", import.meta.url),
+  new URL("../analysis/practical-time.ts", import.meta.url),
   new URL("../text/comparison-text.ts", import.meta.url),
   new URL("../text/wrong-work.ts", import.meta.url),
   new URL("./client/page.ts", import.meta.url),

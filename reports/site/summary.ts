@@ -358,7 +358,9 @@ function describeSetLead(verdict: StatedVerdict): Lead {
     const pairs = contenders.flatMap((other) => (other === best ? [] : [compare(best, other)!]));
     const inconclusive = pairs.filter(({ verdict }) => verdict === "inconclusive");
     const confidence =
-      inconclusive.length === 0 ? EQUIVALENT : `inconclusive: ${describeRunsNeeded(inconclusive)}`;
+      inconclusive.length === 0
+        ? EQUIVALENT
+        : `inconclusive: ${describeRunsNeeded(inconclusive, set.repeatSeconds)}`;
     return { leaders, sure: confidence, text };
   }
   const next = formatStoreName(others[0]!);

@@ -42,7 +42,7 @@ const CONCLUSIONS: Readonly<Record<Outcome, string>> = {
 };
 
 /** Returns the sentences below the table of pairs, the conclusion first. */
-export function describeAgreement(agreement: Agreement): string[] {
+export function describeAgreement(agreement: Agreement, repeatSeconds: number): string[] {
   const { outcome, counts, pairs, notCompared } = agreement;
   const lines = [
     outcome === undefined
@@ -56,7 +56,7 @@ export function describeAgreement(agreement: Agreement): string[] {
     .filter((pair) => pair.outcome === "inconclusive")
     .map(({ now }) => now);
   if (inconclusive.length > 0)
-    lines.push(`For the inconclusive pairs, ${describeRunsNeeded(inconclusive)}.`);
+    lines.push(`For the inconclusive pairs, ${describeRunsNeeded(inconclusive, repeatSeconds)}.`);
   if (pairs.length > 0) {
     const ratio = `its ratio changed by a factor of at most ${RATIO_CHANGE_MAX}`;
     lines.push(`A pair agrees if its verdict is the same and ${ratio}.`);

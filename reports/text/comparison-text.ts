@@ -1,5 +1,6 @@
 // Formats comparisons as text, so that all outputs state a verdict in the same way.
 
+import { PRACTICAL_SECONDS_MAX } from "../analysis/practical-time.ts";
 import {
   type Comparison,
   DEFAULT_ERROR_RATE,
@@ -10,6 +11,8 @@ import { formatCountWithNoun, formatDigits } from "../format.ts";
 
 export const WITHIN_OVERHEAD = "the lead is within the overhead of a driver";
 export const WITHIN_MODEL_ERROR = "the difference is within the model's error";
+export const IN_PRACTICAL_TIME = `in ${PRACTICAL_SECONDS_MAX / 60} minutes`;
+export const TOO_SMALL = `the difference is too small to resolve ${IN_PRACTICAL_TIME}`;
 
 interface OpenComparison
   extends Pick<Comparison, "runsNeeded" | "isWithinOverhead" | "isWithinModelError"> {
@@ -27,25 +30,35 @@ export function formatInterval({ interval: [low, high] }: Pick<Comparison, "inte
  * Describes how many runs would decide inconclusive comparisons, such as `about 12 runs of each
  * would decide`. If their reasons differ, each reason says to which of them it applies.
  *
+ * @param repeatSeconds how long one more run of each takes; 0 if that is unknown
  * @param noun the command's term for its runs, in the plural
  */
-export function describeRunsNeeded(comparisons: readonly OpenComparison[], noun = "runs"): string {
+export function describeRunsNeeded(
+  comparisons: readonly OpenComparison[],
+  repeatSeconds: number,
+  noun = "runs",
+): string {
   const byReason = Map.groupBy(comparisons, ({ isWithinOverhead, isWithinModelError }) => {
     return isWithinOverhead ? WITHIN_OVERHEAD : isWithinModelError ? WITHIN_MODEL_ERROR : undefined;
   });
   const parts = [...byReason].map(([reason, same]) => {
-    const text = reason ?? describeMissingRuns(same, noun);
+    const text = reason ?? describeMissingRuns(same, repeatSeconds, noun);
     if (byReason.size === 1) return text;
     const names = same.flatMap(({ name }) => name ?? []);
     if (names.length === same.length) return `against ${names.join(" and ")}, ${text}`;
     return `for ${formatCountWithNoun(same.length, "pair")}, ${text}`;
   });
-  return parts.join("; ") || describeMissingRuns([], noun);
+  return parts.join("; ") || describeMissingRuns([], 0, noun);
 }
 
-function describeMissingRuns(comparisons: readonly OpenComparison[], noun: string): string {
+function describeMissingRuns(
+  comparisons: readonly OpenComparison[],
+  repeatSeconds: number,
+  noun: string,
+): string {
   const needed = Math.max(0, ...comparisons.map(({ runsNeeded = 0 }) => runsNeeded));
   if (needed === 0) return `more ${noun} are needed`;
+  if (needed * repeatSeconds >= PRACTICAL_SECONDS_MAX) return TOO_SMALL;
   if (needed < RUNS_NEEDED_MAX) return `about ${needed} ${noun} of each would decide`;
   return `${needed} or more ${noun} of each, or longer ones, would be needed to decide`;
 }
@@ -69,8 +82,10 @@ export function describeRatio(comparison: Comparison, object: string): string {
  * Returns the verdict at the default margin for a table cell. An inconclusive verdict includes the
  * number of runs needed.
  */
-export function describeVerdict(comparison: Comparison): string {
+export function describeVerdict(comparison: Comparison, repeatSeconds: number): string {
   const { verdict } = comparison;
   if (verdict === "equivalent") return EQUIVALENT;
-  return verdict === "inconclusive" ? `${verdict}; ${describeRunsNeeded([comparison])}` : verdict;
+  return verdict === "inconclusive"
+    ? `${verdict}; ${describeRunsNeeded([comparison], repeatSeconds)}`
+    : verdict;
 }

@@ -139,7 +139,8 @@ export function describeCoreScaling(sets: readonly ComparisonSet[]): string[] {
     const list = [...names].join(", ");
     return list === "" ? [] : [`${heading}: ${list}.`];
   };
-  const needed = describeRunsNeeded([...inconclusive.values()]);
+  const repeatSeconds = Math.max(0, ...sets.map((set) => set.repeatSeconds));
+  const needed = describeRunsNeeded([...inconclusive.values()], repeatSeconds);
   return [
     ...decided,
     ...formatLine(sameThreads, SAME_THREADS),

@@ -12,6 +12,7 @@ import {
   findDoubtfulLeads,
   findSetLead,
   isVirtual,
+  listDecidableSets,
   RANKING_RUNS_MIN,
   type RankedGroup,
   type RankedSet,
@@ -110,17 +111,23 @@ function describeRest(verdict: SetVerdict, lead: SetLead): string[] {
   return [...others, ...describeRunsToDecide([verdict])];
 }
 
-/** Names the set that needs the fewest runs, which reporting only the maximum would hide. */
+/**
+ * Names the runs that would decide all sets that can be decided, as the suggested command does. If
+ * there are none, it gives the reason for the set that needs the fewest runs.
+ */
 function describeRunsToDecide(verdicts: readonly SetVerdict[]): string[] {
-  const open = verdicts.filter((verdict) => {
-    return verdict.places.length > 0 && countRunsToDecide(verdict) > 0;
-  });
-  const [easiest] = open.toSorted((a, b) => countRunsToDecide(a) - countRunsToDecide(b));
-  if (easiest === undefined) return [];
-  const { leader, open: rivals } = findSetLead(easiest)!;
-  const needed = describeRunsNeeded(rivals.map((rival) => easiest.compare(leader, rival)!));
+  const open = verdicts
+    .filter((verdict) => verdict.places.length > 0 && countRunsToDecide(verdict) > 0)
+    .sort((a, b) => countRunsToDecide(a) - countRunsToDecide(b));
+  const decidable = listDecidableSets(open);
+  const hardest = decidable.at(-1) ?? open[0];
+  if (hardest === undefined) return [];
+  const { leader, open: rivals } = findSetLead(hardest)!;
+  const comparisons = rivals.map((rival) => hardest.compare(leader, rival)!);
+  const needed = describeRunsNeeded(comparisons, hardest.set.repeatSeconds);
   if (verdicts.length === 1) return [`${capitalize(needed)}.`];
-  return [`For ${easiest.set.title}, ${needed}.`];
+  const named = verdicts.filter((each) => each === hardest || decidable.includes(each));
+  return [`For ${formatNames(named.map(({ set }) => set.title))}, ${needed}.`];
 }
 
 function describeOmittedCompactions(verdicts: readonly SetVerdict[]): string[] {

@@ -2,6 +2,7 @@
 // claim is an assertion about the measurements, such as `lsm opsPerSec > 1.5x lmdb`.
 
 import { listCountedVerdicts } from "../../../reports/analysis/claim-verdicts.ts";
+import { estimateRepeatSeconds } from "../../../reports/analysis/practical-time.ts";
 import type { Result } from "../../../reports/model/result.ts";
 import {
   describeAgreement,
@@ -32,11 +33,14 @@ export function formatClaimsTable(result: Result): string[] {
   return [...formatAgreement(result), ...formatClaims(result)];
 }
 
-function formatAgreement({ agreement }: Result): string[] {
+function formatAgreement(result: Result): string[] {
+  const { agreement } = result;
   if (agreement === undefined) return [];
   const rows = agreement.pairs.map(formatPairCells);
   const table = rows.length === 0 ? [] : [...formatPlainTable({ head: PAIR_COLUMNS, rows }), ""];
-  return [...table, ...describeAgreement(agreement), ""].map(toSingleLine);
+  return [...table, ...describeAgreement(agreement, estimateRepeatSeconds(result)), ""].map(
+    toSingleLine,
+  );
 }
 
 function formatClaims(result: Result): string[] {

@@ -4,16 +4,19 @@
 import fs from "node:fs";
 import path from "node:path";
 import type { Command } from "commander";
-import { PRACTICAL_SECONDS_MAX } from "../../../reports/analysis/choice/rivals.ts";
 import {
   buildComparisonSets,
   labelResults,
   listReportSubjects,
 } from "../../../reports/analysis/groups.ts";
 import { omitComputedRows } from "../../../reports/analysis/metrics/computed.ts";
-import { RUNS_NEEDED_MAX } from "../../../reports/analysis/statistics/compare.ts";
+import { countRepeats } from "../../../reports/analysis/practical-time.ts";
 import { findSweeps } from "../../../reports/analysis/sweeps.ts";
-import { computeSetVerdict, countRunsToDecide } from "../../../reports/analysis/verdict.ts";
+import {
+  computeSetVerdict,
+  countRunsToDecide,
+  listDecidableSets,
+} from "../../../reports/analysis/verdict.ts";
 import type { Result } from "../../../reports/model/result.ts";
 import { summarizeMixedStores } from "../../../reports/text/quorum/mixed-stores.ts";
 import { getFullCommandName } from "../command-name.ts";
@@ -102,16 +105,9 @@ export function suggestAfterComparison(finished: FinishedCommand): NextStep | Pr
   if (isSweep) return suggestReportStep(finished);
   const sets = buildComparisonSets([result], subjects);
   const verdicts = summarizeMixedStores(sets)?.workloads ?? sets.map(computeSetVerdict);
-  const repeats = Math.max(1, ...result.rows.map(({ run }) => run));
-  const repeatSeconds = finished.elapsedMs / 1000 / repeats;
-  const practical = verdicts.map(countRunsToDecide).filter((runs) => {
-    return (
-      runs > repeats && runs < RUNS_NEEDED_MAX && runs * repeatSeconds <= PRACTICAL_SECONDS_MAX
-    );
-  });
-  if (practical.length === 0) return suggestReportStep(finished);
-  const repeat = [String(Math.max(...practical))];
-  return suggestVariant(finished, "compare with more runs", { repeat });
+  const runs = Math.max(0, ...listDecidableSets(verdicts).map(countRunsToDecide));
+  if (runs <= countRepeats(result)) return suggestReportStep(finished);
+  return suggestVariant(finished, "compare with more runs", { repeat: [String(runs)] });
 }
 
 /** Two points are a comparison rather than a curve. */

@@ -56,10 +56,12 @@ interface Estimate {
 export class ClaimChecker {
   readonly #cells: readonly Cell[];
   readonly #errorRate: number;
+  readonly #repeatSeconds: number;
   readonly #noises = new Map<string, Noise>();
 
   /** @param errorRate the probability that the interval of one check misses the true value */
-  constructor(cells: readonly Cell[], errorRate: number) {
+  constructor(cells: readonly Cell[], errorRate: number, repeatSeconds = 0) {
+    this.#repeatSeconds = repeatSeconds;
     this.#cells = cells;
     this.#errorRate = errorRate;
   }
@@ -221,7 +223,7 @@ export class ClaimChecker {
       noise,
       better: metric.better ?? "higher",
     };
-    return describeRunsNeeded([compare(own, bounds, options)]);
+    return describeRunsNeeded([compare(own, bounds, options)], this.#repeatSeconds);
   }
 
   #poolNoise(metric: Metric, compared: readonly Cell[]): Noise {

@@ -27,10 +27,15 @@ export type GivenClaim = Pick<EvaluatedClaim, "claim" | "published" | "source" |
   readonly limitsMedian?: true;
 };
 
-/** Evaluates the claims. Throws ClaimError if a claim is invalid for these cells. */
+/**
+ * Evaluates the claims. Throws ClaimError if a claim is invalid for these cells.
+ *
+ * @param repeatSeconds how long one repeat took, which limits the runs that are advised
+ */
 export function evaluateClaims(
   given: readonly GivenClaim[],
   all: readonly Cell[],
+  repeatSeconds = 0,
 ): EvaluatedClaim[] {
   const cells = sortCells(all);
   const claims = given.map(({ claim, limitsMedian }): Claim => {
@@ -39,7 +44,7 @@ export function evaluateClaims(
     return limitsMedian ? { ...parsed, metric } : parsed;
   });
   const cases = claims.map((claim) => listCases(claim, cells));
-  const checker = new ClaimChecker(cells, DEFAULT_ERROR_RATE / countChecks(cases));
+  const checker = new ClaimChecker(cells, DEFAULT_ERROR_RATE / countChecks(cases), repeatSeconds);
   return claims.map((claim, i) => {
     const outcomes = evaluateCases(cases[i]!, checker);
     const { setting, slack: _, ...worst } = findWorst(outcomes);

@@ -2,6 +2,7 @@
 // claims derived from a result that is being reproduced.
 
 import { findClaimMetric } from "../../../reports/analysis/claim-verdicts.ts";
+import { estimateRepeatSeconds } from "../../../reports/analysis/practical-time.ts";
 import {
   CLAIMS_METHOD_VERSION_MIN,
   METHOD_VERSION,
@@ -28,7 +29,8 @@ export function evaluateReproduction(
   const source = `${RESULT_SOURCE_PREFIX}${original.startedAt.slice(0, 10)}`;
   const { given, omitted } = deriveClaims(original.rows, rerunRows);
   const sourced = given.map((each) => ({ ...each, source }));
-  const values = evaluateValidClaims(sourced, cells, (claim) => findClaimError(claim, cells));
+  const findError = (claim: string) => findClaimError(claim, cells);
+  const values = evaluateValidClaims(sourced, cells, findError, estimateRepeatSeconds(original));
   const agreement = findAgreement(original, rerunRows, omitted);
   return { claims: [...values, ...createAgreementClaims(agreement, source)], agreement };
 }
@@ -44,6 +46,7 @@ export function updateClaims(result: Result): Result {
     return evaluateClaims(
       given.map(({ claim }) => ({ claim })),
       cells,
+      estimateRepeatSeconds(result),
     );
   });
   const updated = stored.map((claim, i): EvaluatedClaim => {
@@ -118,12 +121,14 @@ export function evaluateValidClaims(
   given: readonly GivenClaim[],
   cells: readonly Cell[],
   findObstacle: (claim: string) => string | undefined,
+  repeatSeconds: number,
 ): EvaluatedClaim[] {
   const reasons = given.map(({ claim }) => findObstacle(claim));
   // Evaluate all claims in one call, since they share the error rate.
   const evaluated = evaluateClaims(
     given.filter((_, i) => reasons[i] === undefined),
     cells,
+    repeatSeconds,
   ).values();
   return given.map((claim, i) => {
     const reason = reasons[i];

@@ -3,6 +3,7 @@
 
 import { isVersionedDriver } from "../../../engines/registry.ts";
 import { listStepNames } from "../../../reports/analysis/metrics/steps.ts";
+import { estimateRepeatSeconds } from "../../../reports/analysis/practical-time.ts";
 import type { EvaluatedClaim } from "../../../reports/model/claims.ts";
 import type { Result, Row } from "../../../reports/model/result.ts";
 import { getKeyEngine } from "../../../reports/stored/store-keys.ts";
@@ -160,18 +161,20 @@ interface EvaluationOptions {
   readonly absent: readonly MissingEngine[];
   /** The earlier result that this experiment reruns. */
   readonly earlier?: Result | undefined;
+  /** How long one repeat took. Default: unknown. */
+  readonly repeatSeconds?: number;
 }
 
 export function evaluateExperimentClaims(
   experiment: Experiment,
   runs: readonly ExperimentRun[],
   rows: readonly Row[],
-  { absent, earlier }: EvaluationOptions,
+  { absent, earlier, repeatSeconds = 0 }: EvaluationOptions,
 ): EvaluatedClaim[] {
   const given = (experiment.claims ?? []).map((entry) => entry.given);
-  const evaluated = evaluateValidClaims(given, groupIntoCells(rows, runs), (claim) => {
-    return findMissingEngineReason(claim, experiment, absent);
-  });
+  const findReason = (claim: string) => findMissingEngineReason(claim, experiment, absent);
+  const cells = groupIntoCells(rows, runs);
+  const evaluated = evaluateValidClaims(given, cells, findReason, repeatSeconds);
   // The earlier claims are re-evaluated first. Otherwise a stricter evaluation method could make a
   // rerun with identical rows disagree with the original.
   const original = earlier && updateClaims(earlier);
@@ -186,7 +189,8 @@ export function evaluateExperimentClaims(
  * Evaluates the claims of an experiment file against existing rows. Throws ExperimentError if the
  * file has no claims, or if a claim does not match the rows.
  */
-export function evaluateClaimsAgainstRows(text: string, rows: readonly Row[]): EvaluatedClaim[] {
+export function evaluateClaimsAgainstRows(text: string, result: Result): EvaluatedClaim[] {
+  const { rows } = result;
   const source = new YamlSource(text);
   const given = claims.safeParse((source.data as { claims?: unknown } | null)?.claims);
   const createError = (message: string, ...path: (string | number)[]) => {
@@ -208,7 +212,7 @@ export function evaluateClaimsAgainstRows(text: string, rows: readonly Row[]): E
       findClaimAcrossSplit(claim, cells);
     if (message !== undefined) throw createError(message, "claims", i);
   }
-  return evaluateClaims(given.data, cells);
+  return evaluateClaims(given.data, cells, estimateRepeatSeconds(result));
 }
 
 /**

@@ -5,6 +5,7 @@ import fs from "node:fs";
 import { isUnbuiltDriver, isVersionedDriver } from "../../../engines/registry.ts";
 import { nodeFileSystem } from "../../../engines/storage/machine.ts";
 import { spreadEngineChecks } from "../../../reports/analysis/engine-checks.ts";
+import { countRepeats, sumSessionSeconds } from "../../../reports/analysis/practical-time.ts";
 import { formatCommand } from "../../../reports/format.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { findNetworkWarning } from "../../doctor/environment.ts";
@@ -150,10 +151,14 @@ export async function prepareExperiment(
       const remaining = listRemainingRuns(scheduler);
       const observed = (await options.observe?.(execute, remaining.length, title)) ?? execute;
       const executor = Object.assign(observed, { prepare: execute.prepare });
+      const startNs = session.clock.now();
       const outcome = await measurePlan(ownPlan, scheduler, { execute: executor });
+      // A resumed experiment has measured only its remaining runs.
+      const share = Math.max(1, remaining.length) / ownPlan.runs.length;
+      const seconds = (session.clock.now() - startNs) / 1e9 / share;
       // Claims are about the whole experiment, so only the merge evaluates them.
       const evaluated = shard ? { ...experiment, claims: undefined } : experiment;
-      return createMeasurement(evaluated, planned, outcome, session);
+      return createMeasurement(evaluated, planned, outcome, session, seconds);
     },
   };
 }
@@ -187,7 +192,8 @@ export async function prepareMerge(
     plan: { runs: plan.runs, leftOut: plan.leftOut },
     describe: async () => ({ estimatedMs: 0, runs: 0, summary: [], details: [] }),
     async measure() {
-      const measurement = createMeasurement(experiment, planned, outcome, session);
+      const seconds = sumSessionSeconds(provenance?.sessions ?? []);
+      const measurement = createMeasurement(experiment, planned, outcome, session, seconds);
       return { ...measurement, provenance, details: { ...measurement.details, merged } };
     },
   };
@@ -207,7 +213,9 @@ function createMeasurement(
   { plan, namedRuns, absent, title }: Awaited<ReturnType<typeof planExperiment>>,
   { runs, ...outcome }: PlanOutcome,
   { earlier }: Session,
+  elapsedSeconds: number,
 ): Measurement<ExperimentDetails> {
+  const options = { absent, earlier, repeatSeconds: elapsedSeconds / countRepeats(outcome) };
   return {
     ...outcome,
     kind: "experiment",
@@ -218,7 +226,7 @@ function createMeasurement(
     skipped: absent,
     warnings: [...listRivalWarnings(outcome.rows), ...listCostWarnings(outcome.rows, earlier)],
     typedNotes: describeShortRuns(outcome.rows, LONGER_RUNS),
-    claims: evaluateExperimentClaims(experiment, namedRuns, outcome.rows, { absent, earlier }),
+    claims: evaluateExperimentClaims(experiment, namedRuns, outcome.rows, options),
     details: { runs },
   };
 }

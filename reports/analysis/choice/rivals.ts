@@ -135,9 +135,6 @@ export function findSecondsToDecide(choice: OpenChoice): number {
   return Math.max(0, ...seconds);
 }
 
-/** A measurement that would take this long is not suggested. */
-export const PRACTICAL_SECONDS_MAX = 3600;
-
 /** From this bound on the loss on, an answer says nothing about its candidates. */
 const USELESS_BOUND_PERCENT = 90;
 

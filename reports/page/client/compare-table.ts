@@ -76,7 +76,7 @@ function compareEntries(
     ).compare(a, b);
   } else comparison = compare(readRuns(a), readRuns(b), options);
   const ratio = `${formatDigits(comparison.ratio)} (${formatInterval(comparison)})`;
-  return [ratio, describeVerdict(comparison)];
+  return [ratio, describeVerdict(comparison, spec.repeatSeconds)];
 }
 
 function toSamples([runs, overheadFactor]: ComparedValues, modelError = 0): Samples {

@@ -104,7 +104,8 @@ function buildSetRows(set: ComparisonSet, count: number): RowGroup | undefined {
         const first = measured.find((group) => group !== undefined);
         if (first === undefined) return [];
         const cells = measured.flatMap((group, index) => {
-          const ratio = index === 0 ? [] : [renderRatioCell(group, first, metric, rankings[i]!)];
+          const ratio =
+            index === 0 ? [] : [renderRatioCell(group, first, metric, rankings[i]!, set)];
           return [renderValueCell(group, metric), ...ratio];
         });
         const title = getMetricTitle(metric, storeGroups);
@@ -130,6 +131,7 @@ function renderRatioCell(
   first: Group,
   metric: Metric,
   { compare }: Ranking<Group>,
+  { repeatSeconds }: ComparisonSet,
 ): PageCell {
   if (group === undefined || group === first) return ABSENT;
   if (findExclusionReason(group, metric) ?? findExclusionReason(first, metric)) return ABSENT;
@@ -137,7 +139,7 @@ function renderRatioCell(
   const notes =
     comparison.runs < RANKING_RUNS_MIN
       ? [TOO_FEW_RUNS]
-      : [formatInterval(comparison), describeVerdict(comparison)];
+      : [formatInterval(comparison), describeVerdict(comparison, repeatSeconds)];
   const below = notes.map((note) => html`<small class="range">${note}</small>`);
   return html`${formatDigits(comparison.ratio)}${below}`;
 }
@@ -224,6 +226,7 @@ export function createCompareChart(
       return { ...getChartLabel({ ...metric, title }), better: metric.better! };
     }),
     runsMin: RANKING_RUNS_MIN,
+    repeatSeconds: Math.max(...sets.map((set) => set.repeatSeconds)),
     choices: [
       { name: "First", options: names, initial: 0 },
       { name: "Second", options: names, initial: Math.max(1, second) },

@@ -11,9 +11,9 @@ import {
   listNotMeasured,
   listTrialCounts,
   type OpenChoice,
-  PRACTICAL_SECONDS_MAX,
 } from "../../analysis/choice/rivals.ts";
 import { formatMetric } from "../../analysis/metrics/metrics.ts";
+import { PRACTICAL_SECONDS_MAX } from "../../analysis/practical-time.ts";
 import { type Interval, RUNS_NEEDED_MAX } from "../../analysis/statistics/compare.ts";
 import {
   formatCountRange,
@@ -32,7 +32,12 @@ import type {
   TrialsNeeded,
 } from "../../model/choice.ts";
 import { getStore } from "../../stored/rows.ts";
-import { describeRunsNeeded, formatInterval } from "../comparison-text.ts";
+import {
+  describeRunsNeeded,
+  formatInterval,
+  IN_PRACTICAL_TIME,
+  TOO_SMALL,
+} from "../comparison-text.ts";
 import { nameEngines } from "../names/engine-names.ts";
 
 /** Returns a sentence if the trials of some engines sampled their trace. */
@@ -121,10 +126,10 @@ const CLOSE_PERCENT_MAX = 20;
 /** Returns a clause that says why no practical run would decide this choice. */
 export function explainImpractical({ answer }: Pick<Choice, "answer">): string {
   const { lossBoundPercent: percent } = answer;
-  if (percent === undefined) return "a decision would take over an hour";
+  if (percent === undefined) return TOO_SMALL;
   return percent <= CLOSE_PERCENT_MAX
-    ? "the candidates are too close to tell apart within an hour; choose by another column"
-    : "the trials vary too much to decide within an hour";
+    ? `the candidates are too close to tell apart ${IN_PRACTICAL_TIME}; choose by another column`
+    : `the trials vary too much to decide ${IN_PRACTICAL_TIME}`;
 }
 
 /** Returns a clause that suggests a longer run, or advises against one; undefined if neither. */
@@ -144,8 +149,9 @@ export function describeTrialsNeeded(comparisons: readonly TrialsNeeded[]): stri
   const runs = comparisons.map(({ startsNeeded = 0, isWithinOverhead }) => {
     return { runsNeeded: startsNeeded, ...(isWithinOverhead && { isWithinOverhead }) };
   });
-  const text = describeRunsNeeded(runs, "trials");
   const seconds = Math.max(0, ...comparisons.map(({ secondsNeeded = 0 }) => secondsNeeded));
+  if (seconds >= PRACTICAL_SECONDS_MAX) return TOO_SMALL;
+  const text = describeRunsNeeded(runs, 0, "trials");
   const isKnown =
     seconds > 0 &&
     runs.every((each) => each.runsNeeded < RUNS_NEEDED_MAX && !each.isWithinOverhead);

@@ -1,10 +1,7 @@
 // Says which longer run would decide the workloads that `start` has left open.
 
-import {
-  decidesNothing,
-  findSecondsToDecide,
-  PRACTICAL_SECONDS_MAX,
-} from "../../analysis/choice/rivals.ts";
+import { decidesNothing, findSecondsToDecide } from "../../analysis/choice/rivals.ts";
+import { PRACTICAL_SECONDS_MAX } from "../../analysis/practical-time.ts";
 import { formatCommand, joinWithConjunction } from "../../format.ts";
 import type { Choice } from "../../model/choice.ts";
 import type { Result } from "../../model/result.ts";
@@ -62,8 +59,10 @@ export function adviseOnWorkloads(
     const minutes = Math.ceil((seconds * comparisons) / 60);
     return `\`${program} start ${formatCommand(args)}\` (about ${minutes} min)`;
   };
+  const isShort = Number(flags.seconds) < START_SECONDS;
+  const isPractical = (seconds: number) => seconds * comparisons < PRACTICAL_SECONDS_MAX;
   // Trials that decide nothing are no basis for an estimate either.
-  if (Number(flags.seconds) < START_SECONDS && all.some(([, choice]) => decidesNothing(choice)))
+  if (isShort && isPractical(START_SECONDS) && all.some(([, choice]) => decidesNothing(choice)))
     return [`These trials were short; try ${suggest(START_SECONDS)}.`];
   // If no number of trials is known to help, the workload's own line has the reason.
   const open = all
@@ -72,8 +71,9 @@ export function adviseOnWorkloads(
   const { engines, seconds, names } = planLongerRun(open, comparisons);
   const groups = Map.groupBy(open, ([name, choice]) => {
     if (names.includes(name)) return `${suggest(seconds, { engines })} would probably decide`;
-    const isPractical = findSecondsToDecide(choice) * comparisons < PRACTICAL_SECONDS_MAX;
-    return isPractical ? "a decision needs a run of its own" : explainImpractical(choice);
+    return isPractical(findSecondsToDecide(choice))
+      ? "a decision needs a run of its own"
+      : explainImpractical(choice);
   });
   return [...groups].map(([advice, members]) => {
     return `In ${joinWithConjunction(members.map(([name]) => name))}, ${advice}.`;

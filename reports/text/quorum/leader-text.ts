@@ -42,7 +42,7 @@ export function describeFreshLeader(leader: FreshLeader, lines: readonly QuorumL
     const names = joinWithConjunction(tied.map(({ name }) => name));
     if (tied.length === 0) return [];
     if (verdict === "equivalent") return [`${EQUIVALENT} to ${names}`];
-    return [`inconclusive against ${names}; ${describeRunsNeeded(tied)}`];
+    return [`inconclusive against ${names}; ${describeRunsNeeded(tied, line.set!.repeatSeconds)}`];
   });
   if (ties.length === 0) return first;
   return `No clear winner ${criterion}: ${describeLine(line)}, is ${ties.join(", and ")}.${more}`;

@@ -114,7 +114,9 @@ function describeVerdict(verdict: StatedVerdict): string {
     ...describe(`faster${by} than`, select("better")),
     ...describe(`${EQUIVALENT}${by} to`, select("equivalent")),
     ...describe(`inconclusive${by} against`, inconclusive),
-    ...(inconclusive.length === 0 ? [] : [describeRunsNeeded(inconclusive.map(compare))]),
+    ...(inconclusive.length === 0
+      ? []
+      : [describeRunsNeeded(inconclusive.map(compare), set.repeatSeconds)]),
   ];
   const { subject, rows } = bestCluster;
   const cluster = /^cluster\b/.test(subject.name) ? subject.name : `cluster ${subject.name}`;

@@ -43,7 +43,7 @@ test.each([
     expect(compare(a!, b!, options).verdict).toBe(verdict);
     expect(compare(b!, a!, options).verdict).toBe(verdict === "better" ? "worse" : verdict);
     if (verdict === "better") continue;
-    expect(describeVerdict(compare(a!, b!, options))).toMatch(/within the overhead of a driver/);
+    expect(describeVerdict(compare(a!, b!, options), 0)).toMatch(/within the overhead of a driver/);
   }
 });
 

@@ -29,8 +29,11 @@ function listRanks(rows: readonly Row[]): string[][] {
   return only!.places.map((place) => place.map(({ group }) => group.subject.name));
 }
 
+/** The result has taken so little time that no number of runs is too long to be advised. */
+const QUICK = { finishedAt: "2026-01-31T12:00:03.000Z" };
+
 function formatVerdict(rows: readonly Row[]): string {
-  return formatOverallVerdict(computeVerdicts([makeResult(rows)])).replaceAll("\u202f", " ");
+  return formatOverallVerdict(computeVerdicts([makeResult(rows, QUICK)])).replaceAll("\u202f", " ");
 }
 
 const BASIS = "Confidence: 95 %, from 3 runs of each.";
@@ -389,7 +392,7 @@ test("a store that another store beats is no contender, even in a shared first p
   expect(contenders.map(({ subject }) => subject.name)).toEqual(["lsm", "wild"]);
 });
 
-test("the summary names the comparison that the fewest runs would decide", () => {
+test("the summary names the comparison that a practical number of runs would decide", () => {
   const rows = Object.entries({ near: [130, 110, 125], far: [140, 60, 105] }).flatMap(
     ([benchmark, rates]) => [
       ...createRuns("a", rates, { benchmark }),
@@ -425,4 +428,22 @@ test("the verdict does not rule out data loss if some records could not be read"
     "lsm: no loss was observed, but its runs are unusable (4 " +
       "records could not be read at the end).",
   );
+});
+
+test("runs that would take over a quarter of an hour are not advised", () => {
+  const rows = [...createRuns("a", [130, 110, 125]), ...createRuns("b", [100, 100, 100])];
+  const state = (over: Partial<Result>) => {
+    return formatOverallVerdict(computeVerdicts([makeResult(rows, over)]));
+  };
+  const finishedAt = "2026-01-31T12:14:00.000Z";
+  expect(state({ finishedAt })).toContain("The difference is too small to resolve in 15 minutes.");
+  expect(state({ finishedAt })).not.toContain("would decide");
+  // The break before a run is resumed does not count.
+  const session = {
+    startedAt: "2026-01-31T12:13:00.000Z",
+    finishedAt,
+    rowCount: 6,
+    loadAverage: 0,
+  };
+  expect(state({ finishedAt, sessions: [session] })).toMatch(/About \d runs of each would decide/);
 });

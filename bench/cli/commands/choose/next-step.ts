@@ -6,8 +6,8 @@ import {
   findRivalEngines,
   findSecondsToDecide,
   listNotMeasured,
-  PRACTICAL_SECONDS_MAX,
 } from "../../../../reports/analysis/choice/rivals.ts";
+import { PRACTICAL_SECONDS_MAX } from "../../../../reports/analysis/practical-time.ts";
 import { RUNS_NEEDED_MAX } from "../../../../reports/analysis/statistics/compare.ts";
 import type { AnsweredQuestion } from "../../../methods/choose/answers.ts";
 import { formatDeadline } from "../../../methods/choose/race/deadline.ts";
@@ -39,7 +39,8 @@ export async function suggestAfterChoose(
   if (changes !== undefined) return suggestVariant(finished, "decide", changes);
   const { defaultValue } = finished.command.options.find((each) => each.name() === "seconds")!;
   const isShort = first.asked.seconds < Number(defaultValue);
-  if (isShort && answers.some(({ choice }) => decidesNothing(choice)))
+  const canRepeat = isShort && isPractical(Number(defaultValue), finished, answers);
+  if (canRepeat && answers.some(({ choice }) => decidesNothing(choice)))
     return suggestVariant(finished, "measure for longer", {
       seconds: [defaultValue],
       deadline: [],
@@ -52,13 +53,25 @@ export async function suggestAfterChoose(
   return tuning ?? suggestReportStep(finished);
 }
 
+/** Each answer takes `--seconds`, and the loads and warm-ups take as long again as they did. */
+function isPractical(
+  seconds: number,
+  { elapsedMs }: FinishedCommand,
+  answers: readonly AnsweredQuestion[],
+): boolean {
+  const overhead = Math.max(0, elapsedMs / 1000 - answers[0]!.asked.seconds * answers.length);
+  return seconds * answers.length + overhead < PRACTICAL_SECONDS_MAX;
+}
+
 /** Returns the flags of a run with only the remaining engines; undefined if none is practical. */
 function planLongerRun(
-  { command }: FinishedCommand,
+  finished: FinishedCommand,
   answers: readonly AnsweredQuestion[],
 ): FlagChanges | undefined {
   const { engines: all, seconds: before } = answers[0]!.asked;
   const remaining = answers.flatMap(({ choice }) => {
+    // An undecided limit states its `--seconds` for all engines, and the flag must agree with it.
+    if (choice.answer.engines.length === 0) return choice.rows.map(({ engine }) => engine);
     return [...choice.candidates!, ...listNotMeasured(choice.rows)];
   });
   const isRemaining = ({ name }: { readonly name: string }) => remaining.includes(name);
@@ -71,10 +84,10 @@ function planLongerRun(
   const needed = Math.max(...answers.map((each) => estimateSecondsPerEngine(each) * count));
   const seconds = 10 * Math.ceil(needed / 10 - 1e-9);
   const isLonger = seconds / count > before / all.length;
-  if (!isLonger || seconds * answers.length >= PRACTICAL_SECONDS_MAX) return undefined;
+  if (!isLonger || !isPractical(seconds, finished, answers)) return undefined;
   const changes = { seconds: [String(seconds)], deadline: [] };
   if (count === all.length) return changes;
-  const { setting = [] } = command.opts<{ readonly setting?: readonly string[] }>();
+  const { setting = [] } = finished.command.opts<{ readonly setting?: readonly string[] }>();
   const listed = new Set(local.map(({ engine }) => engine));
   return {
     engines: [engines.map(({ entry }) => entry).join(",")],

@@ -199,7 +199,7 @@ async function withClaims(
         throw new UsageError(
           "--claims is not supported for results of --suite faults, which have no metrics",
         );
-      return { ...document, claims: evaluateClaimsAgainstRows(text, document.rows) };
+      return { ...document, claims: evaluateClaimsAgainstRows(text, document) };
     }),
   );
 }

@@ -11,9 +11,9 @@ import {
   findSecondsToDecide,
   isContender,
   isRanked,
-  PRACTICAL_SECONDS_MAX,
 } from "../../../../reports/analysis/choice/rivals.ts";
 import { findMetric, P99 } from "../../../../reports/analysis/metrics/metrics.ts";
+import { PRACTICAL_SECONDS_MAX } from "../../../../reports/analysis/practical-time.ts";
 import { DEFAULT_MARGIN } from "../../../../reports/analysis/statistics/compare.ts";
 import { ABSENT, formatBytes, formatNanoseconds, formatRate } from "../../../../reports/format.ts";
 import {

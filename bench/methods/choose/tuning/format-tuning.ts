@@ -5,6 +5,7 @@
 // best settings on freshly loaded stores (tuning.ts). A candidate's `misses` are the user's
 // requirements that it fails.
 
+import { PRACTICAL_SECONDS_MAX } from "../../../../reports/analysis/practical-time.ts";
 import { DEFAULT_MARGIN } from "../../../../reports/analysis/statistics/compare.ts";
 import {
   ABSENT,
@@ -21,6 +22,7 @@ import {
   formatSpeedupRange,
 } from "../../../../reports/text/choice/sentences.ts";
 import { explainExclusion } from "../../../../reports/text/choice/tunings.ts";
+import { TOO_SMALL } from "../../../../reports/text/comparison-text.ts";
 import { formatDriverShare } from "../../../../reports/text/driver-share-text.ts";
 import { formatTable, type TextLine } from "../../../../reports/text/layout/table.ts";
 import { formatAnswerLines, splitSentences } from "../../../../reports/text/layout/wrap.ts";
@@ -141,6 +143,7 @@ function describeTimeNeeded(tuning: Tuning): string[] {
   if (noise === undefined || !mayBeLarge) return [describeTrialsNeeded(inconclusive)];
   // Detecting a large gain takes far less time than ruling out a small one.
   const variation = `trials varied by ${Math.round(100 * noise.deviation)} % on this machine`;
+  if (noise.secondsNeeded >= PRACTICAL_SECONDS_MAX) return [`${variation}; ${TOO_SMALL}`];
   const large = `${variation}; detecting a gain of 15 % requires --seconds ${noise.secondsNeeded}`;
   return [large, `for a gain of ${MARGIN_TEXT}, ${describeTrialsNeeded(inconclusive)}`];
 }

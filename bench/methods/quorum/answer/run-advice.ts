@@ -142,7 +142,7 @@ function describeTie(
     .filter(({ verdict }) => verdict !== "equivalent")
     .map((tie) => ({ ...tie, name: tie.line.subject.name }));
   if (open.length === 0) return `is shared by ${names}, which are ${EQUIVALENT}`;
-  return `is inconclusive between ${names}: ${describeRunsNeeded(open)}`;
+  return `is inconclusive between ${names}: ${describeRunsNeeded(open, best.set!.repeatSeconds)}`;
 }
 
 /**

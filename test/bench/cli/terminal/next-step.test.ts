@@ -60,6 +60,18 @@ test("an inconclusive result leads to the number of runs that its verdict names"
   expect(readNext(outcome).join(" ")).toContain(`--repeat ${needed} `);
 });
 
+test("with several open workloads, the verdict and the flag have the same number", async () => {
+  const opsPerSec: FakeOptions["opsPerSec"] = ({ engine, repeat, workload }) => {
+    const rates = workload.name === "fillseq" ? [105, 120, 135] : [100, 120, 140];
+    return engine === "lsm" ? rates[repeat % 3]! : 100;
+  };
+  const args = ENGINES.map((arg) => arg.replace("fillseq", "fillseq,fillrandom"));
+  const outcome = await runWith({ opsPerSec }, ...args, "--repeat", "3", "--out", "a");
+  const counts = [...outcome.out.matchAll(/bout\s(\d+)\sruns/g)].map(([, count]) => count);
+  expect(counts).toHaveLength(1);
+  expect(readNext(outcome).join(" ")).toContain(`--repeat ${counts[0]} `);
+});
+
 test("without --out, the next command writes a report; --json stays pure", async () => {
   fs.mkdirSync("results/engines", { recursive: true });
   const outcome = await runWith(LSM_AHEAD, ...ENGINES, "--repeat", "3", "--json");

@@ -281,6 +281,13 @@ test("an undecided claim states how many runs would decide it", () => {
     "about 20 runs of each would decide",
     "about 6 runs of each would decide",
   ]);
+  const repeatSeconds = 60;
+  expect(
+    evaluateClaims(given, groupIntoCells(rows), repeatSeconds).map(({ reason }) => reason),
+  ).toEqual([
+    "the difference is too small to resolve in 15 minutes",
+    "about 6 runs of each would decide",
+  ]);
 });
 
 test("deterministic settings do not narrow the interval of a setting that varies", () => {

@@ -14,7 +14,10 @@ import { makeStepResult, makeStepRows } from "../../../reports/step-fixture.ts";
 import { planYamlLines } from "../../plan/plans.ts";
 
 function evaluate(claim: string, rows: readonly Row[] = makeStepResult().rows) {
-  return evaluateClaimsAgainstRows(`claims: ["${claim}"]`, rows)[0]!;
+  return evaluateClaimsAgainstRows(`claims: ["${claim}"]`, {
+    ...makeStepResult(),
+    rows: [...rows],
+  })[0]!;
 }
 
 test.each([

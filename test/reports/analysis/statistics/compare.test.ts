@@ -84,12 +84,12 @@ describe("compare", () => {
 
   test("reports how many runs would make the result conclusive", () => {
     const undecided = compareValues([140, 170, 55], [100, 200, 50]);
-    expect(describeRunsNeeded([undecided])).toBe(
+    expect(describeRunsNeeded([undecided], 0)).toBe(
       `about ${undecided.runsNeeded} runs of each would decide`,
     );
     expect(undecided.runsNeeded).toBeGreaterThan(3);
     expect(formatInterval(undecided)).toBe("0.59 to 2.03");
-    expect(describeRunsNeeded([{ runsNeeded: RUNS_NEEDED_MAX }])).toContain("longer ones");
+    expect(describeRunsNeeded([{ runsNeeded: RUNS_NEEDED_MAX }], 0)).toContain("longer ones");
   });
 
   test("detects a true ratio in 8 of 10 experiments with the planned number of runs", () => {

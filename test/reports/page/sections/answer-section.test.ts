@@ -195,7 +195,7 @@ test("an inconclusive lead is never presented as a win, and equivalent stores ar
     "a was ahead, 1.18 times b (0.20 to 6.98): too close to call, given the noise.",
   );
   expect(noisy.tiles[3]).toBe("How sure No verdict 95 % confidence, 3 runs of each");
-  expect(noisy.text).toContain("100 or more runs of each, or longer ones, would be needed");
+  expect(noisy.text).toContain("The difference is too small to resolve in 15 minutes.");
   expect(noisy.top).not.toMatch(/Winner|Conclusive|mark best/);
   const tied = readTop(makeResult(makeRuns({ a: [1001, 1002, 1000], b: [1000, 1000, 1001] })));
   expect(tied.headline).toBe("a and b were the fastest, and are equivalent (within 5 %).");

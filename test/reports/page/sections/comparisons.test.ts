@@ -113,7 +113,7 @@ describe("the chart that compares any two stores or single runs", () => {
       const comparison = computeSetVerdict(set!).compare(set!.groups[1]!, set!.groups[0]!)!;
       await pages.open([result]);
       expect(await readTableRow(1)).toContain(
-        `(${formatInterval(comparison)}) | ${describeVerdict(comparison)}`,
+        `(${formatInterval(comparison)}) | ${describeVerdict(comparison, set!.repeatSeconds)}`,
       );
     });
 

@@ -124,9 +124,9 @@ test.each<[string, Parameters<typeof makeRace>[0]]>([
   expect(answer.lossBoundPercent).toBeUndefined();
 });
 
-test.each([{ secondsNeeded: 3600 }, { startsNeeded: 100 }])("%o is not suggested", (open) => {
+test.each([{ secondsNeeded: 900 }, { startsNeeded: 100 }])("%o is not suggested", (open) => {
   const { text } = makeRace({ open }).answer;
-  expect(text).toContain("too close to tell apart within an hour; choose by another column.");
+  expect(text).toContain("too close to tell apart in 15 minutes; choose by another column.");
   expect(text).not.toContain("--seconds");
 });
 
@@ -159,12 +159,12 @@ test("short trials that decide nothing lead to the default duration, with the sa
     "These trials were short; try `ringbench start --engines memory,lsm --seconds 130 " +
       "--clients 1,4 --quorum-operations 0` (about 5 min).",
   ]);
-  expect(advise("150")).toEqual(["In a (1), the trials vary too much to decide within an hour."]);
+  expect(advise("150")).toEqual(["In a (1), the trials vary too much to decide in 15 minutes."]);
 });
 
 const START = { start: { engines: ["all"], seconds: "150" } };
 
-test("a longer run of several workloads has all their candidates, and takes under an hour", () => {
+test("a longer run of several workloads has all their candidates, and is practical", () => {
   const candidates = ["memory", "hashlog", "lsm"];
   const three = makeRace({ candidates, rows: { lsm: { beaten: undefined } } });
   const cheap = three.inconclusive!.map((pair) => {
@@ -173,8 +173,8 @@ test("a longer run of several workloads has all their candidates, and takes unde
   const choices = new Map([
     ["A", makeRace()],
     ["B", { ...three, inconclusive: cheap }],
-    // This would take under an hour with its own two engines, but not with three.
-    ["C", makeRace({ open: { secondsNeeded: 3000 } })],
+    // This would take under 15 minutes with its own two engines, but not with three.
+    ["C", makeRace({ open: { secondsNeeded: 800 } })],
     ["D", makeRace({ candidates: ["memory"] })],
   ]);
   const result = { experiment: START, choices: Object.fromEntries(choices), rows: [] };

@@ -191,13 +191,17 @@ test("a quiet machine finds a true 15 % gain in 80 % of tunings, in the default 
   expect(Math.max(...proofs)).toBeLessThanOrEqual(PROOF_ROUNDS_MAX);
 });
 
-test("a noisy machine finds that gain as often, given the suggested --seconds", async () => {
+test("a noisy machine finds that gain as often, given the estimated --seconds", async () => {
   const first = await simulateTunings(100, NOISY, 1.15);
-  const suggestedSeconds = first.flatMap(
-    (tuning) => /--seconds (\d+)/.exec(formatTuningAnswer(tuning))?.[1] ?? [],
-  );
+  const open = first.filter((tuning) => formatTuningAnswer(tuning).includes("varied by"));
+  const suggestedSeconds = open.map(({ tried }) => tried.noise!.secondsNeeded);
+  for (const [i, tuning] of open.entries()) {
+    const needed = suggestedSeconds[i]!;
+    const advice = needed < 900 ? `--seconds ${needed}` : "too small to resolve in 15 minutes";
+    expect(formatTuningAnswer(tuning)).toContain(advice);
+  }
   expect(suggestedSeconds.length).toBeGreaterThan(50);
-  const seconds = suggestedSeconds.map(Number).sort((a, b) => a - b)[suggestedSeconds.length >> 1]!;
+  const seconds = suggestedSeconds.toSorted((a, b) => a - b)[suggestedSeconds.length >> 1]!;
   const answers = await simulateTunings(200, NOISY, 1.15, seconds);
   expect(computeFraction(answers, (names) => names.includes("c"))).toBeGreaterThanOrEqual(0.8);
 });

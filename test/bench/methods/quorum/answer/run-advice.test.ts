@@ -25,7 +25,7 @@ function getAdvice(settings: Readonly<Record<string, Setting>>, all: Partial<Row
       return { ...row, engine, run: i + 1, cluster, staleness, ...all, ...over } as Row;
     });
   });
-  return listRunAdvice(makeResult(rows)).at(-1)!;
+  return listRunAdvice(makeResult(rows, { finishedAt: "2026-01-31T12:00:03.000Z" })).at(-1)!;
 }
 
 test("a setting is recommended if it is significantly faster than all others", () => {
