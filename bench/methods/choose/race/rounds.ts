@@ -18,7 +18,7 @@ export interface RoundEstimate {
 }
 
 /** Approximate duration of the syncs and compactions at the end of a sustained run. */
-export const SUSTAINED_SETTLING_MS = 2000;
+export const SUSTAINED_SETTLING_MS = 1500;
 
 /** Later loads have compiled code, and run at the same time. */
 export const RELOAD_SPEEDUP = 3;

@@ -144,10 +144,10 @@ export function hasGrowth(question: PreparedQuestion): boolean {
 }
 
 /** Approximate duration of the syncs and compactions at the end of a trial that writes. */
-const SETTLING_MS = 1000;
+const SETTLING_MS = 400;
 const HARNESS_TRIAL_MS = 2000;
 /** Some engines read all their data after `kill -9`, and most read none; this is a rough mean. */
-const REOPENED_BYTES_PER_MS = 500_000;
+const REOPENED_BYTES_PER_MS = 1_000_000;
 
 /** Estimates a trial of one store, with its reopening, its stretch and its deferred work. */
 export function estimateStoreTrialMs(
@@ -243,12 +243,13 @@ export function estimateStages(question: PreparedQuestion, proofRounds = PROOF_R
 
 /** Estimates the time for an answer if one engine leads so far that the first rounds decide. */
 export function estimateClearLeadMs(question: PreparedQuestion): number {
-  const { trialsMs, sustainedMs, ...others } = estimateStages(question);
+  const { loadMs, trialsMs, sustainedMs, ...others } = estimateStages(question);
   const { firstSeconds, ...shape } = chooseRaceShape(question);
   if (firstSeconds === undefined || countStores(question) === 1) return estimateTotalMs([question]);
   const trialMs = estimateStoreTrialMs(question, { ...shape, seconds: firstSeconds });
   const raceMs = Math.min(trialsMs, ROUNDS_MIN * countStores(question) * trialMs);
-  return sum(Object.values(others)) + raceMs + sustainedMs / divideSeconds(question).runs;
+  // At least two stores load side by side, and only the leader has a sustained run.
+  return sum(Object.values(others)) + loadMs / 2 + raceMs + sustainedMs / LEADERS_MAX;
 }
 
 export function estimateTotalMs(
