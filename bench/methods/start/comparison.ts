@@ -45,7 +45,7 @@ interface CompareOptions extends Pick<SideBySideOptions, "dir" | "session" | "sc
 }
 
 /** The first rounds measure for this part of the time. Later ones have fewer engines. */
-const ROUND_FRACTION = 0.125;
+const ROUND_FRACTION = 0.09;
 const WORKLOAD_SECONDS = { min: 0.05, max: 1.5 };
 /** The rate of a workload that writes much rises and falls with each flush and compaction. */
 const WRITING = { fractionMin: 0.25, factor: 3 };

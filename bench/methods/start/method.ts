@@ -1,4 +1,4 @@
-// The method of `npm start`, which takes about four minutes.
+// The method of `npm start`, which takes about three minutes.
 //
 //  1. Our engines are measured at each consistency level, on node processes (grid.ts).
 //  2. The engines of the `first-look` preset are measured side by side (choose/race/trials.ts), on

@@ -29,7 +29,7 @@ import { formatComparison } from "./text.ts";
 
 const EXAMPLE = `
 Examples:
-  $ ringbench start --engines lsm,rocksdb --seconds 60
+  $ ringbench start --engines lsm,rocksdb
   $ ringbench start --clients 1,16
 
 Lists of values, such as --clients 1,16, produce one comparison for each combination.`;
