@@ -13,7 +13,7 @@ const OMITTED_FIELDS = new Set([
   ...["command", "startedAt", "finishedAt", "environment", "answer", "choices", "compression"],
   // The note on short runs has their duration.
   "typedNotes",
-  "sessions",
+  ...["sessions", "stages"],
   // Fields of its rows.
   ...["measuredAt", "measuredOn"],
   ...["engineVersion", "elapsedNs", "opsPerSec", "settled", "compactionLeftBytes", "steady"],

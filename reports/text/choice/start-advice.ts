@@ -8,6 +8,12 @@ import type { Result } from "../../model/result.ts";
 import { labelWorkload } from "../names/workload-names.ts";
 import { explainImpractical } from "./sentences.ts";
 
+/** Loads and the last round make `start` take about this much longer than `--seconds`. */
+const OVERHEAD_FACTOR = 1.2;
+
+const estimateSeconds = (seconds: number, comparisons: number) =>
+  OVERHEAD_FACTOR * seconds * comparisons;
+
 /**
  * Plans one longer run for several workloads, which must have the candidates of each. It takes the
  * cheapest workloads first, for as long as the run stays practical.
@@ -21,7 +27,7 @@ function planLongerRun(open: readonly (readonly [string, Choice])[], comparisons
   for (const [name, choice] of sorted) {
     const engines = [...new Set([...plan.engines, ...choice.candidates!])];
     const seconds = 10 * Math.ceil((engines.length * getSecondsPerEngine(choice)) / 10);
-    if (seconds * comparisons < PRACTICAL_SECONDS_MAX)
+    if (estimateSeconds(seconds, comparisons) < PRACTICAL_SECONDS_MAX)
       plan = { engines, seconds, names: [...plan.names, name] };
   }
   return plan;
@@ -56,11 +62,12 @@ export function adviseOnWorkloads(
     const args = Object.entries(changed).flatMap(([name, value]) => {
       return value === true ? `--${name}` : [`--${name}`, String(value)];
     });
-    const minutes = Math.ceil((seconds * comparisons) / 60);
+    const minutes = Math.ceil(estimateSeconds(seconds, comparisons) / 60);
     return `\`${program} start ${formatCommand(args)}\` (about ${minutes} min)`;
   };
   const isShort = Number(flags.seconds) < START_SECONDS;
-  const isPractical = (seconds: number) => seconds * comparisons < PRACTICAL_SECONDS_MAX;
+  const isPractical = (seconds: number) =>
+    estimateSeconds(seconds, comparisons) < PRACTICAL_SECONDS_MAX;
   // Trials that decide nothing are no basis for an estimate either.
   if (isShort && isPractical(START_SECONDS) && all.some(([, choice]) => decidesNothing(choice)))
     return [`These trials were short; try ${suggest(START_SECONDS)}.`];

@@ -18,7 +18,7 @@ import { CLUSTER, makeMixedRows, makeThreeRuns } from "../mixed-fixture.ts";
 import { makeStartResult } from "../quorum-fixture.ts";
 
 function summarize(rows: readonly Row[]): MixedStoreSummary | undefined {
-  const results = [makeResult(rows)];
+  const results = [makeResult(rows, { finishedAt: "2026-01-31T12:00:03.000Z" })];
   return summarizeMixedStores(
     buildComparisonSets(results, listReportSubjects(results, labelResults(results))),
   );

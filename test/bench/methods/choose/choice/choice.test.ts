@@ -279,7 +279,7 @@ test("a limit on an unmeasured metric does not call for a longer run", () => {
   expect(isConclusive(choice)).toBe(true);
 });
 
-test("metrics that still rise within each trial are named, but do not prolong a decided race", () => {
+test("metrics that rise within each trial are named, but do not prolong a decided race", () => {
   const level = [50, 50, 51, 50, 50, 51, 50, 50, 50, 51];
   const steady = createRecord("steady", [100, 101, 100, 101], { intervalOperations: level });
   const rising = createRecord("rising", [200, 201, 201, 200], {
