@@ -101,11 +101,9 @@ export class SideBySide {
   readonly #execute: Executor;
   readonly #trace: OperationTrace | undefined;
   readonly #stores: ReadonlyMap<EngineRecord, AgedStore>;
-  /** The workloads whose time slices were contradicted. */
-  readonly #contradicted = new Set<string>();
+  /** The workloads whose time slices were contradicted, with the last round that replaces them. */
+  readonly #contradicted = new Map<string, number>();
   #rounds = 0;
-  /** The last of the rounds that replace contradicted ones. */
-  #lastRepeat = 0;
   /** The measured time of each workload in the next round. */
   #seconds: number;
   #reloads = false;
@@ -314,6 +312,16 @@ export class SideBySide {
     return { signal, progress: { ...SILENT_PROGRESS, reportSkipped: warn } };
   }
 
+  get #lastRepeat(): number {
+    return Math.max(0, ...this.#contradicted.values());
+  }
+
+  /** A workload that has its first trials waits while another one replaces its own. */
+  #isWaiting(workload: string): boolean {
+    const lastRound = this.#contradicted.get(workload) ?? ROUNDS_MIN;
+    return this.#rounds > lastRound && this.#rounds <= this.#lastRepeat;
+  }
+
   #listRacing(records: readonly EngineRecord[]): EngineRecord[] {
     return listRemaining(records).filter((record) => this.#countWorkloads(record) > 0);
   }
@@ -379,8 +387,7 @@ export class SideBySide {
     for (const { name } of workloads.filter(({ name }) => !this.#contradicted.has(name))) {
       const cause = explainContradiction(listRemaining(this.records), name);
       if (cause === undefined) continue;
-      this.#contradicted.add(name);
-      this.#lastRepeat = this.#rounds + ROUNDS_MIN;
+      this.#contradicted.set(name, this.#rounds + ROUNDS_MIN);
       for (const record of this.records) discardSlicedRows(record, name);
       const trials = workloads.length > 1 ? `the trials of ${name}` : "the trials so far";
       session.warn(`discarding ${trials}, and measuring without time slices: ${cause}`);
@@ -416,7 +423,9 @@ export class SideBySide {
       record.failure = error.message;
       return [];
     });
-    const racing = all.filter(({ workload }) => isSustained || !stopped?.has(workload.name));
+    const racing = all.filter(({ workload: { name } }) => {
+      return isSustained || !(stopped?.has(name) || this.#isWaiting(name));
+    });
     const runs = (isLoad ? racing.slice(0, 1) : racing).map((run) => {
       const { name } = run.workload;
       const isPlain =
