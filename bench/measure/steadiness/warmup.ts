@@ -22,6 +22,8 @@ const MEDIAN_STEP_PER_DEVIATION = 0.954;
 const WRITES_PER_RECORD = { wanted: 4, worthwhile: 1 };
 /** V8 compiles an engine's compactions for seconds, and the rate rises too slowly to tell. */
 const NEW_PROCESS_WRITING_NS_MIN = 3.5e9;
+/** After a sync, the first write to each mapped page is a fault, which slows LMDB by a third. */
+const WRITING_NS_MIN = 5e8;
 /** A workload that writes less than this could not overwrite its store in any warm-up. */
 const WRITE_FRACTION_MIN = 0.1;
 
@@ -54,7 +56,8 @@ export class WarmupCheck {
   constructor(plan: WarmupPlan) {
     this.#plan = plan;
     this.#windowsMin = plan.isNewProcess ? NEW_PROCESS_WINDOWS_MIN : WINDOWS_MIN;
-    this.#writingNsMin = plan.isNewProcess && !plan.isNative ? NEW_PROCESS_WRITING_NS_MIN : 0;
+    const isCompiling = plan.isNewProcess && !plan.isNative;
+    this.#writingNsMin = isCompiling ? NEW_PROCESS_WRITING_NS_MIN : WRITING_NS_MIN;
   }
 
   /** Adds the window that ends with these counts, and returns whether the warm-up may end. */

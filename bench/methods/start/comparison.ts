@@ -13,6 +13,7 @@ import { type EngineRecord, listRemaining } from "../choose/engine-record.ts";
 import { describeWorkloadConfig, type SharedSettings } from "../choose/questions/config.ts";
 import type { TrialSettings } from "../choose/questions/experiment.ts";
 import { raceEngines } from "../choose/race/race.ts";
+import { FIRST_LOOK } from "../choose/race/spending.ts";
 import { listResultRows, SideBySide, type SideBySideOptions } from "../choose/race/trials.ts";
 import { getWriteFraction } from "./preset.ts";
 
@@ -45,12 +46,12 @@ interface CompareOptions extends Pick<SideBySideOptions, "dir" | "session" | "sc
 }
 
 /** The first rounds measure for this part of the time. Later ones have fewer engines. */
-const ROUND_FRACTION = 0.09;
+const ROUND_FRACTION = 0.095;
 const WORKLOAD_SECONDS = { min: 0.05, max: 1.5 };
 /** The rate of a workload that writes much rises and falls with each flush and compaction. */
 const WRITING = { fractionMin: 0.25, factor: 3 };
 /** Only the first workload, and those that write much, use all of their warm-up. */
-const WARMUP_FACTOR = 2;
+const WARMUP_FACTOR = 3;
 
 /** @param seconds the time for all trials of one engine */
 export function chooseTrialTiming(
@@ -108,7 +109,9 @@ async function measureEngines(
   await using run = new SideBySide(options);
   const { signal, warn } = options.session;
   const asked = workloads.map((workload) => ({ workload }));
-  const { looks, trialSeconds } = await raceEngines(run, { asked, seconds, signal, warn });
+  // The beaten engines have only the trials of the first look too.
+  const race = { asked, seconds, signal, warn, trialsMin: FIRST_LOOK };
+  const { looks, trialSeconds } = await raceEngines(run, race);
   const { records } = run;
   // `starts` lists an engine's trials; a recommendation requires at least two.
   if (listRemaining(records).some(({ starts }) => starts.length < 2))

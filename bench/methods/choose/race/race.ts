@@ -16,6 +16,7 @@ import { LEADERS_MAX } from "../choice/sustained-run.ts";
 import { type EngineRecord, getRound, listRemaining } from "../engine-record.ts";
 import { type Measured, type MeasureOptions, measureRounds } from "./measure.ts";
 import { ROUNDS_MIN } from "./rounds.ts";
+import { needsPlainRound } from "./slice-verdicts.ts";
 import { EXTRA_TIME_FRACTION, FIRST_LOOK, STAGE_ERROR_FRACTION, spendInRace } from "./spending.ts";
 import type { SideBySide } from "./trials.ts";
 
@@ -26,6 +27,8 @@ export interface RaceOptions extends Omit<MeasureOptions, "spend" | "isDecided">
   readonly sustained?: { readonly seconds: number; readonly reservedMs: number } | undefined;
   readonly signal: AbortSignal;
   readonly warn: (line: string) => void;
+  /** The trials that a leader's values must come from, if fewer decide. Default: `ROUNDS_MIN`. */
+  readonly trialsMin?: number;
 }
 
 export interface RaceOutcome extends Pick<Measured, "isShortened"> {
@@ -156,11 +159,12 @@ class EngineRace {
   #stopEngines(limitErrorFraction = 1): boolean {
     if (this.looks.length === 0) return false;
     const { records } = this.#run;
+    const { trialsMin = ROUNDS_MIN } = this.#options;
     const choices = this.#options.asked.map((asked) => {
       const choice = buildChoice(records, { ...asked, looks: this.looks, limitErrorFraction });
       this.#recordReturns(asked.workload, choice);
-      // The values of a recommended engine come from more than the two trials that decided.
-      const isOver = isConclusive(choice) && choice.starts >= ROUNDS_MIN;
+      const isChecked = choice.starts >= trialsMin && !needsPlainRound(records, asked.workload);
+      const isOver = isChecked && isConclusive(choice);
       return { workload: asked.workload, racing: isOver ? [] : listRacing(choice) };
     });
     for (const record of records) {
