@@ -7,6 +7,7 @@ import {
   type Requirement,
 } from "../../../../bench/methods/choose/choice/requirements.ts";
 import { raceEngines } from "../../../../bench/methods/choose/race/race.ts";
+import { ROUNDS_MIN } from "../../../../bench/methods/choose/race/rounds.ts";
 import { listResultRows, SideBySide } from "../../../../bench/methods/choose/race/trials.ts";
 import type { PlannedRun } from "../../../../bench/plan/planned-run.ts";
 import type { ExecuteTrial } from "../../../../bench/run/execute-trial.ts";
@@ -30,6 +31,7 @@ export interface FakeRace extends Pick<FakeOptions, "amendRow" | "latencyNs"> {
   /** Default: only `workloadc`. */
   readonly workloads?: readonly string[];
   readonly need?: string;
+  readonly trialsMin?: number;
   readonly ratePerSec?: number;
   readonly hasSustainedRuns?: true;
   readonly deadlineSeconds?: number;
@@ -88,7 +90,9 @@ export async function runFakeRace(options: FakeRace) {
   const sustained = hasSustainedRuns && { seconds: SUSTAINED_SECONDS, reservedMs: 0 };
   const reservedMs = hasSustainedRuns ? SUSTAINED_RESERVED_MS : 0;
   const warn = () => {};
-  const outcome = await raceEngines(run, { asked, seconds, reservedMs, sustained, signal, warn });
+  const { trialsMin = ROUNDS_MIN } = options;
+  const race = { asked, seconds, reservedMs, sustained, trialsMin, signal, warn };
+  const outcome = await raceEngines(run, race);
   const { looks } = outcome;
   const choices = asked.map((each) => buildChoice(run.records, { ...each, looks }));
   const rows = listResultRows(run.records, workloads);

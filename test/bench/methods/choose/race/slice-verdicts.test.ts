@@ -80,6 +80,19 @@ test("a workload whose slices agree keeps its rows", async () => {
   );
 });
 
+test("the other workloads wait while one replaces its trials", async () => {
+  const { listRounds } = await runTwoWorkloads({ seconds: 1 });
+  expect(listRounds("memory", "workloadc")).toEqual([3, 4, 5, 6]);
+  expect(listRounds("memory", "workloadb")).toEqual([1, 2, 3, 4]);
+});
+
+test("two trials that decide end the race, unless the leader's slices are in doubt", async () => {
+  const race = { trialsMin: 2, speeds: { memory: 3000, lsm: 200 } };
+  expect((await runRace(3000, {}, race)).listRounds("memory")).toEqual([1, 2]);
+  const doubted = await runRace(3000, { warmup: 1500 }, race);
+  expect(doubted.listRounds("memory")).toEqual([1, 2, 3]);
+});
+
 test("no contradicted rate is left if an interrupt prevents the repeat", async () => {
   const onTrial: FakeRace["onTrial"] = ({ allowsShortSlices, repeat }, interrupt) => {
     if (repeat > 0 && allowsShortSlices === false) interrupt();
