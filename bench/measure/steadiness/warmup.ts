@@ -15,11 +15,13 @@ const NEW_PROCESS_WINDOWS_MIN = 10;
 /** For normal noise, the median difference of neighbours is this many standard deviations. */
 const MEDIAN_STEP_PER_DEVIATION = 0.954;
 
-/**
- * A new store has no dead records, so it is overwritten several times. If the time does not allow
- * even one overwrite, the wait would change little, and the run pays for its postponed work anyway.
- */
+/** A new store has no dead records, so it is overwritten several times. */
 const WRITES_PER_RECORD = { wanted: 4, worthwhile: 1 };
+/**
+ * A reopened store cycles through its write buffers and logs before it has its lasting rate. Pebble
+ * is a sixth slower until then.
+ */
+const WRITES_PER_CACHED_RECORD = { wanted: 1, worthwhile: 0.5 };
 /** V8 compiles an engine's compactions for seconds, and the rate rises too slowly to tell. */
 const NEW_PROCESS_WRITING_NS_MIN = 3.5e9;
 /** After a sync, the first write to each mapped page is a fault, which slows LMDB by a third. */
@@ -35,6 +37,8 @@ export interface WarmupCounts {
 
 interface WarmupPlan {
   readonly records: number;
+  /** The records that would fill the engine's cache, which also sizes its write buffers. */
+  readonly cachedRecords: number;
   /** The time after which the warm-up ends in any case. */
   readonly limitNs: number;
   readonly isNewProcess: boolean;
@@ -73,10 +77,16 @@ export class WarmupCheck {
     const isCompiled = !isWriting || ns - this.#startNs >= this.#writingNsMin;
     const isSteady = isCompiled && this.isLongEnough && hasLevelledOff(this.#rates);
     this.wasSteady ||= isSteady;
-    const overwrites = writes / this.#plan.records;
-    const reachable = (overwrites * this.#plan.limitNs) / (ns - this.#startNs);
-    const { wanted, worthwhile } = WRITES_PER_RECORD;
-    return isSteady && (!isWriting || overwrites >= wanted || reachable < worthwhile);
+    const { records, cachedRecords, limitNs } = this.#plan;
+    const reachable = (writes * limitNs) / (ns - this.#startNs);
+    // A wait that cannot get near its goal would change little.
+    const isDone = (count: number, { wanted, worthwhile }: typeof WRITES_PER_RECORD) => {
+      return writes >= wanted * count || reachable < worthwhile * count;
+    };
+    const hasWritten =
+      isDone(records, WRITES_PER_RECORD) &&
+      isDone(Math.min(cachedRecords, records), WRITES_PER_CACHED_RECORD);
+    return isSteady && (!isWriting || hasWritten);
   }
 
   /** The rate in the last third of the windows; undefined if there is none. */

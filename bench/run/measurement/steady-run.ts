@@ -85,6 +85,7 @@ export class SteadyRun implements Measurement {
     const measure: Measure = (own) => measurePhase({ ...this.#settings, ...own });
     const check = new WarmupCheck({
       records: workload.records,
+      cachedRecords: this.#run.cacheBytes / workload.valueBytes,
       limitNs: 1e9 * workload.warmupSeconds,
       isNewProcess: this.#parts.isFirst,
       isNative: isNativeEngine(this.#run.engine),

@@ -12,6 +12,7 @@ function countWindows(
 ) {
   const check = new WarmupCheck({
     records: RECORDS,
+    cachedRecords: 0,
     limitNs: 6e9,
     isNewProcess,
     isNative: false,
@@ -55,6 +56,12 @@ test("writes go on until they have overwritten the store four times, unless they
 test("writes that could not overwrite the store once in the time are not waited for", () => {
   expect(countWindows(repeat(30, 60), 0.5).windows).toBe(5);
   expect(countWindows(repeat(40, 60), 0.5).windows).toBeUndefined();
+});
+
+test("writes that can cycle the write buffers in the time are waited for", () => {
+  const plan = { cachedRecords: 300 };
+  expect(countWindows(repeat(30, 60), 0.5, false, plan).windows).toBe(20);
+  expect(countWindows(repeat(4, 60), 0.5, false, plan).windows).toBe(5);
 });
 
 test("a native engine needs no time for the compiler", () => {
