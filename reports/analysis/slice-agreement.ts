@@ -5,7 +5,7 @@
 //  2. They may cost all stores a little, but must not favour one over another.
 //  3. A stretch follows a pause, so it may be over before a rate limiter has spent the credit of
 //     that pause. The end of a warm-up has no such credit, but a sound engine may still be slow in
-//     it. So if the slices are much faster than that, a whole trial without slices decides.
+//     it. So if the slices are much faster than that, whole trials without slices decide.
 //
 // A long run applies the first part to itself (bench/run/slices/). The stretch of a short trial is
 // too short for that, so `findContradiction` compares all trials together.
@@ -43,23 +43,35 @@ export function findContradiction<Store>(
   stores: StoreRows<Store>,
   evidence: Evidence,
 ): Contradiction<Store> | undefined {
-  const confirmed = listSuspects(stores).map(({ store }) => {
-    const rows = stores.get(store)!;
-    const sliced = geometricMean(rows.flatMap(({ slices }) => slices?.slicedOpsPerSec ?? []));
-    const plain = rows.flatMap(({ slices, opsPerSec }) => (slices ? [] : opsPerSec));
-    return { store, ratio: plain.length === 0 ? 1 : sliced / geometricMean(plain) };
-  });
   return [
-    ...confirmed.filter(({ ratio }) => compareWithUnpaused(ratio) > 0),
-    ...listDisagreeing(stores, "unpausedOpsPerSec", evidence.errorRate),
+    ...listSuspects(stores).flatMap(({ store, verdict, ratio }) => {
+      return verdict === "contradicted" ? { store, ratio } : [];
+    }),
+    ...listDisagreeing(stores, "unpausedOpsPerSec", evidence.errorRate / stores.size),
     ...listFavoured(stores, evidence),
   ].at(0);
 }
 
+interface Suspect<Store> extends Contradiction<Store> {
+  /** What the trials without slices have shown. If it is `open`, another one is needed. */
+  readonly verdict: "open" | "cleared" | "contradicted";
+}
+
 /** Returns the stores whose slices are much faster than the ends of their warm-ups. */
-export function listSuspects<Store>(stores: StoreRows<Store>): Contradiction<Store>[] {
+export function listSuspects<Store>(stores: StoreRows<Store>): Suspect<Store>[] {
   const disagreeing = listDisagreeing(stores, "warmupOpsPerSec", SUSPICION_ERROR_RATE);
-  return disagreeing.filter(({ ratio }) => ratio > 1);
+  return disagreeing.flatMap(({ store, ratio: suspected }): Suspect<Store> | [] => {
+    if (suspected < 1) return [];
+    const rows = stores.get(store)!;
+    const plain = rows.flatMap(({ slices, opsPerSec }) => (slices ? [] : opsPerSec));
+    if (plain.length === 0) return { store, ratio: suspected, verdict: "open" };
+    const sliced = geometricMean(rows.flatMap(({ slices }) => slices?.slicedOpsPerSec ?? []));
+    const ratio = sliced / geometricMean(plain);
+    if (compareWithUnpaused(ratio) <= 0) return { store, ratio, verdict: "cleared" };
+    // One short trial of a sound engine is often a quarter slower than the others.
+    const isClear = plain.length > 1 || ratio > AGREEMENT_FACTORS.faster ** 2;
+    return { store, ratio, verdict: isClear ? "contradicted" : "open" };
+  });
 }
 
 export function listFavoured<Store>(

@@ -9,9 +9,18 @@ import { CHOICE_ERROR_RATE } from "../../../../reports/model/choice.ts";
 import type { EngineRecord } from "../engine-record.ts";
 import { getTitle } from "../questions/experiment.ts";
 
-/** Returns why the slices of a workload do not count; undefined if nothing contradicts them. */
-export function explainContradiction(records: readonly EngineRecord[], workload: string) {
-  const found = findContradiction(collectRows(records, workload), { errorRate: CHOICE_ERROR_RATE });
+/**
+ * Returns why the slices of a workload do not count; undefined if nothing contradicts them.
+ *
+ * @param workloadCount the workloads of the comparison, which share the rate of false alarms
+ */
+export function explainContradiction(
+  records: readonly EngineRecord[],
+  workload: string,
+  workloadCount: number,
+) {
+  const errorRate = CHOICE_ERROR_RATE / workloadCount;
+  const found = findContradiction(collectRows(records, workload), { errorRate });
   if (found === undefined) return undefined;
   const title = getTitle(found.store.engine);
   const ratio = formatDigits(found.ratio);
@@ -22,9 +31,8 @@ export function explainContradiction(records: readonly EngineRecord[], workload:
 
 /** Whether the next round of a workload must do without slices, to check those of an engine. */
 export function needsPlainRound(records: readonly EngineRecord[], workload: string): boolean {
-  const stores = collectRows(records, workload);
-  return listSuspects(stores).some(({ store }) => {
-    return !store.stopped?.has(workload) && stores.get(store)!.every(({ slices }) => slices);
+  return listSuspects(collectRows(records, workload)).some(({ store, verdict }) => {
+    return verdict === "open" && !store.stopped?.has(workload);
   });
 }
 

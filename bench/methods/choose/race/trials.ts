@@ -385,7 +385,7 @@ export class SideBySide {
   #checkSlices(): void {
     const { workloads, session } = this.#options;
     for (const { name } of workloads.filter(({ name }) => !this.#contradicted.has(name))) {
-      const cause = explainContradiction(listRemaining(this.records), name);
+      const cause = explainContradiction(listRemaining(this.records), name, workloads.length);
       if (cause === undefined) continue;
       this.#contradicted.set(name, this.#rounds + ROUNDS_MIN);
       for (const record of this.records) discardSlicedRows(record, name);

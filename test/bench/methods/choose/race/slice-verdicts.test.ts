@@ -131,6 +131,18 @@ test("a sound engine with a slow warm-up costs one round without slices", async 
   expect(plain.map(({ run }) => run)).toEqual([3]);
 });
 
+test.each([
+  ["is cleared by the second", 3000, false],
+  ["is confirmed by the second", 2200, true],
+])("a first trial without slices that is a little slow %s", async (_, later, isContradicted) => {
+  const changeSpeed = ({ engine, repeat, allowsShortSlices }: PlannedRun) => {
+    if (engine !== "memory" || allowsShortSlices) return undefined;
+    return repeat === 3 ? 2200 : later;
+  };
+  const { rows } = await runRace(3000, { warmup: 1500, rival: 2990 }, { changeSpeed });
+  expect(rows.some(({ slices }) => slices?.contradicted)).toBe(isContradicted);
+});
+
 test("an engine that time slices harm has none in its later trials", async () => {
   const { rows } = await runRace(6000);
   const own = rows.filter(({ engine }) => engine === "memory");
