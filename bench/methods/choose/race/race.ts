@@ -27,7 +27,7 @@ export interface RaceOptions extends Omit<MeasureOptions, "spend" | "isDecided">
   readonly sustained?: { readonly seconds: number; readonly reservedMs: number } | undefined;
   readonly signal: AbortSignal;
   readonly warn: (line: string) => void;
-  /** The trials that a leader's values must come from, if fewer decide. Default: `ROUNDS_MIN`. */
+  /** The trials of a leader that has beaten others with fewer. Default: `ROUNDS_MIN`. */
   readonly trialsMin?: number;
 }
 
@@ -163,7 +163,8 @@ class EngineRace {
     const choices = this.#options.asked.map((asked) => {
       const choice = buildChoice(records, { ...asked, looks: this.looks, limitErrorFraction });
       this.#recordReturns(asked.workload, choice);
-      const isChecked = choice.starts >= trialsMin && !needsPlainRound(records, asked.workload);
+      const neededTrials = choice.rows.some(({ beaten }) => beaten) ? trialsMin : ROUNDS_MIN;
+      const isChecked = choice.starts >= neededTrials && !needsPlainRound(records, asked.workload);
       const isOver = isChecked && isConclusive(choice);
       return { workload: asked.workload, racing: isOver ? [] : listRacing(choice) };
     });
