@@ -61,6 +61,8 @@ export interface ChooseOptions {
   readonly omitsGrowth?: boolean;
   /** Optionally saves the recommended settings. Default: no files. */
   readonly saveSettings?: (answered: AnsweredQuestion) => Promise<SavedFiles | undefined>;
+  /** Called after `onAnswer`, once the smaller store has been measured too. */
+  readonly onGrowth?: (answered: AnsweredQuestion) => void;
   /** Called with each answer as soon as it is measured. */
   readonly onAnswer?: ((answered: AnsweredQuestion) => void) | undefined;
 }
@@ -184,7 +186,8 @@ async function prepareQuestions(questions: readonly Question[], shared: SharedSt
     const skipped = [...local.skipped, ...served.skipped];
     for (const each of skipped) allSkipped.set(each.engine, each);
     if (engines.length + unreached.length === 0) continue;
-    const hasGrowth = question.hasGrowth ?? (shared.options.omitsGrowth ? false : undefined);
+    const isHidden = shared.options.omitsGrowth && question.scale === undefined;
+    const hasGrowth = question.hasGrowth ?? (isHidden ? false : undefined);
     prepared.push(await fitToDisk({ ...question, engines, skipped, unreached, hasGrowth }, shared));
   }
   // The estimate depends on which engines are already loaded, so the first question acquires its
@@ -341,7 +344,9 @@ async function answerOne(
       return { ...each, saved, choice: { ...each.choice, ...(note && { deadline: note }) } };
     };
     shared.options.onAnswer?.(complete(answered));
-    return complete(compared ? await addGrowth(compared, options) : answered);
+    const grown = complete(compared ? await addGrowth(compared, options) : answered);
+    if (grown.choice.growth !== undefined) shared.options.onGrowth?.(grown);
+    return grown;
   } finally {
     for (const { kept } of engines) if (kept !== undefined) stores?.release(kept);
     await clearServers({ warn: session.warn, program }, engines);

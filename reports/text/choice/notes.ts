@@ -2,7 +2,6 @@
 
 import { listChoiceTrials } from "../../analysis/choice/metrics.ts";
 import { isRanked } from "../../analysis/choice/rivals.ts";
-import { countRowCalls } from "../../analysis/metrics/calls.ts";
 import {
   describePendingCompaction,
   formatCountRange,
@@ -35,8 +34,11 @@ export function listChoiceNotes(result: Result): Note[] {
   const unconfirmed = choices.some(
     ({ leaders, answer }) => leaders?.length === 0 && answer.engines[0],
   );
-  const hasFewCalls = result.rows.some((row) => {
-    return row.loop.kind === "open" && !row.cluster && countRowCalls(row) < 0.9 * P99_CALLS_MIN;
+  // The offered calls count, because more time would not help an engine that is below the rate.
+  const hasFewCalls = result.rows.some(({ loop, cluster, elapsedNs, keysPerCall }) => {
+    if (loop.kind !== "open" || cluster) return false;
+    const calls = (loop.ratePerSec * elapsedNs) / 1e9 / (keysPerCall?.expected ?? 1);
+    return calls < 0.9 * P99_CALLS_MIN;
   });
   const isUnsliced = result.rows.some(({ slices }) => slices?.contradicted);
   return [

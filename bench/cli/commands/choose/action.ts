@@ -5,6 +5,7 @@
 import type { Command } from "commander";
 import { isUnconfirmed, mayMeetRequirements } from "../../../../reports/analysis/choice/rivals.ts";
 import { type AnsweredQuestion, hasFailed } from "../../../methods/choose/answers.ts";
+import { formatGrowth } from "../../../methods/choose/choice/format-choice.ts";
 import {
   type ChooseDetails,
   type ChooseOptions,
@@ -68,6 +69,11 @@ export function runChooseCommand(context: CliContext, command: Command): Promise
           ? undefined
           : (answered) =>
               terminal.printLines(formatAnswer(answered, getOutputWidth(context), verbose)),
+        onGrowth({ asked, choice }) {
+          // Growth that nobody has asked for is a detail, which the report has too.
+          if (!json && (verbose || asked.hasGrowth || asked.scale))
+            terminal.printLines(formatGrowth(choice, getOutputWidth(context)));
+        },
       };
       const omitted = given.engines === undefined ? describeOmittedDrivers() : undefined;
       if (omitted !== undefined) session.warn(omitted);

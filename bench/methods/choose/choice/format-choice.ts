@@ -58,8 +58,6 @@ export function formatChoice(choice: Choice, width?: number, isVerbose = false):
     ...(isVerbose ? formatDetails(choice, width) : formatTable(buildShortTable(choice), width)),
     ...(choice.rows.some((row) => row.driverShare) ? [withStyle("dim", DRIVER_LEGEND)] : []),
     ...formatMemoryCurve(choice),
-    // A projection is about the requested size. Other growth is detail, which the report has too.
-    ...(isVerbose || choice.scale ? formatGrowth(choice, width) : []),
     "",
     ...formatAnswerLines([...describeChoice(choice), ...advice], width),
     ...(isCompared ? [withStyle("dim", describeConfidence([choice]))] : []),
@@ -214,7 +212,7 @@ function formatMemoryCurve({ curve = [], rows, ratePerSec }: Choice): TextLine[]
   return ["", ...formatTable({ head: ["Memory", ...sizes.map(formatBytes)], rows: lines }), note];
 }
 
-function formatGrowth(choice: Choice, width = PLAIN_WIDTH): TextLine[] {
+export function formatGrowth(choice: Choice, width = PLAIN_WIDTH): TextLine[] {
   const growth = buildGrowthTable(choice);
   if (growth === undefined) return [];
   const [head = [], ...rows] = growth.cells;

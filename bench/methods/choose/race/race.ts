@@ -8,6 +8,7 @@
 //  4. If an engine that beat others was ruled out in step 1 or 3, those come back, and get a
 //     further stage.
 
+import { CHOICE_OPS_PER_SEC } from "../../../../reports/analysis/metrics/metrics.ts";
 import type { Look } from "../../../../reports/analysis/statistics/race.ts";
 import { joinWithConjunction } from "../../../../reports/format.ts";
 import { CHOICE_ERROR_RATE, type Choice } from "../../../../reports/model/choice.ts";
@@ -37,7 +38,7 @@ export interface RaceOutcome extends Pick<Measured, "isShortened"> {
   readonly trialSeconds: number;
 }
 
-/** A beaten engine below this part of the leader's rate can win only if the leader falls back. */
+/** A steady engine below this part of the leader's rate can win only if the leader falls back. */
 const NEAR_FRACTION = 1 / 2;
 
 /** Loads the engines and runs the race. The samples are added to the records of `run`. */
@@ -127,13 +128,21 @@ class EngineRace {
     const choice = buildChoice(records, { ...asked[0]!, looks: this.looks });
     const isFirst = records.every((record) => record.sustained === undefined);
     const leaders = selectLeaders(records, choice);
-    const findRate = ({ engine }: EngineRecord) => {
-      return choice.rows.find((row) => row.engine === engine.name)!.opsPerSec!;
+    const findRow = ({ engine }: EngineRecord) => {
+      return choice.rows.find((row) => row.engine === engine.name)!;
+    };
+    const mayCatchUp = (record: EngineRecord) => {
+      const rows = record.starts.flatMap((trial) => [...trial.rows.values()]);
+      const isErratic =
+        findRow(record).unsteady?.includes("rate") ||
+        rows.some(({ slices }) => slices?.contradicted);
+      const bestRate = Math.max(...rows.map((row) => CHOICE_OPS_PER_SEC.read(row) ?? 0));
+      return isErratic || bestRate >= NEAR_FRACTION * findRow(leaders[0]!).opsPerSec!;
     };
     // If the leader's run was cut, nothing shows that it does not fall back.
     const isCut = leaders[0]?.sustained?.isCut === true && !leaders[0].sustained.sample;
     const due = leaders.filter((record) => {
-      const isNear = isFirst && findRate(record) >= NEAR_FRACTION * findRate(leaders[0]!);
+      const isNear = isFirst && mayCatchUp(record);
       return (
         !record.sustained && (isNear || isCut || choice.candidates!.includes(record.engine.name))
       );

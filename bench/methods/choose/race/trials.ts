@@ -285,7 +285,8 @@ export class SideBySide {
     const { seconds, secondsMax = seconds, firstSeconds } = this.#options.shape;
     const wanted = Math.max(seconds, measuredMs / 1000 / this.#sumFactors() || 0);
     // A clear lead ends the race in its first rounds, so their length doubles only in steps.
-    const grown = (firstSeconds ?? secondsMax) * 2 ** Math.floor(this.#rounds / 2);
+    const first = this.#contradicted.size === 0 ? firstSeconds : undefined;
+    const grown = (first ?? secondsMax) * 2 ** Math.floor(this.#rounds / 2);
     this.#seconds = Math.min(wanted, grown, secondsMax);
   }
 
@@ -388,6 +389,8 @@ export class SideBySide {
       const cause = explainContradiction(listRemaining(this.records), name, workloads.length);
       if (cause === undefined) continue;
       this.#contradicted.set(name, this.#rounds + ROUNDS_MIN);
+      // An engine whose rate depends on the time may need longer than a short trial to reach it.
+      this.#seconds = Math.max(this.#seconds, this.#options.shape.seconds);
       for (const record of this.records) discardSlicedRows(record, name);
       const trials = workloads.length > 1 ? `the trials of ${name}` : "the trials so far";
       session.warn(`discarding ${trials}, and measuring without time slices: ${cause}`);

@@ -57,12 +57,13 @@ export function chooseStoreSize(
     cacheBytes /= 2;
   const records = RECORDS_STEP * Math.max(1, Math.ceil(countNeeded() / RECORDS_STEP));
   if (!(records < stores.records)) return undefined;
-  const size = `${formatCount(records)} records, at least twice the cache`;
   // Earlier releases know `--cache` only by this name.
   const cache = cacheBytes < stores.cacheBytes ? ["--cache-bytes", `${cacheBytes}`] : [];
+  const sizes = `--records ${records}, which is at least twice the ${formatBytes(cacheBytes)} cache`;
+  const shrunk = cache.length > 0 ? ` (down from ${formatBytes(stores.cacheBytes)})` : "";
   return {
     args: ["--records", `${records}`, ...cache],
-    note: `the gate chose ${size} of ${formatBytes(cacheBytes)}; --records sets another size`,
+    note: `the gate chose ${sizes}${shrunk}; give --records for another size`,
   };
 }
 

@@ -4,7 +4,7 @@ import fs from "node:fs";
 import { expect, test } from "vitest";
 import type { PlannedRun } from "../../../../../bench/plan/planned-run.ts";
 import { sum } from "../../../../../engines/sum.ts";
-import type { Result } from "../../../../../reports/model/result.ts";
+import type { Result, Row } from "../../../../../reports/model/result.ts";
 import { createTimedExecutor } from "../../../../support/timed-executor.ts";
 import { newDir } from "../../new-dir.ts";
 import { withOneDataSet } from "../../one-data-set.ts";
@@ -18,15 +18,15 @@ async function describePlan(args: string): Promise<string> {
 test("the total covers every stage, and a clear lead has a time of its own", async () => {
   const args = "--engines lsm,hashlog,memory --seconds 30 --memory 1GB,500MB";
   expect(await describePlan(`${args} --compression-ratio 0.5,1`)).toBe(
-    "about 9 min in total for 2 configurations x 3 engines: 65 s to load, 5 min of trials, 50 s " +
-      "of sustained runs, 1.5 min for the other memory limits; about 6 min if one engine leads " +
+    "about 8 min in total for 2 configurations x 3 engines: 65 s to load, 5 min of trials, 45 s " +
+      "of sustained runs, 90 s for the other memory limits; about 5 min if one engine leads " +
       "clearly",
   );
 });
 
 test("the load time is estimated separately from the requested time", async () => {
   expect(await describePlan("--engines lsm --seconds 60 --data 1GB")).toBe(
-    "about 1.5 min in total for 1 engine: 20 s to load, 50 s of trials, 30 s of sustained runs",
+    "about 90 s in total for 1 engine: 20 s to load, 45 s of trials, 30 s of sustained runs",
   );
 });
 
@@ -34,6 +34,23 @@ test("the smaller store is measured only if a report shows it", async () => {
   const args = "--engines lsm,hashlog --data 1GB";
   expect(await describePlan(args)).not.toContain("smaller store");
   expect(await describePlan(`${args} --out ${newDir()}`)).toContain("for a smaller store");
+});
+
+test("--growth on prints its table after the answer", async () => {
+  const amendRow = (row: Row) => ({ ...row, stats: { diskBytes: 1000 * row.records + row.run } });
+  const timed = withOneDataSet(createTimedExecutor({ amendRow }));
+  const args = ["--engines", "lsm", "--data", "100kB", "--seconds", "4", "--growth", "on"];
+  const { out } = await cliWith(timed, "choose", ...args, "--dir", newDir());
+  expect(out).toMatch(/lsm reached[\s\S]*\nPer additional GiB/);
+});
+
+test("an engine below the rate does not make the calls of the others too few", async () => {
+  const opsPerSec = ({ engine }: PlannedRun) => (engine === "lsm" ? 1000 : 10);
+  const timed = withOneDataSet(createTimedExecutor({ opsPerSec }));
+  const args = ["--engines", "lsm,hashlog", "--data", "100kB", "--rate", "500", "--seconds", "8"];
+  const { out } = await cliWith(timed, "choose", ...args, "--dir", newDir(), "--verbose");
+  expect(out).toContain("did not sustain");
+  expect(out).not.toContain("too few calls");
 });
 
 test("--seconds limits the trials at a rate of few calls, and a note says so", async () => {
@@ -84,8 +101,8 @@ test("a result has the time of each stage, and --verbose prints it", async () =>
 test("the total of --try includes a confirmation that depends on the noise", async () => {
   const total = await describePlan("--engines lsm --try --data 1MB");
   expect(total).toBe(
-    "about 8 min in total for 8 tuning profiles and a confirmation run: 15 s to load, " +
-      "5 min of trials, 55 s of sustained runs, 2 min to confirm; up to 12 min on a " +
+    "about 7 min in total for 8 tuning profiles and a confirmation run: 15 s to load, " +
+      "4.5 min of trials, 55 s of sustained runs, 2 min to confirm; up to 11 min on a " +
       "noisy machine",
   );
 });

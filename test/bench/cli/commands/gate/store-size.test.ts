@@ -81,7 +81,7 @@ test("every run of both versions gets the size, and each output states it once",
   });
   const gate = (...flags: string[]) =>
     cli("gate", "ab", ...sides, "--runs", "6", ...flags, "--", "engines", "--time", "1s");
-  const stated = "84,000 records, at least twice the cache of 4";
+  const stated = "--records 84000, which is at least twice the 4";
   const sized = "engines --time 1s --records 84000 --cache-bytes 4194304 --json";
   const summary = path.join(dir, "summary.md");
   const { out, err } = await gate("--summary", summary);

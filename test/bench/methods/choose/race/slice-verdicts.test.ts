@@ -87,10 +87,10 @@ test("the other workloads wait while one replaces its trials", async () => {
 });
 
 test("two trials that decide end the race, unless the leader's slices are in doubt", async () => {
-  const race = { trialsMin: 2, speeds: { memory: 3000, lsm: 200 } };
+  const race = { trialsMin: 2, speeds: { memory: 3000, lsm: 20, hashlog: 15, sqlite: 10 } };
   expect((await runRace(3000, {}, race)).listRounds("memory")).toEqual([1, 2]);
   const doubted = await runRace(3000, { warmup: 1500 }, race);
-  expect(doubted.listRounds("memory")).toEqual([1, 2, 3]);
+  expect(doubted.listRounds("memory")).toEqual([1, 2, 3, 4]);
 });
 
 test("no contradicted rate is left if an interrupt prevents the repeat", async () => {
@@ -160,6 +160,15 @@ test("a difference within the margin leaves the slices in place", async () => {
   const { choice, rows } = await runRace(2900);
   expect(choice.candidates).toEqual(["memory"]);
   expect(rows.filter(({ slices }) => slices?.contradicted)).toEqual([]);
+});
+
+test("a runner-up far behind gets its sustained run if its slices were contradicted", async () => {
+  const { choice } = await runRace(
+    300,
+    {},
+    { speeds: { memory: 3000, lsm: 2000 }, hasSustainedRuns: true },
+  );
+  expect(choice.leaders).toEqual(["memory", "lsm"]);
 });
 
 test("a lead that the sustained runs reverse is not recommended", async () => {
