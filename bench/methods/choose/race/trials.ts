@@ -229,8 +229,11 @@ export class SideBySide {
     this.#rounds++;
     for (const [i, record] of leaders.entries()) {
       const leftMs = (this.deadline?.remainingMs ?? Number.POSITIVE_INFINITY) - reservedMs;
+      const findShare = (runs: number) => (leftMs / runs - overheadMs) / 1000;
+      // If the time suffices for only one run, that of the leader still gives a verdict.
+      const least = Math.min(SUSTAINED_SECONDS_MIN, findShare(1));
       // A later run is never the longer one, in which only the runner-up could fall.
-      length = Math.min(length, (leftMs / (leaders.length - i) - overheadMs) / 1000);
+      length = Math.min(length, Math.max(least, findShare(leaders.length - i)));
       record.sustained = { isCut: true };
       if (length < SUSTAINED_SECONDS_MIN || session.signal.aborted) continue;
       const label = `sustained run ${i + 1} of ${leaders.length}: ${getTitle(record.engine)}`;

@@ -193,7 +193,7 @@ describe("if the leader falls in its sustained run", () => {
   });
 
   test.each([
-    { deadlineSeconds: 54, confirmed: ["lsm"] },
+    { deadlineSeconds: 49, confirmed: ["lsm"] },
     { deadlineSeconds: 62, confirmed: ["lsm", "hashlog", "memory"] },
   ])(
     "a deadline of $deadlineSeconds s shortens what follows",
