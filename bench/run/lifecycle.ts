@@ -191,7 +191,7 @@ async function measure<Details>(
 
   const measured = await assembleResult(benchmark, measurement, session, {
     ...labels,
-    stages: [...scheduler.stagesMs].map(([name, ms]) => ({ name, ms: Math.round(ms) })),
+    stages: scheduler.listStages(),
     ...(measurement.provenance ??
       resume?.computeProvenance(scheduler.rows) ?? { startedAtMs, environment }),
   });

@@ -127,7 +127,8 @@ export class Scheduler {
   /** All rows produced or restored so far. These are the same objects that the journal holds. */
   readonly rows: Row[] = [];
   /** The time that the rounds of each stage have taken. */
-  readonly stagesMs = new Map<string, number>();
+  readonly #stagesMs = new Map<string, number>();
+  #hasRestored = false;
   readonly #options: SchedulerOptions;
   readonly #meter: WorkMeter;
 
@@ -201,9 +202,9 @@ export class Scheduler {
       });
       const roundStartNs = clock.now();
       await this.#runRound(round);
-      this.stagesMs.set(
+      this.#stagesMs.set(
         stage,
-        (this.stagesMs.get(stage) ?? 0) + (clock.now() - roundStartNs) / 1e6,
+        (this.#stagesMs.get(stage) ?? 0) + (clock.now() - roundStartNs) / 1e6,
       );
       if (expiry?.signal.aborted && !signal.aborted) return recordCut(rounds);
       results.push(...round.listResults());
@@ -213,10 +214,17 @@ export class Scheduler {
     return { results };
   }
 
+  /** Returns none after a resume, since the time of the restored rows is unknown. */
+  listStages(): { name: string; ms: number }[] {
+    if (this.#hasRestored) return [];
+    return [...this.#stagesMs].map(([name, ms]) => ({ name, ms: Math.round(ms) }));
+  }
+
   #restore<T extends Trial>(round: Round<T>): void {
     for (const trial of round.trials) {
       const rows = trial.key === undefined ? undefined : this.#options.journal?.find(trial.key);
       if (rows === undefined) continue;
+      this.#hasRestored = true;
       for (const row of rows) this.#addRow(row);
       round.results.set(trial, { trial, rows, isComplete: true });
     }

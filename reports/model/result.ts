@@ -457,7 +457,7 @@ export const resultSchema = z.object({
   /** ISO 8601, UTC. */
   startedAt: z.string(),
   finishedAt: z.string(),
-  /** How long each stage of the last session took, such as `loading` or `trials`, in order. */
+  /** How long each stage took, such as `loading` or `trials`, in order. Absent after a resume. */
   stages: z.array(z.object({ name: z.string(), ms: z.int() })).optional(),
   /** An experiment's sessions, oldest first. Rows measured by earlier releases have no session. */
   sessions: z.array(sessionSchema).optional(),

@@ -59,11 +59,11 @@ export function chooseStoreSize(
   if (!(records < stores.records)) return undefined;
   // Earlier releases know `--cache` only by this name.
   const cache = cacheBytes < stores.cacheBytes ? ["--cache-bytes", `${cacheBytes}`] : [];
-  const sizes = `--records ${records}, which is at least twice the ${formatBytes(cacheBytes)} cache`;
+  const reason = `which is at least twice the ${formatBytes(cacheBytes)} cache`;
   const shrunk = cache.length > 0 ? ` (down from ${formatBytes(stores.cacheBytes)})` : "";
   return {
     args: ["--records", `${records}`, ...cache],
-    note: `the gate chose ${sizes}${shrunk}; give --records for another size`,
+    note: `the gate chose --records ${records}, ${reason}${shrunk}; you can set another size`,
   };
 }
 

@@ -156,7 +156,7 @@ test("short trials that decide nothing lead to the default duration, with the sa
     return adviseOnWorkloads({ experiment: { start }, choices, rows });
   };
   expect(advise("20")).toEqual([
-    "These trials were short; try `ringbench start --engines memory,lsm --seconds 130 " +
+    "These trials were short; try `ringbench start --engines memory,lsm --seconds 110 " +
       "--clients 1,4 --quorum-operations 0` (about 5 min).",
   ]);
   expect(advise("150")).toEqual(["In a (1), the trials vary too much to decide in 15 minutes."]);
@@ -174,13 +174,13 @@ test("a longer run of several workloads has all their candidates, and is practic
     ["A", makeRace()],
     ["B", { ...three, inconclusive: cheap }],
     // This would take under 15 minutes with its own two engines, but not with three.
-    ["C", makeRace({ open: { secondsNeeded: 800 } })],
+    ["C", makeRace({ open: { secondsNeeded: 700 } })],
     ["D", makeRace({ candidates: ["memory"] })],
   ]);
   const result = { experiment: START, choices: Object.fromEntries(choices), rows: [] };
   expect(adviseOnWorkloads(result)).toEqual([
     "In A and B, `ringbench start --engines memory,hashlog,lsm --seconds 300 " +
-      "--quorum-operations 0` (about 5 min) would probably decide.",
+      "--quorum-operations 0` (about 6 min) would probably decide.",
     "In C, a decision needs a run of its own.",
   ]);
 });

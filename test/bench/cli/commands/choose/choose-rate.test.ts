@@ -26,7 +26,8 @@ async function choose(args: readonly string[], options: FakeOptions = {}) {
       ...options,
     }),
   );
-  const common = ["--engines", "memory,hashlog,lsm", "--data", "50KB", "--seconds", "1"];
+  const common = ["--engines", "memory,hashlog,lsm", "--data", "50KB"];
+  if (!args.includes("--seconds")) common.push("--seconds", "1");
   const outcome = await cliWith(executor, "choose", ...common, "--dir", newDir(), ...args);
   return { ...outcome, out: outcome.out.replaceAll("\u202f", " "), trials: executor.trials };
 }
@@ -104,8 +105,8 @@ test("an engine is not recommended if a late load generator hides a rival", asyn
 });
 
 test("low rates get longer trials, with the requested arrivals", async () => {
-  const { trials } = await choose(["--rate", "50", "--arrivals", "poisson"]);
-  expect(trials.at(-2)!.runs[0]).toMatchObject({
+  const { trials } = await choose(["--rate", "50", "--arrivals", "poisson", "--seconds", "120"]);
+  expect(trials.find(({ runs }) => runs[0]!.repeat === 1)!.runs[0]).toMatchObject({
     offer: { kind: "open", arrivals: "poisson", ratePerSec: 50 },
     workload: { seconds: 6 },
   });
