@@ -147,12 +147,15 @@ async function provideDrivers(
   await provideMeasuredEngines(context, benchmark.args);
 }
 
-async function sizeBenchmark(given: Benchmark, { wanted }: GateEvaluationOptions) {
-  if (!("args" in given)) return { benchmark: given, notes: [] };
+async function sizeBenchmark(given: Benchmark, settings: GateEvaluationOptions) {
+  if (!("args" in given)) return { benchmark: given, settings, notes: [] };
   const { sizeMeasuredStores } = await import("./store-size.ts");
-  const size = sizeMeasuredStores(given.args, wanted);
-  const args = [...given.args, ...(size?.args ?? [])];
-  return { benchmark: { args }, notes: size ? [size.note] : [] };
+  const { args = [], note } = sizeMeasuredStores(given.args, settings.wanted) ?? {};
+  return {
+    benchmark: { args: [...given.args, ...args] },
+    settings: { ...settings, ...(args.length > 0 && { hasSmallStores: true as const }) },
+    notes: note === undefined ? [] : [note],
+  };
 }
 
 async function compareVersions(
@@ -173,7 +176,7 @@ async function compareVersions(
     writeGithubVerdict("new");
     return Exit.ok;
   }
-  const { benchmark, notes: sizeNotes } = await sizeBenchmark(given, evaluationSettings);
+  const { benchmark, settings, notes: sizeNotes } = await sizeBenchmark(given, evaluationSettings);
   const printedNotes = [`base is ${baseVersion.version}, ${baseVersion.reason}`, ...sizeNotes];
   for (const note of printedNotes) context.warn(note);
   await provideDrivers(context, benchmark, env);
@@ -184,7 +187,7 @@ async function compareVersions(
   resources.defer(() => interrupt.close());
   resources.defer(() => display.clear());
   const host = { resources, clock: context.clock, warn: display.warn, signal: interrupt.signal };
-  const setup = { ...flags, ...host, versions, env, maxRuns, evaluation: evaluationSettings };
+  const setup = { ...flags, ...host, versions, env, maxRuns, evaluation: settings };
   const {
     notes,
     profiled,
@@ -193,9 +196,9 @@ async function compareVersions(
     ...abTest
   } = await prepareAbTest(benchmark, setup);
   const found = await runAbTest({
-    ...evaluationSettings,
+    ...settings,
     ...abTest,
-    rules: { ...evaluationSettings.rules, ...(isPaired && { isPaired }) },
+    rules: { ...settings.rules, ...(isPaired && { isPaired }) },
     maxRuns,
     measure: withProgress(abTest.measure, display, maxRuns),
     ...(fallback && {

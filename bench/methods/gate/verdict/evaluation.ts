@@ -46,6 +46,7 @@ import {
   findPair,
   listUnpairedBenchmarks,
   type MetricPair,
+  type SelectionOptions,
   selectGateMetrics,
   type UnpairedBenchmarks,
 } from "./selection.ts";
@@ -69,7 +70,7 @@ export interface GateEvaluation {
   readonly head: RunSet;
 }
 
-export interface GateEvaluationOptions {
+export interface GateEvaluationOptions extends SelectionOptions {
   readonly rules: GateRules;
   /**
    * The requested metrics. If undefined, the experiment's `gate` metrics are used, or else the
@@ -78,11 +79,6 @@ export interface GateEvaluationOptions {
   readonly wanted: readonly MetricRequest[] | undefined;
   /** Whether differences in machine and settings are only reported, instead of causing an error. */
   readonly allowDifferent: boolean;
-  /**
-   * Whether stores and benchmarks that exist only in head are accepted as new. Otherwise they are
-   * excluded.
-   */
-  readonly allowNew?: true;
   /** Restricts the selected metrics to these names; the default is all. */
   readonly only?: ReadonlySet<string>;
 }
@@ -104,12 +100,7 @@ export function evaluateRunSets(
     const advice = "their durability and method may differ, so measure both with one tool";
     throw new GateError("GATE_INCOMPARABLE", `${problem}; ${advice}`);
   }
-  const { pairs: chosen, notes: omissions } = selectGateMetrics(
-    base,
-    head,
-    wanted,
-    options.allowNew,
-  );
+  const { pairs: chosen, notes: omissions } = selectGateMetrics(base, head, wanted, options);
   const selected = chosen.filter((pair) => !only || only.has(pair.name) || pair.head.wrongWork);
   const pairs = options.allowDifferent ? selected : selected.map(separateUnlikeClients);
   if (chosen.length === 0) throw new GateError("GATE_INCOMPARABLE", describeNoOverlap(base, head));

@@ -63,6 +63,16 @@ interface MetricSelection {
   readonly notes: readonly string[];
 }
 
+export interface SelectionOptions {
+  /**
+   * Whether stores and benchmarks that exist only in head are accepted as new. Otherwise they are
+   * excluded.
+   */
+  readonly allowNew?: true;
+  /** Whether the gate has shrunk the stores, so that a scan of one takes only milliseconds. */
+  readonly hasSmallStores?: true;
+}
+
 /** The benchmarks of another tool that only one version has. */
 export interface UnpairedBenchmarks {
   readonly added: readonly string[];
@@ -75,13 +85,12 @@ export interface UnpairedBenchmarks {
  *
  * @throws GateError GATE_METRIC if a requested metric is missing from both sets
  * @param wanted undefined selects the defaults (`selectDefaults`)
- * @param allowNew whether stores and benchmarks that exist only in head are gated too
  */
 export function selectGateMetrics(
   base: RunSet,
   head: RunSet,
   wanted?: readonly MetricRequest[],
-  allowNew = false,
+  { allowNew, hasSmallStores }: SelectionOptions = {},
 ): MetricSelection {
   if (isExternalSet(head)) {
     const { pairs, notes } = selectExternalMetrics(base, head, wanted);
@@ -98,15 +107,20 @@ export function selectGateMetrics(
     ? headSubjects.filter((subject) => !baseSubjects.includes(subject))
     : [];
   const eligible = [...sharedSubjects, ...newSubjects];
-  const { pairs: selected, notes } =
+  const { pairs: all, notes } =
     wanted === undefined
       ? selectDefaults(base, head, eligible)
       : selectRequested(base, head, eligible, wanted);
+  const omitted = hasSmallStores && wanted === undefined ? all.filter(isTailOfFullScan) : [];
+  const selected = all.filter((pair) => !omitted.includes(pair));
   const wrong = listWrongSubjects(head, wanted)
     .filter((subject) => !selected.some((pair) => pair.head.of === subject))
     .map((subject) => pairMetrics(base, head, subject).find((pair) => pair.head.wrongWork)!);
   const pairs = [...selected, ...wrong];
-  const ungated = eligible.filter((subject) => !pairs.some((pair) => pair.base.of === subject));
+  const ungated = [
+    ...eligible.filter((subject) => !pairs.some((pair) => pair.base.of === subject)),
+    ...omitted.map(({ name }) => name),
+  ];
   const unpaired = [...baseSubjects, ...headSubjects].filter(
     (subject) => !eligible.includes(subject),
   );
@@ -125,6 +139,15 @@ export function selectGateMetrics(
         : [`measured in only one of the two versions: ${unpaired.join(", ")}`]),
     ],
   };
+}
+
+/**
+ * A full scan is timed in chunks of up to 1,000 records. With a hundred chunks, its p99 is the
+ * slowest of them, which varies too much for any verdict.
+ */
+function isTailOfFullScan({ head: { of, metricName } }: MetricPair): boolean {
+  const isScan = of.split(" ").some((word) => word === "readseq" || word === "readreverse");
+  return isScan && metricName === P99.name;
 }
 
 /** Lists the subjects that failed a check, unless every request names another store. */

@@ -37,6 +37,22 @@ function evaluate(base: RunSet, head: RunSet, ...wanted: string[]) {
 describe("evaluateRunSets", () => {
   const base = makeRunSet({ seed: 1, runs: 10 });
 
+  test("on stores that the gate has shrunk, the p99 of a full scan is gated only by name", () => {
+    const scan = JSON.parse(JSON.stringify(base).replaceAll("readrandom", "readseq")) as RunSet;
+    const set = { ...base, metrics: [...base.metrics, ...scan.metrics] };
+    const options = { rules: DEFAULT_RULES, allowDifferent: false, hasSmallStores: true } as const;
+    const { metrics, notes } = evaluateRunSets(set, set, { ...options, wanted: undefined });
+    expect(metrics.map(({ name }) => name)).toEqual([
+      "lsm readrandom opsPerSec",
+      "lsm readrandom p99",
+      "lsm readseq opsPerSec",
+    ]);
+    expect(notes).toContain("not gated: lsm readseq p99; use --metrics to select it");
+    const named = evaluateRunSets(set, set, { ...options, wanted: parseRequests("readseq p99") });
+    expect(named.metrics).toMatchObject([{ name: "lsm readseq p99" }]);
+    expect(evaluate(set, set).metrics).toHaveLength(4);
+  });
+
   test("20 % slower is a regression, and 20 % faster is an improvement", () => {
     const slower = evaluate(base, makeRunSet({ seed: 2, runs: 10, slowdown: 1.2 }));
     expect(slower.metrics.map(({ verdict }) => verdict)).toEqual(["regressed", "regressed"]);
