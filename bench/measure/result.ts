@@ -130,10 +130,12 @@ export interface Settling {
  * nothing was written since the previous call and nothing is left to compact.
  *
  * @param isUnsettled defers that work again instead of waiting for it. Default: false.
+ * @param isBrief trusts the first sign that the store is idle. Default: false.
  */
 export type Settle = (
   store: Pick<Engine, "durability" | "supports" | "stats" | "flush">,
   isUnsettled?: boolean,
+  isBrief?: boolean,
 ) => Promise<Settling | undefined>;
 
 interface RowInputs {

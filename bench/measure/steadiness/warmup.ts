@@ -43,6 +43,12 @@ interface WarmupPlan {
   readonly limitNs: number;
   readonly isNewProcess: boolean;
   readonly isNative: boolean;
+  /** Whether the previous run has done all that a warm-up with writes is for. */
+  readonly isWarmForWrites?: boolean;
+}
+
+export function isWritingMuch(writes: number, operations: number): boolean {
+  return writes >= WRITE_FRACTION_MIN * operations;
 }
 
 export class WarmupCheck {
@@ -73,7 +79,7 @@ export class WarmupCheck {
     this.#counts.push(counts);
     if (last === undefined) return false;
     this.#rates.push(Math.log((operations - last.operations) / (ns - last.ns)));
-    const isWriting = writes >= WRITE_FRACTION_MIN * operations;
+    const isWriting = !this.#plan.isWarmForWrites && isWritingMuch(writes, operations);
     const isCompiled = !isWriting || ns - this.#startNs >= this.#writingNsMin;
     const isSteady = isCompiled && this.isLongEnough && hasLevelledOff(this.#rates);
     this.wasSteady ||= isSteady;

@@ -22,12 +22,13 @@ import { measureInCalls } from "../../measure/calls.ts";
 import { loadInBatches } from "../../measure/load.ts";
 import { type RunOptions, runPhase } from "../../measure/phase.ts";
 import type { Progress } from "../../measure/progress.ts";
-import { countRowOperations } from "../../measure/result.ts";
+import { countRowOperations, countWrites } from "../../measure/result.ts";
 import {
   type MeasuredOutcome,
   makeWorkload,
   type SharedWorkload,
 } from "../../measure/shared-workload.ts";
+import { isWritingMuch } from "../../measure/steadiness/warmup.ts";
 import type { MeasuredStore } from "../../measure/store.ts";
 import { throttleToCompactions } from "../../measure/without-debt.ts";
 import type { KeptFolder, PlannedRun } from "../../plan/planned-run.ts";
@@ -64,6 +65,8 @@ export interface StoreState {
   readonly space: SpaceCheck;
   /** Bytes of keys and values that were loaded; absent if an earlier trial loaded them. */
   loadedBytes?: number;
+  /** Whether the last run has written enough to count as a warm-up for writes. */
+  wasWriting?: boolean;
 }
 
 export function createStoreState(
@@ -179,7 +182,9 @@ export class Execution {
     const isFirst = activity.openMs === 0;
     activity.openMs ||= (clock.now() - startNs) / 1e6;
     const measurement = this.#createMeasurement(next, isFirst, () => store);
-    const before = await settle?.(opened, measurement.skipsSettlingBefore);
+    // The next warm-up on an aged store would absorb the end of a compaction that went unnoticed.
+    const isBrief = this.#run.isAged === true && next !== undefined;
+    const before = await settle?.(opened, measurement.skipsSettlingBefore, isBrief);
     const store: MeasuredStore = await this.#reopenIfCold(opened);
     await this.#injectFaultsEarly();
     space.sampleData(this.#workload, activity);
@@ -194,10 +199,11 @@ export class Execution {
       return measurement.measure(measure);
     });
     this.failure = outcome.failure;
+    this.#storeState.wasWriting = isWritingMuch(countWrites(outcome), outcome.operations);
     this.#target.checkMemory?.();
     // A run that has already failed produces a partial row with its own reason.
     if (outcome.failure === undefined) checkCompactions(store.stats());
-    const after = await settle?.(store, measurement.skipsSettlingAfter);
+    const after = await settle?.(store, measurement.skipsSettlingAfter, isBrief);
     const settling = measurement.charge(after, outcome.elapsedNs);
     const unread = await this.readBack();
     if (checked !== undefined) onHistory?.(this.#history.events);
@@ -335,7 +341,8 @@ export class Execution {
   ): Measurement {
     const observer = this.#observer;
     if (!this.#run.isAged) return new PlainRun(this.#run, next, this.#workload, observer.slices);
-    return new SteadyRun(this.#run, { workload: this.#workload, getStore, observer, isFirst });
+    const parts = { workload: this.#workload, getStore, observer, isFirst };
+    return new SteadyRun(this.#run, { ...parts, followsWrites: this.#storeState.wasWriting });
   }
 
   async #measure(store: MeasuredStore, own: PhaseSettings): Promise<MeasuredOutcome> {

@@ -9,7 +9,7 @@
 //     ends with, however long it is.
 
 import type { Engine } from "../../../engines/engine.ts";
-import { isNativeEngine } from "../../../engines/registry.ts";
+import { isNativeEngine, mayWriteInMap } from "../../../engines/registry.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import type { Workload } from "../../../workloads/workload.ts";
 import { chargePostponedWork } from "../../measure/costs/postponed-work.ts";
@@ -32,6 +32,7 @@ interface SteadyRunParts {
   readonly observer: Pick<RunObserver, "slices" | "watch">;
   /** Whether this is the first run of its process. */
   readonly isFirst: boolean;
+  readonly followsWrites?: boolean | undefined;
 }
 
 export class SteadyRun implements Measurement {
@@ -89,6 +90,7 @@ export class SteadyRun implements Measurement {
       limitNs: 1e9 * workload.warmupSeconds,
       isNewProcess: this.#parts.isFirst,
       isNative: isNativeEngine(this.#run.engine),
+      isWarmForWrites: this.#parts.followsWrites === true && !mayWriteInMap(this.#run.engine),
     });
     // At a fixed rate, the rate is steady long before the latencies are.
     const isChecked = offer.kind === "closed" && this.#hasOneGenerator;

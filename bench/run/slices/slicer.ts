@@ -137,7 +137,7 @@ export class Slicer implements RunSlices {
    * Waits for the store's background work, unless `isUnsettled` lets that work overlap with the
    * next run. Call after loading and after each measured part.
    */
-  readonly settle: Settle = async (engine, isUnsettled = false) => {
+  readonly settle: Settle = async (engine, isUnsettled = false, isBrief = false) => {
     this.#resume();
     // At durability `memory`, an engine may not have written anything yet.
     const isInMemory = this.#isKilled && engine.durability === "memory";
@@ -149,6 +149,7 @@ export class Slicer implements RunSlices {
       dir: this.#dir,
       engine,
       onDebt: this.#reportDebt,
+      isBrief,
       ...(this.#isKilled && { flush: () => engine.flush() }),
       shouldStop: () => this.#signal.aborted,
     });

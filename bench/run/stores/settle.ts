@@ -20,6 +20,7 @@ interface SettleOptions {
   readonly shouldStop?: () => boolean;
   /** Called periodically with the bytes that remain to be compacted. */
   readonly onDebt?: (bytes: number) => void;
+  readonly isBrief?: boolean;
 }
 
 const PROCESS_COUNTERS: ProcessCounters = {
@@ -38,6 +39,7 @@ export async function settle({
   flush,
   shouldStop = () => false,
   onDebt = () => {},
+  isBrief = false,
 }: SettleOptions): Promise<Settling> {
   const meter = new CostMeter(processTreeCounters);
   const startNs = systemClock.now();
@@ -52,6 +54,7 @@ export async function settle({
     debtBytes,
     shouldStop,
     onDebt,
+    isBrief,
   });
   checkCompactions(engine.stats());
   const idleNs = systemClock.now();

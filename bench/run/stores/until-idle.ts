@@ -57,6 +57,8 @@ interface IdleOptions {
   readonly shouldStop: () => boolean;
   /** Called every 10 seconds with the remaining debt. */
   readonly onDebt: (bytes: number) => void;
+  /** Whether an engine that is idle at the first check gets no further ones. Default: false. */
+  readonly isBrief?: boolean;
 }
 
 interface IdleOutcome {
@@ -102,7 +104,7 @@ export async function waitUntilIdle(
   let reportedNs = start.ns;
   let lastDebtNs = start.ns;
   let before = start;
-  for (let idle = 0; ; ) {
+  for (let idle = options.isBrief ? IDLE_CHECKS - 1 : 0; ; ) {
     await new Promise<void>((resolve) => process.timer.after(IDLE_CHECK_NS, resolve));
     const now = takeSample();
     const isIdle = hasBeenIdle(before, now);

@@ -53,6 +53,10 @@ test("writes go on until they have overwritten the store four times, unless they
   expect(countWindows(repeat(200, 40), 0.05).windows).toBe(5);
 });
 
+test("a run that follows one with many writes waits only for a steady rate", () => {
+  expect(countWindows(repeat(200, 60), 0.5, false, { isWarmForWrites: true }).windows).toBe(5);
+});
+
 test("writes that could not overwrite the store once in the time are not waited for", () => {
   expect(countWindows(repeat(30, 60), 0.5).windows).toBe(5);
   expect(countWindows(repeat(40, 60), 0.5).windows).toBeUndefined();

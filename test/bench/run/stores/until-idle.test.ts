@@ -26,6 +26,7 @@ interface Scenario {
   readonly cpuSeconds?: (seconds: number) => number;
   readonly writtenBytes?: (seconds: number) => number | undefined;
   readonly stopAfterSeconds?: number;
+  readonly isBrief?: boolean;
 }
 
 async function simulateWait(scenario: Scenario) {
@@ -45,6 +46,7 @@ async function simulateWait(scenario: Scenario) {
       debtBytes: () => debtBytes(seconds()),
       shouldStop: () => seconds() > stopAfterSeconds,
       onDebt: (bytes) => reportedDebts.push(bytes),
+      isBrief: scenario.isBrief ?? false,
     }),
   );
   return { waited: seconds(), worked: workNs / 1e9, leftBytes, reportedDebts };
@@ -143,6 +145,16 @@ describe("with an engine that does not report its compaction debt, the wait", ()
     const { waited } = await simulateWait({ debtBytes, cpuSeconds: (seconds) => seconds });
     expect(waited).toBeCloseTo(120, 0);
   });
+});
+
+test("a brief wait ends at the first check, unless the engine is busy then", async () => {
+  const wait = (busySeconds: number, isBrief: boolean) => {
+    const cpuSeconds = (seconds: number) => Math.min(seconds, busySeconds);
+    return simulateWait({ debtBytes: () => undefined, cpuSeconds, isBrief });
+  };
+  expect((await wait(0, true)).waited).toBeCloseTo(0.02);
+  expect((await wait(0, false)).waited).toBeCloseTo(0.08);
+  expect(await wait(1, true)).toEqual(await wait(1, false));
 });
 
 test("debt that only further writes can reduce is not waited for", () => {
