@@ -46,10 +46,10 @@ interface CompareOptions extends Pick<SideBySideOptions, "dir" | "session" | "sc
 }
 
 /** The first rounds measure for this part of the time. Later ones have fewer engines. */
-const ROUND_FRACTION = 0.11;
+const ROUND_FRACTION = 0.132;
 const WORKLOAD_SECONDS = { min: 0.05, max: 1.5 };
 /** The rate of a workload that writes much rises and falls with each flush and compaction. */
-const WRITING = { fractionMin: 0.25, factor: 3 };
+const WRITING = { fractionMin: 0.25, factor: 4 };
 /** Only the first workload, and those that write much, use all of their warm-up. */
 const WARMUP_FACTOR = 2.5;
 
