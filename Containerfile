@@ -24,14 +24,14 @@ RUN npm pkg delete devDependencies peerDependenciesMeta \
   && mv node_modules /out/ringbench/
 
 FROM ${BASE}
-# Node needs libatomic1, the `charts` command needs a font, network partitions need iproute2, and
-# the fault suite needs strace. Under Kubernetes, faults of the kind `command` run kubectl. The
-# PostgreSQL package creates a database cluster and a private key; both are unused, so they are
-# removed.
+# Node needs libatomic1, the `charts` command needs a font, network partitions need iproute2, the
+# fault suite needs strace, and `--cold` needs fincore from util-linux-extra. Under Kubernetes,
+# faults of the kind `command` run kubectl. The PostgreSQL package creates a database cluster and a
+# private key; both are unused, so they are removed.
 RUN apt-get update \
   && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends \
     etcd-server postgresql redis-server \
-    fonts-liberation iproute2 kubectl libatomic1 strace tini \
+    fonts-liberation iproute2 kubectl libatomic1 strace tini util-linux-extra \
   && rm -rf /var/lib/apt/lists/* /var/cache/apt/archives/*.deb \
     /var/lib/postgresql/* /etc/ssl/private/*
 COPY --from=build /out/node /usr/local/bin/node

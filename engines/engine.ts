@@ -317,8 +317,9 @@ export interface EngineStats {
   /** Bytes on disk that a merge or compaction could reclaim. */
   readonly deadBytes?: number;
   readonly files?: number;
+  /** A benchmark of a single engine replaces it with the size of the engine's folder. */
   readonly diskBytes?: number;
-  /** Space that closing frees, and that `diskBytes` omits. `choose` then trusts `diskBytes`. */
+  /** Space within the files that closing frees. It counts only for the peak size on disk. */
   readonly reservedDiskBytes?: number;
   /** The part of `diskBytes` in files that compactions have replaced, but not yet deleted. */
   readonly obsoleteBytes?: number;
@@ -574,9 +575,8 @@ export interface EngineModule {
     changes: EngineOptions["settings"],
   ): EngineOptions["settings"];
   /**
-   * Preloads the modules that these settings refer to, so that `open` depends only on its options.
-   * Simulations need this, because they cannot read real files in virtual time. Absent if no
-   * setting refers to a module.
+   * Preloads the engine's package, or the modules that these settings refer to. They are then not
+   * part of the time to open, and a simulation need not read real files in virtual time.
    */
   prepare?(settings: EngineOptions["settings"]): Promise<void>;
   /** Whether the engine is a shared library behind the adapter in engines/drivers/. */

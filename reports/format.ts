@@ -167,3 +167,8 @@ export function joinWithConjunction(
 export function formatCountRange(values: readonly number[]): string {
   return [...new Set([Math.min(...values), Math.max(...values)])].join(" to ");
 }
+
+/** Formats the memory of an engine, which is a difference of two processes and not exact. */
+export function formatMemory(bytes: number | undefined): string {
+  return bytes !== undefined && bytes < 2 ** 20 ? "<1\u202fMiB" : formatBytes(bytes);
+}

@@ -109,16 +109,55 @@ const NO_SUFFIX = -1;
 /** A loop copies up to this many bytes faster than `TypedArray.set` does. */
 const LOOP_BYTES_MAX = 32;
 const NO_BYTES = new Uint8Array(0);
+/** Keys whose numbers grow then rarely need a new buffer. */
+const SPARE_KEY_BYTES = 4;
+
+/** The keys and values of one call. */
+class CallBuffers {
+  readonly writes: KeyGroup = { count: 0, keyNumbers: [], keys: [], values: [] };
+  readonly reads: KeyGroup = { count: 0, keyNumbers: [], keys: [], values: [] };
+  readonly #values: Scratch[] = [];
+  /** The keys share one buffer, because a buffer of its own would cost each a kilobyte. */
+  #keyBytes = NO_BYTES;
+  #slotBytes = 0;
+  /** Each slot has a view of an even and of an odd length, since numbers differ by a digit. */
+  #views: (Uint8Array | undefined)[] = [];
+
+  /** @param suffix a byte to append, or `NO_SUFFIX` */
+  copyKey(index: number, key: Uint8Array, suffix: number): Uint8Array {
+    const length = suffix === NO_SUFFIX ? key.length : key.length + 1;
+    if (length > this.#slotBytes || (index + 1) * this.#slotBytes > this.#keyBytes.length) {
+      // The earlier keys of this call stay valid in the former buffer.
+      this.#slotBytes = Math.max(this.#slotBytes, length + SPARE_KEY_BYTES);
+      const slots = Math.max(2 * (index + 1), this.#views.length / 2);
+      this.#keyBytes = new Uint8Array(slots * this.#slotBytes);
+      this.#views = Array.from({ length: 2 * slots });
+    }
+    const at = 2 * index + (length & 1);
+    let view = this.#views[at];
+    if (view?.length !== length) {
+      const start = index * this.#slotBytes;
+      view = this.#keyBytes.subarray(start, start + length);
+      this.#views[at] = view;
+    }
+    fill(view, key, suffix);
+    return view;
+  }
+
+  copyValue(index: number, value: Uint8Array): Uint8Array {
+    if (index === this.#values.length) this.#values.push(new Scratch());
+    return copy(this.#values[index]!, value, NO_SUFFIX);
+  }
+}
+
+/** These serve all clients whose operations are copied at once. */
+const sharedBuffers = new CallBuffers();
 
 class AccessClient implements WorkloadClient {
   readonly #client: RepeatingClient;
   readonly #access: Access;
   readonly #random: Random;
-  readonly #writes: KeyGroup = { count: 0, keyNumbers: [], keys: [], values: [] };
-  readonly #reads: KeyGroup = { count: 0, keyNumbers: [], keys: [], values: [] };
-  /** A buffer for each key of a call, and for each value that must be copied. */
-  readonly #keys: Scratch[] = [];
-  readonly #values: Scratch[] = [];
+  readonly #buffers = new CallBuffers();
   readonly #lower = new Scratch();
   readonly #upper = new Scratch();
   readonly #range: { -readonly [Name in keyof ScanRange]: ScanRange[Name] };
@@ -145,15 +184,16 @@ class AccessClient implements WorkloadClient {
 
   #completeRead(operation: Operation): void {
     const { multiGet } = this.#access;
+    const buffers = operation.isCopied ? sharedBuffers : this.#buffers;
     if (multiGet === 1) {
-      if (this.#drawMiss(operation)) operation.key = copyInto(this.#keys, 0, operation.key, ABSENT);
+      if (this.#drawMiss(operation)) operation.key = buffers.copyKey(0, operation.key, ABSENT);
       return;
     }
-    const group = this.#reads;
+    const group = buffers.reads;
     let count = 0;
     do {
       const suffix = this.#drawMiss(operation) ? ABSENT : NO_SUFFIX;
-      group.keys[count] = copyInto(this.#keys, count, operation.key, suffix);
+      group.keys[count] = buffers.copyKey(count, operation.key, suffix);
       group.keyNumbers[count] = operation.keyNumber;
     } while (++count < multiGet && this.#client.repeat(operation));
     if (group.keys.length > count) group.keys.length = count;
@@ -170,15 +210,14 @@ class AccessClient implements WorkloadClient {
   }
 
   #completeBatch(operation: Operation): void {
-    const group = this.#writes;
+    const buffers = operation.isCopied ? sharedBuffers : this.#buffers;
+    const group = buffers.writes;
     const client = this.#client;
     let count = 0;
     do {
       const { key, value } = operation;
-      group.keys[count] = client.keepsKeys ? key : copyInto(this.#keys, count, key, NO_SUFFIX);
-      group.values[count] = client.reusesValues
-        ? copyInto(this.#values, count, value, NO_SUFFIX)
-        : value;
+      group.keys[count] = client.keepsKeys ? key : buffers.copyKey(count, key, NO_SUFFIX);
+      group.values[count] = client.reusesValues ? buffers.copyValue(count, value) : value;
       group.keyNumbers[count] = operation.keyNumber;
     } while (++count < this.#access.batch && client.repeat(operation));
     group.count = count;
@@ -198,20 +237,18 @@ class AccessClient implements WorkloadClient {
   }
 }
 
-function copyInto(buffers: Scratch[], index: number, bytes: Uint8Array, suffix: number) {
-  if (index === buffers.length) buffers.push(new Scratch());
-  return copy(buffers[index]!, bytes, suffix);
-}
-
 /** @param suffix a byte to append, or `NO_SUFFIX` */
 function copy(scratch: Scratch, source: Uint8Array, suffix: number): Uint8Array {
   const length = suffix === NO_SUFFIX ? source.length : source.length + 1;
   scratch.reserve(length);
-  const { bytes } = scratch;
+  fill(scratch.bytes, source, suffix);
+  return scratch.view(length);
+}
+
+function fill(bytes: Uint8Array, source: Uint8Array, suffix: number): void {
   if (source.length > LOOP_BYTES_MAX) bytes.set(source);
   else for (let i = 0; i < source.length; i++) bytes[i] = source[i]!;
   if (suffix !== NO_SUFFIX) bytes[source.length] = suffix;
-  return scratch.view(length);
 }
 
 function copyPrefix(scratch: Scratch, key: Uint8Array): Uint8Array {

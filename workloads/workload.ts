@@ -57,6 +57,8 @@ export interface Operation {
   scanLength: number;
   /** Present if one call has several keys. It then replaces `key`, `keyNumber` and `value`. */
   group?: KeyGroup | undefined;
+  /** Whether the caller copies the operation before any client draws another. Default: false. */
+  readonly isCopied?: boolean;
   /** Present for a scan that does more than read records from `key` upwards. */
   range?: ScanRange | undefined;
   /** For a trace that is replayed in time, the TTL of a written record; 0 for none. */

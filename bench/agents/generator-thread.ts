@@ -3,6 +3,7 @@
 import assert from "node:assert";
 import { parentPort } from "node:worker_threads";
 import type { Engine } from "../../engines/engine.ts";
+import { isNativeEngine } from "../../engines/registry.ts";
 import { takeTurn } from "../measure/checks/thread-turns.ts";
 import { loadMeasuredEngine } from "../stores/measured-engine.ts";
 import { registerOwnImports } from "../system/own-imports.ts";
@@ -37,6 +38,7 @@ port.on("message", async (task: GeneratorTask | GeneratorCall | "release" | "end
     const { part, control } = task;
     const { engine, runner } = await attachToEngine(task);
     await runner.prepare(part);
+    const before = countUserBytes(task, engine);
     reply({ kind: "ready" });
     await waitForBegin(control);
     const interrupt = new AbortController();
@@ -54,11 +56,19 @@ port.on("message", async (task: GeneratorTask | GeneratorCall | "release" | "end
       warmupFinished: warmedUp,
       ...createTakeOption(control),
     });
-    reply({ kind: "done", result });
+    const { read, written } = countUserBytes(task, engine);
+    const userBytes = { read: read - before.read, written: written - before.written };
+    reply({ kind: "done", result: { ...result, userBytes } });
   } catch (error) {
     reply({ kind: "failed", message: (error as Error).message });
   }
 });
+
+/** Each session of a native store has its own counters. Other engines count in their owner. */
+function countUserBytes(shared: SharedEngine, engine: Engine) {
+  const stats = isNativeEngine(shared.engine) ? engine.stats() : {};
+  return { read: stats.userBytesRead ?? 0, written: stats.userBytesWritten ?? 0 };
+}
 
 async function makeCall({ id, call, ...shared }: GeneratorCall): Promise<GeneratorResponse> {
   try {

@@ -12,6 +12,7 @@ import { once } from "node:events";
 import { Worker } from "node:worker_threads";
 import type { Engine, EngineHandle } from "../../engines/engine.ts";
 import { EngineError } from "../../engines/errors.ts";
+import { sum } from "../../engines/sum.ts";
 import {
   createWorkerEntry,
   getWorkerEnvironment,
@@ -234,7 +235,7 @@ export class Generators {
       options.sample?.merge(parts.map(({ sample }) => sample!));
       options.onThreads?.(this.#listCallers(handle, others.length));
       const merged = leaveOutGenerators(mergeGenerators([first, ...parts], options), parts);
-      return { ...merged, cores: this.#cores };
+      return { ...addUserBytes(merged, parts), cores: this.#cores };
     } catch (error) {
       stop();
       throw error;
@@ -287,9 +288,29 @@ function leaveOutGenerators(outcome: MeasuredOutcome, others: readonly Generator
   const costs = { ...outcome.watched.costs };
   for (const { harness } of others.map((part) => part.outcome)) {
     costs.cpuNs = Math.max(0, costs.cpuNs - (harness?.cpuNs ?? 0));
-    if (costs.peakAnonymousBytes) costs.peakAnonymousBytes -= harness?.residentBytes ?? 0;
+    for (const name of ["peakAnonymousBytes", "peakNativeBytes"] as const)
+      costs[name] &&= Math.max(0, costs[name] - (harness?.residentBytes ?? 0));
   }
   return { ...outcome, watched: { ...outcome.watched, costs } };
+}
+
+/** The first thread has seen the bytes that the engine wrote for all, but only its own writes. */
+function addUserBytes(outcome: MeasuredOutcome, others: readonly GeneratorPart[]): MeasuredOutcome {
+  const read = sum(others, ({ userBytes }) => userBytes?.read ?? 0);
+  const written = sum(others, ({ userBytes }) => userBytes?.written ?? 0);
+  const counted = { ...outcome, otherUserBytes: { read, written } };
+  const { costs, samples = [] } = outcome.watched ?? {};
+  if (written === 0 || costs?.userBytesWritten === undefined) return counted;
+  const firstBytes = samples[0]?.stats.userBytesWritten ?? 0;
+  const ownBytes = (samples.at(-1)?.stats.userBytesWritten ?? 0) - firstBytes;
+  if (ownBytes === 0) return counted;
+  const scale = (bytes: number) => Math.round(bytes * (1 + written / ownBytes));
+  const scaled = samples.map(({ atMs, stats }) => {
+    const userBytesWritten = firstBytes + scale(stats.userBytesWritten! - firstBytes);
+    return { atMs, stats: { ...stats, userBytesWritten } };
+  });
+  const all = { ...costs, userBytesWritten: scale(costs.userBytesWritten) };
+  return { ...counted, watched: { ...outcome.watched, costs: all, samples: scaled } };
 }
 
 interface Thread {

@@ -22,6 +22,8 @@ export interface GeneratorPart {
   /** Whether the store runs in other processes. */
   readonly isElsewhere: boolean;
   readonly sample?: SampleReport | undefined;
+  /** What a thread has read and written through its own session of a native store. */
+  readonly userBytes?: MeasuredOutcome["otherUserBytes"];
 }
 
 /**

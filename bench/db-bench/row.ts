@@ -8,6 +8,7 @@ import {
 import type { Interval, OperationResult, Row } from "../../reports/model/result.ts";
 import type { DbBenchmark } from "../../workloads/db-bench/benchmarks.ts";
 import { OPERATION_NAMES, OperationKind } from "../../workloads/workload.ts";
+import type { DiskUsage } from "../system/data-files.ts";
 import type { NativeReport } from "./output.ts";
 import { NATIVE_KEY_BYTES } from "./plan.ts";
 
@@ -25,7 +26,7 @@ export interface NativeRowInputs {
   readonly threads: number;
   readonly intervals: Interval[];
   /** Number and total size of the files in the data directory at the end of the benchmark. */
-  readonly disk: { readonly files: number; readonly bytes: number };
+  readonly disk: DiskUsage;
   readonly notes: readonly string[];
 }
 
@@ -197,8 +198,8 @@ function toEngineStats(report: NativeReport, inputs: NativeRowInputs): EngineSta
       : {}),
     ...(stalls === undefined ? {} : { stalls }),
     ...(stallNs === undefined ? {} : { stallNs }),
-    files: inputs.disk.files,
-    diskBytes: inputs.disk.bytes,
+    files: inputs.disk.fileBytes.length,
+    diskBytes: inputs.disk.usedBytes,
   };
 }
 

@@ -143,6 +143,8 @@ interface RowInputs {
   readonly engine: Pick<Engine, "stats" | "supports">;
   /** The engine's statistics before the measurement; absent if it was opened for this row. */
   readonly statsBefore?: EngineStats;
+  /** Default: those that the engine reports now. */
+  readonly statsAfter?: EngineStats | undefined;
   readonly benchmark: string;
   /** 1-based number of the repeat. */
   readonly run: number;
@@ -192,7 +194,8 @@ export function makeRow(
   const note = hasWritten({ ...outcome, ...outcome.watched })
     ? describeDurability(inputs.durability, inputs.engine.supports, platform)
     : undefined;
-  const stats = computeStatsDelta(inputs.statsBefore ?? {}, inputs.engine.stats());
+  const { statsBefore = {}, statsAfter = inputs.engine.stats() } = inputs;
+  const stats = computeStatsDelta(statsBefore, statsAfter);
   const row: Row = {
     engine: inputs.module.name,
     store: inputs.module.store ?? { engine: inputs.module.name },

@@ -42,6 +42,8 @@ export type MeasuredOutcome = RunOutcome &
      * records. Each of n generators uses every nth number, and they advance at different speeds.
      */
     readonly contiguousInserts?: number;
+    /** The bytes of the other generator threads, which a native engine's statistics lack. */
+    readonly otherUserBytes?: { readonly read: number; readonly written: number } | undefined;
   };
 
 /** Runs a phase on several load generators; see `Generators.run`. */

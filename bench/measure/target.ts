@@ -102,6 +102,7 @@ export function newOperation(): Operation {
     scanLength: 0,
     group: undefined,
     range: undefined,
+    isCopied: false,
   };
 }
 

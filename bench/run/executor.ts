@@ -9,6 +9,7 @@ import { GateLink, readGateOrder } from "../system/gate-link.ts";
 import type { MemoryGroup } from "../system/process/memory-group.ts";
 import { executeRivalTrial } from "../targets/rival-target.ts";
 import type { RunTarget } from "../targets/run-target.ts";
+import type { CrashObserver } from "./checks/check.ts";
 import { type CheckedTrial, Checks } from "./checks/checks.ts";
 import type { HostContext } from "./context.ts";
 import { awaitSingleRow, type ExecuteRun, executeOnSameDataSet } from "./execute-run.ts";
@@ -72,16 +73,22 @@ export function createExecutor(context: HostContext, options: ExecutorOptions): 
   const fallback = new PlainFallback({ timeSlices, gate });
   const checks = new Checks();
   const describe = (trial: PlannedTrial, observer: RunObserver, opened?: OpenedStore) => {
-    const runAside: CheckedTrial["runAside"] = async (aside, crashObserver) => {
+    const executeAside = (aside: PlannedTrial, crashObserver?: CrashObserver) => {
       if (opened?.isLimited) throw new Error("another process would share the memory limit");
       const silent = { ...crashObserver, signal: observer.signal, progress: SILENT_PROGRESS };
       // A substitute stands only for measured trials, since the others may end with a kill.
-      const executeAside = aside.isUnmeasured ? executeTrial : execute;
-      return awaitSingleRow(executeAside(aside, silent, { dataParent, clock, timer, timeSlices }));
+      const executeWith = aside.isUnmeasured ? executeTrial : execute;
+      return executeWith(aside, silent, { dataParent, clock, timer, timeSlices });
     };
     const isKept = stores !== undefined || isKeptByUser(trial.kept);
     const origin = opened ? "opened" : isKept ? "kept" : "own";
-    return { trial, observer, origin, dataParent, runAside } satisfies CheckedTrial;
+    return {
+      trial,
+      observer,
+      origin,
+      dataParent,
+      ...collectAside(executeAside),
+    } satisfies CheckedTrial;
   };
   // The checks start real processes, which a substitute for the trials is there to avoid.
   const hasChecks = execute === executeTrial && readGateOrder()?.isChecked !== true;
@@ -128,6 +135,19 @@ export function createExecutor(context: HostContext, options: ExecutorOptions): 
     else yield* holdRows(measuring, observer.signal, finish);
   };
   return Object.assign(executeChecked, { prepare });
+}
+
+function collectAside(
+  execute: (trial: PlannedTrial, observer?: CrashObserver) => AsyncIterable<Row>,
+): Pick<CheckedTrial, "runAside" | "listAside"> {
+  return {
+    runAside: async (trial, observer) => awaitSingleRow(execute(trial, observer)),
+    async listAside(trial) {
+      const rows: Row[] = [];
+      for await (const row of execute(trial)) rows.push(row);
+      return rows;
+    },
+  };
 }
 
 /** Finishes the rows only after the crash check, whose verdict they carry. */

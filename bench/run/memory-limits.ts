@@ -21,32 +21,13 @@ export async function checkMemoryLimits(
   const engines = runs.filter(({ target }) => target === "engine");
   const [tightest] = engines.toSorted((a, b) => spareBytes(a) - spareBytes(b));
   if (tightest?.memoryBytes === undefined) return;
-  const { memoryBytes, cold: _, finds: __, isLoad: ___, rival: ____, workload, ...run } = tightest;
-  const { valueBytes } = workload;
-  const records = Math.min(workload.records, PROBE_RECORDS);
+  const { memoryBytes, cold: _, finds: __, isLoad: ___, rival: ____, ...run } = tightest;
   // Measure the memory of the harness alone, with the `null` engine, which stores nothing.
-  const { costs } = await execute(
-    {
-      ...run,
-      // Only a trace has recorded times.
-      ...(getReplaySpeed(run.offer) !== undefined && { offer: { kind: "closed" } }),
-      engine: "null",
-      engineSettings: {},
-      durability: "memory",
-      index: 0,
-      repeat: 1,
-      workload: {
-        name: "workloadc",
-        records,
-        valueBytes,
-        properties: {},
-        operations: 0,
-        warmupOperations: 0,
-        seconds: PROBE_SECONDS,
-      },
-    },
-    { signal: new AbortController().signal, progress: SILENT_PROGRESS },
-  );
+  const probe = { engine: "null", engineSettings: {}, durability: "memory" } as const;
+  const { costs } = await execute(toPlainReads({ ...run, ...probe, index: 0, repeat: 1 }), {
+    signal: new AbortController().signal,
+    progress: SILENT_PROGRESS,
+  });
   const harnessBytes = costs?.peakAnonymousBytes ?? 0;
   const { cacheBytes } = run;
   checkMemoryLimit({
@@ -56,6 +37,25 @@ export async function checkMemoryLimits(
     harnessBytes,
     engines: 1,
   });
+}
+
+/** Replaces the workload of a run with brief reads, which `null` can always serve. */
+export function toPlainReads(run: PlannedRun): PlannedRun {
+  const { records, valueBytes } = run.workload;
+  return {
+    ...run,
+    // Only a trace has recorded times.
+    ...(getReplaySpeed(run.offer) !== undefined && { offer: { kind: "closed" } }),
+    workload: {
+      name: "workloadc",
+      records: Math.min(records, PROBE_RECORDS),
+      valueBytes,
+      properties: {},
+      operations: 0,
+      warmupOperations: 0,
+      seconds: PROBE_SECONDS,
+    },
+  };
 }
 
 interface Limit {

@@ -3,6 +3,7 @@
 // executor measures and checks them.
 
 import { spreadEngineChecks } from "../../reports/analysis/engine-checks.ts";
+import { withholdFormerMetrics } from "../../reports/analysis/metrics/revisions.ts";
 import type { Row } from "../../reports/model/result.ts";
 import { InvalidRowError } from "../measure/result.ts";
 import type { Configuration } from "../plan/configurations.ts";
@@ -73,7 +74,8 @@ export async function driveTrials<Request extends TrialRequest>(
   };
   const planRound = async (round: number) => (await schedule.planRound(round)).map(toTrial);
   const outcome = await scheduler.run({ ...schedule, planRound });
-  const spread = spreadEngineChecks(outcome.results.flatMap(({ rows }) => rows));
+  const measured = outcome.results.flatMap(({ rows }) => rows);
+  const spread = withholdFormerMetrics(spreadEngineChecks(measured));
   const results = outcome.results.map((each) => {
     return { ...each, rows: spread.splice(0, each.rows.length) };
   });

@@ -2,6 +2,7 @@
 
 import fs from "node:fs";
 import path from "node:path";
+import { sum } from "../../engines/sum.ts";
 
 /** Lists all files recursively. `dir` may not exist, because the `null` engine has no directory. */
 export function listFilesRecursively(dir: string): string[] {
@@ -47,13 +48,35 @@ export function readIntoPageCache(dir: string): void {
   }
 }
 
-/** Counts allocated blocks: an lmdb map is a sparse file, so its length overstates its size. */
-export function listAllocatedBytes(dir: string): number[] {
-  return listFilesRecursively(dir).map((file) => {
-    return (fs.statSync(file, { throwIfNoEntry: false })?.blocks ?? 0) * 512;
-  });
+export interface DiskUsage {
+  /** The blocks of all files, as `du` counts them. */
+  readonly allocatedBytes: number;
+  /** Leaves out the blocks that files have reserved beyond their ends. */
+  readonly usedBytes: number;
+  /** The blocks of each file. */
+  readonly fileBytes: readonly number[];
 }
 
-export function measureDiskUsage(dir: string): number {
-  return listAllocatedBytes(dir).reduce((sum, bytes) => sum + bytes, 0);
+/**
+ * Measures a folder while its engine may be running. Neither number of a file is its size: a map is
+ * a sparse file with a length far beyond its blocks, and a log has blocks beyond its length.
+ */
+export function measureDiskUsage(dir: string): DiskUsage {
+  const files = listFileSizes(dir);
+  const fileBytes = files.map(({ blocks }) => 512 * blocks);
+  const usedBytes = sum(files, ({ size, blocks }) => Math.min(size, 512 * blocks));
+  return { allocatedBytes: sum(fileBytes), usedBytes, fileBytes };
+}
+
+function listFileSizes(dir: string): fs.Stats[] {
+  try {
+    return fs.readdirSync(dir).flatMap((name) => {
+      const file = path.join(dir, name);
+      const stats = fs.statSync(file, { throwIfNoEntry: false });
+      return stats?.isDirectory() ? listFileSizes(file) : (stats ?? []);
+    });
+  } catch {
+    // The engine has no folder, or a compaction has just removed this one.
+    return [];
+  }
 }

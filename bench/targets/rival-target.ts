@@ -13,9 +13,8 @@
 // 5. A process that exits without reporting every benchmark has failed, whatever its exit code.
 //    So has one that does not confirm a fixed rate (pacing.ts); it is killed.
 
-import path from "node:path";
 import { EngineError } from "../../engines/errors.ts";
-import { nodeFileSystem } from "../../engines/storage/machine.ts";
+import { COSTS_REVISION } from "../../reports/analysis/metrics/revisions.ts";
 import type { Row } from "../../reports/model/result.ts";
 import { addNotes, createNote } from "../../reports/model/row/row-notes.ts";
 import { ProgramMonitor } from "../db-bench/monitor.ts";
@@ -28,7 +27,7 @@ import type { RunProgress } from "../measure/progress.ts";
 import { stampMeasuredAt } from "../measure/result.ts";
 import type { PlannedRun, PlannedTrial } from "../plan/planned-run.ts";
 import { DataDir } from "../system/data-dir.ts";
-import { syncFiles } from "../system/data-files.ts";
+import { measureDiskUsage, syncFiles } from "../system/data-files.ts";
 import { MemoryGroup } from "../system/process/memory-group.ts";
 import { createEmptyRow } from "./empty-row.ts";
 
@@ -258,7 +257,7 @@ class Invocation {
         valueBytes,
         cacheBytes,
         threads,
-        disk: measureDirectory(this.#options.dir),
+        disk: measureDiskUsage(this.#options.dir),
         intervals: this.#progressParser.finishIntervals(report.operations, report.seconds),
         notes: this.#buildNotes(threads, endedByTime),
       },
@@ -268,6 +267,7 @@ class Invocation {
     return {
       ...addNotes(row, warnings),
       store: { engine: name },
+      costsRevision: COSTS_REVISION,
       ...stampMeasuredAt(),
       ...(endedByTime && { endedByTime }),
       ...(isCutShort && { cutShortOf: workload.operations }),
@@ -295,23 +295,4 @@ class Invocation {
     if (threads > 1) notes.push(`${threads} operating system threads`);
     return notes;
   }
-}
-
-/**
- * Counts the files in a directory and their total size, ignoring files that are deleted meanwhile.
- */
-function measureDirectory(dir: string): { readonly files: number; readonly bytes: number } {
-  let files = 0;
-  let bytes = 0;
-  for (const name of nodeFileSystem.listSync(dir)) {
-    try {
-      const file = nodeFileSystem.openSync(path.join(dir, name), "read");
-      bytes += file.sizeSync();
-      files++;
-      file.closeSync();
-    } catch {
-      // A compaction removed the file after it was listed.
-    }
-  }
-  return { files, bytes };
 }

@@ -15,6 +15,7 @@ import type { GeneratorThreads } from "../agents/generators.ts";
 import type { LoadDestination } from "../agents/protocol.ts";
 import type { NodeObserver } from "../explain/node-observer.ts";
 import { getReplaySpeed } from "../measure/loops/load-model.ts";
+import { findDriverEngine } from "../measure/native/native-clients.ts";
 import type { Watch } from "../measure/record/watch.ts";
 import { StoreSession } from "../measure/session.ts";
 import type { MeasuredOutcome, MeasureShared } from "../measure/shared-workload.ts";
@@ -230,6 +231,14 @@ function applyRecordChanges(
   return { records, properties: { ...properties, ...history } };
 }
 
+/** Opens the store, and returns the time that this took, without ringbench's part for a driver. */
+export async function openTimed(target: RunTarget, durability: Durability) {
+  const startNs = target.clock.now();
+  const store = await target.open(durability);
+  const openNs = findDriverEngine(store)?.session.openNs ?? target.clock.now() - startNs;
+  return { store, openMs: openNs / 1e6 };
+}
+
 /** Returns `fill` and `open` for a store that stays open between loading and measuring. */
 export function keepStoreOpen(store: MeasuredStore): Pick<RunTarget, "fill" | "open"> {
   return {
@@ -245,6 +254,8 @@ export function keepStoreOpen(store: MeasuredStore): Pick<RunTarget, "fill" | "o
 export async function createEngineTarget(parts: RunTargetOptions): Promise<RunTarget> {
   const { run, kept, dataDir } = parts;
   const engine = await loadMeasuredEngine(run.engine, run.engineSettings);
+  // `open` reports the same error, with its advice.
+  await engine.prepare?.(run.engineSettings).catch(() => {});
   const { end, ...generators } = await startLoadSources(parts, undefined);
   const dir = kept?.dir ?? dataDir.emptyDir("run");
   const opened = createSessionTarget(engine, {

@@ -51,6 +51,8 @@ export interface DriverSession {
   readonly handle: number;
   /** The session that opened the store, to which others attach. */
   readonly firstHandle: number;
+  /** The duration of `rb_open`; absent for a session that has attached. */
+  readonly openNs?: number;
 }
 
 /** Makes writes on other threads. Its methods copy their arguments. */

@@ -46,6 +46,7 @@ export interface DriverFunctions {
   release?(session: number, snapshot: number): number;
   compact?(session: number): number;
   attach?(session: number, buffer: Uint8Array, bufferBytes: number): number;
+  clients_revision?(): number;
   loop?(session: number, operation: number, count: number, records: number, seed: number): number;
 }
 
@@ -70,6 +71,7 @@ const ARGUMENTS: Readonly<Record<keyof DriverFunctions, readonly ArgumentType[]>
   compact: numbers(1),
   attach: ["f64", "buffer", "f64"],
   loop: numbers(5),
+  clients_revision: [],
 };
 
 /** Libraries stay loaded, because a Go runtime cannot be unloaded (golang/go#11100). */
@@ -105,6 +107,7 @@ export function loadDriver(description: DriverDescription): DriverFunctions {
     get_many: true,
     stats: true,
     loop: true,
+    clients_revision: true,
     export: exportExtension === undefined,
     snapshot: !supports.snapshot,
     release: !supports.snapshot,
@@ -120,6 +123,8 @@ export function loadDriver(description: DriverDescription): DriverFunctions {
     }
   });
   const functions = Object.fromEntries(entries) as DriverFunctions;
+  // Go initialises its packages in the background, and makes the first call wait for that.
+  functions.clients_revision?.();
   loaded.set(file, { library, functions });
   return functions;
 }

@@ -135,6 +135,7 @@ export const leveldbModule: EngineModule = {
   settings: createSettingSpecs,
   profiles: listProfiles,
   defaults: (cacheBytes) => readLeveldbSettings({ cacheBytes, settings: {} }),
+  prepare: async () => void (await loadClassicLevel()),
   async open(options) {
     readLeveldbSettings(options);
     const { ClassicLevel } = await loadClassicLevel();

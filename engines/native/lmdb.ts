@@ -149,10 +149,10 @@ export const lmdbModule: EngineModule = {
     },
   ],
   defaults: () => readSettings("lmdb", {}, SETTINGS),
+  prepare: async () => void (await loadLmdb()),
   async open(options) {
     const { readAhead } = readSettings("lmdb", options.settings, SETTINGS);
-    const load = () => import("lmdb");
-    const lmdbPackage = (await loadPackage("lmdb", PACKAGE, load)) as LmdbPackage;
+    const lmdbPackage = await loadLmdb();
     const folder = claimNativeFolder(lmdbModule, options);
     try {
       if (options.strictRecovery) {
@@ -168,7 +168,7 @@ export const lmdbModule: EngineModule = {
   async attach(handle) {
     const options = createReaderOptions(handle);
     const { readAhead } = readSettings("lmdb", options.settings, SETTINGS);
-    const lmdbPackage = (await loadPackage("lmdb", PACKAGE, () => import("lmdb"))) as LmdbPackage;
+    const lmdbPackage = await loadLmdb();
     return attachTo(handle, (owner) => {
       const folder = getAttachedFolder(handle);
       const store = openLmdbStore(lmdbPackage, folder.dataDir, { readAhead });
@@ -176,6 +176,10 @@ export const lmdbModule: EngineModule = {
     });
   },
 };
+
+function loadLmdb(): Promise<LmdbPackage> {
+  return loadPackage("lmdb", PACKAGE, () => import("lmdb")) as Promise<LmdbPackage>;
+}
 
 /** Space for the pages that a commit copies: the upper levels, and a few more for each write. */
 const COMMIT_RESERVE_BYTES = 1024 * 1024;

@@ -143,6 +143,7 @@ export const rocksdbModule: EngineModule = {
   settings: createSettingSpecs,
   profiles: listProfiles,
   defaults: (cacheBytes) => readRocksSettings({ cacheBytes, settings: {} }),
+  prepare: async () => void (await loadRocksLevel()),
   async open(options) {
     const native = createRocksOptions(options);
     const RocksLevel = await loadRocksLevel();

@@ -82,6 +82,11 @@ interface SqlitePackage {
   DatabaseSync: typeof DatabaseSync;
 }
 
+function loadSqlite(): Promise<SqlitePackage> {
+  const load = () => import("node:sqlite");
+  return loadPackage("sqlite", "node:sqlite", load) as Promise<SqlitePackage>;
+}
+
 export const sqliteModule: EngineModule = {
   name: "sqlite",
   description: "SQLite through node:sqlite, with one table and a write-ahead log",
@@ -104,10 +109,10 @@ export const sqliteModule: EngineModule = {
     maxKeyBytes: KEY_BYTES_MAX,
     maxValueBytes: NATIVE_VALUE_BYTES_MAX,
   },
+  prepare: async () => void (await loadSqlite()),
   async open(options) {
     readSettings("sqlite", options.settings, {});
-    const load = () => import("node:sqlite");
-    const sqlitePackage = (await loadPackage("sqlite", "node:sqlite", load)) as SqlitePackage;
+    const sqlitePackage = await loadSqlite();
     const folder = claimNativeFolder(sqliteModule, options);
     try {
       const log = path.join(folder.dataDir, WAL_FILE_NAME);
@@ -121,8 +126,7 @@ export const sqliteModule: EngineModule = {
   },
   async attach(handle) {
     const options = createReaderOptions(handle);
-    const load = () => import("node:sqlite");
-    const sqlitePackage = (await loadPackage("sqlite", "node:sqlite", load)) as SqlitePackage;
+    const sqlitePackage = await loadSqlite();
     return attachTo(handle, (owner) => {
       const folder = getAttachedFolder(handle);
       const file = path.join(folder.dataDir, FILE_NAME);

@@ -21,6 +21,7 @@
 
 import assert from "node:assert";
 import fs from "node:fs";
+import { sum } from "../sum.ts";
 import { isLinux64, loadCLibrary } from "./c-library.ts";
 
 /** The calling conventions of these functions are those of 64-bit Linux. */
@@ -102,6 +103,11 @@ export function countMappedWrites(): void {
   for (const tail of mappedTails) tail.countWrites();
 }
 
+/** Returns the space that this thread's logs have reserved beyond their data, until they close. */
+export function countReservedBytes(): number {
+  return sum([...mappedTails], (tail) => tail.reservedBytes);
+}
+
 export class MappedTail {
   readonly #fd: number;
   /** The end offset of the written data. */
@@ -128,6 +134,10 @@ export class MappedTail {
 
   get end(): number {
     return this.#end;
+  }
+
+  get reservedBytes(): number {
+    return Math.max(0, this.#allocatedEnd - this.#end);
   }
 
   /** Returns false if the caller must use write(2) instead, and then call `noteWritten`. */

@@ -5,7 +5,7 @@ import { formatBytes, formatCount } from "../format.ts";
 import type { Row } from "../model/result.ts";
 import { explainPartialRow } from "./groups.ts";
 import { findMissingTime, isAllFailed, NOT_FOUND } from "./metrics/latencies.ts";
-import { DISK_BYTES, type Metric } from "./metrics/metrics.ts";
+import { DISK_BYTES, hasWrites, type Metric } from "./metrics/metrics.ts";
 import { countStepErrors, hasSteps } from "./metrics/steps.ts";
 import { findBacklogProblem } from "./overload.ts";
 
@@ -182,12 +182,13 @@ function computeMissedFraction({ perOperation }: Row): number {
 const DEBT_FRACTION_MAX = 0.1;
 
 /**
- * Only the `choose` command sets `reopenMs`. Its rows have the directory size after the store was
- * reopened, which is final unless compactions were still pending.
+ * The size is measured once the engine has settled. In earlier releases that was so only in
+ * `choose`, whose rows have `reopenMs`.
  */
 function isMeasuredAfterCompactions(row: Row, { name }: Metric): boolean {
-  const isDone = row.reopenMs !== undefined && row.compactionLeftBytes === undefined;
-  return name === DISK_BYTES.name && isDone;
+  if (name !== DISK_BYTES.name) return false;
+  if (row.costsRevision !== undefined) return row.settled !== undefined || !hasWrites(row);
+  return row.reopenMs !== undefined && row.compactionLeftBytes === undefined;
 }
 
 /**

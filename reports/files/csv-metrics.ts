@@ -24,6 +24,7 @@ const ENGINE_CPU_COLUMN = "engineCpuNsPerOperation";
 const ADDED_COLUMNS: readonly string[] = [
   ...[ENGINE_CPU_COLUMN, "threads"],
   ...["keysPerWrite", "keysPerRead", "misses", "keyShape", "scanMode", "clusterDigests"],
+  ...["engineMemoryBytes", "mappedBytes", "peakDiskBytes"],
 ];
 
 /** Says how the operations of a run reached its store. The cells of defaults are empty. */

@@ -60,7 +60,7 @@ function trimResult({ explanations: _profiles, ...result }: Result, hasDetails: 
 }
 
 /** The engine statistics used to evaluate a reproduction. MORE_STATS are kept if space permits. */
-const STATS = ["durability", "writeAmplification", "diskBytes", "library"];
+const STATS = ["durability", "writeAmplification", "diskBytes", "peakDiskBytes", "library"];
 /** What a metric is computed from. It is kept at any size if a claim names the metric. */
 const STATS_BY_METRIC = new Map<string | undefined, readonly string[]>([
   ["readAmplification", ["readAmplification"]],
@@ -71,13 +71,13 @@ const MORE_STATS = [...STATS_BY_METRIC.values()].flat();
 
 function trimRow(row: Row, names: readonly string[], hasDetails: boolean): Row {
   const { samples = [], events, eventsDropped, samplingMs, generators, ...others } = row;
-  const { latencyHistogram, latencyBuckets, dataBytes, costs, ...kept } = others;
+  const { latencyHistogram, latencyBuckets, dataBytes, liveBytes, costs, ...kept } = others;
   const debts = [row, ...samples].flatMap(({ stats }) => stats.compactionDebtBytes ?? []);
   const stats = {
     ...Object.fromEntries(names.map((name) => [name, row.stats[name]])),
     // These values replace the samples: the mean space amplification, its kind, and the peak debt.
     spaceAmplification: SPACE_AMPLIFICATION.read(row),
-    spaceMean: dataBytes === undefined ? row.stats.spaceMean : "writes",
+    spaceMean: (dataBytes ?? liveBytes) === undefined ? row.stats.spaceMean : "writes",
     compactionDebtBytes: debts.length === 0 ? undefined : Math.max(...debts.map(Number)),
   };
   const perOperation = row.perOperation.map(({ operation, count, returns, service, response }) => {
@@ -102,11 +102,12 @@ function trimRow(row: Row, names: readonly string[], hasDetails: boolean): Row {
     perOperation: hasDetails || hasSteps(row) ? perOperation : missed,
   };
   if (costs === undefined) return trimmed;
-  const { cpuNs, engineCpuNs, peakAnonymousBytes } = costs;
+  const { cpuNs, engineCpuNs, peakAnonymousBytes, engineMemoryBytes, mappedBytes } = costs;
   const minimalCosts = {
     cpuNs,
     ...(engineCpuNs !== undefined && { engineCpuNs }),
     ...(peakAnonymousBytes !== undefined && { peakAnonymousBytes }),
+    ...(engineMemoryBytes !== undefined && { engineMemoryBytes, mappedBytes }),
   };
   return { ...trimmed, costs: hasDetails ? costs : minimalCosts };
 }

@@ -50,6 +50,8 @@ export const baselineSchema = z.object({
       floors: z.record(z.string(), z.array(z.number().positive())).optional(),
       /** The part of a metric that is the overhead of a driver, where tables show it. */
       driverShares: z.record(z.string(), z.number().min(0).max(1)).optional(),
+      /** The metrics that an earlier release would have measured differently. */
+      redefined: z.array(z.string()).optional(),
     }),
   ),
 });

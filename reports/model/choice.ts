@@ -110,14 +110,18 @@ const choiceRowSchema = z.object({
   /** Peak anonymous memory. File-backed pages and shared memory are in `peakSharedBytes`. */
   peakMemoryBytes: z.number().optional(),
   peakSharedBytes: z.number().optional(),
+  /** These two without the harness. */
+  engineMemoryBytes: z.number().optional(),
+  mappedBytes: z.number().optional(),
   /** These two are totals over all trials. */
   deviceBytesRead: z.number().optional(),
   deviceBytesWritten: z.number().optional(),
   deviceBytesReadPerOperation: z.number().optional(),
   /** Bytes written to the device per byte of user data written. */
   writeAmplification: z.number().optional(),
-  /** The size of the data directory after a trial. */
+  /** The size of the data directory after a trial, and its peak, for the stated data. */
   diskBytes: z.number().optional(),
+  peakDiskBytes: z.number().optional(),
   /** Time to open after `kill -9`. */
   reopenMs: z.number().optional(),
   /** Whether the metrics had stabilised; `unsteady` names those that had not. */

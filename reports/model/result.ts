@@ -146,6 +146,11 @@ export const costsSchema = z.object({
   /** Peak anonymous memory, and peak memory shared with files or other processes. */
   peakAnonymousBytes: z.number().nonnegative().optional(),
   peakSharedBytes: z.number().nonnegative().optional(),
+  /** For a single engine: the peak of the anonymous memory without the JavaScript heap. */
+  peakNativeBytes: z.number().nonnegative().optional(),
+  /** The anonymous and the shared peak without the harness, which the `null` engine shows. */
+  engineMemoryBytes: z.number().nonnegative().optional(),
+  mappedBytes: z.number().nonnegative().optional(),
   /** Bytes read from and written to the device, excluding I/O served by the page cache. */
   deviceBytesRead: z.number().nonnegative().optional(),
   deviceBytesWritten: z.number().nonnegative().optional(),
@@ -221,6 +226,16 @@ const rowSchema = z.object({
    * constant.
    */
   dataBytes: z.number().positive().optional(),
+  /** In place of `dataBytes`: the estimated bytes of keys and values at both ends of the run. */
+  liveBytes: z.object({ start: z.number().nonnegative(), end: z.number().positive() }).optional(),
+  /** The records after a run of a set time, over `records`. Metrics divide sizes on disk by it. */
+  growthFactor: z.number().min(1).optional(),
+  /** For a compaction: the size on disk before it. */
+  diskBytesBefore: z.number().nonnegative().optional(),
+  /** The definition of a single engine's costs. Absent in the rows of earlier releases. */
+  costsRevision: z.int().positive().optional(),
+  /** The metrics that are withheld, because other repeats have them in a later definition. */
+  formerMetrics: z.array(z.string()).optional(),
   /**
    * The cache size. It does not apply to an existing cluster (`remote`), so reports omit it there.
    */
@@ -393,7 +408,10 @@ const rowSchema = z.object({
   readRepairs: z.int().nonnegative().optional(),
   /** Whether most log writes used a memory mapping; absent if the store does not report it. */
   logMapped: z.boolean().optional(),
-  /** The engine's own statistics (EngineStats) at the end of the run, unchanged. */
+  /**
+   * The store's statistics (EngineStats) after the run. For a single engine, `diskBytes` and
+   * `peakDiskBytes` are measured in its folder.
+   */
   stats: z.record(z.string(), z.unknown()),
 });
 

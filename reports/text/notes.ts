@@ -8,6 +8,7 @@ import { getEngineLabel, getStore, listStoredNotes } from "../stored/rows.ts";
 import { describeRowBindings } from "./bindings-text.ts";
 import { explainCallSizes, warnOfUnusedSettings } from "./call-sizes.ts";
 import { listChoiceNotes } from "./choice/notes.ts";
+import { listCostNotes } from "./cost-notes.ts";
 import { isExternalDatabase, nameSubjectEngines, shortenStoreNames } from "./names/store-names.ts";
 import { warnOfSmallEngineShare } from "./quorum/engine-share.ts";
 import { explainLostUpdates } from "./quorum/lost-updates.ts";
@@ -44,6 +45,7 @@ export function listNotes(results: readonly Result[], labels: readonly string[] 
     ...warnOfUnequalThreads(rows).map((text) => createNote("threads", text)),
     ...warnOfLogMapping(results).map((text) => createNote("not-comparable", text)),
     ...describeModels(rows).map((text) => createNote("simulation", text)),
+    ...listCostNotes(rows),
     ...describeRowBindings(rows).map((text) => createNote("binding", text)),
     ...(lostUpdates === undefined ? [] : [createNote("lost-updates", lostUpdates)]),
     ...warnOfUnusedSettings(rows).map((text) => createNote("workload", text)),

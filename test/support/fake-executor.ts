@@ -28,6 +28,7 @@ import { describeEngineForRows, type RunTarget } from "../../bench/targets/run-t
 import { completeOptions } from "../../engines/options.ts";
 import { loadEngine } from "../../engines/registry.ts";
 import type { Clock } from "../../engines/storage/machine.ts";
+import { COSTS_REVISION } from "../../reports/analysis/metrics/revisions.ts";
 import type { Row } from "../../reports/model/result.ts";
 import { OperationKind } from "../../workloads/workload.ts";
 
@@ -102,9 +103,12 @@ export function createFakeExecutor(options: FakeOptions = {}): FakeExecutor {
         const run = pending[count++]!;
         // The fake stores nothing, so it cannot take the check that a real engine passes.
         const isChecked = isEngine && run.engine !== "null" && !built.partial;
-        const row: Row = isChecked
-          ? { ...built, checks: { results: { verdict: "passed" } } }
-          : built;
+        const row: Row = {
+          ...built,
+          ...(isChecked && { checks: { results: { verdict: "passed" } } }),
+          ...(isEngine && { costsRevision: COSTS_REVISION }),
+          ...(isAged && { stats: { ...built.stats, diskBytes: 4096 } }),
+        };
         nowNs += row.elapsedNs + 1e6 * row.warmup.ms;
         yield options.amendRow?.(row, run) ?? row;
       }

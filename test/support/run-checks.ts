@@ -17,7 +17,8 @@ export function createChecks(
   const progress = { ...SILENT_PROGRESS, reportSkipped: (line: string) => void lines.push(line) };
   const observer = { signal: new AbortController().signal, progress };
   const describe = (run: PlannedRun): CheckedTrial => {
-    return { trial: { runs: [run] }, origin: "own", observer, dataParent, runAside };
+    const listAside: CheckedTrial["listAside"] = async (trial) => [await runAside(trial)];
+    return { trial: { runs: [run] }, origin: "own", observer, dataParent, runAside, listAside };
   };
   return {
     /** What the checks have shown to the user. */

@@ -302,6 +302,8 @@ class Values {
 }
 
 const EMPTY_VALUE = new Uint8Array(0);
+/** A buffer for each key saves a copy, but takes nearly a kilobyte. This is for all clients. */
+const KEPT_KEYS_MAX = 4096;
 
 interface DbBenchClientOptions {
   readonly kind: OperationKind;
@@ -323,12 +325,12 @@ interface DbBenchClientOptions {
  * I1. Operations are views of this client's key and of prepared values, so none allocates.
  */
 class DbBenchClient implements RepeatingClient {
-  readonly keepsKeys = true;
+  readonly keepsKeys: boolean;
   private readonly kind: OperationKind;
   private readonly scanLength: number;
   private readonly values: Values | undefined;
   private readonly chooseKeyNumber: (position: number) => number;
-  /** A buffer for each key of a call. */
+  /** A buffer for each key of a call, if it keeps them. */
   private readonly keys: DbBenchKey[];
   private readonly stride: number;
   private readonly keyCount: number;
@@ -346,7 +348,9 @@ class DbBenchClient implements RepeatingClient {
     this.keyCount = keys;
     this.nextCallPosition = size * options.index;
     this.chooseKeyNumber = chooseKeyNumber;
-    this.keys = Array.from({ length: size }, options.createKey);
+    // The keys of a multi-get are copied in any case.
+    this.keepsKeys = options.kind !== OperationKind.read && this.stride <= KEPT_KEYS_MAX;
+    this.keys = Array.from({ length: this.keepsKeys ? size : 1 }, options.createKey);
   }
 
   next(operation: Operation): void {
@@ -359,7 +363,7 @@ class DbBenchClient implements RepeatingClient {
   repeat(operation: Operation): boolean {
     // The last batch of a fill has only the remaining keys.
     if (++this.position === this.keyCount && this.kind !== OperationKind.read) return false;
-    this.fill(operation, this.keys[++this.keyIndex]!);
+    this.fill(operation, this.keys[this.keepsKeys ? ++this.keyIndex : 0]!);
     return true;
   }
 

@@ -43,7 +43,7 @@ import { formatRowHistograms } from "./histogram-text.ts";
 import { formatLevelAnswer, formatLevelGrids } from "./level-table.ts";
 import { formatOutageLines } from "./outage-lines.ts";
 import { getOutputWidth, printLines } from "./print-lines.ts";
-import { buildSetTable, formatRemarks, markGroups, sortGroups } from "./set-table.ts";
+import { buildSetTables, formatRemarks, markGroups, sortGroups } from "./set-table.ts";
 import { buildStepTable } from "./step-table.ts";
 
 interface PrintOptions {
@@ -140,7 +140,7 @@ function formatResult(fullResult: Result, width: number, isVerbose: boolean): Te
 function formatSets(sets: readonly ComparisonSet[], hasLeads: boolean, width: number) {
   const verdicts = sets.map(stateSetVerdict);
   const marks = markGroups(hasLeads ? verdicts : []);
-  const tables = sets.map((set) => buildSetTable(set, marks));
+  const tables = sets.map((set) => buildSetTables(set, marks, width));
   const outages = formatOutageLines(sets);
   const doubtful = findDoubtfulLeads(verdicts);
   const lines = verdicts.flatMap((verdict, i) => {
@@ -152,7 +152,7 @@ function formatSets(sets: readonly ComparisonSet[], hasLeads: boolean, width: nu
         { text: toSingleLine(set.title), style: "bold" } as const,
         { text: toSingleLine(` (${set.conditions})`) },
       ],
-      ...formatTable(tables[i]!, width),
+      ...tables[i]!.flatMap((table) => formatTable(table, width)),
       ...formatRemarks(set, width),
       ...outages[i]!,
       ...formatSteps(set, width),
@@ -160,7 +160,7 @@ function formatSets(sets: readonly ComparisonSet[], hasLeads: boolean, width: nu
       "",
     ];
   });
-  return { lines, legend: formatLegend(tables, describeMarks(sets)) };
+  return { lines, legend: formatLegend(tables.flat(), describeMarks(sets)) };
 }
 
 /** An open loop is ranked by its latency, and a closed loop by its throughput. */

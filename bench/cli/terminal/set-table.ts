@@ -3,10 +3,14 @@
 
 import { sum } from "../../../engines/sum.ts";
 import { type ComparisonSet, computeSpread, type Group } from "../../../reports/analysis/groups.ts";
+import { mapsItsData } from "../../../reports/analysis/metrics/costs.ts";
 import { findDriverShare } from "../../../reports/analysis/metrics/driver-share.ts";
 import { getRowRate, isAllFailed } from "../../../reports/analysis/metrics/latencies.ts";
 import {
+  DISK_BYTES,
   ENGINE_CPU,
+  ENGINE_MEMORY,
+  MAPPED_FILES,
   METRICS,
   type Metric,
   OPS_PER_SEC,
@@ -14,7 +18,11 @@ import {
   SETTLED_OPS_PER_SEC,
   TOTAL_CPU,
 } from "../../../reports/analysis/metrics/metrics.ts";
-import { findGroupProblem, summarizeProblems } from "../../../reports/analysis/problems.ts";
+import {
+  findGroupProblem,
+  listFixes,
+  summarizeProblems,
+} from "../../../reports/analysis/problems.ts";
 import { computeStaleShare } from "../../../reports/analysis/quorum/quorums.ts";
 import { findUnreclaimed, hidesDebt } from "../../../reports/analysis/unreclaimed.ts";
 import {
@@ -26,7 +34,9 @@ import {
 } from "../../../reports/analysis/verdict.ts";
 import {
   ABSENT,
+  formatBytes,
   formatCount,
+  formatMemory,
   formatNanoseconds,
   formatPercent,
   formatRate,
@@ -36,9 +46,11 @@ import { isTooShort } from "../../../reports/text/core-scaling.ts";
 import { formatDriverShare } from "../../../reports/text/driver-share-text.ts";
 import { toSingleLine } from "../../../reports/text/layout/plain-text.ts";
 import {
+  formatTable,
   type Mark,
   type Table,
   type TextLine,
+  toPlainText,
   withStyle,
 } from "../../../reports/text/layout/table.ts";
 import { wrapText } from "../../../reports/text/layout/wrap.ts";
@@ -106,6 +118,28 @@ const COLUMNS: readonly Column[] = [
   defineCountColumn("lost writes", (row) => row.staleness?.gone),
 ];
 
+const COST_COLUMNS: readonly Column[] = [
+  defineSizeColumn("memory", ENGINE_MEMORY, formatMemory),
+  {
+    ...defineSizeColumn("mapped", MAPPED_FILES),
+    isNeeded: (group) => mapsItsData(findMedian(group, MAPPED_FILES.read)),
+  },
+  defineSizeColumn(["disk", "before"], { read: (row) => row.diskBytesBefore }),
+  defineSizeColumn("disk", DISK_BYTES),
+];
+
+function defineSizeColumn(
+  title: Column["title"],
+  { read }: Pick<Metric, "read">,
+  format = formatBytes,
+): Column {
+  return {
+    title,
+    format: (group) => format(findMedian(group, read)),
+    isNeeded: (group) => !group.rows[0]?.cluster && findMedian(group, read) !== undefined,
+  };
+}
+
 /** Only clusters get these columns, since their speed says little about their engine. */
 function defineCpuColumn(part: string, metric: Metric): Column {
   return {
@@ -132,8 +166,31 @@ function defineCountColumn(title: string, read: (row: Row) => number | undefined
   };
 }
 
-/** @param marks from `markGroups` */
-export function buildSetTable(set: ComparisonSet, marks: ReadonlyMap<Group, Mark>): Table {
+/**
+ * Returns one table, or a second one for the costs if they do not fit beside the speed.
+ *
+ * @param marks from `markGroups`
+ */
+export function buildSetTables(
+  set: ComparisonSet,
+  marks: ReadonlyMap<Group, Mark>,
+  width: number,
+): Table[] {
+  const speed = buildSpeedTable(set, marks);
+  const columns = COST_COLUMNS.filter(({ isNeeded }) => set.groups.some(isNeeded!));
+  const groups = sortGroups(set);
+  const appendCosts = ({ head, rows }: Table): Table => ({
+    head: [...head, ...columns.map(({ title }) => title)],
+    rows: rows.map((row, i) => [...row, ...columns.map(({ format }) => format(groups[i]!))]),
+  });
+  const joined = appendCosts(speed);
+  const lines = toPlainText(formatTable(joined, 0)).split("\n");
+  if (columns.length === 0 || lines.every(({ length }) => length <= width)) return [joined];
+  const names = { head: speed.head.slice(0, 1), rows: speed.rows.map((row) => row.slice(0, 1)) };
+  return [speed, appendCosts(names)];
+}
+
+function buildSpeedTable(set: ComparisonSet, marks: ReadonlyMap<Group, Mark>): Table {
   const metric = chooseRankingMetric(set);
   const values = readRankedValues(set);
   const columns = COLUMNS.filter(({ isNeeded }) => !isNeeded || set.groups.some(isNeeded));
@@ -170,7 +227,9 @@ export function formatRemarks(set: ComparisonSet, width: number): TextLine[] {
 export function formatProblems(group: Group): TextLine[] {
   const problems = summarizeProblems(group, listShownMetrics(group.rows, METRICS));
   if (problems.length === 0) return [];
-  return [withStyle("yellow", labelRemark(group, labelProblems(problems, "unusable: ")))];
+  const text = labelRemark(group, labelProblems(problems, "unusable: "));
+  const fixes = listFixes(problems).map((fix) => `    ${fix}`);
+  return [text, ...fixes].map((line) => withStyle("yellow", line));
 }
 
 function labelRemark({ subject }: Group, text: string): string {

@@ -2,9 +2,15 @@
 // runs.
 
 import { computeSpread, type Group } from "../../../reports/analysis/groups.ts";
-import { type CostMetrics, computeCostMetrics } from "../../../reports/analysis/metrics/costs.ts";
 import { NOT_FOUND } from "../../../reports/analysis/metrics/latencies.ts";
-import { SPACE_AMPLIFICATION } from "../../../reports/analysis/metrics/metrics.ts";
+import {
+  ENGINE_MEMORY,
+  findMetric,
+  PEAK_DISK_BYTES,
+  PEAK_MEMORY,
+  readMedian,
+  TOTAL_CPU,
+} from "../../../reports/analysis/metrics/metrics.ts";
 import { computeFoundKeyFraction } from "../../../reports/analysis/metrics/steps.ts";
 import {
   describePendingCompaction,
@@ -29,10 +35,7 @@ export function formatStatsLine(group: Group): string {
     ? (["write", "read", "space"] as const)
     : ["write", "space"];
   const amplifications = kinds.flatMap((kind) => {
-    const value =
-      kind === "space"
-        ? computeSpread(group.rows.map(SPACE_AMPLIFICATION.read))?.median
-        : medianStat(`${kind}Amplification`);
+    const value = readMedian(group.rows, findMetric(`${kind}Amplification`)!);
     return value === undefined ? [] : [`${kind} ${formatDigits(value)}`];
   });
   const amplified =
@@ -59,17 +62,19 @@ function describeLogWrites({ rows }: Group): string[] {
   return methods.size === 0 ? [] : [`log: ${[...methods].join(" or ")}`];
 }
 
-/** The costs are measured for the entire process, so they include the harness. */
+/** The CPU time includes the harness. So does the memory, which only rows without a column get. */
 function describeCosts({ rows }: Group): string[] {
-  const median = (name: keyof CostMetrics) =>
-    computeSpread(rows.map((row) => computeCostMetrics(row)[name]))?.median;
-  const cpuNs = median("cpuNsPerOperation");
-  const [anonymous, shared] = [median("peakAnonymousBytes"), median("peakSharedBytes")].map(
-    (bytes) => (bytes === undefined ? undefined : formatBytes(bytes)),
-  );
+  const cpuNs = readMedian(rows, TOTAL_CPU);
+  const peakDiskBytes = readMedian(rows, PEAK_DISK_BYTES);
+  const hasColumn = !rows[0]?.cluster && readMedian(rows, ENGINE_MEMORY) !== undefined;
+  const anonymous = hasColumn ? undefined : readMedian(rows, PEAK_MEMORY);
+  const shared = formatBytes(readMedian(rows, { read: ({ costs }) => costs?.peakSharedBytes }));
   return [
     ...(cpuNs === undefined ? [] : [`CPU: ${formatNanoseconds(cpuNs)}/op`]),
-    ...(anonymous === undefined ? [] : [`peak memory: ${anonymous} + ${shared} of mapped files`]),
+    ...(peakDiskBytes === undefined ? [] : [`peak on disk: ${formatBytes(peakDiskBytes)}`]),
+    ...(anonymous === undefined
+      ? []
+      : [`peak memory: ${formatBytes(anonymous)} + ${shared} of mapped files`]),
   ];
 }
 

@@ -17,6 +17,7 @@
 //   calls, plus one page per call. The memory-mapped writes of our own engines (`MappedTail`) and
 //   of `lmdb-native` and `badger` are included in those calls; those of others are not.
 
+import v8 from "node:v8";
 import type { FileSystem } from "../../../engines/storage/filesystem.ts";
 import { nodeFileSystem } from "../../../engines/storage/machine.ts";
 import { countMappedWrites } from "../../../engines/storage/mapped-tail.ts";
@@ -29,6 +30,8 @@ export interface Costs {
   /** Peak anonymous and shared memory in bytes; absent if the system does not report them. */
   readonly peakAnonymousBytes?: number;
   readonly peakSharedBytes?: number;
+  /** The peak of the anonymous memory without V8's heap, in which a driver has nothing. */
+  readonly peakNativeBytes?: number;
   /**
    * Bytes that the process caused to be read from and written to the device, if the system reports
    * them.
@@ -46,6 +49,8 @@ export interface ProcessCounters {
   readonly files: Pick<FileSystem, "readFileSync">;
   /** Returns the processes whose memory and I/O count too. Default: none. */
   listHelpers?(): readonly number[];
+  /** Returns the resident size of this thread's JavaScript heap. Default: unknown. */
+  readHeapBytes?(): number;
 }
 
 /** The CPU time and memory of the native clients' generator, which are not the engine's. */
@@ -75,6 +80,7 @@ const TICK_US = 1e4;
 export const processTreeCounters: ProcessCounters = {
   files: ownProcessCounters.files,
   listHelpers: listDescendants,
+  readHeapBytes: () => v8.getHeapStatistics().total_physical_size,
   cpuUsage() {
     let { user, system } = process.cpuUsage();
     for (const pid of [process.pid, ...listDescendants()]) {
@@ -122,12 +128,15 @@ interface DeviceBytes {
 
 /** Measures resource usage from its construction until `end`, which may be called repeatedly. */
 export class CostMeter {
+  /** The anonymous memory in the latest sample. */
+  anonymousBytes: number | undefined;
   readonly #counters: ProcessCounters;
   readonly #harness: HarnessCosts | undefined;
   readonly #cpuAtStartNs: number;
   readonly #deviceAtStart: DeviceBytes | undefined;
-  #anonymousBytes: number | undefined;
-  #sharedBytes: number | undefined;
+  #peakAnonymousBytes: number | undefined;
+  #peakSharedBytes: number | undefined;
+  #peakNativeBytes = 0;
   /** The anonymous memory that the processes count more than once, and the helpers at that time. */
   #forked = { helpers: "", bytes: 0 };
 
@@ -144,9 +153,11 @@ export class CostMeter {
     const memory = toResidentMemory(readTreeFile(this.#counters, "status"));
     if (memory === undefined) return;
     const harnessBytes = this.#harness?.readResidentBytes() ?? 0;
-    const anonymousBytes = memory.anonymousBytes - this.#getForkedBytes() - harnessBytes;
-    this.#anonymousBytes = Math.max(this.#anonymousBytes ?? 0, anonymousBytes);
-    this.#sharedBytes = Math.max(this.#sharedBytes ?? 0, memory.sharedBytes);
+    this.anonymousBytes = memory.anonymousBytes - this.#getForkedBytes() - harnessBytes;
+    this.#peakAnonymousBytes = Math.max(this.#peakAnonymousBytes ?? 0, this.anonymousBytes);
+    this.#peakSharedBytes = Math.max(this.#peakSharedBytes ?? 0, memory.sharedBytes);
+    const heapBytes = this.#counters.readHeapBytes?.() ?? Number.POSITIVE_INFINITY;
+    this.#peakNativeBytes = Math.max(this.#peakNativeBytes, this.anonymousBytes - heapBytes);
   }
 
   end(): Costs {
@@ -173,9 +184,13 @@ export class CostMeter {
     return bytes;
   }
 
-  #getMemoryCosts(): Pick<Costs, "peakAnonymousBytes" | "peakSharedBytes"> {
-    if (this.#anonymousBytes === undefined || this.#sharedBytes === undefined) return {};
-    return { peakAnonymousBytes: this.#anonymousBytes, peakSharedBytes: this.#sharedBytes };
+  #getMemoryCosts(): Partial<Costs> {
+    if (this.#peakAnonymousBytes === undefined || this.#peakSharedBytes === undefined) return {};
+    return {
+      peakAnonymousBytes: this.#peakAnonymousBytes,
+      peakSharedBytes: this.#peakSharedBytes,
+      ...(this.#peakNativeBytes > 0 && { peakNativeBytes: this.#peakNativeBytes }),
+    };
   }
 
   #cpuNs(): number {
@@ -245,7 +260,10 @@ function parseField(text: string | undefined, name: string): number | undefined 
 /** The costs in a result row, which also include the bytes that clients wrote. */
 type RowCosts = NonNullable<Row["costs"]>;
 
-const PEAKS: readonly string[] = ["peakAnonymousBytes", "peakSharedBytes"];
+const PEAKS: readonly string[] = [
+  ...["peakAnonymousBytes", "peakSharedBytes", "peakNativeBytes"],
+  ...["engineMemoryBytes", "mappedBytes"],
+];
 
 /** Merges costs: counters are summed, and memory peaks take the maximum. */
 export function mergeCosts(all: readonly RowCosts[]): RowCosts {

@@ -2,6 +2,7 @@
 // Only Linux reports it.
 
 import { nodeFileSystem } from "../../../engines/storage/machine.ts";
+import { sum } from "../../../engines/sum.ts";
 import {
   CostMeter,
   type Costs,
@@ -85,6 +86,11 @@ export class ProcessCosts {
     this.#meters = tryRead(() => processes.map((counters) => new CostMeter(counters)));
   }
 
+  /** The anonymous memory of all processes in the latest sample. */
+  get anonymousBytes(): number | undefined {
+    return sum(this.#meters ?? [], (meter) => meter.anonymousBytes ?? 0) || undefined;
+  }
+
   sample(): void {
     for (const meter of this.#meters ?? []) meter.sample();
   }
@@ -102,13 +108,13 @@ export class ProcessCosts {
 }
 
 function addCosts(a: Costs, b: Costs): Costs {
-  const sum: Record<string, number | string> = {};
+  const total: Record<string, number | string> = {};
   for (const [name, value] of Object.entries(a)) {
     const other = b[name as keyof Costs];
-    if (typeof value === "number" && typeof other === "number") sum[name] = value + other;
-    else if (value === other) sum[name] = value;
+    if (typeof value === "number" && typeof other === "number") total[name] = value + other;
+    else if (value === other) total[name] = value;
   }
-  return sum as unknown as Costs;
+  return total as unknown as Costs;
 }
 
 function tryRead<T>(read: () => T): T | undefined {

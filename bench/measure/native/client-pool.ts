@@ -159,9 +159,9 @@ export class ClientPool {
     return doneBytes === this.queue.head;
   }
 
-  /** The memory that the queue and the lanes occupy. */
+  /** The memory that the queue and the lanes occupy, with the operations that were taken back. */
   get residentBytes(): number {
-    return this.#lanes.reduce((sum, lane) => sum + lane.touchedBytes, this.queue.touchedBytes);
+    return this.#lanes.reduce((sum, lane) => sum + lane.touchedBytes, this.queue.residentBytes);
   }
 
   /** The time that all clients together have waited for earlier operations on their keys. */

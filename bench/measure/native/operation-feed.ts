@@ -83,7 +83,7 @@ export class OperationFeed {
   readonly #engine: DriverEngine;
   readonly #plan: FeedPlan;
   readonly #sequence: Sequence;
-  readonly #drawn = newOperation();
+  readonly #drawn = Object.assign(newOperation(), { isCopied: true });
   readonly #next = createNativeOperation();
   readonly #order: KeyOrder | undefined;
   readonly #ranges: RangeEncoder;

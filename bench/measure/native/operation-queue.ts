@@ -61,7 +61,8 @@ export class OperationQueue {
   /** The most bytes of key and value that one operation may have. */
   readonly requestBytesMax: number;
   /** The capacity, and as much of the space after it as operations have used. */
-  touchedBytes: number;
+  #touchedBytes: number;
+  #unsent: UnsentOperations | undefined;
   readonly #control: Int32Array;
   readonly #memory: Views;
   readonly #capacity: number;
@@ -71,7 +72,7 @@ export class OperationQueue {
   /** @param memory has the capacity, a power of two, and then space for the longest operation */
   constructor(control: Int32Array, memory: Views, capacity: number) {
     this.requestBytesMax = memory.bytes.length - capacity - OPERATION_BYTES;
-    this.touchedBytes = capacity;
+    this.#touchedBytes = capacity;
     this.#control = control;
     this.#memory = memory;
     this.#capacity = capacity;
@@ -81,6 +82,10 @@ export class OperationQueue {
   /** The sum of the sizes of all operations that were ever claimed, modulo 2^32. */
   get head(): number {
     return Atomics.load(this.#control, ControlWord.head) & HEAD_POSITION;
+  }
+
+  get residentBytes(): number {
+    return this.#touchedBytes + (this.#unsent?.residentBytes ?? 0);
   }
 
   get isEmpty(): boolean {
@@ -110,7 +115,7 @@ export class OperationQueue {
     doubles[(at >> 1) + OperationDouble.dueNs] = dueNs;
     bytes.set(key, offset + OPERATION_BYTES);
     if (value.length > 0) bytes.set(value, offset + OPERATION_BYTES + key.length);
-    if (offset + size > this.touchedBytes) this.touchedBytes = offset + size;
+    if (offset + size > this.#touchedBytes) this.#touchedBytes = offset + size;
     this.#end = (this.#end + size) | 0;
     return size;
   }
@@ -159,7 +164,9 @@ export class OperationQueue {
     }
     this.#end = head;
     this.publish();
-    return new UnsentOperations(copy);
+    const unsent = new UnsentOperations(copy);
+    if (copy.length > 0) this.#unsent = unsent;
+    return unsent;
   }
 }
 
@@ -174,6 +181,10 @@ export class UnsentOperations {
     this.#bytes = bytes;
     this.#words = new Int32Array(bytes.buffer);
     this.#doubles = new Float64Array(bytes.buffer);
+  }
+
+  get residentBytes(): number {
+    return this.#offset === this.#bytes.length ? 0 : this.#bytes.length;
   }
 
   /** Counts the operations that are due at this time. */

@@ -144,8 +144,10 @@ const SLACK_NS = 1e7;
 const COST_DIVISOR = 1000;
 const WAIT_NS_MAX = 10e9;
 
-/** Resources used from the start of the measured part up to a sample. */
-export type UsageSoFar = Partial<Pick<Costs, "cpuNs" | "deviceBytesRead" | "deviceBytesWritten">>;
+/** Resources used from the start of the measured part up to a sample, and the memory at it. */
+export type UsageSoFar = Partial<
+  Pick<Costs, "cpuNs" | "deviceBytesRead" | "deviceBytesWritten"> & { anonymousBytes: number }
+>;
 
 /**
  * Ratios and means since the engine was opened. They are not sampled, because their values for each

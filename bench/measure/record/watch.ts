@@ -12,6 +12,7 @@ import type { Clock } from "../../../engines/storage/machine.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import type { OperationKind } from "../../../workloads/workload.ts";
 import { CostMeter, type Costs, type HarnessCosts, type ProcessCounters } from "../costs/costs.ts";
+import type { DiskMeter } from "../costs/disk-meter.ts";
 import { ProcessCosts } from "../costs/process-costs.ts";
 import type { Progress } from "../progress.ts";
 import type { NonEngineStore, WatchedEvent } from "../store.ts";
@@ -74,6 +75,8 @@ export class Watch {
    * process.
    */
   processes: readonly ProcessCounters[] | undefined;
+  /** Measures the size of the store in place of its statistics; set for a single engine. */
+  disk: DiskMeter | undefined;
   readonly #counters: ProcessCounters | undefined;
   #meter: CostMeter | ProcessCosts | undefined;
   /** Bytes that clients had written when the measurement began. */
@@ -119,7 +122,7 @@ export class Watch {
     this.#harness = harness;
     this.#meter = undefined;
     this.#last = undefined;
-    this.#lastStats = this.#samples.begin(() => engine.stats());
+    this.#lastStats = this.#samples.begin(() => this.#readStats(engine));
     this.#stats = this.#lastStats ?? {};
     const { rowStartNs } = this.#samples;
     this.#statsNs = rowStartNs;
@@ -147,9 +150,10 @@ export class Watch {
     const engine = this.#engine;
     if (engine === undefined) return;
     this.#meter?.sample();
+    this.disk?.sample();
     if (this.#samples.isDue(nowNs)) {
-      const readUsage = () => toUsage(this.#meter?.end());
-      const stats = this.#samples.take(nowNs, () => engine.stats(), readUsage);
+      const readUsage = () => toUsage(this.#meter?.end(), this.#meter);
+      const stats = this.#samples.take(nowNs, () => this.#readStats(engine), readUsage);
       if (stats !== undefined) {
         this.#stats = stats;
         this.#statsNs = nowNs;
@@ -168,12 +172,13 @@ export class Watch {
     if (engine === undefined) return {};
     this.profiler?.endMeasurement();
     // Stop the meter first, because everything below is work of the harness.
-    const costs = this.#meter?.end();
+    const meter = this.#meter;
+    const costs = meter?.end();
     this.#meter = undefined;
     this.#engine = undefined;
     const { events, dropped } = this.#events.endRow();
-    const readUsage = () => toUsage(costs);
-    const stats = this.#samples.take(this.#clock.now(), () => engine.stats(), readUsage);
+    const readUsage = () => toUsage(costs, meter);
+    const stats = this.#samples.take(this.#clock.now(), () => this.#readStats(engine), readUsage);
     const { samples, costMs } = this.#samples.end();
     const hasStats = samples.some(({ stats }) => Object.keys(stats).length > 0);
     return {
@@ -182,6 +187,10 @@ export class Watch {
       ...(hasStats ? { samples, samplingMs: costMs } : {}),
       ...(costs === undefined ? {} : { costs: { ...costs, ...this.#computeUserBytes(stats) } }),
     };
+  }
+
+  #readStats(engine: WatchedStore): EngineStats {
+    return this.disk?.addSize(engine.stats()) ?? engine.stats();
   }
 
   #computeUserBytes(
@@ -209,10 +218,18 @@ export class Watch {
   }
 }
 
-function toUsage(costs: Costs | undefined): UsageSoFar {
+function toUsage(
+  costs: Costs | undefined,
+  meter: Pick<CostMeter, "anonymousBytes"> | undefined,
+): UsageSoFar {
   if (costs === undefined) return {};
   const { cpuNs, deviceBytesRead, deviceBytesWritten } = costs;
-  return { cpuNs, ...(deviceBytesRead !== undefined && { deviceBytesRead, deviceBytesWritten }) };
+  const anonymousBytes = meter?.anonymousBytes;
+  return {
+    cpuNs,
+    ...(deviceBytesRead !== undefined && { deviceBytesRead, deviceBytesWritten }),
+    ...(anonymousBytes !== undefined && { anonymousBytes }),
+  };
 }
 
 /**

@@ -50,9 +50,3 @@ export function listRemaining(records: readonly EngineRecord[]): EngineRecord[] 
 export function getRound({ rows }: TrialSample): number {
   return rows.values().next().value?.run ?? 0;
 }
-
-/** Replaces the engine's own size by that of its folder, unless that includes a reserve. */
-export function withDiskBytes(row: Row, diskBytes: number): Row {
-  if (row.stats.reservedDiskBytes !== undefined) return row;
-  return { ...row, stats: { ...row.stats, diskBytes } };
-}

@@ -25,9 +25,12 @@ import {
   listReportSubjects,
   measuresHarness,
 } from "../../../reports/analysis/groups.ts";
-import { canCompareSpace } from "../../../reports/analysis/metrics/disk-size.ts";
 import { LATE_GENERATOR } from "../../../reports/analysis/metrics/late-generator.ts";
 import { findMetric, readSamples } from "../../../reports/analysis/metrics/metrics.ts";
+import {
+  FORMER_DEFINITION,
+  listRedefinedMetrics,
+} from "../../../reports/analysis/metrics/revisions.ts";
 import { METHOD_VERSION } from "../../../reports/analysis/statistics/compare.ts";
 import type { Samples } from "../../../reports/analysis/statistics/noise.ts";
 import {
@@ -54,8 +57,6 @@ interface Omission {
 /** Measured metrics that are the same on any machine. */
 const MACHINE_INDEPENDENT_METRICS = ["writeAmplification", "spaceAmplification", "staleReads"];
 
-const OTHER_MEAN = "the original averaged it over time, and not over the writes";
-
 /** Smaller fractions would be formatted as 0.00 %. */
 const PRINTABLE_MIN = 1e-4;
 
@@ -76,9 +77,10 @@ export function deriveClaims(
     // Merged commits and repeated values change the amplification too.
     const change = describeClientChange(getClientMethod(row), getClientMethod(reruns.at(-1)!));
     for (const claim of deriveValueClaims(cell, cells)) {
-      const isSpace = claim.metricName === "spaceAmplification";
-      const isOtherMean = isSpace && !canCompareSpace(row, reruns);
-      const reason = change ?? (isOtherMean ? OTHER_MEAN : undefined);
+      const [before, now] = [row, reruns.at(-1)!].map((each) => {
+        return listRedefinedMetrics(each).includes(claim.metricName);
+      });
+      const reason = change ?? (before === now ? undefined : FORMER_DEFINITION);
       if (reason === undefined) all.push(claim);
       else unlike.push({ name: claim.name, reason });
     }

@@ -5,6 +5,7 @@ import fs from "node:fs";
 import { isUnbuiltDriver, isVersionedDriver } from "../../../engines/registry.ts";
 import { nodeFileSystem } from "../../../engines/storage/machine.ts";
 import { spreadEngineChecks } from "../../../reports/analysis/engine-checks.ts";
+import { withholdFormerMetrics } from "../../../reports/analysis/metrics/revisions.ts";
 import { countRepeats, sumSessionSeconds } from "../../../reports/analysis/practical-time.ts";
 import { formatCommand } from "../../../reports/format.ts";
 import type { Row } from "../../../reports/model/result.ts";
@@ -177,7 +178,8 @@ export async function prepareMerge(
   const described = describeBenchmark(experiment, plan, options);
   const merged = mergeShards({ runs: plan.runs, spec: described.spec }, inputs, session);
   const { rows, runs, provenance, missingBlockCount } = merged;
-  const measured = spreadEngineChecks(rows).map((row, i) => ({ row, run: runs[i]! }));
+  const joined = withholdFormerMetrics(spreadEngineChecks(rows));
+  const measured = joined.map((row, i) => ({ row, run: runs[i]! }));
   const change = await findEngineChange(measured);
   if (change !== undefined) {
     throw new UsageError(

@@ -2,6 +2,7 @@
 // lose their verdict, so the others of an older baseline or history are still checked.
 
 import { describeClientChange, findClientMethod } from "../../../reports/analysis/client-method.ts";
+import { FORMER_DEFINITION } from "../../../reports/analysis/metrics/revisions.ts";
 import { GateError } from "./gate-error.ts";
 
 interface Measured {
@@ -49,4 +50,18 @@ export function checkClientMethods([first, ...others]: readonly Measured[]): voi
   if (change === undefined) return;
   const problem = `the results of ${first!.of} cannot be joined: ${change}`;
   throw new GateError("GATE_INCOMPARABLE", `${problem}; measure all with this release`);
+}
+
+/**
+ * Keeps of each metric in a series the results that have its newest definition. They get a `gap` if
+ * there were others.
+ */
+export function dropFormerDefinitions<T extends { metricName: string; isRedefined?: true }>(
+  series: readonly T[],
+): T[] {
+  const newest = new Map(series.map(({ metricName, isRedefined }) => [metricName, isRedefined]));
+  const isKept = ({ metricName, isRedefined }: T) => isRedefined === newest.get(metricName);
+  const cut = new Set(series.flatMap((metric) => (isKept(metric) ? [] : metric.metricName)));
+  const gap = `a new series has begun, because ${FORMER_DEFINITION}; add more results`;
+  return series.filter(isKept).map((each) => (cut.has(each.metricName) ? { ...each, gap } : each));
 }

@@ -22,6 +22,10 @@ import {
   type MetricUnit,
   OPS_PER_SEC,
 } from "../../../reports/analysis/metrics/metrics.ts";
+import {
+  FORMER_DEFINITION,
+  listRedefinedMetrics,
+} from "../../../reports/analysis/metrics/revisions.ts";
 import { computeFoundKeyFraction, hasSteps } from "../../../reports/analysis/metrics/steps.ts";
 import { findWrongWork } from "../../../reports/analysis/validity.ts";
 import type { ExternalOutput } from "../../../reports/external/formats.ts";
@@ -117,6 +121,8 @@ export interface MetricRuns {
   readonly floors?: readonly number[];
   /** From `findDriverShare`. */
   readonly driverShare?: number | undefined;
+  /** Whether an earlier release would have measured other values (metrics/revisions.ts). */
+  readonly isRedefined?: true;
   /** How the values account for failed operations. Absent if no operation failed. */
   readonly failed?: FailedOperations;
   /** Why some runs are unusable for this metric only. Not stored in baselines. */
@@ -314,12 +320,16 @@ export function mergeRuns(sets: readonly RunSet[]): RunSet {
   const known = sets.flatMap((set) =>
     set.metrics.filter(({ of }) => subjects.has(of) || isExternalSet(set)),
   );
-  const metrics = [...Map.groupBy(known, ({ name }) => name).values()].map((all): MetricRuns => {
-    const wrong = all.find(({ wrongWork }) => wrongWork !== undefined);
+  const metrics = [...Map.groupBy(known, ({ name }) => name).values()].map((given): MetricRuns => {
+    const all = given.some((runs) => runs.isRedefined)
+      ? given.filter((runs) => runs.isRedefined)
+      : given;
+    const wrong = given.find(({ wrongWork }) => wrongWork !== undefined);
     if (wrong !== undefined) return wrong;
-    checkClientMethods(all);
+    checkClientMethods(given);
     const values = all.flatMap((runs) => summarizeRuns(runs) ?? []);
-    const { problem } = all.find((runs) => runs.problem !== undefined) ?? {};
+    const problem =
+      all.length < given.length ? FORMER_DEFINITION : all.find((runs) => runs.problem)?.problem;
     const failed = combineFailureCounting(all.map(({ failed = "none" }) => failed));
     const worstRepeats = all.flatMap((runs) => findWorst(runs) ?? []);
     const floors = all.flatMap(
@@ -348,6 +358,7 @@ function readGroup(subject: string, metrics: readonly Metric[], group: Group): M
   all.push(getClientMethod(rows[0]!) ?? "");
   const conditions = [...all.filter((text) => text !== ""), ...listLibraryConditions(rows[0]!)];
   const rowsWithSpeed = rows.filter((row) => findExclusion(row, OPS_PER_SEC) === undefined);
+  const redefined = rows.flatMap(listRedefinedMetrics);
   const wrongWork = rows.map(findWrongWork).find(Boolean);
   const shared = {
     ...(wrongWork && { wrongWork, wrongStore: describeWrongStore(group) }),
@@ -379,6 +390,7 @@ function readGroup(subject: string, metrics: readonly Metric[], group: Group): M
       ...createMetricLabels(subject, metric),
       values,
       ...(driverShare && { driverShare }),
+      ...(redefined.includes(metric.name) && { isRedefined: true as const }),
       ...(floors.some((floor, run) => floor < values[run]!) && { floors }),
       ...(problem && { problem }),
     };
@@ -492,8 +504,10 @@ export function formatBaseline(set: RunSet): string {
     const shares = group!.flatMap(({ metricName, driverShare }) => {
       return driverShare ? [[metricName, Number(driverShare.toPrecision(DIGITS))]] : [];
     });
+    const redefined = group!.flatMap((runs) => (runs.isRedefined ? runs.metricName : []));
     const more = {
       ...floors,
+      ...(redefined.length > 0 && { redefined }),
       ...(shares.length > 0 && { driverShares: Object.fromEntries(shares) }),
     };
     return { of, conditions, failed, figures: list(true), metrics: list(false), ...more };
@@ -553,6 +567,7 @@ export function parseBaseline(value: unknown, file: string): RunSet {
           values,
           ...(floors?.length === values.length && { floors }),
           ...(driverShare && { driverShare }),
+          ...(group.redefined?.includes(metric.name) && { isRedefined: true }),
           ...combineFailureCounting([failed]),
         },
       ];

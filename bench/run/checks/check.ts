@@ -36,6 +36,8 @@ export interface CheckContext {
   once<T>(key: readonly unknown[], find: () => Promise<T>): Promise<T>;
   /** Executes a trial with one run on a store of its own, without checks and without progress. */
   runAside(trial: PlannedTrial, observer?: CrashObserver): Promise<Row>;
+  /** Like `runAside`, for a trial with any number of runs. */
+  listAside(trial: PlannedTrial): Promise<Row[]>;
 }
 
 export interface RowContext<Finding> extends CheckContext {

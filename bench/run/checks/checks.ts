@@ -10,6 +10,7 @@ import { DRIVER_OVERHEAD } from "./driver-overhead.ts";
 import { DRIVER_WARNINGS } from "./driver-warnings.ts";
 import { DURABILITY_CHECK } from "./durability.ts";
 import { GENERATOR_CONTROL } from "./generator-control.ts";
+import { HARNESS_MEMORY } from "./harness-memory.ts";
 import { SPACE_CHECK } from "./space.ts";
 
 /** If two checks fail a row's durability, it gets the reason of the earlier one. */
@@ -21,6 +22,7 @@ const CHECKS: readonly Check[] = [
   CALL_CHECK,
   DRIVER_OVERHEAD,
   DRIVER_WARNINGS,
+  HARNESS_MEMORY,
 ];
 
 export interface CheckedTrial extends Omit<CheckContext, "signal" | "notify" | "once"> {

@@ -14,6 +14,7 @@ import type { Engine, EngineStats } from "../../../engines/engine.ts";
 import { describeMissedReads } from "../../../reports/analysis/validity.ts";
 import type { Row, Staleness } from "../../../reports/model/result.ts";
 import type { RowCheck } from "../../../reports/model/row/checks.ts";
+import type { RowNote } from "../../../reports/model/row/row-notes.ts";
 import { TraceWorkload } from "../../../workloads/patterns/trace.ts";
 import { StepWorkload } from "../../../workloads/steps/step-workload.ts";
 import { OperationKind, type Workload } from "../../../workloads/workload.ts";
@@ -35,7 +36,7 @@ import type { KeptFolder, PlannedRun } from "../../plan/planned-run.ts";
 import { EVENTS_MAX, HistoryLog } from "../../staleness/history-log.ts";
 import { hasWorkloadFile } from "../../system/input/workload-file.ts";
 import { formatProgressName } from "../../targets/row-names.ts";
-import { type RunTarget, toSharedWorkload } from "../../targets/run-target.ts";
+import { openTimed, type RunTarget, toSharedWorkload } from "../../targets/run-target.ts";
 import type { RunObserver, StoreActivity } from "../run-observer.ts";
 import { evictFromPageCache } from "../stores/cold.ts";
 import { markRunStarted, markStoreLoaded } from "../stores/store-state.ts";
@@ -43,6 +44,8 @@ import { findBrokenPromise } from "../verify/broken-promises.ts";
 import { runFinalReads } from "../verify/final-reads.ts";
 import { SpaceCheck } from "../verify/space-check.ts";
 import { readsExistingRecords, WorkCheck } from "../verify/work-check.ts";
+import { EngineCosts } from "./engine-costs.ts";
+import { LiveData } from "./live-data.ts";
 import type { Measure, Measurement, PhaseSettings } from "./measurement.ts";
 import { addNetworkModel } from "./network-model.ts";
 import { createInsertRetry, splitOperations } from "./phase-settings.ts";
@@ -62,6 +65,7 @@ export interface StoreState {
   readonly activity: { -readonly [Key in keyof StoreActivity]: StoreActivity[Key] };
   readonly kept: KeptFolder | undefined;
   readonly check: WorkCheck;
+  readonly live: LiveData;
   readonly space: SpaceCheck;
   /** Bytes of keys and values that were loaded; absent if an earlier trial loaded them. */
   loadedBytes?: number;
@@ -76,8 +80,10 @@ export function createStoreState(
 ): StoreState {
   const changes = kept?.changes ?? { inserted: 0, deleted: 0 };
   const check = new WorkCheck(target, first, kept);
-  const space = new SpaceCheck(check.sample, first.target === "engine" ? target.dir : undefined);
-  return { activity: { ...changes, openMs: 0 }, kept, check, space };
+  const activity = { ...changes, openMs: 0 };
+  const live = new LiveData(check.sample, activity);
+  const space = new SpaceCheck(first.target === "engine" ? target.dir : undefined);
+  return { activity, kept, check, live, space };
 }
 
 export class Execution {
@@ -89,7 +95,9 @@ export class Execution {
   readonly #history: HistoryLog;
   readonly #storeState: StoreState;
   /** Notes for the row on what happened to the store before the run. */
-  readonly #notes: string[] = [];
+  readonly #notes: RowNote[] = [];
+  /** Present for a single engine, once it is open. */
+  #costs: EngineCosts | undefined;
   /** The fatal error that ended the run, if its row is kept. */
   failure: unknown;
 
@@ -171,30 +179,30 @@ export class Execution {
    */
   async execute(next: PlannedRun | undefined): Promise<Row> {
     const { progress, onHistory, settle } = this.#observer;
-    const { checked, clock } = this.#target;
-    const { kept, check, space, activity } = this.#storeState;
+    const { checked, timer } = this.#target;
+    const { kept, check, live, space, activity } = this.#storeState;
     if (kept !== undefined) {
       markRunStarted(kept, this.#workload, this.#run.workload.dbBench?.writer !== undefined);
       this.#notes.push(...(kept.notes ?? []));
     }
-    const startNs = clock.now();
-    const opened = await this.#target.open(this.#run.durability);
+    const { store: opened, openMs } = await openTimed(this.#target, this.#run.durability);
     const isFirst = activity.openMs === 0;
-    activity.openMs ||= (clock.now() - startNs) / 1e6;
+    activity.openMs ||= openMs;
     const measurement = this.#createMeasurement(next, isFirst, () => store);
     // The next warm-up on an aged store would absorb the end of a compaction that went unnoticed.
     const isBrief = this.#run.isAged === true && next !== undefined;
     const before = await settle?.(opened, measurement.skipsSettlingBefore, isBrief);
     const store: MeasuredStore = await this.#reopenIfCold(opened);
     await this.#injectFaultsEarly();
-    space.sampleData(this.#workload, activity);
+    const costs = this.#beginCosts(store);
+    space.sampleData(live.estimate(this.#workload));
     const sampled = check.begin(store);
     progress.begin(this.#label, true);
     let statsBefore: EngineStats = {};
     const measure: Measure = (settings) => this.#measure(sampled, settings);
     const measured = { target: this.#target, store, warmUp: () => measurement.warmUp(measure) };
     const outcome = await withProfiler(this.#run, measured, this.#observer, () => {
-      statsBefore = store.stats();
+      statsBefore = costs?.beginMeasurement() ?? store.stats();
       checked?.oracle.reset();
       return measurement.measure(measure);
     });
@@ -203,13 +211,15 @@ export class Execution {
     this.#target.checkMemory?.();
     // A run that has already failed produces a partial row with its own reason.
     if (outcome.failure === undefined) checkCompactions(store.stats());
-    const after = await settle?.(store, measurement.skipsSettlingAfter, isBrief);
+    const pending = settle?.(store, measurement.skipsSettlingAfter, isBrief);
+    const after = await (costs?.followSettling(pending, timer) ?? pending);
     const settling = measurement.charge(after, outcome.elapsedNs);
     const unread = await this.readBack();
     if (checked !== undefined) onHistory?.(this.#history.events);
     const staleness = this.computeStaleness(unread);
     this.#observer.onStoreActivity?.({ ...activity });
-    const metadata = { statsBefore, staleness, settling, leftBytes: before?.leftBytes };
+    const stats = { statsBefore, statsAfter: costs?.readStats() };
+    const metadata = { ...stats, staleness, settling, leftBytes: before?.leftBytes };
     const built = buildRunRow(this.#createRowContext(), store, outcome, metadata);
     const isPartial = outcome.partial || this.#observer.signal.aborted;
     const checks = this.evaluateChecks(
@@ -217,10 +227,24 @@ export class Execution {
       await check.end(this.#workload, isPartial),
       isPartial,
     );
-    space.sampleData(this.#workload, activity);
-    const row = space.addTo({ ...built, ...measurement.fields, ...checks });
+    space.sampleData(live.estimate(this.#workload));
+    const complete = { ...built, ...measurement.fields, ...checks };
+    const row = space.addTo(costs?.addTo(complete) ?? complete);
     progress.end(row);
     return row;
+  }
+
+  #beginCosts(store: MeasuredStore): EngineCosts | undefined {
+    const { target, finds, isAged, workload: planned } = this.#run;
+    const { live } = this.#storeState;
+    const workload = this.#workload;
+    // The workload of an aged store also counts the records that earlier trials have inserted.
+    live.begin(finds === "empty" ? 0 : isAged ? planned.records : workload.recordCount);
+    const { dir } = this.#target;
+    if (target !== "engine" || dir === undefined) return undefined;
+    this.#costs = new EngineCosts({ dir, store, workload, live });
+    if (this.#observer.watch) this.#observer.watch.disk = this.#costs.disk;
+    return this.#costs;
   }
 
   /** Measures a part of the run. Its row has neither staleness nor checks. */
@@ -379,11 +403,19 @@ export class Execution {
         this.#runPhase(inCalls)
       );
     });
-    const { activity } = this.#storeState;
-    // Count only consecutive inserts: later runs insert the keys after a gap again.
-    activity.inserted += outcome.contiguousInserts ?? countRowOperations(outcome, ["INSERT"]);
-    activity.deleted += countRowOperations(outcome, ["DELETE", "EXPIRE"]);
+    this.#recordPhase(outcome);
     return outcome;
+  }
+
+  #recordPhase(outcome: MeasuredOutcome): void {
+    const { activity, live } = this.#storeState;
+    // Count only consecutive inserts: later runs insert the keys after a gap again.
+    const inserted = outcome.contiguousInserts ?? countRowOperations(outcome, ["INSERT"]);
+    const deleted = countRowOperations(outcome, ["DELETE", "EXPIRE"]);
+    activity.inserted += inserted;
+    activity.deleted += deleted;
+    live.addWarmup(((inserted - deleted) * outcome.warmup.operations) / outcome.operations || 0);
+    this.#costs?.addPhase(outcome);
   }
 
   async #runPhase(options: RunOptions<MeasuredStore>): Promise<MeasuredOutcome> {

@@ -35,7 +35,7 @@ export interface RowContext {
   readonly workload: Workload;
   readonly benchmark: string;
   /** Notes on what happened to the store before the run. */
-  readonly storeNotes: readonly string[];
+  readonly storeNotes: readonly RowNote[];
   /** Whether the store's files were evicted from the page cache before the run. */
   readonly isCold: boolean;
   /** The state that the runs on this store share; see `StoreState` in execution.ts. */
@@ -48,6 +48,8 @@ export interface RowContext {
 /** Information for a run's row in addition to the measured values. */
 export interface RunMetadata {
   readonly statsBefore: EngineStats;
+  /** Default: the store's own statistics. */
+  readonly statsAfter?: EngineStats | undefined;
   /** The syncs and compactions that followed the run. */
   readonly settling?: Settling | undefined;
   /** The compaction debt that remained when the run began. */

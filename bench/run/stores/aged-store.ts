@@ -9,18 +9,10 @@ import type {
   PlannedTrial,
   RecordChanges,
 } from "../../plan/planned-run.ts";
-import { measureDiskUsage } from "../../system/data-files.ts";
 import type { Executor } from "../executor.ts";
 import type { RunObserver, StoreActivity } from "../run-observer.ts";
 import { StoreLoader } from "./store-loader.ts";
 import type { TrialStore } from "./trial-store.ts";
-
-export interface StoreFiles {
-  /** The size of the folder, which includes files that an engine does not count itself. */
-  readonly diskBytes: number;
-  /** The time that a new process takes to open the store after a kill, if it was measured. */
-  readonly reopenMs: number | undefined;
-}
 
 export class AgedStore implements TrialStore {
   /** The records that runs have inserted and deleted; undefined until the store is loaded. */
@@ -76,24 +68,24 @@ export class AgedStore implements TrialStore {
   }
 
   /**
-   * Call it after a trial.
+   * Resolves to the milliseconds that a new process takes to open the store after a kill, if they
+   * were measured. Call it after a trial.
    *
    * @param reopening `skip` and `extra` are for a new store. It was closed before the trial, and
    *        lacked the logs and dead records that writes leave, so only an extra process can
    *        time it.
    */
-  async measureFiles(
+  async measureReopen(
     reopening: "by-trial" | "extra" | "skip",
     observer: RunObserver,
-  ): Promise<StoreFiles> {
-    const diskBytes = measureDiskUsage(this.#folder.dir);
+  ): Promise<number | undefined> {
     const { openMs, recoveryMs } = this.#activity!;
     // The crash check has opened the store, and so has left the next process less to recover.
     const wasRecovered = this.#isRecovered;
     this.#isRecovered = recoveryMs !== undefined;
-    if (this.#isRecovered) return { diskBytes, reopenMs: recoveryMs };
-    if (reopening === "extra") return { diskBytes, reopenMs: await this.#timeReopen(observer) };
-    return { diskBytes, reopenMs: reopening === "skip" || wasRecovered ? undefined : openMs };
+    if (this.#isRecovered) return recoveryMs;
+    if (reopening === "extra") return this.#timeReopen(observer);
+    return reopening === "skip" || wasRecovered ? undefined : openMs;
   }
 
   async #timeReopen(observer: RunObserver): Promise<number> {

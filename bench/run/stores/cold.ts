@@ -9,7 +9,7 @@
 import { type SpawnSyncReturns, spawnSync } from "node:child_process";
 import fs from "node:fs";
 import { EngineError } from "../../../engines/errors.ts";
-import { formatBytes } from "../../../reports/format.ts";
+import { createNote, type RowNote } from "../../../reports/model/row/row-notes.ts";
 import { findExistingAncestor } from "../../system/data-dir.ts";
 import { listFilesRecursively, syncFiles } from "../../system/data-files.ts";
 
@@ -66,7 +66,7 @@ function evict(file: string, run: RunProgram): string | undefined {
  *
  * @param dir the directory of a closed store
  */
-export function evictFromPageCache(dir: string, run = runProgram, sync = syncFiles): string {
+export function evictFromPageCache(dir: string, run = runProgram, sync = syncFiles): RowNote {
   sync(dir);
   const files = listFilesRecursively(dir);
   for (const file of files) {
@@ -89,11 +89,14 @@ function countCachedBytes(files: readonly string[], run: RunProgram): number | u
   return stdout.split("\n").reduce((sum, line) => sum + Number(line), 0);
 }
 
-function describeEviction(leftBytes: number | undefined): string {
+function describeEviction(leftBytes: number | undefined): RowNote {
   if (leftBytes === 0)
     return "cold: none of the store's files were in the page cache when it was opened";
-  if (leftBytes !== undefined) {
-    return `partly cold: ${formatBytes(leftBytes)} of the store's files stayed in the page cache`;
-  }
-  return "cold (unverified): install fincore from util-linux to check the page cache";
+  const text =
+    leftBytes === undefined
+      ? "the store may not have been cold, because its eviction could not be checked; install " +
+        "fincore (util-linux, or util-linux-extra on Debian)"
+      : "the store was only partly cold, because some of its files stayed in the page cache; " +
+        "close the programs that read them, or use another file system with --dir";
+  return createNote(leftBytes === undefined ? "unchecked-cold" : "page-cache", text);
 }

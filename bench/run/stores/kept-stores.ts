@@ -195,7 +195,8 @@ export class KeptStores {
     const loaded = stores.filter(({ state }) => state !== "loading");
     for (const { dir, state } of stores) if (state === "loading") remove(dir);
     this.#lock.release();
-    const bytes = formatBytes(measureDiskUsage(this.#dir)).replaceAll("\u202f", " ");
+    const { allocatedBytes } = measureDiskUsage(this.#dir);
+    const bytes = formatBytes(allocatedBytes).replaceAll("\u202f", " ");
     const count = loaded.length === 1 ? "1 store" : `${loaded.length} stores`;
     return `${this.#dir} contains ${count}, ${bytes}`;
   }

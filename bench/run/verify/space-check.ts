@@ -8,13 +8,8 @@ import type { Row } from "../../../reports/model/result.ts";
 import { addNotes, createNote } from "../../../reports/model/row/row-notes.ts";
 import type { Unreclaimed } from "../../../reports/model/row/unreclaimed.ts";
 import { describeUnreclaimed } from "../../../reports/text/unreclaimed-text.ts";
-import { DbBenchWorkload } from "../../../workloads/db-bench/db-bench-workload.ts";
-import { TraceWorkload } from "../../../workloads/patterns/trace.ts";
-import { StepWorkload } from "../../../workloads/steps/step-workload.ts";
-import type { Workload } from "../../../workloads/workload.ts";
-import type { KeySample } from "../../measure/checks/key-sample.ts";
-import type { RecordChanges } from "../../plan/planned-run.ts";
-import { listAllocatedBytes } from "../../system/data-files.ts";
+import { measureDiskUsage } from "../../system/data-files.ts";
+import type { RecordCount } from "../measurement/live-data.ts";
 
 /**
  * These limits are above what sound engines need. They come from `overwrite` on all twelve engines
@@ -40,36 +35,27 @@ function computeFixedBytes(fileBytes: readonly number[], cacheBytes: number): nu
 }
 
 export class SpaceCheck {
-  readonly #sample: KeySample | undefined;
   readonly #dir: string | undefined;
   /** A B-tree keeps its file when records are deleted, so the most data so far counts. */
   #peak = { count: 0, bytes: 0 };
 
   /** @param dir the folder of a single engine; other stores are not checked */
-  constructor(sample: KeySample | undefined, dir: string | undefined) {
-    this.#sample = sample;
+  constructor(dir: string | undefined) {
     this.#dir = dir;
   }
 
-  /** Call before and after a run, while no write is in progress. */
-  sampleData(workload: Workload, { inserted, deleted }: RecordChanges): void {
-    const estimate = this.#sample?.estimateRecords();
-    if (estimate === undefined) return;
-    // The inserts of these workloads may overwrite records.
-    const isOpen = workload instanceof TraceWorkload || workload instanceof StepWorkload;
-    const added = workload instanceof DbBenchWorkload ? 0 : Math.max(0, inserted - deleted);
-    const count = isOpen ? estimate.count : workload.recordCount + added;
-    const bytes = Math.round(count * estimate.meanBytes);
-    if (bytes > this.#peak.bytes) this.#peak = { count, bytes };
+  /** Call before and after a run. */
+  sampleData(live: RecordCount | undefined): void {
+    if (live !== undefined && live.bytes > this.#peak.bytes) this.#peak = live;
   }
 
   /** Call after the store has settled. */
   addTo(row: Row): Row {
     const { count, bytes: liveBytes } = this.#peak;
     if (this.#dir === undefined || row.settled === undefined || liveBytes === 0) return row;
-    const fileBytes = listAllocatedBytes(this.#dir);
+    const { fileBytes, allocatedBytes: allBytes } = measureDiskUsage(this.#dir);
     const obsoleteBytes = Number(row.stats.obsoleteBytes ?? 0);
-    const allocatedBytes = fileBytes.reduce((sum, bytes) => sum + bytes, 0) - obsoleteBytes;
+    const allocatedBytes = allBytes - obsoleteBytes;
     const neededBytes = liveBytes + count * RECORD_OVERHEAD_BYTES;
     const bytesMax = FACTOR_MAX * neededBytes + computeFixedBytes(fileBytes, row.cacheBytes!);
     return allocatedBytes <= bytesMax ? row : markUnreclaimed(row, { allocatedBytes, liveBytes });

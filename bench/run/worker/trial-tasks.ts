@@ -17,6 +17,7 @@ import {
   sendNote,
   serveRequests,
 } from "../../system/worker/serve.ts";
+import { openTimed } from "../../targets/run-target.ts";
 import { executeRealTimeTrial, TARGETS } from "../execute-run.ts";
 import type { CrashVerdict, LastWrites } from "../run-observer.ts";
 import { findCore, moveToCore } from "../slices/same-core.ts";
@@ -87,9 +88,7 @@ serveRequests<TrialRequests>(
         watch: new Watch(time),
         warn: () => {},
       });
-      const startNs = time.now();
-      const store = await target.open(run.durability);
-      const recoveryMs = (time.now() - startNs) / 1e6;
+      const { store, openMs: recoveryMs } = await openTimed(target, run.durability);
       return { check: await compareRecords(store, writes.records, target), recoveryMs };
     },
   },

@@ -144,9 +144,13 @@ export class MemoryGroup {
     this.#limitBytes = bytes;
   }
 
-  /** Wraps a command so that it joins the cgroup before it opens any file. */
+  /**
+   * Wraps a command so that it joins the cgroup before it opens any file. A driver in Go reads the
+   * limit from the environment (glue.go).
+   */
   wrapCommand(command: readonly string[]): string[] {
-    const joinScript = 'echo $$ > "$0" && exec "$@"';
+    const limit = `export RINGBENCH_MEMORY_BYTES=${this.#limitBytes}`;
+    const joinScript = `${limit} && echo $$ > "$0" && exec "$@"`;
     return ["/bin/sh", "-c", joinScript, getProcsFile(this.#dir), ...command];
   }
 

@@ -1,15 +1,18 @@
 // Defines the metrics of the tables in which `choose` compares engines: their values and columns.
 
-import { formatRate } from "../../format.ts";
+import { formatMemory, formatRate } from "../../format.ts";
 import type { Choice, ChoiceRow } from "../../model/choice.ts";
 import type { Result, Row } from "../../model/result.ts";
 import { isRateStated } from "../../stored/answers.ts";
 import { findBinding } from "../bindings.ts";
+import { mapsItsData } from "../metrics/costs.ts";
 import { findDriverShare } from "../metrics/driver-share.ts";
 import {
   CHOICE_OPS_PER_SEC,
+  ENGINE_MEMORY,
   findMetric,
   formatMetric,
+  MAPPED_FILES,
   type Metric,
   OPS_PER_SEC,
   P99,
@@ -32,9 +35,12 @@ export function summarizeRuns(rows: readonly Row[]): Omit<ChoiceRow, "engine"> {
     cpuNsPerOperation: median("cpu"),
     peakMemoryBytes: median("memory"),
     peakSharedBytes: readMedian(rows, { read: ({ costs }) => costs?.peakSharedBytes }),
+    engineMemoryBytes: readMedian(rows, ENGINE_MEMORY),
+    mappedBytes: readMedian(rows, MAPPED_FILES),
     deviceBytesReadPerOperation: median("deviceBytesReadPerOperation"),
     writeAmplification: median("deviceWriteAmplification"),
     diskBytes: median("disk"),
+    peakDiskBytes: median("peakDiskBytes"),
     reopenMs: readMedian(rows, { read: ({ reopenMs }) => reopenMs }),
   };
 }
@@ -140,7 +146,18 @@ function defineColumn(name: string, read: ChoiceColumn["read"]): ChoiceColumn {
 const COLUMNS: readonly ChoiceColumn[] = [
   { title: ["Operations/s"], read: (row) => row.opsPerSec, format: formatRate },
   { ...defineColumn("p99", (row) => row.p99Ns), title: ["Response", "time, p99"] },
-  defineColumn("memory", (row) => row.peakMemoryBytes),
+  { ...defineColumn(ENGINE_MEMORY.name, (row) => row.engineMemoryBytes), format: formatMemory },
+  {
+    ...defineColumn(MAPPED_FILES.name, (row) => row.mappedBytes),
+    isInformative: ({ mappedBytes }) => mapsItsData(mappedBytes),
+  },
+  {
+    ...defineColumn("memory", (row) => row.peakMemoryBytes),
+    title: ["Memory of", "the process"],
+    // Only this is known of the harness, of a cluster in one process, and in earlier results.
+    isInformative: (row) =>
+      row.engineMemoryBytes === undefined && row.peakMemoryBytes !== undefined,
+  },
   defineColumn("disk", (row) => row.diskBytes),
   defineColumn("readP99", (row) => row.readP99Ns),
   defineColumn("writeP99", (row) => row.writeP99Ns),
@@ -159,6 +176,7 @@ const COLUMNS: readonly ChoiceColumn[] = [
     // Less than half a byte would be displayed as 0.
     isInformative: (row) => (readPerOperation(row) ?? 0) >= 0.5,
   },
+  defineColumn("peakDiskBytes", (row) => row.peakDiskBytes),
   defineColumn("deviceWriteAmplification", (row) => row.writeAmplification),
   defineColumn("reopen", ({ reopenMs }) => (reopenMs === undefined ? undefined : reopenMs * 1e6)),
 ];
@@ -179,13 +197,14 @@ export function hasRequirementOnColumn(
   { metric }: ChoiceColumn,
   rows: readonly ChoiceRow[],
 ): boolean {
-  const requirements = rows.flatMap(({ wishes: requirements = [] }) =>
-    requirements.map(({ wish: requirement }) => requirement),
-  );
-  // Removing the spaces and the limit turns `read p99 < 5 ms` into the metric name `readp99`.
-  const named = requirements.map((requirement) =>
-    findMetric(requirement.replace(/\s+|[<>].*/g, "")),
-  );
+  const named = rows.flatMap(({ wishes = [], engineMemoryBytes }) => {
+    // Removing the spaces and the limit turns `read p99 < 5 ms` into the metric name `readp99`.
+    const names = wishes.map(({ wish }) => wish.replace(/\s+|[<>].*/g, ""));
+    return names.map((name) => {
+      const isEngines = name.toLowerCase() === "memory" && engineMemoryBytes !== undefined;
+      return isEngines ? ENGINE_MEMORY : findMetric(name);
+    });
+  });
   return metric !== undefined && named.includes(metric);
 }
 

@@ -18,8 +18,10 @@ export function computeCostMetrics({
   costs,
   operations = 0,
   errors = 0,
+  formerMetrics = [],
 }: Partial<Row>): CostMetrics {
   const succeeded = countSucceeded({ operations, errors });
+  const withheld = Object.fromEntries(formerMetrics.map((name) => [name, undefined]));
   return {
     // The CPU time of other processes is counted in clock ticks, so a short run may report 0.
     cpuNsPerOperation: costs?.cpuNs === 0 ? undefined : divide(costs?.cpuNs, succeeded),
@@ -28,6 +30,7 @@ export function computeCostMetrics({
     deviceBytesReadPerOperation: divide(costs?.deviceBytesRead, succeeded),
     deviceBytesWrittenPerOperation: divide(costs?.deviceBytesWritten, succeeded),
     deviceWriteAmplification: divide(costs?.deviceBytesWritten, costs?.userBytesWritten),
+    ...withheld,
   };
 }
 
@@ -44,4 +47,12 @@ export function computeEngineCpuNs(row: Row): number | undefined {
 export function computeEngineShare({ costs }: Row): number | undefined {
   const share = divide(costs?.engineCpuNs, costs?.cpuNs);
   return share && Math.min(1, share);
+}
+
+/** The code of a native library is mapped too, and takes up to this much. */
+const LIBRARY_BYTES_MAX = 20 * 2 ** 20;
+
+/** Whether an engine's mapped files are worth a column. */
+export function mapsItsData(mappedBytes = 0): boolean {
+  return mappedBytes > LIBRARY_BYTES_MAX;
 }

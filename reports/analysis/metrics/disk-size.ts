@@ -1,18 +1,35 @@
-// Averages the size of a store on disk over a run.
+// Reads the size of a store on disk from a row, and averages it over the run.
 
 import type { Result, Row } from "../../model/result.ts";
+import { readStat } from "./engine-stats.ts";
 
 /** The first statistical method whose claims weight the samples by their writes. */
 const WEIGHTED_METHOD_MIN = 5;
-/** This is a small part of the 10 % by which a rerun may differ. */
-const MEANS_DIFFERENCE_MAX = 0.03;
+
+/** A faster engine inserts more in a set time, which must not make it look larger. */
+export function readScaledSize(row: Row, name: "diskBytes" | "peakDiskBytes"): number | undefined {
+  const bytes = row.stats[name];
+  return typeof bytes === "number" ? Math.round(bytes / (row.growthFactor ?? 1)) : undefined;
+}
+
+/**
+ * Returns the mean over the run, because a compaction temporarily needs space for both its inputs
+ * and its outputs. If the size of the data is unknown, returns what the engine reported at the end.
+ */
+export function readSpaceAmplification(row: Row): number | undefined {
+  const { liveBytes } = row;
+  const dataBytes = row.dataBytes ?? (liveBytes && (liveBytes.start + liveBytes.end) / 2);
+  if (dataBytes === undefined) return readStat(row, "spaceAmplification");
+  const sizeBytes = computeMeanDiskBytes(row);
+  return sizeBytes === undefined ? undefined : sizeBytes / dataBytes;
+}
 
 /**
  * Returns the mean over the run's writes, by the trapezoidal rule. Samples are taken by the clock,
  * so their plain mean would depend on the speed of the machine, and on every stall. A run without
  * counted writes gets that plain mean.
  */
-export function computeMeanDiskBytes(row: Row): number | undefined {
+function computeMeanDiskBytes(row: Row): number | undefined {
   const points = (row.samples ?? []).flatMap(({ stats: { diskBytes, userBytesWritten = 0 } }) => {
     return diskBytes === undefined ? [] : [{ diskBytes, userBytesWritten }];
   });
@@ -39,19 +56,6 @@ export function listRowsAsEvaluated({ rows, claims = [] }: Result): readonly Row
     const sizeBytes = computePlainMean(row);
     if (dataBytes === undefined || sizeBytes === undefined) return row;
     return { ...others, stats: { ...row.stats, spaceAmplification: sizeBytes / dataBytes } };
-  });
-}
-
-/**
- * Returns whether the rows of a rerun can be held to the space amplification of the original. What
- * an earlier release has published keeps only the plain mean, which stands for the mean over the
- * writes only in a run that is long enough for them to agree.
- */
-export function canCompareSpace(original: Row, reruns: readonly Row[]): boolean {
-  if (original.dataBytes !== undefined || original.stats.spaceMean === "writes") return true;
-  return reruns.every((rerun) => {
-    const ratio = (computeMeanDiskBytes(rerun) ?? 1) / (computePlainMean(rerun) ?? 1);
-    return !(Math.abs(ratio - 1) > MEANS_DIFFERENCE_MAX);
   });
 }
 

@@ -14,7 +14,8 @@ import type { Direction } from "../statistics/compare.ts";
 import type { Samples } from "../statistics/noise.ts";
 import { COMPUTATIONS, type ComputedUnit } from "./computed.ts";
 import { computeCostMetrics, computeEngineCpuNs } from "./costs.ts";
-import { computeMeanDiskBytes } from "./disk-size.ts";
+import { readScaledSize, readSpaceAmplification } from "./disk-size.ts";
+import { readFalseReads, readStat, readTableAmplification } from "./engine-stats.ts";
 import { computeFloor } from "./late-generator.ts";
 import {
   computeOperationRate,
@@ -100,7 +101,9 @@ type Definition = Omit<Metric, "aliases" | "kind"> & Partial<Metric>;
 
 /** Defines a metric. By default it is a cost, for which lower is better. */
 function define(definition: Definition): Metric {
-  return { aliases: [], kind: "cost", better: "lower", ...definition };
+  const { name, read } = definition;
+  const readCurrent = (row: Row) => (row.formerMetrics?.includes(name) ? undefined : read(row));
+  return { aliases: [], kind: "cost", better: "lower", ...definition, read: readCurrent };
 }
 
 /**
@@ -177,6 +180,22 @@ export const PEAK_MEMORY = define({
   limitsEachRun: true,
 });
 
+/** Tables and `choose --need` call this one `memory`. */
+export const ENGINE_MEMORY = define({
+  name: "engineMemoryBytes",
+  title: "Memory",
+  unit: "bytes",
+  read: (row) => row.costs?.engineMemoryBytes,
+  limitsEachRun: true,
+});
+
+export const MAPPED_FILES = define({
+  name: "mappedBytes",
+  title: "Mapped files",
+  unit: "bytes",
+  read: (row) => row.costs?.mappedBytes,
+});
+
 export const REOPEN = define({
   name: "reopen",
   aliases: ["open"],
@@ -237,6 +256,8 @@ const COSTS = [
     read: (row) => computeCostMetrics(row).deviceWriteAmplification,
   }),
   REOPEN,
+  ENGINE_MEMORY,
+  MAPPED_FILES,
 ];
 
 /** The bytes of tables written by flushes and compactions, per byte written by memtable flushes. */
@@ -284,8 +305,15 @@ export const DISK_BYTES = define({
   aliases: ["disk"],
   title: "Size on disk",
   unit: "bytes",
-  read: (row) => readStat(row, "diskBytes"),
+  read: (row) => readScaledSize(row, "diskBytes"),
   needsCompacted: true,
+});
+
+export const PEAK_DISK_BYTES = define({
+  name: "peakDiskBytes",
+  title: "Peak on disk",
+  unit: "bytes",
+  read: (row) => readScaledSize(row, "peakDiskBytes"),
 });
 
 const STORAGE = [
@@ -300,6 +328,7 @@ const STORAGE = [
   SPACE_AMPLIFICATION,
   DISK_BYTES,
   FALSE_READS,
+  PEAK_DISK_BYTES,
 ];
 
 const OUTCOMES = [
@@ -450,7 +479,7 @@ export function findMetric(name: string): Metric | undefined {
     title: statName,
     unit,
     kind: "cost",
-    read: (row) => readStat(row, statName),
+    read: (row) => (row.formerMetrics?.includes(name) ? undefined : readStat(row, statName)),
   };
 }
 
@@ -559,33 +588,4 @@ export function mergeP99(rows: readonly Row[], kind: "reads" | "writes"): number
   // Published results have no histograms, and percentiles cannot be combined without them.
   if (parts.some(({ encoded }) => encoded === undefined)) return undefined;
   return mergeEncoded(parts.map(({ name, encoded }) => [name, encoded!]))!.summary().p99;
-}
-
-function readStat({ stats }: Row, name: string): number | undefined {
-  const value = stats[name];
-  return typeof value === "number" ? value : undefined;
-}
-
-function readTableAmplification({ stats }: Row): number | undefined {
-  const { table = 0, compaction = 0 } = (stats.bytesWritten ?? {}) as Record<string, number>;
-  return table > 0 ? (table + compaction) / table : undefined;
-}
-
-function readFalseReads({ stats }: Row): number | undefined {
-  const { filterNegatives, filterFalsePositives: falsePositives } = stats;
-  if (typeof filterNegatives !== "number" || typeof falsePositives !== "number") return undefined;
-  return falsePositives + filterNegatives > 0
-    ? falsePositives / (falsePositives + filterNegatives)
-    : undefined;
-}
-
-/**
- * Returns the mean over the run, because a compaction temporarily needs space for both its inputs
- * and its outputs. If the size of the data is unknown, returns what the engine reported at the end.
- */
-function readSpaceAmplification(row: Row): number | undefined {
-  const { dataBytes } = row;
-  if (dataBytes === undefined) return readStat(row, "spaceAmplification");
-  const sizeBytes = computeMeanDiskBytes(row);
-  return sizeBytes === undefined ? undefined : sizeBytes / dataBytes;
 }

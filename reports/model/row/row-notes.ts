@@ -32,6 +32,7 @@ const WEIGHTS = {
   deadline: Weight.doubt,
   errors: Weight.doubt,
   unchecked: Weight.doubt,
+  "unchecked-cold": Weight.doubt,
   bottleneck: Weight.doubt,
   staleness: Weight.doubt,
   "short-run": Weight.doubt,

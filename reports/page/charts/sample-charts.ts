@@ -67,7 +67,7 @@ const COMMON_STATS: ReadonlySet<string> = new Set([
   ...["cacheHits", "cacheMisses", "stalls", "stallNs"],
   ...["filterChecks", "filterNegatives", "filterFalsePositives"],
   ...["compactionDebtBytes", "liveBytes", "deadBytes", "files", "diskBytes", "syncs", "writes"],
-  ...["cpuNs", "deviceBytesRead", "deviceBytesWritten"],
+  ...["cpuNs", "deviceBytesRead", "deviceBytesWritten", "anonymousBytes", "reservedDiskBytes"],
 ]);
 
 /** Charts the statistics that are specific to an engine, such as a user-supplied one. */
@@ -176,13 +176,13 @@ function computeIncreasePoints(
   return { points, errorsAt: [] };
 }
 
-/**
- * Charts the sizes in bytes that the engines report. Returns undefined if no engine reports any.
- */
+/** Charts the sizes in bytes. Returns undefined if no store has any. */
 export function createSizeChart(set: ComparisonSet): LineChart | undefined {
   const rows = set.groups.flatMap((group) => group.rows);
   const metrics = SIZE_STATS.map(([field, name, dash]) => {
-    return { name, dash, points: (row: Row) => getSamplePoints(row, field) };
+    const isMemory = field === "memoryBytes";
+    const points = (row: Row) => (isMemory ? getMemoryPoints(row) : getSamplePoints(row, field));
+    return { name, dash, points };
   });
   return createTimeChart(
     { ...set, groups: listStoreGroups(set) },
@@ -198,11 +198,20 @@ export function createSizeChart(set: ComparisonSet): LineChart | undefined {
   );
 }
 
-function getSamplePoints(row: Row, field: string): Points {
+/** Earlier releases sampled only the memory that an engine reports, and few engines do. */
+function getMemoryPoints(row: Row): Points {
+  const { peakAnonymousBytes = 0, engineMemoryBytes = peakAnonymousBytes } = row.costs ?? {};
+  const measured = getSamplePoints(row, "anonymousBytes", peakAnonymousBytes - engineMemoryBytes);
+  return measured.points.length > 0 ? measured : getSamplePoints(row, "memoryBytes");
+}
+
+function getSamplePoints(row: Row, field: string, offset = 0): Points {
   const points: number[] = [];
   for (const { atMs, stats } of row.samples ?? []) {
     const value = stats[field];
-    if (value !== undefined) points.push(roundForChart(atMs / 1000), roundForChart(value));
+    if (value === undefined) continue;
+    const shown = offset === 0 ? value : Math.max(0, value - offset);
+    points.push(roundForChart(atMs / 1000), roundForChart(shown));
   }
   return { points, errorsAt: [] };
 }

@@ -7,7 +7,7 @@ import {
   listChoiceColumns,
   TRIALS_COLUMN,
 } from "../../analysis/choice/metrics.ts";
-import { P99 } from "../../analysis/metrics/metrics.ts";
+import { DISK_BYTES, ENGINE_MEMORY, P99 } from "../../analysis/metrics/metrics.ts";
 import { SPEED_METRICS } from "../../analysis/problems.ts";
 import { findUnreclaimed } from "../../analysis/unreclaimed.ts";
 import { ABSENT, formatNanoseconds, formatRate, joinWithConjunction } from "../../format.ts";
@@ -60,7 +60,7 @@ function renderBoard(board: Leaderboard, isCard: boolean): Markup {
   const hasBar = (column: Column) => column === rankedBy || (!isCard && column !== "p50");
   const hasEqualTrials = new Set(board.lead?.trials).size <= 1;
   const required = isCard
-    ? []
+    ? listCostColumns(entries)
     : [...listOtherColumns(entries, true), ...(hasEqualTrials ? [] : [TRIALS_COLUMN])];
   const sparklines = entries.map(({ group, subject }) => {
     const isShown = group !== undefined && (rankedBy === "p99" || showsThroughput(group.rows));
@@ -174,6 +174,14 @@ function listOtherColumns(entries: readonly Entry[], isRequired: boolean): Choic
     .slice(1)
     .filter(({ metric }) => metric !== P99)
     .filter((column) => hasRequirementOnColumn(column, rows) === isRequired);
+}
+
+/** A card has no table of other metrics below it, so it has these two itself. */
+function listCostColumns(entries: readonly Entry[]): ChoiceColumn[] {
+  return listChoiceColumns(entries.map(({ metrics }) => metrics)).flatMap((column) => {
+    if (column.metric === DISK_BYTES) return { ...column, title: ["Disk"] };
+    return column.metric === ENGINE_MEMORY ? column : [];
+  });
 }
 
 function formatMetricCells({ metrics }: Entry, columns: readonly ChoiceColumn[]): string[] {

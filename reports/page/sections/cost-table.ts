@@ -4,12 +4,21 @@ import type { ComparisonSet, Group } from "../../analysis/groups.ts";
 import { type CostMetrics, computeCostMetrics } from "../../analysis/metrics/costs.ts";
 import {
   ENGINE_CPU,
+  ENGINE_MEMORY,
+  MAPPED_FILES,
   METRICS,
   type Metric,
+  PEAK_DISK_BYTES,
   readMedian,
   TOTAL_CPU,
 } from "../../analysis/metrics/metrics.ts";
-import { ABSENT, formatBytes, formatDigits, formatNanoseconds } from "../../format.ts";
+import {
+  ABSENT,
+  formatBytes,
+  formatDigits,
+  formatMemory,
+  formatNanoseconds,
+} from "../../format.ts";
 import { html, type Markup, renderPanel, renderSubjectName } from "../html/markup.ts";
 import { renderProblemNote } from "../html/problem-note.ts";
 import { renderTable } from "../html/table.ts";
@@ -23,6 +32,9 @@ interface Column {
 const COLUMNS: readonly Column[] = [
   { name: ["CPU time", "per operation"], metric: TOTAL_CPU, format: formatNanoseconds },
   { name: ["Of that,", "in the engine"], metric: ENGINE_CPU, format: formatNanoseconds },
+  { name: ["Memory of", "the engine"], metric: ENGINE_MEMORY, format: formatMemory },
+  { name: ["Its mapped", "files"], metric: MAPPED_FILES, format: formatBytes },
+  { name: ["Peak", "on disk"], metric: PEAK_DISK_BYTES, format: formatBytes },
   { name: ["Peak", "memory"], metric: selectCost("peakAnonymousBytes"), format: formatBytes },
   {
     name: ["Peak file-backed", "memory"],
@@ -77,8 +89,8 @@ export function renderCostTable(
   const summary = "CPU time, memory, and bytes read from and written to the device";
   const table = renderTable({
     caption:
-      "Median over the runs, for the entire process: the store and the harness, or an external " +
-      "benchmark program. The null engine, if it was measured, shows the overhead of the harness." +
+      "Median over the runs. Unless a column names the engine, it covers the entire process: " +
+      "the store and the harness, or an external benchmark program." +
       (groups.some(hasNodeProcesses) ? " For node processes, it is the sum over all nodes." : ""),
     head: ["Benchmark", "Store", ...shown.map(({ name }) => name)],
     rows: setsWithCosts.map((set) => ({ title: set.title, rows: set.groups.map(buildRow) })),

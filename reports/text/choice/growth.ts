@@ -70,7 +70,8 @@ export function buildGrowthTable({ growth, scale, rows }: Choice): GrowthTable |
       const range = rangePerGiB?.[name];
       if (scale === undefined) return formatSlope(slope, range, format);
       const extraCacheBytes = getUsedCacheBytes(scale.asked) - getUsedCacheBytes(scale.measured);
-      const measured = (row?.[name] ?? 0) + (name === "peakMemoryBytes" ? extraCacheBytes : 0);
+      const memoryBytes = (row?.engineMemoryBytes ?? row?.peakMemoryBytes ?? 0) + extraCacheBytes;
+      const measured = name === "peakMemoryBytes" ? memoryBytes : (row?.[name] ?? 0);
       const project = (each: number) => format(measured + (Math.max(0, each) * extraBytes) / GIB);
       if ((range?.[1] ?? slope) <= 0) return NOT_MEASURABLE;
       return range === undefined ? `about ${project(slope)}` : formatRange(range, project);

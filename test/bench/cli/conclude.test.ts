@@ -55,5 +55,6 @@ test("the table shows throughput with and without compaction, and marks unusable
   expect(text).toContain(
     "\n  hashlog: unusable: compactions were behind (affects writeAmplification)\n",
   );
+  expect(text).toContain("add --wait-for-compactions");
   expect(formatRows([makeRow()])).not.toMatch(/ compaction +p50|unusable/);
 });

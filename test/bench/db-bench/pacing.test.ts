@@ -44,7 +44,7 @@ describe("a rival at a fixed rate", () => {
   test("shares a table with the engines, which has a column for p99.99", async () => {
     const { out } = await compare(inProcessCli, "paces", "--benchmarks", "overwrite");
     expect(out.match(/p99\.9 +p99\.99 +max/g)).toHaveLength(1);
-    expect(out).toMatch(/^mock .* 1\.50.µs +2\.00.µs +900.µs$/m);
+    expect(out).toMatch(/^mock .* 1\.50.µs +2\.00.µs +900.µs +0.B$/m);
   });
 
   test("is skipped unless its version lists the flag", async () => {

@@ -12,7 +12,13 @@ import {
   isContender,
   isRanked,
 } from "../../../../reports/analysis/choice/rivals.ts";
-import { findMetric, P99 } from "../../../../reports/analysis/metrics/metrics.ts";
+import {
+  DISK_BYTES,
+  ENGINE_MEMORY,
+  findMetric,
+  MAPPED_FILES,
+  P99,
+} from "../../../../reports/analysis/metrics/metrics.ts";
 import { PRACTICAL_SECONDS_MAX } from "../../../../reports/analysis/practical-time.ts";
 import { DEFAULT_MARGIN } from "../../../../reports/analysis/statistics/compare.ts";
 import { ABSENT, formatBytes, formatNanoseconds, formatRate } from "../../../../reports/format.ts";
@@ -46,7 +52,9 @@ import { formatUnreclaimed } from "../../../../reports/text/unreclaimed-text.ts"
 const SHORT_TITLES = new Map([
   [findMetric("readP99")!, "read p99"],
   [findMetric("writeP99")!, "write p99"],
-  [findMetric("memory")!, "memory"],
+  [ENGINE_MEMORY, "memory"],
+  [MAPPED_FILES, "mapped"],
+  [DISK_BYTES, "disk"],
 ]);
 
 /** @param width the number of characters that a line may take */

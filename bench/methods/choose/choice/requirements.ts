@@ -10,12 +10,15 @@
 import {
   CHOICE_OPS_PER_SEC,
   DISK_BYTES,
+  ENGINE_MEMORY,
   findMetric,
   formatMetric,
+  MAPPED_FILES,
   METRICS,
   type Metric,
   mergeP99,
   OPS_PER_SEC,
+  PEAK_DISK_BYTES,
   PEAK_MEMORY,
   REOPEN,
   readMedian,
@@ -33,8 +36,10 @@ import {
 } from "../../../../reports/analysis/statistics/noise.ts";
 import { geometricMean } from "../../../../reports/analysis/statistics/ranking.ts";
 import { findProblem } from "../../../../reports/analysis/validity.ts";
+import { formatDigits } from "../../../../reports/format.ts";
 import type { EvaluatedRequirement } from "../../../../reports/model/choice.ts";
 import type { Row } from "../../../../reports/model/result.ts";
+import { LARGE_GROWTH_FACTOR } from "../../../../reports/text/cost-notes.ts";
 import { explainBareShare, parseMetricValue } from "../../claims/values.ts";
 import { toTrialsNeeded } from "./ordering.ts";
 
@@ -71,6 +76,9 @@ interface LimitedMetric extends Metric {
   /** Returns a further value that must be within the limit, because a median would hide it. */
   readStrict?(rows: readonly Row[]): number | undefined;
 }
+
+/** These grow with the data, but not in proportion, so they are not scaled after inserts. */
+const UNSCALED = [ENGINE_MEMORY, PEAK_MEMORY, MAPPED_FILES, REOPEN];
 
 /** Parses a list of requirements, or returns an error message for the first invalid one. */
 export function parseRequirements(
@@ -112,7 +120,9 @@ function parseRequirement(text: string): Requirement | string {
   if (typeof limit === "string") return limit;
   // A bare number such as 100 is unlikely to mean bytes.
   if (metric.unit === "bytes" && /\d$/.test(bound)) return "a size requires a unit";
-  const isSize = [PEAK_MEMORY.name, DISK_BYTES.name, REOPEN.name].includes(metric.name);
+  const isSize = [...UNSCALED, DISK_BYTES, PEAK_DISK_BYTES].some(
+    ({ name }) => name === metric.name,
+  );
   return {
     text,
     metric,
@@ -122,8 +132,12 @@ function parseRequirement(text: string): Requirement | string {
       const errorRate = errorFraction * DEFAULT_ERROR_RATE;
       const options = { metric, sign: condition.sign, limit, roundSeconds, errorRate };
       const byTrials = checkLimit(rows, options);
+      const confirmed = sustained ? confirmLimit(byTrials, sustained, options) : byTrials;
       // In results, `wish` is the text of the requirement.
-      return { wish: text, ...(sustained ? confirmLimit(byTrials, sustained, options) : byTrials) };
+      return {
+        wish: text,
+        ...allowForGrowth(confirmed, [rows, sustained?.row ?? []].flat(), options),
+      };
     },
   };
 }
@@ -138,12 +152,14 @@ function findLimitedMetric(subject: string): LimitedMetric | undefined {
   const name = subject.toLowerCase().replace(/\s+/g, " ");
   if (OPS_PER_SEC.aliases.includes(name)) return CHOICE_OPS_PER_SEC;
   const kind = P99_KINDS.get(name.replace(" ", ""));
-  const metric = findMetric(kind ? name.replace(" ", "") : subject);
+  const metric =
+    name === "memory" ? ENGINE_MEMORY : findMetric(kind ? name.replace(" ", "") : subject);
   if (kind !== undefined) return { ...metric!, readStrict: (rows) => mergeP99(rows, kind) };
   // A store may grow from trial to trial, so its last size must be within the limit too.
   if (metric === DISK_BYTES) return { ...metric, readStrict: (rows) => metric.read(rows.at(-1)!) };
   const countsEvents = metric?.count !== undefined && metric.unit === "count";
-  if (metric === undefined || (metric !== PEAK_MEMORY && !countsEvents)) return metric;
+  const isMemory = metric === ENGINE_MEMORY || metric === PEAK_MEMORY;
+  if (metric === undefined || !(isMemory || countsEvents)) return metric;
   return { ...metric, readStrict: (rows) => Math.max(...readSamples(rows, metric).values()) };
 }
 
@@ -184,6 +200,15 @@ function confirmLimit(byTrials: LimitVerdict, sustained: Sustained, options: Lim
   if (row !== undefined && !isCut) return { verdict: "undecided", ...(problem && { problem }) };
   const lack = `that needs a ${isCut ? "complete " : ""}sustained run`;
   return { verdict: "undecided", problem: lack, needsSustainedRun: true };
+}
+
+/** A store that inserts have grown can meet an upper limit for the stated data, but not miss it. */
+function allowForGrowth(found: LimitVerdict, rows: readonly Row[], limit: Limit): LimitVerdict {
+  const factor = Math.max(...rows.map(({ growthFactor = 1 }) => growthFactor));
+  const isUnscaled = UNSCALED.some(({ name }) => name === limit.metric.name);
+  if (!isUnscaled || found.verdict !== "broken" || factor < LARGE_GROWTH_FACTOR) return found;
+  const cause = `it measured ${found.range} after inserts grew it ${formatDigits(factor)} times`;
+  return { verdict: "undecided", problem: `${cause}; raise --data, or add as many --deletes` };
 }
 
 function checkLimit(rows: readonly Row[], options: Limit): LimitVerdict {

@@ -35,12 +35,7 @@ import { estimateTrialMs } from "../../../run/time/estimate.ts";
 import { driveTrials, type TrialRequest } from "../../../run/trial-driver.ts";
 import { createMemoryGroup } from "../../../run/worker/trial-process.ts";
 import { SUSTAINED_SECONDS_MIN } from "../choice/sustained-run.ts";
-import {
-  type EngineRecord,
-  listRemaining,
-  type TrialSample,
-  withDiskBytes,
-} from "../engine-record.ts";
+import { type EngineRecord, listRemaining, type TrialSample } from "../engine-record.ts";
 import {
   type ComparedEngine,
   findCapabilities,
@@ -460,8 +455,9 @@ export class SideBySide {
       },
       onRows: async (rows, observer) => {
         const trace = this.#recordPasses(record, runs[0]!, rows[0]!);
-        const addFiles = await this.#measureFiles(record, observer);
-        const entries = rows.map((row) => [row.benchmark, addFiles(row)] as const);
+        const reopenMs = await this.#measureReopen(record, observer);
+        const reopened = reopenMs !== undefined && { reopenMs };
+        const entries = rows.map((row) => [row.benchmark, { ...row, ...reopened }] as const);
         trial.sample = { rows: new Map(entries), ...(trace && { trace }) };
       },
       // An error excludes only its own engine from the rest of the comparison.
@@ -473,15 +469,12 @@ export class SideBySide {
     return trial;
   }
 
-  /** Returns a function that adds the size of the store, and the time to reopen it, to a row. */
-  async #measureFiles(record: EngineRecord, observer: RunObserver): Promise<(row: Row) => Row> {
-    if (record.engine.server || this.#rounds === 0) return (row) => row;
+  async #measureReopen(record: EngineRecord, observer: RunObserver): Promise<number | undefined> {
+    if (record.engine.server || this.#rounds === 0) return undefined;
     const isNew = record.loadRounds!.at(-1) === this.#rounds;
     const isTimed = record.starts.length === 0 || this.#options.timesEveryReopen === true;
     const reopening = !isNew ? "by-trial" : isTimed ? "extra" : "skip";
-    const { diskBytes, reopenMs } = await this.getStore(record).measureFiles(reopening, observer);
-    const reopened = reopenMs !== undefined && { reopenMs };
-    return (row) => withDiskBytes({ ...row, ...reopened }, diskBytes);
+    return this.getStore(record).measureReopen(reopening, observer);
   }
 
   /** Describes the passes of a run over a trace, and records the speed for the next trial. */

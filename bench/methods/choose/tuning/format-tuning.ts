@@ -11,6 +11,7 @@ import {
   ABSENT,
   formatBytes,
   formatDigits,
+  formatMemory,
   formatNanoseconds,
   formatRate,
   joinWithConjunction,
@@ -149,7 +150,7 @@ function describeTimeNeeded(tuning: Tuning): string[] {
 }
 
 function describeCost(chosen: Candidate, defaults: Candidate): string[] {
-  const parts = (["peakMemoryBytes", "diskBytes"] as const).flatMap((name, i) => {
+  const parts = (["engineMemoryBytes", "diskBytes"] as const).flatMap((name, i) => {
     const after = chosen[name];
     const before = defaults[name];
     if (after === undefined || before === undefined) return [];
@@ -217,7 +218,8 @@ function formatStageTable(
     candidate.profiles.length === 0
       ? ""
       : { text: formatGain(candidate), mark: hasWon(candidate) ? ("best" as const) : undefined },
-    ...[candidate.peakMemoryBytes, candidate.diskBytes].map(formatBytes),
+    formatMemory(candidate.engineMemoryBytes),
+    formatBytes(candidate.diskBytes),
     ...[candidate.readP99Ns, candidate.writeP99Ns].map(formatNanoseconds),
   ]);
   const metricTitles = ["Ops/s", "Speed-up", "Memory", "Disk", "Read p99", "Write p99"];

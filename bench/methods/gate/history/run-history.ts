@@ -68,6 +68,9 @@ const TABLES = `
   PRAGMA application_id = ${APPLICATION_ID};
   PRAGMA user_version = ${FORMAT_VERSION};`;
 
+/** The last condition of a metric with `isRedefined`. Earlier releases begin a new series at it. */
+const REDEFINED = "second definition";
+
 /** One metric of a result, for one store and benchmark. */
 export interface StoredMetric {
   readonly startedAt: string;
@@ -85,6 +88,7 @@ export interface StoredMetric {
   readonly metricName: string;
   readonly runs: readonly number[];
   readonly adapters?: RunSet["adapters"];
+  readonly isRedefined?: true;
   /** The stored conditions and labels by key. Only history-labels.ts sets and reads them. */
   readonly labels?: ReadonlyMap<string, string>;
 }
@@ -134,12 +138,18 @@ export function readHistory(file: string): StoredMetric[] {
       .filter(({ metricName }) => known.has(metricName))
       .map(({ id, file, ...row }) => ({
         ...row,
+        ...splitDefinition(row.conditions),
         configuration: alignStoredTrace(row, configurations),
         runs: JSON.parse(row.runs) as number[],
         ...(file !== null && { output: { id, file } }),
         ...(adapters.has(id) && { adapters: adapters.get(id) }),
       }));
   });
+}
+
+function splitDefinition(conditions: string): Pick<StoredMetric, "conditions" | "isRedefined"> {
+  if (!conditions.endsWith(`"${REDEFINED}"]`)) return { conditions };
+  return { conditions: JSON.stringify(JSON.parse(conditions).slice(0, -1)), isRedefined: true };
 }
 
 function readAdapters(database: DatabaseSync): Map<unknown, RunSet["adapters"]> {
@@ -183,12 +193,13 @@ function insert(database: DatabaseSync, set: AddedSet): boolean {
   const metrics = set.metrics.filter(({ values }) => values.length > 0);
   for (const [
     position,
-    { of: subject, metricName, conditions, values, failed },
+    { of: subject, metricName, conditions, values, failed, isRedefined },
   ] of metrics.entries()) {
     // `failed` says how the values account for failed operations. The extra condition separates
     // results that exclude them from the results of older versions, which include them in the
     // throughput.
     const extraConditions = failed === "left out" ? ["failed operations left out"] : [];
+    if (isRedefined) extraConditions.push(REDEFINED);
     const texts = [JSON.stringify([...conditions, ...extraConditions]), JSON.stringify(values)];
     (isSpeedMetric(metricName) ? insertSpeed : insertOther)!.run(
       lastInsertRowid,

@@ -23,7 +23,7 @@ import {
   type ChangePointSettings,
   estimateChangeRange,
 } from "../../../measure/steadiness/change-points.ts";
-import { markNewSeries } from "../client-changes.ts";
+import { dropFormerDefinitions, markNewSeries } from "../client-changes.ts";
 import { listExternalDefaults } from "../external-run-set.ts";
 import { GateError } from "../gate-error.ts";
 import {
@@ -177,7 +177,7 @@ function listTrends(stored: readonly StoredMetric[], options: TrendOptions): Tre
     return !current.some(({ subject, metricName }) => matches({ of: subject, metricName }));
   });
   const trends = markNewSeries([...bySetup.values()]).flatMap((all) => {
-    const series = Map.groupBy(all, ({ metricName }) => metricName);
+    const series = Map.groupBy(dropFormerDefinitions(all), ({ metricName }) => metricName);
     const analyze = (metricName: string) => analyzeMetric(series, metricName, newest, options);
     if (selectors === undefined) return listDefaults(series, all[0]!).map(analyze);
     return [...series.keys()].flatMap((metricName) => {

@@ -9,6 +9,7 @@ import { isDeepStrictEqual } from "node:util";
 import { describeAdapterChanges } from "../../../../reports/analysis/bindings.ts";
 import { findClientMethod } from "../../../../reports/analysis/client-method.ts";
 import { OPS_PER_SEC, SETTLED_OPS_PER_SEC } from "../../../../reports/analysis/metrics/metrics.ts";
+import { FORMER_DEFINITION } from "../../../../reports/analysis/metrics/revisions.ts";
 import {
   adoptDetails,
   listUncomparedDetails,
@@ -102,7 +103,8 @@ export function evaluateRunSets(
   }
   const { pairs: chosen, notes: omissions } = selectGateMetrics(base, head, wanted, options);
   const selected = chosen.filter((pair) => !only || only.has(pair.name) || pair.head.wrongWork);
-  const pairs = options.allowDifferent ? selected : selected.map(separateUnlikeClients);
+  const defined = selected.map(separateDefinitions);
+  const pairs = options.allowDifferent ? defined : defined.map(separateUnlikeClients);
   if (chosen.length === 0) throw new GateError("GATE_INCOMPARABLE", describeNoOverlap(base, head));
   const differences = listDifferences(base, head, pairs);
   const setDifferences = [...new Set(differences.map(({ text }) => text))];
@@ -147,6 +149,14 @@ export function evaluateRunSets(
     ...(isExternalSet(head) && { unpaired: listUnpairedBenchmarks(base, head) }),
     head,
   };
+}
+
+/** Withholds the verdict on a change of a metric if only one version has its new definition. */
+function separateDefinitions(pair: MetricPair): MetricPair {
+  const { base, head, isLimitOnly, isNew } = pair;
+  if (isLimitOnly || isNew || base.isRedefined === head.isRedefined) return pair;
+  const fix = "record a new baseline, or choose a base with this release of ringbench";
+  return { ...pair, gap: `not comparable: ${FORMER_DEFINITION}; ${fix}`, isIncomparable: true };
 }
 
 /**

@@ -18,7 +18,10 @@ import (
 	"io"
 	"iter"
 	"math"
+	"os"
+	"runtime/debug"
 	"slices"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -102,6 +105,23 @@ var (
 	ErrSetting    = errors.New("invalid setting")
 	ErrLimit      = errors.New("limit exceeded")
 )
+
+// Go's collector lets the heap grow to twice its live size, and knows nothing of a control group
+// (https://go.dev/doc/gc-guide#Memory_limit). A service would set GOMEMLIMIT, so this library does
+// the same with ringbench's limit, less what Node has taken so far and may still need.
+func init() {
+	limitBytes, err := strconv.ParseInt(os.Getenv("RINGBENCH_MEMORY_BYTES"), 10, 64)
+	if err != nil || os.Getenv("GOMEMLIMIT") != "" {
+		return
+	}
+	status, _ := os.ReadFile("/proc/self/status")
+	_, field, _ := strings.Cut(string(status), "RssAnon:")
+	var harnessKiB int64
+	if _, err := fmt.Sscan(field, &harnessKiB); err == nil {
+		const headroomBytes = 32 << 20
+		debug.SetMemoryLimit(max(limitBytes/4, limitBytes-harnessKiB<<10-headroomBytes))
+	}
+}
 
 // A library never runs main. The reference only makes the linker keep the description.
 func main() { print("ringbench-driver/1 " + description + "\x00") }

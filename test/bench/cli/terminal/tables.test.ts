@@ -48,7 +48,9 @@ test.each([true, false])("with colour %s, control characters in text are escaped
 });
 
 function createRuns(engine: string, rates: readonly number[], over: Partial<Row> = {}): Row[] {
-  return rates.map((opsPerSec, i) => makeRow({ opsPerSec, run: i + 1, over: { engine, ...over } }));
+  return rates.map((opsPerSec, i) => {
+    return makeRow({ opsPerSec, run: i + 1, over: { engine, stats: {}, ...over } });
+  });
 }
 
 /** Returns the tables, the answer, and the notes that follow them without `--verbose`. */
@@ -76,6 +78,16 @@ test("a conclusive leader comes first, and is marked as best together with its e
   expect(listMarks(SLOW, FAST)).toEqual(["fast* bar", "slow bar"]);
   const twin = createRuns("twin", [199, 200, 198]);
   expect(listMarks(SLOW, twin, FAST)).toEqual(["fast* bar", "twin* bar", "slow bar"]);
+});
+
+test("costs stand beside the speed, or below it if the line would be too long", () => {
+  const costs = { cpuNs: 1, engineMemoryBytes: 5 * 2 ** 20, mappedBytes: 2 ** 30 };
+  const over = { costs, stats: { diskBytes: 2 ** 31 } };
+  expect(print([createRuns("a", [100], over)])).toMatch(
+    /max +memory +mapped +disk\na .* 5\.00 MiB/,
+  );
+  const below = print([createRuns("a".repeat(30), [100], over)]);
+  expect(below).toMatch(/\nengine +memory +mapped +disk\na+ +5\.00 MiB +1\.00 GiB +2\.00 GiB\n/);
 });
 
 test("an inconclusive or unranked leader is not marked as best", () => {

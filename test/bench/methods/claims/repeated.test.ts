@@ -176,21 +176,23 @@ test("the check before publishing detects an edited outcome, claim or value", ()
   ]);
 });
 
-test("a published mean of the space over time is compared only if the writes give the same", () => {
+test("the space amplification of an earlier release is not held against a rerun", () => {
   const makeRuns = (sizes: readonly number[]) => {
     const samples = sizes.map((diskBytes, i) => {
       return { atMs: i, stats: { diskBytes, userBytesWritten: i } };
     });
-    return makeRows({ a: 100 }, () => ({ samples, dataBytes: 100, stats: { diskBytes: 400 } }));
+    return makeRows({ a: 100 }, () => {
+      return { samples, dataBytes: 100, costsRevision: 2, stats: { diskBytes: 400 } };
+    });
   };
   const published = makeRows({ a: 100 }, () => ({ stats: { spaceAmplification: 3 } }));
   const listVerdicts = ({ claims }: Pick<Result, "claims">) => claims!.map((it) => it.verdict);
   const short = evaluateRerun(published, makeRuns([100, 400]));
   expect(listVerdicts(short)).toEqual([]);
-  expect(formatTable(short)).toContain("averaged it over time");
-  expect(listVerdicts(evaluateRerun(published, makeRuns([400, 400])))).toEqual(["fails"]);
+  expect(formatTable(short)).toContain("defined it differently");
   const publisher = { makerOf: [], licence: "CC0-1.0" };
   const text = formatPublishedResult(makeResult(makeRuns([100, 400])), publisher);
   const current = parsePublished(text, "published.json").result;
   expect(listVerdicts(evaluateReproduction(current, makeRuns([100, 400])))).toEqual(["holds"]);
+  expect(listVerdicts(evaluateReproduction(current, makeRuns([400, 400])))).toEqual(["fails"]);
 });

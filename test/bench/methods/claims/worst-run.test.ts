@@ -21,7 +21,7 @@ function createRows(values: readonly number[]) {
     ...ROW,
     run: i + 1,
     latencyNs: { ...ROW.latencyNs!, max: value * 1e6 },
-    costs: { ...ROW.costs!, peakAnonymousBytes: value * 1e6 },
+    costs: { ...ROW.costs!, peakAnonymousBytes: value * 1e6, engineMemoryBytes: value * 1e6 },
   }));
 }
 

@@ -12,9 +12,12 @@ import { checkColdCacheSupport, evictFromPageCache } from "../../../../bench/run
 import { DataDir } from "../../../../bench/system/data-dir.ts";
 import { createEngineTarget } from "../../../../bench/targets/run-target.ts";
 import { systemClock } from "../../../../engines/storage/machine.ts";
+import { Weight } from "../../../../reports/model/row/row-notes.ts";
 import { getConditionsKey, listRowConditions } from "../../../../reports/stored/conditions.ts";
 import { findDiskFolder, hasGnuDd } from "../../../skips/skips.ts";
 import { createClusterSpec, createTestRun } from "../runs.ts";
+
+const PARTLY_COLD = { weight: Weight.critical, text: expect.stringContaining("only partly cold") };
 
 const dirs: string[] = [];
 afterEach(() => {
@@ -50,7 +53,7 @@ test("eviction syncs the files, drops their pages, then counts the pages still c
   const dropped = steps.splice(1, 2).toSorted();
   expect(dropped).toEqual(["if=a iflag=nocache count=0", "if=b iflag=nocache count=0"]);
   expect(steps).toEqual(["sync", "fincore"]);
-  expect(note).toMatch(/^partly cold: 4\.00.KiB of the store's files stayed in the page cache$/);
+  expect(note).toMatchObject(PARTLY_COLD);
 });
 
 test("eviction fails without GNU dd, and is reported as unverified without fincore", () => {
@@ -61,9 +64,10 @@ test("eviction fails without GNU dd, and is reported as unverified without finco
     "invalid input flag: 'nocache'; install GNU coreutils dd",
   );
   const runWithoutFincore = (program: string) => createSpawnResult(program === "dd" ? 0 : null);
-  expect(evictFromPageCache(dir, runWithoutFincore)).toContain(
-    "cold (unverified): install fincore from util-linux",
-  );
+  expect(evictFromPageCache(dir, runWithoutFincore)).toMatchObject({
+    weight: Weight.doubt,
+    text: expect.stringMatching(/may not have been cold.*install fincore/),
+  });
 });
 
 test.skipIf(!hasGnuDd())(
@@ -90,7 +94,7 @@ test.skipIf(disk === undefined)("a new file is fully evicted (needs a disk)", ()
   const withoutDd = (program: string, args: readonly string[]) => {
     return program === "dd" ? createSpawnResult(0) : spawnSync(program, args, { encoding: "utf8" });
   };
-  expect(evictFromPageCache(dir, withoutDd)).toMatch(/^partly cold: 1\d\d.KiB/);
+  expect(evictFromPageCache(dir, withoutDd)).toMatchObject(PARTLY_COLD);
   expect(evictFromPageCache(dir)).toMatch(/^cold: none of the store's files/);
 });
 

@@ -26,7 +26,7 @@ function formatTableCells(rows: ChoiceRow[]): Record<"speed" | "costs", string[]
 }
 
 test("the column titles match the report, and memory and disk are the first costs", () => {
-  const metrics = { opsPerSec: 90, readP99Ns: 4000, peakMemoryBytes: 2048, diskBytes: 1024 };
+  const metrics = { opsPerSec: 90, readP99Ns: 4000, engineMemoryBytes: 2 ** 21, diskBytes: 1024 };
   expect(
     formatTableCells([{ engine: "lsm", trials: 4, ...metrics, writeAmplification: 2 }]),
   ).toEqual({
@@ -37,9 +37,9 @@ test("the column titles match the report, and memory and disk are the first cost
     ],
     costs: [
       ["Write"],
-      ["Peak", "Size on", "amplification"],
-      ["Engine", "memory", "disk", "(device)"],
-      ["lsm", "2.00 KiB", "1.00 KiB", "2.00x"],
+      ["Size on", "amplification"],
+      ["Engine", "Memory", "disk", "(device)"],
+      ["lsm", "2.00 MiB", "1.00 KiB", "2.00x"],
     ],
   });
 });
@@ -99,7 +99,7 @@ test("shows 0 for no device reads, and omits columns that add no information", (
 });
 
 test("a value that is not available is a dash", () => {
-  const full = { engine: "full", opsPerSec: 90, peakMemoryBytes: 1024 };
+  const full = { engine: "full", opsPerSec: 90, engineMemoryBytes: 1024 };
   expect(toPlainText(formatChoice(createChoice([full])))).not.toContain("–");
   const text = toPlainText(formatChoice(createChoice([full, { engine: "half", opsPerSec: 80 }])));
   expect(text).toMatch(/^half +80\.0 .* –$/m);

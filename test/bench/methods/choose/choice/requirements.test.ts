@@ -26,8 +26,27 @@ function listVerdicts(text: string, ...trials: readonly Partial<Row>[]): string[
 }
 
 function withMemory(sizeMiB: number): Partial<Row> {
-  return { costs: { ...ROW.costs!, peakAnonymousBytes: sizeMiB * MIB } };
+  const memory = { engineMemoryBytes: sizeMiB * MIB, peakAnonymousBytes: (sizeMiB + 70) * MIB };
+  return { costs: { ...ROW.costs!, ...memory } };
 }
+
+test("a limit on memory leaves out the harness, unless it names the whole process", () => {
+  const row = withMemory(3);
+  const limits = "memory < 40 MB, peakAnonymousBytes < 40 MB";
+  expect(listVerdicts(limits, row, row)).toEqual(["kept", "broken"]);
+});
+
+test("after inserts, the size is scaled, and the memory cannot violate a limit", () => {
+  const row = { ...withMemory(100), growthFactor: 10, stats: { diskBytes: 100 * MIB } };
+  const limits = "disk < 12 MB, disk < 8 MB, memory < 200 MB, memory < 50 MB";
+  expect(listVerdicts(limits, row, row)).toEqual(["kept", "broken", "kept", "undecided"]);
+});
+
+test("a backlog during the run leaves the settled size usable", () => {
+  const stats = { diskBytes: 8 * MIB, compactionDebtBytes: 1e12 };
+  const row = { stats, costsRevision: 2, settled: { ms: 1, opsPerSec: 1 } };
+  expect(listVerdicts("disk < 1 GB", row, row)).toEqual(["kept"]);
+});
 
 test("limits are parsed with common units and spellings", () => {
   const row = { ...withMemory(600), opsPerSec: 50_000 };

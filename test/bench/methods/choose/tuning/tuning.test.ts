@@ -32,7 +32,12 @@ import { createHost } from "../../../../support/side-by-side.ts";
 
 type Settings = EngineOptions["settings"];
 
-const ROW: Row = { ...makeRow({ benchmark: "mix" }), perOperation: [], intervals: [] };
+const ROW: Row = {
+  ...makeRow({ benchmark: "mix" }),
+  perOperation: [],
+  intervals: [],
+  costs: { cpuNs: 1e6, engineMemoryBytes: 200 * 2 ** 20 },
+};
 const TRIAL_SECONDS = 3.5;
 
 /** How a store behaves with a given set of settings. */
