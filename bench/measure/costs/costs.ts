@@ -23,6 +23,7 @@ import { nodeFileSystem } from "../../../engines/storage/machine.ts";
 import { countMappedWrites } from "../../../engines/storage/mapped-tail.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { listDescendants, readProcFile } from "../../system/process/process-tree.ts";
+import { sumGeneratorBytes } from "./generator-memory.ts";
 
 export interface Costs {
   /** Processor time of the process with all its threads, user and system, in nanoseconds. */
@@ -51,13 +52,14 @@ export interface ProcessCounters {
   listHelpers?(): readonly number[];
   /** Returns the resident size of this thread's JavaScript heap. Default: unknown. */
   readHeapBytes?(): number;
+  /** Returns the memory of the load generator's buffers, which does not count. Default: 0. */
+  readGeneratorBytes?(): number;
 }
 
-/** The CPU time and memory of the native clients' generator, which are not the engine's. */
+/** The CPU time of the native clients' generator, which is not the engine's. */
 export interface HarnessCosts {
   /** Returns a counter of its CPU time. */
   readonly readCpuNs: () => number;
-  readonly readResidentBytes: () => number;
 }
 
 const IO_PATH = "/proc/self/io";
@@ -65,6 +67,7 @@ const IO_PATH = "/proc/self/io";
 /** The counters of this process, including the memory-mapped writes of this thread. */
 const ownProcessCounters: ProcessCounters = {
   cpuUsage: () => process.cpuUsage(),
+  readGeneratorBytes: sumGeneratorBytes,
   files: {
     readFileSync: (path) => {
       if (path === IO_PATH) countMappedWrites();
@@ -78,7 +81,7 @@ const TICK_US = 1e4;
 
 /** The counters of this process and all its descendants, which make up an engine. */
 export const processTreeCounters: ProcessCounters = {
-  files: ownProcessCounters.files,
+  ...ownProcessCounters,
   listHelpers: listDescendants,
   readHeapBytes: () => v8.getHeapStatistics().total_physical_size,
   cpuUsage() {
@@ -152,8 +155,8 @@ export class CostMeter {
   sample(): void {
     const memory = toResidentMemory(readTreeFile(this.#counters, "status"));
     if (memory === undefined) return;
-    const harnessBytes = this.#harness?.readResidentBytes() ?? 0;
-    this.anonymousBytes = memory.anonymousBytes - this.#getForkedBytes() - harnessBytes;
+    const generatorBytes = this.#counters.readGeneratorBytes?.() ?? 0;
+    this.anonymousBytes = memory.anonymousBytes - this.#getForkedBytes() - generatorBytes;
     this.#peakAnonymousBytes = Math.max(this.#peakAnonymousBytes ?? 0, this.anonymousBytes);
     this.#peakSharedBytes = Math.max(this.#peakSharedBytes ?? 0, memory.sharedBytes);
     const heapBytes = this.#counters.readHeapBytes?.() ?? Number.POSITIVE_INFINITY;

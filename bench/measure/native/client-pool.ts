@@ -17,6 +17,7 @@ import { EngineError } from "../../../engines/errors.ts";
 import { discardPages, loadFfi } from "../../../engines/storage/c-library.ts";
 import { type Clock, systemClock } from "../../../engines/storage/machine.ts";
 import type { RecordLayout } from "../../../workloads/ycsb/record.ts";
+import { generatorBuffers } from "../costs/generator-memory.ts";
 import { readOwnThreadCpuNs } from "../costs/thread-times.ts";
 import type { ClientHost } from "./host.ts";
 import { OperationQueue } from "./operation-queue.ts";
@@ -145,6 +146,7 @@ export class ClientPool {
     this.#bell = new net.Socket({ fd: bell, readable: true, writable: false });
     this.#bell.on("data", () => this.#onBell?.());
     this.#clockOffsetNs = measureClockOffset(host);
+    generatorBuffers.add(this);
   }
 
   /** The number of threads or goroutines that call the driver. */
@@ -271,7 +273,7 @@ export class ClientPool {
   release(): void {
     this.listen(undefined);
     this.queue.close();
-    this.queue.takeUnsent();
+    this.queue.takeUnsent().discard();
     if (this.isIdle) {
       this.readResults({ visit: () => true });
       this.#isInUse = false;
@@ -288,6 +290,9 @@ export class ClientPool {
     poolsByEngine.get(this.engine)!.delete(this);
     this.host.stop(this.#handle);
     this.#bell.destroy();
+    // Until the next collection, this memory would count as the engine's.
+    discardPages(this.#memory);
+    generatorBuffers.delete(this);
     discardPages(this.#memory);
   }
 

@@ -179,10 +179,7 @@ export class NativeClients implements Disposable {
 
   get harnessCosts(): HarnessCosts {
     const pool = this.#pool;
-    return {
-      readCpuNs: () => pool.readHarnessCpuNs(),
-      readResidentBytes: () => pool.residentBytes,
-    };
+    return { readCpuNs: () => pool.readHarnessCpuNs() };
   }
 
   /** Draws the first operations of the next loop. Call it before the clock starts. */

@@ -187,6 +187,12 @@ export class UnsentOperations {
     return this.#offset === this.#bytes.length ? 0 : this.#bytes.length;
   }
 
+  /** Frees the memory, which until the next collection would count as the engine's. */
+  discard(): void {
+    this.#offset = this.#bytes.length;
+    discardPages(this.#bytes);
+  }
+
   /** Counts the operations that are due at this time. */
   countDue(nowNs: number): number {
     let count = 0;
@@ -200,8 +206,7 @@ export class UnsentOperations {
   /** Fills in the tag, the bytes, the argument and the slot. Returns false if none is left. */
   takeNext(operation: NativeOperation): boolean {
     if (this.#offset === this.#bytes.length) {
-      // Until the next collection, this memory would count as the engine's.
-      discardPages(this.#bytes);
+      this.discard();
       return false;
     }
     const words = this.#words;
