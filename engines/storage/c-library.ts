@@ -33,6 +33,8 @@ export function loadCLibrary<const Symbols extends FunctionDefinitions>(symbols:
 const SYMBOLS = {
   madvise: { return: "int32", arguments: ["pointer", "uint64", "int32"] },
   malloc_trim: { return: "int32", arguments: ["uint64"] },
+  mincore: { return: "int32", arguments: ["pointer", "uint64", "pointer"] },
+  getpagesize: { return: "int32", arguments: [] },
   sync_file_range: { return: "int32", arguments: ["int32", "int64", "int64", "uint32"] },
 } as const;
 const SYNC_FILE_RANGE_WRITE = 2;
@@ -79,4 +81,18 @@ export function discardPages(bytes: Uint8Array): void {
   const start = ((address + PAGE_BYTES - 1n) / PAGE_BYTES) * PAGE_BYTES;
   const end = ((address + BigInt(bytes.length)) / PAGE_BYTES) * PAGE_BYTES;
   library.madvise(start, end - start, MADV_DONTNEED);
+}
+
+/** Returns how much of a buffer is in memory (mincore(2)); undefined if that is not known. */
+export function measureResidentBytes(bytes: Uint8Array): number | undefined {
+  const library = getGlibc();
+  if (library === undefined) return undefined;
+  const pageBytes = library.getpagesize();
+  const address = library.getRawPointer(bytes);
+  const start = address - (address % BigInt(pageBytes));
+  const pages = new Uint8Array(Math.ceil((Number(address - start) + bytes.length) / pageBytes));
+  if (library.mincore(start, BigInt(pages.length * pageBytes), pages) !== 0) return undefined;
+  let count = 0;
+  for (const page of pages) count += page & 1;
+  return count * pageBytes;
 }

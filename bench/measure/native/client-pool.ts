@@ -14,7 +14,7 @@ import { isDeepStrictEqual } from "node:util";
 import type { DriverEngine } from "../../../engines/drivers/driver-engine.ts";
 import { getThreadBuffer } from "../../../engines/drivers/library.ts";
 import { EngineError } from "../../../engines/errors.ts";
-import { discardPages, loadFfi } from "../../../engines/storage/c-library.ts";
+import { discardPages, loadFfi, measureResidentBytes } from "../../../engines/storage/c-library.ts";
 import { type Clock, systemClock } from "../../../engines/storage/machine.ts";
 import type { RecordLayout } from "../../../workloads/ycsb/record.ts";
 import { generatorBuffers } from "../costs/generator-memory.ts";
@@ -125,7 +125,7 @@ export class ClientPool {
     const { words, doubles } = this.#control;
     const queueMemory = createViews(memory, CONTROL_BYTES, layout.queueMemoryBytes);
     this.queue = new OperationQueue(words, queueMemory, queueBytes);
-    // Touching the pages now keeps page faults out of the run, and makes their number known.
+    // Touching the pages now keeps page faults out of the run.
     queueMemory.bytes.fill(0, 0, queueBytes);
     this.#lanes = Array.from({ length: laneCount }, (_, i) => {
       const views = createViews(memory, lanesOffset + i * laneStride, laneStride);
@@ -163,7 +163,7 @@ export class ClientPool {
 
   /** The memory that the queue and the lanes occupy, with the operations that were taken back. */
   get residentBytes(): number {
-    return this.#lanes.reduce((sum, lane) => sum + lane.touchedBytes, this.queue.residentBytes);
+    return (measureResidentBytes(this.#memory) ?? 0) + this.queue.unsentBytes;
   }
 
   /** The time that all clients together have waited for earlier operations on their keys. */

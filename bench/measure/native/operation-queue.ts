@@ -61,7 +61,6 @@ export class OperationQueue {
   /** The most bytes of key and value that one operation may have. */
   readonly requestBytesMax: number;
   /** The capacity, and as much of the space after it as operations have used. */
-  #touchedBytes: number;
   #unsent: UnsentOperations | undefined;
   readonly #control: Int32Array;
   readonly #memory: Views;
@@ -72,7 +71,6 @@ export class OperationQueue {
   /** @param memory has the capacity, a power of two, and then space for the longest operation */
   constructor(control: Int32Array, memory: Views, capacity: number) {
     this.requestBytesMax = memory.bytes.length - capacity - OPERATION_BYTES;
-    this.#touchedBytes = capacity;
     this.#control = control;
     this.#memory = memory;
     this.#capacity = capacity;
@@ -84,8 +82,8 @@ export class OperationQueue {
     return Atomics.load(this.#control, ControlWord.head) & HEAD_POSITION;
   }
 
-  get residentBytes(): number {
-    return this.#touchedBytes + (this.#unsent?.residentBytes ?? 0);
+  get unsentBytes(): number {
+    return this.#unsent?.residentBytes ?? 0;
   }
 
   get isEmpty(): boolean {
@@ -115,7 +113,6 @@ export class OperationQueue {
     doubles[(at >> 1) + OperationDouble.dueNs] = dueNs;
     bytes.set(key, offset + OPERATION_BYTES);
     if (value.length > 0) bytes.set(value, offset + OPERATION_BYTES + key.length);
-    if (offset + size > this.#touchedBytes) this.#touchedBytes = offset + size;
     this.#end = (this.#end + size) | 0;
     return size;
   }

@@ -31,15 +31,12 @@ export interface ResultVisitor {
 export class ResultLane {
   readonly words: Int32Array;
   readonly doubles: Float64Array;
-  /** The capacity, and as much of the space after it as results have used. */
-  touchedBytes: number;
   readonly #bytes: Uint8Array;
   readonly #capacity: number;
 
   constructor({ bytes, words, doubles }: Views, capacity: number) {
     this.words = words;
     this.doubles = doubles;
-    this.touchedBytes = capacity;
     this.#bytes = bytes;
     this.#capacity = capacity;
   }
@@ -78,7 +75,6 @@ export class ResultLane {
     const valueEnd = keyEnd + words[at + ResultWord.valueBytes]!;
     const responseStart = alignTo8(valueEnd);
     const responseEnd = responseStart + words[at + ResultWord.responseBytes]!;
-    this.touchedBytes = Math.max(this.touchedBytes, responseEnd);
     return {
       key: this.#bytes.subarray(keyStart, keyEnd),
       value: this.#bytes.subarray(keyEnd, valueEnd),

@@ -11,6 +11,7 @@
 //  6. A sample of the results is checked, during the run and after it (work-check.ts).
 
 import type { Engine, EngineStats } from "../../../engines/engine.ts";
+import { trimCHeap } from "../../../engines/storage/c-library.ts";
 import { describeMissedReads } from "../../../reports/analysis/validity.ts";
 import type { Row, Staleness } from "../../../reports/model/result.ts";
 import type { RowCheck } from "../../../reports/model/row/checks.ts";
@@ -194,6 +195,8 @@ export class Execution {
     const before = await settle?.(opened, measurement.skipsSettlingBefore, isBrief);
     const store: MeasuredStore = await this.#reopenIfCold(opened);
     await this.#injectFaultsEarly();
+    // The allocator keeps what loading and compiling have freed, which is not the engine's memory.
+    trimCHeap();
     const costs = this.#beginCosts(store);
     space.sampleData(live.estimate(this.#workload));
     const sampled = check.begin(store);
