@@ -5,7 +5,8 @@
 //  I2. `#end` is never more than the capacity ahead of the head.
 
 import type { WriteBatch } from "../../../engines/batch.ts";
-import { discardPages } from "../../../engines/storage/c-library.ts";
+import { measureResidentBytes } from "../../../engines/storage/c-library.ts";
+import { sum } from "../../../reports/sum.ts";
 import {
   ACTION_MASK,
   Action,
@@ -61,7 +62,8 @@ export class OperationQueue {
   /** The most bytes of key and value that one operation may have. */
   readonly requestBytesMax: number;
   /** The capacity, and as much of the space after it as operations have used. */
-  #unsent: UnsentOperations | undefined;
+  /** Each pause takes operations back. New memory for each would count as the engine's. */
+  readonly #copies = new Map<Uint8Array<ArrayBuffer>, UnsentOperations>();
   readonly #control: Int32Array;
   readonly #memory: Views;
   readonly #capacity: number;
@@ -83,7 +85,7 @@ export class OperationQueue {
   }
 
   get unsentBytes(): number {
-    return this.#unsent?.residentBytes ?? 0;
+    return sum([...this.#copies.keys()], (copy) => measureResidentBytes(copy) ?? 0);
   }
 
   get isEmpty(): boolean {
@@ -149,7 +151,9 @@ export class OperationQueue {
   takeUnsent(): UnsentOperations {
     const { bytes, words } = this.#memory;
     const { head } = this;
-    const copy = new Uint8Array((this.#end - head) | 0);
+    const free = this.#copies.entries().find(([, unsent]) => unsent.isEmpty)?.[0];
+    const memory = free ?? new Uint8Array(bytes.length);
+    const copy = memory.subarray(0, (this.#end - head) | 0);
     // Only an operation that reaches the end of the capacity interrupts the sequence.
     for (let copied = 0; copied < copy.length; ) {
       const start = (head + copied) & (this.#capacity - 1);
@@ -162,7 +166,7 @@ export class OperationQueue {
     this.#end = head;
     this.publish();
     const unsent = new UnsentOperations(copy);
-    if (copy.length > 0) this.#unsent = unsent;
+    this.#copies.set(memory, unsent);
     return unsent;
   }
 }
@@ -180,14 +184,12 @@ export class UnsentOperations {
     this.#doubles = new Float64Array(bytes.buffer);
   }
 
-  get residentBytes(): number {
-    return this.#offset === this.#bytes.length ? 0 : this.#bytes.length;
+  get isEmpty(): boolean {
+    return this.#offset === this.#bytes.length;
   }
 
-  /** Frees the memory, which until the next collection would count as the engine's. */
   discard(): void {
     this.#offset = this.#bytes.length;
-    discardPages(this.#bytes);
   }
 
   /** Counts the operations that are due at this time. */
@@ -202,10 +204,7 @@ export class UnsentOperations {
 
   /** Fills in the tag, the bytes, the argument and the slot. Returns false if none is left. */
   takeNext(operation: NativeOperation): boolean {
-    if (this.#offset === this.#bytes.length) {
-      this.discard();
-      return false;
-    }
+    if (this.isEmpty) return false;
     const words = this.#words;
     const at = this.#offset >> 2;
     const keyStart = this.#offset + OPERATION_BYTES;
