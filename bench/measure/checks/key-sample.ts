@@ -66,7 +66,7 @@ export interface SampleReport {
 /** A read that is wrong unless another load generator wrote its key. */
 type Suspect = readonly [hash: number, digest: number, example: string];
 
-/** Stands for a value that is too large to be kept until it is checked. */
+/** Stands for a value that is not kept until it is checked. */
 export class DigestedValue {
   readonly length: number;
   readonly digest: number;

@@ -7,6 +7,8 @@
 //
 // Operations are selected when they are drawn, which is before the earlier ones are replayed. The
 // sample only shrinks meanwhile, so no write that it needs is missed.
+//
+// Values are kept as checksums, since the garbage of copies would count as the engine's memory.
 
 import { WriteBatch } from "../../../engines/batch.ts";
 import type { ScanChunk } from "../../../engines/engine.ts";
@@ -18,10 +20,6 @@ import type { NativeOperation } from "./operation-queue.ts";
 import { ACTION_MASK, Action, ResultWord, ValueEnd, WRITE_WORDS } from "./protocol.ts";
 import { decodeScan } from "./range-scans.ts";
 import type { ResultDetails, ResultLane } from "./result-lane.ts";
-
-type KeptValue = Uint8Array | DigestedValue;
-/** A shorter value is copied faster than its checksum is computed, which is rarely needed. */
-const COPIED_BYTES_MAX = 2048;
 
 type Step = () => void;
 const NOTHING: Step = () => {};
@@ -125,15 +123,15 @@ export class SampleReplay {
       reading = this.#planScan(key, details, words[at + ResultWord.rows]!);
     } else if (isIntact || (!hasFailed && readBytes < 0)) {
       const isChecked = action === Action.merge ? this.#wantsRead(key) : action === Action.get;
-      if (isChecked) reading = this.#planRead(key, found && keepValue(found));
+      if (isChecked) reading = this.#planRead(key, found && new DigestedValue(found));
     }
     let writing = NO_STEPS;
     if (words[at + ResultWord.writtenBytes]! >= 0 && this.#sample.wantsWrite(key, 0, key.length)) {
       const { argument: field, value } = details;
       const isMerged = action === Action.merge && field >= 0;
       const written = isMerged && found ? workload.mergeField(found, field, value) : value;
-      const copy = action === Action.delete ? undefined : keepValue(written);
-      writing = this.#planWrite(key, copy, isMerged ? isIntact : !hasFailed);
+      const digested = action === Action.delete ? undefined : new DigestedValue(written);
+      writing = this.#planWrite(key, digested, isMerged ? isIntact : !hasFailed);
     }
     const ticks = at + ResultWord.ticks;
     const isWrite = action === Action.put || action === Action.delete;
@@ -187,7 +185,7 @@ export class SampleReplay {
     }
   }
 
-  #planRead(key: Uint8Array, value: KeptValue | undefined): CallSteps {
+  #planRead(key: Uint8Array, value: DigestedValue | undefined): CallSteps {
     const sample = this.#sample;
     let startTime = 0;
     const begin = () => {
@@ -197,7 +195,7 @@ export class SampleReplay {
   }
 
   /** A write whose effect is not known never ends, after which its key may have any value. */
-  #planWrite(key: Uint8Array, value: KeptValue | undefined, isKnown: boolean): CallSteps {
+  #planWrite(key: Uint8Array, value: DigestedValue | undefined, isKnown: boolean): CallSteps {
     const sample = this.#sample;
     let sampled: ReturnType<KeySample["beginWrite"]>;
     const begin = () => {
@@ -241,18 +239,17 @@ export function copyChunk({ response, chunkRows }: ResultDetails): ScanChunk {
 function copyMarkedReads({ key: offsets, value: keys, argument, response }: ResultDetails) {
   const words = new Uint32Array(offsets.buffer, offsets.byteOffset, WRITE_WORDS * argument);
   const view = new DataView(response.buffer, response.byteOffset, response.length);
-  const reads: { readonly key: Uint8Array; readonly value: KeptValue | undefined }[] = [];
+  const reads: { readonly key: Uint8Array; readonly value: DigestedValue | undefined }[] = [];
   for (let at = 0, end = 0; at < words.length && end < response.length; at += WRITE_WORDS) {
     if (words[at + 2] !== ValueEnd.returned) continue;
     const length = view.getInt32(end, true);
     const start = end + 4;
     end = start + Math.max(0, length);
     const key = Buffer.from(keys.subarray(words[at]!, words[at + 1]!));
-    reads.push({ key, value: length < 0 ? undefined : keepValue(response.subarray(start, end)) });
+    reads.push({
+      key,
+      value: length < 0 ? undefined : new DigestedValue(response.subarray(start, end)),
+    });
   }
   return reads;
-}
-
-function keepValue(value: Uint8Array): KeptValue {
-  return value.length > COPIED_BYTES_MAX ? new DigestedValue(value) : Buffer.from(value);
 }
