@@ -9,7 +9,14 @@ import type { Random } from "./random.ts";
 const POOL_BYTES_MIN = 4 * 1024 * 1024;
 
 /** The size of one compressible piece, as in db_bench. */
-const PIECE_BYTES = 100;
+export const PIECE_BYTES = 100;
+
+/**
+ * A pool holds 128 values of this size side by side, so under 1 % of the writes draw the value that
+ * their record already has. Larger values must overlap in the pool to be as varied. It matters
+ * because some engines, such as SQLite, do not write a page whose bytes are unchanged.
+ */
+export const LARGE_VALUE_BYTES = POOL_BYTES_MIN / 128;
 
 /**
  * The default ratio of compressed to original size for all workloads except YCSB's. db_bench has
@@ -63,6 +70,11 @@ export function createCompressiblePool(
   return pool.bytes;
 }
 
+/** Returns the size of a compressible pool that holds at least `bytesMin`. */
+export function computePoolBytes(bytesMin: number): number {
+  return Math.ceil(Math.max(bytesMin, POOL_BYTES_MIN) / PIECE_BYTES) * PIECE_BYTES;
+}
+
 /** A lazily filled pool of compressible bytes, so that a short run fills only the beginning. */
 export class CompressiblePool {
   readonly bytes: Uint8Array;
@@ -71,8 +83,7 @@ export class CompressiblePool {
   private filled = 0;
 
   constructor(random: Random, ratio: number, bytesMin: number) {
-    const pieces = Math.ceil(Math.max(bytesMin, POOL_BYTES_MIN) / PIECE_BYTES);
-    this.bytes = new Uint8Array(pieces * PIECE_BYTES);
+    this.bytes = new Uint8Array(computePoolBytes(bytesMin));
     this.random = random;
     this.ratio = ratio;
   }

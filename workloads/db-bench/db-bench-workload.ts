@@ -1,7 +1,7 @@
 // The benchmarks of RocksDB's db_bench (benchmarks.ts) as workloads.
 //
-// Keys have 16 bytes by default. Values are consecutive views into a pool of compressible bytes,
-// dealt to the clients round-robin, so that neighbouring keys differ for any number of clients.
+// Keys have 16 bytes by default. The values (values.ts) are dealt to the clients round-robin, so
+// that neighbouring keys differ for any number of clients.
 // Random keys are drawn with replacement from 0 .. keys - 1, so `fillrandom` leaves about 63 % of
 // the numbers in the store, and `readrandom` after it misses the rest, as in db_bench.
 //
@@ -15,7 +15,7 @@ import {
   type RepeatingClient,
   refusePrefixes,
 } from "../access.ts";
-import { CompressiblePool, DEFAULT_COMPRESSION_RATIO } from "../buffers.ts";
+import { DEFAULT_COMPRESSION_RATIO } from "../buffers.ts";
 import { checkInteger, WorkloadError } from "../errors.ts";
 import { Permutation } from "../generators/scatter.ts";
 import { computePaddingShare, KeyBuffer, type KeyShape } from "../keys.ts";
@@ -36,6 +36,7 @@ import {
   MIXGRAPH_WEIGHTS,
   MixgraphKeys,
 } from "./mixgraph.ts";
+import { getCachedValues, type ValueSettings, type Values } from "./values.ts";
 
 export interface DbBenchOptions extends AccessOptions {
   /** One of DB_BENCHMARK_NAMES. */
@@ -84,9 +85,7 @@ export class DbBenchWorkload implements Workload {
   private readonly random: Random;
   readonly keyBytes: number;
   readonly keyShape: KeyShape;
-  private readonly makeValues: () => Values;
-  /** Created lazily for the first client that writes, because that takes tens of milliseconds. */
-  private cachedValues: Values | undefined;
+  private readonly valueSettings: ValueSettings;
   private mixgraph: Mixgraph | undefined;
 
   /** Throws WORKLOAD_UNKNOWN for the benchmark, WORKLOAD_VALUE for numbers out of range. */
@@ -116,15 +115,7 @@ export class DbBenchWorkload implements Workload {
       seed: String(seed),
     };
     this.random = new Random(seed);
-    this.makeValues = () => {
-      const values = getCachedValues(seed, compressionRatio, valueBytes);
-      // Prepare twice as many values to cover the warm-up. For a time-limited run, the count is
-      // unknown, so prepare all of them.
-      values.prepare(
-        operations === 0 ? Number.POSITIVE_INFINITY : 2 * Math.max(records, operations),
-      );
-      return values;
-    };
+    this.valueSettings = { seed, compressionRatio, valueBytes };
     const { kind, order } = this.benchmark;
     const isMixgraph = order === "mixgraph";
     const weights = isMixgraph ? MIXGRAPH_WEIGHTS : [{ value: kind, weight: 1 }];
@@ -138,9 +129,14 @@ export class DbBenchWorkload implements Workload {
       : valueBytes;
   }
 
-  private get values(): Values {
-    this.cachedValues ??= this.makeValues();
-    return this.cachedValues;
+  /** Call only for a client that writes, because the first call takes tens of milliseconds. */
+  private prepareValues(phase: "load" | "run"): Values {
+    const { recordCount: records, operationCount: operations } = this;
+    const values = getCachedValues(this.valueSettings, phase);
+    // Prepare twice as many values to cover the warm-up. For a time-limited run, the count is
+    // unknown, so prepare all of them.
+    values.prepare(operations === 0 ? values.count : 2 * Math.max(records, operations));
+    return values;
   }
 
   loadCount(index: number, count: number): number {
@@ -150,7 +146,7 @@ export class DbBenchWorkload implements Workload {
   /** Inserts every record once. Only rising keys come in order, which some stores load faster. */
   loadClient(index: number, count: number): WorkloadClient {
     const permutation = this.keyShape === "rising" ? undefined : new Permutation(this.recordCount);
-    const { values } = this;
+    const values = this.prepareValues("load");
     const createKey = () => this.createKey(0);
     const load = { kind: OperationKind.insert, createKey, values, index, count };
     return new DbBenchClient(load, (position) => {
@@ -169,18 +165,22 @@ export class DbBenchWorkload implements Workload {
     const { kind, shape, order, reverse, extraKeyBytes } = this.benchmark;
     const createKey = () => this.createKey(extraKeyBytes);
     if (order === "mixgraph") {
-      this.mixgraph ??= new Mixgraph(this.recordCount, this.random, this.values.getFilledPool());
+      // Its puts are small, however large the loaded values are.
+      const pool = this.prepareValues("load").getFilledPool();
+      this.mixgraph ??= new Mixgraph(this.recordCount, this.random, pool);
       return this.mixgraph.createClient(createKey(), random, index);
     }
     const scanLength = shape === "scan" ? this.operationCount : 1;
     const isWrite = kind === OperationKind.insert || kind === OperationKind.update;
-    const values = isWrite ? this.values : undefined;
+    const values = isWrite ? this.prepareValues("run") : undefined;
     const calls = { size: this.access?.keysPerCall ?? 1, keys: this.operationCount };
     const run = { kind, createKey, values, scanLength, index, count, calls };
     const keys = this.keyCount;
     if (shape === "scan") return new DbBenchClient(run, () => (reverse ? keys - 1 : 0));
     if (order === "sequential") {
-      return new DbBenchClient(run, (position) => this.firstKey + (position % keys));
+      const isInStep = values !== undefined && keys % values.count === 0;
+      const options = { ...run, ...(isInStep && { skipsValueAfter: keys }) };
+      return new DbBenchClient(options, (position) => this.firstKey + (position % keys));
     }
     return new DbBenchClient(run, () => random.nextBelow(keys));
   }
@@ -241,66 +241,6 @@ function checkDbBench(options: DbBenchOptions): {
   return { valueBytes, keyBytes, compressionRatio };
 }
 
-let cached: { readonly key: string; readonly values: Values } | undefined;
-
-/**
- * Returns the values for these settings, and caches the most recent result. A suite runs many
- * benchmarks in a row with the same settings, and filling a pool takes longer than a short run.
- */
-function getCachedValues(seed: number, compressionRatio: number, valueBytes: number): Values {
-  const cacheKey = [seed, compressionRatio, valueBytes].join(" ");
-  if (cached?.key !== cacheKey) {
-    const random = new Random(seed).split("values");
-    cached = { key: cacheKey, values: new Values(random, compressionRatio, valueBytes) };
-  }
-  return cached.values;
-}
-
-/**
- * The maximum number of views into a pool. Each view is an object of a few hundred bytes at most.
- */
-const VIEWS_MAX = 65_536;
-
-/**
- * Consecutive values from a pool, created on demand. A short run needs few values, and creating all
- * of them would take longer than the run.
- */
-class Values {
-  private readonly views: Uint8Array[] = [];
-  private readonly pool: CompressiblePool;
-  private readonly valueBytes: number;
-  private readonly viewsMax: number;
-
-  constructor(random: Random, compressionRatio: number, valueBytes: number) {
-    this.pool = new CompressiblePool(random, compressionRatio, valueBytes);
-    this.valueBytes = valueBytes;
-    const fitting = Math.floor(this.pool.bytes.length / Math.max(1, valueBytes));
-    this.viewsMax = Math.min(fitting, VIEWS_MAX);
-  }
-
-  /** Creates the first `count` values, or as many as the pool allows. */
-  prepare(count: number): void {
-    const { views, valueBytes } = this;
-    const wanted = Math.min(count, this.viewsMax);
-    this.pool.fillTo(wanted * valueBytes);
-    for (let i = views.length; i < wanted; i++) {
-      views.push(this.pool.bytes.subarray(i * valueBytes, (i + 1) * valueBytes));
-    }
-  }
-
-  /** Wraps around after the last value. */
-  get(position: number): Uint8Array {
-    const index = position < this.viewsMax ? position : position % this.viewsMax;
-    if (index >= this.views.length) this.prepare(2 * index + 1);
-    return this.views[index]!;
-  }
-
-  getFilledPool(): Uint8Array {
-    this.pool.fillTo(this.pool.bytes.length);
-    return this.pool.bytes;
-  }
-}
-
 const EMPTY_VALUE = new Uint8Array(0);
 /** A buffer for each key saves a copy, but takes nearly a kilobyte. This is for all clients. */
 const KEPT_KEYS_MAX = 4096;
@@ -317,6 +257,11 @@ interface DbBenchClientOptions {
   readonly scanLength?: number;
   /** The keys in one call, and in those of all clients, or 0 if unlimited. Default: single keys. */
   readonly calls?: { readonly size: number; readonly keys: number };
+  /**
+   * One value is skipped after every so many keys. Otherwise keys and values that wrap around
+   * together would give each key the value that it already has. Default: none is skipped.
+   */
+  readonly skipsValueAfter?: number;
 }
 
 /**
@@ -334,6 +279,7 @@ class DbBenchClient implements RepeatingClient {
   private readonly keys: DbBenchKey[];
   private readonly stride: number;
   private readonly keyCount: number;
+  private readonly skipsValueAfter: number | undefined;
   /** The calls of the clients take turns in one sequence of keys. These are positions in it. */
   private nextCallPosition: number;
   private position = 0;
@@ -346,6 +292,7 @@ class DbBenchClient implements RepeatingClient {
     this.values = options.values;
     this.stride = size * options.count;
     this.keyCount = keys;
+    this.skipsValueAfter = options.skipsValueAfter;
     this.nextCallPosition = size * options.index;
     this.chooseKeyNumber = chooseKeyNumber;
     // The keys of a multi-get are copied in any case.
@@ -375,7 +322,14 @@ class DbBenchClient implements RepeatingClient {
     operation.key = key.bytes;
     operation.field = -1;
     operation.scanLength = this.scanLength;
-    operation.value = this.values === undefined ? EMPTY_VALUE : this.values.get(this.position);
+    operation.value = this.chooseValue();
+  }
+
+  private chooseValue(): Uint8Array {
+    const { values, position, skipsValueAfter } = this;
+    if (values === undefined) return EMPTY_VALUE;
+    const skipped = skipsValueAfter === undefined ? 0 : Math.floor(position / skipsValueAfter);
+    return values.get(position + skipped);
   }
 }
 

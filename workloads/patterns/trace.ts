@@ -91,6 +91,8 @@ export class TraceWorkload implements Workload {
   private readonly makeValues: () => Uint8Array[];
   /** Created with the first client. */
   private cachedValues: readonly Uint8Array[] | undefined;
+  /** Created with the first client of the run; see `ValueSequence`. */
+  private storedValues: Uint32Array | undefined;
   /** The clients of a timed replay share it, because the schedule may give them any operations. */
   private replayValues: ValueSequence | undefined;
 
@@ -166,9 +168,19 @@ export class TraceWorkload implements Workload {
     };
   }
 
-  private createValueSequence(index: number, count: number): ValueSequence {
+  private createValueSequence(index: number, count: number, stored?: Uint32Array): ValueSequence {
     this.cachedValues ??= this.makeValues();
-    return new ValueSequence(this.cachedValues, this.trace.sizes.length, index, count);
+    return new ValueSequence(this.cachedValues, this.trace.sizes.length, { index, count }, stored);
+  }
+
+  private createRunValues(index: number, count: number): ValueSequence {
+    if (this.storedValues === undefined) {
+      // Another process may have loaded the store, so the choices of its one client are repeated.
+      this.storedValues = new Uint32Array(this.trace.table.count);
+      const load = this.createValueSequence(0, 1, this.storedValues);
+      for (const key of this.loaded) load.next(key, this.trace.firstSizes[key]!);
+    }
+    return this.createValueSequence(index, count, this.storedValues);
   }
 
   loadCount(index: number, count: number): number {
@@ -190,7 +202,7 @@ export class TraceWorkload implements Workload {
   runClient(index: number, count: number): WorkloadClient {
     const { length } = this.trace.kinds;
     const { passOperations = length } = this;
-    const values = this.createValueSequence(index, count);
+    const values = this.createRunValues(index, count);
     if (passOperations < length) {
       const locate = createSampler(length, passOperations, this.seed);
       let next = index - count;
@@ -209,7 +221,7 @@ export class TraceWorkload implements Workload {
 
   createReplayClient(): ReplayClient {
     let amount = 0;
-    this.replayValues ??= this.createValueSequence(0, 1);
+    this.replayValues ??= this.createRunValues(0, 1);
     const client = new TraceClient(this.trace, this.replayValues, () => amount);
     return {
       fill: (position, operation) => {
@@ -246,25 +258,46 @@ export class TraceWorkload implements Workload {
 /**
  * Rotates through the prepared variants of the values. Client i of n takes the variants i, i + n,
  * ..., since clients that took the same ones would write the same bytes under neighbouring keys.
+ *
+ * A trace with many sizes has few variants of each, and a regular trace may be in step with the
+ * rotation. So a key that would get the value that it already has gets the following variant.
  */
 class ValueSequence {
   private readonly values: readonly Uint8Array[];
+  private readonly sizeCount: number;
+  private readonly stored: Uint32Array | undefined;
   private readonly stride: number;
   private offset: number;
 
-  /** @param values for each variant, one value of each of `sizeCount` sizes */
-  constructor(values: readonly Uint8Array[], sizeCount: number, index: number, count: number) {
+  /**
+   * @param values for each variant, one value of each of `sizeCount` sizes
+   * @param stored by key number, 1 + the index of the last value, or 0; shared by all clients. A
+   * load does not need it, because it writes each key once.
+   */
+  constructor(
+    values: readonly Uint8Array[],
+    sizeCount: number,
+    { index, count }: { readonly index: number; readonly count: number },
+    stored: Uint32Array | undefined,
+  ) {
     const variants = values.length / sizeCount;
     this.values = values;
-    // A client must not stay on one variant, or overwriting a key would not change its bytes.
+    this.sizeCount = sizeCount;
+    this.stored = stored;
+    // A client must not stay on one variant, or all its values of one size would be equal.
     this.stride = (count % variants || 1) * sizeCount;
     this.offset = (index % variants) * sizeCount;
   }
 
-  next(sizeIndex: number): Uint8Array {
-    const value = this.values[this.offset + sizeIndex]!;
-    this.offset = (this.offset + this.stride) % this.values.length;
-    return value;
+  next(keyNumber: number, sizeIndex: number): Uint8Array {
+    const { values, stored } = this;
+    let index = this.offset + sizeIndex;
+    this.offset = (this.offset + this.stride) % values.length;
+    if (stored !== undefined) {
+      if (stored[keyNumber] === index + 1) index = (index + this.sizeCount) % values.length;
+      stored[keyNumber] = index + 1;
+    }
+    return values[index]!;
   }
 }
 
@@ -301,6 +334,6 @@ class TraceClient implements WorkloadClient {
     operation.key = this.keyViews[length];
     operation.field = -1;
     operation.scanLength = operation.kind === OperationKind.scan ? amount : 0;
-    operation.value = isWrite(operation.kind) ? this.values.next(amount) : EMPTY_VALUE;
+    operation.value = isWrite(operation.kind) ? this.values.next(keyNumber, amount) : EMPTY_VALUE;
   }
 }

@@ -43,7 +43,7 @@ import { AcknowledgedCounter, RequestKeys } from "./request-keys.ts";
 import { ConstantValues, IntegritySource, type ValueSource, VaryingValues } from "./values.ts";
 
 interface Values {
-  createSource(random: Random): ValueSource;
+  createSource(random: Random, phase: "load" | "run"): ValueSource;
 }
 
 export interface CoreWorkloadOptions extends AccessOptions {
@@ -126,7 +126,8 @@ export class CoreWorkload implements Workload {
 
   loadClient(index: number, count: number): WorkloadClient {
     const random = this.random.split("load").split(index);
-    return new CoreLoadClient(this.settings, this.values.createSource(random), index, count);
+    const values = this.values.createSource(random, "load");
+    return new CoreLoadClient(this.settings, values, index, count);
   }
 
   runClient(index: number, _count: number): WorkloadClient {
@@ -136,7 +137,7 @@ export class CoreWorkload implements Workload {
     const client = new CoreRunClient(random, {
       settings: isBatched ? { ...this.settings, writeAllFields: true } : this.settings,
       keys: this.keys.createGenerator(random.split("keys")),
-      values: this.values.createSource(random.split("values")),
+      values: this.values.createSource(random.split("values"), "run"),
       counter: this.counter,
       lane: this.lane,
     });

@@ -5,7 +5,13 @@
 // field is copied from a random offset in the pool into a buffer. With dataintegrity, every byte is
 // derived from the key.
 
-import { createCompressiblePool, createPoolViews, createYcsbPool, Scratch } from "../buffers.ts";
+import {
+  createCompressiblePool,
+  createPoolViews,
+  createYcsbPool,
+  LARGE_VALUE_BYTES,
+  Scratch,
+} from "../buffers.ts";
 import {
   HistogramGenerator,
   type HistogramTable,
@@ -54,8 +60,7 @@ export class ConstantValues {
     return cached.values;
   }
 
-  private readonly records: Uint8Array[];
-  private readonly fields: Uint8Array[];
+  private readonly views: Readonly<Record<"load" | "run", ValueViews>>;
 
   private constructor(random: Random, layout: RecordLayout, compressionRatio: number | undefined) {
     const length = layout.fieldLengthMaxBytes;
@@ -64,14 +69,28 @@ export class ConstantValues {
       compressionRatio === undefined
         ? createYcsbPool(random, length, bytesMin)
         : createCompressiblePool(random, compressionRatio, bytesMin);
-    const offsets = { unit: length, count: VIEW_COUNT };
-    this.records = createPoolViews(random, pool, { ...offsets, length: layout.recordBytesMax });
-    this.fields = createPoolViews(random, pool, { ...offsets, length });
+    const createViews = (unit: number): ValueViews => {
+      const offsets = { unit, count: VIEW_COUNT };
+      return {
+        records: createPoolViews(random, pool, { ...offsets, length: layout.recordBytesMax }),
+        fields: createPoolViews(random, pool, { ...offsets, length }),
+      };
+    };
+    const load = createViews(length);
+    // The pool has too few field boundaries for the updates of large records. The load still uses
+    // them, because kept stores are recognized by its values.
+    const isLarge = layout.recordBytesMax > LARGE_VALUE_BYTES;
+    this.views = { load, run: isLarge ? createViews(YCSB_GROUP_BYTES) : load };
   }
 
-  createSource(random: Random): ValueSource {
-    return new PooledSource(random, this.records, this.fields);
+  createSource(random: Random, phase: "load" | "run"): ValueSource {
+    return new PooledSource(random, this.views[phase]);
   }
+}
+
+interface ValueViews {
+  readonly records: readonly Uint8Array[];
+  readonly fields: readonly Uint8Array[];
 }
 
 class PooledSource implements ValueSource {
@@ -79,7 +98,7 @@ class PooledSource implements ValueSource {
   private readonly records: readonly Uint8Array[];
   private readonly fields: readonly Uint8Array[];
 
-  constructor(random: Random, records: readonly Uint8Array[], fields: readonly Uint8Array[]) {
+  constructor(random: Random, { records, fields }: ValueViews) {
     this.random = random;
     this.records = records;
     this.fields = fields;
