@@ -57,32 +57,30 @@ export function createSettingError(setting: string, message: string): WorkloadEr
   return new WorkloadError("WORKLOAD_VALUE", message, setting);
 }
 
+export function sumWeights(weights: KindWeights, ...kinds: OperationKind[]): number {
+  return weights.reduce((sum, { value, weight }) => sum + (kinds.includes(value) ? weight : 0), 0);
+}
+
 /** Returns the options that apply to these kinds; undefined if none does. Throws WORKLOAD_VALUE. */
 export function planAccess(
   name: string,
   options: AccessOptions,
   weights: KindWeights,
 ): Access | undefined {
-  const sumWeights = (...kinds: OperationKind[]) => {
-    return weights.reduce(
-      (sum, { value, weight }) => sum + (kinds.includes(value) ? weight : 0),
-      0,
-    );
-  };
   const { read, update, insert, scan, readModifyWrite, delete: remove } = OperationKind;
-  if ((options.batch ?? 1) > 1 && sumWeights(readModifyWrite) > 0) {
+  if ((options.batch ?? 1) > 1 && sumWeights(weights, readModifyWrite) > 0) {
     const problem = `${name} has read-modify-writes, which a batch cannot hold`;
     throw createSettingError("batch", `${problem}; remove --batch, or use another workload`);
   }
-  const reads = sumWeights(read);
-  const writes = sumWeights(update, insert, remove);
+  const reads = sumWeights(weights, read);
+  const writes = sumWeights(weights, update, insert, remove);
   const batch = writes > 0 ? (options.batch ?? 1) : 1;
   const multiGet = reads > 0 ? (options.multiGet ?? 1) : 1;
   const misses = reads > 0 ? (options.misses ?? 0) : 0;
   const mode = parseScanMode(options.scanMode);
-  const scanMode = sumWeights(scan) > 0 && Object.values(mode).includes(true) ? mode : undefined;
+  const scanMode = sumWeights(weights, scan) > 0 && Object.values(mode).includes(true) ? mode : undefined;
   if (batch === 1 && multiGet === 1 && misses === 0 && scanMode === undefined) return undefined;
-  const total = sumWeights(...Object.values(OperationKind));
+  const total = sumWeights(weights, ...Object.values(OperationKind));
   const keysPerCall = 1 + (writes * (batch - 1) + reads * (multiGet - 1)) / total;
   return { batch, multiGet, misses, scanMode, keysPerCall };
 }

@@ -33,6 +33,7 @@ import { UsageError } from "../system/usage.ts";
 import { findAccessProblem } from "./access.ts";
 import type { Combination, RunSettings } from "./combinations.ts";
 import { isDbBenchRun } from "./db-bench-runs.ts";
+import { describeEmptiedStore } from "./emptied-store.ts";
 import {
   findBatchProblem,
   findColdStartProblem,
@@ -238,6 +239,12 @@ function checkWorkload(
   const { engine, workload, cluster, target } = run;
   const created = validator.makeWorkload(run);
   if ("reason" in created) return created;
+  const operations = workload.operations + workload.warmupOperations;
+  const emptied = describeEmptiedStore(created, workload.records, operations);
+  if (emptied !== undefined) {
+    const error = new WorkloadError("WORKLOAD_VALUE", emptied);
+    return { reason: emptied, at: "deleteproportion", error };
+  }
   const maxValueBytes = target === "engine" ? supports.maxValueBytes : VALUE_BYTES_MAX;
   const hasOwnNodes = cluster !== undefined && target !== "remote" && target !== "store";
   const maxKeyBytes = hasOwnNodes ? computeNodeKeyBytesMax(supports) : supports.maxKeyBytes;

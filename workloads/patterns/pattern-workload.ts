@@ -15,6 +15,7 @@ import {
   planAccess,
   type RepeatingClient,
   refusePrefixes,
+  sumWeights,
 } from "../access.ts";
 import { createCompressiblePool, createSizedViews, DEFAULT_COMPRESSION_RATIO } from "../buffers.ts";
 import { checkInteger } from "../errors.ts";
@@ -93,6 +94,8 @@ export interface PatternSize {
   readonly keyShape: KeyShape;
   /** Whether its scans are by prefix. */
   readonly hasPrefixes: boolean;
+  /** Whether its scans go downwards from their key. */
+  readonly isReverse: boolean;
   /** The keys of a write. */
   readonly batch: number;
 }
@@ -207,8 +210,8 @@ export class PatternWorkload implements Workload {
     this.seed = seed;
     this.clients = clients;
     const scanMode = combineScanModes(kind, options.scanMode);
-    const hasPrefixes = parseScanMode(scanMode).isByPrefix;
-    const access = { keyShape, hasPrefixes, batch: options.batch ?? 1 };
+    const { isByPrefix: hasPrefixes, reverse: isReverse } = parseScanMode(scanMode);
+    const access = { keyShape, hasPrefixes, isReverse, batch: options.batch ?? 1 };
     this.pattern = kind.make(reader, { records, operations, clients, centres, lane, ...access });
     this.kinds = this.pattern.weights.map(({ value }) => value);
     this.access = planAccess(kind.name, { ...options, scanMode }, this.pattern.weights);
@@ -243,6 +246,14 @@ export class PatternWorkload implements Workload {
       }
       return cached.values;
     };
+  }
+
+  /** The mean number of records by which an operation shrinks the store; negative if it grows. */
+  get netDeletesPerOperation(): number {
+    const { weights } = this.pattern;
+    const { batch = 1, keysPerCall = 1 } = this.access ?? {};
+    const net = sumWeights(weights, OperationKind.delete) - sumWeights(weights, OperationKind.insert);
+    return (net * batch) / (sumWeights(weights, ...this.kinds) * keysPerCall);
   }
 
   loadCount(index: number, count: number): number {

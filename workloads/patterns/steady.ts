@@ -1,6 +1,6 @@
 // Patterns that do not change during a run. Each exposes a specific weakness of stores.
 
-import type { KindWeights } from "../access.ts";
+import { createSettingError, type KindWeights } from "../access.ts";
 import { WorkloadError } from "../errors.ts";
 import {
   INT_MAX,
@@ -133,8 +133,13 @@ export const QUEUE: PatternKind = {
     peeklength: integerProperty("10", 1, INT_MAX),
     peekbehind: integerProperty("100", 0, INT_MAX),
   },
-  make(properties, { records, lane: { index, count } }): Pattern {
+  make(properties, { records, lane: { index, count }, isReverse }): Pattern {
     const peekProportion = properties.number("peekproportion");
+    if (isReverse && peekProportion > 0) {
+      const problem = "a reverse scan from the head of queue finds only deleted records";
+      const fix = "remove reverse from the scan mode, or use the workload feed";
+      throw createSettingError("scanMode", `${problem}; ${fix}`);
+    }
     const peekLength = properties.number("peeklength");
     const peekBehind = properties.number("peekbehind");
     const peeks = peekProportion > 0 ? [{ value: OperationKind.scan, weight: peekProportion }] : [];
@@ -187,7 +192,8 @@ const SERIES_STEP = 2 ** 32;
  *     in turn, and so do the clients together, so that all series grow alike. Load generator i of
  *     n appends to the series i, i + n, ..., and queries them.
  *  2. A query reads 1 to `pointsmax` points, drawn uniformly. `recentproportion` of the queries end
- *     at the last point of the series; the others begin at a random earlier point.
+ *     at the last point of the series; the others begin at a random earlier point. A reverse scan
+ *     reads the same points, from the last to the first.
  *
  * Source: Pelkonen et al., "Gorilla: A Fast, Scalable, In-Memory Time Series Database", PVLDB
  * 8(12), 2015, section 2: many more writes than reads, and 85 % of the queries for data of the last
@@ -215,11 +221,13 @@ class TimeSeries implements Pattern {
   private readonly recentProportion: number;
   private readonly pointsMax: number;
   private readonly lane: Lane;
+  private readonly isReverse: boolean;
   /** Number of points that the clients have appended. */
   private appended = 0;
 
-  constructor(properties: PropertyReader<string>, { records, lane }: PatternSize) {
+  constructor(properties: PropertyReader<string>, { records, lane, isReverse }: PatternSize) {
     this.lane = lane;
+    this.isReverse = isReverse;
     this.records = records;
     this.series = properties.number("series");
     this.insertProportion = properties.number("insertproportion");
@@ -265,7 +273,8 @@ class TimeSeries implements Pattern {
       }
       const length = Math.min(points, 1 + random.nextBelow(this.pointsMax));
       const isRecent = random.nextDouble() < this.recentProportion;
-      const point = isRecent ? points - length : random.nextBelow(points - length + 1);
+      const first = isRecent ? points - length : random.nextBelow(points - length + 1);
+      const point = this.isReverse ? first + length - 1 : first;
       operation.kind = OperationKind.scan;
       operation.scanLength = length;
       operation.keyNumber = (index + localIndex * count) * SERIES_STEP + point;

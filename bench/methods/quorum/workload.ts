@@ -7,6 +7,7 @@ import { OperationKind } from "../../../workloads/workload.ts";
 import { makeWorkload } from "../../measure/shared-workload.ts";
 import { findAccessProblem } from "../../plan/access.ts";
 import { getSingleCombination, getSingleRun } from "../../plan/combinations.ts";
+import { describeEmptiedStore } from "../../plan/emptied-store.ts";
 import { findBatchProblem } from "../../plan/engine-limits.ts";
 import { withModelDraw } from "../../plan/trace-timing.ts";
 import type { TargetKind } from "../../spec/targets.ts";
@@ -76,6 +77,8 @@ async function planWithDefaults(
   const sample = makeWorkload(toSharedWorkload({ ...baseRun, seed }), undefined, traces.open);
   const problem = findBatchProblem({ target }, sample, { atomicBatch: false }, "a cluster");
   if (problem !== undefined) throw new UsageError(`${problem}, which ${given} requires`);
+  const emptied = describeEmptiedStore(sample, records, baseRun.workload.operations);
+  if (emptied !== undefined) throw new WorkloadError("WORKLOAD_VALUE", emptied);
   const planned = { ...baseRun, target };
   const refusal = findAccessProblem(planned, sample, { atomicBatch: false }, "a cluster");
   if (refusal !== undefined) throw new UsageError(refusal.reason);

@@ -16,6 +16,7 @@ import {
 } from "../../measure/result.ts";
 import type { MeasuredOutcome } from "../../measure/shared-workload.ts";
 import type { MeasuredStore } from "../../measure/store.ts";
+import { describeEmptiedStore } from "../../plan/emptied-store.ts";
 import type { PlannedRun, RecordChanges } from "../../plan/planned-run.ts";
 import { isVirtual } from "../../spec/targets.ts";
 import { toRowFaults } from "../../targets/command-faults.ts";
@@ -119,6 +120,7 @@ export function buildRunRow(
     ...mergeConditions(run),
     ...describeCalls(context.workload),
     ...describeData(context, row),
+    ...markEmptiedStore(context, row),
     ...(faults.length === 0 ? {} : { faults: reportedFaults, ...getRecovery(context.target) }),
     ...(row.operations === 0 ? {} : { availability: computeAvailability(outcome) }),
     ...(staleness === undefined ? {} : { staleness }),
@@ -147,6 +149,13 @@ function describeData({ workload, storeState }: RowContext, { concurrency }: Row
     workload instanceof TraceWorkload ||
     ["queue", "time-series"].includes(workload.name);
   return { ...getDataBytes(storeState), ...(isShared && concurrency > 1 && { sharedData: true }) };
+}
+
+/** The plan refuses such a run if it has a number of operations, but not if it has a time. */
+function markEmptiedStore({ run, workload }: RowContext, row: Row): Pick<Row, "incomparable"> {
+  const operations = row.operations + run.workload.warmupOperations;
+  const incomparable = describeEmptiedStore(workload, workload.recordCount, operations);
+  return incomparable === undefined ? {} : { incomparable };
 }
 
 function describeCalls({ access }: Workload): Pick<Row, "keysPerCall"> {
