@@ -158,7 +158,7 @@ const READS_SOME_RECORDS = /^readrandom\b/;
  * stores the reason in `incomparable`.
  */
 export function findMissedReads(row: Row): string | undefined {
-  if (row.checks?.results !== undefined) return undefined;
+  if (row.checks?.results !== undefined || row.conditions?.misses !== undefined) return undefined;
   if (READS_EXISTING_RECORDS.test(row.benchmark)) return describeMissedReads(row);
   const isBlind = READS_SOME_RECORDS.test(row.benchmark) && computeMissedFraction(row) === 1;
   return isBlind ? describeMissedReads(row) : undefined;

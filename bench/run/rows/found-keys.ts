@@ -4,7 +4,8 @@
 //
 //  1. The rows of a benchmark are compared by the number of keys that their reads found or their
 //     scans visited. Rows with concurrent writes, an early end or errors are not compared. If
-//     a run ended by time, the counts are scaled to the same number of operations.
+//     a run ended by time, the counts are scaled to the same number of operations. Two counts
+//     agree if chance explains their difference.
 //  2. A row is marked unless it agrees with more than half of the rows. If there are only two
 //     stores and they differ, both are marked, because either could be wrong.
 
@@ -20,6 +21,8 @@ const RELATIVE_DIFFERENCE_MAX = 0.01;
  * two counts is below this factor divided by sqrt(n).
  */
 const NOISE_FACTOR = 3;
+/** Two sound stores differ by more than so many standard deviations about once in 15,000 pairs. */
+const DEVIATIONS_MAX = 4;
 
 const TIMED_WRITES_ADVICE = "; timed writes add keys that fillrandom left out, so use fillseq";
 
@@ -41,14 +44,15 @@ export function markFoundKeys(rows: readonly Row[]): Row[] {
     });
     const differing = peers
       .map((peer) => {
+        const scale = row.endedByTime || peer.endedByTime ? row.operations / peer.operations : 1;
+        const keys = Math.round(found.get(peer)! * scale);
         const samples = Math.min(row.records, row.operations, peer.operations);
         const margin = Math.max(RELATIVE_DIFFERENCE_MAX, NOISE_FACTOR / Math.sqrt(samples));
-        const scale = row.endedByTime || peer.endedByTime ? row.operations / peer.operations : 1;
-        return { keys: Math.round(found.get(peer)! * scale), margin };
+        const share = (foundCount + found.get(peer)!) / (row.operations + peer.operations);
+        const byChance = computeChanceDifference(share, row.operations, peer.operations, scale);
+        return { keys, tolerance: Math.max(margin * Math.max(keys, foundCount), byChance) };
       })
-      .filter(
-        ({ keys, margin }) => Math.abs(keys - foundCount) > margin * Math.max(keys, foundCount),
-      )
+      .filter(({ keys, tolerance }) => Math.abs(keys - foundCount) > tolerance)
       .sort((a, b) => a.keys - b.keys);
     if (2 * differing.length < peers.length) return row;
     const typical = formatCount(differing[differing.length >> 1]!.keys);
@@ -56,6 +60,19 @@ export function markFoundKeys(rows: readonly Row[]): Row[] {
     const others = `other stores found ${typical}${scaled}${advice}`;
     return { ...row, incomparable: `it found ${formatCount(foundCount)} keys, whereas ${others}` };
   });
+}
+
+/**
+ * Returns the number of keys by which two counts may differ if each read finds its key with the
+ * probability `share`. The fewer keys are found, the larger a part of the counts this is. The
+ * second term, from Bernstein's inequality, covers counts too small for a normal distribution.
+ *
+ * @param scale the factor of the peer's count
+ */
+function computeChanceDifference(share: number, reads: number, peerReads: number, scale: number) {
+  if (share >= 1) return 0;
+  const variance = share * (1 - share) * (reads + scale ** 2 * peerReads);
+  return DEVIATIONS_MAX * Math.sqrt(variance) + (DEVIATIONS_MAX ** 2 / 3) * Math.max(1, scale);
 }
 
 function mayAddKeys({ benchmark, endedByTime }: Row): boolean {

@@ -1,6 +1,8 @@
 import { expect, test } from "vitest";
 import { markFoundKeys } from "../../../../bench/run/rows/found-keys.ts";
+import { findMissedReads } from "../../../../reports/analysis/validity.ts";
 import type { Row } from "../../../../reports/model/result.ts";
+import { Random } from "../../../../workloads/random.ts";
 import { makeRow } from "../../../reports/fixture.ts";
 
 const RECORDS = 1_000_000;
@@ -82,4 +84,34 @@ test("runs that ended by time are compared by the fraction of keys that they fou
   };
   const rows = [timed("a", 632_000, 1e6), timed("b", 63_000, 1e5), timed("c", 632_000, 632_000)];
   expect(listMarkedEngines("readrandom", rows)).toEqual(["c"]);
+});
+
+function createTimedHits(engine: string, hits: number, operations: number): EngineHits {
+  return { engine, hits, over: { operations, endedByTime: true } };
+}
+
+test.each([0.5, 0.01, 0.0001])("sound engines that find %f of their keys are not marked", (share) => {
+  const random = new Random(1);
+  const drawHits = (engine: string, operations: number) => {
+    let hits = 0;
+    for (let i = 0; i < operations; i++) if (random.nextDouble() < share) hits++;
+    return createTimedHits(engine, hits, operations);
+  };
+  const marked = Array.from({ length: 100 }, () => {
+    return listMarkedEngines("readrandom", [drawHits("slow", 2000), drawHits("fast", 20_000)]);
+  });
+  expect(marked.flat()).toEqual([]);
+});
+
+test("if 99 % of the reads miss, an engine that finds a fifth fewer keys is still marked", () => {
+  const sound = [createTimedHits("a", 2000, 2e5), createTimedHits("b", 10_100, 1e6)];
+  const rows = [...sound, createTimedHits("c", 3200, 4e5)];
+  expect(listMarkedEngines("readrandom", rows)).toEqual(["c"]);
+});
+
+test("requested misses do not count against a row whose results were not checked", () => {
+  const perOperation = [{ operation: "READ", count: 100, returns: { OK: 50, NOT_FOUND: 50 } }];
+  const row = makeRow({ engine: "a", benchmark: "mix", over: { perOperation } });
+  expect(findMissedReads(row)).toBe("50 % of the reads found no record");
+  expect(findMissedReads({ ...row, conditions: { misses: 0.5 } })).toBeUndefined();
 });
