@@ -241,7 +241,8 @@ function checkWorkload(
   if ("reason" in created) return created;
   const operations = workload.operations + workload.warmupOperations;
   const emptied = describeEmptiedStore(created, workload.records, operations);
-  if (emptied !== undefined) {
+  // A time limit may end the run first.
+  if (emptied !== undefined && workload.seconds === undefined) {
     const error = new WorkloadError("WORKLOAD_VALUE", emptied);
     return { reason: emptied, at: "deleteproportion", error };
   }
