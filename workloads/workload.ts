@@ -137,6 +137,8 @@ export interface Workload {
   readonly operationCount: number;
   /** All properties with their effective values, including defaults, for the report. */
   readonly properties: Readonly<Record<string, string>>;
+  /** Those of `properties` that every heading must state, because the ranking depends on them. */
+  readonly decidingProperties?: Readonly<Record<string, string>> | undefined;
   readonly seed: number;
   /** Kinds of operation in the run phase. */
   readonly kinds: readonly OperationKind[];

@@ -7,6 +7,7 @@
 //  3. If the protocol retries failed stores, a failure becomes a row with its reason, and resuming
 //     measures the trial again. Otherwise the store takes no part in later repeats.
 
+import { withProperties } from "../../reports/analysis/properties.ts";
 import type { Row } from "../../reports/model/result.ts";
 import { formatVersionedEngine, getStore, listNotesOfKind } from "../../reports/stored/rows.ts";
 import { getKeyEngine } from "../../reports/stored/store-keys.ts";
@@ -172,14 +173,12 @@ function findDemand({ runs, configuration }: ExperimentTrial): Demand | undefine
 }
 
 function labelByFactors(row: Row, { factors, split, workload, as }: ExperimentRun): Row {
-  const { properties } = workload;
   const described = {
     ...row,
     ...(Object.keys(factors).length > 0 && { factors }),
     ...(split && { split }),
-    ...(Object.keys(properties).length > 0 && { properties }),
   };
-  return applyAliases(described, as);
+  return applyAliases(withProperties(described, workload.properties), as);
 }
 
 /**

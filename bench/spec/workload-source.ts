@@ -179,6 +179,11 @@ const IMPLIED = ["workload", "insertcount"];
 /** These properties control YCSB's client and its output, not the operations. */
 const CLIENT_PROPERTIES = /^(export|status|label|measurement|hdrhistogram|spin\.|core_workload_)/;
 
+/** Whether a YCSB property shapes the operations or records, and no setting stands for it. */
+export function isWorkloadProperty(name: string): boolean {
+  return !SIZE_PROPERTIES.test(name) && !CLIENT_PROPERTIES.test(name) && !IMPLIED.includes(name);
+}
+
 function readYcsbFile(file: string, overrides: readonly string[]) {
   // Java's property files use latin1, but some are saved as UTF-8.
   const text = readInput(file, "latin1");
@@ -204,9 +209,7 @@ function readYcsbFile(file: string, overrides: readonly string[]) {
       rate: client.targetOpsPerSec,
     });
     const ignored = [...all.keys()].filter((name) => CLIENT_PROPERTIES.test(name));
-    const kept = [...all].filter(([name]) => {
-      return !SIZE_PROPERTIES.test(name) && !ignored.includes(name) && !IMPLIED.includes(name);
-    });
+    const kept = [...all].filter(([name]) => isWorkloadProperty(name));
     const notes = [
       ...warnings.filter((line) => !/^(recordcount|measurementtype)/.test(line)),
       ...(ignored.length === 0 ? [] : [`only \`ringbench ycsb\` uses ${ignored.join(", ")}`]),

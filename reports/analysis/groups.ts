@@ -28,6 +28,7 @@ import { listUnlikeFormerRows } from "./client-method.ts";
 import { assignSlots } from "./colour-slots.ts";
 import { isAllFailed } from "./metrics/latencies.ts";
 import { estimateRepeatSeconds } from "./practical-time.ts";
+import { formatProperties } from "./properties.ts";
 
 /** The repeats of one benchmark of one subject, sorted by run; never empty. */
 export interface Group {
@@ -52,6 +53,8 @@ export interface ComparisonSet {
   readonly conditions: string;
   /** The parts of `conditions`. */
   readonly conditionList: readonly string[];
+  /** The part of `conditions` with the workload's properties; "" if `title` has them. */
+  readonly untitledProperties: string;
   /** Whether the load was an open loop. */
   readonly open: boolean;
   /** Key of the machine; sets with equal keys may be compared. */
@@ -212,11 +215,13 @@ function toSet(
   const traces = new Set(groups.map(({ rows }) => rows[0]!.factors?.trace));
   if (traces.size === 1 && row.factors?.trace) labels.unshift(String(row.factors.trace));
   if (distinguishing.machine) labels.push(environment.cpuModel);
+  const named = nameRowConditions(row);
   return {
     id: `set-${index + 1}`,
     title: [row.benchmark, ...labels].join(" · "),
     benchmark: row.benchmark,
-    ...formatConditions(nameRowConditions(row), groups),
+    ...formatConditions(named, groups),
+    untitledProperties: labels.includes(named.properties) ? "" : formatProperties(row),
     open: row.loop.kind === "open",
     machine: getMachineKey(environment),
     groups,
@@ -233,7 +238,8 @@ export function formatConditions(
   // A trace may write all its records itself.
   const isUnloadedTrace = rows[0]!.records === 0 && rows[0]!.benchmark === "trace";
   const records = isUnloadedTrace ? `${named.records} loaded` : named.records;
-  const shown = { ...named, records, values: size === undefined ? "" : `values of ${size}` };
+  const values = size === undefined ? "" : `values of ${size}`;
+  const shown = { ...named, records, values, properties: formatProperties(rows[0]!) };
   const conditionList = Object.values(shown).flat().filter(Boolean);
   return { conditions: conditionList.join(" · "), conditionList };
 }

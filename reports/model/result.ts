@@ -28,6 +28,7 @@ import {
 import { driverOverheadSchema } from "./row/driver-overhead.ts";
 import { faultSchema } from "./row/fault.ts";
 import { latencySchema, loopSchema } from "./row/loop.ts";
+import { propertyFields } from "./row/properties.ts";
 import { recoverySchema } from "./row/recovery.ts";
 import { roundsSchema } from "./row/rounds.ts";
 import { slicesSchema } from "./row/slices.ts";
@@ -268,8 +269,7 @@ const rowSchema = z.object({
    * Values that were computed rather than measured, by name. All other metrics of such a row are 0.
    */
   figures: z.record(z.string(), z.number()).optional(),
-  /** The workload properties that an experiment sets, keyed by their YCSB names. */
-  properties: z.record(z.string(), z.string()).optional(),
+  ...propertyFields,
   faults: z.array(faultSchema).optional(),
   /** Present for faults on nodes that ringbench has started or simulated. */
   recovery: recoverySchema.optional(),

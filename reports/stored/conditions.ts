@@ -2,7 +2,7 @@
 // them and compare them with those of later releases, so their wording must not change.
 
 import { formatBytes, formatCount, formatDuration, formatRate } from "../format.ts";
-import type { Environment, Loop, Row, RowFault } from "../model/result.ts";
+import type { Environment, Loop, Result, Row, RowFault } from "../model/result.ts";
 import { listModelConditions } from "./model-conditions.ts";
 
 /**
@@ -62,6 +62,15 @@ export function nameRowConditions(row: Row, cacheBytes = getKnownCacheBytes(row)
     model: listModelConditions(row),
     access: listAccessConditions(row.conditions),
   };
+}
+
+/**
+ * Only the rows of experiments have always had `properties`. The baselines and histories of other
+ * commands lack that condition, and must still match the same command today.
+ */
+export function omitNewerProperties(result: Result): Result {
+  if (result.kind === "experiment") return result;
+  return { ...result, rows: result.rows.map(({ properties: _, ...row }) => row) };
 }
 
 export type NamedConditions = ReturnType<typeof nameRowConditions>;

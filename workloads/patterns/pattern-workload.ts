@@ -56,6 +56,8 @@ export interface Pattern {
   readonly keyNumbers?: number;
   /** Present if the keys have prefixes; see `PatternKeysOptions`. */
   readonly prefixCount?: number | undefined;
+  /** See `Workload.decidingProperties`. */
+  readonly decidingProperties?: Readonly<Record<string, string>>;
   /** Maps a record of the load phase to its key number; by default they are equal. */
   toKeyNumber?(record: number): number;
   /** Creates the chooser of client `index` of `count`. */
@@ -246,6 +248,10 @@ export class PatternWorkload implements Workload {
       }
       return cached.values;
     };
+  }
+
+  get decidingProperties(): Workload["decidingProperties"] {
+    return this.pattern.decidingProperties;
   }
 
   /** The mean number of records by which an operation shrinks the store; negative if it grows. */

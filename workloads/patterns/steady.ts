@@ -161,6 +161,7 @@ export const QUEUE: PatternKind = {
     return {
       weights: [...writes, ...peeks],
       ordered: true,
+      ...(peekProportion > 0 && { decidingProperties: { peekbehind: String(peekBehind) } }),
       createChooser: (random) => ({
         choose(operation) {
           if (random.nextDouble() < peekProportion) {
@@ -215,6 +216,7 @@ export const TIME_SERIES: PatternKind = {
 class TimeSeries implements Pattern {
   readonly ordered = true;
   readonly weights: KindWeights;
+  readonly decidingProperties: Readonly<Record<string, string>>;
   private readonly records: number;
   private readonly series: number;
   private readonly insertProportion: number;
@@ -230,6 +232,7 @@ class TimeSeries implements Pattern {
     this.isReverse = isReverse;
     this.records = records;
     this.series = properties.number("series");
+    this.decidingProperties = { series: String(this.series) };
     this.insertProportion = properties.number("insertproportion");
     this.weights = [
       { value: OperationKind.insert, weight: this.insertProportion },

@@ -6,6 +6,7 @@
 
 import type { EngineProfile } from "../../../engines/engine.ts";
 import { readMedian } from "../../../reports/analysis/metrics/metrics.ts";
+import { withProperties } from "../../../reports/analysis/properties.ts";
 import { findMissedReads } from "../../../reports/analysis/validity.ts";
 import { joinWithConjunction } from "../../../reports/format.ts";
 import type { Choice } from "../../../reports/model/choice.ts";
@@ -21,7 +22,7 @@ import type { ResultInputs } from "../../measure/result.ts";
 import { formatFactors } from "../../plan/format-plan.ts";
 import { mergeConfigs } from "../../run/config.ts";
 import type { InstalledEngines } from "./questions/installed.ts";
-import { describeConfig, formatTitle, type Question } from "./questions/questions.ts";
+import { describeConfig, formatTitle, pickChangedProperties, type Question } from "./questions/questions.ts";
 import { listResultRows } from "./race/trials.ts";
 import {
   findChallenger,
@@ -131,7 +132,8 @@ export function describeResult(
         // Check before renaming: only the original name implies that all reads should find a
         // record.
         const incomparable = findMissedReads(row);
-        return { ...row, benchmark: name, ...own, ...(incomparable && { incomparable }) };
+        const renamed = { ...row, benchmark: name, ...own, ...(incomparable && { incomparable }) };
+        return withProperties(renamed, pickChangedProperties(asked));
       });
     }),
     choices: Object.fromEntries(named.map(({ name, choice }) => [name, choice])),

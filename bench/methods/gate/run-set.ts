@@ -42,7 +42,7 @@ import { ReportError } from "../../../reports/model/document.ts";
 import { listResumeTimes } from "../../../reports/model/published.ts";
 import type { Environment, Result, Row } from "../../../reports/model/result.ts";
 import { listLibraryConditions } from "../../../reports/model/row/library.ts";
-import { listRowConditions } from "../../../reports/stored/conditions.ts";
+import { listRowConditions, omitNewerProperties } from "../../../reports/stored/conditions.ts";
 import {
   formatCostsCondition,
   formatOperationsCondition,
@@ -282,8 +282,8 @@ export function toRunSet(result: Result): RunSet {
   // The resume time is used so that a history does not treat a resumed result as a duplicate of the
   // interrupted one.
   const startedAt = listResumeTimes(result).at(-1) ?? result.startedAt;
-  const subjects = listReportSubjects([result], [""]);
-  const sets = buildComparisonSets([result], subjects);
+  const stored = [omitNewerProperties(result)];
+  const sets = buildComparisonSets(stored, listReportSubjects(stored, [""]));
   const metrics = sets.flatMap((set) =>
     set.groups.flatMap((group) => {
       const name = `${group.subject.name} ${set.title}`;

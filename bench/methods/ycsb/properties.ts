@@ -4,6 +4,7 @@
 import fs from "node:fs";
 import path from "node:path";
 import { joinClauses, WorkloadError } from "../../../workloads/errors.ts";
+import { PROPERTY_TABLE, type PropertyName } from "../../../workloads/ycsb/property-table.ts";
 import { mergeProperties } from "../../../workloads/properties.ts";
 import {
   type ResolvedProperties,
@@ -12,6 +13,7 @@ import {
 import { findPreset, PRESETS, toPresetOverrides } from "../../../workloads/ycsb/presets.ts";
 import { readInput } from "../../system/input/input-file.ts";
 import { parseCountText, parsePerSecond } from "../../system/quantity.ts";
+import { isWorkloadProperty } from "../../spec/workload-source.ts";
 import { UsageError } from "../../system/usage.ts";
 import { RUN_SETTINGS, type YcsbSpec } from "./spec.ts";
 
@@ -58,6 +60,20 @@ export function resolveSpecProperties(
       formatPropertyErrors(error, { files: ["", ...spec.P], texts, overrides }, explain),
     );
   }
+}
+
+/**
+ * Returns the workload's properties that differ from those of the preset, or from YCSB's defaults.
+ * Runs with different seeds are repeats, so the seed is not among them.
+ */
+export function pickChangedYcsbProperties({ preset }: YcsbSpec, { inForce }: ResolvedProperties) {
+  const own = preset === undefined ? {} : findPreset(preset).properties;
+  const changed = Object.entries(inForce).filter(([name, value]) => {
+    if (!isWorkloadProperty(name) || name === "ringbench.seed") return false;
+    const usual = own[name] ?? PROPERTY_TABLE[name as PropertyName].default;
+    return value !== usual && Number(value) !== Number(usual);
+  });
+  return Object.fromEntries(changed);
 }
 
 /** Throws UsageError. */

@@ -7,6 +7,8 @@ import type { CoreSettings } from "../../../workloads/ycsb/core-settings.ts";
 import { CoreWorkload } from "../../../workloads/ycsb/core-workload.ts";
 import { runPhase } from "../../measure/phase.ts";
 import type { HostContext } from "../../run/context.ts";
+import { withProperties } from "../../../reports/analysis/properties.ts";
+import { pickChangedYcsbProperties } from "./properties.ts";
 import { stripPlanFields } from "../../run/execute-run.ts";
 import { createExecutor, type Executor } from "../../run/executor.ts";
 import type { RunObserver } from "../../run/run-observer.ts";
@@ -116,7 +118,8 @@ async function* executeRun(
   const hasFactors = Object.keys(factors).length > 0;
   for await (const row of execute({ runs: [run] }, observer, { target, isLimited })) {
     const notes = isReplacing ? [...row!.notes, OVERWRITTEN_NOTE] : row!.notes;
-    yield { ...stripPlanFields(row!), notes, ...(hasFactors && { factors }) };
+    const labelled = { ...stripPlanFields(row!), notes, ...(hasFactors && { factors }) };
+    yield withProperties(labelled, pickChangedYcsbProperties(opened.spec, opened.resolved));
   }
 }
 

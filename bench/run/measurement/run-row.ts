@@ -73,6 +73,7 @@ export function buildRunRow(
   // In a sequence all workloads get the same sizes, but some of them define their own.
   const hasOwnSizes = run.sequence !== undefined && !workload.dbBench && !run.isAged;
   const valueBytes = isTrace || hasOwnSizes ? context.workload.recordBytesMax : workload.valueBytes;
+  const { decidingProperties } = context.workload;
   const { module, durability = run.durability } = context.target;
   const notes = [...(module.notes ?? []), ...(run.notes ?? []), ...context.storeNotes];
   notes.push(...listWorkloadNotes(context, outcome));
@@ -118,6 +119,7 @@ export function buildRunRow(
     ...(memoryBytes !== undefined && { memoryBytes }),
     ...(run.waitForCompactions === true && { waitForCompactions: true }),
     ...mergeConditions(run),
+    ...(decidingProperties && { decidingProperties }),
     ...describeCalls(context.workload),
     ...describeData(context, row),
     ...markEmptiedStore(context, row),

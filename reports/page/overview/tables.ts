@@ -97,7 +97,8 @@ function renderTitle(board: Leaderboard, isCard: boolean): Markup {
   const { set, name } = board;
   const title = name.description || name.label;
   const linked = set === undefined ? title : html`<a href="#${set.id}">${title}</a>`;
-  const label = name.description === "" ? undefined : html` <small>${name.label}</small>`;
+  const details = [name.description && name.label, set?.untitledProperties].filter(Boolean);
+  const label = details.length === 0 ? undefined : html` <small>${details.join(" · ")}</small>`;
   const outcome = isCard
     ? html`<p>${board.lead?.text ?? board.remark ?? "No winner is named."}</p>`
     : undefined;
@@ -206,8 +207,7 @@ export function renderOtherMetrics({ entries }: Leaderboard): Markup | undefined
 
 /** Explains the marks in use and the conditions common to all workloads, and links to the rest. */
 export function renderLegend(boards: readonly Leaderboard[]): Markup | undefined {
-  const [first] = boards;
-  if (first === undefined) return undefined;
+  if (boards.length === 0) return undefined;
   const entries = boards.flatMap((board) => board.entries);
   const used = (Object.keys(MARKS) as Mark[]).filter((name) => {
     return entries.some(({ mark }) => mark === name);
@@ -215,8 +215,11 @@ export function renderLegend(boards: readonly Leaderboard[]): Markup | undefined
   const marks = used.map((name) => {
     return html`<b>${formatMark(name, boards.length > 1)}</b>: ${MARKS[name]}. `;
   });
-  const conditions = first.set?.conditionList.join(", ");
-  const hasSameConditions = boards.every(({ set }) => set?.conditions === first.set?.conditions);
+  // The title of each board has the properties of its workload.
+  const [conditions, ...others] = boards.map(({ set }) => {
+    return set?.conditionList.filter((text) => text !== set.untitledProperties).join(", ");
+  });
+  const hasSameConditions = others.every((each) => each === conditions);
   const sentences = [
     boards.some(({ rankedBy }) => rankedBy === "p99") &&
       "At a fixed load, stores are ranked by p99, timed from each operation's intended start.",

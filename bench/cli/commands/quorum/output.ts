@@ -1,6 +1,7 @@
 // Formats the output of `quorum`: one recommendation for each "question", which is a combination of
 // the listed flag values. A question's `survey` holds its measurements of the quorum settings.
 
+import { formatProperties } from "../../../../reports/analysis/properties.ts";
 import { formatCommand, formatNanoseconds } from "../../../../reports/format.ts";
 import { toSingleLine } from "../../../../reports/text/layout/plain-text.ts";
 import { formatTable, type TextLine } from "../../../../reports/text/layout/table.ts";
@@ -45,8 +46,19 @@ export function formatAnswer(findings: Findings, layout: Layout): TextLine[] {
   const name = formatQuestionLabel(question);
   const text = answer && formatAnswerLines(splitSentences(answer.text), layout.width);
   const conclusion = text ? ["", ...text, ...listTradeoffLines(findings, layout)] : [];
-  const lines = [...formatMeasurements(findings, layout), ...conclusion];
+  const workload = describeWorkloads([findings], layout);
+  const lines = [...workload, ...formatMeasurements(findings, layout), ...conclusion];
   return name === "" ? lines : [`${name}:`, ...lines, ""];
+}
+
+/** Returns a line for each different workload that has properties to state. */
+function describeWorkloads(answers: readonly Findings[], { width }: Layout): TextLine[] {
+  const lines = answers.flatMap(({ question: { source }, survey }) => {
+    const decidingProperties = survey.listRuns()[0]?.row.decidingProperties;
+    const text = formatProperties({ properties: source.properties, decidingProperties });
+    return text === "" ? [] : [`Workload ${source.name}: ${text}.`];
+  });
+  return [...new Set(lines)].flatMap((line) => wrapText(line, width));
 }
 
 function formatMeasurements(findings: Findings, { width, isVerbose }: Layout): TextLine[] {
@@ -136,7 +148,7 @@ export function formatSizings(
       ...(confirm ? ["To confirm it on processes:", `  ${program} ${formatCommand(confirm)}`] : []),
     ];
   });
-  return [...tables, ...overview, ...conclusions];
+  return [...describeWorkloads(answers, layout), ...tables, ...overview, ...conclusions];
 }
 
 /**

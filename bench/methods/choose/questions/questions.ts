@@ -5,6 +5,7 @@ import path from "node:path";
 import { removeDriverVersion } from "../../../../engines/drivers/catalog.ts";
 import { LOGGED_VALUE_BYTES_MAX } from "../../../../engines/storage/record.ts";
 import { LEFT_OUT_SHARE_MAX } from "../../../../reports/analysis/left-out.ts";
+import { formatProperties } from "../../../../reports/analysis/properties.ts";
 import { formatBytes } from "../../../../reports/format.ts";
 import { listAccessConditions } from "../../../../reports/stored/conditions.ts";
 import { namePipedTrace } from "../../../../reports/text/names/trace-name.ts";
@@ -16,7 +17,7 @@ import { TRACE } from "../../../../workloads/patterns/trace.ts";
 import type { OperationKind } from "../../../../workloads/workload.ts";
 import { SettingsValidator } from "../../../plan/settings-validator.ts";
 import { PROBING_PASSES } from "../../../plan/trace-passes.ts";
-import { buildTraffic, type Traffic } from "../../../plan/traffic.ts";
+import { buildTraffic, TRAFFIC_KINDS, type Traffic } from "../../../plan/traffic.ts";
 import { CACHE_MEMORY_FRACTION } from "../../../run/memory-limits.ts";
 import { getStoreAddressFlags, type StoreAddressFlags } from "../../../run/stores/store-address.ts";
 import { combineFlags } from "../../../spec/combine-lists.ts";
@@ -451,14 +452,27 @@ export function formatTitle(question: QuestionSettings): string {
     meanValueBytes: valueBytes = workload.valueBytes,
   } = question;
   const data = `${formatBytes(dataBytes)} in values of ${formatBytes(valueBytes)}`;
-  const { keysize = DEFAULT_SIZES.key, scanlength } = traffic.properties;
-  const sizes = [
-    keysize !== DEFAULT_SIZES.key && `keys of ${formatBytes(Number(keysize))}`,
+  const { keysize = DEFAULT_SIZES.key, scanlength, ...others } = pickChangedProperties(question);
+  // A workload's `keysize` may be a distribution.
+  const keys = Number.isNaN(Number(keysize)) ? keysize : formatBytes(Number(keysize));
+  const properties = [
+    keysize !== DEFAULT_SIZES.key && `keys of ${keys}`,
     scanlength && `scans of ${scanlength}`,
+    formatProperties({ properties: others }),
   ];
-  return [traffic.text, data, ...sizes, ...listAccessConditions(workload.conditions)]
+  return [traffic.text, data, ...properties, ...listAccessConditions(workload.conditions)]
     .filter(Boolean)
     .join(", ");
+}
+
+/** Leaves out the properties that every mix has, and that the text of its traffic describes. */
+export function pickChangedProperties({ traffic, workload }: QuestionSettings) {
+  const changed = Object.entries(workload.properties).filter(([name, value]) => {
+    if (!Object.hasOwn(traffic.properties, name)) return true;
+    if (name === "keysize") return value !== DEFAULT_SIZES.key;
+    return !TRAFFIC_KINDS.some(({ property }) => property === name);
+  });
+  return Object.fromEntries(changed);
 }
 
 /** Returns the user's settings, for display in the report. */

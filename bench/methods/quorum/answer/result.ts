@@ -2,6 +2,7 @@
 // question, that is, per combination of the settings that the user listed (questions.ts). An answer
 // has a headline (`text`), details (`about`) and the rejected settings (`others`).
 
+import { withProperties } from "../../../../reports/analysis/properties.ts";
 import { formatCommand } from "../../../../reports/format.ts";
 import type { QuorumSizing } from "../../../../reports/model/commands/quorum.ts";
 import type { Row } from "../../../../reports/model/result.ts";
@@ -83,9 +84,10 @@ function listStoredAdvice(
   });
 }
 
-/** If there are several questions, labels each row with the factors of its question. */
+/** Adds the workload's properties to each row and, with several questions, their factors. */
 function labelRows({ question: { factors }, survey }: Findings): Row[] {
-  return survey.listRuns().flatMap(({ run, rows }) => {
+  return survey.listRuns().flatMap(({ run, rows: measured }) => {
+    const rows = measured.map((row) => withProperties(row, run.workload.properties));
     if (Object.keys(factors).length === 0) return rows;
     const { r, w, level } = toClusterFactors(run.cluster!);
     const quorum = level === undefined ? { r: r!, w: w! } : { level };
