@@ -8,13 +8,8 @@ import {
   isDbBenchmark,
 } from "../../workloads/db-bench/benchmarks.ts";
 import { OperationKind } from "../../workloads/workload.ts";
+import { advanceSeed } from "./later-seeds.ts";
 import type { PlannedRun } from "./planned-run.ts";
-
-/**
- * Distance between the seeds of benchmarks, so that runs with neighbouring seeds share no random
- * number streams.
- */
-const SEED_STEP = 1_000_003;
 
 /** `mixgraph` is also a pattern, which has properties and runs on any target. */
 export function isDbBenchRun(run: Pick<PlannedRun, "workload" | "sequence" | "target">): boolean {
@@ -32,7 +27,7 @@ export function adaptToDbBench(run: PlannedRun): PlannedRun {
   const benchmark = findDbBenchmark(workload.name);
   const operations = countDbBenchOperations(benchmark, workload.operations);
   // The seed depends on the position, so that reads do not repeat the key order of a fill.
-  const deriveSeed = (at: number) => (run.seed + SEED_STEP * (at + 1)) % Number.MAX_SAFE_INTEGER;
+  const deriveSeed = (at: number) => advanceSeed(run.seed, at + 1);
   const writer = {
     seed: deriveSeed(position + workloads.length),
     ...(opsPerSec !== undefined && { opsPerSec }),

@@ -229,6 +229,8 @@ export interface KeptFolder {
   readonly dir: string;
   /** Changes made by earlier trials; absent if the folder still has to be loaded. */
   readonly changes?: RecordChanges;
+  /** The number of runs that had updated its records when the store was taken. Default: 0. */
+  readonly updatingRuns?: number;
   /** Notes for the rows on how this store differs from a freshly loaded one. */
   readonly notes?: readonly string[];
 }

@@ -7,6 +7,7 @@ import { Random } from "../../workloads/random.ts";
 import type { OperationTrace } from "../../workloads/traces/operation-trace.ts";
 import type { RunSettings } from "./combinations.ts";
 import { adaptToDbBench, isDbBenchRun } from "./db-bench-runs.ts";
+import { separateFromTwins } from "./later-seeds.ts";
 import type { PlannedRun, PlannedTrial } from "./planned-run.ts";
 import type { TracePasses } from "./trace-passes.ts";
 
@@ -88,9 +89,10 @@ export function planTrial(
     const planned = { index: getIndex(i), repeat, seed: trialSeed, ...run };
     return applyPasses(applyLengths(planned, protocol), passes);
   });
-  if (protocol.store === "aged") return { runs: runs.map(adaptToDbBench).map(age) };
+  const seeded = runs.map(adaptToDbBench).map(separateFromTwins);
+  if (protocol.store === "aged") return { runs: seeded.map(age) };
   const rehearsal = planRehearsal(runs, template, protocol).map(adaptToDbBench);
-  return { runs: runs.map(adaptToDbBench), rehearsal };
+  return { runs: seeded, rehearsal };
 }
 
 const SEED_MAX = 2 ** 31;

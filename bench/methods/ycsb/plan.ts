@@ -6,6 +6,7 @@ import { CoreWorkload } from "../../../workloads/ycsb/core-workload.ts";
 import { getSingleCombination, getSingleRun, type RunSettings } from "../../plan/combinations.ts";
 import { deduplicateRuns, type Factors } from "../../plan/factors.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
+import { withLaterSeed } from "../../plan/later-seeds.ts";
 import { listCoreWorkloadNotes } from "../../plan/sequence.ts";
 import { checkColdCacheSupport } from "../../run/stores/cold.ts";
 import { isLocalStoreName } from "../../run/stores/started-servers.ts";
@@ -91,7 +92,9 @@ export function planYcsb(
       ...planned,
       run: planRun(phase, planned, { core: planned.resolved, options }),
     }))
-    .toSorted((a, b) => (a.run.cores ?? 1) - (b.run.cores ?? 1));
+    .toSorted((a, b) => (a.run.cores ?? 1) - (b.run.cores ?? 1))
+    // All runs use the same data.
+    .map((planned, index) => ({ ...planned, run: withLaterSeed(planned.run, index) }));
   return {
     phase,
     spec: given,

@@ -33,6 +33,7 @@ import {
 import { isWritingMuch } from "../../measure/steadiness/warmup.ts";
 import type { MeasuredStore } from "../../measure/store.ts";
 import { throttleToCompactions } from "../../measure/without-debt.ts";
+import { withLaterSeed } from "../../plan/later-seeds.ts";
 import type { KeptFolder, PlannedRun } from "../../plan/planned-run.ts";
 import { EVENTS_MAX, HistoryLog } from "../../staleness/history-log.ts";
 import { hasWorkloadFile } from "../../system/input/workload-file.ts";
@@ -104,12 +105,13 @@ export class Execution {
 
   /** @param workload the workload of other runs that this one continues; by default a new one */
   constructor(
-    run: PlannedRun,
+    planned: PlannedRun,
     observer: RunObserver,
     target: RunTarget,
     storeState: StoreState,
     workload?: Workload,
   ) {
+    const run = withLaterSeed(planned, storeState.kept?.updatingRuns ?? 0);
     this.#run = run;
     this.#observer = observer;
     // The checks stamp the values and expect one request per client, which steps do not allow.

@@ -33,6 +33,7 @@ import { UsageError } from "../../system/usage.ts";
 import { toSharedWorkload, withSettings } from "../../targets/run-target.ts";
 import { getSamplePath } from "../verify/work-check.ts";
 import {
+  countUpdatingRuns,
   DESCRIPTION_FILE,
   type Description,
   markStoreClosed,
@@ -150,7 +151,8 @@ export class KeptStores {
         : [`the store was loaded with a cache size of ${formatBytes(cacheBytes)}`]),
     ];
     notify([`${run.engine} reuses the store in ${dir}`, ...notes].join("; "));
-    return { dir: data, changes: { inserted: 0, deleted: 0 }, notes };
+    const updated = isUpdated && { updatingRuns: countUpdatingRuns(found) };
+    return { dir: data, changes: { inserted: 0, deleted: 0 }, notes, ...updated };
   }
 
   release({ dir }: KeptFolder): void {

@@ -25,6 +25,8 @@ export interface Description {
   readonly contents: Readonly<Record<string, string | number>>;
   /** A hash of sampled records, which detects differences in all other workload properties. */
   readonly digest: string;
+  /** See `countUpdatingRuns`. */
+  readonly updatingRuns?: number;
   /** The cache size during the load, which determines the file sizes of some engines. */
   readonly cacheBytes?: number;
   /**
@@ -74,10 +76,16 @@ export function markStoreLoaded({ dir }: KeptFolder): void {
 /** Call before a workload runs on the store. */
 export function markRunStarted({ dir }: KeptFolder, workload: Workload, hasWriter: boolean): void {
   const after = STATES.indexOf(hasWriter ? "updated" : "filled");
-  update(dir, ({ state }) => {
-    const indices = [after, STATES.indexOf(state), STATES.indexOf(getStateAfter(workload))];
-    return { state: STATES[Math.max(...indices)]! };
-  });
+  const own = Math.max(after, STATES.indexOf(getStateAfter(workload)));
+  update(dir, (before) => ({
+    state: STATES[Math.max(own, STATES.indexOf(before.state))]!,
+    ...(STATES[own] === "updated" && { updatingRuns: countUpdatingRuns(before) + 1 }),
+  }));
+}
+
+/** Returns the number of runs that have updated records. Earlier releases did not count them. */
+export function countUpdatingRuns({ state, updatingRuns = 1 }: Description): number {
+  return state === "updated" ? updatingRuns : 0;
 }
 
 function getStateAfter({ kinds }: Workload): State {

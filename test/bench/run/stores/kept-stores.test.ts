@@ -324,3 +324,14 @@ test.each([
   stores.close();
   expect(areKept).toEqual(expected);
 });
+
+test("a command does not repeat the updates that a kept store has already had", async () => {
+  const countUpdates = async (at: string) => {
+    const { rows } = await runCommand([createMixedRun({}, { operations: 2000 })], { at });
+    return rows[0]!.perOperation.find(({ operation }) => operation === "UPDATE")!.count;
+  };
+  // The same seed would give the same number of updates.
+  const counts = [await countUpdates(dir), await countUpdates(dir), await countUpdates(dir)];
+  expect(new Set(counts).size).toBe(3);
+  expect(await countUpdates(path.join(parent, "fresh"))).toBe(counts[0]);
+});
