@@ -78,7 +78,8 @@ export function planAccess(
   const multiGet = reads > 0 ? (options.multiGet ?? 1) : 1;
   const misses = reads > 0 ? (options.misses ?? 0) : 0;
   const mode = parseScanMode(options.scanMode);
-  const scanMode = sumWeights(weights, scan) > 0 && Object.values(mode).includes(true) ? mode : undefined;
+  const scanMode =
+    sumWeights(weights, scan) > 0 && Object.values(mode).includes(true) ? mode : undefined;
   if (batch === 1 && multiGet === 1 && misses === 0 && scanMode === undefined) return undefined;
   const total = sumWeights(weights, ...Object.values(OperationKind));
   const keysPerCall = 1 + (writes * (batch - 1) + reads * (multiGet - 1)) / total;

@@ -4,7 +4,10 @@ import { createHash } from "node:crypto";
 import { deflateRawSync } from "node:zlib";
 import { expect, test } from "vitest";
 import { createWorkloadByName, type WorkloadOptions } from "../../workloads/catalogue.ts";
-import { type DbBenchOptions, DbBenchWorkload } from "../../workloads/db-bench/db-bench-workload.ts";
+import {
+  type DbBenchOptions,
+  DbBenchWorkload,
+} from "../../workloads/db-bench/db-bench-workload.ts";
 import { parseTrace } from "../../workloads/traces/parse-trace.ts";
 import type { Operation, Workload, WorkloadClient } from "../../workloads/workload.ts";
 import { createBlankOperation, decodeLatin1 } from "./operation.ts";
@@ -137,8 +140,10 @@ function hashValues(writes: readonly Operation[]): string {
 test("runs with values up to 32 KiB, and all loads, have the bytes of earlier releases", () => {
   const creators = [
     (bytes: number) => createBenchmark("overwrite", bytes),
-    (bytes: number) => createNamed("workloada", bytes, { properties: { fieldlength: `${bytes}`, fieldcount: "1" } }),
-    (bytes: number) => createReplay(range(16).map((i) => `${i < 8 ? "get" : "set"},k${i},${bytes}`)),
+    (bytes: number) =>
+      createNamed("workloada", bytes, { properties: { fieldlength: `${bytes}`, fieldcount: "1" } }),
+    (bytes: number) =>
+      createReplay(range(16).map((i) => `${i < 8 ? "get" : "set"},k${i},${bytes}`)),
   ];
   const hashes = creators.map((create) => {
     const runs = [100, 32 * KIB].map((bytes) => hashValues(listRun(create(bytes))));

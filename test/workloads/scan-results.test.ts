@@ -43,7 +43,9 @@ test.each(["queue", "time-series", "mix", "feed", "workloade", "mixgraph", "seek
       let workload: Workload;
       try {
         workload =
-          name === "seekrandom" ? new DbBenchWorkload(options) : createWorkloadByName(name, options);
+          name === "seekrandom"
+            ? new DbBenchWorkload(options)
+            : createWorkloadByName(name, options);
       } catch (error) {
         if (error instanceof WorkloadError && error.code === "WORKLOAD_VALUE") continue;
         throw error;
@@ -65,5 +67,7 @@ test("a reverse query of time-series reads the points of the forward one", () =>
   const [forward, reverse] = ["plain", "reverse"].map((scanMode) => {
     return listScans(createWorkloadByName("time-series", { ...SIZES, scanMode }));
   });
-  expect(reverse!.map(({ found }) => found.toReversed())).toEqual(forward!.map(({ found }) => found));
+  expect(reverse!.map(({ found }) => found.toReversed())).toEqual(
+    forward!.map(({ found }) => found),
+  );
 });

@@ -258,7 +258,8 @@ export class PatternWorkload implements Workload {
   get netDeletesPerOperation(): number {
     const { weights } = this.pattern;
     const { batch = 1, keysPerCall = 1 } = this.access ?? {};
-    const net = sumWeights(weights, OperationKind.delete) - sumWeights(weights, OperationKind.insert);
+    const net =
+      sumWeights(weights, OperationKind.delete) - sumWeights(weights, OperationKind.insert);
     return (net * batch) / (sumWeights(weights, ...this.kinds) * keysPerCall);
   }
 

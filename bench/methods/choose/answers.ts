@@ -22,7 +22,12 @@ import type { ResultInputs } from "../../measure/result.ts";
 import { formatFactors } from "../../plan/format-plan.ts";
 import { mergeConfigs } from "../../run/config.ts";
 import type { InstalledEngines } from "./questions/installed.ts";
-import { describeConfig, formatTitle, pickChangedProperties, type Question } from "./questions/questions.ts";
+import {
+  describeConfig,
+  formatTitle,
+  pickChangedProperties,
+  type Question,
+} from "./questions/questions.ts";
 import { listResultRows } from "./race/trials.ts";
 import {
   findChallenger,

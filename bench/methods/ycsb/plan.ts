@@ -5,8 +5,8 @@ import type { ResolvedProperties } from "../../../workloads/ycsb/core-settings.t
 import { CoreWorkload } from "../../../workloads/ycsb/core-workload.ts";
 import { getSingleCombination, getSingleRun, type RunSettings } from "../../plan/combinations.ts";
 import { deduplicateRuns, type Factors } from "../../plan/factors.ts";
-import type { PlannedRun } from "../../plan/planned-run.ts";
 import { withLaterSeed } from "../../plan/later-seeds.ts";
+import type { PlannedRun } from "../../plan/planned-run.ts";
 import { listCoreWorkloadNotes } from "../../plan/sequence.ts";
 import { checkColdCacheSupport } from "../../run/stores/cold.ts";
 import { isLocalStoreName } from "../../run/stores/started-servers.ts";

@@ -4,16 +4,16 @@
 import fs from "node:fs";
 import path from "node:path";
 import { joinClauses, WorkloadError } from "../../../workloads/errors.ts";
-import { PROPERTY_TABLE, type PropertyName } from "../../../workloads/ycsb/property-table.ts";
 import { mergeProperties } from "../../../workloads/properties.ts";
 import {
   type ResolvedProperties,
   resolveProperties,
 } from "../../../workloads/ycsb/core-settings.ts";
 import { findPreset, PRESETS, toPresetOverrides } from "../../../workloads/ycsb/presets.ts";
+import { PROPERTY_TABLE, type PropertyName } from "../../../workloads/ycsb/property-table.ts";
+import { isWorkloadProperty } from "../../spec/workload-source.ts";
 import { readInput } from "../../system/input/input-file.ts";
 import { parseCountText, parsePerSecond } from "../../system/quantity.ts";
-import { isWorkloadProperty } from "../../spec/workload-source.ts";
 import { UsageError } from "../../system/usage.ts";
 import { RUN_SETTINGS, type YcsbSpec } from "./spec.ts";
 

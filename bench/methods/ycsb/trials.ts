@@ -1,14 +1,13 @@
 // Requests a trial for each run of a plan. It opens the user's store, measures, and closes it.
 
 import os from "node:os";
+import { withProperties } from "../../../reports/analysis/properties.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { OperationKind } from "../../../workloads/workload.ts";
 import type { CoreSettings } from "../../../workloads/ycsb/core-settings.ts";
 import { CoreWorkload } from "../../../workloads/ycsb/core-workload.ts";
 import { runPhase } from "../../measure/phase.ts";
 import type { HostContext } from "../../run/context.ts";
-import { withProperties } from "../../../reports/analysis/properties.ts";
-import { pickChangedYcsbProperties } from "./properties.ts";
 import { stripPlanFields } from "../../run/execute-run.ts";
 import { createExecutor, type Executor } from "../../run/executor.ts";
 import type { RunObserver } from "../../run/run-observer.ts";
@@ -17,6 +16,7 @@ import type { TrialStore } from "../../run/stores/trial-store.ts";
 import { type EstimatedRun, estimatePhases, estimatePlanMs } from "../../run/time/estimate.ts";
 import { driveTrials, type TrialRequest } from "../../run/trial-driver.ts";
 import type { YcsbPlan } from "./plan.ts";
+import { pickChangedYcsbProperties } from "./properties.ts";
 import type { OpenedRun, YcsbStores } from "./stores.ts";
 
 interface TrialOptions extends Pick<RunObserver, "status"> {

@@ -42,7 +42,9 @@ test("engines states where the scans of queue start, also by default", async () 
 
 test("engines states the properties of each workload, but baselines stay as they were", async () => {
   const properties = "--property queue.peekbehind=1000000 --property mix.skew=0";
-  const { terminal, conditions, result } = await run(`${ENGINES} --workload queue,mix ${properties}`);
+  const { terminal, conditions, result } = await run(
+    `${ENGINES} --workload queue,mix ${properties}`,
+  );
   expect(terminal).toMatch(/queue \([^)]*scans start 1,000,000 records before the head\)/);
   expect(terminal).toMatch(/mix \([^)]*skew 0\)/);
   expect(conditions.map((text) => text!.includes("skew 0"))).toEqual([false, true]);

@@ -90,18 +90,21 @@ function createTimedHits(engine: string, hits: number, operations: number): Engi
   return { engine, hits, over: { operations, endedByTime: true } };
 }
 
-test.each([0.5, 0.01, 0.0001])("sound engines that find %f of their keys are not marked", (share) => {
-  const random = new Random(1);
-  const drawHits = (engine: string, operations: number) => {
-    let hits = 0;
-    for (let i = 0; i < operations; i++) if (random.nextDouble() < share) hits++;
-    return createTimedHits(engine, hits, operations);
-  };
-  const marked = Array.from({ length: 100 }, () => {
-    return listMarkedEngines("readrandom", [drawHits("slow", 2000), drawHits("fast", 20_000)]);
-  });
-  expect(marked.flat()).toEqual([]);
-});
+test.each([0.5, 0.01, 0.0001])(
+  "sound engines that find %f of their keys are not marked",
+  (share) => {
+    const random = new Random(1);
+    const drawHits = (engine: string, operations: number) => {
+      let hits = 0;
+      for (let i = 0; i < operations; i++) if (random.nextDouble() < share) hits++;
+      return createTimedHits(engine, hits, operations);
+    };
+    const marked = Array.from({ length: 100 }, () => {
+      return listMarkedEngines("readrandom", [drawHits("slow", 2000), drawHits("fast", 20_000)]);
+    });
+    expect(marked.flat()).toEqual([]);
+  },
+);
 
 test("if 99 % of the reads miss, an engine that finds a fifth fewer keys is still marked", () => {
   const sound = [createTimedHits("a", 2000, 2e5), createTimedHits("b", 10_100, 1e6)];
