@@ -149,5 +149,9 @@ test("runs with values up to 32 KiB, and all loads, have the bytes of earlier re
     const runs = [100, 32 * KIB].map((bytes) => hashValues(listRun(create(bytes))));
     return [...runs, hashValues(listLoad(create(MIB)))].join(" ");
   });
-  expect(hashes).toEqual(["", "", ""]);
+  expect(hashes).toEqual([
+    "45b6e807 25a8334c 8acd7b15",
+    "856e1d4e 7dff852a 95c3a57f",
+    "456078ec 2a7ddf72 e0b66c58",
+  ]);
 });
