@@ -32,15 +32,16 @@ done
 unformatted=$(gofmt -l $sources $plain scripts/plain-faults bench/rivals)
 [ -z "$unformatted" ] || { echo "run gofmt -w on: $unformatted" >&2; exit 1; }
 # In the build mode of the drivers, Go finds the engines in its cache instead of compiling them.
-vet() { go vet -C "$@" -buildmode=c-shared ./...; }
+# The first tag lets a newer Go compile Pebble (bench/drivers/go-recipe.ts).
+vet() { go vet -C "$1" -tags "untested_go_version,${2:-}" ${3:+-modfile "$3"} -buildmode=c-shared ./...; }
 for engine in starters/go pebble badger bbolt; do
   mkdir -p "$temp/$engine"
   cp -R $sources/$engine/* $sources/go/* "$temp/$engine"
   vet "$temp/$engine"
 done
 for engine in pebble badger bbolt; do
-  vet $plain/go -tags $engine -modfile "$PWD/$sources/$engine/go.mod"
+  vet $plain/go $engine "$PWD/$sources/$engine/go.mod"
 done
-vet "$temp/pebble" -tags unpinned
+vet "$temp/pebble" unpinned
 vet bench/rivals/pebble
 go vet -C $sources/badger -buildmode=c-shared "$PWD/scripts/plain-faults/badger.go"

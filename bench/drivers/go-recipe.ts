@@ -24,11 +24,9 @@ export function createGoRecipe(name: GoDriver, source?: EngineSource): Recipe {
     // The glue is part of each driver's package, as in the project of `new engine`.
     fs.cpSync(path.join(workspace.dir, "go"), path.join(workspace.dir, name), { recursive: true });
     if (source !== undefined) selectVersion(workspace, name, source);
-    // With the first tag, a driver keeps to the engine's public API. Without the second, the map
-    // of older releases of Pebble refuses a newer Go (runtime_go1.20.go in cockroachdb/swiss).
-    const tags = "-tags=unpinned,untested_go_version";
-    const modules = source === undefined ? ["-mod=readonly"] : ["-mod=mod", tags];
-    const flags = ["-v", "-buildmode=c-shared", ...modules, "-buildvcs=false"];
+    const modules = source === undefined ? "-mod=readonly" : "-mod=mod";
+    const tags = name === "pebble" ? [`-tags=${listPebbleTags(source).join(",")}`] : [];
+    const flags = ["-v", "-buildmode=c-shared", modules, ...tags, "-buildvcs=false"];
     const built = path.join(workspace.dir, `${name}.so`);
     const env = { CGO_ENABLED: "1", GOWORK: "off" };
     const command = ["go", "build", "-C", name, ...flags, "-o", built, "."];
@@ -45,6 +43,16 @@ export function createGoRecipe(name: GoDriver, source?: EngineSource): Recipe {
   const toolchain = { tool: "go", folder: name } as const;
   const origin = describeOrigin(name, source);
   return { origin, method: FROM_SOURCE, tools: ["go", "cc"], toolchain, build };
+}
+
+function listPebbleTags(source: EngineSource | undefined): string[] {
+  // With this tag, the driver keeps to Pebble's public API.
+  const ofVersion = source === undefined ? [] : ["unpinned"];
+  // The flag replaces that of GOFLAGS (`go help environment`).
+  const ofUser = /-tags=(\S+)/.exec(process.env.GOFLAGS ?? "")?.[1] ?? [];
+  // Without this tag, Pebble's hash map refuses every Go that is newer than itself
+  // (runtime_go1.20.go in cockroachdb/swiss).
+  return [ofVersion, "untested_go_version", ofUser].flat();
 }
 
 function describeOrigin(name: GoDriver, source: EngineSource | undefined): string {

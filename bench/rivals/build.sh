@@ -24,7 +24,8 @@ cargo rustc --release --locked --target-dir "$dir/target" --bin rival \
   -- ${library:+-C link-arg=-Wl,-rpath,"$library"}
 cp "$dir/target/release/rival" "$dir/rival"
 cd "$sources/pebble"
-go build -o "$dir/pebble" .
+# The tag lets a newer Go compile Pebble (bench/drivers/go-recipe.ts).
+go build -tags untested_go_version -o "$dir/pebble" .
 
 echo "built; pass these flags to \`ringbench engines\`:"
 for engine in fjall redb lmdb-native rocksdb-native rocksdb-tuned; do

@@ -25,7 +25,8 @@ const C_PROGRAM = path.join(BUILD_DIR, "plain-sqlite");
 export async function buildPlainPrograms(engines: readonly EngineName[]): Promise<void> {
   for (const engine of GO_ENGINES.filter((name) => engines.includes(name))) {
     const modules = ["-mod=readonly", "-modfile", path.join(DRIVER_SOURCES_DIR, engine, "go.mod")];
-    const flags = [...modules, "-tags", engine, "-buildvcs=false", "-o", getGoProgram(engine)];
+    const tags = `-tags=${engine},untested_go_version`;
+    const flags = [...modules, tags, "-buildvcs=false", "-o", getGoProgram(engine)];
     const command = ["go", "build", "-C", path.join(SOURCES_DIR, "go"), ...flags, "."];
     runProgram(command, { CGO_ENABLED: "1", GOWORK: "off" });
   }

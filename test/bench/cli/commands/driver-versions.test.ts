@@ -201,6 +201,16 @@ test("beside another version, Pebble is built without its private state too", as
   expect(fs.existsSync(`${dir}/out/pebble.so`)).toBe(false);
 });
 
+test("every Pebble accepts a newer Go, and keeps the user's tags", async () => {
+  vi.stubEnv("GOFLAGS", "-p=1 -tags=invariants");
+  await provide("pebble");
+  await provide("pebble@2.1.6");
+  expect(readBuilds().match(/-tags=\S+/g)).toEqual([
+    "-tags=untested_go_version,invariants",
+    "-tags=unpinned,untested_go_version,invariants",
+  ]);
+});
+
 test("a version that another compiler has built is built again", async () => {
   await provide("bbolt");
   writeFiles(dir, { compiler: "second" });
