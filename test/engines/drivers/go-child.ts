@@ -136,6 +136,17 @@ const CASES: Readonly<Record<string, () => Promise<void>>> = {
     assert.notEqual(newest!.readBigInt64LE(48), -1n);
   },
 
+  /** The test watches the syncs. */
+  async growthSyncs() {
+    const variants = { scratch: {}, kept: { scratch: false }, synced: { durability: "group" } };
+    for (const [name, options] of Object.entries(variants)) {
+      const engine = await open({ ...(options as Partial<EngineOptions>), dir: `${dir}/${name}` });
+      await engine.put(createKey(0), Buffer.alloc(20 * MIB));
+      assert.doesNotMatch(engine.exportSettings!()!.text, /NoGrowSync/);
+      await engine.close();
+    }
+  },
+
   async growth() {
     const engine = await open({ settings: { storeBytesMax: 64 * MIB } });
     await engine.put(createKey(0), Buffer.from("first"));

@@ -9,10 +9,11 @@ import { DRIVER_SOURCES_DIR, DRIVERS } from "../../../engines/drivers/catalog.ts
 import type { Result } from "../../../reports/model/result.ts";
 import { newDir } from "../../bench/cli/new-dir.ts";
 import { cli } from "../../bench/cli/run-cli.ts";
-import { hasProc } from "../../skips/skips.ts";
+import { hasProc, hasProgram } from "../../skips/skips.ts";
 import { conformWith } from "./conform-with.ts";
 
 const CHILD = fileURLToPath(new URL("./go-child.ts", import.meta.url));
+const hasStrace = hasProgram(process.env, ["strace"]);
 
 function run(program: string, ...args: string[]): void {
   const { status, stderr } = spawnSync(program, args, { encoding: "utf8", timeout: 200_000 });
@@ -56,6 +57,15 @@ describe.skipIf(!process.env.RINGBENCH_DRIVERS)("RINGBENCH_DRIVERS", { timeout: 
 
   test.skipIf(!hasProc())("badger: mapped writes count as written bytes (needs /proc)", () => {
     runCase("badger", "mappedBytes");
+  });
+
+  test.skipIf(!hasStrace)("bbolt: only a scratch store at os grows without syncs (strace)", () => {
+    const log = path.join(newDir(), "syncs");
+    // On Linux, bbolt's other syncs are calls of fdatasync.
+    const trace = ["-f", "--seccomp-bpf", "-y", "-o", log, "-e", "trace=fsync"];
+    run("strace", ...trace, process.execPath, CHILD, "bbolt", "growthSyncs", newDir());
+    const stores = fs.readFileSync(log, "utf8").match(/\w+(?=\/data\/store\.db)/g);
+    expect(new Set(stores)).toEqual(new Set(["kept", "synced"]));
   });
 
   test("badger: after a crash, a store opens with empty logs and a smaller cache", () => {

@@ -117,6 +117,10 @@ func newOptions(config Config) *bolt.Options {
 		NoFreelistSync:  !config.Boolean("syncFreelist"),
 		PageSize:        int(config.Integer("pageBytes")),
 	}
+	// bbolt syncs its file whenever it grows, even with NoSync, so etcd sets both options together
+	// (server/storage/backend/backend.go). db.go calls this one unsafe on ext4. It is therefore
+	// only for stores that a loss of power may destroy, and the export omits it.
+	options.NoGrowSync = config.Scratch && !config.Synced
 	if omitsStatistics(config) {
 		// Releases before 1.5 lack the field.
 		reflect.ValueOf(options).Elem().FieldByName("NoStatistics").SetBool(true)
