@@ -16,8 +16,9 @@ const CHILD = fileURLToPath(new URL("./go-child.ts", import.meta.url));
 const hasStrace = hasProgram(process.env, ["strace"]);
 
 function run(program: string, ...args: string[]): void {
-  const { status, stderr } = spawnSync(program, args, { encoding: "utf8", timeout: 200_000 });
-  expect(status, stderr).toBe(0);
+  const options = { encoding: "utf8", timeout: 200_000 } as const;
+  const { status, stdout, stderr } = spawnSync(program, args, options);
+  expect(status, stdout + stderr).toBe(0);
 }
 
 function runCase(engine: string, name: string, dir = newDir()): void {
@@ -66,6 +67,16 @@ describe.skipIf(!process.env.RINGBENCH_DRIVERS)("RINGBENCH_DRIVERS", { timeout: 
     run("strace", ...trace, process.execPath, CHILD, "bbolt", "growthSyncs", newDir());
     const stores = fs.readFileSync(log, "utf8").match(/\w+(?=\/data\/store\.db)/g);
     expect(new Set(stores)).toEqual(new Set(["kept", "synced"]));
+  });
+
+  test("badger: a get tells a collection of the value log from damage", () => {
+    const dir = newDir();
+    for (const folder of DRIVERS.badger.folders) {
+      fs.cpSync(path.join(DRIVER_SOURCES_DIR, folder), dir, { recursive: true });
+    }
+    fs.copyFileSync(path.join(import.meta.dirname, "badger_test.go"), `${dir}/badger_test.go`);
+    // This mode compiles as that of a driver does, so Go's cache has the engine.
+    run("go", "test", "-C", dir, "-buildmode=pie", "-vet=off", "-timeout=100s");
   });
 
   test("badger: after a crash, a store opens with empty logs and a smaller cache", () => {

@@ -184,13 +184,35 @@ func (v view) Close() error {
 	return nil
 }
 
-func (v view) Get(key, into []byte) (length int, _ error) {
+func (v view) Get(key, into []byte) (int, error) {
 	item, err := v.txn.Get(key)
 	if err == badger.ErrKeyNotFound {
 		return Absent, nil
 	} else if err != nil {
 		return 0, err
 	}
+	return v.readValue(item, into)
+}
+
+// readValue also finds a value that the collector has moved since the item was looked up. Badger
+// keeps a collected file for open iterators, but not for gets (`rewrite` in value.go).
+func (v view) readValue(item *badger.Item, into []byte) (int, error) {
+	length, err := copyValue(item, into)
+	if !errors.Is(err, ErrCorruption) {
+		return length, err
+	}
+	// While this iterator is open, no file is deleted, so a second failure is damage. Opening one
+	// for every get would be slow.
+	guard := v.txn.NewKeyIterator(item.Key(), badger.IteratorOptions{})
+	defer guard.Close()
+	moved, err := v.txn.Get(item.Key())
+	if err != nil {
+		return 0, err
+	}
+	return copyValue(moved, into)
+}
+
+func copyValue(item *badger.Item, into []byte) (length int, err error) {
 	err = item.Value(func(value []byte) error {
 		length = copy(into, value)
 		return nil

@@ -175,6 +175,9 @@ import (
 
 // Open opens a store of Badger {{.Version}}, and collects the garbage of its value log until it is
 // closed. Write with DB.Update, and iterate without PrefetchValues.
+//
+// If a collection moves a value during a get, Item.Value yields no bytes and no error, although
+// Item.ValueSize is above 0. Repeat that get while an iterator is open, which keeps the files.
 func Open(dir string) (*badger.DB, error) {
 	o := badger.DefaultOptions(dir).WithLoggingLevel(badger.WARNING)
 {{- with .Options}}
