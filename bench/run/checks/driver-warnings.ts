@@ -7,12 +7,15 @@ import { formatBytes } from "../../../reports/format.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { getEffectiveOptions, getLibraryFacts } from "../../../reports/model/row/library.ts";
 import { addNotes, createNote, type Note } from "../../../reports/model/row/row-notes.ts";
+import { parseScanMode } from "../../../workloads/access.ts";
 import { findInstalledRecipe } from "../../drivers/build.ts";
 import type { Check } from "./check.ts";
 
+const ROW_WARNINGS = [warnOfLibrary, warnOfMemtables, warnOfAssumption, warnOfKeyScans];
+
 export const DRIVER_WARNINGS: Check = {
   after(row, { run, notify }) {
-    const ofRow = row.via === "driver" ? [warnOfLibrary, warnOfMemtables, warnOfAssumption] : [];
+    const ofRow = row.via === "driver" ? ROW_WARNINGS : [];
     const warnings = [
       ...(run.store === undefined ? warnOfOutdatedDriver(run.engine) : []),
       ...ofRow.flatMap((warn) => warn(row)),
@@ -51,6 +54,16 @@ const assumptionSchema = z.object({ assumption: z.string() });
 function warnOfAssumption(row: Row): Note[] {
   const text = assumptionSchema.safeParse(row.stats.recovery).data?.assumption;
   return text === undefined ? [] : [createNote("driver", text)];
+}
+
+const keyScansSchema = z.object({ keyScansReadBlobs: z.literal(true) });
+
+/** The C API of older libraries of RocksDB cannot make an iterator skip blobs. */
+function warnOfKeyScans({ conditions, stats }: Row): Note[] {
+  if (!keyScansSchema.safeParse(stats.recovery).success) return [];
+  if (!parseScanMode(conditions?.scanMode).keysOnly) return [];
+  const problem = "its library has no call for keys only, so the scans also read the blob files";
+  return [createNote("driver", `${problem}; use a newer release of RocksDB`)];
 }
 
 const recoverySchema = z.object({ blockCacheBytes: z.number() });

@@ -114,7 +114,7 @@ RB_EXPORT double rb_seek(double session, double lower_bytes, double upper_bytes,
 
 enum {
   RB_SEEK_REVERSE = 1,
-  // Values are appended as empty ones.
+  // Values are appended as empty ones. Use the engine's call that reads no values, if it has one.
   RB_SEEK_KEYS_ONLY = 2,
 };
 

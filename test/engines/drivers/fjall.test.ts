@@ -124,6 +124,16 @@ describe.skipIf(!process.env.RINGBENCH_DRIVERS)("tuning fjall (RINGBENCH_DRIVERS
     expect(measureBlobBytes()).toBeLessThan(20_000);
   });
 
+  test("a scan of keys reads no blobs", async () => {
+    const dir = newDir();
+    const engine = await open({ largeValueBytes: 1024 }, dir);
+    await engine.put(Buffer.from("key"), Buffer.alloc(10_000));
+    await engine.compact();
+    for (const file of fs.globSync(`${dir}/**/blobs/*`)) fs.truncateSync(file);
+    expect((await engine.scan({ keysOnly: true }).next())?.count).toBe(1);
+    await expect(async () => engine.scan().next()).rejects.toThrow();
+  });
+
   test("dead blobs in a file that is mostly alive are counted", async () => {
     const engine = await open({ largeValueBytes: 1024, compression: "none" });
     for (let i = 0; i < 10; i++) await engine.put(Buffer.from([i]), Buffer.alloc(10_000));

@@ -283,6 +283,22 @@ describe.skipIf(!process.env.RINGBENCH_DRIVERS)(`${ENGINE} (needs RINGBENCH_DRIV
     expect(compacted! / 1e6).toBeCloseTo(1, 1);
   });
 
+  test("a scan of keys reads no blobs, or else the statistics say so", () => {
+    const script = `const settings = { library, largeValueBytes: 1024 };
+      const store = await openEngine("${ENGINE}", { dir, settings });
+      store.put(Buffer.from("key"), Buffer.alloc(10_000));
+      await store.compact();
+      for (const file of fs.globSync(dir + "/data/*.blob")) fs.truncateSync(file);
+      const scan = async (keysOnly) => store.scan({ keysOnly }).next().count;
+      const counts = [await scan(true).catch(() => 0), await scan(false).catch(() => 0)];
+      console.log(...counts, store.stats().recovery.keyScansReadBlobs ?? false);
+      await store.close();`;
+    expect(runScript(script, "")).toBe("1 0 false");
+    for (const library of fs.globSync("/usr/lib/*/librocksdb.so.*.*.*")) {
+      expect(runScript(script, library)).toBeOneOf(["1 0 false", "0 0 true"]);
+    }
+  });
+
   test("blocks use the memory of empty memtables, and give it back", () => {
     const script = `const store = await openEngine("${ENGINE}", { dir, cacheBytes: 2 ** 23 });
       const keys = Array.from({ length: 1000 }, (_, i) => Buffer.from(String(i)));

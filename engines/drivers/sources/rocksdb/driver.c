@@ -315,6 +315,10 @@ double rb_seek(double handle, double lower_bytes, double upper_bytes, double fla
                 .is_keys_only = (int)flags & RB_SEEK_KEYS_ONLY};
   memcpy(c->bounds, s->buffer, lower + upper);
   if (state != NULL) rocksdb.readoptions_set_snapshot(c->read_options, state->snapshot);
+  // An iterator otherwise reads each blob as it moves (include/rocksdb/options.h).
+  if (c->is_keys_only && rocksdb.readoptions_set_allow_unprepared_value) {
+    rocksdb.readoptions_set_allow_unprepared_value(c->read_options, 1);
+  }
   if (c->is_reverse) rocksdb.readoptions_set_iterate_lower_bound(c->read_options, c->bounds, lower);
   if (upper_bytes >= 0) {
     rocksdb.readoptions_set_iterate_upper_bound(c->read_options, c->bounds + lower, upper);
@@ -470,6 +474,10 @@ double rb_stats(double handle) {
   PRINT_FIELD(out, ",\"tableReaders\":",
               read_property(store, "rocksdb.estimate-table-readers-mem"));
   PRINT_FIELD(out, "},\"recovery\":{\"blockCacheBytes\":", store->block_cache_bytes);
+  if (rocksdb.options_get_enable_blob_files(store->options) &&
+      !rocksdb.readoptions_set_allow_unprepared_value) {
+    out += sprintf(out, ",\"keyScansReadBlobs\":true");
+  }
   out += sprintf(out, ",\"cacheKind\":\"%s\",\"chargesMemtables\":%s}",
                  store->is_clock ? "clock" : "lru", store->manager ? "true" : "false");
   char *counters = rocksdb.options_statistics_get_string(store->options);

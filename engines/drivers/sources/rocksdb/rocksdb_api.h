@@ -85,6 +85,7 @@
     (void *, void *, void *, size_t, const void **, const size_t *, void **, char **, bool))       \
   X(void *, get_default_column_family_handle, (void *))                                            \
   X(void, column_family_handle_destroy, (void *))                                                  \
+  X(void, readoptions_set_allow_unprepared_value, (void *, unsigned char))                         \
   X(void *, cache_create_hyper_clock, (size_t, size_t))                                            \
   X(void *, livefile_create, (void))                                                               \
   X(void *, write_buffer_manager_create_with_cache, (size_t, void *, bool))                        \

@@ -82,6 +82,13 @@ test("a slow library of a named version gets advice that applies to it", async (
   await expectNotes({ stats: { library, buildMethod: "by you" } }, /CRC; run `make shared_lib`/);
 });
 
+test("a scan of keys says so if the library has to read its values", async () => {
+  installDriver();
+  const stats = { recovery: { keyScansReadBlobs: true } };
+  await expectNotes({ stats, conditions: { scanMode: "prefix+keys" } }, /no call for keys only/);
+  await expectNotes({ stats, conditions: { scanMode: "prefix" } });
+});
+
 test.each<[Partial<PlannedRun>, boolean]>([
   [{ engineSettings: { compaction: "maximum" } }, false],
   [{ durability: "memory" }, false],

@@ -132,8 +132,13 @@ impl Engine for Fjall {
         while !chunk.is_full()
             && let Some(record) = range.take_next(iterator)
         {
-            let (key, value) = record.into_inner().map_err(convert_error)?;
-            chunk.append(&key, &value)?;
+            // Only `into_inner` reads a value from its blob file (blob_tree/mod.rs in lsm-tree).
+            if chunk.is_keys_only() {
+                chunk.append(&record.key().map_err(convert_error)?, &[])?;
+            } else {
+                let (key, value) = record.into_inner().map_err(convert_error)?;
+                chunk.append(&key, &value)?;
+            }
         }
         Ok(())
     }

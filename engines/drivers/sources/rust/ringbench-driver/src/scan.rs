@@ -59,6 +59,12 @@ impl<'a> Chunk<'a> {
         self.count == self.limit || self.end >= CHUNK_BYTES
     }
 
+    /// Whether `append` drops values, so that the engine need not read them.
+    #[inline]
+    pub fn is_keys_only(&self) -> bool {
+        self.keys_only
+    }
+
     /// Copies a record into a chunk that is not full.
     #[inline]
     pub fn append(&mut self, key: &[u8], value: &[u8]) -> Result<()> {
