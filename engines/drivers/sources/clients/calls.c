@@ -6,8 +6,35 @@
 
 #define CHUNK_RECORDS 1000
 
-// Each load generator has its own pool, so the lock for durability `sync` belongs to the process.
-static pthread_mutex_t serial = PTHREAD_MUTEX_INITIALIZER;
+typedef struct writer {
+  struct writer *next;
+  pthread_cond_t is_first;
+} writer;
+
+// At durability `sync`, only the first of this queue writes. A mutex alone would let the client that
+// has just unlocked it overtake those that sleep, and their waits would be the tail latency.
+// Each load generator has its own pool, so the queue belongs to the process.
+static struct {
+  pthread_mutex_t mutex;
+  writer *first, *last;
+} serial = {.mutex = PTHREAD_MUTEX_INITIALIZER};
+
+static void wait_until_first(writer *w) {
+  pthread_mutex_lock(&serial.mutex);
+  if (serial.first == NULL) serial.first = w;
+  else serial.last->next = w;
+  serial.last = w;
+  while (serial.first != w) pthread_cond_wait(&w->is_first, &serial.mutex);
+  pthread_mutex_unlock(&serial.mutex);
+}
+
+static void admit_next(writer *w) {
+  pthread_mutex_lock(&serial.mutex);
+  serial.first = w->next;
+  if (serial.first != NULL) pthread_cond_signal(&serial.first->is_first);
+  pthread_mutex_unlock(&serial.mutex);
+  pthread_cond_destroy(&w->is_first);
+}
 
 static double call_write(client *c, double session, double value_bytes) {
   const pool *p = c->pool;
@@ -41,9 +68,11 @@ static double write_record(client *c, double value_bytes) {
   int is_batch = (c->op.tag & ACTION_MASK) == ACTION_BATCH;
   c->result->written_bytes = (int32_t)((is_batch ? 0 : c->op.key_bytes) + fmax(value_bytes, 0));
   if (k->mode == MODE_READERS) return forward_write(c, value_bytes);
-  if (k->is_serial) pthread_mutex_lock(&serial);
+  if (!k->is_serial) return call_write(c, c->session, value_bytes);
+  writer w = {.is_first = PTHREAD_COND_INITIALIZER};
+  wait_until_first(&w);
   double status = call_write(c, c->session, value_bytes);
-  if (k->is_serial) pthread_mutex_unlock(&serial);
+  admit_next(&w);
   return status;
 }
 

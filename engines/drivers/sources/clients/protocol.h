@@ -59,7 +59,7 @@ typedef struct {
   // These change only while no call is in flight.
   // The layout of YCSB's records (workloads/ycsb/record.ts).
   uint32_t field_count, field_bytes, length_bytes;
-  // The argument `sync` of writes, and whether only one client may write at a time.
+  // The argument `sync` of writes, and whether clients write one at a time, as they arrive.
   uint32_t is_synced, is_serial;
   _Atomic uint32_t is_open_loop;
   // The native time at which the clock of the measurement was 0.

@@ -120,8 +120,8 @@ func (c *poolClient) returnValue(length int32) bool {
 func (c *poolClient) writeRecord(valueBytes float64) float64 {
 	op, sync := &c.op, float64(c.pool.isSynced)
 	if c.pool.isSerial != 0 {
-		serialWrites.Lock()
-		defer serialWrites.Unlock()
+		serialWrites <- struct{}{}
+		defer func() { <-serialWrites }()
 	}
 	if op.tag&actionMask != actionBatch {
 		c.result.writtenBytes = int32(op.keyBytes) + int32(max(valueBytes, 0))

@@ -132,9 +132,11 @@ type poolClient struct {
 }
 
 var (
-	clientPools  [1024]atomic.Pointer[clientPool]
-	serialWrites sync.Mutex
-	clockOrigin  = time.Now()
+	clientPools [1024]atomic.Pointer[clientPool]
+	clockOrigin = time.Now()
+	// A channel serves its senders in order (runtime/chan.go), whereas a sync.Mutex lets a running
+	// goroutine overtake the others for a millisecond (internal/sync/mutex.go).
+	serialWrites = make(chan struct{}, 1)
 )
 
 //export rb_clients_now

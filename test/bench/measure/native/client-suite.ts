@@ -319,6 +319,13 @@ function testConcurrentWrites(getFile: () => string): void {
     expect(readCounters(engine)).toMatchObject({ puts: 50, writersMax: 1 });
   });
 
+  test("at sync, the clients take turns", async () => {
+    const engine = await openForTest(getFile(), { writeUs: 50 }, "sync");
+    await run(engine, createFill("fillrandom", 2000), { clients: 4 });
+    // A client writes twice in a row only if none of the others is waiting, as at the start.
+    expect(readCounters(engine).repeats).toBeLessThan(200);
+  });
+
   test("the updates of one key in write-read do not overlap", async () => {
     const workload = createWorkload("write-read", { records: 1, operations: 200, clients: 1 });
     const { plain, engine } = await load(getFile(), workload, { writeUs: 100 });

@@ -57,7 +57,7 @@ export async function openForTest(
   return engine;
 }
 
-type WriteCounter = "puts" | "batches" | "writersMax" | "attachedWrites";
+type WriteCounter = "puts" | "batches" | "writersMax" | "attachedWrites" | "repeats";
 type ReadCounter = "getManys" | "snapshots" | "openSnapshots" | "snapshotGets";
 type Counter = WriteCounter | ReadCounter | "sessions" | "cursors" | "violations";
 

@@ -64,6 +64,9 @@ typedef struct {
   int drops_last, reverses, overruns, forwards, hides, get_many_max;
   atomic_int cursors, scanned, reads, get_manys, snapshots, open_snapshots, snapshot_gets;
   atomic_int sessions, violations, puts, batches, writing, writing_max, attached_writes;
+  // The session that made the last write, and how often the next write was its own too.
+  const void *_Atomic last_writer;
+  atomic_int repeats;
   record *old[OLD_SLOTS];
 } shared;
 
@@ -216,6 +219,7 @@ static int delay_write(session *s, int number) {
   shared *all = s->shared;
   all->violations += !s->is_first && strcmp(THREADS, "all") != 0;
   all->attached_writes += !s->is_first;
+  all->repeats += atomic_exchange(&all->last_writer, s) == s;
   int writing = ++all->writing;
   for (int max = all->writing_max; writing > max;) {
     atomic_compare_exchange_weak(&all->writing_max, &max, writing);
@@ -281,8 +285,8 @@ double rb_stats(double handle) {
                  "{\"recovery\": {\"sessions\": %d, \"violations\": %d, \"puts\": %d, "
                  "\"batches\": %d, \"writersMax\": %d, \"attachedWrites\": %d, \"cursors\": %d, "
                  "\"getManys\": %d, \"snapshots\": %d, \"openSnapshots\": %d, "
-                 "\"snapshotGets\": %d}}",
+                 "\"snapshotGets\": %d, \"repeats\": %d}}",
                  all->sessions, all->violations, all->puts, all->batches, all->writing_max,
                  all->attached_writes, all->cursors, all->get_manys, all->snapshots,
-                 all->open_snapshots, all->snapshot_gets);
+                 all->open_snapshots, all->snapshot_gets, all->repeats);
 }

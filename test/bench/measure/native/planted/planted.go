@@ -12,6 +12,7 @@ import (
 	"sync"
 	"syscall"
 	"time"
+	"unsafe"
 )
 
 const integer = `{"kind": "integer", "default": 0, "min": 0, "max": 1000000, "meaning": "a fault"}`
@@ -31,6 +32,9 @@ type planted struct {
 	puts, batches, writers, writersMax     int
 	cursors, scanned, reads                int
 	snapshots, openSnapshots, snapshotGets int
+	// The buffer of the last write, and how often the next write came from that client too.
+	lastWriter *byte
+	repeats    int
 }
 
 func open(config Config) (Store, error) {
@@ -120,7 +124,13 @@ func (c plantedCursor) Close() error {
 
 func (p *planted) sleep(duration time.Duration) {
 	p.mutex.Unlock()
-	time.Sleep(duration)
+	if duration > 0 && duration < time.Millisecond {
+		// In an idle runtime, time.Sleep takes at least a millisecond.
+		timeout := syscall.NsecToTimeval(duration.Nanoseconds())
+		syscall.Select(0, nil, nil, nil, &timeout)
+	} else {
+		time.Sleep(duration)
+	}
 	p.mutex.Lock()
 }
 
@@ -135,6 +145,11 @@ func (p *planted) Apply(writes []Write, sync bool) error {
 		p.batches++
 		number = -p.batches
 	}
+	writer := unsafe.SliceData(writes[0].Key)
+	if writer == p.lastWriter {
+		p.repeats++
+	}
+	p.lastWriter = writer
 	p.writers++
 	p.writersMax = max(p.writersMax, p.writers)
 	for p.puts+p.batches < p.settings["gather"] || number == p.settings["blockAt"] {
@@ -165,5 +180,6 @@ func (p *planted) Stats() (map[string]any, error) {
 	counters["violations"], counters["cursors"] = 0, p.cursors
 	counters["getManys"], counters["snapshotGets"] = 0, p.snapshotGets
 	counters["snapshots"], counters["openSnapshots"] = p.snapshots, p.openSnapshots
+	counters["repeats"] = p.repeats
 	return map[string]any{"recovery": counters}, nil
 }
