@@ -6,6 +6,7 @@ import path from "node:path";
 import { fileURLToPath } from "node:url";
 import { describe, expect, test } from "vitest";
 import { DRIVER_SOURCES_DIR, DRIVERS } from "../../../engines/drivers/catalog.ts";
+import { loadEngine } from "../../../engines/registry.ts";
 import type { Result } from "../../../reports/model/result.ts";
 import { newDir } from "../../bench/cli/new-dir.ts";
 import { cli } from "../../bench/cli/run-cli.ts";
@@ -77,6 +78,10 @@ describe.skipIf(!process.env.RINGBENCH_DRIVERS)("RINGBENCH_DRIVERS", { timeout: 
     fs.copyFileSync(path.join(import.meta.dirname, "badger_test.go"), `${dir}/badger_test.go`);
     // This mode compiles as that of a driver does, so Go's cache has the engine.
     run("go", "test", "-C", dir, "-buildmode=pie", "-vet=off", "-timeout=100s");
+  });
+
+  test("badger: its syncs are declared as weak on macOS", async () => {
+    expect((await loadEngine("badger")).supports.weakSyncOn).toEqual(["darwin"]);
   });
 
   test("badger: after a crash, a store opens with empty logs and a smaller cache", () => {

@@ -22,6 +22,9 @@ const version = "4.9.6"
 
 // The guaranteed batch fits in a transaction of the smallest memtable, which holds 1,636 writes and
 // 157,286 bytes, and counts 12 bytes more for each write (`checkSize` in txn.go).
+//
+// SyncWrites calls msync (z/mmap_darwin.go in ristretto), but on macOS only F_FULLFSYNC empties the
+// cache of the drive (fsync(2)).
 const description = `{
   "name": "badger",
   "description": "Badger, the LSM tree of Dgraph with a value log, in Go",
@@ -29,7 +32,7 @@ const description = `{
   "runtime": "go",
   "exportExtension": "go",
   "supports": {
-    "snapshot": true, "threads": "all",
+    "snapshot": true, "threads": "all", "weakSyncOn": ["darwin"],
     "minKeyBytes": 1, "maxKeyBytes": 65000, "maxValueBytes": 67108864,
     "guaranteedBatchWrites": 1500, "guaranteedBatchBytes": 131072
   },
