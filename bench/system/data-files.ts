@@ -2,6 +2,7 @@
 
 import fs from "node:fs";
 import path from "node:path";
+import { loadCLibrary } from "../../engines/storage/c-library.ts";
 import { sum } from "../../engines/sum.ts";
 
 /** Lists all files recursively. `dir` may not exist, because the `null` engine has no directory. */
@@ -11,18 +12,37 @@ export function listFilesRecursively(dir: string): string[] {
   return entries.filter((entry) => entry.isFile()).map((e) => path.join(e.parentPath, e.name));
 }
 
+type Sync = (descriptor: number) => void;
+
+/** The C library's fsync on macOS, which writes a file to the drive's cache and no further. */
+const weakSync: Sync | undefined =
+  process.platform === "darwin"
+    ? loadCLibrary({ fsync: { return: "int32", arguments: ["int32"] } })?.fsync
+    : undefined;
+
 /**
  * Syncs all files, so that the kernel does not write them back while another engine is measured.
+ *
+ * On macOS, each sync of Node empties the drive's cache, even for an unchanged file (F_FULLFSYNC
+ * in libuv's src/unix/fs.c), which would charge an engine for its number of files. One such sync
+ * covers all that fsync has written before (fcntl(2)).
  */
-export function syncFiles(dir: string): void {
-  for (const file of listFilesRecursively(dir)) {
+export function syncFiles(dir: string, writeToDrive = weakSync): void {
+  const files = listFilesRecursively(dir);
+  for (const file of files) syncPath(file, writeToDrive ?? fs.fdatasyncSync);
+  if (writeToDrive !== undefined && files.length > 0) syncPath(dir, fs.fdatasyncSync);
+}
+
+function syncPath(file: string, sync: Sync): void {
+  try {
+    const descriptor = fs.openSync(file, "r");
     try {
-      const descriptor = fs.openSync(file, "r");
-      fs.fdatasyncSync(descriptor);
+      sync(descriptor);
+    } finally {
       fs.closeSync(descriptor);
-    } catch {
-      // A compaction removed the file after it was listed.
     }
+  } catch {
+    // A compaction removed the file after it was listed.
   }
 }
 
