@@ -348,6 +348,8 @@ export interface EngineStats {
   };
   /** How a chosen version of a driver was built, if its pinned release may be built otherwise. */
   readonly buildMethod?: string;
+  /** For an engine in Go, the number of threads that may run Go code at once. */
+  readonly gomaxprocs?: number;
   /** Whether the engine has compactions, but cannot tell if any are due. */
   readonly hidesDebt?: boolean;
   /** The options that a native library says it uses, by its own names, without any paths. */

@@ -56,6 +56,7 @@ const FIELD_TYPES: Readonly<
   effectiveOptions: "info",
   ignoredOptions: "info",
   buildMethod: "string",
+  gomaxprocs: "number",
   hidesDebt: "boolean",
 };
 

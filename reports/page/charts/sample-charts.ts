@@ -68,6 +68,7 @@ const COMMON_STATS: ReadonlySet<string> = new Set([
   ...["filterChecks", "filterNegatives", "filterFalsePositives"],
   ...["compactionDebtBytes", "liveBytes", "deadBytes", "files", "diskBytes", "syncs", "writes"],
   ...["cpuNs", "deviceBytesRead", "deviceBytesWritten", "anonymousBytes", "reservedDiskBytes"],
+  "gomaxprocs",
 ]);
 
 /** Charts the statistics that are specific to an engine, such as a user-supplied one. */

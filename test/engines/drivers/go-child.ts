@@ -56,6 +56,12 @@ const CASES: Readonly<Record<string, () => Promise<void>>> = {
     }
   },
 
+  async gomaxprocs() {
+    const engine = await open();
+    assert.equal(engine.stats().gomaxprocs, Number(process.env.GOMAXPROCS));
+    await engine.close();
+  },
+
   async budget() {
     for (const cacheBytes of [8 * MIB, 32 * MIB, 4096 * MIB]) {
       const text = await exportCode({ cacheBytes });

@@ -5,7 +5,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
 import { describe, expect, test } from "vitest";
-import { DRIVER_SOURCES_DIR, DRIVERS } from "../../../engines/drivers/catalog.ts";
+import { DRIVER_SOURCES_DIR, DRIVERS, getDriverFile } from "../../../engines/drivers/catalog.ts";
 import { loadEngine } from "../../../engines/registry.ts";
 import type { Result } from "../../../reports/model/result.ts";
 import { newDir } from "../../bench/cli/new-dir.ts";
@@ -88,6 +88,19 @@ describe.skipIf(!process.env.RINGBENCH_DRIVERS)("RINGBENCH_DRIVERS", { timeout: 
     const dir = newDir();
     runCase("badger", "leaveLog", dir);
     runCase("badger", "recoverLog", dir);
+  });
+
+  test.for(["pebble", "badger", "bbolt"] as const)("%s obeys a container's CPU quota", (name) => {
+    // The library lists the defaults in which it differs from its compiler.
+    const { stdout } = spawnSync("go", ["version", "-m", getDriverFile(name)], {
+      encoding: "utf8",
+    });
+    expect(stdout).toContain("-buildmode=c-shared");
+    expect(stdout).not.toContain("maxprocs=0");
+  });
+
+  test("the statistics of a driver in Go have GOMAXPROCS", () => {
+    run("env", "GOMAXPROCS=7", process.execPath, CHILD, "bbolt", "gomaxprocs", newDir());
   });
 
   test("two drivers in Go are compared as clusters in one process each", async () => {

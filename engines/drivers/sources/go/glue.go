@@ -17,8 +17,10 @@ import (
 	"fmt"
 	"io"
 	"iter"
+	"maps"
 	"math"
 	"os"
+	"runtime"
 	"runtime/debug"
 	"slices"
 	"strconv"
@@ -372,13 +374,13 @@ func rb_sync(handle float64) (result float64) {
 func rb_stats(handle float64) (result float64) {
 	s := findSession(handle)
 	defer s.catch(&result)
-	reporter, ok := s.store.(Reporter)
-	if !ok {
-		return float64(copy(s.buffer, "{}"))
-	}
-	stats, err := reporter.Stats()
-	if err != nil {
-		return s.answer(0, err)
+	stats := map[string]any{"gomaxprocs": runtime.GOMAXPROCS(0)}
+	if reporter, ok := s.store.(Reporter); ok {
+		own, err := reporter.Stats()
+		if err != nil {
+			return s.answer(0, err)
+		}
+		maps.Copy(stats, own)
 	}
 	text, err := json.Marshal(stats)
 	return s.answer(copy(s.buffer, text), err)
