@@ -142,6 +142,18 @@ const CASES: Readonly<Record<string, () => Promise<void>>> = {
     assert.notEqual(newest!.readBigInt64LE(48), -1n);
   },
 
+  async manyStores() {
+    const engines = [];
+    for (let i = 0; i < 24; i++) engines.push(await open({ dir: path.join(dir, String(i)) }));
+    // V8 reserves several gigabytes of addresses for it, and throws if they are taken.
+    new (Reflect.get(globalThis, "WebAssembly").Memory)({ initial: 1 });
+    for (const engine of engines) {
+      await engine.batch(createBatch(100, 1000));
+      assert.equal((await engine.get(createKey(99)))?.length, 1000);
+      await engine.close();
+    }
+  },
+
   /** The test watches the syncs. */
   async growthSyncs() {
     const variants = { scratch: {}, kept: { scratch: false }, synced: { durability: "group" } };

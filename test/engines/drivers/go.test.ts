@@ -70,6 +70,11 @@ describe.skipIf(!process.env.RINGBENCH_DRIVERS)("RINGBENCH_DRIVERS", { timeout: 
     expect(new Set(stores)).toEqual(new Set(["kept", "synced"]));
   });
 
+  test("bbolt: many stores share the 512 GiB of a kernel with 39-bit addresses", () => {
+    const limited = ["-c", `ulimit -v ${2 ** 39 / 1024} && exec "$@"`, "sh"];
+    run("sh", ...limited, process.execPath, CHILD, "bbolt", "manyStores", newDir());
+  });
+
   test("badger: a get tells a collection of the value log from damage", () => {
     const dir = newDir();
     for (const folder of DRIVERS.badger.folders) {

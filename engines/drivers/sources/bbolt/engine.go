@@ -15,10 +15,13 @@ import (
 
 var bucketName = []byte("records")
 
+const addressAdvice = "use less data, raise `ulimit -v`, or use a kernel with 48-bit addresses"
+
 type engine struct {
 	Views
 	db            *bolt.DB
 	config        Config
+	options       *bolt.Options
 	isBatched     bool
 	storeBytesMax int64
 	fillFraction  float64
@@ -32,19 +35,20 @@ func open(config Config) (Store, error) {
 	if !config.Boolean("statistics") && !omitsStatistics(config) {
 		return nil, fmt.Errorf("%w: statistics=false needs bbolt 1.5 or later", ErrSetting)
 	}
-	db, err := bolt.Open(filepath.Join(config.Dir, "store.db"), 0o666, newOptions(config))
+	options, storeBytesMax := newOptions(config), config.Integer("storeBytesMax")
+	db, err := openMapped(filepath.Join(config.Dir, "store.db"), options, storeBytesMax)
 	if errors.Is(err, syscall.ENOMEM) {
-		const problem = "%w: the process cannot map %d bytes; lower the setting storeBytesMax"
-		return nil, fmt.Errorf(problem, ErrSetting, config.Integer("storeBytesMax"))
+		return nil, fmt.Errorf("%w: the process cannot map the store; %s", ErrLimit, addressAdvice)
 	} else if err != nil {
 		return nil, classify(err)
 	}
 	db.MaxBatchDelay = readBatchDelay(config)
-	e := &engine{db: db, config: config, isBatched: db.MaxBatchDelay > 0}
-	e.Begin, e.storeBytesMax = e.beginView, config.Integer("storeBytesMax")
+	e := &engine{db: db, config: config, options: options, isBatched: db.MaxBatchDelay > 0}
+	e.Begin = e.beginView
+	e.storeBytesMax = min(storeBytesMax, findStoreBytesMax(options.InitialMmapSize))
 	e.fillFraction = readFillFraction(config)
 	if err := e.createBucket(); err != nil {
-		db.Close()
+		closeMapped(db)
 		return nil, classify(err)
 	}
 	return e, nil
@@ -84,7 +88,7 @@ func (e *engine) Apply(writes []Write, sync bool) error {
 	}
 	return classify(commit(func(tx *bolt.Tx) error {
 		if tx.Size() > e.storeBytesMax && slices.ContainsFunc(writes, isPut) {
-			return fmt.Errorf("%w: the store is full; raise the setting storeBytesMax", ErrLimit)
+			return e.refusePut()
 		}
 		// Only the commit reads this, and it holds the writer's lock as this function does.
 		e.db.NoSync, e.hasWritten = !sync, true
@@ -105,6 +109,13 @@ func (e *engine) Apply(writes []Write, sync bool) error {
 	}))
 }
 
+func (e *engine) refusePut() error {
+	if e.storeBytesMax < e.config.Integer("storeBytesMax") {
+		return fmt.Errorf("%w: the store has filled its address space; %s", ErrLimit, addressAdvice)
+	}
+	return fmt.Errorf("%w: the store is full; raise the setting storeBytesMax", ErrLimit)
+}
+
 func (e *engine) Sync() error { return e.db.Sync() }
 
 // Close stores the free list. The next Open would otherwise read the whole tree to rebuild it, and
@@ -114,7 +125,7 @@ func (e *engine) Close() (err error) {
 		e.db.NoFreelistSync, e.db.NoSync = false, false
 		err = e.db.Update(func(*bolt.Tx) error { return nil })
 	}
-	return errors.Join(err, e.db.Close())
+	return errors.Join(err, closeMapped(e.db))
 }
 
 func (e *engine) Stats() (map[string]any, error) {

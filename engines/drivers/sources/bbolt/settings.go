@@ -55,6 +55,7 @@ const description = `{
     },
     "storeBytesMax": {
       "kind": "integer", "default": 1099511627776, "min": 67108864, "max": 70368744177664,
+      "rangeNote": "lowered if the process has too little address space",
       "meaning": "size of the store at which puts fail; this much address space is mapped"
     }
   },
@@ -90,9 +91,6 @@ const description = `{
   ]
 }`
 
-// A commit adds less than this to the file, since a batch has at most 1 GiB.
-const commitBytesMax = 16 << 30
-
 func readFillFraction(config Config) float64 { return float64(config.Integer("fillPercent")) / 100 }
 
 func omitsStatistics(config Config) bool {
@@ -109,13 +107,10 @@ func readBatchDelay(config Config) time.Duration {
 // the list either (server/storage/backend/config_linux.go). While a reader is open, a stored list
 // makes the file grow with the square of the commits, since it includes its own former pages.
 func newOptions(config Config) *bolt.Options {
-	// To map a larger file, a writer waits for all readers, which may be cursors of its own thread
-	// (README.md, "Transactions"). So the mapping has its final size from the start.
 	options := &bolt.Options{
-		InitialMmapSize: int(config.Integer("storeBytesMax") + commitBytesMax),
-		FreelistType:    bolt.FreelistType(config.Settings["freelist"]),
-		NoFreelistSync:  !config.Boolean("syncFreelist"),
-		PageSize:        int(config.Integer("pageBytes")),
+		FreelistType:   bolt.FreelistType(config.Settings["freelist"]),
+		NoFreelistSync: !config.Boolean("syncFreelist"),
+		PageSize:       int(config.Integer("pageBytes")),
 	}
 	// bbolt syncs its file whenever it grows, even with NoSync, so etcd sets both options together
 	// (server/storage/backend/backend.go). db.go calls this one unsafe on ext4. It is therefore
@@ -131,7 +126,7 @@ func newOptions(config Config) *bolt.Options {
 // Export returns a file of Go that opens a store with the same options.
 func (e *engine) Export() string {
 	return renderCode(exportTemplate, map[string]any{
-		"Version": version, "Options": newOptions(e.config), "Synced": e.config.Synced,
+		"Version": version, "Options": e.options, "Synced": e.config.Synced,
 		"DelayMicros": e.config.Integer("batchDelayMicros"), "Fill": e.fillFraction,
 		"NoStatistics": omitsStatistics(e.config),
 	})
