@@ -17,6 +17,19 @@ export const GO_MODULES = {
   bbolt: "go.etcd.io/bbolt",
 } as const;
 
+/**
+ * Only Pebble's release branches add `/v2` to the module. Its default branch also has another API,
+ * so the driver would not compile there.
+ */
+export const PEBBLE_RELEASE_BRANCH = "pebble-release-2.1";
+
+/** Returns why the driver cannot be built with a module of Pebble; undefined for any other. */
+export function describeWrongPebbleBranch(module: string | undefined): string | undefined {
+  if (`${module}/v2` !== GO_MODULES.pebble) return undefined;
+  const problem = `this branch of Pebble is the module ${module}, but the driver needs /v2`;
+  return `${problem}; check out ${PEBBLE_RELEASE_BRANCH} or a later pebble-release-2.x branch`;
+}
+
 type GoDriver = keyof typeof GO_MODULES;
 
 export function createGoRecipe(name: GoDriver, source?: EngineSource): Recipe {
@@ -86,6 +99,8 @@ export function readGoModule(goMod: string): string | undefined {
 export function listGoInputs(name: GoDriver, dir: string): string[] {
   const text = readOptionalFile(dir, "go.mod");
   const module = readGoModule(text);
+  const wrongBranch = name === "pebble" ? describeWrongPebbleBranch(module) : undefined;
+  if (wrongBranch !== undefined) throw new Error(wrongBranch);
   if (module !== GO_MODULES[name]) {
     const found = module === undefined ? "it has no go.mod" : `it is the module ${module}`;
     throw new Error(`${found}; name a folder with the module ${GO_MODULES[name]}`);

@@ -5,6 +5,11 @@ import fs from "node:fs";
 import path from "node:path";
 import type { Format } from "../../../../reports/external/formats.ts";
 import { quoteShellArg } from "../../../../reports/format.ts";
+import {
+  describeWrongPebbleBranch,
+  PEBBLE_RELEASE_BRANCH,
+  readGoModule,
+} from "../../../drivers/go-recipe.ts";
 import { findOwnEngine, type OwnEngine } from "../../../drivers/own-engine.ts";
 import { UsageError } from "../../../system/usage.ts";
 import { findBenchmarks } from "./benchmarks.ts";
@@ -75,6 +80,10 @@ interface GatePlan {
   readonly files: readonly StarterFile[];
   /** The toolchains that the workflow sets up. */
   readonly toolchains: readonly Toolchain[];
+  /** Whether a driver is built, which may need a newer Go than the repository. */
+  readonly buildsDriver?: true;
+  /** The base outside of a pull request, if the default branch cannot be built. */
+  readonly localBase?: string;
   /** The commands of the step of the workflow that runs the gate. */
   readonly run: string;
   /** The steps of the workflow after that one. */
@@ -91,7 +100,8 @@ export function createGateStarter(dir: string, flags: GateStarterFlags, tarball:
   const type = flags.type ?? (repository.manifest.type === "module" ? "module" : "commonjs");
   const plan = planGate(repository, flags, type);
   const scripts = { gate: "sh gate.sh", ringbench: "cd .. && ringbench" };
-  const setup = formatSetupSteps(repository, plan.toolchains);
+  const setup = formatSetupSteps(repository, plan);
+  const baseFlag = plan.localBase === undefined ? "" : ` -- --base ${plan.localBase}`;
   const files = [
     ...plan.files,
     {
@@ -120,7 +130,7 @@ export function createGateStarter(dir: string, flags: GateStarterFlags, tarball:
       }),
     ),
     // `git add` is needed because the gate uses git to detect that the adapter is new.
-    steps: ["npm install", `git add . ../${WORKFLOW}`, "npm run gate"],
+    steps: ["npm install", `git add . ../${WORKFLOW}`, `npm run gate${baseFlag}`],
     notes: [
       ...plan.notes,
       "Commit these files with the package-lock.json that `npm install` writes.",
@@ -157,6 +167,10 @@ function planGate(repository: Repository, flags: GateStarterFlags, type: ModuleT
   if (flags.engine !== undefined || flags.type !== undefined) {
     return planStoreGate(repository, flags, type);
   }
+  const wrongBranch = describeWrongPebbleBranch(readGoModule(repository.read("go.mod")));
+  if (wrongBranch !== undefined) {
+    throw new UsageError(`${wrongBranch}, or gate a benchmark of this one with --command`);
+  }
   const engine = findOwnEngine(repository);
   if (engine !== undefined) return planEngineGate(engine, flags);
   const [found, ...others] = findBenchmarks(repository);
@@ -179,6 +193,10 @@ function planGate(repository: Repository, flags: GateStarterFlags, type: ModuleT
 }
 
 function planEngineGate({ name, toolchain }: OwnEngine, { build }: GateStarterFlags): GatePlan {
+  const isPebble = name === "pebble";
+  const baseNote =
+    "The driver cannot be built with Pebble's default branch. Outside of a pull request, name " +
+    "the release branch with --base.";
   return {
     script: renderStarterTemplate("gate-engine.sh", {
       build: quoteShellArg(build || "true"),
@@ -186,12 +204,15 @@ function planEngineGate({ name, toolchain }: OwnEngine, { build }: GateStarterFl
     }),
     files: [NPM_SETTINGS_FILE],
     toolchains: [toolchain],
+    buildsDriver: true,
+    ...(isPebble && { localBase: `origin/${PEBBLE_RELEASE_BRANCH}` }),
     run: "npm run gate",
     laterSteps: UPLOAD_STEP,
     guide: "gate.md",
     notes: [
       `Found ${name}, which the gate measures through ringbench's driver. To gate a benchmark of ` +
         'your own instead, remove these files and run `new gate` again with --command "COMMAND".',
+      ...(isPebble ? [baseNote] : []),
     ],
   };
 }
@@ -261,16 +282,16 @@ function planStoreGate(
 }
 
 /** Returns the lines that replace the comment `# {{setup}}` among the steps of the workflow. */
-function formatSetupSteps({ files }: Repository, toolchains: readonly Toolchain[]): string {
+function formatSetupSteps({ files }: Repository, { toolchains, buildsDriver }: GatePlan): string {
   if (toolchains.length === 0) return "If your build needs more than npm, set it up here.";
   const nodeFile = [".nvmrc", ".node-version"].find((name) => files.includes(name));
   const nodeVersion = nodeFile ? `node-version-file: ${nodeFile}` : "node-version: lts/*";
+  // actions/setup-go sets GOTOOLCHAIN=local, so Go cannot fetch the version that a driver needs.
+  const goVersion = buildsDriver
+    ? "go-version: stable"
+    : `go-version-file: ${findGoVersionFile(files)}`;
   const steps = {
-    go: [
-      "- uses: actions/setup-go@v6",
-      "  with:",
-      `    go-version-file: ${findGoVersionFile(files)}`,
-    ],
+    go: ["- uses: actions/setup-go@v6", "  with:", `    ${goVersion}`],
     // GitHub's runners have rustup and stable Rust. This installs what rust-toolchain.toml pins.
     rust: ["- run: rustup show active-toolchain || rustup toolchain install"],
     node: ["- uses: actions/setup-node@v6", "  with:", `    ${nodeVersion}`],

@@ -227,12 +227,14 @@ test.each([
   ["fjall@latest", /no version; name a release in full/],
   ["fjall@/missing", /\/missing is no folder/],
   ["badger@DIR/bolt", /it is the module go\.etcd\.io\/bbolt/],
+  ["pebble@DIR/master", /needs \/v2; check out pebble-release-2\.1/],
   ["bbolt@DIR/replaced", /`replace`, which Go ignores/],
   ["rocksdb-native@DIR/bolt", /it has no librocksdb/],
   ["rocksdb-native@DIR/rocks,rocksdb-native@10.4.2", /built by you, but .* from the jar/],
 ])("--engines %s is refused before anything is built", async (engines, message) => {
   const module = "module go.etcd.io/bbolt\n";
   writeFiles(dir, { "bolt/go.mod": module, "replaced/go.mod": `${module}replace a => ../a\n` });
+  writeFiles(dir, { "master/go.mod": "module github.com/cockroachdb/pebble\n" });
   writeFiles(dir, { "rocks/build/librocksdb.so.11": "" });
   const list = `bbolt,${engines.replace("DIR", dir)}`;
   const { exit, err } = await cli("engines", "--engines", list, "--dir", `${dir}/data`);

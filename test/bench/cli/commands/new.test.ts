@@ -237,6 +237,14 @@ describe("new gate for a project's own benchmark", () => {
     expect(JSON.stringify(setup)).toContain(toolchain);
   });
 
+  test("a release branch of Pebble gets a current Go, and itself as the base", async () => {
+    const { setup, out } = await generate({
+      "go.mod": "module github.com/cockroachdb/pebble/v2\n\ngo 1.23\n",
+    });
+    expect(setup[0]).toEqual({ uses: "actions/setup-go@v6", with: { "go-version": "stable" } });
+    expect(out).toContain("npm run gate -- --base origin/pebble-release-2.1");
+  });
+
   test("leaves the native engines out of the installation", async () => {
     expect(read((await generate(GO)).dir, "perf-gate/.npmrc")).toBe("omit=optional\n");
   });
@@ -443,6 +451,7 @@ describe("`new` fails without writing anything", () => {
     ["gate", { ...git, "perf-gate/gate.sh": "" }, "already contains perf-gate/gate.sh"],
     ["gate", { ...git, "package.json": "{" }, "package.json is not valid JSON"],
     ["gate", { ...git, "pnpm-lock.yaml": "" }, "use --build to set the command"],
+    ["gate", { ...git, "go.mod": "module github.com/cockroachdb/pebble" }, "pebble-release-2.1"],
     ["gate --engine mine.js", git, "mine.js does not exist; use a path relative"],
     ["gate --engine ../mine.js", git, "is outside"],
     ["gate --engine a.js,b.js", git, "contains a comma"],
