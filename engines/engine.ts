@@ -346,6 +346,8 @@ export interface EngineStats {
     readonly hasHardwareCrc?: boolean;
     readonly optionsFileSha256?: string;
   };
+  /** The source of the engine's code in a driver, such as "the crate lmdb-master-sys 0.2.6". */
+  readonly buildOrigin?: string;
   /** How a chosen version of a driver was built, if its pinned release may be built otherwise. */
   readonly buildMethod?: string;
   /** For an engine in Go, the number of threads that may run Go code at once. */

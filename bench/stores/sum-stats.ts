@@ -48,7 +48,8 @@ export function sumStats(all: readonly EngineStats[]): EngineStats {
     all.find((stats) => stats.library !== undefined) ?? {};
   if (library !== undefined) Object.assign(sums, { library, effectiveOptions });
   if (ignoredOptions !== undefined) Object.assign(sums, { ignoredOptions });
-  const gomaxprocs = all[0]?.gomaxprocs;
+  const { buildOrigin, gomaxprocs } = all[0] ?? {};
+  if (buildOrigin !== undefined) sums.buildOrigin = buildOrigin;
   if (gomaxprocs !== undefined) sums.gomaxprocs = gomaxprocs;
   const failed = all.find(({ recovery }) => recovery?.backgroundFailure !== undefined);
   if (failed !== undefined) {

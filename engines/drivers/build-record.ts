@@ -83,7 +83,7 @@ export function applyBuildRecord(
     const other = "or give each kind of machine its own RINGBENCH_DRIVERS";
     throw new EngineError("ENGINE_UNAVAILABLE", `${problem}; ${fix}, ${other}`);
   }
-  const { revision = 1, detail, buildMethod } = record;
+  const { revision = 1, origin, detail, buildMethod } = record;
   const details = [detail, checkout && formatCheckoutState(checkout)].filter(Boolean).join(", ");
   const version: EngineModule["version"] = (settings) => {
     const linked = removeAdapterRevision(module.version(settings));
@@ -93,9 +93,10 @@ export function applyBuildRecord(
   const open: EngineModule["open"] = async (options) => {
     const engine = await module.open(options);
     // RocksDB's setting replaces the library that was built.
-    if (buildMethod === undefined || options.settings.library) return engine;
+    if (options.settings.library) return engine;
     const readStats = engine.stats.bind(engine);
-    engine.stats = () => ({ ...readStats(), buildMethod });
+    const facts = { buildOrigin: origin, ...(buildMethod !== undefined && { buildMethod }) };
+    engine.stats = () => ({ ...readStats(), ...facts });
     return engine;
   };
   return { ...module, version, open };

@@ -125,6 +125,10 @@ describe.skipIf(!canMap)("lmdb-native (RINGBENCH_DRIVERS, needs /proc)", () => {
     expect(counts).toEqual([1 + 10, 1 + 10, 2]);
   });
 
+  test("the statistics name the crate, which LMDB's version does not identify", async () => {
+    expect((await open()).stats().buildOrigin).toMatch(/^the crate lmdb-master-sys \d/);
+  });
+
   test("refuses more sessions than it has slots for readers", async () => {
     const engine = await open();
     const sessions: AttachedSession[] = [];
