@@ -57,6 +57,10 @@ export function findMalformedDeclaration(
       );
     }
   }
+  const { differences = [] } = module;
+  if (!Array.isArray(differences) || differences.some((each) => typeof each !== "string")) {
+    return "`differences` must be an array of strings, or absent";
+  }
   return findBatchLimitProblem(module.supports);
 }
 

@@ -554,6 +554,11 @@ export interface EngineModule {
    * binding adds to the cost of each call, so rankings mark the engine. Default: none.
    */
   readonly binding?: string | undefined;
+  /**
+   * What the module does that the store's own defaults do not, one sentence each. A program must do
+   * the same to get the same results. `ringbench settings` prints them. Default: none.
+   */
+  readonly differences?: readonly string[];
   readonly supports: Capabilities;
   /**
    * Returns the engine's settings, with their defaults for this cache size. Absent if the engine

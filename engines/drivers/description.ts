@@ -31,6 +31,7 @@ export interface DriverDescription {
   /** A runtime of which a process can load only one copy. */
   readonly runtime?: string;
   readonly profiles: readonly DriverProfile[];
+  readonly differences?: readonly string[];
   /** The file name extension of what `rb_export` writes, without the dot. */
   readonly exportExtension?: string;
 }
@@ -76,6 +77,7 @@ const FIELDS = [
   "settings",
   "runtime",
   "profiles",
+  "differences",
   "exportExtension",
 ];
 

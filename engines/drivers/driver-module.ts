@@ -23,6 +23,7 @@ export function createDriverModule(description: DriverDescription): EngineModule
     name,
     description: description.description,
     version: () => description.version,
+    differences: description.differences ?? [],
     supports,
     isDriver: true,
     settings: () => settings,

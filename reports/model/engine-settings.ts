@@ -26,6 +26,8 @@ const settingSchema = z.object({
 const engineSchema = z.object({
   name: z.string(),
   description: z.string(),
+  /** What ringbench does with the engine that its own defaults do not, one sentence each. */
+  differences: z.array(z.string()).readonly().optional(),
   settings: z.record(z.string(), settingSchema),
   /** Named groups of settings that `choose --try` measures. `why` explains why they may help. */
   profiles: z

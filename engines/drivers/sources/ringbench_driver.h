@@ -45,6 +45,9 @@ extern "C" {
 // optionally `helps` and `source`, as in an engine module. The value of an integer setting may be
 // {"cacheFraction": 0.25}, which is that part of `cache_bytes`, up to an optional "max".
 // `exportExtension`, such as "go", names the syntax of rb_export.
+//
+// For `ringbench settings`, `differences` may list what the driver does that the engine's own
+// defaults do not, one sentence each.
 #define RB_DESCRIPTION_PREFIX "ringbench-driver/1 "
 #define RB_DESCRIBE(json)                                                                          \
   RB_EXPORT extern const char rb_description[];                                                    \

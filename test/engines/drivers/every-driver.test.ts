@@ -32,6 +32,11 @@ for (const name of DRIVER_NAMES) {
       expect(passed).toBeGreaterThan(65);
     });
 
+    test("`settings` says how it differs from the engine's own defaults", async () => {
+      const { out } = await cli("settings", name);
+      expect(out).toMatch(/^ {2}unlike the engine's own defaults:\n {6}[A-Z].*\.$/m);
+    });
+
     test("does the work of YCSB from two generators, without an estimate of overhead", async () => {
       const sizes = ["--records", "2000", "--operations", "2000", "--clients", "4", "--cores", "2"];
       const rows = await measure("engines", "--engines", name, "--suite", "ycsb", ...sizes);

@@ -88,6 +88,7 @@ function describeEngine(module: EngineModule, cacheBytes: number): DeclaredEngin
   return {
     name: module.name,
     description: module.description,
+    differences: module.differences,
     settings: Object.fromEntries(settings),
     profiles: getDeclaredProfiles(module, cacheBytes),
   };
@@ -95,6 +96,9 @@ function describeEngine(module: EngineModule, cacheBytes: number): DeclaredEngin
 
 function formatEngine(module: EngineModule, cacheBytes: number): string[] {
   const lines = [`${module.name}: ${module.description}`];
+  const { differences = [] } = module;
+  if (differences.length > 0) lines.push("  unlike the engine's own defaults:");
+  lines.push(...differences.map((each) => `      ${each}`));
   const specs = Object.entries(getDeclaredSettings(module, cacheBytes));
   if (specs.length === 0) lines.push("  declares no settings");
   for (const [name, spec] of specs) {

@@ -36,6 +36,12 @@ const description = `{
     "minKeyBytes": 1, "maxKeyBytes": 65000, "maxValueBytes": 67108864,
     "guaranteedBatchWrites": 1500, "guaranteedBatchBytes": 131072
   },
+  "differences": [
+    "The driver collects the garbage of the value log every 50 ms; Badger itself never does.",
+    "Files of the value log have 64 MiB instead of 1 GiB, so that they can be collected sooner.",
+    "Memtables and the block cache are sized from the cache.",
+    "Conflicts are not detected, and iterators do not prefetch values."
+  ],
   "settings": {
     "memtableBytes": {
       "kind": "integer", "default": 0, "min": 0, "max": 1073741824,

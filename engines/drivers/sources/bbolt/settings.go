@@ -27,6 +27,11 @@ const description = `{
     "osOnceFlushed": "group", "snapshot": true, "threads": "all",
     "minKeyBytes": 1, "maxKeyBytes": 32768, "maxValueBytes": 67108864
   },
+  "differences": [
+    "The list of free pages is a hash map, and is written on close instead of in each commit.",
+    "Benchmarks at durability os set NoGrowSync, which bbolt calls unsafe on ext4.",
+    "The map has its final size from the start, so a writer never waits for readers."
+  ],
   "settings": {
     "batchDelayMicros": {
       "kind": "integer", "default": 0, "min": 0, "max": 1000000,

@@ -31,6 +31,11 @@ const description = `{
     "snapshot": true, "compact": true, "verifiesReads": true, "threads": "all",
     "minKeyBytes": 1, "maxValueBytes": 67108864
   },
+  "differences": [
+    "Tables have the newest format and Bloom filters, and three compactions can run instead of one.",
+    "Memtables are sized from the cache, instead of having 4 MiB.",
+    "At durability os, writes use pebble.Sync with a log that ignores syncs."
+  ],
   "settings": {
     "memtableBytes": {
       "kind": "integer", "default": 0, "min": 0, "max": 2147483648,
