@@ -49,14 +49,14 @@ const LOCK_RETRY_NS = 200e6;
  * version, so that baselines and histories note the change, and journals do not mix revisions.
  */
 const REVISIONS: Readonly<Record<DriverName, number>> = {
-  "rocksdb-native": 3,
-  "lmdb-native": 3,
-  "sqlite-native": 1,
-  pebble: 4,
-  badger: 1,
-  bbolt: 1,
-  fjall: 2,
-  redb: 3,
+  "rocksdb-native": 4,
+  "lmdb-native": 4,
+  "sqlite-native": 2,
+  pebble: 5,
+  badger: 2,
+  bbolt: 2,
+  fjall: 3,
+  redb: 4,
 };
 
 function listAllRecipes(id: DriverId): readonly Recipe[] {

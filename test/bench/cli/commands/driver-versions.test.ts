@@ -7,6 +7,7 @@ import path from "node:path";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { listUserCode } from "../../../../bench/plan/user-code.ts";
 import { nameEngineAmong, parseSettings } from "../../../../bench/spec/engine-list.ts";
+import { removeAdapterRevision } from "../../../../engines/native/package.ts";
 import { loadEngine } from "../../../../engines/registry.ts";
 import { driversSchema } from "../../../../reports/model/commands/drivers.ts";
 import { resultSchema } from "../../../../reports/model/result.ts";
@@ -69,7 +70,10 @@ afterEach(() => {
 
 const readBuilds = () => fs.readFileSync(`${dir}/builds`, "utf8");
 const countBuilds = () => readBuilds().match(/^build /gm)?.length ?? 0;
-const readVersion = async (engine: string) => (await loadEngine(engine)).version();
+
+async function readVersion(engine: string): Promise<string> {
+  return removeAdapterRevision((await loadEngine(engine)).version());
+}
 
 /** `settings` builds its engines as every command does, and never opens them. */
 async function provide(...engines: string[]): Promise<void> {
@@ -179,7 +183,7 @@ test.each([
   publishFjall("3.1.9", lock);
   await provide("fjall@3.1.9");
   expect(readBuilds()).toContain(`update --package lsm-tree --precise ${release} `);
-  expect(await readVersion("fjall@3.1.9")).toMatch(/^3\.1\.9, adapter/);
+  expect(await readVersion("fjall@3.1.9")).toBe("3.1.9");
 });
 
 test("fjall is built without its hidden API if that has changed", async () => {
@@ -270,7 +274,7 @@ async function measure(...args: string[]) {
   expect(exit, err).toBe(0);
   const text = fs.readFileSync(`${folder}/result.json`, "utf8");
   const { rows, claims } = resultSchema.parse(JSON.parse(text));
-  const names = rows.map(({ engine, engineVersion }) => `${engine}: ${engineVersion}`);
+  const names = rows.map((row) => `${row.engine}: ${removeAdapterRevision(row.engineVersion)}`);
   return { rows, claims, err, names: [...new Set(names)].sort() };
 }
 
