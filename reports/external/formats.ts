@@ -16,7 +16,7 @@ import { applySettings, findSettings } from "./labels.ts";
 import { screenRuns } from "./non-conditions.ts";
 import type { ExternalResults, ExternalRun, Reader } from "./reader.ts";
 import { TINYBENCH } from "./tinybench.ts";
-import { describeUnreadParts } from "./unread-parts.ts";
+import { describeOtherOutput, describeUnreadParts } from "./unread-parts.ts";
 import { VITEST } from "./vitest.ts";
 import { YCSB } from "./ycsb.ts";
 
@@ -48,6 +48,8 @@ export interface ExternalOutput extends ExternalResults {
   readonly labelledRuns?: readonly ExternalRun[];
   /** Describes the parts that look like results and are not in `runs`: `also has ...`. */
   readonly unreadParts?: readonly string[];
+  /** The same for the formats that the caller has excluded by naming another. */
+  readonly excludedParts?: readonly string[];
 }
 
 /**
@@ -101,11 +103,13 @@ function readFormat(
   }
   const others = recognized.map((name) => READERS[name]).filter((each) => !readers.includes(each));
   const unreadParts = describeUnreadParts(text, format, readers, others);
+  const excludedParts = others.map(({ title }) => describeOtherOutput(`the output of ${title}`));
   return {
     ...parts[0],
     runs: identifyRuns(applySettings(labelledRuns, findSettings(labelledRuns))),
     ...(labelledRuns.some(({ labels }) => labels?.size) && { labelledRuns }),
     ...(unreadParts.length > 0 && { unreadParts }),
+    ...(excludedParts.length > 0 && { excludedParts }),
     format,
     tool: readers.map(({ title }) => title).join(" and "),
   };

@@ -5,7 +5,8 @@
 //
 // Other programs print the format without the trailer, PASS or ok. If an output has no trailer at
 // all, each header starts a process. Without headers too, a process starts where a name returns
-// after other lines of the format, because `-count` repeats a benchmark at once.
+// after other lines of the format, because `-count` repeats a benchmark at once. Pebble's program
+// has a header of its own, which runTest in its cmd/pebble/test.go prints.
 
 import {
   ALLOCATED_BYTES,
@@ -42,13 +43,18 @@ const UNITS = new Map<string, readonly [string, number]>([
   ["allocs/op", [ALLOCATIONS.name, 1]],
 ]);
 
-/** As in `go test`, no lower-case letter follows the prefix, so `Benchmarking` is not a name. */
-const NAME = /Benchmark(?!\p{Ll})\S*/u;
+/**
+ * Unlike `go test`, benchfmt allows a lower-case letter after the prefix, as in Pebble's
+ * `Benchmarkycsb/A` (cmd/pebble/ycsb.go). Words such as `Benchmarking` begin log lines.
+ */
+const NAME = /Benchmark(?!(?:s|ed|ing)\b)\S*/;
 const NUMBER = /^[+-]?(?:(?:\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?|NaN|Inf)$/i;
 /** The iteration count and the time, with the tab that `go test` puts between them. */
 const TIMING = /(?<!\d)\d+\t *\S+ ns\/op/;
 /** The start of any result. `b.ReportMetric(0, "ns/op")` omits the time. */
 const NUMBERS = /(?<!\d)\d+\t *[+-]?[\d.]+ \S/;
+/** The start of a result whose first value is a cost per operation or a rate. */
+const SPEED = /(?<!\d)\d+\t *[+-]?[\d.]+ \S+\/(?:op|s|sec)\b/;
 const FAILURE = /--- FAIL: |^FAIL(?:\t|$)|^panic: |^fatal error: /;
 /** What `go test` and `go run` print if their child dies, and what Go's runtime prints. */
 const CRASH =
@@ -57,17 +63,19 @@ const TRAILER = /^PASS$|^ok\s+\S+\s+(?:[\d.]+s|\(cached\))/;
 const CONFIGURATION = /^(goos|goarch|pkg|cpu):(?:\s|$)/;
 /** The proposal allows no capitals in a key, but programs also print `valueSize: 10`. */
 const LABEL = /^(\p{Ll}[^\s:=]*):(?:[ \t](.*))?$/u;
+const PEBBLE_HEADER = /^dir .*\nconcurrency (\d+)$/;
 const JSON_EVENT = /^\{(?:"Time":"[^"\n]*",)?"Action":"/m;
 /** A benchmark that shows its progress prints no line feed before its name. */
 const PROGRESS = /^\.+ *(?=Benchmark)/;
 /** A result, its numbers after a benchmark's own output, or the text of b.Log. */
 const OWN_LINE = new RegExp(
-  String.raw`^(?:\.+ *)?Benchmark(?!\p{Ll})\S*\s+\d+\s|` +
+  String.raw`^(?:\.+ *)?${NAME.source}\s+\d+\s+[+-]?[\d.]+(?:e[+-]?\d+)?\s|` +
     String.raw`^(?! {4}(?! *\d+\t)).*\d\t *[\d.]+ \S|^ {4}(?:\S+\.go:\d+: | {4})`,
-  "u",
 );
-const SIGNATURE =
-  /^goarch: |^(?:FAIL|ok {2})\t|^\.*Benchmark(?!\p{Ll})\S*(?: *\t|[ \t]+\d+[ \t]+\d)/mu;
+const SIGNATURE = new RegExp(
+  String.raw`^goarch: |^(?:FAIL|ok {2})\t|^\.*${NAME.source}(?: *\t|[ \t]+\d+[ \t]+\d)`,
+  "m",
+);
 
 export const GO: Reader = {
   title: "Go",
@@ -185,6 +193,7 @@ class GoOutput {
     const key = CONFIGURATION.exec(line)?.[1];
     const [, label, value = ""] = LABEL.exec(line) ?? [];
     if (label !== undefined) this.#previousName = undefined;
+    if (line.startsWith("concurrency ")) this.#readPebbleHeader(line);
     if (key !== undefined) {
       this.#readConfiguration(key, line.slice(key.length + 1).trim());
     } else if (TRAILER.test(line)) {
@@ -202,6 +211,13 @@ class GoOutput {
       // The text of b.Log is indented, and may quote a result.
       this.#readBenchmark(line);
     }
+  }
+
+  #readPebbleHeader(line: string): void {
+    const concurrency = PEBBLE_HEADER.exec(`${this.#lines[this.#index - 1]}\n${line}`)?.[1];
+    if (concurrency === undefined) return;
+    this.#previousName = undefined;
+    this.#newLabels.set("concurrency", concurrency);
   }
 
   #readConfiguration(key: string, value: string): void {
@@ -253,6 +269,8 @@ class GoOutput {
     } else if (this.#pending !== undefined && NUMBERS.test(line)) {
       const numbers = splitFields(line.slice(line.search(NUMBERS)));
       if (parseResult(numbers) !== undefined) this.#pending.untimed = numbers;
+    } else if (SPEED.test(line)) {
+      this.#refuse("the result has no name");
     }
   }
 

@@ -33,10 +33,10 @@ export interface OutputSummary {
 }
 
 export function summarizeOutput(output: ExternalOutput, source: string): OutputSummary {
-  const { runs, tool, machine = {}, unreadParts = [] } = output;
+  const { runs, tool, machine = {}, unreadParts = [], excludedParts = [] } = output;
   const groups = Map.groupBy(runs, ({ name }) => name);
   const benchmarks = [...groups.values()].map(summarizeBenchmark);
-  const notes = unreadParts.map((part) => `${source} ${part}`);
+  const notes = [...excludedParts, ...unreadParts].map((part) => `${source} ${part}`);
   return { source, tool, machine, metrics: listRunMetrics(runs), benchmarks, notes };
 }
 

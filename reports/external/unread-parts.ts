@@ -8,7 +8,8 @@ import { quoteLine, type Reader } from "./reader.ts";
 const RESULT = new RegExp(
   String.raw`\d ?(?:[pnuµμm]?s|micros|sec)\/(?:op|iter)|` +
     String.raw`\d ?[kKM]?(?:ops?|req|iter|it)\/s(?:ec)?\b|` +
-    String.raw`\d ?[nuµμm]?s +(?:±|\+\/-|│) +\d|\btime: +\[\d|\], Throughput\(ops`,
+    String.raw`\d ?[nuµμm]?s +(?:±|\+\/-|│) +\d|\btime: +\[\d|\], Throughput\(ops|` +
+    String.raw`Benchmark\S*\s+\d+\s+[\d.]+ [a-zA-Z]\S*\/[a-z]`,
 );
 const JSON_LINE = /^\s*[[{]*\s*"[^"]*"\s*:/;
 
@@ -17,7 +18,7 @@ const JSON_LINE = /^\s*[[{]*\s*"[^"]*"\s*:/;
  *
  * @param format the format that was read
  * @param readers the readers that took a part of the text
- * @param others the readers that recognise a part, and that `--format` excludes
+ * @param others the readers that recognise a part, and that `--format` excludes on purpose
  */
 export function describeUnreadParts(
   text: string,
@@ -25,18 +26,20 @@ export function describeUnreadParts(
   readers: readonly Reader[],
   others: readonly Reader[],
 ): string[] {
-  const names = [
-    ...others.map(({ title }) => `the output of ${title}`),
-    ...listKnownResults(text, format),
-  ];
   const lines = [...text.split("\n").entries()].filter(([, line]) => {
     if (!RESULT.test(line) || JSON_LINE.test(line)) return false;
     return ![...readers, ...others].some(({ ownLines }) => ownLines?.test(line));
   });
-  const parts = names.map((name) => `also has ${name}, which is not read; pass it separately`);
+  const parts = listKnownResults(text, format).map(describeOtherOutput);
   const [first] = lines;
   if (first === undefined) return parts;
   const numbers = formatFirstNames(lines.map(([index]) => `line ${index + 1}`));
   const problem = `has text that looks like a result, and is not read (${numbers})`;
-  return [...parts, `${problem}: ${quoteLine(first[1])}`];
+  const fix = "correct it if it is one, or else filter it out";
+  return [...parts, `${problem}: ${quoteLine(first[1])}; ${fix}`];
+}
+
+/** @param name such as `the output of wrk` */
+export function describeOtherOutput(name: string): string {
+  return `also has ${name}, which is not read; pass it separately`;
 }

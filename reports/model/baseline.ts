@@ -29,6 +29,8 @@ export const baselineSchema = z.object({
   gate: z.array(z.string()).optional(),
   /** Whether the output of another tool ended without its optional last line, such as `PASS`. */
   lacksTrailer: z.literal(true).optional(),
+  /** Describes what looked like a result in the output of another tool, and was not read. */
+  unreadParts: z.array(z.string()).optional(),
   /** The revisions of ringbench's adapters by engine, where they are above 1. */
   adapters: z.record(z.string(), z.int().positive()).optional(),
   latencyUnit: z.string(),

@@ -76,7 +76,7 @@ export async function runAbTest(options: AbTestOptions): Promise<GateEvaluation 
     const { runsNeeded: _, isTooNoisy: __, ...kept } = metric;
     return { ...kept, verdict: "insufficient", reason };
   });
-  return { ...evaluation, metrics, verdict: combineVerdicts(metrics, !!evaluation.hasLostRuns) };
+  return { ...evaluation, metrics, verdict: combineVerdicts(metrics, evaluation) };
 }
 
 /** Returns a benchmark in which head is worse without a pause than the slices have shown. */
@@ -129,10 +129,13 @@ class AbTest {
       ? ["differences were confirmed in a second round"]
       : [];
     const notes = [...new Set([...rounds.flatMap((round) => round.notes), ...confirmationNotes])];
-    const hasLostRuns = rounds.some((round) => round.hasLostRuns);
-    const verdict = combineVerdicts(metrics, hasLostRuns);
+    const gaps: Partial<GateEvaluation> = {
+      ...(rounds.some((round) => round.hasLostRuns) && { hasLostRuns: true }),
+      ...(rounds.some((round) => round.hasUnreadParts) && { hasUnreadParts: true }),
+    };
+    const verdict = combineVerdicts(metrics, gaps);
     const { rules } = rounds.at(-1)!;
-    return { ...first, metrics, notes, verdict, rules, ...(hasLostRuns && { hasLostRuns }) };
+    return { ...first, metrics, notes, verdict, rules, ...gaps };
   }
 
   #hasFailed(): boolean {

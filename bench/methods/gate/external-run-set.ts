@@ -50,7 +50,9 @@ export function toExternalRunSet(
   output: ExternalOutput,
   metadata: Pick<RunSet, "title" | "startedAt">,
 ): RunSet {
-  const { runs, format, machine = {}, lacksTrailer, labelledRuns, unreadParts } = output;
+  const { runs, format, machine = {}, lacksTrailer, labelledRuns } = output;
+  const { unreadParts, excludedParts } = output;
+  const addTitle = (part: string) => `${metadata.title} ${part}`;
   const benchmarks = [...Map.groupBy(runs, ({ name }) => name)];
   const known = listMetrics(false, [...new Set(runs.flatMap(listMetricNames))]);
   const metrics = benchmarks.flatMap(([name, all]) => readBenchmark(name, all, known));
@@ -69,7 +71,8 @@ export function toExternalRunSet(
       ...describeThreadAssumptions(output),
       ...(labelledRuns ? describePooledKeys(labelledRuns, findSettings(labelledRuns)) : []),
     ],
-    ...(unreadParts && { warnings: unreadParts.map((part) => `${metadata.title} ${part}`) }),
+    ...(unreadParts && { unreadParts: unreadParts.map(addTitle) }),
+    ...(excludedParts && { warnings: excludedParts.map(addTitle) }),
     ...(labelledRuns && { output }),
   };
 }

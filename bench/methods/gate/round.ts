@@ -299,7 +299,7 @@ function keepDecisions(
     if (decision !== undefined) decided.set(metric.name, decision);
     return decision ?? metric;
   });
-  const verdict = combineVerdicts(metrics, evaluation.hasLostRuns ?? false);
+  const verdict = combineVerdicts(metrics, evaluation);
   return { ...evaluation, metrics, verdict };
 }
 

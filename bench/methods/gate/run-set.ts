@@ -76,6 +76,8 @@ export interface RunSet {
   readonly gate?: readonly string[];
   /** Whether the output of another tool ends without its optional last line, such as `PASS`. */
   readonly lacksTrailer?: true;
+  /** Describes what looks like a result in the output of another tool, and was not read. */
+  readonly unreadParts?: readonly string[] | undefined;
   /** Absent if all adapters have their first revision. */
   readonly adapters?: AdapterRevisions | undefined;
   readonly leftOut: readonly ExcludedRun[];
@@ -338,7 +340,10 @@ export function mergeRuns(sets: readonly RunSet[]): RunSet {
     const late = all.some((runs) => runs.floors) && { floors };
     return { ...all[0]!, values, worstRepeats, ...late, ...failed, ...(problem && { problem }) };
   });
-  return { ...sets[0]!, leftOut: sets.flatMap(({ leftOut }) => leftOut), metrics };
+  const leftOut = sets.flatMap((set) => set.leftOut);
+  // Each run would repeat the same parts with other numbers.
+  const unreadParts = sets.find((set) => set.unreadParts)?.unreadParts;
+  return { ...sets[0]!, leftOut, metrics, ...(unreadParts && { unreadParts }) };
 }
 
 const CHECKED_METRICS: readonly string[] = ["lostWrites", "staleReads"];

@@ -111,6 +111,7 @@ describe("the reader of Go", () => {
 
   it.each([
     "Benchmarking 10 20 keys",
+    "Benchmarked 10 20 keys",
     "Benchmark results follow",
     "BenchmarkA 100 keys loaded",
     "pkg: other",
@@ -134,6 +135,8 @@ describe("the reader of Go", () => {
     ["BenchmarkA 10 5\n", "1: the result is damaged"],
     ["BenchmarkA 10 5x ns/op\n", "1: the result is damaged"],
     ["BenchmarkA \t10 20 keys\n      10\t 5 ns/op\n", "2: the result has no name"],
+    [`${LINE}      10\t 5 ops/sec\n`, "2: the result has no name"],
+    ["Benchmarkycsb/A 10 5\n", "1: the result is damaged"],
     ["BenchmarkA 10 +Inf ns/op\n", "1: the value of ns/op"],
     ["BenchmarkA 10 5 ns/op 1 sec/op\n", "1: the result has two values of time"],
     ["Unit x better=lower\nUnit x better=higher\n", "2: the unit already has"],

@@ -23,6 +23,8 @@ test("a result of libtest beside the messages of cargo-criterion is read once", 
 test.each([
   [`${GO}10:00:01 BenchmarkScan-2   1   42 ns/op\n`, /line 2\).*BenchmarkScan/],
   [`${GO}    BenchmarkScan-2   1   42 ns/op\n`, /line 2\).*BenchmarkScan/],
+  [`${GO}10:00:01 BenchmarkScan-2   1   42 keys/s\n`, /line 2\).*BenchmarkScan/],
+  [`${GO}BenchmarkRawwrite/values=8 9000 ops/sec true pass\n`, /line 2\).*BenchmarkRaw/],
   [`${CRITERION}parse x 1,234 ops/sec ±0.5%\n`, /line 2\).*parse/],
   [`${CRITERION}get\n  Instructions:     1734|N/A\n`, /iai/],
   [`{"get": {"latency": {"value": 1}}}\n{"results":[{"exit_codes":[0]}]}\n`, /hyperfine/],
@@ -32,8 +34,9 @@ test.each([
 });
 
 test("a format that --format excludes is named", () => {
-  const { unreadParts } = readExternalOutput(GO + CRITERION, "out", "go")!;
-  expect(unreadParts).toEqual([expect.stringContaining("the output of Criterion")]);
+  const { unreadParts, excludedParts } = readExternalOutput(GO + CRITERION, "out", "go")!;
+  expect(excludedParts).toEqual([expect.stringContaining("the output of Criterion")]);
+  expect(unreadParts).toBeUndefined();
 });
 
 test("no real output of one tool has such a part", () => {

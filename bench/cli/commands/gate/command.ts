@@ -122,7 +122,9 @@ function createBaselineCommand(context: CliContext): Command {
         throw new GateError("GATE_INCOMPARABLE", message);
       }
       checkEqualSizes(sets);
-      for (const warning of sets.flatMap(({ warnings = [] }) => warnings)) context.warn(warning);
+      for (const { warnings = [], unreadParts = [] } of sets) {
+        for (const line of [...warnings, ...unreadParts]) context.warn(line);
+      }
       context.out(formatBaseline(sets.length === 1 ? sets[0]! : mergeRuns(alignOutputs(sets))));
     });
 }

@@ -132,7 +132,7 @@ function addResults(
     const set = readRunSet(given, parseFormat(flags));
     checkRuns(given, set);
     for (const run of set.leftOut) context.warn(`${given}: left out ${run.text}`);
-    for (const warning of set.warnings ?? []) context.warn(warning);
+    for (const line of [...(set.warnings ?? []), ...(set.unreadParts ?? [])]) context.warn(line);
     return { ...set, file: given, ...(commit !== undefined && { commit }) };
   });
   const added = addToHistory(db, sets);

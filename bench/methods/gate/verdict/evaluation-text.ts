@@ -158,7 +158,7 @@ function formatHeadline(evaluation: ReportedEvaluation): string {
   );
   const formatParts = (): string[] => {
     if (verdict === "insufficient") {
-      const cause = evaluation.hasLostRuns ? ["head has more unusable runs than base"] : [];
+      const cause = listGaps(evaluation).map(({ reason }) => reason);
       const subject = `${names} ${open.length === 1 ? "is" : "are"} inconclusive`;
       return [`insufficient: ${[...(open.length === 0 ? [] : [subject]), ...cause].join("; ")}`];
     }
@@ -383,9 +383,15 @@ export function formatNoVerdict(
   };
 }
 
-function listSkipped({ unchecked, hasLostRuns }: GateEvaluation): GateEvaluation["unchecked"] {
-  const reason = "head has more unusable runs than base";
-  return hasLostRuns ? [...unchecked, { name: "unusable runs", reason }] : unchecked;
+function listSkipped(evaluation: GateEvaluation): GateEvaluation["unchecked"] {
+  return [...evaluation.unchecked, ...listGaps(evaluation)];
+}
+
+/** Lists what keeps a gate from passing, whatever its metrics show. */
+function listGaps({ hasLostRuns, hasUnreadParts }: GateEvaluation): GateEvaluation["unchecked"] {
+  const lost = { name: "unusable runs", reason: "head has more unusable runs than base" };
+  const unread = { name: "unread output", reason: "an output has results that were not read" };
+  return [...(hasLostRuns ? [lost] : []), ...(hasUnreadParts ? [unread] : [])];
 }
 
 /** Annotations for metrics that need attention; GitHub reads these lines from the log of a job. */

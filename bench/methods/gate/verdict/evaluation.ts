@@ -65,6 +65,8 @@ export interface GateEvaluation {
   readonly rules: GateRules;
   /** Whether head has more unusable runs than base, in which case it cannot pass. */
   readonly hasLostRuns?: true;
+  /** Whether an output has a part that may be a result, and was not read. It then cannot pass. */
+  readonly hasUnreadParts?: true;
   /** Present if the sets are the output of another tool. */
   readonly unpaired?: UnpairedBenchmarks;
   /** All runs of head, including those of metrics that are not gated. */
@@ -123,6 +125,8 @@ export function evaluateRunSets(
   // Wrong work has a verdict of its own, unless the user has left its store out.
   const listLost = ({ leftOut }: RunSet) => leftOut.filter(({ kind }) => kind === "lost");
   const hasLostRuns = listLost(head).length > listLost(base).length;
+  const unreadParts = new Set([base, head].flatMap((set) => set.unreadParts ?? []));
+  const hasUnreadParts = unreadParts.size > 0;
   const hasExample = pairs.some((pair) => pair.head.wrongWork);
   const notes = [
     ...(hasLostRuns
@@ -131,6 +135,7 @@ export function evaluateRunSets(
     ...describeExcludedRuns("base", base.leftOut),
     ...describeExcludedRuns("head", hasExample ? listLost(head) : head.leftOut),
     ...omissions,
+    ...unreadParts,
     ...new Set([base, head].flatMap(({ warnings = [] }) => warnings)),
     ...describeUncomparedDetails(base, head),
     ...describeAdapterChanges(
@@ -139,13 +144,14 @@ export function evaluateRunSets(
     ),
   ];
   return {
-    verdict: combineVerdicts(metrics, hasLostRuns),
+    verdict: combineVerdicts(metrics, { hasLostRuns, hasUnreadParts }),
     metrics,
     differences: setDifferences,
     notes,
     unchecked: listUnchecked({ base, head }, chosen, wanted),
     rules,
     ...(hasLostRuns && { hasLostRuns }),
+    ...(hasUnreadParts && { hasUnreadParts }),
     ...(isExternalSet(head) && { unpaired: listUnpairedBenchmarks(base, head) }),
     head,
   };
@@ -262,11 +268,13 @@ function getRequestedMetrics({ gate }: RunSet): readonly MetricRequest[] | undef
  */
 export function combineVerdicts(
   metrics: readonly MetricVerdict[],
-  hasLostRuns: boolean,
+  { hasLostRuns, hasUnreadParts }: Partial<Record<"hasLostRuns" | "hasUnreadParts", boolean>>,
 ): GateVerdict {
   const verdicts = selectDecisiveMetrics(metrics).map(({ verdict }) => verdict);
   // A version that fails in more runs must not look faster because only its good runs count.
   if (hasLostRuns) verdicts.push("insufficient");
+  // The result that was not read may be the one that has regressed.
+  if (hasUnreadParts) verdicts.push("insufficient");
   const order = ["regressed", "insufficient", "improved", "unchanged", "new"] as const;
   return order.find((verdict) => verdicts.includes(verdict)) ?? "unchanged";
 }

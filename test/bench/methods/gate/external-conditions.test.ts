@@ -279,11 +279,6 @@ test("a run of cql-stress that ended after its settings is refused", () => {
   expect(() => read(() => BANNER + cqlStress({}, 100))).toThrow("line 1: these settings have no");
 });
 
-test("a part that is not read is among the notes", () => {
-  const set = read((noise) => `${go({}, noise)}SET: 1500.00 requests per second\n`);
-  expect(compare(set, set).notes.join()).toContain("out also has the output of redis-benchmark");
-});
-
 describe("what a tool prints outside its list of settings", () => {
   const announcing: Tool = ({ batch }, us) =>
     dbBench({}, us).replace("readrandom", `entries_per_batch = ${batch}\nmultireadrandom`);
