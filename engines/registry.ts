@@ -294,15 +294,32 @@ const OTHER_NAMES = new Map([
   ["golang", "go"],
 ]);
 
+/** Returns advice for an unknown name that is another form of a built-in one. */
+export function suggestEngine(given: string): string | undefined {
+  const [engine = "", ...settings] = given.split(/\s+(?=\w+=)/);
+  if (settings.length > 0 && isBuiltInEngine(normaliseEngineName(engine))) {
+    return `settings are not possible here, so use "${engine}" alone`;
+  }
+  const [, written = "", version = ""] = /^([^@]*)(@.*)?$/s.exec(given)!;
+  const name = written.toLowerCase();
+  const other = OTHER_NAMES.get(name);
+  if (other !== undefined) return `did you mean "${other}${version}"?`;
+  if (version === "" || !engineNames().includes(name)) return undefined;
+  const driver = `${name}-native`;
+  return isDriverId(driver)
+    ? `${name} is a binding for Node with a fixed version, so use its driver: ${driver}${version}`
+    : `${name} has only one version, so remove ${version}`;
+}
+
 function createUnknownEngineError(name: string): EngineError {
   const members = findDriverGroup(name);
   if (members !== undefined) {
     const problem = `${name} is a group of engines, but only one engine is possible here`;
     return new EngineError("ENGINE_UNKNOWN", `${problem}; use one of ${members.join(", ")}`);
   }
-  const meant = OTHER_NAMES.get(name.toLowerCase());
+  const meant = suggestEngine(name);
   if (meant !== undefined) {
-    return new EngineError("ENGINE_UNKNOWN", `unknown engine "${name}"; did you mean "${meant}"?`);
+    return new EngineError("ENGINE_UNKNOWN", `unknown engine "${name}"; ${meant}`);
   }
   const advice =
     `use one of ${listBuiltInEngines().join(", ")}, or the path or package name of your own ` +

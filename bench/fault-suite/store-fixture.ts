@@ -152,13 +152,21 @@ function countDataBytes(bytes: Uint8Array): number {
   return Math.min(bytes.length, 4 * Math.ceil((last + 1) / 4));
 }
 
+/** Returns the options with which the suite opens an engine. */
+export function getFixtureOptions({
+  module,
+  durability,
+  settings,
+}: Pick<StoreFixtureOptions, "module" | "durability" | "settings">) {
+  const small = { ...SMALL_FILES[module.name], ...settings };
+  return { durability, cacheBytes: CACHE_BYTES, settings: small };
+}
+
 function openEngineIn(
-  { module, durability, settings }: StoreFixtureOptions,
+  fixture: StoreFixtureOptions,
   options: Pick<EngineOptions, "dir"> & Partial<EngineOptions>,
 ): Promise<Engine> {
-  const small = { ...SMALL_FILES[module.name], ...settings };
-  const all = { durability, cacheBytes: CACHE_BYTES, settings: small, ...options };
-  return module.open(completeOptions(all));
+  return fixture.module.open(completeOptions({ ...getFixtureOptions(fixture), ...options }));
 }
 
 /** Whether all files of the engine go through `options.fileSystem`. */

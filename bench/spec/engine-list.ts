@@ -4,6 +4,7 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
+import { isDeepStrictEqual } from "node:util";
 import { parseDriverId, removeDriverVersion } from "../../engines/drivers/catalog.ts";
 import {
   findDriverGroup,
@@ -30,36 +31,6 @@ export const NATIVE = "native";
 export interface SkippedEngine {
   readonly engine: string;
   readonly reason: string;
-}
-
-/**
- * Parses a list of engines. Throws UsageError for a file that does not exist, and for an engine
- * that is listed twice in any spelling, since its rows would look like repeats.
- */
-function parseEngines(flag: string, text: string): string[] {
-  const engines = parseList(flag, text);
-  for (const engine of engines) refuseSettings(flag, engine);
-  const paths = engines.map(resolveEnginePath);
-  paths.forEach((enginePath, i) => {
-    const first = paths.indexOf(enginePath);
-    if (first === i) return;
-    const spellings =
-      engines[i] === engines[first] ? "" : ` (as ${engines[first]} and ${engines[i]})`;
-    const advice = "use --repeat to run an engine several times";
-    throw new UsageError(`${flag} lists ${engines[first]} twice${spellings}; ${advice}`);
-  });
-  return engines;
-}
-
-/** Only `choose` accepts settings without a label, such as `lsm compress=false`. */
-function refuseSettings(flag: string, text: string): void {
-  const [engine = "", ...assignments] = text.split(/\s+(?=[A-Za-z]\w*=)/);
-  if (assignments.length === 0 || !isBuiltInEngine(engine)) return;
-  const settings = assignments.map((assignment) => `--setting ${engine}.${assignment}`).join(" ");
-  throw new UsageError(
-    `${flag} "${text}": this command takes only the names of engines; to change a setting, ` +
-      `use \`ringbench engines --engines ${engine} ${settings}\``,
-  );
 }
 
 /** Throws UsageError if the specifier is a module path that does not point to a file. */
@@ -100,7 +71,7 @@ type EngineSettings = Readonly<Record<string, SettingValue>>;
 type SettingLists = Readonly<Record<string, readonly SettingValue[]>>;
 
 /** An engine together with its custom settings. */
-interface Variant {
+export interface Variant {
   readonly engine: string;
   readonly settings: EngineSettings;
   readonly label?: string;
@@ -115,16 +86,18 @@ const LABELLED = /^([A-Za-z0-9][\w.+-]*)=(.+)$/s;
  * `tuned=lsm compress=false`. An engine's path may contain spaces.
  */
 export function parseVariant(text: string): Variant {
+  // The name of a folder may look like a setting.
+  if (isPath(text) && fs.existsSync(text)) return { engine: text, settings: {}, written: {} };
   const [first = "", ...assignments] = text.trim().split(/\s+(?=[A-Za-z]\w*=)/);
   const [, name, named = ""] = LABELLED.exec(first) ?? [];
   // A setting that a comma has cut off its engine looks like a label, but is followed by no engine.
-  const [word = ""] = named.split(/\s/);
+  const [word = ""] = named.split(/[\s@]/);
   const isKnown = isBuiltInEngine(word) || findDriverGroup(word) !== undefined;
   const isEngine = isCatalogDriver(named) || isKnown || isPath(named) || /^(?:file:|@)/.test(named);
   const [label, engine] = isEngine ? [name, named] : [undefined, first];
   const [known = "", rest] = engine.split(/\s+/);
   if (rest !== undefined && isBuiltInEngine(known)) {
-    throw new UsageError(`--engines "${text}": write each setting as name=value, without spaces`);
+    throw new UsageError(`engine "${text}": write each setting as name=value, without spaces`);
   }
   if (/^[A-Za-z]\w*=/.test(engine)) {
     const advice =
@@ -139,8 +112,8 @@ export function parseVariant(text: string): Variant {
     const name = assignment.slice(0, at);
     const value = assignment.slice(at + 1);
     if (Object.hasOwn(settings, name))
-      throw new UsageError(`--engines "${text}" sets ${name} twice`);
-    settings[name] = parseSettingValues(`--engines "${text}"`, name, value, true)[0]!;
+      throw new UsageError(`engine "${text}" sets ${name} twice`);
+    settings[name] = parseSettingValues(`engine "${text}"`, name, value, true)[0]!;
     written[name] = value;
   }
   return { engine, settings, written, ...(label !== undefined && { label }) };
@@ -160,17 +133,39 @@ export function checkLabels(variants: readonly Variant[]): void {
   }
 }
 
-/** Like `parseEngines`, but an entry with a label may have settings, and repeat an engine. */
-export function parseLabelledEngines(entries: string | readonly string[]): Variant[] {
+/**
+ * Parses the entries of `--engines`. Throws UsageError for a file that does not exist, and for an
+ * entry without a label that is listed twice in any spelling, since its rows would look like
+ * repeats.
+ */
+export function parseVariants(entries: string | readonly string[]): Variant[] {
   const texts = typeof entries === "string" ? parseList("--engines", entries) : entries;
-  const variants = texts.map((text): Variant => {
-    return LABELLED.test(text) ? parseVariant(text) : { engine: text, settings: {}, written: {} };
+  const variants = texts.map(parseVariant);
+  const identities = variants.map(({ engine, settings, label }) => {
+    return { engine: resolveEnginePath(engine), settings, label };
   });
-  const plain = texts.filter((text) => !LABELLED.test(text));
-  if (typeof entries === "string" && plain.length > 0) parseEngines("--engines", plain.join(","));
-  for (const { label, engine } of variants) if (label !== undefined) checkEngineFile(engine);
   checkLabels(variants);
+  identities.forEach((identity, i) => {
+    const first = identities.findIndex((other) => isDeepStrictEqual(other, identity));
+    if (first === i) return;
+    const spellings = texts[i] === texts[first] ? "" : ` (as ${texts[first]} and ${texts[i]})`;
+    const advice = "use --repeat to run an engine several times";
+    throw new UsageError(`--engines lists ${texts[first]} twice${spellings}; ${advice}`);
+  });
   return variants;
+}
+
+/** Parses `--engine` in a command that has only one engine. Throws UsageError. */
+export function parseSingleVariant(text: string): Variant {
+  const variant = parseVariant(text);
+  if (variant.label === undefined) return variant;
+  const problem = `--engine "${text}": a label distinguishes engines, but here is only one`;
+  throw new UsageError(`${problem}; remove "${variant.label}="`);
+}
+
+/** Returns the engine and its settings as the user wrote them, without the label. */
+export function formatVariant({ engine, written }: Variant): string {
+  return [engine, ...Object.entries(written).map((entry) => entry.join("="))].join(" ");
 }
 
 /** Like `parseSettingLists`, but allows only one value per setting. */

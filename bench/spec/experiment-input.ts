@@ -12,6 +12,7 @@ import {
   isUnbuiltDriver,
   listBuiltInEngines,
   loadEngine,
+  suggestEngine,
 } from "../../engines/registry.ts";
 import { quoteInput, suggestNames } from "../../workloads/nearest.ts";
 import { probeEngine } from "../measure/store.ts";
@@ -138,7 +139,8 @@ export async function loadEngineCapabilities(
   const names = all.map(({ name }) => name);
   return probeEngines(names, dataParent, (error, name) => {
     const { locator, path } = all.findLast((each) => each.name === name)!;
-    const isUnknown = error.code === "ENGINE_UNKNOWN" && findDriverGroup(name) === undefined;
+    const hasAdvice = (findDriverGroup(name) ?? suggestEngine(name)) !== undefined;
+    const isUnknown = error.code === "ENGINE_UNKNOWN" && !hasAdvice;
     const known = [...listBuiltInEngines(), ...DRIVER_GROUP_NAMES];
     const suggestion = isUnknown ? suggestNames(name, known) : "";
     const isSimilar = suggestion.startsWith("did you mean");

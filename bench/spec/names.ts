@@ -12,7 +12,8 @@ import { normaliseModuleName } from "../../engines/user-module.ts";
 import { normaliseName } from "../../workloads/nearest.ts";
 import { LATENCY_MODEL_NAMES } from "../staleness/latency-model.ts";
 import { LOCAL_STORES } from "../stores/served/start-local.ts";
-import { NATIVE, SETTING_PATTERN } from "./engine-list.ts";
+import { UsageError } from "../system/usage.ts";
+import { NATIVE, parseVariant, SETTING_PATTERN } from "./engine-list.ts";
 import { SHORTHAND_KEYS } from "./expand-defaults.ts";
 import { TIMELINE_FAULTS } from "./faults.ts";
 import { SETTINGS } from "./table.ts";
@@ -109,12 +110,26 @@ const BY_PATH: Readonly<Record<string, Normalise>> = {
 function normalisePart(part: object): Record<string, unknown> {
   return mapEntries(part, (group, value) => {
     if (group === "faults") return normaliseFaults(value);
-    return mapOneOrMore(value, (entry) => {
+    return mapOneOrMore(value, (given) => {
+      const entry = group === "engine" && typeof given === "string" ? expandVariant(given) : given;
       if (isMapping(entry)) return normaliseGroup(group, entry);
       const key = SHORTHAND_KEYS[group];
       return normaliseSetting(key === undefined ? group : `${group}.${key}`, entry);
     });
   });
+}
+
+/** Converts `lsm compress=false`, as flags have it, to `{name: lsm, compress: false}`. */
+function expandVariant(text: string): unknown {
+  try {
+    const { engine, settings, label } = parseVariant(normaliseEngineEntry(text));
+    if (label === undefined && Object.keys(settings).length === 0) return text;
+    return { ...settings, name: engine, ...(label !== undefined && { as: label }) };
+  } catch (error) {
+    // The planner reports the entry as an unknown engine, with its position in the file.
+    if (error instanceof UsageError) return text;
+    throw error;
+  }
 }
 
 function normaliseGroup(group: string, entry: Readonly<Record<string, unknown>>): object {

@@ -4,7 +4,6 @@
 
 import { isDeepStrictEqual } from "node:util";
 import { EngineError } from "../../../engines/errors.ts";
-import { isDriverEngine } from "../../../engines/registry.ts";
 import { createSingleThreadError, supportsThreads } from "../../agents/generators.ts";
 import type { RunSettings } from "../../plan/combinations.ts";
 import {
@@ -125,13 +124,11 @@ function listSkipped(
   absentCount: number,
 ): SkippedEngine[] {
   const entire = rejections.filter(({ workload }) => workload === undefined);
-  for (const { settings, incompatibility, unusedPath } of entire) {
+  for (const { incompatibility, unusedPath } of entire) {
     const { error } = incompatibility;
-    // Rejected settings are an error only if no other configuration of the engine works.
-    const isUsed = configurations.some((each) => each.settings.engine === settings.engine);
-    // The values of a driver include files and option strings, and one that never works is a typo.
-    const isTypo = isDriverEngine(settings.engine) && unusedPath !== undefined;
-    if (error !== undefined && (isTypo || !(error instanceof EngineError && isUsed))) throw error;
+    // As in an experiment file, a setting that its engine accepts in no combination is a mistake.
+    const isConflict = error instanceof EngineError && unusedPath === undefined;
+    if (error !== undefined && !isConflict) throw error;
   }
   const skipped = entire.map((each) => toSkipped(each, configurations));
   const isOptional = entire.some(({ incompatibility }) => {

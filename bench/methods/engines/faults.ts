@@ -14,9 +14,12 @@ import { captureEnvironment } from "../../doctor/environment.ts";
 import { FAULT_SUITE_LIMITS } from "../../fault-suite/engine-child.ts";
 import { type FaultSuiteEngine, runFaultSuiteOnEngine } from "../../fault-suite/suite.ts";
 import { withEngineGroups } from "../../spec/engine-groups.ts";
-import { nameEngineAmong, parseLabelledEngines, parseSettings } from "../../spec/engine-list.ts";
+import { nameEngineAmong, parseVariants, parseSettings } from "../../spec/engine-list.ts";
 import type { Spec } from "../../spec/fields.ts";
 import { parseCount } from "../../spec/numbers.ts";
+import { getFixtureOptions } from "../../fault-suite/store-fixture.ts";
+import { probeEngine } from "../../measure/store.ts";
+import { formatVariant, type Variant } from "../../spec/engine-list.ts";
 import { DataDir } from "../../system/data-dir.ts";
 import { checkDataFolder } from "../../system/folders.ts";
 import { parseChoice, parseList, UsageError, type WarningSink } from "../../system/usage.ts";
@@ -24,8 +27,6 @@ import { ENGINES_FIELDS, type EnginesSpec, FAULTS } from "./spec.ts";
 
 /** The default time budget of the entire suite. */
 const DEFAULT_TIME_MS = 300_000;
-
-type Variant = ReturnType<typeof parseLabelledEngines>[number];
 
 interface FaultPlan {
   /** The values of `--setting`, each as the user wrote it. */
@@ -51,7 +52,7 @@ export function planFaults(given: Spec): FaultPlan {
   if (durability.length > 1 || time.length > 1) {
     throw new UsageError("--suite faults accepts only one --durability and one --time");
   }
-  const variants = parseLabelledEngines(spec.engines);
+  const variants = parseVariants(spec.engines);
   const named = spec.benchmarks && parseList("--benchmarks", spec.benchmarks);
   const faults = named ? named.map((name) => parseChoice("fault", name, FAULT_NAMES)) : FAULT_NAMES;
   const only = spec.case === undefined ? undefined : parseCount("--case", spec.case, { min: 0 });
@@ -95,7 +96,8 @@ async function loadEngines(
   for (const variant of variants) {
     const specifier = variant.engine;
     const module = await loadEngine(specifier);
-    const name = variant.label ?? nameEngineAmong(specifier, module.name, names);
+    const shown = nameEngineAmong(specifier, module.name, names);
+    const name = variant.label ?? formatVariant({ ...variant, engine: shown });
     const skip = (reason: string) => skipped.push({ engine: name, reason });
     if (!module.supports.persistent) skip("the engine does not persist data");
     else if (!module.supports.durability.includes(durability))
@@ -115,9 +117,19 @@ async function loadEngines(
 }
 
 /** Returns the entry of `--engines` that selects the variant. */
-function formatEntry({ label, engine, written }: Variant): string {
-  const settings = Object.entries(written).map(([name, value]) => ` ${name}=${value}`);
-  return label === undefined ? engine : `${label}=${engine}${settings.join("")}`;
+function formatEntry(variant: Variant): string {
+  const text = formatVariant(variant);
+  return variant.label === undefined ? text : `${variant.label}=${text}`;
+}
+
+/** Rejects with ENGINE_OPTION. The suite itself reports any other failure of an engine. */
+async function checkSettings(engine: FaultSuiteEngine, durability: Durability, dataParent: string) {
+  if (Object.keys(engine.settings).length === 0) return;
+  try {
+    await probeEngine(engine.specifier, dataParent, getFixtureOptions({ ...engine, durability }));
+  } catch (error) {
+    if (error instanceof EngineError && error.code === "ENGINE_OPTION") throw error;
+  }
 }
 
 interface FaultContext extends WarningSink {
@@ -142,6 +154,7 @@ export async function measureFaults(
   const environment = captureEnvironment(dataParent);
   const skipped: FaultResult["skipped"] = [];
   const engines = await loadEngines(plan, skipped);
+  for (const engine of engines.keys()) await checkSettings(engine, plan.durability, dataParent);
   const data = new DataDir(dataParent);
   let rows: FaultRow[];
   try {
@@ -155,7 +168,7 @@ export async function measureFaults(
   return {
     schemaVersion: 1,
     kind: "faults",
-    title: `Faults: ${plan.variants.map(({ label, engine }) => label ?? engine).join(", ")}`,
+    title: `Faults: ${plan.variants.map((each) => each.label ?? formatVariant(each)).join(", ")}`,
     startedAt: new Date(startedAtMs).toISOString(),
     finishedAt: new Date(wallClockMs()).toISOString(),
     partial: context.signal.aborted,

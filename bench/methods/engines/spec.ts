@@ -8,7 +8,7 @@ import { DB_BENCH } from "../../db-bench/program.ts";
 import { parseClusters, readClusterSettings } from "../../plan/parse-clusters.ts";
 import { findTimingProblem } from "../../plan/trace-timing.ts";
 import { CLUSTER_SETTINGS, type ClusterSpec } from "../../spec/cluster-fields.ts";
-import { parseLabelledEngines, parseSettingLists } from "../../spec/engine-list.ts";
+import { parseVariants, parseSettingLists } from "../../spec/engine-list.ts";
 import {
   type AcceptedSettings,
   type Field,
@@ -38,7 +38,7 @@ export const SUITE_FIELDS: readonly Field[] = [
   {
     flag: "--engines <name,...>",
     text:
-      'engines, such as "fjall@3.1.9,a=lsm compress=false", or groups: ' + "go, rust, c, native",
+      'engines, such as "fjall@3.1.9,lsm compress=false", or groups: go, rust, c, native',
     default: "hashlog,lsm,memory,leveldb,rocksdb,lmdb,sqlite",
   },
   WORKLOAD,
@@ -297,7 +297,7 @@ function selectSuite(spec: EnginesSpec): Suite {
 
 /** Returns the engines as an experiment file lists them. Throws UsageError. */
 function listEngineEntries({ engines, setting }: EnginesSpec) {
-  const variants = parseLabelledEngines(engines);
+  const variants = parseVariants(engines);
   const shared = parseSettingLists(setting, [...new Set(variants.map(({ engine }) => engine))]);
   return variants.map(({ engine: name, settings, label }) => {
     return { ...shared.get(name), ...settings, name, ...(label && { as: label }) };

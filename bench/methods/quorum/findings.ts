@@ -15,7 +15,7 @@ import {
 } from "./advice.ts";
 import { composeAnswer, formatQuorumName, listWarnings } from "./answer/answer.ts";
 import { compareFanOuts, splitOutcome } from "./fan-out.ts";
-import type { Question } from "./questions.ts";
+import { nameEngine, type Question } from "./questions.ts";
 import { listRateWarnings } from "./rate.ts";
 import type { QuorumSurvey } from "./search/survey.ts";
 import { missesWithinError, nameError } from "./single-run.ts";
@@ -100,7 +100,7 @@ export function describeSmallerNearMiss({ advice, question }: Findings): string 
  */
 export function rejectFailedEngine(findings: Findings, all: readonly Findings[]): Findings {
   const { question, advice, warnings } = findings;
-  const sameEngine = all.filter((each) => each.question.run.engine === question.run.engine);
+  const sameEngine = all.filter((each) => nameEngine(each.question) === nameEngine(question));
   const failedCheck = [findings, ...sameEngine].map(describeFailure).find(Boolean);
   if (failedCheck === undefined) return findings;
   if (advice === undefined) return { ...findings, failedCheck };
@@ -118,9 +118,9 @@ export function rejectFailedEngine(findings: Findings, all: readonly Findings[])
 function describeFailure({ question, survey }: Findings): string | undefined {
   const failed = survey.summarize().find(({ failedCheck }) => failedCheck !== undefined);
   if (failed === undefined) return undefined;
-  const { engine, target } = question.run;
+  const { target } = question.run;
   // The engine of a running cluster is unknown.
-  const subject = target === "remote" ? "The cluster" : `The engine ${engine}`;
+  const subject = target === "remote" ? "The cluster" : `The engine ${nameEngine(question)}`;
   const { engine: _, ...factors } = question.factors;
   const label = formatFactors(factors);
   const setting = formatQuorumName(failed) + (label && ` (${label})`);

@@ -11,6 +11,8 @@
 // A survey chooses its next runs only from the rows measured so far. After an interruption it
 // therefore plans the same runs again, and finds the finished ones in the journal.
 
+import os from "node:os";
+import { SettingsValidator } from "../../plan/settings-validator.ts";
 import { isUnbuiltDriver, loadEngine } from "../../../engines/registry.ts";
 import type { QuorumDocument } from "../../../reports/model/commands/quorum.ts";
 import { findDurabilityProblem } from "../../plan/engine-limits.ts";
@@ -102,6 +104,7 @@ export async function prepareQuorum(
   const dataParent = target === "sim" ? process.cwd() : checkDataFolder(session, "--dir", dir);
   if (cold) checkColdCacheSupport(dataParent);
   if (target !== "sim" && !cassandra) await checkEngines(representativeRuns, session);
+  await checkEngineSettings(representativeRuns, target === "sim" ? os.tmpdir() : dataParent);
   for (const line of listWarnings(values, questions)) session.warn(line);
   const { isSeparate, marker } = decideSharing(questions, session);
   const planned = await Promise.all(questions.map((each) => planQuestion(each, isSeparate)));
@@ -138,6 +141,15 @@ async function checkEngines(runs: readonly PlannedRun[], session: Session): Prom
     if (isUnbuiltDriver(engine)) continue;
     const problem = findDurabilityProblem(durability, (await loadEngine(engine)).supports, engine);
     if (problem !== undefined) throw new UsageError(`${problem}; change --durability`);
+  }
+}
+
+/** Rejects with ENGINE_OPTION. */
+async function checkEngineSettings(runs: readonly PlannedRun[], dataParent: string): Promise<void> {
+  const validator = new SettingsValidator(dataParent);
+  for (const run of runs.filter(({ engine }) => !isUnbuiltDriver(engine))) {
+    const problem = await validator.openEngine(run);
+    if (problem !== undefined) throw problem.error;
   }
 }
 
@@ -237,8 +249,12 @@ function findFailure(answers: readonly Findings[]): unknown {
 
 function listWarnings({ staleness, target }: QuorumValues, questions: readonly Question[]) {
   const shared = describeSharedCores(Math.max(...questions.map(countNodes)));
+  const hasSettings = questions.some(({ run }) => Object.keys(run.engineSettings).length > 0);
   return new Set([
     ...questions.flatMap(({ source }) => source.warnings),
+    ...(target === "sim" && hasSettings
+      ? ["simulated CPU times ignore an engine's settings; to compare them, use --target processes"]
+      : []),
     ...(Number(staleness) === 1
       ? [`--staleness ${staleness} means 100 % of the reads; write 1%, or 100%`]
       : []),

@@ -8,7 +8,7 @@ import { DEFAULT_CENTRE } from "../../measure/loops/centres.ts";
 import { deduplicateRuns, type Factors } from "../../plan/factors.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
 import { combineFlags } from "../../spec/combine-lists.ts";
-import { markVersion } from "../../spec/engine-list.ts";
+import { checkLabels, formatVariant, markVersion, parseVariant, splitEngineName } from "../../spec/engine-list.ts";
 import { loadLatencyModel } from "../../spec/latency-model.ts";
 import {
   parseCount,
@@ -76,13 +76,16 @@ export async function parseQuestions(
   checkCombinationCount(values);
   const repeats = parseCount("--repeat", values.repeat ?? "1", { min: 1, max: REPEATS_MAX });
   const traces = new TraceCache();
-  const engines = parseList("--engine", values.engine);
+  const variants = [...new Set(parseList("--engine", values.engine))].map(parseVariant);
+  checkLabels(variants);
+  const engines = [...new Set(variants.map(({ engine }) => engine))];
   const costs =
     values.target === "sim" ? await assignCosts(values.costs ?? "auto", engines) : undefined;
   const names = new Set(parseList("--workload", values.workload));
   const hasFiles = names.size > 1 && [...names].some((name) => findWorkloadKind(name) !== "name");
   const parsing = combineFlags(values, isList).map(async ({ flags }) => {
-    const values = { ...flags, ...(costs && { costs: costs.get(flags.engine)! }) };
+    const { engine } = parseVariant(flags.engine);
+    const values = { ...flags, ...(costs && { costs: costs.get(engine)! }) };
     const planned = await planCombination(values, traces);
     const planRun = (quorum: Quorum) => {
       const run = markVersion(planned.planRun(quorum), engines);
@@ -98,7 +101,11 @@ export async function parseQuestions(
     return { ...planned, planRun, combination, values, run, cluster, levels, requirements };
   });
   const all = deduplicateRuns(await Promise.all(parsing));
-  const derived = listDerivedFactors(values);
+  // The factor `engine` has the settings already.
+  const settings = variants.flatMap(({ engine, settings }) => {
+    return Object.keys(settings).map((name) => `${splitEngineName(engine).engine}.${name}`);
+  });
+  const derived = [...listDerivedFactors(values), ...settings];
   return all.map((question) => {
     const own = Object.entries(question.factors).filter(([name]) => !derived.includes(name));
     return { ...question, repeats, factors: Object.fromEntries(own) };
@@ -109,6 +116,11 @@ export async function parseQuestions(
 export function getSharedFactors({ factors }: Question): Factors {
   const { engine: _, nodes: __, ...shared } = factors;
   return shared;
+}
+
+/** Returns the label of the engine, or else its name with its settings. */
+export function nameEngine({ run }: Question): string {
+  return run.as ?? run.engine;
 }
 
 export function countNodes({ cluster }: Question): number {
@@ -194,13 +206,17 @@ async function planCombination(values: QuorumValues, traces: TraceCache) {
   );
   const { costs = "none" } = values;
   const conflicts = parseChoice("value of --conflicts", values.conflicts, CONFLICTS);
+  const variant = parseVariant(values.engine);
+  const as = variant.label ?? formatVariant(variant);
   const planRun = (quorum: Quorum): PlannedRun => ({
     ...baseRun,
     index: 0,
     repeat: 1,
     seed,
     ...targetSettings,
-    engine: values.engine,
+    engine: variant.engine,
+    engineSettings: variant.settings,
+    ...(as !== variant.engine && { as }),
     cluster: {
       nodes,
       replicas,

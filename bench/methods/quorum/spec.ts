@@ -188,7 +188,7 @@ function checkClusterFlags(values: QuorumValues): void {
   }
   if (slow !== undefined && costs === "none")
     throw new UsageError("nodes without costs take no CPU time; remove --slow or --costs none");
-  const hasEngines = parseList("--engine", engine).length > 1;
+  const hasEngines = parseList("--engine", engine).length > 1 || engine.includes("=");
   const flag = (hasEngines && "--engine") || (nodes && "--nodes") || (durability && "--durability");
   if (target.includes(":") && flag)
     throw new UsageError(`${flag} cannot change a running cluster; remove it, or --target`);

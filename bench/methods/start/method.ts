@@ -27,7 +27,7 @@ import { estimateLoadMs, estimateTrialMs } from "../../run/time/estimate.ts";
 import { combineFlags } from "../../spec/combine-lists.ts";
 import { preferDrivers } from "../../spec/default-engines.ts";
 import { withEngineGroups } from "../../spec/engine-groups.ts";
-import { parseLabelledEngines, warnIfTooFewCores } from "../../spec/engine-list.ts";
+import { parseVariants, warnIfTooFewCores } from "../../spec/engine-list.ts";
 import type { Experiment } from "../../spec/experiment-file.ts";
 import type { Spec } from "../../spec/fields.ts";
 import { parseCount, parseTimeIn } from "../../spec/numbers.ts";
@@ -148,7 +148,7 @@ function repeatsResultWithoutGrid({ earlier }: Session): boolean {
 
 /** Returns the entries of `--engines`. Throws UsageError. */
 function readEngines(text: string): string[] {
-  parseLabelledEngines(text);
+  parseVariants(text);
   return parseList("--engines", text);
 }
 

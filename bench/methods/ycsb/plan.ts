@@ -11,7 +11,7 @@ import { listCoreWorkloadNotes } from "../../plan/sequence.ts";
 import { checkColdCacheSupport } from "../../run/stores/cold.ts";
 import { isLocalStoreName } from "../../run/stores/started-servers.ts";
 import { combineFlags } from "../../spec/combine-lists.ts";
-import { checkCores } from "../../spec/engine-list.ts";
+import { checkCores, parseSingleVariant } from "../../spec/engine-list.ts";
 import type { Spec } from "../../spec/fields.ts";
 import type { PartSettings } from "../../spec/table.ts";
 import { checkFolder } from "../../system/folders.ts";
@@ -44,7 +44,7 @@ export interface YcsbPlan {
 
 /** The description of a run before its store is opened. */
 export interface YcsbRun {
-  /** The spec, with each list reduced to this run's value. */
+  /** The spec, with each list reduced to this run's value, and `engine` without its settings. */
   readonly spec: YcsbSpec;
   /** The settings, in the form of one part of an experiment file. */
   readonly part: PartSettings;
@@ -64,7 +64,9 @@ export function planYcsb(
   given: Spec,
   explainProperty: ExplainProperty = () => undefined,
 ): YcsbPlan {
-  const spec = YCSB_FIELDS[phase].withDefaults<YcsbSpec>(given);
+  const variant = given.engine === undefined ? undefined : parseSingleVariant(String(given.engine));
+  const named = { ...given, ...(variant && { engine: variant.engine }) };
+  const spec = YCSB_FIELDS[phase].withDefaults<YcsbSpec>(named);
   checkSpec(phase, spec);
   const texts = readPropertyTexts(spec);
   const combined = combineFlags(spec, isList).map(({ flags, differing }) => {
@@ -79,7 +81,7 @@ export function planYcsb(
     const workload = new CoreWorkload(resolved, options);
     const part = readPart(phase, spec, workload.name, resolved);
     return {
-      run: getSingleRun(part),
+      run: { ...getSingleRun(part), engineSettings: variant?.settings ?? {} },
       combination: getSingleCombination(part),
       spec,
       part,

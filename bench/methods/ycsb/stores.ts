@@ -109,7 +109,7 @@ export class YcsbStores {
   }
 
   async #findStore(
-    { spec, part, workload }: YcsbRun,
+    { spec, part, workload, run }: YcsbRun,
     address: string | undefined,
     hasExistingData: boolean,
   ): Promise<KeptStore> {
@@ -123,7 +123,7 @@ export class YcsbStores {
       );
     }
     if (spec.cluster !== undefined) return this.#connectCluster(spec);
-    return { module: await this.#loadLocal(spec, part.durability[0]!, hasExistingData) };
+    return { module: await this.#loadLocal(spec, run, hasExistingData) };
   }
 
   /** Prints each warning only once, because every run reopens the store. */
@@ -135,14 +135,14 @@ export class YcsbStores {
   /** Loads an engine, or a cluster of engines in this process. */
   async #loadLocal(
     spec: YcsbSpec,
-    durability: Durability,
+    { durability, engineSettings }: YcsbRun["run"],
     hasExistingData: boolean,
   ): Promise<StoreModule> {
     checkEngineFile(spec.engine!);
     const [cluster, another] = parseClusters(spec, durability);
     if (another !== undefined)
       throw new UsageError("ycsb accepts only one consistency level, or one pair of R and W");
-    const engine = await loadMeasuredEngine(spec.engine!);
+    const engine = await loadMeasuredEngine(spec.engine!, engineSettings);
     checkClusterFolder({
       dir: spec.dir ?? ".",
       // The name or path that the user gave, which may differ from the engine's own name.

@@ -2,6 +2,11 @@
 
 import type { ChildProcess } from "node:child_process";
 import fs from "node:fs";
+import os from "node:os";
+import { probeEngine } from "../../../measure/store.ts";
+import { parseSingleVariant } from "../../../spec/engine-list.ts";
+import { normaliseFlag } from "../../../spec/names.ts";
+import { divideCacheBytes } from "../../../../cluster/server/cache-budget.ts";
 import path from "node:path";
 import { Command, Option } from "commander";
 import type { ConflictMode } from "../../../../cluster/keyspace.ts";
@@ -155,9 +160,11 @@ function parseClusterLayout(flags: UpFlags): ProcessClusterLayout {
   );
   const durability = parseChoice("durability", flags.durability, DURABILITIES);
   const conflicts = parseChoice("value of --conflicts", flags.conflicts, CONFLICTS);
+  const { engine, settings } = parseSingleVariant(normaliseFlag("engine", flags.engine));
   return {
     cluster: "ringbench",
-    engine: normaliseEngineName(flags.engine),
+    engine: normaliseEngineName(engine),
+    ...(Object.keys(settings).length > 0 && { engineSettings: settings }),
     cacheBytes: parseBytes("--cache-bytes", flags.cacheBytes, { min: 0 }),
     ...(flags.nodeCacheBytes !== undefined && {
       nodeCacheBytes: parseBytes("--node-cache-bytes", flags.nodeCacheBytes, { min: 0 }),
@@ -206,6 +213,14 @@ function warnOfUnsavedSwitches(context: CliContext, dir: string): void {
   }
 }
 
+/** Rejects with ENGINE_OPTION, before a folder keeps settings with which no node can start. */
+async function checkEngineSettings(layout: ProcessClusterLayout): Promise<void> {
+  const { engine, engineSettings: settings } = layout;
+  if (settings === undefined) return;
+  const cacheBytes = divideCacheBytes(layout).dataBytes;
+  await probeEngine(engine, os.tmpdir(), { cacheBytes, settings });
+}
+
 async function runCluster(context: CliContext, flags: UpFlags): Promise<Exit> {
   const layout = parseClusterLayout(flags);
   const { dir } = flags;
@@ -239,6 +254,7 @@ async function serve(
       throw new UsageError(`${dir} already holds an engine's store: choose another folder`);
     }
     checkNodeEngine(await loadEngine(layout.engine), layout.keyspaces);
+    await checkEngineSettings(layout);
   }
   await createClusterFolder(dir, layout);
   const running = readNodeList(dir).find(({ id }) => findNodePid(dir, id) !== undefined);

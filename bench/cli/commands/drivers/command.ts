@@ -14,6 +14,7 @@ import { EngineError } from "../../../../engines/errors.ts";
 import type { DriverStatus } from "../../../../reports/model/commands/drivers.ts";
 import { quoteInput } from "../../../../workloads/nearest.ts";
 import { buildDriver } from "../../../drivers/build.ts";
+import { suggestEngine } from "../../../../engines/registry.ts";
 import { getDriverStatus, listDriverIds } from "../../../drivers/status.ts";
 import { omitRepeatedFixes } from "../../../drivers/tools.ts";
 import { inspectVersion } from "../../../drivers/versions.ts";
@@ -68,7 +69,8 @@ function parseDriverName(given: string): readonly DriverId[] {
   const drivers = isDriverId(name) ? [name] : DRIVER_GROUPS.get(name);
   if (drivers !== undefined) return drivers;
   const problem = `unknown driver ${quoteInput(given)}`;
-  throw new UsageError(`${problem}; expected one of ${CHOICES}; ${OWN_DRIVER_ADVICE}`);
+  const advice = suggestEngine(given) ?? `expected one of ${CHOICES}; ${OWN_DRIVER_ADVICE}`;
+  throw new UsageError(`${problem}; ${advice}`);
 }
 
 /** A driver that cannot be built is an error if the user has named it, or if none can be built. */

@@ -30,7 +30,7 @@ import {
 } from "../advice.ts";
 import { splitOutcome } from "../fan-out.ts";
 import { describeSmallerNearMiss, type Findings, hasRequirements } from "../findings.ts";
-import { countNodes, getSharedFactors, type Question } from "../questions.ts";
+import { nameEngine, countNodes, getSharedFactors, type Question } from "../questions.ts";
 import { getError, missesWithinError, nameError } from "../single-run.ts";
 import {
   describeClientChanges,
@@ -87,7 +87,7 @@ function refuseUnmodelled(group: readonly Findings[]): Sizing | undefined {
   const checked = group.flatMap(({ advice, isWithheld }) => (isWithheld ? [] : advice!.checked));
   const work = checked.flatMap(({ row }) => row.unmodelledWork ?? []);
   const hasRate = group[0]!.question.run.offer.kind === "open";
-  const hasEngines = new Set(group.map(({ question }) => question.run.engine)).size > 1;
+  const hasEngines = new Set(group.map(({ question }) => nameEngine(question))).size > 1;
   const mayQualify = checked.some(({ row, shortfalls }) => {
     const rest = shortfalls.filter((each) => !concernsSpeed(each));
     return isUndecided({ row, shortfalls: rest }, group[0]!.question.requirements);
@@ -95,7 +95,7 @@ function refuseUnmodelled(group: readonly Findings[]): Sizing | undefined {
   if (work.length === 0 || !(hasRate || hasEngines) || !mayQualify) return undefined;
   const refusal = hasRate ? "there is no node count" : "the engines cannot be compared";
   const listEngines = (all: readonly Findings[]) =>
-    new Set(all.map(({ question }) => question.run.engine));
+    new Set(all.map(({ question }) => nameEngine(question)));
   const uncovered = listEngines(
     group.filter(({ advice }) => advice?.checked.some(({ row }) => row.unmodelledWork?.length)),
   );
@@ -121,7 +121,7 @@ function compareCombinations(group: readonly Findings[]): Sizing {
   const hasCount = obstacle === undefined && question.run.offer.kind === "open";
   const rivals = group.filter((each) => countNodes(each.question) <= nodes && !tied.includes(each));
   const engines = tied.map((each) => {
-    return { engine: each.question.run.engine, ...identifyRecommendation(each.advice!.best!) };
+    return { engine: nameEngine(each.question), ...identifyRecommendation(each.advice!.best!) };
   });
   const mayBeStale =
     question.requirements.staleness === undefined &&
@@ -293,12 +293,12 @@ function describeEach(tied: readonly Findings[], describe: typeof describeNarrow
 }
 
 function formatEngines(all: readonly Findings[]): string {
-  return all.map(({ question }) => question.run.engine).join(" or ");
+  return all.map(({ question }) => nameEngine(question)).join(" or ");
 }
 
 function formatAll(all: readonly Findings[]): string {
   return formatNames(
-    all.map(({ question }) => `${question.run.engine} on ${formatNodes(question)}`),
+    all.map(({ question }) => `${nameEngine(question)} on ${formatNodes(question)}`),
   );
 }
 
