@@ -1,4 +1,4 @@
-// Rewrites built-in names to their canonical letter case: RocksDB to rocksdb, SYNC to sync. This
+// Rewrites built-in names to their canonical form: RocksDB to rocksdb, ycsb-a to workloada. This
 // happens where flags, specs and experiments enter, so that all later code compares names exactly.
 // Paths, labels and the names of users' packages are never changed. Nor is an unknown name, which
 // its parser reports.
@@ -22,16 +22,21 @@ import { BUILT_IN_WORKLOADS } from "./workload-source.ts";
 type Normalise = (text: string) => string;
 
 /** For a value that may also be a path. A file with exactly this name wins. */
-function unlessFile(names: readonly string[]): Normalise {
+function unlessFile(names: readonly string[], expand: Normalise = (text) => text): Normalise {
   return (text) => {
-    const name = normaliseName(text, names);
+    const name = normaliseName(expand(text), names);
     if (name === text) return text;
     const stats = fs.statSync(text, { throwIfNoEntry: false });
     return stats === undefined || stats.isDirectory() ? name : text;
   };
 }
 
-const normaliseWorkload = unlessFile(BUILT_IN_WORKLOADS);
+/** Captures the letter of a core workload of YCSB in `A`, `ycsb-a` or `Workload A`. */
+const YCSB_WORKLOAD = /^(?:ycsb[-_ ]?)?(?:workload[-_ ]?)?([a-f])$/i;
+
+const normaliseWorkload = unlessFile(BUILT_IN_WORKLOADS, (text) => {
+  return text.replace(YCSB_WORKLOAD, "workload$1");
+});
 const normaliseLatency = unlessFile(LATENCY_MODEL_NAMES);
 export const normaliseCosts = unlessFile(["auto", "none"]);
 

@@ -30,6 +30,10 @@ test.each([
   ["engines", "LMDB=LSM", "LMDB=lsm"],
   ["setting", "LSM.compaction=Tiered,./Tiered.ts", "lsm.compaction=tiered,./Tiered.ts"],
   ["workload", "WorkloadA,./WorkloadA,Orders", "workloada,./WorkloadA,Orders"],
+  ["workload", "A,ycsb-b,YCSB_C,workload-d,g", "workloada,workloadb,workloadc,workloadd,g"],
+  ["benchmarks", "e", "workloade"],
+  ["like", "F", "workloadf"],
+  ["preset", "ycsb-a", "workloada"],
   ["store", "Redis", "redis"],
 ])("--%s %s becomes %s", (flag, text, expected) => {
   expect(normaliseFlag(flag, text)).toBe(expected);
@@ -46,6 +50,8 @@ test.each([
 
 test("a file or a package with exactly the given name wins", () => {
   fs.writeFileSync("WorkloadA", "recordcount=10\n");
+  fs.writeFileSync("a", "recordcount=10\n");
+  expect(normaliseFlag("workload", "a")).toBe("a");
   fs.mkdirSync("node_modules/LSM", { recursive: true });
   fs.writeFileSync("node_modules/LSM/index.js", "");
   expect(normaliseFlag("workload", "WorkloadA")).toBe("WorkloadA");
