@@ -99,12 +99,20 @@ function readChoice(engine: string, name: string, value: unknown, spec: ChoiceSe
   );
 }
 
+/** Returns undefined unless the value is a boolean, or one of `true`, `false`, `on` and `off`. */
+export function parseBoolean(value: unknown): boolean | undefined {
+  if (value === true || value === "true" || value === "on") return true;
+  if (value === false || value === "false" || value === "off") return false;
+  return undefined;
+}
+
 function readBoolean(engine: string, name: string, value: unknown): boolean {
-  if (value === true || value === "true") return true;
-  if (value === false || value === "false") return false;
+  const parsed = parseBoolean(value);
+  if (parsed !== undefined) return parsed;
   throw new EngineError(
     "ENGINE_OPTION",
-    `setting ${name} of engine ${engine} must be true or false, got ${String(value)}`,
+    `setting ${name} of engine ${engine} must be true or false (or on or off), ` +
+      `got ${String(value)}`,
   );
 }
 

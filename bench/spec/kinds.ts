@@ -2,6 +2,7 @@
 // or after a flag, and reports the same error message in both cases.
 
 import { z } from "zod";
+import { parseBoolean } from "../../engines/options.ts";
 import { joinClauses } from "../../workloads/errors.ts";
 import { describeUnknownName, quoteInput } from "../../workloads/nearest.ts";
 import {
@@ -113,10 +114,10 @@ export function slowness() {
   return quantity({ units: { "": 1 }, text, example: "4", isInteger: false, min: 1, max: 100 });
 }
 
-/** A switch, which YAML may also write as a boolean. */
-export function onOrOff() {
-  const given = z.union([z.enum(["off", "on"]), z.boolean()], "expected off or on");
-  return given.transform((value) => value === "on" || value === true);
+/** A boolean. YAML 1.2 reads `on` and `off` as text, and a flag has only text. */
+export function onOrOff(message = "expected true or false (or on or off)") {
+  const given = z.union([z.enum(["off", "on", "false", "true"]), z.boolean()], message);
+  return given.transform((value) => parseBoolean(value) === true);
 }
 
 export function factor() {

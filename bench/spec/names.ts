@@ -47,7 +47,7 @@ function normaliseEngineSetting(engine: string, name: string, text: string): str
   if (engine === "lsm" && name === "compaction") {
     return normaliseModuleName(text, listPolicyNames());
   }
-  return normaliseName(text, ["true", "false"]);
+  return normaliseName(text, ["true", "false", "on", "off"]);
 }
 
 /** Normalises each item of a list, and keeps the spaces around it. */

@@ -211,7 +211,7 @@ const workload = settings({
       "The operation mix and key distribution: workloada, readrandom or another workload from " +
       "docs/reference/workloads.md, or a YCSB file, workload file, trace or model.",
   }),
-  sequence: setting(z.boolean("expected true; list the workloads in `name`").exactOptional(), {
+  sequence: setting(onOrOff("expected true; list the workloads in `name`").exactOptional(), {
     text:
       "Runs the workloads in `name` one after another on one store, instead of each on its " +
       "own. Stale reads and lost writes are then not checked.",
@@ -233,7 +233,7 @@ const workload = settings({
     text: "Warm-up operations to run before measuring.",
     default: "5 % of the operations, at most 20,000",
   }),
-  cold: setting(oneOrMore(z.boolean("expected true or false")).exactOptional(), {
+  cold: setting(oneOrMore(onOrOff()).exactOptional(), {
     flag: "--cold",
     text:
       "Measure without warm-up, and with the store's files evicted from the page cache. The " +
@@ -361,7 +361,7 @@ const load = settings({
     default: "timestamps are ignored",
     targets: ["engine", "sim", "process", "processes", "store"],
   }),
-  waitForCompactions: setting(oneOrMore(z.boolean("expected true or false")).exactOptional(), {
+  waitForCompactions: setting(oneOrMore(onOrOff()).exactOptional(), {
     flag: "--wait-for-compactions",
     text: "Writes wait until no compaction is due, to measure amplification in a steady state.",
     targets: ["engine"],
@@ -371,7 +371,7 @@ const load = settings({
     default: "unlimited",
     targets: ["engine"],
   }),
-  recordLatency: setting(oneOrMore(z.boolean("expected true or false")).exactOptional(), {
+  recordLatency: setting(oneOrMore(onOrOff()).exactOptional(), {
     text: "With false, only throughput is measured, which saves reading the clock.",
     default: "true",
   }),

@@ -26,10 +26,10 @@ const listenAddress = z
   .regex(ADDRESS, "must be HOST:PORT; use 0.0.0.0 for all addresses of this machine");
 const count = z.int().min(0);
 /** YAML 1.2 reads `on` and `off` as strings. They are accepted here, as in experiments. */
-const onByDefault = z
+const onOrOff = z
   .union([z.boolean(), z.enum(["on", "off"])], "must be true or false")
-  .transform((value) => value === true || value === "on")
-  .prefault(true);
+  .transform((value) => value === true || value === "on");
+const onByDefault = onOrOff.prefault(true);
 
 const placementFields = {
   dc: name
@@ -134,9 +134,8 @@ export const nodeConfigSchema = z
         "The memory for the caches and recently written data of all stores together, in bytes. " +
           "It replaces cacheBytes, and gives most of the memory to the data.",
       ),
-    scratch: z
-      .boolean()
-      .default(false)
+    scratch: onOrOff
+      .prefault(false)
       .describe(
         "Allows a power loss to destroy all data, whatever the durability setting. Intended " +
           "for benchmarks at durability os.",

@@ -3,7 +3,7 @@
 import path from "node:path";
 import type { EngineOptions, SettingSpecs } from "../engine.ts";
 import { EngineError } from "../errors.ts";
-import { readSettings } from "../options.ts";
+import { parseBoolean, readSettings } from "../options.ts";
 import { MARKER_NAME } from "../storage/folder.ts";
 import type { PlanSettings } from "./compaction/compaction-plan.ts";
 import {
@@ -66,7 +66,7 @@ const SIZE_RATIO_DEFAULT = 10;
 
 /** Whether the `tiered` setting is on, which is a legacy alias of `compaction: tiered`. */
 function isTiered({ settings: { tiered = false } }: SettingsInput): boolean {
-  return tiered === true || tiered === "true";
+  return parseBoolean(tiered) === true;
 }
 
 /** Returns the total size of the full upper levels as a percentage of the deepest level. */

@@ -4,6 +4,7 @@
 //     engines: [lsm, hashlog]
 //     value: [400, 1KiB]
 
+import { parseBoolean } from "../../../engines/options.ts";
 import fs from "node:fs";
 import path from "node:path";
 import type { Command } from "commander";
@@ -118,7 +119,7 @@ export class SavedCommand {
       }
       const option = findOption(name);
       const flag = option?.long ?? option?.short ?? `--${name}`;
-      if (option?.isBoolean()) return values[0] === "false" ? [] : [flag];
+      if (option?.isBoolean()) return parseBoolean(values[0]?.toLowerCase()) === false ? [] : [flag];
       return (isRepeatable(option) ? values : [values.join(",")]).flatMap((value) => [flag, value]);
     });
     return positionals.length === 0 ? args : [...args, "--", ...positionals];
