@@ -33,9 +33,8 @@ export function enableMemoryController(isOwnScope: boolean): void {
   const group = findWritableV2Group();
   if (group === undefined) return;
   for (let attempt = 0; attempt < MOVE_ATTEMPTS; attempt++) {
-    const members = readControlFile(path.join(group, "cgroup.procs")).split("\n").filter(Boolean);
-    const owner = findOwner(group, members, isOwnScope);
-    if (owner === undefined || !members.every((pid) => belongsTo(owner, pid))) return;
+    const members = listMovableMembers(group, isOwnScope);
+    if (members === undefined) return;
     try {
       const leaf = path.join(group, RUNNER_GROUP);
       fs.mkdirSync(leaf, { recursive: true });
@@ -46,6 +45,19 @@ export function enableMemoryController(isOwnScope: boolean): void {
       if ((error as NodeJS.ErrnoException).code !== "EBUSY") return;
     }
   }
+}
+
+/** Whether `enableMemoryController` would act, in a command that systemd has not restarted. */
+export function hasDelegatedGroup(): boolean {
+  const group = findWritableV2Group();
+  return group !== undefined && listMovableMembers(group, false) !== undefined;
+}
+
+/** Returns undefined unless the group is delegated, and all its processes may be moved. */
+function listMovableMembers(group: string, isOwnScope: boolean): string[] | undefined {
+  const members = readControlFile(path.join(group, "cgroup.procs")).split("\n").filter(Boolean);
+  const owner = findOwner(group, members, isOwnScope);
+  return owner !== undefined && members.every((pid) => belongsTo(owner, pid)) ? members : undefined;
 }
 
 /**

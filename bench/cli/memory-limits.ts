@@ -4,7 +4,7 @@ import fs from "node:fs";
 import { createMemoryGroup } from "../run/worker/trial-process.ts";
 import { canLimitMemory, explainNoLimit } from "../system/process/memory-group.ts";
 import { type Exit, UsageError } from "../system/usage.ts";
-import { isLimited, restartInCgroup, startDelegated } from "./restart.ts";
+import { canStartDelegated, isLimited, restartInCgroup, startDelegated } from "./restart.ts";
 
 /**
  * Rejects with UsageError if memory limits cannot be set. If the command had to be restarted to
@@ -14,6 +14,11 @@ export async function enableMemoryLimits(): Promise<Exit | undefined> {
   const exit = await startDelegated();
   if (exit === undefined && !canLimitMemory()) throw new UsageError(explainNoLimit());
   return exit as Exit | undefined;
+}
+
+/** Throws the UsageError with which `enableMemoryLimits` would reject, but restarts nothing. */
+export function checkCanEnableMemoryLimits(): void {
+  if (!canLimitMemory() && !canStartDelegated()) throw new UsageError(explainNoLimit());
 }
 
 /**

@@ -12,7 +12,7 @@ import {
   type MemoryGroup,
 } from "../system/process/memory-group.ts";
 import { killOnExit } from "../system/process/reaper.ts";
-import { enableMemoryController } from "./delegated-group.ts";
+import { enableMemoryController, hasDelegatedGroup } from "./delegated-group.ts";
 
 /**
  * Environment variable that is set in a process that systemd started with a delegated cgroup
@@ -49,6 +49,11 @@ export async function startDelegated(): Promise<number | undefined> {
     return (await restart((command) => [...launcher, ...command], DELEGATED_VARIABLE)) ?? 1;
   if (!canLimitMemory()) enableMemoryController(isOwnScope);
   return undefined;
+}
+
+/** Whether `startDelegated` has a way to obtain the permission. */
+export function canStartDelegated(): boolean {
+  return hasControlGroups() && (hasDelegatedGroup() || findScopeLauncher() !== undefined);
 }
 
 /** Returns the args that run a command in a delegated scope, if systemd can create one. */

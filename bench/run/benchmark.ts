@@ -18,8 +18,8 @@ export interface Session
    */
   readonly isDryRun: boolean;
   /**
-   * Obtains permission to set memory limits, and rejects if they cannot be set on this system. Does
-   * nothing in a dry run, or if no run has a limit.
+   * Obtains permission to set memory limits, and rejects if they cannot be set on this system. A
+   * dry run only warns. Does nothing if no run has a limit.
    */
   allowMemoryLimits(runs: readonly { readonly memoryBytes?: number | undefined }[]): Promise<void>;
   /**

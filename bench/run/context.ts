@@ -47,6 +47,6 @@ export interface BenchContext extends Omit<HostContext, "warn" | "onTrial"> {
   readonly earlier?: Result | undefined;
   /** Called when a build of drivers has ended or was stopped. It may throw to end the benchmark. */
   readonly onBuildEnd?: () => void;
-  /** Obtains permission to create cgroups, or rejects. */
-  readonly allowMemoryLimits: () => Promise<void>;
+  /** Obtains permission to create cgroups, or rejects. A dry run only asks whether it could. */
+  readonly allowMemoryLimits: (isDryRun: boolean) => Promise<void>;
 }

@@ -35,6 +35,8 @@ import type {
   Session,
 } from "./benchmark.ts";
 import type { BenchContext, MeasuredTrial } from "./context.ts";
+import { warnOfTinyCache } from "../spec/numbers.ts";
+import { checkRealRun } from "./dry-run.ts";
 import { createRunExecutor } from "./executor.ts";
 import { explainTrials } from "./explain-trials.ts";
 import type { JournalSession } from "./journal/journal-entry.ts";
@@ -70,7 +72,7 @@ export async function runBenchmark<Details>(
   const session = { ...createSession(context, resources, false), onTrial };
   let outcome: Outcome<Details>;
   try {
-    outcome = await measure(await method(session), session, context, trials);
+    outcome = await measure(await prepare(method, session), session, context, trials);
   } catch (error) {
     // Ignore cleanup errors, which would hide the original error.
     await resources.disposeAsync().catch(() => {});
@@ -103,11 +105,24 @@ export async function planBenchmark<T>(
   const resources = new AsyncDisposableStack();
   const session = createSession(context, resources, true);
   try {
-    const benchmark = await method(session);
+    const benchmark = await prepare(method, session);
     return await use(benchmark.plan, () => benchmark.describe(createScheduler(benchmark, session)));
   } finally {
     await resources.disposeAsync();
   }
+}
+
+/** Plans a benchmark, and makes the checks that all methods share. */
+async function prepare<Details>(
+  method: Method<Details>,
+  session: Session,
+): Promise<Benchmark<Details>> {
+  const benchmark = await method(session);
+  const { out } = session;
+  if (out !== undefined) await checkRealRun(session, () => guardReportFolder(out, benchmark));
+  const cacheSizes = new Set(benchmark.plan.runs.map(({ cacheBytes }) => cacheBytes));
+  for (const cacheBytes of cacheSizes) warnOfTinyCache(session, cacheBytes);
+  return benchmark;
 }
 
 function createSession(
@@ -132,7 +147,8 @@ function createSession(
     defer: (release) => resources.defer(release),
     allowMemoryLimits: async (runs) => {
       const hasLimit = runs.some(({ memoryBytes }) => memoryBytes !== undefined);
-      if (hasLimit && !isDryRun) await context.allowMemoryLimits();
+      if (!hasLimit) return;
+      await checkRealRun({ isDryRun, warn }, () => context.allowMemoryLimits(isDryRun));
     },
   };
 }
@@ -166,7 +182,6 @@ async function measure<Details>(
   trials: readonly MeasuredTrial[],
 ): Promise<Outcome<Details>> {
   const { out, explain, earlier, signal, emit, onState } = context;
-  if (out !== undefined) guardReportFolder(out, benchmark);
   const startedAtMs = wallClockMs();
   const environment = captureEnvironment(benchmark.dataParent);
   const repeats = earlier && getResultAddress(earlier);

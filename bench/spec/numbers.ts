@@ -18,7 +18,7 @@ import {
   TIME_UNITS,
   type Units,
 } from "../system/quantity.ts";
-import { parseList, UsageError } from "../system/usage.ts";
+import { parseList, UsageError, type WarningSink } from "../system/usage.ts";
 
 interface Range {
   /** Minimum, inclusive. */
@@ -49,6 +49,15 @@ export function parseRate(flag: string, text: string, range: Range): number {
 /** Parses a number that may be fractional, such as a ratio. Use `parseRate` for rates. */
 export function parseNumber(flag: string, text: string, range: Range): number {
   return validateNumber(flag, text, parseQuantity(text, COUNT_UNITS), range);
+}
+
+/** A smaller cache holds hardly one block, but as many mebibytes are a usual size. */
+const PLAUSIBLE_CACHE_BYTES_MIN = 16 * 1024;
+
+/** Warns of a size whose unit was probably forgotten. 0 means no cache in any unit. */
+export function warnOfTinyCache(sink: WarningSink, cacheBytes: number): void {
+  if (cacheBytes === 0 || cacheBytes >= PLAUSIBLE_CACHE_BYTES_MIN) return;
+  sink.warn(`the cache has only ${cacheBytes} bytes; if you meant MiB, write ${cacheBytes}MiB`);
 }
 
 export function parseBytes(flag: string, text: string, range: Range): number {

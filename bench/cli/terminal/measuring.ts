@@ -119,8 +119,9 @@ export async function runMeasuringCommand<Details>(
       if (interrupt.signal.aborted) throw new InterruptedBuildError();
       startNs = context.clock.now();
     },
-    allowMemoryLimits: async () => {
-      const { enableMemoryLimits } = await import("../memory-limits.ts");
+    allowMemoryLimits: async (isDryRun) => {
+      const { checkCanEnableMemoryLimits, enableMemoryLimits } = await import("../memory-limits.ts");
+      if (isDryRun) return checkCanEnableMemoryLimits();
       // A restarted process handles interrupts itself.
       const exit = await interrupt.suspend(enableMemoryLimits);
       if (exit !== undefined) throw new RestartedError(exit);

@@ -2,6 +2,9 @@
 // Each combination of listed values is one "question", and gets its own answer. The command cannot
 // be resumed, since each sample depends on the state that earlier trials left in the stores.
 
+import { checkRealRun } from "../../run/dry-run.ts";
+import { createRunExecutor } from "../../run/executor.ts";
+import { checkMemoryLimits } from "../../run/memory-limits.ts";
 import { isUnbuiltDriver } from "../../../engines/registry.ts";
 import { REOPEN } from "../../../reports/analysis/metrics/metrics.ts";
 import type { ChooseDocument } from "../../../reports/model/commands/choose.ts";
@@ -105,7 +108,7 @@ export async function prepareChoose(
     // The deadline is for measuring, so it starts again.
     timetable = new Timetable(session, spec.deadline);
   }
-  const stores = session.isDryRun ? undefined : openKeptStores(session, options.keep);
+  const stores = await openKeptStores(session, options.keep);
   const shared = { spec, options, session, stores, timetable };
   const { prepared, skipped } = await prepareQuestions(questions, shared);
   warnIfTooFewCores(
@@ -119,6 +122,11 @@ export async function prepareChoose(
   });
   const settings = prepared.map((each) => toTrialSettings(each, session));
   const rounds = await Promise.all(settings.map(planFirstRound));
+  // A real run checks the limits of each question when its turn comes.
+  if (session.isDryRun) {
+    const execute = createRunExecutor(session, { dataParent });
+    await checkRealRun(session, () => checkMemoryLimits(rounds.flat(), execute));
+  }
   return {
     dataParent,
     spec: CHOOSE_FIELDS.record(given, {

@@ -1,5 +1,6 @@
 // The method of `engines`: compares several stores under the same workload and durability.
 
+import { checkRealRun } from "../../run/dry-run.ts";
 import { isUnbuiltDriver } from "../../../engines/registry.ts";
 import { decodeRowHistogram } from "../../../reports/analysis/metrics/latencies.ts";
 import { withProperties } from "../../../reports/analysis/properties.ts";
@@ -140,14 +141,13 @@ function formatTitle({ suite, part }: SuiteRequest, { configurations, getName }:
 /** Plans the trials, and acquires their resources except in a dry run. */
 async function openStores(request: SuiteRequest, options: EnginesOptions, session: Session) {
   const { spec, part } = request;
-  const { isDryRun } = session;
   if (options.keep !== undefined) checkKeepOption(request);
   const { clients, cores = [1] } = part.load[0]!;
   const generators = checkCores(cores, Math.max(...clients), "--clients");
   await session.allowMemoryLimits(part.memory?.map((memoryBytes) => ({ memoryBytes })) ?? []);
-  const kept = isDryRun ? undefined : openKeptStores(session, options.keep);
+  const kept = await openKeptStores(session, options.keep);
   const dataParent = chooseDataParent(options, session);
-  if (!isDryRun) checkResumableFolder(session.out);
+  await checkRealRun(session, () => checkResumableFolder(session.out));
   if (spec.cold) checkColdCacheSupport(dataParent);
   const names = part.engine.map(({ name }) => name);
   await session.provideEngines(names);
@@ -157,7 +157,7 @@ async function openStores(request: SuiteRequest, options: EnginesOptions, sessio
   const all = { ...planRepeats(stores.configurations, protocol, part.seed), leftOut: [] };
   const runs = all.runs.map((run) => markVersion(run, names));
   const plan = replaceRuns(all, runs);
-  if (!isDryRun) await checkMemoryLimits(plan.runs, createRunExecutor(session, { dataParent }));
+  await checkRealRun(session, () => checkMemoryLimits(plan.runs, createRunExecutor(session, { dataParent })));
   warnIfTooFewCores(session, generators);
   const execute = createExecutor(session, { dataParent, seed: part.seed, stores: kept });
   return { stores, plan, served, dataParent, execute };

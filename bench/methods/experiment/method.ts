@@ -1,6 +1,7 @@
 // The method of `run`: measures every combination of the settings in an experiment, and evaluates
 // its claims.
 
+import { checkRealRun } from "../../run/dry-run.ts";
 import fs from "node:fs";
 import { isUnbuiltDriver, isVersionedDriver } from "../../../engines/registry.ts";
 import { nodeFileSystem } from "../../../engines/storage/machine.ts";
@@ -318,14 +319,15 @@ async function openExecutor(
 ): Promise<{ readonly execute: Executor; readonly source: LoadSource }> {
   const { dataParent, seed, allowCommands = false } = options;
   const { out } = session;
-  if (session.isDryRun) return { execute: createExecutor(session, { dataParent }), source: {} };
   const faults = listFaultCommands(plan.runs).map(({ args }) => formatCommand(redactCommand(args)));
-  if (!allowCommands) refuseCommands(options.file, faults);
-  checkResumableFolder(out);
+  if (!allowCommands) await checkRealRun(session, () => refuseCommands(options.file, faults));
+  await checkRealRun(session, () => checkResumableFolder(out));
   await session.allowMemoryLimits(plan.runs);
-  await checkMemoryLimits(plan.runs, createRunExecutor(session, { dataParent }));
-  if (out === undefined || !Journal.isIn(nodeFileSystem, out)) await probeStores(session, plan);
-  const stores = openKeptStores(session, options.keep);
+  await checkRealRun(session, () => checkMemoryLimits(plan.runs, createRunExecutor(session, { dataParent })));
+  const isResumed = out !== undefined && Journal.isIn(nodeFileSystem, out);
+  if (!isResumed && !session.isDryRun) await probeStores(session, plan);
+  const stores = await openKeptStores(session, options.keep);
+  if (session.isDryRun) return { execute: createExecutor(session, { dataParent }), source: {} };
   const source = { ...(await options.connect?.(plan)), allowsCommands: allowCommands };
   session.defer(() => source.agents?.close());
   return { execute: createExecutor(session, { dataParent, seed, source, stores }), source };

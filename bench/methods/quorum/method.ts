@@ -11,6 +11,7 @@
 // A survey chooses its next runs only from the rows measured so far. After an interruption it
 // therefore plans the same runs again, and finds the finished ones in the journal.
 
+import { checkRealRun } from "../../run/dry-run.ts";
 import os from "node:os";
 import { SettingsValidator } from "../../plan/settings-validator.ts";
 import { isUnbuiltDriver, loadEngine } from "../../../engines/registry.ts";
@@ -99,7 +100,7 @@ export async function prepareQuorum(
     );
   }
   await session.allowMemoryLimits(representativeRuns);
-  if (!session.isDryRun) checkResumableFolder(session.out);
+  await checkRealRun(session, () => checkResumableFolder(session.out));
   // A simulation has no data on disk.
   const dataParent = target === "sim" ? process.cwd() : checkDataFolder(session, "--dir", dir);
   if (cold) checkColdCacheSupport(dataParent);

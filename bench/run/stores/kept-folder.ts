@@ -7,7 +7,8 @@ import { checkDataFolder, checkFolder, warnAboutLeftovers } from "../../system/f
 import type { WarningSink } from "../../system/usage.ts";
 import { UsageError } from "../../system/usage.ts";
 import type { Session } from "../benchmark.ts";
-import { KeptStores } from "./kept-stores.ts";
+import { checkRealRun } from "../dry-run.ts";
+import { KeptStores, refuseForeignFiles } from "./kept-stores.ts";
 
 /** Returns the directory for all data. Throws UsageError as `checkFolder` does. */
 export function resolveDataFolder(
@@ -24,16 +25,17 @@ export function resolveDataFolder(
 
 /**
  * Opens the stores in the `--keep` directory, and closes them when the benchmark ends. Returns
- * undefined if `--keep` is not set.
+ * undefined if `--keep` is not set, and in a dry run.
  */
-export function openKeptStores(session: Session, keep: string | undefined): KeptStores | undefined {
+export async function openKeptStores(session: Session, keep: string | undefined): Promise<KeptStores | undefined> {
   if (keep === undefined) return undefined;
   const dir = path.resolve(keep);
-  // Skip the check for an existing directory: the check writes a file, and the directory may not
-  // belong to ringbench.
-  if (fs.statSync(dir, { throwIfNoEntry: false })?.isDirectory() !== true) {
-    checkFolder("--keep", keep);
-  }
+  await checkRealRun(session, () => {
+    // `checkFolder` writes a file, and an existing directory may not belong to ringbench.
+    if (fs.statSync(dir, { throwIfNoEntry: false })?.isDirectory()) refuseForeignFiles(dir);
+    else checkFolder("--keep", keep);
+  });
+  if (session.isDryRun) return undefined;
   const stores = new KeptStores(dir);
   session.defer(() => session.warn(stores.close()));
   warnAboutLeftovers(session, dir);

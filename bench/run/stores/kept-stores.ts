@@ -80,11 +80,7 @@ export class KeptStores {
   constructor(dir: string) {
     this.#dir = dir;
     makeFolders(dir);
-    const entries = fs.readdirSync(dir).filter((name) => name !== LOCK_NAME);
-    if (entries.length > 0 && !entries.includes(MARKER_FILE)) {
-      const problem = `--keep ${dir} contains files that ringbench did not create`;
-      throw new UsageError(`${problem}; use a new or empty directory`);
-    }
+    refuseForeignFiles(dir);
     this.#lock = lockFolder(dir);
     saveFile(
       path.join(dir, MARKER_FILE),
@@ -321,4 +317,12 @@ function getModifiedMs(...parts: string[]): number {
 function remove(dir: string): void {
   fs.rmSync(path.join(dir, DATA_FOLDER), { recursive: true, force: true });
   fs.rmSync(dir, { recursive: true });
+}
+
+/** Throws UsageError unless an existing folder is empty, or has kept stores. */
+export function refuseForeignFiles(dir: string): void {
+  const entries = fs.readdirSync(dir).filter((name) => name !== LOCK_NAME);
+  if (entries.length === 0 || entries.includes(MARKER_FILE)) return;
+  const problem = `--keep ${dir} contains files that ringbench did not create`;
+  throw new UsageError(`${problem}; use a new or empty directory`);
 }

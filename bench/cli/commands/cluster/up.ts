@@ -27,8 +27,7 @@ import {
   parseDataCentres,
   parseDuration,
   parseRate,
-  parseTimeIn,
-} from "../../../spec/numbers.ts";
+  parseTimeIn, warnOfTinyCache } from "../../../spec/numbers.ts";
 import { ActivityReader } from "../../../stores/cluster/activity-channel.ts";
 import { isEmpty } from "../../../stores/cluster/cluster-folder.ts";
 import {
@@ -223,6 +222,7 @@ async function checkEngineSettings(layout: ProcessClusterLayout): Promise<void> 
 
 async function runCluster(context: CliContext, flags: UpFlags): Promise<Exit> {
   const layout = parseClusterLayout(flags);
+  warnOfTinyCache(context, layout.nodeCacheBytes ?? layout.cacheBytes);
   const { dir } = flags;
   await provideNamedEngines(context, isCluster(dir) ? listNodeEngines(dir) : [layout.engine]);
   const lock = await lockPorts(context.timer, () => {

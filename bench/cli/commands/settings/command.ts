@@ -15,7 +15,7 @@ import type {
   SettingsDocument,
 } from "../../../../reports/model/engine-settings.ts";
 import { expandEngineGroups } from "../../../spec/engine-groups.ts";
-import { parseBytes } from "../../../spec/numbers.ts";
+import { parseBytes, warnOfTinyCache } from "../../../spec/numbers.ts";
 import { type Exit, UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
 import { provideNamedEngines } from "../../terminal/named-engines.ts";
@@ -50,6 +50,7 @@ export function createSettingsCommand(context: CliContext, _done: (exit: Exit) =
     .addHelpText("after", EXAMPLE)
     .action(async (given: readonly string[], flags: SettingsFlags) => {
       const cacheBytes = parseBytes("--cache", flags.cache, { min: 0 });
+      warnOfTinyCache(context, cacheBytes);
       const isReady = (name: string) => isBuiltInDriver(name) && isDriverBuilt(name);
       const names =
         given.length > 0
