@@ -4,10 +4,13 @@ import fs from "node:fs";
 import path from "node:path";
 import { EngineError } from "../../engines/errors.ts";
 import { quoteShellArg } from "../../reports/format.ts";
-import { findLeftoverDataDirs, makeFolders } from "./data-dir.ts";
+import { findExistingAncestor, findLeftoverDataDirs, makeFolders } from "./data-dir.ts";
 import { removeFolders } from "./process/resources.ts";
 import type { WarningSink } from "./usage.ts";
 import { UsageError } from "./usage.ts";
+
+/** Holds the reports and the temporary data of a command that names no other folder. */
+const DEFAULT_FOLDER = "results";
 
 /**
  * Resolves a result file, or a directory that contains one, to the path of the file. Throws
@@ -35,7 +38,14 @@ function suggestJoining(dir: string): string {
  */
 export function checkFolder(flag: string, given: string | undefined): void {
   if (given === undefined) return;
-  checkNoFile(flag, given);
+  // The default folder is rarely the value of a flag, and some commands have no flag for it.
+  const isDefault = path.normalize(given).split(path.sep)[0] === DEFAULT_FOLDER;
+  const name = isDefault ? given : `${flag} ${given}`;
+  const existing = findExistingAncestor(given);
+  if (!fs.statSync(existing).isDirectory()) {
+    const culprit = existing === given ? "it" : existing;
+    throw new UsageError(`cannot use ${name} as a directory: ${culprit} is a file`);
+  }
   let created: readonly string[] = [];
   try {
     created = makeFolders(given);
@@ -46,13 +56,24 @@ export function checkFolder(flag: string, given: string | undefined): void {
     fs.rmdirSync(probeDir);
   } catch (error) {
     const { code, message } = unwrapSystemError(error);
-    throw new UsageError(
-      `cannot write to ${flag} ${given} (${code ?? message}); choose another directory, or ` +
-        "check its permissions and the disk",
-    );
+    const problem = `cannot write to ${name} (${code ?? message})`;
+    const alternative = isDefault ? "work in another directory" : "choose another directory";
+    if (code !== "EACCES" && code !== "EPERM") {
+      throw new UsageError(`${problem}; ${alternative}, or check the disk`);
+    }
+    const cause = `${path.resolve(existing)} belongs to ${describeOwner(existing)}`;
+    throw new UsageError(`${problem}: ${cause}; ${alternative}, or change the owner or the permissions`);
   } finally {
     removeFolders(created);
   }
+}
+
+/** Node has no call for the name of another user. Users of a directory service keep their ID. */
+function describeOwner(file: string): string {
+  const { uid } = fs.statSync(file);
+  const users = fs.existsSync("/etc/passwd") ? fs.readFileSync("/etc/passwd", "utf8") : "";
+  const name = new RegExp(`^([^:\\n]+):[^:\\n]*:${uid}:`, "m").exec(users)?.[1];
+  return `user ${name ?? uid}`;
 }
 
 /** Returns the underlying operating system error, which may be wrapped in another error. */
@@ -70,8 +91,8 @@ export function checkDataFolder(
   flag: string,
   given: string | undefined,
 ): string {
-  checkFolder(flag, given ?? "results");
-  const parent = path.resolve(given ?? "results");
+  checkFolder(flag, given ?? DEFAULT_FOLDER);
+  const parent = path.resolve(given ?? DEFAULT_FOLDER);
   warnAboutLeftovers(context, parent);
   return parent;
 }
@@ -88,16 +109,6 @@ export function warnAboutLeftovers(context: WarningSink, parent: string): void {
   context.warn(
     `found ${description} left by a killed run; to remove ${pronoun}: rm -r ${args.join(" ")}`,
   );
-}
-
-function checkNoFile(flag: string, given: string): void {
-  for (let dir = path.resolve(given); ; dir = path.dirname(dir)) {
-    const found = fs.statSync(dir, { throwIfNoEntry: false });
-    if (found?.isDirectory() || dir === path.dirname(dir)) return;
-    if (found === undefined) continue;
-    const culprit = dir === path.resolve(given) ? "it" : dir;
-    throw new UsageError(`cannot use ${flag} ${given} as a directory: ${culprit} is a file`);
-  }
 }
 
 /**

@@ -1,5 +1,6 @@
 // Checks out and builds the two versions of an A/B test, and creates their measuring function.
 
+import { checkFolder } from "../../system/folders.ts";
 import fs from "node:fs";
 import path from "node:path";
 import type { Clock } from "../../../engines/storage/machine.ts";
@@ -68,6 +69,7 @@ function createPair(parent: string, setup: Setup) {
 }
 
 async function prepareRingbench(given: readonly string[], setup: Setup): Promise<PreparedAbTest> {
+  checkFolder("the folder", "results");
   const { pair, tempDir } = createPair(path.resolve("results"), setup);
   const { args, baseArgs, hasNewEngine } = await prepareModules(pair, given, tempDir);
   if (hasNewEngine)

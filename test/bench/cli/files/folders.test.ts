@@ -84,6 +84,24 @@ describe("a folder without permissions", () => {
     expect(err).toContain("(EACCES)");
     expect(err).toMatch(/; (choose another directory|run the command as)/);
   });
+
+  test.each([[QUICK], [["conform", "null"]], [["start"]]])(
+    "%j names the owner of results/, and no flag",
+    async (argv) => {
+      const project = fs.realpathSync(fs.mkdtempSync(path.join(dir, "project-")));
+      const results = path.join(project, "results");
+      fs.chmodSync(project, 0o755);
+      fs.mkdirSync(results, 0o555);
+      const originalDir = process.cwd();
+      process.chdir(project);
+      const { exit, err } = await runUnprivileged(...argv).finally(() => process.chdir(originalDir));
+      expect(exit, err).toBe(64);
+      expect(err).toContain("cannot write to results");
+      const { username, uid } = os.userInfo();
+      expect(err).toMatch(new RegExp(`${results} belongs to user (${username}|${uid});`));
+      expect(err).not.toContain("--");
+    },
+  );
 });
 
 describe("data left by a killed run", () => {
