@@ -110,12 +110,12 @@ interface ClusterSettings {
   /**
    * Whether nodes store hints for replicas that miss writes (docs/cluster/repair.md). Default: on.
    */
-  readonly hints?: OneOrMore<"off" | "on" | boolean> | undefined;
+  readonly hints?: OneOrMore<"off" | "on" | "false" | "true" | boolean> | undefined;
   /**
    * Whether nodes compare and repair replicas by themselves (docs/cluster/repair.md). Default: on,
    * but always off on target sim.
    */
-  readonly antiEntropy?: OneOrMore<"off" | "on" | boolean> | undefined;
+  readonly antiEntropy?: OneOrMore<"off" | "on" | "false" | "true" | boolean> | undefined;
 }
 
 interface KeyspaceSettings {
@@ -206,14 +206,14 @@ interface ConsistencySettings {
    * Speculative reads: a read that is slower than usual goes to one more replica. Requires fan-out
    * r. Default: off.
    */
-  readonly hedge?: OneOrMore<"off" | "on" | boolean> | undefined;
+  readonly hedge?: OneOrMore<"off" | "on" | "false" | "true" | boolean> | undefined;
   /** Read repair of stale replicas: background, blocking, off. Default: background. */
   readonly repair?: OneOrMore<"background" | "blocking" | "off"> | undefined;
   /**
    * One replica sends the value, and the others a hash. A mismatch costs a second round trip.
    * Default: on, unless repair is off.
    */
-  readonly digests?: OneOrMore<"off" | "on" | boolean> | undefined;
+  readonly digests?: OneOrMore<"off" | "on" | "false" | "true" | boolean> | undefined;
 }
 
 interface WorkloadSettings {
@@ -228,7 +228,7 @@ interface WorkloadSettings {
    * Runs the workloads in `name` one after another on one store, instead of each on its own. Stale
    * reads and lost writes are then not checked.
    */
-  readonly sequence?: boolean | undefined;
+  readonly sequence?: "off" | "on" | "false" | "true" | boolean | undefined;
   /** Records to load before measuring (not timed). Default: 10,000. */
   readonly records?: OneOrMore<number | string> | undefined;
   /**
@@ -244,7 +244,7 @@ interface WorkloadSettings {
    * Measure without warm-up, and with the store's files evicted from the page cache. The store is
    * reopened first. Requires Linux.
    */
-  readonly cold?: OneOrMore<boolean> | undefined;
+  readonly cold?: OneOrMore<"off" | "on" | "false" | "true" | boolean> | undefined;
   /**
    * Duration of the measured phase, such as 30s. Workloads that are not steady, such as fills, are
    * not ranked if it cuts their operations short.
@@ -345,11 +345,11 @@ interface LoadSettings {
    */
   readonly speed?: OneOrMore<number | string> | undefined;
   /** Writes wait until no compaction is due, to measure amplification in a steady state. */
-  readonly waitForCompactions?: OneOrMore<boolean> | undefined;
+  readonly waitForCompactions?: OneOrMore<"off" | "on" | "false" | "true" | boolean> | undefined;
   /** Puts per second of the extra client in readwhilewriting. Default: unlimited. */
   readonly writeRate?: OneOrMore<number | string> | undefined;
   /** With false, only throughput is measured, which saves reading the clock. Default: true. */
-  readonly recordLatency?: OneOrMore<boolean> | undefined;
+  readonly recordLatency?: OneOrMore<"off" | "on" | "false" | "true" | boolean> | undefined;
   /**
    * Finds the highest rate within a latency limit: {p99: 10ms}, or p50, p95, p999. `from` (1000)
    * is tried first; `tries` (12) limits the runs.

@@ -20,6 +20,7 @@ import { makeResult, type ResultInputs } from "../measure/result.ts";
 import { collectEngineDefaults } from "../plan/engine-defaults.ts";
 import { listLatencyInputs, listTraces } from "../plan/user-code.ts";
 import { collectModules, hashTraces } from "../plan/user-modules.ts";
+import { warnOfTinyCache } from "../spec/numbers.ts";
 import { readGateOrder } from "../system/gate-link.ts";
 import { holdPipedTraces } from "../system/input/piped-traces.ts";
 import { guardOutputs } from "../system/output/outputs.ts";
@@ -35,7 +36,6 @@ import type {
   Session,
 } from "./benchmark.ts";
 import type { BenchContext, MeasuredTrial } from "./context.ts";
-import { warnOfTinyCache } from "../spec/numbers.ts";
 import { checkRealRun } from "./dry-run.ts";
 import { createRunExecutor } from "./executor.ts";
 import { explainTrials } from "./explain-trials.ts";

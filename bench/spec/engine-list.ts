@@ -12,6 +12,7 @@ import {
   isCatalogDriver,
   isVersionedDriver,
   normaliseEngineName,
+  suggestEngine,
 } from "../../engines/registry.ts";
 import { isPath } from "../../engines/user-module.ts";
 import type { Store } from "../../reports/model/row/store.ts";
@@ -91,8 +92,9 @@ export function parseVariant(text: string): Variant {
   const [first = "", ...assignments] = text.trim().split(/\s+(?=[A-Za-z]\w*=)/);
   const [, name, named = ""] = LABELLED.exec(first) ?? [];
   // A setting that a comma has cut off its engine looks like a label, but is followed by no engine.
-  const [word = ""] = named.split(/[\s@]/);
-  const isKnown = isBuiltInEngine(word) || findDriverGroup(word) !== undefined;
+  const [word = ""] = named.split(/\s/);
+  const isKnown =
+    isBuiltInEngine(word) || (findDriverGroup(word) ?? suggestEngine(word)) !== undefined;
   const isEngine = isCatalogDriver(named) || isKnown || isPath(named) || /^(?:file:|@)/.test(named);
   const [label, engine] = isEngine ? [name, named] : [undefined, first];
   const [known = "", rest] = engine.split(/\s+/);
@@ -111,8 +113,7 @@ export function parseVariant(text: string): Variant {
     const at = assignment.indexOf("=");
     const name = assignment.slice(0, at);
     const value = assignment.slice(at + 1);
-    if (Object.hasOwn(settings, name))
-      throw new UsageError(`engine "${text}" sets ${name} twice`);
+    if (Object.hasOwn(settings, name)) throw new UsageError(`engine "${text}" sets ${name} twice`);
     settings[name] = parseSettingValues(`engine "${text}"`, name, value, true)[0]!;
     written[name] = value;
   }
@@ -155,11 +156,11 @@ export function parseVariants(entries: string | readonly string[]): Variant[] {
   return variants;
 }
 
-/** Parses `--engine` in a command that has only one engine. Throws UsageError. */
-export function parseSingleVariant(text: string): Variant {
+/** Parses an entry of `--engine`, whose commands show no labels. Throws UsageError. */
+export function parseUnlabelledVariant(text: string): Variant {
   const variant = parseVariant(text);
   if (variant.label === undefined) return variant;
-  const problem = `--engine "${text}": a label distinguishes engines, but here is only one`;
+  const problem = `--engine "${text}": this command takes no label`;
   throw new UsageError(`${problem}; remove "${variant.label}="`);
 }
 

@@ -62,7 +62,9 @@ export function checkFolder(flag: string, given: string | undefined): void {
       throw new UsageError(`${problem}; ${alternative}, or check the disk`);
     }
     const cause = `${path.resolve(existing)} belongs to ${describeOwner(existing)}`;
-    throw new UsageError(`${problem}: ${cause}; ${alternative}, or change the owner or the permissions`);
+    throw new UsageError(
+      `${problem}: ${cause}; ${alternative}, or change the owner or the permissions`,
+    );
   } finally {
     removeFolders(created);
   }

@@ -4,11 +4,11 @@
 //     engines: [lsm, hashlog]
 //     value: [400, 1KiB]
 
-import { parseBoolean } from "../../../engines/options.ts";
 import fs from "node:fs";
 import path from "node:path";
 import type { Command } from "commander";
 import { Document, visit } from "yaml";
+import { parseBoolean } from "../../../engines/options.ts";
 import { saveFile } from "../../../engines/storage/save-file.ts";
 import { findSimulatedEngine } from "../../costs/profile.ts";
 import { createExperimentError } from "../../spec/experiment-file.ts";
@@ -119,7 +119,8 @@ export class SavedCommand {
       }
       const option = findOption(name);
       const flag = option?.long ?? option?.short ?? `--${name}`;
-      if (option?.isBoolean()) return parseBoolean(values[0]?.toLowerCase()) === false ? [] : [flag];
+      if (option?.isBoolean())
+        return parseBoolean(values[0]?.toLowerCase()) === false ? [] : [flag];
       return (isRepeatable(option) ? values : [values.join(",")]).flatMap((value) => [flag, value]);
     });
     return positionals.length === 0 ? args : [...args, "--", ...positionals];

@@ -120,7 +120,9 @@ export async function runMeasuringCommand<Details>(
       startNs = context.clock.now();
     },
     allowMemoryLimits: async (isDryRun) => {
-      const { checkCanEnableMemoryLimits, enableMemoryLimits } = await import("../memory-limits.ts");
+      const { checkCanEnableMemoryLimits, enableMemoryLimits } = await import(
+        "../memory-limits.ts"
+      );
       if (isDryRun) return checkCanEnableMemoryLimits();
       // A restarted process handles interrupts itself.
       const exit = await interrupt.suspend(enableMemoryLimits);

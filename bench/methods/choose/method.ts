@@ -2,16 +2,17 @@
 // Each combination of listed values is one "question", and gets its own answer. The command cannot
 // be resumed, since each sample depends on the state that earlier trials left in the stores.
 
-import { checkRealRun } from "../../run/dry-run.ts";
-import { createRunExecutor } from "../../run/executor.ts";
-import { checkMemoryLimits } from "../../run/memory-limits.ts";
 import { isUnbuiltDriver } from "../../../engines/registry.ts";
 import { REOPEN } from "../../../reports/analysis/metrics/metrics.ts";
 import type { ChooseDocument } from "../../../reports/model/commands/choose.ts";
 import { createNote } from "../../../reports/model/row/row-notes.ts";
 import { describeScaleDown } from "../../../reports/text/choice/growth.ts";
+import type { PlannedRun } from "../../plan/planned-run.ts";
 import type { Benchmark, Measurement, PlanDescription, Session } from "../../run/benchmark.ts";
+import { checkRealRun } from "../../run/dry-run.ts";
+import { createRunExecutor } from "../../run/executor.ts";
 import { findSeedRule } from "../../run/journal/resume.ts";
+import { checkMemoryLimits } from "../../run/memory-limits.ts";
 import type { Scheduler } from "../../run/scheduler.ts";
 import { checkColdCacheSupport } from "../../run/stores/cold.ts";
 import { openKeptStores, resolveDataFolder } from "../../run/stores/kept-folder.ts";
@@ -122,11 +123,7 @@ export async function prepareChoose(
   });
   const settings = prepared.map((each) => toTrialSettings(each, session));
   const rounds = await Promise.all(settings.map(planFirstRound));
-  // A real run checks the limits of each question when its turn comes.
-  if (session.isDryRun) {
-    const execute = createRunExecutor(session, { dataParent });
-    await checkRealRun(session, () => checkMemoryLimits(rounds.flat(), execute));
-  }
+  if (session.isDryRun) await warnOfMemoryLimits(rounds.flat(), session, dataParent);
   return {
     dataParent,
     spec: CHOOSE_FIELDS.record(given, {
@@ -160,6 +157,12 @@ export async function prepareChoose(
       };
     },
   };
+}
+
+/** A real run checks the limits of each question only when it measures that question. */
+function warnOfMemoryLimits(runs: readonly PlannedRun[], session: Session, dataParent: string) {
+  const execute = createRunExecutor(session, { dataParent });
+  return checkRealRun(session, () => checkMemoryLimits(runs, execute));
 }
 
 async function readQuestions(given: Spec, dataParent: string, signal: AbortSignal) {

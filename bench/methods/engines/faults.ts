@@ -12,14 +12,19 @@ import type { FaultResult, FaultRow } from "../../../reports/model/commands/faul
 import { FAULT_NAMES, type FaultName } from "../../../reports/model/fault-kinds.ts";
 import { captureEnvironment } from "../../doctor/environment.ts";
 import { FAULT_SUITE_LIMITS } from "../../fault-suite/engine-child.ts";
+import { getFixtureOptions } from "../../fault-suite/store-fixture.ts";
 import { type FaultSuiteEngine, runFaultSuiteOnEngine } from "../../fault-suite/suite.ts";
+import { probeEngine } from "../../measure/store.ts";
 import { withEngineGroups } from "../../spec/engine-groups.ts";
-import { nameEngineAmong, parseVariants, parseSettings } from "../../spec/engine-list.ts";
+import {
+  formatVariant,
+  nameEngineAmong,
+  parseSettings,
+  parseVariants,
+  type Variant,
+} from "../../spec/engine-list.ts";
 import type { Spec } from "../../spec/fields.ts";
 import { parseCount } from "../../spec/numbers.ts";
-import { getFixtureOptions } from "../../fault-suite/store-fixture.ts";
-import { probeEngine } from "../../measure/store.ts";
-import { formatVariant, type Variant } from "../../spec/engine-list.ts";
 import { DataDir } from "../../system/data-dir.ts";
 import { checkDataFolder } from "../../system/folders.ts";
 import { parseChoice, parseList, UsageError, type WarningSink } from "../../system/usage.ts";
@@ -124,9 +129,11 @@ function formatEntry(variant: Variant): string {
 
 /** Rejects with ENGINE_OPTION. The suite itself reports any other failure of an engine. */
 async function checkSettings(engine: FaultSuiteEngine, durability: Durability, dataParent: string) {
-  if (Object.keys(engine.settings).length === 0) return;
+  const { specifier, settings } = engine;
+  if (Object.keys(settings).length === 0) return;
   try {
-    await probeEngine(engine.specifier, dataParent, getFixtureOptions({ ...engine, durability }));
+    const module = await loadEngine(specifier);
+    await probeEngine(specifier, dataParent, getFixtureOptions({ module, durability, settings }));
   } catch (error) {
     if (error instanceof EngineError && error.code === "ENGINE_OPTION") throw error;
   }

@@ -1,6 +1,5 @@
 // The method of `engines`: compares several stores under the same workload and durability.
 
-import { checkRealRun } from "../../run/dry-run.ts";
 import { isUnbuiltDriver } from "../../../engines/registry.ts";
 import { decodeRowHistogram } from "../../../reports/analysis/metrics/latencies.ts";
 import { withProperties } from "../../../reports/analysis/properties.ts";
@@ -13,6 +12,7 @@ import { type ExperimentPlan, planRepeats, replaceRuns } from "../../plan/plan.t
 import { SUITE_PROTOCOL } from "../../plan/protocol.ts";
 import { hashCode } from "../../plan/user-modules.ts";
 import type { Benchmark, Session } from "../../run/benchmark.ts";
+import { checkRealRun } from "../../run/dry-run.ts";
 import type { Executor } from "../../run/executor.ts";
 import { createExecutor, createRunExecutor } from "../../run/executor.ts";
 import { checkResumableFolder, findSeedRule, statFiles } from "../../run/journal/resume.ts";
@@ -157,7 +157,9 @@ async function openStores(request: SuiteRequest, options: EnginesOptions, sessio
   const all = { ...planRepeats(stores.configurations, protocol, part.seed), leftOut: [] };
   const runs = all.runs.map((run) => markVersion(run, names));
   const plan = replaceRuns(all, runs);
-  await checkRealRun(session, () => checkMemoryLimits(plan.runs, createRunExecutor(session, { dataParent })));
+  await checkRealRun(session, () =>
+    checkMemoryLimits(plan.runs, createRunExecutor(session, { dataParent })),
+  );
   warnIfTooFewCores(session, generators);
   const execute = createExecutor(session, { dataParent, seed: part.seed, stores: kept });
   return { stores, plan, served, dataParent, execute };

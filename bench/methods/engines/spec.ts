@@ -8,7 +8,7 @@ import { DB_BENCH } from "../../db-bench/program.ts";
 import { parseClusters, readClusterSettings } from "../../plan/parse-clusters.ts";
 import { findTimingProblem } from "../../plan/trace-timing.ts";
 import { CLUSTER_SETTINGS, type ClusterSpec } from "../../spec/cluster-fields.ts";
-import { parseVariants, parseSettingLists } from "../../spec/engine-list.ts";
+import { parseSettingLists, parseVariants } from "../../spec/engine-list.ts";
 import {
   type AcceptedSettings,
   type Field,
@@ -37,8 +37,7 @@ const CONCURRENT_WRITER = "readwhilewriting";
 export const SUITE_FIELDS: readonly Field[] = [
   {
     flag: "--engines <name,...>",
-    text:
-      'engines, such as "fjall@3.1.9,lsm compress=false", or groups: go, rust, c, native',
+    text: 'engines, such as "fjall@3.1.9,lsm compress=false", or groups: go, rust, c, native',
     default: "hashlog,lsm,memory,leveldb,rocksdb,lmdb,sqlite",
   },
   WORKLOAD,

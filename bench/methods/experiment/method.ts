@@ -1,7 +1,6 @@
 // The method of `run`: measures every combination of the settings in an experiment, and evaluates
 // its claims.
 
-import { checkRealRun } from "../../run/dry-run.ts";
 import fs from "node:fs";
 import { isUnbuiltDriver, isVersionedDriver } from "../../../engines/registry.ts";
 import { nodeFileSystem } from "../../../engines/storage/machine.ts";
@@ -18,6 +17,7 @@ import { EXPERIMENT_PROTOCOL } from "../../plan/protocol.ts";
 import { buildRecordedExperiment } from "../../plan/recorded-experiment.ts";
 import { listRivalCommands } from "../../plan/rivals.ts";
 import type { Benchmark, Measurement, Session } from "../../run/benchmark.ts";
+import { checkRealRun } from "../../run/dry-run.ts";
 import type { LoadSource } from "../../run/execute-trial.ts";
 import {
   createExecutor,
@@ -323,7 +323,9 @@ async function openExecutor(
   if (!allowCommands) await checkRealRun(session, () => refuseCommands(options.file, faults));
   await checkRealRun(session, () => checkResumableFolder(out));
   await session.allowMemoryLimits(plan.runs);
-  await checkRealRun(session, () => checkMemoryLimits(plan.runs, createRunExecutor(session, { dataParent })));
+  await checkRealRun(session, () =>
+    checkMemoryLimits(plan.runs, createRunExecutor(session, { dataParent })),
+  );
   const isResumed = out !== undefined && Journal.isIn(nodeFileSystem, out);
   if (!isResumed && !session.isDryRun) await probeStores(session, plan);
   const stores = await openKeptStores(session, options.keep);

@@ -1,11 +1,11 @@
 // Checks out and builds the two versions of an A/B test, and creates their measuring function.
 
-import { checkFolder } from "../../system/folders.ts";
 import fs from "node:fs";
 import path from "node:path";
 import type { Clock } from "../../../engines/storage/machine.ts";
 import { formatFirstNames, formatRoughly } from "../../../reports/format.ts";
 import { DataDir } from "../../system/data-dir.ts";
+import { checkFolder } from "../../system/folders.ts";
 import { planMeasuring, type RunOptions } from "./alternation/measuring-plan.ts";
 import { prepareCommand } from "./checkout/pair-command.ts";
 import { prepareModules } from "./checkout/pair-modules.ts";

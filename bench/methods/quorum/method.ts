@@ -11,18 +11,18 @@
 // A survey chooses its next runs only from the rows measured so far. After an interruption it
 // therefore plans the same runs again, and finds the finished ones in the journal.
 
-import { checkRealRun } from "../../run/dry-run.ts";
 import os from "node:os";
-import { SettingsValidator } from "../../plan/settings-validator.ts";
 import { isUnbuiltDriver, loadEngine } from "../../../engines/registry.ts";
 import type { QuorumDocument } from "../../../reports/model/commands/quorum.ts";
 import { findDurabilityProblem } from "../../plan/engine-limits.ts";
 import { formatFactors } from "../../plan/format-plan.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
 import { canShareCluster } from "../../plan/rounds.ts";
+import { SettingsValidator } from "../../plan/settings-validator.ts";
 import { listTraces } from "../../plan/user-code.ts";
 import { hashInputs } from "../../plan/user-modules.ts";
 import type { Benchmark, Session } from "../../run/benchmark.ts";
+import { checkRealRun } from "../../run/dry-run.ts";
 import type { LoadSource } from "../../run/execute-trial.ts";
 import { checkResumableFolder, readJournalPlan } from "../../run/journal/resume.ts";
 import type { Scheduler } from "../../run/scheduler.ts";

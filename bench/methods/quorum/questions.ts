@@ -8,7 +8,12 @@ import { DEFAULT_CENTRE } from "../../measure/loops/centres.ts";
 import { deduplicateRuns, type Factors } from "../../plan/factors.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
 import { combineFlags } from "../../spec/combine-lists.ts";
-import { checkLabels, formatVariant, markVersion, parseVariant, splitEngineName } from "../../spec/engine-list.ts";
+import {
+  formatVariant,
+  markVersion,
+  parseUnlabelledVariant,
+  splitEngineName,
+} from "../../spec/engine-list.ts";
 import { loadLatencyModel } from "../../spec/latency-model.ts";
 import {
   parseCount,
@@ -76,15 +81,14 @@ export async function parseQuestions(
   checkCombinationCount(values);
   const repeats = parseCount("--repeat", values.repeat ?? "1", { min: 1, max: REPEATS_MAX });
   const traces = new TraceCache();
-  const variants = [...new Set(parseList("--engine", values.engine))].map(parseVariant);
-  checkLabels(variants);
+  const variants = parseList("--engine", values.engine).map(parseUnlabelledVariant);
   const engines = [...new Set(variants.map(({ engine }) => engine))];
   const costs =
     values.target === "sim" ? await assignCosts(values.costs ?? "auto", engines) : undefined;
   const names = new Set(parseList("--workload", values.workload));
   const hasFiles = names.size > 1 && [...names].some((name) => findWorkloadKind(name) !== "name");
   const parsing = combineFlags(values, isList).map(async ({ flags }) => {
-    const { engine } = parseVariant(flags.engine);
+    const { engine } = parseUnlabelledVariant(flags.engine);
     const values = { ...flags, ...(costs && { costs: costs.get(engine)! }) };
     const planned = await planCombination(values, traces);
     const planRun = (quorum: Quorum) => {
@@ -118,7 +122,7 @@ export function getSharedFactors({ factors }: Question): Factors {
   return shared;
 }
 
-/** Returns the label of the engine, or else its name with its settings. */
+/** Returns the name of the engine, with the settings that the user gave it. */
 export function nameEngine({ run }: Question): string {
   return run.as ?? run.engine;
 }
@@ -206,8 +210,8 @@ async function planCombination(values: QuorumValues, traces: TraceCache) {
   );
   const { costs = "none" } = values;
   const conflicts = parseChoice("value of --conflicts", values.conflicts, CONFLICTS);
-  const variant = parseVariant(values.engine);
-  const as = variant.label ?? formatVariant(variant);
+  const variant = parseUnlabelledVariant(values.engine);
+  const as = formatVariant(variant);
   const planRun = (quorum: Quorum): PlannedRun => ({
     ...baseRun,
     index: 0,

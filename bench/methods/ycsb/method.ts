@@ -134,8 +134,11 @@ function describeConfig(
   compression: CompressionRatios,
 ): Record<string, unknown> {
   const { name, cluster } = runs[0]!.module;
+  const { engine, engineSettings } = runs[0]!.run;
+  const hasSettings = Object.keys(engineSettings).length > 0;
   return {
     phase,
+    ...(hasSettings && { engineSettings: { [engine]: engineSettings } }),
     ...mergeConfigs(
       runs.map(({ run: { durability, cacheBytes } }) => ({ durability, cacheBytes })),
     ),

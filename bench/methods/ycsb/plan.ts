@@ -11,7 +11,7 @@ import { listCoreWorkloadNotes } from "../../plan/sequence.ts";
 import { checkColdCacheSupport } from "../../run/stores/cold.ts";
 import { isLocalStoreName } from "../../run/stores/started-servers.ts";
 import { combineFlags } from "../../spec/combine-lists.ts";
-import { checkCores, parseSingleVariant } from "../../spec/engine-list.ts";
+import { checkCores, parseUnlabelledVariant } from "../../spec/engine-list.ts";
 import type { Spec } from "../../spec/fields.ts";
 import type { PartSettings } from "../../spec/table.ts";
 import { checkFolder } from "../../system/folders.ts";
@@ -64,7 +64,8 @@ export function planYcsb(
   given: Spec,
   explainProperty: ExplainProperty = () => undefined,
 ): YcsbPlan {
-  const variant = given.engine === undefined ? undefined : parseSingleVariant(String(given.engine));
+  const variant =
+    given.engine === undefined ? undefined : parseUnlabelledVariant(String(given.engine));
   const named = { ...given, ...(variant && { engine: variant.engine }) };
   const spec = YCSB_FIELDS[phase].withDefaults<YcsbSpec>(named);
   checkSpec(phase, spec);

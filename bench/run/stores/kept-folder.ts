@@ -27,7 +27,10 @@ export function resolveDataFolder(
  * Opens the stores in the `--keep` directory, and closes them when the benchmark ends. Returns
  * undefined if `--keep` is not set, and in a dry run.
  */
-export async function openKeptStores(session: Session, keep: string | undefined): Promise<KeptStores | undefined> {
+export async function openKeptStores(
+  session: Session,
+  keep: string | undefined,
+): Promise<KeptStores | undefined> {
   if (keep === undefined) return undefined;
   const dir = path.resolve(keep);
   await checkRealRun(session, () => {

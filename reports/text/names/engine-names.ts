@@ -47,7 +47,7 @@ function listShownSettings({ settings = {} }: Store, variants: readonly Store[])
   const all = variants.map((variant) => variant.settings ?? {});
   const names = [...new Set(all.flatMap(Object.keys))];
   const differing = names.filter((name) => new Set(all.map((each) => each[name])).size > 1);
-  const isWord = (value = "none") => /^(?!true$|false$|\d)[^=;\s]+$/.test(value);
+  const isWord = (value = "none") => /^(?!(?:true|false|on|off)$|\d)[^=;\s]+$/.test(value);
   const isSelfExplanatory =
     differing.length === 1 && all.every((each) => isWord(each[differing[0]!]));
   return (differing.length > 0 ? differing : names).flatMap((name) => {

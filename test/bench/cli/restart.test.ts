@@ -7,6 +7,7 @@ import { afterEach, expect, test, vi } from "vitest";
 import { enableMemoryLimits } from "../../../bench/cli/memory-limits.ts";
 import { fakeCgroups } from "../system/process/fake-cgroups.ts";
 import { newDir } from "./new-dir.ts";
+import { fakeCli } from "./run-cli.ts";
 
 const realSpawnSync = childProcess.spawnSync;
 
@@ -76,6 +77,21 @@ test.each<[string, Machine]>([
   expect(vi.mocked(spawn).mock.calls).toMatchObject([
     ["systemd-run", expect.arrayContaining(["--scope", "Delegate=yes"]), {}],
   ]);
+  expect(writes).toEqual([]);
+});
+
+test.each<[string, boolean, Machine]>([
+  ["without any rights", true, { group: PANE, members: [SHELL, SELF] }],
+  ["with systemd", false, { group: PANE, members: [SHELL, SELF], hasSystemd: true }],
+  ["in a container", false, { group: "/", members: [1, SHELL, SELF] }],
+])("%s, a dry run warns: %s, and restarts and moves nothing", async (_, isRefused, machine) => {
+  const writes = fakeMachine(machine);
+  const line = "engines --engines null --workload A --records 20 --durability memory --memory 1GB";
+  const { exit, err } = await fakeCli(...line.split(" "), "--dir", newDir(), "--dry-run", "--json");
+  expect(exit, err).toBe(0);
+  const warning = "a real run would be refused: a memory limit requires a delegated control group";
+  expect(err.includes(warning)).toBe(isRefused);
+  expect(vi.mocked(spawn).mock.calls.map(([program]) => program)).not.toContain("systemd-run");
   expect(writes).toEqual([]);
 });
 

@@ -295,6 +295,7 @@ faults: [{kind: command, run: ${args}, at: 1s, for: 2s, undo: [true]}]
   expect(refused.err).toContain(`would run \`${shown} '***'\`, \`true\`; use --allow-commands`);
   expect(fs.existsSync(path.join(dir, "out"))).toBe(false);
   const dry = await cli("run", file, "--dry-run");
+  expect(dry.err).toMatch(/a real run would be refused: .*; use --allow-commands/);
   expect(dry.out.replaceAll("\u202f", " ")).toContain(
     `\n  at 1.00 s: ${shown} hunter2\n  2.00 s later: true\n`,
   );

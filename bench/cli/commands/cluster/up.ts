@@ -3,14 +3,11 @@
 import type { ChildProcess } from "node:child_process";
 import fs from "node:fs";
 import os from "node:os";
-import { probeEngine } from "../../../measure/store.ts";
-import { parseSingleVariant } from "../../../spec/engine-list.ts";
-import { normaliseFlag } from "../../../spec/names.ts";
-import { divideCacheBytes } from "../../../../cluster/server/cache-budget.ts";
 import path from "node:path";
 import { Command, Option } from "commander";
 import type { ConflictMode } from "../../../../cluster/keyspace.ts";
 import { checkNodeEngine } from "../../../../cluster/node-engine.ts";
+import { divideCacheBytes } from "../../../../cluster/server/cache-budget.ts";
 import type { LoopbackServer } from "../../../../cluster/server/routes.ts";
 import { WAN_MS_MAX } from "../../../../cluster/transport/wan.ts";
 import { DURABILITIES } from "../../../../engines/engine.ts";
@@ -21,13 +18,18 @@ import { quoteShellArg } from "../../../../reports/format.ts";
 import type { ClusterUpDocument, StartedNode } from "../../../../reports/model/commands/cluster.ts";
 import { Random } from "../../../../workloads/random.ts";
 import { lockPorts } from "../../../faults/free-ports.ts";
+import { probeEngine } from "../../../measure/store.ts";
+import { parseUnlabelledVariant } from "../../../spec/engine-list.ts";
+import { normaliseFlag } from "../../../spec/names.ts";
 import {
   parseBytes,
   parseCount,
   parseDataCentres,
   parseDuration,
   parseRate,
-  parseTimeIn, warnOfTinyCache } from "../../../spec/numbers.ts";
+  parseTimeIn,
+  warnOfTinyCache,
+} from "../../../spec/numbers.ts";
 import { ActivityReader } from "../../../stores/cluster/activity-channel.ts";
 import { isEmpty } from "../../../stores/cluster/cluster-folder.ts";
 import {
@@ -159,7 +161,7 @@ function parseClusterLayout(flags: UpFlags): ProcessClusterLayout {
   );
   const durability = parseChoice("durability", flags.durability, DURABILITIES);
   const conflicts = parseChoice("value of --conflicts", flags.conflicts, CONFLICTS);
-  const { engine, settings } = parseSingleVariant(normaliseFlag("engine", flags.engine));
+  const { engine, settings } = parseUnlabelledVariant(normaliseFlag("engine", flags.engine));
   return {
     cluster: "ringbench",
     engine: normaliseEngineName(engine),

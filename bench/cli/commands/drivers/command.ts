@@ -11,10 +11,10 @@ import {
   OWN_DRIVER_ADVICE,
 } from "../../../../engines/drivers/catalog.ts";
 import { EngineError } from "../../../../engines/errors.ts";
+import { suggestEngine } from "../../../../engines/registry.ts";
 import type { DriverStatus } from "../../../../reports/model/commands/drivers.ts";
 import { quoteInput } from "../../../../workloads/nearest.ts";
 import { buildDriver } from "../../../drivers/build.ts";
-import { suggestEngine } from "../../../../engines/registry.ts";
 import { getDriverStatus, listDriverIds } from "../../../drivers/status.ts";
 import { omitRepeatedFixes } from "../../../drivers/tools.ts";
 import { inspectVersion } from "../../../drivers/versions.ts";

@@ -30,7 +30,7 @@ import {
 } from "../advice.ts";
 import { splitOutcome } from "../fan-out.ts";
 import { describeSmallerNearMiss, type Findings, hasRequirements } from "../findings.ts";
-import { nameEngine, countNodes, getSharedFactors, type Question } from "../questions.ts";
+import { countNodes, getSharedFactors, nameEngine, type Question } from "../questions.ts";
 import { getError, missesWithinError, nameError } from "../single-run.ts";
 import {
   describeClientChanges,

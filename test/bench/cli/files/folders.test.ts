@@ -94,7 +94,9 @@ describe("a folder without permissions", () => {
       fs.mkdirSync(results, 0o555);
       const originalDir = process.cwd();
       process.chdir(project);
-      const { exit, err } = await runUnprivileged(...argv).finally(() => process.chdir(originalDir));
+      const { exit, err } = await runUnprivileged(...argv).finally(() =>
+        process.chdir(originalDir),
+      );
       expect(exit, err).toBe(64);
       expect(err).toContain("cannot write to results");
       const { username, uid } = os.userInfo();

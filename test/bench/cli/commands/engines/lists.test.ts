@@ -104,9 +104,11 @@ test("an invalid combination is skipped, and the other combinations run", async 
   const loads = rows.map(({ cores, concurrency }) => `${cores} for ${concurrency}`);
   expect(loads).toEqual(["1 for 1", "1 for 2", "2 for 2"]);
   expect(err).toContain("skipping engine null: 2 load generators require at least 2 clients");
-  const memtables = ["--setting", "lsm.memtableBytes=64KiB,1MiB", "--cache", "1MiB"];
+  const memtables = ["--setting", "lsm.memtableBytes=64KiB,1MiB", "--cache", "1MiB,4MiB"];
   const lsm = await runEngines("--engines", "lsm", ...memtables);
-  expect(lsm.rows.map(({ engine }) => engine)).toEqual(["lsm memtableBytes=65536"]);
+  expect(lsm.rows.map(({ engine }) => engine)).toEqual(
+    [65_536, 65_536, 1_048_576].map((bytes) => `lsm memtableBytes=${bytes}`),
+  );
   expect(lsm.err).toContain("skipping engine lsm memtableBytes=1048576: conflicting settings");
 });
 

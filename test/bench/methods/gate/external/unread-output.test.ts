@@ -80,15 +80,18 @@ describe("an output with a result that was not read", () => {
     expect(compare(baseline, measure(1000)).verdict).toBe("insufficient");
   });
 
-  test.each([1000, 500])("cannot pass an A/B test if one later run has it, at %d ns", async (ns) => {
-    let count = 0;
-    const measurePair = createSequentialMeasurer(async (side) => {
-      count++;
-      return read(print((side === "head" ? ns : 1000) + count / 100, count === 4 ? UNREAD : ""));
-    });
-    const options = { ...OPTIONS, maxRuns: 20, decidesEach: true as const, measure: measurePair };
-    expect(await runAbTest(options)).toMatchObject({ verdict: "insufficient" });
-  });
+  test.each([1000, 500])(
+    "cannot pass an A/B test if one later run has it, at %d ns",
+    async (ns) => {
+      let count = 0;
+      const measurePair = createSequentialMeasurer(async (side) => {
+        count++;
+        return read(print((side === "head" ? ns : 1000) + count / 100, count === 4 ? UNREAD : ""));
+      });
+      const options = { ...OPTIONS, maxRuns: 20, decidesEach: true as const, measure: measurePair };
+      expect(await runAbTest(options)).toMatchObject({ verdict: "insufficient" });
+    },
+  );
 
   test("passes with a note if --format has excluded that result", () => {
     const set = measure(1000, "sum      time:   [1.0 ns 2.0 ns 3.0 ns]\n", "go");
