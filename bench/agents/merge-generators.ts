@@ -67,6 +67,7 @@ export function mergeGenerators(
   return {
     ...first,
     ...mergeThreads(outcomes),
+    ...(outcomes.some(({ isHeldUp }) => isHeldUp) && { isHeldUp: true as const }),
     // All generators begin measuring at the same time, and the run ends when the last one finishes.
     elapsedNs: Math.max(...outcomes.map(({ elapsedNs }) => elapsedNs)),
     rateNs: Math.max(...outcomes.map(({ elapsedNs, rateNs = elapsedNs }) => rateNs)),

@@ -176,6 +176,8 @@ export interface RunOutcome extends Recording {
   readonly threads?: number;
   /** See `Row`. */
   readonly nativeClients?: "threads" | "goroutines";
+  /** See `Row`. */
+  readonly isHeldUp?: true;
   /** The costs of the native clients' generator, for callers that have no `watch`. */
   readonly harness?: { readonly cpuNs: number; readonly residentBytes: number };
 }
@@ -534,7 +536,7 @@ class Phase {
     const nowNs = this.#stopwatch.stop();
     const interrupted = this.#options.signal.aborted;
     this.#collect();
-    const { notes: nativeNotes = [], harness } = this.#native?.evaluate(nowNs) ?? {};
+    const { notes: nativeNotes = [], harness, isHeldUp } = this.#native?.evaluate(nowNs) ?? {};
     const watched = this.#options.watch?.end();
     const recording = this.#recorder.finish(nowNs);
     if (recording.operations === 0 && this.#timeIsUp) {
@@ -571,6 +573,7 @@ class Phase {
       notes: [...this.#notes, ...nativeNotes, ...(this.#target.notes?.() ?? [])],
       watched,
       ...(harness && watched === undefined && { harness }),
+      ...(isHeldUp && { isHeldUp }),
       ...(this.#target.storeCalls && { storeCalls: { ...this.#target.storeCalls } }),
       ...(meanValueBytes !== undefined && { meanValueBytes }),
       ...(leftOutShare > 0 && { leftOutShare }),

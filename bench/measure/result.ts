@@ -223,6 +223,7 @@ export function makeRow(
     ...(lostAgents.length === 0 ? {} : { lostAgents }),
     ...(outcome.threads !== undefined && { threads: outcome.threads }),
     ...(outcome.nativeClients !== undefined && { nativeClients: outcome.nativeClients }),
+    ...(outcome.isHeldUp && { isHeldUp: true as const }),
     elapsedNs,
     ...(rateNs !== elapsedNs && { rateNs }),
     opsPerSec: rateNs > 0 ? (succeeded * 1e9) / rateNs : 0,

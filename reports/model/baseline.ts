@@ -50,6 +50,8 @@ export const baselineSchema = z.object({
       metrics: z.record(z.string(), z.array(z.number())).default({}),
       /** The latencies without what a late load generator may have added, where they differ. */
       floors: z.record(z.string(), z.array(z.number().positive())).optional(),
+      /** The rates that are only lower bounds, because the load generator held up the clients. */
+      heldUp: z.array(z.string()).optional(),
       /** The part of a metric that is the overhead of a driver, where tables show it. */
       driverShares: z.record(z.string(), z.number().min(0).max(1)).optional(),
       /** The metrics that an earlier release would have measured differently. */

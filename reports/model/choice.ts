@@ -32,6 +32,8 @@ const trialsNeededSchema = z.object({
   secondsNeeded: z.number().positive().optional(),
   /** No number of trials would do, because the overhead of a driver can explain the lead. */
   isWithinOverhead: z.literal(true).optional(),
+  /** No number of trials would do, because the rate of one engine is only a lower bound. */
+  isHeldUp: z.literal(true).optional(),
 });
 
 /**

@@ -360,6 +360,8 @@ const rowSchema = z.object({
   sharedData: z.literal(true).optional(),
   /** The kind of a driver's clients; absent if JavaScript ran between their operations. */
   nativeClients: z.enum(["threads", "goroutines"]).optional(),
+  /** Set if the load generator held up these clients, so that their rate is only a lower bound. */
+  isHeldUp: z.literal(true).optional(),
   /** Statistics for each load generator, if there were several. */
   generators: z
     .array(

@@ -198,6 +198,8 @@ export interface ComparedEntry {
   readonly metrics: readonly ComparedValues[];
   /** For a simulation with costs: the relative error of its model, for each metric. */
   readonly modelErrors?: readonly number[];
+  /** If the clients were held up: whether the values of each metric are only lower bounds. */
+  readonly lowerBounds?: readonly boolean[];
 }
 
 /** `runs` alternates repeat numbers and values. `problem` says why the values are unusable. */

@@ -1,5 +1,6 @@
 // Formats comparisons as text, so that all outputs state a verdict in the same way.
 
+import { HELD_UP } from "../analysis/metrics/held-up.ts";
 import { PRACTICAL_SECONDS_MAX } from "../analysis/practical-time.ts";
 import {
   type Comparison,
@@ -14,10 +15,20 @@ export const WITHIN_MODEL_ERROR = "the difference is within the model's error";
 export const IN_PRACTICAL_TIME = `in ${PRACTICAL_SECONDS_MAX / 60} minutes`;
 export const TOO_SMALL = `the difference is too small to resolve ${IN_PRACTICAL_TIME}`;
 
-interface OpenComparison
-  extends Pick<Comparison, "runsNeeded" | "isWithinOverhead" | "isWithinModelError"> {
+type Obstacles = {
+  readonly [Name in "isWithinOverhead" | "isWithinModelError" | "isHeldUp"]?: true | undefined;
+};
+
+interface OpenComparison extends Obstacles, Pick<Comparison, "runsNeeded"> {
   /** The rival, if one entry is compared with several. */
   readonly name?: string;
+}
+
+/** Returns why no number of runs would give a verdict; undefined if more runs may give one. */
+export function explainWithheldVerdict(comparison: Obstacles): string | undefined {
+  if (comparison.isHeldUp) return HELD_UP;
+  if (comparison.isWithinOverhead) return WITHIN_OVERHEAD;
+  return comparison.isWithinModelError && WITHIN_MODEL_ERROR;
 }
 
 /** Returns `1.98 to 2.10`. */
@@ -38,9 +49,7 @@ export function describeRunsNeeded(
   repeatSeconds: number,
   noun = "runs",
 ): string {
-  const byReason = Map.groupBy(comparisons, ({ isWithinOverhead, isWithinModelError }) => {
-    return isWithinOverhead ? WITHIN_OVERHEAD : isWithinModelError ? WITHIN_MODEL_ERROR : undefined;
-  });
+  const byReason = Map.groupBy(comparisons, explainWithheldVerdict);
   const parts = [...byReason].map(([reason, same]) => {
     const text = reason ?? describeMissingRuns(same, repeatSeconds, noun);
     if (byReason.size === 1) return text;

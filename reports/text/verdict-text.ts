@@ -1,6 +1,7 @@
 // States the verdicts of analysis/verdict.ts. For runs with faults, it describes what each store
 // lost instead (survival.ts).
 
+import { explainWithheldVerdict } from "./comparison-text.ts";
 import { type ComparisonSet, type Group, measuresHarness } from "../analysis/groups.ts";
 import { OPS_PER_SEC } from "../analysis/metrics/metrics.ts";
 import { DEFAULT_ERROR_RATE } from "../analysis/statistics/compare.ts";
@@ -83,7 +84,7 @@ function nameLatency({ metric }: SetVerdict): string | undefined {
 /** Returns the one sentence on the lead, which is also the headline of a report. */
 export function describeSetLead(verdict: SetVerdict, lead: SetLead, isDoubtful = false): string {
   const { outcome, leader, next, equivalent, isMixed } = lead;
-  const { ratio, interval, isWithinOverhead, isWithinModelError } = lead.margin;
+  const { ratio, interval } = lead.margin;
   const margin = { over: getName(next), ratio, interval, latency: nameLatency(verdict) };
   const hasUnranked = verdict.excluded.some(({ group }) => !measuresHarness(group.subject));
   const scope = hasUnranked ? " of those ranked" : "";
@@ -95,8 +96,8 @@ export function describeSetLead(verdict: SetVerdict, lead: SetLead, isDoubtful =
   }
   const obstacle = isDoubtful
     ? "that may be chance among so many comparisons"
-    : (isWithinOverhead && WITHIN_OVERHEAD) || (isWithinModelError && WITHIN_MODEL_ERROR);
-  return describeOpenLead(getName(leader), margin, obstacle || undefined, !isMixed);
+    : explainWithheldVerdict(lead.margin);
+  return describeOpenLead(getName(leader), margin, obstacle, !isMixed);
 }
 
 function describeRest(verdict: SetVerdict, lead: SetLead): string[] {
@@ -174,7 +175,7 @@ export function summarizeSetLeads(verdicts: readonly SetVerdict[]): string {
     const workload = verdict.set.title;
     if (lead === undefined) return { workload, outcome: "unranked", leader: undefined };
     const leaders = [lead.leader, ...(lead.outcome === "tie" ? lead.equivalent : [])];
-    const isWithheld = lead.margin.isWithinOverhead || lead.margin.isWithinModelError || false;
+    const isWithheld = explainWithheldVerdict(lead.margin) !== undefined;
     const leader = formatNames(leaders.map(getName).sort());
     return { workload, outcome: lead.outcome, isWithheld, leader };
   });

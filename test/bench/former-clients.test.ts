@@ -8,13 +8,10 @@ import { CHANGE_POINT_DEFAULTS } from "../../bench/measure/steadiness/change-poi
 import { evaluateReproduction } from "../../bench/methods/claims/reevaluate.ts";
 import { runAbTest } from "../../bench/methods/gate/ab-test.ts";
 import { addToHistory, readHistory } from "../../bench/methods/gate/history/run-history.ts";
-import { findTrends, formatTrendHeadline } from "../../bench/methods/gate/history/trend.ts";
-import {
-  formatBaseline,
-  mergeRuns,
-  parseBaseline,
-  toRunSet,
-} from "../../bench/methods/gate/run-set.ts";
+import { findTrends } from "../../bench/methods/gate/history/trend.ts";
+import { formatTrendHeadline } from "../../bench/methods/gate/history/trend-output.ts";
+import { mergeRuns, toRunSet } from "../../bench/methods/gate/run-set.ts";
+import { formatBaseline, parseBaseline } from "../../bench/methods/gate/baseline-file.ts";
 import { DEFAULT_RULES } from "../../bench/methods/gate/verdict/comparison.ts";
 import { evaluateRunSets } from "../../bench/methods/gate/verdict/evaluation.ts";
 import { parseMetricRequest } from "../../bench/methods/gate/verdict/metric-request.ts";

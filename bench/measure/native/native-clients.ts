@@ -219,7 +219,7 @@ export class NativeClients implements Disposable {
     const generatorNs = now.harnessCpuNs - this.#before.harnessCpuNs;
     const harness = { cpuNs: Math.round(generatorNs), residentBytes: pool.residentBytes };
     // The rate of any other load is an input, and `lateness.ts` evaluates an open loop.
-    if (offer.kind === "open" || offer.thinkMs) return { notes: [], harness };
+    if (offer.kind === "open" || offer.thinkMs) return { notes: [], harness, isHeldUp: false };
     const elapsedNs = nowNs - this.#loop.startNs;
     const cores = os.availableParallelism();
     const processCpuNs = now.processCpuNs - this.#before.processCpuNs;
@@ -227,13 +227,14 @@ export class NativeClients implements Disposable {
     const lacksCore = isSaturated && pool.threadCount >= cores;
     const takenNs = pool.mode === Mode.lent ? generatorNs : lacksCore ? generatorNs / cores : 0;
     const lostNs = Math.max(takenNs, this.#loop.starvedNs);
+    const isHeldUp = lostNs > LOST_SHARE_MAX * elapsedNs;
     const { orderedNs } = this.#loop;
     // While the cores are busy, a client that waits only leaves its core to another.
     const notes = [
-      ...(lostNs > LOST_SHARE_MAX * elapsedNs ? [this.#createGeneratorNote()] : []),
+      ...(isHeldUp ? [this.#createGeneratorNote()] : []),
       ...(!isSaturated && orderedNs > LOST_SHARE_MAX * elapsedNs ? [ORDER_NOTE] : []),
     ];
-    return { notes, harness };
+    return { notes, harness, isHeldUp };
   }
 
   /** Returns some of the clients, for a check after the phase. */

@@ -3,6 +3,8 @@
 // region is a range of values (checks.ts), and a cell is a set of runs with identical settings
 // (cells.ts).
 
+import { allowForLowerBounds } from "../../../reports/analysis/statistics/compare.ts";
+import { HELD_UP } from "../../../reports/analysis/metrics/held-up.ts";
 import { ACROSS_SPLIT, getBlockKey, isAcrossSplit } from "../../../reports/analysis/blocks.ts";
 import { computeSpread } from "../../../reports/analysis/groups.ts";
 import { computeFloor } from "../../../reports/analysis/metrics/late-generator.ts";
@@ -103,10 +105,11 @@ export class ClaimChecker {
     const allowForModel = (bounds: Interval) =>
       hasRival(check) ? allowForModelError(bounds, samples, rival) : bounds;
     const widened = allowForModel(withOverhead);
-    const verdict = decide(widened, region, allowed);
+    const verdict = decide(allowForLowerBounds(widened, samples, rival), region, allowed);
     const isWithinOverhead =
       decide(withOverhead, region, allowed) !== decide(interval, region, allowed);
     const explainUndecided = () => {
+      if (verdict !== decide(widened, region, allowed)) return HELD_UP;
       if (isWithinOverhead) return WITHIN_OVERHEAD;
       const [low, high] = allowForModel([measured, measured]);
       if (low < high && decide([low, high], region, allowed) === "undecided")

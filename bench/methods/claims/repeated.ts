@@ -11,6 +11,7 @@
 // `latency` of simulated clusters, the default consistency levels of other databases, or defaults
 // that differ between its runs.
 
+import { HELD_UP } from "../../../reports/analysis/metrics/held-up.ts";
 import {
   AGREEMENT_CLAIM,
   CLAIM_VERDICT_BY_OUTCOME,
@@ -227,6 +228,7 @@ function readRuns(set: ComparisonSet) {
     const { subject, rows } = group;
     const samples = readSamples(rows, metric);
     if (samples.latenessFactor !== undefined) return [subject.name, LATE_GENERATOR];
+    if (samples.isLowerBound) return [subject.name, HELD_UP];
     const runs = [...samples];
     if (ranked.has(group) && runs.every(([, value]) => value > 0)) {
       return [subject.name, runs.map(([run, value]) => [run, roundValue(value)])];

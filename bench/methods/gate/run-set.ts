@@ -2,6 +2,7 @@
 //
 // A run set is read from a result or from a baseline file, which stores only this data.
 
+import { hasLowerBounds, isMostlyHeldUp } from "../../../reports/analysis/metrics/held-up.ts";
 import { type AdapterRevisions, listAdapterRevisions } from "../../../reports/analysis/bindings.ts";
 import { getClientMethod } from "../../../reports/analysis/client-method.ts";
 import {
@@ -121,6 +122,8 @@ export interface MetricRuns {
   readonly values: readonly number[];
   /** The values without what a late load generator may have added. Absent if they are the same. */
   readonly floors?: readonly number[];
+  /** Whether the values are only lower bounds (metrics/held-up.ts). */
+  readonly isHeldUp?: true | undefined;
   /** From `findDriverShare`. */
   readonly driverShare?: number | undefined;
   /** Whether an earlier release would have measured other values (metrics/revisions.ts). */
@@ -338,7 +341,10 @@ export function mergeRuns(sets: readonly RunSet[]): RunSet {
       (runs) => summarizeRuns({ ...runs, values: runs.floors ?? runs.values }) ?? [],
     );
     const late = all.some((runs) => runs.floors) && { floors };
-    return { ...all[0]!, values, worstRepeats, ...late, ...failed, ...(problem && { problem }) };
+    const { isHeldUp: _, ...first } = all[0]!;
+    const heldUp = isMostlyHeldUp(all) && { isHeldUp: true as const };
+    const doubts = { ...late, ...heldUp, ...failed, ...(problem && { problem }) };
+    return { ...first, values, worstRepeats, ...doubts };
   });
   const leftOut = sets.flatMap((set) => set.leftOut);
   // Each run would repeat the same parts with other numbers.
@@ -395,6 +401,7 @@ function readGroup(subject: string, metrics: readonly Metric[], group: Group): M
       ...createMetricLabels(subject, metric),
       values,
       ...(driverShare && { driverShare }),
+      ...(hasLowerBounds(measured, metric) && { isHeldUp: true as const }),
       ...(redefined.includes(metric.name) && { isRedefined: true as const }),
       ...(floors.some((floor, run) => floor < values[run]!) && { floors }),
       ...(problem && { problem }),
@@ -421,7 +428,7 @@ function getFailureCounting({ errors, succeeded }: Row): FailedOperations {
  * Combines how several runs count failed operations. The value that comes last in
  * `FAILED_OPERATIONS` wins.
  */
-function combineFailureCounting(all: readonly FailedOperations[]): Pick<MetricRuns, "failed"> {
+export function combineFailureCounting(all: readonly FailedOperations[]): Pick<MetricRuns, "failed"> {
   const failed = FAILED_OPERATIONS.findLast((counting) => all.includes(counting)) ?? "none";
   return failed === "none" ? {} : { failed };
 }
@@ -476,121 +483,4 @@ function describeMachine(environment: Environment): Record<string, string> {
     "file system": fileSystem ?? "unknown",
     Node: `Node ${node}`,
   };
-}
-
-/**
- * Significant digits in a baseline. The variation between runs is far larger than this rounding.
- */
-const DIGITS = 5;
-
-export function isBaseline(value: unknown): boolean {
-  return (value as { kind?: unknown } | null)?.kind === BASELINE_KIND;
-}
-
-/**
- * Formats a baseline file: only the values that a gate needs, with one line per group, so that it
- * is small enough to commit. Fields may be added to the format; any other change requires a new
- * version. In each group, `figures` holds the speed metrics and `metrics` holds the rest.
- */
-export function formatBaseline(set: RunSet): string {
-  const { metrics, assumptions: _, output: __, warnings: ___, ...metadata } = set;
-  const groups = Object.entries(Object.groupBy(metrics, ({ of }) => of)).map(([of, group]) => {
-    const [{ conditions, failed = "none" }] = group as [MetricRuns];
-    const list = (isSpeedGroup: boolean) => {
-      const selected = group!.filter(
-        ({ metricName }) => isSpeedMetric(metricName) === isSpeedGroup,
-      );
-      return Object.fromEntries(selected.map((runs) => [runs.metricName, roundValues(runs)]));
-    };
-    const late = group!.flatMap((runs) => {
-      return runs.floors ? [[runs.metricName, roundValues({ ...runs, values: runs.floors })]] : [];
-    });
-    const floors = late.length > 0 && { floors: Object.fromEntries(late) };
-    const shares = group!.flatMap(({ metricName, driverShare }) => {
-      return driverShare ? [[metricName, Number(driverShare.toPrecision(DIGITS))]] : [];
-    });
-    const redefined = group!.flatMap((runs) => (runs.isRedefined ? runs.metricName : []));
-    const more = {
-      ...floors,
-      ...(redefined.length > 0 && { redefined }),
-      ...(shares.length > 0 && { driverShares: Object.fromEntries(shares) }),
-    };
-    return { of, conditions, failed, figures: list(true), metrics: list(false), ...more };
-  });
-  const header = {
-    kind: BASELINE_KIND,
-    baselineVersion: BASELINE_VERSION,
-    ...metadata,
-    leftOut: set.leftOut.map(({ text }) => text),
-    latencyUnit: "ns",
-  };
-  const lines = groups.map((group) => `    ${JSON.stringify(group)}`);
-  const headerText = JSON.stringify(header, null, 2).slice(0, -2);
-  return `${headerText},\n  "groups": [\n${lines.join(",\n")}\n  ]\n}\n`;
-}
-
-/**
- * @param value parsed JSON of the file
- * @throws ReportError REPORT_SCHEMA if the file is damaged, or has an unsupported version or unit
- */
-export function parseBaseline(value: unknown, file: string): RunSet {
-  const parsed = baselineSchema.safeParse(value);
-  if (!parsed.success) {
-    const [issue] = parsed.error.issues;
-    const field = issue!.path.join(".");
-    throw new ReportError("REPORT_SCHEMA", `${file}: ${field}: ${issue!.message}`, field);
-  }
-  const {
-    kind: _,
-    baselineVersion: __,
-    latencyUnit,
-    groups,
-    commit,
-    gate,
-    lacksTrailer,
-    ...metadata
-  } = parsed.data;
-  if (latencyUnit !== "ns") {
-    const message =
-      `${file}: latencies must be in ns, got ` + `${latencyUnit}; create the baseline again`;
-    throw new ReportError("REPORT_SCHEMA", message, "latencyUnit");
-  }
-  const metrics = groups.flatMap(({ of, conditions, failed, ...group }) => {
-    const stored = new Map(Object.entries({ ...group.metrics, ...group.figures }));
-    const isOpenLoop = conditions.some(isOpenLoopCondition);
-    // The key order in the file is ignored, so that tools that sort JSON keys cannot change which
-    // metrics are selected.
-    return listMetrics(isOpenLoop, [...stored.keys()]).flatMap((metric): MetricRuns[] => {
-      const values = stored.get(metric.name);
-      if (values === undefined) return [];
-      const floors = group.floors?.[metric.name];
-      const driverShare = group.driverShares?.[metric.name];
-      return [
-        {
-          ...createMetricLabels(of, metric),
-          conditions,
-          values,
-          ...(floors?.length === values.length && { floors }),
-          ...(driverShare && { driverShare }),
-          ...(group.redefined?.includes(metric.name) && { isRedefined: true }),
-          ...combineFailureCounting([failed]),
-        },
-      ];
-    });
-  });
-  return {
-    ...metadata,
-    ...(commit === undefined ? {} : { commit }),
-    ...(gate === undefined ? {} : { gate }),
-    ...(lacksTrailer && { lacksTrailer }),
-    // No release makes a baseline of runs with wrong work.
-    leftOut: metadata.leftOut.map(createLostRun),
-    metrics,
-  };
-}
-
-/** Counts and fractions are not rounded, because a limit such as 99.9999 % needs every digit. */
-function roundValues({ unit, values }: MetricRuns): readonly number[] {
-  if (unit === "count" || unit === "number" || unit === "share") return values;
-  return values.map((value) => Number(value.toPrecision(DIGITS)));
 }

@@ -103,7 +103,7 @@ export function findPairLead(
 
 /** Why the intervals of a leader do not say how far it can be behind the best engine. */
 export interface LeadObstacle {
-  readonly kind: "not measured" | "no sustained run" | "durability" | "overhead" | "slowed down";
+  readonly kind: "not measured" | "no sustained run" | "durability" | "overhead" | "held up" | "slowed down";
   readonly engines: readonly string[];
 }
 
@@ -147,6 +147,7 @@ function findPairLossBound(choice: RankedChoice, leader: string, other: string):
   const lead = findPairLead(choice, leader, other);
   if (lead === undefined) return { obstacle: { kind: "durability", engines } };
   const open = inconclusive.find(({ ahead, behind }) => isPair([ahead, behind]));
+  if (open?.isHeldUp) return { obstacle: { kind: "held up", engines } };
   const [low, high] = lead.ciPercent;
   const isLarge = Math.max(lead.ratio, 1 / lead.ratio) >= 1 + DEFAULT_MARGIN;
   if (open !== undefined && (((low > 0 || high < 0) && isLarge) || open.isWithinOverhead)) {

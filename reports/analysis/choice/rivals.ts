@@ -128,7 +128,7 @@ export type OpenChoice = Pick<Choice, "answer" | "rows" | "inconclusive" | "cand
  */
 export function findSecondsToDecide(choice: OpenChoice): number {
   const pairs = findInconclusivePairs(choice, choice.answer.engines[0]);
-  if (pairs.some(({ isWithinOverhead }) => isWithinOverhead)) return 0;
+  if (pairs.some(({ isWithinOverhead, isHeldUp }) => isWithinOverhead || isHeldUp)) return 0;
   const seconds = pairs.map(({ startsNeeded = 0, secondsNeeded = 0 }) => {
     return startsNeeded < RUNS_NEEDED_MAX ? secondsNeeded : Number.POSITIVE_INFINITY;
   });

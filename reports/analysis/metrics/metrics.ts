@@ -1,6 +1,7 @@
 // The table of metrics. Claims, `--need`, gates, charts and CSV files all read rows through it, so
 // a metric name gives the same value everywhere.
 
+import { hasLowerBounds } from "./held-up.ts";
 import {
   formatBytes,
   formatCount,
@@ -499,6 +500,7 @@ export function readSamples(rows: readonly Row[], metric: Metric): Samples {
     lateness += Math.log(value / computeFloor(row, metric, value)) || 0;
   }
   if (lateness > 0) Object.assign(samples, { latenessFactor: Math.exp(lateness / samples.size) });
+  if (hasLowerBounds(rows, metric)) Object.assign(samples, { isLowerBound: true });
   if (!rows.some((row) => row.driverOverhead ?? row.cluster?.costProfile)) return samples;
   const overheadFactor = readMedian(rows, { read: (row) => readOverheadFactor(row, metric) });
   const modelError = readMedian(rows, { read: (row) => readModelError(row, metric) });

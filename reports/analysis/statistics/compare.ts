@@ -13,6 +13,7 @@
 //  7. If repeats share a store, the interval allows for an assumed difference between stores.
 //  8. A lead of or over a simulated entry must also exceed the errors of the models.
 //  9. The interval of a latency includes what a late load generator may have added to it.
+// 10. Values that are only lower bounds can beat others that are not, but can neither lose nor tie.
 //
 // The method assumes that runs are independent, and that noise multiplies a value.
 
@@ -101,6 +102,8 @@ export interface Comparison {
   readonly isWithinOverhead?: true;
   /** The verdict is `inconclusive` because the error of a simulation can explain the difference. */
   readonly isWithinModelError?: true;
+  /** The verdict is `inconclusive` because the rate of one side is only a lower bound. */
+  readonly isHeldUp?: true;
 }
 
 /** With this many degrees of freedom, Student's t is the normal distribution. */
@@ -110,6 +113,9 @@ const UNBOUNDED: Interval = [0, Number.POSITIVE_INFINITY];
 export function compare(a: Samples, b: Samples, options: CompareOptions = {}): Comparison {
   const comparison = allowForLateness(compareRuns(a, b, options), a, b, options);
   const { ratio, interval, runs } = comparison;
+  const [ahead, behind] = ratio > 1 ? [a, b] : [b, a];
+  if (behind.isLowerBound || (ahead.isLowerBound && comparison.verdict === "equivalent"))
+    return { verdict: "inconclusive", ratio, interval, runs, isHeldUp: true };
   const [low, high] = allowForModelError([ratio, ratio], a, b);
   const isWithin = low < high && low <= 1 && high >= 1;
   if (!isWithin) return comparison;
@@ -216,6 +222,11 @@ export function allowForOverhead(
   const shift =
     ((a.overheadFactor ?? 1) / (b.overheadFactor ?? 1)) ** (better === "higher" ? 1 : -1);
   return [low * Math.min(1, shift), high * Math.max(1, shift)];
+}
+
+/** Opens an interval of A / B towards the side on which a value is only a lower bound. */
+export function allowForLowerBounds([low, high]: Interval, a: Samples, b: Samples): Interval {
+  return [b.isLowerBound ? 0 : low, a.isLowerBound ? Number.POSITIVE_INFINITY : high];
 }
 
 /** Extends an interval of A / B to all ratios of the ranges value × (1 ± the model's error). */

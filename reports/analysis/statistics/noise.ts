@@ -9,6 +9,8 @@ export interface Samples extends ReadonlyMap<number, number> {
   readonly overheadFactor?: number;
   /** How many times lower the values may be without the load generator's lateness. Default: 1. */
   readonly latenessFactor?: number;
+  /** Whether the true values may be any amount higher, which is better. Default: false. */
+  readonly isLowerBound?: boolean;
   /** For a simulation: the relative error of its model, 0 to below 1. Default: 0. */
   readonly modelError?: number;
   /** Absent if each repeat had a store of its own. */

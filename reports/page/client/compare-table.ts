@@ -51,8 +51,9 @@ function compareEntries(
   const problem = b.metrics[metric]![2] ?? a.metrics[metric]![2];
   if (problem !== undefined) return [ABSENT, problem];
   if (isAcrossSplit(a, b)) return [ABSENT, ACROSS_SPLIT];
-  const readRuns = ({ metrics, modelErrors }: ComparedEntry) => {
-    return toSamples(metrics[metric]!, modelErrors?.[metric]);
+  const readRuns = ({ metrics, modelErrors, lowerBounds }: ComparedEntry) => {
+    const samples = toSamples(metrics[metric]!, modelErrors?.[metric]);
+    return Object.assign(samples, { isLowerBound: lowerBounds?.[metric] ?? false });
   };
   const unrankedReason = a.set === b.set ? spec.unranked[a.set]! : "";
   if (Math.min(readRuns(a).size, readRuns(b).size) < spec.runsMin) {

@@ -2,6 +2,7 @@
 // reader selects. Both use the same ranking as the verdict of the comparison set (one benchmark
 // under equal conditions), so they cannot contradict that verdict.
 
+import { hasLowerBounds, isMostlyHeldUp } from "../../analysis/metrics/held-up.ts";
 import { describeAdapterChanges, listAdapterRevisions } from "../../analysis/bindings.ts";
 import {
   type ComparisonSet,
@@ -196,6 +197,9 @@ export function createCompareChart(
           ...(group.rows[0]!.split && { split: group.rows[0]!.split }),
           ...(index > 0 && { isRun: true }),
           metrics: metrics.map((metric) => readValues(entryGroup, metric)),
+          ...(isMostlyHeldUp(entryGroup.rows) && {
+            lowerBounds: metrics.map((metric) => hasLowerBounds(entryGroup.rows, metric)),
+          }),
           ...(group.rows[0]!.cluster?.costProfile && {
             modelErrors: metrics.map((metric) => readSamples(group.rows, metric).modelError ?? 0),
           }),

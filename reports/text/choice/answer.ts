@@ -1,6 +1,7 @@
 // States the answer of `choose` and `start`. Only a lead that is shown is "recommended". A row's
 // `wishes` are the user's requirements with their verdicts; `wish` is the text of one.
 
+import { HELD_UP } from "../../analysis/metrics/held-up.ts";
 import {
   type ChoiceLead,
   findChoiceLead,
@@ -174,6 +175,7 @@ export function describeLeadObstacle(
     "no sustained run": `${names} had no sustained run`,
     durability: `${names} ran at different durability levels`,
     overhead: WITHIN_OVERHEAD,
+    "held up": HELD_UP,
     "slowed down": `${labels[0]} has slowed down since ${labels[1]} stopped`,
   }[kind];
 }

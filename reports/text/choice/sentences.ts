@@ -1,6 +1,7 @@
 // The names and phrases that describe the engines of a `Choice`. A row's `wishes` are the user's
 // requirements, each with a verdict ("kept" means met), and its `misses` are those that it fails.
 
+import { explainWithheldVerdict } from "../comparison-text.ts";
 import { markBinding } from "../../analysis/bindings.ts";
 import {
   decidesNothing,
@@ -146,15 +147,13 @@ export function adviseOnRace(choice: OpenChoice): string | undefined {
  * (--seconds 90)`. The stored field `startsNeeded` is a number of trials.
  */
 export function describeTrialsNeeded(comparisons: readonly TrialsNeeded[]): string {
-  const runs = comparisons.map(({ startsNeeded = 0, isWithinOverhead }) => {
-    return { runsNeeded: startsNeeded, ...(isWithinOverhead && { isWithinOverhead }) };
-  });
+  const runs = comparisons.map((each) => ({ ...each, runsNeeded: each.startsNeeded ?? 0 }));
   const seconds = Math.max(0, ...comparisons.map(({ secondsNeeded = 0 }) => secondsNeeded));
   if (seconds >= PRACTICAL_SECONDS_MAX) return TOO_SMALL;
   const text = describeRunsNeeded(runs, 0, "trials");
   const isKnown =
     seconds > 0 &&
-    runs.every((each) => each.runsNeeded < RUNS_NEEDED_MAX && !each.isWithinOverhead);
+    runs.every((each) => each.runsNeeded < RUNS_NEEDED_MAX && !explainWithheldVerdict(each));
   return isKnown ? `${text} (--seconds ${seconds})` : text;
 }
 

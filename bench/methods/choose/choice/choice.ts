@@ -210,8 +210,8 @@ export function isConclusive({ candidates = [], inconclusive = [], rows }: Choic
   const isFinal = ({ engine, wishes = [] }: ChoiceRow) =>
     !candidates.includes(engine) ||
     wishes.every(({ verdict, interval }) => verdict !== "undecided" || !interval);
-  const isOpen = ({ ahead, behind, isWithinOverhead }: InconclusivePair) =>
-    !isWithinOverhead && candidates.includes(ahead) && candidates.includes(behind);
+  const isOpen = ({ ahead, behind, isWithinOverhead, isHeldUp }: InconclusivePair) =>
+    !isWithinOverhead && !isHeldUp && candidates.includes(ahead) && candidates.includes(behind);
   return !inconclusive.some(isOpen) && rows.every(isFinal);
 }
 

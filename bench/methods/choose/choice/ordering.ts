@@ -59,7 +59,8 @@ export function orderEngines(
       else {
         undecided.push([first, second]);
         const needed = toTrialsNeeded(comparison.runsNeeded, roundSeconds);
-        const reason = comparison.isWithinOverhead && { isWithinOverhead: true as const };
+        const { isWithinOverhead, isHeldUp } = comparison;
+        const reason = (isHeldUp && { isHeldUp }) ?? (isWithinOverhead && { isWithinOverhead });
         inconclusive.push({ ahead, behind, ...lead, ...needed, ...reason });
       }
     }

@@ -7,6 +7,7 @@
 // tail of the latencies, so only a sustained run can meet a limit on it. No limit on a speed or a
 // size is met if that run violates it.
 
+import { HELD_UP } from "../../../../reports/analysis/metrics/held-up.ts";
 import {
   CHOICE_OPS_PER_SEC,
   DISK_BYTES,
@@ -234,6 +235,7 @@ function checkLimit(rows: readonly Row[], options: Limit): LimitVerdict {
     ? ([highest, highest] as const)
     : ([Math.min(low, ...values), Math.max(high, ...values)] as const);
   const endsWithinLimit = ends.filter((end) => (sign === "<" ? end <= limit : end >= limit)).length;
+  if (samples.isLowerBound && ends[0] < limit) return { verdict: "undecided", problem: HELD_UP };
   // For compatibility, `interval` gives the reopen time in milliseconds, like `reopenMs`.
   const scale = metric === REOPEN ? 1e6 : 1;
   const isNear = endsWithinLimit === 1 && low <= limit && limit <= high;

@@ -55,6 +55,13 @@ const ADAPTERS = `adapters (
     revisions TEXT NOT NULL
   ) STRICT`;
 
+/** The metrics of a result that are only lower bounds. Earlier releases ignore this table. */
+const HELD_UP_METRICS = `held_up (
+    result INTEGER NOT NULL REFERENCES results (id),
+    position INTEGER NOT NULL,
+    PRIMARY KEY (result, position)
+  ) STRICT, WITHOUT ROWID`;
+
 const TABLES = `
   CREATE TABLE results (
     id INTEGER PRIMARY KEY,
@@ -89,6 +96,7 @@ export interface StoredMetric {
   readonly runs: readonly number[];
   readonly adapters?: RunSet["adapters"];
   readonly isRedefined?: true;
+  readonly isHeldUp?: true;
   /** The stored conditions and labels by key. Only history-labels.ts sets and reads them. */
   readonly labels?: ReadonlyMap<string, string>;
 }
@@ -105,6 +113,7 @@ export function addToHistory(file: string, sets: readonly AddedSet[]): number {
       database.exec(`CREATE TABLE IF NOT EXISTS ${OTHER_METRICS} ${METRIC_COLUMNS}`);
       database.exec(`CREATE TABLE IF NOT EXISTS ${SAVED_OUTPUTS}`);
       database.exec(`CREATE TABLE IF NOT EXISTS ${ADAPTERS}`);
+      database.exec(`CREATE TABLE IF NOT EXISTS ${HELD_UP_METRICS}`);
       return sets.filter((set) => insert(database, addUncertainLabels(set))).length;
     });
   });
@@ -120,13 +129,14 @@ export function readHistory(file: string): StoredMetric[] {
     const outputs = hasSavedOutputs ? "saved_outputs" : "(SELECT NULL AS id, NULL AS file)";
     const select = `
       SELECT started_at AS startedAt, commit_id AS "commit", machine, configuration, conditions,
-        subject, figure AS metricName, runs, result AS id, file
+        subject, figure AS metricName, runs, result AS id, position, file
       FROM (SELECT * FROM metrics ${unionClause}) JOIN results ON results.id = result
         LEFT JOIN ${outputs} AS outputs ON outputs.id = result
       ORDER BY started_at, results.id, position`;
     const rows = database.prepare(select).all() as unknown as (Omit<StoredMetric, "runs"> & {
       readonly runs: string;
       readonly id: number;
+      readonly position: number;
       readonly file: string | null;
     })[];
     const metricNames = [...new Set(rows.map(({ metricName }) => metricName))];
@@ -134,15 +144,17 @@ export function readHistory(file: string): StoredMetric[] {
     const texts = [...new Set(rows.map(({ configuration }) => configuration))];
     const configurations = texts.map((text) => JSON.parse(text));
     const adapters = readAdapters(database);
+    const heldUp = readHeldUpMetrics(database);
     return rows
       .filter(({ metricName }) => known.has(metricName))
-      .map(({ id, file, ...row }) => ({
+      .map(({ id, position, file, ...row }) => ({
         ...row,
         ...splitDefinition(row.conditions),
         configuration: alignStoredTrace(row, configurations),
         runs: JSON.parse(row.runs) as number[],
         ...(file !== null && { output: { id, file } }),
         ...(adapters.has(id) && { adapters: adapters.get(id) }),
+        ...(heldUp.has(`${id} ${position}`) && { isHeldUp: true as const }),
       }));
   });
 }
@@ -156,6 +168,12 @@ function readAdapters(database: DatabaseSync): Map<unknown, RunSet["adapters"]> 
   if (readPragma(database, "table_list(adapters)") === undefined) return new Map();
   const rows = database.prepare("SELECT id, revisions FROM adapters").all();
   return new Map(rows.map(({ id, revisions }) => [id, JSON.parse(revisions as string)]));
+}
+
+function readHeldUpMetrics(database: DatabaseSync): Set<string> {
+  if (readPragma(database, "table_list(held_up)") === undefined) return new Set();
+  const rows = database.prepare("SELECT result, position FROM held_up").all();
+  return new Set(rows.map(({ result, position }) => `${result} ${position}`));
 }
 
 /** A trace begins a new series only for the benchmark that replays it. */
@@ -193,7 +211,7 @@ function insert(database: DatabaseSync, set: AddedSet): boolean {
   const metrics = set.metrics.filter(({ values }) => values.length > 0);
   for (const [
     position,
-    { of: subject, metricName, conditions, values, failed, isRedefined },
+    { of: subject, metricName, conditions, values, failed, isRedefined, isHeldUp },
   ] of metrics.entries()) {
     // `failed` says how the values account for failed operations. The extra condition separates
     // results that exclude them from the results of older versions, which include them in the
@@ -208,6 +226,8 @@ function insert(database: DatabaseSync, set: AddedSet): boolean {
       metricName,
       ...texts,
     );
+    if (isHeldUp)
+      database.prepare("INSERT INTO held_up VALUES (?, ?)").run(lastInsertRowid, position);
   }
   return true;
 }

@@ -5,6 +5,7 @@
 // missing. The "settled" rate is the throughput including pending compactions. A set's `leftOut`
 // describes its unusable runs.
 
+import { allowForHeldUpClients } from "./held-up-runs.ts";
 import { isDeepStrictEqual } from "node:util";
 import { describeAdapterChanges } from "../../../../reports/analysis/bindings.ts";
 import { findClientMethod } from "../../../../reports/analysis/client-method.ts";
@@ -120,7 +121,7 @@ export function evaluateRunSets(
   }
   const { rules } = options;
   const metrics = compareWithLateness(pairs, rules, base.metrics).map((metric) =>
-    correctForWorkDone(metric, [base, head], rules),
+    correctForWorkDone(allowForHeldUpClients(metric), [base, head], rules),
   );
   // Wrong work has a verdict of its own, unless the user has left its store out.
   const listLost = ({ leftOut }: RunSet) => leftOut.filter(({ kind }) => kind === "lost");

@@ -208,6 +208,24 @@ function testLoads(getFile: () => string): void {
     expect(outcome.elapsedNs).toBeGreaterThanOrEqual(29.9e6);
   });
 
+  test("a generator that is slower than its clients marks their rate as a lower bound", async () => {
+    const workload = createWorkload("workloadc");
+    const { engine } = await load(getFile(), workload);
+    const createClient = workload.runClient.bind(workload);
+    workload.runClient = (index, count) => {
+      const client = createClient(index, count);
+      return {
+        next(operation) {
+          const endNs = systemClock.now() + 20_000;
+          while (systemClock.now() < endNs);
+          client.next(operation);
+        },
+      };
+    };
+    // The queue is filled before the clock starts, so the run must be longer than it.
+    expect((await run(engine, workload, { operations: 30_000 })).isHeldUp).toBe(true);
+  });
+
   test("each client thinks between its operations", async () => {
     const own = { offer: { kind: "closed", thinkMs: 5 }, operations: 80 } as const;
     const { outcome } = await measure("workloadc", own);

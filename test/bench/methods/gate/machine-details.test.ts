@@ -7,11 +7,8 @@ import {
   alignMachines,
 } from "../../../../bench/methods/gate/history/external-series.ts";
 import type { StoredMetric } from "../../../../bench/methods/gate/history/run-history.ts";
-import {
-  formatBaseline,
-  parseBaseline,
-  type RunSet,
-} from "../../../../bench/methods/gate/run-set.ts";
+import { type RunSet } from "../../../../bench/methods/gate/run-set.ts";
+import { formatBaseline, parseBaseline } from "../../../../bench/methods/gate/baseline-file.ts";
 import { DEFAULT_RULES } from "../../../../bench/methods/gate/verdict/comparison.ts";
 import { evaluateRunSets } from "../../../../bench/methods/gate/verdict/evaluation.ts";
 import { readExternalOutput } from "../../../../reports/external/formats.ts";

@@ -5,7 +5,7 @@
 
 import fs from "node:fs";
 import { expect, test } from "vitest";
-import { parseBaseline } from "../../../../bench/methods/gate/run-set.ts";
+import { parseBaseline } from "../../../../bench/methods/gate/baseline-file.ts";
 import { DEFAULT_RULES } from "../../../../bench/methods/gate/verdict/comparison.ts";
 import { evaluateRunSets } from "../../../../bench/methods/gate/verdict/evaluation.ts";
 import { parseMetricRequest } from "../../../../bench/methods/gate/verdict/metric-request.ts";

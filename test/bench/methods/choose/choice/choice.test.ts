@@ -36,6 +36,7 @@ interface EngineTraits {
   /** The number of operations in each interval of a trial. */
   readonly intervalOperations?: readonly number[];
   readonly persistent?: boolean;
+  readonly isHeldUp?: true;
   /** The durability that the engine actually uses, if it differs from the requested one. */
   readonly durability?: string;
 }
@@ -59,6 +60,7 @@ function createRecord(
       errors,
       stats,
       reopenMs: 5,
+      ...(traits.isHeldUp && { isHeldUp: true }),
       ...(errors > 0 && { errorSamples: ["disk full"] }),
       ...(settleNs > 0 && { settled: { ms, opsPerSec: rate / (1 + ms / 1e3) } }),
       ...(leftBytes > 0 && { compactionLeftBytes: leftBytes }),
@@ -93,6 +95,14 @@ test("recommends the fastest engine, and states its lead", () => {
   );
   expect(answer).toEqual({ engines: ["fast"], text, lossBoundPercent: 0 });
   expect(pairs).toHaveLength(1);
+});
+
+test("an engine whose clients were held up stays a candidate, and ends the race", () => {
+  const held = createRecord("held", [50, 51, 50, 51], { isHeldUp: true });
+  const choice = buildChoice([SLOW, held], CHOICE_OPTIONS);
+  expect(choice.candidates).toEqual(["slow", "held"]);
+  expect(choice.answer.text).toContain("only a lower bound");
+  expect(isConclusive(choice)).toBe(true);
 });
 
 test("a single engine is not recommended, since nothing was compared", () => {

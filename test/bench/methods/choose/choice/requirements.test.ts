@@ -42,6 +42,12 @@ test("after inserts, the size is scaled, and the memory cannot violate a limit",
   expect(listVerdicts(limits, row, row)).toEqual(["kept", "broken", "kept", "undecided"]);
 });
 
+test("the rate of clients that were held up can meet a limit, but cannot violate one", () => {
+  const row = { opsPerSec: 50_000, isHeldUp: true as const };
+  const limits = "operations > 40k, operations > 60k";
+  expect(listVerdicts(limits, row, row)).toEqual(["kept", "undecided"]);
+});
+
 test("a backlog during the run leaves the settled size usable", () => {
   const stats = { diskBytes: 8 * MIB, compactionDebtBytes: 1e12 };
   const row = { stats, costsRevision: 2, settled: { ms: 1, opsPerSec: 1 } };

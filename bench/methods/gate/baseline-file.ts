@@ -1,0 +1,183 @@
+// Writes a run set as a baseline file, and reads it back.
+
+import { hasLowerBounds, isMostlyHeldUp } from "../../../reports/analysis/metrics/held-up.ts";
+import { type AdapterRevisions, listAdapterRevisions } from "../../../reports/analysis/bindings.ts";
+import { getClientMethod } from "../../../reports/analysis/client-method.ts";
+import {
+  buildComparisonSets,
+  computeSpread,
+  type Group,
+  listReportSubjects,
+} from "../../../reports/analysis/groups.ts";
+import { findDriverShare } from "../../../reports/analysis/metrics/driver-share.ts";
+import { findAnyMetric, TIME } from "../../../reports/analysis/metrics/external-metrics.ts";
+import { computeFloor } from "../../../reports/analysis/metrics/late-generator.ts";
+import { isAllFailed, NOT_FOUND } from "../../../reports/analysis/metrics/latencies.ts";
+import {
+  formatMetric,
+  listStepMetrics,
+  METRICS,
+  type Metric,
+  type MetricUnit,
+  OPS_PER_SEC,
+} from "../../../reports/analysis/metrics/metrics.ts";
+import {
+  FORMER_DEFINITION,
+  listRedefinedMetrics,
+} from "../../../reports/analysis/metrics/revisions.ts";
+import { computeFoundKeyFraction, hasSteps } from "../../../reports/analysis/metrics/steps.ts";
+import { findWrongWork } from "../../../reports/analysis/validity.ts";
+import type { ExternalOutput } from "../../../reports/external/formats.ts";
+import { ABSENT } from "../../../reports/format.ts";
+import {
+  BASELINE_KIND,
+  BASELINE_VERSION,
+  baselineSchema,
+  FAILED_OPERATIONS,
+  type FailedOperations,
+  SPEED_METRICS,
+} from "../../../reports/model/baseline.ts";
+import { ReportError } from "../../../reports/model/document.ts";
+import { listResumeTimes } from "../../../reports/model/published.ts";
+import type { Environment, Result, Row } from "../../../reports/model/result.ts";
+import { listLibraryConditions } from "../../../reports/model/row/library.ts";
+import { listRowConditions } from "../../../reports/stored/conditions.ts";
+import {
+  formatCostsCondition,
+  formatOperationsCondition,
+  isOpenLoopCondition,
+} from "../../../reports/stored/gate-keys.ts";
+import { listNotesOfKind } from "../../../reports/stored/rows.ts";
+import { describeFailedCheck } from "../../../reports/text/wrong-work.ts";
+import { suggestConform } from "../../system/conform-advice.ts";
+import { checkClientMethods } from "./client-changes.ts";
+import {
+  createLostRun,
+  type ExcludedRun,
+  findExclusion,
+  listExcludedRuns,
+} from "./excluded-runs.ts";
+import { GateError } from "./gate-error.ts";
+import { listTraceSettings } from "./traces.ts";
+import { listWorkloadFileSettings } from "./workload-files.ts";
+import { type RunSet, type MetricRuns, isSpeedMetric, listMetrics, createMetricLabels, combineFailureCounting } from "./run-set.ts";
+
+/**
+ * Significant digits in a baseline. The variation between runs is far larger than this rounding.
+ */
+const DIGITS = 5;
+
+export function isBaseline(value: unknown): boolean {
+  return (value as { kind?: unknown } | null)?.kind === BASELINE_KIND;
+}
+
+/**
+ * Formats a baseline file: only the values that a gate needs, with one line per group, so that it
+ * is small enough to commit. Fields may be added to the format; any other change requires a new
+ * version. In each group, `figures` holds the speed metrics and `metrics` holds the rest.
+ */
+export function formatBaseline(set: RunSet): string {
+  const { metrics, assumptions: _, output: __, warnings: ___, ...metadata } = set;
+  const groups = Object.entries(Object.groupBy(metrics, ({ of }) => of)).map(([of, group]) => {
+    const [{ conditions, failed = "none" }] = group as [MetricRuns];
+    const list = (isSpeedGroup: boolean) => {
+      const selected = group!.filter(
+        ({ metricName }) => isSpeedMetric(metricName) === isSpeedGroup,
+      );
+      return Object.fromEntries(selected.map((runs) => [runs.metricName, roundValues(runs)]));
+    };
+    const late = group!.flatMap((runs) => {
+      return runs.floors ? [[runs.metricName, roundValues({ ...runs, values: runs.floors })]] : [];
+    });
+    const floors = late.length > 0 && { floors: Object.fromEntries(late) };
+    const shares = group!.flatMap(({ metricName, driverShare }) => {
+      return driverShare ? [[metricName, Number(driverShare.toPrecision(DIGITS))]] : [];
+    });
+    const redefined = group!.flatMap((runs) => (runs.isRedefined ? runs.metricName : []));
+    const heldUp = group!.flatMap((runs) => (runs.isHeldUp ? runs.metricName : []));
+    const more = {
+      ...floors,
+      ...(heldUp.length > 0 && { heldUp }),
+      ...(redefined.length > 0 && { redefined }),
+      ...(shares.length > 0 && { driverShares: Object.fromEntries(shares) }),
+    };
+    return { of, conditions, failed, figures: list(true), metrics: list(false), ...more };
+  });
+  const header = {
+    kind: BASELINE_KIND,
+    baselineVersion: BASELINE_VERSION,
+    ...metadata,
+    leftOut: set.leftOut.map(({ text }) => text),
+    latencyUnit: "ns",
+  };
+  const lines = groups.map((group) => `    ${JSON.stringify(group)}`);
+  const headerText = JSON.stringify(header, null, 2).slice(0, -2);
+  return `${headerText},\n  "groups": [\n${lines.join(",\n")}\n  ]\n}\n`;
+}
+
+/**
+ * @param value parsed JSON of the file
+ * @throws ReportError REPORT_SCHEMA if the file is damaged, or has an unsupported version or unit
+ */
+export function parseBaseline(value: unknown, file: string): RunSet {
+  const parsed = baselineSchema.safeParse(value);
+  if (!parsed.success) {
+    const [issue] = parsed.error.issues;
+    const field = issue!.path.join(".");
+    throw new ReportError("REPORT_SCHEMA", `${file}: ${field}: ${issue!.message}`, field);
+  }
+  const {
+    kind: _,
+    baselineVersion: __,
+    latencyUnit,
+    groups,
+    commit,
+    gate,
+    lacksTrailer,
+    ...metadata
+  } = parsed.data;
+  if (latencyUnit !== "ns") {
+    const message =
+      `${file}: latencies must be in ns, got ` + `${latencyUnit}; create the baseline again`;
+    throw new ReportError("REPORT_SCHEMA", message, "latencyUnit");
+  }
+  const metrics = groups.flatMap(({ of, conditions, failed, ...group }) => {
+    const stored = new Map(Object.entries({ ...group.metrics, ...group.figures }));
+    const isOpenLoop = conditions.some(isOpenLoopCondition);
+    // The key order in the file is ignored, so that tools that sort JSON keys cannot change which
+    // metrics are selected.
+    return listMetrics(isOpenLoop, [...stored.keys()]).flatMap((metric): MetricRuns[] => {
+      const values = stored.get(metric.name);
+      if (values === undefined) return [];
+      const floors = group.floors?.[metric.name];
+      const driverShare = group.driverShares?.[metric.name];
+      return [
+        {
+          ...createMetricLabels(of, metric),
+          conditions,
+          values,
+          ...(floors?.length === values.length && { floors }),
+          ...(driverShare && { driverShare }),
+          ...(group.heldUp?.includes(metric.name) && { isHeldUp: true }),
+          ...(group.redefined?.includes(metric.name) && { isRedefined: true }),
+          ...combineFailureCounting([failed]),
+        },
+      ];
+    });
+  });
+  return {
+    ...metadata,
+    ...(commit === undefined ? {} : { commit }),
+    ...(gate === undefined ? {} : { gate }),
+    ...(lacksTrailer && { lacksTrailer }),
+    // No release makes a baseline of runs with wrong work.
+    leftOut: metadata.leftOut.map(createLostRun),
+    metrics,
+  };
+}
+
+/** Counts and fractions are not rounded, because a limit such as 99.9999 % needs every digit. */
+function roundValues({ unit, values }: MetricRuns): readonly number[] {
+  if (unit === "count" || unit === "number" || unit === "share") return values;
+  return values.map((value) => Number(value.toPrecision(DIGITS)));
+}
