@@ -194,7 +194,8 @@ export function countRunsToDecide(verdict: SetVerdict): number {
     const undecided = open
       .map((group) => verdict.compare(leader, group)!)
       .filter((comparison) => comparison.verdict === "inconclusive");
-    if (undecided.some(({ isWithinModelError, isHeldUp }) => isWithinModelError || isHeldUp)) return 0;
+    if (undecided.some(({ isWithinModelError, isHeldUp }) => isWithinModelError || isHeldUp))
+      return 0;
     return Math.max(0, ...undecided.map(({ runsNeeded = RUNS_NEEDED_MAX }) => runsNeeded));
   }
   const usable = set.groups.filter((group) => findExclusionReason(group, metric) === undefined);

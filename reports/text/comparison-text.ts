@@ -25,7 +25,7 @@ interface OpenComparison extends Obstacles, Pick<Comparison, "runsNeeded"> {
 }
 
 /** Returns why no number of runs would give a verdict; undefined if more runs may give one. */
-export function explainWithheldVerdict(comparison: Obstacles): string | undefined {
+export function findVerdictObstacle(comparison: Obstacles): string | undefined {
   if (comparison.isHeldUp) return HELD_UP;
   if (comparison.isWithinOverhead) return WITHIN_OVERHEAD;
   return comparison.isWithinModelError && WITHIN_MODEL_ERROR;
@@ -49,7 +49,7 @@ export function describeRunsNeeded(
   repeatSeconds: number,
   noun = "runs",
 ): string {
-  const byReason = Map.groupBy(comparisons, explainWithheldVerdict);
+  const byReason = Map.groupBy(comparisons, findVerdictObstacle);
   const parts = [...byReason].map(([reason, same]) => {
     const text = reason ?? describeMissingRuns(same, repeatSeconds, noun);
     if (byReason.size === 1) return text;

@@ -1,7 +1,6 @@
 // States the verdicts of analysis/verdict.ts. For runs with faults, it describes what each store
 // lost instead (survival.ts).
 
-import { explainWithheldVerdict } from "./comparison-text.ts";
 import { type ComparisonSet, type Group, measuresHarness } from "../analysis/groups.ts";
 import { OPS_PER_SEC } from "../analysis/metrics/metrics.ts";
 import { DEFAULT_ERROR_RATE } from "../analysis/statistics/compare.ts";
@@ -22,12 +21,7 @@ import {
   sortByMedian,
 } from "../analysis/verdict.ts";
 import { formatCountRange, formatNames } from "../format.ts";
-import {
-  describeRunsNeeded,
-  EQUIVALENT,
-  WITHIN_MODEL_ERROR,
-  WITHIN_OVERHEAD,
-} from "./comparison-text.ts";
+import { describeRunsNeeded, EQUIVALENT, findVerdictObstacle } from "./comparison-text.ts";
 import {
   capitalize,
   describeOpenLead,
@@ -96,7 +90,7 @@ export function describeSetLead(verdict: SetVerdict, lead: SetLead, isDoubtful =
   }
   const obstacle = isDoubtful
     ? "that may be chance among so many comparisons"
-    : explainWithheldVerdict(lead.margin);
+    : findVerdictObstacle(lead.margin);
   return describeOpenLead(getName(leader), margin, obstacle, !isMixed);
 }
 
@@ -175,7 +169,7 @@ export function summarizeSetLeads(verdicts: readonly SetVerdict[]): string {
     const workload = verdict.set.title;
     if (lead === undefined) return { workload, outcome: "unranked", leader: undefined };
     const leaders = [lead.leader, ...(lead.outcome === "tie" ? lead.equivalent : [])];
-    const isWithheld = explainWithheldVerdict(lead.margin) !== undefined;
+    const isWithheld = findVerdictObstacle(lead.margin) !== undefined;
     const leader = formatNames(leaders.map(getName).sort());
     return { workload, outcome: lead.outcome, isWithheld, leader };
   });

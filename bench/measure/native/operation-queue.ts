@@ -61,7 +61,6 @@ export function setRefusal(operation: NativeOperation, message: string): void {
 export class OperationQueue {
   /** The most bytes of key and value that one operation may have. */
   readonly requestBytesMax: number;
-  /** The capacity, and as much of the space after it as operations have used. */
   /** Each pause takes operations back. New memory for each would count as the engine's. */
   readonly #copies = new Map<Uint8Array<ArrayBuffer>, UnsentOperations>();
   readonly #control: Int32Array;
@@ -151,7 +150,7 @@ export class OperationQueue {
   takeUnsent(): UnsentOperations {
     const { bytes, words } = this.#memory;
     const { head } = this;
-    const free = this.#copies.entries().find(([, unsent]) => unsent.isEmpty)?.[0];
+    const free = [...this.#copies].find(([, unsent]) => unsent.isEmpty)?.[0];
     const memory = free ?? new Uint8Array(bytes.length);
     const copy = memory.subarray(0, (this.#end - head) | 0);
     // Only an operation that reaches the end of the capacity interrupts the sequence.

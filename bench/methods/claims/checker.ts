@@ -3,10 +3,9 @@
 // region is a range of values (checks.ts), and a cell is a set of runs with identical settings
 // (cells.ts).
 
-import { allowForLowerBounds } from "../../../reports/analysis/statistics/compare.ts";
-import { HELD_UP } from "../../../reports/analysis/metrics/held-up.ts";
 import { ACROSS_SPLIT, getBlockKey, isAcrossSplit } from "../../../reports/analysis/blocks.ts";
 import { computeSpread } from "../../../reports/analysis/groups.ts";
+import { HELD_UP } from "../../../reports/analysis/metrics/held-up.ts";
 import { computeFloor } from "../../../reports/analysis/metrics/late-generator.ts";
 import {
   type EventCount,
@@ -14,6 +13,7 @@ import {
   readSamples,
 } from "../../../reports/analysis/metrics/metrics.ts";
 import {
+  allowForLowerBounds,
   allowForModelError,
   allowForOverhead,
   compare,

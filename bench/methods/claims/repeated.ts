@@ -11,7 +11,6 @@
 // `latency` of simulated clusters, the default consistency levels of other databases, or defaults
 // that differ between its runs.
 
-import { HELD_UP } from "../../../reports/analysis/metrics/held-up.ts";
 import {
   AGREEMENT_CLAIM,
   CLAIM_VERDICT_BY_OUTCOME,
@@ -26,6 +25,7 @@ import {
   listReportSubjects,
   measuresHarness,
 } from "../../../reports/analysis/groups.ts";
+import { HELD_UP } from "../../../reports/analysis/metrics/held-up.ts";
 import { LATE_GENERATOR } from "../../../reports/analysis/metrics/late-generator.ts";
 import { findMetric, readSamples } from "../../../reports/analysis/metrics/metrics.ts";
 import {

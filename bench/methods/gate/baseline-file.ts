@@ -1,66 +1,21 @@
 // Writes a run set as a baseline file, and reads it back.
 
-import { hasLowerBounds, isMostlyHeldUp } from "../../../reports/analysis/metrics/held-up.ts";
-import { type AdapterRevisions, listAdapterRevisions } from "../../../reports/analysis/bindings.ts";
-import { getClientMethod } from "../../../reports/analysis/client-method.ts";
-import {
-  buildComparisonSets,
-  computeSpread,
-  type Group,
-  listReportSubjects,
-} from "../../../reports/analysis/groups.ts";
-import { findDriverShare } from "../../../reports/analysis/metrics/driver-share.ts";
-import { findAnyMetric, TIME } from "../../../reports/analysis/metrics/external-metrics.ts";
-import { computeFloor } from "../../../reports/analysis/metrics/late-generator.ts";
-import { isAllFailed, NOT_FOUND } from "../../../reports/analysis/metrics/latencies.ts";
-import {
-  formatMetric,
-  listStepMetrics,
-  METRICS,
-  type Metric,
-  type MetricUnit,
-  OPS_PER_SEC,
-} from "../../../reports/analysis/metrics/metrics.ts";
-import {
-  FORMER_DEFINITION,
-  listRedefinedMetrics,
-} from "../../../reports/analysis/metrics/revisions.ts";
-import { computeFoundKeyFraction, hasSteps } from "../../../reports/analysis/metrics/steps.ts";
-import { findWrongWork } from "../../../reports/analysis/validity.ts";
-import type { ExternalOutput } from "../../../reports/external/formats.ts";
-import { ABSENT } from "../../../reports/format.ts";
 import {
   BASELINE_KIND,
   BASELINE_VERSION,
   baselineSchema,
-  FAILED_OPERATIONS,
-  type FailedOperations,
-  SPEED_METRICS,
 } from "../../../reports/model/baseline.ts";
 import { ReportError } from "../../../reports/model/document.ts";
-import { listResumeTimes } from "../../../reports/model/published.ts";
-import type { Environment, Result, Row } from "../../../reports/model/result.ts";
-import { listLibraryConditions } from "../../../reports/model/row/library.ts";
-import { listRowConditions } from "../../../reports/stored/conditions.ts";
+import { isOpenLoopCondition } from "../../../reports/stored/gate-keys.ts";
+import { createLostRun } from "./excluded-runs.ts";
 import {
-  formatCostsCondition,
-  formatOperationsCondition,
-  isOpenLoopCondition,
-} from "../../../reports/stored/gate-keys.ts";
-import { listNotesOfKind } from "../../../reports/stored/rows.ts";
-import { describeFailedCheck } from "../../../reports/text/wrong-work.ts";
-import { suggestConform } from "../../system/conform-advice.ts";
-import { checkClientMethods } from "./client-changes.ts";
-import {
-  createLostRun,
-  type ExcludedRun,
-  findExclusion,
-  listExcludedRuns,
-} from "./excluded-runs.ts";
-import { GateError } from "./gate-error.ts";
-import { listTraceSettings } from "./traces.ts";
-import { listWorkloadFileSettings } from "./workload-files.ts";
-import { type RunSet, type MetricRuns, isSpeedMetric, listMetrics, createMetricLabels, combineFailureCounting } from "./run-set.ts";
+  combineFailureCounting,
+  createMetricLabels,
+  isSpeedMetric,
+  listMetrics,
+  type MetricRuns,
+  type RunSet,
+} from "./run-set.ts";
 
 /**
  * Significant digits in a baseline. The variation between runs is far larger than this rounding.

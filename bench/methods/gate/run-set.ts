@@ -2,7 +2,6 @@
 //
 // A run set is read from a result or from a baseline file, which stores only this data.
 
-import { hasLowerBounds, isMostlyHeldUp } from "../../../reports/analysis/metrics/held-up.ts";
 import { type AdapterRevisions, listAdapterRevisions } from "../../../reports/analysis/bindings.ts";
 import { getClientMethod } from "../../../reports/analysis/client-method.ts";
 import {
@@ -13,6 +12,7 @@ import {
 } from "../../../reports/analysis/groups.ts";
 import { findDriverShare } from "../../../reports/analysis/metrics/driver-share.ts";
 import { findAnyMetric, TIME } from "../../../reports/analysis/metrics/external-metrics.ts";
+import { hasLowerBounds, isMostlyHeldUp } from "../../../reports/analysis/metrics/held-up.ts";
 import { computeFloor } from "../../../reports/analysis/metrics/late-generator.ts";
 import { isAllFailed, NOT_FOUND } from "../../../reports/analysis/metrics/latencies.ts";
 import {
@@ -32,14 +32,10 @@ import { findWrongWork } from "../../../reports/analysis/validity.ts";
 import type { ExternalOutput } from "../../../reports/external/formats.ts";
 import { ABSENT } from "../../../reports/format.ts";
 import {
-  BASELINE_KIND,
-  BASELINE_VERSION,
-  baselineSchema,
   FAILED_OPERATIONS,
   type FailedOperations,
   SPEED_METRICS,
 } from "../../../reports/model/baseline.ts";
-import { ReportError } from "../../../reports/model/document.ts";
 import { listResumeTimes } from "../../../reports/model/published.ts";
 import type { Environment, Result, Row } from "../../../reports/model/result.ts";
 import { listLibraryConditions } from "../../../reports/model/row/library.ts";
@@ -47,18 +43,12 @@ import { listRowConditions, omitNewerProperties } from "../../../reports/stored/
 import {
   formatCostsCondition,
   formatOperationsCondition,
-  isOpenLoopCondition,
 } from "../../../reports/stored/gate-keys.ts";
 import { listNotesOfKind } from "../../../reports/stored/rows.ts";
 import { describeFailedCheck } from "../../../reports/text/wrong-work.ts";
 import { suggestConform } from "../../system/conform-advice.ts";
 import { checkClientMethods } from "./client-changes.ts";
-import {
-  createLostRun,
-  type ExcludedRun,
-  findExclusion,
-  listExcludedRuns,
-} from "./excluded-runs.ts";
+import { type ExcludedRun, findExclusion, listExcludedRuns } from "./excluded-runs.ts";
 import { GateError } from "./gate-error.ts";
 import { listTraceSettings } from "./traces.ts";
 import { listWorkloadFileSettings } from "./workload-files.ts";
@@ -428,7 +418,9 @@ function getFailureCounting({ errors, succeeded }: Row): FailedOperations {
  * Combines how several runs count failed operations. The value that comes last in
  * `FAILED_OPERATIONS` wins.
  */
-export function combineFailureCounting(all: readonly FailedOperations[]): Pick<MetricRuns, "failed"> {
+export function combineFailureCounting(
+  all: readonly FailedOperations[],
+): Pick<MetricRuns, "failed"> {
   const failed = FAILED_OPERATIONS.findLast((counting) => all.includes(counting)) ?? "none";
   return failed === "none" ? {} : { failed };
 }

@@ -61,7 +61,7 @@ const keyScansSchema = z.object({ keyScansReadBlobs: z.literal(true) });
 /** The C API of older libraries of RocksDB cannot make an iterator skip blobs. */
 function warnOfKeyScans({ conditions, stats }: Row): Note[] {
   if (!keyScansSchema.safeParse(stats.recovery).success) return [];
-  if (!parseScanMode(conditions?.scanMode).keysOnly) return [];
+  if (!parseScanMode(conditions?.scanMode?.toString()).keysOnly) return [];
   const problem = "its library has no call for keys only, so the scans also read the blob files";
   return [createNote("driver", `${problem}; use a newer release of RocksDB`)];
 }

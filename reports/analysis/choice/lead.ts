@@ -103,7 +103,13 @@ export function findPairLead(
 
 /** Why the intervals of a leader do not say how far it can be behind the best engine. */
 export interface LeadObstacle {
-  readonly kind: "not measured" | "no sustained run" | "durability" | "overhead" | "held up" | "slowed down";
+  readonly kind:
+    | "not measured"
+    | "no sustained run"
+    | "durability"
+    | "overhead"
+    | "held up"
+    | "slowed down";
   readonly engines: readonly string[];
 }
 

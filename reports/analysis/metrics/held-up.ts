@@ -3,7 +3,8 @@
 
 import type { Row } from "../../model/result.ts";
 
-export const HELD_UP = "a rate is only a lower bound, because the load generator held up the clients";
+export const HELD_UP =
+  "a rate is only a lower bound, because the load generator held up the clients";
 
 /** A busy machine holds up a single run now and then, which is noise like any other. */
 export function isMostlyHeldUp(runs: readonly Pick<Row, "isHeldUp">[]): boolean {

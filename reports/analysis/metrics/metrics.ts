@@ -1,7 +1,6 @@
 // The table of metrics. Claims, `--need`, gates, charts and CSV files all read rows through it, so
 // a metric name gives the same value everywhere.
 
-import { hasLowerBounds } from "./held-up.ts";
 import {
   formatBytes,
   formatCount,
@@ -17,6 +16,7 @@ import { COMPUTATIONS, type ComputedUnit } from "./computed.ts";
 import { computeCostMetrics, computeEngineCpuNs } from "./costs.ts";
 import { readScaledSize, readSpaceAmplification } from "./disk-size.ts";
 import { readFalseReads, readStat, readTableAmplification } from "./engine-stats.ts";
+import { hasLowerBounds } from "./held-up.ts";
 import { computeFloor } from "./late-generator.ts";
 import {
   computeOperationRate,

@@ -2,7 +2,6 @@
 // reader selects. Both use the same ranking as the verdict of the comparison set (one benchmark
 // under equal conditions), so they cannot contradict that verdict.
 
-import { hasLowerBounds, isMostlyHeldUp } from "../../analysis/metrics/held-up.ts";
 import { describeAdapterChanges, listAdapterRevisions } from "../../analysis/bindings.ts";
 import {
   type ComparisonSet,
@@ -11,6 +10,7 @@ import {
   measuresHarness,
 } from "../../analysis/groups.ts";
 import { findDriverShare } from "../../analysis/metrics/driver-share.ts";
+import { hasLowerBounds, isMostlyHeldUp } from "../../analysis/metrics/held-up.ts";
 import { LATE_GENERATOR } from "../../analysis/metrics/late-generator.ts";
 import {
   formatMetric,

@@ -1,7 +1,6 @@
 // States the answer of `choose` and `start`. Only a lead that is shown is "recommended". A row's
 // `wishes` are the user's requirements with their verdicts; `wish` is the text of one.
 
-import { HELD_UP } from "../../analysis/metrics/held-up.ts";
 import {
   type ChoiceLead,
   findChoiceLead,
@@ -22,6 +21,7 @@ import {
   listNotMeasured,
   mayMeetRequirements,
 } from "../../analysis/choice/rivals.ts";
+import { HELD_UP } from "../../analysis/metrics/held-up.ts";
 import { formatNanoseconds, formatRate, joinWithConjunction } from "../../format.ts";
 import type { Choice, ChoiceRow, EvaluatedRequirement } from "../../model/choice.ts";
 import { EQUIVALENT, WITHIN_OVERHEAD } from "../comparison-text.ts";

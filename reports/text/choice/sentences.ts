@@ -1,7 +1,6 @@
 // The names and phrases that describe the engines of a `Choice`. A row's `wishes` are the user's
 // requirements, each with a verdict ("kept" means met), and its `misses` are those that it fails.
 
-import { explainWithheldVerdict } from "../comparison-text.ts";
 import { markBinding } from "../../analysis/bindings.ts";
 import {
   decidesNothing,
@@ -35,6 +34,7 @@ import type {
 import { getStore } from "../../stored/rows.ts";
 import {
   describeRunsNeeded,
+  findVerdictObstacle,
   formatInterval,
   IN_PRACTICAL_TIME,
   TOO_SMALL,
@@ -153,7 +153,7 @@ export function describeTrialsNeeded(comparisons: readonly TrialsNeeded[]): stri
   const text = describeRunsNeeded(runs, 0, "trials");
   const isKnown =
     seconds > 0 &&
-    runs.every((each) => each.runsNeeded < RUNS_NEEDED_MAX && !explainWithheldVerdict(each));
+    runs.every((each) => each.runsNeeded < RUNS_NEEDED_MAX && !findVerdictObstacle(each));
   return isKnown ? `${text} (--seconds ${seconds})` : text;
 }
 

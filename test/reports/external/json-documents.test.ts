@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
-import { toRunSet } from "../../../bench/methods/gate/run-set.ts";
 import { formatBaseline } from "../../../bench/methods/gate/baseline-file.ts";
+import { toRunSet } from "../../../bench/methods/gate/run-set.ts";
 import { BENCHER } from "../../../reports/external/bencher.ts";
 import { TINYBENCH } from "../../../reports/external/tinybench.ts";
 import { VITEST } from "../../../reports/external/vitest.ts";

@@ -1,10 +1,10 @@
 // `ringbench gate`: decides in CI whether performance has regressed.
 
 import { Command } from "commander";
+import { formatBaseline } from "../../../methods/gate/baseline-file.ts";
 import { describeSource } from "../../../methods/gate/external-run-set.ts";
 import { GateError } from "../../../methods/gate/gate-error.ts";
 import { isExternalSet, mergeRuns, type RunSet } from "../../../methods/gate/run-set.ts";
-import { formatBaseline } from "../../../methods/gate/baseline-file.ts";
 import { evaluateRunSets } from "../../../methods/gate/verdict/evaluation.ts";
 import { alignOutputs } from "../../../methods/gate/verdict/external-matching.ts";
 import { type Exit, UsageError } from "../../../system/usage.ts";

@@ -15,11 +15,11 @@ import type {
   GateVerdict,
 } from "../../../../reports/model/commands/gate.ts";
 import { ReportError } from "../../../../reports/model/document.ts";
+import { isBaseline, parseBaseline } from "../../../methods/gate/baseline-file.ts";
 import { formatBencherJson, formatBenchmarkActionJson } from "../../../methods/gate/exports.ts";
 import { toExternalRunSet } from "../../../methods/gate/external-run-set.ts";
 import { GateError } from "../../../methods/gate/gate-error.ts";
 import { type RunSet, toRunSet } from "../../../methods/gate/run-set.ts";
-import { isBaseline, parseBaseline } from "../../../methods/gate/baseline-file.ts";
 import { DEFAULT_RULES } from "../../../methods/gate/verdict/comparison.ts";
 import type { GateEvaluationOptions } from "../../../methods/gate/verdict/evaluation.ts";
 import {

@@ -13,8 +13,17 @@ import {
 } from "../../../measure/steadiness/change-points.ts";
 import { GateError } from "../../../methods/gate/gate-error.ts";
 import { addToHistory, readHistory } from "../../../methods/gate/history/run-history.ts";
-import { findTrends, getOverallTrendVerdict, type Trend } from "../../../methods/gate/history/trend.ts";
-import { formatTrendHeadline, formatTrends, toTrendChart, toTrendDocument } from "../../../methods/gate/history/trend-output.ts";
+import {
+  findTrends,
+  getOverallTrendVerdict,
+  type Trend,
+} from "../../../methods/gate/history/trend.ts";
+import {
+  formatTrendHeadline,
+  formatTrends,
+  toTrendChart,
+  toTrendDocument,
+} from "../../../methods/gate/history/trend-output.ts";
 import { isSpeedMetric, type RunSet } from "../../../methods/gate/run-set.ts";
 import type { MetricRequest } from "../../../methods/gate/verdict/metric-request.ts";
 import { parseCount, parseNumber } from "../../../spec/numbers.ts";

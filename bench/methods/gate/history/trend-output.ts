@@ -1,50 +1,10 @@
-// Converts trends to text, to JSON and to charts.
-
-import { HELD_UP, isMostlyHeldUp } from "../../../../reports/analysis/metrics/held-up.ts";
-import path from "node:path";
-import { describeAdapterChanges } from "../../../../reports/analysis/bindings.ts";
-import {
-  type MetricUnit,
-  OPS_PER_SEC,
-  SETTLED_OPS_PER_SEC,
-} from "../../../../reports/analysis/metrics/metrics.ts";
-import { describeUnknownThreads } from "../../../../reports/external/db-bench-work.ts";
-import { formatCount, formatInstant, formatNames } from "../../../../reports/format.ts";
+import type { MetricUnit } from "../../../../reports/analysis/metrics/metrics.ts";
+import { formatCount, formatNames } from "../../../../reports/format.ts";
 import type { MetricTrend } from "../../../../reports/index.ts";
 import type { TrendDocument, TrendVerdict } from "../../../../reports/model/commands/gate.ts";
 import { toSingleLine } from "../../../../reports/text/layout/plain-text.ts";
-import {
-  analyzeSeries,
-  type ChangePoint,
-  type ChangePointSettings,
-  estimateChangeRange,
-} from "../../../measure/steadiness/change-points.ts";
-import { dropFormerDefinitions, markNewSeries } from "../client-changes.ts";
-import { listExternalDefaults } from "../external-run-set.ts";
-import { GateError } from "../gate-error.ts";
-import {
-  describeWorkDifference,
-  FORMAT_SETTING,
-  FOUND_READS,
-  formatGateValue,
-  getMetric,
-  isExternalConfiguration,
-  isSpeedMetric,
-  isWorse,
-  summarizeRuns,
-} from "../run-set.ts";
-import { findExtremeRuns } from "../verdict/extreme-runs.ts";
-import type { MetricRequest } from "../verdict/metric-request.ts";
-import {
-  explainUnknownStep,
-  formatMetricNames,
-  resolveMetricRequest,
-} from "../verdict/selection.ts";
-import { type AlignedMetric, alignHistory, alignMachines } from "./external-series.ts";
-import { listLabelChanges, removeLogLabels } from "./history-labels.ts";
-import { orderHistory } from "./history-order.ts";
-import type { StoredMetric } from "./run-history.ts";
-import { RESULTS_MIN, type Change, type Trend, getOverallTrendVerdict } from "./trend.ts";
+import { formatGateValue } from "../run-set.ts";
+import { type Change, getOverallTrendVerdict, RESULTS_MIN, type Trend } from "./trend.ts";
 
 /** Smaller p-values are not exact, so they are shown as an upper bound. */
 const P_SHOWN_MIN = 0.0001;

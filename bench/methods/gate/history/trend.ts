@@ -5,19 +5,17 @@
 // which varies more between jobs than between runs, so a test that treated runs as independent
 // would find a change in every job.
 
-import { HELD_UP, isMostlyHeldUp } from "../../../../reports/analysis/metrics/held-up.ts";
 import path from "node:path";
 import { describeAdapterChanges } from "../../../../reports/analysis/bindings.ts";
+import { HELD_UP, isMostlyHeldUp } from "../../../../reports/analysis/metrics/held-up.ts";
 import {
   type MetricUnit,
   OPS_PER_SEC,
   SETTLED_OPS_PER_SEC,
 } from "../../../../reports/analysis/metrics/metrics.ts";
 import { describeUnknownThreads } from "../../../../reports/external/db-bench-work.ts";
-import { formatCount, formatInstant, formatNames } from "../../../../reports/format.ts";
-import type { MetricTrend } from "../../../../reports/index.ts";
-import type { TrendDocument, TrendVerdict } from "../../../../reports/model/commands/gate.ts";
-import { toSingleLine } from "../../../../reports/text/layout/plain-text.ts";
+import { formatInstant } from "../../../../reports/format.ts";
+import type { TrendVerdict } from "../../../../reports/model/commands/gate.ts";
 import {
   analyzeSeries,
   type ChangePoint,

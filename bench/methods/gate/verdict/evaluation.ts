@@ -5,7 +5,6 @@
 // missing. The "settled" rate is the throughput including pending compactions. A set's `leftOut`
 // describes its unusable runs.
 
-import { allowForHeldUpClients } from "./held-up-runs.ts";
 import { isDeepStrictEqual } from "node:util";
 import { describeAdapterChanges } from "../../../../reports/analysis/bindings.ts";
 import { findClientMethod } from "../../../../reports/analysis/client-method.ts";
@@ -42,6 +41,7 @@ import {
 import { alignTrace } from "../traces.ts";
 import { compareMetrics, type GateRules, type MetricVerdict } from "./comparison.ts";
 import { alignBase } from "./external-matching.ts";
+import { allowForHeldUpClients } from "./held-up-runs.ts";
 import { compareWithLateness } from "./late-runs.ts";
 import { explainInvalidMetric, type MetricRequest, parseMetricRequest } from "./metric-request.ts";
 import {

@@ -2,14 +2,14 @@
 // not to be one. The outputs follow the tools' formats, with invented settings and numbers.
 
 import { describe, expect, test } from "vitest";
+import { formatBaseline, parseBaseline } from "../../../../bench/methods/gate/baseline-file.ts";
 import {
   addUncertainLabels,
   toExternalRunSet,
 } from "../../../../bench/methods/gate/external-run-set.ts";
 import { alignHistory } from "../../../../bench/methods/gate/history/external-series.ts";
 import { removeLogLabels } from "../../../../bench/methods/gate/history/history-labels.ts";
-import { type RunSet } from "../../../../bench/methods/gate/run-set.ts";
-import { formatBaseline, parseBaseline } from "../../../../bench/methods/gate/baseline-file.ts";
+import type { RunSet } from "../../../../bench/methods/gate/run-set.ts";
 import { DEFAULT_RULES } from "../../../../bench/methods/gate/verdict/comparison.ts";
 import { evaluateRunSets } from "../../../../bench/methods/gate/verdict/evaluation.ts";
 import { readExternalOutput } from "../../../../reports/external/formats.ts";

@@ -24,20 +24,23 @@ const CASES = [
 ];
 const ONLY_RATE = ["--metrics", "opsPerSec"];
 
-test.each(CASES)("100,000 against $headRate with $heldUp held up exits with $exit", async (each) => {
-  const baseRows = makeHeldUpRows(100e3, each.heldUp === "base" ? 6 : 0);
-  const headRows = makeHeldUpRows(each.headRate, each.heldUp === "head" ? 6 : 0);
-  const baseline = path.join(newDir(), "baseline.json");
-  fs.writeFileSync(baseline, (await cli("gate", "baseline", save(baseRows, 1))).out);
-  const gate = await cli("gate", "compare", baseline, save(headRows, 2), ...ONLY_RATE);
-  const files = Array.from({ length: 16 }, (_, i) => save(i < 12 ? baseRows : headRows, i + 1));
-  const history = ["gate", "history", "--db", path.join(newDir(), "history.db")];
-  await cli(...history, "--add", ...files);
-  for (const { exit, out } of [gate, await cli(...history, ...ONLY_RATE)]) {
-    expect(exit).toBe(each.exit);
-    expect(unwrap(out).includes("only a lower bound")).toBe(each.exit === 2);
-  }
-});
+test.each(CASES)(
+  "100,000 against $headRate with $heldUp held up exits with $exit",
+  async (each) => {
+    const baseRows = makeHeldUpRows(100e3, each.heldUp === "base" ? 6 : 0);
+    const headRows = makeHeldUpRows(each.headRate, each.heldUp === "head" ? 6 : 0);
+    const baseline = path.join(newDir(), "baseline.json");
+    fs.writeFileSync(baseline, (await cli("gate", "baseline", save(baseRows, 1))).out);
+    const gate = await cli("gate", "compare", baseline, save(headRows, 2), ...ONLY_RATE);
+    const files = Array.from({ length: 16 }, (_, i) => save(i < 12 ? baseRows : headRows, i + 1));
+    const history = ["gate", "history", "--db", path.join(newDir(), "history.db")];
+    await cli(...history, "--add", ...files);
+    for (const { exit, out } of [gate, await cli(...history, ...ONLY_RATE)]) {
+      expect(exit).toBe(each.exit);
+      expect(unwrap(out).includes("only a lower bound")).toBe(each.exit === 2);
+    }
+  },
+);
 
 test("a lower bound can meet a limit, but cannot violate one", async () => {
   const file = save(makeHeldUpRows(100e3, 6), 1);

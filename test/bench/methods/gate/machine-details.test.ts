@@ -1,14 +1,14 @@
 // Tests how comparisons and histories treat the machine that another tool reports.
 
 import { describe, expect, test } from "vitest";
+import { formatBaseline, parseBaseline } from "../../../../bench/methods/gate/baseline-file.ts";
 import { toExternalRunSet } from "../../../../bench/methods/gate/external-run-set.ts";
 import {
   alignHistory,
   alignMachines,
 } from "../../../../bench/methods/gate/history/external-series.ts";
 import type { StoredMetric } from "../../../../bench/methods/gate/history/run-history.ts";
-import { type RunSet } from "../../../../bench/methods/gate/run-set.ts";
-import { formatBaseline, parseBaseline } from "../../../../bench/methods/gate/baseline-file.ts";
+import type { RunSet } from "../../../../bench/methods/gate/run-set.ts";
 import { DEFAULT_RULES } from "../../../../bench/methods/gate/verdict/comparison.ts";
 import { evaluateRunSets } from "../../../../bench/methods/gate/verdict/evaluation.ts";
 import { readExternalOutput } from "../../../../reports/external/formats.ts";

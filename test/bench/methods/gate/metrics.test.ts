@@ -10,12 +10,20 @@ import { DatabaseSync } from "node:sqlite";
 import { afterAll, describe, expect, test } from "vitest";
 import { CHANGE_POINT_DEFAULTS } from "../../../../bench/measure/steadiness/change-points.ts";
 import { createSequentialMeasurer, runAbTest } from "../../../../bench/methods/gate/ab-test.ts";
+import { formatBaseline, parseBaseline } from "../../../../bench/methods/gate/baseline-file.ts";
 import { addToHistory, readHistory } from "../../../../bench/methods/gate/history/run-history.ts";
-import { findTrends, getOverallTrendVerdict } from "../../../../bench/methods/gate/history/trend.ts";
+import {
+  findTrends,
+  getOverallTrendVerdict,
+} from "../../../../bench/methods/gate/history/trend.ts";
 import { formatTrends, toTrendChart } from "../../../../bench/methods/gate/history/trend-output.ts";
 import type { Side } from "../../../../bench/methods/gate/round.ts";
-import { isSpeedMetric, mergeRuns, type RunSet, toRunSet } from "../../../../bench/methods/gate/run-set.ts";
-import { formatBaseline, parseBaseline } from "../../../../bench/methods/gate/baseline-file.ts";
+import {
+  isSpeedMetric,
+  mergeRuns,
+  type RunSet,
+  toRunSet,
+} from "../../../../bench/methods/gate/run-set.ts";
 import { DEFAULT_RULES } from "../../../../bench/methods/gate/verdict/comparison.ts";
 import {
   evaluateRunSets,

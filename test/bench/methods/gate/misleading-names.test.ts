@@ -1,8 +1,8 @@
 // The gate decides on data, so names and messages that contain its own phrases change nothing.
 
 import { expect, test } from "vitest";
-import { type RunSet, toRunSet } from "../../../../bench/methods/gate/run-set.ts";
 import { formatBaseline, parseBaseline } from "../../../../bench/methods/gate/baseline-file.ts";
+import { type RunSet, toRunSet } from "../../../../bench/methods/gate/run-set.ts";
 import { DEFAULT_RULES } from "../../../../bench/methods/gate/verdict/comparison.ts";
 import { evaluateRunSets } from "../../../../bench/methods/gate/verdict/evaluation.ts";
 import type { Row } from "../../../../reports/model/result.ts";

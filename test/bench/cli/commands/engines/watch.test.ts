@@ -249,7 +249,8 @@ describe("from the command line", () => {
     const [row] = result.rows;
     expect(row!.events).toHaveLength(puts / 500);
     expect(row!.events![0]).toMatchObject({ kind: "flush", detail: "memory", bytes: 4096 });
-    const { cpuNs, deviceBytesRead, deviceBytesWritten, anonymousBytes, ...stats } = row!.samples!.at(-1)!.stats;
+    const { cpuNs, deviceBytesRead, deviceBytesWritten, anonymousBytes, ...stats } =
+      row!.samples!.at(-1)!.stats;
     expect(stats).toEqual({ writes: puts, diskBytes: 100 * puts });
     expect(anonymousBytes !== undefined).toBe(hasProc());
     // Without /proc, the runner cannot see that this engine wrote no files, so it waits for the

@@ -2,12 +2,9 @@
 
 import { describe, expect, test } from "vitest";
 import { createSequentialMeasurer, runAbTest } from "../../../../../bench/methods/gate/ab-test.ts";
+import { formatBaseline, parseBaseline } from "../../../../../bench/methods/gate/baseline-file.ts";
 import { toExternalRunSet } from "../../../../../bench/methods/gate/external-run-set.ts";
-import {
-  formatBaseline,
-  parseBaseline,
-  type RunSet,
-} from "../../../../../bench/methods/gate/run-set.ts";
+import type { RunSet } from "../../../../../bench/methods/gate/run-set.ts";
 import { DEFAULT_RULES } from "../../../../../bench/methods/gate/verdict/comparison.ts";
 import { evaluateRunSets } from "../../../../../bench/methods/gate/verdict/evaluation.ts";
 import {

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
+import { formatBaseline, parseBaseline } from "../../../../../bench/methods/gate/baseline-file.ts";
 import { createLostRun } from "../../../../../bench/methods/gate/excluded-runs.ts";
 import { mergeRuns, type RunSet, toRunSet } from "../../../../../bench/methods/gate/run-set.ts";
-import { formatBaseline, parseBaseline } from "../../../../../bench/methods/gate/baseline-file.ts";
 import { DEFAULT_RULES } from "../../../../../bench/methods/gate/verdict/comparison.ts";
 import { evaluateRunSets } from "../../../../../bench/methods/gate/verdict/evaluation.ts";
 import {

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { mergeRuns, type RunSet, toRunSet } from "../../../../../bench/methods/gate/run-set.ts";
 import { formatBaseline, parseBaseline } from "../../../../../bench/methods/gate/baseline-file.ts";
+import { mergeRuns, type RunSet, toRunSet } from "../../../../../bench/methods/gate/run-set.ts";
 import { DEFAULT_RULES } from "../../../../../bench/methods/gate/verdict/comparison.ts";
 import { evaluateRunSets } from "../../../../../bench/methods/gate/verdict/evaluation.ts";
 import { parseMetricRequest } from "../../../../../bench/methods/gate/verdict/metric-request.ts";
