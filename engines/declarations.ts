@@ -5,13 +5,8 @@
 // counts as a declaration, so always read them through this file.
 
 import { BATCH_LIMIT_NAMES } from "./batch-limits.ts";
-import type {
-  Capabilities,
-  EngineModule,
-  EngineOptions,
-  EngineProfile,
-  SettingSpecs,
-} from "./engine.ts";
+import type { Capabilities, EngineModule, EngineOptions, EngineProfile } from "./engine.ts";
+import type { SettingSpecs } from "./setting-specs.ts";
 import { firstLine } from "./user-module.ts";
 
 type Settings = EngineOptions["settings"];

@@ -1,13 +1,8 @@
 // Default engine options, and validation of engine-specific settings.
 
-import type {
-  ChoiceSetting,
-  EngineOptions,
-  IntegerSetting,
-  SettingSpec,
-  SettingSpecs,
-} from "./engine.ts";
+import type { EngineOptions } from "./engine.ts";
 import { EngineError } from "./errors.ts";
+import type { ChoiceSetting, IntegerSetting, SettingSpec, SettingSpecs } from "./setting-specs.ts";
 import { nodeFileSystem, systemClock } from "./storage/machine.ts";
 
 export const ENGINE_CACHE_BYTES_DEFAULT = 32 * 1024 * 1024;

@@ -5,9 +5,7 @@ export { WriteBatch } from "./batch.ts";
 export {
   type Batch,
   type BatchVisitor,
-  type BooleanSetting,
   type Capabilities,
-  type ChoiceSetting,
   type Cursor,
   DURABILITIES,
   type Durability,
@@ -19,14 +17,10 @@ export {
   type EngineProfile,
   type EngineStats,
   type ExportedSettings,
-  type IntegerSetting,
   KEY_BYTES_MAX,
   type MaybePromise,
-  type ModuleSetting,
   type ScanChunk,
   type ScanOptions,
-  type SettingSpec,
-  type SettingSpecs,
   type Snapshot,
   VALUE_BYTES_MIN_SUPPORTED,
   type VerifyProblem,
@@ -40,6 +34,14 @@ export {
   type SettingValues,
 } from "./options.ts";
 export { engineNames, loadEngine, openEngine } from "./registry.ts";
+export type {
+  BooleanSetting,
+  ChoiceSetting,
+  IntegerSetting,
+  ModuleSetting,
+  SettingSpec,
+  SettingSpecs,
+} from "./setting-specs.ts";
 export type { File, FileSystem, FolderLock, OpenMode } from "./storage/filesystem.ts";
 export { claimFolder, type FolderIdentity } from "./storage/folder.ts";
 export { type Clock, nodeFileSystem, systemClock } from "./storage/machine.ts";

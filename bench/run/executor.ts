@@ -82,13 +82,8 @@ export function createExecutor(context: HostContext, options: ExecutorOptions): 
     };
     const isKept = stores !== undefined || isKeptByUser(trial.kept);
     const origin = opened ? "opened" : isKept ? "kept" : "own";
-    return {
-      trial,
-      observer,
-      origin,
-      dataParent,
-      ...collectAside(executeAside),
-    } satisfies CheckedTrial;
+    const asideRuns = collectAside(executeAside);
+    return { trial, observer, origin, dataParent, ...asideRuns } satisfies CheckedTrial;
   };
   // The checks start real processes, which a substitute for the trials is there to avoid.
   const hasChecks = execute === executeTrial && readGateOrder()?.isChecked !== true;

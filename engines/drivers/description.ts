@@ -7,11 +7,11 @@ import {
   type Capabilities,
   type EngineProfile,
   KEY_BYTES_MAX,
-  type SettingSpecs,
   VALUE_BYTES_MIN_SUPPORTED,
 } from "../engine.ts";
 import { EngineError } from "../errors.ts";
 import { NATIVE_VALUE_BYTES_MAX } from "../native/native-engine.ts";
+import type { SettingSpecs } from "../setting-specs.ts";
 import { nodeFileSystem } from "../storage/machine.ts";
 
 const HEADER_VERSION = 1;

@@ -2,8 +2,9 @@
 // the driver's defaults or the user's file, those for `largeValueBytes`, and the setting `options`.
 
 import path from "node:path";
-import type { EngineOptions, SettingSpecs } from "../engine.ts";
+import type { EngineOptions } from "../engine.ts";
 import { EngineError } from "../errors.ts";
+import type { SettingSpecs } from "../setting-specs.ts";
 import { nodeFileSystem } from "../storage/machine.ts";
 import { firstLine } from "../user-module.ts";
 import {

@@ -1,9 +1,10 @@
 // The settings of the engine, and how `cacheBytes` is divided.
 
 import path from "node:path";
-import type { EngineOptions, SettingSpecs } from "../engine.ts";
+import type { EngineOptions } from "../engine.ts";
 import { EngineError } from "../errors.ts";
 import { parseBoolean, readSettings } from "../options.ts";
+import type { SettingSpecs } from "../setting-specs.ts";
 import { MARKER_NAME } from "../storage/folder.ts";
 import type { PlanSettings } from "./compaction/compaction-plan.ts";
 import {

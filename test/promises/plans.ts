@@ -20,7 +20,7 @@ const OMITTED_FIELDS = new Set([
   ...["unsteady", "latencyNs", "latencyHistogram", "ms", "intervals", "events", "eventsDropped"],
   ...["samples", "samplingMs", "costs", "stats", "availability", "staleness", "latencyBuckets"],
   ...["latenessNs", "invalid", "invalidReason", "busy", "isBottleneck", "logMapped", "reopenMs"],
-  "generatorLatenessNs",
+  ...["generatorLatenessNs", "isHeldUp", "diskBytesBefore"],
   ...["service", "response", "serviceHistogram", "responseHistogram"],
   // The check of durability gives up on a slow machine.
   "checks",
@@ -38,7 +38,10 @@ const OMITTED_FIELDS = new Set([
  * Fields that are also omitted for runs with a time limit. `cutShortOf` is the requested number of
  * operations of a run that the limit ended early.
  */
-const COUNT_FIELDS = new Set(["operations", "succeeded", "perOperation", "cutShortOf"]);
+const COUNT_FIELDS = new Set([
+  ...["operations", "succeeded", "perOperation", "cutShortOf"],
+  ...["liveBytes", "growthFactor"],
+]);
 
 interface Recorded {
   readonly exit: number;

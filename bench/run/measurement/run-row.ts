@@ -80,16 +80,7 @@ export function buildRunRow(
   notes.push(...listUnreadNotes(staleness));
   if (isCheckOmitted(context)) notes.push(UNCHECKED_NOTE);
   if (run.waitForCompactions) notes.push(...listWaitNotes(store as Engine, metadata.statsBefore));
-  if (target !== "sim" && faults.some(({ kind }) => kind === "partition")) {
-    const reason =
-      "all traffic between nodes goes through a ringbench proxy, so that it can be cut off";
-    notes.push(`the whole run is slower than one without a partition fault: ${reason}`);
-  }
-  const reportedFaults = toRowFaults(faults);
-  const durationMs = outcome.warmup.ms + outcome.elapsedNs / 1e6;
-  for (const fault of reportedFaults.filter(({ atMs }) => atMs > durationMs)) {
-    notes.push(`the run ended before this fault was injected: ${formatRowFault(fault)}`);
-  }
+  notes.push(...listFaultNotes(run, outcome));
   const row = makeRow(
     {
       module,
@@ -123,12 +114,26 @@ export function buildRunRow(
     ...describeCalls(context.workload),
     ...describeData(context, row),
     ...markEmptiedStore(context, row),
-    ...(faults.length === 0 ? {} : { faults: reportedFaults, ...getRecovery(context.target) }),
+    ...(faults.length === 0 ? {} : { faults: toRowFaults(faults), ...getRecovery(context.target) }),
     ...(row.operations === 0 ? {} : { availability: computeAvailability(outcome) }),
     ...(staleness === undefined ? {} : { staleness }),
   } as Row;
   const isModelled = run.waitForCompactions === true && run.engine === "lsm";
   return isModelled ? { ...full, model: predictTree(full, isUniform(run)) } : full;
+}
+
+function listFaultNotes({ target, faults }: RowContext["run"], outcome: MeasuredOutcome): string[] {
+  const notes: string[] = [];
+  if (target !== "sim" && faults.some(({ kind }) => kind === "partition")) {
+    const reason =
+      "all traffic between nodes goes through a ringbench proxy, so that it can be cut off";
+    notes.push(`the whole run is slower than one without a partition fault: ${reason}`);
+  }
+  const durationMs = outcome.warmup.ms + outcome.elapsedNs / 1e6;
+  for (const fault of toRowFaults(faults).filter(({ atMs }) => atMs > durationMs)) {
+    notes.push(`the run ended before this fault was injected: ${formatRowFault(fault)}`);
+  }
+  return notes;
 }
 
 export function listUnreadNotes(staleness: Staleness | undefined): string[] {

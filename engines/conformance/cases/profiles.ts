@@ -6,8 +6,9 @@ import {
   getDeclaredProfiles,
   getDeclaredSettings,
 } from "../../declarations.ts";
-import type { EngineProfile, SettingSpecs } from "../../engine.ts";
+import type { EngineProfile } from "../../engine.ts";
 import { readSettings } from "../../options.ts";
+import type { SettingSpecs } from "../../setting-specs.ts";
 import { encodeText } from "../bytes.ts";
 import type { CaseContext, ConformanceCase } from "../case.ts";
 import { ConformanceFailure, describeError, expect, expectBytes } from "../expect.ts";

@@ -10,7 +10,7 @@ import {
   measuresHarness,
 } from "../../analysis/groups.ts";
 import { findDriverShare } from "../../analysis/metrics/driver-share.ts";
-import { hasLowerBounds, isMostlyHeldUp } from "../../analysis/metrics/held-up.ts";
+import { hasLowerBounds } from "../../analysis/metrics/held-up.ts";
 import { LATE_GENERATOR } from "../../analysis/metrics/late-generator.ts";
 import {
   formatMetric,
@@ -196,10 +196,7 @@ export function createCompareChart(
           result: group.subject.resultIndex,
           ...(group.rows[0]!.split && { split: group.rows[0]!.split }),
           ...(index > 0 && { isRun: true }),
-          metrics: metrics.map((metric) => readValues(entryGroup, metric)),
-          ...(isMostlyHeldUp(entryGroup.rows) && {
-            lowerBounds: metrics.map((metric) => hasLowerBounds(entryGroup.rows, metric)),
-          }),
+          ...readEntryValues(entryGroup, metrics),
           ...(group.rows[0]!.cluster?.costProfile && {
             modelErrors: metrics.map((metric) => readSamples(group.rows, metric).modelError ?? 0),
           }),
@@ -235,6 +232,14 @@ export function createCompareChart(
       { name: "First", options: names, initial: 0 },
       { name: "Second", options: names, initial: Math.max(1, second) },
     ],
+  };
+}
+
+function readEntryValues(group: Group, metrics: readonly Metric[]) {
+  const lowerBounds = metrics.map((metric) => hasLowerBounds(group.rows, metric));
+  return {
+    metrics: metrics.map((metric) => readValues(group, metric)),
+    ...(lowerBounds.includes(true) && { lowerBounds }),
   };
 }
 

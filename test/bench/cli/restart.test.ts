@@ -38,7 +38,7 @@ interface Machine {
 function fakeMachine({ group, members, hasSystemd = false, files, readOnly }: Machine): string[] {
   vi.spyOn(childProcess, "spawnSync").mockReturnValue({ status: hasSystemd ? 0 : 1 } as never);
   vi.spyOn(childProcess, "spawn").mockImplementation(() => {
-    const child = new EventEmitter();
+    const child = Object.assign(new EventEmitter(), { unref() {} });
     queueMicrotask(() => child.emit("exit", 0));
     return child as never;
   });

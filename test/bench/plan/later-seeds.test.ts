@@ -22,7 +22,7 @@ function listRepeatedShares(runs: readonly PlannedRun[]): number[] {
   });
 }
 
-test("the workloads of a sequence write other values, and keep their seed if they can", async () => {
+test("the workloads of a sequence write other values, and keep their seed if able", async () => {
   const names = "[workloada, workloadb, workloadf, workloada]";
   const { runs } = await planYamlLines(
     "target: engine",

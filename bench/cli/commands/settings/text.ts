@@ -1,8 +1,9 @@
 // Formats the settings and profiles of an engine, for `ringbench settings` and
 // docs/reference/settings.md.
 
-import type { EngineProfile, SettingSpec } from "../../../../engines/engine.ts";
+import type { EngineProfile } from "../../../../engines/engine.ts";
 import { getSettingDefault } from "../../../../engines/options.ts";
+import type { SettingSpec } from "../../../../engines/setting-specs.ts";
 import { formatCount } from "../../../../reports/format.ts";
 
 const UNITS = ["B", "KiB", "MiB", "GiB", "TiB"];

@@ -40,7 +40,7 @@ test("engines states where the scans of queue start, also by default", async () 
   expect(page).toContain("Measured with durability");
 });
 
-test("engines states the properties of each workload, but baselines stay as they were", async () => {
+test("engines states the properties of each workload, but baselines stay the same", async () => {
   const properties = "--property queue.peekbehind=1000000 --property mix.skew=0";
   const { terminal, conditions, result } = await run(
     `${ENGINES} --workload queue,mix ${properties}`,

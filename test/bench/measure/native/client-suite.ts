@@ -51,6 +51,7 @@ export function testNativeClients(getFile: () => string, threads: ThreadSupport)
   testAccess(getFile, threads);
   testFullScans(getFile);
   testLoads(getFile);
+  testSlowGenerator(getFile);
   testPauses(getFile);
   testFailures(getFile, threads);
   if (threads === "all") testConcurrentWrites(getFile);
@@ -208,7 +209,16 @@ function testLoads(getFile: () => string): void {
     expect(outcome.elapsedNs).toBeGreaterThanOrEqual(29.9e6);
   });
 
-  test("a generator that is slower than its clients marks their rate as a lower bound", async () => {
+  test("each client thinks between its operations", async () => {
+    const own = { offer: { kind: "closed", thinkMs: 5 }, operations: 80 } as const;
+    const { outcome } = await measure("workloadc", own);
+    expect(outcome.operations).toBe(80);
+    expect(outcome.elapsedNs).toBeGreaterThanOrEqual(9 * 5e6);
+  });
+}
+
+function testSlowGenerator(getFile: () => string): void {
+  test("a generator that is slower than its clients makes their rate a lower bound", async () => {
     const workload = createWorkload("workloadc");
     const { engine } = await load(getFile(), workload);
     const createClient = workload.runClient.bind(workload);
@@ -224,13 +234,6 @@ function testLoads(getFile: () => string): void {
     };
     // The queue is filled before the clock starts, so the run must be longer than it.
     expect((await run(engine, workload, { operations: 30_000 })).isHeldUp).toBe(true);
-  });
-
-  test("each client thinks between its operations", async () => {
-    const own = { offer: { kind: "closed", thinkMs: 5 }, operations: 80 } as const;
-    const { outcome } = await measure("workloadc", own);
-    expect(outcome.operations).toBe(80);
-    expect(outcome.elapsedNs).toBeGreaterThanOrEqual(9 * 5e6);
   });
 }
 
