@@ -6,6 +6,7 @@ export type CheckName =
   | "turbo"
   | "hyper-threading"
   | "cores"
+  | "load average"
   | "other processes"
   | "stolen time"
   | "CPU quota"

@@ -143,7 +143,19 @@ function listWarnings(info: MachineInfo, load: DoctorCheck): string[] {
 }
 
 export function runEnvironmentChecks(info: MachineInfo): DoctorCheck[] {
-  return [checkGovernor(info), checkCores(info), checkFileSystem(info), checkClock(info)];
+  return [
+    checkGovernor(info),
+    reportLoadAverage(info),
+    checkCores(info),
+    checkFileSystem(info),
+    checkClock(info),
+  ];
+}
+
+/** The load average still shows programs that have ended, so "other processes" has the verdict. */
+function reportLoadAverage({ loadAverage, cores }: MachineInfo): DoctorCheck {
+  const found = `${loadAverage.toFixed(1)} on ${cores} cores, including programs that have ended`;
+  return createGoodCheck("load average", found);
 }
 
 function checkGovernor({ governor }: MachineInfo): DoctorCheck {
