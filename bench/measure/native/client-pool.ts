@@ -293,7 +293,6 @@ export class ClientPool {
     // Until the next collection, this memory would count as the engine's.
     discardPages(this.#memory);
     generatorBuffers.delete(this);
-    discardPages(this.#memory);
   }
 
   #createStartError(): EngineError {

@@ -24,6 +24,17 @@ test("costs are the counters' increases since the start, and the peak memory", (
   });
 });
 
+test("the buffers of the load generator never count, however they grow", () => {
+  let generatorKiB = 50;
+  const readGeneratorBytes = () => generatorKiB * 1024;
+  const counters = Object.assign(new FakeProcessCounters(), { readGeneratorBytes });
+  counters.memory = { anon: 150, file: 0, shmem: 0 };
+  const meter = new CostMeter(counters);
+  generatorKiB = 900;
+  counters.memory = { anon: 1020, file: 0, shmem: 0 };
+  expect(meter.end().peakAnonymousBytes).toBe(120 * 1024);
+});
+
 test("deleting previously written data counts as zero bytes written, never fewer", () => {
   const counters = new FakeProcessCounters();
   counters.device = { read: 0, written: 50_000, cancelled: 0 };

@@ -79,9 +79,8 @@ test("the choice shows the median disk size and reopen time of the measured rows
   const shown = rows.find(({ engine }) => engine === "hashlog")!;
   const measured = listResultRows(run.records.slice(0, 1), ["mix"]);
   const { diskBytes, reservedDiskBytes = 0 } = measured.at(-1)!.stats;
-  // The files that the harness writes into the folder after a run differ by some kilobytes.
   const { usedBytes } = measureDiskUsage(path.join(dir, "hashlog"));
-  expect(Math.abs(Number(diskBytes) + Number(reservedDiskBytes) - usedBytes)).toBeLessThan(2 ** 17);
+  expect(Number(diskBytes) + Number(reservedDiskBytes)).toBe(usedBytes);
   expect(shown.diskBytes).toBe(
     (DISK_BYTES.read(measured[0]!)! + DISK_BYTES.read(measured[1]!)!) / 2,
   );

@@ -1,0 +1,15 @@
+import { expect, test } from "vitest";
+import { discardPages, measureResidentBytes } from "../../../engines/storage/c-library.ts";
+import { hasProc } from "../../skips/skips.ts";
+
+const MIB = 2 ** 20;
+
+test.skipIf(!hasProc())("only the touched pages of a buffer are resident (needs /proc)", () => {
+  const bytes = new Uint8Array(new SharedArrayBuffer(64 * MIB));
+  bytes.fill(1, 0, 16 * MIB);
+  // A huge page at each end may be resident as a whole.
+  expect(measureResidentBytes(bytes)).toBeGreaterThanOrEqual(16 * MIB);
+  expect(measureResidentBytes(bytes)).toBeLessThanOrEqual(20 * MIB);
+  discardPages(bytes);
+  expect(measureResidentBytes(bytes)).toBeLessThanOrEqual(4 * MIB);
+});
