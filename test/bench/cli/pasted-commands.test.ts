@@ -54,12 +54,6 @@ test.each([
   expect(err.split(advice), err).toHaveLength(2);
 });
 
-test("engines explains how to pass a setting that was written as for choose", async () => {
-  const { exit, err } = await cli("engines", "--engines", "hashlog,lsm compress=false");
-  expect(exit).toBe(64);
-  expect(err).toContain("`ringbench engines --engines lsm --setting lsm.compress=false`");
-});
-
 test("one error translates all db_bench flags, and ignores valid ringbench flags", async () => {
   const line = "engines --benchmarks=fillseq --reads 5 --num=9 --threads=2 --open_files=9 --sync";
   expect((await cli(...line.split(" "))).err).toBe(

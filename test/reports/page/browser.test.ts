@@ -189,9 +189,9 @@ describe.skipIf(!executable)("the report in a browser (needs Chromium)", () => {
     await expect.poll(() => pages.page.evaluate(widths)).toEqual([expected, expected]);
   });
 
-  test("throughput, peak memory and disk size are visible at phone width", async () => {
+  test("throughput, memory and disk size are visible at phone width", async () => {
     const metrics = { opsPerSec: 1_230_000, readP99Ns: 123_000, writeP99Ns: 123_000 };
-    const sizes = { peakMemoryBytes: 123 * 2 ** 20, diskBytes: 123 * 2 ** 20, reopenMs: 123 };
+    const sizes = { engineMemoryBytes: 123 * 2 ** 20, diskBytes: 123 * 2 ** 20, reopenMs: 123 };
     const names = [{ engine: "hashlog" }, { engine: "lmdb", durability: "group" }];
     const rows = names.map((name) => ({ ...name, ...metrics, ...sizes }));
     const measured = names.map(({ engine }) => makeRow({ engine, benchmark: "mix" }));
@@ -212,7 +212,7 @@ describe.skipIf(!executable)("the report in a browser (needs Chromium)", () => {
         return cell.getBoundingClientRect().right <= box.right;
       }).map((cell) => cell.innerText.replace(/\\s+/g, " "))`,
     );
-    expect(seen).toEqual(expect.arrayContaining(["Operations/s", "Peak memory", "Size on disk"]));
+    expect(seen).toEqual(expect.arrayContaining(["Operations/s", "Memory", "Size on disk"]));
   });
 
   test.each([

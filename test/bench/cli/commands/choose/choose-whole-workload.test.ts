@@ -129,27 +129,12 @@ describe("the sustained run", () => {
     expect(choice.rows[0]!.wishes).toMatchObject([{ verdict: "undecided" }]);
   });
 
-  test("does so for the size on disk too", async () => {
-    const onRun = (run: PlannedRun) => {
-      if (isSustained(run)) fs.writeFileSync(path.join(dir, "more"), Buffer.alloc(2e6, 1));
-    };
-    let dir = "";
-    const timed = withOneDataSet(createTimedExecutor({ onRun }));
-    const executeTrial: typeof timed.executeTrial = (trial, ...rest) => {
-      dir = trial.kept!.dir;
-      return timed.executeTrial(trial, ...rest);
-    };
-    const flags = [
-      "--engines",
-      "lsm",
-      "--data",
-      "10kB",
-      "--need",
-      "disk < 1 MB",
-      "--dir",
-      newDir(),
-    ];
-    expect((await cliWith({ ...timed, executeTrial }, "choose", ...flags)).exit).toBe(2);
+  test.each([
+    [2e6, 2],
+    [5e5, 0],
+  ])("does so for the size too: %i bytes on disk give exit code %i", async (diskBytes, exit) => {
+    const grow = inSustainedRun("lsm", ({ stats }) => ({ stats: { ...stats, diskBytes } }));
+    expect((await choose("--engines lsm", grow, "--need", "disk < 1 MB")).exit).toBe(exit);
   });
 
   test("is not needed to keep a third engine among those that may be as fast", async () => {
