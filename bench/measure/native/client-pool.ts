@@ -292,6 +292,7 @@ export class ClientPool {
     this.#bell.destroy();
     // Until the next collection, this memory would count as the engine's.
     discardPages(this.#memory);
+    this.queue.discardUnsentPages();
     generatorBuffers.delete(this);
   }
 

@@ -5,7 +5,7 @@
 //  I2. `#end` is never more than the capacity ahead of the head.
 
 import type { WriteBatch } from "../../../engines/batch.ts";
-import { measureResidentBytes } from "../../../engines/storage/c-library.ts";
+import { discardPages, measureResidentBytes } from "../../../engines/storage/c-library.ts";
 import { sum } from "../../../reports/sum.ts";
 import {
   ACTION_MASK,
@@ -85,6 +85,10 @@ export class OperationQueue {
 
   get unsentBytes(): number {
     return sum([...this.#copies.keys()], (copy) => measureResidentBytes(copy) ?? 0);
+  }
+
+  discardUnsentPages(): void {
+    for (const copy of this.#copies.keys()) discardPages(copy);
   }
 
   get isEmpty(): boolean {

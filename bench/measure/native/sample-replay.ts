@@ -20,6 +20,7 @@ import type { NativeOperation } from "./operation-queue.ts";
 import { ACTION_MASK, Action, ResultWord, ValueEnd, WRITE_WORDS } from "./protocol.ts";
 import { decodeScan } from "./range-scans.ts";
 import type { ResultDetails, ResultLane } from "./result-lane.ts";
+import { TickQueue } from "./tick-queue.ts";
 
 type Step = () => void;
 const NOTHING: Step = () => {};
@@ -39,8 +40,7 @@ export class SampleReplay {
   readonly ticks = new Uint8Array(new ArrayBuffer(128));
   readonly #engine: CheckedEngine;
   readonly #sample: KeySample;
-  readonly #steps = new Map<number, Step>();
-  #nextTick = 0;
+  readonly #steps = new TickQueue<Step>();
   #selectedReads = 0;
   #readsToSkip = 0;
 
@@ -113,8 +113,7 @@ export class SampleReplay {
     const action = words[at + ResultWord.tag]! & ACTION_MASK;
     const hasFailed = words[at + ResultWord.status]! < -1;
     const readBytes = words[at + ResultWord.readBytes]!;
-    // `Buffer.from` takes its memory from a pool, which is several times as fast as `slice`.
-    const key = Buffer.from(details.key);
+    const key = copyKey(details.key);
     // A response may be cut off, or replaced by a message.
     const isIntact = !hasFailed && details.response.length === readBytes - key.length;
     const found = isIntact ? details.response : undefined;
@@ -177,12 +176,7 @@ export class SampleReplay {
 
   /** Replays the calls up to the first one whose result is missing. */
   advance(): void {
-    for (let step = this.#steps.get(this.#nextTick); step !== undefined; ) {
-      this.#steps.delete(this.#nextTick);
-      step();
-      this.#nextTick = (this.#nextTick + 1) | 0;
-      step = this.#steps.get(this.#nextTick);
-    }
+    for (let step = this.#steps.take(); step !== undefined; step = this.#steps.take()) step();
   }
 
   #planRead(key: Uint8Array, value: DigestedValue | undefined): CallSteps {
@@ -245,11 +239,18 @@ function copyMarkedReads({ key: offsets, value: keys, argument, response }: Resu
     const length = view.getInt32(end, true);
     const start = end + 4;
     end = start + Math.max(0, length);
-    const key = Buffer.from(keys.subarray(words[at]!, words[at + 1]!));
+    const key = copyKey(keys.subarray(words[at]!, words[at + 1]!));
     reads.push({
       key,
       value: length < 0 ? undefined : new DigestedValue(response.subarray(start, end)),
     });
   }
   return reads;
+}
+
+/** V8 keeps a short array on its heap, whereas dead Buffers would count as the engine's. */
+function copyKey(key: Uint8Array): Uint8Array {
+  const copy = new Uint8Array(key.length);
+  copy.set(key);
+  return copy;
 }

@@ -28,7 +28,7 @@ export function isIntervalOver(rowStartNs: number, startNs: number, nowNs: numbe
   return nowNs - startNs >= lengthNs - SLACK_NS;
 }
 
-/** The latencies of one series in an interval; the histograms are not modified afterwards. */
+/** The latencies of one series in an interval. */
 export interface IntervalSeries {
   readonly name: string;
   /** Whether the series is included in the overall latencies, across all operation types. */

@@ -33,6 +33,7 @@ import {
 import {
   type LatencySeries,
   type OperationStatus,
+  type PackedSeries,
   SeriesList,
   type SeriesTotals,
 } from "./series.ts";
@@ -72,11 +73,14 @@ const OUTCOME_COUNT = OUTCOME_NAMES.length;
 /** The write of a read-modify-write is also recorded as an update. */
 const WRITE_KINDS = [OperationKind.update, OperationKind.insert, OperationKind.delete];
 const ERROR_SAMPLES_MAX = 5;
-/**
- * Larger than the number of short intervals, so that no interval is encoded during a short run. A
- * raw interval takes up to about 100 KB per series.
- */
+/** Larger than the number of short intervals, so that no interval is encoded during a short run. */
 const RAW_INTERVALS_MAX = 32;
+
+type PackedInterval = Omit<RawInterval, "series"> & { readonly series: readonly PackedSeries[] };
+
+function unpackInterval(packed: PackedInterval): RawInterval {
+  return { ...packed, series: packed.series.map((unpack) => unpack()) };
+}
 
 export interface Recording {
   readonly elapsedNs: number;
@@ -110,7 +114,7 @@ export class Recorder {
   /** Number of operations by kind and outcome, which YCSB prints as "Return=OK" and so on. */
   readonly #returns: Float64Array;
   readonly #intervals: IntervalPart[] = [];
-  readonly #rawIntervals: RawInterval[] = [];
+  readonly #rawIntervals: PackedInterval[] = [];
   readonly #errorSamples: string[] = [];
   readonly #startNs: number;
   #measuredFromNs: number;
@@ -283,7 +287,7 @@ export class Recorder {
     const raw = this.#rawIntervals.at(-1);
     return raw === undefined
       ? undefined
-      : computeOverallLatencies(raw)?.valuesAtPercentiles([99])[0];
+      : computeOverallLatencies(unpackInterval(raw))?.valuesAtPercentiles([99])[0];
   }
 
   /** Copies of the histograms since the last call, up to the last rotation. */
@@ -313,7 +317,7 @@ export class Recorder {
   }
 
   #encodeOldest(): void {
-    const raw = this.#rawIntervals.shift()!;
+    const raw = unpackInterval(this.#rawIntervals.shift()!);
     this.#intervals.push(encodeInterval(raw, this.#isPart));
     if (!raw.warmup) this.#list.addToTotals(raw.series);
   }

@@ -1,16 +1,20 @@
 // Collects latencies by operation name.
 //
 // A latency is recorded once, in the histograms of the current interval. When the interval ends,
-// its histograms are replaced by empty ones; they are added to the totals later.
+// their counts are packed; they are added to the totals later.
 
 import { Histogram } from "../../../reports/hdr/histogram.ts";
 import { HistogramMap, type IntervalSeries, sumHistograms } from "./interval.ts";
+import { PackedCounts } from "./packed-counts.ts";
 
 /** The latencies of one operation since the previous status line. */
 export interface OperationStatus {
   readonly operation: string;
   readonly histogram: Histogram;
 }
+
+/** Unpacks the latencies of an interval. They are valid until the next ones of the series are. */
+export type PackedSeries = () => IntervalSeries;
 
 /**
  * The latencies of one operation. Its steps (such as the read of a read-modify-write) and value
@@ -20,11 +24,12 @@ export class LatencySeries {
   readonly name: string;
   /** Whether the series is included in the overall latencies, across all operation types. */
   readonly counts: boolean;
-  service = new Histogram();
-  response: Histogram | undefined;
+  readonly service = new Histogram();
+  readonly response: Histogram | undefined;
   readonly totalService = new Histogram();
   readonly totalResponse: Histogram | undefined;
   readonly status: Histogram | undefined;
+  readonly #unpacked = { service: new Histogram(), response: new Histogram() };
 
   constructor(name: string, counts: boolean, openLoop: boolean, status: boolean) {
     this.name = name;
@@ -35,13 +40,17 @@ export class LatencySeries {
   }
 
   /** Returns and resets the latencies of the ending interval; undefined when there are none. */
-  takeInterval(): IntervalSeries | undefined {
-    const { name, counts, service, response } = this;
-    if (service.totalCount === 0) return undefined;
-    this.status?.add(service);
-    this.service = new Histogram();
-    if (response !== undefined) this.response = new Histogram();
-    return { name, counts, service, response };
+  takeInterval(): PackedSeries | undefined {
+    if (this.service.totalCount === 0) return undefined;
+    this.status?.add(this.service);
+    const service = new PackedCounts(this.service);
+    const response = this.response && new PackedCounts(this.response);
+    return () => ({
+      name: this.name,
+      counts: this.counts,
+      service: service.unpack(this.#unpacked.service),
+      response: response?.unpack(this.#unpacked.response),
+    });
   }
 }
 
@@ -75,7 +84,7 @@ export class SeriesList {
     return series;
   }
 
-  takeInterval(): IntervalSeries[] {
+  takeInterval(): PackedSeries[] {
     return this.#all.map((each) => each.takeInterval()).filter((taken) => taken !== undefined);
   }
 
