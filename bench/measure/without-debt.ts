@@ -13,6 +13,8 @@ const POLL_INTERVAL_NS = 1e6;
  * If the debt does not fall for this long, compaction has stalled, and the write proceeds anyway.
  */
 const STALL_TIMEOUT_NS = 10e9;
+/** Reading the debt may take 1 / COST_DIVISOR of the time. For Pebble, it costs twenty writes. */
+const COST_DIVISOR = 50;
 
 /**
  * Returns a proxy of the engine whose writes wait for compactions. An engine that compacts only
@@ -30,12 +32,20 @@ export function throttleToCompactions(engine: Engine, timer: Timer, clock: Clock
       if (left < lowest) [lowest, sinceNs] = [left, clock.now()];
     }
   };
+  let nextCheckNs = 0;
+  const isFreeOfDebt = () => {
+    const startNs = clock.now();
+    if (startNs < nextCheckNs) return true;
+    if (readDebtBytes() > 0) return false;
+    nextCheckNs = startNs + COST_DIVISOR * (clock.now() - startNs);
+    return true;
+  };
   /**
    * @param copy copies the arguments and returns the deferred write, because the caller reuses its
    *        buffers
    */
   const write = (writeNow: () => MaybePromise<void>, copy: () => () => MaybePromise<void>) => {
-    return readDebtBytes() === 0 ? writeNow() : waitForCompactions().then(copy());
+    return isFreeOfDebt() ? writeNow() : waitForCompactions().then(copy());
   };
   const writes: Pick<Engine, "put" | "delete" | "batch"> = {
     put: (key, value) =>

@@ -31,6 +31,22 @@ test("a write waits until there is no compaction debt, and copies its key first"
   expect(written).toEqual(["a", "b"]);
 });
 
+test("slow statistics are read so rarely that they do not slow the writes", () => {
+  let nowNs = 0;
+  const stats = () => {
+    nowNs += 100;
+    return { compactionDebtBytes: 0 };
+  };
+  const put = () => {
+    nowNs += 5;
+  };
+  const engine = { supports: {}, stats, put } as unknown as Engine;
+  const throttled = throttleToCompactions(engine, systemTimer, { now: () => nowNs });
+  for (let i = 0; i < 10_000; i++) throttled.put(Uint8Array.of(1), Uint8Array.of(1));
+  expect(nowNs / 50_000).toBeGreaterThan(1.01);
+  expect(nowNs / 50_000).toBeLessThan(1.03);
+});
+
 test("an engine that compacts during writes is not throttled", () => {
   const { engine } = createEngineWithDebt(3, true);
   expect(throttleToCompactions(engine, systemTimer, clock)).toBe(engine);
