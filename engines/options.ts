@@ -85,7 +85,9 @@ export function getSettingDefault(spec: SettingSpec): boolean | number | string 
 }
 
 function readChoice(engine: string, name: string, value: unknown, spec: ChoiceSetting): string {
-  const found = spec.values.find((known) => known === value);
+  // A switch with a third value, such as `auto`, takes the spellings of a boolean too.
+  const word = typeof value === "boolean" ? (value ? "on" : "off") : value;
+  const found = spec.values.find((known) => known === word);
   if (found !== undefined) return found;
   throw new EngineError(
     "ENGINE_OPTION",

@@ -25,6 +25,11 @@ test.each(engineNames())("the settings of %s", async (engine) => {
   }
 });
 
+test("a switch with a third value", () => {
+  const specs = { map: { kind: "choice", values: ["auto", "on", "off"], meaning: "" } } as const;
+  expect([true, false].map((map) => readSettings("e", { map }, specs).map)).toEqual(["on", "off"]);
+});
+
 test("a boolean on which other defaults depend", () => {
   const complete = (tiered: string | boolean) =>
     completeLsmSettings({ cacheBytes: ENGINE_CACHE_BYTES_DEFAULT, settings: { tiered } });
