@@ -17,8 +17,8 @@ function describeGrowth(rows: readonly Row[]): Note[] {
   if (factor === 1) return [];
   const text =
     `Inserts grew the stores by up to ${formatDigits(factor)} times, so sizes on disk are scaled ` +
-    "to the stated data. Memory and the time to reopen are those of the grown stores.";
-  return [createNote(factor < LARGE_GROWTH_FACTOR ? "method" : "scope", text)];
+    "to the stated data. Memory, mapped files and the time to reopen are those of the grown stores.";
+  return [createNote(factor < LARGE_GROWTH_FACTOR ? "method" : "grown", text)];
 }
 
 function describeFormerCosts(rows: readonly Row[]): Note[] {

@@ -1,5 +1,6 @@
 // The one list of notes on results, which the terminal and the report both show.
 
+import { z } from "zod";
 import { findUnlikeFormerRows, listReportSubjects } from "../analysis/groups.ts";
 import { formatNames } from "../format.ts";
 import type { Result, Row } from "../model/result.ts";
@@ -31,6 +32,7 @@ export function listNotes(results: readonly Result[], labels: readonly string[] 
       ...listStalenessNotes(result),
       ...warnOfSmallEngineShare(result).map((text) => createNote("bottleneck", text)),
       ...listStoredNotes(result),
+      ...describeUnnamedSettings(result).map((text) => createNote("names", text)),
     ];
     const prefix = results.length > 1 ? `${labels[i]}: ` : "";
     return notes.map((note) => ({ ...note, text: prefix + note.text }));
@@ -115,6 +117,21 @@ function describeSharedSettings(rows: readonly Row[]): string[] {
     if (variants.length < 2 || shared.length === 0) return [];
     return `All variants of ${engine} have ${shared.join(" ")}.`;
   });
+}
+
+const engineSettingsSchema = z.record(z.string(), z.record(z.string(), z.unknown()));
+
+/** An engine that is listed once has no settings in its name, and would pass for the default. */
+function describeUnnamedSettings({ config, rows }: Result): string[] {
+  const byEngine = engineSettingsSchema.safeParse(config.engineSettings).data ?? {};
+  const stores = rows.map(getStore);
+  const parts = Object.entries(byEngine).flatMap(([engine, settings]) => {
+    const own = stores.filter((store) => store.engine === engine);
+    const isUnnamed = own.length > 0 && own.every((store) => !store.label && !store.settings);
+    const texts = Object.entries(settings).map(([name, value]) => `${name}=${value}`);
+    return isUnnamed && texts.length > 0 ? `${engine} has ${texts.join(" ")}` : [];
+  });
+  return parts.length === 0 ? [] : [`${parts.join("; ")}.`];
 }
 
 function explainAbbreviations(results: readonly Result[]): Note[] {

@@ -192,6 +192,7 @@ export const ENGINE_MEMORY = define({
 
 export const MAPPED_FILES = define({
   name: "mappedBytes",
+  aliases: ["mapped"],
   title: "Mapped files",
   unit: "bytes",
   read: (row) => row.costs?.mappedBytes,

@@ -22,6 +22,7 @@ const WEIGHTS = {
   "not-comparable": Weight.critical,
   durability: Weight.critical,
   unreclaimed: Weight.critical,
+  grown: Weight.critical,
   threads: Weight.critical,
   "memory-budget": Weight.critical,
   "slow-library": Weight.critical,

@@ -56,12 +56,14 @@ ${rest.length === 0 ? undefined : more}</div>`;
 function renderBoard(board: Leaderboard, isCard: boolean): Markup {
   const { entries, rankedBy } = board;
   const hasLatency = entries.some(({ p99 }) => p99 !== undefined);
-  const columns: Column[] = hasLatency ? ["rate", "p50", "p99"] : ["rate"];
   const hasBar = (column: Column) => column === rankedBy || (!isCard && column !== "p50");
   const hasEqualTrials = new Set(board.lead?.trials).size <= 1;
   const required = isCard
     ? listCostColumns(entries)
     : [...listOtherColumns(entries, true), ...(hasEqualTrials ? [] : [TRIALS_COLUMN])];
+  // A card has no room for the median beside the costs.
+  const latencies: Column[] = isCard && required.length > 0 ? ["p99"] : ["p50", "p99"];
+  const columns: Column[] = hasLatency ? ["rate", ...latencies] : ["rate"];
   const sparklines = entries.map(({ group, subject }) => {
     const isShown = group !== undefined && (rankedBy === "p99" || showsThroughput(group.rows));
     return isShown ? renderSparkline(group.rows, rankedBy, subject!.slot) : undefined;

@@ -59,3 +59,21 @@ test("abbreviated names are spelled out, and shown only if there are several", (
   );
   expect(listNameNotes([keys[0]!])).toEqual([createNote("method", `lsm (custom) is ${keys[0]}`)]);
 });
+
+test("settings that no name shows are stated", () => {
+  const rows = [
+    { ...makeRow({ engine: "pebble" }), store: { engine: "pebble" } },
+    { ...makeRow({ engine: "plain" }), store: { engine: "lsm", label: "plain" } },
+  ];
+  const engineSettings = { pebble: { compression: "off" }, lsm: { compress: false } };
+  const notes = listNotes([makeResult(rows, { config: { engineSettings } })]);
+  expect(notes.filter(({ kind }) => kind === "names")).toEqual([
+    createNote("names", "pebble has compression=off."),
+  ]);
+});
+
+test("the note on a large growth is never hidden", () => {
+  const notes = listNotes([makeResult([{ ...makeRow(), growthFactor: 3 }])]);
+  const others = ["a", "b", "c"].map((text) => createNote("failure", text));
+  expect(selectShownNotes([...others, ...notes]).at(-1)!.text).toMatch(/^Inserts grew/);
+});

@@ -209,7 +209,10 @@ function allowForGrowth(found: LimitVerdict, rows: readonly Row[], limit: Limit)
   const isUnscaled = UNSCALED.some(({ name }) => name === limit.metric.name);
   if (!isUnscaled || found.verdict !== "broken" || factor < LARGE_GROWTH_FACTOR) return found;
   const cause = `it measured ${found.range} after inserts grew it ${formatDigits(factor)} times`;
-  return { verdict: "undecided", problem: `${cause}; raise --data, or add as many --deletes` };
+  return {
+    verdict: "undecided",
+    problem: `${cause}; raise --data, or make half of the inserts --deletes`,
+  };
 }
 
 function checkLimit(rows: readonly Row[], options: Limit): LimitVerdict {
@@ -239,10 +242,12 @@ function checkLimit(rows: readonly Row[], options: Limit): LimitVerdict {
   // For compatibility, `interval` gives the reopen time in milliseconds, like `reopenMs`.
   const scale = metric === REOPEN ? 1e6 : 1;
   const isNear = endsWithinLimit === 1 && low <= limit && limit <= high;
+  const range = [...new Set(ends.map((end) => formatMetric(metric.unit, end)))].join(" to ");
+  const isUnlikeTable = isViolated && range !== formatMetric(metric.unit, values[0]!);
   return {
     verdict: (["broken", "undecided", "kept"] as const)[endsWithinLimit]!,
     interval: [ends[0] / scale, ends[1] / scale],
-    range: [...new Set(ends.map((end) => formatMetric(metric.unit, end)))].join(" to "),
+    range: isUnlikeTable ? `${range} in its worst trial` : range,
     ...(isNear && toTrialsNeeded(countTrialsNeeded([...samples.values()], limit), roundSeconds)),
   };
 }
