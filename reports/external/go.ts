@@ -53,8 +53,8 @@ const NUMBER = /^[+-]?(?:(?:\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?|NaN|Inf)$/i;
 const TIMING = /(?<!\d)\d+\t *\S+ ns\/op/;
 /** The start of any result. `b.ReportMetric(0, "ns/op")` omits the time. */
 const NUMBERS = /(?<!\d)\d+\t *[+-]?[\d.]+ \S/;
-/** The start of a result whose first value is a cost per operation or a rate. */
-const SPEED = /(?<!\d)\d+\t *[+-]?[\d.]+ \S+\/(?:op|s|sec)\b/;
+/** A line with only the numbers of a result, whose first value is a cost or a rate. */
+const SPEED = /^ *\d+\t *[+-]?[\d.]+ \S+\/(?:op|s|sec)\b/;
 const FAILURE = /--- FAIL: |^FAIL(?:\t|$)|^panic: |^fatal error: /;
 /** What `go test` and `go run` print if their child dies, and what Go's runtime prints. */
 const CRASH =

@@ -4,13 +4,17 @@ import { formatFirstNames } from "../format.ts";
 import { listKnownResults } from "./known-formats.ts";
 import { quoteLine, type Reader } from "./reader.ts";
 
-/** A time per operation, a rate, a time with its spread, or the marks of a format that is read. */
-const RESULT = new RegExp(
+/** A time per operation, a rate, or a time with its spread. */
+const SPEED = new RegExp(
   String.raw`\d ?(?:[pnuµμm]?s|micros|sec)\/(?:op|iter)|` +
     String.raw`\d ?[kKM]?(?:ops?|req|iter|it)\/s(?:ec)?\b|` +
-    String.raw`\d ?[nuµμm]?s +(?:±|\+\/-|│) +\d|\btime: +\[\d|\], Throughput\(ops|` +
-    String.raw`Benchmark\S*\s+\d+\s+[\d.]+ [a-zA-Z]\S*\/[a-z]`,
+    String.raw`\d ?[nuµμm]?s +(?:±|\+\/-|│) +\d`,
 );
+/** The marks of a format that is read. */
+const FORMAT_MARK =
+  /\btime: +\[\d|\], Throughput\(ops|Benchmark\S*\s+\d+\s+[\d.]+ [a-zA-Z]\S*\/[a-z]/;
+/** Go's packages `log` and `slog`, like most loggers, print a date and a time. */
+const LOG_TIME = /\b\d{4}[/-]\d\d[/-]\d\d[ T]\d\d:\d\d/;
 const JSON_LINE = /^\s*[[{]*\s*"[^"]*"\s*:/;
 
 /**
@@ -27,7 +31,8 @@ export function describeUnreadParts(
   others: readonly Reader[],
 ): string[] {
   const lines = [...text.split("\n").entries()].filter(([, line]) => {
-    if (!RESULT.test(line) || JSON_LINE.test(line)) return false;
+    const isResult = FORMAT_MARK.test(line) || (SPEED.test(line) && !LOG_TIME.test(line));
+    if (!isResult || JSON_LINE.test(line)) return false;
     return ![...readers, ...others].some(({ ownLines }) => ownLines?.test(line));
   });
   const parts = listKnownResults(text, format).map(describeOtherOutput);

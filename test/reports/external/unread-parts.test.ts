@@ -33,6 +33,15 @@ test.each([
   expect(read(text).unreadParts).toEqual([expect.stringMatching(pattern)]);
 });
 
+test.each([
+  "2027/01/05 14:37:07 rate limiter: 1000 req/s",
+  'time=2027-01-05T14:37:07.000Z level=INFO msg="loaded at 1234 ops/sec"',
+  "L0\t3\t12.5 MB/s",
+])("the log line %j is no result", (line) => {
+  const { runs, unreadParts } = read(`${line}\n${GO}`);
+  expect([runs.length, unreadParts]).toEqual([1, undefined]);
+});
+
 test("a format that --format excludes is named", () => {
   const { unreadParts, excludedParts } = readExternalOutput(GO + CRITERION, "out", "go")!;
   expect(excludedParts).toEqual([expect.stringContaining("the output of Criterion")]);
