@@ -12,12 +12,12 @@ export function listCostNotes(rows: readonly Row[]): Note[] {
 /** From this growth on, the values that are not scaled may mislead. */
 export const LARGE_GROWTH_FACTOR = 1.25;
 
-function describeGrowth(rows: readonly Row[]): Note[] {
+export function describeGrowth(rows: readonly Row[]): Note[] {
   const factor = rows.reduce((most, { growthFactor = 1 }) => Math.max(most, growthFactor), 1);
   if (factor === 1) return [];
   const text =
     `Inserts grew the stores by up to ${formatDigits(factor)} times, so sizes on disk are scaled ` +
-    "to the stated data. Memory, mapped files and the time to reopen are those of the grown stores.";
+    "to the stated data. Memory, mapped files and the time to reopen are not.";
   return [createNote(factor < LARGE_GROWTH_FACTOR ? "method" : "grown", text)];
 }
 

@@ -45,6 +45,8 @@ import {
   formatOperationsCondition,
 } from "../../../reports/stored/gate-keys.ts";
 import { listNotesOfKind } from "../../../reports/stored/rows.ts";
+import { describeGrowth } from "../../../reports/text/cost-notes.ts";
+import { isCritical } from "../../../reports/text/notes.ts";
 import { describeFailedCheck } from "../../../reports/text/wrong-work.ts";
 import { suggestConform } from "../../system/conform-advice.ts";
 import { checkClientMethods } from "./client-changes.ts";
@@ -302,6 +304,11 @@ export function toRunSet(result: Result): RunSet {
   const warnings = result.rows.flatMap((row) => {
     return listNotesOfKind([row], "no-threads").map(({ text }) => `${row.engine}: ${text}`);
   });
+  warnings.push(
+    ...describeGrowth(result.rows)
+      .filter(isCritical)
+      .map(({ text }) => text),
+  );
   return { ...set, leftOut, metrics, ...(warnings.length > 0 && { warnings }) };
 }
 

@@ -1,9 +1,11 @@
 // Keeps apart the two definitions that some costs have. Rows without `costsRevision` have the
 // engine's own count of its size, the loading of its library in the time to reopen, the generator's
 // keys in the memory, and bytes written that cover other work than the bytes they are divided by.
+// They also overwrote large values with the same bytes, which some engines skip.
 
 import type { Row } from "../../model/result.ts";
 import { getConditionsKey } from "../../stored/conditions.ts";
+import { METRICS } from "./metrics.ts";
 
 export const COSTS_REVISION = 2;
 
@@ -21,7 +23,20 @@ export function listRedefinedMetrics(row: Row): string[] {
     row.keysPerCall === undefined ? [] : ["peakAnonymousBytes"],
     hasThreads ? ["writeAmplification", "readAmplification", ...THREAD_STATS] : [],
     isWriting && (hasThreads || hasWarmup) ? DEVICE_WRITES : [],
+    isWriting && hadRepeatedValues(row) ? WORK_METRICS : [],
   ].flat();
+}
+
+const WORK_METRICS = METRICS.flatMap(({ name, kind }) => (kind === "outcome" ? [] : name));
+const OVERWRITING_BENCHMARKS = [
+  ...["overwrite", "fillrandom", "readwhilewriting"],
+  ...["workloada", "workloadb", "workloadf"],
+];
+/** The values came from a pool of 4 MiB, so from this size on, over 5 % of the writes repeated. */
+const REPEATED_VALUE_BYTES_MIN = 200 * 1024;
+
+function hadRepeatedValues({ benchmark, valueBytes }: Row): boolean {
+  return valueBytes >= REPEATED_VALUE_BYTES_MIN && OVERWRITING_BENCHMARKS.includes(benchmark);
 }
 
 const DEVICE_WRITES = [

@@ -62,6 +62,25 @@ test("a gate gives no verdict on a change of definition, but checks the rest", a
   expect((await compare("disk < 1MB")).exit).toBe(1);
 });
 
+test.each([
+  [3 * 2 ** 20, 2],
+  [32 * 1024, 1],
+])("overwrites of %i bytes at half of the former rate exit with %i", async (valueBytes, exit) => {
+  const write = (opsPerSec: number, more = {}) => {
+    return makeRuns(1e6, { benchmark: "overwrite", valueBytes, ...more }).map((row, i) => {
+      return { ...row, opsPerSec: opsPerSec + i, stats: { userBytesWritten: 1 } };
+    });
+  };
+  const files = [await saveBaseline(write(2000)), save(write(1000, CURRENT), 2)];
+  expect((await cli("gate", "compare", ...files, "--metrics", "opsPerSec")).exit).toBe(exit);
+});
+
+test("a gate says that sizes are scaled", async () => {
+  const grown = save(makeRuns(9e6, { ...CURRENT, growthFactor: 10 }));
+  const { exit, out } = await cli("gate", "compare", grown, "--metrics", "disk < 1MB");
+  expect([exit, unwrap(out)]).toEqual([0, expect.stringContaining("sizes on disk are scaled")]);
+});
+
 test("a new baseline keeps its definition", async () => {
   const base = await saveBaseline(makeRuns(1e6, CURRENT));
   const head = save(makeRuns(2e6, CURRENT), 2);
