@@ -47,7 +47,7 @@ const SATURATED_SHARE = 0.85;
 
 const SLOW_GENERATOR =
   "the load generator took over a fifth of the clients' time, so the engine is faster than shown";
-const MORE_GENERATORS = "; if the machine has idle cores, add generators with --cores";
+const MORE_GENERATORS = "; use fewer --clients, or add generators with --cores";
 const ORDER_NOTE = createNote(
   "bottleneck",
   "the clients spent over a fifth of their time waiting for earlier operations on the same keys, " +

@@ -46,8 +46,8 @@ export const LEADERBOARD_STYLE = `
 .card .with-bar { width: 100%; }
 .card .value { min-width: 3.9em; }
 .card .bar { height: 10px; }
-.card .time { min-width: 48px; }
-.card th.time { font-size: 10px; }
+.card .time { min-width: 36px; }
+.card th.time { font-size: 10px; line-height: 1; white-space: normal; }
 .card .swatch { display: none; }
 .card .mark { padding: 0 3px; font-size: 10.5px; line-height: 1.25; }
 .wide table { font-size: 14px; }

@@ -23,10 +23,10 @@ describe("a cache without a unit", () => {
   const WARNING = "the cache has only 64 bytes; if you meant MiB, write 64MiB";
 
   test.each([
-    `${ENGINES} --cache 64`,
-    `${ENGINES} --cache 1MiB,64 --dry-run`,
-    `${CHOOSE} --cache 64 --dry-run`,
-    "run DIR/mine.yaml --dry-run",
+    `${ENGINES} --cache 64 --dir DIR`,
+    `${ENGINES} --cache 1MiB,64 --dir DIR --dry-run`,
+    `${CHOOSE} --cache 64 --dir DIR --dry-run`,
+    "run DIR/mine.yaml --dir DIR --dry-run",
     "ycsb load --engine null --preset A -p recordcount=20 --cache 64",
     "settings lsm --cache 64",
   ])("gets one warning: %s", async (line) => {
@@ -36,7 +36,7 @@ describe("a cache without a unit", () => {
   });
 
   test.each(["0", "64KiB", "33554432"])("is not suspected in %s", async (size) => {
-    const { err } = await run(`${ENGINES} --cache ${size} --dry-run`, "");
+    const { err } = await run(`${ENGINES} --cache ${size} --dir DIR --dry-run`, newDir());
     expect(err).not.toContain("the cache has only");
   });
 });
@@ -48,8 +48,8 @@ test.each([
   [`${ENGINES} --keep DIR`, "contains files that ringbench did not create"],
   [`${CHOOSE} --keep DIR`, "contains files that ringbench did not create"],
   ["run DIR/mine.yaml --keep DIR", "contains files that ringbench did not create"],
-  [`${ENGINES} --memory 1MB`, "is less than an engine needs"],
-  [`${CHOOSE} --memory 1MB --cache 32MB`, "is less than an engine needs"],
+  [`${ENGINES} --memory 1MB --dir DIR`, "is less than an engine needs"],
+  [`${CHOOSE} --memory 1MB --cache 32MB --dir DIR`, "is less than an engine needs"],
 ])("the dry run of %s warns of the refusal, and changes no folder", async (line, reason) => {
   const dir = createFolder();
   const { exit, out, err } = await run(`${line} --dry-run`, dir);
