@@ -24,6 +24,7 @@ import { countMappedWrites } from "../../../engines/storage/mapped-tail.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { listDescendants, readProcFile } from "../../system/process/process-tree.ts";
 import { sumGeneratorBytes } from "./generator-memory.ts";
+import { HeapShare } from "./heap-share.ts";
 
 export interface Costs {
   /** Processor time of the process with all its threads, user and system, in nanoseconds. */
@@ -50,8 +51,8 @@ export interface ProcessCounters {
   readonly files: Pick<FileSystem, "readFileSync">;
   /** Returns the processes whose memory and I/O count too. Default: none. */
   listHelpers?(): readonly number[];
-  /** Returns the resident size of this thread's JavaScript heap. Default: unknown. */
-  readHeapBytes?(): number;
+  /** Returns the part of this memory that is this thread's JavaScript heap. Default: unknown. */
+  readHeapBytes?(anonymousBytes: number): number;
   /** Returns the memory of the load generator's buffers, which does not count. Default: 0. */
   readGeneratorBytes?(): number;
 }
@@ -79,11 +80,14 @@ const ownProcessCounters: ProcessCounters = {
 /** The unit of /proc/PID/stat, USER_HZ, is 1/100 s on all platforms that Node supports. */
 const TICK_US = 1e4;
 
+const heapShare = new HeapShare();
+
 /** The counters of this process and all its descendants, which make up an engine. */
 export const processTreeCounters: ProcessCounters = {
   ...ownProcessCounters,
   listHelpers: listDescendants,
-  readHeapBytes: () => v8.getHeapStatistics().total_physical_size,
+  readHeapBytes: (anonymousBytes) =>
+    heapShare.update(v8.getHeapStatistics().total_physical_size, anonymousBytes),
   cpuUsage() {
     let { user, system } = process.cpuUsage();
     for (const pid of [process.pid, ...listDescendants()]) {
@@ -159,7 +163,8 @@ export class CostMeter {
     this.anonymousBytes = memory.anonymousBytes - this.#getForkedBytes() - generatorBytes;
     this.#peakAnonymousBytes = Math.max(this.#peakAnonymousBytes ?? 0, this.anonymousBytes);
     this.#peakSharedBytes = Math.max(this.#peakSharedBytes ?? 0, memory.sharedBytes);
-    const heapBytes = this.#counters.readHeapBytes?.() ?? Number.POSITIVE_INFINITY;
+    const heapBytes =
+      this.#counters.readHeapBytes?.(this.anonymousBytes) ?? Number.POSITIVE_INFINITY;
     this.#peakNativeBytes = Math.max(this.#peakNativeBytes, this.anonymousBytes - heapBytes);
   }
 
