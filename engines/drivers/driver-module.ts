@@ -8,6 +8,7 @@ import {
   handleOpenFailure,
 } from "../native/native-engine.ts";
 import { completeOptions, readSettings } from "../options.ts";
+import { callWithoutHugePages } from "../storage/c-library.ts";
 import { systemClock } from "../storage/machine.ts";
 import { attachTo } from "../threads/attached-engine.ts";
 import type { DriverDescription, DriverProfile } from "./description.ts";
@@ -67,9 +68,12 @@ function openStore(description: DriverDescription, options: EngineOptions): Driv
       : 0);
   const text = Buffer.from(`${settings.join("")}\0`);
   const buffer = getThreadBuffer();
-  const startNs = systemClock.now();
-  const handle = functions.open(folder.dataDir, text, cacheBytes, flags, buffer, buffer.length);
-  const openNs = systemClock.now() - startNs;
+  // The first use of each huge page of Node's C heap takes milliseconds, unlike in a plain program.
+  const { handle, openNs } = callWithoutHugePages(() => {
+    const startNs = systemClock.now();
+    const handle = functions.open(folder.dataDir, text, cacheBytes, flags, buffer, buffer.length);
+    return { handle, openNs: systemClock.now() - startNs };
+  });
   try {
     if (handle < 0) throw readError(handle, `cannot open ${dir}`, folder.dataDir);
     const session = { description, functions, handle, firstHandle: handle, openNs };

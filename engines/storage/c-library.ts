@@ -35,10 +35,13 @@ const SYMBOLS = {
   malloc_trim: { return: "int32", arguments: ["uint64"] },
   mincore: { return: "int32", arguments: ["pointer", "uint64", "pointer"] },
   getpagesize: { return: "int32", arguments: [] },
+  prctl: { return: "int32", arguments: ["int32", "uint64", "uint64", "uint64", "uint64"] },
   sync_file_range: { return: "int32", arguments: ["int32", "int64", "int64", "uint32"] },
 } as const;
 const SYNC_FILE_RANGE_WRITE = 2;
 const MADV_DONTNEED = 4;
+const PR_SET_THP_DISABLE = 41;
+const PR_GET_THP_DISABLE = 42;
 /** A multiple of every page size. */
 const PAGE_BYTES = 64n * 1024n;
 const DISCARDED_BYTES_MIN = 1024 * 1024;
@@ -95,4 +98,16 @@ export function measureResidentBytes(bytes: Uint8Array): number | undefined {
   let count = 0;
   for (const page of pages) count += page & 1;
   return count * pageBytes;
+}
+
+/** Calls the function while the page faults of this process take no huge pages (prctl(2)). */
+export function callWithoutHugePages<T>(call: () => T): T {
+  const library = getGlibc();
+  if (library?.prctl(PR_GET_THP_DISABLE, 0n, 0n, 0n, 0n) !== 0) return call();
+  library.prctl(PR_SET_THP_DISABLE, 1n, 0n, 0n, 0n);
+  try {
+    return call();
+  } finally {
+    library.prctl(PR_SET_THP_DISABLE, 0n, 0n, 0n, 0n);
+  }
 }

@@ -1,5 +1,10 @@
+import fs from "node:fs";
 import { expect, test } from "vitest";
-import { discardPages, measureResidentBytes } from "../../../engines/storage/c-library.ts";
+import {
+  callWithoutHugePages,
+  discardPages,
+  measureResidentBytes,
+} from "../../../engines/storage/c-library.ts";
 import { hasProc } from "../../skips/skips.ts";
 
 const MIB = 2 ** 20;
@@ -12,4 +17,13 @@ test.skipIf(!hasProc())("only the touched pages of a buffer are resident (needs 
   expect(measureResidentBytes(bytes)).toBeLessThanOrEqual(20 * MIB);
   discardPages(bytes);
   expect(measureResidentBytes(bytes)).toBeLessThanOrEqual(4 * MIB);
+});
+
+test.skipIf(!hasProc())("huge pages are off only during the call (needs /proc)", () => {
+  const read = () =>
+    /^THP_enabled:\s*(\d)/m.exec(fs.readFileSync("/proc/self/status", "utf8"))?.[1];
+  const before = read();
+  // Kernels before 5.0 lack the field.
+  expect(callWithoutHugePages(read)).toBe(before && "0");
+  expect(read()).toBe(before);
 });
