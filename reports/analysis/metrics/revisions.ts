@@ -1,6 +1,6 @@
 // Keeps apart the two definitions that some costs have. Rows without `costsRevision` have the
-// engine's own count of its size, the loading of its library in the time to reopen, the generator's
-// keys in the memory, and bytes written that cover other work than the bytes they are divided by.
+// engine's own count of its size, the loading of its library in the time to reopen, the harness's
+// garbage in the memory, and bytes written that cover other work than those they are divided by.
 // They also overwrote large values with the same bytes, which some engines skip.
 
 import type { Row } from "../../model/result.ts";
@@ -18,9 +18,8 @@ export function listRedefinedMetrics(row: Row): string[] {
   const hasWarmup = row.timedWarmup !== undefined || row.warmup.operations > 0;
   const isWriting = Boolean(row.costs?.userBytesWritten ?? row.stats.userBytesWritten);
   return [
-    ["diskBytes", "stats.diskBytes", "spaceAmplification"],
+    ["diskBytes", "stats.diskBytes", "spaceAmplification", "peakAnonymousBytes"],
     row.via === "driver" || row.binding !== undefined ? ["reopen"] : [],
-    row.keysPerCall === undefined ? [] : ["peakAnonymousBytes"],
     hasThreads ? ["writeAmplification", "readAmplification", ...THREAD_STATS] : [],
     isWriting && (hasThreads || hasWarmup) ? DEVICE_WRITES : [],
     isWriting && hadRepeatedValues(row) ? WORK_METRICS : [],

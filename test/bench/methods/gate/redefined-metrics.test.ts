@@ -7,6 +7,7 @@ import {
   DISK_BYTES,
   PEAK_MEMORY,
   readMedian,
+  TOTAL_CPU,
 } from "../../../../reports/analysis/metrics/metrics.ts";
 import { withholdFormerMetrics } from "../../../../reports/analysis/metrics/revisions.ts";
 import type { Row } from "../../../../reports/model/result.ts";
@@ -45,7 +46,8 @@ async function saveBaseline(rows: readonly Row[]): Promise<string> {
 test("a median leaves out the former definition, and only that", () => {
   const rows = withholdFormerMetrics([...makeRuns(9e6), ...makeRuns(1e6, CURRENT, 7, 1)]);
   expect(readMedian(rows, DISK_BYTES)).toBe(1e6);
-  expect(rows.map(PEAK_MEMORY.read)).not.toContain(undefined);
+  expect(rows.map(PEAK_MEMORY.read).filter(Boolean)).toHaveLength(1);
+  expect(rows.map(TOTAL_CPU.read)).not.toContain(undefined);
   const texts = listNotes([makeResult(rows)]).map(({ text }) => text);
   expect(texts).toContainEqual(expect.stringContaining("medians leave those values out"));
 });
@@ -57,7 +59,8 @@ test("a gate gives no verdict on a change of definition, but checks the rest", a
   const disk = await compare("disk");
   expect(disk.exit).toBe(2);
   expect(unwrap(disk.out)).toContain("defined it differently");
-  expect((await compare("peakAnonymousBytes")).exit).toBe(0);
+  expect((await compare("memory")).exit).toBe(2);
+  expect((await compare("cpu")).exit).toBe(0);
   expect((await compare("disk < 3MB")).exit).toBe(0);
   expect((await compare("disk < 1MB")).exit).toBe(1);
 });
@@ -96,5 +99,5 @@ test("a history begins a new series for a redefined metric only", async () => {
   const disk = await trend("disk");
   expect(disk.exit).toBe(2);
   expect(unwrap(disk.out)).toContain("a new series has begun");
-  expect((await trend("peakAnonymousBytes")).exit).toBe(0);
+  expect((await trend("cpu")).exit).toBe(0);
 });
