@@ -35,6 +35,7 @@ async function runUnprivileged(...argv: readonly string[]) {
   // Load all modules first, because the unprivileged user may be unable to read this checkout.
   await fakeCli(...QUICK, "--dir", path.join(dir, "warm"));
   await cli("verify", path.join(dir, "warm"));
+  await cli(argv[0]!, "--help");
   process.seteuid!(UNPRIVILEGED_UID);
   try {
     return await cli(...argv);
@@ -85,7 +86,7 @@ describe("a folder without permissions", () => {
     expect(err).toMatch(/; (choose another directory|run the command as)/);
   });
 
-  test.each([[QUICK], [["conform", "null"]], [["start"]]])(
+  test.each([[QUICK], [["conform", "null"]], [["choose"]]])(
     "%j names the owner of results/, and no flag",
     async (argv) => {
       const project = fs.realpathSync(fs.mkdtempSync(path.join(dir, "project-")));
