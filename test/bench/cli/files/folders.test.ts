@@ -36,6 +36,7 @@ async function runUnprivileged(...argv: readonly string[]) {
   await fakeCli(...QUICK, "--dir", path.join(dir, "warm"));
   await cli("verify", path.join(dir, "warm"));
   await cli(argv[0]!, "--help");
+  await cli("choose", "--engines", "null", "--dry-run", "--dir", path.join(dir, "warm-choose"));
   process.seteuid!(UNPRIVILEGED_UID);
   try {
     return await cli(...argv);
