@@ -11,6 +11,8 @@ const MIB = 2 ** 20;
 
 test.skipIf(!hasProc())("only the touched pages of a buffer are resident (needs /proc)", () => {
   const bytes = new Uint8Array(new SharedArrayBuffer(64 * MIB));
+  // If the allocator reuses memory that an earlier test freed, it touches every page to clear it.
+  discardPages(bytes);
   bytes.fill(1, 0, 16 * MIB);
   // A huge page at each end may be resident as a whole.
   expect(measureResidentBytes(bytes)).toBeGreaterThanOrEqual(16 * MIB);
