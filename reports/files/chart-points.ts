@@ -22,6 +22,13 @@ export function formatChartPointsCsv(
     });
     return formatCsv([["setting", "stalePercent", "promisesFresh", "p99Ns", "status"], ...lines]);
   }
+  if (spec.kind === "bars" && spec.margin !== undefined) {
+    const lines = spec.bars.map(({ label, value, low, high, remark }): Cells => {
+      const interval = high > low ? [low, high] : [undefined, undefined];
+      return [removeBindingMarks(label), value, ...interval, remark];
+    });
+    return formatCsv([["effect", "ratio", "low", "high", "verdict"], ...lines]);
+  }
   if (spec.kind === "bars") {
     const lines = spec.bars.map(({ label, value, low, high, predicted, problem }): Cells => {
       return [removeBindingMarks(label), value, low, high, predicted, problem?.reason];

@@ -140,8 +140,10 @@ export interface Bar {
   /** The predicted value; absent without a prediction. */
   readonly predicted?: number;
   readonly problem?: ChartProblem;
-  /** Follows the value in the chart's table. */
+  /** Follows the value in the chart's table. In a chart of effects, it is the verdict. */
   readonly remark?: string;
+  /** Set for an effect that is not clear. */
+  readonly isFaint?: true;
 }
 
 export interface BarChart {
@@ -153,6 +155,11 @@ export interface BarChart {
   readonly axis: string;
   /** What a bar stands for, as the heading in the chart's table. The default is `Store`. */
   readonly subject?: string;
+  /**
+   * Present in a chart of effects, where a bar is a ratio and its range a confidence interval. It
+   * is the fraction within which a ratio is equivalent to 1.
+   */
+  readonly margin?: number;
   readonly bars: readonly Bar[];
 }
 

@@ -2,12 +2,14 @@
 //
 //  1. A study says whether its claims hold, or how a swept setting acts.
 //  2. A grid says what each consistency level costs.
-//  3. The main answer is about mixed stores, about quorums, or about engines.
+//  3. Variants of an engine are compared with their base.
+//  4. The main answer is about mixed stores, about quorums, or about engines.
 
 import { type ComparisonSet, listReportSubjects, type Subject } from "../analysis/groups.ts";
 import { listQuorumCandidates } from "../analysis/quorum/candidates.ts";
 import { buildQuorumLines } from "../analysis/quorum/quorums.ts";
 import { findSweeps } from "../analysis/sweeps.ts";
+import { compareVariants } from "../analysis/variants.ts";
 import type { Result } from "../model/result.ts";
 import type { Note } from "../model/row/row-notes.ts";
 import { composeLevelAnswer } from "../text/quorum/level-answer.ts";
@@ -34,6 +36,7 @@ import { renderAlerts } from "./sections/notes-section.ts";
 import { renderSameWorkloadSection } from "./sections/same-workload-section.ts";
 import { hasOwnClaims, hasStoredAnswer, renderStudySection } from "./sections/study-section.ts";
 import { renderSweepSection } from "./sections/sweep-section.ts";
+import { renderVariantSection } from "./sections/variant-section.ts";
 
 export interface ComparedResults {
   /** Without the rows that were calculated from a model. */
@@ -92,6 +95,11 @@ export function renderOpening(
     : levels
       ? renderLevelAnswer(levels, grid?.markup, movesAlerts && !study ? alerts : undefined)
       : grid && html`<section>${grid.markup}</section>`;
+  const effects = results.length === 1 ? compareVariants(results[0]!, subjects, sets) : undefined;
+  const hasVariantAnswer = effects !== undefined && !(mixed ?? study ?? levels) && !hasQuorumAnswer;
+  const variants = effects && renderVariantSection(effects, hasVariantAnswer ? alerts : undefined);
+  const rankingRole = hasVariantAnswer && effects.isWholeResult ? "tables" : "secondary";
+  const role = study === undefined && !hasVariantAnswer ? "headline" : rankingRole;
   const answer = mixed
     ? {
         markup: renderSameWorkloadSection(
@@ -103,7 +111,7 @@ export function renderOpening(
       }
     : hasQuorumAnswer
       ? renderQuorumAnswer(candidates, results, verdicts, notes, { grid: grid?.markup, levels })
-      : renderAnswerSection(results, verdicts, movesAlerts ? [] : notes, study === undefined);
+      : renderAnswerSection(results, verdicts, movesAlerts ? [] : notes, role);
   const computed = renderComputedSection(all);
   const main =
     isMeasured || computed === undefined ? answer.markup : (!study && alerts) || undefined;
@@ -111,13 +119,14 @@ export function renderOpening(
   const claims = renderClaimsSection(results);
   const first = [...(isSecond ? [ownGrid, main] : [main, ownGrid]), sweeps.markup];
   if (!hasRecommendation && grid === undefined && !levels) first.reverse();
+  first.splice(hasVariantAnswer ? 0 : first.length, 0, variants?.markup);
   const ordered = study
-    ? [study.markup, ownGrid, claims, agreements, main]
+    ? [study.markup, ownGrid, claims, variants?.markup, agreements, main]
     : [first, agreements, claims];
   return {
     markup: html`${ordered}
 ${computed}`,
-    charts: [...(grid?.charts ?? []), ...answer.charts, ...sweeps.charts],
+    charts: [variants, grid, answer, sweeps].flatMap((part) => part?.charts ?? []),
     studyCharts: study?.charts ?? [],
     quorumParts: [summary, quorums],
   };

@@ -143,6 +143,7 @@ const CLIENT_MODULES = [
   new URL("./client/lanes.ts", import.meta.url),
   new URL("./client/lines.ts", import.meta.url),
   new URL("./client/bars.ts", import.meta.url),
+  new URL("./client/effects.ts", import.meta.url),
   new URL("./client/place-labels.ts", import.meta.url),
   new URL("./client/tradeoff.ts", import.meta.url),
   new URL("./client/drawing.ts", import.meta.url),

@@ -91,6 +91,7 @@ header + .verdict { margin-top: 12px; }
 .detail { font-size: 13.5px; max-width: none; overflow-wrap: anywhere; }
 .answer { font-size: 17px; font-weight: 500; }
 .flag { white-space: nowrap; }
+.effects { margin: 6px 0 8px; padding-left: 20px; font-size: 15px; overflow-wrap: anywhere; }
 .reasons { margin: 8px 0 0; padding-left: 20px; font-size: 13.5px; }
 .mark {
   display: inline-block; border: 1px solid var(--muted); border-radius: 4px; padding: 0 4px;

@@ -1,5 +1,6 @@
 // The wording for a store that has not done the compactions that its writes call for.
 
+import type { Group } from "../analysis/groups.ts";
 import { findUnreclaimed, hidesDebt } from "../analysis/unreclaimed.ts";
 import { formatBytes } from "../format.ts";
 import type { Row } from "../model/result.ts";
@@ -38,4 +39,12 @@ export function describeUnreclaimed(space: Unreclaimed): string {
 export function stateUnreclaimed(store: string, space: Unreclaimed): string {
   const cause = `it left ${formatFactor(space)} times its data on disk${describePlace(space)}`;
   return `The rate of ${store} omits compactions: ${cause}.`;
+}
+
+/** Returns that sentence for each store of the groups that has not reclaimed its space. */
+export function listUnreclaimedGroups(groups: readonly Group[]): string[] {
+  return [...Map.groupBy(groups, ({ subject }) => subject.name)].flatMap(([name, own]) => {
+    const space = findUnreclaimed(own.flatMap(({ rows }) => rows));
+    return space === undefined ? [] : stateUnreclaimed(name, space);
+  });
 }

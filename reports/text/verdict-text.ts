@@ -4,7 +4,7 @@
 import { type ComparisonSet, type Group, measuresHarness } from "../analysis/groups.ts";
 import { OPS_PER_SEC } from "../analysis/metrics/metrics.ts";
 import { DEFAULT_ERROR_RATE } from "../analysis/statistics/compare.ts";
-import { findUnreclaimed, includesCompactions } from "../analysis/unreclaimed.ts";
+import { includesCompactions } from "../analysis/unreclaimed.ts";
 import { NO_COST_PROFILE } from "../analysis/validity.ts";
 import {
   computeSetVerdict,
@@ -32,7 +32,7 @@ import {
 } from "./lead-text.ts";
 import { explainWithheldVerdict } from "./left-out-text.ts";
 import { describeFaultSurvival } from "./survival.ts";
-import { stateUnreclaimed } from "./unreclaimed-text.ts";
+import { listUnreclaimedGroups } from "./unreclaimed-text.ts";
 
 export interface StatedVerdict extends SetVerdict {
   /** One or more sentences of plain text. */
@@ -126,11 +126,7 @@ function describeRunsToDecide(verdicts: readonly SetVerdict[]): string[] {
 }
 
 function describeOmittedCompactions(verdicts: readonly SetVerdict[]): string[] {
-  const groups = verdicts.flatMap(({ set, usable }) => (set.open ? [] : usable));
-  return [...Map.groupBy(groups, getName)].flatMap(([name, own]) => {
-    const space = findUnreclaimed(own.flatMap(({ rows }) => rows));
-    return space === undefined ? [] : stateUnreclaimed(name, space);
-  });
+  return listUnreclaimedGroups(verdicts.flatMap(({ set, usable }) => (set.open ? [] : usable)));
 }
 
 /** Says what the intervals mean, and what they are intervals of. */

@@ -12,6 +12,7 @@ import {
 import { omitComputedRows } from "../../../reports/analysis/metrics/computed.ts";
 import { countRepeats } from "../../../reports/analysis/practical-time.ts";
 import { findSweeps } from "../../../reports/analysis/sweeps.ts";
+import { compareVariants, listDecidableEffects } from "../../../reports/analysis/variants.ts";
 import {
   computeSetVerdict,
   countRunsToDecide,
@@ -105,7 +106,11 @@ export function suggestAfterComparison(finished: FinishedCommand): NextStep | Pr
   if (isSweep) return suggestReportStep(finished);
   const sets = buildComparisonSets([result], subjects);
   const verdicts = summarizeMixedStores(sets)?.workloads ?? sets.map(computeSetVerdict);
-  const runs = Math.max(0, ...listDecidableSets(verdicts).map(countRunsToDecide));
+  const variants = compareVariants(result, subjects, sets);
+  const counts = variants?.isWholeResult
+    ? listDecidableEffects(variants).map(({ comparison }) => comparison.runsNeeded!)
+    : listDecidableSets(verdicts).map(countRunsToDecide);
+  const runs = Math.max(0, ...counts);
   if (runs <= countRepeats(result)) return suggestReportStep(finished);
   return suggestVariant(finished, "compare with more runs", { repeat: [String(runs)] });
 }

@@ -11,6 +11,7 @@ import {
   createComputedTables,
   omitComputedRows,
 } from "../../../reports/analysis/metrics/computed.ts";
+import { compareVariants } from "../../../reports/analysis/variants.ts";
 import { findDoubtfulLeads, findSetLead } from "../../../reports/analysis/verdict.ts";
 import type { Result } from "../../../reports/model/result.ts";
 import { explainCallSizes } from "../../../reports/text/call-sizes.ts";
@@ -45,6 +46,7 @@ import { formatOutageLines } from "./outage-lines.ts";
 import { getOutputWidth, printLines } from "./print-lines.ts";
 import { buildSetTables, formatRemarks, markGroups, sortGroups } from "./set-table.ts";
 import { buildStepTable } from "./step-table.ts";
+import { formatVariantLines } from "./variant-lines.ts";
 
 interface PrintOptions {
   readonly json: boolean;
@@ -99,7 +101,9 @@ function formatResult(fullResult: Result, width: number, isVerbose: boolean): Te
   // It ranks across the tables, so a mark within one table would mislead.
   const mixed = summarizeMixedStores(sets);
   const tabled = isVerbose ? sets : others;
-  const { lines, legend: marks } = formatSets(tabled, mixed === undefined, width);
+  const variants = compareVariants(result, subjects, sets);
+  const isRanked = variants?.isWholeResult !== true;
+  const { lines, legend: marks } = formatSets(tabled, mixed === undefined && isRanked, width);
   const wrap = (text: string) => wrapText(text, width, "  ");
   const shared = grids.length > 0 ? "" : formatSharedTraits(subjects);
   const hasOpenLoop = result.rows.some((row) => row.loop.kind === "open");
@@ -117,7 +121,7 @@ function formatResult(fullResult: Result, width: number, isVerbose: boolean): Te
   });
   const legend = [...marks, ...captions.flatMap((text) => (text ? wrap(text) : [])), ...checkLines];
   const ranked = (levels === undefined ? sets : others).map(stateSetVerdict);
-  const isStated = levels !== undefined && ranked.length === 0;
+  const isStated = !isRanked || (levels !== undefined && ranked.length === 0);
   const verdict =
     mixed === undefined && isStated
       ? []
@@ -128,6 +132,7 @@ function formatResult(fullResult: Result, width: number, isVerbose: boolean): Te
     ...lines,
     ...(legend.length > 0 ? [...legend, ""] : []),
     ...formatClaimsTable(result),
+    ...(variants === undefined ? [] : formatVariantLines(variants, width)),
     ...(levels === undefined
       ? formatAnswerLines(verdict, width)
       : [...formatLevelAnswer(levels, width), ...verdict.flatMap(wrap)]),

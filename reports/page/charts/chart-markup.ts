@@ -39,7 +39,7 @@ const NARROW_CHARS = 18;
 /** Returns the CSS custom properties from which the style sheet computes the chart's height. */
 function formatSizeProperties(spec: ChartSpec): string {
   if (spec.kind === "bars") {
-    const wide = spec.bars.length > 12 ? 24 : 36;
+    const wide = spec.margin !== undefined ? 19 : spec.bars.length > 12 ? 24 : 36;
     const lines = spec.bars.map((bar) => wrapLabel(formatBarLabel(bar), NARROW_CHARS).length);
     const narrow = Math.max(wide, 8 + 15 * Math.max(...lines));
     const height = (bar: number) => `${74 + bar * spec.bars.length}px`;

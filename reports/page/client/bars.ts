@@ -9,7 +9,7 @@ import { formatChartValue, formatTick, getSlotColour } from "./lines.ts";
 import type { LiveChart } from "./page.ts";
 
 export function buildBarData(liveChart: LiveChart, theme: ChartTheme): ChartData<"bar"> {
-  const { bars, title } = liveChart.spec as BarChart;
+  const { bars, title, margin } = liveChart.spec as BarChart;
   return {
     labels: bars.map(formatBarLabel),
     datasets: [
@@ -19,6 +19,8 @@ export function buildBarData(liveChart: LiveChart, theme: ChartTheme): ChartData
         backgroundColor: bars.map(({ slot, problem }) =>
           problem ? theme.grid : getSlotColour(theme, slot),
         ),
+        // An effect is drawn as a dot, and its bar only serves the tooltip.
+        ...(margin && { backgroundColor: "transparent", borderColor: theme.palette[0]! }),
         barPercentage: 0.9,
         categoryPercentage: 0.8,
         maxBarThickness: 34,

@@ -13,6 +13,7 @@ import {
   drawHeat,
   getShownHeatMap,
 } from "./bars.ts";
+import { buildEffectOptions, drawEffects } from "./effects.ts";
 import { drawLanes, findTooltipItems, LANES_INTERACTION_MODE } from "./lanes.ts";
 import {
   buildLineData,
@@ -57,7 +58,9 @@ export function buildChartConfig(live: LiveChart, getTheme: () => ChartTheme): C
       drawLanes(live, getTheme());
     },
     afterDatasetsDraw: () => {
-      if (kind === "bars") drawBarMarks(live, getTheme());
+      if (live.spec.kind !== "bars") return;
+      const draw = live.spec.margin === undefined ? drawBarMarks : drawEffects;
+      draw(live, getTheme());
     },
     afterDraw: () => drawLegendMarkers(live, getTheme()),
   };
@@ -68,8 +71,11 @@ export function buildChartConfig(live: LiveChart, getTheme: () => ChartTheme): C
 export function buildChartContent(live: LiveChart, theme: ChartTheme): ChartConfiguration {
   const { kind } = live.spec;
   if (live.spec.kind === "tradeoff") return buildTradeoffContent(live.spec, theme);
-  if (kind === "bars") {
-    return { type: "bar", data: buildBarData(live, theme), options: buildBarOptions(live, theme) };
+  if (live.spec.kind === "bars") {
+    const plain = buildBarOptions(live, theme);
+    const hasEffects = live.spec.margin !== undefined;
+    const options = hasEffects ? buildEffectOptions(live.spec, theme, plain) : plain;
+    return { type: "bar", data: buildBarData(live, theme), options };
   }
   return kind === "heat"
     ? { type: "line", data: buildHeatData(theme), options: buildHeatOptions(live, theme) }

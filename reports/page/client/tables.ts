@@ -22,7 +22,8 @@ export function fillTable(live: LiveChart): void {
     return;
   }
   if (spec.kind === "bars") {
-    container.replaceChildren(createTable(buildBarRows(spec)));
+    const rows = spec.margin === undefined ? buildBarRows(spec) : buildEffectRows(spec);
+    container.replaceChildren(createTable(rows));
     return;
   }
   const shown = (spec.views[live.chosen.join(",")] ?? []).map((index) => spec.series[index]!);
@@ -45,6 +46,14 @@ function buildBarRows({ bars, y, subject = "Store" }: BarChart): TableRows {
     return [formatBarLabel(bar), ...cells, ...(isPredicted ? [format(bar.predicted)] : [])];
   });
   return [isPredicted ? [...head, "Predicted"] : head, ...lines];
+}
+
+function buildEffectRows({ bars }: BarChart): TableRows {
+  const format = (value: number) => formatChartValue(value, "times");
+  const lines = bars.map(({ label, value, low, high, remark = "" }) => {
+    return [label, format(value), high > low ? `${format(low)} to ${format(high)}` : "–", remark];
+  });
+  return [["Effect", "Ratio", "Interval", "Verdict"], ...lines];
 }
 
 /** The values are exact, since the curves have points at all ticks. */

@@ -69,12 +69,15 @@ export function deferToRaces(
   return { ...verdict, places: [], compare: () => undefined, text: [reason, ...answers].join(" ") };
 }
 
-/** @param hasHeadline false if an earlier section of the page gives the answer and its alerts */
+/**
+ * @param role `secondary` if an earlier section of the page gives the answer and its alerts, and
+ *        `tables` if that answer also replaces the sentences of this one
+ */
 export function renderAnswerSection(
   results: readonly Result[],
   verdicts: readonly StatedVerdict[],
   notes: readonly Note[],
-  hasHeadline = true,
+  role: "headline" | "secondary" | "tables" = "headline",
 ): { readonly markup: Markup; readonly charts: readonly BarChart[] } {
   const { sentences, details, reasons, boards } = composeAnswer(results, verdicts);
   const only = boards.length === 1 ? boards[0] : undefined;
@@ -86,8 +89,8 @@ export function renderAnswerSection(
 ${tunings}${only && renderOtherMetrics(only)}${unnoted.map(renderDetail)}
 ${lines.length === 0 ? undefined : html`<ul class="reasons">${lines}</ul>`}
 ${charts.map(renderChartPanel)}`;
-  if (!hasHeadline) {
-    const verdict = renderDetail(sentences.join(" "));
+  if (role !== "headline") {
+    const verdict = role === "tables" ? undefined : renderDetail(sentences.join(" "));
     return { markup: html`<section id="ranking">${verdict}${body}</section>`, charts };
   }
   const [first = "", ...rest] = sentences;

@@ -8,6 +8,7 @@ import { PALETTE } from "../../../reports/page/palette.ts";
 import { makeComparison, makeResult, makeRow } from "../fixture.ts";
 import { makeMixedRows } from "../mixed-fixture.ts";
 import { makeQuorumRow } from "../quorum-fixture.ts";
+import { makeVariantResult } from "../variant-fixture.ts";
 import { findChromium, readCanvases } from "./browser.ts";
 import { expectDrawn, listDatasetColours, setUpReportPages } from "./browser-page.ts";
 
@@ -66,6 +67,17 @@ describe.skipIf(!executable)("the report in a browser (needs Chromium)", () => {
       canvases.filter((each) => !lone.includes(each)),
       7,
     );
+  });
+
+  test("draws the clear effects of variants in colour, and no others", async () => {
+    const countColoured = async (rate: number) => {
+      const copy = { store: { engine: "lsm", label: "copy" }, factors: { readmissing: { rate } } };
+      await pages.open([makeVariantResult([{ store: { engine: "lsm" } }, copy])], "light");
+      const [effects] = await pages.page.evaluate(readCanvases);
+      return effects!.datasets[0]!.pixels;
+    };
+    expect(await countColoured(0.5)).toBeGreaterThan(20);
+    expect(await countColoured(1)).toBe(0);
   });
 
   test("a button saves a chart as SVG, with labels as text elements", async () => {

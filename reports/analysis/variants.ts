@@ -1,0 +1,239 @@
+// Compares the variants of an engine with their base; text/variant-text.ts states the outcome.
+//
+//  1. Subjects that differ only in engine settings, version or label form a family. The first one
+//     is the base, and the others are its variants.
+//  2. An effect is the ratio of a variant to its base, in one metric of one comparison set.
+//  3. `compare` evaluates each effect. The error rate is divided among all effects of the result
+//     (Bonferroni), so their intervals hold together.
+
+import { z } from "zod";
+import type { Result, Row } from "../model/result.ts";
+import { getEngineLabel, getStore } from "../stored/rows.ts";
+import { type ComparisonSet, type Group, measuresHarness, type Subject } from "./groups.ts";
+import {
+  DISK_BYTES,
+  ENGINE_MEMORY,
+  hasWrites,
+  type Metric,
+  P99,
+  readSamples,
+} from "./metrics/metrics.ts";
+import { PRACTICAL_SECONDS_MAX } from "./practical-time.ts";
+import { findGroupProblem } from "./problems.ts";
+import {
+  type Comparison,
+  compare,
+  DEFAULT_ERROR_RATE,
+  RUNS_NEEDED_MAX,
+} from "./statistics/compare.ts";
+import { poolNoise, type Samples } from "./statistics/noise.ts";
+import { findSweeps } from "./sweeps.ts";
+import { computeSetVerdict, RANKING_RUNS_MIN, type SetVerdict } from "./verdict.ts";
+
+export type EffectKind = "rate" | "p99" | "disk" | "memory";
+
+export interface Effect {
+  readonly set: ComparisonSet;
+  readonly kind: EffectKind;
+  readonly metric: Metric;
+  /** Variant / base. With too few runs it is inconclusive, and its interval is unbounded. */
+  readonly comparison: Comparison;
+}
+
+/** An effect that is not known, because the runs of the variant or of its base are unusable. */
+export interface MissingEffect extends Omit<Effect, "comparison"> {
+  readonly unusable: Subject;
+  readonly reason: string;
+}
+
+export interface Variant {
+  readonly subject: Subject;
+  /** The settings that differ from those of the base. A default has the value undefined. */
+  readonly settings: ReadonlyMap<string, string | undefined>;
+  /** The engine's version, if it is not that of the base. */
+  readonly version: string | undefined;
+  readonly effects: readonly Effect[];
+  readonly missing: readonly MissingEffect[];
+}
+
+export interface Family {
+  readonly base: Subject;
+  readonly variants: readonly Variant[];
+}
+
+export interface VariantStudy {
+  readonly families: readonly Family[];
+  /** Whether the result has one family and no sweep, so that the effects replace the ranking. */
+  readonly isWholeResult: boolean;
+}
+
+type Cell = Omit<Effect, "comparison">;
+
+/** The samples of an effect, which can be evaluated only when all effects have been counted. */
+interface SampledEffect extends Cell {
+  readonly evaluate: (errorRate: number) => Comparison;
+}
+
+/**
+ * Returns undefined if the result has no variants. `choose` and `start` stop an engine once it is
+ * beaten, which would bias the effects, so their results have none.
+ */
+export function compareVariants(
+  result: Result,
+  subjects: readonly Subject[],
+  sets: readonly ComparisonSet[],
+): VariantStudy | undefined {
+  if (result.choices ?? result.answer) return undefined;
+  const stores = subjects.filter((subject) => !measuresHarness(subject));
+  const members = [...Map.groupBy(stores.filter(canHaveVariants), getFamilyKey).values()];
+  const related = members.filter(({ length }) => length > 1);
+  if (related.length === 0) return undefined;
+  const cells = listCells(sets.map(computeSetVerdict).filter(allowsEffects));
+  const sampled = related.flatMap(([base, ...variants]) => {
+    return variants.map((subject) => {
+      return { base: base!, subject, ...sampleEffects(base!, subject, cells, result) };
+    });
+  });
+  const count = sampled.flatMap(({ effects }) => effects).length;
+  if (count === 0) return undefined;
+  const families = [...Map.groupBy(sampled, ({ base }) => base)].map(([base, own]) => {
+    const variants = own.map(({ subject, effects, missing }): Variant => {
+      const evaluated = effects.map(({ evaluate, ...cell }) => {
+        return { ...cell, comparison: evaluate(DEFAULT_ERROR_RATE / count) };
+      });
+      const changes = findChanges(base, subject, result);
+      return { subject, ...changes, effects: evaluated, missing };
+    });
+    return { base, variants };
+  });
+  const isOneFamily = related[0]!.length === stores.length;
+  return { families, isWholeResult: isOneFamily && findSweeps(subjects).length === 0 };
+}
+
+function getFirstRow({ rows }: Subject): Row {
+  return [...rows].find(({ failure }) => failure === undefined) ?? [...rows][0]!;
+}
+
+/** A simulation may replace the engine, and a grid of levels compares its engines itself. */
+function canHaveVariants({ rows }: Subject): boolean {
+  return [...rows].every(({ target, rounds }) => target !== "sim" && rounds === undefined);
+}
+
+function getFamilyKey(subject: Subject): string {
+  const row = getFirstRow(subject);
+  const { engine, aliases } = getStore(row);
+  const otherFactors = subject.labels.others.filter((label) => !label.startsWith(`${engine}.`));
+  return JSON.stringify([engine, aliases, row.external, row.target, row.cluster, otherFactors]);
+}
+
+/** The other obstacles of a ranking also make a ratio meaningless. */
+function allowsEffects({ obstacle }: SetVerdict): boolean {
+  return obstacle === undefined || obstacle === "too few runs" || obstacle === "too few stores";
+}
+
+function listCells(verdicts: readonly SetVerdict[]): Cell[] {
+  return verdicts.flatMap(({ set, metric }, index): Cell[] => {
+    const isReadOnly = !set.groups.some(({ rows }) => rows.some(hasWrites));
+    const earlier = verdicts.slice(0, index).map((verdict) => verdict.set.conditions);
+    // A benchmark that only reads would repeat the size that the one before it has left.
+    const repeatsSize = isReadOnly && earlier.includes(set.conditions);
+    const metrics: Partial<Record<EffectKind, Metric>> = {
+      ...(!set.open && { rate: metric }),
+      p99: P99,
+      ...(!repeatsSize && { disk: DISK_BYTES }),
+      memory: ENGINE_MEMORY,
+    };
+    return Object.entries(metrics).map(([kind, each]) => {
+      return { set, kind: kind as EffectKind, metric: each };
+    });
+  });
+}
+
+function sampleEffects(base: Subject, variant: Subject, cells: readonly Cell[], result: Result) {
+  const effects: SampledEffect[] = [];
+  const missing: MissingEffect[] = [];
+  for (const cell of cells) {
+    const { set, metric } = cell;
+    const isMeasured = ({ rows }: Group) => rows.every((row) => metric.read(row) !== undefined);
+    const pair = [variant, base].map((one) => set.groups.find(({ subject }) => subject === one));
+    if (!pair.some((group) => group !== undefined && isMeasured(group))) continue;
+    const reasons = pair.map((group) => {
+      if (group === undefined) return "no run was completed";
+      return findGroupProblem(group, metric)?.reason ?? (isMeasured(group) ? "" : "not measured");
+    });
+    const index = reasons.findIndex(Boolean);
+    if (index >= 0) {
+      missing.push({ ...cell, unusable: [variant, base][index]!, reason: reasons[index]! });
+      continue;
+    }
+    const read = ({ rows }: Group) => {
+      return allowForClock(readSamples(rows, metric), metric, result.environment.clockStepNs);
+    };
+    const usable = set.groups.filter((group) => {
+      return !measuresHarness(group.subject) && findGroupProblem(group, metric) === undefined;
+    });
+    const options = { better: metric.better!, noise: poolNoise(usable.map(read)) };
+    const evaluate = (errorRate: number) => {
+      return requireRuns(compare(read(pair[0]!), read(pair[1]!), { ...options, errorRate }));
+    };
+    effects.push({ ...cell, evaluate });
+  }
+  return { effects, missing };
+}
+
+/** Short latencies are multiples of the clock's step, so equal runs do not prove an exact value. */
+function allowForClock(samples: Samples, { kind }: Metric, clockStepNs: number): Samples {
+  if (kind !== "latency") return samples;
+  const factor = 1 + clockStepNs / Math.max(1, Math.min(...samples.values()));
+  return Object.assign(samples, { latenessFactor: factor * (samples.latenessFactor ?? 1) });
+}
+
+function requireRuns(comparison: Comparison): Comparison {
+  const { ratio, runs } = comparison;
+  if (runs >= RANKING_RUNS_MIN) return comparison;
+  const interval = [0, Number.POSITIVE_INFINITY] as const;
+  return { verdict: "inconclusive", ratio, interval, runs, runsNeeded: RANKING_RUNS_MIN };
+}
+
+function findChanges(base: Subject, variant: Subject, result: Result) {
+  const before = readSettings(getFirstRow(base), result);
+  const after = readSettings(getFirstRow(variant), result);
+  const names = Object.keys({ ...after, ...before }).filter((name) => before[name] !== after[name]);
+  const { engineVersion } = getFirstRow(variant);
+  return {
+    settings: new Map(names.map((name) => [name, after[name]])),
+    version: engineVersion === getFirstRow(base).engineVersion ? undefined : engineVersion,
+  };
+}
+
+const settingsByNameSchema = z.record(z.string(), z.record(z.string(), z.unknown()));
+
+/** `engines` stores the settings in `config` if the name alone identifies the rows' engine. */
+function readSettings(row: Row, { config, rows }: Result): Record<string, string> {
+  const name = getEngineLabel(row);
+  const isShared = rows.some((each) => getEngineLabel(each) === name && getStore(each).settings);
+  const byName = isShared ? {} : settingsByNameSchema.safeParse(config.engineSettings).data;
+  const settings = row.engineSettings ?? getStore(row).settings ?? byName?.[name] ?? {};
+  return Object.fromEntries(Object.entries(settings).map(([key, value]) => [key, String(value)]));
+}
+
+export function isClearEffect({ comparison: { verdict } }: Effect): boolean {
+  return verdict === "better" || verdict === "worse";
+}
+
+export function listEffects({ families }: VariantStudy): Effect[] {
+  return families.flatMap(({ variants }) => variants.flatMap(({ effects }) => effects));
+}
+
+/**
+ * Returns the open effects on speed that one longer run of a practical duration would probably
+ * decide, those that need the most runs first.
+ */
+export function listDecidableEffects(study: VariantStudy): Effect[] {
+  const decidable = listEffects(study).filter(({ set, kind, comparison }) => {
+    const { runsNeeded = RUNS_NEEDED_MAX } = comparison;
+    const isShort = runsNeeded * set.repeatSeconds < PRACTICAL_SECONDS_MAX;
+    return kind === (set.open ? "p99" : "rate") && runsNeeded < RUNS_NEEDED_MAX && isShort;
+  });
+  return decidable.sort((a, b) => b.comparison.runsNeeded! - a.comparison.runsNeeded!);
+}
