@@ -78,6 +78,8 @@ export class StalenessOracle {
   readonly #centres: readonly string[];
   /** Optional log of all operations. Must be set before the first operation. */
   history: HistoryLog | undefined;
+  /** The verdict on the read that `endRead` was last called for. */
+  wasLastReadStale = false;
   #lastNumber = 0;
   /** The operations of the load and of warm-ups, of which only the lost writes matter. */
   readonly #unmeasured: AnomalyCounts;
@@ -149,13 +151,15 @@ export class StalenessOracle {
     const centre = selectForClient(this.#counts.centres, client);
     this.#counts.reads++;
     centre.reads++;
+    this.wasLastReadStale = false;
     // The first write of the key may have begun after the read.
     const writes = this.#keys.get(keyNumber);
     this.history?.recordSuccess(client, readWriteNumbers(values, writes));
     if (writes === undefined) return NO_WRITES;
     const found = writes.identifyWrites(values);
-    if (newest.length > 0 && this.#checkStaleness(writes, newest, found, startNs))
-      centre.staleReads++;
+    this.wasLastReadStale =
+      newest.length > 0 && this.#checkStaleness(writes, newest, found, startNs);
+    if (this.wasLastReadStale) centre.staleReads++;
     this.#checkSessionGuarantees(client, writes, found);
     return found;
   }

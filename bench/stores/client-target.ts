@@ -64,6 +64,7 @@ export class ClientTarget extends StoreTarget {
   readonly #failures: readonly unknown[];
   readonly #userBytes: UserBytes;
   readonly #oracle: StalenessOracle | undefined;
+  readonly #recorder: TargetOptions["recorder"];
   readonly #acknowledged: AcknowledgedWrites;
   readonly #failuresByCode = new Map<string, number>();
   /** When the operation of each client began. */
@@ -82,6 +83,7 @@ export class ClientTarget extends StoreTarget {
     this.#failures = given.failures ?? [];
     this.#userBytes = given.userBytes;
     this.#oracle = given.oracle;
+    this.#recorder = parts.recorder;
     this.#acknowledged = given.acknowledged ?? { hasAny: false };
     this.#startNs = new Float64Array(parts.clients);
   }
@@ -140,7 +142,7 @@ export class ClientTarget extends StoreTarget {
       this.#oracle?.endWrite(client);
       return Outcome.ok;
     }
-    this.#oracle?.endRead(client, result.values);
+    this.#checkRead(client, result);
     const record = this.#recordRead(operation, result);
     if (this.checks) this.values[client] = record;
     return record === undefined ? Outcome.notFound : Outcome.ok;
@@ -244,10 +246,18 @@ export class ClientTarget extends StoreTarget {
     return PENDING;
   }
 
+  /** Returns the writes that the read observed, or undefined if reads are not checked. */
+  #checkRead(client: number, { values }: Found) {
+    if (this.#oracle === undefined) return undefined;
+    const seen = this.#oracle.endRead(client, values);
+    this.#recorder.recordCheckedRead(this.#oracle.wasLastReadStale);
+    return seen;
+  }
+
   /** Sends the write of an operation after its read. */
   #writeAfterRead(client: number, operation: Operation, phase: number, read: Found): TargetResult {
     const { kind, field } = operation;
-    const seen = this.#oracle?.endRead(client, read.values);
+    const seen = this.#checkRead(client, read);
     const record = this.#recordRead(operation, read);
     if (kind === OperationKind.readModifyWrite) {
       const outcome = record === undefined ? Outcome.notFound : Outcome.ok;

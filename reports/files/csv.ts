@@ -1,5 +1,5 @@
 // Exports results as CSV for spreadsheets and statistics programs. There is a file with one line
-// per run and operation, and files with one line per interval, event or sample. Column names
+// per run and operation, and files with one line per event or sample. Column names
 // include the unit, and a missing value is an empty cell.
 
 import { findBinding } from "../analysis/bindings.ts";
@@ -10,8 +10,6 @@ import { computeCostMetrics } from "../analysis/metrics/costs.ts";
 import {
   computeOperationRate,
   countMeasuredOperations,
-  countSucceeded,
-  getRowClock,
   getRowRate,
   getSettledRate,
   getTotalLatencies,
@@ -40,7 +38,7 @@ const OVERALL = "OVERALL";
 const LATENCY_STATISTICS: readonly (keyof Latency)[] = ["mean", "p50", "p95", "p99", "p999", "max"];
 
 type Cell = string | number | boolean | undefined;
-type Line = Record<string, Cell>;
+export type Line = Record<string, Cell>;
 
 type PerCentreField = "centres" | "replicas" | "clients";
 
@@ -122,27 +120,12 @@ export const RUN_COLUMNS: readonly string[] = [
 ];
 
 /** The last columns of a file, which distinguish runs that have the same run number. */
-const SETTING_COLUMNS: readonly (keyof Setting)[] = ["setting", "conditions"];
+export const SETTING_COLUMNS: readonly (keyof Setting)[] = ["setting", "conditions"];
 
 const EVENT_COLUMNS: readonly string[] = [
   ...RUN_COLUMNS,
   ...["kind", "startMs", "endMs", "busyMs", "count", "bytes", "detail"],
   ...SETTING_COLUMNS,
-];
-
-const INTERVAL_COLUMNS: readonly string[] = [
-  ...RUN_COLUMNS,
-  "startMs",
-  "durationMs",
-  "warmup",
-  "operations",
-  "errors",
-  "answeredFraction",
-  "opsPerSec",
-  "clock",
-  ...listLatencyColumns(""),
-  ...SETTING_COLUMNS,
-  "withoutCostProfile",
 ];
 
 /** The columns for which medians.csv also has the minimum and maximum over the runs. */
@@ -227,8 +210,8 @@ const INTERVAL_BOUND_REDUCERS: Readonly<Record<string, (...values: number[]) => 
 };
 
 /**
- * Formats medians.csv: the medians of rows.csv over the repeats of a setting, as the HTML report
- * shows them, with one line per setting and operation.
+ * Formats medians.csv: the medians of rows.csv over the repeats of a setting, with one line per
+ * setting and operation. The HTML report shows the same, except that it pools stale reads.
  *
  *  1. Repeats are grouped as in the report (groups.ts). Failed runs are excluded.
  *  2. A text cell is kept if it is equal in all runs, and is left empty otherwise.
@@ -320,18 +303,6 @@ function computeRangeCells(lines: readonly Line[]): Line {
   return Object.fromEntries(cells);
 }
 
-/** Formats intervals.csv: one line per interval of each run. Warm-up intervals are flagged. */
-export function formatIntervalsCsv(results: readonly Result[], labels: readonly string[]): string {
-  const getSetting = createSettingDescriber(results);
-  const lines: Line[] = [];
-  results.forEach((result, index) => {
-    for (const row of result.rows) {
-      lines.push(...buildIntervalLines(row, toRunCells(row, labels[index]!, getSetting)));
-    }
-  });
-  return toCsv(lines, INTERVAL_COLUMNS);
-}
-
 /** Formats events.csv: one line per event of each run. */
 export function formatEventsCsv(results: readonly Result[], labels: readonly string[]): string {
   const getSetting = createSettingDescriber(results);
@@ -360,7 +331,7 @@ export function formatSamplesCsv(results: readonly Result[], labels: readonly st
   return toCsv(lines, [...new Set([...RUN_COLUMNS, "atMs", ...statColumns]), ...SETTING_COLUMNS]);
 }
 
-function listLatencyColumns(clock: string): string[] {
+export function listLatencyColumns(clock: string): string[] {
   return LATENCY_STATISTICS.map((statistic) => formatLatencyColumn(clock, statistic));
 }
 
@@ -369,7 +340,7 @@ function formatLatencyColumn(clock: string, statistic: string): string {
   return `${clock === "" ? statistic : formatColumnName(clock, statistic)}Ns`;
 }
 
-function toLatencyCells(clock: string, latency: Latency | undefined): Line {
+export function toLatencyCells(clock: string, latency: Latency | undefined): Line {
   const cells: Line = {};
   for (const statistic of LATENCY_STATISTICS)
     cells[formatLatencyColumn(clock, statistic)] = latency?.[statistic];
@@ -460,25 +431,6 @@ function buildOperationLines(row: Row, commonCells: Line): Line[] {
     ...toLatencyCells("service", operation.service),
     ...toLatencyCells("response", operation.response),
   }));
-}
-
-function buildIntervalLines(row: Row, commonCells: Line): Line[] {
-  return row.intervals.map((interval) => {
-    const { startMs, durationMs, warmup, operations, errors, latencyNs } = interval;
-    return {
-      ...commonCells,
-      startMs,
-      durationMs,
-      warmup,
-      operations,
-      errors,
-      answeredFraction: operations > 0 ? countSucceeded(interval) / operations : undefined,
-      opsPerSec: durationMs > 0 ? (countSucceeded(interval) * 1000) / durationMs : undefined,
-      clock: latencyNs === undefined ? undefined : getRowClock(row),
-      ...toLatencyCells("", latencyNs),
-      withoutCostProfile: showsThroughput([row]) ? undefined : true,
-    };
-  });
 }
 
 function buildEventLines(row: Row, commonCells: Line): Line[] {

@@ -33,13 +33,8 @@ import { type ReportOptions, reportHtml } from "../page/report-page.ts";
 import { createSettingDescriber } from "../stored/store-keys.ts";
 import { toSingleLine } from "../text/layout/plain-text.ts";
 import { CLAIM_FILES } from "./claims.ts";
-import {
-  formatEventsCsv,
-  formatIntervalsCsv,
-  formatMediansCsv,
-  formatRowsCsv,
-  formatSamplesCsv,
-} from "./csv.ts";
+import { formatEventsCsv, formatMediansCsv, formatRowsCsv, formatSamplesCsv } from "./csv.ts";
+import { formatIntervalsCsv } from "./interval-csv.ts";
 import { formatPercentileDistribution } from "./percentile-text.ts";
 import { formatOutagesCsv, formatRecoveryCsv } from "./recovery-csv.ts";
 

@@ -27,6 +27,7 @@ import {
 } from "./row/cluster-row.ts";
 import { driverOverheadSchema } from "./row/driver-overhead.ts";
 import { faultSchema } from "./row/fault.ts";
+import { intervalSchema } from "./row/interval.ts";
 import { latencySchema, loopSchema } from "./row/loop.ts";
 import { propertyFields } from "./row/properties.ts";
 import { recoverySchema } from "./row/recovery.ts";
@@ -69,26 +70,6 @@ const storeCallsSchema = z.object({
   keysScanned: z.int().nonnegative(),
 });
 export type StoreCalls = z.infer<typeof storeCallsSchema>;
-
-/** One interval of a row, about a second long; those of the warm-up are included. */
-const intervalSchema = z.object({
-  /** Offset from the start of the row, in milliseconds. */
-  startMs: z.number(),
-  durationMs: z.number(),
-  /** Whether the interval is part of the warm-up, which the row's metrics exclude. */
-  warmup: z.boolean(),
-  operations: z.int().nonnegative(),
-  errors: z.int().nonnegative(),
-  /** The latency of successful operations; absent if there were none or it was not recorded. */
-  latencyNs: latencySchema.optional(),
-  /** Histograms of service times by operation. */
-  serviceHistograms: z.record(z.string(), z.string()).optional(),
-  /** The `max` of each histogram, so that interval logs can be written without decoding them. */
-  serviceMaxNs: z.record(z.string(), z.number()).optional(),
-  /** Histograms of response times by operation; present in open loop only. */
-  responseHistograms: z.record(z.string(), z.string()).optional(),
-  responseMaxNs: z.record(z.string(), z.number()).optional(),
-});
 
 /** An event inside the engine while a row ran, or several short ones merged. */
 const eventSchema = z.object({

@@ -7,12 +7,12 @@ import { METRICS, type Metric, P99 } from "../../reports/analysis/metrics/metric
 import { formatChartPointsCsv } from "../../reports/files/chart-points.ts";
 import {
   formatEventsCsv,
-  formatIntervalsCsv,
   formatMediansCsv,
   formatRowsCsv,
   formatSamplesCsv,
 } from "../../reports/files/csv.ts";
 import { formatExternalCsv } from "../../reports/files/external-csv.ts";
+import { formatIntervalsCsv } from "../../reports/files/interval-csv.ts";
 import { formatOutagesCsv, formatRecoveryCsv } from "../../reports/files/recovery-csv.ts";
 import type { Row } from "../../reports/model/result.ts";
 import type { ChartSpec } from "../../reports/page/chart-spec.ts";

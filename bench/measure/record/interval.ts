@@ -46,6 +46,8 @@ export interface RawInterval {
   readonly warmup: boolean;
   readonly operations: number;
   readonly errors: number;
+  readonly checkedReads?: number;
+  readonly staleReads?: number;
   readonly series: readonly IntervalSeries[];
 }
 

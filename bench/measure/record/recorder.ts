@@ -121,6 +121,8 @@ export class Recorder {
   #intervalStartNs: number;
   #intervalOperations = 0;
   #intervalErrors = 0;
+  #intervalCheckedReads = 0;
+  #intervalStaleReads = 0;
   #operations = 0;
   /** The operations that `addKeys` has counted. */
   #addedKeys = 0;
@@ -211,6 +213,12 @@ export class Recorder {
     series.service.recordCount((doneNs - sentNs) / count, count);
   }
 
+  /** Counts a read that was checked for staleness. It may be one step of an operation. */
+  recordCheckedRead(isStale: boolean): void {
+    this.#intervalCheckedReads++;
+    if (isStale) this.#intervalStaleReads++;
+  }
+
   recordError(error: unknown): void {
     this.lastError = error;
     if (this.#errorSamples.length >= ERROR_SAMPLES_MAX) return;
@@ -249,13 +257,17 @@ export class Recorder {
 
   /** Ends the current interval and begins the next, unless it has just begun. */
   rotate(nowNs: number): void {
-    if (nowNs <= this.#intervalStartNs && this.#intervalOperations === 0) return;
+    if (nowNs <= this.#intervalStartNs && this.#isIntervalEmpty) return;
     this.#rawIntervals.push({
       startMs: (this.#intervalStartNs - this.#startNs) / 1e6,
       durationMs: (nowNs - this.#intervalStartNs) / 1e6,
       warmup: this.#isWarmingUp,
       operations: this.#intervalOperations,
       errors: this.#intervalErrors,
+      ...(this.#intervalCheckedReads > 0 && {
+        checkedReads: this.#intervalCheckedReads,
+        staleReads: this.#intervalStaleReads,
+      }),
       series: this.#list.takeInterval(),
     });
     this.#operations += this.#intervalOperations;
@@ -263,6 +275,8 @@ export class Recorder {
     this.#succeeded += this.#intervalOperations - this.#intervalErrors;
     this.#intervalOperations = 0;
     this.#intervalErrors = 0;
+    this.#intervalCheckedReads = 0;
+    this.#intervalStaleReads = 0;
     this.#intervalStartNs = nowNs;
     if (this.#rawIntervals.length > RAW_INTERVALS_MAX) this.#encodeOldest();
   }
@@ -297,7 +311,7 @@ export class Recorder {
 
   /** Ends the last interval. The recorder must not be used afterwards. */
   finish(nowNs: number): Recording {
-    if (this.#intervalOperations > 0) this.rotate(nowNs);
+    if (!this.#isIntervalEmpty) this.rotate(nowNs);
     if (this.#isWarmingUp) this.beginMeasurement(nowNs);
     while (this.#rawIntervals.length > 0) this.#encodeOldest();
     const totals = this.#list.computeTotals();
@@ -314,6 +328,10 @@ export class Recorder {
       intervals: this.#intervals,
       warmup: this.#warmup,
     };
+  }
+
+  get #isIntervalEmpty(): boolean {
+    return this.#intervalOperations === 0 && this.#intervalCheckedReads === 0;
   }
 
   #encodeOldest(): void {

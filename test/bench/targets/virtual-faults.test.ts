@@ -6,6 +6,7 @@ import { executeOnTarget } from "../../../bench/run/execute-run.ts";
 import { getLatencyModel } from "../../../bench/staleness/latency-model.ts";
 import type { MeasuredCluster } from "../../../bench/stores/cluster/measured-cluster.ts";
 import { createVirtualTarget } from "../../../bench/targets/virtual-target.ts";
+import { sum } from "../../../engines/sum.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { createClusterSpec, createTestRun } from "../run/runs.ts";
 
@@ -99,4 +100,25 @@ test("a row has the hints for a killed node, and recording does not change the r
   expect(outages[0]!.deliveredHints).toBeGreaterThanOrEqual(10);
   expect(outages[0]!.returnedMs).toBeGreaterThanOrEqual(3500);
   expect(outages[0]).not.toHaveProperty("caughtUpMs");
+});
+
+test("intervals have the row's stale reads, which begin when a killed node returns", async () => {
+  const cluster = createClusterSpec(1, 1, { hints: false, repair: "off" });
+  const base = createTestRun(cluster, {
+    clients: 64,
+    offer: { kind: "open", arrivals: "constant", ratePerSec: 100, schedule: "shared" },
+    faults: [{ kind: "kill", of: ["n2"], atMs: 2500, forMs: 3000 }],
+  });
+  const sizes = { records: 200, operations: 800, warmupOperations: 50 };
+  const run = { ...base, workload: { ...base.workload, name: "workloada", ...sizes } };
+  const target = await createVirtualTarget(run, getLatencyModel(undefined));
+  const { intervals, staleness, recovery } = await executeOnTarget(target, run, OBSERVER);
+  const measured = intervals.filter(({ warmup }) => !warmup);
+  expect(measured.length).toBeLessThan(intervals.length);
+  expect(sum(measured, ({ checkedReads = 0 }) => checkedReads)).toBe(staleness!.reads);
+  expect(sum(measured, ({ staleReads = 0 }) => staleReads)).toBe(staleness!.staleReads);
+  const { startMs, durationMs } = intervals.find(({ staleReads }) => staleReads)!;
+  const returnedMs = recovery!.outages[0]!.returnedMs!;
+  expect(startMs + durationMs).toBeGreaterThan(returnedMs);
+  expect(startMs).toBeLessThan(returnedMs + 1000);
 });

@@ -1,11 +1,11 @@
 import { describe, expect, test } from "vitest";
 import {
   formatEventsCsv,
-  formatIntervalsCsv,
   formatMediansCsv,
   formatRowsCsv,
   formatSamplesCsv,
 } from "../../../reports/files/csv.ts";
+import { formatIntervalsCsv } from "../../../reports/files/interval-csv.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { makeResult, makeRow } from "../fixture.ts";
 import { makeQuorumRow } from "../quorum-fixture.ts";
@@ -176,7 +176,7 @@ test("the last columns of every CSV file distinguish runs with the same number",
     const hasBinding = write === formatRowsCsv || write === formatMediansCsv;
     const ending = hasBinding
       ? /,conditions,binding,costProfile,/
-      : /,conditions(,withoutCostProfile)?$/;
+      : /,conditions(,withoutCostProfile,checkedReads,staleReads)?$/;
     expect(text.split("\n")[0], write.name).toMatch(ending);
     const names = parseCsv(text).map(({ setting, conditions }) => `${setting}: ${conditions}`);
     expect([...new Set(names)].sort(), write.name).toEqual([
