@@ -143,6 +143,11 @@ export function formatPercent(fraction: number): string {
   return `${text.replace(/\.00$/, "")} %`;
 }
 
+/** Formats a measured fraction, such as that of stale reads, to three digits: `12.3 %`. */
+export function formatSharePercent(fraction: number): string {
+  return `${formatDigits(100 * fraction)} %`;
+}
+
 /** Formats a count with a noun whose plural ends in "s": `1 run`, `2,000 runs`. */
 export function formatCountWithNoun(count: number, noun: string): string {
   return `${formatCount(count)} ${noun}${count === 1 ? "" : "s"}`;

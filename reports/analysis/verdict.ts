@@ -25,10 +25,12 @@ import {
   P99,
   SETTLED_OPS_PER_SEC,
 } from "./metrics/metrics.ts";
+import { readShownValue } from "./metrics/summary.ts";
 import { PRACTICAL_SECONDS_MAX } from "./practical-time.ts";
 import { findGroupProblem } from "./problems.ts";
 import { hasRounds, readComparedSamples } from "./quorum/rounds.ts";
 import { type Comparison, DEFAULT_ERROR_RATE, RUNS_NEEDED_MAX } from "./statistics/compare.ts";
+import { findFarMedianRatio } from "./statistics/median-ratio.ts";
 import { listPossibleLeaders, type Ranking, rank } from "./statistics/ranking.ts";
 import type { RowProblem } from "./validity.ts";
 
@@ -121,7 +123,14 @@ export function rankGroups(
     metric,
   );
   const samples = new Map(usable.map((group, i) => [group, all[i]!]));
-  return rank(samples, { better: metric.better ?? "higher", errorRate });
+  const ranking = rank(samples, { better: metric.better ?? "higher", errorRate });
+  const compare = (a: Group, b: Group) => {
+    const comparison = ranking.compare(a, b);
+    const [median, other] = [a, b].map(({ rows }) => readShownValue(rows, metric));
+    const medianRatio = findFarMedianRatio(comparison.ratio, median, other);
+    return medianRatio === undefined ? comparison : { ...comparison, medianRatio };
+  };
+  return { ...ranking, compare };
 }
 
 /** Ranks the groups of one comparison set, or explains why they cannot be ranked. */

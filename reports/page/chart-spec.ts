@@ -74,6 +74,15 @@ export interface Lane {
 
 export type OutageStep = "down" | "detected" | "returned" | "current";
 
+/** Vertical lines through the plot, at the times when faults began or ended. */
+export interface FaultMark {
+  readonly step: "fault" | "returned";
+  /** The text in the key: `n2 killed`. */
+  readonly text: string;
+  /** `slot` is the colour of the store to which a time applies, or -1 if it applies to all. */
+  readonly times: readonly { readonly seconds: number; readonly slot: number }[];
+}
+
 export interface Lanes {
   readonly list: readonly Lane[];
   /** Indices into `list`, with the same keys as the views of the chart. */
@@ -115,6 +124,8 @@ export interface LineChart {
    * a y range.
    */
   readonly highest?: readonly number[];
+  /** Replaces the title of the y axis. An axis of percentages then ends at its highest value. */
+  readonly yTitle?: string;
   readonly yLog: boolean;
   readonly choices: readonly ChartChoice[];
   readonly series: readonly ChartSeries[];
@@ -122,6 +133,7 @@ export interface LineChart {
   readonly views: Readonly<Record<string, readonly number[]>>;
   /** Events under the plot; absent when there are none. */
   readonly lanes?: Lanes;
+  readonly faultMarks?: readonly FaultMark[];
   /**
    * The charts that stand one below the other, including this one. They share their margins, the
    * end of the time axis in seconds, and the first chart's choice of the run.

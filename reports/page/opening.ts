@@ -55,11 +55,13 @@ interface Opening extends Part {
   readonly quorumParts: readonly (Part | undefined)[];
 }
 
+/** @param followsTimeline whether the page has already said what the faults did */
 export function renderOpening(
   all: readonly Result[],
   labels: readonly string[],
   compared: ComparedResults,
   notes: readonly Note[],
+  followsTimeline: boolean,
 ): Opening {
   const { results, subjects, sets, clusterVerdicts, engineVerdicts } = compared;
   const isMeasured = results.some(({ rows }) => rows.length > 0);
@@ -92,17 +94,16 @@ export function renderOpening(
     : levels
       ? renderLevelAnswer(levels, grid?.markup, movesAlerts && !study ? alerts : undefined)
       : grid && html`<section>${grid.markup}</section>`;
+  const { cores } = results[0]!.environment;
+  const ownAlerts = movesAlerts ? undefined : alerts;
   const answer = mixed
-    ? {
-        markup: renderSameWorkloadSection(
-          mixed,
-          results[0]!.environment.cores,
-          movesAlerts ? undefined : alerts,
-        ),
-        charts: [],
-      }
+    ? { markup: renderSameWorkloadSection(mixed, cores, ownAlerts), charts: [] }
     : hasQuorumAnswer
-      ? renderQuorumAnswer(candidates, results, verdicts, notes, { grid: grid?.markup, levels })
+      ? renderQuorumAnswer(candidates, results, verdicts, notes, {
+          grid: grid?.markup,
+          levels,
+          followsTimeline,
+        })
       : renderAnswerSection(results, verdicts, movesAlerts ? [] : notes, study === undefined);
   const computed = renderComputedSection(all);
   const main =

@@ -1,6 +1,6 @@
 // The report: one self-contained HTML file, for the screen and for print. It has three parts:
 //
-//  1. The conclusion with one summary table, followed by caveats.
+//  1. The conclusion with one summary table, followed by caveats. Faults begin with a time line.
 //  2. The measurements of engines, then of clusters. Details are collapsed; only the overall
 //     comparisons are expanded. No table or chart mixes engines and clusters, because most clusters
 //     run in virtual time.
@@ -54,6 +54,7 @@ import { placeRecoverySection } from "./sections/recovery-section.ts";
 import { renderSetSection } from "./sections/set-section.ts";
 import { renderStepSection } from "./sections/step-section.ts";
 import { renderSweepSection } from "./sections/sweep-section.ts";
+import { renderTimelineSection } from "./sections/timeline-section.ts";
 
 export interface ReportOptions {
   /** Title of the page. Defaults to the result's title, or "Comparison of N results". */
@@ -107,7 +108,9 @@ function buildReportParts(all: readonly Result[], options: ReportOptions) {
   const notes = listNotes(results, labels);
   const explained = renderExplanationSection(all, labels);
   const context = { results, labels, detail, panelIds: explained?.panelIds };
-  const opening = renderOpening(all, labels, compared, notes);
+  const timeline = renderTimelineSection(results, sets, notes, detail);
+  const unshown = timeline?.isFirst ? notes.filter((note) => !isCritical(note)) : notes;
+  const opening = renderOpening(all, labels, compared, unshown, timeline?.isFirst === true);
   const engines = renderTargetSection("engines", "Engines", engineVerdicts, context);
   const memory = renderMemorySections(subjects, results[0]!.choices);
   const heading = getClustersTitle(clusterVerdicts);
@@ -115,9 +118,11 @@ function buildReportParts(all: readonly Result[], options: ReportOptions) {
   const clusters = renderTargetSection("clusters", heading, clusterVerdicts, context, leading);
   const { title = getReportTitle(results) } = options;
   const [recoveryAnswer, recovery] = placeRecoverySection(sets, detail.charts !== "none");
+  const answers = timeline?.isFirst
+    ? [timeline.markup, recoveryAnswer, opening.markup]
+    : [recoveryAnswer, opening.markup, timeline?.markup];
   const body = html`<main>
-${renderHeader(title, results, notes)}${recoveryAnswer}
-${opening.markup}
+${renderHeader(title, results, notes)}${answers}
 ${renderStepSection(sets)}${recovery}
 ${renderConsistencyChecks(results)}${renderOtherNotes(notes)}
 ${memory.markup}
@@ -126,7 +131,7 @@ ${clusters.markup}${explained?.markup}
 ${renderThinningNote(describeOmittedDetail(detail))}
 ${renderMethodSection(results, labels)}
 </main>`;
-  const parts = [opening, ...opening.quorumParts, memory, engines, clusters];
+  const parts = [timeline, opening, ...opening.quorumParts, memory, engines, clusters];
   const charts = parts.flatMap((part) => part?.charts ?? []);
   return { title, body, charts, studyCharts: opening.studyCharts };
 }

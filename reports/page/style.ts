@@ -260,6 +260,12 @@ const CHARTS = `
 }
 #sweeps .controls select { max-width: none; }
 #sweeps .chart:only-child, .study .chart:only-child { grid-column: 1 / -1; }
+#timeline .charts {
+  grid-template-columns: repeat(auto-fit, minmax(min(320px, 100%), 1fr)); margin-top: 12px;
+}
+#timeline > .panel { margin-top: 10px; padding-bottom: 0; }
+#timeline ~ .verdict > .answer:first-child { font-size: 17px; }
+#timeline .canvas { height: auto; flex: 1 0 calc(380px + var(--legend) * 20px); }
 .study .tiles dt { overflow-wrap: anywhere; }
 .study > .charts { margin-top: 12px; }
 .study > .charts:has(> :nth-child(3):last-child .bars) {

@@ -31,10 +31,18 @@ export function findVerdictObstacle(comparison: Obstacles): string | undefined {
   return comparison.isWithinModelError && WITHIN_MODEL_ERROR;
 }
 
-/** Returns `1.98 to 2.10`. */
-export function formatInterval({ interval: [low, high] }: Pick<Comparison, "interval">): string {
-  if (!Number.isFinite(high)) return `at least ${formatDigits(low)}`;
-  return `${formatDigits(low)} to ${formatDigits(high)}`;
+/** Returns `1.98 to 2.10`, or `1.20 to 2.60; paired runs, the medians give 1.43`. */
+export function formatInterval({
+  interval: [low, high],
+  medianRatio,
+}: Pick<Comparison, "interval" | "medianRatio">): string {
+  const note = medianRatio === undefined ? "" : `; ${describeMedianRatio(medianRatio)}`;
+  if (!Number.isFinite(high)) return `at least ${formatDigits(low)}${note}`;
+  return `${formatDigits(low)} to ${formatDigits(high)}${note}`;
+}
+
+export function describeMedianRatio(medianRatio: number): string {
+  return `paired runs, the medians give ${formatDigits(medianRatio)}`;
 }
 
 /**

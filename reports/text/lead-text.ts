@@ -11,6 +11,7 @@ export interface Margin {
   readonly ratio: number;
   /** Absent if the runs are too few for one. */
   readonly interval?: Interval | undefined;
+  readonly medianRatio?: number | undefined;
   /** Whether the stores are ranked by a latency, such as `p99`, and then its name. */
   readonly latency?: string | undefined;
 }
@@ -23,7 +24,7 @@ export function formatShownLead(margin: Margin): string {
 function formatMargin(margin: Margin, tense: string, relation = ""): string {
   const { over, ratio, interval, latency } = margin;
   const times = `${Number.isFinite(ratio) ? formatDigits(ratio) : "an unknown number of"} times`;
-  const range = interval === undefined ? "" : ` (${formatInterval({ interval })})`;
+  const range = interval === undefined ? "" : ` (${formatInterval({ ...margin, interval })})`;
   if (latency === undefined) return `, ${times}${relation} ${over}${range}`;
   return `; the ${latency} of ${over} ${tense} ${times} as high${range}`;
 }

@@ -1,45 +1,87 @@
 // Summarises runs with injected faults: which stores kept the writes that they had acknowledged.
 
 import type { ComparisonSet, Group } from "../analysis/groups.ts";
-import { findMetric } from "../analysis/metrics/metrics.ts";
+import { ERRORS, LOST_WRITES, STALE_READS } from "../analysis/metrics/metrics.ts";
+import { readShownValue, sumMetric } from "../analysis/metrics/summary.ts";
 import { findGroupProblem } from "../analysis/problems.ts";
-import { variesRepairSwitches } from "../analysis/quorum/recovery.ts";
 import { isFaultTest } from "../analysis/verdict.ts";
-import { formatCount, formatDigits } from "../format.ts";
+import { formatCount, formatSharePercent } from "../format.ts";
+import { formatRowFault } from "../stored/conditions.ts";
 import { sum } from "../sum.ts";
+import { capitalize } from "./lead-text.ts";
+
+const DAMAGE_KINDS: readonly (readonly [string, (survival: Survival) => boolean])[] = [
+  ["acknowledged writes were lost", (each) => countLostWrites(each) > 0],
+  ["reads were stale", ({ staleShare }) => staleShare > 0],
+  ["operations failed", ({ failed }) => failed > 0],
+  ["a loss of writes cannot be ruled out", (each) => !!each.problem && !countLostWrites(each)],
+];
 
 /**
- * Returns one or more sentences, or undefined unless every run had faults and checked its reads.
+ * Returns the headline of runs with faults. It covers all their settings, so that those which
+ * survived never pass for all.
+ */
+export function summarizeFaultDamage(sets: readonly ComparisonSet[]): string {
+  const all = sets.flatMap(({ groups }) => groups.map(computeSurvival));
+  const noun = sets.length === 1 ? "settings" : "cases";
+  const damage = DAMAGE_KINDS.flatMap(([text, isAffected]) => {
+    const count = all.filter(isAffected).length;
+    return count === 0 ? [] : { text, count };
+  }).map(({ text, count }, i) => {
+    if (all.length === 1) return text;
+    return `${text} in ${count}${i === 0 ? ` of ${all.length} ${noun}` : ""}`;
+  });
+  const isKnown = all.every(({ problem }) => problem === undefined);
+  const intact = [
+    ...(all.every((each) => countLostWrites(each) === 0) ? ["no acknowledged write was lost"] : []),
+    ...(all.every((each) => each.reads > 0 && each.staleShare === 0) ? ["no read was stale"] : []),
+  ];
+  const parts = [damage, isKnown ? intact : []].filter(({ length }) => length > 0);
+  return `${capitalize(parts.map(joinClauses).join("; "))}.`;
+}
+
+function joinClauses(clauses: readonly string[]): string {
+  const others = clauses.slice(0, -1).join(", ");
+  return others === "" ? clauses[0]! : `${others}, and ${clauses.at(-1)}`;
+}
+
+/**
+ * Says what each setting suffered, the worst first; "" if the headline says it all. Returns
+ * undefined unless every run had faults and checked its reads.
  */
 export function describeFaultSurvival({ groups }: ComparisonSet): string | undefined {
   if (!isFaultTest({ groups })) return undefined;
   const all = groups.map(computeSurvival);
-  const affected = all.filter((each) => each.gone + each.goneEarlier + each.staleReads > 0);
+  const affected = all.filter(hasDamage);
   // An observed loss is certain, but only usable runs can show that nothing was lost.
-  const unknown = all.filter((each) => !affected.includes(each) && each.problem !== undefined);
-  const unaffected = all.filter((each) => !affected.includes(each) && !unknown.includes(each));
-  const countLostWrites = (each: Survival) => each.gone + each.goneEarlier;
-  affected.sort(
-    (a, b) =>
-      countLostWrites(a) - countLostWrites(b) || computeStaleFraction(a) - computeStaleFraction(b),
-  );
-  const isFlawless = unaffected.filter(({ failed }) => failed === 0).length === all.length;
-  // Names such as "no hints" would read as part of the sentence.
-  if (isFlawless && variesRepairSwitches(groups.flatMap(({ rows }) => rows))) {
-    return "No setting lost an acknowledged write, or had a stale read.";
-  }
-  const unaffectedNames = unaffected
-    .map((each) => each.name + describeFailedOperations(each))
-    .join(", ");
+  const unknown = all.filter((each) => !hasDamage(each) && each.problem !== undefined);
+  const unaffected = all.filter((each) => !hasDamage(each) && each.problem === undefined);
+  if (unaffected.filter(({ failed }) => failed === 0).length === all.length) return "";
+  affected.sort((a, b) => countLostWrites(b) - countLostWrites(a) || b.staleShare - a.staleShare);
+  // Names such as "ONE, no hints" have commas of their own.
+  const names = unaffected.map((each) => each.name + describeFailedOperations(each)).join("; ");
   return [
-    ...(unaffectedNames === ""
-      ? []
-      : [`No acknowledged write was lost, and no read was stale: ${unaffectedNames}.`]),
     ...affected.map(
       (each) => `${each.name}: ${describeDamage(each)}${describeFailedOperations(each)}.`,
     ),
     ...unknown.map(({ name, problem }) => `${name}: no loss was observed, but ${problem}.`),
+    ...(names === "" ? [] : [`Without stale reads or lost writes: ${names}.`]),
   ].join(" ");
+}
+
+/** Returns the headline, and then what the settings of each set suffered. */
+export function describeFaultOutcomes(sets: readonly ComparisonSet[]): string {
+  const details = sets.flatMap((set) => {
+    const text = describeFaultSurvival(set);
+    if (!text) return [];
+    return sets.length === 1 ? text : `In ${nameFaultySet(set)}: ${text}`;
+  });
+  return [summarizeFaultDamage(sets), ...details].join(" ");
+}
+
+/** Sets that differ only in their faults have the same title. */
+export function nameFaultySet({ title, groups }: ComparisonSet): string {
+  return `${title} with ${groups[0]!.rows[0]!.faults!.map(formatRowFault).join(", ")}`;
 }
 
 interface Survival {
@@ -50,7 +92,8 @@ interface Survival {
   /** Number of lost writes from before the measurement, which `writes` does not include. */
   readonly goneEarlier: number;
   readonly reads: number;
-  readonly staleReads: number;
+  /** 0 if no read was checked, for example because the store was unavailable. */
+  readonly staleShare: number;
   /** Number of failed operations. */
   readonly failed: number;
   /** The reason why the store's runs cannot show that nothing was lost. */
@@ -59,34 +102,38 @@ interface Survival {
 
 function computeSurvival(group: Group): Survival {
   const { subject, rows } = group;
-  const { kind, reason } = findGroupProblem(group, findMetric("lostWrites")!) ?? {};
+  const { kind, reason } = findGroupProblem(group, LOST_WRITES) ?? {};
+  const isChecked = rows.every(({ staleness }) => staleness !== undefined);
   return {
     name: subject.name,
-    writes: sum(rows, ({ staleness }) => staleness!.writes),
-    gone: sum(rows, ({ staleness }) => staleness!.gone ?? 0),
-    goneEarlier: sum(rows, ({ staleness }) => staleness!.goneEarlier ?? 0),
-    reads: sum(rows, ({ staleness }) => staleness!.reads),
-    staleReads: sum(rows, ({ staleness }) => staleness!.staleReads),
-    failed: sum(rows, ({ errors }) => errors),
-    problem: kind && `its runs are unusable (${reason})`,
+    writes: sum(rows, ({ staleness }) => staleness?.writes ?? 0),
+    gone: sum(rows, ({ staleness }) => staleness?.gone ?? 0),
+    goneEarlier: sum(rows, ({ staleness }) => staleness?.goneEarlier ?? 0),
+    reads: sum(rows, ({ staleness }) => staleness?.reads ?? 0),
+    staleShare: readShownValue(rows, STALE_READS) ?? 0,
+    failed: sumMetric(rows, ERRORS),
+    problem: isChecked ? kind && `its runs are unusable (${reason})` : "it was not checked",
   };
 }
 
 function describeDamage(survival: Survival): string {
-  const { gone, goneEarlier, writes, staleReads } = survival;
+  const { gone, goneEarlier, writes, staleShare } = survival;
   const lostWrites = `${formatCount(gone)} of ${formatCount(writes)} acknowledged writes lost`;
   const earlier = `${formatCount(goneEarlier)} writes from before the measurement lost`;
-  const stale = `${formatDigits(100 * computeStaleFraction(survival))} % of the reads stale`;
+  const stale = `${formatSharePercent(staleShare)} of the reads stale`;
   return [
     ...(gone > 0 ? [lostWrites] : []),
     ...(goneEarlier > 0 ? [earlier] : []),
-    ...(staleReads > 0 ? [stale] : []),
+    ...(staleShare > 0 ? [stale] : []),
   ].join(", ");
 }
 
-/** Returns 0 if no read was checked, for example because the store was unavailable. */
-function computeStaleFraction({ staleReads, reads }: Survival): number {
-  return reads === 0 ? 0 : staleReads / reads;
+function countLostWrites({ gone, goneEarlier }: Survival): number {
+  return gone + goneEarlier;
+}
+
+function hasDamage(survival: Survival): boolean {
+  return countLostWrites(survival) > 0 || survival.staleShare > 0;
 }
 
 function describeFailedOperations({ failed }: Survival): string {

@@ -31,7 +31,7 @@ import {
   type WorkloadLead,
 } from "./lead-text.ts";
 import { explainWithheldVerdict } from "./left-out-text.ts";
-import { describeFaultSurvival } from "./survival.ts";
+import { describeFaultOutcomes } from "./survival.ts";
 import { stateUnreclaimed } from "./unreclaimed-text.ts";
 
 export interface StatedVerdict extends SetVerdict {
@@ -78,8 +78,7 @@ function nameLatency({ metric }: SetVerdict): string | undefined {
 /** Returns the one sentence on the lead, which is also the headline of a report. */
 export function describeSetLead(verdict: SetVerdict, lead: SetLead, isDoubtful = false): string {
   const { outcome, leader, next, equivalent, isMixed } = lead;
-  const { ratio, interval } = lead.margin;
-  const margin = { over: getName(next), ratio, interval, latency: nameLatency(verdict) };
+  const margin = { ...lead.margin, over: getName(next), latency: nameLatency(verdict) };
   const hasUnranked = verdict.excluded.some(({ group }) => !measuresHarness(group.subject));
   const scope = hasUnranked ? " of those ranked" : "";
   if (outcome === "win")
@@ -148,7 +147,7 @@ export function formatOverallVerdict(verdicts: readonly StatedVerdict[]): string
   if (verdicts.length === 0) return "Nothing was measured: the result has no rows.";
   if (verdicts.length === 1) return verdicts[0]!.text;
   if (verdicts.every(({ obstacle }) => obstacle === "faults"))
-    return verdicts.map(({ set, text }) => `${set.title}: ${text}`).join(" ");
+    return describeFaultOutcomes(verdicts.map(({ set }) => set));
   const ranked = verdicts.filter((verdict) => verdict.places.length > 0);
   const withheld = explainWithheldVerdict(verdicts.flatMap(({ set }) => set.groups));
   if (ranked.length === 0) return withheld ?? explainNoRanking(verdicts);
@@ -225,7 +224,7 @@ function describeUnrankedLead(verdict: SetVerdict, runs: number): string {
 
 function describeObstacle(verdict: SetVerdict): string {
   const { set, obstacle, usable } = verdict;
-  if (obstacle === "faults") return describeFaultSurvival(set)!;
+  if (obstacle === "faults") return describeFaultOutcomes([set]);
   if (obstacle === "no cost profile") return NO_THROUGHPUT;
   if (obstacle === "trace left out") return explainWithheldVerdict(set.groups)!;
   if (obstacle === "shared clusters")

@@ -4,12 +4,16 @@
 
 import {
   buildComparisonSets,
-  computeSpread,
   type Group,
   labelResults,
   listReportSubjects,
 } from "../../../reports/analysis/groups.ts";
-import { getRowRate } from "../../../reports/analysis/metrics/latencies.ts";
+import { ERRORS, LOST_WRITES, OPS_PER_SEC } from "../../../reports/analysis/metrics/metrics.ts";
+import {
+  readShownValue,
+  type ShownMetric,
+  sumMetric,
+} from "../../../reports/analysis/metrics/summary.ts";
 import { mapCheckedSettings } from "../../../reports/analysis/quorum/candidates.ts";
 import {
   computeStaleShare,
@@ -19,8 +23,8 @@ import {
   ABSENT,
   formatCount,
   formatNanoseconds,
-  formatPercent,
   formatRate,
+  formatSharePercent,
   joinWithConjunction,
 } from "../../../reports/format.ts";
 import type { CheckedSetting } from "../../../reports/model/quorum-advice.ts";
@@ -150,7 +154,7 @@ function selectColumns(groups: readonly Group[]): Column[] {
   // At a fixed rate, bars would all have the same length.
   const hasBars = all.every(({ loop }) => loop.kind === "closed");
   const formatThroughput: Column["format"] = (rows, checked) => {
-    const opsPerSec = checked?.client?.opsPerSec ?? findMedian(rows, getRowRate);
+    const opsPerSec = checked?.client?.opsPerSec ?? readShownValue(rows, OPS_PER_SEC);
     return { text: formatRate(opsPerSec), bar: hasBars ? opsPerSec : undefined };
   };
   const latencies = listRequestKinds(all).flatMap(({ name, read }) => {
@@ -160,34 +164,28 @@ function selectColumns(groups: readonly Group[]): Column[] {
         if (checked?.client?.isOverloaded ?? showsOverload(rows))
           return percentile === "p99" ? OVERLOADED : ABSENT;
         const decided = name === "read" ? checked?.readLatencyNs : checked?.writeLatencyNs;
-        const ns = decided?.[percentile] ?? findMedian(rows, (row) => read(row)?.[percentile]);
-        return formatNanoseconds(ns);
+        const measured = readShownValue(rows, { read: (row) => read(row)?.[percentile] });
+        return formatNanoseconds(decided?.[percentile] ?? measured);
       },
     }));
   });
-  const defineCount = (title: Column["title"], read: (row: Row) => number | undefined) => {
-    const sum = (rows: readonly Row[]) => rows.reduce((total, row) => total + (read(row) ?? 0), 0);
-    return sum(all) === 0
-      ? []
-      : [{ title, format: (rows: readonly Row[]) => formatCount(sum(rows)) }];
+  const defineCount = (title: Column["title"], metric: ShownMetric) => {
+    const format = (rows: readonly Row[]) => formatCount(sumMetric(rows, metric));
+    return sumMetric(all, metric) === 0 ? [] : [{ title, format }];
   };
   return [
     ...(showsThroughput(all) ? [{ title: "ops/s", format: formatThroughput }] : []),
     ...latencies,
     { title: ["stale", "reads"], format: formatStaleReads },
-    ...defineCount("errors", (row) => row.errors),
-    ...defineCount(["lost", "writes"], (row) => row.staleness?.gone),
+    ...defineCount("errors", ERRORS),
+    ...defineCount(["lost", "writes"], LOST_WRITES),
   ];
 }
 
 /** "0 %" would look like a guarantee. */
 function formatStaleReads(rows: readonly Row[], checked: CheckedSetting | undefined): string {
   const share = checked?.client?.staleFraction ?? computeStaleShare(rows);
-  if (share) return formatPercent(share);
+  if (share) return formatSharePercent(share);
   if (share === undefined) return "not checked";
   return guaranteesFreshReads(rows) ? "never" : "possible";
-}
-
-function findMedian(rows: readonly Row[], read: (row: Row) => number | undefined) {
-  return computeSpread(rows.map(read))?.median;
 }

@@ -1,15 +1,17 @@
 // Builds the table of one comparison set for `engines` and `run`: a row for each store, best first.
 // Values are medians over the runs, as in the report.
 
-import { sum } from "../../../engines/sum.ts";
 import { type ComparisonSet, computeSpread, type Group } from "../../../reports/analysis/groups.ts";
 import { mapsItsData } from "../../../reports/analysis/metrics/costs.ts";
 import { findDriverShare } from "../../../reports/analysis/metrics/driver-share.ts";
-import { getRowRate, isAllFailed } from "../../../reports/analysis/metrics/latencies.ts";
+import { getRowRate } from "../../../reports/analysis/metrics/latencies.ts";
 import {
   DISK_BYTES,
+  defineLatency,
   ENGINE_CPU,
   ENGINE_MEMORY,
+  ERRORS,
+  LOST_WRITES,
   MAPPED_FILES,
   METRICS,
   type Metric,
@@ -18,6 +20,7 @@ import {
   SETTLED_OPS_PER_SEC,
   TOTAL_CPU,
 } from "../../../reports/analysis/metrics/metrics.ts";
+import { readShownValue, sumMetric } from "../../../reports/analysis/metrics/summary.ts";
 import {
   findGroupProblem,
   listFixes,
@@ -38,8 +41,8 @@ import {
   formatCount,
   formatMemory,
   formatNanoseconds,
-  formatPercent,
   formatRate,
+  formatSharePercent,
 } from "../../../reports/format.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { isTooShort } from "../../../reports/text/core-scaling.ts";
@@ -107,15 +110,14 @@ const COLUMNS: readonly Column[] = [
   { title: "max", format: (group) => formatLatency(group, "max") },
   defineCpuColumn("in all", TOTAL_CPU),
   defineCpuColumn("engine", ENGINE_CPU),
-  defineCountColumn("errors", (row) => row.errors),
+  defineCountColumn("errors", ERRORS.read),
   {
     title: "stale reads",
     format: formatStaleReads,
     isNeeded: (group) => formatStaleReads(group) !== "",
   },
   defineCountColumn("lost updates", countOverwrittenUpdates),
-  // `gone` counts the acknowledged writes that the store lost.
-  defineCountColumn("lost writes", (row) => row.staleness?.gone),
+  defineCountColumn("lost writes", LOST_WRITES.read),
 ];
 
 const COST_COLUMNS: readonly Column[] = [
@@ -155,7 +157,7 @@ function defineCpuColumn(part: string, metric: Metric): Column {
  * @param read returns undefined for a run that did not count, which must not pass for 0
  */
 function defineCountColumn(title: string, read: (row: Row) => number | undefined): Column {
-  const count = (group: Group) => sum(group.rows, (row) => read(row) ?? 0);
+  const count = (group: Group) => sumMetric(group.rows, { read });
   const isKnown = (group: Group) => {
     return count(group) > 0 || group.rows.every((row) => read(row) !== undefined);
   };
@@ -284,7 +286,7 @@ function nameStoreKind({ groups }: ComparisonSet): string {
 }
 
 function findMedian({ rows }: Group, read: (row: Row) => number | undefined): number | undefined {
-  return computeSpread(rows.map(read))?.median;
+  return readShownValue(rows, { read });
 }
 
 function formatRuns(group: Group, ranking: Metric): string {
@@ -306,12 +308,11 @@ function formatRange({ rows }: Group): string {
 /** Formats the response time of an open loop, or else the service time. */
 function formatLatency(group: Group, name: "p50" | "p99" | "p999" | "p9999" | "max"): string {
   if (showsOverload(group.rows)) return name === "p99" ? OVERLOADED : ABSENT;
-  const read = (row: Row) => (isAllFailed(row) ? undefined : row.latencyNs?.[name]);
-  return formatNanoseconds(findMedian(group, read));
+  return formatNanoseconds(findMedian(group, defineLatency(name).read));
 }
 
 /** Formats the fraction of stale reads over all repeats; "" if no reads were checked. */
 function formatStaleReads(group: Group): string {
   const share = computeStaleShare(group.rows);
-  return share === undefined ? "" : formatPercent(share);
+  return share === undefined ? "" : formatSharePercent(share);
 }

@@ -21,7 +21,6 @@ import { describeClientChange, getClientMethod } from "../../../reports/analysis
 import {
   buildComparisonSets,
   type ComparisonSet,
-  computeSpread,
   listReportSubjects,
   measuresHarness,
 } from "../../../reports/analysis/groups.ts";
@@ -32,6 +31,7 @@ import {
   FORMER_DEFINITION,
   listRedefinedMetrics,
 } from "../../../reports/analysis/metrics/revisions.ts";
+import { readShownValue } from "../../../reports/analysis/metrics/summary.ts";
 import { METHOD_VERSION } from "../../../reports/analysis/statistics/compare.ts";
 import type { Samples } from "../../../reports/analysis/statistics/noise.ts";
 import {
@@ -111,7 +111,7 @@ function deriveValueClaims(
     .concat(MACHINE_INDEPENDENT_METRICS)
     .flatMap((metricName) => {
       const metric = findMetric(metricName);
-      const value = metric && computeSpread(cell.rows.map(metric.read))?.median;
+      const value = metric && readShownValue(cell.rows, metric);
       if (value === undefined) return [];
       const isFraction = metric!.unit === "share";
       const text = isFraction

@@ -8,7 +8,7 @@
 
 import type { ReadMode } from "../../../cluster/wire/message.ts";
 import { computeWeightedLatencyNs, isNearTie } from "../../../reports/analysis/quorum/latency.ts";
-import { formatCount, formatNanoseconds, formatPercent } from "../../../reports/format.ts";
+import { formatCount, formatNanoseconds, formatSharePercent } from "../../../reports/format.ts";
 import type { FanOutComparison, QuorumRow } from "../../../reports/model/commands/quorum.ts";
 import { splitSentences } from "../../../reports/text/layout/wrap.ts";
 import { type QuorumAdvice, recommendQuorum } from "./advice.ts";
@@ -97,7 +97,7 @@ function describeEffects(all: QuorumRow, r: QuorumRow): string {
   };
   const effects = [
     ...describe("stale reads", ({ staleReadFraction: fraction }) => {
-      return fraction === null ? undefined : formatPercent(fraction);
+      return fraction === null ? undefined : formatSharePercent(fraction);
     }),
     ...describe("repaired copies", ({ readRepairs: count }) => {
       return count === undefined ? undefined : formatCount(count);

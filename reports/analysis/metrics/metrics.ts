@@ -7,8 +7,9 @@ import {
   formatDigits,
   formatNanoseconds,
   formatRate,
+  formatSharePercent,
 } from "../../format.ts";
-import type { Latency, Row } from "../../model/result.ts";
+import type { Row } from "../../model/result.ts";
 import { computeSpread } from "../groups.ts";
 import type { Direction } from "../statistics/compare.ts";
 import type { Samples } from "../statistics/noise.ts";
@@ -141,7 +142,8 @@ export const CHOICE_OPS_PER_SEC: Metric = {
   read: (row) => SETTLED_OPS_PER_SEC.read(row) ?? OPS_PER_SEC.read(row),
 };
 
-function defineLatency(name: keyof Latency, label: string = name, ...aliases: string[]): Metric {
+type Statistic = keyof NonNullable<Row["latencyNs"]>;
+export function defineLatency(name: Statistic, label: string = name, ...aliases: string[]): Metric {
   const read = (row: Row) => (isAllFailed(row) ? undefined : row.latencyNs?.[name]);
   return define({ name, aliases, title: `Latency, ${label}`, unit: "ns", kind: "latency", read });
 }
@@ -333,44 +335,46 @@ const STORAGE = [
   PEAK_DISK_BYTES,
 ];
 
-const OUTCOMES = [
-  define({
-    name: "staleReads",
-    title: "Stale reads",
-    unit: "share",
-    kind: "outcome",
-    read: ({ staleness }) =>
-      staleness?.reads ? staleness.staleReads / staleness.reads : undefined,
-    count: ({ staleness }) => staleness && { count: staleness.staleReads, total: staleness.reads },
-    predict: ({ staleness }) => staleness?.predicted?.staleFraction,
-  }),
-  define({
-    name: "availability",
-    title: "Available",
-    unit: "share",
-    better: "higher",
-    kind: "outcome",
-    read: (row) => row.availability,
-  }),
-  define({
-    name: "lostWrites",
-    title: "Lost writes",
-    unit: "count",
-    kind: "outcome",
-    read: (row) => countLostWrites(row)?.count,
-    count: countLostWrites,
-    limitsEachRun: true,
-  }),
-  define({
-    name: "errors",
-    title: "Errors",
-    unit: "count",
-    kind: "outcome",
-    read: (row) => row.errors,
-    count: ({ errors, operations }) => ({ count: errors, total: operations }),
-    limitsEachRun: true,
-  }),
-];
+export const STALE_READS = define({
+  name: "staleReads",
+  title: "Stale reads",
+  unit: "share",
+  kind: "outcome",
+  read: ({ staleness }) => (staleness?.reads ? staleness.staleReads / staleness.reads : undefined),
+  count: ({ staleness }) => staleness && { count: staleness.staleReads, total: staleness.reads },
+  predict: ({ staleness }) => staleness?.predicted?.staleFraction,
+});
+
+const AVAILABILITY = define({
+  name: "availability",
+  title: "Available",
+  unit: "share",
+  better: "higher",
+  kind: "outcome",
+  read: (row) => row.availability,
+});
+
+export const LOST_WRITES = define({
+  name: "lostWrites",
+  title: "Lost writes",
+  unit: "count",
+  kind: "outcome",
+  read: (row) => countLostWrites(row)?.count,
+  count: countLostWrites,
+  limitsEachRun: true,
+});
+
+export const ERRORS = define({
+  name: "errors",
+  title: "Errors",
+  unit: "count",
+  kind: "outcome",
+  read: (row) => row.errors,
+  count: ({ errors, operations }) => ({ count: errors, total: operations }),
+  limitsEachRun: true,
+});
+
+const OUTCOMES = [STALE_READS, AVAILABILITY, LOST_WRITES, ERRORS];
 
 const COMPUTED = Object.entries(COMPUTATIONS).flatMap(([computedBy, { metrics }]) => {
   return Object.entries(metrics).map(([name, { unit }]) => {
@@ -540,7 +544,7 @@ export function readOverheadShare(row: Row, metric: Metric): number | undefined 
   return Math.min(OVERHEAD_SHARE_MAX, row.driverOverhead!.operationNs / operationNs);
 }
 
-/** Returns the value that every table and chart shows for repeated runs: their median. */
+/** Returns the median over repeated runs. For any metric, use `readShownValue` (summary.ts). */
 export function readMedian(rows: readonly Row[], metric: Pick<Metric, "read">): number | undefined {
   return computeSpread(rows.map(metric.read))?.median;
 }
@@ -549,7 +553,7 @@ const FORMATS: Readonly<Record<MetricUnit, (value: number) => string>> = {
   "ops/s": (value) => `${formatRate(value)}/s`,
   ns: formatNanoseconds,
   bytes: formatBytes,
-  share: (value) => `${formatDigits(100 * value)} %`,
+  share: formatSharePercent,
   times: (value) => `${formatDigits(value)}x`,
   "bytes/s": (value) => `${formatBytes(value)}/s`,
   count: formatCount,

@@ -5,12 +5,14 @@ import type { CheckedSetting } from "../../model/quorum-advice.ts";
 import type { Result, Row, Staleness } from "../../model/result.ts";
 import { computeSpread } from "../groups.ts";
 import { getRowRate } from "../metrics/latencies.ts";
+import { readShownValue } from "../metrics/summary.ts";
 import { isOverloaded } from "../overload.ts";
 import { isSimulatedWithoutCosts } from "../validity.ts";
 import { findQuorumOverlap } from "./acknowledgements.ts";
 import { computeRowLatencyNs } from "./latency.ts";
 import {
   findDominantLatency,
+  PARTITIONED_STALE_SHARE,
   QUORUM_READ_OPERATIONS,
   QUORUM_WRITE_OPERATIONS,
   type QuorumLine,
@@ -75,12 +77,6 @@ export function mapCheckedSettings(results: readonly Result[]) {
   return new Map(settings.map((setting) => [rows[setting.row], setting]));
 }
 
-/** Returns the percentage of stale reads during a partition; undefined if there was none. */
-export function computePartitionedStalePercent({ staleness }: Row): number | undefined {
-  const { withLoss } = staleness ?? {};
-  return withLoss?.reads ? (100 * withLoss.staleReads) / withLoss.reads : undefined;
-}
-
 export function computeLineLatencyNs(line: QuorumLine): number | undefined {
   return computeMedian(line, computeRowLatencyNs);
 }
@@ -102,9 +98,10 @@ function findWorstStaleness(
 }
 
 function listStaleness(line: QuorumLine): WorstStaleness[] {
+  const partitioned = readShownValue(line.rows, PARTITIONED_STALE_SHARE) ?? 0;
   return [
     { percent: line.stale!.median, source: "observed" },
-    { percent: computeMedian(line, computePartitionedStalePercent) ?? 0, source: "partition" },
+    { percent: 100 * partitioned, source: "partition" },
     { percent: isContradictedByModel(line) ? (line.predicted ?? 0) : 0, source: "predicted" },
   ];
 }

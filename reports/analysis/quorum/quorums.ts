@@ -7,7 +7,7 @@
 //     the intervals of all runs.
 //  3. The root mean square error (RMSE) covers all lines that have a prediction.
 
-import type { Latency, Result, Row } from "../../model/result.ts";
+import type { Latency, Result, Row, Staleness } from "../../model/result.ts";
 import { getConditionsKey } from "../../stored/conditions.ts";
 import {
   type ComparisonSet,
@@ -17,6 +17,8 @@ import {
   type Subject,
 } from "../groups.ts";
 import { getRowClock } from "../metrics/latencies.ts";
+import { readMedian, STALE_READS } from "../metrics/metrics.ts";
+import { readShownValue, type ShownMetric } from "../metrics/summary.ts";
 import { findQuorumOverlap } from "./acknowledgements.ts";
 
 export interface QuorumLine {
@@ -80,7 +82,7 @@ export function buildQuorumLines(
 function buildLine(set: ComparisonSet, { subject, rows }: Group): QuorumLine {
   const checked = rows.flatMap(({ staleness }) => (staleness?.reads ? [staleness] : []));
   const stale = checked.length > 0 && {
-    median: (100 * sumReads(rows, "staleReads")) / sumReads(rows, "reads"),
+    median: 100 * computeStaleShare(rows)!,
     count: checked.length,
     min: 100 * Math.min(...checked.map(({ interval }) => interval[0])),
     max: 100 * Math.max(...checked.map(({ interval }) => interval[1])),
@@ -100,12 +102,7 @@ function buildLine(set: ComparisonSet, { subject, rows }: Group): QuorumLine {
 
 /** Returns the share of stale reads in all rows, 0 to 1; undefined if no read was checked. */
 export function computeStaleShare(rows: readonly Row[]): number | undefined {
-  const reads = sumReads(rows, "reads");
-  return reads === 0 ? undefined : sumReads(rows, "staleReads") / reads;
-}
-
-function sumReads(rows: readonly Row[], field: "reads" | "staleReads"): number {
-  return rows.reduce((total, { staleness }) => total + (staleness?.[field] ?? 0), 0);
+  return readShownValue(rows, STALE_READS);
 }
 
 /** A measurement never creates a guarantee, but one stale read refutes it. */
@@ -130,9 +127,26 @@ export function findDominantLatency(row: Row, names: readonly string[]): Latency
 export function computePredictionRmse(lines: readonly QuorumLine[]): number | undefined {
   // `medians.csv` has this error beside the medians, so it is theirs, and not that of pooled runs.
   const squares = lines.flatMap(({ rows, predicted }) => {
-    const share = computeSpread(rows.map((row) => computeStaleShare([row])))?.median;
+    const share = readMedian(rows, STALE_READS);
     return share === undefined || predicted === undefined ? [] : [(100 * share - predicted) ** 2];
   });
   if (squares.length === 0) return undefined;
   return Math.sqrt(squares.reduce((sum, square) => sum + square, 0) / squares.length);
 }
+
+/** Defines the share of stale reads among a part of a row's reads, which is pooled like all. */
+export function defineStaleShare(
+  select: (staleness: Staleness) => Pick<Staleness, "reads" | "staleReads"> | undefined,
+): ShownMetric {
+  const count = ({ staleness }: Row) => {
+    const part = staleness && select(staleness);
+    return part?.reads ? { count: part.staleReads, total: part.reads } : undefined;
+  };
+  const read = (row: Row) => {
+    const events = count(row);
+    return events && events.count / events.total;
+  };
+  return { unit: "share", read, count };
+}
+
+export const PARTITIONED_STALE_SHARE = defineStaleShare(({ withLoss }) => withLoss);

@@ -91,6 +91,8 @@ export interface Comparison {
    * The confidence interval of the ratio. It is [0, Infinity] with fewer than two pairs of runs.
    */
   readonly interval: Interval;
+  /** The ratio of the medians that tables show; only set by `rankGroups`, and if it is far off. */
+  readonly medianRatio?: number | undefined;
   /** The number of repeats that both entries have. */
   readonly runs: number;
   /**

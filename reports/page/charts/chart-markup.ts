@@ -5,10 +5,17 @@ import { formatBarLabel, wrapLabel } from "../client/label-lines.ts";
 import { html, type Markup } from "../html/markup.ts";
 
 /**
- * @param caption a sentence that describes what the chart shows and how it was made.
+ * @param caption a sentence that describes what the chart shows and how it was made, or the id of
+ *   a text that describes several charts.
  * @param hasControls false if the chart is driven by shared controls elsewhere on the page.
  */
-export function renderChart(spec: ChartSpec, caption: string | Markup, hasControls = true): Markup {
+export function renderChart(
+  spec: ChartSpec,
+  caption: string | Markup | { readonly sharedId: string },
+  hasControls = true,
+): Markup {
+  const isShared = typeof caption === "object" && "sharedId" in caption;
+  const captionId = isShared ? caption.sharedId : `${spec.id}-text`;
   const choices = hasControls && "choices" in spec ? renderChartControls([spec]) : undefined;
   return html`<figure class="chart">
 <div class="chart-head"><h3>${spec.title}</h3>${choices}
@@ -16,8 +23,8 @@ export function renderChart(spec: ChartSpec, caption: string | Markup, hasContro
 aria-label="Save ${spec.title} as SVG">SVG</button></div>
 <div class="canvas ${spec.kind}" style="${formatSizeProperties(spec)}">
 <canvas id="${spec.id}" role="img" aria-label="${spec.title}"
-aria-describedby="${spec.id}-text"></canvas></div>
-<figcaption id="${spec.id}-text">${caption}</figcaption>
+aria-describedby="${captionId}"></canvas></div>
+${isShared ? undefined : html`<figcaption id="${captionId}">${caption}</figcaption>`}
 ${renderTablePlaceholder(spec)}
 </figure>`;
 }
@@ -57,14 +64,18 @@ function computeLanesHeight(spec: LineChart): number {
   return maxLanes === 0 ? 0 : 6 + 18 * maxLanes;
 }
 
-/** Renders one set of controls for the given charts, which must all offer the same choices. */
-export function renderChartControls(
-  specs: readonly Extract<ChartSpec, { choices: unknown }>[],
-): Markup {
+type ControlledChart = Extract<ChartSpec, { choices: unknown }>;
+
+/** Renders the choice of the run for charts that have no other choice. */
+export function renderRunControl(specs: readonly LineChart[]): Markup {
+  return html`<div class="controls">${renderSelects(specs)}</div>`;
+}
+
+function renderSelects(specs: readonly ControlledChart[]): (Markup | undefined)[] {
   const [spec] = specs as [(typeof specs)[number]];
   const ids = specs.map(({ id }) => id).join(" ");
   const stackIds = "stack" in spec ? spec.stack?.ids : undefined;
-  const selects = spec.choices.map((choice, index) => {
+  return spec.choices.map((choice, index) => {
     const sharedBy = choice.name === "Run" ? stackIds : undefined;
     if (sharedBy !== undefined && sharedBy[0] !== spec.id) return undefined;
     const targets = sharedBy?.join(" ") ?? ids;
@@ -75,6 +86,13 @@ export function renderChartControls(
     return html`<label>${choice.name}
 <select data-chart="${targets}" data-choice="${index}">${options}</select></label>`;
   });
+}
+
+/** Renders one set of controls for the given charts, which must all offer the same choices. */
+export function renderChartControls(specs: readonly ControlledChart[]): Markup {
+  const spec = specs[0]!;
+  const ids = specs.map(({ id }) => id).join(" ");
+  const selects = renderSelects(specs);
   // A log scale is not useful for percentages, and a heat map's axis is fixed to its bands.
   if (spec.kind === "heat" || spec.y === "percent") {
     return html`<div class="controls">${selects}</div>`;

@@ -1,7 +1,8 @@
 // Adapts metrics to charts, which have fewer units and show fractions as percentages.
 
-import { computeSpread, type Spread } from "../../analysis/groups.ts";
+import type { Spread } from "../../analysis/groups.ts";
 import type { Metric, MetricUnit } from "../../analysis/metrics/metrics.ts";
+import { summarizeMetric } from "../../analysis/metrics/summary.ts";
 import type { Row } from "../../model/result.ts";
 import { showsMetric } from "../../text/quorum/simulated-values.ts";
 import type { ChartUnit } from "../chart-spec.ts";
@@ -29,10 +30,12 @@ export function toChartValue({ unit }: Metric, value: number): number {
   return unit === "share" ? 100 * value : value;
 }
 
-/** Returns the median and the range of a metric in the unit of its chart. */
+/** Returns the shown value and the range of a metric in the unit of its chart. */
 export function summarizeForChart(rows: readonly Row[], metric: Metric): Spread | undefined {
   const shown = rows.filter((row) => showsMetric([row], metric));
-  return computeSpread(
-    shown.flatMap((row) => metric.read(row) ?? []).map((x) => toChartValue(metric, x)),
-  );
+  const spread = summarizeMetric(shown, metric);
+  if (spread === undefined) return undefined;
+  const scale = toChartValue(metric, 1);
+  const { median, min, max, count } = spread;
+  return { median: scale * median, min: scale * min, max: scale * max, count };
 }

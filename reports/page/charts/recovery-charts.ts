@@ -6,38 +6,31 @@ import { hasCounted, measuresCount, type RecoveryCount } from "../../analysis/qu
 import type { Row } from "../../model/result.ts";
 import { describeSimulatedRecovery } from "../../text/quorum/outage-text.ts";
 import type { LineChart } from "../chart-spec.ts";
-import { html, type Markup } from "../html/markup.ts";
+import type { Markup } from "../html/markup.ts";
 import { roundForChart } from "./charts.ts";
 import { createTimeChart } from "./time-charts.ts";
 
 type CaptionedChart = readonly [chart: LineChart | undefined, caption: string | Markup];
 
 const SO_FAR = "on all nodes since the start of the run, counted once for each replica";
-const SYMBOLS = [
-  ["down", "Thin line: nodes were away. "],
-  ["detected", "◆ and a dashed line: the first node detected the failure. "],
-  ["returned", "▶: the nodes returned; a band leads to their last comparison, if any. "],
-  ["current", "○: a comparison showed that they had caught up. "],
-] as const;
+/** The counts are right, but look wrong without this. The timeout is the default of a request. */
+const HINTS_CAPTION =
+  "Keys that wait on other nodes for a replica. Until the failure is detected, a write leaves " +
+  "its hint only when it times out, after 5 s on real nodes. So the line rises late, and hints " +
+  "still arrive while others are delivered: the total can exceed the peak.";
 
 /**
  * Returns the latency chart and the charts of the recovery on one time axis, or nothing if the set
  * had no outage, hint or repair.
  */
-export function stackRecoveryCharts(
-  set: ComparisonSet,
-  [latency, latencyCaption]: CaptionedChart,
-): CaptionedChart[] {
+export function stackRecoveryCharts(set: ComparisonSet, latency: CaptionedChart): CaptionedChart[] {
   const rows = set.groups.flatMap((group) => group.rows);
   if (!rows.some(hasRecovered)) return [];
   const simulated = describeSimulatedRecovery(rows);
   const hints = createCountChart(set, "pendingHints", "hints", "Pending hints");
-  const lanes = (latency ?? hints)?.lanes?.list ?? [];
-  const steps = new Set(lanes.flatMap(({ outages }) => outages?.steps ?? []));
-  const marks = SYMBOLS.flatMap(([step, text]) => (steps.has(step) ? text : [])).join("");
   const charts: CaptionedChart[] = [
-    [latency, html`${marks}${latencyCaption}`],
-    [hints, `Writes that wait on other nodes for a replica. ${marks}${simulated ?? ""}`],
+    latency,
+    [hints, `${HINTS_CAPTION} ${simulated ?? ""}`],
     [
       createCountChart(set, "readRepairs", "read-repairs", "Keys repaired by reads"),
       `Total ${SO_FAR}.`,

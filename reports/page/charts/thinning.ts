@@ -67,9 +67,10 @@ function estimateRowBytes(row: Row, { pointsMax, marksMax, charts }: Detail): nu
   const marks = Math.min(row.events?.length ?? 0, 2 * marksMax);
   // The recovery has 3 lines, which are drawn together with the latency chart.
   const recovery = 40 * Math.min(row.recovery?.samples.length ?? 0, pointsMax);
+  const timeline = row.faults?.length ? 45 * points : 0;
   // A row has 3 latency lines, 1 throughput line, 3 sample lines, and event markers in two charts.
   return charts === "all"
-    ? 15 * (4 * points + 3 * samples) + 120 * marks + recovery
+    ? 15 * (4 * points + 3 * samples) + 120 * marks + recovery + timeline
     : 45 * points + 60 * marks + recovery;
 }
 
@@ -151,6 +152,8 @@ function mergeIntervals(intervals: readonly Interval[]): Interval {
     (a, b) => (a ? maxLatencies(a, b) : b),
     undefined,
   );
+  const checkedReads = sum(intervals, (each) => each.checkedReads ?? 0);
+  const staleReads = sum(intervals, (each) => each.staleReads ?? 0);
   return {
     startMs: first!.startMs,
     durationMs: sum(intervals, ({ durationMs }) => durationMs),
@@ -158,6 +161,7 @@ function mergeIntervals(intervals: readonly Interval[]): Interval {
     warmup: intervals.every(({ warmup }) => warmup),
     operations: sum(intervals, ({ operations }) => operations),
     errors: sum(intervals, ({ errors }) => errors),
+    ...(checkedReads > 0 && { checkedReads, staleReads }),
     ...(highest && { latencyNs: highest }),
   };
 }

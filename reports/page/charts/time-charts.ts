@@ -217,7 +217,10 @@ function createTimeSeries(
 }
 
 /** A row in which all operations failed has no points; `listFailedRuns` names it in the caption. */
-function computeIntervalPoints(row: Row, read: (interval: Interval) => number | undefined): Points {
+export function computeIntervalPoints(
+  row: Row,
+  read: (interval: Interval) => number | undefined,
+): Points {
   return isAllFailed(row) ? { points: [], errorsAt: [] } : computePoints(row, read);
 }
 

@@ -3,6 +3,7 @@
 
 import { ACROSS_SPLIT, isAcrossSplit } from "../../analysis/blocks.ts";
 import { type Comparison, compare } from "../../analysis/statistics/compare.ts";
+import { findFarMedianRatio } from "../../analysis/statistics/median-ratio.ts";
 import { restoreSamples, type Samples } from "../../analysis/statistics/noise.ts";
 import { rank } from "../../analysis/statistics/ranking.ts";
 import { ABSENT, formatDigits } from "../../format.ts";
@@ -76,7 +77,10 @@ function compareEntries(
       options,
     ).compare(a, b);
   } else comparison = compare(readRuns(a), readRuns(b), options);
-  const ratio = `${formatDigits(comparison.ratio)} (${formatInterval(comparison)})`;
+  const [median, other] = [a, b].map((entry) => findMedian(readRuns(entry)));
+  const medianRatio = findFarMedianRatio(comparison.ratio, median, other);
+  const interval = formatInterval({ ...comparison, medianRatio });
+  const ratio = `${formatDigits(comparison.ratio)} (${interval})`;
   return [ratio, describeVerdict(comparison, spec.repeatSeconds)];
 }
 

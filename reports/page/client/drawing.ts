@@ -13,6 +13,7 @@ import {
   drawHeat,
   getShownHeatMap,
 } from "./bars.ts";
+import { drawFaultMarks } from "./key.ts";
 import { drawLanes, findTooltipItems, LANES_INTERACTION_MODE } from "./lanes.ts";
 import {
   buildLineData,
@@ -55,6 +56,7 @@ export function buildChartConfig(live: LiveChart, getTheme: () => ChartTheme): C
       drawTradeoff(live, getTheme());
       drawRanges(live, getTheme());
       drawLanes(live, getTheme());
+      drawFaultMarks(live, getTheme());
     },
     afterDatasetsDraw: () => {
       if (kind === "bars") drawBarMarks(live, getTheme());

@@ -14,6 +14,7 @@ import type {
 } from "chart.js";
 import type { ChartSeries, ChartTheme, ChartUnit, LineChart } from "../chart-spec.ts";
 import { buildAxis, measureTextPx, placeTicks } from "./axes.ts";
+import { drawKeySymbol, type KeyEntry, type KeySymbol, listKeyEntries } from "./key.ts";
 import { formatSeriesLabel, shortenText } from "./label-lines.ts";
 import {
   buildLaneDataset,
@@ -91,6 +92,10 @@ export function getShownSeries(live: LiveChart): ChartSeries[] {
   return (views[live.chosen.join(",")] ?? []).map((index) => series[index]!);
 }
 
+export function getShownKey(live: LiveChart): KeyEntry[] {
+  return listKeyEntries(live.spec, getShownSeries(live), getShownLanes(live));
+}
+
 /** Returns the unit of the metric that is currently shown. */
 export function getShownUnit({ spec, chosen }: LiveChart): ChartUnit {
   const { units, y } = spec as LineChart;
@@ -135,7 +140,7 @@ export function buildLineData(live: LiveChart, theme: ChartTheme): ChartData<"li
     ...buildLineDataset(line, theme),
     ...(line.slot >= 0 && buildPointStyles(line, theme, isCurve, isMarked)),
     // A count of zero is a result, and the edge of the plot must not hide half of its line.
-    ...("stack" in live.spec && { clip: 4 }),
+    ...(("stack" in live.spec || "faultMarks" in live.spec) && { clip: 4 }),
   }));
   return {
     datasets: [
@@ -211,6 +216,7 @@ function buildSweepAxis({ x, xScale }: LineChart, theme: ChartTheme): Axis {
 
 function getYTitle(live: LiveChart): string {
   const spec = live.spec as LineChart;
+  if (spec.yTitle !== undefined) return spec.yTitle;
   if (spec.units !== undefined) return spec.choices[0]!.options[live.chosen[0]!]!;
   if (spec.y === "rate") return "operations per second";
   if (spec.y === "nanoseconds") return "latency";
@@ -251,7 +257,7 @@ function buildYAxis(live: LiveChart, theme: ChartTheme): Axis {
     }
   }
   // A percentage in a sweep may exceed 100 %.
-  const isBoundedPercent = unit === "percent" && spec.kind !== "sweep";
+  const isBoundedPercent = unit === "percent" && spec.kind !== "sweep" && !spec.yTitle;
   const range =
     live.yLog && high > 0
       ? { min: low / 1.25, max: high * 1.25, afterBuildTicks: thinLogTicks }
@@ -275,8 +281,7 @@ function buildYAxis(live: LiveChart, theme: ChartTheme): Axis {
 
 /**
  * Builds legend items that include each line's dash pattern, which Chart.js omits when point styles
- * are used. Lanes are excluded: they are labelled on the axis, and the page has its own legend for
- * them.
+ * are used. Lanes are excluded: they are labelled on the axis.
  */
 function buildLegendLabels(chart: LiveChart["chart"]): LegendItem[] {
   // The line sample and the padding of an item take 60 pixels.
@@ -286,6 +291,17 @@ function buildLegendLabels(chart: LiveChart["chart"]): LegendItem[] {
     if (getDatasetLane(dataset)) return [];
     const text = shortenText(item.text, fits);
     return [{ ...item, text, lineDash: dataset.borderDash as number[] }];
+  });
+}
+
+interface KeyItem extends LegendItem {
+  readonly symbol?: KeySymbol;
+}
+
+/** Chart.js would stretch a symbol to the width of a line, so `drawLegendMarkers` draws it. */
+function buildKeyItems(live: LiveChart, theme: ChartTheme): KeyItem[] {
+  return getShownKey(live).map((entry) => {
+    return { ...entry, fontColor: theme.text, pointStyle: "line", lineWidth: 0 };
   });
 }
 
@@ -323,9 +339,13 @@ export function buildLineOptions(live: LiveChart, theme: ChartTheme): ChartOptio
       legend: {
         position: "bottom",
         align: "start",
+        onClick(event, item, legend) {
+          if ("symbol" in item) return;
+          Chart.defaults.plugins.legend.onClick.call(this, event, item, legend);
+        },
         labels: {
           color: theme.text,
-          generateLabels: buildLegendLabels,
+          generateLabels: (chart) => [...buildLegendLabels(chart), ...buildKeyItems(live, theme)],
           usePointStyle: true,
           pointStyle: "line",
           pointStyleWidth: 30,
@@ -421,19 +441,22 @@ export function drawRanges(live: LiveChart, theme: ChartTheme): void {
   ctx.restore();
 }
 
-/** Draws the marker of each line onto its dash in the legend. */
+/** Draws the marker of each line onto its dash in the legend, and the symbols of the key. */
 export function drawLegendMarkers(live: LiveChart, theme: ChartTheme): void {
   const { chart } = live;
   const { legend, ctx } = chart;
   const lines = getShownSeries(live);
-  if (!legend?.options.display || !hasMarkers(lines)) return;
+  if (!legend?.options.display) return;
   // `legendHitBoxes` is undocumented, but Chart.js has no public API for the item positions.
   const boxes = (legend as unknown as { legendHitBoxes: DOMRect[] }).legendHitBoxes;
-  legend.legendItems!.forEach(({ datasetIndex }, index) => {
-    const { slot } = lines[datasetIndex!]!;
+  legend.legendItems!.forEach(({ datasetIndex, symbol }: KeyItem, index) => {
     const box = boxes[index];
-    if (box === undefined || slot < 0 || !chart.isDatasetVisible(datasetIndex!)) return;
-    drawMarker(ctx, theme, slot, { x: box.left + 15, y: box.top + box.height / 2 });
+    if (box === undefined) return;
+    const at = { x: box.left + 15, y: box.top + box.height / 2 };
+    if (symbol !== undefined) drawKeySymbol(ctx, theme, symbol, at);
+    if (datasetIndex === undefined || !hasMarkers(lines)) return;
+    const { slot } = lines[datasetIndex]!;
+    if (slot >= 0 && chart.isDatasetVisible(datasetIndex)) drawMarker(ctx, theme, slot, at);
   });
 }
 

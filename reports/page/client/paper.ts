@@ -10,9 +10,10 @@ import type { ChartTheme } from "../chart-spec.ts";
 import type { LegendEntry, PaperChart, PaperSize } from "../charts/paper-chart.ts";
 import { getChartFont, measureTextPx } from "./axes.ts";
 import { buildChartConfig, createLiveChart } from "./drawing.ts";
+import { drawKeySymbol, type KeyEntry } from "./key.ts";
 import { formatBarLabel, shortenText, wrapText } from "./label-lines.ts";
 import { getDatasetLane, getShownLanes } from "./lanes.ts";
-import { DASH_PATTERNS, drawMarker, getSlotColour } from "./lines.ts";
+import { DASH_PATTERNS, drawMarker, getShownKey, getSlotColour } from "./lines.ts";
 import { Chart, type LiveChart } from "./page.ts";
 
 type Context = CanvasRenderingContext2D;
@@ -57,7 +58,7 @@ export function buildPaperConfig(
   const config = buildChartConfig(live, () => theme);
   const options = config.options!;
   const scales = options.scales as unknown as Record<string, CartesianScaleOptions>;
-  const legend = layOutLegend(chart.legend, widthPx, ctx);
+  const legend = layOutLegend([...chart.legend, ...getShownKey(live)], widthPx, ctx);
   const barLabels = wrapBarLabels(chart, widthPx, ctx);
   tightenAxis(scales.x!, theme, chart.xTitle);
   tightenAxis(scales.y!, theme, chart.yTitle);
@@ -133,14 +134,16 @@ function wrapBarLabels({ spec, yTitle }: PaperChart, widthPx: number, ctx: Conte
   return labels.map((label) => wrapToWidth(ctx, label, widthPx - titlePx - 24));
 }
 
+type Entry = LegendEntry | KeyEntry;
+
 interface Legend {
-  readonly cells: readonly { entry: LegendEntry; lines: string[]; x: number; y: number }[];
+  readonly cells: readonly { entry: Entry; lines: string[]; x: number; y: number }[];
   readonly widthPx: number;
   readonly heightPx: number;
 }
 
 /** Arranges the entries in as few rows as the width allows, in aligned columns. */
-function layOutLegend(entries: readonly LegendEntry[], widthPx: number, ctx: Context): Legend {
+function layOutLegend(entries: readonly Entry[], widthPx: number, ctx: Context): Legend {
   const availablePx = widthPx - 2 * MARGIN_PX;
   const texts = entries.map(({ text }) => wrapToWidth(ctx, text, availablePx - SAMPLE_PX));
   const widths = texts.map((lines) => {
@@ -181,7 +184,9 @@ function drawLegend(
   const left = Math.max(MARGIN_PX, Math.min(centred, plot.right - widthPx));
   for (const { entry, lines, x, y } of cells) {
     const at = { x: left + x, y: MARGIN_PX + y };
-    drawSample(ctx, theme, entry, { x: at.x + SAMPLE_PX / 2 - 2, y: at.y });
+    const middle = { x: at.x + SAMPLE_PX / 2 - 2, y: at.y };
+    if ("symbol" in entry) drawKeySymbol(ctx, theme, entry.symbol, middle);
+    else drawSample(ctx, theme, entry, middle);
     drawTextLines(ctx, theme, lines, at.x + SAMPLE_PX, at.y);
   }
 }

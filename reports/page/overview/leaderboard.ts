@@ -39,6 +39,7 @@ import { findSetLead, type SetVerdict } from "../../analysis/verdict.ts";
 import { formatCountWithNoun } from "../../format.ts";
 import { CHOICE_ERROR_RATE, type Choice, type ChoiceRow } from "../../model/choice.ts";
 import { describeChoice, toMargin } from "../../text/choice/answer.ts";
+import { describePairing, findChoiceMedianRatio } from "../../text/choice/pairing.ts";
 import { describeTrialCounts, formatEngineLabel } from "../../text/choice/sentences.ts";
 import type { Margin } from "../../text/lead-text.ts";
 import { labelWorkload, nameWorkload, type WorkloadName } from "../../text/names/workload-names.ts";
@@ -169,7 +170,7 @@ function findVerdictLead(
     text: describeSetLead(verdict, lead, isDoubtful),
     leader: entries.find(({ group }) => group === leader)!,
     peers: entries.filter(({ group }) => [...open, ...equivalent].includes(group!)),
-    margin: { over: next.subject.name, ratio: margin.ratio, interval: margin.interval },
+    margin: { ...margin, over: next.subject.name },
     runs: `${formatCountWithNoun(margin.runs, "run")} of each`,
     errorRate: DEFAULT_ERROR_RATE,
   };
@@ -259,13 +260,14 @@ function presentChoiceLead(choice: Choice, entries: readonly Entry[]): Lead | un
   const lead = findChoiceLead(choice);
   if (lead === undefined || lead.outcome === "alone") return undefined;
   const peers = [...choice.answer.engines.slice(1), ...lead.rivals];
+  const margin = toMargin(choice, lead);
   return {
     outcome: lead.outcome,
     isMixed: (lead.margin?.ratio ?? 1) < 1,
-    text: describeChoice(choice)[0]!,
+    text: [describeChoice(choice)[0]!, ...describePairing(choice)].join(" "),
     leader: entries.find(({ metrics }) => metrics.engine === lead.leader)!,
     peers: entries.filter(({ metrics }) => peers.includes(metrics.engine)),
-    margin: toMargin(choice, lead),
+    margin: margin && { ...margin, medianRatio: findChoiceMedianRatio(choice) },
     runs: describeTrialCounts([choice]),
     errorRate: choice.method === undefined ? undefined : CHOICE_ERROR_RATE,
     trials: listTrialCounts(choice),

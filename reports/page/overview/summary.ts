@@ -77,7 +77,7 @@ function describeMargin({ rankedBy }: Leaderboard, lead: Lead): Tile {
   }
   const interval = margin.interval!;
   const kind = Number.isFinite(interval[1]) ? "interval " : "";
-  const note = `over ${margin.over}; ${kind}${formatInterval({ interval })}`;
+  const note = `over ${margin.over}; ${kind}${formatInterval({ ...margin, interval })}`;
   return { label, value: `${formatDigits(margin.ratio)}×`, note };
 }
 

@@ -37,23 +37,23 @@ interface QuorumAnswer {
   readonly charts: readonly ChartSpec[];
 }
 
+interface QuorumAnswerOptions {
+  /** Follows the answer, and the chart and the table are then folded. */
+  readonly grid: Markup | undefined;
+  readonly levels: LevelAnswer | undefined;
+  readonly followsTimeline: boolean;
+}
+
 /** The order of the table. Within a status, the faster setting comes first. */
 const STATUS_ORDER = ["recommended", "near-tie", "qualifies", "undecided", "rejected", undefined];
 
-/**
- * Renders the answer as the first screen of the report.
- *
- * @param grid follows the answer, and the chart and the table are then folded
- */
+/** Renders the answer as the first screen of the report. */
 export function renderQuorumAnswer(
   candidates: readonly QuorumCandidate[],
   results: readonly Result[],
   verdicts: readonly StatedVerdict[],
   notes: readonly Note[],
-  {
-    grid,
-    levels,
-  }: { readonly grid?: Markup | undefined; readonly levels?: LevelAnswer | undefined },
+  { grid, levels, followsTimeline }: QuorumAnswerOptions,
 ): QuorumAnswer {
   const only = results.length === 1 ? results[0] : undefined;
   const stored = only?.quorumAdvice ?? [];
@@ -70,7 +70,8 @@ export function renderQuorumAnswer(
         : isAboutQuorums
           ? summarizeRanking(candidates)
           : undefined;
-  const fallback = { sentence: formatOverallVerdict(verdicts), tiles: [] };
+  const isStated = followsTimeline && verdicts.length === 1 && verdicts[0]!.obstacle === "faults";
+  const fallback = isStated ? undefined : { sentence: formatOverallVerdict(verdicts), tiles: [] };
   const { markup, charts } = renderAnswerBody(
     candidates,
     headline ?? fallback,

@@ -1,7 +1,13 @@
 // The grids of engines by consistency levels, which follow the answer of a report about clusters.
 
 import type { Group } from "../../analysis/groups.ts";
-import { formatMetric, OPS_PER_SEC, readMedian } from "../../analysis/metrics/metrics.ts";
+import {
+  formatMetric,
+  LOST_WRITES,
+  OPS_PER_SEC,
+  readMedian,
+} from "../../analysis/metrics/metrics.ts";
+import { type ShownMetric, sumMetric } from "../../analysis/metrics/summary.ts";
 import { SPEED_METRICS } from "../../analysis/problems.ts";
 import { describeClient, type QuorumCandidate } from "../../analysis/quorum/candidates.ts";
 import { computeStaleShare } from "../../analysis/quorum/quorums.ts";
@@ -147,8 +153,8 @@ function renderCell(
     ...formatOutage(candidate),
     formatStaleReads(rows, candidate),
     ...(client ? [html`<small>${describeClient(candidate!)}</small>`] : []),
-    ...formatLosses(rows, "lost update", countOverwrittenUpdates),
-    ...formatLosses(rows, "lost write", ({ staleness }) => staleness?.gone ?? 0),
+    ...formatLosses(rows, "lost update", { read: countOverwrittenUpdates }),
+    ...formatLosses(rows, "lost write", LOST_WRITES),
   ];
   const text = html`${values.map((value) => html`<div>${value}</div> `)}
 ${mark && html`<span class="mark${isBest || leadMark ? " best" : ""}">${mark}</span>`}
@@ -197,8 +203,8 @@ function formatStaleReads(rows: readonly Row[], candidate: QuorumCandidate | und
   return html`<b>${formatMetric("share", share)}</b> stale${remark}`;
 }
 
-function formatLosses(rows: readonly Row[], noun: string, read: (row: Row) => number): Markup[] {
-  const most = Math.max(...rows.map(read));
-  const text = `${rows.length > 1 ? "up to " : ""}${formatCountWithNoun(most, noun)}`;
-  return most === 0 ? [] : [html`<small>${text}</small>`];
+function formatLosses(rows: readonly Row[], noun: string, metric: ShownMetric): Markup[] {
+  const total = sumMetric(rows, metric);
+  const text = `${formatCountWithNoun(total, noun)}${rows.length > 1 ? " in all runs" : ""}`;
+  return total === 0 ? [] : [html`<small>${text}</small>`];
 }

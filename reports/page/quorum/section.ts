@@ -3,16 +3,17 @@
 // `QuorumLine` holds the runs of one setting. In a run's `staleness`, `withLoss` describes a second
 // run during a partition, and `gone` counts lost acknowledged writes.
 
-import { computeSpread, type Spread } from "../../analysis/groups.ts";
+import type { Spread } from "../../analysis/groups.ts";
+import { LOST_WRITES } from "../../analysis/metrics/metrics.ts";
+import { type ShownMetric, sumMetric, summarizeMetric } from "../../analysis/metrics/summary.ts";
 import { SPEED_METRICS } from "../../analysis/problems.ts";
 import { findQuorumOverlap } from "../../analysis/quorum/acknowledgements.ts";
-import {
-  computePartitionedStalePercent,
-  type QuorumCandidate,
-} from "../../analysis/quorum/candidates.ts";
+import type { QuorumCandidate } from "../../analysis/quorum/candidates.ts";
 import {
   computePredictionRmse,
+  defineStaleShare,
   findDominantLatency,
+  PARTITIONED_STALE_SHARE,
   QUORUM_READ_OPERATIONS,
   QUORUM_WRITE_OPERATIONS,
   type QuorumLine,
@@ -24,12 +25,13 @@ import {
   formatDuration,
   formatNanoseconds,
   formatRate,
+  formatSharePercent,
 } from "../../format.ts";
 import type { Latency, Row, Staleness } from "../../model/result.ts";
 import { formatRowFault, formatRowTarget } from "../../stored/conditions.ts";
 import { getEngineLabel } from "../../stored/rows.ts";
 import { isExternalDatabase } from "../../text/names/store-names.ts";
-import { explainLostUpdates } from "../../text/quorum/lost-updates.ts";
+import { countOverwrittenUpdates, explainLostUpdates } from "../../text/quorum/lost-updates.ts";
 import {
   describeCostProfiles,
   getShownRate,
@@ -158,9 +160,8 @@ const PARAMETER_COLUMNS: readonly ParameterColumn[] = [
   },
 ];
 
-interface MetricColumn {
+interface MetricColumn extends ShownMetric {
   readonly name: string;
-  readonly read: (row: Row) => number | undefined;
   readonly format: (value: number) => string;
   readonly isLatency?: true;
 }
@@ -170,11 +171,7 @@ const LATENCY_COLUMNS: readonly MetricColumn[] = [
   ...createLatencyColumns("Read", QUORUM_READ_OPERATIONS, ["p50", "p99", "p999"]),
   ...createLatencyColumns("Write", QUORUM_WRITE_OPERATIONS, ["p50", "p99"]),
 ];
-const LOST_UPDATES: MetricColumn = {
-  name: "Lost updates",
-  read: fromStaleness((s) => s.lostUpdates),
-  format: formatCount,
-};
+const LOST_UPDATES = { read: countOverwrittenUpdates };
 const STALENESS_P50: MetricColumn = {
   name: "Staleness, p50",
   read: fromStaleness((each) => each.behindMs?.p50),
@@ -182,8 +179,8 @@ const STALENESS_P50: MetricColumn = {
 };
 const PARTITIONED_STALE_READS: MetricColumn = {
   name: "Stale reads in a partition",
-  read: computePartitionedStalePercent,
-  format: formatPercentage,
+  ...PARTITIONED_STALE_SHARE,
+  format: formatSharePercent,
 };
 const PARTITIONED_STALENESS_P50: MetricColumn = {
   name: "Staleness in a partition, p50",
@@ -240,11 +237,8 @@ function listDataCentreColumns(lines: readonly QuorumLine[]): MetricColumn[] {
   });
   return [...new Set(named)].map((dc) => ({
     name: `Stale in ${dc}`,
-    read: fromStaleness(({ centres }) => {
-      const centre = centres?.[dc];
-      return centre?.reads ? (100 * centre.staleReads) / centre.reads : undefined;
-    }),
-    format: formatPercentage,
+    ...defineStaleShare(({ centres }) => centres?.[dc]),
+    format: formatSharePercent,
   }));
 }
 
@@ -284,8 +278,8 @@ export function renderQuorumSection(
   const markup = html`<div id="quorums">
 <p class="conditions">The same ${where}: ${shared.join(" · ")}</p>
 <p class="legend-text">Each cell shows the median over the runs, with the min–max range below it.
-Stale reads are pooled, and their range spans the 95 % confidence intervals. A read is stale if it
-missed a write that was acknowledged before the read began.</p>
+Stale reads are pooled, and their range spans the 95 % confidence intervals. Losses are totals.
+A read is stale if it missed a write that was acknowledged before the read began.</p>
 ${renderCostTable(candidates)}
 ${[explainLostUpdates(rows), describeCostProfiles(rows)].map(renderNote)}
 </div>${renderStalenessTable(candidates)}${chartMarkup}`;
@@ -346,7 +340,12 @@ function renderCostTable(candidates: readonly QuorumCandidate[]): Markup {
   const rate = lines.some(({ rows }) => showsThroughput(rows)) ? [THROUGHPUT] : [];
   const costs = [...rate, ...LATENCY_COLUMNS, ...stalenessColumns];
   const metricNames = [...costs.map(({ name }) => name), "Stale reads"];
-  const after = [...(isPredicted ? ["Predicted"] : []), LOST_UPDATES.name, AVAILABILITY.name];
+  const hasLostWrites = lines.some(({ rows }) => sumMetric(rows, LOST_WRITES) > 0);
+  const losses = {
+    "Lost updates": LOST_UPDATES,
+    ...(hasLostWrites && { "Lost writes": LOST_WRITES }),
+  };
+  const after = [...(isPredicted ? ["Predicted"] : []), ...Object.keys(losses), AVAILABILITY.name];
   const head = ["Setting", ...metricNames, ...after, ...settings.map(({ name }) => name)];
   const textColumns = [0, ...settings.map((_, i) => head.length - 1 - i)];
   const rows = candidates.map((candidate) => {
@@ -366,7 +365,8 @@ function renderCostTable(candidates: readonly QuorumCandidate[]): Markup {
       ...costs.map((column) => renderMetricCell(line, column)),
       renderSpreadCell(stale, formatPercentage),
       ...(isPredicted ? [predictedText] : []),
-      ...[LOST_UPDATES, AVAILABILITY].map((column) => renderMetricCell(line, column)),
+      ...Object.values(losses).map((metric) => formatCount(sumMetric(line.rows, metric))),
+      renderMetricCell(line, AVAILABILITY),
       ...cells,
     ]);
   });
@@ -392,9 +392,9 @@ function renderStalenessTable(candidates: readonly QuorumCandidate[]): Markup {
 ${renderTable({ class: "quorums", head, rows })}</details>`;
 }
 
-function renderMetricCell({ rows }: QuorumLine, { read, format, isLatency }: MetricColumn): Markup {
-  if (isLatency && showsOverload(rows)) return html`${OVERLOADED}`;
-  return renderSpreadCell(computeSpread(rows.map(read)), format);
+function renderMetricCell({ rows }: QuorumLine, column: MetricColumn): Markup {
+  if (column.isLatency && showsOverload(rows)) return html`${OVERLOADED}`;
+  return renderSpreadCell(summarizeMetric(rows, column), column.format);
 }
 
 function renderSpreadCell(values: Spread | undefined, format: MetricColumn["format"]): Markup {

@@ -25,17 +25,22 @@ const VERDICT_LABELS = new Map<ClaimVerdict, string>([
 /** States whether the claims hold, with a tile for each of the first few. */
 export function renderClaimsHeadline(results: readonly Result[], alerts?: Markup): Markup {
   const claims = results.flatMap((result) => result.claims ?? []);
-  const hasGaps = results.flatMap(listClaimGaps).length > 0;
   const sorted = [...VERDICT_LABELS.keys()].flatMap((wanted) => {
     return claims.filter(({ verdict }) => verdict === wanted);
   });
-  const sentence =
-    sorted[0]!.verdict === "holds"
-      ? (["The claim holds.", "Both claims hold."][claims.length - 1] ??
-        `All ${claims.length} claims hold.`)
-      : summariseClaims(claims);
-  const qualified = hasGaps ? sentence.replace(/\.$/, ", but some runs are missing.") : sentence;
-  return renderHeadline(qualified, sorted.slice(0, TILES_MAX).map(createClaimTile), alerts);
+  const tiles = sorted.slice(0, TILES_MAX).map(createClaimTile);
+  return renderHeadline(summarizeClaimVerdicts(results), tiles, alerts);
+}
+
+/** States in one sentence whether the claims hold. */
+export function summarizeClaimVerdicts(results: readonly Result[]): string {
+  const claims = results.flatMap((result) => result.claims ?? []);
+  const hasGaps = results.flatMap(listClaimGaps).length > 0;
+  const sentence = claims.every(({ verdict }) => verdict === "holds")
+    ? (["The claim holds.", "Both claims hold."][claims.length - 1] ??
+      `All ${claims.length} claims hold.`)
+    : summariseClaims(claims);
+  return hasGaps ? sentence.replace(/\.$/, ", but some runs are missing.") : sentence;
 }
 
 function createClaimTile(claim: EvaluatedClaim): Tile {

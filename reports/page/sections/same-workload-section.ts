@@ -10,7 +10,8 @@ import {
   getSettledRate,
   getTotalLatencies,
 } from "../../analysis/metrics/latencies.ts";
-import { type Metric, OPS_PER_SEC, P99 } from "../../analysis/metrics/metrics.ts";
+import { LOST_WRITES, type Metric, OPS_PER_SEC, P99 } from "../../analysis/metrics/metrics.ts";
+import { sumMetric } from "../../analysis/metrics/summary.ts";
 import { SPEED_METRICS } from "../../analysis/problems.ts";
 import { describeWriteLossCondition } from "../../analysis/quorum/acknowledgements.ts";
 import { type SetVerdict, summarizeRankingMetric } from "../../analysis/verdict.ts";
@@ -105,8 +106,7 @@ function renderRange(
  * reads were not checked.
  */
 function renderObservedAnomalies(rows: readonly Row[]): Markup | undefined {
-  // `gone` counts the acknowledged writes that the store lost.
-  const lostWrites = sum(rows, ({ staleness }) => staleness?.gone ?? 0);
+  const lostWrites = sumMetric(rows, LOST_WRITES);
   const stale = sum(rows, ({ staleness }) => staleness?.staleReads ?? 0);
   const seen = [
     ...(lostWrites > 0

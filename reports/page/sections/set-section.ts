@@ -14,7 +14,6 @@ import {
   countMeasuredOperations,
   getSettledRate,
   getTotalLatencies,
-  isAllFailed,
   type Latencies,
   type LatencyClock,
   NOT_FOUND,
@@ -222,17 +221,13 @@ function formatThroughputCaption(set: ComparisonSet): string {
   const shown =
     "Operations finished in each interval. Shaded: the warm-up, " +
     "which is excluded from all metrics.";
-  const markers = `${describeErrorMarkers(set)}${describeEventLanes(set)}`;
-  return `${shown}${offered}${markers}${describeFailedRuns(set)}`;
+  return `${shown}${offered}${describeEventLanes(set)}${describeFailedRuns(set)}`;
 }
 
 function formatLatencyCaption(set: ComparisonSet): string {
   const clock = getLatencyClock(set) === "response" ? "Response" : "Service";
   const shown = "time of the operations that finished in each interval. Shaded: the warm-up.";
-  return (
-    `${clock} ` +
-    `${shown}${describeErrorMarkers(set)}${describeEventLanes(set)}${describeFailedRuns(set)}`
-  );
+  return `${clock} ${shown}${describeEventLanes(set)}${describeFailedRuns(set)}`;
 }
 
 function formatHeatMapCaption(set: ComparisonSet): string {
@@ -271,12 +266,6 @@ function describeEventLanes(set: ComparisonSet): string {
   const shaded = stalls ? " Red shading: operations are waiting in a stall." : "";
   const legend = "Below the lines: the engines' background events, each from its start to its end.";
   return ` ${legend}${shaded}${faults}`;
-}
-
-function describeErrorMarkers(set: ComparisonSet): string {
-  const drawn = set.groups.flatMap((group) => group.rows).filter((row) => !isAllFailed(row));
-  const failed = drawn.some((row) => row.intervals.some((interval) => interval.errors > 0));
-  return failed ? " Crosses: intervals with errors." : "";
 }
 
 /** Names the failed runs, which have no line in the charts. */

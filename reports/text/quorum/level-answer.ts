@@ -27,7 +27,7 @@ import {
   formatDigits,
   formatDuration,
   formatNames,
-  formatPercent,
+  formatSharePercent,
   joinWithConjunction,
 } from "../../format.ts";
 import type { Row } from "../../model/result.ts";
@@ -144,7 +144,8 @@ function describeCost(from: string, all: readonly LineComparison[], hasSets: boo
       ? WITHIN_MODEL_ERROR
       : "inconclusive";
     const doubt = open.length === 0 ? "" : `; ${reason}`;
-    return `takes ${mean} times as long as ${from} (${formatInterval({ interval })}${doubt})`;
+    const shown = formatInterval(all.length === 1 ? all[0]! : { interval });
+    return `takes ${mean} times as long as ${from} (${shown}${doubt})`;
   }
   const doubt = open.length === 0 ? "" : `; inconclusive in ${open.length} of ${all.length} cases`;
   return `takes ${range} times as long as ${from} (depending on the ${cause}${doubt})`;
@@ -189,11 +190,11 @@ function describeFreshness(from: string, before: readonly Row[], after: readonly
   const isPromised = (rows: readonly Row[]) => rows.every((it) => findQuorumOverlap(it) === "yes");
   const [old, now] = [before, after].map(computeStaleShare);
   const scope = new Set(before.map(({ engine }) => engine)).size > 1 ? " overall" : "";
-  const against = old ? ` (${formatPercent(old)}${scope} at ${from})` : "";
+  const against = old ? ` (${formatSharePercent(old)}${scope} at ${from})` : "";
   if (now) {
     const state = isPromised(after) ? "were stale in spite of its guarantee" : "are stale";
     return [
-      { kind: `stale ${now}`, text: `${formatPercent(now)} of its reads ${state}${against}` },
+      { kind: `stale ${now}`, text: `${formatSharePercent(now)} of its reads ${state}${against}` },
     ];
   }
   if (!isPromised(after)) {

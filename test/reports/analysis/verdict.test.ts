@@ -203,7 +203,7 @@ describe("a ranking", () => {
     expect(formatVerdict(rows)).toContain("redis (20 operations failed in a run with faults)");
   });
 
-  test("reports losses instead of speed for runs with faults, best store first", () => {
+  test("reports losses instead of speed for runs with faults, worst store first", () => {
     const faults = [{ kind: "kill", atMs: 1000, of: ["redis-1"] }];
     // `gone` counts the acknowledged writes that the store lost.
     const createCheckedRuns = (name: string, gone: number, staleReads: number, errors = 0) => {
@@ -218,9 +218,11 @@ describe("a ranking", () => {
       ...createCheckedRuns("lmdb", 0, 0, 7),
     ];
     expect(formatVerdict(rows)).toBe(
-      "No acknowledged write was lost, and no read was stale: lmdb (7 operations failed). " +
+      "Acknowledged writes were lost in 1 of 3 settings, reads were stale in 2, " +
+        "and operations failed in 1. " +
+        "hashlog: 3 of 500 acknowledged writes lost, 2.00 % of the reads stale. " +
         "sqlite: 1.00 % of the reads stale. " +
-        "hashlog: 3 of 500 acknowledged writes lost, 2.00 % of the reads stale.",
+        "Without stale reads or lost writes: lmdb (7 operations failed).",
     );
   });
 
@@ -231,7 +233,8 @@ describe("a ranking", () => {
     const staleness = { ...counts, ...more, ownWritesMissed: 0, readsGoneBack: 0 };
     const checked = { ...staleness, interval: [0, 1] as [number, number] };
     expect(formatVerdict(createRuns("redis", [100], { faults, staleness: checked }))).toBe(
-      "redis: 70 of 430 acknowledged writes lost, 430 writes from before the measurement lost.",
+      "Acknowledged writes were lost. " +
+        "redis: 70 of 430 acknowledged writes lost, 430 writes from before the measurement lost.",
     );
   });
 
@@ -425,7 +428,8 @@ test("the verdict does not rule out data loss if some records could not be read"
     staleness,
   });
   expect(formatVerdict(rows)).toBe(
-    "lsm: no loss was observed, but its runs are unusable (4 " +
+    "A loss of writes cannot be ruled out. " +
+      "lsm: no loss was observed, but its runs are unusable (4 " +
       "records could not be read at the end).",
   );
 });

@@ -48,7 +48,7 @@ describe("the report", () => {
     expect(page).not.toMatch(/detected as down|detected the failure/);
   });
 
-  test("begins with the recovery only if the experiment varies hints or anti-entropy", () => {
+  test("puts the recovery before the ranking only if hints or anti-entropy vary", () => {
     const cluster = { ...REAL.cluster!, hints: false } as const;
     const off = makeRecoveryRow({ storesHints: false }, { engine: "no hints", over: { cluster } });
     const findFirstPart = (...rows: Row[]) =>

@@ -5,6 +5,7 @@ import {
   formatNanoseconds,
   formatPercent,
   formatRate,
+  formatSharePercent,
 } from "../../../../reports/format.ts";
 import type { QuorumRow } from "../../../../reports/model/commands/quorum.ts";
 import type { Row } from "../../../../reports/model/result.ts";
@@ -68,12 +69,13 @@ function selectSpeedColumns(rows: readonly QuorumRow[], runs: readonly Row[]): C
 
 const STALE_READS: Column = {
   name: ["stale", "reads"],
-  text: ({ staleReadFraction: fraction }) => (fraction === null ? "–" : formatPercent(fraction)),
+  text: ({ staleReadFraction: fraction }) =>
+    fraction === null ? "–" : formatSharePercent(fraction),
 };
 const PREDICTED: Column = {
   name: "predicted",
   text: ({ predictedStaleFraction: fraction }) =>
-    fraction === null ? "–" : formatPercent(fraction),
+    fraction === null ? "–" : formatSharePercent(fraction),
 };
 const FAILURE_COLUMNS: readonly Column[] = [
   { name: ["lost", "updates"], text: ({ lostUpdates }) => `${lostUpdates ?? "–"}` },
@@ -102,7 +104,7 @@ const STALE_IN_OUTAGE: Column = {
     if (withLoss === undefined) return "–";
     const { staleReadFraction, staleForMs } = withLoss;
     const age = staleForMs === undefined ? "" : `, for ${formatDuration(staleForMs.p50)}`;
-    return `${formatPercent(staleReadFraction)}${age}`;
+    return `${formatSharePercent(staleReadFraction)}${age}`;
   },
 };
 /** `duringLoss` has a separate run for each loss that the setting must survive. */
@@ -143,7 +145,7 @@ function selectConsistencyColumns(rows: readonly QuorumRow[]): readonly Column[]
   if (first?.readLevel === undefined) return [STALE_READS, ...predicted, ...observed, ...failures];
   const centres = Object.keys(first.centres ?? {}).map((dc) => ({
     name: `in ${dc}`,
-    text: (row: QuorumRow) => formatPercent(row.centres![dc]!.staleReadFraction),
+    text: (row: QuorumRow) => formatSharePercent(row.centres![dc]!.staleReadFraction),
   }));
   return [STALE_READS, ...predicted, ...centres, ...observed, ...failures];
 }
@@ -190,7 +192,7 @@ const WORST_STALENESS = {
     const worst = Math.max(measured ?? 0, withLoss?.staleReadFraction ?? 0, predicted);
     if (worst === 0) return promisesFresh && !row.failedCheck ? "never" : "possible";
     const source = worst === measured ? "" : worst === predicted ? " predicted" : " in an outage";
-    return formatPercent(worst) + source;
+    return formatSharePercent(worst) + source;
   },
 };
 

@@ -14,6 +14,7 @@ import {
 import type { Choice } from "../../../../reports/model/choice.ts";
 import type { Row } from "../../../../reports/model/result.ts";
 import { summarizeChoices, toMargin } from "../../../../reports/text/choice/answer.ts";
+import { findChoiceMedianRatio } from "../../../../reports/text/choice/pairing.ts";
 import { formatEngineLabel } from "../../../../reports/text/choice/sentences.ts";
 import { formatDriverShare } from "../../../../reports/text/driver-share-text.ts";
 import {
@@ -24,7 +25,7 @@ import {
   type TextLine,
   withStyle,
 } from "../../../../reports/text/layout/table.ts";
-import { formatAnswerLines } from "../../../../reports/text/layout/wrap.ts";
+import { formatAnswerLines, wrapText } from "../../../../reports/text/layout/wrap.ts";
 import { describeConfidence } from "../../../methods/choose/choice/format-choice.ts";
 import type { Choices } from "../../../methods/start/comparison.ts";
 
@@ -50,13 +51,20 @@ export function formatComparison(
   );
   const all = Object.values(choices);
   const isCompared = all.some((choice) => choice.rows.filter(isRanked).length > 1);
+  const medians = byLetter.flatMap(([letter, choice]) => {
+    const ratio = findChoiceMedianRatio(choice);
+    return ratio === undefined ? [] : `${letter} ${formatDigits(ratio)}×`;
+  });
+  const pairing =
+    medians.length === 0 ? "" : ` Paired runs, the medians give ${medians.join(", ")}.`;
+  const basis = isCompared ? describeConfidence(all) + pairing : "";
   return [
     ["Thousands of operations/s in YCSB", ...listConditions(rows[0])].join(" · "),
     ...formatTable(table, width),
     ...formatLegend([table], { best: "shown to be the fastest", ahead: "ahead, but no verdict" }),
     "",
     ...formatAnswerLines([summarizeChoices(new Map(byLetter))], width),
-    ...(isCompared ? [withStyle("dim", describeConfidence(all))] : []),
+    ...(isCompared ? wrapText(basis, width, "  ").map((line) => withStyle("dim", line)) : []),
     "",
   ];
 }

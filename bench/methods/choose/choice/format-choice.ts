@@ -1,6 +1,6 @@
 // Formats a `Choice`, the outcome of `ringbench choose`, as text: a row per engine, and the answer.
 
-import { findChoiceLead, findPairLead } from "../../../../reports/analysis/choice/lead.ts";
+import { findPairLead } from "../../../../reports/analysis/choice/lead.ts";
 import {
   type ChoiceColumn,
   hasRequirementOnColumn,
@@ -20,7 +20,6 @@ import {
   P99,
 } from "../../../../reports/analysis/metrics/metrics.ts";
 import { PRACTICAL_SECONDS_MAX } from "../../../../reports/analysis/practical-time.ts";
-import { DEFAULT_MARGIN } from "../../../../reports/analysis/statistics/compare.ts";
 import { ABSENT, formatBytes, formatNanoseconds, formatRate } from "../../../../reports/format.ts";
 import {
   CHOICE_ERROR_RATE,
@@ -29,6 +28,7 @@ import {
 } from "../../../../reports/model/choice.ts";
 import { adviseOnChoice, describeChoice } from "../../../../reports/text/choice/answer.ts";
 import { buildGrowthTable } from "../../../../reports/text/choice/growth.ts";
+import { describePairing } from "../../../../reports/text/choice/pairing.ts";
 import {
   describeTrialCounts,
   formatEngineLabel,
@@ -69,23 +69,11 @@ export function formatChoice(choice: Choice, width?: number, isVerbose = false):
     "",
     ...formatAnswerLines([...describeChoice(choice), ...advice], width),
     ...(isCompared ? [withStyle("dim", describeConfidence([choice]))] : []),
-    ...(differsFromMedians(choice) ? [withStyle("dim", PAIRING)] : []),
+    ...describePairing(choice).map((text) => withStyle("dim", text)),
   ];
 }
 
 const DRIVER_LEGEND = "driver: the part of the time that a program without ringbench would save.";
-const PAIRING = "The factor compares trial by trial; the table has medians.";
-
-/** Whether a reader who divides the values in the table would doubt the factor. */
-function differsFromMedians(choice: Choice): boolean {
-  const { leader, margin } = findChoiceLead(choice) ?? {};
-  if (margin === undefined) return false;
-  const [own, other] = [leader, margin.slower].map((name) => {
-    const { p99Ns, opsPerSec } = choice.rows.find(({ engine }) => engine === name)!;
-    return p99Ns === undefined ? opsPerSec! : 1 / p99Ns;
-  });
-  return Math.abs(Math.log(own! / other! / margin.ratio)) > DEFAULT_MARGIN;
-}
 
 export function describeConfidence(choices: readonly Choice[]): string {
   return `Confidence: ${100 - 100 * CHOICE_ERROR_RATE} %, from ${describeTrialCounts(choices)}.`;

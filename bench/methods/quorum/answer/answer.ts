@@ -14,6 +14,7 @@ import {
   formatNanoseconds,
   formatPercent,
   formatRate,
+  formatSharePercent,
 } from "../../../../reports/format.ts";
 import type { QuorumRow } from "../../../../reports/model/commands/quorum.ts";
 import type { QuorumSpeed } from "../../../../reports/model/commands/quorum-row.ts";
@@ -447,7 +448,7 @@ function describeStaleReads({
   if (staleForMs === undefined) return "no read was stale";
   const { p50, max } = staleForMs;
   const age = `by ${formatDuration(p50)} at the median and ${formatDuration(max)} at most`;
-  return `${formatPercent(staleReadFraction!)} of the reads were stale (${age})`;
+  return `${formatSharePercent(staleReadFraction!)} of the reads were stale (${age})`;
 }
 
 function describePartition(names: readonly string[] | undefined): string {
@@ -545,7 +546,7 @@ export function describeShortfall(shortfall: Shortfall, requirements: QuorumRequ
       : describePartition(without);
     if (atMost === undefined) {
       const limitText = staleness === 0 ? "" : `, above ${formatPercent(staleness)}`;
-      return `${formatPercent(fraction)} of the reads are stale${when}${limitText}`;
+      return `${formatSharePercent(fraction)} of the reads are stale${when}${limitText}`;
     }
     if (staleness === 0) return `reads may be stale${when}, although no stale read was observed`;
     const percent = formatPercent(atMost);

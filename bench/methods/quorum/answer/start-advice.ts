@@ -2,7 +2,7 @@
 // safe setting, because the first number that a newcomer sees is the one that gets copied.
 
 import { computeWeightedLatencyNs } from "../../../../reports/analysis/quorum/latency.ts";
-import { formatNanoseconds, formatPercent } from "../../../../reports/format.ts";
+import { formatNanoseconds, formatSharePercent } from "../../../../reports/format.ts";
 import type { QuorumRow } from "../../../../reports/model/commands/quorum.ts";
 import type { PlannedRun } from "../../../plan/planned-run.ts";
 import { loadLatencyModel } from "../../../spec/latency-model.ts";
@@ -32,7 +32,7 @@ export function describeStartQuorums(
   // Waiting for fewer replicas is never slower, whatever the noise of one run says.
   const [fastest] = settings.toSorted((a, b) => a.r + a.w - b.r - b.w) as [QuorumRow];
   const risks = [
-    fastest.staleReadFraction && `${formatPercent(fastest.staleReadFraction)} stale reads`,
+    fastest.staleReadFraction && `${formatSharePercent(fastest.staleReadFraction)} stale reads`,
     !isDurable(fastest, SAFE) && "a lost node can lose writes",
   ].filter((text) => typeof text === "string");
   const but = risks.length === 0 ? "" : `, but ${risks.join(", and ")}`;

@@ -125,7 +125,7 @@ describe("with requirements", () => {
     expect(find("R=1 W=1")).toMatchObject({
       status: "rejected",
       note: "",
-      stalePercent: 9.18,
+      stalePercent: expect.closeTo(9.18),
     });
     expect(formatChartPointsCsv(chart, [])).toContain("R=2 W=2,0,true,40000000,recommended");
   });

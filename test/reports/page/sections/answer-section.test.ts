@@ -207,7 +207,8 @@ test("a store with the best median that is behind run by run is not called the l
     makeResult(makeRuns({ a: [400, 1000, 1010], b: [980, 990, 995] })),
   );
   expect(headline).toBe(
-    "b was about level, 1.34 times a (0.36 to 4.92): too close to call, given the noise.",
+    "b was about level, 1.34 times a (0.36 to 4.92; paired runs, the medians give 0.99): " +
+      "too close to call, given the noise.",
   );
   expect(rows.slice(1).map(([name]) => name)).toEqual(["a undecided", "b undecided"]);
 });

@@ -68,7 +68,7 @@ function answer(rows: readonly Row[]): string[] {
 test("the answer says what each level costs and buys, and where the nodes ran", () => {
   expect(answer(makeRows([{ engine: "a" }, { engine: "b" }]))).toEqual([
     "QUORUM takes 1.30 times as long as ONE (1.26 to 1.34), and no read is stale " +
-      "(2 % overall at ONE).",
+      "(2.00 % overall at ONE).",
     expect.stringMatching(/^ALL takes 1\.\d\d times .*\d\), and fails while a node is down\.$/),
     "This run cannot rank the engines.",
     "The factors compare median latencies.",
@@ -134,7 +134,7 @@ describe("fresh reads", () => {
   test("are refuted by one stale read", () => {
     expect(findLeader({ QUORUM: 1 })).toBe("ALL");
     const rows = makeRows([{ engine: "a" }, { engine: "b", staleReads: { QUORUM: 1 } }]);
-    expect(answer(rows)[0]).toContain("0.05 % of its reads were stale in spite of its guarantee");
+    expect(answer(rows)[0]).toContain("0.050 % of its reads were stale in spite of its guarantee");
   });
 });
 

@@ -43,7 +43,7 @@ test("a missed latency limit is shown next to the measured value", () => {
 
 test("a missed staleness limit is shown too, unless it is zero", () => {
   const stale = { kind: "staleness", fraction: 0.2101, without: ["ap"] } as const;
-  const seen = "21.01 % of the reads are stale with ap partitioned away";
+  const seen = "21.0 % of the reads are stale with ap partitioned away";
   expect(describePlainly(stale, { staleness: 0.001 })).toBe(`${seen}, above 0.10 %`);
   expect(describePlainly(stale, { staleness: 0 })).toBe(seen);
 });
@@ -97,6 +97,6 @@ test("`start` leads with the setting that survives a lost node, and then names t
   expect(lines.map((line) => line.replaceAll(/\s/g, " "))).toEqual([
     expect.stringMatching(/^Quorums of N=3, simulated once each /),
     expect.stringMatching(/^Recommended: R=2 W=2, .*; no read is stale, and it survives the loss/),
-    expect.stringMatching(/^Fastest: R=1 W=1, .* 10 % stale reads, and a lost node can/),
+    expect.stringMatching(/^Fastest: R=1 W=1, .* 10\.0 % stale reads, and a lost node can/),
   ]);
 });
