@@ -128,8 +128,12 @@ test.each(Object.entries(KINDS))("the report of %s has the terminal's values", (
   const printed = cells.filter((cell) => listDigits(cell).length > 0);
   expect(printed.length).toBeGreaterThan(5);
   const report = readReport(result);
-  const reported = new Set(listDigits(report));
-  const isMissing = (cell: string) => listDigits(cell).some((digits) => !reported.has(digits));
+  // The ends of the ranges are values of single runs, which must not pass for medians.
+  const withoutRanges = report.replace(/[\d.,]+(?: [^\d\s]+)?–[\d.,]+/g, "");
+  const isMissing = (cell: string) => {
+    const reported = listDigits(/ to |–/.test(cell) ? report : withoutRanges);
+    return listDigits(cell).some((digits) => !reported.includes(digits));
+  };
   expect(printed.filter(isMissing)).toEqual([]);
   if (!result.rows[0]!.staleness?.gone) return;
   for (const text of [lines.join("\n"), report]) {
