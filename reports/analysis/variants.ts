@@ -18,6 +18,8 @@ import {
   P99,
   readSamples,
 } from "./metrics/metrics.ts";
+import { readShownValue } from "./metrics/summary.ts";
+import { findFarMedianRatio } from "./statistics/median-ratio.ts";
 import { PRACTICAL_SECONDS_MAX } from "./practical-time.ts";
 import { findGroupProblem } from "./problems.ts";
 import {
@@ -173,8 +175,11 @@ function sampleEffects(base: Subject, variant: Subject, cells: readonly Cell[], 
       return !measuresHarness(group.subject) && findGroupProblem(group, metric) === undefined;
     });
     const options = { better: metric.better!, noise: poolNoise(usable.map(read)) };
+    const [median, baseMedian] = pair.map((group) => readShownValue(group!.rows, metric));
     const evaluate = (errorRate: number) => {
-      return requireRuns(compare(read(pair[0]!), read(pair[1]!), { ...options, errorRate }));
+      const comparison = compare(read(pair[0]!), read(pair[1]!), { ...options, errorRate });
+      const medianRatio = findFarMedianRatio(comparison.ratio, median, baseMedian);
+      return requireRuns({ ...comparison, medianRatio });
     };
     effects.push({ ...cell, evaluate });
   }

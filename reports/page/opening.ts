@@ -58,11 +58,13 @@ interface Opening extends Part {
   readonly quorumParts: readonly (Part | undefined)[];
 }
 
+/** @param followsTimeline whether the page has already said what the faults did */
 export function renderOpening(
   all: readonly Result[],
   labels: readonly string[],
   compared: ComparedResults,
   notes: readonly Note[],
+  followsTimeline: boolean,
 ): Opening {
   const { results, subjects, sets, clusterVerdicts, engineVerdicts } = compared;
   const isMeasured = results.some(({ rows }) => rows.length > 0);
@@ -95,22 +97,16 @@ export function renderOpening(
     : levels
       ? renderLevelAnswer(levels, grid?.markup, movesAlerts && !study ? alerts : undefined)
       : grid && html`<section>${grid.markup}</section>`;
-  const effects = results.length === 1 ? compareVariants(results[0]!, subjects, sets) : undefined;
-  const hasVariantAnswer = effects !== undefined && !(mixed ?? study ?? levels) && !hasQuorumAnswer;
-  const variants = effects && renderVariantSection(effects, hasVariantAnswer ? alerts : undefined);
-  const rankingRole = hasVariantAnswer && effects.isWholeResult ? "tables" : "secondary";
-  const role = study === undefined && !hasVariantAnswer ? "headline" : rankingRole;
+  const hasOtherAnswer = (mixed ?? study ?? levels) !== undefined || hasQuorumAnswer;
+  const variants = buildVariantPart(compared, hasOtherAnswer, alerts);
+  const role = variants?.rankingRole ?? (study === undefined ? "headline" : "secondary");
+  const { cores } = results[0]!.environment;
+  const ownAlerts = movesAlerts ? undefined : alerts;
+  const quorumOptions = { grid: grid?.markup, levels, followsTimeline };
   const answer = mixed
-    ? {
-        markup: renderSameWorkloadSection(
-          mixed,
-          results[0]!.environment.cores,
-          movesAlerts ? undefined : alerts,
-        ),
-        charts: [],
-      }
+    ? { markup: renderSameWorkloadSection(mixed, cores, ownAlerts), charts: [] }
     : hasQuorumAnswer
-      ? renderQuorumAnswer(candidates, results, verdicts, notes, { grid: grid?.markup, levels })
+      ? renderQuorumAnswer(candidates, results, verdicts, notes, quorumOptions)
       : renderAnswerSection(results, verdicts, movesAlerts ? [] : notes, role);
   const computed = renderComputedSection(all);
   const main =
@@ -119,7 +115,7 @@ export function renderOpening(
   const claims = renderClaimsSection(results);
   const first = [...(isSecond ? [ownGrid, main] : [main, ownGrid]), sweeps.markup];
   if (!hasRecommendation && grid === undefined && !levels) first.reverse();
-  first.splice(hasVariantAnswer ? 0 : first.length, 0, variants?.markup);
+  first.splice(hasOtherAnswer ? first.length : 0, 0, variants?.markup);
   const ordered = study
     ? [study.markup, ownGrid, claims, variants?.markup, agreements, main]
     : [first, agreements, claims];
@@ -130,6 +126,19 @@ ${computed}`,
     studyCharts: study?.charts ?? [],
     quorumParts: [summary, quorums],
   };
+}
+
+/** Unless the page has another answer, the variants come first, and take the alerts with them. */
+function buildVariantPart(
+  { results, subjects, sets }: ComparedResults,
+  hasOtherAnswer: boolean,
+  alerts: Markup | undefined,
+) {
+  const study = results.length === 1 ? compareVariants(results[0]!, subjects, sets) : undefined;
+  if (study === undefined) return undefined;
+  if (hasOtherAnswer) return { ...renderVariantSection(study), rankingRole: undefined };
+  const rankingRole = study.isWholeResult ? "tables" : "secondary";
+  return { ...renderVariantSection(study, alerts), rankingRole } as const;
 }
 
 /** @param isAboutEngines whether clusters are only an example, unless they form a leading grid */

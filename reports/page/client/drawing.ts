@@ -14,6 +14,7 @@ import {
   getShownHeatMap,
 } from "./bars.ts";
 import { buildEffectOptions, drawEffects } from "./effects.ts";
+import { drawFaultMarks } from "./key.ts";
 import { drawLanes, findTooltipItems, LANES_INTERACTION_MODE } from "./lanes.ts";
 import {
   buildLineData,
@@ -56,6 +57,7 @@ export function buildChartConfig(live: LiveChart, getTheme: () => ChartTheme): C
       drawTradeoff(live, getTheme());
       drawRanges(live, getTheme());
       drawLanes(live, getTheme());
+      drawFaultMarks(live, getTheme());
     },
     afterDatasetsDraw: () => {
       if (live.spec.kind !== "bars") return;
