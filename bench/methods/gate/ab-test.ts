@@ -73,7 +73,7 @@ export async function runAbTest(options: AbTestOptions): Promise<GateEvaluation 
   if (reason === undefined) return evaluation;
   const metrics = evaluation.metrics.map((metric): MetricVerdict => {
     if (hasRegressed(metric) || metric.isLimitOnly || metric.isNew) return metric;
-    const { runsNeeded: _, isTooNoisy: __, ...kept } = metric;
+    const { runsNeeded: _, isTooNoisy: __, hasEndedEarly: ___, ...kept } = metric;
     return { ...kept, verdict: "insufficient", reason };
   });
   return { ...evaluation, metrics, verdict: combineVerdicts(metrics, evaluation) };
@@ -214,8 +214,8 @@ function mergeRounds(first: MetricVerdict, second: MetricVerdict): MetricVerdict
   if (first.extremeRuns !== undefined && second.extremeRuns !== undefined) {
     return { ...second, verdict: "insufficient", reason: first.reason! };
   }
-  const conclusion = "so attributed to chance";
-  const reason = `${first.verdict} in the first round but not in the second, ${conclusion}`;
+  const direction = first.verdict === "regressed" ? "worse" : "better";
+  const reason = `${direction} in the first round, which the second did not confirm`;
   return { ...second, verdict: "unchanged", reason };
 }
 

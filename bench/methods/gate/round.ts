@@ -159,7 +159,14 @@ export class Round {
 
   /** Ends the round if it has reached the maximum number of runs. */
   skipExtraAnalyses(): void {
-    if (this.#pairs.length >= this.#options.maxRuns) this.#isOver = true;
+    if (this.#isOver || this.#pairs.length < this.#options.maxRuns) return;
+    this.#isOver = true;
+    // A round without a filter never gets extra runs, so it has not ended early.
+    if (this.#plan.isUnfiltered) return;
+    const metrics = this.evaluation.metrics.map((metric) =>
+      this.#decided.has(metric.name) ? metric : markEndedEarly(metric),
+    );
+    this.#evaluation = { ...this.evaluation, metrics };
   }
 
   /**
@@ -221,7 +228,7 @@ export class Round {
     const hasAllRuns = this.#pairs.length >= this.#options.maxRuns;
     const stopsEarly = !hasAllRuns && this.#canStopEarly(latest);
     this.#isOver = hasAllRuns || stopsEarly;
-    const metrics = stopsEarly ? latest.metrics.map(markStoppedEarly) : latest.metrics;
+    const metrics = stopsEarly ? latest.metrics.map(markEndedEarly) : latest.metrics;
     this.#evaluation = { ...latest, metrics };
   }
 
@@ -344,12 +351,6 @@ function isSmall(metric: MetricVerdict, rules: GateRules): boolean {
   return Math.max(ratio, 1 / ratio) < 1 + getMinChange(metric, rules);
 }
 
-/**
- * Changes the reason of an inconclusive metric to explain that the round stopped early. A metric
- * that is missing from some runs (`gap`), or has extreme runs, keeps its reason.
- */
-function markStoppedEarly(metric: MetricVerdict): MetricVerdict {
-  if (metric.verdict !== "insufficient" || (metric.gap ?? metric.extremeRuns)) return metric;
-  const { runsNeeded: _, ...rest } = metric;
-  return { ...rest, reason: "stopped early: another metric regressed" };
+function markEndedEarly(metric: MetricVerdict): MetricVerdict {
+  return { ...metric, hasEndedEarly: true };
 }

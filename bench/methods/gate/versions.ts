@@ -219,7 +219,8 @@ async function runBuildCommand(
 ): Promise<void> {
   const { dir, side, signal, onStep } = context;
   const command = program === "sh" ? args.at(-1)! : [program, ...args].join(" ");
-  onStep(`${side}: ${command}`);
+  // `--build true` is how a script says that there is nothing to build.
+  if (command !== "true") onStep(`${side}: ${command}`);
   const env = { ...process.env, ...context.env };
   const result = await runChild(program, args, { cwd: dir, env, signal });
   if (result.code === 0 || signal.aborted) return;

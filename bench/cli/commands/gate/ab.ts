@@ -2,7 +2,7 @@
 // one machine until the result is conclusive.
 
 import { Command } from "commander";
-import { formatCountWithNoun, formatFirstNames } from "../../../../reports/format.ts";
+import { formatCountWithNoun } from "../../../../reports/format.ts";
 import type { GateAbDocument, GateExplanation } from "../../../../reports/model/commands/gate.ts";
 import { runAbTest } from "../../../methods/gate/ab-test.ts";
 import { findBaseVersion } from "../../../methods/gate/checkout/base-version.ts";
@@ -289,15 +289,9 @@ function withProgress(
   };
 }
 
+/** Shows the estimate of the most important metric. Verdicts are left to the final table. */
 function formatInterimResult({ round, runs, evaluation }: InterimAnalysis): string {
-  const compared = sortByImportance(evaluation).filter(({ isNew }) => !isNew);
-  const changes = compared.map((metric) => {
-    const { name, ratio, verdict, extremeRuns } = metric;
-    if (extremeRuns !== undefined) return `${name} far worse in ${extremeRuns.count}`;
-    return `${name} ${ratio === undefined ? verdict : formatEstimate(metric)}`;
-  });
-  return (
-    `${round === 1 ? "" : "second round, "}after ${runs} runs per version: ` +
-    (formatFirstNames(changes, 2) || "all metrics are new")
-  );
+  const metric = sortByImportance(evaluation).find(({ ratio }) => ratio !== undefined);
+  const estimate = metric ? `${metric.name} ${formatEstimate(metric)}` : "no estimate";
+  return `${round === 1 ? "" : "second round, "}after ${runs} runs per version: ${estimate}`;
 }

@@ -76,6 +76,8 @@ export interface MetricVerdict extends MetricPair {
    * too few for a metric outside the main family.
    */
   readonly isTooNoisy?: true;
+  /** Whether its round ended before the metric had all the runs that it may get. */
+  readonly hasEndedEarly?: true;
   /** Whether the metric improved only because head postpones compactions. */
   readonly isPostponing?: true;
   /** Whether the metric is a count without noise, which needs no test. */
@@ -458,7 +460,7 @@ function decideVerdict(
     return { verdict: isWorse ? "regressed" : "improved" };
   }
   if (isLikelyWorse) {
-    const reason = "appears worse, but this may be due to chance";
+    const reason = "probably worse, but not yet proven";
     // The width of an interval is inversely proportional to the square root of the number of runs.
     const width = Math.log(interval[1] / interval[0]) / 2;
     const runsNeeded = Math.max(runs + 1, Math.ceil(runs * (width / Math.log(ratio)) ** 2));

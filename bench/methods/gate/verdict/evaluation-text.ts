@@ -3,7 +3,7 @@
 // regressions: "base" is the reference version, and "head" is the version under test.
 
 import { formatJunitReport } from "../../../../reports/files/junit.ts";
-import { formatCount, formatCountWithNoun, formatFirstNames } from "../../../../reports/format.ts";
+import { formatCountWithNoun, formatFirstNames } from "../../../../reports/format.ts";
 import type { GateDocument } from "../../../../reports/model/commands/gate.ts";
 import { formatDriverShare } from "../../../../reports/text/driver-share-text.ts";
 import { formatMarkdownTable } from "../../../../reports/text/layout/markdown-table.ts";
@@ -20,13 +20,12 @@ import {
 import { formatGateValue, type MetricRuns } from "../run-set.ts";
 import {
   computeRegression,
-  type GateRules,
   isInconclusive,
   isUnresolved,
-  listUnresolved,
   type MetricVerdict,
 } from "./comparison.ts";
 import type { GateEvaluation } from "./evaluation.ts";
+import { explainMetric, isUnfinished, labelMetric, type MetricWord, UNFINISHED } from "./metric-words.ts";
 
 export interface ReportedEvaluation extends GateEvaluation {
   /** Whether only limits were checked. Head then also serves as base, which tables omit. */
@@ -63,16 +62,6 @@ export function sortByImportance({ metrics, unpaired }: GateEvaluation): MetricV
     const order = VERDICT_ORDER.indexOf(a.verdict) - VERDICT_ORDER.indexOf(b.verdict);
     return order || (unpaired ? getSize(b) - getSize(a) : 0);
   });
-}
-
-/**
- * Returns the word for a row. `unchanged` is also the verdict of a metric that is merely too noisy
- * to show a change, and of a limit, where that word would mislead.
- */
-function labelVerdict(metric: MetricVerdict, rules: GateRules): string {
-  if (metric.violation !== undefined) return "violated";
-  if (metric.isLimitOnly && metric.verdict === "unchanged") return "met";
-  return isUnresolved(metric, rules) ? "inconclusive" : metric.verdict;
 }
 
 function splitRows(evaluation: GateEvaluation): Record<"shown" | "folded", MetricVerdict[]> {
@@ -121,8 +110,9 @@ export function formatGateMarkdown(evaluation: ReportedEvaluation): string {
 
 function buildTable(
   metrics: readonly MetricVerdict[],
-  { hasNoBase, rules }: ReportedEvaluation,
+  evaluation: ReportedEvaluation,
 ): Table {
+  const { hasNoBase } = evaluation;
   const rows = metrics.flatMap((metric) => {
     const { name, head, medians, firstRound } = metric;
     const cells = hasNoBase
@@ -131,45 +121,53 @@ function buildTable(
     const earlier = firstRound
       ? [[...formatCells({ ...firstRound, name: "  in round 1" }), ""]]
       : [];
-    return [[...cells, labelVerdict(metric, rules)], ...earlier];
+    return [[...cells, labelMetric(metric, evaluation)], ...earlier];
   });
   return { head: hasNoBase ? ["metric", "median", "runs", "verdict"] : COLUMNS, rows };
 }
 
-/** The headline names at most this many inconclusive metrics, or benchmarks of another tool. */
-const HEADLINE_NAMES_MAX = 3;
+/** The table names all metrics, so a line below it repeats at most this many. */
+const NAMES_MAX = 3;
 
 /** Formats the summary line, such as `regressed: lsm readrandom p99 +23.1 % (+20.0 to +26.3)`. */
 function formatHeadline(evaluation: ReportedEvaluation): string {
   const { verdict, unpaired } = evaluation;
-  const open = listInconclusive(evaluation);
-  // A metric that is probably much worse must not look like one that is merely noisy.
-  const worse = open.filter(appearsWorse);
-  const noisy = open.filter((each) => !appearsWorse(each));
-  const names = formatFirstNames(
-    [
-      ...worse.map((each) => `${each.name} ${formatEstimate(each)}`),
-      ...noisy.map(({ name }) => name),
-    ],
-    unpaired && HEADLINE_NAMES_MAX,
+  const open = Object.groupBy(listInconclusive(evaluation), (metric) =>
+    labelMetric(metric, evaluation),
   );
+  const formatPart = (word: MetricWord, ...texts: string[]) => {
+    const text = texts.filter(Boolean).join("; ");
+    return text === "" ? [] : [`${word}: ${text}`];
+  };
+  const gaps = verdict === "insufficient" ? listGaps(evaluation).map(({ reason }) => reason) : [];
+  const undecided = [
+    ...formatPart("insufficient", nameUndecided(open.insufficient), ...gaps),
+    ...formatPart("inconclusive", nameUndecided(open.inconclusive)),
+    ...formatPart("unfinished", open.unfinished ? countMetrics(open.unfinished) : ""),
+  ];
+  const decided = verdict === "insufficient" ? [] : formatPart(verdict, describeDecided(evaluation));
   const others = Object.entries(unpaired ?? {}).flatMap(([change, { length }]) =>
     length === 0 ? [] : `${formatCountWithNoun(length, "benchmark")} ${change}`,
   );
-  const formatParts = (): string[] => {
-    if (verdict === "insufficient") {
-      const cause = listGaps(evaluation).map(({ reason }) => reason);
-      const subject = `${names} ${open.length === 1 ? "is" : "are"} inconclusive`;
-      return [`insufficient: ${[...(open.length === 0 ? [] : [subject]), ...cause].join("; ")}`];
-    }
-    const shown =
-      verdict === "unchanged" ? describeUnchanged(evaluation) : describeChanges(evaluation);
-    if (open.length === 0) return [`${verdict}: ${shown}`];
-    // Only a regression is certain whatever the other metrics would show.
-    const parts = [`inconclusive: ${names}`, ...(shown === "" ? [] : [`${verdict}: ${shown}`])];
-    return verdict === "regressed" ? parts.reverse() : parts;
-  };
-  return [...formatParts(), ...others].join("; ");
+  // Only a regression is certain whatever the other metrics would show.
+  const parts = verdict === "regressed" ? [...decided, ...undecided] : [...undecided, ...decided];
+  return [...parts, ...others].join("; ");
+}
+
+function countMetrics({ length }: readonly MetricVerdict[]): string {
+  return formatCountWithNoun(length, "metric");
+}
+
+/** A metric that is probably much worse must not look like one that is merely noisy. */
+function nameUndecided(metrics: readonly MetricVerdict[] = []): string {
+  const worse = metrics.filter(appearsWorse).map((each) => `${each.name} ${formatEstimate(each)}`);
+  const noisy = metrics.filter((each) => !appearsWorse(each)).map(({ name }) => name);
+  return formatFirstNames([...worse, ...noisy], NAMES_MAX);
+}
+
+function describeDecided(evaluation: ReportedEvaluation): string {
+  const isUnchanged = evaluation.verdict === "unchanged";
+  return isUnchanged ? describeUnchanged(evaluation) : describeChanges(evaluation);
 }
 
 /** Lists the metrics for which a slowdown of twice the minimum change is not ruled out. */
@@ -192,7 +190,7 @@ function describeUnchanged({ metrics, rules, hasNoBase }: ReportedEvaluation): s
   );
   const worst = Math.max(0, ...bounds);
   const bound = worst === 0 ? "" : `, none worse by more than ${formatFraction(worst)} %`;
-  return shown.length === 0 ? "" : `${formatCountWithNoun(shown.length, "metric")}${bound}`;
+  return shown.length === 0 ? "" : `${countMetrics(shown)}${bound}`;
 }
 
 function describeChanges(evaluation: GateEvaluation): string {
@@ -210,7 +208,7 @@ function describeChanges(evaluation: GateEvaluation): string {
     return `${first!.name} ${describeOutcome(first!)}${more.join("")}`;
   });
   const wrong = new Set(metrics.flatMap(({ head }) => head.wrongStore?.summary ?? []));
-  const changes = formatFirstNames(names, unpaired ? HEADLINE_NAMES_MAX : names.length);
+  const changes = formatFirstNames(names, NAMES_MAX);
   return [...wrong, changes].filter(Boolean).join("; ");
 }
 
@@ -239,19 +237,12 @@ function formatInterval({ interval, isByValue }: MetricVerdict): string {
   return isByValue ? "" : (interval?.map(formatRatioAsPercent).join(" to ") ?? "");
 }
 
-const TOO_NOISY =
-  "no change is proven, but a slowdown of twice the minimum change is not ruled out; add runs, " +
-  "or use a quieter machine";
-
 /**
  * Lists the reasons and advice for the metrics that have any, followed by the differences and
  * notes.
  */
 function listRemarks(evaluation: ReportedEvaluation): string[] {
   const { metrics, differences, notes, rules, hasNoBase } = evaluation;
-  const reasons = Object.groupBy(metrics, formatReason);
-  delete reasons[""];
-  const noisy = formatFirstNames(listUnresolved(evaluation).map(({ name }) => name));
   const levels = metrics.map(({ alpha }) => Number((100 * (1 - alpha)).toFixed(3)));
   const range = new Set([Math.min(...levels), Math.max(...levels)]);
   const confidence = `${[...range].join(" to ")} % confidence interval`;
@@ -259,10 +250,7 @@ function listRemarks(evaluation: ReportedEvaluation): string[] {
   const change = "The change is the median ratio of the runs";
   const method = `${change}, with its ${confidence}; ${threshold}.`;
   return [
-    ...Object.entries(reasons).map(
-      ([reason, matching]) => `${formatFirstNames(matching!.map(({ name }) => name))}: ${reason}`,
-    ),
-    ...(noisy === "" ? [] : [`${noisy}: ${TOO_NOISY}`]),
+    ...listReasons(evaluation),
     ...Object.entries(evaluation.unpaired ?? {}).flatMap(([change, names]) =>
       names.length === 0 ? [] : `${change} in head, so not compared: ${names.join(", ")}`,
     ),
@@ -272,11 +260,18 @@ function listRemarks(evaluation: ReportedEvaluation): string[] {
   ];
 }
 
-/** Returns an empty string if the verdict needs no explanation. */
-function formatReason({ reason, runsNeeded }: MetricVerdict): string {
-  if (reason === undefined) return "";
-  if (runsNeeded === undefined) return reason;
-  return `${reason}; about ${formatCount(runsNeeded)} runs per side are needed`;
+/** Returns one line for each reason, with the metrics that it applies to. */
+function listReasons(evaluation: GateEvaluation): string[] {
+  const byWord = Map.groupBy(sortByImportance(evaluation), (each) => labelMetric(each, evaluation));
+  return [...byWord].flatMap(([word, marked]) => {
+    const byReason = Map.groupBy(marked, (metric) => explainMetric(metric, evaluation));
+    return [...byReason].flatMap(([reason, metrics]) => {
+      if (reason === undefined) return [];
+      if (byReason.size === 1 && metrics.length > NAMES_MAX)
+        return `the ${countMetrics(metrics)} marked ${word}: ${reason}`;
+      return `${formatFirstNames(metrics.map(({ name }) => name))}: ${reason}`;
+    });
+  });
 }
 
 function buildValueCell({ unit, driverShare }: MetricRuns, median: number | undefined): TableCell {
@@ -317,20 +312,19 @@ export function toGateDocument(evaluation: GateEvaluation): GateDocument {
   return {
     verdict: evaluation.verdict,
     inconclusive: listInconclusive(evaluation).map(({ name }) => name),
-    metrics: metrics.map(({ medians, ratio, interval, base, head, ...metric }) => ({
+    metrics: metrics.map((metric) => ({
       name: metric.name,
-      unit: base.unit,
-      base: medians[0] ?? null,
-      head: medians[1] ?? null,
-      ...toEstimate({ ratio, interval }),
+      unit: metric.base.unit,
+      base: metric.medians[0] ?? null,
+      head: metric.medians[1] ?? null,
+      ...toEstimate(metric),
       p: metric.p,
       adjustedP: metric.adjustedP,
-      runs: { base: base.values.length, head: head.values.length },
+      runs: { base: metric.base.values.length, head: metric.head.values.length },
       verdict: metric.verdict,
       ...(metric.isByValue && { byValue: true }),
       ...(metric.firstRound && { firstRound: toEstimate(metric.firstRound) }),
-      ...(metric.reason === undefined ? {} : { reason: metric.reason }),
-      ...(metric.runsNeeded === undefined ? {} : { runsNeeded: metric.runsNeeded }),
+      ...toReason(metric, evaluation),
     })),
     ...evaluation.unpaired,
     differences: evaluation.differences,
@@ -339,7 +333,16 @@ export function toGateDocument(evaluation: GateEvaluation): GateDocument {
   };
 }
 
-function toEstimate({ ratio, interval }: Pick<MetricVerdict, "ratio" | "interval">) {
+function toReason(metric: MetricVerdict, evaluation: GateEvaluation) {
+  if (isUnfinished(metric, evaluation)) return { reason: UNFINISHED };
+  const { reason, runsNeeded } = metric;
+  return {
+    ...(reason !== undefined && { reason }),
+    ...(runsNeeded !== undefined && { runsNeeded }),
+  };
+}
+
+function toEstimate({ ratio, interval }: MetricVerdict) {
   const ends = interval?.map(toPercentChange) as [number, number] | undefined;
   return {
     changePercent: ratio === undefined ? null : toPercentChange(ratio),
@@ -362,7 +365,7 @@ export function formatGateJunit(evaluation: GateEvaluation, failsIfInconclusive 
     const open = failsIfInconclusive ? "failure" : "skipped";
     const outcome =
       metric.verdict === "regressed" ? "failure" : isInconclusive(metric, rules) ? open : "ok";
-    return { name: metric.name, outcome, text: describeMetric(metric, rules) } as const;
+    return { name: metric.name, outcome, text: describeMetric(metric, evaluation) } as const;
   });
   const skipped = listSkipped(evaluation).map(({ name, reason }) => {
     return { name, outcome: "skipped", text: `not checked: ${reason}` } as const;
@@ -409,8 +412,8 @@ export function formatGateAnnotations(evaluation: GateEvaluation): string[] {
   return [
     ...sortByImportance(evaluation).flatMap((metric) => {
       if (metric.verdict === "unchanged" && !isUnresolved(metric, rules)) return [];
-      const title = `${labelVerdict(metric, rules)}: ${metric.name}`;
-      return format(levels[metric.verdict], title, describeMetric(metric, rules));
+      const title = `${labelMetric(metric, evaluation)}: ${metric.name}`;
+      return format(levels[metric.verdict], title, describeMetric(metric, evaluation));
     }),
     ...listSkipped(evaluation).map(({ name, reason }) => {
       return format("warning", `not checked: ${name}`, reason);
@@ -418,11 +421,10 @@ export function formatGateAnnotations(evaluation: GateEvaluation): string[] {
   ];
 }
 
-function describeMetric(metric: MetricVerdict, rules: GateRules): string {
+function describeMetric(metric: MetricVerdict, evaluation: GateEvaluation): string {
   const { base, head, medians, ratio, adjustedP, isNew, isByValue, isLimitOnly } = metric;
-  const label = labelVerdict(metric, rules);
-  const verdict = label === "insufficient" ? "insufficient, so inconclusive" : label;
-  const reason = metric.reason ?? (isUnresolved(metric, rules) ? TOO_NOISY : undefined);
+  const verdict = labelMetric(metric, evaluation);
+  const reason = explainMetric(metric, evaluation);
   const change = ratio === undefined ? "" : `, ${formatEstimate(metric)}`;
   const before = formatGateValue(base.unit, medians[0]);
   const after = formatGateValue(head.unit, medians[1]);

@@ -285,7 +285,7 @@ export function combineVerdicts(
  * evaluate, as p99 often is, are excluded so that they do not block a verdict on the first metric
  * of the same store and benchmark.
  */
-function selectDecisiveMetrics(metrics: readonly MetricVerdict[]): readonly MetricVerdict[] {
+export function selectDecisiveMetrics(metrics: readonly MetricVerdict[]): readonly MetricVerdict[] {
   const first = new Map([...metrics].reverse().map((metric) => [metric.base.of, metric]));
   // If head postpones compactions, only the settled rate, which includes them, can show that it has
   // not regressed.

@@ -51,7 +51,7 @@ test("`gate` escapes the name in its table, annotations, summary and JUnit repor
   expect(annotations).toHaveLength(3);
   for (const line of annotations)
     expect(line).toMatch(
-      /^::(error|warning) title=[^:]*::(regressed|insufficient, so inconclusive): .*$/,
+      /^::(error|warning) title=[^:]*::(regressed|insufficient): .*$/,
     );
   expect(found.err).not.toMatch(CONTROL_CHARACTER);
 

@@ -162,7 +162,7 @@ describe("runAbTest", () => {
     const found = await runSequentialAbTest((side) => (runs++ < 16 ? slow! : even!)(side));
     expect(found!.verdict).toBe("unchanged");
     expect(found!.metrics[0]!.reason).toContain(
-      "regressed in the first round but not in the second",
+      "worse in the first round, which the second did not confirm",
     );
   });
 

@@ -120,7 +120,7 @@ test("a named benchmark that head has skipped in part is insufficient", async ()
   const named = await gate("BenchmarkGet time");
   expect([named.exit, named.out]).toEqual([
     2,
-    expect.stringContaining("insufficient: BenchmarkGet/big time is"),
+    expect.stringMatching(/\ninsufficient: BenchmarkGet\/big time(;|\n)/),
   ]);
   expect((await gate("BenchmarkGet/small time")).exit).toBe(0);
   expect((await gate("time")).exit).toBe(0);
