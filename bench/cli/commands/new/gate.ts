@@ -1,6 +1,7 @@
 // The files that `ringbench new gate` generates. They form a separate package inside the
 // repository, so that the repository's package.json, lock file and Node version stay unchanged.
 
+import { spawnSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
 import type { Format } from "../../../../reports/external/formats.ts";
@@ -44,6 +45,13 @@ const NPM_SETTINGS_FILE: StarterFile = {
   path: `${GATE_DIR}/.npmrc`,
   about: "leaves out ringbench's native engines, which this gate does not use",
   content: "omit=optional\n",
+};
+
+/** The gate runs in the root folder, whose .gitignore belongs to the user. */
+const RESULTS_IGNORE_FILE: StarterFile = {
+  path: "results/.gitignore",
+  about: "ignores the reports and the temporary data of ringbench",
+  content: "*\n!.gitignore\n",
 };
 
 const BENCHMARK_STEP = [
@@ -102,6 +110,8 @@ export function createGateStarter(dir: string, flags: GateStarterFlags, tarball:
   const scripts = { gate: "sh gate.sh", ringbench: "cd .. && ringbench" };
   const setup = formatSetupSteps(repository, plan);
   const baseFlag = plan.localBase === undefined ? "" : ` -- --base ${plan.localBase}`;
+  const ignoreFiles = needsIgnoreFile(dir) ? [RESULTS_IGNORE_FILE] : [];
+  const outside = [WORKFLOW, ...ignoreFiles.map((file) => file.path)].map((file) => `../${file}`);
   const files = [
     ...plan.files,
     {
@@ -114,6 +124,7 @@ export function createGateStarter(dir: string, flags: GateStarterFlags, tarball:
       tarball,
     ),
     ...(repository.files.includes("go.mod") ? [GO_MODULE_FILE] : []),
+    ...ignoreFiles,
     {
       path: WORKFLOW,
       about: "runs the gate for each pull request on GitHub",
@@ -130,12 +141,23 @@ export function createGateStarter(dir: string, flags: GateStarterFlags, tarball:
       }),
     ),
     // `git add` is needed because the gate uses git to detect that the adapter is new.
-    steps: ["npm install", `git add . ../${WORKFLOW}`, `npm run gate${baseFlag}`],
+    steps: ["npm install", `git add . ${outside.join(" ")}`, `npm run gate${baseFlag}`],
     notes: [
       ...plan.notes,
       "Commit these files with the package-lock.json that `npm install` writes.",
     ],
   };
+}
+
+/** Returns false if results/ is ignored already, or is the project's own. */
+function needsIgnoreFile(dir: string): boolean {
+  const lstat = (name: string) => fs.lstatSync(path.join(dir, name), { throwIfNoEntry: false });
+  if (lstat("results")?.isDirectory() === false || lstat(RESULTS_IGNORE_FILE.path)) return false;
+  const succeeds = (...args: string[]) => spawnSync("git", args, { cwd: dir }).status === 0;
+  return (
+    !succeeds("check-ignore", "--quiet", RESULTS_IGNORE_FILE.path) &&
+    !succeeds("ls-files", "--error-unmatch", "results")
+  );
 }
 
 function checkGateFlags({ command, engine, type, format, resultFile }: GateStarterFlags): void {

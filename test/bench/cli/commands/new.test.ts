@@ -121,14 +121,29 @@ describe("new gate", () => {
     expect(exit).toBe(0);
     expect(out).toContain("The gate measures a placeholder Map until");
     writeFiles(dir, { "perf-gate/package-lock.json": "{}", "perf-gate/node_modules/a": "" });
+    writeFiles(dir, { "results/gate-flame-graph.html": "" });
     const names = [".gitignore", "README.md", "gate.sh", "gated-engine.js", "package-lock.json"];
     expect(git("ls-files", "--others", "--exclude-standard").trim().split("\n")).toEqual([
       ...[".github/workflows/perf-gate.yml", ".gitignore", "package.json"],
       ...[...names, "package.json", "vendor/ringbench-7.8.9.tgz"].map(
         (relativePath) => `perf-gate/${relativePath}`,
       ),
+      "results/.gitignore",
     ]);
     for (const [name, text] of Object.entries(existingFiles)) expect(read(dir, name)).toBe(text);
+  });
+
+  test.each([
+    ["is ignored", { ".gitignore": "results/\n" }, "."],
+    ["has a .gitignore", { "results/.gitignore": "*.html\n", a: "" }, "a"],
+    ["is tracked", { "results/paper.csv": "" }, "."],
+    ["is a file", { results: "", a: "" }, "a"],
+  ])("leaves results/ alone if it %s", (_, files, tracked) => {
+    const dir = writeFiles(newDir(), files);
+    execFileSync("sh", ["-c", `git init --quiet && git add ${tracked}`], { cwd: dir });
+    const starter = createGate(dir, {});
+    expect(starter.files.map((file) => file.path)).not.toContain("results/.gitignore");
+    expect(starter.steps.join()).not.toContain("results");
   });
 
   test.each([
@@ -225,7 +240,7 @@ describe("new gate for a project's own benchmark", () => {
     expect(setup).toEqual([{ uses: "actions/setup-go@v6", with: { "go-version-file": "go.mod" } }]);
     expect(read(dir, "perf-gate/go.mod")).toMatch(/^module perf-gate$/m);
     const outside = listFiles(dir).filter((file) => !/^(perf-gate|\.git)/.test(file));
-    expect(outside).toEqual(Object.keys(GO));
+    expect(outside).toEqual([...Object.keys(GO), "results/.gitignore"]);
   });
 
   test.each([
