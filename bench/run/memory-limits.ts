@@ -1,5 +1,6 @@
 // Rejects, before anything is measured, a memory limit that is too low for an engine to open.
 
+import { formatBytes } from "../../reports/format.ts";
 import { getReplaySpeed } from "../measure/loops/load-model.ts";
 import { SILENT_PROGRESS } from "../measure/progress.ts";
 import type { PlannedRun } from "../plan/planned-run.ts";
@@ -82,9 +83,11 @@ export function checkMemoryLimit(limit: Limit): void {
     const requiredBytes = isCacheProportional
       ? baseBytes / (1 - CACHE_MEMORY_FRACTION)
       : baseBytes + cacheBytes;
+    // A number without a unit is in bytes, and would be rounded to 0MB.
+    const given = memoryBytes < 2 ** 20 ? formatBytes(memoryBytes) : formatMegabytes(memoryBytes);
     throw new UsageError(
-      `--memory ${formatMegabytes(memoryBytes)} is less than an engine needs to open; use at ` +
-        `least --memory ${formatMegabytes(requiredBytes + 2 ** 20)}`,
+      `--memory ${given} is less than an engine needs to open; use at least ` +
+        `--memory ${formatMegabytes(requiredBytes + 2 ** 20)}`,
     );
   }
   const allBytes = memoryBytes * engines;

@@ -35,8 +35,10 @@ function suggestJoining(dir: string): string {
 /**
  * Throws UsageError if the directory cannot be created because a file is in the way, or if it is
  * not writable. Everything created for the check is removed again.
+ *
+ * @param fix how to use another directory, if `given` is not the user's choice
  */
-export function checkFolder(flag: string, given: string | undefined): void {
+export function checkFolder(flag: string, given: string | undefined, fix?: string): void {
   if (given === undefined) return;
   // The default folder is rarely the value of a flag, and some commands have no flag for it.
   const isDefault = path.normalize(given).split(path.sep)[0] === DEFAULT_FOLDER;
@@ -57,7 +59,7 @@ export function checkFolder(flag: string, given: string | undefined): void {
   } catch (error) {
     const { code, message } = unwrapSystemError(error);
     const problem = `cannot write to ${name} (${code ?? message})`;
-    const alternative = isDefault ? "work in another directory" : "choose another directory";
+    const alternative = fix ?? `${isDefault ? "work in" : "choose"} another directory`;
     if (code !== "EACCES" && code !== "EPERM") {
       throw new UsageError(`${problem}; ${alternative}, or check the disk`);
     }
@@ -87,14 +89,18 @@ function unwrapSystemError(error: unknown): NodeJS.ErrnoException {
 /**
  * Returns the data directory ("results" by default), and warns about data that killed runs left
  * there. Throws UsageError like `checkFolder`.
+ *
+ * @param flag the flag that moves the data; undefined if the command has none
  */
 export function checkDataFolder(
   context: WarningSink,
-  flag: string,
-  given: string | undefined,
+  flag?: string,
+  given = DEFAULT_FOLDER,
 ): string {
-  checkFolder(flag, given ?? DEFAULT_FOLDER);
-  const parent = path.resolve(given ?? DEFAULT_FOLDER);
+  const fix =
+    flag && given === DEFAULT_FOLDER ? `choose another directory with ${flag}` : undefined;
+  checkFolder(flag ?? "the folder", given, fix);
+  const parent = path.resolve(given);
   warnAboutLeftovers(context, parent);
   return parent;
 }

@@ -102,7 +102,7 @@ export async function prepareQuorum(
   await session.allowMemoryLimits(representativeRuns);
   await checkRealRun(session, () => checkResumableFolder(session.out));
   // A simulation has no data on disk.
-  const dataParent = target === "sim" ? process.cwd() : checkDataFolder(session, "--dir", dir);
+  const dataParent = target === "sim" ? process.cwd() : checkDataFolder(session, undefined, dir);
   if (cold) checkColdCacheSupport(dataParent);
   if (target !== "sim" && !cassandra) await checkEngines(representativeRuns, session);
   await checkEngineSettings(representativeRuns, target === "sim" ? os.tmpdir() : dataParent);

@@ -64,9 +64,7 @@ async function measureSweeps(
   options: SweepOptions,
 ): Promise<SweepOutcome[]> {
   const first = sweeps[0]!.runs[0]!;
-  const dataParent =
-    options.dataParent ??
-    (first.target === "sim" ? "" : checkDataFolder(session, "--dir", undefined));
+  const dataParent = options.dataParent ?? (first.target === "sim" ? "" : checkDataFolder(session));
   const execute = createExecutor(session, { dataParent, source: options.source });
   const all = sweeps.map((sweep): TrialRequest[] => requestTrials(sweep));
   const getRepeat = ({ planned }: TrialRequest) => planned.runs[0]!.repeat;

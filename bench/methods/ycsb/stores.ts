@@ -62,7 +62,7 @@ export class YcsbStores {
     this.#plan = plan;
     this.#options = options;
     this.#session = session;
-    const dataParent = plan.startsServer ? checkDataFolder(session, "--dir", undefined) : "";
+    const dataParent = plan.startsServer ? checkDataFolder(session) : "";
     this.#servers = new StartedServers(session, dataParent, plan.memoryBytes);
     session.defer(() => this.#servers.close());
   }

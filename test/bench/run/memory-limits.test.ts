@@ -14,6 +14,9 @@ test("the error for a limit that is too low suggests a limit that is accepted", 
     const memoryBytes = megabytes * MIB;
     return { ...LIMIT, memoryBytes, cacheBytes: Math.floor(memoryBytes / 4) };
   };
+  expect(() => checkMemoryLimit({ ...createLimit(90), memoryBytes: 200 })).toThrow(
+    /^--memory 200\sB is less/,
+  );
   expect(() => checkMemoryLimit(createLimit(90))).toThrow(
     "--memory 90MB is less than an engine needs",
   );

@@ -88,7 +88,7 @@ describe("a folder without permissions", () => {
   });
 
   test.each([[QUICK], [["conform", "null"]], [["choose"]]])(
-    "%j names the owner of results/, and no flag",
+    "%j names the owner of results/, and offers --dir",
     async (argv) => {
       const project = fs.realpathSync(fs.mkdtempSync(path.join(dir, "project-")));
       const results = path.join(project, "results");
@@ -103,7 +103,7 @@ describe("a folder without permissions", () => {
       expect(err).toContain("cannot write to results");
       const { username, uid } = os.userInfo();
       expect(err).toMatch(new RegExp(`${results} belongs to user (${username}|${uid});`));
-      expect(err).not.toContain("--");
+      expect(err.match(/--\w+/g)).toEqual(["--dir"]);
     },
   );
 });
