@@ -25,7 +25,13 @@ import {
   type MetricVerdict,
 } from "./comparison.ts";
 import type { GateEvaluation } from "./evaluation.ts";
-import { explainMetric, isUnfinished, labelMetric, type MetricWord, UNFINISHED } from "./metric-words.ts";
+import {
+  explainMetric,
+  isUnfinished,
+  labelMetric,
+  type MetricWord,
+  UNFINISHED,
+} from "./metric-words.ts";
 
 export interface ReportedEvaluation extends GateEvaluation {
   /** Whether only limits were checked. Head then also serves as base, which tables omit. */
@@ -108,10 +114,7 @@ export function formatGateMarkdown(evaluation: ReportedEvaluation): string {
   ].join("\n");
 }
 
-function buildTable(
-  metrics: readonly MetricVerdict[],
-  evaluation: ReportedEvaluation,
-): Table {
+function buildTable(metrics: readonly MetricVerdict[], evaluation: ReportedEvaluation): Table {
   const { hasNoBase } = evaluation;
   const rows = metrics.flatMap((metric) => {
     const { name, head, medians, firstRound } = metric;
@@ -145,7 +148,8 @@ function formatHeadline(evaluation: ReportedEvaluation): string {
     ...formatPart("inconclusive", nameUndecided(open.inconclusive)),
     ...formatPart("unfinished", open.unfinished ? countMetrics(open.unfinished) : ""),
   ];
-  const decided = verdict === "insufficient" ? [] : formatPart(verdict, describeDecided(evaluation));
+  const decided =
+    verdict === "insufficient" ? [] : formatPart(verdict, describeDecided(evaluation));
   const others = Object.entries(unpaired ?? {}).flatMap(([change, { length }]) =>
     length === 0 ? [] : `${formatCountWithNoun(length, "benchmark")} ${change}`,
   );

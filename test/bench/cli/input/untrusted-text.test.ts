@@ -50,9 +50,7 @@ test("`gate` escapes the name in its table, annotations, summary and JUnit repor
   const annotations = found.err.trim().split("\n");
   expect(annotations).toHaveLength(3);
   for (const line of annotations)
-    expect(line).toMatch(
-      /^::(error|warning) title=[^:]*::(regressed|insufficient): .*$/,
-    );
+    expect(line).toMatch(/^::(error|warning) title=[^:]*::(regressed|insufficient): .*$/);
   expect(found.err).not.toMatch(CONTROL_CHARACTER);
 
   const summary = fs.readFileSync(file("summary.md"), "utf8").trim().split("\n");

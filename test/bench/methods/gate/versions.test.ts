@@ -36,11 +36,12 @@ describe("Checkout", () => {
       encoding: "utf8",
     });
   };
+  const steps: string[] = [];
   const buildCheckout = async (given: string, build?: string, from = "repository") => {
     process.chdir(path.join(dir, from));
     try {
       const options = { given, side: "base", parent: path.join(dir, "worktrees") };
-      const checkout = new Checkout({ ...options, onStep: () => {} });
+      const checkout = new Checkout({ ...options, onStep: (step) => steps.push(step) });
       try {
         await checkout.build(build, new AbortController().signal);
         return checkout;
@@ -84,6 +85,12 @@ describe("Checkout", () => {
     const checkout = await buildCheckout("HEAD", "true", "repository/deep");
     expect(fs.readdirSync(checkout.dir)).toEqual(["file"]);
     close(checkout);
+  });
+
+  test("announces a build, unless it is the placeholder `true`", async () => {
+    steps.length = 0;
+    for (const build of ["true", "touch built"]) await buildCheckout(dir, build);
+    expect(steps).toEqual(["base: touch built"]);
   });
 
   test("uses a directory as it is, and does not remove it", async () => {
