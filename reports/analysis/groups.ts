@@ -26,6 +26,8 @@ import { createKeyLabeller, formatStoreKey, type KeyLabels } from "../stored/sto
 import { sum } from "../sum.ts";
 import { listUnlikeFormerRows } from "./client-method.ts";
 import { assignSlots } from "./colour-slots.ts";
+import type { MeasuredBy } from "./measured-by.ts";
+import { findMeasuredBy } from "./measured-by.ts";
 import { isAllFailed } from "./metrics/latencies.ts";
 import { estimateRepeatSeconds } from "./practical-time.ts";
 import { formatProperties } from "./properties.ts";
@@ -302,6 +304,7 @@ export interface Subject {
   /** The parts with which `name` begins, if it is the short name of a cluster. */
   readonly parts?: readonly string[];
   readonly resultIndex: number;
+  readonly measuredBy: MeasuredBy;
   /** Whether its result is from `choose` or `start`. */
   readonly hasChoices?: true;
   /** Index of its colour in the palette. */
@@ -333,7 +336,12 @@ export function listReportSubjects(
       const store = formatStoreKey(row, getLabels(row));
       stores.set(store, (stores.get(store) ?? new Set<Row>()).add(row));
     }
-    const origin = { resultIndex, ...(result.choices && { hasChoices: true as const }) };
+    const measuredBy = findMeasuredBy(result);
+    const origin = {
+      resultIndex,
+      measuredBy,
+      ...(result.choices && { hasChoices: true as const }),
+    };
     return [...stores].map(([store, rows]) => {
       const [row] = rows as unknown as [Row];
       return { store, labels: getLabels(row), rows, engine: row.engine, ...origin };

@@ -57,14 +57,3 @@ export function describeProblems(runs: Runs, metrics: readonly Metric[] = METRIC
     .map(({ reason }) => reason)
     .join("; ");
 }
-
-const FIXES: Partial<Record<RowProblem["kind"], string>> = {
-  "compactions behind": "To measure them in a steady state, add --wait-for-compactions.",
-  "time limit": "To let the runs finish, raise their time limit, or use fewer records.",
-  "too few samples": "To get enough samples, lengthen the runs.",
-};
-
-/** Says what would make the values usable, for the problems that a setting can remove. */
-export function listFixes(problems: readonly RowProblem[]): string[] {
-  return problems.flatMap(({ kind }) => FIXES[kind] ?? []);
-}

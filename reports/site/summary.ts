@@ -27,6 +27,7 @@ import {
   measuresHarness,
   type Spread,
 } from "../analysis/groups.ts";
+import { findMeasuredBy } from "../analysis/measured-by.ts";
 import { findDriverShare } from "../analysis/metrics/driver-share.ts";
 import { type Metric, P99, readMedian } from "../analysis/metrics/metrics.ts";
 import { listWorkloadModules } from "../analysis/metrics/steps.ts";
@@ -236,7 +237,7 @@ export function buildRanking(result: Result, unmarked: ComparisonSet): QuestionR
     conditions: set.conditionList.slice(1).join(" · "),
     isLatency: set.open,
     metric: getMetricTitle(metric, groups),
-    note: describeCostProfiles(rows) ?? warnOfUnequalThreads(rows)[0],
+    note: describeCostProfiles(rows) ?? warnOfUnequalThreads(rows, findMeasuredBy(result))[0],
     stores: stores.sort((a, b) => {
       return (
         Number(a.problem !== undefined) - Number(b.problem !== undefined) ||

@@ -17,6 +17,7 @@ import {
   rankGroups,
 } from "../analysis/verdict.ts";
 import { findDifferingIndexes, getConditionsKey, listRowConditions } from "../stored/conditions.ts";
+import { advise } from "./advice.ts";
 import { describeRatio, describeRunsNeeded, EQUIVALENT } from "./comparison-text.ts";
 
 /** One store under one workload, measured with several numbers of cores. */
@@ -78,9 +79,11 @@ export function isTooShort({ rows }: Group): boolean {
   return rows.some((row) => row.cores !== undefined && isShort(row));
 }
 
-const SAME_THREADS =
-  "More cores did not add threads, because a driver has one for each client; to see how it " +
-  "scales, vary --clients";
+function explainSameThreads([set]: readonly ComparisonSet[]): string {
+  const by = set?.groups[0]?.subject.measuredBy;
+  const fix = by ? advise(by, (name) => `; to see how it scales, vary ${name("clients")}`) : "";
+  return `More cores did not add threads, because a driver has one for each client${fix}`;
+}
 
 function haveSameThreads(a: Group, b: Group): boolean {
   const { threads } = a.rows[0]!;
@@ -143,7 +146,7 @@ export function describeCoreScaling(sets: readonly ComparisonSet[]): string[] {
   const needed = describeRunsNeeded([...inconclusive.values()], repeatSeconds);
   return [
     ...decided,
-    ...formatLine(sameThreads, SAME_THREADS),
+    ...formatLine(sameThreads, explainSameThreads(sets)),
     ...formatLine(equivalent, `The rate with more cores is ${EQUIVALENT}`),
     ...formatLine(inconclusive.keys(), `The effect of more cores is inconclusive; ${needed}`),
     ...formatLine(

@@ -2,6 +2,7 @@
 
 import { z } from "zod";
 import { findUnlikeFormerRows, listReportSubjects } from "../analysis/groups.ts";
+import { findMeasuredBy } from "../analysis/measured-by.ts";
 import { formatNames } from "../format.ts";
 import type { Result, Row } from "../model/result.ts";
 import { createNote, type Note, type NoteKind, sortNotes, Weight } from "../model/row/row-notes.ts";
@@ -25,6 +26,7 @@ import { listRunNotes } from "./warnings.ts";
 
 /** Returns the notes without duplicates, ordered by how much each can change the answer. */
 export function listNotes(results: readonly Result[], labels: readonly string[] = []): Note[] {
+  if (results.length === 0) return [];
   const own = results.flatMap((result, i) => {
     const notes = [
       ...listRunNotes(result),
@@ -38,19 +40,21 @@ export function listNotes(results: readonly Result[], labels: readonly string[] 
     return notes.map((note) => ({ ...note, text: prefix + note.text }));
   });
   const rows = results.flatMap((result) => result.rows);
-  const lostUpdates = explainLostUpdates(rows);
+  // Notes on the rows of several results give their advice for the first.
+  const by = findMeasuredBy(results[0]!);
+  const lostUpdates = explainLostUpdates(rows, by);
   const callSizes = explainCallSizes(rows);
   const all = sortNotes([
     ...own,
     ...warnOfDifferences(results).map((text) => createNote("not-comparable", text)),
     ...warnOfFormerClients(results).map((text) => createNote("not-comparable", text)),
-    ...warnOfUnequalThreads(rows).map((text) => createNote("threads", text)),
+    ...warnOfUnequalThreads(rows, by).map((text) => createNote("threads", text)),
     ...warnOfLogMapping(results).map((text) => createNote("not-comparable", text)),
     ...describeModels(rows).map((text) => createNote("simulation", text)),
     ...listCostNotes(rows),
     ...describeRowBindings(rows).map((text) => createNote("binding", text)),
     ...(lostUpdates === undefined ? [] : [createNote("lost-updates", lostUpdates)]),
-    ...warnOfUnusedSettings(rows).map((text) => createNote("workload", text)),
+    ...warnOfUnusedSettings(rows, by).map((text) => createNote("workload", text)),
     ...(callSizes === undefined ? [] : [createNote("method", callSizes)]),
     ...explainAbbreviations(results),
     ...describeSharedSettings(rows).map((text) => createNote("names", text)),
@@ -92,7 +96,7 @@ function listStalenessNotes(result: Result): Note[] {
   });
   const paced = describePacedRuns(runs);
   return [
-    ...warnOfStaleness(runs).map((text) => createNote("staleness", text)),
+    ...warnOfStaleness(runs, findMeasuredBy(result)).map((text) => createNote("staleness", text)),
     ...(paced === undefined ? [] : [createNote("method", paced)]),
   ];
 }

@@ -1,11 +1,13 @@
 // States that compared engines were called from different numbers of threads.
 
+import type { MeasuredBy } from "../analysis/measured-by.ts";
 import { formatCountRange, formatNames, joinWithConjunction } from "../format.ts";
 import type { Row } from "../model/result.ts";
 import { getEngineLabel, getStore } from "../stored/rows.ts";
+import { advise } from "./advice.ts";
 
 /** Returns at most one sentence, which covers all comparisons with unequal counts. */
-export function warnOfUnequalThreads(all: readonly Row[]): string[] {
+export function warnOfUnequalThreads(all: readonly Row[], by: MeasuredBy): string[] {
   const counted = all.filter((row) => {
     const isHarness = getStore(row).engine === "null" && !row.external;
     return row.threads !== undefined && row.failure === undefined && !isHarness;
@@ -29,6 +31,6 @@ export function warnOfUnequalThreads(all: readonly Row[]): string[] {
   });
   const limited = rows.filter((row) => !row.nativeClients && row.threads! < row.concurrency);
   const names = formatNames([...new Set(limited.map(getEngineLabel))]);
-  const fix = names === "" ? "" : `; --cores gives ${names} more`;
+  const fix = names === "" ? "" : advise(by, (name) => `; ${name("cores")} gives ${names} more`);
   return [`${clauses.slice(0, -1).join(", ")}, and ${clauses.at(-1)}${fix}.`];
 }

@@ -1,6 +1,7 @@
 // The notes that follow from the rows of one result: reasons why its numbers may be unreliable.
 
 import { explainPartialRow, listReportSubjects } from "../analysis/groups.ts";
+import { findMeasuredBy } from "../analysis/measured-by.ts";
 import { getGeneratorLateness } from "../analysis/metrics/late-generator.ts";
 import { isShort } from "../analysis/metrics/latencies.ts";
 import { OPS_PER_SEC } from "../analysis/metrics/metrics.ts";
@@ -10,9 +11,10 @@ import { formatCount, formatCountWithNoun, formatNames, formatNanoseconds } from
 import type { Result, Row } from "../model/result.ts";
 import { listOmittedChecks } from "../model/row/checks.ts";
 import { listIgnoredOptions } from "../model/row/library.ts";
-import { createNote, getNoteText, type Note, type NoteKind } from "../model/row/row-notes.ts";
+import { createNote, type Note, type NoteKind } from "../model/row/row-notes.ts";
 import { formatRowFault, getConditionsKey } from "../stored/conditions.ts";
 import { listNotesOfKind } from "../stored/rows.ts";
+import { formatNoteWithFix, nameSetting } from "./advice.ts";
 import { toSingleLine } from "./layout/plain-text.ts";
 import { listMergeWarnings } from "./merge-warnings.ts";
 import { createRunNamer } from "./names/run-names.ts";
@@ -35,6 +37,9 @@ export function listRunNotes(result: Result): Note[] {
   const { rows, skipped, choices = {}, typedNotes = [] } = result;
   const rowName = createRunNamer(result);
   const excluded = Object.values(choices).flatMap((choice) => choice.rows.map((it) => it.failure));
+  const listTexts = (own: readonly Row[], kind: NoteKind) =>
+    listNotesOfKind(own, kind).map((note) => formatNoteWithFix(note, findMeasuredBy(result)));
+  const explainHeldUpClients = (row: Row) => listTexts([row], "bottleneck")[0];
   const hasShortRunNote = typedNotes.some(({ kind }) => kind === "short-run");
   const byKind: readonly (readonly [NoteKind, readonly string[]])[] = [
     ["partial", warnOfPartialRuns(result, rowName)],
@@ -62,12 +67,12 @@ export function listRunNotes(result: Result): Note[] {
     ["short-run", hasShortRunNote ? [] : warnOfShortRuns(result)],
     ["short-run", warnOfTooFewFlushes(result)],
     ["unsteady", warnOfUnsteadyRuns(result, rowName)],
-    ["workload", listNotesOfKind(rows, "workload").map(getNoteText)],
+    ["workload", listTexts(rows, "workload")],
     ["machine", listMergeWarnings(result)],
     ["method", rows.flatMap(warnOfIgnoredOptions)],
     ["method", describePassedChecks(result)],
     ...STORE_NOTE_KINDS.map((kind) => {
-      const texts = describeStores(result, (row) => listNotesOfKind([row], kind).map(getNoteText));
+      const texts = describeStores(result, (row) => listTexts([row], kind));
       return [kind, texts] as const;
     }),
   ];
@@ -117,10 +122,6 @@ function describeRuns(
       others.length === 0 ? "" : ` and ${formatCountWithNoun(others.length, "other run")}`;
     return `${opening} ${rowName(row!)}${more}: ${explain(row!)}.`;
   });
-}
-
-function explainHeldUpClients(row: Row): string | undefined {
-  return listNotesOfKind([row], "bottleneck")[0]?.text;
 }
 
 function explainInvalidRun({ loop }: Row): string | undefined {
@@ -220,12 +221,16 @@ function warnOfDifferentWork({ rows }: Result): string[] {
 }
 
 /** A table omits lost writes if there are none, so an unchecked run would look like a clean one. */
-function warnOfUncheckedRuns({ rows }: Result): string[] {
+function warnOfUncheckedRuns(result: Result): string[] {
+  const { rows } = result;
   const notes = listNotesOfKind(rows, "unchecked");
   const count = notes.length;
   if (count === 0) return [];
   const runs = `${formatCount(count)} of ${formatCount(rows.length)} runs`;
-  return [`In ${runs}, ${notes[0]!.text}. To check them, run without --agents and load.cores.`];
+  const by = findMeasuredBy(result);
+  const causes = [nameSetting(by, "agents"), nameSetting(by, "cores")].filter(Boolean);
+  const fix = causes.length === 0 ? "" : ` To check them, run without ${causes.join(" and ")}.`;
+  return [`In ${runs}, ${notes[0]!.text}.${fix}`];
 }
 
 /** Warns of saturated load generators, with their number in each run, as in "2 of 2". */

@@ -18,11 +18,7 @@ import {
   SETTLED_OPS_PER_SEC,
   TOTAL_CPU,
 } from "../../../reports/analysis/metrics/metrics.ts";
-import {
-  findGroupProblem,
-  listFixes,
-  summarizeProblems,
-} from "../../../reports/analysis/problems.ts";
+import { findGroupProblem, summarizeProblems } from "../../../reports/analysis/problems.ts";
 import { computeStaleShare } from "../../../reports/analysis/quorum/quorums.ts";
 import { findUnreclaimed, hidesDebt } from "../../../reports/analysis/unreclaimed.ts";
 import {
@@ -42,6 +38,7 @@ import {
   formatRate,
 } from "../../../reports/format.ts";
 import type { Row } from "../../../reports/model/result.ts";
+import { listFixes } from "../../../reports/text/advice.ts";
 import { isTooShort } from "../../../reports/text/core-scaling.ts";
 import { formatDriverShare } from "../../../reports/text/driver-share-text.ts";
 import { toSingleLine } from "../../../reports/text/layout/plain-text.ts";
@@ -228,7 +225,7 @@ export function formatProblems(group: Group): TextLine[] {
   const problems = summarizeProblems(group, listShownMetrics(group.rows, METRICS));
   if (problems.length === 0) return [];
   const text = labelRemark(group, labelProblems(problems, "unusable: "));
-  const fixes = listFixes(problems).map((fix) => `    ${fix}`);
+  const fixes = listFixes(problems, group.subject.measuredBy).map((fix) => `    ${fix}`);
   return [text, ...fixes].map((line) => withStyle("yellow", line));
 }
 

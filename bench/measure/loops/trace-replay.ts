@@ -140,14 +140,14 @@ export class TraceReplay implements Dispatch {
 
   /** Notes for the row on what was sent so far. */
   listNotes(): Note[] {
-    const { clients } = this.#options;
     const isLimited = this.#clientWaits > CLIENT_WAIT_SHARE_MAX * this.#sentOperations;
     const limited =
-      `more than ${100 * CLIENT_WAIT_SHARE_MAX} % of the operations waited for a free client, ` +
-      `which counts in their response time; unless the store is overloaded, use more than ` +
-      `--clients ${clients}`;
-    const notes = [...this.#describeExpiries(), ...(isLimited ? [limited] : [])];
-    return notes.map((note) => createNote("workload", `trace: ${note}`));
+      `trace: more than ${100 * CLIENT_WAIT_SHARE_MAX} % of the operations waited for a free ` +
+      "client, which counts in their response time";
+    return [
+      ...this.#describeExpiries().map((note) => createNote("workload", `trace: ${note}`)),
+      ...(isLimited ? [createNote("workload", limited, "more-clients")] : []),
+    ];
   }
 
   #describeExpiries(): string[] {

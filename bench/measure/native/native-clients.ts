@@ -47,7 +47,6 @@ const SATURATED_SHARE = 0.85;
 
 const SLOW_GENERATOR =
   "the load generator took over a fifth of the clients' time, so the engine is faster than shown";
-const MORE_GENERATORS = "; use fewer --clients, or add generators with --cores";
 const ORDER_NOTE = createNote(
   "bottleneck",
   "the clients spent over a fifth of their time waiting for earlier operations on the same keys, " +
@@ -271,7 +270,7 @@ export class NativeClients implements Disposable {
     const isFillbatch =
       workload instanceof DbBenchWorkload && workload.benchmark.shape === "batches";
     const canAdd = this.#pool.mode === Mode.threads && !isFillbatch && !(nativeScan ?? sliceNs);
-    return createNote("bottleneck", canAdd ? SLOW_GENERATOR + MORE_GENERATORS : SLOW_GENERATOR);
+    return createNote("bottleneck", SLOW_GENERATOR, canAdd ? "more-generators" : undefined);
   }
 
   #readCounters() {

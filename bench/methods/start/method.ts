@@ -233,7 +233,7 @@ async function measurePlan(
   const levels = await measureGrid(grid, scheduler, session, dataParent);
   if (levels.rows.length > 0) {
     const environment = scheduler.environment!;
-    const rest = { argv: [], config: {}, skipped: [], startedAtMs: 0, partial: true };
+    const rest = { argv: ["start"], config: {}, skipped: [], startedAtMs: 0, partial: true };
     options.onGrid?.(makeResult({ ...identity, ...rest, environment, rows: levels.rows }));
   }
   const outcomes: ComparisonOutcome[] = [];

@@ -79,7 +79,6 @@ function warnOfMemtables(row: Row): Note[] {
   const budgetBytes = memtableBytes + blockBytes;
   if (!(budgetBytes > Number(row.cacheBytes))) return [];
   const [budget, cache] = [budgetBytes, row.cacheBytes].map(formatBytes);
-  const fix = "lower write_buffer_size or raise --cache";
-  const text = `its memtables and block cache have ${budget}, not the cache of ${cache}; ${fix}`;
-  return [createNote("memory-budget", text)];
+  const text = `its memtables and block cache have ${budget}, not the cache of ${cache}`;
+  return [createNote("memory-budget", text, "more-cache")];
 }

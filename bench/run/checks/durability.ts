@@ -177,7 +177,7 @@ async function suggestLevel(run: PlannedRun, dir: string, signal: AbortSignal): 
       return `; it ${kept} at durability ${durability}, so compare it at that level`;
   }
   const isVolatile = supports.durability.includes("memory");
-  return isVolatile ? "; --durability memory compares it without that promise" : "";
+  return isVolatile ? "; durability memory compares it without that promise" : "";
 }
 
 async function runLevelCases(

@@ -177,8 +177,7 @@ const PADDING_SHARE_MIN = 0.15;
 function warnOfPadding({ workload }: PlannedRun, { paddingShare = 0 }: Workload): Note[] {
   if (workload.keyShape !== undefined || paddingShare < PADDING_SHARE_MIN) return [];
   const problem = `${Math.round(100 * paddingShare)} % of each record is padding in its key`;
-  const fix = "for keys like hashes or timestamps, use --key-shape random or rising";
-  return [createNote("workload", `${problem}, which compresses to nothing; ${fix}`)];
+  return [createNote("workload", `${problem}, which compresses to nothing`, "key-shape")];
 }
 
 function getRecovery(target: RunTarget): Pick<Row, "recovery"> {

@@ -60,13 +60,18 @@ export interface Note {
   readonly kind: string;
   readonly weight: number;
   readonly text: string;
+  /** A `NoteFix`, or one that a later release has added. */
+  readonly fix?: string | undefined;
 }
+
+/** Advice that names a setting. Reports word it for the command that was run (text/advice.ts). */
+export type NoteFix = "key-shape" | "more-cache" | "more-clients" | "more-generators";
 
 /** A plain text is a note of the kind `description`. */
 export type RowNote = Note | string;
 
-export function createNote(kind: NoteKind, text: string): Note {
-  return { kind, weight: WEIGHTS[kind], text };
+export function createNote(kind: NoteKind, text: string, fix?: NoteFix): Note {
+  return { kind, weight: WEIGHTS[kind], text, ...(fix && { fix }) };
 }
 
 /** Sorts the heaviest notes first. Among equal weights, the order of the kinds above decides. */

@@ -22,6 +22,8 @@ export const noteSchema = z.object({
   /** How much it can change the answer: from 0, not at all, to 4, unfair or unsafe. */
   weight: z.int().nonnegative(),
   text: z.string(),
+  /** Names the advice that reports add to the text, such as `more-clients`. */
+  fix: z.string().optional(),
 });
 
 export type Store = z.infer<typeof storeSchema>;

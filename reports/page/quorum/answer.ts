@@ -140,6 +140,7 @@ function renderAnswerBody(
   const isList = answer !== undefined && isAnswerList(answer);
   const lines = candidates.map(({ line }) => line);
   const rows = lines.flatMap((line) => line.rows);
+  const closedLoop = lines[0] && describeClosedLoop(rows, lines[0].subject.measuredBy);
   const leader = answer === undefined ? (headline?.leader ?? findFreshLeader(lines)) : undefined;
   const details = leader ? [describeFreshLeader(leader, lines)] : isList ? [] : stored;
   // Screen readers need a level between the title of the page and that of the chart.
@@ -158,7 +159,7 @@ ${renderOverviewTable(candidates, headline)}</div>`;
   const markup = html`${headline && renderHeadline(sentence, headline.tiles, beside)}
 ${isList ? renderLines("reasons", stored) : undefined}
 ${required && html`<p class="required">${required}${describeRate(result!)}</p>`}
-${grid === undefined ? [overview, renderNote(describeClosedLoop(rows))] : [grid, panel]}
+${grid === undefined ? [overview, renderNote(closedLoop)] : [grid, panel]}
 ${renderDetails(details, answer?.others ?? [])}`;
   return { markup, charts: chart === undefined ? [] : [chart] };
 }

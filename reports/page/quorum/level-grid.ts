@@ -1,6 +1,7 @@
 // The grids of engines by consistency levels, which follow the answer of a report about clusters.
 
 import type { Group } from "../../analysis/groups.ts";
+import type { MeasuredBy } from "../../analysis/measured-by.ts";
 import { formatMetric, OPS_PER_SEC, readMedian } from "../../analysis/metrics/metrics.ts";
 import { SPEED_METRICS } from "../../analysis/problems.ts";
 import { describeClient, type QuorumCandidate } from "../../analysis/quorum/candidates.ts";
@@ -8,6 +9,7 @@ import { computeStaleShare } from "../../analysis/quorum/quorums.ts";
 import { findDoubtfulLeads, type SetVerdict } from "../../analysis/verdict.ts";
 import { formatCountWithNoun, formatNanoseconds, formatRate } from "../../format.ts";
 import type { Row } from "../../model/result.ts";
+import { advise } from "../../text/advice.ts";
 import { describeOperationMix, labelWorkload } from "../../text/names/workload-names.ts";
 import {
   describeGridEngines,
@@ -54,12 +56,14 @@ export function renderLevelGrids(
       renderCell(group, byRow.get(group.rows[0]), marks.get(group)),
     );
   });
-  const rows = grids.flatMap(listGridGroups).flatMap((group) => group.rows);
+  const groups = grids.flatMap(listGridGroups);
+  const rows = groups.flatMap((group) => group.rows);
+  const by = groups[0]!.subject.measuredBy;
   const legend = [
     rows.length > 0 && describeGridRuns(grids),
     "A stale read missed a write that was acknowledged before the read began.",
-    explainLostUpdates(rows),
-    describeClosedLoop(rows),
+    explainLostUpdates(rows, by),
+    describeClosedLoop(rows, by),
     showsOverload(rows) && "An overloaded cluster did not sustain the rate.",
     hasAdvice &&
       grids.some(({ lines }) => lines.length > 1) &&
@@ -71,14 +75,17 @@ ${renderNote(legend.filter(Boolean).join(" "))}</div>`;
   return { markup, charts: charts.flat() };
 }
 
-export function describeClosedLoop(rows: readonly Row[]): string | undefined {
+export function describeClosedLoop(rows: readonly Row[], by: MeasuredBy): string | undefined {
   const closed = rows.filter((row) => row.loop.kind === "closed" && showsThroughput([row]));
   const counts = [...new Set(closed.map(({ concurrency }) => concurrency))];
   if (counts.length === 0) return undefined;
   const clients = counts.length === 1 ? formatCountWithNoun(counts[0]!, "client") : "clients";
+  const fix = advise(by, (name) => {
+    return ` To find that, raise ${name("rate")} until the cluster is overloaded.`;
+  });
   return (
     `The throughput is the rate of ${clients} that wait${counts.join() === "1" ? "s" : ""} for ` +
-    "each response, not the capacity. To find that, raise --rate until the cluster is overloaded."
+    `each response, not the capacity.${fix}`
   );
 }
 

@@ -287,7 +287,7 @@ export function renderQuorumSection(
 Stale reads are pooled, and their range spans the 95 % confidence intervals. A read is stale if it
 missed a write that was acknowledged before the read began.</p>
 ${renderCostTable(candidates)}
-${[explainLostUpdates(rows), describeCostProfiles(rows)].map(renderNote)}
+${[explainLostUpdates(rows, lines[0]!.subject.measuredBy), describeCostProfiles(rows)].map(renderNote)}
 </div>${renderStalenessTable(candidates)}${chartMarkup}`;
   const panel = renderPanel("all-settings", "All settings", "latencies and staleness", markup);
   return { markup: isFolded ? panel : markup, charts: chart === undefined ? [] : [chart] };
@@ -353,7 +353,7 @@ function renderCostTable(candidates: readonly QuorumCandidate[]): Markup {
     const { line } = candidate;
     const first = getFirstRow(line);
     const cells = settings.map(({ text }) => text(first));
-    const problems = renderProblemNote({ rows: line.rows, failed: [] }, SPEED_METRICS);
+    const problems = renderProblemNote({ ...line, failed: [] }, SPEED_METRICS);
     const notes = html`${renderFailures(line)}${problems}`;
     if (line.rows.length === 0) {
       const colspan = metricNames.length + after.length;

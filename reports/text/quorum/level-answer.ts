@@ -32,6 +32,7 @@ import {
 } from "../../format.ts";
 import type { Row } from "../../model/result.ts";
 import { getEngineLabel } from "../../stored/rows.ts";
+import { nameSetting } from "../advice.ts";
 import { EQUIVALENT, formatInterval, WITHIN_MODEL_ERROR } from "../comparison-text.ts";
 import { isExternalDatabase } from "../names/store-names.ts";
 import { labelWorkload } from "../names/workload-names.ts";
@@ -120,7 +121,11 @@ function selectLevels(all: readonly string[], lines: readonly GridLine[]): strin
   return levels.filter((_, i) => guarantees.indexOf(guarantees[i]!) === i);
 }
 
-const NO_VERDICT = `a verdict needs --repeat ${RANKING_RUNS_MIN}`;
+function explainMissingVerdict({ cells }: GridLine): string {
+  const { measuredBy } = [...cells.values()][0]!.subject;
+  const repeat = nameSetting(measuredBy, "repeat", RANKING_RUNS_MIN);
+  return `a verdict needs ${repeat ?? `${RANKING_RUNS_MIN} runs`}`;
+}
 
 type LineComparison = Comparison & { readonly line: GridLine };
 
@@ -134,9 +139,10 @@ function describeCost(from: string, all: readonly LineComparison[], hasSets: boo
   const mean = formatDigits(geometricMean(ratios));
   const cause = hasSets ? "conditions" : nameLines(all.map(({ line }) => line));
   if (!Number.isFinite(interval[1])) {
+    const need = explainMissingVerdict(all[0]!.line);
     if (new Set(ratios.map(formatDigits)).size === 1)
-      return `took ${mean} times as long as ${from} (${NO_VERDICT})`;
-    return `took ${range} times as long as ${from} (depending on the ${cause}; ${NO_VERDICT})`;
+      return `took ${mean} times as long as ${from} (${need})`;
+    return `took ${range} times as long as ${from} (depending on the ${cause}; ${need})`;
   }
   const open = all.filter(({ verdict }) => verdict === "inconclusive");
   if (Math.max(...lows!) <= Math.min(...highs!)) {
@@ -265,7 +271,7 @@ function describeNetwork(rows: readonly Row[]): string[] {
     if (target === "process") {
       return [
         "These nodes share one thread and have no network. " +
-          "`quorum --target processes` gives them one, and `--wan` a real distance.",
+          "`quorum --target processes` gives them one, and `quorum --wan` a real distance.",
       ];
     }
     if (target !== "processes") return [];

@@ -1,10 +1,12 @@
 // Warnings about the reliability of a cluster's measured staleness, shared by the terminal output,
 // the JSON output and the report.
 
+import type { MeasuredBy } from "../../analysis/measured-by.ts";
 import { findQuorumOverlap } from "../../analysis/quorum/acknowledgements.ts";
 import { isFarFromPrediction } from "../../analysis/quorum/candidates.ts";
 import { formatCount, formatDigits, formatDuration } from "../../format.ts";
 import type { Row } from "../../model/result.ts";
+import { advise } from "../advice.ts";
 import { warnOfUnreachableNodes } from "./unreachable-nodes.ts";
 
 /**
@@ -24,39 +26,40 @@ export function isTooShort({ elapsedNs, staleness }: Row): boolean {
   return elapsedNs / 1e6 < ROUND_TRIPS_MIN * 2 * (staleness?.oneWayMs ?? 0);
 }
 
-/** Returns the distinct warnings for cluster runs. Warnings about the topology come first. */
+/** Returns the distinct warnings of `quorum`. Warnings about the topology come first. */
 export function listQuorumWarnings(runs: readonly NamedRow[]): string[] {
   const unreachable = warnOfUnreachableNodes(runs.map(({ row }) => row));
+  const staleness = warnOfStaleness(runs, { command: "quorum" });
   const paced = describePacedRuns(runs);
-  return [...unreachable, ...warnOfStaleness(runs), ...(paced === undefined ? [] : [paced])];
+  return [...unreachable, ...staleness, ...(paced === undefined ? [] : [paced])];
 }
 
-export function warnOfStaleness(runs: readonly NamedRow[]): string[] {
+export function warnOfStaleness(runs: readonly NamedRow[], by: MeasuredBy): string[] {
   const checked = runs.filter(
     ({ row }) => row.cluster !== undefined && row.staleness !== undefined,
   );
   const warnings = [
-    ...checked.flatMap(({ row }) => [warnOfZeroDistance(row), warnOfMissingClients(row)]),
+    ...checked.flatMap(({ row }) => [warnOfZeroDistance(row, by), warnOfMissingClients(row, by)]),
     ...checked.map(warnOfPrediction),
-    warnOfShortRuns(checked),
+    warnOfShortRuns(checked, by),
   ];
   return [...new Set(warnings.filter((warning) => warning !== undefined))];
 }
 
-function warnOfZeroDistance({ cluster, target }: Row): string | undefined {
+function warnOfZeroDistance({ cluster, target }: Row, by: MeasuredBy): string | undefined {
   // An existing cluster has real latencies between its data centres.
   if (target !== "sim" && target !== "processes") return undefined;
   if (cluster!.centres === undefined || cluster!.wanMs !== undefined) return undefined;
-  const fix =
-    "Set the one-way latency with --wan, such as --wan 40ms (cluster.wan in an experiment).";
-  return `The data centres are 0 ms apart, so latency and staleness are underestimated. ${fix}`;
+  const fix = advise(by, (name) => ` Set the one-way latency, as in ${name("wan", "40ms")}.`);
+  return `The data centres are 0 ms apart, so latency and staleness are underestimated.${fix}`;
 }
 
-function warnOfMissingClients({ cluster }: Row): string | undefined {
+function warnOfMissingClients({ cluster }: Row, by: MeasuredBy): string | undefined {
   const empty = Object.entries(cluster!.clients ?? {}).filter(([, clients]) => clients === 0);
   if (empty.length === 0) return undefined;
   const names = empty.map(([dc]) => dc).join(", ");
-  return `There are no clients in ${names}, so reads there were not measured. Increase --clients.`;
+  const fix = advise(by, (name) => ` Increase ${name("clients")}.`);
+  return `There are no clients in ${names}, so reads there were not measured.${fix}`;
 }
 
 function warnOfPrediction({ name, row }: NamedRow): string | undefined {
@@ -71,7 +74,7 @@ function warnOfPrediction({ name, row }: NamedRow): string | undefined {
   );
 }
 
-function warnOfShortRuns(runs: readonly NamedRow[]): string | undefined {
+function warnOfShortRuns(runs: readonly NamedRow[], by: MeasuredBy): string | undefined {
   const short = runs.filter(({ row }) => {
     return (
       isTooShort(row) && row.staleness!.pacedRun === undefined && findQuorumOverlap(row) !== "yes"
@@ -79,10 +82,13 @@ function warnOfShortRuns(runs: readonly NamedRow[]): string | undefined {
   });
   if (short.length === 0) return undefined;
   const names = [...new Set(short.map(({ name }) => name))].join(", ");
+  const fix = advise(
+    by,
+    (name) => ` Set ${name("think-time")}, or increase ${name("operations")}.`,
+  );
   return (
     `The runs of ${names} lasted fewer than ${ROUND_TRIPS_MIN} round trips between distant ` +
-    "replicas, so their staleness is underestimated. Set load.thinkTime, or increase " +
-    "workload.operations."
+    `replicas, so their staleness is underestimated.${fix}`
   );
 }
 

@@ -109,7 +109,7 @@ export function warnOfUnusedAccess(workload: ComparedWorkload): string[] {
   if (workload.conditions === undefined || workload.trace !== undefined) return [];
   if (ACCESS_SETTING_NAMES.every((name) => workload[name] === undefined)) return [];
   const names = createSample(workload, 1).kinds.map((kind) => OPERATION_NAMES[kind]);
-  return describeUnusedSettings(workload.conditions, names);
+  return describeUnusedSettings(workload.conditions, names, { command: "choose" });
 }
 
 export function hasWrites(kinds: readonly OperationKind[]): boolean {

@@ -67,7 +67,7 @@ test("an engine whose settings make it lose writes in a kill is unusable at os",
   expect((await measure("sound", changes, "os")).verdicts).toEqual(["passed", "passed"]);
   const { verdicts, text } = await measure("buffered", changes, "os", ", memoryBytes: 1000000");
   expect(verdicts).toEqual(["failed", "failed"]);
-  expect(text).toContain("--durability memory compares it without that promise");
+  expect(text).toContain("; durability memory compares it without that promise");
 }, 120_000);
 
 test("an engine that is excluded at os is told the level that it keeps", async () => {
