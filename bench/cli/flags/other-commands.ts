@@ -1,6 +1,12 @@
 // Advice for a flag that one measuring command has and another lacks. The reasons are in
 // docs/reference/features.md.
 
+import {
+  ADVISED_SETTINGS,
+  type AdvisedSetting,
+  nameSetting,
+} from "../../../reports/text/advice.ts";
+
 const IN_EXPERIMENT = "use an experiment file (docs/reference/experiments.md)";
 const ENGINES = "use `ringbench engines`";
 const FIXED_PLAN = "interrupt it instead; the same command with the same --out resumes it";
@@ -51,5 +57,15 @@ const ADVICE: Readonly<Record<string, Readonly<Record<string, string>>>> = {
 
 export function explainFlagOfOtherCommand(command: string, flag: string): string | undefined {
   const all = Object.entries(ADVICE[command] ?? {});
-  return all.find(([flags]) => flags.split(" ").includes(flag.split("=")[0]!))?.[1];
+  const name = flag.split("=")[0]!;
+  const advice = all.find(([flags]) => flags.split(" ").includes(name))?.[1];
+  return advice ?? (command === "run" ? suggestExperimentKey(name) : undefined);
+}
+
+/** The reports of earlier releases advise flags that `run` takes only as keys. */
+function suggestExperimentKey(flag: string): string | undefined {
+  const settings = Object.keys(ADVISED_SETTINGS) as AdvisedSetting[];
+  const setting = settings.find((each) => `--${each}` === flag);
+  const key = setting && nameSetting({ command: "run" }, setting);
+  return key && `set \`${key}\` in the experiment file, or \`${setting}\` in a saved command`;
 }

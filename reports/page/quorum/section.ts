@@ -281,13 +281,14 @@ export function renderQuorumSection(
         each.text !== undefined,
     )
     .map(({ describeShared, text }) => describeShared?.(text) ?? text);
+  const lostUpdates = lines[0] && explainLostUpdates(rows, lines[0].subject.measuredBy);
   const markup = html`<div id="quorums">
 <p class="conditions">The same ${where}: ${shared.join(" · ")}</p>
 <p class="legend-text">Each cell shows the median over the runs, with the min–max range below it.
 Stale reads are pooled, and their range spans the 95 % confidence intervals. A read is stale if it
 missed a write that was acknowledged before the read began.</p>
 ${renderCostTable(candidates)}
-${[explainLostUpdates(rows, lines[0]!.subject.measuredBy), describeCostProfiles(rows)].map(renderNote)}
+${[lostUpdates, describeCostProfiles(rows)].map(renderNote)}
 </div>${renderStalenessTable(candidates)}${chartMarkup}`;
   const panel = renderPanel("all-settings", "All settings", "latencies and staleness", markup);
   return { markup: isFolded ? panel : markup, charts: chart === undefined ? [] : [chart] };

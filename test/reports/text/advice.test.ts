@@ -1,6 +1,7 @@
 // Tests that advice can be followed: the command that was run accepts each flag and each key that
 // its answer, notes or report suggest, and each suggested command parses.
 
+import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
 import type { Command } from "commander";
@@ -19,12 +20,13 @@ import {
 } from "../../../reports/text/advice.ts";
 import { listNotes } from "../../../reports/text/notes.ts";
 import { newDir } from "../../bench/cli/new-dir.ts";
-import { RELEASES, unpackRelease } from "../../promises/releases.ts";
+import { inProcessCli } from "../../bench/cli/run-cli.ts";
 import { makeResult, makeRow } from "../fixture.ts";
-import { makeQuorumResult, makeStartResult } from "../quorum-fixture.ts";
+import { makeQuorumResult } from "../quorum-fixture.ts";
 import { sliceBetween } from "../slice-between.ts";
 
 const ROOT = path.join(import.meta.dirname, "../../..");
+const PROMISES = path.join(ROOT, "test/promises");
 const MEASURING = ["engines", "choose", "start", "quorum", "ycsb", "run"] as const;
 
 /** Returns the flags that the parser of a command does not know. It runs nothing. */
@@ -38,6 +40,8 @@ async function listUnknownFlags(name: string, args: readonly string[]): Promise<
   });
 }
 
+const EXPERIMENT_SCHEMA = experimentJsonSchema();
+
 function isExperimentKey(key: string): boolean {
   const has = (schema: unknown, names: readonly string[]): boolean => {
     if (names.length === 0) return true;
@@ -46,7 +50,7 @@ function isExperimentKey(key: string): boolean {
     if (Object.hasOwn(properties, names[0]!)) return has(properties[names[0]!], names.slice(1));
     return Object.values(others).some((inner) => has(inner, names));
   };
-  return has(experimentJsonSchema(), key.split("."));
+  return has(EXPERIMENT_SCHEMA, key.split("."));
 }
 
 const FLAG = /(?<![\w-])--[a-z][a-z-]*/g;
@@ -88,23 +92,19 @@ describe("the outputs of a result", () => {
     return text;
   }
 
-  test.each(RELEASES)(
-    "suggest only what its command takes, in release $commit",
-    async (release) => {
-      const dir = newDir();
-      unpackRelease(release, dir);
-      const files = fs.globSync(path.join(dir, "results/*/result.json"));
-      expect(files).not.toEqual([]);
-      for (const file of files) await expectAccepted(parseResult(fs.readFileSync(file, "utf8")));
-    },
-  );
+  const archives = fs.globSync(["releases/*.tar.gz", "method-2.tar.gz"], { cwd: PROMISES }).sort();
+
+  test.each(archives)("suggest only what its command takes, in %s", async (archive) => {
+    const dir = newDir();
+    execFileSync("tar", ["-xzf", path.join(PROMISES, archive), "-C", dir]);
+    const files = fs.globSync("**/result.json", { cwd: dir });
+    expect(files).not.toEqual([]);
+    for (const file of files)
+      await expectAccepted(parseResult(fs.readFileSync(path.join(dir, file), "utf8")));
+  });
 
   const padded = createNote("workload", "the keys are padded", "key-shape");
-  const rows = [
-    ...makeStartResult().rows,
-    ...makeQuorumResult(1).rows,
-    addNotes(makeRow(), [padded]),
-  ];
+  const rows = [...makeQuorumResult(1).rows, addNotes(makeRow(), [padded])];
 
   test.each([
     ["engines", "engines", "raise --rate until", "use --key-shape random"],
@@ -117,6 +117,11 @@ describe("the outputs of a result", () => {
     const text = await expectAccepted(makeResult(rows, { kind, command: ["ringbench", command] }));
     for (const phrase of phrases) expect(text).toContain(phrase);
   });
+});
+
+test("run refuses --rate with the key that it takes instead", async () => {
+  const { exit, err } = await inProcessCli("run", "missing.yaml", "--rate", "5k");
+  expect([exit, err]).toEqual([64, expect.stringContaining("set `load.rate` in the experiment")]);
 });
 
 test("a saved start is not taken for choose or engines", () => {

@@ -1,7 +1,6 @@
 // The files that `ringbench new gate` generates. They form a separate package inside the
 // repository, so that the repository's package.json, lock file and Node version stay unchanged.
 
-import { spawnSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
 import type { Format } from "../../../../reports/external/formats.ts";
@@ -12,6 +11,7 @@ import {
   readGoModule,
 } from "../../../drivers/go-recipe.ts";
 import { findOwnEngine, type OwnEngine } from "../../../drivers/own-engine.ts";
+import { tryGit } from "../../../methods/gate/checkout/git.ts";
 import { UsageError } from "../../../system/usage.ts";
 import { findBenchmarks } from "./benchmarks.ts";
 import { GATE_DIR, type Repository, readRepository, type Toolchain } from "./repository.ts";
@@ -153,7 +153,7 @@ export function createGateStarter(dir: string, flags: GateStarterFlags, tarball:
 function needsIgnoreFile(dir: string): boolean {
   const lstat = (name: string) => fs.lstatSync(path.join(dir, name), { throwIfNoEntry: false });
   if (lstat("results")?.isDirectory() === false || lstat(RESULTS_IGNORE_FILE.path)) return false;
-  const succeeds = (...args: string[]) => spawnSync("git", args, { cwd: dir }).status === 0;
+  const succeeds = (...args: string[]) => tryGit("-C", dir, ...args) !== undefined;
   return (
     !succeeds("check-ignore", "--quiet", RESULTS_IGNORE_FILE.path) &&
     !succeeds("ls-files", "--error-unmatch", "results")
