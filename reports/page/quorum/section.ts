@@ -275,13 +275,14 @@ export function renderQuorumSection(
         each.text !== undefined,
     )
     .map(({ describeShared, text }) => describeShared?.(text) ?? text);
+  const lostUpdates = lines[0] && explainLostUpdates(rows, lines[0].subject.measuredBy);
   const markup = html`<div id="quorums">
 <p class="conditions">The same ${where}: ${shared.join(" · ")}</p>
 <p class="legend-text">Each cell shows the median over the runs, with the min–max range below it.
 Stale reads are pooled, and their range spans the 95 % confidence intervals. Losses are totals.
 A read is stale if it missed a write that was acknowledged before the read began.</p>
 ${renderCostTable(candidates)}
-${[explainLostUpdates(rows), describeCostProfiles(rows)].map(renderNote)}
+${[lostUpdates, describeCostProfiles(rows)].map(renderNote)}
 </div>${renderStalenessTable(candidates)}${chartMarkup}`;
   const panel = renderPanel("all-settings", "All settings", "latencies and staleness", markup);
   return { markup: isFolded ? panel : markup, charts: chart === undefined ? [] : [chart] };
@@ -352,7 +353,7 @@ function renderCostTable(candidates: readonly QuorumCandidate[]): Markup {
     const { line } = candidate;
     const first = getFirstRow(line);
     const cells = settings.map(({ text }) => text(first));
-    const problems = renderProblemNote({ rows: line.rows, failed: [] }, SPEED_METRICS);
+    const problems = renderProblemNote({ ...line, failed: [] }, SPEED_METRICS);
     const notes = html`${renderFailures(line)}${problems}`;
     if (line.rows.length === 0) {
       const colspan = metricNames.length + after.length;

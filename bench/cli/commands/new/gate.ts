@@ -11,6 +11,7 @@ import {
   readGoModule,
 } from "../../../drivers/go-recipe.ts";
 import { findOwnEngine, type OwnEngine } from "../../../drivers/own-engine.ts";
+import { tryGit } from "../../../methods/gate/checkout/git.ts";
 import { UsageError } from "../../../system/usage.ts";
 import { findBenchmarks } from "./benchmarks.ts";
 import { GATE_DIR, type Repository, readRepository, type Toolchain } from "./repository.ts";
@@ -44,6 +45,13 @@ const NPM_SETTINGS_FILE: StarterFile = {
   path: `${GATE_DIR}/.npmrc`,
   about: "leaves out ringbench's native engines, which this gate does not use",
   content: "omit=optional\n",
+};
+
+/** The gate runs in the root folder, whose .gitignore belongs to the user. */
+const RESULTS_IGNORE_FILE: StarterFile = {
+  path: "results/.gitignore",
+  about: "ignores the reports and the temporary data of ringbench",
+  content: "*\n!.gitignore\n",
 };
 
 const BENCHMARK_STEP = [
@@ -102,6 +110,8 @@ export function createGateStarter(dir: string, flags: GateStarterFlags, tarball:
   const scripts = { gate: "sh gate.sh", ringbench: "cd .. && ringbench" };
   const setup = formatSetupSteps(repository, plan);
   const baseFlag = plan.localBase === undefined ? "" : ` -- --base ${plan.localBase}`;
+  const ignoreFiles = needsIgnoreFile(dir) ? [RESULTS_IGNORE_FILE] : [];
+  const outside = [WORKFLOW, ...ignoreFiles.map((file) => file.path)].map((file) => `../${file}`);
   const files = [
     ...plan.files,
     {
@@ -114,6 +124,7 @@ export function createGateStarter(dir: string, flags: GateStarterFlags, tarball:
       tarball,
     ),
     ...(repository.files.includes("go.mod") ? [GO_MODULE_FILE] : []),
+    ...ignoreFiles,
     {
       path: WORKFLOW,
       about: "runs the gate for each pull request on GitHub",
@@ -130,12 +141,23 @@ export function createGateStarter(dir: string, flags: GateStarterFlags, tarball:
       }),
     ),
     // `git add` is needed because the gate uses git to detect that the adapter is new.
-    steps: ["npm install", `git add . ../${WORKFLOW}`, `npm run gate${baseFlag}`],
+    steps: ["npm install", `git add . ${outside.join(" ")}`, `npm run gate${baseFlag}`],
     notes: [
       ...plan.notes,
       "Commit these files with the package-lock.json that `npm install` writes.",
     ],
   };
+}
+
+/** Returns false if results/ is ignored already, or is the project's own. */
+function needsIgnoreFile(dir: string): boolean {
+  const lstat = (name: string) => fs.lstatSync(path.join(dir, name), { throwIfNoEntry: false });
+  if (lstat("results")?.isDirectory() === false || lstat(RESULTS_IGNORE_FILE.path)) return false;
+  const succeeds = (...args: string[]) => tryGit("-C", dir, ...args) !== undefined;
+  return (
+    !succeeds("check-ignore", "--quiet", RESULTS_IGNORE_FILE.path) &&
+    !succeeds("ls-files", "--error-unmatch", "results")
+  );
 }
 
 function checkGateFlags({ command, engine, type, format, resultFile }: GateStarterFlags): void {
