@@ -19,7 +19,6 @@ import {
   readSamples,
 } from "./metrics/metrics.ts";
 import { readShownValue } from "./metrics/summary.ts";
-import { findFarMedianRatio } from "./statistics/median-ratio.ts";
 import { PRACTICAL_SECONDS_MAX } from "./practical-time.ts";
 import { findGroupProblem } from "./problems.ts";
 import {
@@ -28,6 +27,7 @@ import {
   DEFAULT_ERROR_RATE,
   RUNS_NEEDED_MAX,
 } from "./statistics/compare.ts";
+import { findFarMedianRatio } from "./statistics/median-ratio.ts";
 import { poolNoise, type Samples } from "./statistics/noise.ts";
 import { findSweeps } from "./sweeps.ts";
 import { computeSetVerdict, RANKING_RUNS_MIN, type SetVerdict } from "./verdict.ts";
