@@ -60,10 +60,13 @@ export function listNotes(results: readonly Result[], labels: readonly string[] 
 
 const SHOWN_MAX = 3;
 
-/** Returns the notes that the terminal prints without `--verbose`. */
+/**
+ * Returns the notes that the terminal prints without `--verbose`: all that can change the answer,
+ * and others up to SHOWN_MAX in all.
+ */
 export function selectShownNotes(sorted: readonly Note[]): Note[] {
   return sorted.filter(
-    (note, i) => isCritical(note) || (i < SHOWN_MAX && note.weight > Weight.detail),
+    ({ weight }, i) => weight >= Weight.doubt || (i < SHOWN_MAX && weight > Weight.detail),
   );
 }
 

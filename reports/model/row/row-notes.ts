@@ -8,9 +8,9 @@ export const Weight = {
   detail: 1,
   /** It limits where the answer holds. */
   scope: 2,
-  /** It can change which store wins. */
+  /** It can change which store wins, so the note is never hidden. */
   doubt: 3,
-  /** The comparison is unfair or the recommendation unsafe, so the note is never hidden. */
+  /** The comparison is unfair or the recommendation unsafe, so the note stands out. */
   critical: 4,
 } as const;
 
@@ -42,7 +42,7 @@ const WEIGHTS = {
   rival: Weight.doubt,
   driver: Weight.doubt,
   machine: Weight.doubt,
-  skipped: Weight.scope,
+  skipped: Weight.doubt,
   names: Weight.scope,
   binding: Weight.scope,
   simulation: Weight.scope,

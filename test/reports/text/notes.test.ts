@@ -34,7 +34,11 @@ test("the notes of several results begin with their labels", () => {
 
 test.each<[string, NoteKind[], number]>([
   ["at most three", ["failure", "deadline", "machine", "binding", "scope"], 3],
-  ["every critical one", ["failure", "invalid", "durability", "page-cache", "machine"], 4],
+  [
+    "every one that can change the answer",
+    ["failure", "invalid", "durability", "machine", "skipped", "binding"],
+    5,
+  ],
   ["no detail of the method", ["scope", "method"], 1],
 ])("of the notes, the terminal shows %s", (_, kinds, count) => {
   const notes = createNotes(kinds);
@@ -75,5 +79,5 @@ test("settings that no name shows are stated", () => {
 test("the note on a large growth is never hidden", () => {
   const notes = listNotes([makeResult([{ ...makeRow(), growthFactor: 3 }])]);
   const others = ["a", "b", "c"].map((text) => createNote("failure", text));
-  expect(selectShownNotes([...others, ...notes]).at(-1)!.text).toMatch(/^Inserts grew/);
+  expect(selectShownNotes([...others, ...notes])[others.length]!.text).toMatch(/^Inserts grew/);
 });
