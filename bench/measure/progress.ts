@@ -17,6 +17,8 @@ export interface Progress {
   readonly opsPerSec: number;
   /** Set if the nodes are simulated without CPU costs, so that the rate must not be shown. */
   readonly withoutCosts?: true;
+  /** The injected faults that are in effect according to their schedule, such as `n2 down`. */
+  readonly faults?: string;
   /** Additional status text, for metrics that only some kinds of load have. */
   readonly more?: string;
 }
@@ -24,8 +26,8 @@ export interface Progress {
 /** Receives the progress of runs. */
 export interface RunProgress {
   /**
-   * Called at the start of a phase, with a label such as "hashlog workloada", or "hashlog workloada
-   * load" for an untimed load.
+   * Called at the start of a phase, with a label such as "hashlog workloada", or "hashlog
+   * workloada, loading" for an untimed load.
    */
   begin(label: string, timed: boolean): void;
   update(progress: Progress): void;

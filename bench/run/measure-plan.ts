@@ -18,6 +18,7 @@ import type { ExperimentPlan, ExperimentRun, ExperimentTrial } from "../plan/pla
 import { createEmptyRow } from "../targets/empty-row.ts";
 import type { Executor } from "./executor.ts";
 import type { TrialKey } from "./journal/journal.ts";
+import { type LabelRow, type ProgressName, planProgressNames } from "./progress-names.ts";
 import { markFoundKeys } from "./rows/found-keys.ts";
 import type { RunObserver } from "./run-observer.ts";
 import { type Demand, estimateDemand, type Scheduler } from "./scheduler.ts";
@@ -46,7 +47,7 @@ export interface PlanOptions {
   /** Returns the key of a trial in the journal. Default: the indexes of its runs. */
   readonly identify?: (trial: ExperimentTrial) => TrialKey;
   /** Names a row. Default: by the factors and aliases of its run. */
-  readonly label?: (row: Row, run: ExperimentRun, trial: ExperimentTrial) => Row;
+  readonly label?: LabelRow;
   /** Called when a store fails, unless the protocol retries it. */
   readonly onFailure?: (error: Error, trial: ExperimentTrial, observer: RunObserver) => void;
 }
@@ -61,7 +62,10 @@ export async function measurePlan(
   options: PlanOptions,
 ): Promise<PlanOutcome> {
   const failed = new Set<Configuration>();
-  const trials = plan.trials.map((trial) => requestTrial(trial, plan, options, failed));
+  const names = planProgressNames(plan.trials, options.label ?? labelByFactors);
+  const trials = plan.trials.map((trial) => {
+    return requestTrial(trial, plan, options, failed, names.get(trial));
+  });
   const schedule = { planRound: () => trials };
   const { results, failure } = await driveTrials(scheduler, options.execute, schedule);
   const measured = results.flatMap(({ trial: { request }, rows }) => {
@@ -125,10 +129,14 @@ function requestTrial(
   { protocol: { stop } }: ExperimentPlan,
   { identify = identifyByIndexes, label = labelByFactors, onFailure }: PlanOptions,
   failed: Set<Configuration>,
+  shown: ProgressName | undefined,
 ): TrialRequest & { readonly trial: ExperimentTrial } {
   const { runs, rehearsal = [], configuration } = trial;
-  const { settings, factors, search } = configuration;
-  const plain = runs.map(({ factors: _, split: __, search: ___, ...run }) => run);
+  const { settings, search } = configuration;
+  const { factors } = shown ?? configuration;
+  const plain = runs.map(({ factors: _, split: __, search: ___, ...run }) => {
+    return { ...run, ...(shown && { progressName: shown.name }) };
+  });
   return {
     trial,
     planned: { runs: plain, rehearsal },

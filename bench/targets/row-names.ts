@@ -1,5 +1,6 @@
 // Builds the name under which a cluster appears in result rows.
 
+import { formatCountWithNoun } from "../../reports/format.ts";
 import { formatVersionedEngine } from "../../reports/stored/rows.ts";
 import { formatExternalLevels } from "../../reports/stored/store-keys.ts";
 import { listLevels } from "../../reports/text/names/store-names.ts";
@@ -44,18 +45,19 @@ export function describeClusterForRows(
   };
 }
 
-/** Names a store in the progress. Of a cluster's settings, it keeps the size and levels. */
+/**
+ * Names a store in the progress, unless its run has a name. Of a cluster's settings, it keeps the
+ * size and levels, as `quorum` writes them: `lsm (3 nodes, R=1 W=2)`.
+ */
 export function formatProgressName(
   { name, store, cluster }: RunTarget["module"],
   { hasLevels = true } = {},
 ): string {
   if (cluster === undefined || store === undefined) return name + formatExternalLevels(cluster);
-  const engine = formatVersionedEngine(store);
-  const parts = [
-    engine,
-    `x${cluster.nodes}`,
-    `n${cluster.n}`,
-    ...(hasLevels ? listLevels(cluster) : []),
-  ];
-  return withSettings(parts.join(" "), store.settings ?? {});
+  const { nodes, n, r, w, level } = cluster;
+  const isCounted = level === undefined && r !== undefined && w !== undefined;
+  const levels = isCounted ? [`R=${r}`, `W=${w}`] : listLevels(cluster);
+  const quorum = [...(n === nodes ? [] : [`N=${n}`]), ...(hasLevels ? levels : [])].join(" ");
+  const details = [formatCountWithNoun(nodes, "node"), quorum].filter(Boolean).join(", ");
+  return `${withSettings(formatVersionedEngine(store), store.settings ?? {})} (${details})`;
 }

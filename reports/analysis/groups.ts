@@ -323,7 +323,7 @@ export function measuresHarness(subject: Subject): boolean {
  * result.
  */
 export function listReportSubjects(
-  results: readonly Result[],
+  results: readonly Pick<Result, "rows" | "choices">[],
   labels: readonly string[],
 ): Subject[] {
   const getLabels = createKeyLabeller(results);

@@ -51,7 +51,9 @@ export function formatStoreKey(row: Row, { cluster, others }: KeyLabels): string
   return [row.engine, ...cluster, ...others].join(" ");
 }
 
-export function createKeyLabeller(results: readonly Result[]): (row: Row) => KeyLabels {
+export function createKeyLabeller(
+  results: readonly Pick<Result, "rows">[],
+): (row: Row) => KeyLabels {
   const rows = results.flatMap((result) => result.rows);
   const factors = listHiddenFactors(results);
   const labelProfile = labelDifferingProfiles(rows);
@@ -128,7 +130,7 @@ function listSettingLabels(row: Row, factors: readonly string[]): string[] {
 }
 
 /** Names of factors that differ between rows which are otherwise equal. */
-function listHiddenFactors(results: readonly Result[]): string[] {
+function listHiddenFactors(results: readonly Pick<Result, "rows">[]): string[] {
   const hidden = new Set<string>();
   for (const { rows } of results) {
     if (rows.every(({ factors }) => factors === undefined)) continue;

@@ -6,7 +6,7 @@
 // however the process ends.
 
 import { formatComputedValues } from "../../../reports/analysis/metrics/computed.ts";
-import { isAllFailed } from "../../../reports/analysis/metrics/latencies.ts";
+import { isAllFailed, isSingleOperation } from "../../../reports/analysis/metrics/latencies.ts";
 import {
   formatCount,
   formatNanoseconds,
@@ -67,19 +67,27 @@ interface Line {
   /** The completed fraction, 0 to 1; without it, there is no bar. */
   readonly fraction?: number | undefined;
   readonly details?: string;
+  readonly faults?: string | undefined;
+}
+
+interface Phase {
+  readonly name: string;
+  readonly isMeasured: boolean;
+  /** From its last progress report. */
+  faults?: string | undefined;
 }
 
 export class ProgressDisplay {
   readonly #terminal: Terminal;
   readonly #options: DisplayOptions;
   readonly #hasBar: boolean;
-  /** The labels of the phases in progress. */
-  readonly #labels = new Map<number, string>();
+  /** The phases in progress. */
+  readonly #phases = new Map<number, Phase>();
   #shown = { phase: 0, sinceNs: 0 };
   /** From the last progress report, since the states of `--watch` do not have the mark. */
   #withoutCosts = false;
   #runs: number | undefined;
-  #startedRuns = 0;
+  #endedRuns = 0;
   #remainingMs: number | undefined;
   /** The estimated end time on the clock, and the end time that was last shown to the user. */
   #endMs: number | undefined;
@@ -116,15 +124,15 @@ export class ProgressDisplay {
 
   /** Shows the metrics of `--watch`; does nothing without it. */
   readonly onState = (state: LiveState): void => {
-    const label = this.#labels.get(this.#shown.phase);
-    if (label === undefined || !this.#options.isWatching) return;
+    const current = this.#phases.get(this.#shown.phase);
+    if (current === undefined || !this.#options.isWatching) return;
     const progress = {
       ...state.progress,
       ...(this.#withoutCosts && { withoutCosts: true as const }),
     };
     const shown = { ...state, progress };
-    if (this.#hasBar) this.#draw([this.#formatBar(label, progress), ...formatWatchLines(shown)]);
-    else this.printLine(`${label}: ${formatDone(progress)}, ${formatWatchLine(shown)}`);
+    if (this.#hasBar) this.#draw([this.#formatBar(current, progress), ...formatWatchLines(shown)]);
+    else this.#printState(current, [formatDone(progress), current.faults, formatWatchLine(shown)]);
   };
 
   /**
@@ -219,11 +227,8 @@ export class ProgressDisplay {
   }
 
   #start(phase: number, name: string, isMeasured: boolean): void {
-    if (isMeasured) this.#startedRuns++;
-    const runs = this.#runs ?? 0;
-    const count = isMeasured && this.#startedRuns <= runs ? `[${this.#startedRuns}/${runs}] ` : "";
-    const label = sanitizeTerminalLine(`${count}${name}`);
-    this.#labels.set(phase, label);
+    this.#phases.set(phase, { name, isMeasured });
+    const label = this.#formatLabel({ name, isMeasured });
     const nowNs = this.#terminal.clock.now();
     this.#shown = { phase, sinceNs: nowNs };
     if (!this.#hasBar && this.#options.isBrief) {
@@ -235,6 +240,17 @@ export class ProgressDisplay {
     else this.printLine(`${label} ...`);
   }
 
+  /** Concurrent runs end in any order, so the count is that of the next run to end. */
+  #formatLabel({ name, isMeasured }: Phase): string {
+    const runs = this.#runs ?? 0;
+    const count = isMeasured && this.#endedRuns < runs ? `[${this.#endedRuns + 1}/${runs}] ` : "";
+    return sanitizeTerminalLine(`${count}${name}`);
+  }
+
+  #printState(phase: Phase, parts: readonly (string | undefined)[], end = ""): void {
+    this.printLine(`${this.#formatLabel(phase)}: ${parts.filter(Boolean).join(", ")}${end}`);
+  }
+
   #printBriefly(label: string): void {
     const nowNs = this.#terminal.clock.now();
     if (nowNs - this.#printedNs < PLAIN_INTERVAL_NS) return;
@@ -243,30 +259,38 @@ export class ProgressDisplay {
   }
 
   #update(phase: number, progress: Progress): void {
-    const label = this.#labels.get(phase);
-    if (label === undefined) return;
+    const current = this.#phases.get(phase);
+    if (current === undefined) return;
     this.#withoutCosts = progress.withoutCosts === true;
+    // A fault may be over before the next line is due.
+    const hasChanged = current.faults !== progress.faults;
+    current.faults = progress.faults;
     const nowNs = this.#terminal.clock.now();
-    if (phase !== this.#shown.phase) {
+    if (phase !== this.#shown.phase && !hasChanged) {
       const isRecent = nowNs - this.#shown.sinceNs < SWITCH_AFTER_NS;
-      if (isRecent && this.#labels.has(this.#shown.phase) && !this.#options.isWatching) return;
-      this.#shown = { phase, sinceNs: nowNs };
+      if (isRecent && this.#phases.has(this.#shown.phase) && !this.#options.isWatching) return;
     }
+    if (phase !== this.#shown.phase) this.#shown = { phase, sinceNs: nowNs };
+    const isDue = hasChanged || nowNs - this.#printedNs >= PLAIN_INTERVAL_NS;
     if (this.#hasBar) {
       // With metrics below it, the bar is redrawn once a second together with them.
-      if (this.#drawn.length <= 1) this.#draw([this.#formatBar(label, progress)]);
-    } else if (this.#options.isBrief) this.#printBriefly(label);
-    else if (!this.#options.isWatching && nowNs - this.#printedNs >= PLAIN_INTERVAL_NS) {
+      if (this.#drawn.length <= 1) this.#draw([this.#formatBar(current, progress)]);
+    } else if (this.#options.isBrief) this.#printBriefly(this.#formatLabel(current));
+    else if (!this.#options.isWatching && isDue) {
       this.#printedNs = nowNs;
-      const state = `${formatDone(progress)}, ${formatSpeed(progress)}`;
-      this.printLine(`${label}: ${state}${this.#formatRemaining()}`);
+      const faults = current.faults ?? (hasChanged ? "fault ended" : undefined);
+      const state = [formatDone(progress), formatSpeed(progress), faults];
+      this.#printState(current, state, this.#formatRemaining());
       this.#announcedEndMs = this.#endMs;
     }
   }
 
   #end(phase: number, row: Row | undefined): void {
-    const label = this.#labels.get(phase);
-    this.#labels.delete(phase);
+    const current = this.#phases.get(phase);
+    if (current === undefined) return;
+    const label = this.#formatLabel(current);
+    this.#phases.delete(phase);
+    if (current.isMeasured) this.#endedRuns++;
     if (phase === this.#shown.phase) this.clear();
     if (row === undefined) return;
     if (this.#options.isBrief && !row.invalid && row.errors === 0) return;
@@ -299,6 +323,8 @@ export class ProgressDisplay {
     if (row.figures !== undefined) return sanitizeTerminalLine(formatComputedValues(row));
     if (row.invalid) return this.#red(sanitizeTerminalLine(row.failure!));
     if (isAllFailed(row)) return this.#red(`all ${formatCount(row.operations)} operations failed`);
+    if (isSingleOperation(row) && showsThroughput([row]))
+      return formatNanoseconds(1e9 / row.opsPerSec);
     const parts = [
       showsThroughput([row]) && `${formatRate(row.opsPerSec)} ops/s`,
       showsOverload([row])
@@ -333,18 +359,20 @@ export class ProgressDisplay {
     return this.#height > 1 ? `\x1b[${this.#height}A${CLEAR_DOWN}` : CLEAR_LINE;
   }
 
-  #formatBar(label: string, progress: Progress): string {
+  #formatBar(phase: Phase, progress: Progress): string {
     const { finished, total } = progress;
+    const line = { label: this.#formatLabel(phase), faults: phase.faults };
     const speed = formatSpeed(progress);
-    if (total > 0) return this.#fit({ label, fraction: finished / total, details: speed });
-    return this.#fit({ label, details: `${formatCount(finished)} ${speed}` });
+    if (total > 0) return this.#fit({ ...line, fraction: finished / total, details: speed });
+    return this.#fit({ ...line, details: `${formatCount(finished)} ops, ${speed}` });
   }
 
-  /** Shortens the bar, the label and the details, in this order, but never the estimate. */
-  #fit({ label, fraction, details }: Line): string {
+  /** Shortens the bar, the label and the details, in this order, but not faults or the estimate. */
+  #fit({ label, fraction, details, faults }: Line): string {
     const done = fraction === undefined ? "" : ` ${formatPercentDone(fraction)}`;
-    const short = `${done}${this.#formatRemaining()}`;
-    const long = details === undefined ? short : `${done} ${details}${this.#formatRemaining()}`;
+    const kept = `${faults === undefined ? "" : `, ${faults}`}${this.#formatRemaining()}`;
+    const short = `${done}${kept}`;
+    const long = details === undefined ? short : `${done} ${details}${kept}`;
     const bars =
       fraction === undefined ? [] : BAR_CELLS.map((cells) => formatBarCells(fraction, cells));
     const withBar = bars.map((bar) => `${label} ${bar}${long}`);

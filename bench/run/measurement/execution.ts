@@ -34,7 +34,7 @@ import { isWritingMuch } from "../../measure/steadiness/warmup.ts";
 import type { MeasuredStore } from "../../measure/store.ts";
 import { throttleToCompactions } from "../../measure/without-debt.ts";
 import { withLaterSeed } from "../../plan/later-seeds.ts";
-import type { KeptFolder, PlannedRun } from "../../plan/planned-run.ts";
+import type { KeptFolder, PlannedRun, RunFault } from "../../plan/planned-run.ts";
 import { EVENTS_MAX, HistoryLog } from "../../staleness/history-log.ts";
 import { hasWorkloadFile } from "../../system/input/workload-file.ts";
 import { formatProgressName } from "../../targets/row-names.ts";
@@ -46,6 +46,7 @@ import { findBrokenPromise } from "../verify/broken-promises.ts";
 import { runFinalReads } from "../verify/final-reads.ts";
 import { SpaceCheck } from "../verify/space-check.ts";
 import { readsExistingRecords, WorkCheck } from "../verify/work-check.ts";
+import { describeActiveFaults } from "./active-faults.ts";
 import { EngineCosts } from "./engine-costs.ts";
 import { LiveData } from "./live-data.ts";
 import type { Measure, Measurement, PhaseSettings } from "./measurement.ts";
@@ -100,6 +101,7 @@ export class Execution {
   readonly #notes: RowNote[] = [];
   /** Present for a single engine, once it is open. */
   #costs: EngineCosts | undefined;
+  #faultsScheduledNs: number | undefined;
   /** The fatal error that ended the run, if its row is kept. */
   failure: unknown;
 
@@ -166,7 +168,7 @@ export class Execution {
     if (checked !== undefined && (onHistory ?? checked.promise) !== undefined) {
       checked.oracle.history = this.#history;
     }
-    progress.begin(`${this.#label} load`, false);
+    progress.begin(`${this.#label}, loading`, false);
     await this.#target.fill(async (store) => {
       await this.#fill(this.#storeState.check.begin(store));
       if (module.cluster !== undefined) await this.#waitForReplication();
@@ -314,11 +316,28 @@ export class Execution {
   }
 
   get #label(): string {
-    const faults = new Set(this.#run.faults.map(({ kind, of }) => [`, ${kind}`, ...of].join(" ")));
-    // Faults from the start belong to a run that otherwise repeats a healthy one.
-    const suffix = this.#run.faults.every(({ atMs }) => atMs === 0) ? [...faults].join("") : "";
-    const note = this.#run.progressNote === undefined ? "" : ` (${this.#run.progressNote})`;
-    return `${formatProgressName(this.#target.module)}${note} ${this.#benchmark}${suffix}`;
+    const { progressName = formatProgressName(this.#target.module), progressNote } = this.#run;
+    const faults = describeActiveFaults(this.#permanentFaults, 0);
+    return [`${progressName} ${this.#benchmark}`, progressNote, faults].filter(Boolean).join(", ");
+  }
+
+  /** These belong in the label, because their run otherwise repeats a healthy one. */
+  get #permanentFaults(): RunFault[] {
+    return this.#run.faults.filter(({ atMs, forMs }) => atMs === 0 && forMs === undefined);
+  }
+
+  #injectFaults(): void {
+    this.#faultsScheduledNs = this.#target.clock.now();
+    this.#target.injectFaults(this.#run.faults);
+  }
+
+  #addActiveFaults(progress: Progress): Progress {
+    if (this.#faultsScheduledNs === undefined || this.#run.faults.length === 0) return progress;
+    const permanent = this.#permanentFaults;
+    const temporary = this.#run.faults.filter((fault) => !permanent.includes(fault));
+    const elapsedMs = (this.#target.clock.now() - this.#faultsScheduledNs) / 1e6;
+    const faults = describeActiveFaults(temporary, elapsedMs);
+    return faults === "" ? progress : { ...progress, faults };
   }
 
   get #benchmark(): string {
@@ -326,9 +345,9 @@ export class Execution {
   }
 
   async #injectFaultsEarly(): Promise<void> {
-    const { faults, detectionMs } = this.#run;
+    const { detectionMs } = this.#run;
     if (detectionMs === undefined) return;
-    this.#target.injectFaults(faults);
+    this.#injectFaults();
     await new Promise<void>((resolve) => void this.#target.timer.after(1e6 * detectionMs, resolve));
   }
 
@@ -390,7 +409,7 @@ export class Execution {
       offer,
       latency,
       ...splitOperations(workload, this.#workload),
-      onBegin: () => this.#target.injectFaults(this.#run.detectionMs ? [] : this.#run.faults),
+      onBegin: () => (this.#run.detectionMs ? this.#target.injectFaults([]) : this.#injectFaults()),
       getDemandNs: this.#target.getDemandNs,
       ...(workload.seconds !== undefined && { maxSeconds: workload.seconds }),
       ...own,
@@ -452,7 +471,9 @@ export class Execution {
         this.#run.workload.misses === undefined &&
         !kinds.includes(OperationKind.delete) &&
         !(this.#workload instanceof TraceWorkload && this.#workload.expectsMisses),
-      onProgress: (now: Progress) => progress.update(withoutCosts ? { ...now, withoutCosts } : now),
+      onProgress: (now: Progress) => {
+        progress.update(this.#addActiveFaults(withoutCosts ? { ...now, withoutCosts } : now));
+      },
       onMeasurement: () => this.#target.checked?.oracle.reset(),
       ...(watch && { watch }),
     };

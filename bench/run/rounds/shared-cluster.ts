@@ -106,9 +106,8 @@ class SharedCluster {
     const { run } = this.#settings[0]!;
     // The name leaves out the levels, which change.
     const name = formatProgressName(this.#target.module, { hasLevels: false });
-    const note = run.progressNote === undefined ? "" : ` (${run.progressNote})`;
-    const label = `${name}${note} ${this.#workload.name}`;
-    const loading = { ...progress, begin: () => progress.begin(`${label} load`, false) };
+    const label = [`${name} ${this.#workload.name}`, run.progressNote].filter(Boolean).join(", ");
+    const loading = { ...progress, begin: () => progress.begin(`${label}, loading`, false) };
     const first = this.#createExecution(run, this.#target, {
       ...this.#observer,
       progress: loading,

@@ -248,3 +248,8 @@ export function formatIntervalName(row: Row, operation: string): string {
 function formatRowName(row: Row): string {
   return `${row.engine}, ${row.benchmark}, run ${row.run}`;
 }
+
+/** The rate of a single operation, such as `compact`, is only the inverse of its duration. */
+export function isSingleOperation({ operations, loop }: Row): boolean {
+  return operations === 1 && loop.kind === "closed";
+}

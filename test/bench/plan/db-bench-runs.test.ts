@@ -175,7 +175,7 @@ test("benchmarks that the engine does not support are skipped, with the reason",
 
 test("the store is reloaded for reads after fillsync, which writes few keys", async () => {
   const { rows, labels } = await run({ benchmarks: ["fillsync", "readrandom", "readseq"] });
-  expect(labels).toContain("model readrandom load");
+  expect(labels).toContain("model readrandom, loading");
   expect(rows[1]!.perOperation[0]!.returns).toEqual({ OK: 2000 });
   expect(rows[2]!.operations).toBe(2000);
 });

@@ -62,7 +62,7 @@ describe("on a terminal", () => {
   test("a phase without a total has a count instead of a bar", () => {
     const { screen, begin } = setUp();
     begin("lsm").update({ ...HALF, finished: 1234, total: 0 });
-    expect(screen()).toEqual(["lsm 1,234 50.0 ops/s"]);
+    expect(screen()).toEqual(["lsm 1,234 ops, 50.0 ops/s"]);
   });
 
   test("concurrent phases take turns on the bar each second, and keep their labels", () => {
@@ -80,6 +80,27 @@ describe("on a terminal", () => {
     expect(screen()).toEqual(["b: 50.0 ops/s", `a ${BAR}`]);
     a.end(undefined);
     expect(screen()).toEqual(["b: 50.0 ops/s"]);
+  });
+
+  test("the count goes up in order, although concurrent runs end in another", () => {
+    const { display, screen, begin } = setUp();
+    display.onEvent({ type: "plan", runCount: 3 });
+    const phases = ["a", "b", "c"].map((label) => begin(label));
+    for (const i of [2, 0, 1]) phases[i]!.end(ROW);
+    expect(screen()).toEqual(["[1/3] c", "[2/3] a", "[3/3] b"].map((it) => `${it}: 50.0 ops/s`));
+  });
+
+  test("an active fault stays on a line that has no room for the throughput", () => {
+    const { screen, begin } = setUp({ columns: 30 });
+    begin("with hints").update({ ...HALF, faults: "n2 down" });
+    expect(screen()).toEqual(["with hints 50 %, n2 down"]);
+  });
+
+  test("a run of one operation ends with its duration", () => {
+    const { screen, begin } = setUp();
+    const loop = { kind: "closed", clients: 1 } as const;
+    begin("lsm compact").end({ ...ROW, operations: 1, opsPerSec: 4, loop });
+    expect(screen()).toEqual(["lsm compact: 250 ms"]);
   });
 
   test("warnings, notes and the output of engines stay above the bar", () => {
@@ -114,7 +135,7 @@ describe("on a terminal", () => {
 });
 
 describe("on a narrow terminal", () => {
-  const LONG = "lsm x3 n3 r1 w1 workloada, valueBytes 400, clients 64, cache 32MiB";
+  const LONG = "no anti-entropy workloada, valueBytes 400, clients 64, cache 32MiB";
 
   function draw(label: string, columns: number): string {
     const { screen, begin, estimate } = setUp({ columns });
@@ -132,8 +153,8 @@ describe("on a narrow terminal", () => {
     expect(draw("[1/6] hashlog readrandom", 80)).toBe(
       `[1/6] hashlog readrandom [######......] ${end}`,
     );
-    expect(draw(LONG, 80)).toBe(`lsm x3 n3 r1 w1 workloada, v...4, cache 32MiB ${end}`);
-    expect(draw(LONG, 40)).toBe("lsm x3 n3...2MiB 50 %, about 5 min left");
+    expect(draw(LONG, 80)).toBe(`no anti-entropy workloada, v...4, cache 32MiB ${end}`);
+    expect(draw(LONG, 40)).toBe("no anti-e...2MiB 50 %, about 5 min left");
   });
 
   test("the estimate survives at every width that can hold it, and no line wraps", () => {
@@ -166,6 +187,18 @@ describe("plain output", () => {
       "[1/2] lmdb readrandom: 50.0 ops/s, 3 errors, partial",
     ]);
     expect(terminal.text).not.toMatch(/[^\P{Cc}\n]/u);
+  });
+
+  test("has a line at once when a fault begins or ends", () => {
+    const { screen, begin } = setUp({ isTTY: false });
+    const phase = begin("lsm");
+    const down = { ...HALF, faults: "n2 down" };
+    for (const progress of [HALF, down, down, HALF, HALF]) phase.update(progress);
+    expect(screen()).toEqual([
+      "lsm ...",
+      "lsm: 50 %, 50.0 ops/s, n2 down",
+      "lsm: 50 %, 50.0 ops/s, fault ended",
+    ]);
   });
 
   test("a quiet display prints only warnings and notes", () => {

@@ -133,7 +133,7 @@ coldTest("a cold run reopens the store after its compactions end (needs GNU dd)"
     settle: async () => void steps.push("settle"),
   });
   dataDir.close();
-  const load = "lsm write-read load";
+  const load = "lsm write-read, loading";
   const measured = "lsm write-read";
   expect(steps).toEqual([...[load, "fill", "open", "settle", "close", "open", measured, "settle"]]);
   expect(row.notes).toEqual([expect.stringContaining("cold")]);

@@ -18,12 +18,12 @@ test("`run --keep` reuses the store that `engines --keep` loaded", async () => {
   const args = ["--engines", "hashlog", "--suite", "ycsb", "--benchmarks", "workloadc"];
   const sizes = ["--records", "50", "--operations", "100", "--value", "40"];
   const first = await inProcessCli("engines", ...args, ...sizes, ...keep, "--json");
-  expect(first).toMatchObject({ exit: 0, err: expect.stringContaining("workloadc load") });
+  expect(first).toMatchObject({ exit: 0, err: expect.stringContaining("workloadc, loading") });
   const workload = "workload: {name: workloadc, records: 50, operations: 200, value: 40}";
   const file = writeExperiment("seed: 1", "engine: hashlog", workload);
   const second = await inProcessCli("run", file, "--out", path.join(dir, "out"), ...keep);
   expect(second).toMatchObject({ exit: 0, err: expect.stringContaining("reuses the store in") });
-  expect(second.err).not.toContain("workloadc load");
+  expect(second.err).not.toContain("workloadc, loading");
 });
 
 test("--keep is rejected if there is no loaded store to keep", async () => {

@@ -19,7 +19,7 @@ import type { Row } from "../../../../reports/model/result.ts";
 import { createClusterSpec, createTestRun } from "../runs.ts";
 
 const PROGRESS_EVERY_MS = 250;
-const ROW = { operations: 1, errors: 0, opsPerSec: 1 } as Row;
+const ROW = { operations: 100, errors: 0, opsPerSec: 1 } as Row;
 const BASE = createTestRun(createClusterSpec(1, 1));
 /** A run that is planned to take about 2 s to load and 8 s to measure. */
 const REAL: EstimatedRun = {
