@@ -5,7 +5,6 @@
 import {
   buildComparisonSets,
   computeSpread,
-  type Group,
   labelResults,
   listReportSubjects,
 } from "../../../reports/analysis/groups.ts";
@@ -27,13 +26,13 @@ import type { CheckedSetting } from "../../../reports/model/quorum-advice.ts";
 import type { Result, Row } from "../../../reports/model/result.ts";
 import { toSingleLine } from "../../../reports/text/layout/plain-text.ts";
 import {
-  formatTable,
+  formatTables,
   type Table,
   type TableCell,
   type TextLine,
   withStyle,
 } from "../../../reports/text/layout/table.ts";
-import { formatAnswerLines, wrapText } from "../../../reports/text/layout/wrap.ts";
+import { formatAnswerLines, wrapParts, wrapText } from "../../../reports/text/layout/wrap.ts";
 import { shortenStoreNames } from "../../../reports/text/names/store-names.ts";
 import { labelWorkload } from "../../../reports/text/names/workload-names.ts";
 import { composeLevelAnswer, type LevelAnswer } from "../../../reports/text/quorum/level-answer.ts";
@@ -85,12 +84,17 @@ export function formatLevelGrids(
   checked: CheckedSettings = new Map(),
 ): TextLine[] {
   if (grids.length === 0) return [];
-  const tables = grids.flatMap((grid) => [
+  const columns = selectColumns(grids);
+  const formatted = formatTables(
+    grids.map((grid) => buildTable(grid, columns, checked)),
+    width,
+  );
+  const tables = grids.flatMap((grid, i) => [
     withStyle("bold", toSingleLine(labelWorkload(grid.benchmark))),
-    ...joinConditions(listSharedConditions(grid), width),
-    ...formatTable(buildTable(grid, checked), width),
+    ...wrapParts(listSharedConditions(grid), width),
+    ...formatted[i]!,
     ...describeClients(grid, checked).flatMap((text) => wrapText(text, width, "  ")),
-    ...listGridGroups(grid).flatMap(formatProblems),
+    ...listGridGroups(grid).flatMap((group) => formatProblems(group, width)),
     "",
   ]);
   const engines = [...describeGridEngines(grids)].map((entry) => entry.join(": "));
@@ -106,16 +110,6 @@ export function formatLevelAnswer({ sentences, notes }: LevelAnswer, width: numb
   return formatAnswerLines([...sentences, ...notes], width);
 }
 
-/** Breaks lines only between conditions. */
-function joinConditions(conditions: readonly string[], width: number): string[] {
-  const lines: string[] = [];
-  for (const text of conditions.map(toSingleLine)) {
-    const fits = lines.length > 0 && `${lines.at(-1)} · ${text}`.length <= width;
-    lines.push(fits ? `${lines.pop()} · ${text}` : text);
-  }
-  return lines;
-}
-
 function describeClients({ lines }: LevelGrid, checked: CheckedSettings): string[] {
   const cells = lines.flatMap(({ label, cells }) => {
     return [...cells].map(([level, { rows }]) => {
@@ -128,8 +122,7 @@ function describeClients({ lines }: LevelGrid, checked: CheckedSettings): string
   });
 }
 
-function buildTable(grid: LevelGrid, checked: CheckedSettings): Table {
-  const columns = selectColumns(listGridGroups(grid));
+function buildTable(grid: LevelGrid, columns: readonly Column[], checked: CheckedSettings): Table {
   const rows = grid.lines.flatMap(({ label, conditions, cells }) => {
     const name = [label, conditions].filter(Boolean).join(" · ");
     const levels = grid.levels.filter((level) => cells.has(level));
@@ -145,20 +138,24 @@ function buildTable(grid: LevelGrid, checked: CheckedSettings): Table {
   return { head, rows, textColumns: [0, 1] };
 }
 
-function selectColumns(groups: readonly Group[]): Column[] {
-  const all = groups.flatMap(({ rows }) => rows);
-  // At a fixed rate, bars would all have the same length.
-  const hasBars = all.every(({ loop }) => loop.kind === "closed");
+/** Returns the columns that any of the grids needs, so that all have the same layout. */
+function selectColumns(grids: readonly LevelGrid[]): Column[] {
+  const rowsByGrid = grids.map((grid) => listGridGroups(grid).flatMap(({ rows }) => rows));
+  const all = rowsByGrid.flat();
   const formatThroughput: Column["format"] = (rows, checked) => {
+    // At a fixed rate, bars would all have the same length.
+    const hasBars = rows.every(({ loop }) => loop.kind === "closed");
     const opsPerSec = checked?.client?.opsPerSec ?? findMedian(rows, getRowRate);
     return { text: formatRate(opsPerSec), bar: hasBars ? opsPerSec : undefined };
   };
-  const latencies = listRequestKinds(all).flatMap(({ name, read }) => {
+  const kinds = new Map(rowsByGrid.flatMap(listRequestKinds).map(({ name, read }) => [name, read]));
+  const latencies = [...kinds].flatMap(([name, read]) => {
     return (["p50", "p99"] as const).map((percentile) => ({
       title: [name, percentile],
       format: (rows: readonly Row[], checked: CheckedSetting | undefined) => {
         if (checked?.client?.isOverloaded ?? showsOverload(rows))
           return percentile === "p99" ? OVERLOADED : ABSENT;
+        if (!rows.some(read)) return ABSENT;
         const decided = name === "read" ? checked?.readLatencyNs : checked?.writeLatencyNs;
         const ns = decided?.[percentile] ?? findMedian(rows, (row) => read(row)?.[percentile]);
         return formatNanoseconds(ns);

@@ -39,12 +39,14 @@ import type { Outcome } from "../../run/lifecycle.ts";
 import { Exit } from "../../system/usage.ts";
 import type { CliContext } from "../context.ts";
 import { computeClaimsExitCode, formatClaimsTable } from "./claims-text.ts";
+import type { TableOptions } from "./column-omissions.ts";
 import { formatRowHistograms } from "./histogram-text.ts";
 import { formatLevelAnswer, formatLevelGrids } from "./level-table.ts";
 import { formatOutageLines } from "./outage-lines.ts";
 import { getOutputWidth, printLines } from "./print-lines.ts";
-import { buildSetTables, formatRemarks, markGroups, sortGroups } from "./set-table.ts";
-import { buildStepTable } from "./step-table.ts";
+import { formatSetHeadings, layOutSets } from "./set-layout.ts";
+import { formatRemarks, markGroups, showsDuration, sortGroups } from "./set-table.ts";
+import { formatStepTables } from "./step-table.ts";
 
 interface PrintOptions {
   readonly json: boolean;
@@ -52,7 +54,7 @@ interface PrintOptions {
   readonly histogram?: boolean;
   /** Lines of advice below the table; the default is none. */
   readonly advice?: readonly string[];
-  /** Whether to print the full tables of the clusters that a grid shows. Default: false. */
+  /** Whether to print all columns, engine statistics, and the tables that a grid replaces. */
   readonly isVerbose?: boolean;
 }
 
@@ -99,19 +101,19 @@ function formatResult(fullResult: Result, width: number, isVerbose: boolean): Te
   // It ranks across the tables, so a mark within one table would mislead.
   const mixed = summarizeMixedStores(sets);
   const tabled = isVerbose ? sets : others;
-  const { lines, legend: marks } = formatSets(tabled, mixed === undefined, width);
+  const { lines, legend: marks } = formatSets(tabled, mixed === undefined, { width, isVerbose });
   const wrap = (text: string) => wrapText(text, width, "  ");
   const shared = grids.length > 0 ? "" : formatSharedTraits(subjects);
   const hasOpenLoop = result.rows.some((row) => row.loop.kind === "open");
   const captions = [
     shared && `All clusters: ${shared}`,
-    describeSimulatedRecovery(formatOutageLines(sets).flat().length > 0 ? result.rows : []),
+    describeSimulatedRecovery(formatOutageLines(sets, width).flat().length > 0 ? result.rows : []),
     explainCallSizes(result.rows),
     hasOpenLoop && "Latencies are response times, measured from each operation's intended start.",
   ];
   const checkLines = summariseConsistency(result).flatMap(({ name, text, example }) => {
     return [
-      toSingleLine(`Consistency check of ${name}. ${text}`),
+      ...wrap(`Consistency check of ${name}. ${text}`),
       ...example.map((line) => `  ${toSingleLine(line)}`),
     ];
   });
@@ -137,43 +139,40 @@ function formatResult(fullResult: Result, width: number, isVerbose: boolean): Te
 }
 
 /** @param hasLeads whether each table says which of its stores leads */
-function formatSets(sets: readonly ComparisonSet[], hasLeads: boolean, width: number) {
+function formatSets(sets: readonly ComparisonSet[], hasLeads: boolean, options: TableOptions) {
+  const { width, isVerbose } = options;
   const verdicts = sets.map(stateSetVerdict);
-  const marks = markGroups(hasLeads ? verdicts : []);
-  const tables = sets.map((set) => buildSetTables(set, marks, width));
-  const outages = formatOutageLines(sets);
+  const layout = layOutSets(sets, markGroups(hasLeads ? verdicts : []), options);
+  const headings = formatSetHeadings(sets, width);
+  const outages = formatOutageLines(sets, width);
+  const steps = formatStepTables(sets.map(sortGroups), width);
   const doubtful = findDoubtfulLeads(verdicts);
   const lines = verdicts.flatMap((verdict, i) => {
     const { set } = verdict;
     const isDoubtful = doubtful.includes(verdict);
     const lead = sets.length > 1 && hasLeads ? findSetLead(verdict, isDoubtful) : undefined;
     return [
-      [
-        { text: toSingleLine(set.title), style: "bold" } as const,
-        { text: toSingleLine(` (${set.conditions})`) },
-      ],
-      ...tables[i]!.flatMap((table) => formatTable(table, width)),
-      ...formatRemarks(set, width),
+      ...headings[i]!,
+      ...layout.lines[i]!,
+      ...formatRemarks(set, width, isVerbose),
       ...outages[i]!,
-      ...formatSteps(set, width),
+      ...steps[i]!,
       ...(lead ? wrapText(describeSetLead(verdict, lead, isDoubtful), width, "  ") : []),
       "",
     ];
   });
-  return { lines, legend: formatLegend(tables.flat(), describeMarks(sets)) };
+  const marks = formatLegend(layout.tables, describeMarks(sets), width);
+  return { lines, legend: [...marks, ...layout.omissions] };
 }
 
 /** An open loop is ranked by its latency, and a closed loop by its throughput. */
 function describeMarks(sets: readonly ComparisonSet[]): Record<Mark, string> {
-  const extremes = new Set(sets.map(({ open }) => (open ? "lowest" : "highest")));
+  const extremes = new Set(
+    sets.map((set) => (set.open || showsDuration(set) ? "lowest" : "highest")),
+  );
   return {
     best: "best, or equivalent to it",
     ahead: `${[...extremes].join(" or ")} in these runs (not a verdict)`,
     rival: "may be as fast",
   };
-}
-
-function formatSteps(set: ComparisonSet, width: number): TextLine[] {
-  const table = buildStepTable(sortGroups(set));
-  return table === undefined ? [] : ["", ...formatTable(table, width)];
 }

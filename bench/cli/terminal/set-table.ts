@@ -1,11 +1,12 @@
-// Builds the table of one comparison set for `engines` and `run`: a row for each store, best first.
+// Builds the table of each comparison set for `engines` and `run`: one row per store, best first.
+// All tables of a result have the same columns. set-layout.ts chooses those that fit the width.
 // Values are medians over the runs, as in the report.
 
 import { sum } from "../../../engines/sum.ts";
 import { type ComparisonSet, computeSpread, type Group } from "../../../reports/analysis/groups.ts";
 import { mapsItsData } from "../../../reports/analysis/metrics/costs.ts";
 import { findDriverShare } from "../../../reports/analysis/metrics/driver-share.ts";
-import { getRowRate, isAllFailed } from "../../../reports/analysis/metrics/latencies.ts";
+import { isAllFailed, isSingleOperation } from "../../../reports/analysis/metrics/latencies.ts";
 import {
   DISK_BYTES,
   ENGINE_CPU,
@@ -34,6 +35,7 @@ import {
 } from "../../../reports/analysis/verdict.ts";
 import {
   ABSENT,
+  describePendingCompaction,
   formatBytes,
   formatCount,
   formatMemory,
@@ -46,11 +48,9 @@ import { isTooShort } from "../../../reports/text/core-scaling.ts";
 import { formatDriverShare } from "../../../reports/text/driver-share-text.ts";
 import { toSingleLine } from "../../../reports/text/layout/plain-text.ts";
 import {
-  formatTable,
   type Mark,
   type Table,
   type TextLine,
-  toPlainText,
   withStyle,
 } from "../../../reports/text/layout/table.ts";
 import { wrapText } from "../../../reports/text/layout/wrap.ts";
@@ -67,46 +67,56 @@ import { formatUnreclaimed } from "../../../reports/text/unreclaimed-text.ts";
 import { labelProblems } from "../../../reports/text/wrong-work.ts";
 import { formatStatsLine } from "./stats-line.ts";
 
-interface Column {
+export interface SetColumn {
   readonly title: string | readonly string[];
-  readonly format: (group: Group) => string;
+  readonly format: (group: Group, set: ComparisonSet) => string;
   /** The column gets the marks and bars if this metric ranks the set. */
   readonly metric?: Metric;
   /** Whether a group justifies the column. By default, the column is always shown. */
   readonly isNeeded?: (group: Group) => boolean;
+  /** Columns that do not fit are left out in this order. By default, the column never is. */
+  readonly omissionOrder?: number;
+  /** Whether the column moves to a second table if one is too wide. Default: false. */
+  readonly isCost?: boolean;
 }
 
-const COLUMNS: readonly Column[] = [
+const COLUMNS: readonly SetColumn[] = [
   {
     title: "ops/s",
     metric: OPS_PER_SEC,
-    format: (group) => formatRate(findMedian(group, getRowRate)),
+    format: (group, set) => formatSpeed(findMedian(group, getShownRate), set),
     isNeeded: ({ rows }) => showsThroughput(rows),
   },
-  { title: "range", format: formatRange, isNeeded: (group) => formatRange(group) !== "" },
+  {
+    title: "range",
+    format: formatRange,
+    isNeeded: ({ rows }) => (computeSpread(rows.map(getShownRate))?.count ?? 0) > 1,
+    omissionOrder: 7,
+  },
   {
     // This rate includes the time needed to finish the compactions that the run caused.
     title: ["with", "compaction"],
     metric: SETTLED_OPS_PER_SEC,
-    format(group) {
+    format(group, { groups }) {
+      if (!groups.some(hasSettledRate)) return ABSENT;
       const space = findUnreclaimed(group.rows);
       const rate = formatRate(findMedian(group, SETTLED_OPS_PER_SEC.read));
       if (space === undefined && hidesDebt(group.rows)) return `${rate}, some may be unpaid`;
       return space === undefined ? rate : `${rate}, ${formatUnreclaimed(space)}`;
     },
-    isNeeded: ({ rows }) => rows.some((row) => row.settled),
+    isNeeded: hasSettledRate,
   },
-  { title: "p50", format: (group) => formatLatency(group, "p50") },
-  { title: "p99", metric: P99, format: (group) => formatLatency(group, "p99") },
-  { title: "p99.9", format: (group) => formatLatency(group, "p999") },
+  { ...defineLatencyColumn("p50", "p50"), omissionOrder: 8 },
+  { ...defineLatencyColumn("p99", "p99"), metric: P99 },
+  { ...defineLatencyColumn("p99.9", "p999"), omissionOrder: 4 },
   {
-    title: "p99.99",
-    format: (group) => formatLatency(group, "p9999"),
+    ...defineLatencyColumn("p99.99", "p9999"),
     isNeeded: ({ rows }) => rows.some((row) => row.latencyNs?.p9999 !== undefined),
+    omissionOrder: 3,
   },
-  { title: "max", format: (group) => formatLatency(group, "max") },
-  defineCpuColumn("in all", TOTAL_CPU),
-  defineCpuColumn("engine", ENGINE_CPU),
+  { ...defineLatencyColumn("max", "max"), omissionOrder: 2 },
+  { ...defineCpuColumn("in all", TOTAL_CPU), omissionOrder: 5 },
+  { ...defineCpuColumn("engine", ENGINE_CPU), omissionOrder: 6 },
   defineCountColumn("errors", (row) => row.errors),
   {
     title: "stale reads",
@@ -116,34 +126,43 @@ const COLUMNS: readonly Column[] = [
   defineCountColumn("lost updates", countOverwrittenUpdates),
   // `gone` counts the acknowledged writes that the store lost.
   defineCountColumn("lost writes", (row) => row.staleness?.gone),
-];
-
-const COST_COLUMNS: readonly Column[] = [
   defineSizeColumn("memory", ENGINE_MEMORY, formatMemory),
   {
     ...defineSizeColumn("mapped", MAPPED_FILES),
     isNeeded: (group) => mapsItsData(findMedian(group, MAPPED_FILES.read)),
   },
-  defineSizeColumn(["disk", "before"], { read: (row) => row.diskBytesBefore }),
+  {
+    ...defineSizeColumn(["disk", "before"], { read: (row) => row.diskBytesBefore }),
+    omissionOrder: 1,
+  },
   defineSizeColumn("disk", DISK_BYTES),
 ];
 
-function defineSizeColumn(
-  title: Column["title"],
-  { read }: Pick<Metric, "read">,
-  format = formatBytes,
-): Column {
+function defineLatencyColumn(title: string, name: Percentile): SetColumn {
   return {
     title,
+    format: (group, set) => (showsDuration(set) ? ABSENT : formatLatency(group, name)),
+  };
+}
+
+function defineSizeColumn(
+  title: SetColumn["title"],
+  { read }: Pick<Metric, "read">,
+  format = formatBytes,
+): SetColumn {
+  return {
+    title,
+    isCost: true,
     format: (group) => format(findMedian(group, read)),
     isNeeded: (group) => !group.rows[0]?.cluster && findMedian(group, read) !== undefined,
   };
 }
 
 /** Only clusters get these columns, since their speed says little about their engine. */
-function defineCpuColumn(part: string, metric: Metric): Column {
+function defineCpuColumn(part: string, metric: Metric): SetColumn {
   return {
     title: ["CPU/op", part],
+    isCost: true,
     format: (group) => formatNanoseconds(findMedian(group, metric.read)),
     isNeeded: (group) => findMedian(group, ENGINE_CPU.read) !== undefined,
   };
@@ -154,7 +173,7 @@ function defineCpuColumn(part: string, metric: Metric): Column {
  *
  * @param read returns undefined for a run that did not count, which must not pass for 0
  */
-function defineCountColumn(title: string, read: (row: Row) => number | undefined): Column {
+function defineCountColumn(title: string, read: (row: Row) => number | undefined): SetColumn {
   const count = (group: Group) => sum(group.rows, (row) => read(row) ?? 0);
   const isKnown = (group: Group) => {
     return count(group) > 0 || group.rows.every((row) => read(row) !== undefined);
@@ -166,70 +185,91 @@ function defineCountColumn(title: string, read: (row: Row) => number | undefined
   };
 }
 
+/** Returns the columns that any of the sets needs. */
+export function listSetColumns(sets: readonly ComparisonSet[]): SetColumn[] {
+  const groups = sets.flatMap((set) => set.groups);
+  return COLUMNS.filter(({ isNeeded }) => !isNeeded || groups.some(isNeeded));
+}
+
 /**
- * Returns one table, or a second one for the costs if they do not fit beside the speed.
+ * Returns a table for each set. Tables of costs alone do not repeat the number of runs.
  *
  * @param marks from `markGroups`
  */
 export function buildSetTables(
-  set: ComparisonSet,
+  sets: readonly ComparisonSet[],
   marks: ReadonlyMap<Group, Mark>,
-  width: number,
+  columns: readonly SetColumn[] = listSetColumns(sets),
 ): Table[] {
-  const speed = buildSpeedTable(set, marks);
-  const columns = COST_COLUMNS.filter(({ isNeeded }) => set.groups.some(isNeeded!));
-  const groups = sortGroups(set);
-  const appendCosts = ({ head, rows }: Table): Table => ({
-    head: [...head, ...columns.map(({ title }) => title)],
-    rows: rows.map((row, i) => [...row, ...columns.map(({ format }) => format(groups[i]!))]),
+  const storeKind = nameStoreKind(sets.flatMap(({ groups }) => groups));
+  const hasRuns = !columns.every(({ isCost }) => isCost);
+  return sets.map((set) => {
+    const metric = chooseRankingMetric(set);
+    const values = readRankedValues(set);
+    // A line is too long for two remarks. The plain rate has the larger share of the two rates.
+    const remarked = set.open ? P99 : OPS_PER_SEC;
+    const rows = sortGroups(set).map((group) => [
+      group.subject.name,
+      ...(hasRuns ? [formatRuns(group, metric)] : []),
+      ...columns.map((column) => {
+        const text = column.format(group, set);
+        const remark =
+          column.metric === remarked && formatDriverShare(findDriverShare(group.rows, remarked));
+        const cell = remark ? { text, remark } : { text };
+        if (column.metric !== metric) return remark ? cell : text;
+        const value = values.get(group);
+        const bar = value && showsDuration(set) ? 1 / value : value;
+        return { ...cell, mark: marks.get(group), bar };
+      }),
+    ]);
+    const titles = columns.map(({ title, metric }) => {
+      return metric === OPS_PER_SEC ? nameSpeed(set) : title;
+    });
+    return { head: [storeKind, ...(hasRuns ? ["runs"] : []), ...titles], rows };
   });
-  const joined = appendCosts(speed);
-  const lines = toPlainText(formatTable(joined, 0)).split("\n");
-  if (columns.length === 0 || lines.every(({ length }) => length <= width)) return [joined];
-  const names = { head: speed.head.slice(0, 1), rows: speed.rows.map((row) => row.slice(0, 1)) };
-  return [speed, appendCosts(names)];
 }
 
-function buildSpeedTable(set: ComparisonSet, marks: ReadonlyMap<Group, Mark>): Table {
-  const metric = chooseRankingMetric(set);
-  const values = readRankedValues(set);
-  const columns = COLUMNS.filter(({ isNeeded }) => !isNeeded || set.groups.some(isNeeded));
-  // A line is too long for two remarks. The plain rate has the larger share of the two rates.
-  const remarked = set.open ? P99 : OPS_PER_SEC;
-  const rows = sortGroups(set).map((group) => [
-    group.subject.name,
-    formatRuns(group, metric),
-    ...columns.map((column) => {
-      const text = column.format(group);
-      const remark =
-        column.metric === remarked && formatDriverShare(findDriverShare(group.rows, remarked));
-      const cell = remark ? { text, remark } : { text };
-      if (column.metric !== metric) return remark ? cell : text;
-      return { ...cell, mark: marks.get(group), bar: values.get(group) };
-    }),
-  ]);
-  const countsKeys = set.groups.some((group) => group.rows.some((row) => row.keysPerCall));
-  const titles = columns.map(({ title, metric }) => {
-    return countsKeys && metric === OPS_PER_SEC ? "keys/s" : title;
-  });
-  return { head: [nameStoreKind(set), "runs", ...titles], rows };
+export function showsDuration({ groups }: ComparisonSet): boolean {
+  return groups.every(({ rows }) => rows.every(isSingleOperation));
 }
 
-/** Formats the statistics and problems of each store, which are too long for a column. */
-export function formatRemarks(set: ComparisonSet, width: number): TextLine[] {
+function nameSpeed(set: ComparisonSet): string {
+  if (showsDuration(set)) return "time";
+  return set.groups.some(({ rows }) => rows.some((row) => row.keysPerCall)) ? "keys/s" : "ops/s";
+}
+
+function formatSpeed(opsPerSec: number | undefined, set: ComparisonSet): string {
+  if (!showsDuration(set)) return formatRate(opsPerSec);
+  return formatNanoseconds(opsPerSec ? 1e9 / opsPerSec : undefined);
+}
+
+function hasSettledRate({ rows }: Group): boolean {
+  return rows.some((row) => row.settled);
+}
+
+/** Formats what is too long for a column: the problems of each store, and its statistics. */
+export function formatRemarks(set: ComparisonSet, width: number, isVerbose: boolean): TextLine[] {
   return sortGroups(set).flatMap((group) => {
-    const stats = formatStatsLine(group);
-    const lines = stats === "" ? [] : wrapText(labelRemark(group, stats), width, "    ");
-    return [...lines.map((line) => withStyle("dim", line)), ...formatProblems(group)];
+    // The rate omits pending compactions, so they are more than a detail.
+    const remarks = [formatPendingCompaction(group), isVerbose ? formatStatsLine(group) : ""];
+    const text = remarks.filter(Boolean).join("; ");
+    const lines = text === "" ? [] : wrapText(labelRemark(group, text), width, "    ");
+    return [...lines.map((line) => withStyle("dim", line)), ...formatProblems(group, width)];
   });
 }
 
-export function formatProblems(group: Group): TextLine[] {
+function formatPendingCompaction({ rows }: Group): string {
+  const bytes = Math.max(...rows.map((row) => row.compactionLeftBytes ?? 0));
+  return bytes === 0 ? "" : describePendingCompaction(bytes);
+}
+
+export function formatProblems(group: Group, width: number): TextLine[] {
   const problems = summarizeProblems(group, listShownMetrics(group.rows, METRICS));
   if (problems.length === 0) return [];
   const text = labelRemark(group, labelProblems(problems, "unusable: "));
   const fixes = listFixes(problems).map((fix) => `    ${fix}`);
-  return [text, ...fixes].map((line) => withStyle("yellow", line));
+  const lines = [text, ...fixes].flatMap((line) => wrapText(line, width, "    "));
+  return lines.map((line) => withStyle("yellow", line));
 }
 
 function labelRemark({ subject }: Group, text: string): string {
@@ -276,7 +316,7 @@ function readRankedValues(set: ComparisonSet): Map<Group, number> {
   return new Map(values.sort((a, b) => sign * (a[1] - b[1])));
 }
 
-function nameStoreKind({ groups }: ComparisonSet): string {
+function nameStoreKind(groups: readonly Group[]): string {
   const clusters = groups.map(({ rows }) => rows[0]!.cluster);
   if (clusters.every((cluster) => cluster === undefined)) return "engine";
   // Only external databases have `reads`, the name of their read consistency level.
@@ -297,14 +337,17 @@ function formatRuns(group: Group, ranking: Metric): string {
   return [group.rows.length, ...remarks.flat().map((remark) => `(${remark})`)].join(" ");
 }
 
-function formatRange({ rows }: Group): string {
+function formatRange({ rows }: Group, set: ComparisonSet): string {
   const rates = computeSpread(rows.map(getShownRate));
   if (rates === undefined || rates.count === 1) return "";
-  return `${formatRate(rates.min)} to ${formatRate(rates.max)}`;
+  const ends = showsDuration(set) ? [rates.max, rates.min] : [rates.min, rates.max];
+  return ends.map((rate) => formatSpeed(rate, set)).join(" to ");
 }
 
+type Percentile = "p50" | "p99" | "p999" | "p9999" | "max";
+
 /** Formats the response time of an open loop, or else the service time. */
-function formatLatency(group: Group, name: "p50" | "p99" | "p999" | "p9999" | "max"): string {
+function formatLatency(group: Group, name: Percentile): string {
   if (showsOverload(group.rows)) return name === "p99" ? OVERLOADED : ABSENT;
   const read = (row: Row) => (isAllFailed(row) ? undefined : row.latencyNs?.[name]);
   return formatNanoseconds(findMedian(group, read));

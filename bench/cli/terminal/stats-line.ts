@@ -1,5 +1,5 @@
-// Formats an engine's own statistics, printed below its row in a table. Values are medians over the
-// runs.
+// Formats an engine's own statistics, which `--verbose` prints below a table. Values are medians
+// over the runs.
 
 import { computeSpread, type Group } from "../../../reports/analysis/groups.ts";
 import { NOT_FOUND } from "../../../reports/analysis/metrics/latencies.ts";
@@ -13,7 +13,6 @@ import {
 } from "../../../reports/analysis/metrics/metrics.ts";
 import { computeFoundKeyFraction } from "../../../reports/analysis/metrics/steps.ts";
 import {
-  describePendingCompaction,
   formatBytes,
   formatCount,
   formatDigits,
@@ -40,9 +39,7 @@ export function formatStatsLine(group: Group): string {
   });
   const amplified =
     amplifications.length === 0 ? [] : [`amplification: ${amplifications.join(", ")}`];
-  const pendingCompactionBytes = Math.max(...group.rows.map((row) => row.compactionLeftBytes ?? 0));
   return [
-    ...(pendingCompactionBytes === 0 ? [] : [describePendingCompaction(pendingCompactionBytes)]),
     ...amplified,
     ...describeReads(group),
     ...describeStalls(medianStat("stalls"), medianStat("stallNs")),

@@ -59,8 +59,6 @@ export interface QuorumOptions {
   readonly source?: LoadSource | undefined;
   /** Replaces the connection to a server, in tests. */
   readonly inspectCassandra?: typeof inspectCassandra;
-  /** Receives the answer to each question as soon as it is known, unless there are `sizings`. */
-  readonly onAnswer?: ((findings: Findings) => void) | undefined;
 }
 
 export interface QuorumDetails {
@@ -74,13 +72,7 @@ export interface QuorumDetails {
 
 export async function prepareQuorum(
   spec: Spec,
-  {
-    dir,
-    outputFlags,
-    source,
-    onAnswer,
-    inspectCassandra: inspect = inspectCassandra,
-  }: QuorumOptions,
+  { dir, outputFlags, source, inspectCassandra: inspect = inspectCassandra }: QuorumOptions,
   session: Session,
 ): Promise<Benchmark<QuorumDetails>> {
   spec = withFormerCosts(withEngineGroups(spec, "engine"), session);
@@ -125,7 +117,7 @@ export async function prepareQuorum(
     describe: (scheduler) => describePlan(planned, scheduler),
     async measure(scheduler) {
       const isSized = needsSizing(questions);
-      const options = { dataParent, source, onAnswer: isSized ? undefined : onAnswer };
+      const options = { dataParent, source };
       const groups = await answerQuestions(planned, scheduler, session, options);
       const { config, ...summary } = summarizeGroups(values, groups, isSized);
       const { answers, sizings = [] } = summary.details;
@@ -212,7 +204,7 @@ async function answerQuestions(
   planned: readonly PlannedQuestion[],
   scheduler: Scheduler,
   session: Session,
-  options: SweepOptions & Pick<QuorumOptions, "onAnswer">,
+  options: SweepOptions,
 ): Promise<Findings[][]> {
   for (const reason of new Set(planned.flatMap(({ leftOut }) => leftOut)))
     session.warn(`skipped: ${reason}`);
@@ -224,7 +216,6 @@ async function answerQuestions(
     const tasks = group.map((each) => answerQuestion.bind(undefined, each, session.signal));
     const answers = await runWithSharedSweeps(tasks, scheduler, session, options);
     answered.push(answers);
-    for (const findings of answers) options.onAnswer?.(review(findings));
     if (session.signal.aborted || findFailure(answers) !== undefined) break;
   }
   return answered.map((group) => group.map(review));

@@ -64,39 +64,63 @@ const BLOCKS = "▏▎▍▌▋▊▉█";
  * left of `width`, and are omitted if that is too little, or if there is only one.
  */
 export function formatTable(table: Table, width = PLAIN_WIDTH): Span[][] {
-  const { head, rows, textColumns = [0] } = table;
-  const titles = layOutTitles(head);
-  const cells = [...titles, ...rows].map((row) => row.map(toValueCell));
-  const columns = (cells[0] ?? []).map((_, i) => ({
-    width: Math.max(...cells.map((row) => row[i]!.text.length)),
-    hasMarks: cells.some((row) => row[i]!.mark !== undefined),
-    remarkWidth: Math.max(...cells.map((row) => row[i]!.remark?.length ?? 0)),
-    hasBars: cells.filter((row) => row[i]!.bar !== undefined).length > 1,
+  return formatTables([table], width)[0]!;
+}
+
+/**
+ * Like `formatTable`, for tables with the same columns, which get the same widths in all of them.
+ * The bars of each table have a scale of their own, and follow the last column that has any.
+ */
+export function formatTables(tables: readonly Table[], width = PLAIN_WIDTH): Span[][][] {
+  const grids = tables.map(({ head, rows, textColumns = [0] }) => {
+    const titles = layOutTitles(head);
+    const cells = [...titles, ...rows].map((row) => row.map(toValueCell));
+    const bars = cells.flat().flatMap(({ bar }) => bar ?? []);
+    return { cells, titleCount: titles.length, textColumns, bars: bars.length > 1 ? bars : [] };
+  });
+  const all = grids.flatMap(({ cells }) => cells);
+  const columns = (all[0] ?? []).map((_, i) => ({
+    width: Math.max(...all.map((row) => row[i]!.text.length)),
+    hasMarks: all.some((row) => row[i]!.mark !== undefined),
+    remarkWidth: Math.max(...all.map((row) => row[i]!.remark?.length ?? 0)),
   }));
   const used = columns.reduce((sum, column) => {
     const extra = (column.hasMarks ? 2 : 0) + (column.remarkWidth && column.remarkWidth + 1);
     return sum + column.width + extra + GAP.length;
   }, 0);
   const barWidth = Math.min(BAR_WIDTH.max, width - used);
-  const largest = cells.flat().reduce((max, { bar = 0 }) => Math.max(max, bar), 0);
-  return cells.map((row, rowIndex) => {
-    const spans = row.flatMap(({ text, mark, remark = "", bar = 0 }, i): Span[] => {
-      const column = columns[i]!;
-      const padded = text[textColumns.includes(i) ? "padEnd" : "padStart"](column.width);
-      const aligned = i === 0 ? padded : GAP + padded;
-      const { text: symbol = " ", style } = mark === undefined ? {} : MARKS[mark];
-      const blocks = drawBar(largest > 0 ? bar / largest : 0, barWidth);
-      return [
-        { text: aligned, style: rowIndex < titles.length ? "bold" : style },
-        ...(column.hasMarks ? [{ text: ` ${symbol}`, style }] : []),
-        ...(column.remarkWidth > 0 ? [{ text: ` ${remark.padEnd(column.remarkWidth)}` }] : []),
-        ...(column.hasBars && barWidth >= BAR_WIDTH.min
-          ? [{ text: GAP + blocks.padEnd(barWidth), style: style ?? "cyan" }]
-          : []),
-      ];
+  const barred = grids.flatMap(({ cells, bars }) => (bars.length > 0 ? cells : []));
+  const barColumn = columns.findLastIndex((_, i) =>
+    barred.some((row) => row[i]!.bar !== undefined),
+  );
+  return grids.map(({ cells, titleCount, textColumns, bars }) => {
+    const largest = bars.reduce((max, bar) => Math.max(max, bar), 0);
+    return cells.map((row, rowIndex) => {
+      const { bar = 0, mark: barMark } = row.find((cell) => cell.bar !== undefined) ?? {};
+      const blocks = drawBar(largest > 0 ? bar / largest : 0, barWidth).padEnd(barWidth);
+      const barStyle = barMark === undefined ? "cyan" : MARKS[barMark].style;
+      const spans = row.flatMap(({ text, mark, remark = "" }, i): Span[] => {
+        const column = columns[i]!;
+        const padded = text[textColumns.includes(i) ? "padEnd" : "padStart"](column.width);
+        const aligned = i === 0 ? padded : GAP + padded;
+        const { text: symbol = " ", style } = mark === undefined ? {} : MARKS[mark];
+        return [
+          { text: aligned, style: rowIndex < titleCount ? "bold" : style },
+          ...(column.hasMarks ? [{ text: ` ${symbol}`, style }] : []),
+          ...(column.remarkWidth > 0 ? [{ text: ` ${remark.padEnd(column.remarkWidth)}` }] : []),
+          ...(i === barColumn && barWidth >= BAR_WIDTH.min
+            ? [{ text: GAP + blocks, style: barStyle }]
+            : []),
+        ];
+      });
+      return trimEnd(spans);
     });
-    return trimEnd(spans);
   });
+}
+
+/** Whether no line is longer than `width`. */
+export function fitsWidth(lines: readonly TextLine[], width: number): boolean {
+  return lines.every((line) => toPlainText([line]).trimEnd().length <= width);
 }
 
 /** Returns the lines of `formatTable` without their styles. */
@@ -104,16 +128,18 @@ export function formatPlainTable(table: Table): string[] {
   return formatTable(table).map((spans) => spans.map(({ text }) => text).join(""));
 }
 
-/** Returns one line that explains the marks that occur in the tables, or none if there are none. */
+/** Explains the marks that occur in the tables: on one line if that fits, or else one on each. */
 export function formatLegend(
   tables: readonly Table[],
   meanings: Readonly<Partial<Record<Mark, string>>>,
+  width = PLAIN_WIDTH,
 ): TextLine[] {
   const cells = tables.flatMap(({ rows }) => rows.flat().map(toValueCell));
-  const spans = (["best", "ahead", "rival"] as const)
+  const entries = (["best", "ahead", "rival"] as const)
     .filter((mark) => cells.some((cell) => cell.mark === mark))
-    .flatMap((mark) => [MARKS[mark], { text: ` ${meanings[mark]}   ` }]);
-  return spans.length === 0 ? [] : [trimEnd(spans)];
+    .map((mark) => [MARKS[mark], { text: ` ${meanings[mark]}   ` }]);
+  const isSingle = entries.length > 0 && fitsWidth([entries.flat()], width);
+  return (isSingle ? [entries.flat()] : entries).map(trimEnd);
 }
 
 export function withStyle(style: TextStyle, text: string): TextLine {

@@ -33,6 +33,16 @@ function findBreak(text: string, width: number, start: number): number | undefin
   return fitting.find((at) => at >= FILL_MIN * width) ?? fitting.at(-1) ?? places.at(-1)![0];
 }
 
+/** Joins the parts with " · ", and breaks lines only between them. */
+export function wrapParts(parts: readonly string[], width: number): string[] {
+  const lines: string[] = [];
+  for (const text of parts.map(toSingleLine)) {
+    const fits = lines.length > 0 && `${lines.at(-1)} · ${text}`.length <= width;
+    lines.push(fits ? `${lines.pop()} · ${text}` : text);
+  }
+  return lines;
+}
+
 /** Formats the sentences of an answer, each on lines of its own, and the first in bold. */
 export function formatAnswerLines(sentences: readonly string[], width = PLAIN_WIDTH): TextLine[] {
   return sentences.flatMap((sentence, i) => {

@@ -8,7 +8,7 @@ import { Exit } from "../../../bench/system/usage.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { makeResult, makeRow } from "../../reports/fixture.ts";
 
-function formatRows(rows: readonly Row[]): string {
+function formatRows(rows: readonly Row[], isVerbose = false): string {
   let text = "";
   const context = { out: (chunk: string) => void (text += chunk) } as CliContext;
   const outcome = {
@@ -18,7 +18,7 @@ function formatRows(rows: readonly Row[]): string {
     failures: [],
     canResume: false,
   };
-  const exit = printResult(context, outcome, { json: false });
+  const exit = printResult(context, outcome, { json: false, isVerbose });
   expect(exit).toBe(Exit.ok);
   return text;
 }
@@ -37,7 +37,7 @@ test("a failed read does not count as a key that was not found", () => {
   const returns = { OK: 440, ERROR: 550, NOT_FOUND: 10 };
   const perOperation = [{ operation: "READ", count: 1000, returns }];
   const faults = [{ kind: "kill", atMs: 1000, of: ["redis-1"] }];
-  const text = formatRows([makeRow({ over: { perOperation, errors: 550, faults } })]);
+  const text = formatRows([makeRow({ over: { perOperation, errors: 550, faults } })], true);
   expect(text).toContain("keys found: 97.8 %");
 });
 

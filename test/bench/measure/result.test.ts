@@ -1,10 +1,8 @@
 import { expect, test } from "vitest";
-import { formatStatsLine } from "../../../bench/cli/terminal/stats-line.ts";
 import type { RunOutcome } from "../../../bench/measure/phase.ts";
 import { makeRow } from "../../../bench/measure/result.ts";
 import type { Durability } from "../../../engines/engine.ts";
 import { loadEngine } from "../../../engines/registry.ts";
-import type { Group } from "../../../reports/analysis/groups.ts";
 
 const OUTCOME: RunOutcome = {
   elapsedNs: 1,
@@ -56,7 +54,6 @@ test("a row notes pending compaction, both at the start and at the end of a run"
       compactionLeftBytes: 3 * 2 ** 20,
       notes: ["3.00\u202fMiB of compaction pending"],
     });
-    expect(formatStatsLine({ rows: [row] } as unknown as Group)).toContain(row.notes[0]);
   }
   const settledRow = makeRow({ ...metadata, settling: { ...settling, leftBytes: 0 } }, OUTCOME);
   expect(settledRow).not.toHaveProperty("compactionLeftBytes");

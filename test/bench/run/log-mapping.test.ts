@@ -57,8 +57,8 @@ test.each([
   60_000,
 );
 
-test("the table shows how the log was written, and the CPU cost of the run", async () => {
-  expect(await run(`${ENGINES} ${FILL} --engines lsm`, NO_FFI)).toMatch(
+test("--verbose shows how the log was written, and the CPU cost of the run", async () => {
+  expect(await run(`${ENGINES} ${FILL} --engines lsm --verbose`, NO_FFI)).toMatch(
     /; log: write\(2\); CPU: .+\/op/,
   );
 }, 60_000);

@@ -119,8 +119,8 @@ test("the terminal prints a few outages in full, and of many only the worst", ()
     return makeRecoveryRow({ outages: [outage] }, { engine: `e${i}` });
   });
   const set = buildComparisonSet(rows);
-  expect(formatOutageLines([set])[0]).toHaveLength(6);
-  expect(toPlainText(formatOutageLines(Array(5).fill(set))[0]!)).toMatch(
+  expect(formatOutageLines([set], 1000)[0]).toHaveLength(6);
+  expect(toPlainText(formatOutageLines(Array(5).fill(set), 1000)[0]!)).toMatch(
     /^ {2}e4: .* 9 keys were behind;.*\n.*The report of --out has 5 more outages\.\n$/,
   );
 });

@@ -16,6 +16,7 @@ import type { CliContext } from "../../context.ts";
 import { saveCommand } from "../../flags/save-command.ts";
 import { printSchema } from "../../schema-flag.ts";
 import { reportClaims } from "../../terminal/claims-text.ts";
+import type { TableOptions } from "../../terminal/column-omissions.ts";
 import { formatLevels } from "../../terminal/level-table.ts";
 import { runMeasuringCommand } from "../../terminal/measuring.ts";
 import {
@@ -26,7 +27,7 @@ import {
 } from "../../terminal/next-step.ts";
 import { getOutputWidth, printLines } from "../../terminal/print-lines.ts";
 import { checkModeFlags, defineQuorumFlags, type QuorumFlags, readQuorumSpec } from "./flags.ts";
-import { formatAnswer, formatOverview, formatSizings, type Layout } from "./output.ts";
+import { formatAnswers, formatOverview, formatSizings } from "./output.ts";
 import { printPrediction } from "./predict.ts";
 
 const EXIT_BY_STATUS = { met: Exit.ok, unmet: Exit.bad, undecided: Exit.inconclusive };
@@ -61,19 +62,14 @@ function measure(
   const outputFlags = { out, json, save, samples };
   return runMeasuringCommand(context, command, {
     out,
-    prepare: async (session, terminal) => {
+    prepare: async (session) => {
       const source = tls === undefined ? undefined : await readTlsSource(tls);
-      const onAnswer = (findings: Findings) => {
-        if (layout.isVerbose || !isInGrid(findings))
-          terminal.printLines(formatAnswer(findings, layout));
-      };
-      const options = { outputFlags, source, onAnswer: json ? undefined : onAnswer };
-      return prepareQuorum(spec, options, session);
+      return prepareQuorum(spec, { outputFlags, source }, session);
     },
     print: ({ result, details: { document, answers, sizings } }) => {
       if (json) context.out(`${JSON.stringify(document)}\n`);
       else
-        printLines(context, formatClosing(result, { answers, sizings }, context.program, layout));
+        printLines(context, formatOutcome(result, { answers, sizings }, context.program, layout));
       const exit = reportClaims(context, result, json);
       if (answers.some(({ failedCheck }) => failedCheck !== undefined)) return Exit.bad;
       const codes =
@@ -85,12 +81,11 @@ function measure(
   });
 }
 
-/** Formats all that follows the tables of the single questions. */
-function formatClosing(
+function formatOutcome(
   result: Result,
   { answers, sizings }: Omit<QuorumDetails, "document">,
   program: string,
-  layout: Layout,
+  layout: TableOptions,
 ): TextLine[] {
   const levels = formatLevels(result, layout.width, {
     hasTables: answers.some(isInGrid),
@@ -106,7 +101,8 @@ function formatClosing(
     ? formatSizings(sizings, answers, program, layout)
     : [...refusals, ...describeHedging(answers), ...formatOverview(answers)];
   const gap = levels.length > 0 && answers.length === 1 && !isInGrid(answers[0]!) ? [""] : [];
-  return [...gap, ...levels, ...closing];
+  const single = sizings ? [] : answers.filter((findings) => !unsaid.includes(findings));
+  return [...formatAnswers(single, layout), ...gap, ...levels, ...closing];
 }
 
 /** Whether a grid replaces the table of the settings, which shows what a requirement needs. */

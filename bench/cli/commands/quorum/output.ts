@@ -32,27 +32,33 @@ import {
   formatQuestionLabel,
   hasRequirements,
 } from "../../../methods/quorum/findings.ts";
-import { formatSettings, formatShortTable, formatTradeoffs } from "./table.ts";
+import type { TableOptions } from "../../terminal/column-omissions.ts";
+import { formatSettingTables, formatTradeoffs, listMisses, type SettingTable } from "./table.ts";
 
 const QUORUM_HINT = "For a recommendation, add limits: --p99 MS --staleness P --survive nodes=1";
 
-export interface Layout {
-  readonly width: number;
-  readonly isVerbose: boolean;
+/** Formats the table and the answer of each question. */
+export function formatAnswers(answers: readonly Findings[], layout: TableOptions): TextLine[] {
+  const measurements = formatAllMeasurements(answers, layout);
+  return answers.flatMap((findings, i) => formatAnswer(findings, measurements[i]!, layout));
 }
 
-export function formatAnswer(findings: Findings, layout: Layout): TextLine[] {
+function formatAnswer(
+  findings: Findings,
+  measurements: readonly TextLine[],
+  layout: TableOptions,
+): TextLine[] {
   const { question, answer } = findings;
   const name = formatQuestionLabel(question);
   const text = answer && formatAnswerLines(splitSentences(answer.text), layout.width);
   const conclusion = text ? ["", ...text, ...listTradeoffLines(findings, layout)] : [];
   const workload = describeWorkloads([findings], layout);
-  const lines = [...workload, ...formatMeasurements(findings, layout), ...conclusion];
+  const lines = [...workload, ...measurements, ...conclusion];
   return name === "" ? lines : [`${name}:`, ...lines, ""];
 }
 
 /** Returns a line for each different workload that has properties to state. */
-function describeWorkloads(answers: readonly Findings[], { width }: Layout): TextLine[] {
+function describeWorkloads(answers: readonly Findings[], { width }: TableOptions): TextLine[] {
   const lines = answers.flatMap(({ question: { source }, survey }) => {
     const decidingProperties = survey.listRuns()[0]?.row.decidingProperties;
     const text = formatProperties({ properties: source.properties, decidingProperties });
@@ -61,16 +67,35 @@ function describeWorkloads(answers: readonly Findings[], { width }: Layout): Tex
   return [...new Set(lines)].flatMap((line) => wrapText(line, width));
 }
 
-function formatMeasurements(findings: Findings, { width, isVerbose }: Layout): TextLine[] {
+function formatAllMeasurements(answers: readonly Findings[], layout: TableOptions): TextLine[][] {
+  const tables = answers.map(({ question, survey, advice, answer }): SettingTable => {
+    const runs = survey.listRuns().map(({ row }) => row);
+    if (advice === undefined) return { rows: survey.summarize(true), runs };
+    const rows = advice.checked.map(({ row }) => row);
+    if (answer === undefined) return { rows, runs };
+    const misses = layout.isVerbose ? undefined : listMisses(advice, question.requirements);
+    return { rows, runs, recommended: advice.best, misses };
+  });
+  const lines = formatSettingTables(tables, layout);
+  return answers.map((findings, i) => formatMeasurements(findings, lines[i]!, layout));
+}
+
+function formatMeasurements(
+  findings: Findings,
+  table: readonly TextLine[],
+  { width, isVerbose }: TableOptions,
+): TextLine[] {
   const { question, survey, advice, answer, warnings } = findings;
-  const runs = survey.listRuns().map(({ row }) => row);
   if (advice === undefined) {
     const rows = survey.summarize(true);
     const count = `only ${rows.length} of ${survey.settings} settings were measured`;
-    const table = rows.length === 0 ? [] : [...formatSettings(rows, runs, width), ""];
     const isCutLater = rows.length === survey.settings;
     const reason = isCutLater ? "only the first runs of each setting were measured" : count;
-    return [...table, `${reason}: too few for a recommendation`];
+    return [
+      ...table,
+      ...(rows.length === 0 ? [] : [""]),
+      `${reason}: too few for a recommendation`,
+    ];
   }
   const required = describeRequirements(question.requirements).join("; ");
   const mode = survey.getReadMode();
@@ -84,11 +109,7 @@ function formatMeasurements(findings: Findings, { width, isVerbose }: Layout): T
   const runsNote = `${describeRuns(findings)}${omissions ? `, ${omissions}${exception}` : ""}.`;
   const title = [required && `Required: ${required}.`, runsNote];
   const heading = wrapText(title.filter(Boolean).join(" "), width);
-  if (answer !== undefined && !isVerbose) {
-    const table = formatShortTable(advice, question.requirements, runs, width);
-    return [...heading, ...clientNotes, ...table];
-  }
-  const table = formatSettings(rows, runs, width, answer && advice.best);
+  if (answer !== undefined && !isVerbose) return [...heading, ...clientNotes, ...table];
   if (answer === undefined) return [...table, ...heading];
   // The warnings are among the notes.
   const about = answer.about.filter((text) => !warnings.includes(text));
@@ -111,7 +132,10 @@ function describeRuns({ question: { repeats }, survey }: Findings): string {
 }
 
 /** The answer itself names a single trade-off. */
-function listTradeoffLines({ advice, question, survey }: Findings, { width }: Layout): TextLine[] {
+function listTradeoffLines(
+  { advice, question, survey }: Findings,
+  { width }: TableOptions,
+): TextLine[] {
   const tradeoffs = advice ? listTradeoffs(advice, question.requirements) : [];
   if (tradeoffs.length < 2) return [];
   const mode = survey.getReadMode();
@@ -129,13 +153,14 @@ export function formatSizings(
   sizings: readonly Sizing[],
   answers: readonly Findings[],
   program: string,
-  layout: Layout,
+  layout: TableOptions,
 ): TextLine[] {
   const isSingle = answers.length === 1;
-  const tables = answers.flatMap((findings) => {
-    if (!isSingle && !layout.isVerbose && !findings.partial) return [];
+  const shown = answers.filter(({ partial }) => isSingle || layout.isVerbose || partial);
+  const measurements = formatAllMeasurements(shown, layout);
+  const tables = shown.flatMap((findings, i) => {
     const name = formatQuestionLabel(findings.question);
-    return [...(name === "" ? [] : [`${name}:`]), ...formatMeasurements(findings, layout), ""];
+    return [...(name === "" ? [] : [`${name}:`]), ...measurements[i]!, ""];
   });
   const overview = isSingle ? [] : [...formatOverview(answers), ...describeHedging(answers), ""];
   const warnings = answers.flatMap((findings) => findings.warnings);

@@ -9,11 +9,12 @@ import {
 import type { QuorumRow } from "../../../../reports/model/commands/quorum.ts";
 import type { Row } from "../../../../reports/model/result.ts";
 import {
+  fitsWidth,
   formatTable,
+  formatTables,
   type Table,
   type TableCell,
   type TextLine,
-  toPlainText,
 } from "../../../../reports/text/layout/table.ts";
 import { OVERLOADED } from "../../../../reports/text/quorum/simulated-values.ts";
 import {
@@ -27,11 +28,27 @@ import {
 import { formatQuorumName } from "../../../methods/quorum/answer/answer.ts";
 import { summarizeOutage } from "../../../methods/quorum/answer/stored-advice.ts";
 import { describeConcession } from "../../../methods/quorum/answer/tradeoffs.ts";
+import {
+  formatOmissions,
+  listOmissions,
+  type TableOptions,
+} from "../../terminal/column-omissions.ts";
 
 interface Column {
   readonly name: string | readonly string[];
   /** `values` are those of the setting's client, if it has one. */
   readonly text: (values: QuorumRow, setting: QuorumRow) => TableCell;
+  /** Columns that do not fit are left out in this order. By default, the column never is. */
+  readonly omissionOrder?: number | undefined;
+}
+
+/** The measured settings of one question. */
+export interface SettingTable {
+  readonly rows: readonly QuorumRow[];
+  readonly runs: readonly Row[];
+  readonly recommended?: QuorumRow | undefined;
+  /** Present for a short table: the requirements that each row misses. */
+  readonly misses?: readonly string[] | undefined;
 }
 
 /** At a fixed rate, bars would all have the same length. */
@@ -47,9 +64,11 @@ function defineLatencyColumn(kind: "read" | "write" | "step", percentile: "p50" 
   const text = ({ overloaded, isOverloadUncertain, readLatencyNs, writeLatencyNs }: QuorumRow) => {
     if (overloaded && percentile === "p50") return "–";
     if (overloaded) return isOverloadUncertain ? `${OVERLOADED}?` : OVERLOADED;
-    return formatNanoseconds((kind === "write" ? writeLatencyNs : readLatencyNs)[percentile]);
+    const latencies = kind === "write" ? writeLatencyNs : readLatencyNs;
+    // A workload without such requests has latencies of 0.
+    return formatNanoseconds(latencies.p99 === 0 ? undefined : latencies[percentile]);
   };
-  return { name: [kind, percentile], text };
+  return { name: [kind, percentile], text, omissionOrder: percentile === "p50" ? 5 : undefined };
 }
 
 function selectSpeedColumns(rows: readonly QuorumRow[], runs: readonly Row[]): Column[] {
@@ -72,6 +91,7 @@ const STALE_READS: Column = {
 };
 const PREDICTED: Column = {
   name: "predicted",
+  omissionOrder: 3,
   text: ({ predictedStaleFraction: fraction }) =>
     fraction === null ? "–" : formatPercent(fraction),
 };
@@ -82,10 +102,12 @@ const FAILURE_COLUMNS: readonly Column[] = [
 
 const STALENESS_P50: Column = {
   name: ["stale", "for, p50"],
+  omissionOrder: 2,
   text: ({ staleForMs }) => (staleForMs === undefined ? "–" : formatDuration(staleForMs.p50)),
 };
 const STALENESS_MAX: Column = {
   name: ["stale", "for, max"],
+  omissionOrder: 1,
   text: ({ staleForMs }) => (staleForMs === undefined ? "–" : formatDuration(staleForMs.max)),
 };
 const FRESHNESS_GUARANTEE: Column = {
@@ -143,6 +165,7 @@ function selectConsistencyColumns(rows: readonly QuorumRow[]): readonly Column[]
   if (first?.readLevel === undefined) return [STALE_READS, ...predicted, ...observed, ...failures];
   const centres = Object.keys(first.centres ?? {}).map((dc) => ({
     name: `in ${dc}`,
+    omissionOrder: 4,
     text: (row: QuorumRow) => formatPercent(row.centres![dc]!.staleReadFraction),
   }));
   return [STALE_READS, ...predicted, ...centres, ...observed, ...failures];
@@ -154,31 +177,34 @@ function hasFailures(rows: readonly QuorumRow[]): boolean {
   });
 }
 
-/** Formats one table with what decides the answer: the limited values, and their misses. */
-export function formatShortTable(
-  { checked, best }: QuorumAdvice,
-  required: QuorumRequirements,
-  runs: readonly Row[],
-  width: number,
-): TextLine[] {
-  const rows = checked.map(({ row }) => row);
-  const missed = checked.map((each) => {
+/** Returns the requirements that each checked setting misses. */
+export function listMisses({ checked }: QuorumAdvice, required: QuorumRequirements): string[] {
+  return checked.map((each) => {
     if (each.row.failedCheck !== undefined) return "failed a check";
     const text = listMissed(each).join(", ");
     return text && isUndecided(each, required) ? `${text}?` : text;
   });
+}
+
+/** Formats tables with what decides the answer: the limited values, and their misses. */
+function formatShortTables(tables: readonly SettingTable[], width: number): TextLine[][] {
+  const rows = tables.flatMap((table) => table.rows);
+  const runs = tables.flatMap((table) => table.runs);
+  const missed = tables.flatMap((table) => table.misses!);
   const misses: Column = { name: "unmet", text: (_, setting) => missed[rows.indexOf(setting)]! };
   const speed = selectSpeedColumns(rows, runs).filter((column) => column !== FRESHNESS_GUARANTEE);
   const rest = [WORST_STALENESS, ...(hasFailures(rows) ? FAILURE_COLUMNS : [])];
   const hasMisses = missed.some(Boolean);
   const format = (columns: readonly Column[]) => {
-    const table = buildTable(rows, [...columns, ...rest, ...(hasMisses ? [misses] : [])], best);
-    const last = hasMisses ? [table.head.length - 1] : [];
-    return formatTable({ ...table, textColumns: [0, 1, ...last] }, width);
+    const built = tables.map((each) => {
+      const table = buildTable(each, [...columns, ...rest, ...(hasMisses ? [misses] : [])]);
+      return { ...table, textColumns: [0, 1, ...(hasMisses ? [table.head.length - 1] : [])] };
+    });
+    return formatTables(built, width);
   };
   const tails = speed.filter(({ name }) => !name.includes("p50"));
   const choices = [speed, tails, tails.filter(({ name }) => typeof name !== "string")].map(format);
-  return choices.find((lines) => fits(lines, width)) ?? choices.at(-1)!;
+  return choices.find((lines) => fitsWidth(lines.flat(), width)) ?? choices.at(-1)!;
 }
 
 /** "0 %" would look like a setting that meets a limit of 0, which only a guarantee does. */
@@ -219,49 +245,73 @@ export function formatTradeoffs(
   return formatTable({ head, rows, textColumns: [0, 1] }, width);
 }
 
-function buildTable(
-  rows: readonly QuorumRow[],
-  columns: readonly Column[],
-  best?: QuorumRow,
-): Table {
+function buildTable({ rows, recommended }: SettingTable, columns: readonly Column[]): Table {
   const [reads, writes] = selectSettingColumns(rows) as [Column, Column];
   return {
     head: [reads, writes, ...columns].map(({ name }) => name),
     rows: rows.map((row) => [
       reads.text(row, row),
-      { text: writes.text(row, row) as string, mark: row === best ? "best" : undefined },
+      { text: writes.text(row, row) as string, mark: row === recommended ? "best" : undefined },
       ...columns.map(({ text }) => text(getRecommendedValues(row), row)),
     ]),
   };
 }
 
-function fits(lines: readonly TextLine[], width: number): boolean {
-  return lines.every((line) => toPlainText([line]).trimEnd().length <= width);
+/**
+ * Returns the lines of each table. All get one layout, unless they measure different things, such
+ * as steps and reads. The rows keep the order of the settings, and only the recommended one is
+ * marked: the fastest setting is usually the least consistent one, so it is not the best.
+ */
+export function formatSettingTables(
+  tables: readonly SettingTable[],
+  options: TableOptions,
+): TextLine[][] {
+  const measured = tables.filter(({ rows }) => rows.length > 0);
+  const kinds = Map.groupBy(measured, ({ rows, misses }) => {
+    const { hasSteps, hasNoCapacity, readLevel, centres = {} } = rows[0]!;
+    return JSON.stringify([!misses, hasSteps, hasNoCapacity, !readLevel, Object.keys(centres)]);
+  });
+  const entries = [...kinds.values()].flatMap((alike) => {
+    const isShort = alike[0]!.misses !== undefined;
+    const lines = isShort
+      ? formatShortTables(alike, options.width)
+      : formatFullTables(alike, options);
+    return alike.map((table, i) => [table, lines[i]!] as const);
+  });
+  const linesByTable = new Map(entries);
+  return tables.map((table) => linesByTable.get(table) ?? []);
 }
 
-/**
- * Formats one table if it fits, and otherwise one for speed and one for consistency. The rows keep
- * the order of the settings, and only the recommended one is marked: the fastest setting is usually
- * the least consistent one, so it is not the best.
- */
-export function formatSettings(
-  rows: readonly QuorumRow[],
-  runs: readonly Row[],
-  width: number,
-  recommended?: QuorumRow,
-): TextLine[] {
-  const { hasSteps } = rows[0] ?? {};
-  const speed = selectSpeedColumns(rows, runs);
+/** Columns that cannot be left out, and do not fit, form a second table on consistency. */
+function formatFullTables(tables: readonly SettingTable[], options: TableOptions): TextLine[][] {
+  const { width } = options;
+  const rows = tables.flatMap((table) => table.rows);
+  const speed = selectSpeedColumns(
+    rows,
+    tables.flatMap(({ runs }) => runs),
+  );
   const consistency = selectConsistencyColumns(rows);
   const format = (columns: readonly Column[]) => {
-    return formatTable(buildTable(rows, columns, recommended), width);
+    return formatTables(
+      tables.map((table) => buildTable(table, columns)),
+      width,
+    );
   };
-  const single = format([...speed, ...consistency]);
+  const all = [...speed, ...consistency];
+  const formatWithout = (omitted: readonly Column[]) => {
+    return format(all.filter((column) => !omitted.includes(column)));
+  };
+  const omitted = listOmissions(all, options).find((columns) => {
+    return fitsWidth(formatWithout(columns).flat(), width);
+  });
+  const [first, second] = omitted ? [formatWithout(omitted)] : [speed, consistency].map(format);
+  const titles = (omitted ?? []).map(({ name }) => name);
   const scope = rows.some(({ withLoss }) => withLoss) ? " in the runs without an outage" : "";
-  return [
-    ...(fits(single, width) ? single : [...format(speed), "", ...format(consistency)]),
-    ...(hasFailures(rows) || hasSteps
-      ? []
-      : [`No operation failed and no update was lost${scope}.`]),
-  ];
+  const isHealthy = !hasFailures(rows) && !rows[0]!.hasSteps;
+  return first!.map((lines, i) => [
+    ...lines,
+    ...(second ? ["", ...second[i]!] : []),
+    ...(i === tables.length - 1 ? formatOmissions(titles, width) : []),
+    ...(isHealthy ? [`No operation failed and no update was lost${scope}.`] : []),
+  ]);
 }

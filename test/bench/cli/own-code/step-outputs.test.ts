@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { buildStepTable } from "../../../../bench/cli/terminal/step-table.ts";
+import { formatStepTables } from "../../../../bench/cli/terminal/step-table.ts";
 import { compare } from "../../../../bench/library/compare.ts";
 import { buildComparisonSets, listReportSubjects } from "../../../../reports/analysis/groups.ts";
 import { findMetric } from "../../../../reports/analysis/metrics/metrics.ts";
@@ -13,7 +13,7 @@ import { renderChangesSection } from "../../../../reports/page/sections/comparis
 import { renderStepSection } from "../../../../reports/page/sections/step-section.ts";
 import { renderSiteSteps } from "../../../../reports/site/study.ts";
 import { buildRanking } from "../../../../reports/site/summary.ts";
-import { formatTable, toPlainText } from "../../../../reports/text/layout/table.ts";
+import { toPlainText } from "../../../../reports/text/layout/table.ts";
 import { describeOperationMix } from "../../../../reports/text/names/workload-names.ts";
 import { makeResult, makeRow } from "../../../reports/fixture.ts";
 import { makeStepResult, makeStepRow, makeStepRows } from "../../../reports/step-fixture.ts";
@@ -24,13 +24,15 @@ function listSets(...results: Result[]) {
 
 test("the terminal lists each step of each store, and no percentile without its samples", () => {
   const rows = [makeStepRow(), makeStepRow({ engine: "hashlog", count: 600, failed: 100 })];
-  const table = buildStepTable(listSets(makeResult(rows)).flatMap(({ groups }) => groups))!;
-  const lines = toPlainText(formatTable(table)).trimEnd().split("\n");
+  const groups = listSets(makeResult(rows)).flatMap((set) => set.groups);
+  const lines = toPlainText(formatStepTables([groups], 100)[0]!)
+    .trim()
+    .split("\n");
   const cells = lines.map((line) => line.trim().split(/ {2,}/));
   expect(cells[0]).toEqual(["step", "count", "steps/s", "p50", "p99", "p99.9", "errors"]);
   expect(cells[4]).toEqual(["checkout"]);
   expect(cells).toContainEqual(["hashlog", "600", "250", "200 µs", "2.00 ms", "too few", "100"]);
-  expect(buildStepTable(listSets(makeResult([makeRow()]))[0]!.groups)).toBeUndefined();
+  expect(formatStepTables([listSets(makeResult([makeRow()]))[0]!.groups], 100)).toEqual([[]]);
 });
 
 test("a page has a table of steps only for a workload file, and marks a failing step", () => {

@@ -54,7 +54,7 @@ test("engines states the properties of each workload, but baselines stay the sam
 
 test("a queue without scans says nothing about their start", async () => {
   const { terminal } = await run(`${ENGINES} --workload queue --property peekproportion=0`);
-  expect(terminal).toContain("closed loop · peekproportion 0)");
+  expect(terminal).toMatch(/closed loop peekproportion 0 (with )?engine /);
 });
 
 test.each([

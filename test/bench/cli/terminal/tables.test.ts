@@ -80,16 +80,6 @@ test("a conclusive leader comes first, and is marked as best together with its e
   expect(listMarks(SLOW, twin, FAST)).toEqual(["fast* bar", "twin* bar", "slow bar"]);
 });
 
-test("costs stand beside the speed, or below it if the line would be too long", () => {
-  const costs = { cpuNs: 1, engineMemoryBytes: 5 * 2 ** 20, mappedBytes: 2 ** 30 };
-  const over = { costs, stats: { diskBytes: 2 ** 31 } };
-  expect(print([createRuns("a", [100], over)])).toMatch(
-    /max +memory +mapped +disk\na .* 5\.00 MiB/,
-  );
-  const below = print([createRuns("a".repeat(30), [100], over)]);
-  expect(below).toMatch(/\nengine +memory +mapped +disk\na+ +5\.00 MiB +1\.00 GiB +2\.00 GiB\n/);
-});
-
 test("an inconclusive or unranked leader is not marked as best", () => {
   expect(listMarks(SLOW, createRuns("noisy", [60, 150, 300]))).toEqual(["noisy+ bar", "slow? bar"]);
   expect(listMarks(SLOW.slice(0, 1), FAST.slice(0, 1))).toEqual(["fast+ bar", "slow bar"]);

@@ -43,7 +43,7 @@ test("the terminal, the report and CSV have the CPU time in the engine", () => {
   const results = [makeResult(LSM)];
   const sets = buildComparisonSets(results, listReportSubjects(results, [""]));
   const times = /100\sµs.*5\.00\sµs/s;
-  expect(buildSetTables(sets[0]!, new Map(), 200)[0]!.rows[0]!.join()).toMatch(times);
+  expect(buildSetTables(sets, new Map())[0]!.rows[0]!.join()).toMatch(times);
   expect(JSON.stringify(renderCostTable(sets, "x"))).toMatch(times);
   expect(toMetricCells(LSM[0]!).engineCpuNsPerOperation).toBe(5000);
 });

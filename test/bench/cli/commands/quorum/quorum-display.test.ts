@@ -18,7 +18,9 @@ test("a fixed rate gets no bars, and the progress names a killed node", async ()
   expect(out).not.toContain("█");
   // The loss is measured in the survey, with a default client, at a higher rate for the headroom,
   // and with fan-out r.
-  expect(err.match(/write-read, kill n3: /g)).toHaveLength(4);
+  expect(err.match(/^(?:\S+ )?memory \(3 nodes, QUORUM\) write-read, .*n3 down: /gm)).toHaveLength(
+    4,
+  );
 });
 
 test("the grid recommends only the overall answer, and has the p99 during the loss", async () => {
@@ -42,4 +44,18 @@ test("the grid recommends only the overall answer, and has the p99 during the lo
     "qualifies, best of its line",
   ]);
   expect(page).toContain("p99 in an outage");
+});
+
+const SMALL = ["--records", "20", "--operations", "60", "--clients", "2", "--n", "2"];
+
+test.each([
+  ["settings", [], /^R +W /],
+  ["levels", ["--level", "ONE,ALL"], /^engine +level /],
+])("the tables of %s have one layout, also without writes", async (_, flags, start) => {
+  const { out } = await cli("quorum", "--workload", "workloada,workloadc", ...SMALL, ...flags);
+  const lines = out.split("\n");
+  const heads = lines.filter((line) => start.test(line));
+  expect(heads).toEqual([heads[0], heads[0]]);
+  expect(lines.filter(({ length }) => length > 100)).toEqual([]);
+  expect(out).not.toMatch(/ 0 ns +0 ns +(0 %|possible|never)/);
 });

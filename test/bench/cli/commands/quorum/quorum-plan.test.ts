@@ -1,7 +1,7 @@
 import fs from "node:fs";
 import path from "node:path";
 import { expect, test } from "vitest";
-import { formatAnswer } from "../../../../../bench/cli/commands/quorum/output.ts";
+import { formatAnswers } from "../../../../../bench/cli/commands/quorum/output.ts";
 import type { Findings } from "../../../../../bench/methods/quorum/findings.ts";
 import { parseResult } from "../../../../../reports/model/result.ts";
 import { toPlainText } from "../../../../../reports/text/layout/table.ts";
@@ -29,7 +29,7 @@ test("a sweep has a row for each R and W, and recommends the cheapest adequate o
   const survey = { settings: 4, listRuns: () => [], summarize: () => [weakest] };
   const partial = { question: { factors: {}, source: {} }, survey } as unknown as Findings;
   const layout = { width: 100, isVerbose: false };
-  const interrupted = toPlainText(formatAnswer(partial, layout)).split("\n");
+  const interrupted = toPlainText(formatAnswers([partial], layout)).split("\n");
   expect(interrupted).toHaveLength(7);
   expect(interrupted[5]).toBe("only 1 of 4 settings were measured: too few for a recommendation");
   const [name] = fs.readdirSync(out).filter((file) => file.endsWith(".json"));
