@@ -14,6 +14,7 @@ import { findPostgresFolder, hasProgram } from "../../skips/skips.ts";
 import { reservePort } from "../../support/free-port.ts";
 import { startServer, stopServers } from "../../support/server-process.ts";
 import { cli } from "../cli/run-cli.ts";
+import { unwrap } from "../cli/unwrap.ts";
 
 let dir: string;
 beforeAll(() => {
@@ -70,7 +71,7 @@ faults:
       expect(findRow("async").staleness).toMatchObject({ linearizable: { verdict: false } });
       expect(findRow("async").staleness!.goneExample).toHaveLength(2);
       expect(findRow("WAIT 1").staleness).toMatchObject({ gone: 0 });
-      expect(text).toMatch(
+      expect(unwrap(text)).toMatch(
         /writes WAIT 1 workloada run 1\. Promised: .* Observed: none of .* are linearizable/,
       );
       const histories = fs.readdirSync(path.join(out, "histories"));

@@ -8,6 +8,7 @@ import type { Result } from "../../../../reports/model/result.ts";
 import { hasProgram } from "../../../skips/skips.ts";
 import { writeEngineVariant } from "../../../support/changed-engine.ts";
 import { cli } from "../../cli/run-cli.ts";
+import { unwrap } from "../../cli/unwrap.ts";
 
 const root = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-durability-check-"));
 afterAll(() => fs.rmSync(root, { recursive: true }));
@@ -39,7 +40,7 @@ async function measure(name: string, changes: string, durability: string, settin
   const result = JSON.parse(fs.readFileSync(path.join(dir, "result.json"), "utf8")) as Result;
   return {
     exit,
-    text: out + err,
+    text: unwrap(out) + err,
     result,
     verdicts: result.rows.map((row) => row.checks?.durability?.verdict),
   };

@@ -73,7 +73,7 @@ test.each([
 
 test("labels both runs, and leaves out the effects that do not change", async () => {
   const { err, answer } = await ask(`${ONE} --p99 20`, 10);
-  expect(err).toMatch(/\(default client\) write-read: .*\(fan-out r\) write-read: /s);
+  expect(err).toMatch(/write-read, default client: .*write-read, fan-out r: /s);
   expect(answer!.about).toContain("With fan-out r, repaired copies go from 7 to 0.");
 });
 
