@@ -26,8 +26,7 @@ import { createKeyLabeller, formatStoreKey, type KeyLabels } from "../stored/sto
 import { sum } from "../sum.ts";
 import { listUnlikeFormerRows } from "./client-method.ts";
 import { assignSlots } from "./colour-slots.ts";
-import type { MeasuredBy } from "./measured-by.ts";
-import { findMeasuredBy } from "./measured-by.ts";
+import { findMeasuredBy, type MeasuredBy, type ResultOrigin } from "./measured-by.ts";
 import { isAllFailed } from "./metrics/latencies.ts";
 import { estimateRepeatSeconds } from "./practical-time.ts";
 import { formatProperties } from "./properties.ts";
@@ -326,7 +325,7 @@ export function measuresHarness(subject: Subject): boolean {
  * result.
  */
 export function listReportSubjects(
-  results: readonly Result[],
+  results: readonly (ResultOrigin & Pick<Result, "rows">)[],
   labels: readonly string[],
 ): Subject[] {
   const getLabels = createKeyLabeller(results);

@@ -10,14 +10,16 @@ export interface MeasuredBy {
   readonly isSaved?: true;
 }
 
-export function findMeasuredBy(result: Result): MeasuredBy {
+export type ResultOrigin = Pick<Result, "kind" | "command" | "experiment" | "choices">;
+
+export function findMeasuredBy(result: ResultOrigin): MeasuredBy {
   if (result.kind === "experiment") return { command: "run" };
   const command = result.kind === "engines" ? findEngineCommand(result) : result.kind;
   return { command, ...(result.command[1] === "run" && { isSaved: true }) };
 }
 
 /** Three commands write results of the kind `engines`. The earliest have no `experiment`. */
-function findEngineCommand({ command, experiment = {}, choices }: Result): MeasuringCommand {
+function findEngineCommand({ command, experiment = {}, choices }: ResultOrigin): MeasuringCommand {
   const named = (["start", "choose"] as const).find((name) => {
     return command[1] === name || name in experiment;
   });

@@ -28,6 +28,8 @@ const STORE_NOTE_KINDS: readonly NoteKind[] = [
   "memory-budget",
   "slow-library",
   "no-threads",
+  "page-cache",
+  "unchecked-cold",
   "driver",
   "scope",
   "unsliced",

@@ -1,7 +1,7 @@
 // Checks that the report has every value of the terminal's tables, for each kind of result.
 
 import { describe, expect, test } from "vitest";
-import { formatSettings } from "../../bench/cli/commands/quorum/table.ts";
+import { formatSettingTables } from "../../bench/cli/commands/quorum/table.ts";
 import { formatComparison } from "../../bench/cli/commands/start/text.ts";
 import { printResult } from "../../bench/cli/terminal/print-result.ts";
 import { buildChoice } from "../../bench/methods/choose/choice/choice.ts";
@@ -32,6 +32,12 @@ const SLOW = [50_100, 21_300, 100_000];
 
 function makeEngineRows(options: RowOptions = {}): Row[] {
   return [...makeRuns("lsm", FAST, options), ...makeRuns("lmdb", SLOW, options)];
+}
+
+function toSingleOperation(row: Row): Row {
+  const opsPerSec = row.opsPerSec / 1e5;
+  const loop = { kind: "closed", clients: 1 } as const;
+  return { ...row, operations: 1, succeeded: 1, opsPerSec, elapsedNs: 1e9 / opsPerSec, loop };
 }
 
 /** Together, 0.49 % of the reads are stale, and 15 writes are lost. The median is 0.55 %. */
@@ -65,7 +71,8 @@ function printQuorums({ rows }: Result): string {
   const summaries = rows.map((row) => {
     return summarizeRun(row, createTestRun(createClusterSpec(row.cluster!.r!, row.cluster!.w!)));
   });
-  return toPlainText(formatSettings(summaries, rows, 200));
+  const options = { width: 200, isVerbose: true };
+  return toPlainText(formatSettingTables([{ rows: summaries, runs: rows }], options).flat());
 }
 
 function printYcsb({ rows }: Result): string {
@@ -92,6 +99,7 @@ const QUORUMS = [1, 2].map((r) => makeQuorumRow({ r, w: 1, staleReads: 12_345 / 
 const KINDS: Record<string, readonly [Result, print?: (result: Result) => string]> = {
   engines: [makeResult(makeEngineRows())],
   "a trace": [makeResult(makeEngineRows({ benchmark: "trace", loop: OPEN_LOOP as never }))],
+  "a compaction": [makeResult(makeEngineRows({ benchmark: "compact" }).map(toSingleOperation))],
   "a workload file": [makeStepResult()],
   "mixed stores": [makeResult(makeMixedRows({}))],
   "one cluster": [makeResult(makeClusterRuns("ONE"))],

@@ -7,6 +7,7 @@ import {
   listChoiceColumns,
   TRIALS_COLUMN,
 } from "../../analysis/choice/metrics.ts";
+import { isSingleOperation } from "../../analysis/metrics/latencies.ts";
 import { DISK_BYTES, ENGINE_MEMORY, P99 } from "../../analysis/metrics/metrics.ts";
 import { SPEED_METRICS } from "../../analysis/problems.ts";
 import { findUnreclaimed } from "../../analysis/unreclaimed.ts";
@@ -39,6 +40,20 @@ const COLUMNS = {
   p99: { title: "p99", format: formatNanoseconds },
 } as const;
 
+/** A benchmark that is one operation, such as `compact`, shows its duration instead of a rate. */
+const DURATION_COLUMNS = {
+  ...COLUMNS,
+  rate: {
+    title: "Time",
+    format: (opsPerSec?: number) => formatNanoseconds(1e9 / (opsPerSec ?? 0)),
+  },
+} as const;
+
+function showsDuration({ entries }: Leaderboard): boolean {
+  const rows = entries.flatMap(({ group }) => group?.rows ?? []);
+  return rows.length > 0 && rows.every(isSingleOperation);
+}
+
 type Column = keyof typeof COLUMNS;
 
 export function renderLeaderboards(boards: readonly Leaderboard[]): Markup | undefined {
@@ -55,8 +70,12 @@ ${rest.length === 0 ? undefined : more}</div>`;
 
 function renderBoard(board: Leaderboard, isCard: boolean): Markup {
   const { entries, rankedBy } = board;
-  const hasLatency = entries.some(({ p99 }) => p99 !== undefined);
-  const hasBar = (column: Column) => column === rankedBy || (!isCard && column !== "p50");
+  const isDuration = showsDuration(board);
+  const formats = isDuration ? DURATION_COLUMNS : COLUMNS;
+  const hasLatency = !isDuration && entries.some(({ p99 }) => p99 !== undefined);
+  const hasBar = (column: Column) => {
+    return !isDuration && (column === rankedBy || (!isCard && column !== "p50"));
+  };
   const hasEqualTrials = new Set(board.lead?.trials).size <= 1;
   const required = isCard
     ? listCostColumns(entries)
@@ -73,7 +92,7 @@ function renderBoard(board: Leaderboard, isCard: boolean): Markup {
     const better = column === "rate" ? "higher is better" : "lower is better";
     const hint = !isCard && hasBar(column) ? html` <small>(${better})</small>` : undefined;
     const kind = hasBar(column) ? "with-bar" : "n";
-    return { text: html`${COLUMNS[column].title}${hint}`, class: `${kind} ${column}` };
+    return { text: html`${formats[column].title}${hint}`, class: `${kind} ${column}` };
   });
   const rows = entries.map((entry, i) => {
     const cells = columns.map((column) => {
@@ -81,7 +100,7 @@ function renderBoard(board: Leaderboard, isCard: boolean): Markup {
         return { text: OVERLOADED, class: column };
       return hasBar(column)
         ? buildBarCell(board, entry, column, isCard)
-        : { text: COLUMNS[column].format(entry[column]?.value), class: column };
+        : { text: formats[column].format(entry[column]?.value), class: column };
     });
     const time = hasSparklines ? [{ text: sparklines[i], class: "time" }] : [];
     const note = entry.group && renderProblemNote(entry.group, SPEED_METRICS);
