@@ -9,7 +9,7 @@ import { type ComparisonSet, listReportSubjects, type Subject } from "../analysi
 import { listQuorumCandidates } from "../analysis/quorum/candidates.ts";
 import { buildQuorumLines } from "../analysis/quorum/quorums.ts";
 import { findSweeps } from "../analysis/sweeps.ts";
-import { compareVariants } from "../analysis/variants.ts";
+import type { VariantStudy } from "../analysis/variants.ts";
 import type { Result } from "../model/result.ts";
 import type { Note } from "../model/row/row-notes.ts";
 import { composeLevelAnswer } from "../text/quorum/level-answer.ts";
@@ -45,6 +45,8 @@ export interface ComparedResults {
   readonly sets: readonly ComparisonSet[];
   readonly clusterVerdicts: readonly StatedVerdict[];
   readonly engineVerdicts: readonly StatedVerdict[];
+  /** Present if a single result has variants of an engine. */
+  readonly effects: VariantStudy | undefined;
 }
 
 interface Part {
@@ -66,7 +68,7 @@ export function renderOpening(
   notes: readonly Note[],
   followsTimeline: boolean,
 ): Opening {
-  const { results, subjects, sets, clusterVerdicts, engineVerdicts } = compared;
+  const { results, subjects, sets, clusterVerdicts, engineVerdicts, effects } = compared;
   const isMeasured = results.some(({ rows }) => rows.length > 0);
   const isOnlyClusters = engineVerdicts.length === 0;
   const hasRecommendation = results.some(hasStoredAnswer);
@@ -98,8 +100,9 @@ export function renderOpening(
       ? renderLevelAnswer(levels, grid?.markup, movesAlerts && !study ? alerts : undefined)
       : grid && html`<section>${grid.markup}</section>`;
   const hasOtherAnswer = (mixed ?? study ?? levels) !== undefined || hasQuorumAnswer;
-  const variants = buildVariantPart(compared, hasOtherAnswer, alerts);
-  const role = variants?.rankingRole ?? (study === undefined ? "headline" : "secondary");
+  const variants = effects && renderVariantSection(effects, hasOtherAnswer ? undefined : alerts);
+  const isHeadline = study === undefined && (effects === undefined || hasOtherAnswer);
+  const role = effects?.isWholeResult ? "tables" : isHeadline ? "headline" : "secondary";
   const { cores } = results[0]!.environment;
   const ownAlerts = movesAlerts ? undefined : alerts;
   const quorumOptions = { grid: grid?.markup, levels, followsTimeline };
@@ -126,19 +129,6 @@ ${computed}`,
     studyCharts: study?.charts ?? [],
     quorumParts: [summary, quorums],
   };
-}
-
-/** Unless the page has another answer, the variants come first, and take the alerts with them. */
-function buildVariantPart(
-  { results, subjects, sets }: ComparedResults,
-  hasOtherAnswer: boolean,
-  alerts: Markup | undefined,
-) {
-  const study = results.length === 1 ? compareVariants(results[0]!, subjects, sets) : undefined;
-  if (study === undefined) return undefined;
-  if (hasOtherAnswer) return { ...renderVariantSection(study), rankingRole: undefined };
-  const rankingRole = study.isWholeResult ? "tables" : "secondary";
-  return { ...renderVariantSection(study, alerts), rankingRole } as const;
 }
 
 /** @param isAboutEngines whether clusters are only an example, unless they form a leading grid */

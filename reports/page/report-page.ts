@@ -16,6 +16,7 @@ import {
 } from "../analysis/groups.ts";
 import { omitComputedRows } from "../analysis/metrics/computed.ts";
 import type { Metric } from "../analysis/metrics/metrics.ts";
+import { compareVariants } from "../analysis/variants.ts";
 import { isVirtual } from "../analysis/verdict.ts";
 import { formatCountWithNoun, formatDuration, formatInstant } from "../format.ts";
 import { listResumeTimes } from "../model/published.ts";
@@ -55,6 +56,7 @@ import { renderSetSection } from "./sections/set-section.ts";
 import { renderStepSection } from "./sections/step-section.ts";
 import { renderSweepSection } from "./sections/sweep-section.ts";
 import { renderTimelineSection } from "./sections/timeline-section.ts";
+import { deferToEffects } from "./sections/variant-section.ts";
 
 export interface ReportOptions {
   /** Title of the page. Defaults to the result's title, or "Comparison of N results". */
@@ -140,10 +142,15 @@ function compareResults(all: readonly Result[], labels: readonly string[]): Comp
   const results = all.map(omitComputedRows).map(withMedianChoices);
   const subjects = markSubjects(shortenStoreNames(listReportSubjects(results, labels)));
   const sets = buildComparisonSets(results, subjects);
-  const verdicts = sets.map((set) => deferToRaces(stateSetVerdict(set), results, labels));
+  const effects = results.length === 1 ? compareVariants(results[0]!, subjects, sets) : undefined;
+  const verdicts = sets.map(stateSetVerdict).map((verdict) => {
+    return effects?.isWholeResult
+      ? deferToEffects(verdict)
+      : deferToRaces(verdict, results, labels);
+  });
   const clusterVerdicts = verdicts.filter(({ set }) => isClusterSet(set));
   const engineVerdicts = verdicts.filter((verdict) => !clusterVerdicts.includes(verdict));
-  return { results, subjects, sets, clusterVerdicts, engineVerdicts };
+  return { results, subjects, sets, clusterVerdicts, engineVerdicts, effects };
 }
 
 function getClustersTitle(verdicts: readonly StatedVerdict[]): string {

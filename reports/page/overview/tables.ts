@@ -7,8 +7,9 @@ import {
   listChoiceColumns,
   TRIALS_COLUMN,
 } from "../../analysis/choice/metrics.ts";
+import { computeSpread } from "../../analysis/groups.ts";
 import { isSingleOperation } from "../../analysis/metrics/latencies.ts";
-import { DISK_BYTES, ENGINE_MEMORY, P99 } from "../../analysis/metrics/metrics.ts";
+import { DISK_BYTES, ENGINE_MEMORY, OPS_PER_SEC, P99 } from "../../analysis/metrics/metrics.ts";
 import { SPEED_METRICS } from "../../analysis/problems.ts";
 import { findUnreclaimed } from "../../analysis/unreclaimed.ts";
 import { ABSENT, formatNanoseconds, formatRate, joinWithConjunction } from "../../format.ts";
@@ -41,17 +42,17 @@ const COLUMNS = {
 } as const;
 
 /** A benchmark that is one operation, such as `compact`, shows its duration instead of a rate. */
-const DURATION_COLUMNS = {
-  ...COLUMNS,
-  rate: {
-    title: "Time",
-    format: (opsPerSec?: number) => formatNanoseconds(1e9 / (opsPerSec ?? 0)),
-  },
-} as const;
-
 function showsDuration({ entries }: Leaderboard): boolean {
   const rows = entries.flatMap(({ group }) => group?.rows ?? []);
   return rows.length > 0 && rows.every(isSingleOperation);
+}
+
+function renderDuration({ group }: Entry): Markup {
+  const rates = computeSpread(group?.rows.map(OPS_PER_SEC.read) ?? []);
+  if (rates === undefined) return html`${ABSENT}`;
+  const format = (opsPerSec: number) => formatNanoseconds(1e9 / opsPerSec);
+  const range = html` <small>runs: ${format(rates.max)} to ${format(rates.min)}</small>`;
+  return html`${format(rates.median)}${rates.count > 1 ? range : undefined}`;
 }
 
 type Column = keyof typeof COLUMNS;
@@ -71,7 +72,6 @@ ${rest.length === 0 ? undefined : more}</div>`;
 function renderBoard(board: Leaderboard, isCard: boolean): Markup {
   const { entries, rankedBy } = board;
   const isDuration = showsDuration(board);
-  const formats = isDuration ? DURATION_COLUMNS : COLUMNS;
   const hasLatency = !isDuration && entries.some(({ p99 }) => p99 !== undefined);
   const hasBar = (column: Column) => {
     return !isDuration && (column === rankedBy || (!isCard && column !== "p50"));
@@ -92,15 +92,19 @@ function renderBoard(board: Leaderboard, isCard: boolean): Markup {
     const better = column === "rate" ? "higher is better" : "lower is better";
     const hint = !isCard && hasBar(column) ? html` <small>(${better})</small>` : undefined;
     const kind = hasBar(column) ? "with-bar" : "n";
-    return { text: html`${formats[column].title}${hint}`, class: `${kind} ${column}` };
+    return {
+      text: html`${isDuration ? "Time" : COLUMNS[column].title}${hint}`,
+      class: `${kind} ${column}`,
+    };
   });
   const rows = entries.map((entry, i) => {
     const cells = columns.map((column) => {
       if (column !== "rate" && showsOverload(entry.group?.rows ?? []))
         return { text: OVERLOADED, class: column };
+      if (isDuration) return { text: renderDuration(entry), class: column };
       return hasBar(column)
         ? buildBarCell(board, entry, column, isCard)
-        : { text: formats[column].format(entry[column]?.value), class: column };
+        : { text: COLUMNS[column].format(entry[column]?.value), class: column };
     });
     const time = hasSparklines ? [{ text: sparklines[i], class: "time" }] : [];
     const note = entry.group && renderProblemNote(entry.group, SPEED_METRICS);

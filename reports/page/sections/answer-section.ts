@@ -79,7 +79,8 @@ export function renderAnswerSection(
   notes: readonly Note[],
   role: "headline" | "secondary" | "tables" = "headline",
 ): { readonly markup: Markup; readonly charts: readonly BarChart[] } {
-  const { sentences, details, reasons, boards } = composeAnswer(results, verdicts);
+  const { sentences, details, reasons, boards: ranked } = composeAnswer(results, verdicts);
+  const boards = role === "tables" ? ranked.map((board) => ({ ...board, remark: "" })) : ranked;
   const only = boards.length === 1 ? boards[0] : undefined;
   const charts = only === undefined ? [] : createRankingChart(only);
   const lines = reasons.map((line) => html`<li>${line}</li>`);

@@ -5,6 +5,7 @@ import { DEFAULT_MARGIN } from "../../analysis/statistics/compare.ts";
 import type { Effect, Variant, VariantStudy } from "../../analysis/variants.ts";
 import { labelWorkload } from "../../text/names/workload-names.ts";
 import { composeVariantAnswer, NOT_RESOLVED, WITHIN_MARGIN } from "../../text/variant-text.ts";
+import type { StatedVerdict } from "../../text/verdict-text.ts";
 import type { Bar, BarChart } from "../chart-spec.ts";
 import { renderChart } from "../charts/chart-markup.ts";
 import { renderDetail } from "../html/headline.ts";
@@ -20,6 +21,12 @@ const VERDICT_LABELS = {
 const CAPTION =
   "A dot is the ratio of a variant to its base, and a line is its interval. " +
   `The shaded band is ${WITHIN_MARGIN} of the base.`;
+
+/** Withholds the ranking of a set. It has fewer comparisons, and could contradict the effects. */
+export function deferToEffects(verdict: StatedVerdict): StatedVerdict {
+  const text = `The variants are compared with their base above.${verdict.notRanked}`;
+  return { ...verdict, places: [], compare: () => undefined, text };
+}
 
 /** @param alerts the notes that can change the answer, if this section is the first of the page */
 export function renderVariantSection(

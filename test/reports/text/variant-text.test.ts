@@ -52,7 +52,7 @@ test("each variant has a line with its clear effects on the base", () => {
   ]);
 });
 
-test("the first one listed is the base, and a setting that only it has returns to its default", () => {
+test("the first one listed is the base, also if only it has a setting", () => {
   const result = makeVariantResult([NO_FILTER, LSM], { noise: 0, benchmarks: ["readmissing"] });
   const config = { engineSettings: { lsm: { filterBitsPerKey: 0 } } };
   expect(listLines({ ...result, config })).toEqual([
@@ -123,6 +123,9 @@ test("the effects replace the ranking, unless another engine ran too", () => {
   const alone = makeVariantResult([LSM, NO_FILTER]);
   expect(readTerminal(alone)).toContain("lsm filterBitsPerKey=0 differs clearly from lsm.");
   expect(readTerminal(alone)).not.toMatch(/fastest|was ahead|too close/);
+  expect(sliceBetween(reportHtml([alone]), "<main>", '<section id="method"')).not.toContain(
+    "was the fastest",
+  );
   const faster = { ...HASHLOG, factors: { fillrandom: { rate: 3 } } };
   const text = readTerminal(makeVariantResult([LSM, NO_FILTER, faster]));
   expect(text).toMatch(/differs clearly from lsm\..*hashlog was the fastest in fillrandom/);

@@ -39,10 +39,10 @@ test("the table, the answer and the report show the label", async () => {
   const dir = newDir();
   const out = await run(...LABELLED, "--repeat", "3", "--out", dir);
   expect(out).toMatch(/^plain\b.* 200 .*\nlsm\b.* 100 /m);
-  expect(out).toMatch(/^plain was the fastest, 2(\.00)? times as fast as lsm /m);
-  expect(out).not.toContain("compress=false");
+  expect(out).toMatch(/^ +plain \(compress=false\): 2\.00 times as fast /m);
+  expect(out).not.toContain("lsm compress=false");
   const page = fs.readFileSync(path.join(dir, "report.html"), "utf8");
-  expect(page).toContain("plain was the fastest");
+  expect(page).toContain("plain differs clearly from lsm.");
 });
 
 test("a saved command and a result run again with the label and its settings", async () => {
