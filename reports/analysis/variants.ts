@@ -204,10 +204,12 @@ function findChanges(base: Subject, variant: Subject, result: Result) {
   const before = readSettings(getFirstRow(base), result);
   const after = readSettings(getFirstRow(variant), result);
   const names = Object.keys({ ...after, ...before }).filter((name) => before[name] !== after[name]);
-  const { engineVersion } = getFirstRow(variant);
+  // A version has parts, such as `3.1.13, adapter 3`.
+  const [own, other] = [variant, base].map((each) => getFirstRow(each).engineVersion.split(", "));
+  const changed = own!.filter((part) => !other!.includes(part));
   return {
     settings: new Map(names.map((name) => [name, after[name]])),
-    version: engineVersion === getFirstRow(base).engineVersion ? undefined : engineVersion,
+    version: changed.length === 0 ? undefined : changed.join(", "),
   };
 }
 

@@ -253,7 +253,8 @@ export function formatRemarks(set: ComparisonSet, width: number, isVerbose: bool
     const remarks = [formatPendingCompaction(group), isVerbose ? formatStatsLine(group) : ""];
     const text = remarks.filter(Boolean).join("; ");
     const lines = text === "" ? [] : wrapText(labelRemark(group, text), width, "    ");
-    return [...lines.map((line) => withStyle("dim", line)), ...formatProblems(group, width)];
+    const problems = formatProblems(group, width, isVerbose);
+    return [...lines.map((line) => withStyle("dim", line)), ...problems];
   });
 }
 
@@ -262,8 +263,12 @@ function formatPendingCompaction({ rows }: Group): string {
   return bytes === 0 ? "" : describePendingCompaction(bytes);
 }
 
-export function formatProblems(group: Group, width: number): TextLine[] {
-  const problems = summarizeProblems(group, listShownMetrics(group.rows, METRICS));
+export function formatProblems(group: Group, width: number, isVerbose = false): TextLine[] {
+  // The other metrics that need compactions are amplifications, which only the statistics show.
+  const printed = METRICS.filter(
+    (each) => isVerbose || !each.needsCompacted || each === DISK_BYTES,
+  );
+  const problems = summarizeProblems(group, listShownMetrics(group.rows, printed));
   if (problems.length === 0) return [];
   const text = labelRemark(group, labelProblems(problems, "unusable: "));
   const fixes = listFixes(problems, group.subject.measuredBy).map((fix) => `    ${fix}`);

@@ -1,7 +1,7 @@
 // A ratio pairs the runs, but tables show medians. A reader who divides those may doubt it.
 
 /** A smaller difference is common with three runs, and changes no conclusion. */
-const FAR_FACTOR = 1.1;
+const FAR_FACTOR = 1.2;
 
 /** Returns the ratio of the medians if it is far from the paired one, and otherwise undefined. */
 export function findFarMedianRatio(

@@ -50,7 +50,10 @@ test("the table shows throughput with and without compaction, and marks unusable
   const stats = { writeAmplification: 2, compactionDebtBytes: 1e12 };
   // `settled` holds the throughput that includes the wait for compactions to finish.
   const overrides = { settled: { ms: 1, opsPerSec: 40 }, stats };
-  const text = formatRows([makeRow({ opsPerSec: 900, over: overrides })]);
+  const rows = [makeRow({ opsPerSec: 900, over: overrides })];
+  // Without --verbose, the affected metric is not printed either.
+  expect(formatRows(rows)).not.toContain("unusable");
+  const text = formatRows(rows, true);
   expect(text).toMatch(/ with\nengine +runs +ops\/s +compaction +p50.*\nhashlog +1 +900 +40\.0 /);
   expect(text).toContain(
     "\n  hashlog: unusable: compactions were behind (affects writeAmplification)\n",

@@ -62,9 +62,16 @@ test("the first one listed is the base, also if only it has a setting", () => {
 });
 
 test("a version is compared like a setting, and the pinned one is named", () => {
-  const old = { store: { engine: "fjall", version: "3.1.9" }, over: { engineVersion: "3.1.9" } };
+  const old = {
+    store: { engine: "fjall", version: "3.1.9" },
+    over: { engineVersion: "3.1.9, adapter 3" },
+  };
   const factors = { fillrandom: { memory: 0.5 } };
-  const pinned = { store: { engine: "fjall" }, over: { engineVersion: "3.1.13" }, factors };
+  const pinned = {
+    store: { engine: "fjall" },
+    over: { engineVersion: "3.1.13, adapter 3" },
+    factors,
+  };
   const result = makeVariantResult([old, pinned], { noise: 0 });
   expect(readTerminal(result)).toContain(
     "fjall differs clearly from fjall@3.1.9. fjall (3.1.13): 0.50 times the memory (0.50 to 0.50)",
