@@ -28,6 +28,8 @@ const COMMON_FLAGS: Readonly<Record<string, readonly string[]>> = {
       "--suite",
       "--benchmarks",
       "--records",
+      "--time",
+      "--verbose",
       "--value",
       "--durability",
     ],

@@ -60,6 +60,8 @@ export interface Variant {
 
 export interface Family {
   readonly base: Subject;
+  /** Those of the base's own settings that a variant changes. */
+  readonly baseSettings: ReadonlyMap<string, string>;
   readonly variants: readonly Variant[];
 }
 
@@ -87,15 +89,9 @@ export function compareVariants(
 ): VariantStudy | undefined {
   if (result.choices ?? result.answer) return undefined;
   const stores = subjects.filter((subject) => !measuresHarness(subject));
-  const members = [...Map.groupBy(stores.filter(canHaveVariants), getFamilyKey).values()];
-  const related = members.filter(({ length }) => length > 1);
-  if (related.length === 0) return undefined;
   const cells = listCells(sets.map(computeSetVerdict).filter(allowsEffects));
-  const sampled = related.flatMap(([base, ...variants]) => {
-    return variants.map((subject) => {
-      return { base: base!, subject, ...sampleEffects(base!, subject, cells, result) };
-    });
-  });
+  const members = [...Map.groupBy(stores.filter(canHaveVariants), getFamilyKey).values()];
+  const sampled = members.flatMap((related) => pairWithBases(related, cells, result));
   const count = sampled.flatMap(({ effects }) => effects).length;
   if (count === 0) return undefined;
   const families = [...Map.groupBy(sampled, ({ base }) => base)].map(([base, own]) => {
@@ -106,9 +102,15 @@ export function compareVariants(
       const changes = findChanges(base, subject, result);
       return { subject, ...changes, effects: evaluated, missing };
     });
-    return { base, variants };
+    const names = variants.flatMap(({ settings }) => [...settings.keys()]);
+    const given = Object.entries(readSettings(getFirstRow(base), result));
+    return {
+      base,
+      baseSettings: new Map(given.filter(([name]) => names.includes(name))),
+      variants,
+    };
   });
-  const isOneFamily = related[0]!.length === stores.length;
+  const isOneFamily = families[0]!.variants.length === stores.length - 1;
   return { families, isWholeResult: isOneFamily && findSweeps(subjects).length === 0 };
 }
 
@@ -133,12 +135,36 @@ function allowsEffects({ obstacle }: SetVerdict): boolean {
   return obstacle === undefined || obstacle === "too few runs" || obstacle === "too few stores";
 }
 
+/** The base of a subject is the first one that ran under the same conditions. */
+function pairWithBases(related: readonly Subject[], cells: readonly Cell[], result: Result) {
+  const bases: Subject[] = [];
+  return related.flatMap((subject) => {
+    for (const base of bases) {
+      const { effects, missing } = sampleEffects(base, subject, cells, result);
+      if (effects.length + missing.length > 0) return [{ base, subject, effects, missing }];
+    }
+    bases.push(subject);
+    return [];
+  });
+}
+
+/** Opening and closing files changes the size of a store by less than this fraction. */
+const SAME_SIZE_FRACTION = 0.01;
+
+function hasSameSizes(set: ComparisonSet, earlier: ComparisonSet): boolean {
+  return set.groups.every(({ subject, rows }) => {
+    const before = earlier.groups.find((group) => group.subject === subject)?.rows ?? [];
+    const [size, former] = [rows, before].map((each) => readShownValue(each, DISK_BYTES));
+    if (size === undefined || former === undefined) return false;
+    return Math.abs(size - former) <= SAME_SIZE_FRACTION * former;
+  });
+}
+
 function listCells(verdicts: readonly SetVerdict[]): Cell[] {
   return verdicts.flatMap(({ set, metric }, index): Cell[] => {
     const isReadOnly = !set.groups.some(({ rows }) => rows.some(hasWrites));
-    const earlier = verdicts.slice(0, index).map((verdict) => verdict.set.conditions);
-    // A benchmark that only reads would repeat the size that the one before it has left.
-    const repeatsSize = isReadOnly && earlier.includes(set.conditions);
+    // A benchmark that only reads usually repeats the size that the one before it has left.
+    const repeatsSize = isReadOnly && index > 0 && hasSameSizes(set, verdicts[index - 1]!.set);
     const metrics: Partial<Record<EffectKind, Metric>> = {
       ...(!set.open && { rate: metric }),
       p99: P99,
@@ -159,6 +185,9 @@ function sampleEffects(base: Subject, variant: Subject, cells: readonly Cell[], 
     const isMeasured = ({ rows }: Group) => rows.every((row) => metric.read(row) !== undefined);
     const pair = [variant, base].map((one) => set.groups.find(({ subject }) => subject === one));
     if (!pair.some((group) => group !== undefined && isMeasured(group))) continue;
+    // Without a failure, a subject that is absent from the set was not meant to run there.
+    if ([variant, base].some((one, i) => pair[i] === undefined && !hasFailed(one, result)))
+      continue;
     const reasons = pair.map((group) => {
       if (group === undefined) return "no run was completed";
       return findGroupProblem(group, metric)?.reason ?? (isMeasured(group) ? "" : "not measured");
@@ -184,6 +213,11 @@ function sampleEffects(base: Subject, variant: Subject, cells: readonly Cell[], 
     effects.push({ ...cell, evaluate });
   }
   return { effects, missing };
+}
+
+function hasFailed({ engine, rows }: Subject, { skipped }: Result): boolean {
+  const isSkipped = skipped.some((each) => each.engine === engine);
+  return isSkipped || [...rows].some(({ failure }) => failure !== undefined);
 }
 
 /** Short latencies are multiples of the clock's step, so equal runs do not prove an exact value. */
@@ -228,6 +262,11 @@ export function isClearEffect({ comparison: { verdict } }: Effect): boolean {
   return verdict === "better" || verdict === "worse";
 }
 
+/** Whether the effect is on the metric that would rank its set. */
+export function isSpeedEffect({ set, kind }: Effect): boolean {
+  return kind === (set.open ? "p99" : "rate");
+}
+
 export function listEffects({ families }: VariantStudy): Effect[] {
   return families.flatMap(({ variants }) => variants.flatMap(({ effects }) => effects));
 }
@@ -237,10 +276,12 @@ export function listEffects({ families }: VariantStudy): Effect[] {
  * decide, those that need the most runs first.
  */
 export function listDecidableEffects(study: VariantStudy): Effect[] {
-  const decidable = listEffects(study).filter(({ set, kind, comparison }) => {
-    const { runsNeeded = RUNS_NEEDED_MAX } = comparison;
-    const isShort = runsNeeded * set.repeatSeconds < PRACTICAL_SECONDS_MAX;
-    return kind === (set.open ? "p99" : "rate") && runsNeeded < RUNS_NEEDED_MAX && isShort;
-  });
+  const decidable = listEffects(study)
+    .filter(isSpeedEffect)
+    .filter(({ set, comparison }) => {
+      const { runsNeeded = RUNS_NEEDED_MAX } = comparison;
+      const isShort = runsNeeded * set.repeatSeconds < PRACTICAL_SECONDS_MAX;
+      return runsNeeded < RUNS_NEEDED_MAX && isShort;
+    });
   return decidable.sort((a, b) => b.comparison.runsNeeded! - a.comparison.runsNeeded!);
 }

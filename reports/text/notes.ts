@@ -133,8 +133,8 @@ function describeUnnamedSettings({ config, rows }: Result): string[] {
   const byEngine = engineSettingsSchema.safeParse(config.engineSettings).data ?? {};
   const stores = rows.map(getStore);
   const parts = Object.entries(byEngine).flatMap(([engine, settings]) => {
-    const own = stores.filter((store) => store.engine === engine);
-    const isUnnamed = own.length > 0 && own.every((store) => !store.label && !store.settings);
+    const own = stores.filter((store) => store.engine === engine && !store.label);
+    const isUnnamed = own.length > 0 && own.every((store) => !store.settings);
     const texts = Object.entries(settings).map(([name, value]) => `${name}=${value}`);
     return isUnnamed && texts.length > 0 ? `${engine} has ${texts.join(" ")}` : [];
   });

@@ -4,6 +4,7 @@ import type { ComparisonSet, Group } from "../analysis/groups.ts";
 import { ERRORS, LOST_WRITES, STALE_READS } from "../analysis/metrics/metrics.ts";
 import { readShownValue, sumMetric } from "../analysis/metrics/summary.ts";
 import { findGroupProblem } from "../analysis/problems.ts";
+import { classifyOutage, listLateFaults } from "../analysis/quorum/recovery.ts";
 import { isFaultTest } from "../analysis/verdict.ts";
 import { formatCount, formatSharePercent } from "../format.ts";
 import { formatRowFault } from "../stored/conditions.ts";
@@ -11,17 +12,21 @@ import { sum } from "../sum.ts";
 import { capitalize } from "./lead-text.ts";
 
 const DAMAGE_KINDS: readonly (readonly [string, (survival: Survival) => boolean])[] = [
+  ["the run ended before its fault", ({ missesFault }) => missesFault],
   ["acknowledged writes were lost", (each) => countLostWrites(each) > 0],
   ["reads were stale", ({ staleShare }) => staleShare > 0],
   ["operations failed", ({ failed }) => failed > 0],
   ["a loss of writes cannot be ruled out", (each) => !!each.problem && !countLostWrites(each)],
+  ["replicas were still behind at the end", ({ isBehind }) => isBehind],
 ];
 
 /**
  * Returns the headline of runs with faults. It covers all their settings, so that those which
  * survived never pass for all.
+ *
+ * @param hasOthers whether there are also runs without faults, which the headline does not cover
  */
-export function summarizeFaultDamage(sets: readonly ComparisonSet[]): string {
+export function summarizeFaultDamage(sets: readonly ComparisonSet[], hasOthers = false): string {
   const all = sets.flatMap(({ groups }) => groups.map(computeSurvival));
   const noun = sets.length === 1 ? "settings" : "cases";
   const damage = DAMAGE_KINDS.flatMap(([text, isAffected]) => {
@@ -31,13 +36,14 @@ export function summarizeFaultDamage(sets: readonly ComparisonSet[]): string {
     if (all.length === 1) return text;
     return `${text} in ${count}${i === 0 ? ` of ${all.length} ${noun}` : ""}`;
   });
-  const isKnown = all.every(({ problem }) => problem === undefined);
+  const isKnown = all.every(({ problem, missesFault }) => problem === undefined && !missesFault);
   const intact = [
     ...(all.every((each) => countLostWrites(each) === 0) ? ["no acknowledged write was lost"] : []),
     ...(all.every((each) => each.reads > 0 && each.staleShare === 0) ? ["no read was stale"] : []),
   ];
   const parts = [damage, isKnown ? intact : []].filter(({ length }) => length > 0);
-  return `${capitalize(parts.map(joinClauses).join("; "))}.`;
+  const text = parts.map(joinClauses).join("; ");
+  return hasOthers ? `In the runs with faults, ${text}.` : `${capitalize(text)}.`;
 }
 
 function joinClauses(clauses: readonly string[]): string {
@@ -55,8 +61,11 @@ export function describeFaultSurvival({ groups }: ComparisonSet): string | undef
   const affected = all.filter(hasDamage);
   // An observed loss is certain, but only usable runs can show that nothing was lost.
   const unknown = all.filter((each) => !hasDamage(each) && each.problem !== undefined);
-  const unaffected = all.filter((each) => !hasDamage(each) && each.problem === undefined);
-  if (unaffected.filter(({ failed }) => failed === 0).length === all.length) return "";
+  const unaffected = all.filter((each) => !hasDamage(each) && !each.problem && !each.missesFault);
+  const behind = all.filter(({ isBehind }) => isBehind).map(({ name }) => name);
+  const isSome = behind.length > 0 && behind.length < all.length;
+  const lags = isSome ? [`Still behind at the end: ${behind.join("; ")}.`] : [];
+  if (unaffected.filter(({ failed }) => failed === 0).length === all.length) return lags.join("");
   affected.sort((a, b) => countLostWrites(b) - countLostWrites(a) || b.staleShare - a.staleShare);
   // Names such as "ONE, no hints" have commas of their own.
   const names = unaffected.map((each) => each.name + describeFailedOperations(each)).join("; ");
@@ -66,17 +75,18 @@ export function describeFaultSurvival({ groups }: ComparisonSet): string | undef
     ),
     ...unknown.map(({ name, problem }) => `${name}: no loss was observed, but ${problem}.`),
     ...(names === "" ? [] : [`Without stale reads or lost writes: ${names}.`]),
+    ...lags,
   ].join(" ");
 }
 
 /** Returns the headline, and then what the settings of each set suffered. */
-export function describeFaultOutcomes(sets: readonly ComparisonSet[]): string {
+export function describeFaultOutcomes(sets: readonly ComparisonSet[], hasOthers = false): string {
   const details = sets.flatMap((set) => {
     const text = describeFaultSurvival(set);
     if (!text) return [];
     return sets.length === 1 ? text : `In ${nameFaultySet(set)}: ${text}`;
   });
-  return [summarizeFaultDamage(sets), ...details].join(" ");
+  return [summarizeFaultDamage(sets, hasOthers), ...details].join(" ");
 }
 
 /** Sets that differ only in their faults have the same title. */
@@ -98,12 +108,21 @@ interface Survival {
   readonly failed: number;
   /** The reason why the store's runs cannot show that nothing was lost. */
   readonly problem: string | undefined;
+  /** Whether a run ended before one of its faults, and so shows nothing about it. */
+  readonly missesFault: boolean;
+  /** Whether a node that had returned still lacked writes at the end of a run. */
+  readonly isBehind: boolean;
 }
 
 function computeSurvival(group: Group): Survival {
   const { subject, rows } = group;
   const { kind, reason } = findGroupProblem(group, LOST_WRITES) ?? {};
   const isChecked = rows.every(({ staleness }) => staleness !== undefined);
+  // A later outage of the same nodes has the state at the end.
+  const outages = rows.flatMap(({ recovery }) => {
+    const byNodes = Map.groupBy(recovery?.outages ?? [], ({ nodes }) => nodes.join());
+    return [...byNodes.values()].map((own) => own.at(-1)!);
+  });
   return {
     name: subject.name,
     writes: sum(rows, ({ staleness }) => staleness?.writes ?? 0),
@@ -113,6 +132,8 @@ function computeSurvival(group: Group): Survival {
     staleShare: readShownValue(rows, STALE_READS) ?? 0,
     failed: sumMetric(rows, ERRORS),
     problem: isChecked ? kind && `its runs are unusable (${reason})` : "it was not checked",
+    missesFault: rows.some((row) => listLateFaults(row).length > 0),
+    isBehind: outages.some((each) => each.returnedMs && classifyOutage(each) === "behind"),
   };
 }
 

@@ -1,11 +1,13 @@
 // States the effects of analysis/variants.ts, with one line for each variant.
 
+import type { Subject } from "../analysis/groups.ts";
 import { DEFAULT_ERROR_RATE, DEFAULT_MARGIN } from "../analysis/statistics/compare.ts";
 import { includesCompactions } from "../analysis/unreclaimed.ts";
 import {
   type Effect,
   type Family,
   isClearEffect,
+  isSpeedEffect,
   listDecidableEffects,
   listEffects,
   type MissingEffect,
@@ -44,15 +46,18 @@ export function composeVariantAnswer(study: VariantStudy): VariantAnswer {
   return { families, basis: describeBasis(study) };
 }
 
-function describeFamily({ base, variants }: Family): string {
+function describeFamily({ base, baseSettings, variants }: Family): string {
+  const baseName = addChanges(base, baseSettings);
+  const listNames = (some: readonly Variant[]) => formatNames(some.map((it) => it.subject.name));
   const differing = variants.filter(({ effects }) => effects.some(isClearEffect));
-  const names = formatNames(differing.map(({ subject }) => subject.name));
-  if (differing.length > 0)
-    return `${names} ${differing.length === 1 ? "differs" : "differ"} clearly from ${base.name}.`;
+  const verb = differing.length === 1 ? "differs" : "differ";
+  if (differing.length > 0) return `${listNames(differing)} ${verb} clearly from ${baseName}.`;
+  const unusable = variants.filter(({ missing }) => missing.length > 0);
+  if (unusable.length > 0)
+    return `${listNames(unusable)} could not be fully compared with ${baseName}.`;
   const effects = variants.flatMap((variant) => variant.effects);
-  if (!effects.some(hasInterval))
-    return `There is no verdict on the differences from ${base.name}.`;
-  return `These runs show no clear difference from ${base.name}.`;
+  if (!effects.some(hasInterval)) return `There is no verdict on the differences from ${baseName}.`;
+  return `These runs show no clear difference from ${baseName}.`;
 }
 
 function hasInterval({ comparison }: Effect): boolean {
@@ -63,24 +68,24 @@ function describeVariant(variant: Variant): string {
   const { effects, missing } = variant;
   const hasSeveralSets = new Set([...effects, ...missing].map(({ set }) => set)).size > 1;
   const clauses = effects.some(hasInterval)
-    ? [describeClearEffects(effects, hasSeveralSets), ...describeOtherEffects(effects)]
+    ? [
+        describeClearEffects(effects, hasSeveralSets),
+        ...describeOtherEffects(effects, hasSeveralSets),
+      ]
     : describeRatios(effects, hasSeveralSets);
-  return `${nameVariant(variant)}: ${[...clauses, ...describeMissing(variant)].join("; ")}.`;
+  const name = addChanges(variant.subject, variant.settings, variant.version);
+  return `${name}: ${[...clauses, ...describeMissing(variant)].join("; ")}.`;
 }
 
-/** Adds the changes that the name does not show. */
-function nameVariant({ subject, settings, version }: Variant): string {
+/** Returns the subject's name, followed by the changes that it does not show. */
+function addChanges(subject: Subject, settings: Variant["settings"], version?: string): string {
   const store = getStore([...subject.rows][0]!);
-  const isLabelled = store.label !== undefined;
   const assignments = [...settings].flatMap(([name, value]) => {
     if (value === undefined) return `default ${name}`;
-    return isLabelled && store.settings === undefined ? `${name}=${value}` : [];
+    return store.settings === undefined ? abbreviateSettings([`${name}=${value}`]) : [];
   });
-  const shownVersion = isLabelled || store.version === undefined ? version : undefined;
-  const changes = [
-    shownVersion ?? [],
-    assignments.map((text) => abbreviateSettings([text])),
-  ].flat();
+  const showsVersion = store.label === undefined && store.version !== undefined;
+  const changes = version === undefined || showsVersion ? assignments : [version, ...assignments];
   return changes.length === 0 ? subject.name : `${subject.name} (${changes.join(", ")})`;
 }
 
@@ -88,9 +93,13 @@ function measureEffect({ comparison }: Effect): number {
   return Math.abs(Math.log(comparison.ratio));
 }
 
+function sortBySize(effects: readonly Effect[]): Effect[] {
+  return effects.toSorted((a, b) => measureEffect(b) - measureEffect(a));
+}
+
 /** Groups the effects by their metric and direction, with the largest of each group first. */
 function groupAlike(effects: readonly Effect[]): Effect[][] {
-  const sorted = effects.toSorted((a, b) => measureEffect(b) - measureEffect(a));
+  const sorted = sortBySize(effects);
   const groups = Map.groupBy(sorted, ({ kind, comparison }) => `${kind} ${comparison.ratio > 1}`);
   return [...groups.values()];
 }
@@ -107,7 +116,7 @@ function describeClearEffects(effects: readonly Effect[], hasSeveralSets: boolea
 
 /** Without a verdict, the largest ratio of each metric is still a measurement. */
 function describeRatios(effects: readonly Effect[], hasSeveralSets: boolean): string[] {
-  const sorted = effects.toSorted((a, b) => measureEffect(b) - measureEffect(a));
+  const sorted = sortBySize(effects);
   const largest = [...Map.groupBy(sorted, ({ kind }) => kind).values()].map(([first]) => first!);
   return listInOrder(largest, hasSeveralSets);
 }
@@ -126,15 +135,17 @@ function listInOrder(effects: readonly Effect[], hasSeveralSets: boolean): strin
   });
 }
 
-function formatEffect(effect: Effect): string {
-  const { kind, comparison } = effect;
-  const { ratio } = comparison;
+function formatRatio({ kind, comparison: { ratio } }: Effect): string {
   const times = Number.isFinite(ratio) ? formatDigits(ratio) : "an unknown number of";
-  const text = `${times} times ${kind === "rate" ? "as fast" : `the ${kind}`}`;
-  return hasInterval(effect) ? `${text} (${formatInterval(comparison)})` : text;
+  return `${times} times ${kind === "rate" ? "as fast" : `the ${kind}`}`;
 }
 
-function describeOtherEffects(effects: readonly Effect[]): string[] {
+function formatEffect(effect: Effect): string {
+  const interval = hasInterval(effect) ? ` (${formatInterval(effect.comparison)})` : "";
+  return formatRatio(effect) + interval;
+}
+
+function describeOtherEffects(effects: readonly Effect[], hasSeveralSets: boolean): string[] {
   const select = (verdict: string) => effects.filter((each) => each.comparison.verdict === verdict);
   const within = select("equivalent");
   const open = select("inconclusive");
@@ -144,14 +155,27 @@ function describeOtherEffects(effects: readonly Effect[]): string[] {
   });
   const noisy = obstacles.find(([obstacle]) => obstacle === undefined)?.[1] ?? [];
   const nameLast = (some: readonly Effect[]) => {
-    return some.length === effects.length ? nameEffects(some, effects) : "all other effects";
+    const isNamed = some.length === effects.length || some.length === 1;
+    return isNamed ? nameEffects(some, effects) : "all other effects";
   };
   const withinName = open.length === 0 ? nameLast(within) : nameEffects(within, effects);
+  const large = describeLargeRatio(noisy, hasSeveralSets);
   return [
     ...(within.length === 0 ? [] : [`${withinName} ${WITHIN_MARGIN}`]),
     ...withheld,
-    ...(noisy.length === 0 ? [] : [`${nameLast(noisy)} ${NOT_RESOLVED}`]),
+    ...(noisy.length === 0 ? [] : [`${nameLast(noisy)} ${NOT_RESOLVED}${large}`]),
   ];
+}
+
+const LARGE_FACTOR = 1.5;
+
+/** Names the largest open effect on speed, so that nobody takes it for a small one. */
+function describeLargeRatio(open: readonly Effect[], hasSeveralSets: boolean): string {
+  const [largest] = sortBySize(open.filter(isSpeedEffect));
+  if (largest === undefined || measureEffect(largest) < Math.log(LARGE_FACTOR)) return "";
+  const scope = hasSeveralSets ? ` in ${largest.set.title}` : "";
+  const verb = largest.kind === "rate" ? "were" : "had";
+  return `, although these runs ${verb} ${formatRatio(largest)}${scope}`;
 }
 
 type Named = Pick<Effect, "set" | "kind">;
@@ -199,7 +223,7 @@ function describeBasis(study: VariantStudy): string[] {
   const scope = effects.length === 1 ? "" : ` for all ${effects.length} effects together`;
   return [
     ...omitted,
-    ...(needed ? [`About ${needed} runs of each would decide the speed in ${titles}.`] : []),
+    ...(needed ? [`About ${needed} runs of each may decide the speed in ${titles}.`] : []),
     `Confidence: ${confidence}${scope}, from ${runs} runs of each${suffix}.`,
   ];
 }

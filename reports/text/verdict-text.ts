@@ -142,8 +142,11 @@ function describeBasis(ranked: readonly SetVerdict[]): string {
 export function formatOverallVerdict(verdicts: readonly StatedVerdict[]): string {
   if (verdicts.length === 0) return "Nothing was measured: the result has no rows.";
   if (verdicts.length === 1) return verdicts[0]!.text;
-  if (verdicts.every(({ obstacle }) => obstacle === "faults"))
-    return describeFaultOutcomes(verdicts.map(({ set }) => set));
+  const healthy = verdicts.filter(({ obstacle }) => obstacle !== "faults");
+  const faulty = verdicts.filter((each) => !healthy.includes(each)).map(({ set }) => set);
+  if (healthy.length === 0) return describeFaultOutcomes(faulty);
+  if (faulty.length > 0)
+    return `${describeFaultOutcomes(faulty, true)} Without faults: ${formatOverallVerdict(healthy)}`;
   const ranked = verdicts.filter((verdict) => verdict.places.length > 0);
   const withheld = explainWithheldVerdict(verdicts.flatMap(({ set }) => set.groups));
   if (ranked.length === 0) return withheld ?? explainNoRanking(verdicts);

@@ -6,6 +6,7 @@ import { getGeneratorLateness } from "../analysis/metrics/late-generator.ts";
 import { isShort } from "../analysis/metrics/latencies.ts";
 import { OPS_PER_SEC } from "../analysis/metrics/metrics.ts";
 import { hasSteps } from "../analysis/metrics/steps.ts";
+import { listLateFaults } from "../analysis/quorum/recovery.ts";
 import { findRowProblems, findWrongWork } from "../analysis/validity.ts";
 import { formatCount, formatCountWithNoun, formatNames, formatNanoseconds } from "../format.ts";
 import type { Result, Row } from "../model/result.ts";
@@ -145,9 +146,8 @@ function explainIncomparableRun(row: Row): string | undefined {
 }
 
 /** If a fault was never injected, the run wrongly looks as if the store had survived it. */
-function findLateFault({ intervals, faults = [] }: Row): string | undefined {
-  const last = intervals.at(-1);
-  const late = faults.filter(({ atMs }) => last && atMs > last.startMs + last.durationMs);
+function findLateFault(row: Row): string | undefined {
+  const late = listLateFaults(row);
   if (late.length === 0) return undefined;
   return `it ended before this fault was injected: ${late.map(formatRowFault).join(", ")}`;
 }

@@ -67,7 +67,7 @@ export function formatSetHeadings(sets: readonly ComparisonSet[], width: number)
     return sets.length > 1 && sets.every(({ conditionList }) => conditionList.includes(text));
   });
   return sets.map(({ title, conditionList }, i) => {
-    const own = conditionList.filter((text) => !shared.includes(text));
+    const own = conditionList.filter((text) => ![...shared, ...title.split(" · ")].includes(text));
     const opening = i === 0 && shared.length > 0 ? [...wrapParts(shared, width), ""] : [];
     return [...opening, ...formatHeading(toSingleLine(title), own, width)];
   });

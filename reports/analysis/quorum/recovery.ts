@@ -51,3 +51,9 @@ export function selectOutageRuns(group: Group): Row[] {
   });
   return [...byOutcome.values()].map(([first]) => first!);
 }
+
+/** Returns the faults that were never injected, because the run had ended. */
+export function listLateFaults({ intervals, faults = [] }: Row): NonNullable<Row["faults"]> {
+  const last = intervals.at(-1);
+  return faults.filter(({ atMs }) => last && atMs > last.startMs + last.durationMs);
+}

@@ -2,6 +2,7 @@
 // marks in the plots, because lanes would leave these small charts no space.
 
 import type { ComparisonSet } from "../../analysis/groups.ts";
+import { listLateFaults } from "../../analysis/quorum/recovery.ts";
 import type { Interval, Row, RowFault } from "../../model/result.ts";
 import type { FaultMark, LineChart } from "../chart-spec.ts";
 import { roundForChart } from "./charts.ts";
@@ -67,7 +68,8 @@ interface Moment {
 
 /** A killed node returns only once it has started, so the observed time replaces the planned. */
 function listFaultMarks({ groups }: ComparisonSet): FaultMark[] {
-  const faults = groups[0]!.rows[0]!.faults ?? [];
+  const [row] = groups[0]!.rows as [Row];
+  const faults = (row.faults ?? []).filter((fault) => !listLateFaults(row).includes(fault));
   const outages = groups.flatMap(({ rows, subject: { slot } }) => {
     return rows.flatMap(({ recovery }) => recovery?.outages ?? []).map((it) => ({ ...it, slot }));
   });

@@ -42,9 +42,10 @@ export function renderTimelineSection(
   if (first === undefined) return undefined;
   const isFirst = !results.some(hasStoredAnswer);
   const claims = hasOwnClaims(results) ? `${summarizeClaimVerdicts(results)} ` : "";
+  const damage = summarizeFaultDamage(faulty, faulty.length < sets.length);
   const beside = html`${renderDetail(describeSet(first.set, faulty))}${renderAlerts(notes)}`;
   const heading = isFirst
-    ? html`${renderHeadline(claims + summarizeFaultDamage(faulty), [], beside)}
+    ? html`${renderHeadline(claims + damage, [], beside)}
 <h2 class="visually-hidden">Time line</h2>`
     : html`<h2>Time line</h2>`;
   const panels = others.map(({ set, charts }) => {

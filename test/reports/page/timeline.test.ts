@@ -123,3 +123,17 @@ describe.skipIf(!executable)("the time line in a browser (needs Chromium)", () =
     expect(decodeURIComponent((await download).url())).toContain("n2 returned");
   });
 });
+
+test("the headline covers neither runs without faults, nor a fault that never came", () => {
+  const healthy = { ...STALE, faults: [] };
+  expect(readHeadline(FRESH, healthy)).toMatch(/^In the runs with faults, no acknowledged write/);
+  const late = { ...FRESH, faults: [{ kind: "kill", of: ["n2"], atMs: 1e6 }] };
+  expect(readHeadline(late)).toBe("The run ended before its fault.");
+  expect(listTimeline(late)[0]!.faultMarks!.map(({ step }) => step)).not.toContain("fault");
+});
+
+test("the headline says if replicas had not caught up", () => {
+  const { caughtUpMs: _, ...outage } = FRESH.recovery!.outages[0]!;
+  const recovery = { ...FRESH.recovery!, outages: [{ ...outage, keysBehind: 7 }] };
+  expect(readHeadline({ ...FRESH, recovery })).toMatch(/^Replicas were still behind at the end;/);
+});

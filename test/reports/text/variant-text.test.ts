@@ -120,6 +120,10 @@ test("with two runs, the largest ratios are given without a verdict", () => {
 test("a variant with wrong results gets the reason instead of effects", () => {
   const checks = { results: { verdict: "failed", reason: "a get lost its key" } } as const;
   const wrong = { ...COPY, factors: { readmissing: { rate: 9 } }, over: { checks } };
+  const twin = { store: { engine: "lsm", label: "twin" } };
+  expect(readTerminal(makeVariantResult([LSM, twin, wrong]))).toContain(
+    "copy could not be fully compared with lsm.",
+  );
   const [, line] = listLines(makeVariantResult([LSM, NO_FILTER, wrong]));
   expect(line).toMatch(
     /^copy: rate, p99, disk and memory not compared \(copy: .*lost its key\)\.$/,
@@ -136,6 +140,33 @@ test("the effects replace the ranking, unless another engine ran too", () => {
   const faster = { ...HASHLOG, factors: { fillrandom: { rate: 3 } } };
   const text = readTerminal(makeVariantResult([LSM, NO_FILTER, faster]));
   expect(text).toMatch(/differs clearly from lsm\..*hashlog was the fastest in fillrandom/);
+});
+
+test("a size counts again if it has changed since the benchmark before", () => {
+  const result = makeVariantResult([LSM, { ...COPY, factors: { readmissing: { disk: 2 } } }]);
+  expect(listLines(result)[0]).toMatch(/^copy: 2\.0\d times the disk in readmissing;/);
+});
+
+test("a large effect is named although it is not resolved", () => {
+  const slow = { ...COPY, factors: { readmissing: { rate: 0.2 } } };
+  const [line] = listLines(makeVariantResult([LSM, slow], { noise: 0.5, runs: 3 }));
+  expect(line).toMatch(/^copy: no clear effect; .* were 0\.\d+ times as fast in readmissing\.$/);
+});
+
+test("a setting is named although only the other side has a label", () => {
+  const config = { engineSettings: { lsm: { compress: false } } };
+  const [first, second] = [
+    [COPY, LSM],
+    [LSM, COPY],
+  ].map((stores) => readTerminal({ ...makeVariantResult(stores), config }));
+  expect(first).toContain("from copy. lsm (compress=false): no clear effect");
+  expect(second).toContain("from lsm (compress=false). copy (default compress): no clear effect");
+});
+
+test("stores that ran under different conditions are no variants of each other", () => {
+  const large = { ...COPY, over: { cacheBytes: 2 ** 30 } };
+  const lines = listLines(makeVariantResult([LSM, large, NO_FILTER]));
+  expect(lines).toEqual([expect.stringMatching(/^lsm filterBitsPerKey=0: (?!.*not compared)/)]);
 });
 
 test("different engines, and a user's engine with a built-in name, are no variants", () => {
