@@ -50,8 +50,8 @@ function describeFamily({ base, baseSettings, variants }: Family): string {
   const baseName = addChanges(base, baseSettings);
   const listNames = (some: readonly Variant[]) => formatNames(some.map((it) => it.subject.name));
   const differing = variants.filter(({ effects }) => effects.some(isClearEffect));
-  const verb = differing.length === 1 ? "differs" : "differ";
-  if (differing.length > 0) return `${listNames(differing)} ${verb} clearly from ${baseName}.`;
+  const relation = differing.length === 1 ? "differs" : "differ";
+  if (differing.length > 0) return `${listNames(differing)} ${relation} clearly from ${baseName}.`;
   const unusable = variants.filter(({ missing }) => missing.length > 0);
   if (unusable.length > 0)
     return `${listNames(unusable)} could not be fully compared with ${baseName}.`;
@@ -174,8 +174,8 @@ function describeLargeRatio(open: readonly Effect[], hasSeveralSets: boolean): s
   const [largest] = sortBySize(open.filter(isSpeedEffect));
   if (largest === undefined || measureEffect(largest) < Math.log(LARGE_FACTOR)) return "";
   const scope = hasSeveralSets ? ` in ${largest.set.title}` : "";
-  const verb = largest.kind === "rate" ? "were" : "had";
-  return `, although these runs ${verb} ${formatRatio(largest)}${scope}`;
+  const relation = largest.kind === "rate" ? "were" : "had";
+  return `, although these runs ${relation} ${formatRatio(largest)}${scope}`;
 }
 
 type Named = Pick<Effect, "set" | "kind">;

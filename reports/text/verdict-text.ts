@@ -145,8 +145,10 @@ export function formatOverallVerdict(verdicts: readonly StatedVerdict[]): string
   const healthy = verdicts.filter(({ obstacle }) => obstacle !== "faults");
   const faulty = verdicts.filter((each) => !healthy.includes(each)).map(({ set }) => set);
   if (healthy.length === 0) return describeFaultOutcomes(faulty);
-  if (faulty.length > 0)
-    return `${describeFaultOutcomes(faulty, true)} Without faults: ${formatOverallVerdict(healthy)}`;
+  if (faulty.length > 0) {
+    const outcomes = describeFaultOutcomes(faulty, true);
+    return `${outcomes} Without faults: ${formatOverallVerdict(healthy)}`;
+  }
   const ranked = verdicts.filter((verdict) => verdict.places.length > 0);
   const withheld = explainWithheldVerdict(verdicts.flatMap(({ set }) => set.groups));
   if (ranked.length === 0) return withheld ?? explainNoRanking(verdicts);
