@@ -359,6 +359,12 @@ export interface EngineStats {
   readonly effectiveOptions?: Readonly<Record<string, string>>;
   /** The requested options that the library ignores, and that had their former defaults. */
   readonly ignoredOptions?: readonly string[];
+  /**
+   * What a driver has done since open that the engine's defaults do not, and that changes how a
+   * store ages. A key is the setting that turns the measure off, such as `syncFreelist=true`. Its
+   * value completes "its driver ...", such as "did not store the free list". Absent if none acted.
+   */
+  readonly measures?: Readonly<Record<string, string>>;
 }
 
 /** The result of `verify`. Damage is listed here, not thrown. */

@@ -148,6 +148,14 @@ export function readDescription(file: string): DriverDescription {
   return { settings: {}, profiles: [], ...fields, supports, file } as DriverDescription;
 }
 
+/** Returns what a driver supports with these settings: fjall's public API has no compaction. */
+export function restrictCapabilities(
+  supports: Capabilities,
+  settings: Readonly<Record<string, unknown>> | undefined,
+): Capabilities {
+  return String(settings?.hiddenCompact) === "false" ? { ...supports, compact: false } : supports;
+}
+
 /** Returns the SHA-256 of a library, in hexadecimal. */
 export function hashLibrary(file: string): string {
   const hash = createHash("sha256");

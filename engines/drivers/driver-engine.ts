@@ -31,7 +31,7 @@ import {
 } from "../native/native-engine.ts";
 import { countChunkGarbage, countGarbage } from "../storage/garbage.ts";
 import { createRecordBuffer, type RecordBuffer } from "../storage/record.ts";
-import type { DriverDescription } from "./description.ts";
+import { type DriverDescription, restrictCapabilities } from "./description.ts";
 import {
   ABSENT,
   createDriverError,
@@ -89,7 +89,8 @@ export class DriverEngine extends GatheringEngine implements Engine {
 
   constructor(session: DriverSession, options: EngineOptions, folder: NativeFolder) {
     const gathers = options.writeGrouping === "tick" && sharesCommits(options);
-    super(session.description, options, folder, gathers);
+    const supports = restrictCapabilities(session.description.supports, options.settings);
+    super({ name: session.description.name, supports }, options, folder, gathers);
     this.session = session;
     this.#handle = session.handle;
     this.#get = session.functions.get;

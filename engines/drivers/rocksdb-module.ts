@@ -27,8 +27,13 @@ type Settings = EngineOptions["settings"];
 /** The name of the default library, in the folder of the driver. */
 const ROCKSDB_LIBRARY_NAME = "librocksdb.so";
 
-/** Passes the options that precede the user's to driver.c. Users do not see this setting. */
-const DEFAULTS_SETTING = { defaults: { kind: "text", default: "", meaning: "" } } as const;
+/** These pass facts to driver.c. Users do not see them. */
+const HIDDEN_SETTINGS = {
+  /** The options that precede the user's. */
+  defaults: { kind: "text", default: "", meaning: "" },
+  /** Whether `largeValueBytes` turns on the collection of blobs, which is off in RocksDB. */
+  addsBlobCollection: { kind: "boolean", default: false, meaning: "" },
+} as const;
 
 const HASH_DIGITS = 12;
 /** RocksDB's LOG begins with the facts of its build. */
@@ -39,7 +44,7 @@ export function extendRocksdb({ runtime, ...description }: DriverDescription): E
   // The runtime is that of RocksDB's library, and not that of the driver.
   const driver = createDriverModule({
     ...description,
-    settings: { ...description.settings, ...DEFAULTS_SETTING },
+    settings: { ...description.settings, ...HIDDEN_SETTINGS },
   });
   const specs = { ...description.settings, ...REQUEST_SETTINGS };
   const complete = (settings: Settings = {}): Settings => readSettings(name, settings, specs);
@@ -68,9 +73,10 @@ export function extendRocksdb({ runtime, ...description }: DriverDescription): E
       const library = locateLibrary(settings);
       checkLibrary(name, library, settings.library !== "");
       claimRuntime(runtime!, library, name);
-      const { columnFamily: _family, largeValueBytes: _bytes, ...passed } = settings;
+      const { columnFamily: _family, largeValueBytes, ...passed } = settings;
       const defaults = formatOptions(request.defaults);
-      const prepared = { ...passed, library, defaults, options: formatOptions(requested) };
+      const hidden = { defaults, addsBlobCollection: largeValueBytes !== 0 };
+      const prepared = { ...passed, ...hidden, library, options: formatOptions(requested) };
       const engine = await driver.open({ ...options, settings: prepared }).catch((error) => {
         if (error.code !== "ENGINE_OPTION") throw error;
         // The driver's messages about the library begin with this word.

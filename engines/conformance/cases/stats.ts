@@ -55,6 +55,7 @@ const FIELD_TYPES: Readonly<
   library: "info",
   effectiveOptions: "info",
   ignoredOptions: "info",
+  measures: "info",
   buildOrigin: "string",
   buildMethod: "string",
   gomaxprocs: "number",

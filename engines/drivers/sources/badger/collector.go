@@ -29,10 +29,12 @@ type collector struct {
 	// The start of the running collection, or nil.
 	start          atomic.Pointer[time.Time]
 	failure        atomic.Pointer[error]
+	hasRewritten   atomic.Bool
 	stopped, ended chan struct{}
 }
 
-func startCollector(db *badger.DB) *collector {
+// startCollector only counts the mapped writes, unless `collects` is true.
+func startCollector(db *badger.DB, collects bool) *collector {
 	c := &collector{db: db, stopped: make(chan struct{}), ended: make(chan struct{})}
 	go func() {
 		defer close(c.ended)
@@ -43,6 +45,9 @@ func startCollector(db *badger.DB) *collector {
 			case <-time.After(collectionPeriod):
 			}
 			countMappedWrites()
+			if !collects {
+				continue
+			}
 			if err := c.collect(); err != nil {
 				c.failure.Store(&err)
 				return
@@ -63,6 +68,7 @@ func (c *collector) collect() error {
 		} else if err != nil {
 			return fmt.Errorf("the garbage collection of the value log failed: %w", err)
 		}
+		c.hasRewritten.Store(true)
 		select {
 		case <-c.stopped:
 			return nil

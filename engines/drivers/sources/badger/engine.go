@@ -38,7 +38,8 @@ func open(config Config) (Store, error) {
 	if err != nil {
 		return nil, classifyOpenError(err)
 	}
-	e := &engine{db: db, config: config, options: options, collector: startCollector(db)}
+	e := &engine{db: db, config: config, options: options}
+	e.collector = startCollector(db, config.Boolean("collectValueLog"))
 	e.Begin = func() (View, error) { return view{db.NewTransaction(false)}, nil }
 	return e, nil
 }
@@ -173,6 +174,14 @@ func (e *engine) Stats() (map[string]any, error) {
 	}
 	if cache := e.db.BlockCacheMetrics(); cache != nil {
 		stats["cacheHits"], stats["cacheMisses"] = cache.Hits(), cache.Misses()
+	}
+	if e.collector.hasRewritten.Load() {
+		addMeasure(stats, "collectValueLog=false", "collected the garbage of the value log")
+		// Badger never collects the newest file (`pickLog` in value.go), so the size matters too.
+		if own := badger.DefaultOptions("").ValueLogFileSize; e.options.ValueLogFileSize < own {
+			setting := fmt.Sprintf("valueLogFileBytes=%d", own)
+			addMeasure(stats, setting, "split the value log into smaller files")
+		}
 	}
 	return stats, nil
 }

@@ -62,6 +62,10 @@ const description = `{
       "kind": "integer", "default": 67108864, "min": 1048576, "max": 1073741823,
       "meaning": "size of a file of the value log, and so the limit of a value"
     },
+    "collectValueLog": {
+      "kind": "boolean", "default": true,
+      "meaning": "call RunValueLogGC every 50 ms; Badger itself never does"
+    },
     "compactions": {
       "kind": "integer", "default": 4, "min": 2, "max": 64,
       "meaning": "most compactions that run at once"
@@ -170,23 +174,30 @@ func (e *engine) Export() string {
 		"Version": version, "Options": e.options, "Ratio": discardRatio,
 		"Compression": names[e.config.Settings["compression"]],
 		"PeriodMs":    collectionPeriod.Milliseconds(),
+		"Collects":    e.config.Boolean("collectValueLog"),
 	})
 }
 
 const exportTemplate = `package store
 
 import (
+{{- if .Collects}}
 	"time"
-
+{{end}}
 	"github.com/dgraph-io/badger/v4"
 	"github.com/dgraph-io/badger/v4/options"
 )
 
+{{if .Collects -}}
 // Open opens a store of Badger {{.Version}}, and collects the garbage of its value log until it is
 // closed. Write with DB.Update, and iterate without PrefetchValues.
 //
 // If a collection moves a value during a get, Item.Value yields no bytes and no error, although
 // Item.ValueSize is above 0. Repeat that get while an iterator is open, which keeps the files.
+{{- else -}}
+// Open opens a store of Badger {{.Version}}, whose value log keeps its garbage.
+// Write with DB.Update, and iterate without PrefetchValues.
+{{- end}}
 func Open(dir string) (*badger.DB, error) {
 	o := badger.DefaultOptions(dir).WithLoggingLevel(badger.WARNING)
 {{- with .Options}}
@@ -211,6 +222,7 @@ func Open(dir string) (*badger.DB, error) {
 	o.ChecksumVerificationMode, o.VerifyValueChecksum = options.OnBlockRead, true
 {{- end}}
 {{- end}}
+{{- if .Collects}}
 	db, err := badger.Open(o)
 	if err != nil {
 		return nil, err
@@ -227,5 +239,8 @@ func Open(dir string) (*badger.DB, error) {
 		}
 	}()
 	return db, nil
+{{- else}}
+	return badger.Open(o)
+{{- end}}
 }
 `

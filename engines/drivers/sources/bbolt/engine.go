@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
+	"sync/atomic"
 	"syscall"
 
 	bolt "go.etcd.io/bbolt"
@@ -26,6 +27,8 @@ type engine struct {
 	storeBytesMax int64
 	fillFraction  float64
 	hasWritten    bool
+	// Whether Apply has committed. Unlike hasWritten, it is read without the writer's lock.
+	hasCommitted atomic.Bool
 }
 
 func open(config Config) (Store, error) {
@@ -86,7 +89,7 @@ func (e *engine) Apply(writes []Write, sync bool) error {
 	if e.isBatched && len(writes) == 1 && sync == e.config.Synced {
 		commit = e.db.Batch
 	}
-	return classify(commit(func(tx *bolt.Tx) error {
+	err := commit(func(tx *bolt.Tx) error {
 		if tx.Size() > e.storeBytesMax && slices.ContainsFunc(writes, isPut) {
 			return e.refusePut()
 		}
@@ -106,7 +109,11 @@ func (e *engine) Apply(writes []Write, sync bool) error {
 			}
 		}
 		return nil
-	}))
+	})
+	if err == nil && !e.hasCommitted.Load() {
+		e.hasCommitted.Store(true)
+	}
+	return classify(err)
 }
 
 func (e *engine) refusePut() error {
@@ -129,7 +136,14 @@ func (e *engine) Close() (err error) {
 }
 
 func (e *engine) Stats() (map[string]any, error) {
-	return map[string]any{"diskBytes": measureDiskBytes(e.config.Dir)}, nil
+	stats := map[string]any{"diskBytes": measureDiskBytes(e.config.Dir)}
+	if e.hasCommitted.Load() && e.options.NoFreelistSync {
+		addMeasure(stats, "syncFreelist=true", "did not store the free list")
+	}
+	if e.hasCommitted.Load() && e.options.FreelistType == bolt.FreelistMapType {
+		addMeasure(stats, "freelist=array", "kept the free list in a hash map")
+	}
+	return stats, nil
 }
 
 type view struct{ tx *bolt.Tx }

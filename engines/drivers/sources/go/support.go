@@ -32,6 +32,14 @@ func measureDiskBytes(dir string) (total int64) {
 	return total
 }
 
+// addMeasure adds an entry to `measures` of EngineStats, under the setting that turns it off.
+func addMeasure(stats map[string]any, setting, phrase string) {
+	if stats["measures"] == nil {
+		stats["measures"] = map[string]string{}
+	}
+	stats["measures"].(map[string]string)[setting] = phrase
+}
+
 // syncPath syncs a file or a folder, including what was written through a mapping.
 func syncPath(path string) error {
 	file, err := os.Open(path)

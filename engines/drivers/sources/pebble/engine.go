@@ -29,10 +29,11 @@ type engine struct {
 	guard  *guard
 	frozen frozenStore
 	directWrites
-	// The number of calls that wait for a real sync of the log, and of calls of Compact.
+	// The number of calls that wait for a real sync of the log, and of forced calls of Compact.
 	syncers, compacters         atomic.Int32
 	stalls, stallNs, stallStart atomic.Int64
 	isRewritingBlobs            atomic.Bool
+	hasForcedRewrite            atomic.Bool
 	rewrittenBlobBytes          atomic.Uint64
 }
 
@@ -110,6 +111,9 @@ func (e *engine) addHooks(options *pebble.Options) {
 		BlobFileRewriteEnd: func(info pebble.BlobFileRewriteInfo) {
 			e.isRewritingBlobs.Store(false)
 			e.rewrittenBlobBytes.Add(info.Output.Size)
+			if info.Err == nil && e.compacters.Load() > 0 {
+				e.hasForcedRewrite.Store(true)
+			}
 			if info.Err != nil && !errors.Is(info.Err, pebble.ErrCancelledCompaction) {
 				e.guard.onBackgroundError(info.Err)
 			}
@@ -252,11 +256,14 @@ func (s *snapshot) Close() error                      { return s.engine.guard.cl
 
 func (e *engine) Compact() error {
 	afterAllKeys := bytes.Repeat([]byte{0xff}, 1<<16)
-	e.compacters.Add(1)
-	defer e.compacters.Add(-1)
+	isForced := e.config.Boolean("forceCompact")
+	if isForced {
+		e.compacters.Add(1)
+		defer e.compacters.Add(-1)
+	}
 	return e.runBesideWrites(func() error {
 		err := e.db.Compact(context.Background(), []byte{}, afterAllKeys, true)
-		if err != nil || !hasInternals || countGarbageBytes(e.db.Metrics()) == 0 {
+		if err != nil || !isForced || !hasInternals || countGarbageBytes(e.db.Metrics()) == 0 {
 			return err
 		}
 		// Pebble looks for work after a flush, but not after a Compact that found nothing to do.
@@ -298,9 +305,12 @@ func (e *engine) estimateDebtBytes(m *pebble.Metrics) (debt uint64) {
 	return debt
 }
 
-// Stats reports only the stalls of a store that has halted, whose other calls return the error.
+// Stats reports no metrics of a store that has halted, whose other calls return the error.
 func (e *engine) Stats() (map[string]any, error) {
 	stats := map[string]any{"stalls": e.stalls.Load(), "stallNs": e.stallNs.Load()}
+	if e.hasForcedRewrite.Load() {
+		addMeasure(stats, "forceCompact=false", "forced the rewrite of blob files in compact")
+	}
 	var m *pebble.Metrics
 	if e.guard.run(func() error { m = e.db.Metrics(); return nil }) != nil {
 		return stats, nil

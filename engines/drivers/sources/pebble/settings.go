@@ -34,7 +34,8 @@ const description = `{
   "differences": [
     "Tables have the newest format and Bloom filters, and three compactions can run instead of one.",
     "Memtables are sized from the cache, instead of having 4 MiB.",
-    "At durability os, writes use pebble.Sync with a log that ignores syncs."
+    "At durability os, writes use pebble.Sync with a log that ignores syncs.",
+    "A manual compaction also rewrites blob files that are young or have little garbage."
   ],
   "settings": {
     "memtableBytes": {
@@ -67,6 +68,10 @@ const description = `{
     "largeValueBytes": {
       "kind": "integer", "default": 0, "min": 0, "max": 1073741824,
       "meaning": "values of at least this size are stored in blob files, or 0 for none"
+    },
+    "forceCompact": {
+      "kind": "boolean", "default": true,
+      "meaning": "compact also rewrites blob files that are young or have little garbage"
     }
   },
   "profiles": [

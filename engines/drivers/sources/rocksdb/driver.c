@@ -24,6 +24,7 @@ RB_DESCRIBE("{\"name\":\"rocksdb-native\",\"description\":\"RocksDB through its 
             "the background.\","
             "  \"Memtables, tables and levels are sized from the cache, and memtables are charged "
             "to it.\","
+            "  \"A manual compaction also rewrites the last level and all blob files.\","
             "  \"Statistics are on.\"],"
             "\"settings\":{"
             "\"library\":{\"kind\":\"path\",\"default\":\"\","
@@ -33,6 +34,8 @@ RB_DESCRIBE("{\"name\":\"rocksdb-native\",\"description\":\"RocksDB through its 
             "\"meaning\":\"an OPTIONS file of RocksDB, which replaces the driver's options\"},"
             "\"options\":{\"kind\":\"text\",\"default\":\"\","
             "\"meaning\":\"options to change, such as `num_levels=5;compression=kZSTD`\"},"
+            "\"forceCompact\":{\"kind\":\"boolean\",\"default\":true,"
+            "\"meaning\":\"`compact` also rewrites the last level and all blob files\"},"
             "\"statistics\":{\"kind\":\"boolean\",\"default\":true,"
             "\"meaning\":\"count bytes written, cache hits and filter checks\"}}}");
 
@@ -214,6 +217,9 @@ double rb_open(const char *dir, const char *settings, double cache_bytes, double
   if (store == NULL) return rb_fail(buffer, RB_ERROR, OUT_OF_MEMORY);
   pthread_mutex_init(&store->mutex, NULL);
   init_list(&store->sessions);
+  store->forces_compact = strcmp(rb_find_setting(settings, "forceCompact"), "true") == 0;
+  const char *adds = rb_find_setting(settings, "addsBlobCollection");
+  store->adds_blob_collection = adds != NULL && strcmp(adds, "true") == 0;
   for (int sync = 0; sync < 2; sync++) {
     store->write_options[sync] = rocksdb.writeoptions_create();
     rocksdb.writeoptions_set_sync(store->write_options[sync], sync);
@@ -411,7 +417,11 @@ static double set_blob_cutoff(session *s, double fraction) {
 
 static double compact_all(session *s) {
   void *options = rocksdb.compactoptions_create();
-  rocksdb.compactoptions_set_bottommost_level_compaction(options, FORCE_OPTIMIZED);
+  // By default, the last level is rewritten only for a compaction filter (options.h).
+  if (s->store->forces_compact) {
+    rocksdb.compactoptions_set_bottommost_level_compaction(options, FORCE_OPTIMIZED);
+    s->store->has_forced_compact = true;
+  }
   uint64_t errors = read_property(s->store, "rocksdb.background-errors");
   rocksdb.compact_range_opt(s->store->db, options, NULL, 0, NULL, 0);
   rocksdb.compactoptions_destroy(options);
@@ -426,7 +436,8 @@ static double compact_all(session *s) {
 double rb_compact(double handle) {
   session *s = rb_from_handle(handle);
   void *options = s->store->options;
-  if (!rocksdb.options_get_enable_blob_gc(options)) return compact_all(s);
+  bool collects_all = s->store->forces_compact && rocksdb.options_get_enable_blob_gc(options);
+  if (!collects_all) return compact_all(s);
   double result = set_blob_cutoff(s, 1);
   if (result == 0) result = compact_all(s);
   if (result < 0) return result;
@@ -469,6 +480,19 @@ static uint64_t read_cache_usage(store *store) {
   return bytes > charged ? bytes - charged : 0;
 }
 
+// Without statistics, `counters` is NULL, and the collection of blobs goes unnoticed.
+static char *print_measures(char *out, store *store, const char *counters) {
+  bool has_collected = store->adds_blob_collection && counters != NULL &&
+                       find_number(counters, "rocksdb.blobdb.gc.num.keys.relocated COUNT : ") > 0;
+  bool has_forced = store->has_forced_compact;
+  if (!has_collected && !has_forced) return out;
+  const char *forced = "\"forceCompact=false\":\"forced compact to rewrite the last level\"";
+  const char *collected =
+      "\"options=enable_blob_garbage_collection=false\":\"collected the garbage of blob files\"";
+  return out + sprintf(out, ",\"measures\":{%s%s%s}", has_forced ? forced : "",
+                       has_forced && has_collected ? "," : "", has_collected ? collected : "");
+}
+
 double rb_stats(double handle) {
   session *s = rb_from_handle(handle);
   store *store = s->store;
@@ -488,6 +512,7 @@ double rb_stats(double handle) {
                  store->is_clock ? "clock" : "lru", store->manager ? "true" : "false");
   char *counters = rocksdb.options_statistics_get_string(store->options);
   if (counters != NULL) out = print_counters(out, counters);
+  out = print_measures(out, store, counters);
   rocksdb.free(counters);
   char *stalls = rocksdb.property_value(store->db, "rocksdb.cf-write-stall-stats");
   if (stalls != NULL) {

@@ -26,6 +26,9 @@ typedef struct {
   // The part of the cache that blocks keep while the memtables are full.
   size_t block_cache_bytes;
   bool is_clock;
+  // The settings `forceCompact` and `addsBlobCollection`.
+  bool forces_compact, adds_blob_collection;
+  _Atomic bool has_forced_compact;
   // Indexed by `sync`.
   void *write_options[2];
   pthread_mutex_t mutex;

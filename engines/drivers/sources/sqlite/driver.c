@@ -21,6 +21,7 @@ RB_DESCRIBE(
     "  \"maxValueBytes\": 67108864},"
     "\"differences\": ["
     "  \"A checkpoint waits for readers (RESTART); the automatic one would let the log grow.\","
+    "  \"The log is cut back to four times `checkpointBytes`, and emptied after VACUUM.\","
     "  \"Writers queue for a mutex, instead of sleeping in the busy handler.\","
     "  \"The store has a write-ahead log, and a table WITHOUT ROWID unless its records are "
     "large.\","
@@ -33,6 +34,12 @@ RB_DESCRIBE(
     "  \"rangeNote\": \"a power of two\", \"meaning\": \"the page size of a new store\"},"
     "  \"checkpointBytes\": {\"kind\": \"integer\", \"default\": 4096000, \"min\": 65536,"
     "  \"max\": 1073741824, \"meaning\": \"the pages in the log at which a checkpoint is due\"},"
+    "  \"waitingCheckpoints\": {\"kind\": \"boolean\", \"default\": true,"
+    "  \"meaning\": \"checkpoints wait briefly for readers, unlike the automatic ones\"},"
+    "  \"limitLog\": {\"kind\": \"boolean\", \"default\": true,"
+    "  \"meaning\": \"`journal_size_limit` is four times `checkpointBytes`\"},"
+    "  \"truncateLog\": {\"kind\": \"boolean\", \"default\": true,"
+    "  \"meaning\": \"`compact` empties the log after VACUUM\"},"
     "  \"mmapBytes\": {\"kind\": \"integer\", \"default\": 0, \"min\": 0, \"max\": 68719476736,"
     "  \"meaning\": \"how much of the file is read through a memory map\"},"
     "  \"exclusive\": {\"kind\": \"boolean\", \"default\": false,"
@@ -160,6 +167,9 @@ double rb_open(const char *dir, const char *settings, double cache_bytes, double
       .has_rowid = strcmp(rb_find_setting(settings, "rowid"), "on") == 0,
       .chooses_table = strcmp(rb_find_setting(settings, "rowid"), "auto") == 0,
       .is_exclusive = is_enabled(settings, "exclusive"),
+      .waits_in_checkpoints = is_enabled(settings, "waitingCheckpoints"),
+      .limits_log = is_enabled(settings, "limitLog"),
+      .truncates_log = is_enabled(settings, "truncateLog"),
       .cache_bytes = (int64_t)cache_bytes,
       .page_bytes = atoll(rb_find_setting(settings, "pageBytes")),
       .checkpoint_bytes = atoll(rb_find_setting(settings, "checkpointBytes")),
@@ -328,7 +338,13 @@ double rb_compact(double handle) {
   double result = begin_writing(s);
   if (result < 0) return result;
   int status = sqlite3_exec(s->idle->db, "VACUUM", NULL, NULL, NULL);
-  if (status == SQLITE_OK) status = run_checkpoint(s->idle->db, SQLITE_CHECKPOINT_TRUNCATE, 0);
+  if (status != SQLITE_OK || !s->store->options.truncates_log) return end_writing(s, status);
+  status = run_checkpoint(s->idle->db, SQLITE_CHECKPOINT_TRUNCATE, 0);
+  if (status == SQLITE_OK) {
+    s->store->measures |= MEASURE_TRUNCATION;
+    // The next commit would otherwise take the short log for the work of the limit.
+    s->store->log_pages = s->store->due_pages = 0;
+  }
   return end_writing(s, status == SQLITE_BUSY ? SQLITE_OK : status);
 }
 

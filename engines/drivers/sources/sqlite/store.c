@@ -67,15 +67,28 @@ double to_error(uint8_t *buffer, sqlite3 *db, int status) {
   return rb_fail(buffer, error, message);
 }
 
-// Only macOS has `fullfsync`, without which a sync ends in the drive's cache. The limit shrinks a
-// log that a long reader or a large batch has grown.
+// The sizes of the headers in a log (https://www.sqlite.org/fileformat2.html#walformat).
+#define LOG_HEADER_BYTES 32
+#define FRAME_HEADER_BYTES 24
+
+// The limit shrinks a log that a long reader or a large batch has grown. SQLite's default is -1.
+static long long get_log_limit_bytes(const store_options *options) {
+  return options->limits_log ? 4 * options->checkpoint_bytes : -1;
+}
+
+static int exceeds_log_limit(const store_options *options, int pages) {
+  int64_t bytes = LOG_HEADER_BYTES + pages * (FRAME_HEADER_BYTES + options->page_bytes);
+  return options->limits_log && bytes > get_log_limit_bytes(options);
+}
+
+// Only macOS has `fullfsync`, without which a sync ends in the drive's cache.
 void format_pragmas(const store_options *options, char *text, size_t text_bytes) {
   const char *unsynced = options->syncs_checkpoints ? "NORMAL" : "OFF";
   snprintf(text, text_bytes,
            "PRAGMA synchronous = %s;\nPRAGMA fullfsync = ON;\nPRAGMA mmap_size = %lld;\n"
            "PRAGMA journal_size_limit = %lld;\n",
            options->is_synced ? "FULL" : unsynced, (long long)options->mmap_bytes,
-           4 * (long long)options->checkpoint_bytes);
+           get_log_limit_bytes(options));
 }
 
 void format_schema(const store_options *options, char *text, size_t text_bytes) {
@@ -114,11 +127,20 @@ int run_checkpoint(sqlite3 *db, int mode, int wait_ms) {
 // stay open for ever, even on this thread. So the wait is proportional to the log, and after a
 // failure the log may double. As in the automatic checkpoint, a failure does not fail the commit.
 static int checkpoint_if_due(void *context, sqlite3 *db, const char *name, int pages) {
-  (void)name;
   store *store = context;
-  if (pages < store->log_pages) store->due_pages = 0;
+  if (pages < store->log_pages) {
+    store->due_pages = 0;
+    // The first commit after a restart of the log applies the limit (wal.c, truncateOnCommit).
+    if (exceeds_log_limit(&store->options, store->log_pages)) store->measures |= MEASURE_LIMIT;
+  }
   store->log_pages = pages;
   if (pages < count_checkpoint_pages(&store->options) || pages < store->due_pages) return SQLITE_OK;
+  if (!store->options.waits_in_checkpoints) {
+    // This is the automatic checkpoint, which any hook replaces (main.c, sqlite3WalDefaultHook).
+    sqlite3_wal_checkpoint(db, name);
+    return SQLITE_OK;
+  }
+  store->measures |= MEASURE_WAITING;
   // One long wait would fail if a reader takes its slot again, although with the newest state. Only
   // the next attempt sees that (wal.c, walCheckpoint).
   int status = SQLITE_BUSY;
@@ -315,6 +337,22 @@ double open_store(const char *dir, const store_options *options, uint8_t *buffer
   return result;
 }
 
+// Writes the field `measures` after a comma, or nothing if none has acted.
+static void format_measures(int measures, char *text) {
+  // These are in the order of their bits.
+  const char *const entries[] = {
+      "\"waitingCheckpoints=false\": \"ran checkpoints that wait for readers\"",
+      "\"limitLog=false\": \"cut the log back to a limit\"",
+      "\"truncateLog=false\": \"emptied the log after compact\"",
+  };
+  char *end = text;
+  for (int i = 0; i < 3; i++) {
+    if (!(measures & 1 << i)) continue;
+    end += sprintf(end, "%s%s", end == text ? ", \"measures\": {" : ", ", entries[i]);
+  }
+  strcpy(end, end == text ? "" : "}");
+}
+
 int format_stats(store *store, char *text, size_t text_bytes) {
   const char *const suffixes[] = {"", "-wal", "-shm"};
   long long disk_bytes = 0, used_bytes = 0;
@@ -337,8 +375,10 @@ int format_stats(store *store, char *text, size_t text_bytes) {
   }
   long long hits = store->cache_hits, misses = store->cache_misses;
   pthread_mutex_unlock(&store->list_mutex);
+  char measures[256];
+  format_measures(store->measures, measures);
   return snprintf(text, text_bytes,
                   "{\"files\": %d, \"diskBytes\": %lld, \"cacheHits\": %lld, \"cacheMisses\": %lld,"
-                  " \"memoryBytes\": {\"cache\": %lld}}",
-                  files, disk_bytes, hits, misses, used_bytes);
+                  " \"memoryBytes\": {\"cache\": %lld}%s}",
+                  files, disk_bytes, hits, misses, used_bytes, measures);
 }

@@ -31,14 +31,19 @@ extern const char *const STATEMENTS[SQL_COUNT];
 
 typedef struct {
   int is_synced, syncs_checkpoints, has_rowid, chooses_table, is_exclusive;
+  int waits_in_checkpoints, limits_log, truncates_log;
   int64_t cache_bytes, page_bytes, checkpoint_bytes, mmap_bytes;
 } store_options;
+
+// The bits of the measures that have acted (`measures` of EngineStats).
+enum { MEASURE_WAITING = 1, MEASURE_LIMIT = 2, MEASURE_TRUNCATION = 4 };
 
 typedef struct connection connection;
 
 typedef struct {
   store_options options;
   char *path;
+  _Atomic int measures;
   // Writers queue here. It also guards the four numbers after it, and `has_rowid`.
   pthread_mutex_t write_mutex;
   int log_pages, due_pages;

@@ -168,7 +168,11 @@ impl Engine for Fjall {
 
     #[cfg(not(feature = "public-api"))]
     fn compact(&mut self) -> Result<()> {
-        self.0.store.merge_all().map_err(convert_error)
+        // `major_compact` and `rotate_memtable` are `#[doc(hidden)]` (keyspace/mod.rs). With
+        // `hiddenCompact=false`, the adapter therefore does not call this.
+        self.0.store.merge_all().map_err(convert_error)?;
+        self.0.monitor.has_compacted.store(true, SeqCst);
+        Ok(())
     }
 
     fn share(&self) -> Option<Attach<Self>> {

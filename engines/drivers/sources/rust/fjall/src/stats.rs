@@ -12,6 +12,7 @@ use ringbench_stores::fjall::FjallStore;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::sync::Mutex;
+use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
 use std::time::{Duration, Instant};
 
 /// After a flush, fjall tries only as many compactions as it has workers (`worker_tick` in its
@@ -24,11 +25,17 @@ pub struct Monitor {
     memtable_bytes: u64,
     /// The ids of the tree's version and memtable, and since when due work has waited in them.
     idle: Mutex<Option<((u64, u64), Instant)>>,
+    pub has_compacted: AtomicBool,
 }
 
 impl Monitor {
     pub fn new(dir: &Path, memtable_bytes: u64) -> Self {
-        Self { dir: dir.into(), memtable_bytes, idle: Mutex::default() }
+        Self {
+            dir: dir.into(),
+            memtable_bytes,
+            idle: Mutex::default(),
+            has_compacted: false.into(),
+        }
     }
 
     pub fn format_stats(&self, store: &FjallStore) -> String {
@@ -41,11 +48,15 @@ impl Monitor {
             true => format!(r#""deadBytes":{},"#, store.records.fragmented_blob_bytes()),
             false => String::new(),
         };
+        let measures = match self.has_compacted.load(SeqCst) {
+            true => r#""measures":{"hiddenCompact=false":"compacted through a hidden API"},"#,
+            false => "",
+        };
         // The inputs of a compaction stay until the next memtable is sealed (keyspace/mod.rs).
         let obsolete_bytes = measure_disk_bytes(&self.dir.join("keyspaces"))
             .saturating_sub(store.records.disk_space());
         format!(
-            r#"{{"compactionDebtBytes":{debt_bytes},{dead}"levels":[{}],"diskBytes":{},
+            r#"{{"compactionDebtBytes":{debt_bytes},{dead}"levels":[{}],"diskBytes":{},{measures}
                 "obsoleteBytes":{obsolete_bytes},"memoryBytes":{{"memtables":{},"cache":{}}}}}"#,
             levels.collect::<Vec<_>>().join(","),
             measure_disk_bytes(&self.dir),
