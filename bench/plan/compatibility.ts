@@ -4,6 +4,7 @@
 import { ClusterError } from "../../cluster/errors.ts";
 import { computeNodeKeyBytesMax, findMissingNodeCapability } from "../../cluster/node-engine.ts";
 import { PARTITIONS_MAX } from "../../cluster/ring/fixed-partitions.ts";
+import { restrictCapabilities } from "../../engines/drivers/description.ts";
 import type { Capabilities } from "../../engines/engine.ts";
 import { findDbBenchmark, isDbBenchmark } from "../../workloads/db-bench/benchmarks.ts";
 import { WorkloadError } from "../../workloads/errors.ts";
@@ -65,7 +66,7 @@ export async function findIncompatibility(
   const misuse = checkSequence(run, load.highest !== undefined) ?? checkDbBench(run);
   if (misuse !== undefined) return misuse;
   if (run.rival !== undefined) return checkRival(run, load.highest !== undefined);
-  const supports = stores.get(engine)!;
+  const supports = restrictCapabilities(stores.get(engine)!, run.engineSettings);
   const server = stores.get(run.store?.address ?? "");
   return (
     (await checkWorkloadFile(run)) ??

@@ -42,6 +42,7 @@ export function sumStats(all: readonly EngineStats[]): EngineStats {
       for (const [part, value] of Object.entries(parts)) sum[part] = (sum[part] ?? 0) + value;
       sums[name] = sum;
     }
+    if (stats.measures !== undefined) sums.measures = { ...sums.measures, ...stats.measures };
   }
   // All nodes have the same library and options.
   const { library, effectiveOptions, ignoredOptions } =

@@ -60,7 +60,14 @@ function trimResult({ explanations: _profiles, ...result }: Result, hasDetails: 
 }
 
 /** The engine statistics used to evaluate a reproduction. MORE_STATS are kept if space permits. */
-const STATS = ["durability", "writeAmplification", "diskBytes", "peakDiskBytes", "library"];
+const STATS = [
+  "durability",
+  "writeAmplification",
+  "diskBytes",
+  "peakDiskBytes",
+  "library",
+  "measures",
+];
 /** What a metric is computed from. It is kept at any size if a claim names the metric. */
 const STATS_BY_METRIC = new Map<string | undefined, readonly string[]>([
   ["readAmplification", ["readAmplification"]],

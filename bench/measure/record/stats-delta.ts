@@ -28,6 +28,8 @@ function combineStats(before: EngineStats, after: EngineStats, sign: 1 | -1): En
     const end = after[name];
     if (end !== undefined) delta[name] = end + sign * (before[name] ?? 0);
   }
+  // The parts may come from different opens, each with its own measures.
+  if (before.measures !== undefined) delta.measures = { ...before.measures, ...after.measures };
   const written = combineCounts(before.bytesWritten, after.bytesWritten, sign);
   const read = combineCounts(before.bytesRead, after.bytesRead, sign);
   if (written !== undefined) delta.bytesWritten = written;

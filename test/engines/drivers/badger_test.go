@@ -29,6 +29,7 @@ func openWithValue(t *testing.T) (e *engine, firstFile string) {
 	store, err := open(Config{Dir: dir, CacheBytes: 1 << 20, Settings: map[string]string{
 		"compression": "none", "largeValueBytes": "64", "valueLogFileBytes": "1048576",
 		"compactions": "2", "level0Tables": "1", "blockBytes": "4096", "verifyChecksums": "true",
+		"collectValueLog": "true",
 	}})
 	must(err)
 	t.Cleanup(func() { must(store.Close()) })

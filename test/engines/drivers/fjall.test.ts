@@ -88,7 +88,9 @@ const CHANGES = {
 describe.skipIf(!process.env.RINGBENCH_DRIVERS)("tuning fjall (RINGBENCH_DRIVERS)", () => {
   test("the export has every setting, and those of an existing store are its own", async () => {
     const changes = Object.entries(CHANGES);
-    expect(Object.keys((await loadEngine("fjall")).settings!(0))).toEqual(Object.keys(CHANGES));
+    // `hiddenCompact` concerns a call, and no option of the store.
+    const { hiddenCompact: _, ...specs } = (await loadEngine("fjall")).settings!(0);
+    expect(Object.keys(specs)).toEqual(Object.keys(CHANGES));
     const dir = newDir();
     const first = await open(Object.fromEntries(changes.map(([n, [value]]) => [n, value])), dir);
     const { text } = first.exportSettings!()!;

@@ -40,7 +40,8 @@ const CASES: Readonly<Record<string, () => Promise<void>>> = {
   /** Leaves a package for each variant of the code, which the test then compiles. */
   async export() {
     const profiles = (await loadEngine(engineName)).profiles!(32 * MIB);
-    const others = engineName === "badger" ? { verifyChecksums: true } : { pageBytes: 8192 };
+    const ofBadger = { verifyChecksums: true, collectValueLog: false };
+    const others = engineName === "badger" ? ofBadger : { pageBytes: 8192 };
     const variants: Partial<EngineOptions>[] = [
       {},
       { durability: "group" },

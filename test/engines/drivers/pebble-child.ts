@@ -190,7 +190,8 @@ const CASES: Readonly<Record<string, () => Promise<void>>> = {
       return text;
     };
     const specs = Object.entries((await loadEngine("pebble")).settings!(1 << 20));
-    for (const [setting, spec] of specs) {
+    // `forceCompact` changes what a call does, and no option of the store.
+    for (const [setting, spec] of specs.filter(([name]) => name !== "forceCompact")) {
       const value = spec.kind === "integer" ? Math.min(spec.max, 123_456) : false;
       const line = spec.kind === "integer" ? new RegExp(`\\b${value}\\b`) : /NoCompression/;
       assert.match(await exportText({ settings: { [setting]: value } }), line, setting);

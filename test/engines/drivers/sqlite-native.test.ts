@@ -179,6 +179,7 @@ describe.skipIf(!hasDrivers)("the export of sqlite-native (RINGBENCH_DRIVERS)", 
       [{}, /destroy the whole store.*synchronous = OFF;.*WITHOUT ROWID/s],
       [{ scratch: false }, /synchronous = NORMAL;/],
       [{ settings: { syncCheckpoints: true } }, /synchronous = NORMAL;/],
+      [{ settings: { waitingCheckpoints: false } }, /sqlite3_wal_autocheckpoint/],
       [{ durability: "group", settings }, /PAGES = 20 .*= FULL;.*size = 1048576;.*"unix-excl"/s],
     ];
     const flags = ["-Wall", "-Wextra", "-Werror", "-fsyntax-only", `-I${findHeaderDir()}`];
