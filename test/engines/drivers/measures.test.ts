@@ -8,6 +8,7 @@ import { describe, expect, test } from "vitest";
 import { addStatsDeltas } from "../../../bench/measure/record/stats-delta.ts";
 import { sumStats } from "../../../bench/stores/sum-stats.ts";
 import { DRIVER_NAMES } from "../../../engines/drivers/catalog.ts";
+import type { EngineStats } from "../../../engines/engine.ts";
 import type { Result } from "../../../reports/model/result.ts";
 import { newDir } from "../../bench/cli/new-dir.ts";
 import { cli } from "../../bench/cli/run-cli.ts";
@@ -22,7 +23,11 @@ function runCase(engine: string, name: string): void {
 }
 
 test("the measures of several rounds or nodes are united", () => {
-  const parts = [{ measures: { "a=false": "did a" } }, { measures: { "b=true": "did b" } }, {}];
+  const parts: EngineStats[] = [
+    { measures: { "a=false": "did a" } },
+    { measures: { "b=true": "did b" } },
+    {},
+  ];
   const measures = { "a=false": "did a", "b=true": "did b" };
   expect(parts.reduce(addStatsDeltas)).toEqual({ measures });
   expect(sumStats(parts)).toEqual({ measures });
