@@ -361,8 +361,9 @@ export interface EngineStats {
   readonly ignoredOptions?: readonly string[];
   /**
    * What a driver has done since open that the engine's defaults do not, and that changes how a
-   * store ages. A key is the setting that turns the measure off, such as `syncFreelist=true`. Its
-   * value completes "its driver ...", such as "did not store the free list". Absent if none acted.
+   * store ages. A key is the setting that turns the measure off, such as `syncFreelist=true`, or
+   * empty if there is none. Its value completes "its driver ...", such as "did not store the free
+   * list". Absent if none acted.
    */
   readonly measures?: Readonly<Record<string, string>>;
 }

@@ -143,6 +143,10 @@ func (e *engine) Stats() (map[string]any, error) {
 	if e.hasCommitted.Load() && e.options.FreelistType == bolt.FreelistMapType {
 		addMeasure(stats, "freelist=array", "kept the free list in a hash map")
 	}
+	// No setting turns this off, since a writer would then wait for a snapshot of its own thread.
+	if e.hasCommitted.Load() && e.db.Stats().OpenTxN > 0 {
+		addMeasure(stats, "", "mapped the largest size in advance, so that no writer waits for a reader")
+	}
 	return stats, nil
 }
 
