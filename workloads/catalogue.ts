@@ -1,6 +1,8 @@
 // Looks up workloads by name: YCSB's core workloads, and patterns that YCSB does not cover.
 
 import { createSettingError } from "./access.ts";
+import { type AgeingOptions, AgeingWorkload } from "./ageing/ageing-workload.ts";
+import { AGEING_BENCHMARKS, findAgeingPhase } from "./ageing/phases.ts";
 import { DEFAULT_COMPRESSION_RATIO } from "./buffers.ts";
 import { DB_BENCHMARK_NAMES, findDbBenchmark } from "./db-bench/benchmarks.ts";
 import { DbBenchWorkload } from "./db-bench/db-bench-workload.ts";
@@ -8,11 +10,7 @@ import { WorkloadError } from "./errors.ts";
 import { describeUnknownName } from "./nearest.ts";
 import { DIURNAL, FLASH_CROWD, HOTSPOT_SHIFT } from "./patterns/changing.ts";
 import { FEED, MIX } from "./patterns/mix.ts";
-import {
-  type PatternKind,
-  PatternWorkload,
-  type PatternWorkloadOptions,
-} from "./patterns/pattern-workload.ts";
+import { type PatternKind, PatternWorkload } from "./patterns/pattern-workload.ts";
 import { LARGE_VALUES, QUEUE, TIME_SERIES, WRITE_READ } from "./patterns/steady.ts";
 import { TRACE, TraceWorkload } from "./patterns/trace.ts";
 import { integerProperty, numberProperty, PropertyReader } from "./properties.ts";
@@ -22,13 +20,9 @@ import { resolveProperties } from "./ycsb/core-settings.ts";
 import { CoreWorkload } from "./ycsb/core-workload.ts";
 import { findPreset, PRESETS, toPresetOverrides } from "./ycsb/presets.ts";
 
-export interface WorkloadOptions extends PatternWorkloadOptions {
+export interface WorkloadOptions extends AgeingOptions {
   /** Workload properties by name. Properties that are not listed keep their defaults. */
   readonly properties?: Readonly<Record<string, string>>;
-  /**
-   * The ratio of compressed to original value size, 0 to 1. The default depends on the workload.
-   */
-  readonly compressionRatio?: number | undefined;
   /** The trace to replay in the `trace` workload. Other workloads ignore it. */
   readonly trace?: OperationTrace | undefined;
   /** Whether the trace is replayed at its recorded times. Default: false. */
@@ -86,6 +80,8 @@ export function isCatalogueName(name: string): boolean {
 export function createWorkloadByName(name: string, options: WorkloadOptions): Workload {
   if (PRESETS.some((preset) => preset.name === name) || name.startsWith(CORE_NAME_PREFIX))
     return createYcsbWorkload(name, options);
+  const phase = findAgeingPhase(name);
+  if (phase !== undefined) return new AgeingWorkload(phase, options);
   const given = collectProperties(options, "compressionratio");
   const kind = KINDS.find((each) => each.name === name);
   if (kind !== undefined) return new PatternWorkload(kind, options, given);
@@ -109,6 +105,8 @@ export function createWorkloadByName(name: string, options: WorkloadOptions): Wo
  */
 export function isSteadyWorkload(name: string): boolean {
   if ([TRACE, HOTSPOT_SHIFT, DIURNAL, FLASH_CROWD].some((each) => each.name === name)) return false;
+  const phase = findAgeingPhase(name);
+  if (phase !== undefined) return phase.action === "seek";
   if (!DB_BENCHMARK_NAMES.some((each) => each === name)) return true;
   const { shape, store, kind } = findDbBenchmark(name);
   return shape === "operations" && store === "filled" && kind !== OperationKind.delete;
@@ -119,7 +117,7 @@ export function isSteadyWorkload(name: string): boolean {
  * given.
  */
 export function getDefaultCompressionRatio(name: string): number | undefined {
-  const names = [...DB_BENCHMARK_NAMES, ...PATTERNS.map((each) => each.name)];
+  const names = [...DB_BENCHMARK_NAMES, ...AGEING_BENCHMARKS, ...PATTERNS.map((each) => each.name)];
   return names.includes(name) ? DEFAULT_COMPRESSION_RATIO : undefined;
 }
 

@@ -7,6 +7,7 @@
 
 import type { Consistency } from "../../cluster/replication/consistency.ts";
 import { COMPUTATIONS } from "../../reports/analysis/metrics/computed.ts";
+import { findAgeingPhase } from "../../workloads/ageing/phases.ts";
 import { getDefaultCompressionRatio, isSteadyWorkload } from "../../workloads/catalogue.ts";
 import { isDbBenchmark } from "../../workloads/db-bench/benchmarks.ts";
 import { DEFAULT_CENTRE } from "../measure/loops/centres.ts";
@@ -394,7 +395,7 @@ function findDefaultLengths({ target, workload, load, sequence }: Combination) {
   // As in db_bench, a fill writes each record once, and only steady workloads run for a time.
   const isLikeDbBench = sequence !== undefined || (isDbBenchmark(name) && name !== "mixgraph");
   const isTimed = time !== undefined && (!isLikeDbBench || isSteadyWorkload(name));
-  const count = isLikeDbBench ? records : DEFAULT_OPERATIONS;
+  const count = isLikeDbBench || findAgeingPhase(name) ? records : DEFAULT_OPERATIONS;
   const operations = workload.operations ?? (isTimed ? 0 : count);
   // The start of a trace that is replayed in time is as much a part of it as the rest.
   if (load.speed !== undefined) return { operations, warmup: 0 };

@@ -6,6 +6,7 @@ import { computeNodeKeyBytesMax, findMissingNodeCapability } from "../../cluster
 import { PARTITIONS_MAX } from "../../cluster/ring/fixed-partitions.ts";
 import { restrictCapabilities } from "../../engines/drivers/description.ts";
 import type { Capabilities } from "../../engines/engine.ts";
+import { findAgeingPhase } from "../../workloads/ageing/phases.ts";
 import { findDbBenchmark, isDbBenchmark } from "../../workloads/db-bench/benchmarks.ts";
 import { WorkloadError } from "../../workloads/errors.ts";
 import { describeUnknownName, quoteInput, suggestNames } from "../../workloads/nearest.ts";
@@ -32,6 +33,7 @@ import {
 import { hasWorkloadFile, loadWorkloadFiles } from "../system/input/workload-file.ts";
 import { UsageError } from "../system/usage.ts";
 import { findAccessProblem } from "./access.ts";
+import { checkAgeing } from "./ageing-runs.ts";
 import type { Combination, RunSettings } from "./combinations.ts";
 import { isDbBenchRun } from "./db-bench-runs.ts";
 import { describeEmptiedStore } from "./emptied-store.ts";
@@ -63,7 +65,8 @@ export async function findIncompatibility(
     const fix = "use target processes, or remove antiEntropy";
     return { reason: `simulated nodes never run anti-entropy; ${fix}`, at: "antiEntropy" };
   }
-  const misuse = checkSequence(run, load.highest !== undefined) ?? checkDbBench(run);
+  const misuse =
+    checkAgeing(run) ?? checkSequence(run, load.highest !== undefined) ?? checkDbBench(run);
   if (misuse !== undefined) return misuse;
   if (run.rival !== undefined) return checkRival(run, load.highest !== undefined);
   const supports = restrictCapabilities(stores.get(engine)!, run.engineSettings);
@@ -94,7 +97,7 @@ function checkSequence(
   const [own, other] = [true, false].map((isOwn) => {
     return sequence.workloads.find((name) => isDbBenchmark(name) === isOwn && name !== "mixgraph");
   });
-  if (own === undefined || other === undefined) return undefined;
+  if (own === undefined || other === undefined || findAgeingPhase(other)) return undefined;
   return refuse(`cannot have both ${own} and ${other}, because db_bench has its own keys`);
 }
 
@@ -287,6 +290,10 @@ function checkOperations(
   if (accessProblem !== undefined) return accessProblem;
   const { shape, synced } = isDbBenchmark(name) ? findDbBenchmark(name) : {};
   if (shape === "compaction" && !supports.compact) return refuse("compaction");
+  const { condition } = findAgeingPhase(name) ?? {};
+  const needsSnapshot = condition === "snapshot" || condition === "released";
+  if (needsSnapshot && !supports.snapshot) return refuse("snapshots");
+  if (condition === "killed" && !supports.persistent) return refuse("reopening");
   if (synced && !supports.durability.includes("sync")) return refuse("durability sync");
   const isLinearizable = cluster?.conflicts === "linearizable";
   const isUnknown = target === "remote" || (target === "store" && !isServer);

@@ -254,6 +254,8 @@ export interface PlannedTrial {
    * (run/rounds/). Each run's operations and time are then its total over all rounds.
    */
   readonly rounds?: number;
+  /** Whether its runs are phases of ageing, with their kill, wait and snapshot (run/ageing/). */
+  readonly isAgeing?: true;
   /** Whether its rows are discarded, so that it can run at the same time as others of its kind. */
   readonly isUnmeasured?: true;
 }

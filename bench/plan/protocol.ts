@@ -5,6 +5,7 @@
 import type { Protocol } from "../../reports/model/protocol.ts";
 import { Random } from "../../workloads/random.ts";
 import type { OperationTrace } from "../../workloads/traces/operation-trace.ts";
+import { adaptToAgeing, isAgeingRun } from "./ageing-runs.ts";
 import type { RunSettings } from "./combinations.ts";
 import { adaptToDbBench, isDbBenchRun } from "./db-bench-runs.ts";
 import { separateFromTwins } from "./later-seeds.ts";
@@ -91,6 +92,8 @@ export function planTrial(
   });
   const seeded = runs.map(adaptToDbBench).map(separateFromTwins);
   if (protocol.store === "aged") return { runs: seeded.map(age) };
+  // Ageing has no rehearsal, because a restarted program compiles its code again too.
+  if (seeded.some(isAgeingRun)) return { runs: seeded.map(adaptToAgeing), isAgeing: true };
   const rehearsal = planRehearsal(runs, template, protocol).map(adaptToDbBench);
   return { runs: seeded, rehearsal };
 }

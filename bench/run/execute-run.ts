@@ -24,6 +24,7 @@ import {
   type RunTarget,
   type RunTargetOptions,
 } from "../targets/run-target.ts";
+import { executeAgeingPhases } from "./ageing/phases.ts";
 import { createStoreState, Execution } from "./measurement/execution.ts";
 import { prepareProfiling } from "./measurement/profiled-run.ts";
 import { executeInRounds } from "./rounds/shared-cluster.ts";
@@ -91,13 +92,14 @@ export async function* executeRealTimeTrial(
 }
 
 async function* executeRuns(
-  { runs, kept, rounds }: PlannedTrial,
+  { runs, kept, rounds, isAgeing }: PlannedTrial,
   observer: RunObserver,
   { clock, timer, dataParent, allowsCommands = false, ...loadSource }: RealTimeEnvironment,
 ): AsyncGenerator<Row, void, undefined> {
   const { signal, progress, onOutput } = observer;
   const watch = new Watch(clock, runs[0]?.target === "engine" ? processTreeCounters : undefined);
   watch.onState = observer.onState;
+  const watched = { ...observer, watch };
   const dataDir = new DataDir(dataParent);
   const warn = (line: string) => progress.reportSkipped(line);
   let folder = kept;
@@ -129,17 +131,13 @@ async function* executeRuns(
         mayRun: allowsCommands,
         warn,
       });
+      if (isAgeing) return yield* executeAgeingPhases(target, runs, watched, kept!);
       if (rounds !== undefined)
-        return yield* executeInRounds(
-          target,
-          { runs, rounds },
-          { ...observer, watch },
-          dataDir.path,
-        );
+        return yield* executeInRounds(target, { runs, rounds }, watched, dataDir.path);
       const completedCount = yield* executeOnSameDataSet(
         target,
         remaining,
-        { ...observer, watch },
+        watched,
         folder,
         dataDir.path,
       );

@@ -14,6 +14,7 @@ import { isVirtual } from "../spec/targets.ts";
 import { locateTrace } from "../system/input/piped-traces.ts";
 import { hasWorkloadFile } from "../system/input/workload-file.ts";
 import type { RunTargetOptions } from "../targets/run-target.ts";
+import { executeAgeingTrial } from "./ageing/trial.ts";
 import { executeRealTimeTrial } from "./execute-run.ts";
 import { identifyCluster } from "./rounds/shared-cluster.ts";
 import type { RunObserver } from "./run-observer.ts";
@@ -54,6 +55,7 @@ export const executeTrial: ExecuteTrial = async function* (trial, observer, opti
   const isKilled = first.target === "process" && observer.onCrashCheck !== undefined;
   // A driver stays loaded, and a process can have only one runtime of Go and one RocksDB.
   const hasDriver = first.target === "process" && isDriverEngine(first.engine);
+  if (trial.isAgeing) return yield* executeAgeingTrial(trial, observer, options);
   // A trial on an aged store ends with `kill -9`, so it needs its own process on any target.
   if (isEngineLike(trial)) yield* executeInChildProcess(trial, observer, options);
   else if (isVirtual(first)) for (const run of trial.runs) yield executeInThread(run, observer);

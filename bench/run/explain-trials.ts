@@ -141,6 +141,7 @@ async function profileTrial(
   const profiled: PlannedTrial = {
     runs,
     ...(trial.rehearsal && { rehearsal: trial.rehearsal }),
+    ...(trial.isAgeing && { isAgeing: true }),
     // A profile covers one setting, so settings that shared a cluster get one each.
     ...(trial.rounds !== undefined && { loadsEachRun: true }),
   };

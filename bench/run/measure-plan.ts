@@ -131,7 +131,7 @@ function requestTrial(
   failed: Set<Configuration>,
   shown: ProgressName | undefined,
 ): TrialRequest & { readonly trial: ExperimentTrial } {
-  const { runs, rehearsal = [], configuration } = trial;
+  const { runs, rehearsal = [], isAgeing, configuration } = trial;
   const { settings, search } = configuration;
   const { factors } = shown ?? configuration;
   const plain = runs.map(({ factors: _, split: __, search: ___, ...run }) => {
@@ -139,7 +139,7 @@ function requestTrial(
   });
   return {
     trial,
-    planned: { runs: plain, rehearsal },
+    planned: { runs: plain, rehearsal, ...(isAgeing && { isAgeing }) },
     search,
     estimated: settings.rival === undefined ? runs : [],
     key: identify(trial),

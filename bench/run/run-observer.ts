@@ -46,6 +46,8 @@ export interface RunObserver {
   readonly ending?: Ending | undefined;
   /** Kills this process, and has another read the store back. Present in a worker process. */
   readonly crash?: (writes: LastWrites) => never;
+  /** Kills this process with its helpers. Present in a worker process. */
+  readonly kill?: () => never;
   /** Prints the status lines of YCSB. */
   readonly status?: RunOptions["status"] | undefined;
 }

@@ -4,6 +4,7 @@ import { z } from "zod";
 import type { GivenClaim } from "../methods/claims/evaluate-claims.ts";
 import { readModelSize } from "../system/input/trace-source.ts";
 import { UsageError } from "../system/usage.ts";
+import { withAgeingDefaults } from "./ageing-entry.ts";
 import { resolveEngineGroups, unpinBesideVersions } from "./engine-groups.ts";
 import { expandDefaults } from "./expand-defaults.ts";
 import { ExperimentError, type Path, type Position } from "./experiment-error.ts";
@@ -250,7 +251,7 @@ function withUnpinnedDrivers(part: RawSettings): RawSettings {
 
 function parsePart(part: RawSettings, fileLocator: PartLocator): ExperimentPart {
   const [written, locator] = expandGroups(part, fileLocator);
-  const given = resolveWorkloadFiles(withUnpinnedDrivers(written), locator);
+  const given = resolveWorkloadFiles(withAgeingDefaults(withUnpinnedDrivers(written)), locator);
   const { workload } = given;
   const completed = Array.isArray(workload)
     ? workload.map(withModelRecords)

@@ -9,6 +9,7 @@
 import fs from "node:fs";
 import path from "node:path";
 import { quoteShellArg } from "../../reports/format.ts";
+import { AGEING, AGEING_BENCHMARKS } from "../../workloads/ageing/phases.ts";
 import { CORE_NAME_PREFIX, isCatalogueName, WORKLOAD_NAMES } from "../../workloads/catalogue.ts";
 import { DB_BENCHMARK_NAMES } from "../../workloads/db-bench/benchmarks.ts";
 import { WorkloadError } from "../../workloads/errors.ts";
@@ -41,7 +42,7 @@ export interface WorkloadSource {
 }
 
 export const BUILT_IN_WORKLOADS: readonly string[] = [
-  ...new Set([...WORKLOAD_NAMES, ...DB_BENCHMARK_NAMES]),
+  ...new Set([...WORKLOAD_NAMES, ...DB_BENCHMARK_NAMES, AGEING, ...AGEING_BENCHMARKS]),
 ];
 /** A larger file without the extension of a script can only be a trace. */
 const INSPECTED_BYTES_MAX = 2 ** 20;

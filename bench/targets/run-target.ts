@@ -9,6 +9,7 @@ import type { Linearizable, StorePromise } from "../../reports/model/result.ts";
 import type { Recovery } from "../../reports/model/row/recovery.ts";
 import type { Store } from "../../reports/model/row/store.ts";
 import { formatVersionedEngine } from "../../reports/stored/rows.ts";
+import { findAgeingPhase } from "../../workloads/ageing/phases.ts";
 import { findMix } from "../../workloads/patterns/mix.ts";
 import type { Agents } from "../agents/agents.ts";
 import type { GeneratorThreads } from "../agents/generators.ts";
@@ -190,7 +191,8 @@ export interface RunTarget {
  * @param changes the inserts and deletes that earlier runs made on the same records
  */
 export function toSharedWorkload(
-  run: Pick<PlannedRun, "workload" | "seed" | "clients"> & Partial<Pick<PlannedRun, "offer">>,
+  run: Pick<PlannedRun, "workload" | "seed" | "clients"> &
+    Partial<Pick<PlannedRun, "offer" | "sequence">>,
   centres = 1,
   changes: RecordChanges = { inserted: 0, deleted: 0 },
 ) {
@@ -204,6 +206,11 @@ export function toSharedWorkload(
     const sizes = { records: workload.records, operations, ...values };
     const { writer: _, ...own } = workload.dbBench;
     return { dbBench: { benchmark: name, ...sizes, ...own } };
+  }
+  if (findAgeingPhase(name) !== undefined) {
+    const earlierPhases = run.sequence?.workloads.slice(0, run.sequence.position);
+    const sizes = { records: workload.records, operations, ...values };
+    return { name, options: { ...sizes, seed, clients, earlierPhases } };
   }
   const { records, properties } = applyRecordChanges(workload, changes);
   // The warm-up also inserts records, so the key generators must be sized to include it.

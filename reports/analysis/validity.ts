@@ -73,7 +73,10 @@ export function findRowProblems(row: Row, metric: Metric): RowProblem[] {
   if (incomparableReason) problems.push(createIncomparableProblem(incomparableReason));
   // `cutShortOf` is set if the time limit ended the run early. Unless its workload is steady, such
   // a run did other work than the other runs, as does a fill on a smaller store.
-  add("time limit", row.cutShortOf !== undefined && !row.endedByTime && "ended by the time limit");
+  const isCutShort = row.cutShortOf !== undefined && !row.endedByTime;
+  add("time limit", describeAgeingStop(row) ?? (isCutShort && "ended by the time limit"));
+  const stoppedIn = metric.unit !== "ns" && metric.kind === "cost" && row.ageing?.stoppedIn;
+  if (stoppedIn) problems.push(createIncomparableProblem(`${stoppedIn} was stopped`));
   const isBeforeCompaction = metric.needsCompacted && !isMeasuredAfterCompactions(row, metric);
   add(
     "compactions behind",
@@ -84,6 +87,13 @@ export function findRowProblems(row: Row, metric: Metric): RowProblem[] {
   // The rows of earlier releases lack the mark, and keep their verdicts.
   add("no cost profile", metric.kind === "rate" && row.withoutCosts && NO_COST_PROFILE);
   return problems;
+}
+
+function describeAgeingStop({ ageing, operations, cutShortOf }: Row): string | undefined {
+  if (ageing?.stop === undefined) return undefined;
+  const cause = ageing.stop === "disk" ? "to keep the disk from filling" : "at its time limit";
+  if (cutShortOf === undefined) return `stopped its writes before the kill ${cause}`;
+  return `stopped after ${formatCount(operations)} of ${formatCount(cutShortOf)} operations, ${cause}`;
 }
 
 /** Returns an example of what the store did wrong, if the row failed one of its checks. */

@@ -18,6 +18,7 @@ import { environmentSchema } from "./environment.ts";
 import { explanationSchema } from "./explanation.ts";
 import { protocolSchema } from "./protocol.ts";
 import { quorumAdviceSchema } from "./quorum-advice.ts";
+import { ageingSchema } from "./row/ageing.ts";
 import { checksSchema, engineCheckSchema } from "./row/checks.ts";
 import {
   type CONSISTENCY_GUARANTEES,
@@ -300,9 +301,9 @@ const rowSchema = z.object({
    * it.
    */
   settled: z.object({ ms: z.number().nonnegative(), opsPerSec: z.number() }).optional(),
-  /**
-   * The time that the engine took to reopen its store after `kill -9`; only `choose` measures it.
-   */
+  /** Present if the run is a phase of ageing. */
+  ageing: ageingSchema.optional(),
+  /** The time to reopen the store after `kill -9`. In ageing, it includes a get and a put. */
   reopenMs: z.number().nonnegative().optional(),
   /**
    * The compaction backlog that remained despite waiting for compactions: the larger of the

@@ -40,8 +40,13 @@ import { isLimitedByTime, takeLimitKeyword } from "./former-limits.ts";
 import { StoreLabels } from "./labels.ts";
 import { describePlan } from "./plan-text.ts";
 import { openServedStore, type ServedStore } from "./served-store.ts";
-import { ENGINES_FIELDS, parseSuiteRequest, type SuiteRequest, withTraceDefaults } from "./spec.ts";
-import { dbBenchSuite } from "./suites.ts";
+import {
+  ENGINES_FIELDS,
+  parseSuiteRequest,
+  type SuiteRequest,
+  withImpliedDefaults,
+} from "./spec.ts";
+import { AGEING_SUITE, dbBenchSuite } from "./suites.ts";
 import { expandWorkloadFlag } from "./workload-flag.ts";
 
 const LONGER_RUNS = { steady: "use --time 10s", fixed: "raise --records" };
@@ -63,7 +68,7 @@ export async function prepareEngines(
   session: Session,
 ): Promise<Benchmark<EnginesDetails>> {
   const { spec: plain, isCounted } = takeLimitKeyword(withEngineGroups(given));
-  const spec = withTraceDefaults(expandWorkloadFlag(plain, session));
+  const spec = withImpliedDefaults(expandWorkloadFlag(plain, session));
   const request = parseSuiteRequest(spec);
   const { part, benchmarks } = request;
   await loadWorkloadFiles(benchmarks);
@@ -212,6 +217,7 @@ function listClusters(
  * records for `--keep` to save.
  */
 function checkKeepOption({ suite, benchmarks }: SuiteRequest): void {
+  if (suite === AGEING_SUITE) throw new UsageError("ageing needs a new store; remove --keep");
   if (suite !== dbBenchSuite || findDbBenchmark(benchmarks[0]!).store === "filled") return;
   const problem = `--keep reuses loaded records, but ${benchmarks[0]} starts with an empty store`;
   throw new UsageError(

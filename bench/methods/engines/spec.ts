@@ -1,5 +1,6 @@
 // Declares the fields of `engines`, and parses them into the comparison to run.
 
+import { AGEING_SIZES } from "../../../workloads/ageing/phases.ts";
 import { isCatalogueName } from "../../../workloads/catalogue.ts";
 import { findDbBenchmark } from "../../../workloads/db-bench/benchmarks.ts";
 import { TRACE } from "../../../workloads/patterns/trace.ts";
@@ -23,7 +24,14 @@ import { readModelSize, TraceCache } from "../../system/input/trace-source.ts";
 import { isWorkloadFile } from "../../system/input/workload-file.ts";
 import { parseChoice, parseList, UsageError } from "../../system/usage.ts";
 import { COUNT_FLAGS, explainDbBenchBenchmarks, isInteger } from "./db-bench-names.ts";
-import { dbBenchSuite, FILES_SUITE, listEntireSuite, SUITES, type Suite } from "./suites.ts";
+import {
+  AGEING_SUITE,
+  dbBenchSuite,
+  FILES_SUITE,
+  listEntireSuite,
+  SUITES,
+  type Suite,
+} from "./suites.ts";
 
 const SUITE_NAMES = SUITES.map(({ name }) => name);
 /**
@@ -94,7 +102,7 @@ const SETTINGS: AcceptedSettings = {
   },
   // A file name may contain a comma.
   "workload.trace": { isList: false },
-  "workload.value": { defaultDescription: "1000, or 100 in suite db_bench" },
+  "workload.value": { defaultDescription: "1000; 100 in suite db_bench, and 400 in ageing" },
   "load.clients": { default: "1" },
 };
 
@@ -158,8 +166,9 @@ export interface SuiteRequest {
 /** A trace has concurrent requests, which one client would have to send one after another. */
 const REPLAY_CLIENTS = "16";
 
-/** Adds the defaults that `--trace` and `--speed` imply. */
-export function withTraceDefaults(spec: Spec): Spec {
+/** Adds the defaults that `--trace`, `--speed` and the suite imply. */
+export function withImpliedDefaults(spec: Spec): Spec {
+  if (spec.suite === AGEING_SUITE.name) return { records: String(AGEING_SIZES.records), ...spec };
   if (spec.trace === undefined) return spec;
   const hasClients = (spec.clients ?? spec.concurrency ?? spec.threads) !== undefined;
   const model = readModelSize(String(spec.trace));

@@ -1,6 +1,7 @@
-// The suites of `engines`: db_bench, YCSB's core workloads A to F, and the other named workload
-// patterns (workloads/catalogue.ts). The benchmarks of a suite run as one sequence.
+// The suites of `engines`: db_bench, YCSB's core workloads A to F, the other named workload
+// patterns (workloads/catalogue.ts), and ageing. The benchmarks of a suite run as one sequence.
 
+import { AGEING, AGEING_BENCHMARKS, AGEING_SIZES } from "../../../workloads/ageing/phases.ts";
 import { PATTERNS } from "../../../workloads/catalogue.ts";
 import { DB_BENCHMARK_NAMES } from "../../../workloads/db-bench/benchmarks.ts";
 import { FEED } from "../../../workloads/patterns/mix.ts";
@@ -38,6 +39,14 @@ function createWorkloadSuite(name: string, workloads: readonly { readonly name: 
 /** The suite of a comparison whose benchmarks are all workload files. No flag selects it. */
 export const FILES_SUITE = createWorkloadSuite("workload files", []);
 
+export const AGEING_SUITE: Suite = {
+  name: AGEING,
+  benchmarks: AGEING_BENCHMARKS,
+  defaults: AGEING_BENCHMARKS,
+  defaultValueBytes: AGEING_SIZES.valueBytes,
+  warmupScope: "never, since each phase needs the store that the one before has left",
+};
+
 /** Adding these to a suite would change the seeds of its other benchmarks, and its baselines. */
 const ON_REQUEST = ["multireadrandom", FEED.name];
 
@@ -51,4 +60,5 @@ export const SUITES: readonly Suite[] = [
   dbBenchSuite,
   createWorkloadSuite("ycsb", PRESETS),
   createWorkloadSuite("patterns", PATTERNS),
+  AGEING_SUITE,
 ];

@@ -1,6 +1,7 @@
 // Rewrites `engines --workload` to the fields that select benchmarks: `suite`, `benchmarks`,
 // `trace` and `property`. A result therefore records the content of a YCSB file, not its path.
 
+import { AGEING, findAgeingPhase } from "../../../workloads/ageing/phases.ts";
 import { CORE_NAME_PREFIX } from "../../../workloads/catalogue.ts";
 import type { Spec } from "../../spec/fields.ts";
 import {
@@ -19,6 +20,7 @@ export function expandWorkloadFlag({ workload, ...spec }: Spec, sink: WarningSin
   if (older !== undefined) {
     throw new UsageError(`--workload and --${older} both select workloads; list all in --workload`);
   }
+  if (workload === AGEING) return { suite: AGEING, ...spec };
   const overrides = (spec.property ?? []) as readonly string[];
   const values = parseList("--workload", String(workload));
   // A property with the name of a benchmark as its prefix is not one of YCSB's.
@@ -44,6 +46,7 @@ export function expandWorkloadFlag({ workload, ...spec }: Spec, sink: WarningSin
 
 /** Returns undefined for the default suite, which also runs workload files on their own. */
 function findSuite(sources: readonly WorkloadSource[], spec: Spec): string | undefined {
+  if (sources.some(({ name }) => findAgeingPhase(name))) return AGEING;
   const [, ycsb, patterns] = SUITES;
   const others = sources.filter(({ name }) => !dbBenchSuite.benchmarks.includes(name));
   // mixgraph is the only benchmark of db_bench that is also a pattern.

@@ -15,8 +15,9 @@ export function describeShortRuns(
   rows: readonly Row[],
   fixes: { readonly steady: string; readonly fixed: string },
 ): Note[] {
-  const timed = rows.filter(({ measuredAt, partial, failure }) => {
-    return measuredAt !== undefined && !partial && failure === undefined;
+  const timed = rows.filter(({ measuredAt, partial, failure, ageing }) => {
+    // A phase of ageing is about the state that a fixed number of operations leaves.
+    return measuredAt !== undefined && !partial && failure === undefined && !ageing;
   });
   const short = timed.filter(({ elapsedNs }) => elapsedNs < RUN_NS_MIN);
   if (short.length === 0) return [];

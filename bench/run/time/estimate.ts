@@ -6,6 +6,7 @@
 import { isBuiltInEngine, isNativeEngine } from "../../../engines/registry.ts";
 import { mean } from "../../../reports/analysis/statistics/noise.ts";
 import type { Row } from "../../../reports/model/result.ts";
+import { findAgeingPhase, IDLE_SECONDS } from "../../../workloads/ageing/phases.ts";
 import { findDbBenchmark } from "../../../workloads/db-bench/benchmarks.ts";
 import { OperationKind } from "../../../workloads/workload.ts";
 import { computeOfferedRate } from "../../measure/loops/load-model.ts";
@@ -100,10 +101,20 @@ export function estimatePhases(
   // An engine is loaded in batches, whose speed a probe of single operations does not show.
   const loadedPerSec = target === "engine" ? assumedOpsPerSec : clientOpsPerSec;
   const loaded = finds === "empty" ? 0 : records / loadedPerSec;
-  const measureMs = 1000 * (measured + Math.min(seconds, warmup));
+  const measureMs = 1000 * (measured + Math.min(seconds, warmup)) + estimateAgeingMs(workload);
   // Nodes are warmed up while the records are loaded.
   const nodesMs = target === "processes" ? estimateNodeWarmupMs(workload, clientOpsPerSec) : 0;
   return { loadMs: isLoaded ? 0 : startMs + Math.max(nodesMs, 1000 * loaded), measureMs };
+}
+
+/** The phases of ageing are short, so the wait for an idle engine after each one matters. */
+const SETTLING_MS = 700;
+
+function estimateAgeingMs({ name, seconds = 1 }: RunWorkload): number {
+  const phase = findAgeingPhase(name);
+  if (phase?.condition === "idle") return 1000 * IDLE_SECONDS * seconds;
+  if (phase?.condition === "killed") return OPENING_MS + 2 * SETTLING_MS;
+  return phase === undefined || phase.action === "seek" ? 0 : SETTLING_MS;
 }
 
 /** The time for a new process to start, to open an aged store, and to sync it at the end. */

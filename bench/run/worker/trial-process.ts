@@ -121,11 +121,13 @@ export async function* executeInChildProcess(
 /**
  * These runs are not sliced: runs that set `cores` (several load generators cannot be paused
  * together, and a run with one generator must be comparable with them), runs on a database server,
- * which cannot be paused, and runs that wait for compactions, which do not measure speed.
+ * which cannot be paused, runs that wait for compactions, which do not measure speed, and the
+ * phases of ageing, in which a pause would give the engine's timers time to return space.
  */
 function isSliced(trial: PlannedTrial): boolean {
   return (
     isEngineLike(trial) &&
+    !trial.isAgeing &&
     trial.runs.every(({ cores, store, waitForCompactions }) => {
       return cores === undefined && store === undefined && waitForCompactions !== true;
     })

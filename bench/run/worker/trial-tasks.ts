@@ -40,9 +40,14 @@ const isEngine = trial.runs[0]!.target === "engine";
 if (isEngine) adoptOrphans();
 await slicer.rehearse();
 const forwarder = createForwardingObserver(sendNote);
+function kill(): never {
+  signalAll([...(isEngine ? listDescendants() : []), process.pid], "SIGKILL");
+  assert.fail("the process has survived SIGKILL");
+}
 const observer = {
   ...forwarder,
   signal,
+  kill,
   progress: slicer.wrapProgress(forwarder.progress),
   // A database server's background work cannot be observed from here, so do not wait for it.
   ...(isEngineLike(trial) && trial.runs[0]!.store === undefined && { settle, slices: slicer }),
@@ -52,8 +57,7 @@ const observer = {
     // These calls are synchronous, so no timer of the engine can save its writes in between.
     crash(writes: LastWrites): never {
       fs.writeFileSync(crashFile, v8.serialize(writes));
-      signalAll([...(isEngine ? listDescendants() : []), process.pid], "SIGKILL");
-      assert.fail("the process has survived SIGKILL");
+      kill();
     },
   }),
 };

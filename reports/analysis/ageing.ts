@@ -1,0 +1,78 @@
+// Arranges the phases of ageing by store. text/ageing/ has the table and the sentences. The names of
+// the phases repeat those of workloads/ageing/phases.ts, which reports may not import.
+
+import { z } from "zod";
+import type { ComparisonSet, Group, Subject } from "./groups.ts";
+import type { Metric } from "./metrics/metrics.ts";
+import { readShownValue } from "./metrics/summary.ts";
+import { findGroupProblem } from "./problems.ts";
+
+/** In execution order. */
+export const PHASE_NAMES = [
+  "age-fill",
+  "age-overwrite-1",
+  "age-overwrite-2",
+  "age-overwrite-3",
+  "age-reopen",
+  "age-seek-full",
+  "age-delete",
+  "age-seek",
+  "age-idle",
+  "age-refill",
+  "age-snapshot",
+  "age-release",
+  "compact",
+] as const;
+
+export type PhaseName = (typeof PHASE_NAMES)[number];
+
+export interface AgedStore {
+  readonly subject: Subject;
+  /** The phases that it has run, by name. */
+  readonly phases: ReadonlyMap<string, Group>;
+}
+
+/** The stores that have aged under the same conditions. */
+export interface AgeingStudy {
+  readonly conditionList: readonly string[];
+  readonly stores: readonly AgedStore[];
+}
+
+export function isAgeingSet({ groups }: Pick<ComparisonSet, "groups">): boolean {
+  return groups.some(({ rows }) => rows[0]!.ageing !== undefined);
+}
+
+export function listAgeingStudies(sets: readonly ComparisonSet[]): AgeingStudy[] {
+  const alike = Map.groupBy(sets.filter(isAgeingSet), (set) => `${set.machine} ${set.conditions}`);
+  return [...alike.values()].map((own) => {
+    const bySubject = Map.groupBy(
+      own.flatMap(({ groups }) => groups),
+      ({ subject }) => subject,
+    );
+    const stores = [...bySubject].map(([subject, groups]) => {
+      const phases = new Map(groups.map((group) => [group.rows[0]!.ageing!.phase, group]));
+      return { subject, phases };
+    });
+    return { conditionList: own[0]!.conditionList, stores };
+  });
+}
+
+export function isStopped({ rows }: Group): boolean {
+  return rows.some(({ ageing }) => ageing?.stop !== undefined);
+}
+
+/** Returns undefined if the store has not run the phase, or if the value is unusable. */
+export function readPhase(store: AgedStore, phase: PhaseName, metric: Metric): number | undefined {
+  const group = store.phases.get(phase);
+  if (group === undefined || findGroupProblem(group, metric) !== undefined) return undefined;
+  return readShownValue(group.rows, metric);
+}
+
+const measuresSchema = z.record(z.string(), z.string());
+
+/** Returns what the store's driver has done against ageing, by the setting that turns it off. */
+export function listMeasures({ phases }: AgedStore): Map<string, string> {
+  const rows = [...phases.values()].flatMap((group) => group.rows);
+  const all = rows.map(({ stats }) => measuresSchema.safeParse(stats.measures).data ?? {});
+  return new Map(all.flatMap((measures) => Object.entries(measures)));
+}
