@@ -132,7 +132,7 @@ function getFamilyKey(subject: Subject): string {
 
 /** The other obstacles of a ranking also make a ratio meaningless. */
 function allowsEffects({ obstacle }: SetVerdict): boolean {
-  return obstacle === undefined || obstacle === "too few runs" || obstacle === "too few stores";
+  return [undefined, "too few runs", "too few stores", "ageing"].includes(obstacle);
 }
 
 /** The base of a subject is the first one that ran under the same conditions. */

@@ -6,10 +6,11 @@
 //     stores report it. In open loop, where the load is fixed, it is the p99 response time.
 //  2. Groups that are unusable for this metric are excluded, and the reason is reported.
 //  3. With fewer than two groups left, or fewer than RANKING_RUNS_MIN runs, nothing is ranked.
-//     Nor is a replay that leaves out too much of its trace, nor are settings that shared a
-//     cluster, which level-comparison.ts compares.
+//     Nor is a replay that leaves out too much of its trace, or a phase of ageing, nor are settings
+//     that shared a cluster, which level-comparison.ts compares.
 //  4. `rank` orders the remaining groups, with the default error rate and margin.
 
+import { isAgeingSet } from "./ageing.ts";
 import {
   type ComparisonSet,
   computeSpread,
@@ -47,6 +48,7 @@ export interface RankedGroup {
 
 export type RankingObstacle =
   | "faults"
+  | "ageing"
   | "no cost profile"
   | "trace left out"
   | "too few stores"
@@ -171,6 +173,7 @@ function findRankingObstacle(
   { groups }: ComparisonSet,
   usable: readonly Group[],
 ): RankingObstacle | undefined {
+  if (isAgeingSet({ groups })) return "ageing";
   if (findExcessiveOmission(groups) !== undefined) return "trace left out";
   if (usable.length < 2) return "too few stores";
   if (usable.some((a) => usable.some((b) => a !== b && shareCluster(a, b))))
@@ -197,7 +200,7 @@ export function listContenders({ places: [first = []], compare }: SetVerdict): G
 export function countRunsToDecide(verdict: SetVerdict): number {
   const { set, metric, places } = verdict;
   if (findExcessiveOmission(set.groups) !== undefined) return 0;
-  if (verdict.obstacle === "shared clusters") return 0;
+  if (verdict.obstacle === "shared clusters" || verdict.obstacle === "ageing") return 0;
   if (places.length > 0) {
     const { leader, open } = findSetLead(verdict)!;
     const undecided = open

@@ -5,6 +5,7 @@
 //  3. Variants of an engine are compared with their base.
 //  4. The main answer is about mixed stores, about quorums, or about engines.
 
+import { isAgeingSet } from "../analysis/ageing.ts";
 import { type ComparisonSet, listReportSubjects, type Subject } from "../analysis/groups.ts";
 import { listQuorumCandidates } from "../analysis/quorum/candidates.ts";
 import { buildQuorumLines } from "../analysis/quorum/quorums.ts";
@@ -102,7 +103,8 @@ export function renderOpening(
   const hasOtherAnswer = (mixed ?? study ?? levels) !== undefined || hasQuorumAnswer;
   const variants = effects && renderVariantSection(effects, hasOtherAnswer ? undefined : alerts);
   const isHeadline = study === undefined && (effects === undefined || hasOtherAnswer);
-  const role = effects?.isWholeResult ? "tables" : isHeadline ? "headline" : "secondary";
+  const isAnswered = effects?.isWholeResult || (sets.length > 0 && sets.every(isAgeingSet));
+  const role = isAnswered ? "tables" : isHeadline ? "headline" : "secondary";
   const { cores } = results[0]!.environment;
   const ownAlerts = movesAlerts ? undefined : alerts;
   const quorumOptions = { grid: grid?.markup, levels, followsTimeline };

@@ -6,6 +6,7 @@
 //     run in virtual time.
 //  3. The methodology.
 
+import { listAgeingStudies } from "../analysis/ageing.ts";
 import { markSubjects } from "../analysis/bindings.ts";
 import { withMedianChoices } from "../analysis/choice/metrics.ts";
 import {
@@ -38,6 +39,7 @@ import { renderExplanationSection } from "./explain/explanation-section.ts";
 import { html, type Markup, renderPanel } from "./html/markup.ts";
 import { type ComparedResults, renderOpening } from "./opening.ts";
 import { renderHtmlPage, renderPageHeader } from "./page.ts";
+import { renderAgeingSection } from "./sections/ageing-section.ts";
 import { areSimulations, deferToRaces, findChoiceForSet } from "./sections/answer-section.ts";
 import {
   createCompareChart,
@@ -50,7 +52,7 @@ import { renderLibraries } from "./sections/library-section.ts";
 import { renderMemorySections } from "./sections/memory-section.ts";
 import { renderMethodSection } from "./sections/method-section.ts";
 import { renderModelTable } from "./sections/model-section.ts";
-import { renderOtherNotes } from "./sections/notes-section.ts";
+import { renderAlerts, renderOtherNotes } from "./sections/notes-section.ts";
 import { placeRecoverySection } from "./sections/recovery-section.ts";
 import { renderSetSection } from "./sections/set-section.ts";
 import { renderStepSection } from "./sections/step-section.ts";
@@ -111,7 +113,10 @@ function buildReportParts(all: readonly Result[], options: ReportOptions) {
   const explained = renderExplanationSection(all, labels);
   const context = { results, labels, detail, panelIds: explained?.panelIds };
   const timeline = renderTimelineSection(results, sets, notes, detail);
-  const unshown = timeline?.isFirst ? notes.filter((note) => !isCritical(note)) : notes;
+  const studies = listAgeingStudies(sets);
+  const ageing = renderAgeingSection(studies, renderAlerts(notes));
+  const hasAlerts = timeline?.isFirst || studies.length > 0;
+  const unshown = hasAlerts ? notes.filter((note) => !isCritical(note)) : notes;
   const opening = renderOpening(all, labels, compared, unshown, timeline?.isFirst === true);
   const engines = renderTargetSection("engines", "Engines", engineVerdicts, context);
   const memory = renderMemorySections(subjects, results[0]!.choices);
@@ -124,7 +129,7 @@ function buildReportParts(all: readonly Result[], options: ReportOptions) {
     ? [timeline.markup, recoveryAnswer, opening.markup]
     : [recoveryAnswer, opening.markup, timeline?.markup];
   const body = html`<main>
-${renderHeader(title, results, notes)}${answers}
+${renderHeader(title, results, notes)}${ageing.markup}${answers}
 ${renderStepSection(sets)}${recovery}
 ${renderConsistencyChecks(results)}${renderOtherNotes(notes)}
 ${memory.markup}
@@ -133,7 +138,7 @@ ${clusters.markup}${explained?.markup}
 ${renderThinningNote(describeOmittedDetail(detail))}
 ${renderMethodSection(results, labels)}
 </main>`;
-  const parts = [timeline, opening, ...opening.quorumParts, memory, engines, clusters];
+  const parts = [ageing, timeline, opening, ...opening.quorumParts, memory, engines, clusters];
   const charts = parts.flatMap((part) => part?.charts ?? []);
   return { title, body, charts, studyCharts: opening.studyCharts };
 }

@@ -141,7 +141,9 @@ function describeBasis(ranked: readonly SetVerdict[]): string {
 /** Returns the summary that covers all comparison sets. */
 export function formatOverallVerdict(verdicts: readonly StatedVerdict[]): string {
   if (verdicts.length === 0) return "Nothing was measured: the result has no rows.";
-  if (verdicts.length === 1) return verdicts[0]!.text;
+  const others = verdicts.filter(({ obstacle }) => obstacle !== "ageing");
+  if (others.length > 0 && others.length < verdicts.length) return formatOverallVerdict(others);
+  if (verdicts.length === 1 || others.length === 0) return verdicts[0]!.text;
   const healthy = verdicts.filter(({ obstacle }) => obstacle !== "faults");
   const faulty = verdicts.filter((each) => !healthy.includes(each)).map(({ set }) => set);
   if (healthy.length === 0) return describeFaultOutcomes(faulty);
@@ -226,6 +228,7 @@ function describeUnrankedLead(verdict: SetVerdict, runs: number): string {
 function describeObstacle(verdict: SetVerdict): string {
   const { set, obstacle, usable } = verdict;
   if (obstacle === "faults") return describeFaultOutcomes([set]);
+  if (obstacle === "ageing") return "The phases of ageing are not ranked.";
   if (obstacle === "no cost profile") return NO_THROUGHPUT;
   if (obstacle === "trace left out") return explainWithheldVerdict(set.groups)!;
   if (obstacle === "shared clusters")

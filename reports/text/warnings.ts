@@ -42,7 +42,8 @@ export function listRunNotes(result: Result): Note[] {
   const excluded = Object.values(choices).flatMap((choice) => choice.rows.map((it) => it.failure));
   const listTexts = (own: readonly Row[], kind: NoteKind) =>
     listNotesOfKind(own, kind).map((note) => formatNoteWithFix(note, findMeasuredBy(result)));
-  const explainHeldUpClients = (row: Row) => listTexts([row], "bottleneck")[0];
+  // The answer of ageing has the times of single operations, which the generator does not change.
+  const explainHeldUpClients = (row: Row) => listTexts(row.ageing ? [] : [row], "bottleneck")[0];
   const hasShortRunNote = typedNotes.some(({ kind }) => kind === "short-run");
   const byKind: readonly (readonly [NoteKind, readonly string[]])[] = [
     ["partial", warnOfPartialRuns(result, rowName)],
@@ -278,10 +279,10 @@ function warnOfShortRuns(result: Result): string[] {
 /**
  * Returns whether a row is exempt from the warnings about short or unstable runs. A simulated run
  * has no timing noise from the machine, and the `choose` command reports the uncertainty of its
- * recommendations (`choices`) itself.
+ * recommendations (`choices`) itself. A phase of ageing is meant to change the store.
  */
 function isExempt(row: Row, { choices = {} }: Result): boolean {
-  return row.target === "sim" || Object.hasOwn(choices, row.benchmark);
+  return row.target === "sim" || row.ageing !== undefined || Object.hasOwn(choices, row.benchmark);
 }
 
 const NAMED_MAX = 4;

@@ -1,5 +1,6 @@
 // Prints the result of a benchmark command, and returns its exit code.
 
+import { isAgeingSet, listAgeingStudies } from "../../../reports/analysis/ageing.ts";
 import { markSubjects } from "../../../reports/analysis/bindings.ts";
 import {
   buildComparisonSets,
@@ -39,6 +40,7 @@ import {
 import type { Outcome } from "../../run/lifecycle.ts";
 import { Exit } from "../../system/usage.ts";
 import type { CliContext } from "../context.ts";
+import { formatAgeingLines } from "./ageing-lines.ts";
 import { computeClaimsExitCode, formatClaimsTable } from "./claims-text.ts";
 import type { TableOptions } from "./column-omissions.ts";
 import { formatRowHistograms } from "./histogram-text.ts";
@@ -98,7 +100,8 @@ function formatResult(fullResult: Result, width: number, isVerbose: boolean): Te
   const sets = buildComparisonSets([result], subjects);
   const grids = findLeadingGrids([result], sets, subjects);
   const levels = composeLevelAnswer(grids);
-  const others = omitGridGroups(sets, grids);
+  const ageing = listAgeingStudies(sets);
+  const others = omitGridGroups(sets, grids).filter((set) => !isAgeingSet(set));
   // A result that mixes different kinds of store has its own summary instead of the usual verdict.
   // It ranks across the tables, so a mark within one table would mislead.
   const mixed = summarizeMixedStores(sets);
@@ -123,8 +126,8 @@ function formatResult(fullResult: Result, width: number, isVerbose: boolean): Te
     ];
   });
   const legend = [...marks, ...captions.flatMap((text) => (text ? wrap(text) : [])), ...checkLines];
-  const ranked = (levels === undefined ? sets : others).map(stateSetVerdict);
-  const isStated = !isRanked || (levels !== undefined && ranked.length === 0);
+  const ranked = (levels === undefined && ageing.length === 0 ? sets : others).map(stateSetVerdict);
+  const isStated = !isRanked || (sets.length > 0 && ranked.length === 0);
   const verdict =
     mixed === undefined && isStated
       ? []
@@ -134,6 +137,7 @@ function formatResult(fullResult: Result, width: number, isVerbose: boolean): Te
     ...formatLevelGrids(grids, width),
     ...lines,
     ...(legend.length > 0 ? [...legend, ""] : []),
+    ...ageing.flatMap((study) => [...formatAgeingLines(study, width), ""]),
     ...formatClaimsTable(result),
     ...(variants === undefined ? [] : formatVariantLines(variants, width)),
     ...(levels === undefined

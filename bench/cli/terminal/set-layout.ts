@@ -73,7 +73,11 @@ export function formatSetHeadings(sets: readonly ComparisonSet[], width: number)
   });
 }
 
-function formatHeading(title: string, conditions: readonly string[], width: number): TextLine[] {
+export function formatHeading(
+  title: string,
+  conditions: readonly string[],
+  width: number,
+): TextLine[] {
   const suffix = toSingleLine(` (${conditions.join(" · ")})`);
   if (conditions.length > 0 && title.length + suffix.length <= width)
     return [[{ text: title, style: "bold" }, { text: suffix }]];

@@ -1,0 +1,22 @@
+// Formats how stores have aged: one table, and the large effects below it.
+
+import type { AgeingStudy } from "../../../reports/analysis/ageing.ts";
+import { composeAgeingAnswer, MEASURES_TITLE } from "../../../reports/text/ageing/answer.ts";
+import { AGEING_LEGEND, buildAgeingTable } from "../../../reports/text/ageing/table.ts";
+import { formatTable, type TextLine } from "../../../reports/text/layout/table.ts";
+import { formatAnswerLines, wrapText } from "../../../reports/text/layout/wrap.ts";
+import { formatHeading } from "./set-layout.ts";
+
+export function formatAgeingLines(study: AgeingStudy, width: number): TextLine[] {
+  const table = buildAgeingTable(study);
+  const { headline, effects, measures, scope } = composeAgeingAnswer(study);
+  const indent = (line: string) => wrapText(line, width - 2, "  ").map((part) => `  ${part}`);
+  return [
+    ...formatHeading("ageing", study.conditionList, width),
+    ...(table ? [...formatTable(table, width), ...wrapText(AGEING_LEGEND, width), ""] : []),
+    ...formatAnswerLines([headline], width),
+    ...effects.flatMap(indent),
+    ...(measures.length === 0 ? [] : [MEASURES_TITLE, ...measures.flatMap(indent)]),
+    ...wrapText(scope.join(" "), width),
+  ];
+}
