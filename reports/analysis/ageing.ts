@@ -19,6 +19,7 @@ export const PHASE_NAMES = [
   "age-seek",
   "age-idle",
   "age-refill",
+  "age-control",
   "age-snapshot",
   "age-release",
   "compact",

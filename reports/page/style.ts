@@ -331,6 +331,7 @@ table.quorums tr.recommended > * {
   height: calc(340px + var(--lanes, 0px) + var(--legend, 0) * var(--row));
 }
 .canvas.bars { height: var(--wide); }
+.ageing .canvas { height: calc(240px + var(--legend) * var(--row)); }
 .stack { grid-column: 1 / -1; display: grid; gap: 12px; }
 .stack .chart + .chart .canvas {
   height: calc(240px + var(--lanes) + (var(--legend) + 2) * var(--row));

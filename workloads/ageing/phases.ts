@@ -32,6 +32,7 @@ export const AGEING_PHASES: readonly AgeingPhase[] = [
   { name: "age-seek", action: "seek", share: 0 },
   { name: "age-idle", action: "seek", share: 0, condition: "idle" },
   { name: "age-refill", action: "append", share: DELETED_SHARE },
+  { name: "age-control", action: "overwrite", share: SNAPSHOT_SHARE },
   { name: "age-snapshot", action: "overwrite", share: SNAPSHOT_SHARE, condition: "snapshot" },
   { name: "age-release", action: "overwrite", share: SNAPSHOT_SHARE, condition: "released" },
 ];

@@ -10,6 +10,7 @@
 import type { EngineStats } from "../../../engines/engine.ts";
 import { COSTS_REVISION } from "../../../reports/analysis/metrics/revisions.ts";
 import type { Row } from "../../../reports/model/result.ts";
+import { AgeingWorkload } from "../../../workloads/ageing/ageing-workload.ts";
 import { DbBenchWorkload } from "../../../workloads/db-bench/db-bench-workload.ts";
 import type { Workload } from "../../../workloads/workload.ts";
 import { CostMeter, processTreeCounters } from "../../measure/costs/costs.ts";
@@ -92,10 +93,11 @@ export class EngineCosts {
     const { peakBytes } = this.disk;
     const isCompaction =
       workload instanceof DbBenchWorkload && workload.benchmark.shape === "compaction";
+    const isAboutSize = isCompaction || workload instanceof AgeingWorkload;
     return {
       ...row,
       costsRevision: COSTS_REVISION,
-      ...(isCompaction && { diskBytesBefore: this.#before.diskBytes }),
+      ...(isAboutSize && { diskBytesBefore: this.#before.diskBytes }),
       ...this.#describeData(row),
       ...this.#attributeDeviceWrites(row),
       stats: { ...row.stats, ...(peakBytes > 0 && { peakDiskBytes: peakBytes }) },

@@ -21,9 +21,6 @@ const CAPTIONS = new Map([
   ],
 ]);
 
-/** A logarithmic axis has no zero, and less memory than this is not measurable. */
-const BYTES_MIN = 2 ** 20;
-
 /** @param alerts the notes that can change the answer */
 export function renderAgeingSection(
   studies: readonly AgeingStudy[],
@@ -51,9 +48,9 @@ function renderStudy(study: AgeingStudy, id: string, alerts: Markup | undefined)
       : html`<ul class="reasons">${lines.map((line) => html`<li>${line}</li>`)}</ul>`;
   };
   const beside = html`${renderDetail(study.conditionList.join(" · "))}${alerts}`;
-  const markup = html`<div class="verdict" id="${id}">${renderHeadline(headline, [], beside)}
+  const markup = html`<div class="verdict ageing" id="${id}">${renderHeadline(headline, [], beside)}
 <h2 class="visually-hidden">Ageing</h2>
-<div class="charts">${figures.map((figure) => figure.markup)}</div>
+${figures.map((figure) => figure.markup)}
 ${table && html`${renderTable(table)}<p class="legend-text">${AGEING_LEGEND}</p>`}
 ${renderList(effects)}${renderDetail(measures.length === 0 ? "" : MEASURES_TITLE)}
 ${renderList(measures)}${renderDetail(scope.join(" "))}</div>`;
@@ -61,10 +58,7 @@ ${renderList(measures)}${renderDetail(scope.join(" "))}</div>`;
 }
 
 function createPhaseChart({ stores }: AgeingStudy, metric: Metric, id: string): LineChart {
-  // The two seeks without a wait change nothing, and their labels would crowd out the others.
-  const names = PHASE_NAMES.filter((name) => {
-    return !name.startsWith("age-seek") && stores.some(({ phases }) => phases.has(name));
-  });
+  const names = PHASE_NAMES.filter((name) => stores.some(({ phases }) => phases.has(name)));
   const series = stores.flatMap(({ subject, phases }): ChartSeries[] => {
     const line = { points: [] as number[], ranges: [] as number[] };
     const problems: Record<number, ChartProblem> = {};
@@ -74,14 +68,13 @@ function createPhaseChart({ stores }: AgeingStudy, metric: Metric, id: string): 
       if (group === undefined || spread === undefined) continue;
       const problem = findGroupProblem(group, metric);
       if (problem !== undefined) problems[line.points.length / 2] = problem;
-      const floor = (bytes: number) => Math.max(metric === DISK_BYTES ? 1 : BYTES_MIN, bytes);
-      line.points.push(index + 1, floor(spread.median));
-      line.ranges.push(floor(spread.min), floor(spread.max));
+      line.points.push(index + 1, spread.median);
+      line.ranges.push(spread.min, spread.max);
     }
     const { name: label, slot } = subject;
     return line.points.length === 0 ? [] : [{ label, slot, dash: "solid", ...line, problems }];
   });
-  const texts = names.map((name) => name.replace(/^age-/, "").replace("overwrite-", "round "));
+  const texts = names.map((name) => name.replace(/^age-/, ""));
   return {
     kind: "sweep",
     id: `${id}-${metric.name}`,
@@ -90,7 +83,7 @@ function createPhaseChart({ stores }: AgeingStudy, metric: Metric, id: string): 
     x: "phase",
     xScale: { isLog: false, ticks: names.map((_, index) => index + 1), texts },
     y: "bytes",
-    yLog: true,
+    yLog: false,
     choices: [{ name: "Metric", options: ["ageing"], initial: 0 }],
     series,
     views: { "0": series.map((_, index) => index) },

@@ -5,6 +5,7 @@ import {
   type AgeingStudy,
   isStopped,
   listMeasures,
+  PHASE_NAMES,
 } from "../../analysis/ageing.ts";
 import { DISK_BYTES } from "../../analysis/metrics/metrics.ts";
 import { findGroupProblem } from "../../analysis/problems.ts";
@@ -30,6 +31,8 @@ const OPTIONAL_PHASES = {
   compact: "did not compact",
 };
 
+const REQUIRED_PHASES = PHASE_NAMES.filter((name) => name !== "compact");
+
 export function composeAgeingAnswer({ stores }: AgeingStudy): AgeingAnswer {
   const byStore = stores.map((store) => {
     const texts = [...describeProblems(store), ...listAgeingEffects(store)];
@@ -46,7 +49,10 @@ export function composeAgeingAnswer({ stores }: AgeingStudy): AgeingAnswer {
 
 function describeExtent(affected: readonly AgedStore[], stores: readonly AgedStore[]): string {
   const listNames = (some: readonly AgedStore[]) => formatNames(some.map((it) => it.subject.name));
-  if (affected.length === 0) return `These phases had no large effect on ${listNames(stores)}.`;
+  // An effect can show only if the phase with which it is compared has run too.
+  const isWhole = stores.every(({ phases }) => REQUIRED_PHASES.every((name) => phases.has(name)));
+  if (affected.length === 0 && !isWhole) return "The phases that ran show no large effect.";
+  if (affected.length === 0) return `Ageing had no large effect on ${listNames(stores)}.`;
   if (affected.length <= 3) return `Ageing had large effects on ${listNames(affected)}.`;
   return `Ageing had large effects on ${affected.length} of ${stores.length} engines.`;
 }

@@ -26,13 +26,14 @@ function makeStore(engine: string, changes: Partial<Record<PhaseName, Values>> =
   let disk = 50;
   return PHASE_NAMES.map((phase): Row => {
     const { memory = 40, medianNs = 2000, p99Ns = 9000, over } = changes[phase] ?? {};
+    const diskBytesBefore = disk * MIB;
     disk = changes[phase]?.disk ?? disk;
     return {
       ...TEMPLATE,
       ...{ engine, benchmark: phase, ageing: { phase }, operations: 2000, succeeded: 2000 },
       latencyNs: { ...TEMPLATE.latencyNs!, p50: medianNs, p99: p99Ns },
       costs: { ...TEMPLATE.costs!, engineMemoryBytes: memory * MIB },
-      costsRevision: COSTS_REVISION,
+      ...{ costsRevision: COSTS_REVISION, diskBytesBefore, valueBytes: 400 },
       ...(phase === "age-reopen" && { reopenMs: 12 }),
       ...over,
       stats: { diskBytes: disk * MIB, ...over?.stats },
@@ -54,7 +55,7 @@ test("there is one table with a row for each engine, and no winner", () => {
   const text = print(makeStore("steady"), makeStore("other"));
   expect(text).toMatch(/^steady( +50\.0){6} +40\.0 +9\.00 µs +12\.0 ms +2\.00 µs\nother /m);
   expect(text.match(/^engine /gm)).toHaveLength(1);
-  expect(text).toContain("These phases had no large effect on steady and other.");
+  expect(text).toContain("Ageing had no large effect on steady and other.");
   expect(text).not.toMatch(/fastest|ahead|rank/);
   expect(Math.max(...text.split("\n").map(({ length }) => length))).toBeLessThanOrEqual(100);
 });
@@ -85,11 +86,22 @@ test.each<[Partial<Record<PhaseName, Values>>, string]>([
   expect(text).not.toContain("steady:");
 });
 
+test("a phase shows its effect without the others, and no effect that it did not have", () => {
+  const rows = makeStore("aged", { "age-refill": { disk: 95 }, "age-snapshot": { disk: 610 } });
+  const printOnly = (...names: string[]) => {
+    return flatten(print(rows.filter(({ benchmark }) => names.includes(benchmark))));
+  };
+  expect(printOnly("age-snapshot")).toContain("under a held snapshot added 515 MiB");
+  expect(printOnly("age-fill", "age-refill")).toContain(
+    "The phases that ran show no large effect.",
+  );
+});
+
 test("a stopped phase says how far it got, and the later sizes are not compared", () => {
   const rows = makeStore("hog", { "age-snapshot": { disk: 9000 }, compact: { disk: 30 } });
   const stopped = rows.map((row, i): Row => {
-    if (i < 10) return row;
-    if (i > 10) return { ...row, ageing: { ...row.ageing!, stoppedIn: "age-snapshot" } };
+    if (i < 11) return row;
+    if (i > 11) return { ...row, ageing: { ...row.ageing!, stoppedIn: "age-snapshot" } };
     return { ...row, cutShortOf: 5000, ageing: { ...row.ageing!, stop: "disk" } };
   });
   const text = print(stopped, makeStore("steady"));

@@ -49,7 +49,7 @@ test(
     for (const own of Map.groupBy(rows, ({ engine }) => engine).values()) {
       expect(own.map(({ ageing }) => ageing)).toEqual(names.map((phase) => ({ phase })));
       const counted = own.filter(({ benchmark }) => !benchmark.startsWith("age-seek"));
-      const counts = [1000, 1000, 1000, 1000, 20, 900, 900, 20, 20, 1];
+      const counts = [1000, 1000, 1000, 1000, 20, 900, 900, 20, 20, 20, 1];
       expect(counted.map(({ operations }) => operations)).toEqual(counts);
       expect(new Set(own.map(({ checks }) => checks?.results?.verdict))).toEqual(
         new Set(["passed"]),
