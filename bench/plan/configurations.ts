@@ -11,6 +11,7 @@ import { CoreWorkload } from "../../workloads/ycsb/core-workload.ts";
 import { getReplaySpeed } from "../measure/loops/load-model.ts";
 import type { Path } from "../spec/experiment-error.ts";
 import type { ExperimentPart } from "../spec/experiment-file.ts";
+import { isAgeingRun } from "./ageing-runs.ts";
 import {
   type Combination,
   listCombinations,
@@ -91,7 +92,9 @@ export async function listConfigurations(
           return typeof at === "string" ? findCausePath(at, paths) : at;
         });
         const workload = usable.length > 0 && { workload: run.workload.name };
-        rejected.push({ settings, incompatibility: problem, causes, ...workload });
+        // A phase that no store supports is no mistake, since the user has asked for all of them.
+        const own = problem.missing && isAgeingRun(run) ? [] : causes;
+        rejected.push({ settings, incompatibility: problem, causes: own, ...workload });
       }
       if (usable.length === 0) continue;
       for (const path of usable.flatMap(({ paths }) => paths)) usedPaths.add(JSON.stringify(path));

@@ -2,6 +2,7 @@
 // the phases repeat those of workloads/ageing/phases.ts, which reports may not import.
 
 import { z } from "zod";
+import type { Result } from "../model/result.ts";
 import type { ComparisonSet, Group, Subject } from "./groups.ts";
 import type { Metric } from "./metrics/metrics.ts";
 import { readShownValue } from "./metrics/summary.ts";
@@ -31,6 +32,8 @@ export interface AgedStore {
   readonly subject: Subject;
   /** The phases that it has run, by name. */
   readonly phases: ReadonlyMap<string, Group>;
+  /** The error that has ended one of its trials. */
+  readonly failure: string | undefined;
 }
 
 /** The stores that have aged under the same conditions. */
@@ -43,7 +46,10 @@ export function isAgeingSet({ groups }: Pick<ComparisonSet, "groups">): boolean 
   return groups.some(({ rows }) => rows[0]!.ageing !== undefined);
 }
 
-export function listAgeingStudies(sets: readonly ComparisonSet[]): AgeingStudy[] {
+export function listAgeingStudies(
+  results: readonly Result[],
+  sets: readonly ComparisonSet[],
+): AgeingStudy[] {
   const alike = Map.groupBy(sets.filter(isAgeingSet), (set) => `${set.machine} ${set.conditions}`);
   return [...alike.values()].map((own) => {
     const bySubject = Map.groupBy(
@@ -52,10 +58,16 @@ export function listAgeingStudies(sets: readonly ComparisonSet[]): AgeingStudy[]
     );
     const stores = [...bySubject].map(([subject, groups]) => {
       const phases = new Map(groups.map((group) => [group.rows[0]!.ageing!.phase, group]));
-      return { subject, phases };
+      return { subject, phases, failure: findFailure(subject, results[subject.resultIndex]!) };
     });
     return { conditionList: own[0]!.conditionList, stores };
   });
+}
+
+/** `run` records a failure in a row, and `engines` among the skipped stores. */
+function findFailure({ rows, engine }: Subject, { skipped }: Result): string | undefined {
+  const failed = [...rows].find(({ failure }) => failure !== undefined);
+  return failed?.failure ?? skipped.find((each) => each.engine === engine)?.reason;
 }
 
 export function isStopped({ rows }: Group): boolean {

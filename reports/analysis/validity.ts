@@ -75,7 +75,8 @@ export function findRowProblems(row: Row, metric: Metric): RowProblem[] {
   // a run did other work than the other runs, as does a fill on a smaller store.
   const isCutShort = row.cutShortOf !== undefined && !row.endedByTime;
   add("time limit", describeAgeingStop(row) ?? (isCutShort && "ended by the time limit"));
-  const stoppedIn = metric.unit !== "ns" && metric.kind === "cost" && row.ageing?.stoppedIn;
+  // A store with fewer records or deletes than planned is smaller, and may be faster too.
+  const { stoppedIn } = row.ageing ?? {};
   if (stoppedIn) problems.push(createIncomparableProblem(`${stoppedIn} was stopped`));
   const isBeforeCompaction = metric.needsCompacted && !isMeasuredAfterCompactions(row, metric);
   add(

@@ -213,7 +213,7 @@ const rowSchema = z.object({
   liveBytes: z.object({ start: z.number().nonnegative(), end: z.number().positive() }).optional(),
   /** The records after a run of a set time, over `records`. Metrics divide sizes on disk by it. */
   growthFactor: z.number().min(1).optional(),
-  /** For a compaction: the size on disk before it. */
+  /** For a compaction or a phase of ageing: the size on disk before it. */
   diskBytesBefore: z.number().nonnegative().optional(),
   /** The definition of a single engine's costs. Absent in the rows of earlier releases. */
   costsRevision: z.int().positive().optional(),

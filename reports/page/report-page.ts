@@ -113,7 +113,7 @@ function buildReportParts(all: readonly Result[], options: ReportOptions) {
   const explained = renderExplanationSection(all, labels);
   const context = { results, labels, detail, panelIds: explained?.panelIds };
   const timeline = renderTimelineSection(results, sets, notes, detail);
-  const studies = listAgeingStudies(sets);
+  const studies = listAgeingStudies(results, sets);
   const ageing = renderAgeingSection(studies, renderAlerts(notes));
   const hasAlerts = timeline?.isFirst || studies.length > 0;
   const unshown = hasAlerts ? notes.filter((note) => !isCritical(note)) : notes;

@@ -2,7 +2,7 @@
 
 import type { AgeingStudy } from "../../../reports/analysis/ageing.ts";
 import { composeAgeingAnswer, MEASURES_TITLE } from "../../../reports/text/ageing/answer.ts";
-import { AGEING_LEGEND, buildAgeingTable } from "../../../reports/text/ageing/table.ts";
+import { buildAgeingTable } from "../../../reports/text/ageing/table.ts";
 import { formatTable, type TextLine } from "../../../reports/text/layout/table.ts";
 import { formatAnswerLines, wrapText } from "../../../reports/text/layout/wrap.ts";
 import { formatHeading } from "./set-layout.ts";
@@ -13,10 +13,10 @@ export function formatAgeingLines(study: AgeingStudy, width: number): TextLine[]
   const indent = (line: string) => wrapText(line, width - 2, "  ").map((part) => `  ${part}`);
   return [
     ...formatHeading("ageing", study.conditionList, width),
-    ...(table ? [...formatTable(table, width), ...wrapText(AGEING_LEGEND, width), ""] : []),
+    ...(table ? [...formatTable(table, width), ...wrapText(table.legend, width), ""] : []),
     ...formatAnswerLines([headline], width),
     ...effects.flatMap(indent),
-    ...(measures.length === 0 ? [] : [MEASURES_TITLE, ...measures.flatMap(indent)]),
-    ...wrapText(scope.join(" "), width),
+    ...scope.flatMap((sentence) => wrapText(sentence, width, "  ")),
+    ...(measures.length === 0 ? [] : ["", MEASURES_TITLE, ...measures.flatMap(indent)]),
   ];
 }

@@ -100,7 +100,7 @@ function formatResult(fullResult: Result, width: number, isVerbose: boolean): Te
   const sets = buildComparisonSets([result], subjects);
   const grids = findLeadingGrids([result], sets, subjects);
   const levels = composeLevelAnswer(grids);
-  const ageing = listAgeingStudies(sets);
+  const ageing = listAgeingStudies([result], sets);
   const others = omitGridGroups(sets, grids).filter((set) => !isAgeingSet(set));
   // A result that mixes different kinds of store has its own summary instead of the usual verdict.
   // It ranks across the tables, so a mark within one table would mislead.

@@ -22,9 +22,13 @@ export const HARNESS_MEMORY: Check<{ readonly costs?: Row["costs"] }> = {
   async before(run, context) {
     // An opened store shares the process of the command, which no control is like.
     if (context.origin === "opened") return {};
-    const { runs } = context.trial;
-    const rows = await context.once(["harness", runs.map(identify)], () => runControl(context));
-    return { costs: rows[runs.indexOf(run)]?.costs };
+    const { trial } = context;
+    // `null` seeks so fast that its garbage grows the heap for all later phases of ageing, beyond
+    // that of an engine's restarted process. So the first phase stands for all.
+    const runs = trial.isAgeing ? trial.runs.slice(0, 1) : trial.runs;
+    const measure = () => runControl(runs, context);
+    const rows = await context.once(["harness", runs.map(identify)], measure);
+    return { costs: rows[trial.isAgeing ? 0 : runs.indexOf(run)]?.costs };
   },
 
   after(row, { run, finding }) {
@@ -54,8 +58,8 @@ function identify(run: PlannedRun) {
   return [name, records, valueBytes, trace, pickAccess(workload), ...load];
 }
 
-async function runControl({ trial, listAside }: CheckContext): Promise<Row[]> {
-  const runs = trial.runs.map(planControl);
+async function runControl(measured: readonly PlannedRun[], { listAside }: CheckContext) {
+  const runs = measured.map(planControl);
   const measure = (each: PlannedRun[]) => listAside({ runs: each, isUnmeasured: true });
   // The steps of a workload file may need a store that keeps what they write.
   return measure(runs)

@@ -16,6 +16,7 @@ import {
 } from "../../measure/result.ts";
 import type { MeasuredOutcome } from "../../measure/shared-workload.ts";
 import type { MeasuredStore } from "../../measure/store.ts";
+import { isAgeingRun } from "../../plan/ageing-runs.ts";
 import { describeEmptiedStore } from "../../plan/emptied-store.ts";
 import type { PlannedRun, RecordChanges } from "../../plan/planned-run.ts";
 import { isVirtual } from "../../spec/targets.ts";
@@ -145,7 +146,7 @@ function listWorkloadNotes({ run, workload }: RowContext, outcome: MeasuredOutco
   return [
     ...(run.workload.dbBench === undefined ? [] : listFoundKeyNotes(workload, outcome)),
     ...own.map((text) => createNote("workload", text)),
-    ...warnOfPadding(run, workload),
+    ...(isAgeingRun(run) ? [] : warnOfPadding(run, workload)),
   ];
 }
 

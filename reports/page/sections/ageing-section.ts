@@ -6,7 +6,7 @@ import { computeSpread } from "../../analysis/groups.ts";
 import { DISK_BYTES, ENGINE_MEMORY, type Metric } from "../../analysis/metrics/metrics.ts";
 import { findGroupProblem } from "../../analysis/problems.ts";
 import { composeAgeingAnswer, MEASURES_TITLE } from "../../text/ageing/answer.ts";
-import { AGEING_LEGEND, buildAgeingTable } from "../../text/ageing/table.ts";
+import { buildAgeingTable } from "../../text/ageing/table.ts";
 import type { ChartProblem, ChartSeries, LineChart } from "../chart-spec.ts";
 import { renderChart } from "../charts/chart-markup.ts";
 import { renderDetail, renderHeadline } from "../html/headline.ts";
@@ -17,7 +17,7 @@ const CAPTIONS = new Map([
   [DISK_BYTES, "The size after each phase, once the engine is idle."],
   [
     ENGINE_MEMORY,
-    "The peak in each phase, without the page cache. A new process begins at reopen.",
+    "The peak in each phase, less that of the harness. A new process begins at reopen.",
   ],
 ]);
 
@@ -51,9 +51,10 @@ function renderStudy(study: AgeingStudy, id: string, alerts: Markup | undefined)
   const markup = html`<div class="verdict ageing" id="${id}">${renderHeadline(headline, [], beside)}
 <h2 class="visually-hidden">Ageing</h2>
 ${figures.map((figure) => figure.markup)}
-${table && html`${renderTable(table)}<p class="legend-text">${AGEING_LEGEND}</p>`}
-${renderList(effects)}${renderDetail(measures.length === 0 ? "" : MEASURES_TITLE)}
-${renderList(measures)}${renderDetail(scope.join(" "))}</div>`;
+${table && html`${renderTable(table)}<p class="legend-text">${table.legend}</p>`}
+${renderList(effects)}${renderDetail(scope.join(" "))}
+${renderDetail(measures.length === 0 ? "" : MEASURES_TITLE)}
+${renderList(measures)}</div>`;
   return { markup, charts: figures.map(({ chart }) => chart) };
 }
 
@@ -82,6 +83,7 @@ function createPhaseChart({ stores }: AgeingStudy, metric: Metric, id: string): 
     yTitle: metric.title,
     x: "phase",
     xScale: { isLog: false, ticks: names.map((_, index) => index + 1), texts },
+    xLabels: texts,
     y: "bytes",
     yLog: false,
     choices: [{ name: "Metric", options: ["ageing"], initial: 0 }],

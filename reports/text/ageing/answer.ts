@@ -10,7 +10,7 @@ import {
 import { DISK_BYTES } from "../../analysis/metrics/metrics.ts";
 import { findGroupProblem } from "../../analysis/problems.ts";
 import { formatCountRange, formatNames, joinWithConjunction } from "../../format.ts";
-import { listAgeingEffects } from "./effects.ts";
+import { keepsDeletedSpace, listAgeingEffects } from "./effects.ts";
 
 export interface AgeingAnswer {
   readonly headline: string;
@@ -18,7 +18,7 @@ export interface AgeingAnswer {
   readonly effects: readonly string[];
   /** What ringbench's drivers have done against ageing. It is empty if they have done nothing. */
   readonly measures: readonly string[];
-  /** The phases that stores lack, and the number of runs. */
+  /** The space that deletes did not free, the phases that stores lack, and the number of runs. */
   readonly scope: readonly string[];
 }
 
@@ -26,46 +26,70 @@ export const MEASURES_TITLE =
   "The drivers did this, which your own program will not do by default:";
 
 const OPTIONAL_PHASES = {
-  "age-snapshot": "did not run under a snapshot",
-  "age-seek": "did not seek",
-  compact: "did not compact",
+  "age-snapshot": "snapshots",
+  "age-seek": "seeks",
+  compact: "compact",
 };
 
 const REQUIRED_PHASES = PHASE_NAMES.filter((name) => name !== "compact");
 
 export function composeAgeingAnswer({ stores }: AgeingStudy): AgeingAnswer {
-  const byStore = stores.map((store) => {
+  const effects = stores.flatMap((store) => {
     const texts = [...describeProblems(store), ...listAgeingEffects(store)];
     return texts.map((text) => `${store.subject.name}: ${text}.`);
   });
-  const affected = stores.filter((_, i) => byStore[i]!.length > 0);
   return {
-    headline: describeExtent(affected, stores),
-    effects: byStore.flat(),
+    headline: describeExtent(stores),
+    effects,
     measures: stores.flatMap(describeMeasures),
-    scope: [...describeOmissions(stores), describeRuns(stores)],
+    scope: [...describeKeptSpace(stores), ...describeOmissions(stores), describeRuns(stores)],
   };
 }
 
-function describeExtent(affected: readonly AgedStore[], stores: readonly AgedStore[]): string {
-  const listNames = (some: readonly AgedStore[]) => formatNames(some.map((it) => it.subject.name));
+const NAMED_MAX = 3;
+
+function describeExtent(stores: readonly AgedStore[]): string {
+  const name = (some: readonly AgedStore[]) => {
+    if (some.length <= NAMED_MAX) return formatNames(some.map(({ subject }) => subject.name));
+    return `${some.length} of ${stores.length} engines`;
+  };
+  const affected = stores.filter((store) => listAgeingEffects(store).length > 0);
+  const incomplete = stores.filter((store) => describeProblems(store).length > 0);
+  const clauses = [
+    ...(affected.length > 0 ? [`Ageing had large effects on ${name(affected)}`] : []),
+    ...(incomplete.length > 0 ? [`${name(incomplete)} did not get through all phases`] : []),
+  ];
+  if (clauses.length > 0) return `${clauses.join(", and ")}.`;
   // An effect can show only if the phase with which it is compared has run too.
-  const isWhole = stores.every(({ phases }) => REQUIRED_PHASES.every((name) => phases.has(name)));
-  if (affected.length === 0 && !isWhole) return "The phases that ran show no large effect.";
-  if (affected.length === 0) return `Ageing had no large effect on ${listNames(stores)}.`;
-  if (affected.length <= 3) return `Ageing had large effects on ${listNames(affected)}.`;
-  return `Ageing had large effects on ${affected.length} of ${stores.length} engines.`;
+  const isWhole = stores.every(({ phases }) => REQUIRED_PHASES.every((each) => phases.has(each)));
+  if (!isWhole) return "The phases that ran show no large effect.";
+  return `Ageing had no large effect on ${name(stores)}.`;
 }
 
-function describeProblems({ phases }: AgedStore): string[] {
-  return [...phases].flatMap(([phase, group]) => {
+function describeProblems({ phases, failure }: AgedStore): string[] {
+  const problems = [...phases].flatMap(([phase, group]) => {
     const problem = findGroupProblem(group, DISK_BYTES);
     if (problem === undefined) return [];
     if (problem.wrongWork !== undefined) return `${phase} failed a check: ${problem.cause}`;
-    if (isStopped(group)) return `${phase} ${problem.reason}, so its later sizes are not compared`;
     const isConsequence = group.rows.some(({ ageing }) => ageing?.stoppedIn !== undefined);
-    return isConsequence ? [] : `${phase} is unusable (${problem.reason})`;
+    if (isConsequence) return [];
+    if (isStopped(group)) return `${phase} ${problem.reason}; its later phases are not compared`;
+    return `${phase} is unusable (${problem.reason})`;
   });
+  if (failure === undefined) return problems;
+  const runs = (name: string) => phases.get(name)?.rows.length ?? 0;
+  const runsMax = Math.max(...PHASE_NAMES.map(runs));
+  const last = PHASE_NAMES.findLast((name) => runs(name) === runsMax);
+  return [...problems, `it failed after ${last} (${failure})`];
+}
+
+/** Most engines keep that space, so one sentence covers them. A leak has its own. */
+function describeKeptSpace(stores: readonly AgedStore[]): string[] {
+  const keeping = stores.filter(keepsDeletedSpace);
+  if (keeping.length === 0) return [];
+  const isAll = keeping.length === stores.length && stores.length > 1;
+  const names = isAll ? "all" : joinWithConjunction(keeping.map(({ subject }) => subject.name));
+  return [`After the deletes and a wait, ${names} still had over half of the size from before.`];
 }
 
 function describeMeasures(store: AgedStore): string[] {
@@ -77,9 +101,13 @@ function describeMeasures(store: AgedStore): string[] {
 
 function describeOmissions(stores: readonly AgedStore[]): string[] {
   return Object.entries(OPTIONAL_PHASES).flatMap(([phase, text]) => {
-    const lacking = stores.filter(({ phases }) => !phases.has(phase));
-    if (lacking.length === 0 || lacking.length === stores.length) return [];
-    return `${joinWithConjunction(lacking.map(({ subject }) => subject.name))} ${text}.`;
+    const lacking = stores.filter((store) => {
+      const isInterrupted = [...store.phases.values()].some(({ rows }) => rows[0]!.partial);
+      return !store.phases.has(phase) && store.failure === undefined && !isInterrupted;
+    });
+    if (lacking.length === 0 || !stores.some(({ phases }) => phases.has(phase))) return [];
+    const names = joinWithConjunction(lacking.map(({ subject }) => subject.name));
+    return `${names} ran without ${text}.`;
   });
 }
 

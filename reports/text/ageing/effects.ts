@@ -11,7 +11,7 @@ import {
   REOPEN,
 } from "../../analysis/metrics/metrics.ts";
 import { formatBytes, formatCount, formatMemory, formatNanoseconds } from "../../format.ts";
-import { MEDIAN } from "./table.ts";
+import { MEDIAN, ROUNDS } from "./table.ts";
 
 const SIZE_FACTOR = 1.5;
 /** In a size that levels off, a round of overwrites adds less than this. */
@@ -25,7 +25,6 @@ const DATA_SHARE_MIN = 0.4;
 const MEMORY_BYTES_MIN = 32 * 2 ** 20;
 const SLOW_NS = { seek: 1e6, reopen: 1e9, compact: 1e10 };
 
-const ROUNDS = ["age-overwrite-1", "age-overwrite-2", "age-overwrite-3"] as const;
 const DISK_BEFORE: Metric = { ...DISK_BYTES, read: (row) => row.diskBytesBefore };
 
 /** A value that is missing or unusable is NaN, with which every comparison below is false. */
@@ -151,6 +150,13 @@ const DESCRIBERS = [
   describeSnapshot,
   describeCompaction,
 ];
+
+/** Whether the store still had over half of its size after the deletes and the wait. */
+export function keepsDeletedSpace(store: AgedStore): boolean {
+  const before = readPhase(store, "age-delete", DISK_BEFORE);
+  const after = readPhase(store, "age-idle", DISK_BYTES);
+  return before !== undefined && after !== undefined && after > before / 2;
+}
 
 /** Returns phrases that follow the name of the store. */
 export function listAgeingEffects(store: AgedStore): string[] {

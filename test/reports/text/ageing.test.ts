@@ -3,7 +3,9 @@
 import { expect, test } from "vitest";
 import { printResult } from "../../../bench/cli/terminal/print-result.ts";
 import { PHASE_NAMES, type PhaseName } from "../../../reports/analysis/ageing.ts";
+import { P99 } from "../../../reports/analysis/metrics/metrics.ts";
 import { COSTS_REVISION } from "../../../reports/analysis/metrics/revisions.ts";
+import { findProblem } from "../../../reports/analysis/validity.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import type { LineChart } from "../../../reports/page/chart-spec.ts";
 import { reportCharts, reportHtml } from "../../../reports/page/report-page.ts";
@@ -56,6 +58,7 @@ test("there is one table with a row for each engine, and no winner", () => {
   expect(text).toMatch(/^steady( +50\.0){6} +40\.0 +9\.00 µs +12\.0 ms +2\.00 µs\nother /m);
   expect(text.match(/^engine /gm)).toHaveLength(1);
   expect(text).toContain("Ageing had no large effect on steady and other.");
+  expect(text).toContain("After the deletes and a wait, all still had over half of the size");
   expect(text).not.toMatch(/fastest|ahead|rank/);
   expect(Math.max(...text.split("\n").map(({ length }) => length))).toBeLessThanOrEqual(100);
 });
@@ -109,7 +112,20 @@ test("a stopped phase says how far it got, and the later sizes are not compared"
   expect(flatten(text)).toContain(
     "hog: age-snapshot stopped after 2,000 of 5,000 operations, to keep the disk from filling",
   );
+  expect(text).toContain("hog did not get through all phases.");
   expect(text).not.toContain("freed");
+});
+
+test("the times after a stopped phase are unusable too", () => {
+  const ageing = { phase: "age-seek", stoppedIn: "age-delete" };
+  expect(findProblem([makeRow({ over: { ageing } })], P99)?.reason).toContain("was stopped");
+});
+
+test("an engine that fails is never said to have no large effect", () => {
+  const skipped = [{ engine: "broken", reason: "corrupt log" }];
+  const page = reportHtml([makeResult(makeStore("broken").slice(0, 4), { skipped })]);
+  expect(page).toContain("broken did not get through all phases.");
+  expect(page).toContain("broken: it failed after age-overwrite-3 (corrupt log).");
 });
 
 test("the answer names each measure that has acted, and the engines that lack a phase", () => {
@@ -117,7 +133,7 @@ test("the answer names each measure that has acted, and the engines that lack a 
   const helped = makeStore("bbolt", { "age-delete": { over: { stats } } }).slice(0, -1);
   const text = flatten(print(helped, makeStore("steady")));
   expect(text).toContain("bbolt: did not store the free list (off: syncFreelist=true).");
-  expect(text).toContain("bbolt did not compact.");
+  expect(text).toContain("bbolt ran without compact.");
   expect(print(makeStore("steady"))).not.toContain("drivers");
 });
 

@@ -170,10 +170,14 @@ test.each([
   expect(exit).not.toBe(0);
 });
 
-test("an experiment runs the whole sequence as the workload ageing", async () => {
+test("in an experiment, the workload ageing is all phases that the engine supports", async () => {
+  const changes = "{ supports: { ...memoryModule.supports, compact: false } }";
+  const engine = writeEngineVariant(newDir(), "plain", changes);
   const file = path.join(newDir(), "ageing.yaml");
-  fs.writeFileSync(file, "engine: lsm\nworkload: {name: ageing, records: 1k}\n");
+  fs.writeFileSync(file, `engine: ${engine}\nworkload: {name: ageing, records: 1k}\n`);
   const { exit, out, err } = await fakeCli("run", file, "--json");
   expect(exit, err).toBe(0);
-  expect((JSON.parse(out) as Result).rows.map((row) => row.benchmark)).toEqual(AGEING_BENCHMARKS);
+  expect((JSON.parse(out) as Result).rows.map((row) => row.benchmark)).toEqual(
+    AGEING_BENCHMARKS.slice(0, -1),
+  );
 });
