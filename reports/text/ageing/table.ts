@@ -82,9 +82,10 @@ export function buildAgeingTable({
   if (columns.length === 0) return undefined;
   const states = [...new Set(columns.map(({ title }) => title[1]))];
   const meanings = states.map((state) => `${state}: ${STATES[state]}.`);
+  const hasSizes = columns.some(({ title }) => title[0] === "disk" || title[0] === "memory");
   return {
     head: ["engine", ...columns.map(({ title }) => title)],
     rows: stores.map(({ subject }, i) => [subject.name, ...columns.map(({ cells }) => cells[i]!)]),
-    legend: ["Sizes are in MiB.", ...meanings].join(" "),
+    legend: [...(hasSizes ? ["Sizes are in MiB."] : []), ...meanings].join(" "),
   };
 }
