@@ -28,8 +28,6 @@ const COMMON_FLAGS: Readonly<Record<string, readonly string[]>> = {
       "--suite",
       "--benchmarks",
       "--records",
-      "--time",
-      "--verbose",
       "--value",
       "--durability",
     ],

@@ -1,7 +1,6 @@
-// Arranges the phases of ageing by store. text/ageing/ has the table and the sentences. The names of
-// the phases repeat those of workloads/ageing/phases.ts, which reports may not import.
+// Arranges the phases of ageing by store. text/ageing/ has the table and the sentences. The names
+// of the phases repeat those of workloads/ageing/phases.ts, which reports may not import.
 
-import { z } from "zod";
 import type { Result } from "../model/result.ts";
 import type { ComparisonSet, Group, Subject } from "./groups.ts";
 import type { Metric } from "./metrics/metrics.ts";
@@ -81,11 +80,12 @@ export function readPhase(store: AgedStore, phase: PhaseName, metric: Metric): n
   return readShownValue(group.rows, metric);
 }
 
-const measuresSchema = z.record(z.string(), z.string());
-
 /** Returns what the store's driver has done against ageing, by the setting that turns it off. */
 export function listMeasures({ phases }: AgedStore): Map<string, string> {
   const rows = [...phases.values()].flatMap((group) => group.rows);
-  const all = rows.map(({ stats }) => measuresSchema.safeParse(stats.measures).data ?? {});
-  return new Map(all.flatMap((measures) => Object.entries(measures)));
+  // A user's engine may report anything.
+  const all = rows.flatMap(({ stats: { measures } }) => {
+    return typeof measures === "object" && measures !== null ? Object.entries(measures) : [];
+  });
+  return new Map(all.filter(([, text]) => typeof text === "string"));
 }

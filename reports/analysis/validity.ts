@@ -94,7 +94,8 @@ function describeAgeingStop({ ageing, operations, cutShortOf }: Row): string | u
   if (ageing?.stop === undefined) return undefined;
   const cause = ageing.stop === "disk" ? "to keep the disk from filling" : "at its time limit";
   if (cutShortOf === undefined) return `stopped its writes before the kill ${cause}`;
-  return `stopped after ${formatCount(operations)} of ${formatCount(cutShortOf)} operations, ${cause}`;
+  const progress = `${formatCount(operations)} of ${formatCount(cutShortOf)} operations`;
+  return `stopped after ${progress}, ${cause}`;
 }
 
 /** Returns an example of what the store did wrong, if the row failed one of its checks. */

@@ -1,5 +1,5 @@
 // One phase of phases.ts as a workload, with the keys and values of db_bench. Records are numbered
-// in the order of their insertion, so the live ones are a range, and the oldest have the lowest keys.
+// in the order of their insertion, so the live ones are a range, and the oldest come first.
 
 import { createSettingError } from "../access.ts";
 import { DEFAULT_COMPRESSION_RATIO } from "../buffers.ts";

@@ -21,7 +21,7 @@ const SNAPSHOT_SHARE = 0.02;
 const DELETED_SHARE = 0.9;
 
 /** In execution order. */
-export const AGEING_PHASES: readonly AgeingPhase[] = [
+const AGEING_PHASES: readonly AgeingPhase[] = [
   { name: "age-fill", action: "append", share: 1, condition: "empty" },
   { name: "age-overwrite-1", action: "overwrite", share: 1 },
   { name: "age-overwrite-2", action: "overwrite", share: 1 },

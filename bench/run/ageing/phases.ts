@@ -27,7 +27,7 @@ import {
   writeBeforeKill,
 } from "./restart.ts";
 
-/** Yields one row for each run, and closes the store. The first process of a trial may not return. */
+/** Yields one row for each run, and closes the store, unless the process kills itself first. */
 export async function* executeAgeingPhases(
   target: RunTarget,
   runs: readonly PlannedRun[],

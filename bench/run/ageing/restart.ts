@@ -3,6 +3,7 @@
 
 import fs from "node:fs";
 import type { Engine } from "../../../engines/engine.ts";
+import { saveDerivedFile } from "../../../engines/storage/save-file.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import type { AgeingStop } from "../../../reports/model/row/ageing.ts";
 import type { Operation, WorkloadClient } from "../../../workloads/workload.ts";
@@ -57,7 +58,7 @@ export async function writeBeforeKill(
 }
 
 export function saveHistory(dir: string, history: AgeingHistory): void {
-  fs.writeFileSync(getHistoryPath(dir), JSON.stringify(history));
+  saveDerivedFile(getHistoryPath(dir), JSON.stringify(history));
 }
 
 export function readHistory(dir: string): AgeingHistory {

@@ -37,7 +37,7 @@ export function renderAgeingSection(
 
 function renderStudy(study: AgeingStudy, id: string, alerts: Markup | undefined) {
   const { headline, effects, measures, scope } = composeAgeingAnswer(study);
-  const figures = [...CAPTIONS].flatMap(([metric, caption]) => {
+  const drawn = [...CAPTIONS].flatMap(([metric, caption]) => {
     const chart = createPhaseChart(study, metric, id);
     return chart.series.length === 0 ? [] : [{ chart, markup: renderChart(chart, caption, false) }];
   });
@@ -50,12 +50,12 @@ function renderStudy(study: AgeingStudy, id: string, alerts: Markup | undefined)
   const beside = html`${renderDetail(study.conditionList.join(" · "))}${alerts}`;
   const markup = html`<div class="verdict ageing" id="${id}">${renderHeadline(headline, [], beside)}
 <h2 class="visually-hidden">Ageing</h2>
-${figures.map((figure) => figure.markup)}
+${drawn.map((each) => each.markup)}
 ${table && html`${renderTable(table)}<p class="legend-text">${table.legend}</p>`}
 ${renderList(effects)}${renderDetail(scope.join(" "))}
 ${renderDetail(measures.length === 0 ? "" : MEASURES_TITLE)}
 ${renderList(measures)}</div>`;
-  return { markup, charts: figures.map(({ chart }) => chart) };
+  return { markup, charts: drawn.map(({ chart }) => chart) };
 }
 
 function createPhaseChart({ stores }: AgeingStudy, metric: Metric, id: string): LineChart {

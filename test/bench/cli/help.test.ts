@@ -71,7 +71,7 @@ describe("help", () => {
       /--operations <n>\s+operations to measure \(default: the number of\s+records/,
     );
     expect(out).toMatch(
-      /--suite <name>\s+db_bench, ycsb, patterns, faults \(default:\s+"db_bench"\)/,
+      /--suite <name>\s+db_bench, ycsb, patterns, ageing, faults\s+\(default:\s+"db_bench"\)/,
     );
   });
 
