@@ -49,7 +49,7 @@ async function runCommand(
   const rows: Row[] = [];
   const stores = new KeptStores(at);
   const begin = (label: string) => {
-    steps.push(label.replace(/^hashlog.* mix ?/, "") || "run");
+    steps.push(label.endsWith(", loading") ? "load" : "run");
     onBegin();
   };
   const progress = { begin, update() {}, end() {}, reportSkipped() {} };
