@@ -131,12 +131,12 @@ test.each([1, 3, 64])("%i clients keep the order on every key", async (clients) 
 
 test("too few clients for the recorded concurrency get a note", async () => {
   const trace = createTrace([..."abcd"].map((key) => [0, "get", key]));
-  expect((await replay(trace, { clients: 1 })).outcome.notes.map(getNoteText).join()).toContain(
-    "--clients 1",
-  );
-  expect((await replay(trace, { clients: 4 })).outcome.notes.map(getNoteText).join()).not.toContain(
-    "--clients",
-  );
+  const note = expect.objectContaining({
+    text: expect.stringContaining("waited for a free client"),
+    fix: "more-clients",
+  });
+  expect((await replay(trace, { clients: 1 })).outcome.notes).toContainEqual(note);
+  expect((await replay(trace, { clients: 4 })).outcome.notes).not.toContainEqual(note);
 });
 
 describe("TTLs", () => {
