@@ -16,7 +16,7 @@ interface SettingNames {
 
 const OWN_WORKLOAD = ["engines", "choose", "quorum"] as const;
 
-/** By the name of the flag. */
+/** These are the settings that advice may name. The key of each is the name of its flag. */
 export const ADVISED_SETTINGS = {
   agents: { commands: ["run"] },
   batch: { commands: OWN_WORKLOAD, key: "workload.batch" },

@@ -12,7 +12,7 @@ export interface AgeingPhase {
   readonly action: "append" | "overwrite" | "read" | "delete" | "seek";
   /** The number of operations, as a fraction of the records; 0 for a phase that is timed. */
   readonly share: number;
-  /** What happens to the store apart from the operations. */
+  /** The executor puts the store into this state before the operations begin. */
   readonly condition?: "empty" | "killed" | "idle" | "snapshot" | "released";
 }
 

@@ -14,7 +14,7 @@ import { openTimed, type RunTarget } from "../../targets/run-target.ts";
 import type { WorkCheck } from "../verify/work-check.ts";
 import { limitDiskUse } from "./limits.ts";
 
-/** What has happened to a store. */
+/** The killed process leaves this record for the one that reopens its store. */
 export interface AgeingHistory {
   /** The number of operations of each run so far. */
   readonly counts: number[];

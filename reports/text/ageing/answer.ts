@@ -16,7 +16,7 @@ export interface AgeingAnswer {
   readonly headline: string;
   /** A sentence for each large effect, stopped phase and failed check. */
   readonly effects: readonly string[];
-  /** What ringbench's drivers have done against ageing. It is empty if they have done nothing. */
+  /** Each line names the measures that one store's driver has taken against ageing. */
   readonly measures: readonly string[];
   /** The space that deletes did not free, the phases that stores lack, and the number of runs. */
   readonly scope: readonly string[];

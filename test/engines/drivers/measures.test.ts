@@ -1,4 +1,4 @@
-// What the drivers do against the ageing of a store, and how they report it.
+// These tests check the measures that the drivers take against ageing, and how they report them.
 
 import { spawnSync } from "node:child_process";
 import fs from "node:fs";
