@@ -40,12 +40,19 @@ interface TierSummary {
   readonly failures: readonly string[];
 }
 
+/** Keeps the first and the last line of the message, where a command's output has its error. */
+function shortenError(error: string): string {
+  const [first, ...rest] = error.split(/\n\s+at /)[0]!.split("\n");
+  const last = rest.findLast((line) => /\w{3}/.test(line) && !line.startsWith(": expected"));
+  return last === undefined ? first! : `${first} ... ${last}`;
+}
+
 /** Names each failure again, since a log that is cut to its end lacks the report of its tier. */
 function listFailures({ testResults }: TestRun): string[] {
   const failedFiles = testResults.filter(({ status }) => status === "failed");
   return failedFiles.flatMap(({ name, message, assertionResults }) => {
     const describe = (place: string[], error = "") =>
-      `FAILED ${[path.relative(".", name), ...place].join(" > ")}: ${error.split("\n")[0]}`;
+      `FAILED ${[path.relative(".", name), ...place].join(" > ")}: ${shortenError(error)}`;
     const failed = assertionResults.filter(({ status }) => status === "failed");
     if (failed.length === 0) return [describe([], message)];
     return failed.map(({ fullName, failureMessages }) => describe([fullName], failureMessages[0]));

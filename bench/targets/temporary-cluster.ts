@@ -6,9 +6,10 @@
 import type { ActivityReport } from "../../cluster/activity.ts";
 import { AdminClient } from "../../cluster/transport/grpc/admin-client.ts";
 import { wallClockMs } from "../../engines/storage/machine.ts";
+import { sum } from "../../engines/sum.ts";
 import type { NodeMeters } from "../costs/node-meters.ts";
 import type { NodeProcessObserver } from "../explain/node-process-observer.ts";
-import { lockPorts } from "../faults/free-ports.ts";
+import { type PortBlock, reservePortBlock } from "../faults/port-block.ts";
 import { checkCompactions } from "../measure/background-failure.ts";
 import type { NodeCounters } from "../measure/record/node-counters.ts";
 import type { Timer } from "../measure/time/timer.ts";
@@ -29,8 +30,10 @@ import {
 } from "../stores/cluster/process-cluster.ts";
 import type { MemoryGroups } from "../system/process/memory-group.ts";
 
-/** First port to try; `cluster up` uses another range. */
-const FIRST_PORT = 7301;
+/** Local databases use lower ports, and take their old ones again after a restart. */
+const FIRST_PORT = 10_001;
+/** Nodes that join take the ports after those of the first nodes. */
+const JOINING_NODE_PORTS = 10;
 const POLL_INTERVAL_MS = 20;
 
 interface NodeDeps {
@@ -62,6 +65,8 @@ type TemporaryLayout = Pick<
 
 export class TemporaryCluster {
   readonly #dir: string;
+  /** Reserved until `close`, since the port of a stopped node would look free to other clusters. */
+  readonly #ports: PortBlock;
   readonly #timer: Timer;
   readonly #links: NodeLinks | undefined;
   readonly #groups: MemoryGroups;
@@ -72,8 +77,10 @@ export class TemporaryCluster {
   readonly #readers = new Map<string, ActivityReader>();
   #isClosing = false;
 
-  private constructor(dir: string, { timer, links, groups, profiling, meters }: NodeDeps) {
+  private constructor(dir: string, ports: PortBlock, deps: NodeDeps) {
+    const { timer, links, groups, profiling, meters } = deps;
     this.#dir = dir;
+    this.#ports = ports;
     this.#timer = timer;
     this.#links = links;
     this.#groups = groups;
@@ -104,25 +111,27 @@ export class TemporaryCluster {
     layout: TemporaryLayout,
     deps: NodeDeps,
   ): Promise<TemporaryCluster> {
-    const lock = await lockPorts(deps.timer);
+    const nodeCount = sum(Object.values(layout.nodes));
+    const block = await reservePortBlock(nodeCount + JOINING_NODE_PORTS, FIRST_PORT);
     try {
       await createClusterFolder(dir, {
         ...layout,
         cluster: "experiment",
-        port: FIRST_PORT,
+        port: block.ports[0]!,
         delayMs: 0,
         // The data is discarded after the run, so it need not survive a power loss.
         scratch: true,
         replicaCalls: "stream",
       });
-      return await TemporaryCluster.#startIn(dir, deps);
-    } finally {
-      lock.release();
+      return await TemporaryCluster.#startIn(dir, block, deps);
+    } catch (error) {
+      block.release();
+      throw error;
     }
   }
 
-  static async #startIn(dir: string, deps: NodeDeps): Promise<TemporaryCluster> {
-    const cluster = new TemporaryCluster(dir, deps);
+  static async #startIn(dir: string, ports: PortBlock, deps: NodeDeps): Promise<TemporaryCluster> {
+    const cluster = new TemporaryCluster(dir, ports, deps);
     try {
       await cluster.restoreAll();
       return cluster;
@@ -267,6 +276,7 @@ export class TemporaryCluster {
     // Use SIGKILL: the data is about to be removed, and a graceful shutdown would wait for
     // unresponsive nodes.
     await stopAll(this.#dir, (ms) => this.#sleep(ms), "SIGKILL");
+    this.#ports.release();
     await this.#links?.close();
     this.#groups.close();
   }

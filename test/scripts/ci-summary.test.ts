@@ -25,7 +25,11 @@ const FAILED_TEST = formatReport({
       status: "failed",
       assertionResults: [
         { status: "passed", fullName: "a get", failureMessages: [] },
-        { status: "failed", fullName: "a put", failureMessages: ["expected 1\n    at put"] },
+        {
+          status: "failed",
+          fullName: "a put",
+          failureMessages: ["1 run\nloading\nno port\n: expected 70 to be 0\n    at put"],
+        },
       ],
     },
   ],
@@ -42,7 +46,7 @@ test.each([
   [
     "has a failed test",
     FAILED_TEST,
-    "FAILED a.test.ts > a put: expected 1\n10 passed, 1 failed, 4 skipped",
+    "FAILED a.test.ts > a put: 1 run ... no port\n10 passed, 1 failed, 4 skipped",
     1,
   ],
   [

@@ -4,10 +4,10 @@
 
 import assert from "node:assert";
 import { HOST } from "../../../faults/free-ports.ts";
+import { type PortBlock, reservePortBlock, reserveSamePorts } from "../../../faults/port-block.ts";
 import { type ServerLinkDeps, ServerLinks } from "../../../faults/server-links.ts";
 import { ServerNetwork } from "../../../faults/server-network.ts";
 import { StoreError } from "../../../system/store-error.ts";
-import { type PortBlock, reservePortBlock, reserveSamePorts } from "./port-block.ts";
 import { ServerFolder } from "./server-folder.ts";
 import { ServerProcesses } from "./server-processes.ts";
 
