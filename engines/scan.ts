@@ -1,13 +1,10 @@
-// The bounds of scans, and a reusable chunk for cursors, shared by several engines.
-//
-// Invariants:
-//  I1. `ends` has 2 numbers per record: the end of the key, and the end of the value. A key starts
-//      at the end of the previous record.
+// The bounds of scans, and the chunk that the cursors of our engines fill.
 
 import assert from "node:assert";
 import type { ScanChunk, ScanOptions } from "./engine.ts";
 import { allocateForCaller } from "./storage/garbage.ts";
-import { copyBytes } from "./storage/record.ts";
+import { copyKey } from "./storage/keys.ts";
+import { createRecordBuffer, type RecordBuffer, viewRecordBuffer } from "./storage/record.ts";
 
 /**
  * The lower and upper bound of a scan. If both `gt` and `gte` (or `lt` and `lte`) are given, the
@@ -42,90 +39,117 @@ export function toScanBounds(options: ScanOptions): ScanBounds {
 }
 
 function copyBound(bytes: Uint8Array | undefined): Uint8Array | undefined {
-  // `slice` of a Buffer would only create a view.
-  return bytes === undefined ? undefined : new Uint8Array(bytes);
+  return bytes === undefined ? undefined : copyKey(bytes, 0, bytes.length);
 }
 
-/** A scan chunk that stores all its keys and values in one buffer. */
+/** A record takes four 32-bit words: key offset, key length, value offset and value length. */
+export const SPAN_WORDS = 4;
+/** New memory is small at first, so that a cursor with a few records takes little. */
+const INITIAL_BYTES = 256;
+const INITIAL_RECORDS = 4;
+const GROWN_BYTES_MIN = 32 * 1024;
+const SPANS_GROWTH = 16;
+
+interface ChunkMemory {
+  readonly buffer: RecordBuffer;
+  readonly spans: Uint32Array;
+}
+
+/** The memory of drained cursors. Allocating it would take longer than a short scan. */
+const spares: ChunkMemory[] = [];
+const SPARES_MAX = 4;
+const SPARE_BYTES_MAX = 256 * 1024;
+const NO_MEMORY = createChunkMemory(0, 0);
+
+function createChunkMemory(sizeBytes: number, recordCount: number): ChunkMemory {
+  return {
+    buffer: createRecordBuffer(sizeBytes),
+    spans: new Uint32Array(SPAN_WORDS * recordCount),
+  };
+}
+
+/** A scan chunk that holds copies of all its keys and values in one buffer. */
 export class FlatChunk implements ScanChunk {
-  // Small at first, so that a seek that reads one record allocates little.
-  #bytes = new Uint8Array(256);
-  /** Cached, because creating a view from the buffer takes half as long as `subarray`. */
-  #arrayBuffer = this.#bytes.buffer;
-  #used = 0;
-  #ends = new Uint32Array(2 * 8);
-  #count = 0;
+  count = 0;
+  /** The total size of the keys and values. */
+  byteLength = 0;
+  /** `reserve` may replace it with a larger buffer. */
+  buffer = NO_MEMORY.buffer;
+  protected spans = NO_MEMORY.spans;
+  protected usedBytes = 0;
 
-  get count(): number {
-    return this.#count;
-  }
-
-  /** The total size of the keys and values in the chunk. */
-  get byteLength(): number {
-    return this.#used;
-  }
-
+  /** Removes all records. It must also be called before the first one is added. */
   clear(): void {
-    this.#count = 0;
-    this.#used = 0;
+    if (this.buffer === NO_MEMORY.buffer) {
+      const { buffer, spans } = spares.pop() ?? createChunkMemory(INITIAL_BYTES, INITIAL_RECORDS);
+      this.buffer = buffer;
+      this.spans = spans;
+    }
+    this.count = 0;
+    this.byteLength = 0;
+    this.usedBytes = 0;
   }
 
-  push(key: Uint8Array, value: Uint8Array): void {
-    this.pushRange(key, 0, key.length, value, 0, value.length);
+  /**
+   * Passes the memory on to later scans. A cursor calls this when `next` reports the end, and not
+   * in `close`, because programs return a value from a `try` block whose `finally` closes it.
+   */
+  release(): void {
+    const { buffer, spans } = this;
+    const isReusable = buffer !== NO_MEMORY.buffer && buffer.bytes.length <= SPARE_BYTES_MAX;
+    if (isReusable && spares.length < SPARES_MAX) spares.push({ buffer, spans });
+    this.buffer = NO_MEMORY.buffer;
+    this.count = 0;
   }
 
-  /** Removes the last record. */
-  pop(): void {
-    assert(this.#count > 0, "cannot pop a record from an empty chunk");
-    this.#count--;
-    this.#used = this.#count === 0 ? 0 : this.#ends[this.#count * 2 - 1]!;
+  /** Appends `length` bytes to the buffer for the caller to fill, and returns their offset. */
+  reserve(length: number): number {
+    const at = this.usedBytes;
+    if (at + length > this.buffer.bytes.length) this.#growBuffer(at + length);
+    this.usedBytes = at + length;
+    return at;
   }
 
-  /** Appends a record whose key and value are given as byte ranges, which avoids creating views. */
-  pushRange(
-    keyBytes: Uint8Array,
-    keyStart: number,
-    keyLength: number,
-    valueBytes: Uint8Array,
-    valueStart: number,
-    valueLength: number,
-  ): void {
-    this.#reserve(keyLength + valueLength);
-    copyBytes(keyBytes, keyStart, keyLength, this.#bytes, this.#used);
-    this.#used += keyLength;
-    this.#ends[this.#count * 2] = this.#used;
-    copyBytes(valueBytes, valueStart, valueLength, this.#bytes, this.#used);
-    this.#used += valueLength;
-    this.#ends[this.#count * 2 + 1] = this.#used;
-    this.#count++;
+  /** Adds a record whose key and value are in the buffer. */
+  add(keyStart: number, keyLength: number, valueStart: number, valueLength: number): void {
+    const base = SPAN_WORDS * this.count++;
+    if (base === this.spans.length) this.#growSpans();
+    const { spans } = this;
+    spans[base] = keyStart;
+    spans[base + 1] = keyLength;
+    spans[base + 2] = valueStart;
+    spans[base + 3] = valueLength;
+    this.byteLength += keyLength + valueLength;
+  }
+
+  /** Returns the offset of key `i` in the buffer. */
+  keyStart(i: number): number {
+    return this.spans[SPAN_WORDS * i]!;
   }
 
   key(i: number): Uint8Array {
-    assert(i >= 0 && i < this.#count, "record index is out of range for the chunk");
-    const start = i === 0 ? 0 : this.#ends[i * 2 - 1]!;
-    return new Uint8Array(this.#arrayBuffer, start, this.#ends[i * 2]! - start);
+    assert(i >= 0 && i < this.count, "record index is out of range for the chunk");
+    const base = SPAN_WORDS * i;
+    return new Uint8Array(this.buffer.memory, this.spans[base]!, this.spans[base + 1]!);
   }
 
   value(i: number): Uint8Array {
-    assert(i >= 0 && i < this.#count, "record index is out of range for the chunk");
-    const start = this.#ends[i * 2]!;
-    const end = this.#ends[i * 2 + 1]!;
-    assert(start <= end, "I1: a value must not end before it starts");
-    return new Uint8Array(this.#arrayBuffer, start, end - start);
+    assert(i >= 0 && i < this.count, "record index is out of range for the chunk");
+    const base = SPAN_WORDS * i;
+    return new Uint8Array(this.buffer.memory, this.spans[base + 2]!, this.spans[base + 3]!);
   }
 
-  #reserve(extraBytes: number): void {
-    const needed = this.#used + extraBytes;
-    if (needed > this.#bytes.length) {
-      const larger = new Uint8Array(allocateForCaller(Math.max(needed, this.#bytes.length * 2)));
-      larger.set(this.#bytes.subarray(0, this.#used));
-      this.#bytes = larger;
-      this.#arrayBuffer = larger.buffer;
-    }
-    if (this.#count * 2 === this.#ends.length) {
-      const longer = new Uint32Array(this.#ends.length * 2);
-      longer.set(this.#ends);
-      this.#ends = longer;
-    }
+  #growSpans(): void {
+    const larger = new Uint32Array(this.spans.length * SPANS_GROWTH);
+    larger.set(this.spans);
+    this.spans = larger;
+  }
+
+  #growBuffer(neededBytes: number): void {
+    const { bytes } = this.buffer;
+    const sizeBytes = Math.max((neededBytes + 3) & ~3, 2 * bytes.length, GROWN_BYTES_MIN);
+    // Records only expose bytes that have been written, so the buffer need not be zeroed.
+    this.buffer = viewRecordBuffer(allocateForCaller(sizeBytes));
+    this.buffer.bytes.set(bytes.subarray(0, this.usedBytes));
   }
 }

@@ -19,10 +19,11 @@
 
 import assert from "node:assert";
 import { EngineError, ioError } from "../errors.ts";
+import { FlatChunk } from "../scan.ts";
 import type { OrderedIndex } from "../storage/index/ordered-index.ts";
-import { recordBytes } from "../storage/record.ts";
+import { RECORD_HEADER_BYTES, recordBytes } from "../storage/record.ts";
 import { type MergeContext, MergeOutput, MergeSync } from "./merge-output.ts";
-import type { RunReader } from "./record-reader.ts";
+import type { RunReader } from "./run-reader.ts";
 import type { Segment } from "./segments.ts";
 
 const STEP_BYTES = 256 * 1024;
@@ -131,6 +132,7 @@ class KeyOrderCopier {
   readonly #deps: HashLogCompactionDeps;
   readonly #victimSlots = new Set<number>();
   readonly #picks = new Uint32Array(STEP_KEYS * PICK_WORDS);
+  readonly #records = new FlatChunk();
   #count = 0;
   #position;
   #changesSeen: number;
@@ -176,12 +178,14 @@ class KeyOrderCopier {
     if (this.#count === 0) return given;
     const output = given ?? new MergeOutput(store);
     try {
-      reader.read(this.#picks, this.#count);
+      const records = this.#records;
+      records.clear();
+      reader.readRecords(this.#picks, this.#count, records);
       const { entries } = store.versions.index;
       for (let i = 0; i < this.#count; i++) {
         const id = this.#picks[i * 4]!;
         const length = recordBytes(entries.keyLength(id), this.#picks[i * 4 + 3]!);
-        const to = output.append(reader.buffer, reader.recordOffsets[i]!, length);
+        const to = output.append(records.buffer, records.keyStart(i) - RECORD_HEADER_BYTES, length);
         output.recordMove(id, this.#picks[i * 4 + 1]!, this.#picks[i * 4 + 2]!, to);
       }
     } catch (error) {

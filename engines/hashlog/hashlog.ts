@@ -13,21 +13,21 @@
 //  I4. `roll` may renumber the index, which invalidates earlier ids.
 
 import assert from "node:assert";
+import { checkBytes } from "../check-bytes.ts";
 import type {
   Capabilities,
   Durability,
   EngineModule,
   EngineOptions,
   EngineStats,
+  Snapshot,
   VerifyReport,
 } from "../engine.ts";
 import { EngineError, ignoreIoErrors, ioError } from "../errors.ts";
 import { readSettings } from "../options.ts";
-import type { FlatChunk } from "../scan.ts";
 import { copyFiles, writeCheckpoint } from "../storage/checkpoint.ts";
 import type { FolderLock } from "../storage/filesystem.ts";
 import { claimFolder } from "../storage/folder.ts";
-import type { BatchReader } from "../storage/index/index-cursor.ts";
 import { LOG_HEADER_BYTES, verifyLogFiles } from "../storage/log/log-file.ts";
 import { attachToLog, type FileSlotUpdate } from "../storage/log/log-reader.ts";
 import { LoggedEngine } from "../storage/log/logged-engine.ts";
@@ -39,15 +39,17 @@ import {
   recordBytes,
 } from "../storage/record.ts";
 import { PACKAGE_VERSION } from "../version.ts";
+import { HashLogCache } from "./cache.ts";
 import { compactInOrder } from "./compaction.ts";
 import { HintFileManager } from "./hint-file-manager.ts";
-import { createHotTailOptions, HotTail } from "./hot-tail.ts";
+import { createHotTailOptions, replaceInTail } from "./hot-tail.ts";
 import { writeLiveFile } from "./live-file.ts";
 import type { MergeContext } from "./merge-output.ts";
 import { computeSegmentLimitBytes } from "./merge-policy.ts";
 import { type HashLogSettings, MERGE_INTERVAL_BYTES, Merger } from "./merger.ts";
 import { RecordReader } from "./record-reader.ts";
 import { recoverSegments } from "./recovery.ts";
+import { RunReader } from "./run-reader.ts";
 import { formatSegmentName, HASHLOG_IDENTITY, type Segment, SegmentTable } from "./segments.ts";
 import { HASHLOG_PROFILES, HASHLOG_SETTINGS } from "./settings.ts";
 
@@ -91,14 +93,14 @@ export const hashlogModule: EngineModule = {
 class HashLog extends LoggedEngine {
   readonly name = "hashlog";
   override readonly supports = CAPABILITIES;
+  protected readonly batchReader: RunReader;
   readonly #settings: HashLogSettings;
   /** Its `listed` segments are in the manifest; `retired` ones are kept only for snapshots. */
   readonly #segments: SegmentTable;
   readonly #hints: HintFileManager;
   readonly #merger: Merger;
   readonly #store: MergeContext;
-  /** Keeps the most recently written part of the log in memory, for reads and overwrites. */
-  readonly #tail: HotTail;
+  readonly #cache: HashLogCache;
   readonly #reader: RecordReader;
   readonly #recovery: Record<string, number | string | boolean>;
   #active: Segment;
@@ -110,19 +112,20 @@ class HashLog extends LoggedEngine {
   readonly #merged = { bytesRead: 0, bytesWritten: 0 };
 
   constructor(options: EngineOptions, settings: HashLogSettings, lock: FolderLock) {
-    const tailOptions = createHotTailOptions(options, () => this.#tail);
+    const tailOptions = createHotTailOptions(options, () => this.#cache);
     super(options, lock, tailOptions);
     this.#settings = settings;
     const recovered = recoverSegments(options, this.versions.index);
     const table = new SegmentTable(options, recovered.segments);
     this.#segments = table;
     this.versions.onNoSnapshots = () => table.dropRetired();
-    table.onRemoved = (id) => this.#tail.cache.drop(id);
+    table.onRemoved = (id) => this.#cache.tail.drop(id);
     table.onSlot = (slot, id) => {
       this.publishFile(slot, id === undefined ? undefined : { id, name: formatSegmentName(id) });
     };
-    this.#tail = new HotTail(options, this.writer, this.versions);
-    this.#reader = new RecordReader(table, this.writer, this.versions, this.#tail.cache);
+    this.#cache = new HashLogCache(options.cacheBytes, this.writer.memoryBytes);
+    this.#reader = new RecordReader(table, this.writer, this.versions, this.#cache);
+    this.batchReader = new RunReader(table, this.writer, this.versions, this.#cache);
     this.#hints = new HintFileManager(options, (error) => this.writer.stop(error));
     this.#store = {
       options,
@@ -137,7 +140,7 @@ class HashLog extends LoggedEngine {
         this.#merged.bytesWritten += written;
       },
       onWritten: (id, start, used, buffer) => {
-        this.#tail.cache.keepMerged(id, start, used, buffer);
+        this.#cache.keepMerged(id, start, used, buffer);
       },
       onDropped: (victims) => this.#hints.drop(victims),
     };
@@ -176,11 +179,11 @@ class HashLog extends LoggedEngine {
     for (const { slot, id } of this.#segments.all) {
       notify({ kind: "file", slot, file: { id, name: formatSegmentName(id) } });
     }
-    this.#tail.cache.describe(notify);
+    this.#cache.tail.describe(notify);
   }
 
   protected override shareTail(notify: (update: TailUpdate) => void): void {
-    this.#tail.cache.share(notify);
+    this.#cache.tail.share(notify);
   }
 
   protected roll(length: number): void {
@@ -212,10 +215,18 @@ class HashLog extends LoggedEngine {
   }
 
   protected override replaceValue(id: number, value: Uint8Array): boolean {
-    return this.#tail.replace(id, value, this.sequence + 1, this.#active.slot);
+    return replaceInTail(
+      this.writer,
+      this.versions,
+      id,
+      value,
+      this.sequence + 1,
+      this.#active.slot,
+    );
   }
 
   protected releaseValue(id: number, a: number, b: number, c: number): void {
+    this.#cache.removeValue(this.versions.index.entries, id);
     const segment = this.#segments.at(a);
     const length = recordBytes(this.versions.index.entries.keyLength(id), c);
     const isInFile = segment !== this.#active || b < this.writer.endOffset;
@@ -227,23 +238,18 @@ class HashLog extends LoggedEngine {
     this.#segments.addRevived(this.#segments.at(a), length);
   }
 
-  protected readValue(id: number, a: number, b: number, c: number): Uint8Array {
-    return this.#reader.readValue(id, a, b, c);
+  override get(key: Uint8Array, snapshot?: Snapshot): Uint8Array | undefined {
+    if (!this.#reader.expectsHit || snapshot !== undefined) return super.get(key, snapshot);
+    this.assertOpen();
+    checkBytes("key", key);
+    const value = this.#reader.readCached(key);
+    if (value === undefined) return super.get(key);
+    this.userBytesRead += key.length + value.length;
+    return value;
   }
 
-  /** Used only for keys-only scans; scans with values use a batch reader. */
-  protected readonly readRecord = (chunk: FlatChunk, id: number): void => {
-    const { entries } = this.versions.index;
-    const keyLength = entries.keyLength(id);
-    const page = entries.keyPage(id);
-    chunk.pushRange(page, entries.keyStart(id), keyLength, page, 0, 0);
-    this.userBytesRead += keyLength;
-  };
-
-  protected override createBatchReader(): BatchReader {
-    return this.#reader.newBatchReader((bytes) => {
-      this.userBytesRead += bytes;
-    });
+  protected readValue(id: number, a: number, b: number, c: number): Uint8Array {
+    return this.#reader.readValue(id, a, b, c);
   }
 
   /** Reclaims all dead space, and sorts records by key. */
@@ -263,7 +269,7 @@ class HashLog extends LoggedEngine {
     await compactInOrder({
       store: this.#store,
       order: this.getOrderedIndex(),
-      reader: this.#reader.newRunReader(),
+      reader: new RunReader(this.#segments, this.writer, this.versions, this.#cache),
       segmentSizeBytes: this.#limitBytes,
       eventId: this.#merger.nextEventId(),
       assertOpen: () => this.assertOpen(),
@@ -327,7 +333,7 @@ class HashLog extends LoggedEngine {
     const writtenSum = bytesWritten.log + bytesWritten.hint + bytesWritten.merge;
     const bytesRead = {
       get: reader.bytesRead,
-      scan: reader.scanBytesRead,
+      scan: this.batchReader.bytesRead,
       merge: this.#merged.bytesRead,
     };
     const mergeFailure = merger.failure?.message;
@@ -342,7 +348,7 @@ class HashLog extends LoggedEngine {
         ? { readAmplification: (bytesRead.get + bytesRead.scan) / userBytesRead }
         : {}),
       ...(liveBytes > 0 ? { spaceAmplification: diskBytes / liveBytes } : {}),
-      cacheHits: reader.tailReads,
+      cacheHits: reader.cachedReads,
       cacheMisses: reader.fileReads,
       stalls: merger.stalls,
       stallNs: merger.stallNs,
@@ -353,7 +359,8 @@ class HashLog extends LoggedEngine {
       diskBytes,
       memoryBytes: {
         index: this.indexMemoryBytes(),
-        tail: writer.memoryBytes + reader.tails.memoryBytes,
+        tail: writer.memoryBytes + this.#cache.tail.memoryBytes,
+        values: this.#cache.valueBytes,
         hints: hints.memoryBytes,
       },
       syncs: writer.syncCount,

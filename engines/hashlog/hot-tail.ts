@@ -24,39 +24,33 @@ import {
  */
 export function createHotTailOptions(
   { durability, writeGrouping }: EngineOptions,
-  tail: () => HotTail,
+  getCache: () => Pick<TailCache, "keep">,
 ): LogTailOptions {
   const isGrouped = durability === "group" || (durability === "os" && writeGrouping === "tick");
   return {
     updatesInPlace: durability === "memory" || isGrouped,
-    onBufferFull: (fileId, start, used, buffer) => tail().cache.keep(fileId, start, used, buffer),
+    onBufferFull: (fileId, start, used, buffer) => getCache().keep(fileId, start, used, buffer),
   };
 }
 
-export class HotTail {
-  readonly #writer: LogWriter;
-  readonly #versions: VersionedIndex;
-  readonly cache: TailCache;
-
-  constructor({ cacheBytes }: EngineOptions, writer: LogWriter, versions: VersionedIndex) {
-    this.#writer = writer;
-    this.#versions = versions;
-    const bufferBytes = writer.memoryBytes;
-    this.cache = new TailCache(Math.max(0, cacheBytes - bufferBytes), bufferBytes);
-  }
-
-  /**
-   * Updates the newest record of key `id` in place with this value and sequence number. Returns
-   * false unless the record is still unwritten, its value has the same length, and no snapshot may
-   * need it. `activeSlot` is the slot of the active segment. In an index entry, `a` is the slot of
-   * the record's segment, `b` its offset, and `c` the length of its value.
-   */
-  replace(id: number, value: Uint8Array, sequence: number, activeSlot: number): boolean {
-    const { entries } = this.#versions.index;
-    if (entries.a(id) !== activeSlot || entries.c(id) !== value.length) return false;
-    if (this.#versions.hasSnapshots) return false;
-    return this.#writer.update(entries.b(id), sequence, value);
-  }
+/**
+ * Updates the newest record of key `id` in place with this value and sequence number. Returns false
+ * unless the record is still unwritten, its value has the same length, and no snapshot may need it.
+ * `activeSlot` is the slot of the active segment. In an index entry, `a` is the slot of the
+ * record's segment, `b` its offset, and `c` the length of its value.
+ */
+export function replaceInTail(
+  writer: LogWriter,
+  versions: VersionedIndex,
+  id: number,
+  value: Uint8Array,
+  sequence: number,
+  activeSlot: number,
+): boolean {
+  const { entries } = versions.index;
+  if (entries.a(id) !== activeSlot || entries.c(id) !== value.length) return false;
+  if (versions.hasSnapshots) return false;
+  return writer.update(entries.b(id), sequence, value);
 }
 
 // Caches full log buffers, evicting the oldest first, so that reads of recent writes need no file
@@ -65,7 +59,7 @@ export class HotTail {
 // verified again. Once the engine is shared with other threads, the buffers are in shared memory.
 
 export class TailCache extends TailParts {
-  readonly #budgetBytes: number;
+  #budgetBytes: number;
   readonly #bufferBytes: number;
   /** Buffers of the log, oldest first. */
   readonly #parts: TailPart[] = [];
@@ -85,6 +79,13 @@ export class TailCache extends TailParts {
 
   get memoryBytes(): number {
     return this.#usedBytes + this.#free.length * this.#bufferBytes;
+  }
+
+  /** Changes the budget, and evicts what exceeds it. */
+  setBudget(budgetBytes: number): void {
+    this.#budgetBytes = budgetBytes;
+    while (this.#usedBytes > budgetBytes) this.#dropOldest();
+    if (this.memoryBytes > budgetBytes) this.#free.length = 0;
   }
 
   /**

@@ -62,7 +62,6 @@ import {
 import { computeSpareUsage, DELETES_SKIPPED_MAX } from "./compaction/compaction-plan.ts";
 import { Compactor } from "./compaction/compactor.ts";
 import { Pace } from "./compaction/job.ts";
-import { LsmSnapshot, SnapshotList } from "./memtable.ts";
 import { listLsmProfiles } from "./profiles.ts";
 import { FirstRecordFinder } from "./read/first-record.ts";
 import { attachToTree } from "./read/reader.ts";
@@ -76,6 +75,7 @@ import {
   loadLsmModules,
   readLsmSettings,
 } from "./settings.ts";
+import { LsmSnapshot, SnapshotList } from "./snapshots.ts";
 import { collectLsmStats, type LsmCounters } from "./stats.ts";
 import { SyncAhead, shouldSyncAhead } from "./sync-ahead.ts";
 import { formatTableName } from "./table/table-file.ts";

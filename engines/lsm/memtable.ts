@@ -15,7 +15,6 @@
 //  I4. Nothing is added once the memtable is sealed.
 
 import assert from "node:assert";
-import type { Snapshot } from "../engine.ts";
 import { discardPages } from "../storage/c-library.ts";
 import type { File } from "../storage/filesystem.ts";
 import { IdTable } from "../storage/index/id-table.ts";
@@ -82,11 +81,8 @@ export class Memtable {
   /** Written by `prefetch` only so that the compiler cannot optimise away its reads. */
   prefetchSink = 0;
   #order: OrderedIndex | undefined;
-  /**
-   * The value of `#recordCount` when the ordered index was built. While the two are equal, the ids
-   * in that index are the offsets of the newest records.
-   */
-  #orderedCount = 0;
+  /** Whether no key was overwritten since the ordered index was built. */
+  #isOrderNewest = false;
   /** Called when the slot array is replaced. Set only if other threads read the slots. */
   #onSlots: (() => void) | undefined;
 
@@ -181,6 +177,7 @@ export class Memtable {
     if (this.deletesSkipped > 0 || !this.emptyRanges.isEmpty) this.#updateScanState(offset);
     if (older !== 0 && keepOlder) this.#older.set(offset, older);
     if (older === 0) this.#order?.insert(offset);
+    else this.#isOrderNewest = false;
     if (this.#undoCount * 2 === this.#undo.length) this.#growUndo();
     this.#undo[this.#undoCount * 2] = offset;
     this.#undo[this.#undoCount * 2 + 1] = older;
@@ -226,7 +223,7 @@ export class Memtable {
   get order(): OrderedIndex {
     if (this.#order === undefined) {
       this.#order = new OrderedIndex(this.image, this.#listNewestOffsets());
-      this.#orderedCount = this.#recordCount;
+      this.#isOrderNewest = true;
     }
     return this.#order;
   }
@@ -236,7 +233,7 @@ export class Memtable {
    * `sequence`, and drops the ids that have no such record. Returns the number of ids left.
    */
   resolveAll(ids: Uint32Array, count: number, sequence: number): number {
-    const isNewest = this.#recordCount === this.#orderedCount;
+    const isNewest = this.#isOrderNewest;
     const { buffer } = this.image;
     let found = 0;
     this.image.prefetch(ids, 0, count);
@@ -521,73 +518,4 @@ export class LogImage implements KeySource {
     }
     return offsets.subarray(0, count);
   }
-}
-
-// A snapshot sees the writes up to its sequence number. While it is open, the memtable keeps the
-// records that it can see, and so does a compaction.
-
-export class LsmSnapshot implements Snapshot {
-  readonly sequence: number;
-  readonly owner: SnapshotList;
-  open = true;
-
-  constructor(owner: SnapshotList, sequence: number) {
-    this.owner = owner;
-    this.sequence = sequence;
-  }
-
-  close(): void {
-    if (!this.open) return;
-    this.open = false;
-    this.owner.release(this);
-  }
-}
-
-export class SnapshotList {
-  readonly #open = new Set<LsmSnapshot>();
-
-  get isEmpty(): boolean {
-    return this.#open.size === 0;
-  }
-
-  take(sequence: number): LsmSnapshot {
-    const snapshot = new LsmSnapshot(this, sequence);
-    this.#open.add(snapshot);
-    return snapshot;
-  }
-
-  release(snapshot: LsmSnapshot): void {
-    this.#open.delete(snapshot);
-  }
-
-  /** The sequence number of the oldest open snapshot; Infinity if there is none. */
-  get oldest(): number {
-    let oldest = Number.POSITIVE_INFINITY;
-    for (const { sequence } of this.#open) if (sequence < oldest) oldest = sequence;
-    return oldest;
-  }
-
-  /** Returns the distinct sequence numbers of the open snapshots, in ascending order. */
-  listSequences(): number[] {
-    return [...new Set([...this.#open].map(({ sequence }) => sequence))].sort((a, b) => a - b);
-  }
-}
-
-/**
- * Returns whether the sorted array `sequences` has a value that is at least `from` and less than
- * `to`.
- */
-export function hasSequenceBetween(
-  sequences: readonly number[],
-  from: number,
-  to: number,
-): boolean {
-  let low = 0;
-  let high = sequences.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (sequences[middle]! < from) low = middle + 1;
-    else high = middle;
-  }
-  return low < sequences.length && sequences[low]! < to;
 }

@@ -13,11 +13,11 @@
 // These reads do not mark a value as used, so eviction is based only on the owner's reads and on
 // all writes.
 
+import { HotRecords } from "../storage/hot/hot-records.ts";
+import type { HotTableUpdate } from "../storage/hot/hot-table.ts";
+import { type HotUpdate, ValuePool } from "../storage/hot/hot-values.ts";
 import { isUnchanged } from "../storage/index/seqlock.ts";
 import { hashKey } from "../storage/record.ts";
-import { HotRecords } from "./hot-records.ts";
-import type { HotTableUpdate } from "./hot-table.ts";
-import { type HotUpdate, ValuePool } from "./hot-values.ts";
 
 const ATTEMPTS_MAX = 4;
 

@@ -2,12 +2,12 @@
 // from the owner's shared memory, and all other values from files.
 
 import type { Engine, EngineHandle } from "../engine.ts";
+import type { HotUpdate } from "../storage/hot/hot-values.ts";
 import { LogReader, type LogUpdate } from "../storage/log/log-reader.ts";
 import type { OwnerLink } from "../threads/attached-engine.ts";
 import { FollowingReader } from "../threads/following-reader.ts";
 import { OFFSET_UNIT_BYTES } from "./files.ts";
 import { HotReader } from "./hot-reader.ts";
-import type { HotUpdate } from "./hot-values.ts";
 
 class MemoryReader extends LogReader {
   readonly #hot: HotReader;

@@ -27,19 +27,20 @@ import { readSettings } from "../options.ts";
 import { writeCheckpoint } from "../storage/checkpoint.ts";
 import type { FolderLock } from "../storage/filesystem.ts";
 import { claimFolder, type FolderIdentity } from "../storage/folder.ts";
-import type { BatchReader, ReadRecord } from "../storage/index/index-cursor.ts";
+import type { HotUpdate } from "../storage/hot/hot-values.ts";
+import type { BatchReader } from "../storage/index/index-cursor.ts";
 import { LOG_HEADER_BYTES, verifyLogFiles } from "../storage/log/log-file.ts";
 import type { FileSlotUpdate } from "../storage/log/log-reader.ts";
 import { LoggedEngine } from "../storage/log/logged-engine.ts";
 import { LOGGED_CAPABILITIES, RECORD_HEADER_BYTES, recordBytes } from "../storage/record.ts";
 import { PACKAGE_VERSION } from "../version.ts";
 import { FileList, FileTable, OFFSET_UNIT_BYTES, type StoreFile } from "./files.ts";
-import type { HotUpdate } from "./hot-values.ts";
 import { attachToMemory } from "./memory-reader.ts";
 import { recoverMemory } from "./recovery.ts";
+import { ScanReader } from "./scan-reader.ts";
 import { MEMORY_PROFILES, MEMORY_SETTINGS } from "./settings.ts";
 import { copySnapshot, replaceWithSnapshot, type SnapshotFileDeps } from "./snapshot.ts";
-import { ColdReader, TieredBatchReader, TieredValues } from "./tiered-values.ts";
+import { ColdReader, TieredValues } from "./tiered-values.ts";
 
 export const MEMORY_IDENTITY: FolderIdentity = { engine: "memory", format: 1 };
 
@@ -89,6 +90,7 @@ const YIELD_READ_BUFFER = new Uint8Array(1);
 
 class MemoryEngine extends LoggedEngine {
   readonly name = "memory";
+  protected readonly batchReader: BatchReader;
   readonly #settings: MemorySettings;
   readonly #table: FileTable;
   readonly #values: TieredValues;
@@ -112,6 +114,7 @@ class MemoryEngine extends LoggedEngine {
     this.#table.onNumberChange = this.publishFile;
     const cold = new ColdReader(this.#table, this.writer);
     this.#values = new TieredValues(versions, cold, options.clock, settings.memoryBytes);
+    this.batchReader = new ScanReader(versions, this.#values, () => this.keyCount);
     versions.onNoSnapshots = () => this.#table.dropRetired();
     const found = recoverMemory(options, versions.index, this.#values.getHotValues(), this.#table);
     this.sequence = found.sequence;
@@ -204,17 +207,6 @@ class MemoryEngine extends LoggedEngine {
 
   protected readValue(id: number, a: number, b: number, c: number): Uint8Array {
     return this.#values.get(id, a, b, c);
-  }
-
-  protected readonly readRecord: ReadRecord = (chunk, id, a, b, c, keysOnly) => {
-    this.#values.push(chunk, id, a, b, c, keysOnly);
-    this.userBytesRead += this.versions.index.entries.keyLength(id) + (keysOnly ? 0 : c);
-  };
-
-  protected override createBatchReader(): BatchReader {
-    return new TieredBatchReader(this.versions, this.#values, (bytes) => {
-      this.userBytesRead += bytes;
-    });
   }
 
   /** Writes snapshot files now, and removes the files that they replace. */

@@ -14,6 +14,7 @@ import path from "node:path";
 import type { Durability, EngineOptions } from "../engine.ts";
 import { corruption } from "../errors.ts";
 import { openCached } from "../storage/file-cache.ts";
+import type { HotValues } from "../storage/hot/hot-values.ts";
 import { SequenceTable } from "../storage/index/id-table.ts";
 import type { KeyIndex } from "../storage/index/key-index.ts";
 import {
@@ -47,7 +48,6 @@ import {
   parseStoreFileId,
   type StoreFile,
 } from "./files.ts";
-import type { HotValues } from "./hot-values.ts";
 
 export interface RecoveredMemory {
   /** The files, in manifest order. */

@@ -9,16 +9,14 @@
 //      then.
 //  I2. Only gets count as uses and bring values into memory; scans and snapshots do not.
 
-import type { EngineStats, ScanChunk } from "../engine.ts";
+import type { EngineStats } from "../engine.ts";
 import { corruption, ioError } from "../errors.ts";
-import { FlatChunk } from "../scan.ts";
+import { type HotUpdate, HotValues } from "../storage/hot/hot-values.ts";
 import type { EntryArena } from "../storage/index/entry-arena.ts";
-import type { BatchReader } from "../storage/index/index-cursor.ts";
 import type { VersionedIndex } from "../storage/index/versioned-index.ts";
 import type { LogWriter } from "../storage/log/log-writer.ts";
 import type { Clock } from "../storage/machine.ts";
 import {
-  hashKey,
   keyLengthAt,
   RECORD_HEADER_BYTES,
   ReadPool,
@@ -28,11 +26,9 @@ import {
   verifyRecord,
 } from "../storage/record.ts";
 import { type FileTable, OFFSET_UNIT_BYTES, type StoreFile } from "./files.ts";
-import { type HotUpdate, HotValues } from "./hot-values.ts";
 
 /** One in this many gets is timed. Must be a power of two. */
 const SAMPLE_EVERY = 64;
-const NO_BYTES = new Uint8Array(0);
 
 export class TieredValues {
   readonly #versions: VersionedIndex;
@@ -97,7 +93,7 @@ export class TieredValues {
     }
     this.#misses++;
     const value = this.#readCold(id, a, b, c, "get");
-    if (entries.a(id) === a && entries.b(id) === b) {
+    if (entries.pointsTo(id, a, b)) {
       const keyLength = entries.keyLength(id);
       this.#hot.put(entries.keyPage(id), entries.keyStart(id), keyLength, value);
     }
@@ -134,41 +130,9 @@ export class TieredValues {
     this.#release = this.#hot.lockForWrite(entries.keyPage(id), entries.keyStart(id), keyLength);
   }
 
-  /** Adds a record to a scan's chunk: the key and, unless `keysOnly` is set, the value. */
-  push(chunk: FlatChunk, id: number, a: number, b: number, c: number, keysOnly: boolean): void {
-    const { entries } = this.#versions.index;
-    if (!keysOnly) this.pushFrom(chunk, 0, id, a, b, c);
-    else
-      chunk.pushRange(
-        entries.keyPage(id),
-        entries.keyStart(id),
-        entries.keyLength(id),
-        NO_BYTES,
-        0,
-        0,
-      );
-  }
-
-  /** Adds a record with its value. `address` is the record's probable address in memory, or 0. */
-  pushFrom(chunk: FlatChunk, address: number, id: number, a: number, b: number, c: number): void {
-    const { entries } = this.#versions.index;
-    const { records } = this.#hot;
-    const keyLength = entries.keyLength(id);
-    const keyPage = entries.keyPage(id);
-    const keyStart = entries.keyStart(id);
-    const isNewest = entries.a(id) === a && entries.b(id) === b;
-    let found = 0;
-    if (isNewest) {
-      const isGuessed = address !== 0 && records.keyEquals(address, keyPage, keyStart, keyLength);
-      found = isGuessed ? address : this.getHotValues().find(keyPage, keyStart, keyLength);
-    }
-    if (found === 0) {
-      const value = this.#readCold(id, a, b, c, "scan");
-      chunk.pushRange(keyPage, keyStart, keyLength, value, 0, c);
-    } else {
-      const start = records.valueStart(found);
-      chunk.pushRange(keyPage, keyStart, keyLength, records.pageBytes(found), start, c);
-    }
+  /** Reads a value for a scan from its file, without bringing it into memory (I2). */
+  readForScan(id: number, a: number, b: number, c: number): Uint8Array {
+    return this.#readCold(id, a, b, c, "scan");
   }
 
   /** Returns a view of the value for writing a snapshot file, valid until the next call. */
@@ -217,7 +181,7 @@ export class TieredValues {
   /** Returns the memory address of an index entry's value, or 0 if it is not in memory. */
   #findAddress(id: number, a: number, b: number): number {
     const { entries } = this.#versions.index;
-    if (entries.a(id) !== a || entries.b(id) !== b) return 0;
+    if (!entries.pointsTo(id, a, b)) return 0;
     return this.getHotValues().find(
       entries.keyPage(id),
       entries.keyStart(id),
@@ -311,73 +275,6 @@ function hasKey(buffer: RecordBuffer, at: number, entries: EntryArena, id: numbe
     if (buffer.bytes[keyStart + i] !== page[start + i]) return false;
   }
   return true;
-}
-
-/** Each entry selected by a scan takes four 32-bit words: its id, and its `a`, `b` and `c`. */
-const WORDS_PER_SELECTED_ENTRY = 4;
-
-// Reads a chunk of a scan from memory and files.
-//
-// The values of consecutive keys are scattered across memory. Read one by one, each would stall on
-// two cache misses: the slot in the hash table, and the value. The chunk is therefore processed in
-// passes, each with one memory access per record, so that the cache misses within a pass overlap.
-//
-// Steps:
-//  1. Compute the hash of each key.
-//  2. Read the slot of each hash, which very likely holds the address of the value.
-//  3. Read the first word at each address, to prefetch the record.
-//  4. Compare the keys and copy the values; values that are not in memory are read from files.
-
-export class TieredBatchReader implements BatchReader {
-  readonly #versions: VersionedIndex;
-  readonly #values: TieredValues;
-  readonly #count: (bytes: number) => void;
-  readonly #chunk = new FlatChunk();
-  #addresses = new Uint32Array(64);
-  /** Stores the result of step 3, so that its reads are not optimized away. */
-  touched = 0;
-
-  /** `count` is called with the total key and value bytes of each chunk. */
-  constructor(versions: VersionedIndex, values: TieredValues, count: (bytes: number) => void) {
-    this.#versions = versions;
-    this.#values = values;
-    this.#count = count;
-  }
-
-  read(selected: Uint32Array, count: number): ScanChunk {
-    this.#prepare(selected, count);
-    const chunk = this.#chunk;
-    chunk.clear();
-    for (let i = 0; i < count; i++) {
-      const at = i * WORDS_PER_SELECTED_ENTRY;
-      this.#values.pushFrom(
-        chunk,
-        this.#addresses[i]!,
-        selected[at]!,
-        selected[at + 1]!,
-        selected[at + 2]!,
-        selected[at + 3]!,
-      );
-    }
-    this.#count(chunk.byteLength);
-    return chunk;
-  }
-
-  /** Steps 1 to 3. */
-  #prepare(selected: Uint32Array, count: number): void {
-    if (count > this.#addresses.length) this.#addresses = new Uint32Array(count);
-    const addresses = this.#addresses;
-    const { entries } = this.#versions.index;
-    const hot = this.#values.getHotValues();
-    for (let i = 0; i < count; i++) {
-      const id = selected[i * WORDS_PER_SELECTED_ENTRY]!;
-      addresses[i] = hashKey(entries.keyPage(id), entries.keyStart(id), entries.keyLength(id));
-    }
-    for (let i = 0; i < count; i++) addresses[i] = hot.findCandidate(addresses[i]!);
-    let sum = 0;
-    for (let i = 0; i < count; i++) if (addresses[i] !== 0) sum += hot.records.hash(addresses[i]!);
-    this.touched = sum;
-  }
 }
 
 // The mean latency of sampled gets. Sampling spares all other gets from reading the clock.

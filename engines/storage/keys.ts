@@ -35,6 +35,16 @@ export function compareKeys(left: Uint8Array, right: Uint8Array): number {
   return compareRanges(left, 0, left.length, right, 0, right.length);
 }
 
+/**
+ * Returns a copy of a range. V8 keeps a short array on its heap, and a loop fills it several times
+ * as fast as `slice` or a copying constructor would.
+ */
+export function copyKey(bytes: Uint8Array, start: number, length: number): Uint8Array {
+  const copy = new Uint8Array(length);
+  for (let i = 0; i < length; i++) copy[i] = bytes[start + i]!;
+  return copy;
+}
+
 /** Returns the length of the common prefix of two ranges, up to `lengthMax`. */
 export function countCommonPrefix(
   left: Uint8Array,

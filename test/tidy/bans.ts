@@ -579,7 +579,7 @@ export const TEST_ONLY_EXPORT_FILES: readonly Exemption[] = [
   { path: "engines/lsm/table/table-writer.ts", reason: "tables are written without a store" },
   { path: "engines/lsm/table/table.ts", reason: "the block cache is tested without tables" },
   {
-    path: "engines/memory/hot-records.ts",
+    path: "engines/storage/hot/hot-records.ts",
     reason: "pages of hot values are tested without a store",
   },
   { path: "engines/native/leveldb.ts", reason: "group commit is tested with a fake binding" },

@@ -15,8 +15,8 @@
 import assert from "node:assert";
 import type { EngineEvent, EngineOptions } from "../../engine.ts";
 import { corruption, EngineError, ignoreIoErrors, ioError } from "../../errors.ts";
-import type { SnapshotList } from "../memtable.ts";
 import type { LsmSettings } from "../settings.ts";
+import type { SnapshotList } from "../snapshots.ts";
 import { getTablePath } from "../table/table-file.ts";
 import { VALUE_FILE_SIZE_FACTOR } from "../table/table-writer.ts";
 import { getValueFilePath } from "../table/value-file.ts";

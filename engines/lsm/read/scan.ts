@@ -19,7 +19,8 @@ import { toScanBounds } from "../../scan.ts";
 import { countChunkGarbage } from "../../storage/garbage.ts";
 import { compareRanges } from "../../storage/keys.ts";
 import { DELETES_SKIPPED_MAX } from "../compaction/compaction-plan.ts";
-import type { LsmSnapshot, Memtable } from "../memtable.ts";
+import type { Memtable } from "../memtable.ts";
+import type { LsmSnapshot } from "../snapshots.ts";
 import { EntryKind } from "../table/block.ts";
 import type { RunPool } from "../table/entry-run.ts";
 import {
@@ -191,8 +192,6 @@ class LsmCursor implements Cursor {
   next(): ScanChunk | undefined {
     const chunk = this.#done ? undefined : this.#readChunk();
     if (chunk !== undefined) countChunkGarbage(chunk.count);
-    // `close` does not pass the memory on, because programs return a value from a `try` block whose
-    // `finally` closes the cursor.
     else if (this.#done) this.#chunk.release();
     return chunk;
   }

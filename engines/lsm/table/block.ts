@@ -177,6 +177,23 @@ export const LookupResult = {
 } as const;
 export type LookupResult = (typeof LookupResult)[keyof typeof LookupResult];
 
+const CACHE_LINE_BYTES = 64;
+/** In a larger block, the values are too long for every cache line to be worth loading. */
+const PREFETCHED_BLOCK_BYTES_MAX = 16 * 1024;
+/** Receives the results of prefetching, so that the compiler cannot eliminate the reads. */
+const prefetched = new Uint8Array(1);
+
+/**
+ * Loads a block into the CPU cache. Each entry locates the next, so decoding would wait for one
+ * cache miss after another. A tight loop lets the CPU overlap them.
+ */
+export function prefetchBlock(bytes: Uint8Array): void {
+  if (bytes.length > PREFETCHED_BLOCK_BYTES_MAX) return;
+  let touched = 0;
+  for (let at = 0; at < bytes.length; at += CACHE_LINE_BYTES) touched ^= bytes[at]!;
+  prefetched[0] = touched;
+}
+
 /** Reads the little-endian 32-bit integer at `at`, which need not be aligned. */
 export function readBlockUint32(bytes: Uint8Array, at: number): number {
   return (

@@ -9,9 +9,9 @@
 
 import assert from "node:assert";
 import type { OrderedIndex, OrderedPosition } from "../../storage/index/ordered-index.ts";
-import { compareKeys, compareRanges } from "../../storage/keys.ts";
+import { compareKeys, compareRanges, copyKey } from "../../storage/keys.ts";
 import type { Memtable } from "../memtable.ts";
-import { BlockSeeker, EntryKind } from "./block.ts";
+import { BlockSeeker, EntryKind, prefetchBlock } from "./block.ts";
 import { EntryRun } from "./entry-run.ts";
 import type { Table } from "./table.ts";
 import { isStoredPlain } from "./table-file.ts";
@@ -221,6 +221,8 @@ export class LastKey {
 /** The number of entries per run starts small and then grows, so that short scans stay cheap. */
 const RUN_ENTRIES_MIN = 2;
 const RUN_ENTRIES_MAX = 128;
+/** The record offsets of the run that is being filled. */
+const OFFSETS = new Uint32Array(RUN_ENTRIES_MAX);
 
 // Fills runs with the entries of a memtable, as of a sequence number.
 
@@ -232,7 +234,7 @@ export class MemtableFeeder implements Feeder {
   #order: OrderedIndex;
   #changesSeen: number;
   #position: OrderedPosition;
-  #offsets = new Uint32Array(RUN_ENTRIES_MIN);
+  #runEntries = RUN_ENTRIES_MIN;
 
   constructor(memtable: Memtable, sequence: number, reverse: boolean, start: Bound | undefined) {
     this.#memtable = memtable;
@@ -250,19 +252,23 @@ export class MemtableFeeder implements Feeder {
 
   fill(run: EntryRun): boolean {
     this.#reseekIfChanged();
-    const offsets = this.#offsets;
     let count = 0;
     while (count === 0) {
-      const idCount = this.#readNextIds(offsets);
+      const idCount = this.#readNextIds(OFFSETS);
       if (idCount === 0) return false;
-      count = this.#memtable.resolveAll(offsets, idCount, this.#sequence);
+      count = this.#memtable.resolveAll(OFFSETS, idCount, this.#sequence);
     }
     const { image } = this.#memtable;
-    this.#bound = { key: image.keyView(offsets[count - 1]!).slice(), inclusive: false };
-    if (this.#reverse) offsets.subarray(0, count).reverse();
-    run.viewLog(image, offsets, count);
-    const nextLength = Math.min(RUN_ENTRIES_MAX, offsets.length * 4);
-    if (nextLength > offsets.length) this.#offsets = new Uint32Array(nextLength);
+    const last = OFFSETS[count - 1]!;
+    const key = copyKey(image.buffer.bytes, image.keyStart(last), image.keyLength(last));
+    this.#bound = { key, inclusive: false };
+    for (let i = 0, j = count - 1; this.#reverse && i < j; i++, j--) {
+      const offset = OFFSETS[i]!;
+      OFFSETS[i] = OFFSETS[j]!;
+      OFFSETS[j] = offset;
+    }
+    run.viewLog(image, OFFSETS, count);
+    this.#runEntries = Math.min(RUN_ENTRIES_MAX, this.#runEntries * 4);
     return true;
   }
 
@@ -271,7 +277,7 @@ export class MemtableFeeder implements Feeder {
     const order = this.#order;
     const position = this.#position;
     let count = 0;
-    while (count < ids.length) {
+    while (count < this.#runEntries) {
       const id = this.#reverse ? order.backward(position) : order.forward(position);
       if (id === 0) break;
       ids[count++] = id;
@@ -378,6 +384,7 @@ export class TableFeeder implements Feeder {
     this.#hasFullKeys = table.image !== undefined && !ignoresCache;
     // Other blocks do not stay valid while other sources read (I4 in table.ts).
     const block = this.#hasFullKeys || this.#isInRun ? borrowed : run.copyBlock(borrowed);
+    if (this.#hasFullKeys) prefetchBlock(block);
     if (isFirst && !reverse && start !== undefined) {
       const from = SEEKER.findRestartBefore(block, start.key);
       this.#remainderOffset = this.#unpack(run, block, from, FIRST_ENTRIES);

@@ -62,6 +62,8 @@ export class TableImage {
   /** The shared buffers, from which another thread can construct the same image. */
   readonly parts: TableImageBuffers;
   readonly bytes: Uint8Array;
+  /** Creating a view from the buffer takes a third of the time of `subarray`. */
+  readonly #memory: SharedArrayBuffer;
   readonly #blockEnds: Uint32Array;
   readonly #slots: Uint32Array;
   readonly #offsetBits: number;
@@ -70,6 +72,7 @@ export class TableImage {
     const { bytes, blockEnds, slots } = buffers;
     this.parts = buffers;
     this.bytes = bytes;
+    this.#memory = bytes.buffer;
     this.#blockEnds = blockEnds;
     this.#slots = slots;
     this.#offsetBits = countOffsetBits(bytes);
@@ -81,7 +84,7 @@ export class TableImage {
 
   block(number: number): Uint8Array {
     const start = number === 0 ? 0 : this.#blockEnds[number - 1]!;
-    return this.bytes.subarray(start, this.#blockEnds[number]!);
+    return new Uint8Array(this.#memory, start, this.#blockEnds[number]! - start);
   }
 
   /** Finds the newest entry of the key, and leaves its position within `bytes` in `seeker`. */

@@ -5,10 +5,11 @@
 // The id of an entry is its position, since it never moves and is never reused.
 //
 //   page  := entry*
-//   entry := length: u8, a: u24, b: u32, c: u32, [keyLength: u32], key, padding to a multiple of 4
+//   entry := length: u8, a: u23, mark: u1, b: u32, c: u32, [keyLength: u32], key, padding to 4
 //
 // `keyLength` is present if `length` is 255, which stands for all keys of 255 bytes and more. The
-// words are next to the key because a lookup needs both: one cache miss instead of two.
+// words are next to the key because a lookup needs both: one cache miss instead of two. The mark
+// is a flag for the engine, which `set` leaves unchanged, and which other threads never read.
 //
 // Invariants:
 //  I1. An id counts units of 4 bytes: 16 GiB of entries at most. Id 0 is never assigned.
@@ -22,7 +23,7 @@
 
 import assert from "node:assert";
 import { compareRanges, type KeySource } from "../keys.ts";
-import { copyBytes, toShared } from "../record.ts";
+import { copyBytes, hashKey, toShared } from "../record.ts";
 import { isUnchanged } from "./seqlock.ts";
 
 /** Announces a page to the reader threads, once the arena is in shared memory. */
@@ -42,8 +43,8 @@ const PAGE_MASK = PAGE_UNITS - 1;
 /** The first page starts at 4 KiB, enough for more than a hundred short keys. */
 const FIRST_PAGE_UNITS = 1 << 10;
 const PAGES_MAX = 2 ** (32 - PAGE_BITS);
-const WORD_A_BITS = 24;
-const WORD_A_MAX = 2 ** WORD_A_BITS - 2;
+const WORD_A_MAX = 2 ** 23 - 1;
+const MARK = 1 << 31;
 /** 4 KiB of versions: they stay in the CPU cache, and a write seldom disturbs other reads. */
 const VERSION_BITS = 10;
 const NO_VERSIONS = new Int32Array(0);
@@ -70,6 +71,8 @@ export class EntryArena implements KeySource {
   readonly #pageEnds: number[] = [];
   #publish: PublishPage | undefined;
   #versions: Int32Array = NO_VERSIONS;
+  /** Receives the results of prefetching, so that the compiler cannot eliminate the reads. */
+  touched = 0;
 
   /** Moves all pages to shared memory. */
   share(publish: PublishPage): void {
@@ -111,7 +114,7 @@ export class EntryArena implements KeySource {
     const stripe = getVersionIndex(id);
     const before = Atomics.load(this.#versions, stripe);
     if ((before & 1) === 1) return false;
-    into[0] = words[at]! >>> 8;
+    into[0] = (words[at]! >>> 8) & WORD_A_MAX;
     into[1] = words[at + 1]!;
     into[2] = words[at + 2]!;
     return isUnchanged(this.#versions, stripe, before);
@@ -142,7 +145,18 @@ export class EntryArena implements KeySource {
   }
 
   a(id: number): number {
-    return this.#words[id >>> PAGE_BITS]![id & PAGE_MASK]! >>> 8;
+    return (this.#words[id >>> PAGE_BITS]![id & PAGE_MASK]! >>> 8) & WORD_A_MAX;
+  }
+
+  /**
+   * Loads the entries of `ids[from..to)` into the CPU cache. They are scattered in memory, and a
+   * tight loop lets the CPU overlap the cache misses.
+   */
+  prefetch(ids: Uint32Array, from: number, to: number): void {
+    const pages = this.#words;
+    let touched = 0;
+    for (let i = from; i < to; i++) touched ^= pages[ids[i]! >>> PAGE_BITS]![ids[i]! & PAGE_MASK]!;
+    this.touched = touched & 1;
   }
 
   b(id: number): number {
@@ -153,13 +167,28 @@ export class EntryArena implements KeySource {
     return this.#words[id >>> PAGE_BITS]![(id & PAGE_MASK) + 2]!;
   }
 
+  isMarked(id: number): boolean {
+    return (this.#words[id >>> PAGE_BITS]![id & PAGE_MASK]! & MARK) !== 0;
+  }
+
+  setMark(id: number, isMarked: boolean): void {
+    const page = this.#words[id >>> PAGE_BITS]!;
+    const at = id & PAGE_MASK;
+    page[at] = isMarked ? page[at]! | MARK : page[at]! & ~MARK;
+  }
+
+  /** Whether the entry still has these words, which locate a value. */
+  pointsTo(id: number, a: number, b: number): boolean {
+    return this.a(id) === a && this.b(id) === b;
+  }
+
   set(id: number, a: number, b: number, c: number): void {
-    assert(a <= WORD_A_MAX, "I3: field `a` of an index entry must fit in 24 bits");
+    assert(a <= WORD_A_MAX, "I3: field `a` of an index entry must fit in 23 bits");
     const page = this.#words[id >>> PAGE_BITS]!;
     const at = id & PAGE_MASK;
     const isShared = this.#publish !== undefined;
     if (isShared) Atomics.add(this.#versions, getVersionIndex(id), 1);
-    page[at] = (page[at]! & 0xff) | (a << 8);
+    page[at] = (page[at]! & (MARK | 0xff)) | (a << 8);
     page[at + 1] = b;
     page[at + 2] = c;
     if (isShared) Atomics.add(this.#versions, getVersionIndex(id), 1);
@@ -184,6 +213,18 @@ export class EntryArena implements KeySource {
   /** The page that holds the key, for `keyStart`. */
   keyPage(id: number): Uint8Array {
     return this.#bytes[id >>> PAGE_BITS]!;
+  }
+
+  hashKey(id: number): number {
+    return hashKey(this.keyPage(id), this.keyStart(id), this.keyLength(id));
+  }
+
+  /** Copies the key to `to[at]`, in whole words. */
+  copyKeyWords(id: number, to: Uint32Array, at: number): void {
+    const words = this.#words[id >>> PAGE_BITS]!;
+    const from = this.keyStart(id) >>> 2;
+    const count = (this.keyLength(id) + 3) >>> 2;
+    for (let i = 0; i < count; i++) to[at + i] = words[from + i]!;
   }
 
   /** Returns the offset of the key's first byte in `keyPage`, a multiple of 4. */

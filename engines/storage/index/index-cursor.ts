@@ -1,5 +1,5 @@
-// A cursor over an index returns ids in the order of their keys, as of a snapshot. The engine reads
-// the values.
+// A cursor over an index selects records in the order of their keys, as of a snapshot, one batch at
+// a time. The engine copies each batch into the cursor's chunk.
 //
 // Invariants:
 //  I1. The cursor sees the state of its snapshot, whatever is written, inserted or merged
@@ -10,38 +10,76 @@
 import assert from "node:assert";
 import type { Cursor, ScanChunk, ScanOptions } from "../../engine.ts";
 import { FlatChunk, toScanBounds } from "../../scan.ts";
-import type { OrderedIndex, OrderedPosition } from "./ordered-index.ts";
+import { countChunkGarbage } from "../garbage.ts";
+import { copyBytes } from "../record.ts";
+import type { EntryArena } from "./entry-arena.ts";
+import { LEAF_MAX, type Leaf, type OrderedIndex, type OrderedPosition } from "./ordered-index.ts";
 import type { IndexSnapshot, VersionedIndex } from "./versioned-index.ts";
 
-const CHUNK_BYTES = 64 * 1024;
-const CHUNK_RECORDS = 512;
-/** The number of records in the first batch. Each later batch is twice as large. */
+export const CHUNK_BYTES = 64 * 1024;
+/** The size of the first batch of a scan whose length is unknown. Later batches double. */
 const FIRST_RECORDS = 32;
+/** A batch that skips this many deleted keys removes the deleted keys of its leaf. */
+const SKIPPED_KEYS_MAX = 32;
 /**
  * The number of 32-bit words that locate one record of a batch: the id of its index entry, and the
- * entry's words `a`, `b` and `c` (entry-arena.ts). Word `a` is 0 if the key is absent, and `c` is
- * the length of the value.
+ * entry's words `a`, `b` and `c` (entry-arena.ts). Word `c` is the length of the value.
  */
-const LOCATION_WORDS = 4;
-const NO_LOCATIONS = new Uint32Array(0);
+export const LOCATION_WORDS = 4;
 
-/** Copies an entry's key and value into the chunk. Its words `a`, `b` and `c` locate the value. */
-export type ReadRecord = (
-  chunk: FlatChunk,
-  id: number,
-  a: number,
-  b: number,
-  c: number,
-  keysOnly: boolean,
-) => void;
-
-/** Reads many records at once, for engines in which that is cheaper than reading them singly. */
-export interface BatchReader {
-  /**
-   * `locations` has four words per record: id, a, b, c. The result is valid until the next call.
-   */
-  read(locations: Uint32Array, count: number): ScanChunk;
+/** Records from one leaf of the ordered index. */
+export interface RecordBatch {
+  count: number;
+  readonly locations: Uint32Array;
+  /** The slot of each record in the leaf. */
+  readonly slots: Uint16Array;
 }
+
+/** A batch is read before `next` returns, so all cursors of a thread share one. */
+const BATCH: RecordBatch = {
+  count: 0,
+  locations: new Uint32Array(LEAF_MAX * LOCATION_WORDS),
+  slots: new Uint16Array(LEAF_MAX),
+};
+
+export interface BatchReader {
+  /** Adds the keys and values of the batch to the chunk. */
+  read(batch: RecordBatch, chunk: FlatChunk, leaf: Leaf): void;
+  /**
+   * Adds the newest records of up to `count` slots of a leaf with shortcuts, from `firstSlot` on in
+   * the direction `step`. It stops at a slot without a valid shortcut, and at `CHUNK_BYTES`.
+   */
+  readShortcuts?(
+    leaf: Leaf,
+    firstSlot: number,
+    step: number,
+    count: number,
+    chunk: FlatChunk,
+  ): void;
+}
+
+/**
+ * Adds a record to a chunk whose used size is a multiple of 4, and keeps it so. The value is the
+ * given range of `from`.
+ */
+export function pushRecord(
+  chunk: FlatChunk,
+  entries: EntryArena,
+  id: number,
+  from: Uint8Array,
+  valueStart: number,
+  valueLength: number,
+): void {
+  const keyLength = entries.keyLength(id);
+  const paddedKeyLength = (keyLength + 3) & ~3;
+  const at = chunk.reserve(paddedKeyLength + ((valueLength + 3) & ~3));
+  const { words, bytes } = chunk.buffer;
+  entries.copyKeyWords(id, words, at >>> 2);
+  copyBytes(from, valueStart, valueLength, bytes, at + paddedKeyLength);
+  chunk.add(at, keyLength, at + paddedKeyLength, valueLength);
+}
+
+const NO_BYTES = new Uint8Array(0);
 
 export interface IndexCursorDeps {
   readonly versions: VersionedIndex;
@@ -49,11 +87,11 @@ export interface IndexCursorDeps {
   readonly snapshot: IndexSnapshot;
   /** Whether the cursor owns the snapshot, and must close it when the scan ends. */
   readonly ownsSnapshot: boolean;
-  readonly readRecord: ReadRecord;
-  /** Reads the values of the scan; undefined to read them one by one. */
-  readonly batchReader: BatchReader | undefined;
+  readonly batchReader: BatchReader;
   /** Throws when the engine is closed. */
   readonly assertOpen: () => void;
+  /** Called with the bytes of returned keys and values. */
+  readonly onRead: (bytes: number) => void;
 }
 
 export class IndexCursor implements Cursor {
@@ -65,9 +103,7 @@ export class IndexCursor implements Cursor {
   readonly #upper: Uint8Array | undefined;
   readonly #upperInclusive: boolean;
   readonly #chunk = new FlatChunk();
-  /** The record locations of a batch; grows as needed. Undefined if records are read one by one. */
-  #locations: Uint32Array | undefined;
-  #batchRecords = FIRST_RECORDS;
+  #batchRecords: number;
   #remaining: number;
   #position: OrderedPosition;
   #lastId = 0;
@@ -84,70 +120,118 @@ export class IndexCursor implements Cursor {
     this.#upper = range.upper;
     this.#upperInclusive = range.upperInclusive;
     this.#remaining = range.limit < 0 ? Number.POSITIVE_INFINITY : range.limit;
-    const isBatched = deps.batchReader !== undefined && !this.#keysOnly;
-    this.#locations = isBatched ? NO_LOCATIONS : undefined;
+    const hasEnd = (this.#reverse ? this.#lower : this.#upper) !== undefined;
+    this.#batchRecords = this.#remaining <= LEAF_MAX && !hasEnd ? LEAF_MAX : FIRST_RECORDS;
     this.#position = this.#seekToStart();
     this.#changesSeen = deps.order.changes;
   }
 
   next(): ScanChunk | undefined {
-    if (this.#done) return undefined;
-    this.#deps.assertOpen();
-    this.#reseekIfChanged();
-    if (this.#locations !== undefined)
-      return this.#nextBatch(this.#locations, this.#deps.batchReader!);
-    const { versions, snapshot, readRecord } = this.#deps;
-    this.#chunk.clear();
-    while (
-      this.#remaining > 0 &&
-      this.#chunk.count < CHUNK_RECORDS &&
-      this.#chunk.byteLength < CHUNK_BYTES
-    ) {
-      const id = this.#step();
-      if (id === 0) {
-        this.#remaining = 0;
-        break;
+    const chunk = this.#chunk;
+    if (!this.#done) {
+      this.#deps.assertOpen();
+      chunk.clear();
+      while (chunk.count === 0 && this.#remaining > 0) this.#readBatch();
+      this.#batchRecords = Math.min(LEAF_MAX, this.#batchRecords * 2);
+      // This comes after the read, since the snapshot keeps the records from being reclaimed.
+      if (this.#remaining === 0) this.close();
+      if (chunk.count > 0) {
+        this.#deps.onRead(chunk.byteLength);
+        countChunkGarbage(chunk.count);
+        return chunk;
       }
-      this.#lastId = id;
-      versions.read(id, snapshot);
-      if (versions.a === 0) continue;
-      readRecord(this.#chunk, id, versions.a, versions.b, versions.c, this.#keysOnly);
-      this.#remaining--;
     }
-    if (this.#remaining === 0) this.close();
-    return this.#chunk.count > 0 ? this.#chunk : undefined;
+    chunk.release();
+    return undefined;
   }
 
-  #nextBatch(buffer: Uint32Array, reader: BatchReader): ScanChunk | undefined {
+  #readBatch(): void {
+    this.#reseekIfChanged();
+    const { order, versions, snapshot, batchReader } = this.#deps;
+    const leaf = order.enterLeaf(this.#position, this.#reverse);
+    if (leaf === undefined) {
+      this.#remaining = 0;
+      return;
+    }
+    const { entries } = versions.index;
+    if (this.#followShortcuts(leaf)) return;
+    const skipped = this.#selectRecords(leaf);
+    if (this.#keysOnly) {
+      for (let i = 0; i < BATCH.count; i++) {
+        pushRecord(this.#chunk, entries, BATCH.locations[i * LOCATION_WORDS]!, NO_BYTES, 0, 0);
+      }
+    } else batchReader.read(BATCH, this.#chunk, leaf);
+    if (skipped >= SKIPPED_KEYS_MAX && versions.isOnlyState(snapshot)) {
+      order.removeFromLeaf(this.#position.leaf, (id) => entries.a(id) === 0);
+    }
+  }
+
+  /** Fills the chunk without reading index entries, if possible. Returns whether it has records. */
+  #followShortcuts(leaf: Leaf): boolean {
+    const { versions, snapshot, batchReader } = this.#deps;
+    if (leaf.shortcuts === undefined || this.#keysOnly || !versions.isCurrent(snapshot)) {
+      return false;
+    }
+    const position = this.#position;
+    const step = this.#reverse ? -1 : 1;
+    const first = this.#reverse ? position.at - 1 : position.at;
+    const slotCount = this.#reverse ? position.at : leaf.count - position.at;
+    let countMax = Math.min(slotCount, this.#batchRecords, this.#remaining);
+    if (this.#isPastEnd(leaf.ids[first + step * (countMax - 1)]!)) {
+      // Search for the first slot that is past the end.
+      for (let low = 0; low < countMax; ) {
+        const middle = (low + countMax) >>> 1;
+        if (this.#isPastEnd(leaf.ids[first + step * middle]!)) countMax = middle;
+        else low = middle + 1;
+      }
+    }
+    batchReader.readShortcuts?.(leaf, first, step, countMax, this.#chunk);
+    const { count } = this.#chunk;
+    if (count === 0) return false;
+    this.#lastId = leaf.ids[first + step * (count - 1)]!;
+    position.at += step * count;
+    this.#remaining -= count;
+    return true;
+  }
+
+  /** Fills the batch from the leaf, and returns the number of absent keys that it skipped. */
+  #selectRecords({ ids, count: idCount }: Leaf): number {
     const { versions, snapshot } = this.#deps;
-    let locations = buffer;
-    const neededLength = Math.min(this.#batchRecords, this.#remaining) * LOCATION_WORDS;
-    if (locations.length < neededLength)
-      this.#locations = locations = new Uint32Array(neededLength);
+    const { entries } = versions.index;
+    const { locations, slots } = BATCH;
+    const reverse = this.#reverse;
+    const countMax = Math.min(this.#batchRecords, this.#remaining);
+    const end = reverse ? 0 : idCount;
+    let { at } = this.#position;
+    if (reverse) entries.prefetch(ids, Math.max(0, at - countMax), at);
+    else entries.prefetch(ids, at, Math.min(idCount, at + countMax));
     let count = 0;
-    let bytes = 0;
-    while (this.#remaining > 0 && count < this.#batchRecords && bytes < CHUNK_BYTES) {
-      const id = this.#step();
-      if (id === 0) {
-        this.#remaining = 0;
+    let skipped = 0;
+    for (let bytes = 0; at !== end && count < countMax && bytes < CHUNK_BYTES; ) {
+      const slot = reverse ? --at : at++;
+      const id = ids[slot]!;
+      if (this.#isPastEnd(id)) {
+        this.#remaining = count;
         break;
       }
       this.#lastId = id;
       versions.read(id, snapshot);
-      if (versions.a === 0) continue;
-      const at = count++ * LOCATION_WORDS;
-      locations[at] = id;
-      locations[at + 1] = versions.a;
-      locations[at + 2] = versions.b;
-      locations[at + 3] = versions.c;
-      bytes += versions.index.entries.keyLength(id) + versions.c;
-      this.#remaining--;
+      if (versions.a === 0) {
+        skipped++;
+        continue;
+      }
+      slots[count] = slot;
+      const base = count++ * LOCATION_WORDS;
+      locations[base] = id;
+      locations[base + 1] = versions.a;
+      locations[base + 2] = versions.b;
+      locations[base + 3] = versions.c;
+      bytes += entries.keyLength(id) + (this.#keysOnly ? 0 : versions.c);
     }
-    this.#batchRecords = Math.min(CHUNK_RECORDS, this.#batchRecords * 2);
-    // Read the records before closing the snapshot, which keeps them from being reclaimed.
-    const chunk = count > 0 ? reader.read(locations, count) : undefined;
-    if (this.#remaining === 0) this.close();
-    return chunk;
+    this.#position.at = at;
+    this.#remaining -= count;
+    BATCH.count = count;
+    return skipped;
   }
 
   close(): void {
@@ -177,20 +261,11 @@ export class IndexCursor implements Cursor {
     assert(this.#deps.snapshot.open, "I1: a cursor's snapshot must be open while it is read");
   }
 
-  /** Returns the next id within the bounds, or 0. */
-  #step(): number {
-    const { order, versions } = this.#deps;
-    const entries = versions.index.entries;
-    assert(
-      order.changes === this.#changesSeen,
-      "I2: the ordered index must not change while a scan chunk is read",
-    );
-    const id = this.#reverse ? order.backward(this.#position) : order.forward(this.#position);
-    if (id === 0) return 0;
+  #isPastEnd(id: number): boolean {
     const bound = this.#reverse ? this.#lower : this.#upper;
-    if (bound === undefined) return id;
-    const comparison = entries.compareKey(id, bound);
-    if (this.#reverse) return comparison > 0 || (comparison === 0 && this.#lowerInclusive) ? id : 0;
-    return comparison < 0 || (comparison === 0 && this.#upperInclusive) ? id : 0;
+    if (bound === undefined) return false;
+    const order = this.#deps.versions.index.entries.compareKey(id, bound);
+    if (order === 0) return !(this.#reverse ? this.#lowerInclusive : this.#upperInclusive);
+    return this.#reverse ? order < 0 : order > 0;
   }
 }

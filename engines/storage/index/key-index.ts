@@ -266,6 +266,7 @@ export class KeyIndex {
       const page = entries.keyPage(id);
       const freshId = fresh.load(page, entries.keyStart(id), entries.keyLength(id));
       fresh.entries.set(freshId, a, entries.b(id), entries.c(id));
+      fresh.entries.setMark(freshId, entries.isMarked(id));
     }
     fresh.finishLoad();
     return fresh;

@@ -25,10 +25,10 @@ export class IndexSnapshot implements Snapshot {
   readonly version: number;
   /** The index that this snapshot belongs to. */
   readonly owner: VersionedIndex;
-  readonly #release: (snapshot: IndexSnapshot) => void;
+  readonly #release: () => void;
   open = true;
 
-  constructor(owner: VersionedIndex, version: number, release: (snapshot: IndexSnapshot) => void) {
+  constructor(owner: VersionedIndex, version: number, release: () => void) {
     this.owner = owner;
     this.version = version;
     this.#release = release;
@@ -37,7 +37,7 @@ export class IndexSnapshot implements Snapshot {
   close(): void {
     if (!this.open) return;
     this.open = false;
-    this.#release(this);
+    this.#release();
   }
 }
 
@@ -60,7 +60,7 @@ export class VersionedIndex {
   #version = 0;
   #undo = new Uint32Array(UNDO_WORDS * 64);
   #undoCount = 0;
-  readonly #snapshots = new Set<IndexSnapshot>();
+  #snapshotCount = 0;
   #history = new Uint32Array(0);
   #historyVersions = new Float64Array(0);
   #historyCount = 0;
@@ -74,12 +74,22 @@ export class VersionedIndex {
   c = 0;
 
   get hasSnapshots(): boolean {
-    return this.#snapshots.size > 0;
+    return this.#snapshotCount > 0;
   }
 
   /** Whether there are changes since the last commit, which can be rolled back. */
   get hasUndo(): boolean {
     return this.#undoCount > 0;
+  }
+
+  /** Whether nothing has changed since the snapshot was taken. */
+  isCurrent(snapshot: IndexSnapshot): boolean {
+    return snapshot.version === this.#version;
+  }
+
+  /** Whether a key that this snapshot does not see is absent for good, until it is written. */
+  isOnlyState(snapshot: IndexSnapshot): boolean {
+    return this.isCurrent(snapshot) && this.#snapshotCount === 1 && !this.hasUndo;
   }
 
   /** The memory of tables, entries and history in bytes. */
@@ -97,7 +107,7 @@ export class VersionedIndex {
     this.#undo[at + 2] = entries.b(id);
     this.#undo[at + 3] = entries.c(id);
     this.#version++;
-    if (this.#snapshots.size > 0) this.#recordHistory(id);
+    if (this.#snapshotCount > 0) this.#recordHistory(id);
     entries.set(id, a, b, c);
   }
 
@@ -123,9 +133,8 @@ export class VersionedIndex {
   }
 
   snapshot(): IndexSnapshot {
-    const snapshot = new IndexSnapshot(this, this.#version, this.#release);
-    this.#snapshots.add(snapshot);
-    return snapshot;
+    this.#snapshotCount++;
+    return new IndexSnapshot(this, this.#version, this.#release);
   }
 
   /** Reads the words of the id, now or as of a snapshot, into `a`, `b` and `c`. */
@@ -155,7 +164,7 @@ export class VersionedIndex {
   /** Drops absent keys. Allowed only without snapshots and uncommitted changes. */
   rebuild(): void {
     assert(
-      this.#snapshots.size === 0 && this.#undoCount === 0,
+      this.#snapshotCount === 0 && this.#undoCount === 0,
       "I2: cannot rebuild the index with open snapshots or uncommitted changes",
     );
     this.index = this.index.rebuild();
@@ -176,9 +185,8 @@ export class VersionedIndex {
     assert(this.#version > 0, "I1: the index version must be positive after a change");
   }
 
-  readonly #release = (snapshot: IndexSnapshot): void => {
-    this.#snapshots.delete(snapshot);
-    if (this.#snapshots.size > 0) return;
+  readonly #release = (): void => {
+    if (--this.#snapshotCount > 0) return;
     if (this.#historyCount > 0) {
       this.#historyCount = 0;
       this.#newestHistoryEntry = new IdTable();

@@ -35,7 +35,7 @@ import type {
 import { EngineError } from "../../errors.ts";
 import { OwnedEngine, writeEach } from "../../threads/owner.ts";
 import type { FolderLock } from "../filesystem.ts";
-import { type BatchReader, IndexCursor, type ReadRecord } from "../index/index-cursor.ts";
+import { type BatchReader, IndexCursor } from "../index/index-cursor.ts";
 import { PREFETCH_KEYS_MAX } from "../index/key-index.ts";
 import { OrderedIndex } from "../index/ordered-index.ts";
 import { IndexSnapshot, VersionedIndex } from "../index/versioned-index.ts";
@@ -120,13 +120,8 @@ export abstract class LoggedEngine implements Engine {
   protected abstract restoreValue(id: number, a: number, b: number, c: number): void;
   /** Implements step 3 of the read path. The caller owns the returned value. */
   protected abstract readValue(id: number, a: number, b: number, c: number): Uint8Array;
-  protected abstract readonly readRecord: ReadRecord;
-  /**
-   * Creates a reader for batches of scan records. Undefined if `readRecord` reads them one by one.
-   */
-  protected createBatchReader(): BatchReader | undefined {
-    return undefined;
-  }
+  /** Reads the values of scans. */
+  protected abstract readonly batchReader: BatchReader;
   /** Called when a delete record of the id was appended at `offset`. */
   protected indexDelete(_id: number, _offset: number): void {}
   protected abstract closeFiles(): Promise<void>;
@@ -207,13 +202,19 @@ export abstract class LoggedEngine implements Engine {
         order: this.getOrderedIndex(),
         snapshot: callerSnapshot ?? this.versions.snapshot(),
         ownsSnapshot: callerSnapshot === undefined,
-        readRecord: this.readRecord,
-        batchReader: options.keysOnly === true ? undefined : this.createBatchReader(),
-        assertOpen: () => this.assertOpen(),
+        batchReader: this.batchReader,
+        assertOpen: this.#assertOpen,
+        onRead: this.#countRead,
       },
       options,
     );
   }
+
+  readonly #assertOpen = (): void => this.assertOpen();
+
+  readonly #countRead = (bytes: number): void => {
+    this.userBytesRead += bytes;
+  };
 
   snapshot(): Snapshot {
     this.assertOpen();
@@ -351,7 +352,9 @@ export abstract class LoggedEngine implements Engine {
     const { index } = this.versions;
     const size = index.size;
     const id = index.insert(key);
-    if (this.#order !== undefined && index.size > size) this.#order.insert(id);
+    if (this.#order === undefined) return id;
+    if (index.size > size) this.#order.insert(id);
+    else if (index.entries.a(id) === 0) this.#order.restore(id, key);
     return id;
   }
 

@@ -3,7 +3,7 @@
 
 import { expect, test } from "vitest";
 import { HotReader } from "../../../engines/memory/hot-reader.ts";
-import { HotValues } from "../../../engines/memory/hot-values.ts";
+import { HotValues } from "../../../engines/storage/hot/hot-values.ts";
 import { Random } from "../../../workloads/random.ts";
 
 const BUDGET_BYTES = 64 * 1024;

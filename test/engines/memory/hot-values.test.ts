@@ -4,7 +4,7 @@
 // compared with LRU.
 
 import { describe, expect, it } from "vitest";
-import { HotValues } from "../../../engines/memory/hot-values.ts";
+import { HotValues } from "../../../engines/storage/hot/hot-values.ts";
 import { createXorshift } from "../support/stores.ts";
 import { PolicyModel } from "./policy-model.ts";
 

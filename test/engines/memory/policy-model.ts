@@ -2,7 +2,7 @@
 // applied to pages of values), using objects, arrays and linear searches. Both must hold the same
 // values after every call. To "clean" a page is to move its live records elsewhere and release it.
 
-import { HotPages } from "../../../engines/memory/hot-records.ts";
+import { HotPages } from "../../../engines/storage/hot/hot-records.ts";
 import { hashKey } from "../../../engines/storage/record.ts";
 
 interface ModelRecord {

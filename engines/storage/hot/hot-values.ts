@@ -23,9 +23,9 @@
 //  I2. The page memory exceeds the budget by at most one page, and only during an eviction.
 
 import assert from "node:assert";
-import { allocateForCaller } from "../storage/garbage.ts";
-import { PREFETCH_KEYS_MAX } from "../storage/index/key-index.ts";
-import { hashKey } from "../storage/record.ts";
+import { allocateForCaller } from "../garbage.ts";
+import { PREFETCH_KEYS_MAX } from "../index/key-index.ts";
+import { hashKey } from "../record.ts";
 import {
   computeHotRecordBytes,
   FREQUENCY_MAX,
@@ -59,7 +59,7 @@ export class HotValues {
   readonly #ghosts = new GhostTable();
   readonly #fetched = new Uint32Array(PREFETCH_KEYS_MAX);
   readonly #pool = new ValuePool();
-  readonly #budgetBytes: number;
+  #budgetBytes: number;
   /** The number of bytes that may be kept from the next evicted pages. */
   #creditBytes = 0;
   #evictions = 0;
@@ -70,6 +70,13 @@ export class HotValues {
     this.records = new HotRecords(budgetBytes);
     this.#table = new HotTable(this.records);
     this.#budgetBytes = budgetBytes - this.records.pages.pageBytes;
+  }
+
+  /** Changes the budget, which must hold at least 8 pages, and evicts what exceeds it. */
+  setBudget(budgetBytes: number): void {
+    const { pages } = this.records;
+    this.#budgetBytes = budgetBytes - pages.pageBytes;
+    while (pages.memoryBytes > this.#budgetBytes) if (!pages.dropSpare()) this.#evictPage();
   }
 
   /** Moves all values to shared memory that other threads can read (hot-reader.ts). */
@@ -113,8 +120,8 @@ export class HotValues {
    * Returns the record address for key `bytes[start .. start + length)`, or 0. Not counted as a
    * use.
    */
-  find(bytes: Uint8Array, start: number, length: number): number {
-    return this.#table.find(hashKey(bytes, start, length), bytes, start, length);
+  find(bytes: Uint8Array, start: number, length: number, hash = hashKey(bytes, start, length)) {
+    return this.#table.find(hash, bytes, start, length);
   }
 
   /** Returns an address with this hash, which very likely belongs to the key, or 0. */
@@ -122,25 +129,30 @@ export class HotValues {
     return this.#table.findCandidate(hash);
   }
 
-  /** Prefetches the slots and records of keys about to be written, like `KeyIndex.fetch`. */
-  fetch(hashes: Uint32Array, count: number): void {
+  /** Prefetches the slots and records of the keys with these hashes, like `KeyIndex.prefetch`. */
+  fetch(hashes: Uint32Array, hashCount: number): void {
     const addresses = this.#fetched;
-    for (let i = 0; i < count; i++) addresses[i] = this.#table.readHomeSlot(hashes[i]!);
-    for (let i = 0; i < count; i++) {
-      if (addresses[i] !== 0) addresses[i] = this.records.keyLength(addresses[i]!);
+    for (let start = 0; start < hashCount; start += addresses.length) {
+      const count = Math.min(addresses.length, hashCount - start);
+      for (let i = 0; i < count; i++) addresses[i] = this.#table.readHomeSlot(hashes[start + i]!);
+      this.records.prefetch(addresses, count);
     }
   }
 
   /** Returns a copy of the value at the address, owned by the caller. Counts as a use. */
   read(address: number): Uint8Array {
     const { records } = this;
-    const frequency = records.frequency(address);
-    if (frequency < FREQUENCY_MAX) records.setFrequency(address, frequency + 1);
+    this.countUse(address);
     return this.#pool.copy(
       records.pageWords(address),
       records.valueStart(address) >>> 2,
       records.valueLength(address),
     );
+  }
+
+  countUse(address: number): void {
+    const frequency = this.records.frequency(address);
+    if (frequency < FREQUENCY_MAX) this.records.setFrequency(address, frequency + 1);
   }
 
   /** Adds the value of a key that was written, or read from a file. */

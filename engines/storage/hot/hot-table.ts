@@ -15,7 +15,7 @@
 //      table or its records change.
 
 import assert from "node:assert";
-import { toShared } from "../storage/record.ts";
+import { toShared } from "../record.ts";
 import type { HotRecords } from "./hot-records.ts";
 
 const TABLE_SLOTS = 4096;

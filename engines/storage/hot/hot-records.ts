@@ -15,9 +15,12 @@
 //  I3. A page is in exactly one queue, unless it is being emptied or is free.
 //  I4. The `liveBytes` of a page is the total size of its live records; it is 0 for a free page.
 //  I5. Page 0 is never used, so that address 0 can mean "no record".
+//  I6. Each use of a page has a new serial number. An address and that number therefore identify
+//      one record, even after the page's memory has been reused.
 
 import assert from "node:assert";
-import { toShared } from "../storage/record.ts";
+import type { FlatChunk } from "../../scan.ts";
+import { copyBytes, toShared } from "../record.ts";
 
 const HEADER_BYTES = 12;
 const KEY_MASK = 0xffff;
@@ -41,6 +44,8 @@ export class HotRecords {
   readonly #mask: number;
   readonly #bytes: readonly Uint8Array[];
   readonly #words: readonly Uint32Array[];
+  /** Receives the results of prefetching, so that the compiler cannot eliminate the reads. */
+  touched = 0;
 
   constructor(budgetBytes: number) {
     this.pages = new HotPages(budgetBytes);
@@ -101,6 +106,17 @@ export class HotRecords {
     return true;
   }
 
+  /** Adds the record to a chunk whose used size is a multiple of 4, and keeps it so. */
+  pushTo(chunk: FlatChunk, address: number): void {
+    const keyLength = this.keyLength(address);
+    const valueLength = this.valueLength(address);
+    const valueAt = (keyLength + 3) & ~3;
+    const sizeBytes = valueAt + ((valueLength + 3) & ~3);
+    const at = chunk.reserve(sizeBytes);
+    copyBytes(this.pageBytes(address), this.keyStart(address), sizeBytes, chunk.buffer.bytes, at);
+    chunk.add(at, keyLength, at + valueAt, valueLength);
+  }
+
   markDead(address: number): void {
     const words = this.#words[address >>> this.#bits]!;
     const at = (address & this.#mask) * 2 + 1;
@@ -134,6 +150,26 @@ export class HotRecords {
     return (this.#lengths(address) & DEAD) !== 0;
   }
 
+  /** Whether the record that had this address in the page with this serial is still live (I6). */
+  isLive(address: number, serial: number): boolean {
+    return this.pages.hasSerial(address, serial) && !this.isDead(address);
+  }
+
+  /**
+   * Loads the headers of records into the CPU cache, in a tight loop that overlaps the cache
+   * misses. An address may be 0 or outdated.
+   */
+  prefetch(addresses: Uint32Array, count: number): void {
+    const pages = this.#words;
+    let touched = 0;
+    for (let i = 0; i < count; i++) {
+      const words = pages[addresses[i]! >>> this.#bits]!;
+      const at = (addresses[i]! & this.#mask) * 2 + 2;
+      if (at < words.length) touched ^= words[at]!;
+    }
+    this.touched = touched & 1;
+  }
+
   frequency(address: number): number {
     return (this.#lengths(address) >>> FREQUENCY_SHIFT) & FREQUENCY_MAX;
   }
@@ -152,10 +188,14 @@ export class HotRecords {
     return this.#words[address >>> this.#bits]![(address & this.#mask) * 2 + 2]!;
   }
 
+  /** The offset of the key in its page, a multiple of 4. */
+  keyStart(address: number): number {
+    return (address & this.#mask) * UNIT_BYTES + HEADER_BYTES;
+  }
+
   /** The offset of the value in its page, a multiple of 4. */
   valueStart(address: number): number {
-    const keyEnd = (address & this.#mask) * UNIT_BYTES + HEADER_BYTES + this.keyLength(address);
-    return (keyEnd + 3) & ~3;
+    return (this.keyStart(address) + this.keyLength(address) + 3) & ~3;
   }
 
   keyLength(address: number): number {
@@ -175,7 +215,7 @@ export class HotRecords {
   keyEquals(address: number, key: Uint8Array, start: number, length: number): boolean {
     if (this.keyLength(address) !== length) return false;
     const bytes = this.#bytes[address >>> this.#bits]!;
-    const at = (address & this.#mask) * UNIT_BYTES + HEADER_BYTES;
+    const at = this.keyStart(address);
     for (let i = 0; i < length; i++) if (bytes[at + i] !== key[start + i]) return false;
     return true;
   }
@@ -197,8 +237,15 @@ const SPARE_PAGES_MAX = 4;
 const NO_WORDS = new Uint32Array(0);
 const NO_BYTES = new Uint8Array(0);
 
+/** Chooses the page size so that the budget holds about 32 pages, within the page size limits. */
+export function chooseHotPageBytes(budgetBytes: number): number {
+  const preferredBytes = 2 ** Math.floor(Math.log2(budgetBytes / 32));
+  return Math.min(PAGE_BYTES_MAX, Math.max(PAGE_BYTES_MIN, preferredBytes));
+}
+
 export interface Page {
   readonly number: number;
+  readonly serial: number;
   readonly sizeBytes: number;
   queue: Queue;
   usedBytes: number;
@@ -243,12 +290,11 @@ export class HotPages {
   readonly #lists: readonly PageList[] = [createPageList(), createPageList()];
   #memoryBytes = 0;
   #liveBytes = 0;
+  #lastSerial = 0;
   #sendUpdate: ((update: HotPageUpdate) => void) | undefined;
 
-  /** Chooses the page size so that the budget holds about 32 pages, within the page size limits. */
   constructor(budgetBytes: number) {
-    const preferredBytes = 2 ** Math.floor(Math.log2(budgetBytes / 32));
-    this.pageBytes = Math.min(PAGE_BYTES_MAX, Math.max(PAGE_BYTES_MIN, preferredBytes));
+    this.pageBytes = chooseHotPageBytes(budgetBytes);
     this.unitBits = Math.log2(this.pageBytes / UNIT_BYTES);
     this.unitMask = this.pageBytes / UNIT_BYTES - 1;
   }
@@ -295,6 +341,10 @@ export class HotPages {
 
   getPage(address: number): Page {
     return this.#pages[address >>> this.unitBits]!;
+  }
+
+  hasSerial(address: number, serial: number): boolean {
+    return this.#pages[address >>> this.unitBits]?.serial === serial;
   }
 
   toAddress(page: Page, offset: number): number {
@@ -395,10 +445,11 @@ export class HotPages {
     this.#free(page.number);
   }
 
-  /** Frees the memory of a spare page, if there is one. */
-  dropSpare(): void {
+  /** Frees the memory of a spare page. Returns false if there is none. */
+  dropSpare(): boolean {
     const number = this.#spare.pop();
     if (number !== undefined) this.#free(number);
+    return number !== undefined;
   }
 
   #free(number: number): void {
@@ -433,6 +484,7 @@ export class HotPages {
     const none = undefined;
     const page = {
       number,
+      serial: ++this.#lastSerial,
       sizeBytes,
       queue,
       usedBytes: 0,
