@@ -1,8 +1,8 @@
 // The cache of the hash log has two parts, which share one budget. Writes and merges fill the tail
 // (hot-tail.ts), and reads fill a cache of single values (storage/hot/hot-values.ts).
 //
-// Either part may use the memory that the other leaves free. When both want more, each gets its
-// share of the bytes that were cached recently, as if they formed one queue.
+// Either part may use the memory that the other leaves free. When both want more, each gets a share
+// that follows its recent use: writes and hits for the tail, and admissions for the values.
 //
 // Invariants:
 //  I1. The two parts, with the hash tables of the values, take at most the budget.
@@ -24,11 +24,12 @@ import { TailCache } from "./hot-tail.ts";
  */
 const ADMISSION_READS = 128;
 const READS_PER_HIT = 4;
-/** In the shares of the budget, an admitted byte counts as this many written ones. */
+/** In the shares, a written byte counts as 1. Hits of the two parts have about the same effect. */
 const ADMITTED_BYTE_WEIGHT = 8;
+const TAIL_HIT_BYTE_WEIGHT = (ADMITTED_BYTE_WEIGHT * READS_PER_HIT) / ADMISSION_READS;
 /** No values are cached in fewer pages than this. */
 const PAGES_MIN = 8;
-/** The cache counts as full above this fraction of its limit, since evictions free whole pages. */
+/** Evictions free whole pages, so the values count as full at this fraction of the free memory. */
 const FULL_FRACTION = 0.9;
 /** One insertion can split a hash table, which takes this much more memory. */
 const TABLE_GROWTH_BYTES = 32 * 1024;
@@ -43,12 +44,14 @@ export class HashLogCache {
   readonly #pagesBytesMin: number;
   /** The fraction of the budget to which the values are entitled. */
   #valueShare = 0;
+  /** The size of the records that were read from the tail since the last admission. */
+  tailHitBytes = 0;
   /** The number of reads until the next value is admitted. */
   #readsLeft = 0;
 
   /** The log's own buffer, of `bufferBytes`, counts towards `cacheBytes`. */
   constructor(cacheBytes: number, bufferBytes: number) {
-    this.#budgetBytes = Math.max(0, cacheBytes - bufferBytes);
+    this.#budgetBytes = Math.max(0, Math.min(cacheBytes, Number.MAX_SAFE_INTEGER) - bufferBytes);
     this.#pagesBytesMin = PAGES_MIN * chooseHotPageBytes(this.#budgetBytes / 4);
     this.tail = new TailCache(this.#budgetBytes, bufferBytes);
   }
@@ -104,15 +107,16 @@ export class HashLogCache {
 
   /** Caches the newest value of key `id`, which must have been verified (I2). */
   addValue(entries: EntryArena, id: number, from: RecordBuffer, at: number, length: number): void {
-    const limitBytes = Math.max(
-      this.#valueShare * this.#budgetBytes,
-      this.#budgetBytes - this.tail.memoryBytes,
-    );
-    const hasSpace = this.#holdsValues(limitBytes);
-    const isFull = !hasSpace || this.valueBytes + length > FULL_FRACTION * limitBytes;
+    const freeBytes = this.#budgetBytes - this.tail.memoryBytes;
+    const isFull =
+      !this.#holdsValues(freeBytes) || this.valueBytes + length > FULL_FRACTION * freeBytes;
     this.#readsLeft = isFull ? ADMISSION_READS : 0;
-    this.#valueShare += (1 - this.#valueShare) * this.#toFraction(ADMITTED_BYTE_WEIGHT * length);
-    if (!hasSpace) return;
+    this.#valueShare *= 1 - this.#toFraction(TAIL_HIT_BYTE_WEIGHT * this.tailHitBytes);
+    this.tailHitBytes = 0;
+    const weight = isFull ? ADMITTED_BYTE_WEIGHT : 1;
+    this.#valueShare += (1 - this.#valueShare) * this.#toFraction(weight * length);
+    const limitBytes = Math.max(this.#valueShare * this.#budgetBytes, freeBytes);
+    if (!this.#holdsValues(limitBytes)) return;
     // The first budget sets the size of the pages, which must also suit a small share.
     this.values ??= new HotValues(this.#budgetBytes / 4);
     this.#limitValues(limitBytes);

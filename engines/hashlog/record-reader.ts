@@ -91,6 +91,7 @@ export class RecordReader {
     }
     if (tails.find(segment.id, offset, offset + length)) {
       this.cachedReads++;
+      cache.tailHitBytes += length;
       return this.#pool.copyValue(tails.buffer, tails.at, length, valueAt, valueLength);
     }
     this.fileReads++;

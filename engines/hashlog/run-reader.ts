@@ -21,15 +21,15 @@ import type { Segment, SegmentTable } from "./segments.ts";
 
 /** Two records with at most this many bytes in between are read together. */
 const GAP_BYTES_MAX = 2048;
-/** One system call for this many records costs no more than finding each in the cache of values. */
-const LONG_RUN_RECORDS = 8;
+/** Reading so many records of under this size at once is faster than finding each in the cache. */
+const DENSE_RUN = { records: 8, recordBytes: 512 };
 
 export class RunReader implements BatchReader {
   readonly #table: SegmentTable;
   readonly #writer: LogWriter;
   readonly #versions: VersionedIndex;
   readonly #cache: HashLogCache;
-  /** The hashes of the marked keys of a scan's batch, from its first short run on. */
+  /** The hashes of the marked keys of a scan's batch, from the first that needs one on. */
   readonly #hashes = new Uint32Array(LEAF_MAX);
   /** The bytes of the segment that hold the run which `#findRun` found last. */
   #start = 0;
@@ -49,16 +49,18 @@ export class RunReader implements BatchReader {
     this.#cache = cache;
   }
 
-  /** Reads the records of a scan. Short runs use and fill the cache of values. */
+  /** Reads the records of a scan. All but dense runs use and fill the cache of values. */
   read({ locations, count }: RecordBatch, chunk: FlatChunk): void {
     let isPrefetched = false;
     for (let from = 0; from < count; ) {
       const to = this.#findRun(locations, from, count);
-      const isShort = to - from < LONG_RUN_RECORDS;
-      if (isShort && !isPrefetched) this.#prefetch(locations, from, count);
-      isPrefetched ||= isShort;
-      while (isShort && from < to && this.#pushCached(locations, from, chunk)) from++;
-      if (from < to) this.#readRun(locations, from, to, chunk, isShort);
+      const usesCache =
+        to - from < DENSE_RUN.records ||
+        this.#end - this.#start >= (to - from) * DENSE_RUN.recordBytes;
+      if (usesCache && !isPrefetched) this.#prefetch(locations, from, count);
+      isPrefetched ||= usesCache;
+      while (usesCache && from < to && this.#pushCached(locations, from, chunk)) from++;
+      if (from < to) this.#readRun(locations, from, to, chunk, usesCache);
       from = to;
     }
   }
@@ -165,6 +167,7 @@ export class RunReader implements BatchReader {
     if (writtenEnd === start) return start;
     const parts = this.#cache.tail;
     if (parts.find(segment.id, start, writtenEnd)) {
+      this.#cache.tailHitBytes += writtenEnd - start;
       copyBytes(parts.buffer.bytes, parts.at, writtenEnd - start, to, at);
       return start;
     }

@@ -325,6 +325,12 @@ export class HotPages {
     return this.#memoryBytes;
   }
 
+  /** Whether addresses suffice for more pages. Small dedicated pages use them up at 4 GiB. */
+  get hasFreeNumbers(): boolean {
+    const usedCount = this.#pages.length - this.#freeNumbers.length;
+    return usedCount + SPARE_PAGES_MAX < 2 ** (32 - this.unitBits);
+  }
+
   /** The total size of the live records. */
   get liveBytes(): number {
     return this.#liveBytes;

@@ -198,7 +198,10 @@ export class HotValues {
     const { pages } = this.records;
     if (pages.fitsInOpenPage(queue, recordBytes)) return;
     for (let i = 0; i < CLEANED_PAGES_MAX && this.#needsCleaning(); i++) this.#clean();
-    while (pages.memoryBytes + pages.computeAllocationBytes(recordBytes) > this.#budgetBytes) {
+    while (
+      pages.memoryBytes + pages.computeAllocationBytes(recordBytes) > this.#budgetBytes ||
+      !pages.hasFreeNumbers
+    ) {
       this.#evictPage();
       assert(
         pages.memoryBytes <= this.#budgetBytes + pages.pageBytes,

@@ -6,6 +6,7 @@
 //      meanwhile.
 //  I2. If the ordered index has changed since the last step, the cursor seeks again from the last
 //      key.
+//  I3. No chunk is returned after an error, because the records of that batch would be missing.
 
 import assert from "node:assert";
 import type { Cursor, ScanChunk, ScanOptions } from "../../engine.ts";
@@ -108,6 +109,7 @@ export class IndexCursor implements Cursor {
   #position: OrderedPosition;
   #lastId = 0;
   #changesSeen: number;
+  #failure: unknown;
   #done = false;
 
   constructor(deps: IndexCursorDeps, options: ScanOptions) {
@@ -131,7 +133,7 @@ export class IndexCursor implements Cursor {
     if (!this.#done) {
       this.#deps.assertOpen();
       chunk.clear();
-      while (chunk.count === 0 && this.#remaining > 0) this.#readBatch();
+      this.#fillChunk();
       this.#batchRecords = Math.min(LEAF_MAX, this.#batchRecords * 2);
       // This comes after the read, since the snapshot keeps the records from being reclaimed.
       if (this.#remaining === 0) this.close();
@@ -143,6 +145,16 @@ export class IndexCursor implements Cursor {
     }
     chunk.release();
     return undefined;
+  }
+
+  #fillChunk(): void {
+    if (this.#failure !== undefined) throw this.#failure;
+    try {
+      while (this.#chunk.count === 0 && this.#remaining > 0) this.#readBatch();
+    } catch (error) {
+      this.#failure = error;
+      throw error;
+    }
   }
 
   #readBatch(): void {

@@ -69,12 +69,36 @@ describe("the cache of the hash log", () => {
       expect(engine.stats().memoryBytes!.values).toBe(0);
     }));
 
+  it("keeps recently written values that are being read, despite scans and other gets", () =>
+    withReopenedStore(2 * MIB, async (engine) => {
+      await load(engine);
+      for (let round = 0; round < 5; round++) {
+        await readContents(engine);
+        for (let from = 0; from < 5000; from += 1000) {
+          countMisses(engine, from, from + 1000);
+          expect(countMisses(engine, KEY_COUNT - 2000, KEY_COUNT)).toBe(0);
+        }
+      }
+    }));
+
+  it("works without a limit", () =>
+    withReopenedStore(Number.POSITIVE_INFINITY, (engine) => {
+      countMisses(engine, 0, 500);
+      expect(countMisses(engine, 0, 500)).toBe(0);
+    }));
+
   it("never holds a damaged value", () =>
     withReopenedStore(16 * MIB, async (engine, dir) => {
       const file = path.join(dir, "000001.log");
       const content = fs.readFileSync(file);
       content[content.indexOf("value 5;")] = 0;
       fs.writeFileSync(file, content);
+      const cursor = engine.scan();
+      const drain = () => {
+        while (cursor.next());
+      };
+      expect(drain).toThrow(/failed verification/);
+      expect(drain, "a cursor must not continue after the lost batch").toThrow();
       for (let attempt = 0; attempt < 2; attempt++) {
         await expect(readContents(engine)).rejects.toMatchObject({ code: "ENGINE_CORRUPTION" });
         expect(() => engine.get(makeKey(5))).toThrow(/failed verification/);

@@ -3,7 +3,8 @@
 // compared with a simple model of the policy (policy-model.ts), and a trace that contains a scan,
 // compared with LRU.
 
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
+import { HotPages } from "../../../engines/storage/hot/hot-records.ts";
 import { HotValues } from "../../../engines/storage/hot/hot-values.ts";
 import { createXorshift } from "../support/stores.ts";
 import { PolicyModel } from "./policy-model.ts";
@@ -176,4 +177,17 @@ describe("a scan made of individual gets", () => {
     expect(before - after).toBeLessThan(0.06);
     expect(lruBefore - lruAfter).toBeGreaterThan(2 * (before - after));
   });
+});
+
+it("evicts when the page numbers run out before the budget does", () => {
+  const pagesMax = 20;
+  const value = new Uint8Array(20_000);
+  const spy = vi.spyOn(HotPages.prototype, "hasFreeNumbers", "get");
+  spy.mockImplementation(function (this: HotPages) {
+    return this.words.filter((words) => words.length > 0).length < pagesMax;
+  });
+  const hot = new HotValues(2 ** 30);
+  for (let i = 0; i < 100; i++) hot.put(Uint8Array.of(i), 0, 1, value);
+  spy.mockRestore();
+  expect(hot.count).toBe(pagesMax);
 });
