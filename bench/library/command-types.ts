@@ -219,6 +219,11 @@ export interface QuorumSpec {
   readonly operations?: OneOrMore<string | number> | undefined;
   /** --cold: measure without warm-up, and with the store's files evicted from the page cache */
   readonly cold?: boolean | undefined;
+  /**
+   * --time <time>: duration of the measured phase, such as 30s (default: none; --operations ends a
+   * run)
+   */
+  readonly time?: OneOrMore<string | number> | undefined;
   /** --value <bytes>: size of a value, such as 1KiB (default: 100) */
   readonly value?: OneOrMore<string | number> | undefined;
   /**

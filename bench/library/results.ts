@@ -14,9 +14,9 @@ export function readResult(path: string): Promise<Result> {
     if (typeof path !== "string") throw createUsageError("readResult requires a path");
     const { parseAnyResult } = await import("../../reports/model/published.ts");
     const { resolveResultFile } = await import("../system/folders.ts");
-    const { readInput } = await import("../system/input/input-file.ts");
+    const { readResultInput } = await import("../system/input/input-file.ts");
     const file = resolveResultFile(path);
-    return parseAnyResult(readInput(file), file);
+    return parseAnyResult(readResultInput(file), file);
   });
 }
 

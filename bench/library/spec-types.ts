@@ -241,6 +241,11 @@ interface WorkloadSettings {
    */
   readonly warmup?: OneOrMore<number | string> | undefined;
   /**
+   * Duration of the warm-up, such as 5s, instead of a number of operations. It is the same for
+   * fast and slow engines.
+   */
+  readonly warmupTime?: OneOrMore<string> | undefined;
+  /**
    * Measure without warm-up, and with the store's files evicted from the page cache. The store is
    * reopened first. Requires Linux.
    */

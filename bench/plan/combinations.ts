@@ -419,16 +419,21 @@ function buildWorkload(combination: Combination): RunWorkload {
     ...omitDefaultAccess(name, more),
     ...(!isDefault && { compressionRatio }),
   });
-  const { trace: __, ...conditions } = applicable;
+  const { warmupTime, ...settings } = applicable;
+  const { trace: __, ...conditions } = settings;
+  const isTimed = warmupTime !== undefined && !isCold(combination);
   return {
     name,
     records,
     operations,
-    warmupOperations: isCold(combination) ? 0 : (warmup ?? defaults.warmup),
+    warmupOperations: isCold(combination)
+      ? 0
+      : (warmup ?? Math.max(defaults.warmup, isTimed ? 1 : 0)),
+    ...(isTimed && { warmupSeconds: warmupTime / 1000 }),
     ...(time === undefined ? {} : { seconds: time / 1000 }),
     valueBytes: value,
     properties: Object.fromEntries(Object.entries(properties).map(([key, v]) => [key, String(v)])),
-    ...applicable,
+    ...settings,
     ...toConditionsField(conditions),
   };
 }

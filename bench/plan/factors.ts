@@ -75,7 +75,7 @@ function collectFactors(run: RunSettings, combination: Combination): Factors {
   }
   const { cluster, offer } = run;
   const { name, warmupOperations, properties, conditions: __, draw: ___, ...sizes } = run.workload;
-  const { warmup, ...requested } = combination.workload;
+  const { warmup, warmupTime: ____, ...requested } = combination.workload;
   const { highest, rate, arrivals: _, thinkTime, speed, ...rest } = combination.load;
   const { writeRate, recordLatency, ...others } = rest;
   return {

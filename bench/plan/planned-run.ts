@@ -32,7 +32,10 @@ export interface RunWorkload extends RunAccess {
   readonly warmupOperations: number;
   /** Time limit for the measured phase; the default is none. */
   readonly seconds?: number;
-  /** The limit of a timed warm-up, which the row excludes. It also ends after `operations`. */
+  /**
+   * The limit of a timed warm-up, which the row excludes. It also ends after `operations`. Unless
+   * the store is aged, it replaces the `warmupOperations`, and applies only if there are any.
+   */
   readonly warmupSeconds?: number;
   readonly valueBytes: number;
   /** Compressed size / original size of values, 0 to 1; absent for the workload's default. */

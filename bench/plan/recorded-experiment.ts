@@ -48,7 +48,8 @@ const DERIVED_DEFAULTS: Readonly<Record<string, (run: PlannedRun) => unknown>> =
     return dbBench ? undefined : operations || undefined;
   },
   "workload.warmup": ({ workload, cold }) => {
-    return cold || workload.dbBench ? undefined : workload.warmupOperations;
+    const isCounted = !cold && !workload.dbBench && workload.warmupSeconds === undefined;
+    return isCounted ? workload.warmupOperations : undefined;
   },
 };
 

@@ -7,7 +7,7 @@ import { hashJsonValue } from "../../reports/model/digest.ts";
 import { parseJson, ReportError } from "../../reports/model/document.ts";
 import { isPublished, type Published, parsePublished } from "../../reports/model/published.ts";
 import { parseResult, type Result } from "../../reports/model/result.ts";
-import { readInput } from "../system/input/input-file.ts";
+import { readResultInput } from "../system/input/input-file.ts";
 import { listCodePaths, omitCode } from "./code.ts";
 import { findPublishedFileProblems, type Site } from "./site.ts";
 import { findRepeatBlocker, findResultContradictions, findResultGaps } from "./validate-result.ts";
@@ -21,7 +21,7 @@ export interface Contribution extends Partial<Published> {
 
 /** Throws ReportError for a file that is damaged, or has an unknown version. */
 export function readContribution(file: string): Contribution {
-  const text = readInput(file);
+  const text = readResultInput(file);
   if (isPublished(parseJson(text, file))) return { file, text, ...parsePublished(text, file) };
   return { file, text, result: parseResult(text, file) };
 }

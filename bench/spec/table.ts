@@ -31,6 +31,7 @@ import {
 } from "./kinds.ts";
 import { describeSettings, type Setting, setting } from "./setting.ts";
 import { STORE_TARGETS, TARGETS } from "./targets.ts";
+import { findWarmupConflict } from "./warmup.ts";
 
 const NODES_MAX = 64;
 /** The maximum number of load generators in a run. */
@@ -233,6 +234,13 @@ const workload = settings({
     text: "Warm-up operations to run before measuring.",
     default: "5 % of the operations, at most 20,000",
   }),
+  warmupTime: setting(oneOrMore(duration({ min: 1, max: 86_400_000 })).exactOptional(), {
+    flag: "--warmup-time <time>",
+    text:
+      "Duration of the warm-up, such as 5s, instead of a number of operations. It is the same " +
+      "for fast and slow engines.",
+    targets: ["engine"],
+  }),
   cold: setting(oneOrMore(onOrOff()).exactOptional(), {
     flag: "--cold",
     text:
@@ -274,9 +282,9 @@ const workload = settings({
       "all proportions; they must sum to 1.",
   }),
 })
-  .refine(({ cold, warmup }) => warmup === undefined || !cold?.every(Boolean), {
-    message: "a cold store is measured without warm-up; remove either warmup or cold",
-    path: ["warmup"],
+  .superRefine((settings, context) => {
+    const conflict = findWarmupConflict(settings);
+    if (conflict !== undefined) context.addIssue({ code: "custom", ...conflict });
   })
   .refine(({ name, trace }) => trace === undefined || name.includes(TRACE.name), {
     message:

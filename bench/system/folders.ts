@@ -24,6 +24,12 @@ export function resolveResultFile(given: string): string {
   throw new UsageError(`cannot find result.json in ${given}${suggestJoining(given)}`);
 }
 
+/** A compressed result is usually one of several in its folder, so its report goes elsewhere. */
+export function chooseReportFolder(resultFile: string): string {
+  const name = /^(.+?)(?:\.json)?\.gz$/.exec(path.basename(resultFile))?.[1];
+  return name === undefined ? path.dirname(resultFile) : path.join(DEFAULT_FOLDER, name);
+}
+
 /** Other tools write one file for each process, and ringbench reads them from a single file. */
 function suggestJoining(dir: string): string {
   const extension = ["json", "txt"].find((each) => fs.globSync(`*.${each}`, { cwd: dir }).length);

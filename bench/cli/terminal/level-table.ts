@@ -88,11 +88,7 @@ export function formatLevelGrids(
   checked: CheckedSettings = new Map(),
 ): TextLine[] {
   if (grids.length === 0) return [];
-  const columns = selectColumns(grids);
-  const formatted = formatTables(
-    grids.map((grid) => buildTable(grid, columns, checked)),
-    width,
-  );
+  const formatted = formatTables(buildLevelTables(grids, checked), width);
   const tables = grids.flatMap((grid, i) => [
     withStyle("bold", toSingleLine(labelWorkload(grid.benchmark))),
     ...wrapParts(listSharedConditions(grid), width),
@@ -108,6 +104,15 @@ export function formatLevelGrids(
   ];
   const lines = legend.flatMap((text) => wrapText(text, width, "  "));
   return [...tables, ...lines.map((line) => withStyle("dim", line)), ""];
+}
+
+/** Returns a table for each grid, all with the same columns. */
+export function buildLevelTables(
+  grids: readonly LevelGrid[],
+  checked: CheckedSettings = new Map(),
+): Table[] {
+  const columns = selectColumns(grids);
+  return grids.map((grid) => buildTable(grid, columns, checked));
 }
 
 export function formatLevelAnswer({ sentences, notes }: LevelAnswer, width: number): TextLine[] {

@@ -31,7 +31,8 @@ export function describeConfig(
   const sample = first && makeWorkload(toSharedWorkload(first), undefined, traces.open);
   // A trace defines its own records, regardless of the flags.
   const traceSizes = { records: sample?.recordCount, valueBytes: sample?.recordBytesMax };
-  const { warmup } = part.workload[0]!;
+  const { warmup, warmupTime } = part.workload[0]!;
+  const warmups = warmupTime?.map((ms) => `${ms} ms`) ?? warmup;
   const defaultWarmup = getReplaySpeed(first?.offer) === undefined ? DEFAULT_WARMUP : "0";
   // An engine's `own` field holds its engine-specific settings.
   const engineSettings = part.engine.flatMap(({ name, own, as = name }) => {
@@ -49,7 +50,7 @@ export function describeConfig(
     ...(first?.workload.trace !== undefined && benchmarks.length === 1 && traceSizes),
     warmupOperations: first?.cold
       ? "none: the store is cold"
-      : `${warmup?.join(", ") ?? defaultWarmup}: ${suite.warmupScope}`,
+      : `${warmups?.join(", ") ?? defaultWarmup}: ${suite.warmupScope}`,
     engineSettings: Object.fromEntries(engineSettings),
     ...(clusters.size > 0 && { cluster: Object.fromEntries(clusters) }),
     // A workload file may write any values.
@@ -69,7 +70,7 @@ function describeTimedBenchmarks(benchmarks: readonly string[], records: readonl
 /** Fields to omit, because the rows have them or the configuration uses another name for them. */
 const OMITTED_FIELDS: ReadonlySet<string> = new Set([
   ...["target", "engine", "engineSettings", "cluster", "store", "cores", "rival", "faults"],
-  ...["name", "warmupOperations", "conditions"],
+  ...["name", "warmupOperations", "warmupSeconds", "conditions"],
 ]);
 
 function describeSettings({ workload, offer, ...settings }: RunSettings): Record<string, unknown> {

@@ -7,7 +7,7 @@ import { parseAnyResult } from "../../../reports/model/published.ts";
 import type { Result } from "../../../reports/model/result.ts";
 import { listUserCode } from "../../plan/user-code.ts";
 import type { Experiment } from "../../spec/experiment-file.ts";
-import { readInput } from "../../system/input/input-file.ts";
+import { readResultInput } from "../../system/input/input-file.ts";
 import { isWorkloadFile } from "../../system/input/workload-file.ts";
 import { UsageError } from "../../system/usage.ts";
 import { redactPasswords } from "../../system/without-passwords.ts";
@@ -24,10 +24,9 @@ export interface EarlierResult extends Result {
  */
 export function readEarlierResult(given: string): EarlierResult | undefined {
   const isFolder = fs.statSync(given, { throwIfNoEntry: false })?.isDirectory();
-  const file =
-    !isFolder && path.extname(given) === ".json" ? given : path.join(given, "result.json");
+  const file = !isFolder && /\.json(\.gz)?$/.test(given) ? given : path.join(given, "result.json");
   if (!fs.statSync(file, { throwIfNoEntry: false })?.isFile()) return undefined;
-  const text = readInput(file);
+  const text = readResultInput(file);
   // Code in an experiment file runs without --allow-code, so an experiment must not be able to pose
   // as a result through its file name.
   const isNamedResult = path.basename(file).toLowerCase() === "result.json";

@@ -178,6 +178,7 @@ function recordSpec(spec: Spec, questions: readonly Question[], { out }: Session
       // Only simulated runs have a latency model.
       ...(target !== "sim" && { latency: undefined }),
       ...(target === "store" && { engine: undefined, n: undefined, conflicts: undefined }),
+      ...(spec.time && { operations: undefined }),
       ...(spec.rate && { clients: undefined, operations: undefined, records: undefined }),
     },
     // The journal of a release without costs resumes only with the spec that it has recorded.

@@ -82,7 +82,8 @@ export const QUORUM_FIELDS = new SpecFields(
     "consistency.repair": { defaultDescription: "off, which the prediction assumes" },
     workload: LIST,
     "workload.warmup": false,
-    "workload.time": false,
+    "workload.warmupTime": false,
+    "workload.time": { defaultDescription: "none; --operations ends a run" },
     "workload.trace": false,
     "workload.records": { default: "1000" },
     "workload.operations": declareRateDefault(DEFAULT_OPERATIONS),
@@ -113,6 +114,7 @@ export interface QuorumValues {
   readonly slow?: string;
   readonly hedge?: string;
   readonly rate?: string;
+  readonly time?: string;
   readonly conflicts: string;
   readonly repeat?: string;
   readonly repair?: string;
@@ -166,9 +168,17 @@ export function completeSpec(given: Spec): QuorumValues {
     );
   }
   checkClusterFlags(values);
+  if (spec.time !== undefined) checkTime(spec, target);
   if (spec.arrivals !== undefined && spec.rate === undefined)
     throw new UsageError("--arrivals spaces the operations of a fixed rate; add --rate");
   return values;
+}
+
+function checkTime(spec: Spec, target: string): void {
+  if (target !== "process" && target !== "processes")
+    throw new UsageError("--time requires --target process or processes; or use --operations");
+  const other = (spec.operations && "--operations") || (spec.rate && "--rate");
+  if (other) throw new UsageError(`--time cannot be combined with ${other}; remove one of them`);
 }
 
 function resolveLevelAlias({ consistency, ...spec }: Spec): Spec {

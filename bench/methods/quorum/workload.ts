@@ -71,7 +71,12 @@ async function planWithDefaults(
     // If clients took turns, their number would decide how soon each reads its own write.
     ...(run.offer.kind === "open" &&
       name === WRITE_READ.name && { offer: { ...run.offer, schedule: "pool" as const } }),
-    workload: { ...run.workload, records, warmupOperations: 0 },
+    workload: {
+      ...run.workload,
+      records,
+      warmupOperations: 0,
+      ...(values.time && { operations: 0 }),
+    },
   });
   await loadWorkloadFiles([name]);
   const sample = makeWorkload(toSharedWorkload({ ...baseRun, seed }), undefined, traces.open);

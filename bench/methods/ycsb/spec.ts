@@ -53,6 +53,7 @@ const SHARED_SETTINGS: AcceptedSettings = {
   "workload.trace": false,
   "workload.operations": false,
   "workload.time": false,
+  "workload.warmupTime": false,
   "workload.properties": false,
   ...WITHOUT_ACCESS_SETTINGS,
 };

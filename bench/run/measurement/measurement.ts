@@ -11,7 +11,7 @@ export type PhaseSettings = Partial<
     RunOptions,
     | ("maxSeconds" | "heartbeatNs" | "onHeartbeat" | "onStart")
     | ("runClients" | "notFoundFails" | "toleratesPauses")
-    | ("operations" | "take" | "onProgress")
+    | ("operations" | "warmupOperations" | "take" | "onProgress")
   >
 >;
 

@@ -1,4 +1,5 @@
-// Measures a run in one phase, which includes its warm-up, and charges it for all postponed work.
+// Measures a run in one phase, and charges it for all postponed work. The phase includes the
+// warm-up, unless that is limited by time.
 
 import type { Row } from "../../../reports/model/result.ts";
 import { OperationKind, type Workload } from "../../../workloads/workload.ts";
@@ -7,16 +8,17 @@ import type { MeasuredOutcome } from "../../measure/shared-workload.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
 import type { RunSlices } from "../run-observer.ts";
 import { computeOpsPerSec, UnpausedCheck } from "../slices/unpaused-check.ts";
-import type { Measure, Measurement } from "./measurement.ts";
+import type { Measure, Measurement, PhaseSettings } from "./measurement.ts";
 import { splitOperations } from "./phase-settings.ts";
 
 export class PlainRun implements Measurement {
-  readonly fields: Pick<Row, "slices"> = {};
+  readonly fields: Pick<Row, "timedWarmup" | "slices"> = {};
   readonly skipsSettlingBefore: boolean;
   readonly skipsSettlingAfter: boolean;
   readonly #run: PlannedRun;
   readonly #workload: Workload;
   readonly #slices: RunSlices | undefined;
+  #settings: PhaseSettings = {};
 
   /** @param next the following run, which may need to start with compactions in progress */
   constructor(
@@ -32,9 +34,20 @@ export class PlainRun implements Measurement {
     this.#slices = slices;
   }
 
-  async warmUp(): Promise<void> {}
+  async warmUp(measure: Measure): Promise<void> {
+    const { workload, clients } = this.#run;
+    if (workload.warmupSeconds === undefined || workload.warmupOperations === 0) return;
+    // The measured phase keeps these clients, so that it does not repeat their operations.
+    const runClients = Array.from({ length: clients }, (_, i) =>
+      this.#workload.runClient(i, clients),
+    );
+    this.#settings = { runClients, warmupOperations: 0 };
+    const outcome = await measure({ ...this.#settings, maxSeconds: workload.warmupSeconds });
+    this.fields.timedWarmup = { ms: outcome.elapsedNs / 1e6 };
+  }
 
-  async measure(measure: Measure): Promise<MeasuredOutcome> {
+  async measure(measurePhase: Measure): Promise<MeasuredOutcome> {
+    const measure: Measure = (own) => measurePhase({ ...this.#settings, ...own });
     const slices = this.#slices;
     if (slices === undefined || slices.isAlone) return measure({});
     const { workload, allowsShortSlices = false } = this.#run;

@@ -98,10 +98,12 @@ export function estimatePhases(
   // The warm-up has a time limit of its own.
   const isTimed = target !== "sim" && measured === seconds;
   const warmup = isTimed ? warmupOperations / Math.min(clientOpsPerSec, offered) : 0;
+  const timedWarmup = warmupOperations > 0 ? workload.warmupSeconds : undefined;
   // An engine is loaded in batches, whose speed a probe of single operations does not show.
   const loadedPerSec = target === "engine" ? assumedOpsPerSec : clientOpsPerSec;
   const loaded = finds === "empty" ? 0 : records / loadedPerSec;
-  const measureMs = 1000 * (measured + Math.min(seconds, warmup)) + estimateAgeingMs(workload);
+  const measureMs =
+    1000 * (measured + (timedWarmup ?? Math.min(seconds, warmup))) + estimateAgeingMs(workload);
   // Nodes are warmed up while the records are loaded.
   const nodesMs = target === "processes" ? estimateNodeWarmupMs(workload, clientOpsPerSec) : 0;
   return { loadMs: isLoaded ? 0 : startMs + Math.max(nodesMs, 1000 * loaded), measureMs };

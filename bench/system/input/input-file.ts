@@ -1,9 +1,10 @@
 // Reads user-supplied text files in the common encodings.
 
-import { isUtf8 } from "node:buffer";
+import { constants, isUtf8 } from "node:buffer";
 import fs from "node:fs";
 import path from "node:path";
 import { TextDecoder } from "node:util";
+import { gunzipSync } from "node:zlib";
 import { quoteShellArg } from "../../../reports/format.ts";
 import { LineSplitter } from "../../../workloads/lines.ts";
 import { UsageError } from "../usage.ts";
@@ -29,6 +30,26 @@ export function readInput(file: string, fallbackEncoding?: "latin1"): string {
     return decodeText(fs.readFileSync(file), fallbackEncoding);
   } catch (error) {
     throw createReadError(file, error);
+  }
+}
+
+/** Like `readInput`, for a stored result, which may be compressed with gzip. */
+export function readResultInput(file: string): string {
+  try {
+    const bytes = fs.readFileSync(file);
+    return decodeText(bytes[0] === 0x1f && bytes[1] === 0x8b ? decompressGzip(bytes) : bytes);
+  } catch (error) {
+    throw createReadError(file, error);
+  }
+}
+
+function decompressGzip(bytes: Buffer): Buffer {
+  try {
+    // More could not become a string, so a small file cannot use up the memory.
+    return gunzipSync(bytes, { maxOutputLength: constants.MAX_STRING_LENGTH });
+  } catch (error) {
+    const message = `cannot be decompressed (${(error as Error).message}); copy it again`;
+    throw new NotTextError(message, false);
   }
 }
 

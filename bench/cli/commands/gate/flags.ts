@@ -39,7 +39,7 @@ import {
 import { toFailure } from "../../../run/failure.ts";
 import { parseNumber } from "../../../spec/numbers.ts";
 import { resolveResultFile } from "../../../system/folders.ts";
-import { readInput } from "../../../system/input/input-file.ts";
+import { readResultInput } from "../../../system/input/input-file.ts";
 import { Exit, parseChoice, parseList, UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
 import { mergeRepeatedFlags } from "../../flags/repeated-flags.ts";
@@ -128,7 +128,7 @@ export function readRunSet(given: string, format?: Format): RunSet {
   if (!fs.existsSync(given))
     throw new UsageError(`${given} does not exist: ${CREATE_RESULT_ADVICE}`);
   const file = resolveResultFile(given);
-  const text = readInput(file);
+  const text = readResultInput(file);
   if (text.trim() === "")
     throw new UsageError(`${path.relative("", file)} is empty: ${CREATE_RESULT_ADVICE}`);
   // Some programs write NaN, which is not valid JSON; it is read as a missing value.

@@ -17,8 +17,8 @@ import type { ReportDocument } from "../../../../reports/model/commands/written-
 import type { Result } from "../../../../reports/model/result.ts";
 import { FAULTS_FILE, saveFaults } from "../../../methods/engines/fault-report.ts";
 import { WorkThread } from "../../../run/worker/work-thread.ts";
-import { checkFolder, resolveResultFile } from "../../../system/folders.ts";
-import { readInput } from "../../../system/input/input-file.ts";
+import { checkFolder, chooseReportFolder, resolveResultFile } from "../../../system/folders.ts";
+import { readInput, readResultInput } from "../../../system/input/input-file.ts";
 import { FILE_KINDS } from "../../../system/output/file-kinds.ts";
 import { isSameFile } from "../../../system/output/outputs.ts";
 import { listDerivedEntries, PAGE_ENTRY } from "../../../system/output/report-entries.ts";
@@ -53,8 +53,15 @@ interface ReportFlags {
 
 export function createReportCommand(context: CliContext, done: (exit: Exit) => void): Command {
   return new Command("report")
-    .argument("[dir...]", "result folders, their JSON files, or the output of other tools")
-    .option("--out <dir>", "folder for the report (default for a single result: its folder)")
+    .argument(
+      "[dir...]",
+      "result folders, their JSON files (also as .gz), or the output of other tools",
+    )
+    .option(
+      "--out <dir>",
+      "folder for the report (default for a single result: its folder, or " +
+        "results/NAME for NAME.json.gz)",
+    )
     .option(
       "--format <name>",
       `format of other tools' output: ${FORMATS.join(", ")} (default: by content)`,
@@ -96,7 +103,7 @@ async function reportInputs(
   const format =
     flags.format === undefined ? undefined : parseChoice("format", flags.format, FORMATS);
   const files = dirs.map(resolveDocumentFile);
-  const inputs = files.map((file, i) => ({ given: dirs[i]!, file, text: readInput(file) }));
+  const inputs = files.map((file, i) => ({ given: dirs[i]!, file, text: readResultInput(file) }));
   // A folder always holds a result of ringbench.
   const found = inputs.map(({ given, file, text }) =>
     given === file ? summarizeIfExternal(text, file, format) : undefined,
@@ -139,7 +146,7 @@ async function reportResults(
     : withClaims(parsed, claims));
   const texts =
     claims === undefined ? sourceTexts : documents.map((item) => `${JSON.stringify(item)}\n`);
-  const out = flags.out ?? path.dirname(files[0]!);
+  const out = flags.out ?? chooseReportFolder(files[0]!);
   const isFaults = documents[0]!.kind === "faults";
   const copies = (isFaults ? [FAULTS_FILE] : nameResultFiles(files.length)).map((name, i) => {
     // The source is never overwritten: it may be the only copy, or have been reformatted by hand.

@@ -21,6 +21,7 @@ export const SIDE_BY_SIDE_SETTINGS: AcceptedSettings = {
   "workload.trace": false,
   "workload.operations": false,
   "workload.warmup": false,
+  "workload.warmupTime": false,
   "workload.time": false,
   "workload.properties": false,
   load: {},
