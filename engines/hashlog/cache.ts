@@ -2,7 +2,8 @@
 // (hot-tail.ts), and reads fill a cache of single values (storage/hot/hot-values.ts).
 //
 // Either part may use the memory that the other leaves free. When both want more, each gets a share
-// that follows its recent use: writes and hits for the tail, and admissions for the values.
+// that follows its recent use: the bytes of writes and hits for the tail, and those of hits for the
+// values, which count when they earn an admission.
 //
 // Invariants:
 //  I1. The two parts, with the hash tables of the values, take at most the budget.
@@ -16,17 +17,13 @@ import { HotValues } from "../storage/hot/hot-values.ts";
 import type { EntryArena } from "../storage/index/entry-arena.ts";
 import type { RecordBuffer } from "../storage/record.ts";
 import { TailCache } from "./hot-tail.ts";
+import { LocalityDetector, READ_SET_FACTOR_MAX } from "./locality.ts";
 
 /**
- * An insertion with its eviction takes about as long as a read from the page cache. A full cache
- * therefore admits a value only after this many reads, and a hit counts as several. Popular values
- * still get in soon, and reads that have no locality pay little.
+ * An insertion with its eviction takes longer than a read from the page cache. A full cache
+ * therefore admits a value only after this many hits, or if its key has missed repeatedly.
  */
-const ADMISSION_READS = 128;
-const READS_PER_HIT = 4;
-/** In the shares, a written byte counts as 1. Hits of the two parts have about the same effect. */
-const ADMITTED_BYTE_WEIGHT = 8;
-const TAIL_HIT_BYTE_WEIGHT = (ADMITTED_BYTE_WEIGHT * READS_PER_HIT) / ADMISSION_READS;
+const HITS_PER_ADMISSION = 32;
 /** No values are cached in fewer pages than this. */
 const PAGES_MIN = 8;
 /** Evictions free whole pages, so the values count as full at this fraction of the free memory. */
@@ -42,17 +39,21 @@ export class HashLogCache {
   values: HotValues | undefined;
   readonly #budgetBytes: number;
   readonly #pagesBytesMin: number;
+  readonly #getLiveBytes: () => number;
   /** The fraction of the budget to which the values are entitled. */
   #valueShare = 0;
   /** The size of the records that were read from the tail since the last admission. */
   tailHitBytes = 0;
-  /** The number of reads until the next value is admitted. */
-  #readsLeft = 0;
+  /** The number of hits until the next value is admitted. */
+  #hitsLeft = 0;
+  readonly #locality: LocalityDetector;
 
   /** The log's own buffer, of `bufferBytes`, counts towards `cacheBytes`. */
-  constructor(cacheBytes: number, bufferBytes: number) {
+  constructor(cacheBytes: number, bufferBytes: number, getLiveBytes: () => number) {
+    this.#getLiveBytes = getLiveBytes;
     this.#budgetBytes = Math.max(0, Math.min(cacheBytes, Number.MAX_SAFE_INTEGER) - bufferBytes);
     this.#pagesBytesMin = PAGES_MIN * chooseHotPageBytes(this.#budgetBytes / 4);
+    this.#locality = new LocalityDetector(this.#budgetBytes);
     this.tail = new TailCache(this.#budgetBytes, bufferBytes);
   }
 
@@ -95,14 +96,12 @@ export class HashLogCache {
   }
 
   countHit(): void {
-    if (this.#readsLeft > 0) this.#readsLeft -= READS_PER_HIT;
+    if (this.#hitsLeft > 0) this.#hitsLeft--;
   }
 
-  /** Decides whether a value that was just read from its file should be passed to `addValue`. */
-  admitsValue(): boolean {
-    if (this.#readsLeft <= 0) return true;
-    this.#readsLeft--;
-    return false;
+  /** Decides whether the value that was just read for key `id` should be passed to `addValue`. */
+  admitsValue(id: number, length: number): boolean {
+    return this.#hitsLeft === 0 || this.#locality.countMiss(id, length);
   }
 
   /** Caches the newest value of key `id`, which must have been verified (I2). */
@@ -110,10 +109,14 @@ export class HashLogCache {
     const freeBytes = this.#budgetBytes - this.tail.memoryBytes;
     const isFull =
       !this.#holdsValues(freeBytes) || this.valueBytes + length > FULL_FRACTION * freeBytes;
-    this.#readsLeft = isFull ? ADMISSION_READS : 0;
-    this.#valueShare *= 1 - this.#toFraction(TAIL_HIT_BYTE_WEIGHT * this.tailHitBytes);
+    const isPromising =
+      this.#locality.isDetected || this.#getLiveBytes() <= READ_SET_FACTOR_MAX * this.#budgetBytes;
+    const isSelective = isFull || !isPromising;
+    this.#hitsLeft = isSelective ? HITS_PER_ADMISSION : 0;
+    if (!isPromising && this.values === undefined) return;
+    this.#valueShare *= 1 - this.#toFraction(this.tailHitBytes);
     this.tailHitBytes = 0;
-    const weight = isFull ? ADMITTED_BYTE_WEIGHT : 1;
+    const weight = isSelective ? HITS_PER_ADMISSION : 1;
     this.#valueShare += (1 - this.#valueShare) * this.#toFraction(weight * length);
     const limitBytes = Math.max(this.#valueShare * this.#budgetBytes, freeBytes);
     if (!this.#holdsValues(limitBytes)) return;

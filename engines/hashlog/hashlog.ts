@@ -123,7 +123,11 @@ class HashLog extends LoggedEngine {
     table.onSlot = (slot, id) => {
       this.publishFile(slot, id === undefined ? undefined : { id, name: formatSegmentName(id) });
     };
-    this.#cache = new HashLogCache(options.cacheBytes, this.writer.memoryBytes);
+    this.#cache = new HashLogCache(
+      options.cacheBytes,
+      this.writer.memoryBytes,
+      () => table.liveBytes,
+    );
     this.#reader = new RecordReader(table, this.writer, this.versions, this.#cache);
     this.batchReader = new RunReader(table, this.writer, this.versions, this.#cache);
     this.#hints = new HintFileManager(options, (error) => this.writer.stop(error));

@@ -106,7 +106,7 @@ export class RecordReader {
     this.bytesRead += length;
     if (count < length) throw corruption(segment.file.path, offset, "the record is truncated");
     checkRecord(buffer, at, length, segment, offset, entries, id);
-    if (cache.admitsValue() && entries.pointsTo(id, slot, offset)) {
+    if (cache.admitsValue(id, valueLength) && entries.pointsTo(id, slot, offset)) {
       cache.addValue(entries, id, buffer, at + valueAt, valueLength);
     }
     return new Uint8Array(buffer.memory, at + valueAt, valueLength);

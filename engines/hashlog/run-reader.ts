@@ -144,7 +144,11 @@ export class RunReader implements BatchReader {
       const valueAt = at + RECORD_HEADER_BYTES + keyLength;
       if (offset < verifiedFrom) {
         checkRecord(buffer, at, recordBytes(keyLength, valueLength), segment, offset, entries, id);
-        if (caches && this.#cache.admitsValue() && entries.pointsTo(id, segment.slot, offset)) {
+        if (
+          caches &&
+          this.#cache.admitsValue(id, valueLength) &&
+          entries.pointsTo(id, segment.slot, offset)
+        ) {
           this.#cache.addValue(entries, id, buffer, valueAt, valueLength);
         }
       }

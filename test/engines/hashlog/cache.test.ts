@@ -5,7 +5,7 @@ import path from "node:path";
 import { describe, expect, it } from "vitest";
 import type { Engine } from "../../../engines/engine.ts";
 import { hashlogModule } from "../../../engines/hashlog/hashlog.ts";
-import { bytes, inTempDir, open, readContents, text } from "../support/stores.ts";
+import { bytes, createXorshift, inTempDir, open, readContents, text } from "../support/stores.ts";
 
 const KEY_COUNT = 10_000;
 const MIB = 1024 * 1024;
@@ -79,6 +79,18 @@ describe("the cache of the hash log", () => {
           expect(countMisses(engine, KEY_COUNT - 2000, KEY_COUNT)).toBe(0);
         }
       }
+    }));
+
+  it("stays empty for uniform reads of ten times its size, and fills when reads repeat", () =>
+    withReopenedStore(400 * 1024, (engine) => {
+      const random = createXorshift(1);
+      const getRandomly = (keyCount: number, count: number) => {
+        for (let i = 0; i < count; i++) void engine.get(makeKey(random(keyCount)));
+      };
+      getRandomly(KEY_COUNT, 50_000);
+      expect(engine.stats().memoryBytes!.values).toBe(0);
+      getRandomly(300, 10_000);
+      expect(countMisses(engine, 0, 300)).toBe(0);
     }));
 
   it("works without a limit", () =>
