@@ -9,10 +9,12 @@ temp=$(mktemp -d)
 trap 'rm -rf "$temp"' EXIT
 export CARGO_TARGET_DIR="${CARGO_TARGET_DIR:-$temp/target}"
 
+check_c() { cc -std=gnu23 -fsyntax-only -Wall -Wextra -Werror "$@"; }
+
 # The rivals depend on the crate that has LMDB's header.
 metadata=$(cargo metadata --locked --format-version=1 --manifest-path bench/rivals/rust/Cargo.toml)
 lmdb=$(echo "$metadata" | grep -o '/[^"]*/lmdb-master-sys-[^"/]*/Cargo.toml')
-cc -fsyntax-only -Wall -Wextra -Werror -I$sources -isystem "${lmdb%/*}/lmdb/libraries/liblmdb" \
+check_c -I$sources -isystem "${lmdb%/*}/lmdb/libraries/liblmdb" \
   $sources/lmdb/*.c $sources/rocksdb/*.c $sources/starters/c/*.c $sources/clients/*.c
 
 # Cargo fetches the crate that has SQLite, in the version of the recipe.
@@ -21,7 +23,7 @@ cargo new -q --lib --vcs none "$temp/sqlite"
 echo "libsqlite3-sys = \"=$version\"" >>"$temp/sqlite/Cargo.toml"
 metadata=$(cargo metadata -q --format-version=1 --manifest-path "$temp/sqlite/Cargo.toml")
 sqlite=$(echo "$metadata" | grep -o '/[^"]*/libsqlite3-sys-[^"/]*/Cargo.toml')
-cc -fsyntax-only -Wall -Wextra -Werror -isystem "${sqlite%/*}/sqlite3" \
+check_c -isystem "${sqlite%/*}/sqlite3" \
   $(ls $sources/sqlite/*.c | grep -v amalgamation) $plain/c/*.c
 
 # Without its default features, the package of the rivals does not compile RocksDB.

@@ -6,7 +6,7 @@ import path from "node:path";
 import { inflateRawSync } from "node:zlib";
 import type { DriverName } from "../../engines/drivers/catalog.ts";
 import { computeSha256 } from "../system/package-info.ts";
-import { getToolCommand } from "../system/process/tool-command.ts";
+import { C_STANDARD, getToolCommand } from "../system/process/tool-command.ts";
 import { type Crate, createChecksumError, fetchCrates } from "./crates.ts";
 import { createGoRecipe } from "./go-recipe.ts";
 import { FROM_SOURCE, type Recipe } from "./recipe.ts";
@@ -27,6 +27,7 @@ export const SQLITE_CRATE = {
   sha256: "7afda52a0fe64b054cb7027592478e1121f85e3a81cb767e9920eeb4578572aa",
 };
 
+/** This is the release in `ROCKSDB_CRATE`, so that `--from-source` changes only the build. */
 const ROCKSDB_RELEASE = "11.8.1";
 const LINUX_JAR = {
   suffix: ":jar:linux64",
@@ -45,10 +46,10 @@ const ROCKSDB_JARS: Readonly<Record<string, typeof FULL_JAR & { readonly entry: 
   "darwin-arm64": { ...FULL_JAR, entry: "librocksdbjni-osx-arm64.jnilib" },
 };
 /**
- * Without a version, Maven chooses one by its own. This one is old enough for Debian 12.
- * Unlike the jar, the plugin and its dependencies have no pinned checksums.
+ * Without a version, Maven would choose one itself. Unlike the jar, the plugin and its dependencies
+ * have no pinned checksums.
  */
-const MAVEN_COPY_GOAL = "org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy";
+const MAVEN_COPY_GOAL = "org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy";
 
 /** Apple's compiler does not search Homebrew's folder on ARM. On x86 that is /usr/local. */
 function getHomebrewDir(): string {
@@ -136,7 +137,7 @@ export function describeUnusableTools({ tools, toolchain }: Recipe): string | un
 async function compileC(workspace: Workspace, folder: string, more: readonly string[]) {
   const sources = fs.globSync(`${folder}/*.c`, { cwd: workspace.dir }).sort();
   const flags = ["-O2", "-DNDEBUG", "-shared", "-fPIC", "-fvisibility=hidden", "-pthread"];
-  const command = [...getToolCommand("cc"), ...flags, "-o", workspace.output];
+  const command = [...getToolCommand("cc"), C_STANDARD, ...flags, "-o", workspace.output];
   await workspace.run([...command, ...sources, ...more]);
 }
 

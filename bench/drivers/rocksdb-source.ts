@@ -25,8 +25,8 @@ const LZ4_CRATE = {
 };
 const ZSTD_CRATE = {
   name: "zstd-sys",
-  version: "2.0.15",
-  sha256: "eb81183ddd97d0c74cedf1d50d85c8d08c1b8b68ee863bdee9e706eedba1a237",
+  version: "2.2.1",
+  sha256: "f2942abde77c8e89708627091e1001f664c8f50e4979ca99d0d30a4ee5f40127",
 };
 
 const IS_MACOS = process.platform === "darwin";

@@ -6,7 +6,7 @@ import { fileURLToPath } from "node:url";
 import { fetchCrates } from "../../bench/drivers/crates.ts";
 import { SQLITE_CRATE } from "../../bench/drivers/recipes.ts";
 import { computeSha256 } from "../../bench/system/package-info.ts";
-import { getToolCommand } from "../../bench/system/process/tool-command.ts";
+import { C_STANDARD, getToolCommand } from "../../bench/system/process/tool-command.ts";
 import { DRIVER_SOURCES_DIR } from "../../engines/drivers/catalog.ts";
 import { runProgram } from "./program.ts";
 
@@ -24,7 +24,8 @@ export async function buildPlainSqlite(program: string): Promise<void> {
     },
     [SQLITE_CRATE],
   );
-  const compile = [...getToolCommand("cc"), "-O2", "-DNDEBUG", "-pthread", `-I${crate}/sqlite3`];
+  const flags = [C_STANDARD, "-O2", "-DNDEBUG", "-pthread", `-I${crate}/sqlite3`];
+  const compile = [...getToolCommand("cc"), ...flags];
   // SQLite takes a minute to compile, so it is kept.
   const inputs = [...compile, runProgram([...compile, "--version"]), fs.readFileSync(LIBRARY)];
   const object = path.join(dir, `${computeSha256(inputs.join()).slice(0, 16)}.o`);

@@ -9,7 +9,7 @@ import path from "node:path";
 import { DRIVER_SOURCES_DIR, getDriverCacheDir } from "../../../engines/drivers/catalog.ts";
 import type { DriverDescription } from "../../../engines/drivers/description.ts";
 import { loadFfi } from "../../../engines/storage/c-library.ts";
-import { getToolCommand } from "../../system/process/tool-command.ts";
+import { C_STANDARD, getToolCommand } from "../../system/process/tool-command.ts";
 
 export interface ClientHost {
   readonly kind: "threads" | "goroutines";
@@ -65,7 +65,7 @@ export function buildThreadHost(dir = listHostDirs()[0]!): string | undefined {
   const file = path.join(dir, nameHostFile());
   if (fs.existsSync(file)) return undefined;
   const [program = "", ...args] = getToolCommand("cc");
-  const flags = ["-O2", "-shared", "-fPIC", "-fvisibility=hidden", "-pthread"];
+  const flags = [C_STANDARD, "-O2", "-shared", "-fPIC", "-fvisibility=hidden", "-pthread"];
   const sources = listSources().filter((source) => source.endsWith(".c"));
   try {
     fs.mkdirSync(dir, { recursive: true });

@@ -1,6 +1,6 @@
 module ringbench/rivals/pebble
 
-go 1.24.0
+go 1.27.0
 
 require (
 	github.com/cockroachdb/pebble/v2 v2.1.7

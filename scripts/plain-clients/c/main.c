@@ -129,7 +129,7 @@ static void write_records(client *c) {
 
 // Returns the time at which the read ended.
 static uint64_t read_record(client *c) {
-  static _Thread_local uint8_t copied[VALUE_BYTES];
+  static thread_local uint8_t copied[VALUE_BYTES];
   uint8_t key[KEY_BYTES];
   write_key(key, draw(&c->random, records));
   uint64_t start_ns = read_clock_ns();

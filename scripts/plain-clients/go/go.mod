@@ -1,4 +1,4 @@
 // Each program is built with the go.mod of its driver (-modfile), so that both have one version.
 module ringbench/plain-clients
 
-go 1.24.0
+go 1.27.0

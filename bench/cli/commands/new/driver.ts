@@ -33,7 +33,6 @@ function getProject(language: Language): { copies: Copy[]; build: string; librar
           ["glue.go", "go/glue.go", GLUE],
           ["clients.go", "go/clients.go", "runs the clients as goroutines; it needs no changes"],
           ["client_calls.go", "go/client_calls.go", "the calls of these clients"],
-          ["runtime_defaults.go", "go/runtime_defaults.go", "the defaults of the built-in drivers"],
           ["go.mod", "starters/go/go.mod", "the module"],
         ],
         build: "go build -buildmode=c-shared -o driver.so .",

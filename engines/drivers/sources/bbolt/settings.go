@@ -11,10 +11,10 @@ import (
 	bolt "go.etcd.io/bbolt"
 )
 
-const sources = "https://github.com/etcd-io/bbolt/blob/v1.5.0/"
+const sources = "https://github.com/etcd-io/bbolt/blob/v1.5.1/"
 
 // This must be the version of go.mod. A build of another one replaces both.
-const version = "1.5.0"
+const version = "1.5.1"
 
 // A commit without a sync can destroy the file in a loss of power (`NoSync` in bbolt's db.go).
 const description = `{

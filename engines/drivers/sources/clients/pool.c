@@ -162,7 +162,7 @@ RB_EXPORT double rb_clients_wake(double handle, double wakes_all) {
 RB_EXPORT double rb_clients_lend(double handle, double duration_ns) {
   pool *p = rb_from_handle(handle);
   // The calls of another pool, such as a concurrent writer's, do make these clients wait.
-  static _Thread_local double lent_ns;
+  static thread_local double lent_ns;
   double began_ns = read_clock(p), end_ns = began_ns + duration_ns;
   p->left_ns = fmin(began_ns, p->left_ns + lent_ns - p->lent_ns);
   int is_lent = p->control->mode == MODE_LENT;

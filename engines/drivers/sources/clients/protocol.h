@@ -22,7 +22,6 @@
 #ifndef PROTOCOL_H
 #define PROTOCOL_H
 
-#include <stdalign.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -187,8 +186,8 @@ typedef struct {
   alignas(128) _Atomic uint32_t read;
 } lane;
 
-_Static_assert(offsetof(control, ticks) == 104 && offsetof(control, message) == 512, "layout");
-_Static_assert(sizeof(operation) == 40 && sizeof(result) == 64 && sizeof(details) == 32, "layout");
-_Static_assert(sizeof(lane) == 256, "layout");
+static_assert(offsetof(control, ticks) == 104 && offsetof(control, message) == 512, "layout");
+static_assert(sizeof(operation) == 40 && sizeof(result) == 64 && sizeof(details) == 32, "layout");
+static_assert(sizeof(lane) == 256, "layout");
 
 #endif

@@ -5,7 +5,6 @@
 #ifndef ROCKSDB_API_H
 #define ROCKSDB_API_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -4,7 +4,6 @@
 #define SESSION_H
 
 #include <pthread.h>
-#include <stdbool.h>
 #include <stdio.h>
 
 #include "../ringbench_driver.h"
