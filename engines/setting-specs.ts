@@ -50,11 +50,7 @@ export interface TextSetting extends SettingHelp {
 }
 
 export type SettingSpec =
-  | BooleanSetting
-  | IntegerSetting
-  | ChoiceSetting
-  | ModuleSetting
-  | TextSetting;
+  BooleanSetting | IntegerSetting | ChoiceSetting | ModuleSetting | TextSetting;
 
 /**
  * The settings of an engine by name. `readSettings` validates against them, and the help and docs

@@ -16,7 +16,7 @@ import { fileURLToPath } from "node:url";
 const ROOT = fileURLToPath(new URL("..", import.meta.url));
 const PID_FILE = path.join(ROOT, "npm-ci.pid");
 /** The same as in engines/storage/node-version.ts, which Node 20 cannot import. */
-const NODE_VERSION_MIN = 24;
+const NODE_VERSION_MIN = 26;
 const POLL_INTERVAL_MS = 250;
 /** Files by which pnpm, Yarn 1 and later Yarns mark their installations. */
 const OTHER_MANAGERS = [".modules.yaml", ".yarn-integrity", ".yarn-state.yml"];
@@ -122,7 +122,9 @@ function install(problem) {
     shell: process.platform === "win32",
   });
   if (error !== undefined) {
-    throw new Error(`npm cannot start (${error.code}); install Node 20 or later with npm`);
+    throw new Error(
+      `npm cannot start (${error.code}); install Node ${NODE_VERSION_MIN} or later with npm`,
+    );
   }
   if (status !== 0) {
     throw new Error(

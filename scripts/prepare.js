@@ -16,7 +16,7 @@ import { existsSync, writeSync } from "node:fs";
 import { dirname } from "node:path";
 
 const INSTALLED_NODE = "node_modules/.bin/node";
-const NODE_VERSION_MIN = 24;
+const NODE_VERSION_MIN = 26;
 
 const {
   npm_command: command,

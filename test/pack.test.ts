@@ -277,7 +277,7 @@ whenInstalled("installed by npm $npm from $source (RINGBENCH_INSTALL)", ({ npm, 
     async () => {
       const program = ["--input-type=module", "-e", 'import "ringbench";'];
       const importing = execute(oldNode!, program, { cwd: projectDir });
-      await expect(importing).rejects.toThrow("ringbench requires Node 24 or newer, found ");
+      await expect(importing).rejects.toThrow("ringbench requires Node 26 or newer, found ");
     },
   );
 });

@@ -64,6 +64,15 @@ describe("the checkout is tidy", () => {
     expectNone(checkSkipNames(parsedFiles));
   });
 
+  test("every property is awaited, since its test could otherwise pass before it fails", () => {
+    const using = [...sources].filter(([, text]) => /\bfc\.assert\(/.test(text));
+    expect(using.length).toBeGreaterThan(10);
+    const floating = using.filter(([, text]) =>
+      /(?<!await (?:expect\()?)\bfc\.assert\(/.test(text),
+    );
+    expect(floating.map(([file]) => file)).toEqual([]);
+  });
+
   test("imports point one way between the top-level folders", () => {
     expectNone(checkDirections(parsedFiles));
   });

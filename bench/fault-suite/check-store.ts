@@ -12,8 +12,7 @@ import { FOREIGN, identifyWrite, KEY_BYTES, KEY_NAMES, type State } from "./writ
  * - `resurrected`: a deleted key has a value again.
  */
 export type Outcome =
-  | ("detected" | "recovered" | "prefix")
-  | ("wrongValue" | "missingKey" | "resurrected");
+  ("detected" | "recovered" | "prefix") | ("wrongValue" | "missingKey" | "resurrected");
 
 export interface Verdict {
   readonly outcome: Outcome;

@@ -125,7 +125,7 @@ function keepVaryingSettings(all: readonly Factors[]): Factors[] {
       return new Set(values).size > 1;
     }),
   );
-  for (let hasChanged = true; hasChanged; ) {
+  for (let hasChanged = true; hasChanged;) {
     hasChanged = false;
     const first = new Map<string, Factors>();
     for (const settings of all) {

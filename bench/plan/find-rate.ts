@@ -43,7 +43,7 @@ export async function findRate(
   let passingRate = 0;
   let failingRate = Number.POSITIVE_INFINITY;
   const tried: string[] = [];
-  for (let rate = search.from; tried.length < search.tries; ) {
+  for (let rate = search.from; tried.length < search.tries;) {
     const row = await runAt(rate);
     if (row.partial || row.invalid) return row;
     const hasPassed = meetsLimits(search, row);

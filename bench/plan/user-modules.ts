@@ -6,7 +6,8 @@ import fs from "node:fs";
 import { stripTypeScriptTypes } from "node:module";
 import path from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
-import { initSync, parse } from "es-module-lexer";
+// Unlike the default build, this one needs no asynchronous initialisation.
+import { parse } from "es-module-lexer/js";
 import type { Result } from "../../reports/model/result.ts";
 import { hashCostProfile, loadCostProfile } from "../costs/profile.ts";
 import { locateTrace } from "../system/input/piped-traces.ts";
@@ -168,13 +169,15 @@ export const BINARY = /\.(?:node|wasm|dylib|so(?:\.\d+)*)$/;
 
 function findSpecifiers(file: string, code: string): string[] {
   if (file.endsWith(".json")) return [];
-  initSync();
   try {
     const script = /\.[cm]?ts$/.test(file) ? stripTypes(code) : code;
     // The lexer recognises only `import`, so `require` is rewritten to it. Matches inside comments
     // and strings are harmless, because the lexer skips those.
     const [imports] = parse(script.replaceAll(/(?<![\w$])require(?=\s*\()/g, "import"));
-    return imports.flatMap(({ n }) => (n !== undefined && /^\.\.?(?:\/|$)/.test(n) ? [n] : []));
+    return imports
+      .filter((each) => !(each.type === "dynamic" && each.glob))
+      .flatMap(({ specifier }) => specifier ?? [])
+      .filter((specifier) => /^\.\.?(?:\/|$)/.test(specifier));
   } catch {
     // Node cannot load this file either, and will report the position of the syntax error.
     return [];

@@ -104,7 +104,7 @@ async function* executeRuns(
   const warn = (line: string) => progress.reportSkipped(line);
   let folder = kept;
   try {
-    for (let remaining = runs; remaining.length > 0; ) {
+    for (let remaining = runs; remaining.length > 0;) {
       const run = remaining[0]!;
       if (folder !== undefined) markStoreOpen(folder);
       const kind = run.target;

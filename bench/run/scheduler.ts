@@ -344,7 +344,7 @@ function formBatches<T extends Trial>(trials: readonly T[], capacityBytes: numbe
 
 /** Advances all iterators by one step at a time, until each has ended. */
 async function runInLockstep(iterators: readonly AsyncIterator<void>[]): Promise<void> {
-  for (let running = iterators; running.length > 0; ) {
+  for (let running = iterators; running.length > 0;) {
     const steps = await Promise.all(running.map((iterator) => iterator.next()));
     running = running.filter((_, i) => steps[i]!.done !== true);
   }

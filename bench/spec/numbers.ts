@@ -131,7 +131,7 @@ export function parseIndexes(flag: string, text: string): number[] {
 /** The inverse of `parseIndexes`: the shortest text for ascending indices. */
 export function formatIndexes(indexes: readonly number[]): string {
   const parts: string[] = [];
-  for (let i = 0; i < indexes.length; ) {
+  for (let i = 0; i < indexes.length;) {
     let end = i;
     while (end + 1 < indexes.length && indexes[end + 1] === indexes[end]! + 1) end++;
     parts.push(end === i ? `${indexes[i]}` : `${indexes[i]}-${indexes[end]}`);

@@ -171,7 +171,7 @@ function findCommasInNumbers(document: Document, text: string): CommaError[] {
   visit(document, {
     Map(_key, { items, flow }) {
       const pairs = items as Pair<Node, Node | null>[];
-      for (let i = 0; flow && i < pairs.length; ) {
+      for (let i = 0; flow && i < pairs.length;) {
         const first = pairs[i++]!.value;
         const from = i;
         while (pairs[i]?.value === null && /^\d/.test(getSourceText(pairs[i]!.key))) i++;

@@ -58,14 +58,7 @@ export class EdnMap {
 }
 
 export type EdnValue =
-  | null
-  | boolean
-  | number
-  | string
-  | EdnKeyword
-  | EdnOther
-  | EdnMap
-  | readonly EdnValue[];
+  null | boolean | number | string | EdnKeyword | EdnOther | EdnMap | readonly EdnValue[];
 
 /** Marks the end of a collection or of the text. */
 const END = Symbol("end");

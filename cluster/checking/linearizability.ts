@@ -94,7 +94,7 @@ export function checkRecordedHistory(
   const result = { checker: "linearizability", operations: operations.length };
   // An empty contradiction means that the key is linearizable; undefined means that it is unknown.
   let undecided = keys.filter(({ contradiction }) => contradiction?.length !== 0);
-  for (let budget = Math.min(FIRST_BUDGET, statesMax); undecided.length > 0; ) {
+  for (let budget = Math.min(FIRST_BUDGET, statesMax); undecided.length > 0;) {
     const remaining: typeof keys = [];
     for (const entry of undecided) {
       const search = new LinearizationSearch(entry.machine);

@@ -301,7 +301,7 @@ function findRelevantSteps(given: readonly MachineStep[]): MachineStep[] {
     if (!isOptional && (step === Step.read || step === Step.cas)) observed.add(from);
   }
   const useful = new Set<MachineStep>();
-  for (let grew = true; grew; ) {
+  for (let grew = true; grew;) {
     grew = false;
     for (const step of optional) {
       if (useful.has(step) || !observed.has(step.to)) continue;

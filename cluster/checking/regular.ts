@@ -80,7 +80,7 @@ function createLastEndingLookup(
   }
   return (before) => {
     let count = 0;
-    for (let high = writes.length; count < high; ) {
+    for (let high = writes.length; count < high;) {
       const middle = (count + high) >>> 1;
       if (writes[middle]!.call < before) count = middle + 1;
       else high = middle;
@@ -92,7 +92,7 @@ function createLastEndingLookup(
 /** Returns the index of the last write that ended before a position, or -1. */
 function findLastEndedBefore(ended: readonly RecordedWrite[], position: number): number {
   let low = 0;
-  for (let high = ended.length; low < high; ) {
+  for (let high = ended.length; low < high;) {
     const middle = (low + high) >>> 1;
     if (ended[middle]!.end < position) low = middle + 1;
     else high = middle;

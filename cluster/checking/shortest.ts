@@ -34,7 +34,7 @@ export function findMinimalViolation(events: readonly HistoryEvent[]): readonly 
 /** Removes each chunk of `size` operations that the violation does not depend on. */
 function removeChunks(operations: readonly Operation[], size: number): readonly Operation[] {
   let kept = operations;
-  for (let index = 0; index < kept.length; ) {
+  for (let index = 0; index < kept.length;) {
     const fewer = removeRange(kept, index, index + size);
     if (fewer.length < kept.length && isNonLinearizable(fewer)) kept = fewer;
     else index += size;

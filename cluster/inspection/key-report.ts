@@ -5,13 +5,7 @@ import type { Keyspace } from "../keyspace.ts";
 import type { AnsweredBy } from "../wire/message.ts";
 
 export type ReplicaState =
-  | "current"
-  | "behind"
-  | "conflict"
-  | "rebuilding"
-  | "unreadable"
-  | "unreachable"
-  | "unsupported";
+  "current" | "behind" | "conflict" | "rebuilding" | "unreadable" | "unreachable" | "unsupported";
 
 export interface VersionReport {
   /** The write that created the version, such as `n1:2`, or the ballot that it was accepted in. */

@@ -44,8 +44,7 @@ interface JoinedEvent {
  * - `keyspaces`: a keyspace is missing or has different settings.
  */
 type RefusalReason =
-  | ("cluster" | "clock" | "duplicate" | "detector")
-  | ("founding" | "ring" | "keyspaces");
+  ("cluster" | "clock" | "duplicate" | "detector") | ("founding" | "ring" | "keyspaces");
 
 /** A node was refused as a member. Both the refused and the refusing node emit this event. */
 export interface RefusedEvent {
@@ -76,12 +75,7 @@ interface ReapedEvent {
 }
 
 export type MembershipEvent =
-  | StateEvent
-  | RefutedEvent
-  | JoinedEvent
-  | RefusedEvent
-  | StalledEvent
-  | ReapedEvent;
+  StateEvent | RefutedEvent | JoinedEvent | RefusedEvent | StalledEvent | ReapedEvent;
 
 // Reports which nodes are believed to be up. This view may be wrong and may differ between nodes:
 // it only decides which replicas a request is sent to, never what the request guarantees.

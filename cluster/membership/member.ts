@@ -182,7 +182,7 @@ export class MemberList {
 /** Moves matching items to the end, and returns the index of the first of them. */
 function moveToEnd<Item>(items: Item[], shouldMove: (item: Item) => boolean): number {
   let end = items.length;
-  for (let i = 0; i < end; ) {
+  for (let i = 0; i < end;) {
     if (!shouldMove(items[i]!)) {
       i++;
       continue;

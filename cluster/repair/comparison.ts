@@ -199,7 +199,7 @@ export async function inspectDifferences(
   remote.getLocalTree();
   const spans = await findDifferingSpans(remote, await requestRoot(remote));
   await findSuspects(remote, spans, async (offsets) => {
-    for (let first = 0; first < offsets.length; ) {
+    for (let first = 0; first < offsets.length;) {
       const requested = offsets.slice(first, first + batchKeys);
       const { differences, end } = await findDifferingKeys(remote, requested);
       await fetchVersions(remote, differences, receive);
@@ -234,7 +234,7 @@ function isRootEqual(remote: RemoteReplica, root: RepairResponse<"sums">): boole
 
 /** Copies all of the peer's versions, in the order of their positions. */
 async function copyAll(remote: RemoteReplica): Promise<void> {
-  for (let start = 0; start < remote.partition.size; ) {
+  for (let start = 0; start < remote.partition.size;) {
     const { entries, end } = await remote.request("page", { start });
     if (end <= start) throw new ComparisonEndedError("failed");
     const versions = collectVersions(remote, entries);
@@ -251,7 +251,7 @@ async function findDifferingSpans(
   if (isRootEqual(remote, root)) return [];
   const leafLevel = Math.min(root.level, remote.getLocalTree().level);
   let nodes = [0];
-  for (let level = 0; level < leafLevel && nodes.length > 0; ) {
+  for (let level = 0; level < leafLevel && nodes.length > 0;) {
     const next = Math.min(level + STEP_LEVELS, leafLevel);
     nodes = await findDifferingChildren(remote, nodes, level, next);
     level = next;
@@ -343,7 +343,7 @@ async function copyVersions(
   offsets: readonly number[],
   direction: Direction,
 ): Promise<void> {
-  for (let first = 0; first < offsets.length; ) {
+  for (let first = 0; first < offsets.length;) {
     const requested = offsets.slice(first, first + STEP_KEYS);
     const { differences, end } = await findDifferingKeys(remote, requested);
     remote.counts.keysDiffering += differences.length;
@@ -399,7 +399,7 @@ async function receiveVersions(
   const offered = differences.filter(({ peerHash }) => peerHash !== NO_HASH);
   const keys = offered.map(({ key }) => key);
   const outlines: FoundVersions[] = [];
-  for (let first = 0; first < keys.length; ) {
+  for (let first = 0; first < keys.length;) {
     const batch = takeKeyBatch(keys, first);
     // Outlines that an earlier response did not cover are offered again.
     const step = new ReadStep(remote.local.runtime);
@@ -441,7 +441,7 @@ async function fetchVersions(
   receive: VersionsReceiver = (versions) => mergeAll(remote.local, versions),
 ): Promise<void> {
   const wanted = differences.filter(({ peerHash }) => peerHash !== NO_HASH).map(({ key }) => key);
-  for (let first = 0; first < wanted.length; ) {
+  for (let first = 0; first < wanted.length;) {
     const keys = takeKeyBatch(wanted, first);
     const { found } = await remote.request("fetch", { keys });
     if (found.length === 0 || found.length > keys.length) throw new ComparisonEndedError("failed");

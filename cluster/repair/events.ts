@@ -24,14 +24,7 @@ export type Direction = "exchange" | "pull" | "give";
  * - `stopped`: this node is stopping.
  */
 export type EndReason =
-  | "equal"
-  | "repaired"
-  | "partly"
-  | "other-plan"
-  | "not-ready"
-  | "timeout"
-  | "failed"
-  | "stopped";
+  "equal" | "repaired" | "partly" | "other-plan" | "not-ready" | "timeout" | "failed" | "stopped";
 
 /** The counters of comparisons. */
 export interface ComparisonCounts {

@@ -272,7 +272,7 @@ export class Handoff {
     }
     const keys = index.treeOf(partition)?.keys ?? 0;
     let removed = 0;
-    for (let start = 0; start < partition.size && isUnchanged(); ) {
+    for (let start = 0; start < partition.size && isUnchanged();) {
       const spans = [estimateSpan(partition, start, STEP_KEYS, keys)];
       const { entries, end } = await index.list(partition, spans, { entriesMax: 2 * STEP_KEYS });
       await budget.take(entries.reduce((sum, { key }) => sum + key.length + REMOVAL_BYTES, 0));

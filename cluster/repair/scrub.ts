@@ -104,7 +104,7 @@ export class Scrub {
   async round(): Promise<ScrubReport> {
     this.#counts = { records: 0, bytes: 0, findings: 0 };
     let isComplete = true;
-    for (let hasMore = true; hasMore && isComplete && !this.#isStopped; ) {
+    for (let hasMore = true; hasMore && isComplete && !this.#isStopped;) {
       try {
         hasMore = await this.#checkNextSlice();
       } catch (error) {
@@ -122,7 +122,7 @@ export class Scrub {
   /** Returns whether the index is ready. Each finding makes it unready for a moment. */
   async #isIndexReady(): Promise<boolean> {
     const { index, runtime, waitsForIndex } = this.#deps;
-    for (let pauseMs = INDEX_POLL_MS; waitsForIndex && !index.isReady && !this.#isStopped; ) {
+    for (let pauseMs = INDEX_POLL_MS; waitsForIndex && !index.isReady && !this.#isStopped;) {
       await pause(runtime, pauseMs);
       pauseMs = Math.min(2 * pauseMs, INDEX_POLL_MAX_MS);
     }

@@ -232,7 +232,7 @@ export class StoreKeeper<S extends ManagedStore> {
 
   /** Performs steps 3 and 4. Resolves to undefined if the node stops first. */
   async #reopen(discardReason: Error | undefined): Promise<S | undefined> {
-    for (let isReadyToOpen = discardReason === undefined; !this.#isStopped; ) {
+    for (let isReadyToOpen = discardReason === undefined; !this.#isStopped;) {
       try {
         if (!isReadyToOpen) this.#setAside(discardReason!);
         isReadyToOpen = true;

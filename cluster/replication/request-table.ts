@@ -124,10 +124,7 @@ const TICK_MS = 20;
 const FIRST_SEQUENCE_BOUND = 2 ** 36;
 
 export type ReplicaResponse =
-  | ReadAnswerMessage
-  | CoordinateAnswerMessage
-  | MergeAnswerMessage
-  | ScanPartAnswerMessage;
+  ReadAnswerMessage | CoordinateAnswerMessage | MergeAnswerMessage | ScanPartAnswerMessage;
 
 /** The reasons for which a node ends all its requests at once. */
 export type EndCode = Extract<ClusterErrorCode, "CLUSTER_CLOSED" | "CLUSTER_EPOCH">;

@@ -297,11 +297,7 @@ export type ClientAnswer = AnswerMessage | ManyAnswerMessage;
 export type Requester = NodeId | ((answer: ClientAnswer) => void);
 
 export type ClientMessage =
-  | GetMessage
-  | PutMessage
-  | CompareAndSetMessage
-  | GetManyMessage
-  | ScanMessage;
+  GetMessage | PutMessage | CompareAndSetMessage | GetManyMessage | ScanMessage;
 
 export type Message =
   | ClientMessage

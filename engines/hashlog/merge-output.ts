@@ -163,7 +163,7 @@ export class MergeOutput {
     const { entries } = versions.index;
     const { segment } = this;
     const { table } = this.#store;
-    for (const end = Math.min(this.#moveCount, this.#moved + count); this.#moved < end; ) {
+    for (const end = Math.min(this.#moveCount, this.#moved + count); this.#moved < end;) {
       const words = this.#moves[Math.floor(this.#moved / CHUNK_MOVES)]!;
       const at = (this.#moved % CHUNK_MOVES) * MOVE_WORDS;
       this.#moved++;

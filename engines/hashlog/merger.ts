@@ -316,7 +316,7 @@ export class MergeJob {
     const { versions, writer } = this.#store;
     if (versions.hasUndo) writer.writeAll();
     assert(!versions.hasUndo, "I1: a merge step began while a write could be rolled back");
-    for (let left = budgetBytes; left > 0 && !this.isDone; ) {
+    for (let left = budgetBytes; left > 0 && !this.isDone;) {
       const before = this.#phase;
       left -= this.#advance(left, mayWait);
       if (before === this.#phase && before !== "move") return;

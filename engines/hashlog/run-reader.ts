@@ -52,7 +52,7 @@ export class RunReader implements BatchReader {
   /** Reads the records of a scan. All but dense runs use and fill the cache of values. */
   read({ locations, count }: RecordBatch, chunk: FlatChunk): void {
     let isPrefetched = false;
-    for (let from = 0; from < count; ) {
+    for (let from = 0; from < count;) {
       const to = this.#findRun(locations, from, count);
       const usesCache =
         to - from < DENSE_RUN.records ||
@@ -71,7 +71,7 @@ export class RunReader implements BatchReader {
    * ENGINE_CORRUPTION for a damaged record.
    */
   readRecords(locations: Uint32Array, count: number, chunk: FlatChunk): void {
-    for (let from = 0; from < count; ) {
+    for (let from = 0; from < count;) {
       const to = this.#findRun(locations, from, count);
       this.#readRun(locations, from, to, chunk, false);
       from = to;

@@ -505,7 +505,7 @@ export class LogImage implements KeySource {
   listRecordOffsets(from: number, end: number): Uint32Array {
     let offsets = new Uint32Array(1024);
     let count = 0;
-    for (let offset = from; offset < end; ) {
+    for (let offset = from; offset < end;) {
       if (this.isRecord(offset)) {
         if (count === offsets.length) {
           const larger = new Uint32Array(count * 2);

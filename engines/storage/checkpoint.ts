@@ -89,7 +89,7 @@ export async function copyFiles(
     const target = fileSystem.openSync(path.join(dir, entry.name), "create");
     try {
       const buffer = new Uint8Array(COPY_BYTES);
-      for (let offset = 0; offset < entry.sizeBytes; ) {
+      for (let offset = 0; offset < entry.sizeBytes;) {
         const readBytes = Math.min(COPY_BYTES, entry.sizeBytes - offset);
         const length = await file.read(buffer, 0, readBytes, offset);
         if (length === 0) throw corruption(file.path, offset, "the file is truncated");

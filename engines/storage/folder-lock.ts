@@ -14,7 +14,7 @@
 // transaction.
 //
 // The fallback is needed on Alpine's musl, for example, and has the weakness of a POSIX lock.
-// `node:ffi` could take the lock without a package, but it is experimental, and Node 24 lacks it.
+// `node:ffi` could take the lock without a package, but it is experimental.
 
 import fs from "node:fs";
 import { createRequire } from "node:module";

@@ -1,6 +1,6 @@
 // Checks the Node version, because installers may ignore the `engines` field of package.json.
 
-const NODE_MAJOR_MIN = 24;
+const NODE_MAJOR_MIN = 26;
 
 /** Returns an error message if a version such as "18.19.1" is too old, and otherwise undefined. */
 export function findNodeVersionProblem(version: string): string | undefined {

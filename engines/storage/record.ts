@@ -213,7 +213,7 @@ export function storeRecordChecksums(
   base: number,
 ): void {
   const { words } = buffer;
-  for (let at = from; at < to; ) {
+  for (let at = from; at < to;) {
     const length = recordBytes(keyLengthAt(buffer, at), valueLengthAt(buffer, at));
     const word = (at >>> 2) + 1;
     if (at >= chainFrom && at + length < to) {
@@ -457,7 +457,7 @@ export function checksumFile(
 ): number | undefined {
   const hash = new RunningHash32(seed);
   const piece = new Uint8Array(Math.min(READ_CHUNK_BYTES, to - from));
-  for (let at = from; at < to; ) {
+  for (let at = from; at < to;) {
     const count = file.readSync(piece, 0, Math.min(piece.length, to - at), at);
     if (count === 0) return undefined;
     hash.update(piece.subarray(0, count));

@@ -249,7 +249,7 @@ class StoreCheck {
   /** Counts the keys of a verified log again, reading only headers and keys. */
   #recountLog({ file, end }: CheckedLog): void {
     const window = new LogWindow(file);
-    for (let offset = LOG_HEADER_BYTES; offset < end; ) {
+    for (let offset = LOG_HEADER_BYTES; offset < end;) {
       const head = window.locate(offset, RECORD_HEADER_BYTES);
       const keyLength = keyLengthAt(window.buffer, head);
       const length = recordBytes(keyLength, valueLengthAt(window.buffer, head));

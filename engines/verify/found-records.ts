@@ -194,7 +194,7 @@ class LogSalvager {
     let gapAt = -1;
     let found: Entry[] = [];
     let yieldAt = YIELD_BYTES;
-    for (let offset = LOG_HEADER_BYTES; offset < end; ) {
+    for (let offset = LOG_HEADER_BYTES; offset < end;) {
       const length = readRecordLength(this.#window, id, offset);
       if (length === 0 && gapAt < 0) gapAt = offset;
       const isGapOver = length > 0 && gapAt >= 0;

@@ -140,7 +140,7 @@ export class LiveKeys {
     this.#deferred.push({ mask: mask + bit, value: value + bit });
     // Start after a free slot, so that no entry is shifted into a slot that was already visited.
     const start = this.#states.indexOf(FREE) + 1;
-    for (let i = start; i < start + this.#states.length; ) {
+    for (let i = start; i < start + this.#states.length;) {
       const slot = i & this.#slotMask;
       if (this.#states[slot] === FREE || this.#covers(this.#secondHashes[slot]!)) i++;
       else this.#remove(slot);
@@ -151,7 +151,7 @@ export class LiveKeys {
   #remove(slot: number): void {
     const slotMask = this.#slotMask;
     let free = slot;
-    for (let next = (free + 1) & slotMask; this.#states[next] !== FREE; ) {
+    for (let next = (free + 1) & slotMask; this.#states[next] !== FREE;) {
       const home = this.#firstHashes[next]! & slotMask;
       if (((next - home) & slotMask) >= ((next - free) & slotMask)) {
         this.#firstHashes[free] = this.#firstHashes[next]!;

@@ -193,7 +193,7 @@ class OverlayFile implements File {
       this.#readBase(buffer, offset, readBytes, position);
       return readBytes;
     }
-    for (let done = 0; done < readBytes; ) {
+    for (let done = 0; done < readBytes;) {
       const at = position + done;
       const page = pages.get(Math.floor(at / PAGE_BYTES));
       const inPage = at % PAGE_BYTES;
@@ -217,7 +217,7 @@ class OverlayFile implements File {
 
   writeSync(buffer: Uint8Array, offset: number, length: number, position: number): void {
     const { pages } = this.#content;
-    for (let done = 0; done < length; ) {
+    for (let done = 0; done < length;) {
       const at = position + done;
       const number = Math.floor(at / PAGE_BYTES);
       const inPage = at % PAGE_BYTES;

@@ -49,7 +49,7 @@ function createTolerantFile(file: File): File {
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== "EIO") throw error;
       const availableBytes = Math.max(0, Math.min(length, file.sizeSync() - position));
-      for (let done = 0; done < availableBytes; ) {
+      for (let done = 0; done < availableBytes;) {
         const inPage = PAGE_BYTES - ((position + done) % PAGE_BYTES);
         const count = Math.min(availableBytes - done, inPage);
         if (!tryRead(file, buffer, offset + done, count, position + done)) {

@@ -114,7 +114,7 @@ function splitOutput(text: string): Section[] {
   const endLog = (end: number) => {
     sections.push({ isDocument: false, offset: logStart, text: text.slice(logStart, end) });
   };
-  for (let offset = 0; offset < text.length; ) {
+  for (let offset = 0; offset < text.length;) {
     DOCUMENT_START.lastIndex = offset;
     if (DOCUMENT_START.test(text)) {
       endLog(offset);

@@ -9,11 +9,7 @@
  *   histogram is invalid.
  */
 export type HistogramErrorCode =
-  | "HDR_FORMAT"
-  | "HDR_UNSUPPORTED"
-  | "HDR_RANGE"
-  | "HDR_OPTION"
-  | "HDR_LOG";
+  "HDR_FORMAT" | "HDR_UNSUPPORTED" | "HDR_RANGE" | "HDR_OPTION" | "HDR_LOG";
 
 export interface HistogramErrorDetails {
   /** Offset of the damage: in bytes, or in characters where the input is base64. */

@@ -178,7 +178,7 @@ export class IntervalLogReader {
 
   *#splitLines(): Generator<string, void, undefined> {
     const text = this.#text;
-    for (let start = 0; start < text.length; ) {
+    for (let start = 0; start < text.length;) {
       const newline = text.indexOf("\n", start);
       const end = newline < 0 ? text.length : newline;
       yield text.slice(start, end).trimEnd();

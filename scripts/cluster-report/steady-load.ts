@@ -46,7 +46,7 @@ export class SteadyLoad {
   }
 
   #sendDue(): void {
-    for (const due = this.#countDue(nowSeconds()); this.operations < due; ) void this.#send();
+    for (const due = this.#countDue(nowSeconds()); this.operations < due;) void this.#send();
     this.#cancelTimer = systemTimer.after(1e6, () => this.#sendDue());
   }
 

@@ -108,7 +108,7 @@ function syncLog(db) {
   db.synced = db.flushed;
 }
 function flushBuffer(db) {
-  for (let done = 0; done < db.used; )
+  for (let done = 0; done < db.used;)
     done += fs.writeSync(db.fd, db.buffer, done, db.used - done, db.flushed + done);
   db.flushed += db.used;
   db.used = 0;

@@ -14,7 +14,7 @@ const PAUSE_MS = 5;
 const PUT_MS = 0.05;
 
 function spin(ms: number): void {
-  for (const endMs = performance.now() + ms; performance.now() < endMs; );
+  for (const endMs = performance.now() + ms; performance.now() < endMs;);
 }
 
 export const engine: EngineModule = {

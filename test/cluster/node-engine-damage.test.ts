@@ -46,7 +46,7 @@ async function crash(name: string, values: Uint8Array[], level?: Durability, fro
   }
   const dir = makeTempDir();
   const filter = (file: string) => !path.basename(file).startsWith("LOCK");
-  for (let isCopied = false; !isCopied; ) {
+  for (let isCopied = false; !isCopied;) {
     try {
       fs.cpSync(from, dir, { recursive: true, filter });
       isCopied = true;

@@ -37,7 +37,7 @@ const NO_LIBATOMIC = makeFailingScript(
 );
 /** Running this fails with ENOENT, as a glibc binary does on Alpine. */
 const NO_LOADER = "#!/no/such/ld-linux.so\n";
-const NEEDS_GLIBC = /requires glibc.*Alpine.*install Node 24 or later .*`npm ci --omit=dev`/;
+const NEEDS_GLIBC = /requires glibc.*Alpine.*install Node 26 or later .*`npm ci --omit=dev`/;
 
 test.each([
   ["without libatomic", NO_LIBATOMIC, /requires libatomic; .*apt-get install libatomic1/],
@@ -50,9 +50,9 @@ test.each([
   [
     "with an old glibc",
     makeFailingScript("node: libc.so.6: version GLIBC_2.28 not found"),
-    /version GLIBC_2\.28 not found; install Node 24 or later/,
+    /version GLIBC_2\.28 not found; install Node 26 or later/,
   ],
-  ["after a crash", "#!/bin/sh\nkill -KILL $$\n", /it terminated with SIGKILL; install Node 24/],
+  ["after a crash", "#!/bin/sh\nkill -KILL $$\n", /it terminated with SIGKILL; install Node 26/],
 ])("npm ci fails %s, with the cause and the fix", (_, nodeScript, advice) => {
   const { status, lines } = runAsNpm(createCloneWithNode(nodeScript), PREPARE);
   expect({ status, lines }).toEqual({ status: 1, lines: [expect.stringMatching(advice)] });

@@ -32,5 +32,5 @@ test("without Node, the launcher says what to install", () => {
   const { dir, root } = createFakeClone();
   const options = { env: { PATH: dir }, encoding: "utf8" } as const;
   const { status, stderr } = spawnSync(`${root}/bin/ringbench`, options);
-  expect([status, stderr]).toEqual([70, expect.stringContaining("install Node 20 or later")]);
+  expect([status, stderr]).toEqual([70, expect.stringContaining("install Node 26 or later")]);
 });

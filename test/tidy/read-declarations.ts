@@ -1,8 +1,8 @@
 // Finds the names that a file introduces. References are omitted, so that a name is reported once,
 // at the place where it can be changed.
 
-import type { Node, SourceFile } from "typescript/unstable/ast";
-import * as is from "typescript/unstable/ast/is";
+import type { Node, SourceFile } from "typescript/ast";
+import * as is from "typescript/ast/is";
 import type { DeclarationInfo } from "./file-info.ts";
 import { getNodeLine, walk } from "./tree.ts";
 

@@ -1,8 +1,8 @@
 // Extracts the exports of a file from its syntax tree.
 
-import type { Node, SourceFile, Statement } from "typescript/unstable/ast";
-import { SyntaxKind } from "typescript/unstable/ast";
-import * as is from "typescript/unstable/ast/is";
+import type { Node, SourceFile, Statement } from "typescript/ast";
+import { SyntaxKind } from "typescript/ast";
+import * as is from "typescript/ast/is";
 import type { ExportInfo } from "./file-info.ts";
 import { getNodeLine, walk } from "./tree.ts";
 

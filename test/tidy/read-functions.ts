@@ -2,8 +2,8 @@
 // function cannot evade the limit with closures. `describe` callbacks only group tests, and are not
 // measured.
 
-import type { Node, SourceFile } from "typescript/unstable/ast";
-import * as is from "typescript/unstable/ast/is";
+import type { Node, SourceFile } from "typescript/ast";
+import * as is from "typescript/ast/is";
 import type { FunctionInfo } from "./file-info.ts";
 import { getDottedName, getLineAtOffset, getNodeLine, walk } from "./tree.ts";
 

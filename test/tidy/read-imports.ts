@@ -1,9 +1,9 @@
 // Extracts the imports of a file from its syntax tree: the modules, and the names imported from
 // each.
 
-import type { CallExpression, Node, SourceFile, Statement } from "typescript/unstable/ast";
-import { SyntaxKind } from "typescript/unstable/ast";
-import * as is from "typescript/unstable/ast/is";
+import type { CallExpression, Node, SourceFile, Statement } from "typescript/ast";
+import { SyntaxKind } from "typescript/ast";
+import * as is from "typescript/ast/is";
 import type { ImportInfo } from "./file-info.ts";
 import { getDottedName, getNodeLine, walk } from "./tree.ts";
 

@@ -1,9 +1,9 @@
 // Finds the globals that a file uses, and their members. Uses in types are ignored, since they do
 // not exist at run time.
 
-import type { Node, SourceFile } from "typescript/unstable/ast";
-import { SyntaxKind } from "typescript/unstable/ast";
-import * as is from "typescript/unstable/ast/is";
+import type { Node, SourceFile } from "typescript/ast";
+import { SyntaxKind } from "typescript/ast";
+import * as is from "typescript/ast/is";
 import type { GlobalUse } from "./file-info.ts";
 import { listPatternNames } from "./read-imports.ts";
 import { getDottedName, getNodeLine, walk } from "./tree.ts";

@@ -5,8 +5,8 @@
 // `skip` option), by a variable that holds such a modifier, or at run time (`context.skip()`). Its
 // titles are its own and those of the enclosing `describe` blocks.
 
-import type { Node, SourceFile } from "typescript/unstable/ast";
-import * as is from "typescript/unstable/ast/is";
+import type { Node, SourceFile } from "typescript/ast";
+import * as is from "typescript/ast/is";
 import type { SkippableTest } from "./file-info.ts";
 import { getDottedName, getNodeLine, walk } from "./tree.ts";
 

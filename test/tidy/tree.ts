@@ -1,7 +1,7 @@
 // Helpers for the TypeScript compiler's syntax tree.
 
-import type { Node, SourceFile } from "typescript/unstable/ast";
-import * as is from "typescript/unstable/ast/is";
+import type { Node, SourceFile } from "typescript/ast";
+import * as is from "typescript/ast/is";
 
 /**
  * Calls `visit` for the node and its descendants, in source order. If `visit` returns false, the

@@ -110,7 +110,7 @@ function summarizeRun(create: CreateWorkload, clients: number, generators: numbe
 /** The Kolmogorov-Smirnov distance of two sorted samples of equal size. */
 function measureDistance(a: readonly string[], b: readonly string[]): number {
   let largest = 0;
-  for (let i = 0, j = 0; i < a.length && j < b.length; ) {
+  for (let i = 0, j = 0; i < a.length && j < b.length;) {
     const isFirstInA = a[i]! < b[j]!;
     const key = isFirstInA ? a[i] : b[j];
     while (a[i] === key) i++;

@@ -54,12 +54,7 @@ export interface CoreSettings {
 }
 
 type RequestDistribution =
-  | "uniform"
-  | "zipfian"
-  | "latest"
-  | "hotspot"
-  | "sequential"
-  | "exponential";
+  "uniform" | "zipfian" | "latest" | "hotspot" | "sequential" | "exponential";
 
 export interface ClientProperties {
   /** Number of logical clients, at least 1, not yet limited to the number of operations. */

@@ -99,7 +99,7 @@ async function repeatScan(engine: Engine, sample: KeySample, options: ScanOption
   const endNs = clock.now() + LONG_SCAN_TIME_LIMIT_NS;
   const cursor = engine.scan(options);
   try {
-    for (let rows = 0; rows < LONG_SCAN_ROWS_MIN || clock.now() < endNs; ) {
+    for (let rows = 0; rows < LONG_SCAN_ROWS_MIN || clock.now() < endNs;) {
       const chunk = await cursor.next();
       check.addChunk(chunk, Number.POSITIVE_INFINITY);
       if (chunk === undefined) return;

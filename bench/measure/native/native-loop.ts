@@ -191,7 +191,7 @@ export class NativeLoop implements OperationLoop, Pausable {
     const activeNs = this.#parts.clock.now() - this.startNs - this.orderedNs;
     if (this.#reader.insertNs > 0)
       feed.setInsertsInFlight(this.#reader.insertNs / Math.max(1, activeNs));
-    for (let freeBytes = feed.wantedBytes; freeBytes > 0 && !feed.isExhausted; ) {
+    for (let freeBytes = feed.wantedBytes; freeBytes > 0 && !feed.isExhausted;) {
       freeBytes -= feed.append(Math.min(freeBytes, PUBLISHED_BYTES));
       const sinceNs = this.#pool.takeStarvedSinceNs();
       queue.publish();

@@ -158,7 +158,7 @@ export class OperationQueue {
     const memory = free ?? new Uint8Array(bytes.length);
     const copy = memory.subarray(0, (this.#end - head) | 0);
     // Only an operation that reaches the end of the capacity interrupts the sequence.
-    for (let copied = 0; copied < copy.length; ) {
+    for (let copied = 0; copied < copy.length;) {
       const start = (head + copied) & (this.#capacity - 1);
       const limit = Math.min(this.#capacity, start + copy.length - copied);
       let end = start;

@@ -80,7 +80,7 @@ function findCandidatePoints(values: readonly number[], settings: ChangePointSet
   const lenient = { ...settings, maxP: maxP < 0.05 ? maxP * 10 : Math.min(maxP * 2, 1) };
   const found: number[] = [];
   const step = Math.floor(windowLength / 2);
-  for (let start = 0; start < values.length; ) {
+  for (let start = 0; start < values.length;) {
     const end = Math.min(start + windowLength, values.length);
     found.push(...splitWindow(values, start, end, lenient));
     start = Math.max(found.at(-1) ?? 0, start + step);

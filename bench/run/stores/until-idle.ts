@@ -104,7 +104,7 @@ export async function waitUntilIdle(
   let reportedNs = start.ns;
   let lastDebtNs = start.ns;
   let before = start;
-  for (let idle = options.isBrief ? IDLE_CHECKS - 1 : 0; ; ) {
+  for (let idle = options.isBrief ? IDLE_CHECKS - 1 : 0; ;) {
     await new Promise<void>((resolve) => process.timer.after(IDLE_CHECK_NS, resolve));
     const now = takeSample();
     const isIdle = hasBeenIdle(before, now);

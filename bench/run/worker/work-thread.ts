@@ -20,8 +20,7 @@ import { Exit, type OnOutput } from "../../system/usage.ts";
 import { type Failure, ForwardedFailure, toFailure } from "../failure.ts";
 
 type ThreadRequest<Task> =
-  | { readonly kind: "task"; readonly task: Task }
-  | { readonly kind: "interrupt" };
+  { readonly kind: "task"; readonly task: Task } | { readonly kind: "interrupt" };
 
 type ThreadResponse<Note, Result> =
   | { readonly kind: "note"; readonly note: Note }

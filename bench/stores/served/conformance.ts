@@ -176,7 +176,7 @@ export const STORE_CASES: readonly StoreCase[] = [
         expectSame("the value", toArrays((await client!.get(key)).values), [[0]]);
         const work = Array.from({ length: CAS_CLIENTS }, async (_, i) => {
           const ownClient = clients[i % clients.length]!;
-          for (let left = ROUNDS; left > 0; ) {
+          for (let left = ROUNDS; left > 0;) {
             const [found] = (await ownClient.get(key)).values;
             if (await ownClient.compareAndSet!(key, found, bytes(found![0]! + 1))) left--;
           }
@@ -236,7 +236,7 @@ export const STORE_CASES: readonly StoreCase[] = [
         for (const key of keys.toReversed()) await client!.put(Uint8Array.from(key), bytes(7));
         await client!.delete(bytes(2));
         const actual: number[][] = [];
-        for (let from: Uint8Array | undefined = bytes(1, 0); from !== undefined; ) {
+        for (let from: Uint8Array | undefined = bytes(1, 0); from !== undefined;) {
           const page = await client!.scan(from, 2);
           for (const { key, values } of page.entries) {
             actual.push([...key]);

@@ -52,7 +52,7 @@ function copyPipe(file: string, copy: string): void {
   let descriptor: number | undefined;
   try {
     descriptor = fs.openSync(file, "r");
-    for (let length = -1; length !== 0; ) {
+    for (let length = -1; length !== 0;) {
       length = fs.readSync(descriptor, chunk);
       fs.appendFileSync(copy, chunk.subarray(0, length));
     }

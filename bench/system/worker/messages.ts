@@ -15,8 +15,7 @@ export type RequestMap<Requests> = {
  * A request of some kind with its arguments, or an interrupt that ends the current request early.
  */
 export type WorkerRequest =
-  | { readonly kind: "interrupt" }
-  | { readonly kind: string; readonly ask: object };
+  { readonly kind: "interrupt" } | { readonly kind: string; readonly ask: object };
 
 /** An error with the fields from which the runner recreates it. */
 export interface SerializedError {

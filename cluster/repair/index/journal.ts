@@ -256,7 +256,7 @@ export class IndexJournal {
   async #checkpointWhileRequested(): Promise<void> {
     const { trees, isReady, folder } = this.#parts;
     // The first pause lets the write that made the request finish.
-    for (let delayMs = 0; this.#isRequested && !this.#isStopped; ) {
+    for (let delayMs = 0; this.#isRequested && !this.#isStopped;) {
       await this.#pauses.pause(delayMs);
       delayMs = POLL_MS;
       const hasAllTrees = trees.trees() !== undefined;

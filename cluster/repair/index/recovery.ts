@@ -169,7 +169,7 @@ function collectNotes({ records }: JournalContent): Notes {
 /** The trees must be in the order of their ends, so only the first can wrap around the ring. */
 function findTree(trees: readonly HashTree[], position: number): HashTree | undefined {
   let low = 0;
-  for (let high = trees.length; low < high; ) {
+  for (let high = trees.length; low < high;) {
     const middle = (low + high) >>> 1;
     if (trees[middle]!.partition.to < position) low = middle + 1;
     else high = middle;

@@ -128,7 +128,7 @@ export class Rebuild {
     const partitions = repair
       .listHeldPartitions()
       .map((held) => restorePartitionState(held, progress, hasHistory));
-    for (let remaining = partitions; remaining.length > 0; ) {
+    for (let remaining = partitions; remaining.length > 0;) {
       // Comparisons require the index, which has to be rebuilt after a crash.
       if (repair.index.isReady) await this.#pullAll(remaining, isCancelled);
       remaining = remaining.filter((state) => !this.#isDone(state));

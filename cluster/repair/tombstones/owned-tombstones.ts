@@ -208,7 +208,7 @@ class Batch {
 
   unpack(): DeletedKeys {
     const tombstones: Tombstone[] = [];
-    for (let offset = 0; offset < this.bytes; ) {
+    for (let offset = 0; offset < this.bytes;) {
       const start = offset + LENGTH_BYTES;
       const end = start + (this.#packed[offset]! << 8) + this.#packed[offset + 1]!;
       const key = this.#packed.subarray(start, end);

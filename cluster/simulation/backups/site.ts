@@ -65,7 +65,7 @@ export class Site {
 
   /** Throws StuckError, as do the following methods. */
   async waitUntil(what: string, isDone: () => boolean | Promise<boolean>): Promise<void> {
-    for (const endMs = this.world.nowMs + WAIT_MAX_MS; !(await isDone()); ) {
+    for (const endMs = this.world.nowMs + WAIT_MAX_MS; !(await isDone());) {
       if (this.world.nowMs > endMs) throw new StuckError(`it takes too long until ${what}`);
       await this.sleep(POLL_MS);
     }

@@ -53,7 +53,7 @@ export function drawOperations(
   const operations: PlannedOperation[] = [];
   for (let session = 0; session < sessions; session++) {
     const sessionRandom = random.split(session);
-    for (let atMs = sessionRandom.nextBelow(Math.ceil(pauseMs)); atMs < untilMs; ) {
+    for (let atMs = sessionRandom.nextBelow(Math.ceil(pauseMs)); atMs < untilMs;) {
       operations.push(drawOperation(sessionRandom, mix, session, atMs));
       atMs += 1 + sessionRandom.nextBelow(Math.ceil(2 * pauseMs) - 1);
     }
@@ -122,7 +122,7 @@ export function drawReadsAndWrites(random: RandomStream, pace: Pace): PlannedOpe
   const { sessions, fromMs, untilMs, keys, paceMinMs, paceSpreadMs } = pace;
   const operations: PlannedOperation[] = [];
   for (const session of sessions) {
-    for (let atMs = fromMs + random.nextBelow(paceMinMs); atMs < untilMs; ) {
+    for (let atMs = fromMs + random.nextBelow(paceMinMs); atMs < untilMs;) {
       const common = { session, atMs, key: `k${random.nextBelow(keys)}` };
       operations.push({ ...common, f: "get" }, { ...common, f: "put" });
       atMs += paceMinMs + random.nextBelow(paceSpreadMs);

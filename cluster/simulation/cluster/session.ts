@@ -399,7 +399,7 @@ async function* readPages(
   const { pageKeys, pauseMs, to } = scan;
   const range = { pageKeys, ...(to === undefined ? {} : { to: Buffer.from(to) }) };
   let from: Uint8Array = Buffer.from(key);
-  for (let errors = 0; ; ) {
+  for (let errors = 0; ;) {
     try {
       for await (const page of client.scan(keyspace, { ...range, from }, { consistency })) {
         yield toPage(page);

@@ -209,7 +209,7 @@ function drawCrashes(
 ): SimulatedFault[] {
   const crashes: SimulatedFault[] = [];
   const lastMs = chaosMs - DOWNTIME_MAX_MS - QUIET_TAIL_MS;
-  for (let atMs = random.nextBelow(CRASH_INTERVAL_MS); atMs < lastMs; ) {
+  for (let atMs = random.nextBelow(CRASH_INTERVAL_MS); atMs < lastMs;) {
     const forMs = 100 + random.nextBelow(DOWNTIME_MAX_MS - 100);
     const kind = pick(random, ["kill", "power-loss"] as const);
     crashes.push({ kind, atMs, forMs, node: pick(random, nodes) });

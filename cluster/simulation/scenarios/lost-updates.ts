@@ -88,7 +88,7 @@ function createClusterConfig(
 function drawOperations(random: RandomStream, untilMs: number): PlannedOperation[] {
   const operations: PlannedOperation[] = [];
   for (let session = 0; session < SESSIONS; session++) {
-    for (let atMs = random.nextBelow(PACE_MS); atMs < untilMs; ) {
+    for (let atMs = random.nextBelow(PACE_MS); atMs < untilMs;) {
       const request = { session, atMs, key: `k${random.nextBelow(KEYS)}` };
       const isBlind = random.nextBelow(BLIND_ONE_IN) === 0;
       if (!isBlind) operations.push({ ...request, f: "get" });

@@ -390,7 +390,7 @@ function findRecords(disk: MemoryDisk, [remainder, divisor]: KeySubset): RecordL
     if (id === 0) continue;
     const window = new LogWindow(copy.openSync(file, "read"));
     const end = window.sizeBytes - (file.endsWith(".log") ? LOG_TAIL_BYTES : 0);
-    for (let offset = LOG_HEADER_BYTES; offset < end; ) {
+    for (let offset = LOG_HEADER_BYTES; offset < end;) {
       const length = readRecordLength(window, id, offset);
       if (length > 0) {
         const at = window.locate(offset, length) + RECORD_HEADER_BYTES;

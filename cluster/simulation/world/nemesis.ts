@@ -45,7 +45,7 @@ export function drawFaults(random: RandomStream, settings: ChaosSettings): Simul
   if (enabledKinds.length === 0) return [];
   const faults: SimulatedFault[] = [];
   const downUntil: { node: NodeId; untilMs: number }[] = [];
-  for (let atMs = 1 + random.nextBelow(everyMs); atMs < chaosMs; ) {
+  for (let atMs = 1 + random.nextBelow(everyMs); atMs < chaosMs;) {
     const kind = enabledKinds[random.nextBelow(enabledKinds.length)]!;
     const forMs = Math.min(50 + random.nextBelow(DURATION_SPREAD_MS), chaosMs - atMs);
     const node = nodes[random.nextBelow(nodes.length)]!;

@@ -264,8 +264,6 @@ export class Http2Sessions {
     session.setLocalWindowSize(FRAMES_WINDOW_BYTES);
     const peer = formatPeerName(session.socket);
     this.#sessions.set(peer, session);
-    // The diagnostics channel `http2.server.stream.created`
-    // (https://github.com/nodejs/node/pull/58390) is silent in Node.js 24.0 and 24.1.
     session.prependListener("stream", (stream) => limitCall(stream, peer, this.#incoming));
     session.on("close", () => {
       if (this.#sessions.get(peer) === session) this.#sessions.delete(peer);

@@ -147,7 +147,7 @@ export function limitCall(stream: ServerHttp2Stream, peer: string, limits: Parti
   // Unlike `on`, this does not start the flow, which would lose data before gRPC listens.
   stream.prependListener("data", (chunk: Uint8Array) => {
     readBytes += chunk.length;
-    for (let at = 0; at < chunk.length; ) {
+    for (let at = 0; at < chunk.length;) {
       if (prefixBytes < PREFIX_BYTES) {
         length = prefixBytes++ === 0 ? 0 : length * 256 + chunk[at]!;
         at++;

@@ -95,7 +95,7 @@ export class SocketMessageReader {
 
   read(chunk: Uint8Array): void {
     const { length } = chunk;
-    for (let at = 0; at < length && !this.#isStopped; ) {
+    for (let at = 0; at < length && !this.#isStopped;) {
       if (this.#prefixBytes < PREFIX_BYTES) {
         const byte = chunk[at++]!;
         if (this.#prefixBytes++ === 0) this.#type = byte;

@@ -168,7 +168,7 @@ export const scansCases: readonly ConformanceCase[] = [
       gte.fill(0xff);
       lt.fill(0);
       const actual = [];
-      for (let more = await readNextRecords(cursor); more.length > 0; ) {
+      for (let more = await readNextRecords(cursor); more.length > 0;) {
         actual.push(...more);
         more = await readNextRecords(cursor);
       }
@@ -239,7 +239,7 @@ export const cursorsCases: readonly ConformanceCase[] = [
           if (i % 100 !== 50) continue;
           actual.push(...(await readNextRecords(cursor)));
         }
-        for (let more = await readNextRecords(cursor); more.length > 0; ) {
+        for (let more = await readNextRecords(cursor); more.length > 0;) {
           actual.push(...more);
           more = await readNextRecords(cursor);
         }

@@ -36,8 +36,7 @@ export type EngineThreadRequest =
 
 /** The result of a request as a string, or the code of its error. */
 export type EngineThreadResponse =
-  | { readonly text: string | undefined }
-  | { readonly code: string };
+  { readonly text: string | undefined } | { readonly code: string };
 
 const port = parentPort;
 assert(port !== null, "this file must run as a worker thread");

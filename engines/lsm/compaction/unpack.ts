@@ -23,7 +23,7 @@ export function* unpackTable({ dir, tableId }: UnpackJob, fileSystem: FileSystem
   });
   try {
     const image = new ImageBuilder(table.metadata);
-    for (const run = new EntryRun(); feeder.fill(run); ) {
+    for (const run = new EntryRun(); feeder.fill(run);) {
       image.add(run);
       yield run.values.length;
     }

@@ -171,7 +171,7 @@ port.on("message", async (request: JobRequest) => {
   waiting.push(request);
   if (isWorking) return;
   isWorking = true;
-  for (let next = takeFlush() ?? waiting.shift(); next !== undefined; ) {
+  for (let next = takeFlush() ?? waiting.shift(); next !== undefined;) {
     releaseShared(await processJob(next));
     limitGarbage();
     next = takeFlush() ?? waiting.shift();

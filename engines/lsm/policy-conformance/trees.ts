@@ -122,7 +122,7 @@ class TreeGrower {
   /** Flushes the given number of memtables, and executes plans until no compaction is due. */
   grow(flushes: number): void {
     let plans = 0;
-    for (let left = flushes; ; ) {
+    for (let left = flushes; ;) {
       const plan = this.#planNext();
       const shouldFlush = plan === undefined || this.#random.below(4) < this.#flushesPerFourMerges;
       if (plan === undefined) {

@@ -136,7 +136,7 @@ export class SingleVersionMerger {
   #restoreOrder(): void {
     const sources = this.#sources;
     let moved = sources[0]!;
-    for (let at = 0; at + 1 < sources.length; ) {
+    for (let at = 0; at + 1 < sources.length;) {
       const other = sources[at + 1]!;
       const ascending = moved.head - other.head || compareNextKeys(moved, other, this.#commonBytes);
       const order = this.#reverse ? -ascending : ascending;

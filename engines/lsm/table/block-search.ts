@@ -47,7 +47,7 @@ export function* findBlocks(
 ): Generator<FoundBlock | undefined> {
   const window = new LogWindow(file);
   let isAfterBlock = true;
-  for (let offset = 0; offset + TRAILER_BYTES < limit; ) {
+  for (let offset = 0; offset + TRAILER_BYTES < limit;) {
     const isCandidate: boolean = isAfterBlock || isPlausibleStart(window, offset);
     const endMax: number = isAfterBlock ? limit : Math.min(limit, offset + RESYNC_BYTES_MAX);
     const end: number = isCandidate ? findBlockEnd(window, fileId, offset, endMax) : 0;
@@ -78,7 +78,7 @@ function isPlausibleStart(window: LogWindow, offset: number): boolean {
  */
 function findBlockEnd(window: LogWindow, fileId: number, start: number, limit: number): number {
   const checksum = new RunningHash32(computeLocationSeed(fileId, start));
-  for (let offset = start; offset + CHECKSUM_BYTES < limit; ) {
+  for (let offset = start; offset + CHECKSUM_BYTES < limit;) {
     const length = Math.min(CHUNK_BYTES, limit - offset);
     const at = window.locate(offset, length);
     if (at < 0) return 0;

@@ -232,7 +232,7 @@ export class BlockSeeker {
     assert(restartsAt > 0, "a block must have at least one entry");
     const keyLength = key.length;
     let matched = 0;
-    for (let at = this.findRestartBefore(bytes, key); at < restartsAt; ) {
+    for (let at = this.findRestartBefore(bytes, key); at < restartsAt;) {
       let shared = bytes[at++]!;
       if (shared > 127) {
         shared = this.#readLongVarint(bytes, at, shared);

@@ -96,7 +96,7 @@ export class EntryRun {
     let keyEnd = 0;
     let keyStart = 0;
     let count = 0;
-    for (let at = from; at < restartsAt; ) {
+    for (let at = from; at < restartsAt;) {
       let shared = bytes[at++]!;
       if (shared > 127) {
         shared = this.#readLongVarint(bytes, at, shared);

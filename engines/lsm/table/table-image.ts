@@ -92,7 +92,7 @@ export class TableImage {
     const slots = this.#slots;
     const bits = this.#offsetBits;
     const hashBits = hash << bits;
-    for (let at = computeFirstSlot(hash, slots.length); ; ) {
+    for (let at = computeFirstSlot(hash, slots.length); ;) {
       const slot = slots[at]!;
       if (slot === 0) return LookupResult.notFound;
       if ((slot ^ hashBits) >>> bits === 0) {

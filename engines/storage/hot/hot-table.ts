@@ -90,7 +90,7 @@ export class HotTable {
 
   /** Sends all current tables to a newly attached reader thread. */
   sendState(sendUpdate: SendTableUpdate): void {
-    for (let first = 0; first < this.#directory.length; ) {
+    for (let first = 0; first < this.#directory.length;) {
       first += this.#sendTableAt(first, sendUpdate);
     }
   }

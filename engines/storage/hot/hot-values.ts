@@ -229,7 +229,7 @@ export class HotValues {
     assert(page !== undefined, "cleaning the value cache requires a page with dead records");
     const { pages } = this.records;
     pages.unlink(page);
-    for (let address = this.records.first(page); address !== 0; ) {
+    for (let address = this.records.first(page); address !== 0;) {
       const next = this.records.next(page, address);
       if (!this.records.isDead(address)) {
         this.#moveRecord(address, page.queue, this.records.frequency(address));
@@ -251,7 +251,7 @@ export class HotValues {
     );
     pages.unlink(page);
     const keptFrequency = this.#computeKeptFrequency(page, KEPT_FREQUENCY[queue]!);
-    for (let address = this.records.first(page); address !== 0; ) {
+    for (let address = this.records.first(page); address !== 0;) {
       const next = this.records.next(page, address);
       if (!this.records.isDead(address)) this.#keepOrEvict(page, address, keptFrequency);
       address = next;

@@ -191,7 +191,7 @@ export class IndexCursor implements Cursor {
     let countMax = Math.min(slotCount, this.#batchRecords, this.#remaining);
     if (this.#isPastEnd(leaf.ids[first + step * (countMax - 1)]!)) {
       // Search for the first slot that is past the end.
-      for (let low = 0; low < countMax; ) {
+      for (let low = 0; low < countMax;) {
         const middle = (low + countMax) >>> 1;
         if (this.#isPastEnd(leaf.ids[first + step * middle]!)) countMax = middle;
         else low = middle + 1;
@@ -219,7 +219,7 @@ export class IndexCursor implements Cursor {
     else entries.prefetch(ids, at, Math.min(idCount, at + countMax));
     let count = 0;
     let skipped = 0;
-    for (let bytes = 0; at !== end && count < countMax && bytes < CHUNK_BYTES; ) {
+    for (let bytes = 0; at !== end && count < countMax && bytes < CHUNK_BYTES;) {
       const slot = reverse ? --at : at++;
       const id = ids[slot]!;
       if (this.#isPastEnd(id)) {

@@ -108,7 +108,7 @@ export class KeyIndex {
     publish({ kind: "reset" });
     this.entries.publishAll(publish);
     for (let depth = 1; depth < this.#depth; depth++) publish({ kind: "double" });
-    for (let first = 0; first < this.#directory.length; ) {
+    for (let first = 0; first < this.#directory.length;) {
       const { slots, depth } = this.#directory[first]!;
       const cells = 1 << (this.#depth - depth);
       publish({ kind: "table", first, cells, slots });

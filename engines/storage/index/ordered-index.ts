@@ -73,7 +73,7 @@ export class OrderedIndex {
     const entries = this.#entries;
     const last = this.#leaves.length - 1;
     let at = 0;
-    for (let high = last; at < high; ) {
+    for (let high = last; at < high;) {
       const middle = (at + high) >>> 1;
       const { ids, count } = this.#leaves[middle]!;
       if (entries.compareEntries(ids[count - 1]!, id) < 0) at = middle + 1;

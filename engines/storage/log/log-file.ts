@@ -207,7 +207,7 @@ function assertTorn(window: LogWindow, options: LogScanOptions, offset: number):
   let isPowerLoss = false;
   // Skip the valid records of an incomplete batch: they prove nothing about corruption.
   let from = offset;
-  for (let length = readRecordLength(window, fileId, from); length > 0; ) {
+  for (let length = readRecordLength(window, fileId, from); length > 0;) {
     from += length;
     length = readRecordLength(window, fileId, from);
   }
@@ -261,7 +261,7 @@ function isPowerLossGap(window: LogWindow, fileId: number, start: number, end: n
 
 /** Returns whether the range contains an all-zero sector. A partial first sector counts too. */
 function hasEmptySector(window: LogWindow, start: number, end: number): boolean {
-  for (let from = start; ; ) {
+  for (let from = start; ;) {
     const next = (Math.floor(from / SECTOR_BYTES) + 1) * SECTOR_BYTES;
     if (next > end) return false;
     const at = window.locate(from, next - from);
@@ -274,7 +274,7 @@ function hasEmptySector(window: LogWindow, start: number, end: number): boolean 
  * Returns the end of the batch or single record at `offset`, or 0 if it is incomplete or invalid.
  */
 function findBatchEnd(window: LogWindow, fileId: number, offset: number): number {
-  for (let next = offset; ; ) {
+  for (let next = offset; ;) {
     const length = readRecordLength(window, fileId, next);
     if (length === 0) return 0;
     const flags = flagsAt(window.buffer, window.locate(next, length));
@@ -341,7 +341,7 @@ export class LogWindow {
    * record that itself ends with zeros may extend beyond this offset.
    */
   get dataEnd(): number {
-    for (let end = this.sizeBytes; end > 0; ) {
+    for (let end = this.sizeBytes; end > 0;) {
       const start = end - (end % CHUNK_BYTES || CHUNK_BYTES);
       const at = this.locate(start, end - start);
       const bytes = this.buffer.bytes.subarray(at, at + end - start);

@@ -2,15 +2,7 @@
 
 /** The mutating disk operations, plus `read`. */
 export type DiskOperation =
-  | "open"
-  | "write"
-  | "truncate"
-  | "sync"
-  | "rename"
-  | "remove"
-  | "makeDir"
-  | "syncDir"
-  | "read";
+  "open" | "write" | "truncate" | "sync" | "rename" | "remove" | "makeDir" | "syncDir" | "read";
 
 /**
  * - `honest`: synced data is durable.

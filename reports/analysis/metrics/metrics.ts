@@ -32,14 +32,7 @@ import { countStepErrors, countStepWrites, findStep, listStepNames } from "./ste
 
 /** A `count` is a whole number, and a `number` may have a fraction. */
 export type MetricUnit =
-  | "ops/s"
-  | "ns"
-  | "bytes"
-  | "bytes/s"
-  | "times"
-  | "count"
-  | "number"
-  | ComputedUnit;
+  "ops/s" | "ns" | "bytes" | "bytes/s" | "times" | "count" | "number" | ComputedUnit;
 
 /** A number of events among a number of operations. */
 export interface EventCount {

@@ -71,7 +71,7 @@ export function evaluateRace(entries: ReadonlyMap<string, Samples>, options: Rac
   const defeats = new Map<string, Defeat & { readonly comparePair: ComparePair }>();
   let remaining = entrants.filter((name) => entries.has(name));
   for (const [i, { round }] of looks.entries()) {
-    for (let count = 0; count !== remaining.length; ) {
+    for (let count = 0; count !== remaining.length;) {
       count = remaining.length;
       const comparePair = comparers[i]!(count);
       const rivals = remaining.filter((name) => contenders.includes(name));

@@ -262,7 +262,7 @@ function generateRandomHistory(
   const events: RecordedEvent[] = [];
   const open: RecordedEvent[] = [];
   const value = () => (model === "kv-append" ? "ab"[random.nextBelow(2)]! : random.nextBelow(2));
-  for (let begun = 0; begun < count || open.length > 0; ) {
+  for (let begun = 0; begun < count || open.length > 0;) {
     const line = events.length + 1;
     if (begun < count && (open.length === 0 || random.nextBelow(2) === 0)) {
       const f = OPERATIONS[model][random.nextBelow(OPERATIONS[model].length)]!;

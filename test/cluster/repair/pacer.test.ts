@@ -20,7 +20,7 @@ class Loop {
 
   /** Runs callbacks for a time, with one request of the given queuing delay before each. */
   async run(durationMs: number, delayMs?: number): Promise<void> {
-    for (const endMs = this.nowMs + durationMs; this.nowMs < endMs; ) {
+    for (const endMs = this.nowMs + durationMs; this.nowMs < endMs;) {
       if (delayMs !== undefined) this.pacer.recordRequest(delayMs);
       const next = this.#callbacks.sort((a, b) => a.atMs - b.atMs).shift();
       this.nowMs = Math.max(this.nowMs, next?.atMs ?? endMs);

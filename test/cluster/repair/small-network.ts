@@ -178,7 +178,7 @@ export class SmallNetwork {
   /** Runs the scheduler until the index journal of a node has got its next checkpoint. */
   async waitForCheckpoint(): Promise<void> {
     const count = () => this.marks.get("an index journal got a checkpoint");
-    for (const before = count(); count() === before; ) await this.runUntil(this.sleep(1));
+    for (const before = count(); count() === before;) await this.runUntil(this.sleep(1));
   }
 
   /** Runs the scheduler until the index and all hash trees of the node are built. */

@@ -1,7 +1,7 @@
 // Generators of every kind of message for the codec tests, with short and long fields and numbers
 // up to the maximum.
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { CLUSTER_ERROR_CODES } from "../../../cluster/errors.ts";
 import { type Consistency, LEVELS } from "../../../cluster/replication/consistency.ts";
 import {

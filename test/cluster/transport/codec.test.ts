@@ -4,7 +4,7 @@
 import assert from "node:assert";
 import fs from "node:fs";
 import { fileURLToPath } from "node:url";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { ClusterError } from "../../../cluster/errors.ts";
 import { decodeMessage, encodeMessage } from "../../../cluster/wire/codec.ts";
@@ -54,10 +54,10 @@ function parseHex(hex: string): Uint8Array {
 }
 
 /** Returns encoded samples, copied because the results of `encodeMessage` share a buffer. */
-function encodeSamples(kind: fc.Arbitrary<Message>, count: number): Uint8Array[] {
-  return fc
-    .sample(kind, { numRuns: count, seed: SEED })
-    .map((message) => encodeMessage(message).slice());
+async function encodeSamples(kind: fc.Arbitrary<Message>, count: number): Promise<Uint8Array[]> {
+  return (await fc.sample(kind, { numRuns: count, seed: SEED })).map((message) =>
+    encodeMessage(message).slice(),
+  );
 }
 
 test("there is a generator for every message kind", () => {
@@ -65,8 +65,8 @@ test("there is a generator for every message kind", () => {
 });
 
 describe.each(kinds)("%s", (_, kind) => {
-  test("round-trips through the codec", () => {
-    fc.assert(
+  test("round-trips through the codec", async () => {
+    await fc.assert(
       fc.property(kind, (message) => {
         const decoded = decodeMessage(encodeMessage(message));
         expect(toComparable(decoded)).toEqual(toComparable(message));
@@ -76,8 +76,8 @@ describe.each(kinds)("%s", (_, kind) => {
     );
   });
 
-  test("is rejected if it is truncated anywhere or has trailing bytes", () => {
-    for (const bytes of encodeSamples(kind, SAMPLES)) {
+  test("is rejected if it is truncated anywhere or has trailing bytes", async () => {
+    for (const bytes of await encodeSamples(kind, SAMPLES)) {
       for (let end = 0; end < bytes.length; end++) {
         expect(tryDecode(bytes.subarray(0, end)), `cut at ${end}`).toBeUndefined();
       }
@@ -85,8 +85,8 @@ describe.each(kinds)("%s", (_, kind) => {
     }
   });
 
-  test("with any bit flipped, is rejected or is the encoding of another message", () => {
-    for (const bytes of encodeSamples(kind, SAMPLES)) {
+  test("with any bit flipped, is rejected or is the encoding of another message", async () => {
+    for (const bytes of await encodeSamples(kind, SAMPLES)) {
       for (let bit = 0; bit < bytes.length * 8; bit++) {
         const flipped = bytes.slice();
         flipped[bit >> 3]! ^= 1 << (bit & 7);
@@ -108,9 +108,9 @@ test("random bytes are rejected, or re-encode to the same bytes", () => {
   }
 });
 
-test("corrupted messages are rejected, or re-encode to the same bytes", () => {
-  const messages = kinds.flatMap(([, kind]) => fc.sample(kind, { numRuns: 5, seed: SEED }));
-  fuzzMessages(messages, encodeMessage, decodeMessage);
+test("corrupted messages are rejected, or re-encode to the same bytes", async () => {
+  const samples = kinds.map(([, kind]) => fc.sample(kind, { numRuns: 5, seed: SEED }));
+  fuzzMessages((await Promise.all(samples)).flat(), encodeMessage, decodeMessage);
 });
 
 /** Fills the encoder's shared buffer until only `count` bytes are free. */

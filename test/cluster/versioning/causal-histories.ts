@@ -1,7 +1,7 @@
 // Random executions of replicas and clients, run alongside a model that tracks each causal history
 // as a plain set of requests.
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { Context } from "../../../cluster/versioning/codec.ts";
 import { type DvvSet, EMPTY_SET, type RequestId } from "../../../cluster/versioning/dvv-set.ts";
 import type { ConflictPolicy } from "../../../cluster/versioning/policy.ts";

@@ -4,7 +4,7 @@
 // a timestamp.
 
 import assert from "node:assert";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import {
   type Context,
@@ -82,29 +82,31 @@ function toComparable(original: DvvSet | Context): unknown {
 const SAMPLES = { numRuns: 40, seed: 1 };
 
 describe("corrupted input", () => {
-  it("to decodeSet is rejected, or encodes another set that can be hashed", () => {
+  it("to decodeSet is rejected, or encodes another set that can be hashed", async () => {
     const decode = (bytes: Uint8Array) => {
       const decoded = decodeSet(bytes, PolicyTag.dvv);
       assert(computeVersionsHash(bytes, bytes) > 0);
       return decoded;
     };
     const encode = (original: DvvSet) => encodeSet(original, PolicyTag.dvv);
-    fuzzMessages(fc.sample(set, SAMPLES), encode, decode, "VERSION_STATE");
+    fuzzMessages(await fc.sample(set, SAMPLES), encode, decode, "VERSION_STATE");
   });
 
-  it("to computeVersionsHash is hashed or rejected", () => {
+  it("to computeVersionsHash is hashed or rejected", async () => {
     fuzz({
-      samples: fc
-        .sample(set, SAMPLES)
-        .map((original) => encodeSet(original, PolicyTag.dvv).slice()),
+      samples: (await fc.sample(set, SAMPLES)).map((original) =>
+        encodeSet(original, PolicyTag.dvv).slice(),
+      ),
       rejectionCodes: ["VERSION_STATE"],
       accepts: (input) => computeVersionsHash(input, input) > 0,
     });
   });
 
-  it("to decodeContext is rejected", () => {
+  it("to decodeContext is rejected", async () => {
     fuzz({
-      samples: fc.sample(context, SAMPLES).map((original) => encodeContext(original).slice()),
+      samples: (await fc.sample(context, SAMPLES)).map((original) =>
+        encodeContext(original).slice(),
+      ),
       rejectionCodes: ["VERSION_CONTEXT"],
       accepts(input, sample) {
         decodeContext(input);
@@ -114,9 +116,11 @@ describe("corrupted input", () => {
     });
   });
 
-  it("to parseContext is rejected, or is the text of another context", () => {
+  it("to parseContext is rejected, or is the text of another context", async () => {
     fuzz({
-      samples: fc.sample(context, SAMPLES).map((original) => Buffer.from(formatContext(original))),
+      samples: (await fc.sample(context, SAMPLES)).map((original) =>
+        Buffer.from(formatContext(original)),
+      ),
       rejectionCodes: ["VERSION_CONTEXT"],
       accepts(input) {
         const text = Buffer.from(input).toString();
@@ -169,8 +173,8 @@ describe("the encoding of a version set", () => {
     );
   });
 
-  it("round-trips", () => {
-    fc.assert(
+  it("round-trips", async () => {
+    await fc.assert(
       fc.property(set, (original) => {
         const decoded = decodeSet(encodeSet(original, PolicyTag.lww), PolicyTag.lww);
         expect(toComparable(decoded)).toEqual(toComparable(original));
@@ -195,19 +199,19 @@ describe("the encoding of a version set", () => {
     }
   });
 
-  it("is canonical: any input is rejected, or re-encodes to the same bytes", () => {
+  it("is canonical: any input is rejected, or re-encodes to the same bytes", async () => {
     const check = (bytes: Uint8Array) => {
       const decoded = tryDecode(() => decodeSet(bytes, PolicyTag.dvv));
       if (typeof decoded === "string") expect(decoded).toBe("VERSION_STATE");
       else expect(Buffer.compare(encodeSet(decoded, PolicyTag.dvv), bytes)).toBe(0);
     };
-    fc.assert(
+    await fc.assert(
       fc.property(set, mutation, (original, change) =>
         check(mutate(encodeSet(original, 1), change)),
       ),
       { numRuns: 2000 },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 60 }), (bytes) => {
         check(bytes);
         check(new Uint8Array([1, ...bytes]));
@@ -242,8 +246,8 @@ describe("the encoding of a version set", () => {
 });
 
 describe("contexts", () => {
-  it("round-trip through both the binary and the text form", () => {
-    fc.assert(
+  it("round-trip through both the binary and the text form", async () => {
+    await fc.assert(
       fc.property(context, (original) => {
         for (const decoded of [
           decodeContext(encodeContext(original)),
@@ -290,8 +294,8 @@ describe("contexts", () => {
     expect(tryDecode(() => parseContext(text))).toBe("VERSION_CONTEXT");
   });
 
-  it("are rejected if any byte was changed", () => {
-    fc.assert(
+  it("are rejected if any byte was changed", async () => {
+    await fc.assert(
       fc.property(context, mutation, (original, change) => {
         const bytes = encodeContext(original);
         const changed = mutate(bytes, change);
@@ -302,8 +306,8 @@ describe("contexts", () => {
     );
   });
 
-  it("are not decoded from random bytes, or from text that is not canonical", () => {
-    fc.assert(
+  it("are not decoded from random bytes, or from text that is not canonical", async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 80 }), fc.string(), (bytes, text) => {
         expect(tryDecode(() => decodeContext(bytes))).toBe("VERSION_CONTEXT");
         expect(tryDecode(() => decodeContext(new Uint8Array([0xc1, ...bytes])))).toBe(

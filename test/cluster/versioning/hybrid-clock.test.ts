@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { compareTimes, HybridClock } from "../../../cluster/versioning/hybrid-clock.ts";
 
@@ -60,13 +60,13 @@ describe("HybridClock", () => {
     expect(getState(clock)).toEqual([1050, 1]);
   });
 
-  it("orders each event after those it has seen, whatever the wall clocks show", () => {
+  it("orders each event after those it has seen, whatever the wall clocks show", async () => {
     const step = fc.record({
       from: fc.nat(2),
       to: fc.nat(2),
       walls: fc.tuple(fc.nat(30), fc.nat(30)),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
         const clocks = [new HybridClock(99), new HybridClock(99), new HybridClock(99)];
         let highest = 0;

@@ -1,7 +1,7 @@
 // Checks that merging is idempotent, commutative and associative, and compares the surviving
 // versions with a model that tracks causal histories as plain sets.
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it, vi } from "vitest";
 import { createPolicy, type PolicyName } from "../../../cluster/versioning/policy.ts";
 import { arbitraryStepLists, Execution, type Step } from "./causal-histories.ts";
@@ -45,8 +45,8 @@ function isSubset(a: ReadonlySet<number>, b: ReadonlySet<number>): boolean {
 }
 
 describe.each(POLICY_NAMES)("%s", (name) => {
-  it("merges in any order to the same bytes", () => {
-    fc.assert(
+  it("merges in any order to the same bytes", async () => {
+    await fc.assert(
       fc.property(arbitraryStepLists({ retries: false }), (steps) =>
         expectLaws(execute(name, steps)),
       ),
@@ -54,8 +54,8 @@ describe.each(POLICY_NAMES)("%s", (name) => {
     );
   });
 
-  it("merges in any order with retries too, if all requests are remembered", () => {
-    fc.assert(
+  it("merges in any order with retries too, if all requests are remembered", async () => {
+    await fc.assert(
       fc.property(arbitraryStepLists({ retries: true }), (steps) =>
         expectLaws(execute(name, steps, REMEMBER_ALL)),
       ),
@@ -67,8 +67,8 @@ describe.each(POLICY_NAMES)("%s", (name) => {
 // vector-clock is excluded: its clock does not always advance for a sibling (see policy.ts), so it
 // carries less ordering information.
 describe.each(["dvv", "lww"] as const)("%s", (name) => {
-  it("orders two sets as their causal histories are ordered", () => {
-    fc.assert(
+  it("orders two sets as their causal histories are ordered", async () => {
+    await fc.assert(
       fc.property(arbitraryStepLists({ retries: false }), (steps) => {
         const { policy, sets, known } = execute(name, steps);
         for (const [i, a] of sets.entries()) {
@@ -108,15 +108,15 @@ describe("dvv", () => {
     }
   };
 
-  it("keeps exactly the writes that no other write has seen", () => {
-    fc.assert(
+  it("keeps exactly the writes that no other write has seen", async () => {
+    await fc.assert(
       fc.property(arbitraryStepLists({ retries: false }), (steps) => expectMaximal(steps)),
       { numRuns: RUNS },
     );
   });
 
-  it("treats a request that was coordinated several times as one write", () => {
-    fc.assert(
+  it("treats a request that was coordinated several times as one write", async () => {
+    await fc.assert(
       fc.property(arbitraryStepLists({ retries: true }), (steps) =>
         expectMaximal(steps, REMEMBER_ALL),
       ),
@@ -126,8 +126,8 @@ describe("dvv", () => {
 });
 
 describe.each(["dvv", "vector-clock"] as const)("%s", (name) => {
-  it.each([0, 1, 2])("loses no write when it remembers %i requests per actor", (memory) => {
-    fc.assert(
+  it.each([0, 1, 2])("loses no write when it remembers %i requests per actor", async (memory) => {
+    await fc.assert(
       fc.property(arbitraryStepLists({ retries: true }), (steps) => {
         const execution = execute(name, [], memory);
         for (const step of steps) {

@@ -1,7 +1,7 @@
 // Random executions of replicas that crash, roll back to an earlier record and lose their disks. A
 // model tracks, as plain sets, which writes each replica still has in its history.
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { ActorEpochs } from "../../../cluster/versioning/actor-epochs.ts";
 import type { Context } from "../../../cluster/versioning/codec.ts";
@@ -170,17 +170,14 @@ function run(mode: EpochMode, list: readonly Step[]): void {
   }
 }
 
-it("with epochs, data loss on a replica never makes one write hide another", () => {
-  fc.assert(
+it("with epochs, data loss on a replica never makes one write hide another", async () => {
+  await fc.assert(
     fc.property(steps, (list) => run("on", list)),
     { numRuns: RUNS },
   );
 });
 
-it("without epochs, some data loss makes one write hide another", () => {
-  const result = fc.check(
-    fc.property(steps, (list) => run("off", list)),
-    { numRuns: RUNS, seed: 1 },
-  );
-  expect(result.failed).toBe(true);
+it("without epochs, some data loss makes one write hide another", async () => {
+  const property = fc.property(steps, (list) => run("off", list));
+  await expect(fc.assert(property, { numRuns: RUNS, seed: 1 })).rejects.toThrow("Counterexample");
 });

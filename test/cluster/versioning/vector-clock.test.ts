@@ -1,7 +1,7 @@
 // The test vectors of Voldemort's VectorClockTest and ReadRepairerTest. `clock(1, 1, 2)` is a clock
 // with two events of node 1 and one of node 2. An epoch is an incarnation number of a node.
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import {
   compareActors,
@@ -131,14 +131,14 @@ function formatRepairs(plan: readonly Repair<VectorClock>[]): string[] {
 }
 
 describe("read repair", () => {
-  it.each(cases)("plans the expected repairs when %s", (_name, replies, expected) => {
+  it.each(cases)("plans the expected repairs when %s", async (_name, replies, expected) => {
     const single = Object.entries(replies).flatMap(([node, versions]) =>
       versions.length === 0 ? [{ node, versions }] : versions.map((v) => ({ node, versions: [v] })),
     );
     const texts = formatRepairs(
       expected.map(([node, version]) => ({ node: String(node), version })),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.shuffledSubarray(single, { minLength: single.length }), (shuffled) => {
         expect(formatRepairs(repairs(shuffled, compareClocks))).toEqual(texts);
       }),

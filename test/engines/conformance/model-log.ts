@@ -53,7 +53,7 @@ function decodeRecords(
     if (end > bytes.length) break;
     const checksum = crc32(bytes.subarray(start + HEADER_BYTES, end));
     if (verifiesChecksums && checksum !== view.getUint32(start + 4)) break;
-    for (let at = start + HEADER_BYTES; at < end; ) {
+    for (let at = start + HEADER_BYTES; at < end;) {
       const keyEnd = at + 8 + view.getUint32(at);
       const valueLength = view.getUint32(at + 4);
       const key = bytes.slice(at + 8, keyEnd);

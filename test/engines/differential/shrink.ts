@@ -26,7 +26,7 @@ export async function shrink<T>(
   /** Runs step 2 for one chunk length, and returns whether any chunk was removed. */
   const removeChunks = async (chunk: number): Promise<boolean> => {
     let progress = false;
-    for (let end = kept.length; end > 0 && runs < runsMax; ) {
+    for (let end = kept.length; end > 0 && runs < runsMax;) {
       const start = Math.max(0, end - chunk);
       const candidate = [...kept.slice(0, start), ...kept.slice(end)];
       if (candidate.length > 0 && (await accept(candidate))) progress = true;

@@ -10,7 +10,7 @@ interface Pages {
 
 async function listPageSizes(iterator: Pages): Promise<number[]> {
   const sizes: number[] = [];
-  for (let page: unknown[]; (page = await iterator.nextv(1000)).length > 0; )
+  for (let page: unknown[]; (page = await iterator.nextv(1000)).length > 0;)
     sizes.push(page.length);
   await iterator.close();
   return sizes;

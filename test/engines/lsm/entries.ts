@@ -142,7 +142,7 @@ export function computeKeptEntries(
 ): Entry[] {
   const sorted = [...entries].sort(byKeyThenNewest);
   const kept: Entry[] = [];
-  for (let from = 0; from < sorted.length; ) {
+  for (let from = 0; from < sorted.length;) {
     const { key } = sorted[from]!;
     let to = from;
     while (to < sorted.length && Buffer.compare(sorted[to]!.key, key) === 0) to++;

@@ -12,8 +12,7 @@ import { createXorshift, inTempDir } from "../support/stores.ts";
 
 /** Simulates a full disk, where ext4's fallocate extends the file partly and then fails. */
 let isDiskFull = false;
-// Node 24 has no `node:ffi`, and mapping is only used on Linux. Elsewhere, files use ordinary
-// writes.
+// Mapping is only used on Linux. Elsewhere, files use ordinary writes.
 const ffi = process.platform === "linux" ? process.getBuiltinModule("node:ffi") : undefined;
 if (ffi !== undefined) {
   const { dlopen } = ffi;

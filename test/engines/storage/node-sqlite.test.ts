@@ -16,7 +16,7 @@ test.each(["engines/public", "engines/conformance/suite", "engines/level/level"]
     const { stdout } = spawnSync(process.execPath, nodeArgs, { encoding: "utf8" });
     const [problem, advice] = stdout.trim().split("; ");
     expect(problem).toBe(
-      `ENGINE_UNAVAILABLE ringbench requires Node 24 or newer, found ${process.versions.node}`,
+      `ENGINE_UNAVAILABLE ringbench requires Node 26 or newer, found ${process.versions.node}`,
     );
     expect(advice).toBe(
       "install a newer version and put it on the PATH, or use `npx " +

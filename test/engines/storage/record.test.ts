@@ -1,7 +1,7 @@
 // Goal: a record verifies only in the file and at the offset where it was written, and its checksum
 // is XXH32.
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import createXxhash from "xxhash-wasm";
 import {
@@ -36,8 +36,8 @@ describe("checksumWords", () => {
 describe("record", () => {
   const anyBytes = fc.uint8Array({ maxLength: 700 });
 
-  it("round-trips, even in a buffer that held other data", () => {
-    fc.assert(
+  it("round-trips, even in a buffer that held other data", async () => {
+    await fc.assert(
       fc.property(anyBytes, anyBytes, fc.maxSafeNat(), fc.nat(5000), (key, value, sequence, id) => {
         const buffer = createRecordBuffer(4096);
         buffer.bytes.fill(0xab);

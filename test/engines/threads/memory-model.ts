@@ -214,7 +214,7 @@ function wrapBulkMethod(view: View, name: string | symbol): unknown {
   if (name === "set" && mode === "record") {
     return (source: ArrayLike<number>, offset = 0) => {
       const values = unwrap(source);
-      for (let i = 0; i < values.length; ) {
+      for (let i = 0; i < values.length;) {
         const word = wordIndex(view, offset + i);
         store(view, offset + i, "plain", () => {
           do view[offset + i] = values[i]!;

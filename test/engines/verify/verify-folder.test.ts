@@ -137,7 +137,7 @@ test.each(Object.keys(TINY_SETTINGS))(
         overlay.close();
         const opened = await openEngine(name, { dir: folder, ...options });
         let records = 0;
-        for (const cursor = opened.scan(); ; ) {
+        for (const cursor = opened.scan(); ;) {
           const chunk = await cursor.next();
           if (chunk === undefined) break;
           records += chunk.count;

@@ -1,5 +1,5 @@
 import { deflateSync } from "node:zlib";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import {
   addBase64,
@@ -95,7 +95,7 @@ describe("the V2 encoding", () => {
 });
 
 describe("a round trip", () => {
-  test("preserves any histogram, whether plain, compressed or in base64", () => {
+  test("preserves any histogram, whether plain, compressed or in base64", async () => {
     const options = fc.record({
       lowestDiscernibleValue: fc.integer({ min: 1, max: 2 ** 20 }),
       significantDigits: fc.integer({ min: 0, max: 3 }),
@@ -118,7 +118,7 @@ describe("a round trip", () => {
         expect(copy.summary()).toEqual(histogram.summary());
       }
     });
-    fc.assert(property, { seed: SEED, numRuns: 200 });
+    await fc.assert(property, { seed: SEED, numRuns: 200 });
   });
 
   test("preserves a histogram with 5 significant digits", () => {

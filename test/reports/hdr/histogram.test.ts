@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { Histogram } from "../../../reports/hdr/histogram.ts";
 import {
@@ -99,7 +99,7 @@ describe("percentiles", () => {
     );
   });
 
-  test("match those of a sorted array to within the histogram's resolution", () => {
+  test("match those of a sorted array to within the histogram's resolution", async () => {
     const values = fc.array(fc.oneof(fc.nat(5000), fc.maxSafeNat()), { minLength: 1 });
     const percentile = fc.double({ min: 0.001, max: 100, noNaN: true });
     const property = fc.property(values, percentile, (values, percentile) => {
@@ -113,7 +113,7 @@ describe("percentiles", () => {
       expect([low, high].map((value) => findCell(histogram, value).high)).toContain(found);
       expect(found - low).toBeLessThanOrEqual(Math.max(1, found / 1000));
     });
-    fc.assert(property, { seed: SEED, numRuns: 500 });
+    await fc.assert(property, { seed: SEED, numRuns: 500 });
   });
 });
 
@@ -135,7 +135,7 @@ describe("cells (ranges of values that share a counter)", () => {
     expect(findCell(histogram, 4).middle).toBe(4);
   });
 
-  test("contain the recorded value, for every layout", () => {
+  test("contain the recorded value, for every layout", async () => {
     const layouts = fc.record({
       lowestDiscernibleValue: fc.integer({ min: 1, max: 2 ** 34 }),
       significantDigits: fc.integer({ min: 0, max: 5 }),
@@ -160,7 +160,7 @@ describe("cells (ranges of values that share a counter)", () => {
       const error = findCell(histogram, value).size;
       expect(error).toBeLessThanOrEqual(Math.max(unit, value / 10 ** histogram.significantDigits));
     });
-    fc.assert(property, { seed: SEED, numRuns: 300 });
+    await fc.assert(property, { seed: SEED, numRuns: 300 });
   });
 
   test("are correct around 2^31, 2^32 and 2^52, and at the largest safe integer", () => {
@@ -239,7 +239,7 @@ describe("range", () => {
 describe("operations on histograms", () => {
   const values = fc.array(fc.oneof(fc.nat(3000), fc.nat(), fc.maxSafeNat()), { maxLength: 50 });
 
-  test("add() equals recording the values of both, even with different layouts", () => {
+  test("add() equals recording the values of both, even with different layouts", async () => {
     const coarse: HistogramOptions = { lowestDiscernibleValue: 1000, significantDigits: 2 };
     const property = fc.property(values, values, (first, second) => {
       const sum = recordAll(first);
@@ -250,7 +250,7 @@ describe("operations on histograms", () => {
       coarseSum.add(recordAll(second));
       expect(coarseSum.equals(recordAll([...first, ...second], coarse))).toBe(true);
     });
-    fc.assert(property, { seed: SEED, numRuns: 200 });
+    await fc.assert(property, { seed: SEED, numRuns: 200 });
   });
 
   test("add() resizes the histogram, even for a value in the first cell of a bucket", () => {
@@ -267,7 +267,7 @@ describe("operations on histograms", () => {
     expect(histogram.equals(recordAll([1, 5000, 2 ** 40, 1, 5000, 2 ** 40]))).toBe(true);
   });
 
-  test("copy() is independent of the original, and reset() clears all state", () => {
+  test("copy() is independent of the original, and reset() clears all state", async () => {
     const property = fc.property(values, values, (first, second) => {
       const histogram = recordAll(first);
       const copy = histogram.copy();
@@ -278,7 +278,7 @@ describe("operations on histograms", () => {
       for (const value of second) histogram.record(value);
       expect(histogram.equals(recordAll(second))).toBe(true);
     });
-    fc.assert(property, { seed: SEED, numRuns: 200 });
+    await fc.assert(property, { seed: SEED, numRuns: 200 });
   });
 
   test("equals() compares counts and precision, but not the highest trackable value", () => {

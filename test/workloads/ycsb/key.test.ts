@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { hashNumber, highHalf, moduloPair } from "../../../workloads/generators/scatter.ts";
 import { type KeyOptions, KeyWriter } from "../../../workloads/ycsb/key.ts";
@@ -51,9 +51,9 @@ describe("YCSB's keys", () => {
 });
 
 describe("64-bit arithmetic agrees with BigInt", () => {
-  test("for the hash", () => {
+  test("for the hash", async () => {
     const pair = new Int32Array(2);
-    fc.assert(
+    await fc.assert(
       fc.property(keyNumbers, (number) => {
         hashNumber(highHalf(number), number | 0, pair);
         const hash = (BigInt(pair[0]!) << 32n) | BigInt(pair[1]! >>> 0);
@@ -63,14 +63,14 @@ describe("64-bit arithmetic agrees with BigInt", () => {
     );
   });
 
-  test("for the remainder, with divisors of every size", () => {
+  test("for the remainder, with divisors of every size", async () => {
     const divisors = fc.oneof(
       fc.integer({ min: 1, max: 2 ** 21 }),
       fc.integer({ min: 2 ** 21, max: 2 ** 37 }),
       fc.integer({ min: 2 ** 37, max: Number.MAX_SAFE_INTEGER }),
       fc.constantFrom(1, 2 ** 21, 2 ** 21 + 1, 2 ** 31, 2 ** 32, 2 ** 37, 2 ** 37 + 1),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(int32s, int32s, divisors, (high, low, divisor) => {
         const number = (BigInt(high >>> 0) << 32n) | BigInt(low >>> 0);
         expect(moduloPair(high, low, divisor)).toBe(Number(number % BigInt(divisor)));
@@ -79,14 +79,14 @@ describe("64-bit arithmetic agrees with BigInt", () => {
     );
   });
 
-  test("for the remainder near multiples of the divisor", () => {
+  test("for the remainder near multiples of the divisor", async () => {
     const divisors = fc.oneof(
       fc.integer({ min: 1, max: 2 ** 37 }),
       fc.integer({ min: 2 ** 21, max: 2 ** 25 }),
       fc.integer({ min: 2 ** 37, max: 2 ** 41 }),
       fc.integer({ min: 2 ** 37, max: Number.MAX_SAFE_INTEGER }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(
         divisors,
         fc.bigInt(0n, 2n ** 63n),
@@ -103,10 +103,10 @@ describe("64-bit arithmetic agrees with BigInt", () => {
     );
   });
 
-  test("for the decimal digits, at every padding and with a reused buffer", () => {
+  test("for the decimal digits, at every padding and with a reused buffer", async () => {
     for (const zeroPadding of [1, 5, 18, 19, 20, 21, 40]) {
       const writer = new KeyWriter({ hashed: true, zeroPadding });
-      fc.assert(
+      await fc.assert(
         fc.property(fc.bigInt({ min: 0n, max: 2n ** 63n - 1n }), fc.nat(63), (wide, shift) => {
           const number = wide >> BigInt(shift);
           const high = Number(number >> 32n);
@@ -129,8 +129,8 @@ describe("64-bit arithmetic agrees with BigInt", () => {
     }
   });
 
-  test("for ordered keys of large numbers", () => {
-    fc.assert(
+  test("for ordered keys of large numbers", async () => {
+    await fc.assert(
       fc.property(keyNumbers, (number) => {
         expect(formatKey({ hashed: false, zeroPadding: 12 }, number)).toBe(
           `user${String(number).padStart(12, "0")}`,

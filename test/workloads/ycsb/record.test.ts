@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { WorkloadError } from "../../../workloads/errors.ts";
 import { RecordLayout } from "../../../workloads/ycsb/record.ts";
@@ -63,10 +63,10 @@ describe("records with varying field lengths", () => {
     },
   );
 
-  test("any sequence of merges agrees with a plain array of fields", () => {
+  test("any sequence of merges agrees with a plain array of fields", async () => {
     const layout = new RecordLayout({ fieldCount: 4, fieldLengthMaxBytes: 300, constant: false });
     const field = fc.uint8Array({ maxLength: 300 });
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.tuple(field, field, field, field),
         fc.array(fc.tuple(fc.nat(3), field), { maxLength: 8 }),

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import {
   createCompressiblePool,
@@ -199,8 +199,8 @@ test("dataintegrity values match YCSB's for keys 0 and 1", () => {
   expect(generateIntegrityValue("user5", 3, 20)).toBe("user5:field3:9172561");
 });
 
-test("dataintegrity values match the reference for every field and length", () => {
-  fc.assert(
+test("dataintegrity values match the reference for every field and length", async () => {
+  await fc.assert(
     fc.property(fc.nat(), fc.nat(20), fc.nat(300), (number, field, length) => {
       const key = `user${number}`;
       expect(generateIntegrityValue(key, field, length)).toBe(

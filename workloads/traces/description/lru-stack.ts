@@ -64,7 +64,7 @@ export class LruStack {
   /** Makes the key the most recently used one. The weight is a whole number from 1 to 2^32 - 1. */
   put(key: number, weight: number): void {
     this.remove(key);
-    for (let needed = weight; needed > 0 && this.gapCount > 0; ) {
+    for (let needed = weight; needed > 0 && this.gapCount > 0;) {
       const gap = this.gaps[0]!;
       const taken = Math.min(needed, this.weights[gap]!);
       this.addWeight(gap, -taken);

@@ -153,7 +153,7 @@ function readHits(hits: Uint32Array, size: number): number {
 /** Returns the largest gap in points over caches of 0.1 to 30 % of the keys. */
 function findLargestGap(keyCount: number, findGap: (cacheKeys: number) => number): number {
   let largest = 0;
-  for (let size = Math.ceil(0.001 * keyCount); size <= Math.ceil(0.3 * keyCount); ) {
+  for (let size = Math.ceil(0.001 * keyCount); size <= Math.ceil(0.3 * keyCount);) {
     largest = Math.max(largest, Math.abs(findGap(size)));
     size += Math.ceil(size / 1000);
   }

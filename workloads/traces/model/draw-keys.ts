@@ -156,7 +156,7 @@ class KeyDrawer {
     const sums = this.#creditSums;
     const draw = drawFraction(this.#random) * sums[sums.length - 1]!;
     let low = 0;
-    for (let high = sums.length - 1; low < high; ) {
+    for (let high = sums.length - 1; low < high;) {
       const middle = (low + high) >>> 1;
       if (sums[middle]! > draw) high = middle;
       else low = middle + 1;

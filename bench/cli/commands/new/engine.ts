@@ -32,7 +32,7 @@ export function createEngineStarter(dir: string, type: ModuleType, tarball: Tarb
     ringbench: "ringbench",
   };
   const compilerOptions = {
-    target: "es2024",
+    target: "es2025",
     module: "nodenext",
     types: ["node"],
     strict: true,

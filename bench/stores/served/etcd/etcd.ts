@@ -349,7 +349,7 @@ function createSpace(members: Members, { marker, records, end }: SpaceKeys): Ser
     hasOrder: async () => true,
     async clear() {
       const page = { key: records, rangeEnd: end, limit: KEYS_PER_DELETE, keysOnly: true };
-      for (let next: Buffer | undefined = records; next !== undefined; ) {
+      for (let next: Buffer | undefined = records; next !== undefined;) {
         const { kvs, more } = await members.request(
           WRITE_MEMBER,
           RANGE,

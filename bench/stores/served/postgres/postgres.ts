@@ -131,7 +131,7 @@ function checkWrites({ waitsFor }: PostgresServerInfo, write: string, endpoint: 
  */
 async function waitForStandbys(connection: Connection, write: string): Promise<void> {
   if (write === "local" || write === "off") return;
-  for (const endMs = wallClockMs() + STANDBY_TIMEOUT_MS; ; ) {
+  for (const endMs = wallClockMs() + STANDBY_TIMEOUT_MS; ;) {
     const { synchronous, waitsFor } = await fetchServerInfo(connection);
     if (synchronous >= waitsFor) return;
     if (wallClockMs() >= endMs) {

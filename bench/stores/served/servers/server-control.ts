@@ -18,8 +18,7 @@ export interface ServerCommand {
 }
 
 type Reply =
-  | { readonly done: string }
-  | { readonly code: StoreErrorCode; readonly message: string };
+  { readonly done: string } | { readonly code: StoreErrorCode; readonly message: string };
 
 const getSocketPath = (dir: string) => path.join(dir, CONTROL_DIR, "socket");
 

@@ -1,7 +1,7 @@
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { formatIndexes, parseIndexes } from "../../../../bench/spec/numbers.ts";
 import { newDir } from "../new-dir.ts";
@@ -265,8 +265,8 @@ describe("sim", () => {
 });
 
 describe("index lists, ledgers and reports of sim", () => {
-  test("parseIndexes reads back what formatIndexes writes", () => {
-    fc.assert(
+  test("parseIndexes reads back what formatIndexes writes", async () => {
+    await fc.assert(
       fc.property(fc.uniqueArray(fc.nat(200)), (indexes) => {
         const ascending = [...indexes].sort((a, b) => a - b);
         expect(parseIndexes("--x", formatIndexes(ascending))).toEqual(ascending);

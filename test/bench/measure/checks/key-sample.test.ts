@@ -110,7 +110,7 @@ describe.each([1, 2, 3, 4, 5])("hot keys with salt %i", (salt) => {
     const other = new KeySample(sample.fork(), false);
     other.fork();
     writeSkewed(sample);
-    for (let i = 20_000; i-- > 0; ) put(other, `key ${i}`, "other");
+    for (let i = 20_000; i-- > 0;) put(other, `key ${i}`, "other");
     sample.merge([other.report()]);
     expect(countCaught(sample, "other")).toBe(0);
   });

@@ -14,7 +14,7 @@ async function measureLimited() {
     isAlone: false,
     prepare: async () => {},
     begin(_, check) {
-      for (let hasPaused = false; now.ns < 1e9; ) {
+      for (let hasPaused = false; now.ns < 1e9;) {
         now = { ns: now.ns + 1e7, operations: now.operations + (hasPaused ? 1000 : 300) };
         hasPaused = check!.mayPause(now);
         if (hasPaused) check!.onPause(now);

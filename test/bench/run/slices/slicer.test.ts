@@ -58,7 +58,7 @@ test("a slice that expires in a compaction does not stop the next run's clock", 
     void slicer.run(new Promise(() => {}), true);
     await vi.advanceTimersByTimeAsync(10_000);
     const beforeNs = slicer.time.now();
-    for (const startNs = systemClock.now(); systemClock.now() === startNs; );
+    for (const startNs = systemClock.now(); systemClock.now() === startNs;);
     expect(slicer.time.now()).toBeGreaterThan(beforeNs);
   });
 });

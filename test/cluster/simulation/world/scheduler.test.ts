@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { waitForEventLoopTick } from "../../../../cluster/simulation/world/guard.ts";
 import { Scheduler } from "../../../../cluster/simulation/world/scheduler.ts";
@@ -11,22 +11,18 @@ function createScheduler(seed: number): Scheduler {
 describe("the virtual-time scheduler", () => {
   test("runs events in time order, whatever order they were scheduled in", async () => {
     await fc.assert(
-      fc.asyncProperty(
-        fc.array(fc.nat(1000), { maxLength: 3000 }),
-        fc.nat(),
-        async (delays, seed) => {
-          const scheduler = createScheduler(seed);
-          const seen: number[] = [];
-          for (const delay of delays) {
-            // A "plain" event leaves no pending promises, so the scheduler need not wait for any.
-            scheduler.schedule(delay, () => seen.push(scheduler.nowUs), "plain");
-          }
-          await scheduler.run(2000);
-          expect(seen).toEqual([...delays].sort((a, b) => a - b));
-          expect(scheduler.nowUs).toBe(2000);
-          expect(scheduler.pending).toBe(0);
-        },
-      ),
+      fc.property(fc.array(fc.nat(1000), { maxLength: 3000 }), fc.nat(), async (delays, seed) => {
+        const scheduler = createScheduler(seed);
+        const seen: number[] = [];
+        for (const delay of delays) {
+          // A "plain" event leaves no pending promises, so the scheduler need not wait for any.
+          scheduler.schedule(delay, () => seen.push(scheduler.nowUs), "plain");
+        }
+        await scheduler.run(2000);
+        expect(seen).toEqual([...delays].sort((a, b) => a - b));
+        expect(scheduler.nowUs).toBe(2000);
+        expect(scheduler.pending).toBe(0);
+      }),
       { numRuns: 30 },
     );
   });

@@ -1,5 +1,5 @@
 import assert from "node:assert";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { decodeFields, encodeFields } from "../../../../cluster/transport/grpc/definition.ts";
 import { decodeFrame, encodeFrame } from "../../../../cluster/transport/grpc/link.ts";
@@ -32,8 +32,8 @@ function decodeWithProtobuf(frame: Uint8Array): number[][] {
 }
 
 describe("a frame", () => {
-  test("round-trips, and the protobuf library decodes it the same way", () => {
-    fc.assert(
+  test("round-trips, and the protobuf library decodes it the same way", async () => {
+    await fc.assert(
       fc.property(datagrams, credit, (sent, granted) => {
         const frame = encodeFrame(sent, sumLengths(sent), granted, granted);
         const plain = sent.map((bytes) => [...bytes]);

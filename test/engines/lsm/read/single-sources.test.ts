@@ -1,7 +1,7 @@
 // Tests the merge of sorted sources (memtables or tables) that each hold at most one version of a
 // key. Source 0 is the newest.
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { SingleVersionMerger } from "../../../../engines/lsm/read/single-sources.ts";
 import { BlockBuilder } from "../../../../engines/lsm/table/block.ts";
@@ -41,7 +41,7 @@ const keys = fc
 
 test.each([false, true])(
   "yields each key once, from its newest source (reverse: %s)",
-  (reverse) => {
+  async (reverse) => {
     const sizes = fc.integer({ min: 1, max: 9 });
     const checkMerge = (parts: Buffer[][], perBlock: number, recomputeInterval: number) => {
       const newest = new Map<string, number>();
@@ -60,6 +60,8 @@ test.each([false, true])(
       }
       expect(found).toEqual(expected);
     };
-    fc.assert(fc.property(fc.array(keys, { maxLength: 5 }), sizes, sizes, checkMerge), { seed: 1 });
+    await fc.assert(fc.property(fc.array(keys, { maxLength: 5 }), sizes, sizes, checkMerge), {
+      seed: 1,
+    });
   },
 );

@@ -32,7 +32,7 @@ describe("the index's memory usage", () => {
     collectGarbage();
     const heapBefore = getHeapStatistics().used_heap_size;
     const violations: string[] = [];
-    for (let i = 0; i < MAX_KEYS; ) {
+    for (let i = 0; i < MAX_KEYS;) {
       for (const end = i + STEP_KEYS; i < end; i++) {
         for (let word = 0; word < words.length; word++) words[word] = random(0x1_0000_0000);
         words[3] = i;

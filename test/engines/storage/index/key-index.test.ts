@@ -2,16 +2,16 @@
 // entry stores three integers for the caller, named `a`, `b` and `c`. An entry is live if `a` is
 // not 0, and the id 0 means "not found".
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { KeyIndex } from "../../../../engines/storage/index/key-index.ts";
 
 const isNightly = process.env.RINGBENCH_NIGHTLY === "1";
 
 describe("KeyIndex", () => {
-  it("matches a Map for random keys and the numbers stored with them", () => {
+  it("matches a Map for random keys and the numbers stored with them", async () => {
     const keys = fc.array(fc.uint8Array({ maxLength: 40 }), { maxLength: 300 });
-    fc.assert(
+    await fc.assert(
       fc.property(keys, (list) => {
         const index = new KeyIndex();
         const model = new Map<string, number>();

@@ -31,11 +31,11 @@ describe("OrderedIndex", () => {
       Buffer.compare(index.entries.keyView(left), index.entries.keyView(right)),
     );
     const forward: number[] = [];
-    for (let position = order.first(), id = 0; (id = order.forward(position)) !== 0; )
+    for (let position = order.first(), id = 0; (id = order.forward(position)) !== 0;)
       forward.push(id);
     expect(forward).toEqual(expected);
     const backward: number[] = [];
-    for (let position = order.end(), id = 0; (id = order.backward(position)) !== 0; )
+    for (let position = order.end(), id = 0; (id = order.backward(position)) !== 0;)
       backward.push(id);
     expect(backward.reverse()).toEqual(expected);
     for (let i = 0; i < 200; i++) {

@@ -2,7 +2,7 @@
 // loss leaves one of the allowed states. Method: random operations on both the disk and a reference
 // model (disk-model.ts) that computes the allowed states.
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import type { File, FileSystem } from "../../../../engines/storage/filesystem.ts";
 import { MemoryDisk } from "../../../../engines/storage/memory-disk/memory-disk.ts";
@@ -30,9 +30,9 @@ describe("a MemoryDisk, compared with its model,", () => {
     { weight: 2, arbitrary: fc.tuple(fc.constant("losePower"), name, fc.nat(999), fc.nat(3)) },
   );
 
-  it("reads back what was written, and a power loss leaves an allowed state", () => {
+  it("reads back what was written, and a power loss leaves an allowed state", async () => {
     const runs = process.env.RINGBENCH_NIGHTLY === "1" ? 20_000 : 1500;
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { minLength: 5, maxLength: 40 }), (steps) => {
         const pair = new DiskAndModel();
         for (const [i, [kind, name, a, b]] of steps.entries()) {

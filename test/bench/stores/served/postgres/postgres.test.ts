@@ -78,7 +78,7 @@ describe.skipIf(findPostgresFolder() === undefined)(
     };
     /** Reconnects until the store satisfies the condition. */
     const waitForStore = async (condition: (store: ServedStore) => boolean) => {
-      for (let isDone = false; !isDone; ) {
+      for (let isDone = false; !isDone;) {
         const store = await connect().catch((error) => {
           if (error.code !== "STORE_UNREACHABLE") throw error;
         });

@@ -62,7 +62,7 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
       beforeAll(async () => {
         replicaPort = await reservePort();
         await start(replicaPort, "--replicaof", `127.0.0.1 ${port}`);
-        for (let copies = 1; copies < 2; ) {
+        for (let copies = 1; copies < 2;) {
           const store = await connect();
           copies = store.copies;
           await store.close();
