@@ -1,55 +1,55 @@
-// Measures the experiments in docs/results/experiments/, writes their tables into the pages, and
-// publishes each result to results/site/.
+// Measures the experiments in docs/results/experiments/, stores their results in
+// docs/results/data/, writes their tables into the pages, and publishes them to results/site/.
 //
 // It works on the pages and the results of the working directory. The same command resumes after an
 // interruption. scripts/README.md describes the filters.
 
-import { execFileSync, spawnSync } from "node:child_process";
+import { spawnSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
+import { parse } from "yaml";
 import { captureEnvironment } from "../../bench/doctor/environment.ts";
-import { readExperiment } from "../../bench/spec/experiment-input.ts";
 import { canLimitMemory } from "../../bench/system/process/memory-group.ts";
 import { getSourceHash, hashSource } from "../../bench/system/source-hash.ts";
 import { Exit } from "../../bench/system/usage.ts";
 import { loadEngine } from "../../engines/registry.ts";
 import { formatCommand } from "../../reports/format.ts";
 import type { Result } from "../../reports/model/result.ts";
-import { shortenPaths } from "../svg-paths.ts";
+import { readData, writeData } from "./data-files.ts";
+import { isVirtualMachine, measureSyncNs } from "./machine.ts";
 import { findPageCommands, type PageCommand, RESULT_PAGES } from "./page-commands.ts";
-import { findResultFolder, type MeasuringConditions, type ResultFolder } from "./result-folders.ts";
-import { fillRegions, listRegions } from "./result-markdown.ts";
+import { fillRegions, listPageExperiments } from "./regions.ts";
+import {
+  computeConditionsKey,
+  computeKey,
+  findResultFolder,
+  type MeasuringConditions,
+} from "./result-folders.ts";
 import { getEngineName } from "./result-ranking.ts";
 import {
-  CHART,
   EXPERIMENTS,
-  EXPERIMENTS_DIR,
-  type ExperimentName,
-  RESULT_TABLES,
-  TABLE_PAGES,
+  type ExperimentFolder,
+  getExperimentPath,
+  type PublishedExperiment,
+  RESULTS_DIR,
 } from "./result-tables.ts";
 
 const MAIN = fileURLToPath(new URL("../../bench/cli/main.ts", import.meta.url));
 const SOURCE_ROOT = fileURLToPath(new URL("../..", import.meta.url));
-const USAGE = `usage: npm run -s results:publish -- [--by NAME] [--list] [FILTER...]
+const USAGE = `usage: npm run -s results:publish -- [--by NAME] [--list] [--tables] [FILTER...]
 Measures what has no result yet, which can take hours, and rewrites the tables of the docs.
   --by NAME  the publisher's name on the site (default: ringbench)
   --list     show the experiments, and measure nothing
-  FILTER     a part of a heading or of a file name (default: all experiments)`;
+  --tables   rewrite the tables from the stored results, and measure nothing
+  FILTER     a part of an experiment's path, or of a command's heading (default: all experiments)`;
 const SITE = "results/site";
 const MEASURED = "results/measured";
-const CHART_NAME = "throughput-over-time-overwrite";
 const OWN_ENGINES = ["hashlog", "lsm", "memory"];
-const MEMORY_LIMITED: readonly ExperimentName[] = ["sustained", "uncached-gets"];
-/** An experiment file cannot set environment variables. Its header says why it needs these. */
-const VARIABLES: Partial<Record<ExperimentName, Record<string, string>>> = {
-  "uncached-gets": { GOMAXPROCS: "128" },
-};
 
 const readText = (file: string) => fs.readFileSync(file, "utf8");
-const getFile = (name: ExperimentName) => `${EXPERIMENTS_DIR}/${name}.yaml`;
+const getFile = (each: PublishedExperiment) => `${RESULTS_DIR}/${getExperimentPath(each)}`;
 
 function refuse(message: string): never {
   console.error(`results:publish: ${message}`);
@@ -77,83 +77,70 @@ function publish(out: string, author: string): boolean {
   return runRingbench(["publish", out, "--to", SITE, "--by", author, ...makerArgs]) === 0;
 }
 
-function listHeadings(name: ExperimentName): string[] {
-  const regions = listRegions(readText(TABLE_PAGES[0]!)).filter((region) => {
-    return RESULT_TABLES[region.name]?.lines.some(({ experiment }) => experiment === name);
+/** The file is an experiment, or a saved `quorum` or `engines` command. */
+function listEngines(experiment: PublishedExperiment): string[] {
+  const file = parse(readText(getFile(experiment)));
+  const engines = [file.engine ?? file.quorum?.engine ?? file.engines.engines].flat();
+  return engines.map((engine: string | { name: string }) => {
+    return typeof engine === "string" ? engine : engine.name;
   });
-  return [...new Set(regions.map(({ heading }) => heading))];
 }
 
-/** Refuses a broken file or a missing driver, which `ringbench run` would skip with a warning. */
-async function captureConditions(): Promise<MeasuringConditions> {
-  const versions: Record<string, string> = {};
-  const problems = new Set<string>();
-  const addProblem = (error: Error) => void problems.add(error.message);
-  for (const name of EXPERIMENTS) {
-    const { parts = [] } = (await readExperiment(getFile(name), {}).catch(addProblem)) ?? {};
-    for (const { name: engine } of parts.flatMap(({ settings }) => settings.engine))
-      versions[engine] ??= (await loadEngine(engine).catch(addProblem))?.version() ?? "";
+/** Refuses a missing driver, which `ringbench run` would skip with a warning. */
+async function captureConditions(folder: ExperimentFolder): Promise<MeasuringConditions> {
+  const engines = EXPERIMENTS.filter((each) => each.folder === folder).flatMap(listEngines);
+  const natives = [...new Set(engines)].filter((name) => !OWN_ENGINES.includes(name)).sort();
+  const versions: string[] = [];
+  for (const name of natives) {
+    const module = await loadEngine(name).catch((error: Error) => refuse(error.message));
+    versions.push(`${name} ${module.version()}`);
   }
-  if (problems.size > 0) refuse([...problems].join("\n"));
-  fs.mkdirSync(MEASURED, { recursive: true });
-  const natives = Object.entries(versions).filter(([name]) => !OWN_ENGINES.includes(name));
-  const software = [getSourceHash(), natives.sort(), process.env.NODE_OPTIONS ?? ""];
+  const software = [getSourceHash(), versions, process.env.NODE_OPTIONS ?? ""];
   return { environment: captureEnvironment(MEASURED), software };
 }
 
-function findFolder(name: ExperimentName, conditions: MeasuringConditions) {
-  return findResultFolder(MEASURED, name, readText(getFile(name)), conditions);
+function writePages(): void {
+  for (const page of RESULT_PAGES.filter((each) => fs.existsSync(each))) {
+    const text = readText(page);
+    if (listPageExperiments(text).length > 0) fs.writeFileSync(page, fillRegions(text, readData));
+  }
+  const missing = EXPERIMENTS.filter((each) => readData(each) === undefined);
+  if (missing.length > 0)
+    console.log(`not measured: ${missing.map(({ name }) => name).join(", ")}`);
 }
 
-function drawChart({ out, result }: ResultFolder): void {
-  const dir = path.join(out, "chart");
-  // Only our engines report events, whose marks would cover the lines of all.
-  const rows = result!.rows.map(({ events: _, ...row }) => row);
-  const input = path.join(out, "chart-input.json");
-  fs.writeFileSync(input, JSON.stringify({ ...result, rows }));
-  const flags = ["--only", CHART_NAME, "--width", "178mm", "--out", dir];
-  execFileSync(process.execPath, [MAIN, "charts", input, ...flags]);
-  const svg = shortenPaths(readText(path.join(dir, `${CHART_NAME}.svg`)));
-  fs.writeFileSync(path.join(path.dirname(TABLE_PAGES[0]!), CHART.file), `${svg}\n`);
-}
-
-/** Rewrites every table, so that a page never has tables of different conditions. */
-function writePages(conditions: MeasuringConditions): void {
-  const results = new Map<ExperimentName, Result>();
-  for (const name of EXPERIMENTS) {
-    const { result } = findFolder(name, conditions);
-    if (result !== undefined) results.set(name, result);
-  }
-  if (results.size === 0) {
-    console.log("no experiment is complete, so the pages still have their earlier tables");
-    return;
-  }
-  for (const page of TABLE_PAGES)
-    fs.writeFileSync(page, fillRegions(readText(page), page, results));
-  if (results.has(CHART.experiment)) drawChart(findFolder(CHART.experiment, conditions));
-  const missing = EXPERIMENTS.filter((name) => !results.has(name));
-  if (missing.length > 0) console.log(`not measured: ${missing.join(", ")}`);
-}
+/** The files of docs/ are written last, since a result records uncommitted changes. */
+const pendingWrites: (() => void)[] = [];
 
 /** Returns whether the experiment succeeded, or needs what this machine cannot do. */
-function measure(name: ExperimentName, conditions: MeasuringConditions, author: string): boolean {
-  const { out, result, hasOthers } = findFolder(name, conditions);
-  let exitCode = 0;
-  if (result?.rows.every(({ failure }) => failure === undefined)) {
-    console.log(`    already measured in ${out}`);
-  } else {
+function measure(experiment: PublishedExperiment, conditions: MeasuringConditions, author: string) {
+  const { name, variables, limitsMemory } = experiment;
+  const text = readText(getFile(experiment));
+  const keys = { conditionsKey: computeConditionsKey(conditions), experimentKey: computeKey(text) };
+  const stored = readData(experiment)?.publication;
+  if (stored?.conditionsKey === keys.conditionsKey && stored.experimentKey === keys.experimentKey) {
+    console.log("    already measured");
+    return true;
+  }
+  const findFolder = () => findResultFolder(MEASURED, name, text, conditions);
+  const { out, result: earlier, hasOthers } = findFolder();
+  const isComplete = (result?: Result) => result?.rows.every(({ failure }) => !failure) === true;
+  if (!isComplete(earlier)) {
     if (hasOthers && !fs.existsSync(out))
       console.log("    not using results of other code, settings or machines");
-    exitCode = runRingbench(["run", getFile(name), "--out", out], VARIABLES[name]);
+    const exitCode = runRingbench(["run", getFile(experiment), "--out", out], variables);
     if (getSourceHash() !== hashSource(SOURCE_ROOT)) {
       fs.rmSync(out, { recursive: true, force: true });
       refuse(`the sources changed while ${name} was measured; repeat this command`);
     }
-    if (exitCode === Exit.usage && MEMORY_LIMITED.includes(name) && !canLimitMemory()) return true;
+    if (exitCode === Exit.usage && limitsMemory && !canLimitMemory()) return true;
   }
-  if (findFolder(name, conditions).result === undefined) return false;
+  const { result } = findFolder();
+  if (!isComplete(result)) return false;
+  const publication = { ...keys, isVirtual: isVirtualMachine(), syncNs: measureSyncNs(MEASURED) };
+  pendingWrites.push(() => writeData(experiment, { result: result!, publication }));
   // A site would rank these rows with those that had no such variables.
-  return (name in VARIABLES || publish(out, author)) && exitCode === 0;
+  return variables !== undefined || publish(out, author);
 }
 
 function runPageCommand({ args }: PageCommand, author: string): boolean {
@@ -165,7 +152,8 @@ function runPageCommand({ args }: PageCommand, author: string): boolean {
 
 function parseFlags() {
   const by = { type: "string", default: "ringbench" } as const;
-  const options = { by, list: { type: "boolean" }, help: { type: "boolean" } } as const;
+  const flag = { type: "boolean" } as const;
+  const options = { by, list: flag, tables: flag, help: flag } as const;
   try {
     return parseArgs({ options, allowPositionals: true });
   } catch (error) {
@@ -178,16 +166,14 @@ if (values.help) {
   console.log(USAGE);
   process.exit();
 }
+if (values.tables) {
+  writePages();
+  process.exit();
+}
 const isSelected = (...texts: string[]) => {
   return filters.some((filter) => texts.some((text) => text.includes(filter)));
 };
-const experiments = EXPERIMENTS.filter((name) => {
-  return (
-    filters.length === 0 ||
-    filters.includes(getFile(name)) ||
-    isSelected(`${name}.yaml`, ...listHeadings(name))
-  );
-});
+const experiments = EXPERIMENTS.filter((each) => filters.length === 0 || isSelected(getFile(each)));
 // The commands of the other pages write no tables, so they run only on request.
 const commands = RESULT_PAGES.filter((page) => fs.existsSync(page))
   .flatMap((page) => findPageCommands(readText(page)))
@@ -195,17 +181,27 @@ const commands = RESULT_PAGES.filter((page) => fs.existsSync(page))
 if (experiments.length + commands.length === 0)
   refuse(`no heading or file name contains ${filters.join(" or ")}; use --list to see them`);
 
-const conditions = values.list || experiments.length === 0 ? undefined : await captureConditions();
-// The pages are written last, even after Ctrl-C, since a result records uncommitted changes.
-if (conditions) process.once("exit", () => writePages(conditions));
+const conditions = new Map<ExperimentFolder, MeasuringConditions>();
+if (!values.list && experiments.length > 0) {
+  for (const { folder } of experiments) {
+    if (!conditions.has(folder)) conditions.set(folder, await captureConditions(folder));
+  }
+  fs.mkdirSync(MEASURED, { recursive: true });
+  // This also runs after Ctrl-C.
+  process.once("exit", () => {
+    for (const write of pendingWrites) write();
+    writePages();
+  });
+}
 const failed: string[] = [];
 // On Ctrl-C, the running command receives the signal too and exits with code 130.
 process.on("SIGINT", () => {});
-for (const [i, name] of experiments.entries()) {
-  const variables = Object.entries(VARIABLES[name] ?? {}).map((pair) => `${pair.join("=")} `);
-  console.log(`[${i + 1}/${experiments.length}] ${listHeadings(name).join(" ")}`);
-  console.log(`    ${variables.join("")}ringbench run ${getFile(name)}`);
-  if (conditions && !measure(name, conditions, values.by)) failed.push(name);
+for (const [i, experiment] of experiments.entries()) {
+  const variables = Object.entries(experiment.variables ?? {}).map((pair) => `${pair.join("=")} `);
+  const command = `${variables.join("")}ringbench run ${getFile(experiment)}`;
+  console.log(`[${i + 1}/${experiments.length}] ${command}`);
+  const own = conditions.get(experiment.folder);
+  if (own && !measure(experiment, own, values.by)) failed.push(experiment.name);
 }
 for (const command of commands) {
   console.log(

@@ -23,17 +23,25 @@ export interface ResultFolder {
   readonly hasOthers: boolean;
 }
 
+/** The commit is no part of the key, so that committing the pages keeps the results. */
+export function computeConditionsKey({ environment, software }: MeasuringConditions): string {
+  const { gitCommit: _, gitChanges: __, ...machine } = environment;
+  return computeKey([describeEnvironment(machine), software]);
+}
+
+export function computeKey(value: unknown): string {
+  return hashJsonValue(value).slice(0, 10);
+}
+
 /** @param text the contents of the experiment file */
 export function findResultFolder(
   root: string,
   name: string,
   text: string,
-  { environment, software }: MeasuringConditions,
+  conditions: MeasuringConditions,
 ): ResultFolder {
-  // The commit is no part of the key, so that committing the pages keeps the results.
-  const { gitCommit = "none", gitChanges: _, ...machine } = environment;
-  const key = hashJsonValue([describeEnvironment(machine), software, text]).slice(0, 10);
-  const own = `${name}-${key}`;
+  const { gitCommit = "none" } = conditions.environment;
+  const own = `${name}-${computeKey([computeConditionsKey(conditions), text])}`;
   const hasOthers = fs.globSync(`${name}-??????????`, { cwd: root }).some((dir) => dir !== own);
   for (const file of fs.globSync(`${own}/*/result.json`, { cwd: root })) {
     const result: Result = JSON.parse(fs.readFileSync(path.join(root, file), "utf8"));

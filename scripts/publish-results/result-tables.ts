@@ -1,185 +1,82 @@
-// Defines the generated tables of docs/results/engines.md and of the README: which rows of which
-// experiment each line shows. result-markdown.ts formats them.
+// Defines the published experiments, and what the table of each one shows.
 
 import {
   CHOICE_OPS_PER_SEC,
   DISK_BYTES,
+  ENGINE_MEMORY,
   findMetric,
+  MAPPED_FILES,
   type Metric,
   OPS_PER_SEC,
-  P99,
-  PEAK_MEMORY,
-  WRITE_AMPLIFICATION,
 } from "../../reports/analysis/metrics/metrics.ts";
 
-export const EXPERIMENTS_DIR = "docs/results/experiments";
-export const TABLE_PAGES = ["docs/results/engines.md", "README.md"];
+export const RESULTS_DIR = "docs/results";
 
-/** The names of the files in `EXPERIMENTS_DIR`, in the order in which they are measured. */
-export const EXPERIMENTS = [
-  "commits",
-  "mostly-reads",
-  "feed",
-  "queue",
-  "uncached-gets",
-  "cached",
-  "ycsb",
-  "large-values",
-  "sustained",
-] as const;
-export type ExperimentName = (typeof EXPERIMENTS)[number];
+/** The experiments of a folder are measured under the same conditions. */
+export type ExperimentFolder = "grid" | "engines" | "own";
 
-/** The throughput of this experiment over time is drawn into this file, beside the first page. */
-export const CHART = { experiment: "sustained", file: "sustained.svg" } as const;
-
-export interface ResultLine {
-  readonly experiment: ExperimentName;
+/** One row of a table, which compares the engines by this metric. */
+export interface ShareLine {
   readonly label: string;
-  readonly benchmark: string;
-  /** The factors that tell the line's rows from others of its benchmark, each with its values. */
-  readonly factors: Readonly<Record<string, readonly unknown[]>>;
-  /** `PEAK_MEMORY` is shown above that of the engine `null`. */
   readonly metric: Metric;
 }
 
-/** All lines of a table are from one experiment. */
-export interface ResultTable {
-  /** The first engine is compared with each of the others. */
-  readonly engines: readonly string[];
-  readonly lines: readonly ResultLine[];
+export interface PublishedExperiment {
+  /** The name of its file, of its data, and of its region in a page. */
+  readonly name: string;
+  readonly folder: ExperimentFolder;
+  readonly table: "levels" | "ageing" | "variants" | readonly ShareLine[];
+  /** An experiment file cannot set environment variables. Its header says why it needs these. */
+  readonly variables?: Readonly<Record<string, string>>;
+  readonly limitsMemory?: boolean;
 }
 
-const RATE = CHOICE_OPS_PER_SEC;
-const P50 = findMetric("p50")!;
-const READ_P99 = findMetric("readP99")!;
-const WRITE_P99 = findMetric("writeP99")!;
-const P999 = findMetric("p999")!;
-const LONGEST = findMetric("max")!;
-
-/** The final size is left out, since it may include files that wait for their removal. */
-const PEAK_DISK_BYTES: Metric = {
-  ...PEAK_MEMORY,
-  name: "peakDiskBytes",
-  read: (row) => {
-    const sampled = (row.samples ?? []).map(({ stats }) => stats.diskBytes ?? 0);
-    return sampled.length === 0 ? undefined : Math.max(...sampled);
-  },
+const RATE = { label: "operations", metric: CHOICE_OPS_PER_SEC };
+const READ_P99 = { label: "read p99", metric: findMetric("readP99")! };
+const WRITE_P99 = { label: "write p99", metric: findMetric("writeP99")! };
+const P50 = { label: "p50", metric: findMetric("p50")! };
+const P999 = { label: "p99.9", metric: findMetric("p999")! };
+const DISK = { label: "disk", metric: DISK_BYTES };
+const MEMORY = { label: "memory", metric: ENGINE_MEMORY };
+const MAPPED = { label: "mapped files", metric: MAPPED_FILES };
+const DEVICE_BYTES = {
+  label: "read from the device per get",
+  metric: findMetric("deviceBytesReadPerOperation")!,
 };
+const UNSETTLED_RATE = { label: "without the final sync and compactions", metric: OPS_PER_SEC };
+const COSTS = [DISK, MEMORY, MAPPED];
 
-export const NATIVE_LSM_TREES = ["rocksdb-native", "pebble", "badger", "fjall"];
-export const B_TREES = ["lmdb-native", "bbolt", "redb", "sqlite-native"];
-export const SERVICE_ENGINES = ["lsm", ...NATIVE_LSM_TREES, ...B_TREES];
-const TREES = ["lsm", "rocksdb-native", "pebble", "fjall"];
-
-function defineLines(
-  experiment: ExperimentName,
-  benchmark: string,
-  factors: ResultLine["factors"] = {},
-) {
-  return (label: string, metric = RATE): ResultLine => {
-    return { experiment, label, benchmark, factors, metric };
-  };
-}
-
-const singleKeys = defineLines("commits", "mix", { part: ["single-keys", "single-keys-others"] });
-const batches = defineLines("commits", "mix", { part: ["batches"] });
-const mostlyReads = defineLines("mostly-reads", "mix");
-const feed = defineLines("feed", "feed");
-const syncedQueue = defineLines("queue", "queue", { part: ["synced", "synced-others"] });
-const unsyncedQueue = defineLines("queue", "queue", { part: ["unsynced"] });
-const singleReader = defineLines("uncached-gets", "readrandom", { clients: [1] });
-const manyReaders = defineLines("uncached-gets", "readrandom", { clients: [16] });
-const cachedGets = defineLines("cached", "readrandom");
-const cachedScans = defineLines("cached", "workloade");
-const ycsb = (letter: string) => defineLines("ycsb", `workload${letter}`);
-const largeGets = defineLines("large-values", "readrandom");
-const largePuts = defineLines("large-values", "overwrite");
-const fill = defineLines("sustained", "fillseq");
-const overwrites = defineLines("sustained", "overwrite");
-
-/** The tables by the names that their markers have in the pages. */
-export const RESULT_TABLES: Readonly<Record<string, ResultTable>> = {
-  commits: {
-    engines: SERVICE_ENGINES,
-    lines: [singleKeys("keys, 1 per commit"), batches("keys, 100 per commit")],
+/** They are measured in this order. */
+export const EXPERIMENTS: readonly PublishedExperiment[] = [
+  { name: "grid-a", folder: "grid", table: "levels" },
+  { name: "grid-b", folder: "grid", table: "levels" },
+  { name: "grid-c", folder: "grid", table: "levels" },
+  { name: "grid-two-centres", folder: "grid", table: "levels" },
+  { name: "commits", folder: "engines", table: [RATE, WRITE_P99] },
+  { name: "mostly-reads", folder: "engines", table: [RATE, ...COSTS] },
+  { name: "fixed-rate", folder: "engines", table: [P50, READ_P99, WRITE_P99] },
+  { name: "queue", folder: "engines", table: [RATE, READ_P99] },
+  { name: "ycsb-a", folder: "engines", table: [RATE, UNSETTLED_RATE, P999, ...COSTS] },
+  {
+    name: "device-gets",
+    folder: "engines",
+    table: [RATE, READ_P99, DEVICE_BYTES],
+    variables: { GOMAXPROCS: "128" },
+    limitsMemory: true,
   },
-  "mostly-reads": {
-    engines: SERVICE_ENGINES,
-    lines: [
-      mostlyReads("operations"),
-      mostlyReads("read p99", READ_P99),
-      mostlyReads("write p99", WRITE_P99),
-      mostlyReads("memory", PEAK_MEMORY),
-    ],
-  },
-  feed: {
-    engines: SERVICE_ENGINES,
-    lines: [feed("operations"), feed("p50 of all operations", P50), feed("scan p99", READ_P99)],
-  },
-  queue: {
-    engines: SERVICE_ENGINES,
-    lines: [
-      syncedQueue("synced, 16 clients"),
-      unsyncedQueue("unsynced, 1 client"),
-      unsyncedQueue("its p99", P99),
-    ],
-  },
-  "uncached-gets": {
-    engines: SERVICE_ENGINES,
-    lines: [singleReader("gets, 1 client"), manyReaders("gets, 16 clients")],
-  },
-  cached: {
-    engines: [...TREES, "lmdb-native", "redb", "hashlog", "memory"],
-    lines: [
-      cachedGets("gets"),
-      cachedGets("memory", PEAK_MEMORY),
-      defineLines("cached", "seekrandom")("seeks"),
-      cachedScans("scans of up to 1,000 records"),
-      cachedScans("the slowest", LONGEST),
-    ],
-  },
-  ycsb: {
-    engines: [...TREES, "lmdb-native"],
-    lines: [
-      ycsb("a")("A: half updates"),
-      ycsb("a")("without the final compactions and sync", OPS_PER_SEC),
-      ycsb("f")("F: read-modify-writes"),
-      ycsb("b")("B: 5 % updates"),
-      ycsb("c")("C: reads"),
-      ycsb("d")("D: reads of new records"),
-      ycsb("e")("E: short scans"),
-    ],
-  },
-  "large-values": {
-    engines: [...TREES, "hashlog"],
-    lines: [
-      largeGets("gets"),
-      largeGets("size on disk", DISK_BYTES),
-      largePuts("overwrites"),
-      largePuts("their write amplification", WRITE_AMPLIFICATION),
-      largePuts("size on disk after them", DISK_BYTES),
-    ],
-  },
-  sustained: {
-    engines: TREES,
-    lines: [
-      fill("sequential puts"),
-      overwrites("overwrites"),
-      overwrites("without the final compactions", OPS_PER_SEC),
-      overwrites("their write amplification", WRITE_AMPLIFICATION),
-      overwrites("their p99", P99),
-      overwrites("their p99.9", P999),
-      overwrites("their largest size on disk", PEAK_DISK_BYTES),
-    ],
-  },
-};
-
-/** The lines of the README's table, which ranks `SERVICE_ENGINES`. */
-export const SUMMARY_LINES: readonly ResultLine[] = [
-  singleKeys("commits of 1 key"),
-  batches("commits of 100 keys"),
-  mostlyReads("80 % reads"),
-  feed("feed"),
-  syncedQueue("queue"),
-  manyReaders("gets from the device"),
+  { name: "ageing", folder: "engines", table: "ageing" },
+  { name: "own-a", folder: "own", table: [RATE, UNSETTLED_RATE, P999, ...COSTS] },
+  { name: "own-c", folder: "own", table: [RATE, READ_P99] },
+  { name: "own-e", folder: "own", table: [RATE, READ_P99] },
+  { name: "lsm-variants", folder: "own", table: "variants" },
 ];
+
+/** Returns the path of the experiment's file, relative to `RESULTS_DIR`. */
+export function getExperimentPath({ folder, name }: PublishedExperiment): string {
+  return `experiments/${folder}/${name}.yaml`;
+}
+
+/** Returns the path of the experiment's result, relative to `RESULTS_DIR`. */
+export function getDataPath({ name }: PublishedExperiment): string {
+  return `data/${name}.json.gz`;
+}

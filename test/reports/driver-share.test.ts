@@ -9,7 +9,7 @@ import { findMetric, OPS_PER_SEC, P99 } from "../../reports/analysis/metrics/met
 import { formatYcsbText } from "../../reports/files/ycsb-text.ts";
 import type { Result, Row } from "../../reports/model/result.ts";
 import { formatPlainTable } from "../../reports/text/layout/table.ts";
-import { fillRegions } from "../../scripts/publish-results/result-markdown.ts";
+import { buildShareTable } from "../../scripts/publish-results/share-table.ts";
 import { newDir } from "../bench/cli/new-dir.ts";
 import { withOneDataSet } from "../bench/cli/one-data-set.ts";
 import { cli, cliWith } from "../bench/cli/run-cli.ts";
@@ -121,11 +121,8 @@ test("a published site, and the tables of the docs", async () => {
   await site.run(site.save(createResult(1)));
   const tables = Object.values(site.readFiles()).flatMap((it) => findTable(it, "standing") ?? []);
   expect(tables.join()).toMatch(REMARK);
-  const page = "<!-- results: ycsb -->\n<!-- end -->";
-  const filled = fillRegions(page, "README.md", new Map([["ycsb", createResult(1)]]));
-  expect(filled).toMatch(/\| 27\.0\sk\/s \(driver 73\s%\)<br>/);
-  // The table has this rate with and without the final compactions.
-  expect(filled.match(/\(driver/g)).toHaveLength(2);
+  const { rows } = buildShareTable([{ label: "rate", metric: OPS_PER_SEC }], createResult(1));
+  expect(rows[0]![2]).toMatch(/^27\.0\sk\/s \(driver 73\s%\)<br>/);
 });
 
 const CHANGED = /pebble was measured with different revisions of .* driver: its defaults/;

@@ -1,4 +1,4 @@
-// Runs `results:publish` as a process, in a folder with copies of the pages and tiny experiments.
+// Runs `results:publish` as a process, in a folder with one page and tiny experiments.
 
 import { spawnSync } from "node:child_process";
 import fs from "node:fs";
@@ -9,15 +9,17 @@ import { readExperiment } from "../../../bench/spec/experiment-input.ts";
 import { parseEngineSetting } from "../../../bench/system/quantity.ts";
 import { loadEngine } from "../../../engines/registry.ts";
 import {
-  CHART,
   EXPERIMENTS,
-  EXPERIMENTS_DIR,
-  TABLE_PAGES,
+  getExperimentPath,
+  RESULTS_DIR,
 } from "../../../scripts/publish-results/result-tables.ts";
 import { fakeCli } from "../../bench/cli/run-cli.ts";
 
 const SCRIPT = path.resolve("scripts/publish-results/main.ts");
-const TINY = "engine: lsm\nworkload: {name: [fillseq, overwrite], records: 100, operations: 100}\n";
+const TINY = "engine: lsm\nworkload: {name: overwrite, records: 100, operations: 100}\n";
+const PAGE = `${RESULTS_DIR}/engines.md`;
+const FILES = EXPERIMENTS.map((each) => `${RESULTS_DIR}/${getExperimentPath(each)}`);
+const SHARE_FILES = FILES.filter((_, i) => typeof EXPERIMENTS[i]!.table !== "string");
 
 /** Settings that are no profiles of the drivers. docs/results/engines.md explains their names. */
 const EXTRA: Record<string, { name: string; settings: Record<string, string> }[]> = {
@@ -29,69 +31,64 @@ function createCheckout() {
   const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-results-"));
   onTestFinished(() => fs.rmSync(dir, { recursive: true }));
   const write = (name: string, text: string) => {
-    fs.writeFileSync(path.join(dir, EXPERIMENTS_DIR, `${name}.yaml`), text);
+    const file = path.join(dir, FILES[EXPERIMENTS.findIndex((each) => each.name === name)]!);
+    fs.mkdirSync(path.dirname(file), { recursive: true });
+    fs.writeFileSync(file, text);
   };
-  fs.mkdirSync(path.join(dir, EXPERIMENTS_DIR), { recursive: true });
-  for (const page of TABLE_PAGES) fs.copyFileSync(page, path.join(dir, page));
-  for (const name of EXPERIMENTS) write(name, TINY);
+  for (const { name } of EXPERIMENTS) write(name, TINY);
+  const regions = ["commits", "queue"].map((name) => `<!-- results: ${name} -->\n<!-- end -->\n`);
+  fs.writeFileSync(path.join(dir, PAGE), regions.join(""));
   const env = { ...process.env, RINGBENCH_DRIVERS: path.join(dir, "drivers") };
   const run = (...args: string[]) => {
     return spawnSync(process.execPath, [SCRIPT, ...args], { cwd: dir, env, encoding: "utf8" });
   };
-  const readPage = () => fs.readFileSync(path.join(dir, TABLE_PAGES[0]!), "utf8");
+  const readPage = () => fs.readFileSync(path.join(dir, PAGE), "utf8");
   return { dir, write, run, readPage };
 }
 
 test("an experiment is measured once, and again after its file has changed", () => {
   const { dir, write, run, readPage } = createCheckout();
   const countPublished = () => fs.readdirSync(path.join(dir, "results/site/data")).length;
-  expect(run("sustained.yaml", "--by", "Ada")).toMatchObject({ status: 0 });
+  expect(run("commits.yaml", "--by", "Ada")).toMatchObject({ status: 0 });
   const page = readPage();
-  expect(page).toContain("sustained.yaml): 100 records");
-  expect(page).toContain("(experiments/ycsb.yaml) has not been measured.");
-  expect(page).toContain(`](${CHART.file})`);
-  const read = (file: string) => {
-    return fs.readFileSync(path.join(dir, file), "utf8").replaceAll(/ d="[^"]*"/g, "");
-  };
-  const [drawn] = fs.globSync("results/measured/*/*/chart/*-overwrite.svg", { cwd: dir });
-  expect(read(`docs/results/${CHART.file}`)).toBe(`${read(drawn!)}\n`);
+  expect(page).toContain("commits.yaml): 100 records");
+  expect(page).toContain("queue.yaml) has not been measured.");
 
-  const again = run("sustained.yaml");
+  fs.rmSync(path.join(dir, "results/measured"), { recursive: true });
+  const again = run("commits.yaml");
   expect([again.status, readPage(), countPublished()]).toEqual([0, page, 1]);
   expect(again.stdout).toContain("already measured");
 
-  write("sustained", TINY.replace("records: 100", "records: 200"));
-  expect(run("sustained.yaml").stdout).toContain("not using results of other");
-  expect(readPage()).toContain("sustained.yaml): 200 records");
+  write("commits", TINY.replace("records: 100", "records: 200"));
+  expect(run("commits.yaml").status).toBe(0);
+  expect(readPage()).toContain("commits.yaml): 200 records");
   expect(countPublished()).toBe(2);
 }, 180_000);
 
 test("a missing driver of the last experiment is refused before the first one runs", () => {
   const { dir, write, run } = createCheckout();
-  write(EXPERIMENTS.at(-1)!, TINY.replace("lsm", "pebble"));
+  write(EXPERIMENTS.at(-1)!.name, TINY.replace("lsm", "pebble"));
   const { status, stderr } = run();
   expect(status).toBe(64);
   expect(stderr).toContain("ringbench drivers build pebble");
-  expect(run("--list", "leads YCSB").stdout).toContain(
-    `ringbench run ${EXPERIMENTS_DIR}/ycsb.yaml`,
-  );
+  expect(run("--list", "grid/").stdout).toContain(`ringbench run ${FILES[0]}`);
   expect(fs.existsSync(path.join(dir, "results"))).toBe(false);
 }, 60_000);
 
-test.skipIf(!process.env.RINGBENCH_DRIVERS).each(EXPERIMENTS)(
-  "%s.yaml plans in a dry run (needs RINGBENCH_DRIVERS)",
-  async (name) => {
-    const { exit, out, err } = await fakeCli("run", `${EXPERIMENTS_DIR}/${name}.yaml`, "--dry-run");
+test.skipIf(!process.env.RINGBENCH_DRIVERS).each(FILES)(
+  "%s plans in a dry run (needs RINGBENCH_DRIVERS)",
+  async (file) => {
+    const { exit, out, err } = await fakeCli("run", file, "--dry-run");
     expect(exit, err).toBe(0);
     expect(out + err).not.toMatch(/skipping|left out/i);
   },
   60_000,
 );
 
-test.skipIf(!process.env.RINGBENCH_DRIVERS).each(EXPERIMENTS)(
-  "the stores of %s.yaml have the profiles that their labels name (needs RINGBENCH_DRIVERS)",
-  async (name) => {
-    const { parts } = await readExperiment(`${EXPERIMENTS_DIR}/${name}.yaml`, {});
+test.skipIf(!process.env.RINGBENCH_DRIVERS).each(SHARE_FILES)(
+  "the engines of %s have the profiles that their labels name (needs RINGBENCH_DRIVERS)",
+  async (file) => {
+    const { parts } = await readExperiment(file, {});
     for (const { settings } of parts) {
       for (const { name: engine, as, own } of settings.engine) {
         const module = await loadEngine(engine);

@@ -1,0 +1,12 @@
+title: Our engines in YCSB A, with data three times the cache
+repeat: 4
+durability: os
+cache: 64MiB
+load: { clients: 1 }
+workload: { name: workloada, records: 200k, time: 15s, warmupTime: 2s }
+engine:
+  - lsm
+  - hashlog
+  - memory
+  - { as: rocksdb.no-compression, name: rocksdb-native, options: compression=kNoCompression }
+  - lmdb-native

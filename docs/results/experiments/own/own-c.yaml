@@ -1,0 +1,14 @@
+title: Our engines in YCSB C, with data three times the cache
+repeat: 4
+durability: os
+cache: 64MiB
+load: { clients: 1 }
+workload: { name: workloadc, records: 200k, time: 4s, warmupTime: 2s }
+engine:
+  - lsm
+  - hashlog
+  - memory
+  - as: rocksdb.point-lookups.no-compression
+    name: rocksdb-native
+    options: block_based_table_factory.data_block_index_type=kDataBlockBinaryAndHash;memtable_whole_key_filtering=true;memtable_prefix_bloom_size_ratio=0.02;compression=kNoCompression
+  - lmdb-native
