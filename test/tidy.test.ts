@@ -112,7 +112,8 @@ describe("the checkout is tidy", () => {
   });
 
   test("no dead exports and no dead files", () => {
-    const files = [...findEntryFiles(packageJson + readText(".ci/run")), "vitest.config.ts"];
+    const callers = [".ci/run", "docs/results/experiments/own/own-a.yaml"].map(readText);
+    const files = [...findEntryFiles([packageJson, ...callers].join("\n")), "vitest.config.ts"];
     expectNone(
       checkExports(parsedFiles, {
         files,

@@ -14,6 +14,7 @@ import { captureEnvironment } from "../../bench/doctor/environment.ts";
 import { canLimitMemory } from "../../bench/system/process/memory-group.ts";
 import { getSourceHash, hashSource } from "../../bench/system/source-hash.ts";
 import { Exit } from "../../bench/system/usage.ts";
+import { isDriverId } from "../../engines/drivers/catalog.ts";
 import { loadEngine } from "../../engines/registry.ts";
 import { formatCommand } from "../../reports/format.ts";
 import type { Result } from "../../reports/model/result.ts";
@@ -89,7 +90,7 @@ function listEngines(experiment: PublishedExperiment): string[] {
 /** Refuses a missing driver, which `ringbench run` would skip with a warning. */
 async function captureConditions(folder: ExperimentFolder): Promise<MeasuringConditions> {
   const engines = EXPERIMENTS.filter((each) => each.folder === folder).flatMap(listEngines);
-  const natives = [...new Set(engines)].filter((name) => !OWN_ENGINES.includes(name)).sort();
+  const natives = [...new Set(engines)].filter(isDriverId).sort();
   const versions: string[] = [];
   for (const name of natives) {
     const module = await loadEngine(name).catch((error: Error) => refuse(error.message));

@@ -43,8 +43,8 @@ const DEVICE_BYTES = {
   label: "read from the device per get",
   metric: findMetric("deviceBytesReadPerOperation")!,
 };
-const UNSETTLED_RATE = { label: "without the final sync and compactions", metric: OPS_PER_SEC };
-const COSTS = [DISK, MEMORY, MAPPED];
+const UNSETTLED_RATE = { label: "without syncs and final compactions", metric: OPS_PER_SEC };
+const MEMORIES = [MEMORY, MAPPED];
 
 /** They are measured in this order. */
 export const EXPERIMENTS: readonly PublishedExperiment[] = [
@@ -53,10 +53,10 @@ export const EXPERIMENTS: readonly PublishedExperiment[] = [
   { name: "grid-c", folder: "grid", table: "levels" },
   { name: "grid-two-centres", folder: "grid", table: "levels" },
   { name: "commits", folder: "engines", table: [RATE, WRITE_P99] },
-  { name: "mostly-reads", folder: "engines", table: [RATE, ...COSTS] },
+  { name: "mostly-reads", folder: "engines", table: [RATE, ...MEMORIES] },
   { name: "fixed-rate", folder: "engines", table: [P50, READ_P99, WRITE_P99] },
   { name: "queue", folder: "engines", table: [RATE, READ_P99] },
-  { name: "ycsb-a", folder: "engines", table: [RATE, UNSETTLED_RATE, P999, ...COSTS] },
+  { name: "ycsb-a", folder: "engines", table: [RATE, UNSETTLED_RATE, P999, DISK, ...MEMORIES] },
   {
     name: "device-gets",
     folder: "engines",
@@ -65,9 +65,10 @@ export const EXPERIMENTS: readonly PublishedExperiment[] = [
     limitsMemory: true,
   },
   { name: "ageing", folder: "engines", table: "ageing" },
-  { name: "own-a", folder: "own", table: [RATE, UNSETTLED_RATE, P999, ...COSTS] },
-  { name: "own-c", folder: "own", table: [RATE, READ_P99] },
-  { name: "own-e", folder: "own", table: [RATE, READ_P99] },
+  { name: "own-a", folder: "own", table: [RATE, UNSETTLED_RATE, P999, DISK, ...MEMORIES] },
+  { name: "own-c", folder: "own", table: [RATE, READ_P99, ...MEMORIES] },
+  { name: "own-e", folder: "own", table: [RATE, READ_P99, ...MEMORIES] },
+  { name: "own-feed", folder: "own", table: [RATE, P50, READ_P99, WRITE_P99] },
   { name: "lsm-variants", folder: "own", table: "variants" },
 ];
 

@@ -13,7 +13,7 @@ import { type Entry, getEngineName, type RankedLine, rankLine } from "./result-r
 import type { ShareLine } from "./result-tables.ts";
 
 const ENGINE_ORDER = [
-  ...["lsm", "hashlog", "memory"],
+  ...["lsm", "lsm-unmapped", "hashlog", "memory"],
   ...["rocksdb-native", "pebble", "badger", "fjall"],
   ...["lmdb-native", "bbolt", "redb", "sqlite-native"],
 ];

@@ -31,6 +31,9 @@ function listPackedFiles(): Set<string> {
 const packed = listPackedFiles();
 const isPacked = (target: string) =>
   packed.has(target) || [...packed].some((file) => file.startsWith(`${target}/`));
+/** The published results are megabytes, so only the repository has them. */
+const isResultData = (target: string) =>
+  target.startsWith("docs/results/data") && fs.existsSync(path.join(ROOT, target));
 const read = (file: string) => fs.readFileSync(path.join(ROOT, file), "utf8");
 
 /**
@@ -61,6 +64,7 @@ test("no page in the package has a broken link", () => {
       .filter((link) => {
         const [file = "", anchor] = link.split("#");
         const target = file === "" ? page : path.join(path.dirname(page), file);
+        if (isResultData(target)) return false;
         return !isPacked(target) || (anchor !== undefined && !listAnchors(target).has(anchor));
       })
       .map((link) => `${page}: ${link}`),
@@ -75,7 +79,7 @@ test("every page that a message, a comment or a starter mentions is in the packa
   });
   expect(named.length).toBeGreaterThan(50);
   const dead = named.filter(({ page, anchor }) => {
-    if (page === BADGER_PAGE) return false;
+    if (page === BADGER_PAGE || isResultData(page)) return false;
     return !isPacked(page) || (anchor !== undefined && !listAnchors(page).has(anchor));
   });
   expect(dead).toEqual([]);

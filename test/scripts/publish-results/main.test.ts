@@ -23,9 +23,18 @@ const SHARE_FILES = FILES.filter((_, i) => typeof EXPERIMENTS[i]!.table !== "str
 
 /** Settings that are no profiles of the drivers. docs/results/engines.md explains their names. */
 const EXTRA: Record<string, { name: string; settings: Record<string, string> }[]> = {
-  fjall: [{ name: "lz4", settings: { compression: "lz4" } }],
-  "rocksdb-native": [{ name: "recycled-logs", settings: { options: "recycle_log_file_num=4" } }],
+  "rocksdb-native": [
+    { name: "recycled-logs", settings: { options: "recycle_log_file_num=4" } },
+    {
+      name: "tombstones",
+      settings: {
+        options: "memtable_op_scan_flush_trigger=1000;min_tombstones_for_range_conversion=100",
+      },
+    },
+  ],
 };
+/** RocksDB's own default, which its driver changes. */
+const BASE: Record<string, Record<string, boolean>> = { "rocksdb-native": { statistics: false } };
 
 function createCheckout() {
   const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-results-"));
@@ -97,7 +106,7 @@ test.skipIf(!process.env.RINGBENCH_DRIVERS).each(SHARE_FILES)(
         const offered = [...(module.profiles?.(settings.cache[0]!) ?? []), ...extra];
         const expected = (as?.split(".").slice(1) ?? [])
           .map((profile) => offered.find((each) => each.name === profile)!.settings)
-          .reduce((base, changes) => merge(base, changes), {});
+          .reduce((base, changes) => merge(base, changes), BASE[engine] ?? {});
         const given = Object.entries(own).map(([setting, values]) => [
           setting,
           parseEngineSetting(setting, String(values[0])),

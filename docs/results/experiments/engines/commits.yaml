@@ -14,6 +14,7 @@ workload:
 engine:
   - as: rocksdb.large-memtables.no-compression.recycled-logs
     name: rocksdb-native
+    statistics: false
     options: write_buffer_size=25165824;compression=kNoCompression;recycle_log_file_num=4
   - pebble
   - badger

@@ -14,11 +14,12 @@ workload:
 engine:
   - as: rocksdb.point-lookups.no-compression.recycled-logs
     name: rocksdb-native
+    statistics: false
     options: block_based_table_factory.data_block_index_type=kDataBlockBinaryAndHash;memtable_whole_key_filtering=true;memtable_prefix_bloom_size_ratio=0.02;compression=kNoCompression;recycle_log_file_num=4
   - { as: pebble.no-compression, name: pebble, compression: false }
   - badger
   - { as: fjall.point-lookups, name: fjall, hashIndexPercent: 100, expectHits: true }
   - lmdb-native
-  - { as: bbolt.short-batch, name: bbolt, batchDelayMicros: 500 }
+  - bbolt # at this rate, a batch would only delay each write
   - redb
   - sqlite-native

@@ -11,9 +11,10 @@ workload:
   warmupTime: 2s
   properties: { peekbehind: 1000000000 }
 engine:
-  - as: rocksdb.large-memtables.no-compression.recycled-logs
+  - as: rocksdb.tombstones.no-compression.recycled-logs
     name: rocksdb-native
-    options: write_buffer_size=25165824;compression=kNoCompression;recycle_log_file_num=4
+    statistics: false
+    options: memtable_op_scan_flush_trigger=1000;min_tombstones_for_range_conversion=100;compression=kNoCompression;recycle_log_file_num=4
   - pebble
   - badger
   - { as: fjall.no-compression, name: fjall, compression: none, journalCompression: false }

@@ -1,11 +1,14 @@
-title: YCSB A without syncs, with data three times the cache
+title: YCSB A with unsynced writes, with data three times the cache
 repeat: 4
 durability: os
 cache: 64MiB
 load: { clients: 1 }
 workload: { name: workloada, records: 200k, time: 15s, warmupTime: 2s }
 engine:
-  - { as: rocksdb.no-compression, name: rocksdb-native, options: compression=kNoCompression }
+  - as: rocksdb.no-compression
+    name: rocksdb-native
+    statistics: false
+    options: compression=kNoCompression
   - { as: pebble.large-blocks.no-compression, name: pebble, blockBytes: 32KiB, compression: false }
   - { as: badger.no-compression, name: badger, compression: none }
   - { as: fjall.point-lookups, name: fjall, hashIndexPercent: 100, expectHits: true }

@@ -6,7 +6,11 @@ load: { clients: 1 }
 workload: { name: workloada, records: 200k, time: 15s, warmupTime: 2s }
 engine:
   - lsm
+  - ./scripts/publish-results/unmapped-lsm.ts
   - hashlog
   - memory
-  - { as: rocksdb.no-compression, name: rocksdb-native, options: compression=kNoCompression }
+  - as: rocksdb.no-compression
+    name: rocksdb-native
+    statistics: false
+    options: compression=kNoCompression
   - lmdb-native

@@ -10,5 +10,6 @@ engine:
   - memory
   - as: rocksdb.point-lookups.no-compression
     name: rocksdb-native
+    statistics: false
     options: block_based_table_factory.data_block_index_type=kDataBlockBinaryAndHash;memtable_whole_key_filtering=true;memtable_prefix_bloom_size_ratio=0.02;compression=kNoCompression
   - lmdb-native

@@ -10,5 +10,6 @@ engine:
   - memory
   - as: rocksdb.large-blocks.no-compression
     name: rocksdb-native
+    statistics: false
     options: block_based_table_factory.block_size=16384;compression=kNoCompression
   - lmdb-native
