@@ -112,8 +112,11 @@ describe("the checkout is tidy", () => {
   });
 
   test("no dead exports and no dead files", () => {
-    const callers = [".ci/run", "docs/results/experiments/own/own-a.yaml"].map(readText);
-    const files = [...findEntryFiles([packageJson, ...callers].join("\n")), "vitest.config.ts"];
+    const files = [
+      ...findEntryFiles(packageJson + readText(".ci/run")),
+      "vitest.config.ts",
+      "scripts/publish-results/unmapped-lsm.ts", // an engine of a published experiment
+    ];
     expectNone(
       checkExports(parsedFiles, {
         files,
