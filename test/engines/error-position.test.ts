@@ -39,6 +39,9 @@ const MODULES: Readonly<Record<string, readonly [string, string, string?]>> = {
   "throws-string.mjs": ["throw 'a string has no position';\n", "a string has no position"],
 };
 
+/** Node 26.15 prints a line of its loader when a module throws a string, even if it is caught. */
+const NODE_EXCERPT = /^\nnode:internal\/modules\/esm\/module_job:\d+\n.*evaluateSync\(\);\n +\^\n/;
+
 let dir = "";
 let errors: Readonly<Record<string, { code: string; message: string; position?: string }>> = {};
 
@@ -62,7 +65,7 @@ beforeAll(() => {
     console.log(JSON.stringify(errors));`;
   const options = ["--input-type=module", "-e", script];
   const { stdout, stderr } = spawnSync(process.execPath, options, { encoding: "utf8" });
-  expect(stderr).toBe("");
+  expect(stderr.replace(NODE_EXCERPT, "")).toBe("");
   errors = JSON.parse(stdout);
 });
 
