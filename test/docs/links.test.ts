@@ -31,9 +31,11 @@ function listPackedFiles(): Set<string> {
 const packed = listPackedFiles();
 const isPacked = (target: string) =>
   packed.has(target) || [...packed].some((file) => file.startsWith(`${target}/`));
+const RESULT_DATA = "docs/results/data";
 /** The published results are megabytes, so only the repository has them. */
 const isResultData = (target: string) =>
-  target.startsWith("docs/results/data") && fs.existsSync(path.join(ROOT, target));
+  target === RESULT_DATA ||
+  (target.startsWith(`${RESULT_DATA}/`) && fs.existsSync(path.join(ROOT, target)));
 const read = (file: string) => fs.readFileSync(path.join(ROOT, file), "utf8");
 
 /**
