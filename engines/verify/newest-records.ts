@@ -7,12 +7,13 @@
 //   c: its high bits, plus STALE_FLAG
 
 import assert from "node:assert";
+import { WORD_A_MAX } from "../storage/index/entry-arena.ts";
 import { KeyIndex } from "../storage/index/key-index.ts";
 import type { Entry } from "./found-records.ts";
 
 const TWO_POW_32 = 0x1_0000_0000;
 const STALE_FLAG = 0x8000_0000;
-const RANK_MAX = 2 ** 22 - 2;
+const RANK_MAX = Math.floor(WORD_A_MAX / 4);
 
 /** Whether the record is a put, a delete, or a put that `take` has already selected. */
 const State = { value: 1, delete: 2, taken: 3 } as const;
@@ -30,7 +31,7 @@ export class NewestRecords {
 
   /** Adds a record. The lower rank is newer; within a rank, the higher sequence number is. */
   add({ key, value, sequence }: Entry, rank: number, mayBeStale: boolean): void {
-    assert(rank <= RANK_MAX, "the rank of a file (its position by age) must fit in 22 bits");
+    assert(rank <= RANK_MAX, "the rank of a file (its position by age) must fit in 21 bits");
     const { entries } = this.#index;
     const id = this.#index.insert(key);
     if (entries.a(id) !== 0) {

@@ -17,7 +17,7 @@ import { correctManifestEntries, decodeLatin1, parseReadableEntries } from "./da
 
 const DATA_FILE = /^(\d{6,10})\.(log|snap|sst|val)$/;
 /** The rank of a table without sequence numbers: higher (older) than that of any other table. */
-const UNSEQUENCED_RANK = 2 ** 21;
+const UNSEQUENCED_RANK = 2 ** 20;
 const VALUES_RANK = UNSEQUENCED_RANK + 1;
 
 export interface StoreFile {

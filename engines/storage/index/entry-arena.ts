@@ -43,7 +43,7 @@ const PAGE_MASK = PAGE_UNITS - 1;
 /** The first page starts at 4 KiB, enough for more than a hundred short keys. */
 const FIRST_PAGE_UNITS = 1 << 10;
 const PAGES_MAX = 2 ** (32 - PAGE_BITS);
-const WORD_A_MAX = 2 ** 23 - 1;
+export const WORD_A_MAX = 2 ** 23 - 1;
 const MARK = 1 << 31;
 /** 4 KiB of versions: they stay in the CPU cache, and a write seldom disturbs other reads. */
 const VERSION_BITS = 10;
