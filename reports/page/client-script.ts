@@ -7,11 +7,14 @@ import { stripTypeScriptTypes } from "node:module";
 export function bundleClientScript(modules: readonly URL[]): string {
   const source = modules.map((url) => readFileSync(url, "utf8")).join("\n");
   const script = stripTypes(source)
-    .replace(/^[ \t]*(?:\/\/.*|\/\*\*[\s\S]*?\*\/)/gm, "")
     .replace(/^import [^;]*;$/gm, "")
-    .replace(/^export (?:\{\};$)?/gm, "")
-    .replace(/^\s+|[ \t]+$/gm, "");
-  return `"use strict";\n(() => {\n${script}})();\n`;
+    .replace(/^export (?:\{\};$)?/gm, "");
+  return `"use strict";\n(() => {\n${shortenScript(script)}})();\n`;
+}
+
+/** Removes indentation and the comments that begin a line, except licence banners (`/*!`). */
+export function shortenScript(script: string): string {
+  return script.replace(/^[ \t]*(?:\/\/.*|\/\*\*[\s\S]*?\*\/)/gm, "").replace(/^\s+|[ \t]+$/gm, "");
 }
 
 /**

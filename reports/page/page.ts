@@ -8,7 +8,7 @@ import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import type { ChartSpec, ChartTheme, PageData } from "./chart-spec.ts";
-import { bundleClientScript } from "./client-script.ts";
+import { bundleClientScript, shortenScript } from "./client-script.ts";
 import { buildExplanationStyle } from "./explain/explanation-style.ts";
 import { html, type Markup, raw, toScriptJson } from "./html/markup.ts";
 import { CHART_BACKGROUND, EVENT_COLOURS, PALETTE } from "./palette.ts";
@@ -187,7 +187,7 @@ function readChartLibrary(): string {
 function readSvgLibrary(): string {
   const source = readFileSync(createRequire(import.meta.url).resolve("svgcanvas"), "utf8");
   const script = `/* svgcanvas, MIT License, Zeno Zeng */
-(() => { const exports = (globalThis.svgcanvas = {}); ${source} })();
+(() => { const exports = (globalThis.svgcanvas = {}); ${shortenScript(source)} })();
 `;
   return checkEmbeddable("svgcanvas", script);
 }
