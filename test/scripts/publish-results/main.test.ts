@@ -89,7 +89,11 @@ test.skipIf(!process.env.RINGBENCH_DRIVERS).each(FILES)(
   async (file) => {
     const { exit, out, err } = await fakeCli("run", file, "--dry-run");
     expect(exit, err).toBe(0);
-    expect(out + err).not.toMatch(/skipping|left out/i);
+    // The last phase of ageing is a compaction, which three engines do not offer.
+    const skipped = file.endsWith("/ageing.yaml") ? ["badger", "lmdb-native", "bbolt"] : [];
+    expect((out + err).match(/(?:skipping|left out)[^:\n]*/gi) ?? []).toEqual(
+      skipped.map((engine) => `skipping ${engine} compact`),
+    );
   },
   60_000,
 );

@@ -113,7 +113,7 @@ test("a release is built once, with its own dependencies, and is listed", async 
   expect(readBuilds()).toMatch(/^require go.etcd.io\/bbolt v1.4.3\nbuild /m);
   expect([await readVersion("bbolt@1.4.3"), await readVersion("bbolt")]).toEqual([
     "1.4.3",
-    "1.5.0",
+    "1.5.1",
   ]);
   const { drivers } = driversSchema.parse(JSON.parse((await cli("drivers", "list", "--json")).out));
   expect(drivers).toContainEqual(expect.objectContaining({ name: "bbolt@1.4.3", state: "built" }));
@@ -290,7 +290,7 @@ test("a cluster has the version in its name only beside another version", async 
   for (const { store } of alone.rows) expect(store).toEqual({ engine: "bbolt" });
   const both = await runExperiment("engine: [bbolt@1.4.3, bbolt]", "target: processes");
   expect(both.names).toEqual([
-    "bbolt x3 n3 QUORUM processes: 1.5.0",
+    "bbolt x3 n3 QUORUM processes: 1.5.1",
     "bbolt@1.4.3 x3 n3 QUORUM processes: 1.4.3",
   ]);
   expect(both.rows.map(getEngineLabel).sort()).toEqual(["bbolt", "bbolt@1.4.3"]);
