@@ -95,7 +95,9 @@ function checkRow(row: Row): string[] {
   const { dropped, contradicted, slicedOpsPerSec } = row.slices ?? {};
   // A trial of `choose` has the rate of its slices, without its unpaused stretch.
   const slicedNs = slicedOpsPerSec ? (1e9 * operations) / slicedOpsPerSec : 0;
-  const longestNs = Math.max(elapsedNs, slicedNs);
+  // On a shared cluster, a rate includes the time in which the replicas caught up.
+  const catchUpNs = 1e6 * sum(row.rounds?.slices ?? [], ({ catchUpMs }) => catchUpMs);
+  const longestNs = Math.max(elapsedNs + catchUpNs, slicedNs);
   const rateNs = dropped || contradicted ? claimedNs : Math.min(longestNs, claimedNs);
   checkRate("opsPerSec", opsPerSec, rateNs);
   if (settled) checkRate("settled.opsPerSec", settled.opsPerSec, rateNs + settled.ms * 1e6);
