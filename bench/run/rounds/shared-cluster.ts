@@ -10,7 +10,7 @@
 //     the machine affects all of them.
 //  5. Every written key is read back, and the slices of each setting become one row.
 
-import { computeSpread } from "../../../reports/analysis/groups.ts";
+import { sum } from "../../../engines/sum.ts";
 import { formatCountWithNoun } from "../../../reports/format.ts";
 import { hashJsonValue } from "../../../reports/model/digest.ts";
 import type { Row } from "../../../reports/model/result.ts";
@@ -34,6 +34,7 @@ import type { RunObserver } from "../run-observer.ts";
 import { checkCrash } from "../verify/crash-check.ts";
 import { chargeCatchUp, type MeasuredSlice, waitForCatchUp } from "./catch-up.ts";
 import { poolRows } from "./pool-rows.ts";
+import { countSliceOperations, type SliceLength } from "./timed-slices.ts";
 
 type TrialInRounds = Required<Pick<PlannedTrial, "runs" | "rounds">>;
 
@@ -41,6 +42,7 @@ interface Setting {
   readonly run: PlannedRun;
   /** Undefined if the reads are not checked. */
   readonly counts: AnomalyCounts | undefined;
+  readonly warmups: SliceLength[];
   readonly slices: MeasuredSlice[];
 }
 
@@ -94,7 +96,9 @@ class SharedCluster {
     this.#observer = observer;
     this.#storeState = state;
     this.#rounds = trial.rounds;
-    this.#settings = trial.runs.map((run) => ({ run, counts: oracle?.createCounts(), slices: [] }));
+    this.#settings = trial.runs.map((run) => {
+      return { run, counts: oracle?.createCounts(), warmups: [], slices: [] };
+    });
     this.#workload = makeWorkload(toSharedWorkload(total, oracle?.centres));
     this.#clients = Array.from({ length: total.clients }, (_, client) => {
       return this.#workload.runClient(client, total.clients);
@@ -119,7 +123,8 @@ class SharedCluster {
     await this.#observer.timeShare?.nextSlice();
     const settings = formatCountWithNoun(this.#settings.length, "setting");
     progress.begin(`${label}, ${settings} in ${formatCountWithNoun(this.#rounds, "round")}`, true);
-    await this.#measureRounds(store, await this.#warmUp(store));
+    await this.#warmUp(store);
+    await this.#measureRounds(store);
     progress.end(undefined);
     if (this.#settings.some(({ slices }) => slices.length === 0)) return [];
     await this.#observer.timeShare?.nextSlice();
@@ -139,39 +144,44 @@ class SharedCluster {
     });
   }
 
-  /** Resolves to the operations that each setting is measured for. */
-  async #warmUp(store: MeasuredStore): Promise<number> {
+  async #warmUp(store: MeasuredStore): Promise<void> {
     const { signal } = this.#observer;
     const { operations, seconds = 0 } = this.#settings[0]!.run.workload;
     const length =
       operations === 0
         ? limitTime((1e9 * seconds) / WARMUP.parts)
         : { operations: Math.ceil(operations / WARMUP.parts) };
-    const rates: number[] = [];
     for (let i = 0; i < WARMUP.rounds * this.#settings.length && !signal.aborted; i++) {
-      const execution = this.#select(this.#settings[i % this.#settings.length]!);
-      const row = await execution.measureSlice(store, { ...length, runClients: this.#clients });
-      rates.push((1e9 * row.operations) / (row.elapsedNs || 1));
+      const setting = this.#settings[i % this.#settings.length]!;
+      const phase = { ...length, runClients: this.#clients };
+      setting.warmups.push(await this.#select(setting).measureSlice(store, phase));
       await waitForCatchUp(store, this.#target, signal);
     }
-    // A time becomes a count, because one stall of the disk could fill a slice of a fixed length.
-    const fitting = Math.round(seconds * (computeSpread(rates)?.median ?? 0));
-    return operations || Math.max(fitting, this.#rounds * this.#clients.length);
   }
 
-  async #measureRounds(store: MeasuredStore, operations: number): Promise<void> {
+  /** Returns the operations of the setting's slice in this round. */
+  #countOperations({ run, warmups, slices }: Setting, round: number): number {
+    const { operations, seconds = 0 } = run.workload;
+    if (operations > 0) return divideOperations(operations, this.#rounds)[round]!;
+    const measured = slices.map(({ row }) => row);
+    const fitting = countSliceOperations(1e9 * seconds, this.#rounds, warmups, measured);
+    return Math.max(fitting, this.#clients.length);
+  }
+
+  async #measureRounds(store: MeasuredStore): Promise<void> {
     const { progress, signal, timeShare } = this.#observer;
     const { length } = this.#settings;
     const earlierRounds = (this.#settings[0]!.run.repeat - 1) * this.#rounds;
     const measured = { finished: 0, elapsedNs: 0 };
-    const total = length * operations;
-    const parts = divideOperations(operations, this.#rounds);
+    const expected = sum(this.#settings, (setting) => {
+      return setting.run.workload.operations || this.#rounds * this.#countOperations(setting, 0);
+    });
     for (let round = 0; round < this.#rounds && !signal.aborted; round++) {
       await timeShare?.nextSlice();
       for (let i = 0; i < length && !signal.aborted; i++) {
         const setting = this.#settings[(earlierRounds + round + i) % length]!;
         const slice = await this.#measureSlice(store, setting, {
-          ...shareOperations(parts[round]!),
+          ...shareOperations(this.#countOperations(setting, round)),
           maxSeconds: Number.POSITIVE_INFINITY,
           runClients: this.#clients,
           onProgress: (now) => {
@@ -179,7 +189,7 @@ class SharedCluster {
             const elapsedNs = measured.elapsedNs + now.elapsedNs;
             progress.update({
               finished,
-              total,
+              total: Math.max(expected, finished),
               elapsedNs,
               opsPerSec: (1e9 * finished) / (elapsedNs || 1),
             });

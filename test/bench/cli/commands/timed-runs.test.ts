@@ -54,6 +54,14 @@ test("`quorum --time` ends the run of each level by time", async () => {
   expect(rows.map(({ endedByTime }) => endedByTime)).toEqual([true, true]);
 });
 
+test("with `quorum --time`, a slow level does not get the operations of a fast one", async () => {
+  const cluster = ["--target", "processes", "--dc", "eu:1,us:1", "--n", "1", "--wan", "50ms"];
+  const levels = ["--level", "ONE,ALL", "--workload", "workloadc", "--records", "10"];
+  const rows = await measure("quorum", ...cluster, ...levels, "--clients", "1", "--time", "100ms");
+  // A round trip fills the whole time, so each of the two rounds has the minimum.
+  expect(rows.find(({ engine }) => engine.includes("ALL"))!.operations).toBe(2);
+});
+
 test.each([
   [[...ENGINES, "--warmup-time", "1s"], /requires a time for the measured phase/],
   [[...ENGINES, "--time", "1s", "--warmup-time", "1s", "--warmup", "5"], /remove one of them/],
