@@ -55,10 +55,10 @@ test("`quorum --time` ends the run of each level by time", async () => {
 });
 
 test("with `quorum --time`, a slow level does not get the operations of a fast one", async () => {
-  const cluster = ["--target", "processes", "--dc", "eu:1,us:1", "--n", "1", "--wan", "50ms"];
+  const cluster = ["--target", "processes", "--dc", "eu:1,us:1", "--n", "1", "--wan", "25ms"];
   const levels = ["--level", "ONE,ALL", "--workload", "workloadc", "--records", "10"];
   const rows = await measure("quorum", ...cluster, ...levels, "--clients", "1", "--time", "100ms");
-  // A round trip fills the whole time, so each of the two rounds has the minimum.
+  // A round trip fills a slice, so each of the two rounds has one operation.
   expect(rows.find(({ engine }) => engine.includes("ALL"))!.operations).toBe(2);
 });
 
