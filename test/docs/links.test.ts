@@ -34,8 +34,7 @@ const isPacked = (target: string) =>
 const RESULT_DATA = "docs/results/data";
 /** The published results are megabytes, so only the repository has them. */
 const isResultData = (target: string) =>
-  target === RESULT_DATA ||
-  (target.startsWith(`${RESULT_DATA}/`) && fs.existsSync(path.join(ROOT, target)));
+  target.startsWith(RESULT_DATA) && fs.existsSync(path.join(ROOT, target));
 const read = (file: string) => fs.readFileSync(path.join(ROOT, file), "utf8");
 
 /**
@@ -85,6 +84,11 @@ test("every page that a message, a comment or a starter mentions is in the packa
     return !isPacked(page) || (anchor !== undefined && !listAnchors(page).has(anchor));
   });
   expect(dead).toEqual([]);
+});
+
+test("the package has none of the published results", () => {
+  expect(fs.readdirSync(path.join(ROOT, RESULT_DATA)).length).toBeGreaterThan(0);
+  expect(isPacked(RESULT_DATA)).toBe(false);
 });
 
 test("the package has the README of every folder of code", () => {
