@@ -1,9 +1,8 @@
-// Draws a picture of the README from a real report. Needs Chromium.
+// Draws the README's picture from a real report. Needs Chromium.
 //
-// Run one of the README's two commands with `--out`, update its output there, and then:
+// Run `npm start -- --out results/start`, update its output in the README, and then:
 //
 //   npm run -s docs:picture -- results/start
-//   npm run -s docs:picture -- results/quorum
 
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -25,12 +24,6 @@ async function captureFirstScreen(page: Page): Promise<Buffer> {
   return page.screenshot({ clip: { x: 0, y: 0, width: WIDTH_PX, height: y + height + MARGIN_PX } });
 }
 
-async function captureFirstChart(page: Page): Promise<Buffer> {
-  const style = `figure.chart { padding: ${2 * MARGIN_PX}px }`;
-  await page.addStyleTag({ content: style });
-  return page.locator("figure.chart").first().screenshot();
-}
-
 async function convertToWebp(png: Buffer): Promise<Buffer> {
   const image = await loadImage(png);
   const canvas = createCanvas(image.width, image.height);
@@ -44,15 +37,13 @@ if (resultDir === undefined) throw new Error("name a result folder, such as resu
 if (executable === undefined) throw new Error("install Chromium, or set CHROMIUM_PATH");
 
 const result = resultSchema.parse(JSON.parse(readFileSync(join(resultDir, "result.json"), "utf8")));
-const isQuorum = result.kind === "quorum";
-const name = isQuorum ? "quorums.webp" : "report.webp";
-const file = fileURLToPath(new URL(`../docs/${name}`, import.meta.url));
+const file = fileURLToPath(new URL("../docs/report.webp", import.meta.url));
 const browser = await openChromium(executable);
 try {
   const page = await browser.context.newPage();
   await page.setViewportSize({ width: WIDTH_PX, height: 1200 });
   await page.setContent(reportHtml([result]));
-  const png = await (isQuorum ? captureFirstChart(page) : captureFirstScreen(page));
+  const png = await captureFirstScreen(page);
   writeFileSync(file, await convertToWebp(png));
   console.log(file);
 } finally {

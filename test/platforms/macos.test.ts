@@ -102,11 +102,11 @@ describe("a Linux-only flag is rejected in one line, before any data is loaded",
   });
 });
 
-test("the README's first example is accepted, and --memory is not suggested", () => {
-  const readme = fs.readFileSync("README.md", "utf8");
-  const [, example] = /`ringbench (choose [^`]+)`/.exec(readme)!;
+test("the tutorial's example of choose is accepted, and --memory is not suggested", () => {
+  const tutorial = fs.readFileSync("docs/start.md", "utf8");
+  const [, traffic] = /\$ ringbench choose --engines \S+ (.+) --data /.exec(tutorial)!;
   // The disk space check is the last one before the load, so failing it avoids a measurement.
-  const { err } = run(`${example} --engines lsm --data 900000GB --value 1MB`);
+  const { err } = run(`choose ${traffic} --engines lsm --data 900000GB --value 1MB`);
   expect(err).toContain("would fit");
   expect(err).not.toContain("--memory");
 });
