@@ -247,8 +247,8 @@ function describeLead({ set, lines }: Section, sectionCount: number): string | u
   });
   if (later.length === 0) return areEquivalent ? `${names(first)} are ${EQUIVALENT}` : undefined;
   const slower = `${names(later.flat())} ${later.flat().length === 1 ? "is" : "are"} slower`;
-  const which = areEquivalent ? `are ${EQUIVALENT}` : "this run cannot rank";
-  return `${slower} than ${names(first)}, which ${which}`;
+  const order = areEquivalent ? `which are ${EQUIVALENT}` : "whose order is undecided";
+  return `${slower} than ${names(first)}, ${order}`;
 }
 
 function describeExcluded(groups: readonly Group[]): string[] {

@@ -101,6 +101,11 @@ test("an engine is named if its lead exceeds that allowance, which repeats reduc
   expect(rank(1.1, [1, 2, 3, 4])).toMatch(/^a has the highest rate/);
 });
 
+test("a clear loser is named, although the leaders cannot be ranked", () => {
+  const rows = makeRows([{ engine: "a" }, { engine: "b" }, { engine: "c", slowness: 2 }]);
+  expect(answer(rows)[2]).toMatch(/^c is slower than [ab] and [ab], whose order is undecided\.$/);
+});
+
 test("engines that did not alternate are not ranked by their rounds", () => {
   const rows = makeRows([{ engine: "a" }, { engine: "b", slowness: 3, batch: "later" }]);
   expect(answer(rows)[2]).toBe("This run cannot rank the engines.");
