@@ -150,8 +150,9 @@ function describeCaching({ choices = {}, rows, environment }: Result): Note[] {
     });
     const cached = readers.filter((_, i) => isCached[i]);
     const fix = `to test data that do not, ${trial.memoryBytes ? "lower" : "set"} --memory`;
-    // The note is critical only if the page cache has served data beyond the budget of `--cache`.
-    const kind = dataBytes > trial.cacheBytes ? "page-cache" : "scope";
+    // If the data fit in `--cache`, every engine may keep them in memory, so the page cache cannot
+    // change the answer.
+    const kind = dataBytes > trial.cacheBytes ? "page-cache" : "method";
     if (cached.length === readers.length) {
       // Compression or a skewed load can keep the reads in less memory than the data would take.
       if (dataBytes > memoryBytes)

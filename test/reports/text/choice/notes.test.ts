@@ -25,7 +25,7 @@ test("if no read reached the device, data beyond the engines' caches make a crit
   const choices = { mix: makeReadingRace(0, 10) };
   expect(listNotesOn(choices, CACHING)).toEqual([createNote("page-cache", ALL_CACHED)]);
   expect(listNotesOn(choices, CACHING, { records: 100 })).toEqual([
-    createNote("scope", ALL_CACHED),
+    createNote("method", ALL_CACHED),
   ]);
   expect(listNotesOn(choices, CACHING, { memoryBytes: 2 ** 30 })[0]!.text).toContain(
     "lower --memory",
