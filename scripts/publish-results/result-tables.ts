@@ -45,18 +45,22 @@ const DEVICE_BYTES = {
 };
 const UNSETTLED_RATE = { label: "without syncs and final compactions", metric: OPS_PER_SEC };
 const MEMORIES = [MEMORY, MAPPED];
+const UNSYNCED_LINES = [RATE, UNSETTLED_RATE, READ_P99, WRITE_P99, P999, DISK, ...MEMORIES];
 
-/** They are measured in this order. */
+/**
+ * They are measured in this order. A closed loop of synced writers has no row for the write p99:
+ * an engine that starves most clients has a low one, since their few writes hardly count.
+ */
 export const EXPERIMENTS: readonly PublishedExperiment[] = [
   { name: "grid-a", folder: "grid", table: "levels" },
   { name: "grid-b", folder: "grid", table: "levels" },
   { name: "grid-c", folder: "grid", table: "levels" },
   { name: "grid-two-centres", folder: "grid", table: "levels" },
-  { name: "commits", folder: "engines", table: [RATE, WRITE_P99] },
-  { name: "mostly-reads", folder: "engines", table: [RATE, ...MEMORIES] },
+  { name: "commits", folder: "engines", table: [RATE] },
+  { name: "mostly-reads", folder: "engines", table: [RATE, READ_P99, ...MEMORIES] },
   { name: "fixed-rate", folder: "engines", table: [P50, READ_P99, WRITE_P99] },
   { name: "queue", folder: "engines", table: [RATE, READ_P99] },
-  { name: "ycsb-a", folder: "engines", table: [RATE, UNSETTLED_RATE, P999, DISK, ...MEMORIES] },
+  { name: "ycsb-a", folder: "engines", table: UNSYNCED_LINES },
   {
     name: "device-gets",
     folder: "engines",
@@ -65,10 +69,10 @@ export const EXPERIMENTS: readonly PublishedExperiment[] = [
     limitsMemory: true,
   },
   { name: "ageing", folder: "engines", table: "ageing" },
-  { name: "own-a", folder: "own", table: [RATE, UNSETTLED_RATE, P999, DISK, ...MEMORIES] },
+  { name: "own-a", folder: "own", table: UNSYNCED_LINES },
   { name: "own-c", folder: "own", table: [RATE, READ_P99, ...MEMORIES] },
   { name: "own-e", folder: "own", table: [RATE, READ_P99, ...MEMORIES] },
-  { name: "own-feed", folder: "own", table: [RATE, P50, READ_P99, WRITE_P99] },
+  { name: "own-feed", folder: "own", table: [RATE, P50, READ_P99, ...MEMORIES] },
   { name: "lsm-variants", folder: "own", table: "variants" },
 ];
 

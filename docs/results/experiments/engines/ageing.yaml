@@ -12,4 +12,5 @@ engines:
     - lsm
     - hashlog
     - memory
+  setting: rocksdb-native.statistics=false
   repeat: 2

@@ -8,7 +8,10 @@ engine:
     statistics: false
     options: block_based_table_factory.data_block_index_type=kDataBlockBinaryAndHash;memtable_whole_key_filtering=true;memtable_prefix_bloom_size_ratio=0.02
   - pebble
-  - { as: badger.small-memtables, name: badger, memtableBytes: 2MiB }
+  - as: badger.small-memtables.no-compression
+    name: badger
+    memtableBytes: 2MiB
+    compression: none
   - { as: fjall.point-lookups, name: fjall, hashIndexPercent: 100, expectHits: true }
   - { as: lmdb.no-read-ahead, name: lmdb-native, readAhead: false }
   - { as: bbolt.append, name: bbolt, fillPercent: 90 }

@@ -12,10 +12,10 @@ workload:
   warmupTime: 2s
   properties: { readproportion: 0.8, updateproportion: 0.2, skew: 0 }
 engine:
-  - as: rocksdb.point-lookups.no-compression.recycled-logs
+  - as: rocksdb.point-lookups.no-compression
     name: rocksdb-native
     statistics: false
-    options: block_based_table_factory.data_block_index_type=kDataBlockBinaryAndHash;memtable_whole_key_filtering=true;memtable_prefix_bloom_size_ratio=0.02;compression=kNoCompression;recycle_log_file_num=4
+    options: block_based_table_factory.data_block_index_type=kDataBlockBinaryAndHash;memtable_whole_key_filtering=true;memtable_prefix_bloom_size_ratio=0.02;compression=kNoCompression
   - { as: pebble.no-compression, name: pebble, compression: false }
   - badger
   - { as: fjall.point-lookups, name: fjall, hashIndexPercent: 100, expectHits: true }

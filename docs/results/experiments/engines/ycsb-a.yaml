@@ -1,4 +1,4 @@
-title: YCSB A with unsynced writes, with data three times the cache
+title: YCSB A with unsynced writes, on three times the cache, all in the page cache
 repeat: 4
 durability: os
 cache: 64MiB

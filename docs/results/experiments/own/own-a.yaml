@@ -1,4 +1,4 @@
-title: Our engines in YCSB A, with data three times the cache
+title: Our engines in YCSB A, on three times the cache, all in the page cache
 repeat: 4
 durability: os
 cache: 64MiB

@@ -1,4 +1,4 @@
-title: Our engines in YCSB C, with data three times the cache
+title: Our engines in YCSB C, on three times the cache, all in the page cache
 repeat: 4
 durability: os
 cache: 64MiB
@@ -12,4 +12,5 @@ engine:
     name: rocksdb-native
     statistics: false
     options: block_based_table_factory.data_block_index_type=kDataBlockBinaryAndHash;memtable_whole_key_filtering=true;memtable_prefix_bloom_size_ratio=0.02;compression=kNoCompression
+  - { as: fjall.point-lookups, name: fjall, hashIndexPercent: 100, expectHits: true }
   - lmdb-native

@@ -1,4 +1,4 @@
-title: Our engines in YCSB E, with data three times the cache
+title: Our engines in YCSB E, on three times the cache, all in the page cache
 repeat: 4
 durability: os
 cache: 64MiB
@@ -12,4 +12,5 @@ engine:
     name: rocksdb-native
     statistics: false
     options: block_based_table_factory.block_size=16384;compression=kNoCompression
+  - { as: pebble.large-blocks.no-compression, name: pebble, blockBytes: 32KiB, compression: false }
   - lmdb-native

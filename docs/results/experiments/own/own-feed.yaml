@@ -3,7 +3,8 @@ repeat: 4
 durability: group
 cache: 64MiB
 load: { clients: 16 }
-workload: { name: feed, records: 200k, value: 400, time: 15s, warmupTime: 3s }
+# RocksDB recycles its logs only after a few flushes, which the warm-up must include.
+workload: { name: feed, records: 200k, value: 400, time: 15s, warmupTime: 9s }
 engine:
   - lsm
   - as: rocksdb.large-memtables.no-compression.recycled-logs
