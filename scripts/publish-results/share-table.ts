@@ -4,7 +4,7 @@
 import { findDriverShare } from "../../reports/analysis/metrics/driver-share.ts";
 import { formatMetric, readMedian } from "../../reports/analysis/metrics/metrics.ts";
 import { listPossibleLeaders } from "../../reports/analysis/statistics/ranking.ts";
-import { ABSENT, formatDigits } from "../../reports/format.ts";
+import { ABSENT } from "../../reports/format.ts";
 import type { Result, Row } from "../../reports/model/result.ts";
 import { findVerdictObstacle } from "../../reports/text/comparison-text.ts";
 import { formatDriverShare } from "../../reports/text/driver-share-text.ts";
@@ -69,7 +69,7 @@ function formatCell(entry: Entry, line: RankedLine): string {
 }
 
 function formatShare(percent: number): string {
-  return percent >= 10 ? percent.toFixed(0) : formatDigits(Number(percent.toPrecision(2)));
+  return percent >= 10 ? percent.toFixed(0) : percent.toPrecision(2);
 }
 
 /** The experiments name a tuned engine `ENGINE.PROFILE.PROFILE`. */

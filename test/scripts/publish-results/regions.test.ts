@@ -35,6 +35,11 @@ test("a cell has the median and the share of the leader, which need not be our e
   expect(leader).toBe("**1.00 k/s**<br>**leader**");
 });
 
+test("a small share has two digits", () => {
+  const [small] = readCells([...LSM, ...makeRuns("pebble", [2600, 2613, 2587])]);
+  expect(small).toMatch(/^200\/s<br>7\.7 % \(7\.\d to [78]\.\d\)$/);
+});
+
 test("a row has no leader if the runs do not separate an engine from the best", () => {
   const [best, near] = readCells([...LSM, ...makeRuns("pebble", [150, 190, 240])]);
   expect(best).toBe("200/s<br>100 %");
