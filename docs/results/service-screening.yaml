@@ -1,12 +1,11 @@
 # Measures the profiles of each rival under a service's load, to choose those of the published
 # experiments. screening.yaml does the same for one client without syncs, and has the rule of choice.
 #
-# Commits of one key take the profiles of the queue. redb and LMDB have no profile for this load.
-# SQLite keeps its defaults for the feed, because its fastest profiles there lose a third or more in
-# the other synced workloads of single keys.
+# Commits of one key take the profiles of the queue. In YCSB A, Badger and SQLite take those of the
+# unsynced queue. redb and LMDB have no profile for this load.
 #
-# RocksDB also has `recycle_log_file_num=4` in all synced workloads. This screening is too short to
-# show its gain, which is 5 to 16 % after the long warm-ups of the experiments.
+# RocksDB also has `recycle_log_file_num=4` wherever synced writes cause flushes. This screening is
+# too short to show its gain.
 title: The profiles of six engines, with 16 clients and synced writes
 repeat: 1
 durability: group
@@ -48,18 +47,13 @@ engine:
     checkpointBytes: 40000KiB
 parts:
   mostly-reads:
-    workload: &mix
+    workload:
       name: mix
       records: 200k
       value: 400
       time: 2s
       warmup: 10k
       properties: { readproportion: 0.8, updateproportion: 0.2, skew: 0 }
-  batches:
-    workload:
-      <<: *mix
-      batch: 100
-      properties: { readproportion: 0, updateproportion: 1, skew: 0 }
   feed:
     workload: &feed { name: feed, records: 200k, value: 400, time: 2s, warmup: 5k }
   queue:
