@@ -10,7 +10,12 @@ import {
   listReportSubjects,
 } from "../../reports/analysis/groups.ts";
 import { compareVariants } from "../../reports/analysis/variants.ts";
-import { formatBytes, formatCount, formatNanoseconds } from "../../reports/format.ts";
+import {
+  formatBytes,
+  formatCount,
+  formatNanoseconds,
+  joinWithConjunction,
+} from "../../reports/format.ts";
 import type { Result, Row } from "../../reports/model/result.ts";
 import { buildAgeingTable } from "../../reports/text/ageing/table.ts";
 import { formatMarkdownTable } from "../../reports/text/layout/markdown-table.ts";
@@ -21,6 +26,7 @@ import { findLeadingGrids } from "../../reports/text/quorum/level-grid.ts";
 import { composeVariantAnswer } from "../../reports/text/variant-text.ts";
 import type { PublishedData } from "./data-files.ts";
 import { describeMachine, listDistinct } from "./machine.ts";
+import { getEngineName } from "./result-ranking.ts";
 import {
   EXPERIMENTS,
   getDataPath,
@@ -63,7 +69,8 @@ function formatExperiment(experiment: PublishedExperiment, result: Result | unde
   if (result === undefined) return `This ${file} has not been measured.`;
   const links = `[Result](${getDataPath(experiment)}) and ${file}`;
   const source = `${links}${describeRuns(result.rows, experiment.table !== "ageing")}.`;
-  return [...formatBody(experiment, result), source].join("\n\n");
+  const method = typeof experiment.table === "string" ? [] : describeMethod(result.rows);
+  return [...formatBody(experiment, result), [source, ...method].join(" ")].join("\n\n");
 }
 
 /** Returns paragraphs. Except for the shares, they are what the terminal prints for the result. */
@@ -105,4 +112,19 @@ function describeRuns(all: readonly Row[], areTimed: boolean): string {
   const runs = `${Math.max(...rows.map(({ run }) => run))} runs each`;
   const length = areTimed ? `, of ${listDistinct(lengths, " to ")}` : "";
   return `: ${records} records with values of ${values}, cache ${caches}; ${runs}${length}`;
+}
+
+/** Returns sentences on the runs that had no time slices, or whose rate was still changing. */
+function describeMethod(rows: readonly Row[]): string[] {
+  const unsliced = rows.filter(({ slices }) => slices === undefined || slices.contradicted);
+  const unsteady = rows.filter((row) => row.unsteady?.includes("rate"));
+  const describe = (own: readonly Row[]) => {
+    if (own.length === rows.length) return "any run";
+    const names = [...new Set(own.map((row) => `\`${getEngineName(row)}\``))].sort();
+    return `${own.length} of the runs (${joinWithConjunction(names)})`;
+  };
+  return [
+    ...(unsliced.length > 0 ? [`There were no time slices in ${describe(unsliced)}.`] : []),
+    ...(unsteady.length > 0 ? [`The rate had not stabilised in ${describe(unsteady)}.`] : []),
+  ];
 }

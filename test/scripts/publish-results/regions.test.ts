@@ -70,6 +70,19 @@ test("a table links to its result and its experiment, and the rest of the page s
   expect(page).not.toContain("old");
 });
 
+test("a table names the engines whose runs had no time slices, or an unsteady rate", () => {
+  const slices = { count: 8, dropped: 0 };
+  const steady = makeRuns("lsm", [200, 201, 199], { slices });
+  expect(fill(["own-c"], steady)).not.toMatch(/time slices|stabilised/);
+  const repeated = makeRuns("pebble", [9, 9], { slices: { ...slices, contradicted: true } });
+  const drifting = makeRuns("redb", [9], { slices, unsteady: ["rate"] });
+  expect(fill(["own-c"], [...steady, ...repeated, ...drifting])).toContain(
+    "There were no time slices in 2 of the runs (`pebble`). " +
+      "The rate had not stabilised in 1 of the runs (`redb`).",
+  );
+  expect(fill(["own-c"], LSM)).toContain("There were no time slices in any run.");
+});
+
 test("a page states its machine, unless its results are from different conditions", () => {
   const names = ["machine", "own-a", "own-c"];
   expect(fill(names, LSM)).toMatch(/on a virtual machine: .* took 250 µs to append and sync/);
