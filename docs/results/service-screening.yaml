@@ -54,11 +54,9 @@ parts:
       time: 2s
       warmup: 10k
       properties: { readproportion: 0.8, updateproportion: 0.2, skew: 0 }
-  feed:
-    workload: &feed { name: feed, records: 200k, value: 400, time: 2s, warmup: 5k }
   queue:
-    workload: { <<: *feed, name: queue, warmup: 1k }
+    workload: &queue { name: queue, records: 200k, value: 400, time: 2s, warmup: 1k }
   unsynced-queue:
     durability: os
     load: { clients: 1 }
-    workload: { <<: *feed, name: queue, warmup: 1k }
+    workload: *queue

@@ -72,7 +72,6 @@ export const EXPERIMENTS: readonly PublishedExperiment[] = [
   { name: "own-a", folder: "own", table: UNSYNCED_LINES },
   { name: "own-c", folder: "own", table: [RATE, READ_P99, ...MEMORIES] },
   { name: "own-e", folder: "own", table: [RATE, READ_P99, ...MEMORIES] },
-  { name: "own-feed", folder: "own", table: [RATE, P50, READ_P99, ...MEMORIES] },
   { name: "lsm-variants", folder: "own", table: "variants" },
 ];
 
