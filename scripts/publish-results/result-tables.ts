@@ -69,9 +69,9 @@ export const EXPERIMENTS: readonly PublishedExperiment[] = [
     limitsMemory: true,
   },
   { name: "ageing", folder: "engines", table: "ageing" },
-  { name: "own-a", folder: "own", table: UNSYNCED_LINES },
+  { name: "own-a", folder: "own", table: UNSYNCED_LINES, limitsMemory: true },
   { name: "own-c", folder: "own", table: [RATE, READ_P99, ...MEMORIES] },
-  { name: "own-e", folder: "own", table: [RATE, READ_P99, ...MEMORIES] },
+  { name: "own-e", folder: "own", table: [RATE, UNSETTLED_RATE, READ_P99, ...MEMORIES] },
   { name: "lsm-variants", folder: "own", table: "variants" },
 ];
 

@@ -12,6 +12,7 @@ import { fillRegions, listPageExperiments } from "../../scripts/publish-results/
 import { computeKey } from "../../scripts/publish-results/result-folders.ts";
 import { getEngineName } from "../../scripts/publish-results/result-ranking.ts";
 import {
+  EXPERIMENTS,
   getDataPath,
   getExperimentPath,
   RESULTS_DIR,
@@ -26,7 +27,12 @@ const shown = pages.flatMap((page) => listPageExperiments(readText(page)));
 test.each(pages)("%s has the tables of its results, and their one machine", (page) => {
   const text = readText(page);
   expect(text).toBe(fillRegions(text, readData));
-  expect(text).toMatch(/^Measured on \S+.* at commit [\da-f]{8}, on a /m);
+  expect(text).toMatch(/^Measured on \S+.* at commit [\da-f]{8}(?: and [\da-f]{8})*, on a /m);
+});
+
+test("the pages show every experiment once", () => {
+  const listNames = (all: typeof EXPERIMENTS) => all.map(({ name }) => name).sort();
+  expect(listNames(shown)).toEqual(listNames(EXPERIMENTS));
 });
 
 test("the pages show all stored results, which take at most 8 MB", () => {
@@ -56,6 +62,15 @@ describe.each(shown)("the result of $name", (experiment) => {
       for (const [name, runs] of groups) expect(runs.length, name).toBeGreaterThanOrEqual(4);
       const writing = rows.filter((row) => mergeP99([row], "writes") !== undefined);
       expect(writing.map(({ elapsedNs }) => elapsedNs).filter((ns) => ns < 15e9)).toEqual([]);
+    });
+  }
+
+  // The clusters of a grid alternate in rounds within one run.
+  if (experiment.table !== "levels") {
+    test("has every engine finish a run before any finishes its next", () => {
+      const byTime = result.rows.toSorted((a, b) => a.measuredAt!.localeCompare(b.measuredAt!));
+      const runs = byTime.map(({ run }) => run);
+      expect(runs).toEqual(runs.toSorted((a, b) => a - b));
     });
   }
 
