@@ -27,7 +27,9 @@ const shown = pages.flatMap((page) => listPageExperiments(readText(page)));
 test.each(pages)("%s has the tables of its results, and their one machine", (page) => {
   const text = readText(page);
   expect(text).toBe(fillRegions(text, readData));
-  expect(text).toMatch(/^Measured on \S+.* at commit [\da-f]{8}(?: and [\da-f]{8})*, on a /m);
+  // These two commits have the same sources. YCSB A was measured at the later one.
+  const commit = page.endsWith("/own-engines.md") ? "b24e4c1e and ff37bbed" : "[\\da-f]{8}";
+  expect(text).toMatch(new RegExp(`^Measured on \\S+.* at commit ${commit}, on a `, "m"));
 });
 
 test("the pages show every experiment once", () => {
