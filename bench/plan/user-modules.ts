@@ -1,19 +1,18 @@
 // Finds the files of a user's module: the module itself, and every file that it imports by relative
 // paths. The files are only read, never executed.
 
-import { createHash } from "node:crypto";
 import fs from "node:fs";
-import { stripTypeScriptTypes } from "node:module";
 import path from "node:path";
-import { fileURLToPath, pathToFileURL } from "node:url";
-// Unlike the default build, this one needs no asynchronous initialisation.
-import { parse } from "es-module-lexer/js";
+import { fileURLToPath } from "node:url";
 import type { Result } from "../../reports/model/result.ts";
 import { hashCostProfile, loadCostProfile } from "../costs/profile.ts";
+import { hashLargeFile } from "../system/file-hash.ts";
 import { locateTrace } from "../system/input/piped-traces.ts";
 import { findMapping } from "../system/input/trace-source.ts";
 import { computeSha256 } from "../system/package-info.ts";
 import { type EngineRun, isLocallyOpened } from "./engine-defaults.ts";
+import { findImports, isFile, isRelativeSpecifier, resolveImport } from "./imports.ts";
+import { hashReachableCode } from "./reachable-code.ts";
 import {
   type CodeFile,
   listLatencyInputs,
@@ -45,9 +44,27 @@ export function collectModules(runs: readonly CodeRun[], withCode: boolean): Use
   return [...byPath.values()];
 }
 
-/** Returns one hash per user module that the runs load. The hash covers the module's imports. */
+/** Returns the fingerprint of each user module that the runs load. */
 export function hashCode(runs: readonly CodeRun[]): CodeFile[] {
-  return hashFiles([...listModuleNames(runs), ...runs.flatMap(listStoreAdapters)]);
+  const names = new Set([...listModuleNames(runs), ...runs.flatMap(listStoreAdapters)]);
+  return [...names].flatMap((name) => {
+    const sha256 = fingerprintModule(name);
+    return sha256 === undefined ? [] : [{ path: name, sha256 }];
+  });
+}
+
+/**
+ * Returns a hash of all code that a file or a package can load, or undefined if it does not exist.
+ * The same code has the same fingerprint in any folder. Whatever is reused from an earlier command
+ * (rows, kept stores, cost profiles) must have been made with the same fingerprint.
+ */
+export function fingerprintModule(name: string): string | undefined {
+  const own = readModule(name);
+  const known = new Set(own.map(({ sha256 }) => sha256));
+  // A module that loads only its own files keeps the hash that earlier releases have stored.
+  const others = hashReachableCode(toModulePath(name)).filter((sha256) => !known.has(sha256));
+  const all = [...own, ...others.map((sha256) => ({ sha256 }))];
+  return all.length === 0 ? undefined : combineHashes(all);
 }
 
 /**
@@ -81,21 +98,6 @@ export function hashTraces(runs: readonly NamedWorkloads[]): CodeFile[] {
     const mapping = findMapping(file);
     return { path: file, sha256: hashLargeFile(locateTrace(file)), ...(mapping && { mapping }) };
   });
-}
-
-function hashLargeFile(file: string): string {
-  const hash = createHash("sha256");
-  const chunk = Buffer.alloc(2 ** 20);
-  const descriptor = fs.openSync(file, "r");
-  try {
-    for (;;) {
-      const length = fs.readSync(descriptor, chunk);
-      if (length === 0) return hash.digest("hex");
-      hash.update(chunk.subarray(0, length));
-    }
-  } finally {
-    fs.closeSync(descriptor);
-  }
 }
 
 function hashFiles(names: readonly string[]): CodeFile[] {
@@ -144,7 +146,7 @@ export function readModule(name: string): UserModule[] {
     const isBinary = BINARY.test(real) || bytes.subarray(0, 16).includes(0);
     const code = isBinary ? undefined : bytes.toString();
     found.set(displayPath, { path: displayPath, sha256: computeSha256(code ?? bytes), code });
-    for (const specifier of findSpecifiers(real, code ?? "")) {
+    for (const specifier of findImports(real, code ?? "").specifiers.filter(isRelativeSpecifier)) {
       const relative = resolveImport(real, specifier);
       if (relative === undefined) continue;
       const [importDisplayPath, importPath] = [displayPath, real].map((from) =>
@@ -166,50 +168,3 @@ export function asSpecifier(file: string): string {
 
 /** The names of the modules that a result never embeds. */
 export const BINARY = /\.(?:node|wasm|dylib|so(?:\.\d+)*)$/;
-
-function findSpecifiers(file: string, code: string): string[] {
-  if (file.endsWith(".json")) return [];
-  try {
-    const script = /\.[cm]?ts$/.test(file) ? stripTypes(code) : code;
-    // The lexer recognises only `import`, so `require` is rewritten to it. Matches inside comments
-    // and strings are harmless, because the lexer skips those.
-    const [imports] = parse(script.replaceAll(/(?<![\w$])require(?=\s*\()/g, "import"));
-    return imports
-      .filter((each) => !(each.type === "dynamic" && each.glob))
-      .flatMap(({ specifier }) => specifier ?? [])
-      .filter((specifier) => /^\.\.?(?:\/|$)/.test(specifier));
-  } catch {
-    // Node cannot load this file either, and will report the position of the syntax error.
-    return [];
-  }
-}
-
-function stripTypes(code: string): string {
-  // Suppress Node's warning that this API is experimental; Node itself strips types the same way.
-  const { emitWarning } = process;
-  process.emitWarning = () => {};
-  try {
-    return stripTypeScriptTypes(code);
-  } finally {
-    process.emitWarning = emitWarning;
-  }
-}
-
-/** The suffixes that `require` tries. */
-const REQUIRE_SUFFIXES = ["", ".js", ".json", ".node", "/index.js", "/index.json", "/index.node"];
-
-/** Returns the import's path relative to the importer's folder; undefined if it is missing. */
-function resolveImport(importer: string, specifier: string): string | undefined {
-  const dir = path.dirname(importer);
-  const asPath = REQUIRE_SUFFIXES.map((suffix) => specifier + suffix).find((each) => {
-    return isFile(path.join(dir, each));
-  });
-  if (asPath !== undefined) return asPath;
-  // The specifier of `import` is a URL, which may have escapes and a query.
-  const url = new URL(specifier, pathToFileURL(importer));
-  return fs.existsSync(url) && isFile(url) ? path.relative(dir, fileURLToPath(url)) : undefined;
-}
-
-function isFile(file: string | URL): boolean {
-  return fs.existsSync(file) && fs.statSync(file).isFile();
-}

@@ -18,6 +18,7 @@ import { captureEnvironment } from "../doctor/environment.ts";
 import { describeVersions, provideEngines } from "../drivers/provide.ts";
 import { makeResult, type ResultInputs } from "../measure/result.ts";
 import { collectEngineDefaults } from "../plan/engine-defaults.ts";
+import { checkFittedCode } from "../plan/fitted-code.ts";
 import { listLatencyInputs, listTraces } from "../plan/user-code.ts";
 import { collectModules, hashTraces } from "../plan/user-modules.ts";
 import { warnOfTinyCache } from "../spec/numbers.ts";
@@ -120,6 +121,7 @@ async function prepare<Details>(
   const benchmark = await method(session);
   const { out } = session;
   if (out !== undefined) await checkRealRun(session, () => guardReportFolder(out, benchmark));
+  checkFittedCode(benchmark.plan.runs);
   const cacheSizes = new Set(benchmark.plan.runs.map(({ cacheBytes }) => cacheBytes));
   for (const cacheBytes of cacheSizes) warnOfTinyCache(session, cacheBytes);
   return benchmark;

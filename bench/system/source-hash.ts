@@ -20,6 +20,12 @@ export function getSourceHash(): string {
   return cachedHash;
 }
 
+/** Whether a real path is that of a file of this build. */
+export function isOwnSource(file: string): boolean {
+  const root = path.join(import.meta.dirname, "..", "..");
+  return FOLDERS.some((folder) => file.startsWith(path.join(root, folder, path.sep)));
+}
+
 /**
  * Returns the hash of the code in `moduleDir`. Compiled code has it recorded in a folder above.
  * Sources are hashed, even if their clone also contains an earlier build.

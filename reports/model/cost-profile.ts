@@ -35,6 +35,8 @@ export const costProfileSchema = z.object({
   format: z.literal(COST_PROFILE_FORMAT),
   /** The engine that the nodes ran, as it is named in `--engine`. */
   engine: z.string().min(1),
+  /** The fingerprint of a user's engine and its imports; absent in earlier releases. */
+  code: z.string().optional(),
   /** The model of the processor on which they ran. */
   cpu: z.string(),
   /** The time of a fixed piece of work on that processor. Earlier releases did not measure it. */

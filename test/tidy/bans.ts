@@ -233,10 +233,10 @@ export const BANS: readonly Ban[] = [
         reason: "finds presets, and the modules that a benchmark's settings name",
       },
       { path: "bench/live/live-page.ts", reason: "reads the page that it serves" },
-      {
-        path: "bench/plan/user-modules.ts",
+      ...["user-modules", "imports", "reachable-code", "packages"].map((name) => ({
+        path: `bench/plan/${name}.ts`,
         reason: "follows imports through symbolic links, as Node does",
-      },
+      })),
       { path: "bench/cli/", reason: "checks and writes the folders that a command line names" },
       GATE,
       PROCESS_CLUSTER,

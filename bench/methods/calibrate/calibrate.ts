@@ -19,6 +19,7 @@ import {
   type CostProfile,
 } from "../../../reports/model/cost-profile.ts";
 import { probeProcessorUs } from "../../costs/speed-probe.ts";
+import { identifyFittedCode } from "../../plan/fitted-code.ts";
 import { readLatencies } from "../../staleness/latency-file.ts";
 import {
   type PlainLoadOutcome,
@@ -80,6 +81,8 @@ export async function calibrateCosts(
   options: CalibrationOptions,
 ): Promise<CostProfile | undefined> {
   const { signal, onProgress } = options;
+  // The code is read first, since the user may edit it while the nodes run.
+  const fitted = identifyFittedCode(options.engine);
   const dataDir = new DataDir(options.dataParent);
   try {
     const measured = await meterNodes(options, dataDir.emptyDir("nodes"));
@@ -97,7 +100,7 @@ export async function calibrateCosts(
       return Math.min(ERROR_MAX, roundToThreeDigits(computeSpread(errors.map(Math.abs))!.median));
     };
     const [throughput, p50, p99] = (["opsPerSec", "p50Ns", "p99Ns"] as const).map(computeError);
-    return { ...profile, error: { throughput: throughput!, p50: p50!, p99: p99! } };
+    return { ...profile, ...fitted, error: { throughput: throughput!, p50: p50!, p99: p99! } };
   } finally {
     dataDir.close();
   }

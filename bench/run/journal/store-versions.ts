@@ -1,5 +1,6 @@
 // Checks that recorded rows come from the versions of the engines and databases that are installed
-// now. The hash of the user's code does not show this, because it covers no package or server.
+// now. The fingerprint of the user's code does not show this, because it covers no built-in engine,
+// system library or server.
 
 import { removeAdapterRevision } from "../../../engines/native/package.ts";
 import { loadEngine } from "../../../engines/registry.ts";
