@@ -45,7 +45,7 @@ export interface NodeParts {
   readonly watch: (work: Promise<unknown>) => void;
   /** The limit on open client requests, and also on open writes from other coordinators. */
   readonly requestsMax?: number;
-  /** The limit on the bytes of keys and values in all open writes; clients get half of it. */
+  /** The limit on the bytes of open writes and of the results of reads; clients get half. */
   readonly requestBytesMax?: number;
   /** Returns the pending (future) replicas of a vnode. Each adds one required ack to its writes. */
   readonly pending?: (vnode: number) => readonly NodeId[];

@@ -83,14 +83,14 @@ export class ClusterNode {
   #ownership: Ownership | undefined;
 
   /** @throws ClusterError CLUSTER_SETTINGS */
-  constructor(baseRuntime: Runtime, parts: NodeParts) {
+  constructor(baseRuntime: Runtime, parts: NodeParts, limits = createNodeLimits(parts)) {
     this.#timers = new ScopedTimers(baseRuntime.timers);
     this.#pacer = new Pacer({ ...baseRuntime, timers: this.#timers });
     const runtime = (this.#runtime = { ...baseRuntime, timers: this.#timers, pacer: this.#pacer });
     this.#parts = parts;
+    this.#limits = limits;
     // The table stops its only timer itself.
-    this.#requests = new RequestTable(baseRuntime);
-    this.#limits = createNodeLimits(parts);
+    this.#requests = new RequestTable(baseRuntime, limits.memory);
     this.#hintLimits = resolveHintLimits(parts.hints);
     const { dir, watch, cluster = DEFAULT_CLUSTER_NAME, ring, seeds = [], keyspaces } = parts;
     if (parts.liveness === undefined) this.#presence = this.#createPresence(cluster, seeds);

@@ -52,6 +52,8 @@ interface NetworkConnections {
    * It may be called repeatedly for one outage, but never within `send`.
    */
   onLost(handler: (node: NodeId) => void): void;
+  /** Whether the queue for a node or client is full, so that only small datagrams are accepted. */
+  isCongested?(peer: NodeId): boolean;
   /** Whether the node last connected with a release that lacks `Kind.stamp` and `Kind.clock`. */
   isEarlierRelease?(node: NodeId): boolean;
   /** Whether it last connected with a release that lacks `claim`, `offer` and `scan` in repairs. */

@@ -173,11 +173,8 @@ export class RegisterRequest {
   }
 
   #getRetryAdvice(): string {
-    if (!this.mayWrite) return "this attempt changed nothing, so retry with the same request id";
-    return (
-      "the write may have been applied or may still be applied, " +
-      "so retry with the same request id"
-    );
+    if (!this.mayWrite) return "this attempt changed nothing, so it is safe to repeat";
+    return "the write may have been applied or may still be applied, so read the key to check";
   }
 }
 

@@ -41,11 +41,12 @@ import {
 } from "../wire/message.ts";
 import type { Consistency, Contact } from "./consistency.ts";
 import { DuplicateFilter } from "./duplicate-filter.ts";
+import { computeWriteBytes } from "./memory-limit.ts";
 import { MultiGetCollector } from "./multi-get.ts";
 import { applyPlantedQuorumBugs, computeQuorumRequirement } from "./quorum-count.ts";
 import { type ReadListener, ReadRequest } from "./read-request.ts";
 import type { LocalKeyspace } from "./replica.ts";
-import { computeWriteBytes, type LoadLimit } from "./request-table.ts";
+import type { LoadLimit } from "./request-table.ts";
 import { scanPage } from "./scan-request.ts";
 import { ContactLists } from "./topology.ts";
 import { LONGEST_WRITE_MS, type WriteListener, WriteRequest } from "./write-request.ts";
@@ -117,7 +118,7 @@ export class Coordinator implements ReadListener, WriteListener {
       return;
     }
     const bytes = isWrite ? computeWriteBytes(message.key, message.value) : 0;
-    const why = this.#admitOrExplain(waitedMs, bytes);
+    const why = this.#admitOrExplain(from, isWrite, waitedMs, bytes);
     if (why !== undefined) {
       const text = `the node ${why}; retry later or on another node`;
       this.#responder.fail(from, message, new ClusterError("CLUSTER_OVERLOADED", text));
@@ -157,7 +158,13 @@ export class Coordinator implements ReadListener, WriteListener {
    * Admits the request and returns undefined, or returns the reason why the node is overloaded
    * (I2).
    */
-  #admitOrExplain(waitedMs: number | undefined, bytes: number): string | undefined {
+  #admitOrExplain(
+    from: Requester,
+    isWrite: boolean,
+    waitedMs: number | undefined,
+    bytes: number,
+  ): string | undefined {
+    const { requests } = this.#node;
     if (waitedMs !== undefined) {
       this.#limit.recordQueueDelay(waitedMs, this.#node.runtime.clock.nowMs());
       if (waitedMs > QUEUE_DELAY_MAX_MS) {
@@ -165,8 +172,13 @@ export class Coordinator implements ReadListener, WriteListener {
         return `is overloaded (the request was queued for ${Math.round(waitedMs)} ms)`;
       }
     }
-    if (!this.#node.requests.isFull && this.#limit.tryEnter(bytes)) return undefined;
-    const open = Math.max(this.#limit.active, this.#node.requests.size);
+    const isCongested = !isWrite && typeof from === "string" && requests.isCongested(from);
+    if (isCongested || (!isWrite && !requests.memory.hasRoomForRead)) {
+      this.#limit.countRefusal();
+      return "is overloaded (too many results of reads are waiting to be sent)";
+    }
+    if (!requests.isFull && this.#limit.tryEnter(bytes)) return undefined;
+    const open = Math.max(this.#limit.active, requests.size);
     return `is overloaded (${open} requests are open)`;
   }
 
@@ -278,7 +290,7 @@ export class Coordinator implements ReadListener, WriteListener {
       this.#limit.leave();
       this.#responder.send(from, collector.createResponse(message.attempt));
     };
-    const collector = new MultiGetCollector(keys, done);
+    const collector = new MultiGetCollector(keys, this.#node.requests.memory, done);
     if (keys.length === 0) done(collector);
     keys.forEach((key, index) => {
       const contacts = this.#getReadContacts(local, key);
@@ -450,8 +462,8 @@ function checkPut(
   if (timeoutMs <= retryWindowMs) return;
   const text =
     `the write timeout in keyspace ${keyspace.name} must be at most ${retryWindowMs} ms (half ` +
-    `of graceMs, after which tombstones are removed), got ${timeoutMs} ms; lower the ` +
-    "timeout, or raise graceMs on all nodes";
+    `of the grace period of tombstones), got ${timeoutMs} ms; lower the timeout or deadline, ` +
+    "or raise tombstoneGraceSeconds (graceMs in the library) on all nodes";
   throw new ClusterError("CLUSTER_SETTINGS", text);
 }
 

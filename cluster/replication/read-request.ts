@@ -18,6 +18,7 @@
 //  I1. A digest never counts as versions: the result consists of versions that replicas sent.
 //  I2. Every replica counts once in each of steps 2, 3 and 4.
 //  I3. The listener is notified exactly once.
+//  I4. The versions that the request holds count against the memory limit until it is closed.
 
 import assert from "node:assert";
 import { ClusterError, type ClusterErrorCode } from "../errors.ts";
@@ -25,6 +26,7 @@ import type { NodeContext } from "../node-context.ts";
 import type { NodeId, QuorumStep, RequestTrace, Runtime } from "../runtime.ts";
 import { Kind, type ReadMode, type Requester, Status } from "../wire/message.ts";
 import type { Contact, QuorumRequirement } from "./consistency.ts";
+import { NO_MEMORY_MESSAGE, REPLICAS_OVERLOADED_MESSAGE, ReadAccount } from "./memory-limit.ts";
 import {
   describeQuorumTimeout,
   describeTooFewReplicasUp,
@@ -42,6 +44,8 @@ import {
 
 /** Receives the outcome of a read. */
 export interface ReadListener {
+  /** The account that all reads of the listener share; by default, each read has its own. */
+  readonly account?: ReadAccount;
   /**
    * @param versions the merged versions of the quorum, or undefined if the key was never written
    */
@@ -82,6 +86,10 @@ export class ReadRequest implements OpenRequest {
   readonly #node: NodeContext;
   readonly #responses: ReadResponses;
   readonly #trace: RequestTrace | undefined;
+  readonly #account: ReadAccount;
+  #heldBytes = 0;
+  /** Whether a replica had no memory for its response, so that a retry may succeed. */
+  #isReplicaOverloaded = false;
   /** Step 2: the contacts that responded, with versions or a digest. */
   readonly #count: QuorumCount;
   /** Step 3, if the responses differ: the contacts whose versions are awaited. */
@@ -104,6 +112,7 @@ export class ReadRequest implements OpenRequest {
     this.local = local;
     this.parts = params;
     this.#endMs = params.deadlineMs;
+    this.#account = params.listener.account ?? new ReadAccount(self.requests.memory);
     const { contacts, requirement, mode } = params;
     const contacted =
       mode.fanOut === "all" ? contacts : selectMinimalContacts(contacts, requirement);
@@ -144,7 +153,8 @@ export class ReadRequest implements OpenRequest {
 
   onTick(nowMs: number, isCrowded: boolean): void {
     const isLate = nowMs >= this.#endMs;
-    if (this.#phase === Phase.after && (isLate || isCrowded)) this.#close();
+    const mustMakeRoom = isCrowded || this.#node.requests.memory.isShort;
+    if (this.#phase === Phase.after && (isLate || mustMakeRoom)) this.#close();
     else if (isLate) {
       this.#trace?.endWait(this.#listAwaited(), "timed-out read");
       this.#trace?.finish();
@@ -174,6 +184,7 @@ export class ReadRequest implements OpenRequest {
   onEnd(code: EndCode): void {
     const isOpen = this.#phase < Phase.after;
     this.#phase = Phase.closed;
+    this.#releaseMemory();
     this.#cancelHedge?.();
     if (isOpen) this.#notifyFailure(code, REQUEST_END_MESSAGES[code]);
   }
@@ -235,6 +246,9 @@ export class ReadRequest implements OpenRequest {
       this.#endMs =
         deadlineMs - ERROR_REPORT_FRACTION * (deadlineMs - this.#node.runtime.clock.nowMs());
     }
+    if (status === Status.overloaded && this.#phase < Phase.repairing) {
+      this.#isReplicaOverloaded = true;
+    }
     this.#count.fail(index, status);
     this.#fullResponses?.fail(index, status);
     this.#repairs?.fail(index, status);
@@ -256,6 +270,7 @@ export class ReadRequest implements OpenRequest {
 
   #onVersions(index: number, versions: Uint8Array | undefined): void {
     if (this.#phase === Phase.closed || this.#responses.hasVersions(index)) return;
+    if (versions !== undefined && !this.#holdOrEnd(versions.length)) return;
     this.#responses.setVersions(index, versions);
     this.#count.succeed(index);
     if (this.#phase === Phase.fetching) this.#fullResponses!.succeed(index);
@@ -264,13 +279,30 @@ export class ReadRequest implements OpenRequest {
     else this.#advance();
   }
 
+  /** Counts versions against the memory limit (I4). If they do not fit, ends the request. */
+  #holdOrEnd(bytes: number): boolean {
+    if (this.#account.tryHold(bytes)) {
+      this.#heldBytes += bytes;
+      return true;
+    }
+    if (this.#phase === Phase.after) this.#close();
+    else this.#fail("CLUSTER_OVERLOADED", NO_MEMORY_MESSAGE);
+    return false;
+  }
+
+  #releaseMemory(): void {
+    this.#account.release(this.#heldBytes);
+    this.#heldBytes = 0;
+  }
+
   #advance(): void {
     if (this.#phase >= Phase.after) return;
     const count = this.#currentCount;
     if (count.state === "waiting") return;
     if (count.state === "impossible") {
       const { code, message } = count.describeFailure();
-      this.#fail(code, message);
+      if (this.#isReplicaOverloaded) this.#fail("CLUSTER_OVERLOADED", REPLICAS_OVERLOADED_MESSAGE);
+      else this.#fail(code, message);
     } else if (this.#phase === Phase.first) this.#compare();
     else if (this.#phase === Phase.repairing) this.#finish();
     else if (this.#first?.isAwaited(count) !== true) this.#merge();
@@ -425,6 +457,7 @@ export class ReadRequest implements OpenRequest {
   #close(): void {
     if (this.#phase === Phase.closed) return;
     this.#phase = Phase.closed;
+    this.#releaseMemory();
     this.#node.requests.close(this.#number);
   }
 }

@@ -23,6 +23,7 @@ import {
   Status,
 } from "../wire/message.ts";
 import { DuplicateFilter } from "./duplicate-filter.ts";
+import { computeWriteBytes, ReadAccount } from "./memory-limit.ts";
 import {
   computeVersionsDigest,
   coordinateLocal,
@@ -31,8 +32,13 @@ import {
   readLocal,
   UNREADABLE,
 } from "./replica.ts";
-import { computeWriteBytes, type LoadLimit } from "./request-table.ts";
-import { FAILED_SCAN_PART, type ScanPartResult, scanLocal } from "./scan-request.ts";
+import type { LoadLimit } from "./request-table.ts";
+import {
+  FAILED_SCAN_PART,
+  OVERLOADED_SCAN_PART,
+  type ScanPartResult,
+  scanLocal,
+} from "./scan-request.ts";
 
 /**
  * A request to create a version is ignored if this many later requests from its coordinator arrived
@@ -69,10 +75,18 @@ export class ReplicaService {
       this.#sendReadResponse(from, message, local, undefined);
       return;
     }
+    if (this.#refuseIfCongested(from, message)) return;
     const { key, isDurable } = message;
     const found = this.#shouldInjectReadFailure() ? UNREADABLE : readLocal(local, key, isDurable);
     if (!(found instanceof Promise)) this.#onReadResult(from, message, local, found);
     else found.then((versions) => this.#onReadResult(from, message, local, versions));
+  }
+
+  /** The network would drop a large response, and the read would time out instead of a retry. */
+  #refuseIfCongested(from: NodeId, message: ReadMessage): boolean {
+    if (message.isDigest || !this.#node.requests.isCongested(from)) return false;
+    this.#sendReadResponse(from, message, Status.overloaded, undefined);
+    return true;
   }
 
   #onReadResult(
@@ -81,6 +95,7 @@ export class ReplicaService {
     { completeness }: LocalKeyspace,
     versions: Uint8Array | undefined,
   ): void {
+    if (this.#refuseIfCongested(from, message)) return;
     if (versions !== UNREADABLE) {
       this.#sendReadResponse(from, message, Status.ok, versions);
       return;
@@ -151,13 +166,18 @@ export class ReplicaService {
 
   scanPart(from: NodeId, message: ScanPartMessage): void {
     const { number } = message;
-    const respond = ({ status, keys, versions, hasMore }: ScanPartResult): void => {
+    const { requests } = this.#node;
+    const account = new ReadAccount(requests.memory);
+    const respond = (part: ScanPartResult): void => {
+      account.release();
+      const wouldBeDropped = part.keys.length > 0 && requests.isCongested(from);
+      const { status, keys, versions, hasMore } = wouldBeDropped ? OVERLOADED_SCAN_PART : part;
       this.#node.send(from, { kind: Kind.scanPartAnswer, number, status, keys, versions, hasMore });
     };
     const local = this.#resolveKeyspace(from, message);
     if (typeof local === "number") respond({ ...FAILED_SCAN_PART, status: local });
     else if (this.#shouldInjectReadFailure()) respond(FAILED_SCAN_PART);
-    else scanLocal(local, message).then(respond, () => respond(FAILED_SCAN_PART));
+    else scanLocal(local, message, account).then(respond, () => respond(FAILED_SCAN_PART));
   }
 
   /**

@@ -28,6 +28,7 @@ import type {
   ReadAnswerMessage,
   ScanPartAnswerMessage,
 } from "../wire/message.ts";
+import { MemoryLimit } from "./memory-limit.ts";
 
 /** The maximum number of request numbers that can be open at once. */
 export const SLOTS = 2 ** 16;
@@ -147,6 +148,8 @@ export interface OpenRequest {
 export class RequestTable {
   /** Knows which replicas do not respond to these requests. */
   readonly peers: PeerMonitor;
+  /** Counts the values that these requests have read. */
+  readonly memory: MemoryLimit;
   /** The nodes of the ring, which are the only ones worth probing. */
   members: readonly NodeId[] = [];
   readonly #runtime: Runtime;
@@ -155,8 +158,9 @@ export class RequestTable {
   #isStopped = false;
   #stopTicking: (() => void) | undefined;
 
-  constructor(runtime: Runtime) {
+  constructor(runtime: Runtime, memory: MemoryLimit) {
     this.#runtime = runtime;
+    this.memory = memory;
     this.peers = new PeerMonitor(runtime.network);
     // Responses to an earlier incarnation of this node must not count (I1).
     const random = runtime.random.split("request numbers");
@@ -170,6 +174,11 @@ export class RequestTable {
   /** Whether new requests should be rejected. Open requests may still open sub-requests. */
   get isFull(): boolean {
     return this.#open.size > SLOTS / 2;
+  }
+
+  /** Whether so much data is waiting to be sent to the peer that more would be dropped. */
+  isCongested(peer: NodeId): boolean {
+    return this.#runtime.network.connections?.isCongested?.(peer) === true;
   }
 
   /** Returns the number of the request, at least 1. */
@@ -228,9 +237,9 @@ export class RequestTable {
 }
 
 // A node limits the number of open client requests, the number of open writes from other
-// coordinators, and the bytes that both hold together. It rejects a request that exceeds a limit
-// before doing any work for it, so that an overloaded node still completes the requests it has
-// started.
+// coordinators, and the bytes that all of them hold (memory-limit.ts). It rejects a request that
+// exceeds a limit before doing any work for it, so that an overloaded node still completes the
+// requests it has started.
 //
 // A node may be slower than its settings assume, so it adapts its limit:
 //  1. Each message carries its queuing delay. The shortest delay in a time window distinguishes a
@@ -245,10 +254,6 @@ export class RequestTable {
 //
 // Invariants:
 //  I1. The limit never falls below ACTIVE_MIN, or below the configured limit if that is lower.
-//  I2. Clients may use only a fraction of the bytes. The rest is reserved for writes from other
-//      nodes, which have already started them.
-//  I3. A write that is larger than its byte limit is admitted when no other bytes are held.
-//      Otherwise it could never be admitted.
 
 const REQUESTS_MAX = 4096;
 const REQUEST_BYTES_MAX = 256 * 1024 * 1024;
@@ -257,6 +262,7 @@ export interface NodeLimits {
   readonly clients: LoadLimit;
   /** The limit for writes from other coordinators. */
   readonly replicas: LoadLimit;
+  readonly memory: MemoryLimit;
 }
 
 export function createNodeLimits({
@@ -266,10 +272,11 @@ export function createNodeLimits({
   readonly requestsMax?: number;
   readonly requestBytesMax?: number;
 }): NodeLimits {
-  const bytes = new WriteMemoryLimit(requestBytesMax);
+  const memory = new MemoryLimit(requestBytesMax);
   return {
-    clients: new LoadLimit(requestsMax, bytes, true),
-    replicas: new LoadLimit(requestsMax, bytes),
+    clients: new LoadLimit(requestsMax, memory, true),
+    replicas: new LoadLimit(requestsMax, memory),
+    memory,
   };
 }
 
@@ -284,7 +291,7 @@ const GROWTH = 1.25;
 
 export class LoadLimit {
   readonly #max: number;
-  readonly #bytes: WriteMemoryLimit | undefined;
+  readonly #bytes: MemoryLimit | undefined;
   readonly #isForClients: boolean;
   /** The current limit of open requests. */
   #allowed: number;
@@ -299,7 +306,7 @@ export class LoadLimit {
    * @param max the maximum number of open requests, at least 1
    * @param bytes the byte counter that all limits of the node share, or undefined for no byte limit
    */
-  constructor(max: number, bytes?: WriteMemoryLimit, isForClients = false) {
+  constructor(max: number, bytes?: MemoryLimit, isForClients = false) {
     assert(Number.isInteger(max) && max >= 1, "the open request limit must be a positive integer");
     this.#max = max;
     this.#allowed = max;
@@ -310,6 +317,11 @@ export class LoadLimit {
   /** The number of open requests. */
   get active(): number {
     return this.#active;
+  }
+
+  /** How many requests may be open at the moment. */
+  get allowed(): number {
+    return this.#allowed;
   }
 
   /** The number of requests rejected since startup. */
@@ -351,38 +363,5 @@ export class LoadLimit {
     assert(this.#active > 0, "leave() was called without a matching tryEnter()");
     this.#bytes?.release(bytes);
     this.#active--;
-  }
-}
-
-const CLIENT_BYTES_FRACTION = 0.5;
-
-/** Returns how many bytes a write holds while it is open. */
-export function computeWriteBytes(key: Uint8Array, value: Uint8Array | undefined): number {
-  return key.length + (value === undefined ? 0 : value.length);
-}
-
-/**
- * Limits the memory held by open writes, which a few large writes can exhaust as easily as many
- * small ones.
- */
-export class WriteMemoryLimit {
-  readonly #max: number;
-  #held = 0;
-
-  constructor(max: number) {
-    this.#max = max;
-  }
-
-  /** Returns whether the bytes were reserved. If so, call `release` once with the same `bytes`. */
-  tryReserve(bytes: number, isClient: boolean): boolean {
-    const max = isClient ? CLIENT_BYTES_FRACTION * this.#max : this.#max;
-    if (bytes > 0 && this.#held > 0 && this.#held + bytes > max) return false;
-    this.#held += bytes;
-    return true;
-  }
-
-  release(bytes: number): void {
-    assert(this.#held >= bytes, "cannot release more bytes than were reserved");
-    this.#held -= bytes;
   }
 }

@@ -12,6 +12,7 @@
 // Invariants:
 //  I1. Every returned key was merged from as many replicas as the level requires.
 //  I2. The next page begins after the last key examined, whether or not that key had a value.
+//  I3. The nodes' responses count against the memory limit until the page is complete.
 
 import assert from "node:assert";
 import { ClusterError, type ClusterErrorCode } from "../errors.ts";
@@ -28,6 +29,7 @@ import {
   Status,
 } from "../wire/message.ts";
 import type { Contact, QuorumRequirement } from "./consistency.ts";
+import { NO_MEMORY_MESSAGE, ReadAccount } from "./memory-limit.ts";
 import { describeRebuildingReplicas, QuorumCount, selectMinimalContacts } from "./quorum-count.ts";
 import type { LocalKeyspace } from "./replica.ts";
 import {
@@ -60,12 +62,13 @@ interface Part extends ScanPartResult {
   readonly isPrimary: boolean;
 }
 
-/** Reads one page. @throws ClusterError CLUSTER_UNAVAILABLE, _QUORUM, _EPOCH, _TIMEOUT */
+/** Reads one page. @throws ClusterError CLUSTER_UNAVAILABLE, _QUORUM, _EPOCH, _TIMEOUT, _OVERLOADED */
 export async function scanPage(
   self: NodeContext,
   local: LocalKeyspace,
   params: ScanParams,
 ): Promise<ScanPage> {
+  using account = new ReadAccount(self.requests.memory);
   const failed = new Map<NodeId, Status>();
   const found: Part[] = [];
   const { topology } = local;
@@ -80,7 +83,7 @@ export async function scanPage(
           failed.set(node, Status.failed);
           return true;
         };
-        return requestPart(self, local, params, { node, vnodes, tryReplace });
+        return requestPart(self, local, params, { node, vnodes, tryReplace, account });
       }),
     );
     const retryVnodes: number[] = [];
@@ -161,6 +164,9 @@ function planCoverage(
     const count = new QuorumCount(requirement, candidates);
     if (count.state === "impossible") {
       const nodes = getContacts(vnode).map(({ node }) => node);
+      if (nodes.some((node) => failed.get(node) === Status.overloaded)) {
+        throw new ClusterError("CLUSTER_OVERLOADED", NO_MEMORY_MESSAGE);
+      }
       const rebuilding = nodes.filter((node) => failed.get(node) === Status.rebuilding);
       const advice = describeRebuildingReplicas(rebuilding) ?? "; wait for them to recover";
       const message =
@@ -216,15 +222,15 @@ async function requestPart(
   self: NodeContext,
   local: LocalKeyspace,
   { message, deadlineMs }: ScanParams,
-  { node, vnodes: all, tryReplace }: Pick<PartRequestOptions, "node" | "vnodes" | "tryReplace">,
+  part: Pick<PartRequestOptions, "node" | "vnodes" | "tryReplace" | "account">,
 ): Promise<ScanPartResult> {
+  const { node, vnodes: all, account } = part;
   const vnodes = self.runtime.probes.isPlanted("scan-part-short") ? all.slice(1) : all;
   if (node !== self.runtime.nodeId) {
-    return new PartRequest(self, local, { ...message, node, vnodes, deadlineMs, tryReplace })
-      .answer;
+    return new PartRequest(self, local, { ...message, ...part, vnodes, deadlineMs }).answer;
   }
   try {
-    return await scanLocal(local, { ...message, vnodes });
+    return await scanLocal(local, { ...message, vnodes }, account);
   } catch {
     return FAILED_SCAN_PART;
   }
@@ -236,6 +242,7 @@ interface PartRequestOptions extends Pick<ScanMessage, "from" | "to" | "limit"> 
   readonly deadlineMs: number;
   /** Called once if the response is late. Returns whether other replicas will take over. */
   readonly tryReplace: () => boolean;
+  readonly account: ReadAccount;
 }
 
 /**
@@ -248,6 +255,7 @@ const LATE_FRACTION = 0.1;
 class PartRequest implements OpenRequest {
   readonly answer: Promise<ScanPartResult>;
   readonly #node: NodeContext;
+  readonly #account: ReadAccount;
   readonly #deadlineMs: number;
   readonly #tryReplace: () => boolean;
   #lateAfterMs: number;
@@ -259,6 +267,7 @@ class PartRequest implements OpenRequest {
     const { node, deadlineMs, tryReplace, from, to, limit, vnodes } = options;
     const nowMs = self.runtime.clock.nowMs();
     this.#node = self;
+    this.#account = options.account;
     this.#deadlineMs = deadlineMs;
     this.#tryReplace = tryReplace;
     this.#lateAfterMs = nowMs + LATE_FRACTION * (deadlineMs - nowMs);
@@ -284,7 +293,9 @@ class PartRequest implements OpenRequest {
   onResponse(_from: NodeId, message: ReplicaResponse): void {
     if (message.kind !== Kind.scanPartAnswer) return;
     this.#node.requests.close(this.#number);
-    this.#resolve(message);
+    const bytes = message.versions.reduce((sum, { length }) => sum + length, 0);
+    if (this.#account.tryHold(bytes)) this.#resolve(message);
+    else this.#reject(new ClusterError("CLUSTER_OVERLOADED", NO_MEMORY_MESSAGE));
   }
 
   onTick(nowMs: number): void {
@@ -417,19 +428,27 @@ export const FAILED_SCAN_PART: ScanPartResult = {
   hasMore: false,
 };
 
+export const OVERLOADED_SCAN_PART: ScanPartResult = {
+  ...FAILED_SCAN_PART,
+  status: Status.overloaded,
+};
+
 /**
- * Returns this node's part of a scan: its keys in some vnodes, in order, up to the limits.
+ * Returns this node's part of a scan: its keys in some vnodes, in order, up to the limits. If the
+ * account refuses more memory, the part ends early.
  * @throws EngineError when the engine cannot read, or is not ordered
  */
 export async function scanLocal(
   local: LocalKeyspace,
   { from, to, limit, vnodes }: Pick<ScanPartMessage, "from" | "to" | "limit" | "vnodes">,
+  account: ReadAccount,
 ): Promise<ScanPartResult> {
   const { replica, topology, completeness } = local;
   if (!completeness.isComplete) {
     completeness.readsRefused++;
     return { ...FAILED_SCAN_PART, status: Status.rebuilding };
   }
+  if (!account.tryHold(0)) return OVERLOADED_SCAN_PART;
   const requested = new Set(vnodes);
   const keys: Uint8Array[] = [];
   const versions: Uint8Array[] = [];
@@ -443,7 +462,9 @@ export async function scanLocal(
   });
   try {
     for (;;) {
-      const chunk = await cursor.next();
+      // A chunk is counted before another scan can read one, unless the engine has to wait for it.
+      const next = cursor.next();
+      const chunk = next instanceof Promise ? await next : next;
       if (chunk === undefined) return { status: Status.ok, keys, versions, hasMore: false };
       for (let i = 0; i < chunk.count; i++) {
         const key = chunk.key(i);
@@ -451,7 +472,12 @@ export async function scanLocal(
         if (keys.length === limit || bytes > BYTES_MAX) {
           return { status: Status.ok, keys, versions, hasMore: true };
         }
-        const encoded = copyView(replica.extractVersions(chunk.value(i)));
+        const stored = replica.extractVersions(chunk.value(i));
+        if (!account.tryHold(key.length + stored.length)) {
+          if (keys.length === 0) return OVERLOADED_SCAN_PART;
+          return { status: Status.ok, keys, versions, hasMore: true };
+        }
+        const encoded = copyView(stored);
         keys.push(copyView(key));
         versions.push(encoded);
         bytes += key.length + encoded.length;

@@ -363,7 +363,7 @@ export class WriteRequest implements OpenRequest {
     }
     if (this.#trace !== undefined) this.#traceTimeout(this.#trace);
     const shortfall = this.#count.describeShortfall();
-    const advice = "read the key to check the outcome, or retry with the same request id";
+    const advice = "it may still take effect, so read the key before you write it again";
     const message = `the write timed out with responses from ${shortfall}; ${advice}`;
     this.#fail("CLUSTER_TIMEOUT", message);
   }

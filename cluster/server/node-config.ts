@@ -191,12 +191,14 @@ export const nodeConfigSchema = z
     requestsMax: count
       .default(4096)
       .describe(
-        "The maximum number of open client requests. Further requests " +
-          "are rejected with RESOURCE_EXHAUSTED.",
+        "The maximum number of open client requests. Further requests " + "wait or are rejected.",
       ),
     requestBytesMax: count
       .default(256 * 1024 * 1024)
-      .describe("The maximum total size of open writes. Half of it is reserved for other nodes."),
+      .describe(
+        "The maximum total size of open writes and of the results of reads. " +
+          "Half of it is reserved for other nodes.",
+      ),
     connectionsMax: count
       .default(1024)
       .describe(

@@ -68,6 +68,7 @@ export class GrpcNetwork implements NodeNetwork {
     onLost: (handler) => {
       this.#onLost = handler;
     },
+    isCongested: (peer) => this.#peers.get(peer)?.isCongested === true,
     isEarlierRelease: (node) => this.#peers.get(node)?.isEarlierRelease === true,
     lacksOffers: (node) => this.#peers.get(node)?.lacksOffers === true,
     lacksGenerations: (node) => this.#peers.get(node)?.lacksGenerations === true,

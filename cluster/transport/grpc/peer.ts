@@ -6,11 +6,15 @@
 //      datagram semantics allow.
 //  I2. A datagram that is too large for a frame is dropped too: it would end the stream, and all
 //      other datagrams on the stream would be lost.
+//  I3. A full queue still has a reserve for small datagrams, so that large values do not displace
+//      acknowledgements, or the refusals that make the other end slow down.
 
 import { MESSAGE_BYTES_MAX } from "./frame-stream.ts";
 import type { Link } from "./link.ts";
 
 const QUEUED_BYTES_MAX = 32 * 1024 * 1024;
+const SMALL_DATAGRAM_BYTES = 512;
+const RESERVE_BYTES = 1024 * 1024;
 /** Leaves headroom for small datagrams in the same frame. */
 const DATAGRAM_BYTES_MAX = MESSAGE_BYTES_MAX - 1024 * 1024;
 
@@ -29,14 +33,27 @@ export class Peer {
   isFlushScheduled = false;
   #waiting: Uint8Array[] = [];
   #waitingBytes = 0;
+  /** The bytes of the small datagrams that were accepted since the queue became full (I3). */
+  #reservedBytes = 0;
+
+  get isCongested(): boolean {
+    return this.#waitingBytes > QUEUED_BYTES_MAX;
+  }
 
   push(datagram: Uint8Array): void {
-    if (this.#waitingBytes > QUEUED_BYTES_MAX || datagram.length > DATAGRAM_BYTES_MAX) {
+    if (datagram.length > DATAGRAM_BYTES_MAX || (this.isCongested && !this.#tryReserve(datagram))) {
       this.dropped++;
       return;
     }
+    if (!this.isCongested) this.#reservedBytes = 0;
     this.#waiting.push(datagram);
     this.#waitingBytes += datagram.length;
+  }
+
+  #tryReserve({ length }: Uint8Array): boolean {
+    if (length > SMALL_DATAGRAM_BYTES || this.#reservedBytes > RESERVE_BYTES) return false;
+    this.#reservedBytes += length;
+    return true;
   }
 
   /** Sends as many datagrams as the link has credit for. */

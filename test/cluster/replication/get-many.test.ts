@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { MemoryLimit } from "../../../cluster/replication/memory-limit.ts";
 import { MultiGetCollector } from "../../../cluster/replication/multi-get.ts";
 import type { ReadRequest } from "../../../cluster/replication/read-request.ts";
 import { createPolicy } from "../../../cluster/versioning/policy.ts";
@@ -21,7 +22,7 @@ test("a multi-get returns a per-key error for each value that overflows the resp
   };
   const keys = Array.from({ length: 40 }, (_, i) => Uint8Array.of(i));
   let isDone = false;
-  const collector = new MultiGetCollector(keys, () => {
+  const collector = new MultiGetCollector(keys, new MemoryLimit(256 * MIB), () => {
     isDone = true;
   });
   const large = createEncodedSet(8 * MIB - 1);
