@@ -113,6 +113,7 @@ const COMMAND_ROLES: Readonly<Record<string, PathRoles>> = {
     // A rerun into the folder of its original has a check of its own, with better advice.
     "<file>": INPUT,
     "--merge": MANAGED,
+    "--supply": NAMES,
     "--out": { type: "folder", listEntries: listRunEntries },
   },
   quorum: {

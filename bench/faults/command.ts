@@ -8,10 +8,10 @@ import { type ChildProcess, spawn } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
 import { formatCommand } from "../../reports/format.ts";
+import { redactCommand, redactCommandOutput } from "../../reports/redaction/commands.ts";
 import type { Timer } from "../measure/time/timer.ts";
 import { killOnExit } from "../system/process/reaper.ts";
 import { StoreError } from "../system/store-error.ts";
-import { redactCommand, redactCommandOutput } from "../system/without-passwords.ts";
 
 /** The time limit of a command. */
 const TIMEOUT_SECONDS = 60;

@@ -125,12 +125,12 @@ export async function choose(
   const { hasFailed } = await import("../methods/choose/answers.ts");
   const call = new LibraryCall(options, ["keep"], CHOOSE_FIELDS.all);
   const { dir, keep } = options;
-  const { result, details } = await call.measure(
+  const { result, redact, details } = await call.measure(
     (session) => prepareChoose(CHOOSE_FIELDS.parse(spec), { dir, keep }, session),
     // A failed engine is only ruled out; the recommendation remains valid for the other engines.
     (outcome) => outcome.details.answers.find(hasFailed)?.choice.answer.text,
   );
-  const { document = { answers: [] } } = details;
+  const document = redact(details.document) ?? { answers: [] };
   const answers: Answers<Choice | TuningDocument> =
     "answers" in document ? document.answers : [{ ...document, factors: {} }];
   return {
@@ -152,10 +152,10 @@ export async function quorum(spec: QuorumSpec, options: BenchOptions = {}): Prom
   const { QUORUM_FIELDS } = await import("../methods/quorum/spec.ts");
   const { prepareQuorum } = await import("../methods/quorum/method.ts");
   const call = new LibraryCall(options, [], QUORUM_FIELDS.all);
-  const { result, details } = await call.measure((session) => {
+  const { result, redact, details } = await call.measure((session) => {
     return prepareQuorum(QUORUM_FIELDS.parse(spec), { dir: options.dir }, session);
   });
-  const { sizing = [], ...document } = details.document;
+  const { sizing = [], ...document } = redact(details.document);
   const sweeps = "answers" in document ? document.answers : [{ ...document, factors: {} }];
   return { sweeps, sizing, result };
 }

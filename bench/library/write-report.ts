@@ -15,9 +15,11 @@ import { readInput } from "../system/input/input-file.ts";
 import { FILE_KINDS } from "../system/output/file-kinds.ts";
 import { guardOutputs } from "../system/output/outputs.ts";
 import { listDerivedEntries } from "../system/output/report-entries.ts";
+import { shareResult } from "../system/redaction.ts";
 import { UsageError } from "../system/usage.ts";
 
-export function writeNewReport(results: readonly Result[], given?: string): Promise<string> {
+export function writeNewReport(all: readonly Result[], given?: string): Promise<string> {
+  const results = all.map(shareResult);
   const dir = given ?? findFreeFolder();
   checkFolder("the folder", dir);
   const names = nameResultFiles(results.length);
@@ -26,18 +28,21 @@ export function writeNewReport(results: readonly Result[], given?: string): Prom
     ...listDerivedEntries(results),
   ];
   guardOutputs([{ label: "the report", dir, entries }]);
+  const kept = new Set<string>();
   for (const [i, result] of results.entries()) {
     const file = path.join(dir, names[i]!);
     if (!nodeFileSystem.existsSync(file)) continue;
     const [existing, incoming] = [readInput(file), JSON.stringify(result)].map((text) => {
-      return parseAnyResult(text, file);
+      return shareResult(parseAnyResult(text, file));
     });
+    // An earlier release may have written the file with its secrets, and it may be the only copy.
+    kept.add(file);
     if (isDeepStrictEqual(existing, incoming)) continue;
     throw new UsageError(
       `${file} contains a different result; choose another folder, or remove the file`,
     );
   }
-  return saveReport(dir, results, results.map(updateClaims));
+  return saveReport(dir, results, results.map(updateClaims), kept);
 }
 
 function findFreeFolder(): string {

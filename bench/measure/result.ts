@@ -11,7 +11,6 @@ import { encodeBase64 } from "../../reports/hdr/codec.ts";
 import { RESULT_SCHEMA_VERSION } from "../../reports/model/document.ts";
 import type { Environment, Result, Row } from "../../reports/model/result.ts";
 import { addNotes, type RowNote } from "../../reports/model/row/row-notes.ts";
-import { redactPasswords, toRedactedJson } from "../system/without-passwords.ts";
 import { mergeCosts } from "./costs/costs.ts";
 import type { RunOutcome } from "./phase.ts";
 import { computeStatsDelta } from "./record/stats-delta.ts";
@@ -56,6 +55,7 @@ export interface ResultInputs {
   readonly traces?: Result["traces"];
 }
 
+/** The result has secrets and full paths until system/redaction.ts removes them. */
 export function makeResult(inputs: ResultInputs): Result {
   const { engineDefaults = {} } = inputs;
   return {
@@ -68,20 +68,16 @@ export function makeResult(inputs: ResultInputs): Result {
     ...(inputs.sessions && { sessions: inputs.sessions }),
     ...(inputs.merge && { merge: inputs.merge }),
     partial: inputs.partial,
-    command: ["ringbench", ...inputs.argv.map(redactPasswords)],
+    command: ["ringbench", ...inputs.argv],
     seed: inputs.seed,
     ...(inputs.typedNotes?.length && { typedNotes: inputs.typedNotes }),
     ...(inputs.protocols && { protocols: inputs.protocols }),
     environment: inputs.environment,
-    ...(inputs.experiment === undefined
-      ? {}
-      : { experiment: JSON.parse(toRedactedJson(inputs.experiment)) }),
+    ...(inputs.experiment === undefined ? {} : { experiment: toPlainData(inputs.experiment) }),
     ...(Object.keys(engineDefaults).length > 0 && { engineDefaults }),
     ...(inputs.modules === undefined ? {} : { modules: inputs.modules }),
     ...(inputs.traces && { traces: inputs.traces }),
-    // The config is plain data that may contain store addresses anywhere, so strip passwords from
-    // all of it.
-    config: JSON.parse(toRedactedJson(inputs.config)),
+    config: toPlainData(inputs.config),
     skipped: inputs.skipped.map(({ engine, reason, isOnlyLoss }) => {
       return { engine, reason, ...(isOnlyLoss && { isOnlyLoss }) };
     }),
@@ -93,6 +89,11 @@ export function makeResult(inputs: ResultInputs): Result {
     ...(inputs.repeats === undefined ? {} : { repeats: inputs.repeats }),
     ...(inputs.agreement === undefined ? {} : { agreement: inputs.agreement }),
   };
+}
+
+/** Drops undefined fields, so that a result equals the one that is read from its file. */
+function toPlainData(data: object): Record<string, unknown> {
+  return JSON.parse(JSON.stringify(data));
 }
 
 /** Returns the current time as the `measuredAt` of a row that has just finished in real time. */

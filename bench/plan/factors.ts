@@ -1,9 +1,9 @@
 // Finds the factors of an experiment: the settings that distinguish its runs from each other.
 
+import { redactPasswords } from "../../reports/redaction/commands.ts";
 import { splitEngineName } from "../spec/engine-list.ts";
 import { hasEffect } from "../spec/unused-settings.ts";
 import { toClusterFactors } from "../stores/cluster/measured-cluster.ts";
-import { redactPasswords } from "../system/without-passwords.ts";
 import { pickAccess } from "./access.ts";
 import { type Combination, NAMED_GROUPS, type RunSettings } from "./combinations.ts";
 import { formatLatencyLimits } from "./find-rate.ts";
@@ -27,13 +27,23 @@ export function deduplicateRuns<Run extends CombinedRun>(
   const distinct = [...byKey.values()].map(([first]) => first!);
   const names = distinct.map(({ combination }) => getAliases(combination));
   const hasSequence = distinct.some(({ combination }) => combination.sequence !== undefined);
+  const addresses = [...new Set(distinct.flatMap(({ run }) => run.store?.address ?? []))];
   const settings = distinct.map(({ run, combination }, i) => {
     // The same workload is another measurement after other workloads.
     const sequence = hasSequence && { sequence: combination.sequence?.workloads.join() ?? "none" };
-    return { ...collectFactors(run, combination), ...sequence, ...names[i] };
+    const login = numberLogin(run, addresses);
+    return { ...collectFactors(run, combination), ...login, ...sequence, ...names[i] };
   });
   const distinguishing = dropAliasedSettings(keepVaryingSettings(settings), names);
   return distinct.map((each, i) => ({ ...each, factors: { ...distinguishing[i], ...names[i] } }));
+}
+
+/** The factor `store` has no credentials, so addresses that differ only in them get a number. */
+function numberLogin({ store }: RunSettings, addresses: readonly string[]): Factors {
+  const { address } = store ?? {};
+  if (address === undefined) return {};
+  const same = addresses.filter((other) => redactPasswords(other) === redactPasswords(address));
+  return same.length > 1 ? { login: same.indexOf(address) + 1 } : {};
 }
 
 /** Returns the aliases (`as`) of a combination's entries by group, to distinguish runs. */

@@ -1,10 +1,10 @@
 // Decides which runs can share a cluster, and in how many rounds they alternate on it.
 
 import { RANKING_RUNS_MIN } from "../../reports/analysis/verdict.ts";
+import { toRedactedJson } from "../../reports/redaction/commands.ts";
 import { createWorkloadByName, isSteadyWorkload } from "../../workloads/catalogue.ts";
 import { OperationKind } from "../../workloads/workload.ts";
 import { hasWorkloadFile } from "../system/input/workload-file.ts";
-import { toRedactedJson } from "../system/without-passwords.ts";
 import type { PlannedRun, PlannedTrial } from "./planned-run.ts";
 import { planSingleRun } from "./protocol.ts";
 

@@ -7,7 +7,9 @@ import { hashJsonValue } from "../../reports/model/digest.ts";
 import { parseJson, ReportError } from "../../reports/model/document.ts";
 import { isPublished, type Published, parsePublished } from "../../reports/model/published.ts";
 import { parseResult, type Result } from "../../reports/model/result.ts";
+import { listSharedPaths, redactForSite } from "../../reports/redaction/redactor.ts";
 import { readResultInput } from "../system/input/input-file.ts";
+import { describeSurroundings } from "../system/redaction.ts";
 import { listCodePaths, omitCode } from "./code.ts";
 import { findPublishedFileProblems, type Site } from "./site.ts";
 import { findRepeatBlocker, findResultContradictions, findResultGaps } from "./validate-result.ts";
@@ -57,7 +59,11 @@ export function findContributionProblems(
 
 /** Whether two results have the same values in the fields that every site retains. */
 export function isSameRun(left: Result, right: Result): boolean {
-  const [ours, theirs] = [left, right].map((result) => {
+  // Either may be redacted already, and in another working directory.
+  const surroundings = describeSurroundings();
+  const second = redactForSite(right, surroundings, listSharedPaths(left));
+  const first = redactForSite(left, surroundings, listSharedPaths(second));
+  const [ours, theirs] = [first, second].map((result) => {
     // The publisher's details (the stores that it develops, and the licence) are irrelevant here.
     const text = formatPublishedResult(omitCode(result), { makerOf: [], licence: "" });
     const { rows } = parsePublished(text, "a result").result;

@@ -33,6 +33,7 @@ import { hashJsonValue } from "../../reports/model/digest.ts";
 import { parseJson, ReportError } from "../../reports/model/document.ts";
 import { type Published, parsePublished } from "../../reports/model/published.ts";
 import { buildChartScript } from "../../reports/page/page.ts";
+import { NOWHERE, redactForSite } from "../../reports/redaction/redactor.ts";
 import {
   groupByQuestion,
   type ListedResult,
@@ -64,7 +65,7 @@ const BUILD_CACHE = ".built.json";
 const GENERATED_PAGE = /[/-][0-9a-f]{10,12}\.html$/;
 const LOCK_DIR = ".lock";
 /** Increment this when pages or summaries change, so that no site keeps those of the old layout. */
-const LAYOUT_VERSION = 3;
+const LAYOUT_VERSION = 4;
 const NOTICE = ".notice.json";
 const NEW_SITE: SiteSettings = { title: "Results of key-value stores", licence: "CC-BY-4.0" };
 const GENERATED_NAMES = [
@@ -314,11 +315,12 @@ export class Site {
    */
   #readForPages(address: string, addresses: readonly string[]): Published {
     const published = this.#readValidated(address);
-    const { result } = published;
+    let { result } = published;
     const original = addresses.find((each) => each === result.repeats);
-    if (original === undefined || result.agreement !== undefined) return published;
-    const agreement = findAgreement(this.read(original)!.result, result.rows);
-    return { ...published, result: { ...result, agreement } };
+    if (original !== undefined && result.agreement === undefined)
+      result = { ...result, agreement: findAgreement(this.read(original)!.result, result.rows) };
+    // The file of an earlier release never changes (I1), but its pages can do without its secrets.
+    return { ...published, result: redactForSite(result, NOWHERE) };
   }
 
   /**

@@ -5,7 +5,8 @@
 //  2. The environment is captured, and the journal of an interrupted benchmark is read.
 //  3. The method measures by submitting its trials to the scheduler.
 //  4. The rows are assembled into a result, which records the spec. If the benchmark reproduces an
-//     earlier result (`repeats` is the ID of that result), the two are compared.
+//     earlier result (`repeats` is the ID of that result), the two are compared. Then
+//     the result is redacted.
 //  5. With `explain`, one trial of each configuration runs again under a profiler.
 //  6. The report is written, and all resources that the method acquired are released.
 
@@ -14,6 +15,11 @@ import path from "node:path";
 import { nodeFileSystem, wallClockMs } from "../../engines/storage/machine.ts";
 import { getResultAddress } from "../../reports/analysis/address.ts";
 import type { Result } from "../../reports/model/result.ts";
+import {
+  describeWithheldCode,
+  type Redact,
+  redactResult,
+} from "../../reports/redaction/redactor.ts";
 import { captureEnvironment } from "../doctor/environment.ts";
 import { describeVersions, provideEngines } from "../drivers/provide.ts";
 import { makeResult, type ResultInputs } from "../measure/result.ts";
@@ -26,7 +32,9 @@ import { readGateOrder } from "../system/gate-link.ts";
 import { holdPipedTraces } from "../system/input/piped-traces.ts";
 import { guardOutputs } from "../system/output/outputs.ts";
 import { BENCHMARK_ENTRIES, JOURNAL_ENTRIES } from "../system/output/report-entries.ts";
+import { refusePlaceholders } from "../system/placeholders.ts";
 import { excludeCurrentChildren } from "../system/process/process-tree.ts";
+import { createLocalRedactor, createSecretHider, shareResult } from "../system/redaction.ts";
 import { UsageError } from "../system/usage.ts";
 import type {
   Benchmark,
@@ -47,7 +55,12 @@ import { Scheduler, type SchedulerOptions } from "./scheduler.ts";
 import { computeCapacityBytes } from "./stores/capacity.ts";
 
 export interface Outcome<Details> {
+  /** Redacted, so that it can be shared. */
   readonly result: Result;
+  /** The same result with its secrets and paths, for commands that are to run on this machine. */
+  readonly unredacted: Result;
+  /** Redacts a document from `details` with the placeholders of the result. */
+  readonly redact: Redact;
   readonly details: Details;
   readonly isInterrupted: boolean;
   /**
@@ -120,6 +133,7 @@ async function prepare<Details>(
 ): Promise<Benchmark<Details>> {
   const benchmark = await method(session);
   const { out } = session;
+  refusePlaceholders({ spec: benchmark.spec });
   if (out !== undefined) await checkRealRun(session, () => guardReportFolder(out, benchmark));
   checkFittedCode(benchmark.plan.runs);
   const cacheSizes = new Set(benchmark.plan.runs.map(({ cacheBytes }) => cacheBytes));
@@ -159,11 +173,15 @@ function createSession(
 const PROBE_MS_MAX = 5000;
 
 function createScheduler(
-  { dataParent }: Benchmark<unknown>,
+  { dataParent, spec, engines }: Benchmark<unknown>,
   session: Session,
   recording?: Pick<SchedulerOptions, "environment" | "journal" | "onState">,
 ): Scheduler {
-  const { clock, signal, emit } = session;
+  const { clock, signal } = session;
+  // The label of a run has its settings, and the progress ends up in the logs of CI.
+  const hide = createSecretHider({ spec, engines });
+  const emit: Session["emit"] = (event) =>
+    session.emit(event.type === "phase-start" ? hide(event) : event);
   const probing = { dataParent, limitMs: PROBE_MS_MAX };
   return new Scheduler({
     ...recording,
@@ -201,17 +219,22 @@ async function measure<Details>(
   const scheduler = createScheduler(benchmark, session, { environment, journal, onState });
 
   const { summary, runs, estimatedMs, reviewEstimate } = await benchmark.describe(scheduler);
-  for (const message of summary) emit({ type: "info", message });
+  const hide = createSecretHider({ spec: benchmark.spec, engines: benchmark.engines });
+  for (const message of hide(summary)) emit({ type: "info", message });
   emit({ type: "plan", ...(runs !== undefined && { runCount: runs }) });
   scheduler.begin(estimatedMs, reviewEstimate);
   const measurement = await benchmark.measure(scheduler);
 
-  const measured = await assembleResult(benchmark, measurement, session, {
+  const assembled = await assembleResult(benchmark, measurement, session, {
     ...labels,
     stages: scheduler.listStages(),
     ...(measurement.provenance ??
       resume?.computeProvenance(scheduler.rows) ?? { startedAtMs, environment }),
   });
+  const redact = createLocalRedactor(assembled);
+  const measured = redactResult(assembled, redact);
+  const withheld = describeWithheldCode(assembled, measured);
+  if (withheld !== undefined) session.warn(withheld);
   const { details, failure } = measurement;
   const failures: unknown[] = failure === undefined ? [] : [failure];
   const isExplained = explain !== undefined && failures.length === 0 && !signal.aborted;
@@ -221,27 +244,40 @@ async function measure<Details>(
         dataParent: benchmark.dataParent,
       })
     : {};
-  const result = { ...measured, ...(explanations && { explanations }) };
+  const result = { ...measured, ...(explanations && { explanations: redact(explanations) }) };
+  const unredacted = { ...assembled, ...(explanations && { explanations }) };
   const isInterrupted = signal.aborted;
   const canResume = result.partial && result.rows.length > 0 && resume?.isWorthResuming === true;
-  const outcome = { result, details, isInterrupted, failures, canResume };
+  const outcome = { result, unredacted, redact, details, isInterrupted, failures, canResume };
   // Do not save a result without rows: it would only block the directory for the next attempt.
   const isEmpty =
     result.rows.length === 0 && (result.partial || isInterrupted || failures.length > 0);
   // A report of one shard would invite verdicts from a fraction of the runs.
   const isShard = benchmark.journal?.shard !== undefined;
   if (out === undefined || isEmpty || isShard) return outcome;
+  return saveOutcome(outcome, out, files, resume);
+}
+
+/** @param profiles the texts of the files of `--explain`, by their paths relative to `out` */
+async function saveOutcome<Details>(
+  outcome: Outcome<Details>,
+  out: string,
+  profiles: ReadonlyMap<string, string> | undefined,
+  resume: Resume | undefined,
+): Promise<Outcome<Details>> {
+  const { result, redact } = outcome;
+  const failures = [...outcome.failures];
   try {
     const { saveProfiles, saveReport } = await import("./save-report.ts");
     // The report links only profiles that exist, but a failure to write them must not cost it.
     try {
-      if (files !== undefined) saveProfiles(out, files);
+      if (profiles !== undefined) saveProfiles(out, profiles, redact);
     } catch (error) {
       failures.push(error);
     }
     const reportFile = await saveReport(out, result);
     if (!result.partial) resume?.finish();
-    return { ...outcome, reportFile };
+    return { ...outcome, failures, reportFile };
   } catch (error) {
     return { ...outcome, failures: [...failures, error] };
   }
@@ -310,7 +346,7 @@ async function saveJournalRows(
   const described = { ...benchmark, engines: [] };
   const result = await assembleResult(described, measurement, session, provenance);
   const { saveReport } = await import("./save-report.ts");
-  await saveReport(session.out!, result);
+  await saveReport(session.out!, shareResult(result));
 }
 
 async function assembleResult(

@@ -7,19 +7,23 @@ import { ioError } from "../../engines/errors.ts";
 import { saveDerivedFile, saveFile } from "../../engines/storage/save-file.ts";
 import { writeReport } from "../../reports/index.ts";
 import type { Result } from "../../reports/model/result.ts";
+import type { Redact } from "../../reports/redaction/redactor.ts";
 
 /**
  * Writes the report and returns the path of its page. Throws ENGINE_IO or ENGINE_NO_SPACE.
  *
  * @param shown the results in the form that the report displays, if it differs from the stored form
+ * @param kept the files that have their result already, and are left as they are
  */
 export async function saveReport(
   out: string,
   results: Result | readonly Result[],
   shown: readonly Result[] = [results].flat(),
+  kept: ReadonlySet<string> = new Set(),
 ): Promise<string> {
   try {
     const save = (file: string, result: Result) => {
+      if (kept.has(file)) return;
       saveFile(file, `${JSON.stringify([results].flat()[shown.indexOf(result)])}\n`);
     };
     return (await writeReport(out, shown, [save, saveDerivedFile])).html;
@@ -34,12 +38,16 @@ export async function saveReport(
  *
  * @param files the texts by their path relative to `out`
  */
-export function saveProfiles(out: string, files: ReadonlyMap<string, string>): void {
+export function saveProfiles(
+  out: string,
+  files: ReadonlyMap<string, string>,
+  redact: Redact,
+): void {
   try {
     for (const [name, text] of files) {
       const file = path.join(out, name);
       mkdirSync(path.dirname(file), { recursive: true });
-      saveDerivedFile(file, text);
+      saveDerivedFile(file, redact(text));
     }
   } catch (error) {
     if ((error as NodeJS.ErrnoException).syscall === undefined) throw error;

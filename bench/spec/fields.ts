@@ -7,7 +7,6 @@ import { describeUnknownName } from "../../workloads/nearest.ts";
 import { mergeProperties } from "../../workloads/properties.ts";
 import { COUNT_UNITS, isNumberWithComma, parseQuantity, parseTime } from "../system/quantity.ts";
 import { UsageError } from "../system/usage.ts";
-import { redactCommand } from "../system/without-passwords.ts";
 import { explainIssues } from "./explain.ts";
 import { normaliseFlag } from "./names.ts";
 import { parseValues } from "./numbers.ts";
@@ -289,14 +288,13 @@ export function toCurrentSpelling(
   return [getFlagName({ flag: setting.flag! }), converted];
 }
 
-/** Splits a list into its values, and removes passwords. */
-export function toFileValue(values: readonly string[], isRepeatable: boolean): FileSpec[string] {
-  const all = redactCommand(values);
+/** Splits a list into its values. */
+export function toFileValue(all: readonly string[], isRepeatable: boolean): FileSpec[string] {
   const [first = ""] = all;
   // A value with spaces, such as "read p99 < 1 ms, memory < 500 MB", is not split.
   const isList =
     all.length === 1 && !isRepeatable && !/\s/.test(first) && !isNumberWithComma(first);
-  const list = isList ? first.split(",") : all;
+  const list = isList ? first.split(",") : [...all];
   return list.length === 1 ? first : list;
 }
 

@@ -9,12 +9,12 @@
 
 import assert from "node:assert";
 import { formatCommand } from "../../reports/format.ts";
+import { redactCommand } from "../../reports/redaction/commands.ts";
 import { RunningCommand, startDetachedCommand } from "../faults/command.ts";
 import type { Timer } from "../measure/time/timer.ts";
 import type { RunFault } from "../plan/planned-run.ts";
 import { atExit } from "../system/process/at-exit.ts";
 import { StoreError } from "../system/store-error.ts";
-import { redactCommand } from "../system/without-passwords.ts";
 import type { CheckedStore, RunTarget } from "./run-target.ts";
 import { ScheduledFaults } from "./scheduled-faults.ts";
 

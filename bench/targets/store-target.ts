@@ -2,6 +2,7 @@
 // running, or local servers that are started for the run and can have faults injected.
 
 import { completeOptions } from "../../engines/options.ts";
+import { redactPasswords } from "../../reports/redaction/commands.ts";
 import { quoteInput, suggestNames } from "../../workloads/nearest.ts";
 import { OperationKind } from "../../workloads/workload.ts";
 import { makeWorkload } from "../measure/shared-workload.ts";
@@ -29,7 +30,6 @@ import {
 import { parseStoreAddress } from "../stores/served/store-kinds.ts";
 import { loadTraceReaders } from "../system/input/run-trace.ts";
 import { StoreError } from "../system/store-error.ts";
-import { redactPasswords } from "../system/without-passwords.ts";
 import { startLoadSources } from "./load-sources.ts";
 import {
   keepStoreOpen,

@@ -12,11 +12,11 @@ import {
   TIME,
 } from "../analysis/metrics/external-metrics.ts";
 import { OPS_PER_SEC } from "../analysis/metrics/metrics.ts";
+import { redactSecrets } from "../redaction/tool-output.ts";
 import { listScalars, parseOrRefuse, type Refuse } from "./json-documents.ts";
 import { joinDetails, MachineDetail } from "./machine-details.ts";
 import { createLineError, type Reader } from "./reader.ts";
 import { createRepeatingReader, type RepeatedBenchmark } from "./repeating-reader.ts";
-import { redactSecrets } from "./secrets.ts";
 
 const READER = createRepeatingReader({
   title: "JMH",

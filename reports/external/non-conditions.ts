@@ -5,16 +5,16 @@
 //  2. Versions and paths differ between base and head by design. They count only where one output
 //     has several, and they may then be all that separates its benchmarks.
 
-import type { ExternalRun, LabelSource } from "./reader.ts";
+import { isSwitch, toDashed } from "../redaction/names.ts";
 import {
   hasToken,
   hideValue,
   isSecretKey,
-  isSwitch,
   mayBePassword,
   redactName,
   redactSecrets,
-} from "./secrets.ts";
+} from "../redaction/tool-output.ts";
+import type { ExternalRun, LabelSource } from "./reader.ts";
 
 // The patterns of keys apply to their form in `toDashed`.
 const RUN_KEY = new RegExp(
@@ -120,11 +120,4 @@ export function isRunText(value: string, source?: LabelSource): boolean {
 function hasUnixTime(value: string): boolean {
   const numbers = value.match(/(?<!\d)1[5-9]\d{8}(?:\d{3})*(?!\d)/g) ?? [];
   return numbers.some((text) => BigInt(text) % 2n ** 20n !== 0n && !/^\d{4}0+$/.test(text));
-}
-
-function toDashed(key: string): string {
-  return key
-    .replace(/(?<=\p{Ll})(?=\p{Lu})/gu, "-")
-    .replace(/[_. ]/g, "-")
-    .toLowerCase();
 }

@@ -423,6 +423,8 @@ const moduleSchema = z.object({
    * The paths of all its direct and indirect imports, each of which is also listed in `modules`.
    */
   imports: z.array(z.string()).optional(),
+  /** The same files, relative to this one's folder, if `imports` does not show where they lie. */
+  importPaths: z.array(z.string()).optional(),
   /** The source code, if the user chose to embed it in the result. */
   code: z.string().optional(),
   /** Set if the code was embedded by a release in which `publish` keeps it by default. */

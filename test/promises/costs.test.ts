@@ -79,7 +79,13 @@ test("a changed profile is measured again, and reruns and the gate notice it", a
   writeCostProfile(dir, { frameUs: 200 });
   const after = await run(file, "--costs", costs, "--out", out);
   expect(after.rows[0]!.opsPerSec).toBeLessThan(before.rows[0]!.opsPerSec);
-  const rerun = await run(base, "--out", path.join(dir, "rerun"));
+  const rerun = await run(
+    base,
+    "--supply",
+    `costs.json=${costs}`,
+    "--out",
+    path.join(dir, "rerun"),
+  );
   expect(rerun.environment.warnings.join()).toMatch(/simulated with other costs/);
   const gate = await cli("gate", "compare", base, path.join(out, "result.json"));
   expect(gate.err).toMatch(/different conditions.*the same --costs/s);

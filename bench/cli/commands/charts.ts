@@ -30,6 +30,7 @@ import { parseNumber } from "../../spec/numbers.ts";
 import { checkFolder, resolveResultFile } from "../../system/folders.ts";
 import { readResultInput } from "../../system/input/input-file.ts";
 import { FILE_KINDS } from "../../system/output/file-kinds.ts";
+import { shareResult } from "../../system/redaction.ts";
 import { UsageError } from "../../system/usage.ts";
 import { guardCommandOutputs } from "../command-outputs.ts";
 import type { CliContext } from "../context.ts";
@@ -128,7 +129,7 @@ function parseMillimetres(flag: string, text: string, min: number): number {
 
 /** Returns the charts that the flags select. Throws UsageError if there are none. */
 function listCharts(file: string, { figure, only = "" }: ChartsFlags): NamedChart[] {
-  const result = parseResult(readResultInput(file), file);
+  const result = shareResult(parseResult(readResultInput(file), file));
   // Comparison charts are interactive (the reader picks the two sides), so they are not exported.
   const drawable = reportCharts([result]).filter(({ kind }) => kind !== "compare");
   if (drawable.length === 0) {

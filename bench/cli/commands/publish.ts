@@ -16,6 +16,11 @@ import type {
   CheckedResultFile,
   PublishDocument,
 } from "../../../reports/model/commands/publish.ts";
+import {
+  describeWithheldCode,
+  NOWHERE,
+  redactForSite,
+} from "../../../reports/redaction/redactor.ts";
 import { getResultPagePath } from "../../../reports/site/frame.ts";
 import { toSingleLine } from "../../../reports/text/layout/plain-text.ts";
 import {
@@ -29,6 +34,7 @@ import { type CodeFlags, listCodePaths, requireCode, selectCode } from "../../pu
 import { createInvalidResultError, Site } from "../../publish/site.ts";
 import { findResultGaps } from "../../publish/validate-result.ts";
 import { checkFolder, resolveResultFile } from "../../system/folders.ts";
+import { describeSurroundings } from "../../system/redaction.ts";
 import { Exit, parseExactChoice, parseList, UsageError } from "../../system/usage.ts";
 import type { CliContext } from "../context.ts";
 import { ProgressDisplay } from "../terminal/progress-display.ts";
@@ -218,6 +224,10 @@ function writeSite(
   } finally {
     display.clear();
   }
+  for (const address of isFullRebuild
+    ? site.listAddresses()
+    : added.flatMap((each) => (each.text ? [] : each.address)))
+    warnIfUnredacted(context, site, address);
   const pages = [
     ...added,
     ...(noticeAddress === undefined ? [] : [{ address: noticeAddress, hasCode: false }]),
@@ -250,6 +260,15 @@ function warnOfPublishedCode({ warn }: CliContext, site: Site, address: string):
   warn(
     `the site still shows the code of ${paths}; to remove it, delete ` +
       `${site.getResultFile(address)}, and publish the result again with --without-code`,
+  );
+}
+
+function warnIfUnredacted({ warn }: CliContext, site: Site, address: string): void {
+  const { result } = site.read(address)!;
+  if (redactForSite(result, NOWHERE) === result) return;
+  warn(
+    `${site.getResultFile(address)} has secrets, paths or host names, which its pages omit; to ` +
+      "remove them, move the file out of the site, also in Git's history, and publish it again",
   );
 }
 
@@ -306,9 +325,12 @@ function acceptResults(
     };
     for (const gap of findResultGaps(result, publisher))
       warn(`${file} is accepted, but would be more convincing with ${gap}`);
-    const { result: selected, message } = selectCode(result, site, flags);
-    if (message !== undefined) warn(`${file}: ${message}`);
-    // A file from another site is already trimmed, and is copied unless it loses code.
+    // The checks above need the result as it was written, because its checksums cover that form.
+    const redacted = redactForSite(result, describeSurroundings());
+    const { result: selected, message } = selectCode(redacted, site, flags);
+    for (const text of [describeWithheldCode(result, redacted), message])
+      if (text !== undefined) warn(`${file}: ${text}`);
+    // A file from another site is already trimmed, and is copied unless it loses anything.
     const format = contribution.publisher ? serializeResult : formatPublishedResult;
     const isCopy = contribution.publisher !== undefined && selected === result;
     const text = isCopy ? contribution.text : format(selected, publisher);

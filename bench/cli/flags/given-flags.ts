@@ -49,7 +49,7 @@ export function toCanonicalFlag(option: Option, values: readonly string[]): Give
   return toCurrentSpelling(option.name(), values, option.hidden);
 }
 
-/** Returns the flags and arguments of a command, without passwords and output flags. */
+/** Returns the flags and arguments of a command, without output flags. */
 export function collectFlagsToSave(command: Command): FileSpec {
   const positionals = command.registeredArguments.map((argument, i): GivenFlags[number] => {
     return [argument.name(), [command.processedArgs[i] ?? []].flat().map(String)];

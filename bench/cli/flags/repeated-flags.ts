@@ -8,8 +8,8 @@
 //     sweep over, since scripts override them by appending, as in `$BASE --records 1000`.
 
 import { type Command, CommanderError, type Option } from "commander";
+import { redactPasswords } from "../../../reports/redaction/commands.ts";
 import { quoteInput } from "../../../workloads/nearest.ts";
-import { redactPasswords } from "../../system/without-passwords.ts";
 
 /** A comma before a digit may be part of a number, as in `--need "ops > 10,000"`. */
 const SEPARATOR = /,(?!\d)/;

@@ -19,6 +19,7 @@ import { YamlSource } from "../../spec/yaml-source.ts";
 import { makeFolders } from "../../system/data-dir.ts";
 import { readInput } from "../../system/input/input-file.ts";
 import type { FileKind } from "../../system/output/file-kinds.ts";
+import { hideSecrets } from "../../system/redaction.ts";
 import { UsageError } from "../../system/usage.ts";
 import { type GivenFlags, isRepeatable, listGivenFlags, toCanonicalFlag } from "./given-flags.ts";
 
@@ -165,8 +166,9 @@ export const SAVED_COMMAND_KIND: FileKind = {
 };
 
 /**
- * Writes a command to a file. Throws UsageError if the file holds a saved command of another name,
- * which the guard for outputs cannot know while `run` has not read its file.
+ * Writes a command to a file, without its secrets. Throws UsageError if the file holds a saved
+ * command of another name, which the guard for outputs cannot know while `run` has not read its
+ * file.
  *
  * @param comment written at the top of the file, one sentence per line
  */
@@ -185,7 +187,7 @@ export function writeCommand(
   const isTimed = commandName === "engines" && hasOnlyTime(flags);
   const costs = lacksCosts(commandName, flags) && { costs: "auto" };
   const complete = { ...flags, ...(isTimed && { operations: "unlimited" }), ...costs };
-  const document = new Document({ [commandName]: complete }, { schema: "failsafe" });
+  const document = new Document({ [commandName]: hideSecrets(complete) }, { schema: "failsafe" });
   document.commentBefore = comment && ` ${comment.replaceAll(". ", ".\n ")}`;
   visit(document, {
     Seq(_key, node) {

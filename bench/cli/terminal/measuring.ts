@@ -19,10 +19,12 @@ import { describeFailedRows } from "../../run/rows/failed-rows.ts";
 import type { FileSpec } from "../../spec/fields.ts";
 import { suggestConform } from "../../system/conform-advice.ts";
 import { isPipe } from "../../system/input/piped-traces.ts";
+import { refusePlaceholders } from "../../system/placeholders.ts";
+import { hideSecrets, redactDocument } from "../../system/redaction.ts";
 import { Exit, InterruptedBuildError } from "../../system/usage.ts";
-import { redactCommand, toRedactedJson } from "../../system/without-passwords.ts";
 import type { CliContext } from "../context.ts";
 import { readExplainFlags } from "../flags/explain-flags.ts";
+import { listGivenFlags } from "../flags/given-flags.ts";
 import { saveCommand } from "../flags/save-command.ts";
 import { Interrupt } from "./interrupt.ts";
 import { type FinishedCommand, type NextStep, suggestReportStep } from "./next-step.ts";
@@ -58,8 +60,8 @@ export interface MeasuringCommand<Details> extends DisplayOptions {
   /** Chooses the command to suggest after a benchmark that was neither interrupted nor failed. */
   suggest(finished: FinishedCommand, details: Details): NextStep | Promise<NextStep> | undefined;
   /**
-   * Returns the name or path of a row's engine, as `conform` takes it. If this is given, a row that
-   * failed a check makes the command exit with 1.
+   * Returns the name or path of an unredacted row's engine, as `conform` takes it. If this is
+   * given, a row that failed a check makes the command exit with 1.
    */
   readonly findEngine?: ((row: Row, outcome: Outcome<Details>) => string) | undefined;
   /** Whether the verdict determines the exit code even if rows have failed. Default: false. */
@@ -97,12 +99,7 @@ export async function runMeasuringCommand<Details>(
   const { dryRun, json } = command.opts<{ readonly dryRun?: true; readonly json?: true }>();
   const explain = readExplainFlags(command);
   const display = new ProgressDisplay(context, measuring);
-  const terminal: MeasuringTerminal = {
-    ...context,
-    out: (text) => display.print(() => context.out(text)),
-    printLines: (lines) => display.print(() => printLines(context, lines)),
-    warn: (line) => display.print(() => context.warn(line)),
-  };
+  const terminal = createTerminal(context, display);
   const interrupt = new Interrupt(terminal);
   let startNs = context.clock.now();
   const benchContext: BenchContext = {
@@ -130,6 +127,7 @@ export async function runMeasuringCommand<Details>(
     },
   };
   const method: Method<Details> = async (session) => {
+    refusePlaceholders({ command: listGivenFlags(command).flatMap(([, values]) => values) });
     let saving: Promise<void> | undefined;
     const save = (derived?: FileSpec) => (saving ??= saveCommand(terminal, command, derived));
     const benchmark = await measuring.prepare(session, terminal, save);
@@ -140,7 +138,7 @@ export async function runMeasuringCommand<Details>(
     const { planBenchmark, runBenchmark } = await import("../../run/lifecycle.ts");
     if (dryRun) {
       await planBenchmark(method, benchContext, async (plan, describe) => {
-        if (json) return terminal.out(`${toRedactedJson(plan)}\n`);
+        if (json) return terminal.out(`${JSON.stringify(redactDocument(plan))}\n`);
         const { summary, details } = await describe();
         terminal.out([...summary, ...details, ""].join("\n"));
       });
@@ -160,6 +158,15 @@ export async function runMeasuringCommand<Details>(
   }
 }
 
+function createTerminal(context: CliContext, display: ProgressDisplay): MeasuringTerminal {
+  return {
+    ...context,
+    out: (text) => display.print(() => context.out(text)),
+    printLines: (lines) => display.print(() => printLines(context, lines)),
+    warn: (line) => display.print(() => context.warn(line)),
+  };
+}
+
 /** The rest of the time went to planning, to the checks of engines, and to the report. */
 function formatStages({ stages = [] }: Result, elapsedMs: number): string[] {
   const rest = { name: "the rest", ms: Math.max(0, elapsedMs - sum(stages, ({ ms }) => ms)) };
@@ -174,7 +181,9 @@ async function conclude<Details>(
   finished: Omit<FinishedCommand, "result">,
 ): Promise<Exit> {
   const verdict = await measuring.print(outcome);
-  const { result, details, reportFile, canResume } = outcome;
+  const { details, reportFile, canResume } = outcome;
+  // Notes and errors keep their paths here, because the user may have to open those files.
+  const result = hideSecrets(outcome.unredacted);
   const isJson = finished.command.opts().json === true;
   // Each message on standard error is one line.
   const width = isJson ? Number.POSITIVE_INFINITY : getOutputWidth(context);
@@ -195,7 +204,8 @@ async function conclude<Details>(
   const isOnStdout = measuring.printsReportPath && !isJson;
   const print = isOnStdout ? (line: string) => context.out(`${line}\n`) : context.warn;
   if (reportFile !== undefined) print(`report: ${reportFile}`);
-  const exit = reportFailure(context, outcome, measuring.allowsFailedRows === true) ?? verdict;
+  const exit =
+    reportFailure(context, { ...outcome, result }, measuring.allowsFailedRows === true) ?? verdict;
   const isComplete = exit !== Exit.failed && exit !== Exit.interrupted && result.rows.length > 0;
   if (canResume) {
     const args = measuring.resumeArgs ?? context.argv;
@@ -203,9 +213,10 @@ async function conclude<Details>(
   } else if (isComplete && reportWrongWork(context, measuring, outcome)) return Exit.bad;
   else if (isComplete && !context.hasSuccessor) {
     // A pipe has been read to its end, so no command can measure its trace again.
-    const next = result.traces?.some(({ path }) => isPipe(path))
-      ? finished.out && (await suggestReportStep({ ...finished, result }))
-      : await measuring.suggest({ ...finished, result }, details);
+    const local = { ...finished, result: outcome.unredacted };
+    const next = local.result.traces?.some(({ path }) => isPipe(path))
+      ? finished.out && (await suggestReportStep(local))
+      : await measuring.suggest(local, details);
     if (next) print(formatNextStep(context, next));
   }
   return exit;
@@ -238,7 +249,8 @@ function reportWrongWork<Details>(
     const row = wrong[0] ?? failed[0]!;
     const problem = describeFailedCheck(row) + (wrong[0] ? ` in ${wrong.length} of ${total}` : "");
     const format = (args: readonly string[]) => formatCommandLine(context, args);
-    const advice = suggestConform(row, findEngine(row, outcome), format);
+    const engine = findEngine(outcome.unredacted.rows[rows.indexOf(row)]!, outcome);
+    const advice = suggestConform(row, engine, format);
     const scope = wrong[0] ? "its" : "these";
     context.warn(`${name} ${problem}, so ${scope} measurements mean nothing${advice}`);
   }
@@ -246,7 +258,7 @@ function reportWrongWork<Details>(
 }
 
 export function formatCommandLine({ program }: CliContext, args: readonly string[]): string {
-  return `${program} ${formatCommand(redactCommand(args))}`;
+  return `${program} ${formatCommand(hideSecrets({ command: args }).command)}`;
 }
 
 /**

@@ -65,7 +65,11 @@ interface PrintOptions {
 /** Prints a result as tables or as JSON, and returns the exit code of its claims. */
 export function printResult(
   context: CliContext,
-  { result, failures, isInterrupted }: Outcome<unknown>,
+  {
+    result,
+    failures,
+    isInterrupted,
+  }: Pick<Outcome<unknown>, "result" | "failures" | "isInterrupted">,
   { json, advice = [], histogram, isVerbose = false }: PrintOptions,
 ): Exit {
   if (json) context.out(`${JSON.stringify(result)}\n`);

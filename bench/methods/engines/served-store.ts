@@ -2,6 +2,7 @@
 
 import type { Capabilities, Durability } from "../../../engines/engine.ts";
 import type { ClusterSettings } from "../../../reports/model/result.ts";
+import { redactPasswords } from "../../../reports/redaction/commands.ts";
 import type { Session, StoreVersion } from "../../run/benchmark.ts";
 import { isLocalStoreName, StartedServers } from "../../run/stores/started-servers.ts";
 import {
@@ -14,7 +15,6 @@ import type { SkippedEngine } from "../../spec/engine-list.ts";
 import type { PartSettings } from "../../spec/table.ts";
 import { createSpaceName } from "../../stores/served/served-store.ts";
 import { parseStoreAddress } from "../../stores/served/store-kinds.ts";
-import { redactPasswords } from "../../system/without-passwords.ts";
 
 export interface ServedStore extends StoreVersion {
   /** Its entry in the experiment, with the address of the running server. */

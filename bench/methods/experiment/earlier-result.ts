@@ -5,12 +5,12 @@ import path from "node:path";
 import { formatCommand } from "../../../reports/format.ts";
 import { parseAnyResult } from "../../../reports/model/published.ts";
 import type { Result } from "../../../reports/model/result.ts";
+import { redactPasswords } from "../../../reports/redaction/commands.ts";
 import { listUserCode } from "../../plan/user-code.ts";
 import type { Experiment } from "../../spec/experiment-file.ts";
 import { readResultInput } from "../../system/input/input-file.ts";
 import { isWorkloadFile } from "../../system/input/workload-file.ts";
 import { UsageError } from "../../system/usage.ts";
-import { redactPasswords } from "../../system/without-passwords.ts";
 
 /** A result that includes its experiment, read from a result file or folder. */
 export interface EarlierResult extends Result {

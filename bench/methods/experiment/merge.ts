@@ -22,8 +22,8 @@ import type { JournalEntry } from "../../run/journal/journal-entry.ts";
 import { listSessions, readSavedResult } from "../../run/journal/row-origins.ts";
 import { readShardJournal, type ShardJournal } from "../../run/journal/shard-journal.ts";
 import { checkFolder, checkReportFolder } from "../../system/folders.ts";
+import { isSameRedacted } from "../../system/redaction.ts";
 import { UsageError } from "../../system/usage.ts";
-import { toRedactedJson } from "../../system/without-passwords.ts";
 import { describeShardedPlan } from "./shard.ts";
 
 /** A shard that has to run, or to run again, before the result is complete. */
@@ -156,12 +156,12 @@ function checkMergeFolder(out: string | undefined, rows: readonly Row[], spec: o
   };
   const keys = new Set(rows.map(getKey));
   // Rows in virtual time are equal in any experiment that has their settings.
-  const getPlanKey = (experiment: object = {}) => {
-    return toRedactedJson({ ...experiment, title: undefined, claims: undefined, gate: undefined });
+  const getPlan = (experiment: object = {}) => {
+    return { ...experiment, title: undefined, claims: undefined, gate: undefined };
   };
   const isEarlierMerge =
     saved?.merge !== undefined &&
-    getPlanKey(saved.experiment) === getPlanKey(spec) &&
+    isSameRedacted(getPlan(saved.experiment), getPlan(spec)) &&
     saved.rows.length <= rows.length &&
     saved.rows.some((row) => keys.has(getKey(row)));
   if (isEarlierMerge) checkFolder("--out", out);

@@ -9,6 +9,7 @@ import { withholdFormerMetrics } from "../../../reports/analysis/metrics/revisio
 import { countRepeats, sumSessionSeconds } from "../../../reports/analysis/practical-time.ts";
 import { formatCommand } from "../../../reports/format.ts";
 import type { Row } from "../../../reports/model/result.ts";
+import { redactCommand } from "../../../reports/redaction/commands.ts";
 import { findNetworkWarning } from "../../doctor/environment.ts";
 import type { Shard } from "../../plan/blocks.ts";
 import { formatPlanDetails, formatPlanSummary, listFaultCommands } from "../../plan/format-plan.ts";
@@ -52,7 +53,6 @@ import { isVirtual } from "../../spec/targets.ts";
 import { hasEffect } from "../../spec/unused-settings.ts";
 import { checkDataFolder } from "../../system/folders.ts";
 import { UsageError } from "../../system/usage.ts";
-import { redactCommand } from "../../system/without-passwords.ts";
 import { checkClaims, evaluateExperimentClaims, listClaimWarnings, nameEngines } from "./claims.ts";
 import { removeDeadRuns } from "./leftovers.ts";
 import { type MergedShards, mergeShards } from "./merge.ts";

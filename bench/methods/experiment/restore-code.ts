@@ -100,9 +100,7 @@ function writeCopy(files: readonly UserModule[], out: string): string {
   // The hashes in the result are untrusted text, so they are recomputed before use in a path.
   const hashes = files.map(({ code, sha256 }) => ({ sha256: computeSha256(code ?? sha256) }));
   const dir = path.join(out, "code", combineHashes(hashes).slice(0, 8));
-  const copies = toRelativePaths(files.map((userModule) => toModulePath(userModule.path))).map(
-    (to) => path.join(dir, to),
-  );
+  const copies = toRelativePaths(listPlaces(files)).map((to) => path.join(dir, to));
   const contents = files.map(({ path: file, code }) => {
     return code === undefined ? fs.readFileSync(toModulePath(file)) : Buffer.from(code);
   });
@@ -113,6 +111,15 @@ function writeCopy(files: readonly UserModule[], out: string): string {
   }
   // An absolute path would put the user's home folder into the new result.
   return asSpecifier(copies[0]!);
+}
+
+/** Returns paths that show where the imports lie, relative to the first of `files`. */
+function listPlaces(files: readonly UserModule[]): string[] {
+  const [{ path: entry, imports = [], importPaths }] = files as [UserModule];
+  return files.map(({ path: file }) => {
+    if (importPaths === undefined) return toModulePath(file);
+    return importPaths[imports.indexOf(file)] ?? path.basename(entry);
+  });
 }
 
 /** Throws UsageError if an earlier copy was edited, or a link would lead a write out of `dir`. */

@@ -5,6 +5,7 @@ import os from "node:os";
 import path from "node:path";
 import { nodeFileSystem } from "../../../engines/storage/machine.ts";
 import { formatCountWithNoun, formatRoughly } from "../../../reports/format.ts";
+import { redactPasswords } from "../../../reports/redaction/commands.ts";
 import { formatShard, listBlocks, type Shard, selectBlocks } from "../../plan/blocks.ts";
 import type { ExperimentRun } from "../../plan/plan.ts";
 import { hashInputs } from "../../plan/user-modules.ts";
@@ -15,7 +16,6 @@ import { isVirtual } from "../../spec/targets.ts";
 import { computeSha256 } from "../../system/package-info.ts";
 import { getSourceHash } from "../../system/source-hash.ts";
 import { UsageError } from "../../system/usage.ts";
-import { redactPasswords } from "../../system/without-passwords.ts";
 
 export function describeShardedPlan(runs: readonly ExperimentRun[]): ShardedPlan {
   return { runs, code: hashInputs(runs), build: getSourceHash() };

@@ -39,6 +39,7 @@ import {
 import { listResumeTimes } from "../../../reports/model/published.ts";
 import type { Environment, Result, Row } from "../../../reports/model/result.ts";
 import { listLibraryConditions } from "../../../reports/model/row/library.ts";
+import { toRedactedJson } from "../../../reports/redaction/commands.ts";
 import { listRowConditions, omitNewerProperties } from "../../../reports/stored/conditions.ts";
 import {
   formatCostsCondition,
@@ -468,7 +469,7 @@ const UNSET: ReadonlySet<string> = new Set(["", "none", "{}", "true"]);
 
 function stringifyValue(value: unknown): string {
   if (value === undefined) return "";
-  return typeof value === "string" ? value : JSON.stringify(value);
+  return typeof value === "string" ? value : toRedactedJson(value);
 }
 
 function describeMachine(environment: Environment): Record<string, string> {

@@ -6,11 +6,13 @@ import path from "node:path";
 import { findWrongWork } from "../../../reports/analysis/validity.ts";
 import { parseResult } from "../../../reports/index.ts";
 import type { Result } from "../../../reports/model/result.ts";
+import { createRedactor } from "../../../reports/redaction/redactor.ts";
 import { DataDir, isRunning } from "../../system/data-dir.ts";
 import { GATE_VARIABLE, type GateOrder } from "../../system/gate-link.ts";
 import { atExit } from "../../system/process/at-exit.ts";
 import { createChildEnvironment } from "../../system/process/child-environment.ts";
 import { tryRemove } from "../../system/process/resources.ts";
+import { describeSurroundings } from "../../system/redaction.ts";
 import { getCloneAdvice, git, isTracked, tryGit } from "./checkout/git.ts";
 import { checkOutSubmodules } from "./checkout/submodules.ts";
 import { createChildError, formatLastLines, runChild } from "./child.ts";
@@ -294,7 +296,9 @@ async function measure(
   if (signal.aborted) return undefined;
   // Node also exits with 1 after a crash, but then there is no result.
   if (result.code === 0 || (result.code === 1 && /^\{.*\}$/s.test(result.out.trim()))) {
-    const measured = parseResult(result.out, "the result of a run");
+    const printed = parseResult(result.out, "the result of a run");
+    // A version with an earlier release of ringbench prints its secrets and full paths.
+    const measured = createRedactor(printed, describeSurroundings(dir))(printed);
     if (result.code === 0 || measured.rows.some(findWrongWork)) return measured;
   }
   const problem = `ringbench ${args.join(" ")} exited with code ${result.code} in ${dir}`;

@@ -14,6 +14,7 @@
 import os from "node:os";
 import { isUnbuiltDriver, loadEngine } from "../../../engines/registry.ts";
 import type { QuorumDocument } from "../../../reports/model/commands/quorum.ts";
+import { redactPasswords } from "../../../reports/redaction/commands.ts";
 import { findDurabilityProblem } from "../../plan/engine-limits.ts";
 import { formatFactors } from "../../plan/format-plan.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
@@ -32,7 +33,6 @@ import type { Spec } from "../../spec/fields.ts";
 import { omitFileSizes } from "../../spec/workload-source.ts";
 import { checkDataFolder } from "../../system/folders.ts";
 import { UsageError } from "../../system/usage.ts";
-import { redactPasswords } from "../../system/without-passwords.ts";
 import { describeSharedCores } from "./answer/confirm.ts";
 import { createDocument } from "./answer/document.ts";
 import { summarizeAnswers } from "./answer/result.ts";

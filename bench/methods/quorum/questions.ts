@@ -4,6 +4,7 @@
 import type { ConflictMode } from "../../../cluster/keyspace.ts";
 import { LEVELS, type Level } from "../../../cluster/replication/consistency.ts";
 import { formatCountWithNoun } from "../../../reports/format.ts";
+import { redactPasswords } from "../../../reports/redaction/commands.ts";
 import { DEFAULT_CENTRE } from "../../measure/loops/centres.ts";
 import { deduplicateRuns, type Factors } from "../../plan/factors.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
@@ -28,7 +29,6 @@ import { LATENCY_MODEL_NAMES } from "../../staleness/latency-model.ts";
 import { type MeasuredCluster, sumCentreCounts } from "../../stores/cluster/measured-cluster.ts";
 import { TraceCache } from "../../system/input/trace-source.ts";
 import { parseChoice, parseList, UsageError } from "../../system/usage.ts";
-import { redactPasswords } from "../../system/without-passwords.ts";
 import type { QuorumRequirements } from "./advice.ts";
 import { type CassandraCluster, isCassandraAddress, planOnCassandra } from "./cassandra.ts";
 import { assignCosts } from "./costs.ts";

@@ -2,6 +2,7 @@
 
 import { hashJsonValue } from "../../../reports/model/digest.ts";
 import type { Row } from "../../../reports/model/result.ts";
+import { toRedactedJson } from "../../../reports/redaction/commands.ts";
 import type { PlannedRun, PlannedTrial } from "../../plan/planned-run.ts";
 import { deriveSeed, planSingleRun } from "../../plan/protocol.ts";
 import { planSharedTrials, sumRounds } from "../../plan/rounds.ts";
@@ -12,7 +13,6 @@ import type { Demand, Scheduler } from "../../run/scheduler.ts";
 import { driveTrials, type TrialRequest } from "../../run/trial-driver.ts";
 import { sumCentreCounts } from "../../stores/cluster/measured-cluster.ts";
 import { checkDataFolder } from "../../system/folders.ts";
-import { toRedactedJson } from "../../system/without-passwords.ts";
 
 export interface SweepOutcome {
   /** For each run, by its index, the rows of those repeats that produced one. */

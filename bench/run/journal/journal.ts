@@ -19,6 +19,8 @@
 //
 //   {"key":"...","rows":[...]}            a completed trial with its rows; one line each
 //
+// Secrets and paths are written as placeholders (journal-redaction.ts).
+//
 // Invariants:
 //  I1. A line is synced to the device before the next run begins.
 //  I2. An incomplete last line comes from an interrupted write. It is ignored and overwritten.
@@ -34,14 +36,15 @@ import {
 } from "../../../engines/storage/filesystem.ts";
 import { RESULT_SCHEMA_VERSION } from "../../../reports/model/document.ts";
 import type { Row } from "../../../reports/model/result.ts";
+import { toRedactedJson } from "../../../reports/redaction/commands.ts";
 import { listBlocks, type Shard } from "../../plan/blocks.ts";
 import type { ExperimentRun } from "../../plan/plan.ts";
 import type { SeedRule } from "../../plan/protocol.ts";
 import { type CodeFile, listCodeHashes, listTraces } from "../../plan/user-code.ts";
 import { getRingbenchVersion } from "../../system/package-info.ts";
-import { toRedactedJson } from "../../system/without-passwords.ts";
 import { isCompleteRow, listReusableEntries } from "./attempts.ts";
 import type { JournalEntry, JournalSession, Origin } from "./journal-entry.ts";
+import { isSamePlan, JournalRedaction } from "./journal-redaction.ts";
 
 export const JOURNAL_NAME = "runs.jsonl";
 const NEWLINE = 10;
@@ -69,6 +72,7 @@ export type JournalHeader = Partial<JournalPlan> & { readonly knowsCosts?: true 
 export class Journal {
   readonly #file: File;
   readonly #lock: FolderLock;
+  readonly #redaction: JournalRedaction;
   readonly #rows = new Map<number | string, readonly Row[]>();
   readonly #origins = new Map<Row, Origin | undefined>();
   /** The runs that a shard has recorded, in order. Undefined unless this is a shard's journal. */
@@ -82,7 +86,8 @@ export class Journal {
   #writtenSession: JournalSession | undefined;
   #current: { readonly session: JournalSession; readonly nowMs: () => number } | undefined;
 
-  private constructor(file: File, lock: FolderLock) {
+  private constructor(file: File, lock: FolderLock, redaction: JournalRedaction) {
+    this.#redaction = redaction;
     this.#file = file;
     this.#lock = lock;
   }
@@ -102,6 +107,7 @@ export class Journal {
     dir: string,
     { runs = [], spec, shard, seeds }: JournalPlan,
     code: readonly CodeFile[] = [],
+    redaction = new JournalRedaction({ runs, spec, code }),
   ): Journal | undefined {
     const name = path.join(dir, JOURNAL_NAME);
     const lock = fileSystem.lockSync(dir);
@@ -112,7 +118,7 @@ export class Journal {
       const origin = { ringbench: getRingbenchVersion(), schemaVersion: RESULT_SCHEMA_VERSION };
       const files = code.length > 0 && { code };
       const rule = seeds === "per-repeat" && { seeds };
-      const lines = splitLines(text);
+      const lines = splitLines(text, redaction);
       // A command that was killed before its first row must not block the directory. A command that
       // left a partial result does block it, so that no other command overwrites that result.
       const isBlank = lines.length === 1 && !fileSystem.existsSync(path.join(dir, "result.json"));
@@ -121,9 +127,9 @@ export class Journal {
       const header = { experiment: 1, ...origin, ...rule, knowsCosts, ...files };
       const plan = toRedactedJson({ ...header, runs, spec, shard });
       if (lines[0] !== undefined && !isFromSameVersion(lines[0], origin)) return undefined;
-      const isSame = spec || shard ? lines[0]?.text === plan : hasCommonRun(lines, runs);
+      const isSame = spec || shard ? isSamePlan(lines[0]?.text, plan) : hasCommonRun(lines, runs);
       if (lines.length > 0 && !isSame) return undefined;
-      journal = new Journal(fileSystem.openSync(name, "write"), lock);
+      journal = new Journal(fileSystem.openSync(name, "write"), lock, redaction);
       if (shard !== undefined) journal.#shard = { runs, entries: [] };
       const latest = journal.#read(lines, { runs, code });
       if (latest === undefined) journal.#write(plan);
@@ -199,7 +205,7 @@ export class Journal {
       const origin = { at, ...(isFirst && { session }) };
       const lines = entries.map(({ index, row }, i) => ({ index, ...(i ? { at } : origin), row }));
       const all = typeof key === "string" ? [{ key, ...origin, rows }] : lines;
-      this.#write(all.map((line) => toRedactedJson(line)).join("\n"));
+      this.#write(all.map((line) => JSON.stringify(line)).join("\n"));
       this.#writtenSession = session;
     } catch (error) {
       throw ioError(error, `cannot write a run to the journal ${this.#file.path}`, this.#file.path);
@@ -265,7 +271,8 @@ export class Journal {
   }
 
   #write(text: string): void {
-    const bytes = new TextEncoder().encode(`${text}\n`);
+    const lines = text.split("\n").map((line) => `${this.#redaction.hide(line)}\n`);
+    const bytes = new TextEncoder().encode(lines.join(""));
     this.#file.truncateSync(this.#sizeBytes);
     this.#file.writeSync(bytes, 0, bytes.length, this.#sizeBytes);
     this.#file.syncSync();
@@ -351,11 +358,12 @@ interface Line {
 }
 
 /** Splits the bytes into lines, dropping an incomplete last line. */
-function splitLines(bytes: Uint8Array): Line[] {
+function splitLines(bytes: Uint8Array, redaction: JournalRedaction): Line[] {
   const lines: Line[] = [];
   let start = 0;
   for (let end = bytes.indexOf(NEWLINE); end >= 0; end = bytes.indexOf(NEWLINE, start)) {
-    lines.push({ text: new TextDecoder().decode(bytes.subarray(start, end)), endBytes: end + 1 });
+    const text = new TextDecoder().decode(bytes.subarray(start, end));
+    lines.push({ text: redaction.restore(text), endBytes: end + 1 });
     start = end + 1;
   }
   return lines;

@@ -2,7 +2,6 @@
 
 import fs from "node:fs";
 import path from "node:path";
-import { isDeepStrictEqual } from "node:util";
 import { nodeFileSystem, wallClockMs } from "../../../engines/storage/machine.ts";
 import { hasFormerClients } from "../../../reports/analysis/client-method.ts";
 import type { Result, Row } from "../../../reports/model/result.ts";
@@ -13,11 +12,12 @@ import { makeFolders } from "../../system/data-dir.ts";
 import { checkReportFolder } from "../../system/folders.ts";
 import { findMapping } from "../../system/input/trace-source.ts";
 import { removeFolders } from "../../system/process/resources.ts";
+import { isSameRedacted } from "../../system/redaction.ts";
 import { UsageError } from "../../system/usage.ts";
-import { toRedactedJson } from "../../system/without-passwords.ts";
 import type { Benchmark, Session } from "../benchmark.ts";
 import { JOURNAL_NAME, Journal, type JournalHeader, type JournalPlan } from "./journal.ts";
 import type { JournalSession } from "./journal-entry.ts";
+import { JournalRedaction } from "./journal-redaction.ts";
 import {
   checkRepeatJournal,
   computeRowProvenance,
@@ -99,7 +99,7 @@ export function findFormerCosts({ earlier, out }: Pick<Session, "earlier" | "out
 function isOwnResult(saved: Result | undefined, plan: JournalPlan, spec: object): boolean {
   if (saved === undefined) return true;
   if (plan.spec === undefined) return saved.kind === "experiment";
-  return saved.partial && isDeepStrictEqual(saved.experiment, JSON.parse(toRedactedJson(spec)));
+  return saved.partial && isSameRedacted(saved.experiment, spec);
 }
 
 /**
@@ -149,7 +149,8 @@ export class Resume {
     defer(() => removeFolders(createdFolders));
     const former = toFormerPlan(plan, listTraces(runs), out);
     const code = hashInputs(engines, former ? [] : (plan.runs ?? runs));
-    const journal = Journal.open(nodeFileSystem, out, former ?? plan, code);
+    const redaction = new JournalRedaction({ runs, spec: (former ?? plan).spec, code });
+    const journal = Journal.open(nodeFileSystem, out, former ?? plan, code, redaction);
     if (journal === undefined) {
       throw new UsageError(
         `--out ${out} contains the runs of another experiment or another version; use ` +

@@ -6,13 +6,14 @@ import { isDeepStrictEqual } from "node:util";
 import { z } from "zod";
 import { environmentSchema } from "../../../reports/model/environment.ts";
 import { resultSchema } from "../../../reports/model/result.ts";
+import { toRedactedJson } from "../../../reports/redaction/commands.ts";
 import type { Shard } from "../../plan/blocks.ts";
 import type { ExperimentRun } from "../../plan/plan.ts";
 import type { CodeFile } from "../../plan/user-code.ts";
 import { readInput } from "../../system/input/input-file.ts";
 import { UsageError } from "../../system/usage.ts";
-import { toRedactedJson } from "../../system/without-passwords.ts";
 import type { JournalEntry, JournalSession } from "./journal-entry.ts";
+import { JournalRedaction } from "./journal-redaction.ts";
 
 const planLineSchema = z.object({
   runs: z.array(z.looseObject({ index: z.int() })),
@@ -52,9 +53,10 @@ export interface ShardJournal {
  */
 export function readShardJournal(file: string, plan: ShardedPlan): ShardJournal | undefined {
   // Text after the last newline comes from an interrupted write.
+  const redaction = new JournalRedaction(plan);
   const [first, ...lines] = readInput(file).split("\n").slice(0, -1);
   if (first === undefined) return undefined;
-  const recorded = parseLine(planLineSchema, first, `${file}:1`);
+  const recorded = parseLine(planLineSchema, first, `${file}:1`, redaction);
   if (recorded.shard === undefined) {
     throw new UsageError(
       `${file} was written without --shard; use the folder of a shard, or a new one`,
@@ -66,7 +68,7 @@ export function readShardJournal(file: string, plan: ShardedPlan): ShardJournal 
   let session: JournalSession | undefined;
   const entries = lines.map((text, i) => {
     const position = `${file}:${i + 2}`;
-    const line = parseLine(entryLineSchema, text, position);
+    const line = parseLine(entryLineSchema, text, position, redaction);
     session = line.session ?? session;
     if (session === undefined) throw createDamageError(position);
     return { ...line, session };
@@ -74,9 +76,14 @@ export function readShardJournal(file: string, plan: ShardedPlan): ShardJournal 
   return { file, shard, entries };
 }
 
-function parseLine<T>(schema: z.ZodType<T>, text: string, position: string): T {
+function parseLine<T>(
+  schema: z.ZodType<T>,
+  text: string,
+  position: string,
+  redaction: JournalRedaction,
+): T {
   try {
-    return schema.parse(JSON.parse(text));
+    return schema.parse(JSON.parse(redaction.restore(text)));
   } catch {
     throw createDamageError(position);
   }

@@ -2,6 +2,7 @@
 
 import type { Capabilities, Durability } from "../../../engines/engine.ts";
 import { quoteShellArg } from "../../../reports/format.ts";
+import { redactPasswords } from "../../../reports/redaction/commands.ts";
 import { OperationKind } from "../../../workloads/workload.ts";
 import type { CoreWorkload } from "../../../workloads/ycsb/core-workload.ts";
 import {
@@ -13,7 +14,6 @@ import { createServedModule, VALUE_BYTES_MAX } from "../../stores/served/measure
 import { claimSpace, type ServedKind } from "../../stores/served/served-store.ts";
 import { parseStoreAddress } from "../../stores/served/store-kinds.ts";
 import { parseExactChoice, UsageError } from "../../system/usage.ts";
-import { redactPasswords } from "../../system/without-passwords.ts";
 import type { KeptStore } from "../../targets/run-target.ts";
 import type { HostContext } from "../context.ts";
 

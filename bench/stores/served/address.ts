@@ -6,8 +6,8 @@
 //  I2. Every part of an address, including TLS settings, is either used or rejected by name.
 //  I3. No message contains a user name, a password or the value of a parameter.
 
+import { redactPasswords } from "../../../reports/redaction/commands.ts";
 import { StoreError } from "../../system/store-error.ts";
-import { redactPasswords } from "../../system/without-passwords.ts";
 import { ADDRESS_RULES } from "./address-rules.ts";
 import { parseLogin } from "./login.ts";
 import { MEMBERS_PARAMETER, type ServedKind } from "./served-store.ts";

@@ -137,7 +137,7 @@ describe("engines", () => {
     const result = resultSchema.parse(JSON.parse(out));
     expect(result.rows.map((row) => row.engine)).toEqual(["null"]);
     expect(result.skipped).toEqual([
-      { engine: module, reason: "it does not support durability os, only memory" },
+      { engine: ".../weak.mjs", reason: "it does not support durability os, only memory" },
     ]);
     expect(err).toContain(
       `skipping engine ${module}: it does not support durability os, only memory\n`,

@@ -207,11 +207,12 @@ describe.each([
       fs.writeFileSync(${JSON.stringify(marker)}, "");`,
     );
     const folder = await measure(file);
-    expect(readResult(folder).modules!.map((each) => each.path)).toEqual([file, imported]);
+    const shared = [file, imported].map((each) => `.../${path.basename(each)}`);
+    expect(readResult(folder).modules!.map((each) => each.path)).toEqual(shared);
     for (const each of [marker, file, imported]) fs.rmSync(each);
 
     const refused = await cli("run", folder, "--out", createPath());
-    expect(refused.err).toContain(`would execute ${file}; use --allow-code`);
+    expect(refused.err).toContain(`would execute ${shared[0]}; use --allow-code`);
     expect(fs.existsSync(marker)).toBe(false);
 
     const rerun = createPath();

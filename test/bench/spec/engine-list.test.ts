@@ -94,8 +94,8 @@ describe("names", () => {
     const args = ["--benchmarks", "fillseq", "--records", "50"];
     const both = `${file("a.mjs")},${file("b.mjs")},null`;
     expect(await runAndListRows("--engines", both, ...args)).toEqual([
-      `mine (${file("a.mjs")}) fillseq 1`,
-      `mine (${file("b.mjs")}) fillseq 1`,
+      "mine (.../a.mjs) fillseq 1",
+      "mine (.../b.mjs) fillseq 1",
       "null fillseq 1",
     ]);
     expect(await runAndListRows("--engines", file("a.mjs"), ...args)).toEqual(["mine fillseq 1"]);

@@ -262,7 +262,7 @@ faults:
         "--allow-commands",
       );
       expect(rows[0]!.staleness!.gone).toBeGreaterThan(0);
-      const redacted = `${process.execPath} ${script} --password '***'`;
+      const redacted = expect.stringMatching(/node \.\.\.\/flush\.mjs --password '\*\*\*'$/);
       expect(rows[0]!.faults![0]).toEqual({ kind: "command", atMs: 500, of: [redacted] });
       expect(rows[0]!.notes.join()).toContain(
         "the run ended before this fault was injected: command never at 1",

@@ -2,8 +2,10 @@
 // exit code. Each combination of listed values is one "question", which gets its own
 // recommendation.
 
+import path from "node:path";
 import type { Command } from "commander";
 import { isUnconfirmed, mayMeetRequirements } from "../../../../reports/analysis/choice/rivals.ts";
+import { ELSEWHERE } from "../../../../reports/redaction/paths.ts";
 import { type AnsweredQuestion, hasFailed } from "../../../methods/choose/answers.ts";
 import { formatGrowth } from "../../../methods/choose/choice/format-choice.ts";
 import {
@@ -80,15 +82,33 @@ export function runChooseCommand(context: CliContext, command: Command): Promise
       return prepareChoose(spec, options, session);
     },
     suggest: (finished, { answers }) => suggestAfterChoose(finished, answers),
-    print: (outcome) => printOutcome(context, outcome, json === true),
+    print: (outcome) => printOutcome(context, outcome, command.opts<OutputFlags>()),
   });
 }
 
-function printOutcome(context: CliContext, outcome: Outcome<ChooseDetails>, isJson: boolean): Exit {
+/** Scripts open the files that the document names, so their paths must lead into `out`. */
+function formatDocument(document: object, out = "results"): string {
+  const locate = (file: string) =>
+    file.startsWith(ELSEWHERE) ? path.join(out, path.basename(file)) : file;
+  return JSON.stringify(document, (name, value) => {
+    if (name === "file" && typeof value === "string") return locate(value);
+    if (name !== "exportedFiles" || value === undefined) return value;
+    return Object.fromEntries(
+      Object.entries<string>(value).map(([store, file]) => [store, locate(file)]),
+    );
+  });
+}
+
+function printOutcome(
+  context: CliContext,
+  outcome: Outcome<ChooseDetails>,
+  flags: OutputFlags,
+): Exit {
+  const isJson = flags.json === true;
   const { result, details, isInterrupted } = outcome;
   const { document, answers, isAllAnswered } = details;
   if (document === undefined) return Exit.inconclusive;
-  if (isJson) context.out(`${JSON.stringify(document)}\n`);
+  if (isJson) context.out(`${formatDocument(outcome.redact(document), flags.out)}\n`);
   else printLines(context, formatAnswerTable(answers));
   if (isInterrupted) return Exit.interrupted;
   const claimsExit = reportClaims(context, result, isJson);

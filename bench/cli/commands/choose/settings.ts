@@ -16,6 +16,7 @@ import {
   getChosenCandidate,
 } from "../../../methods/choose/tuning/format-tuning.ts";
 import { formatEngineEntry } from "../../../methods/choose/tuning/tuning.ts";
+import { redactDocument } from "../../../system/redaction.ts";
 import type { WarningSink } from "../../../system/usage.ts";
 import { collectFlagsToSave } from "../../flags/given-flags.ts";
 import { findUnusedPath } from "../../terminal/next-step.ts";
@@ -103,7 +104,9 @@ async function saveCommand(
   const answer = tuning === undefined ? choice.answer.text : formatTuningAnswer(tuning);
   const { writeCommand } = await import("../../flags/saved-command.ts");
   const comment = [answer.replaceAll("\u202f", " "), ...describeBudget(formatBudget(asked))];
-  writeCommand(file, "choose", flags, comment.join(" "));
+  // The file lies beside the report, so it is shared with it.
+  const shared = redactDocument({ flags, text: comment.join(" ") });
+  writeCommand(file, "choose", shared.flags, shared.text);
   return file;
 }
 

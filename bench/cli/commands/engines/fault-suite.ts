@@ -13,6 +13,7 @@ import { saveFaults } from "../../../methods/engines/fault-report.ts";
 import { measureFaults, planFaults } from "../../../methods/engines/faults.ts";
 import type { Spec } from "../../../spec/fields.ts";
 import { checkReportFolder } from "../../../system/folders.ts";
+import { hideSecrets, redactDocument } from "../../../system/redaction.ts";
 import { Exit } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
 import { saveCommand } from "../../flags/save-command.ts";
@@ -55,13 +56,14 @@ export async function runFaultSuite(
   };
   const interrupt = new Interrupt({ clock: context.clock, warn: display.warn });
   const { signal } = interrupt;
-  const result = await measureFaults(plan, dir, { ...context, signal, onBegin, onRow }).finally(
+  const measured = await measureFaults(plan, dir, { ...context, signal, onBegin, onRow }).finally(
     () => {
       display.clear();
       interrupt.close();
     },
   );
-  context.out(json ? `${JSON.stringify(result)}\n` : formatFaultResult(result));
+  const result = redactDocument(measured);
+  context.out(json ? `${JSON.stringify(result)}\n` : formatFaultResult(hideSecrets(measured)));
   if (out !== undefined) context.warn(`report: ${saveFaults(out, result).html}`);
   if (result.partial) return Exit.interrupted;
   if (result.rows.some(hasViolations)) return Exit.bad;

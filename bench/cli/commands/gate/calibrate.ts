@@ -5,6 +5,7 @@ import { Command } from "commander";
 import { computeSpread } from "../../../../reports/analysis/groups.ts";
 import type { CalibrationDocument } from "../../../../reports/model/commands/gate.ts";
 import { formatPlainTable } from "../../../../reports/text/layout/table.ts";
+import { redactRunSet } from "../../../methods/gate/redact-run-set.ts";
 import { formatGateValue, mergeRuns, type RunSet } from "../../../methods/gate/run-set.ts";
 import {
   CALIBRATION_RUNS_MIN,
@@ -90,7 +91,7 @@ async function collectRuns(
       throw new UsageError(
         "--result cannot be combined with a command to measure: remove one of them",
       );
-    return readRunSet(flags.result);
+    return redactRunSet(readRunSet(flags.result));
   }
   const command = await resolveMeasuredArgs(context, args);
   const count = parseCount("--runs", flags.runs, { min: CALIBRATION_RUNS_MIN, max: 10_000 });

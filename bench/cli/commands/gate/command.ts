@@ -4,6 +4,7 @@ import { Command } from "commander";
 import { formatBaseline } from "../../../methods/gate/baseline-file.ts";
 import { describeSource } from "../../../methods/gate/external-run-set.ts";
 import { GateError } from "../../../methods/gate/gate-error.ts";
+import { redactRunSet, redactRunSets } from "../../../methods/gate/redact-run-set.ts";
 import { isExternalSet, mergeRuns, type RunSet } from "../../../methods/gate/run-set.ts";
 import { evaluateRunSets } from "../../../methods/gate/verdict/evaluation.ts";
 import { alignOutputs } from "../../../methods/gate/verdict/external-matching.ts";
@@ -81,7 +82,7 @@ function createCompareCommand(context: CliContext, done: (exit: Exit) => void): 
       const evaluation = await reportErrors(flags, () => {
         const before = readRunSet(base, format);
         const after = head === undefined ? before : readRunSet(head, format);
-        return evaluateRunSets(before, after, options);
+        return evaluateRunSets(...redactRunSets(before, after), options);
       });
       const hasNoBase = head === undefined;
       const needsRuns = evaluation.metrics.some(({ runsNeeded }) => runsNeeded);
@@ -106,7 +107,7 @@ function createBaselineCommand(context: CliContext): Command {
       "a result.json, its folder, or another tool's output; with several, each counts as one run",
     )
     .action((given: string[], flags: FormatFlags) => {
-      const sets = given.map((file) => readRunSet(file, parseFormat(flags)));
+      const sets = given.map((file) => redactRunSet(readRunSet(file, parseFormat(flags))));
       if (new Set(sets.map(describeSource)).size > 1) {
         const sources = [...new Set(sets.map(describeSource))].join(" and ");
         throw new UsageError(`cannot join ${sources}; create a baseline for each`);

@@ -40,6 +40,7 @@ import { toFailure } from "../../../run/failure.ts";
 import { parseNumber } from "../../../spec/numbers.ts";
 import { resolveResultFile } from "../../../system/folders.ts";
 import { readResultInput } from "../../../system/input/input-file.ts";
+import { redactDocument } from "../../../system/redaction.ts";
 import { Exit, parseChoice, parseList, UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
 import { mergeRepeatedFlags } from "../../flags/repeated-flags.ts";
@@ -234,11 +235,15 @@ function parseFailOn({ failOn }: OutputFlags): string {
  */
 export function reportGateEvaluation(
   context: CliContext,
-  evaluation: ReportedEvaluation,
+  given: ReportedEvaluation,
   flags: OutputFlags,
   more?: Omit<GateAbDocument, keyof GateDocument>,
 ): Exit {
-  const document = { ...toGateDocument(evaluation), ...more };
+  // The run sets are redacted when they are read, but a note may quote a command or a folder.
+  const { notes, printedNotes = [] } = given;
+  const shared = redactDocument({ notes, printed: { notes: printedNotes }, more });
+  const evaluation = { ...given, notes: shared.notes, printedNotes: shared.printed.notes };
+  const document = { ...toGateDocument(evaluation), ...shared.more };
   context.out(flags.json === true ? `${JSON.stringify(document)}\n` : formatGateText(evaluation));
   appendSummary(flags, formatGateMarkdown(evaluation));
   const failOn = parseFailOn(flags);
@@ -275,7 +280,7 @@ export function reportNoVerdict(
   outcome: "failure" | "skipped",
   message: string,
 ): void {
-  const { junit, markdown } = formatNoVerdict(outcome, message);
+  const { junit, markdown } = formatNoVerdict(outcome, redactDocument({ message }).message);
   appendSummary(flags, markdown);
   if (flags.junit !== undefined) saveFile(flags.junit, junit);
 }

@@ -24,11 +24,13 @@ import {
   toTrendChart,
   toTrendDocument,
 } from "../../../methods/gate/history/trend-output.ts";
+import { redactHistory, redactRunSet } from "../../../methods/gate/redact-run-set.ts";
 import { isSpeedMetric, type RunSet } from "../../../methods/gate/run-set.ts";
 import type { MetricRequest } from "../../../methods/gate/verdict/metric-request.ts";
 import { parseCount, parseNumber } from "../../../spec/numbers.ts";
 import { checkFolder } from "../../../system/folders.ts";
 import { readInput } from "../../../system/input/input-file.ts";
+import { redactDocument } from "../../../system/redaction.ts";
 import { Exit, parseList, UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
 import { addFormatFlag, type FormatFlags, parseFormat, parseMetrics, readRunSet } from "./flags.ts";
@@ -131,11 +133,11 @@ function addResults(
 ): void {
   const { commit, json } = flags;
   const sets = results.map((given) => {
-    const set = readRunSet(given, parseFormat(flags));
+    const set = redactRunSet(readRunSet(given, parseFormat(flags)));
     checkRuns(given, set);
     for (const run of set.leftOut) context.warn(`${given}: left out ${run.text}`);
     for (const line of [...(set.warnings ?? []), ...(set.unreadParts ?? [])]) context.warn(line);
-    return { ...set, file: given, ...(commit !== undefined && { commit }) };
+    return { ...set, file: redactDocument(given), ...(commit !== undefined && { commit }) };
   });
   const added = addToHistory(db, sets);
   const known = sets.length - added;
@@ -177,7 +179,11 @@ function readTrends(db: string, flags: HistoryFlags): Trend[] {
   if (!fs.existsSync(db)) {
     throw new UsageError(`${db} does not exist: create it with --db ${db} --add result.json`);
   }
-  return findTrends(readHistory(db), { settings, recent, ...(wanted && { wanted }) });
+  return findTrends(redactHistory(readHistory(db)), {
+    settings,
+    recent,
+    ...(wanted && { wanted }),
+  });
 }
 
 function parseMetricNames(list: string): MetricRequest[] {

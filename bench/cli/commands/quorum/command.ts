@@ -66,8 +66,8 @@ function measure(
       const source = tls === undefined ? undefined : await readTlsSource(tls);
       return prepareQuorum(spec, { outputFlags, source }, session);
     },
-    print: ({ result, details: { document, answers, sizings } }) => {
-      if (json) context.out(`${JSON.stringify(document)}\n`);
+    print: ({ result, redact, details: { document, answers, sizings } }) => {
+      if (json) context.out(`${JSON.stringify(redact(document))}\n`);
       else
         printLines(context, formatOutcome(result, { answers, sizings }, context.program, layout));
       const exit = reportClaims(context, result, json);

@@ -15,6 +15,7 @@ import {
 } from "../../../../reports/model/commands/fault-result.ts";
 import type { ReportDocument } from "../../../../reports/model/commands/written-files.ts";
 import type { Result } from "../../../../reports/model/result.ts";
+import { listSharedPaths } from "../../../../reports/redaction/redactor.ts";
 import { FAULTS_FILE, saveFaults } from "../../../methods/engines/fault-report.ts";
 import { WorkThread } from "../../../run/worker/work-thread.ts";
 import { checkFolder, chooseReportFolder, resolveResultFile } from "../../../system/folders.ts";
@@ -22,6 +23,7 @@ import { readInput, readResultInput } from "../../../system/input/input-file.ts"
 import { FILE_KINDS } from "../../../system/output/file-kinds.ts";
 import { isSameFile } from "../../../system/output/outputs.ts";
 import { listDerivedEntries, PAGE_ENTRY } from "../../../system/output/report-entries.ts";
+import { createLocalRedactor, redactDocument, shareResult } from "../../../system/redaction.ts";
 import { type Exit, parseChoice, UsageError } from "../../../system/usage.ts";
 import { guardCommandOutputs } from "../../command-outputs.ts";
 import type { CliContext } from "../../context.ts";
@@ -139,13 +141,12 @@ async function reportResults(
   const flags = command.opts<ReportFlags>();
   const { claims } = flags;
   const files = inputs.map(({ file }) => file);
-  const sourceTexts = inputs.map(({ text }) => text);
-  const parsed = sourceTexts.map((text, i) => parseDocument(text, files[i]!));
-  const documents = await (claims === undefined
-    ? withCurrentMethod(parsed)
-    : withClaims(parsed, claims));
-  const texts =
-    claims === undefined ? sourceTexts : documents.map((item) => `${JSON.stringify(item)}\n`);
+  const parsed = inputs.map(({ text, file }) => parseDocument(text, file));
+  const stored = (claims === undefined ? parsed : await withClaims(parsed, claims)).map(share);
+  const documents = claims === undefined ? await withCurrentMethod(stored) : stored;
+  const texts = stored.map((item, i) => {
+    return item === parsed[i] ? inputs[i]!.text : `${JSON.stringify(item)}\n`;
+  });
   const out = flags.out ?? chooseReportFolder(files[0]!);
   const isFaults = documents[0]!.kind === "faults";
   const copies = (isFaults ? [FAULTS_FILE] : nameResultFiles(files.length)).map((name, i) => {
@@ -162,13 +163,15 @@ async function reportResults(
   ];
   await guardCommandOutputs(command, [{ label: "--out", dir: out, entries }]);
   const isMeasured = single !== undefined && fs.existsSync(single) && !isCopy(single);
+  const isKept = isMeasured && claims === undefined;
   if (isMeasured) refuseOtherResult(single, parsed[0]!);
-  if (flags.out !== undefined || !copies[0]!.isSource)
-    warnIfReplacing(context, out, documents, texts[0]!);
+  if (!isKept && !copies[0]!.isSource) warnIfReplacing(context, out, documents, texts[0]!);
   const labels = inputs.map(({ given }) => path.basename(path.resolve(given)));
   const paths = await writeDocuments(out, documents, texts, labels, (file, text) => {
-    const isSource = copies.some(({ name, isSource }) => isSource && name === path.basename(file));
-    if (!isSource) saveFile(file, text);
+    const position = copies.findIndex(({ name }) => name === path.basename(file));
+    const isOriginal = position >= 0 && (copies[position]!.isSource || isKept);
+    if (!isOriginal) saveFile(file, text);
+    else warnIfUnredacted(context, file, parsed[position]!);
     if (single !== undefined && !isMeasured) markCopy(single, texts[0]!);
   });
   for (const result of documents) {
@@ -177,6 +180,19 @@ async function reportResults(
     done(computeClaimsExitCode(result));
   }
   return paths;
+}
+
+function share(document: Result | FaultResult): Result | FaultResult {
+  return document.kind === "faults" ? redactDocument(document) : shareResult(document);
+}
+
+/** The file of an earlier release is never rewritten, so its folder is not fit for sharing. */
+function warnIfUnredacted({ warn }: CliContext, file: string, document: Result | FaultResult) {
+  if (share(document) === document) return;
+  warn(
+    `${file} is left unchanged, and has secrets or paths of your machine; to get a folder ` +
+      "that you can share, use --out with a new folder",
+  );
 }
 
 /**
@@ -206,7 +222,14 @@ async function withClaims(
         throw new UsageError(
           "--claims is not supported for results of --suite faults, which have no metrics",
         );
-      return { ...document, claims: evaluateClaimsAgainstRows(text, document) };
+      // A claim may name an engine by its path, of which a redacted result has only a part.
+      const options = {
+        others: listSharedPaths(document),
+        mapSecret: (value: string | number) => value,
+      };
+      const isRedacted = shareResult(document) === document;
+      const named = isRedacted ? createLocalRedactor(text, options)(text) : text;
+      return { ...document, claims: evaluateClaimsAgainstRows(named, document) };
     }),
   );
 }

@@ -11,6 +11,7 @@ import { readInput } from "../../../system/input/input-file.ts";
 import { FILE_KINDS } from "../../../system/output/file-kinds.ts";
 import { type FolderEntry, isSameFile } from "../../../system/output/outputs.ts";
 import { computeSha256 } from "../../../system/package-info.ts";
+import { redactDocument } from "../../../system/redaction.ts";
 import { UsageError } from "../../../system/usage.ts";
 
 export const COPY_MARK_ENTRY: FolderEntry = { name: ".copied-result", kind: FILE_KINDS.copyMark };
@@ -28,12 +29,17 @@ export function isCopy(file: string): boolean {
   const result = readDocument(file);
   return listMeasuringFolders(text)
     .map((dir) => path.join(dir, path.basename(file)))
-    .some((original) => !isSameFile(original, file) && hasMeasurement(original, result));
+    .some(
+      (original) =>
+        !isSameFile(original, file) && isSameMeasurement(readDocument(original), result),
+    );
 }
 
 /** Throws UsageError unless the file has the measurement of `result`. */
 export function refuseOtherResult(file: string, result: object): void {
-  if (hasMeasurement(file, result)) return;
+  // One of the two may be a redacted copy of the other, which may also have lost its code.
+  const redact = (each?: object) => each && { ...redactDocument(each), modules: [] };
+  if (isSameMeasurement(redact(readDocument(file)), redact(result))) return;
   throw new UsageError(
     `cannot write ${file}: it is another result, and may be the only copy; ` +
       "choose another directory with --out, or move that file away",
@@ -55,11 +61,9 @@ function formatMark(text: string): string {
 }
 
 /** The claims may differ, since `report --claims` replaces them in its copy. */
-function hasMeasurement(file: string, result: object | undefined): boolean {
-  const found = result && readDocument(file);
-  return (
-    found !== undefined && isDeepStrictEqual({ ...found, claims: [] }, { ...result, claims: [] })
-  );
+function isSameMeasurement(left: object | undefined, right: object | undefined): boolean {
+  if (left === undefined || right === undefined) return false;
+  return isDeepStrictEqual({ ...left, claims: [] }, { ...right, claims: [] });
 }
 
 /** Returns undefined if the file is missing or damaged. */

@@ -14,6 +14,7 @@ import { ReportError } from "../../../../reports/model/document.ts";
 import { renderExternalPage } from "../../../../reports/page/external-page.ts";
 import { checkFolder } from "../../../system/folders.ts";
 import { FILE_KINDS } from "../../../system/output/file-kinds.ts";
+import { redactDocument } from "../../../system/redaction.ts";
 import { UsageError } from "../../../system/usage.ts";
 import { guardCommandOutputs } from "../../command-outputs.ts";
 
@@ -65,8 +66,11 @@ export async function chooseExternalPaths(
 
 export function writeExternalReport(
   { externalHtml, externalCsv }: ExternalPaths,
-  summaries: readonly OutputSummary[],
+  all: readonly OutputSummary[],
 ): void {
+  // The readers have already removed the secrets from the names and labels of the benchmarks.
+  const sources = redactDocument(all.map(({ source, notes }) => ({ source, notes })));
+  const summaries = all.map((summary, i) => ({ ...summary, ...sources[i]! }));
   fs.mkdirSync(path.dirname(externalHtml), { recursive: true });
   saveDerivedFile(externalHtml, renderExternalPage(summaries));
   saveDerivedFile(externalCsv, formatExternalCsv(summaries));

@@ -22,6 +22,7 @@ import {
   prepareMerge,
 } from "../../../methods/experiment/method.ts";
 import { restoreCode } from "../../../methods/experiment/restore-code.ts";
+import { supplyMissing } from "../../../methods/experiment/supply.ts";
 import { listRunAdvice } from "../../../methods/quorum/answer/run-advice.ts";
 import { parseShard } from "../../../plan/blocks.ts";
 import { applyEngineDefaults, findChangedDefaults } from "../../../plan/engine-defaults.ts";
@@ -47,7 +48,7 @@ import { listRunEntries } from "../../command-paths.ts";
 import type { CliContext } from "../../context.ts";
 import { EXPLAIN, EXPLAIN_INLINING } from "../../flags/explain-flags.ts";
 import { SavedCommand } from "../../flags/saved-command.ts";
-import { addFields, KEEP, SAVE, VERBOSE } from "../../flags/spec-flags.ts";
+import { addFields, collect, KEEP, SAVE, VERBOSE } from "../../flags/spec-flags.ts";
 import type { NextCommand } from "../../program.ts";
 import { runMeasuringCommand } from "../../terminal/measuring.ts";
 import { provideNamedEngines } from "../../terminal/named-engines.ts";
@@ -93,6 +94,7 @@ interface RunFlags extends LoadFlags, ShardFlags {
   readonly allowCode?: true;
   readonly withCode?: true;
   readonly store?: string;
+  readonly supply?: readonly string[];
 }
 
 export function createRunCommand(
@@ -124,6 +126,12 @@ export function createRunCommand(
     .option("--allow-commands", "allow the shell commands of faults and rivals")
     .option(WITH_CODE.flag, WITH_CODE.text)
     .option("--allow-code", "allow the code in a result that is rerun; it is printed first")
+    .option(
+      "--supply <name=value>",
+      "a secret, file or host that the result to rerun leaves out (repeatable)",
+      collect,
+      [],
+    )
     .option(...SAVE)
     .option(...VERBOSE)
     .option(...EXPLAIN)
@@ -195,12 +203,16 @@ function chooseOutFolder({ out }: RunFlags): string {
  * not a result.
  */
 function prepareRerun(context: CliContext, file: string, flags: RunFlags) {
+  const { supply = [] } = flags;
   const earlier = readEarlierResult(file);
+  if (earlier === undefined && supply.length > 0)
+    throw new UsageError(`--supply is for rerunning a result; write the value into ${file}`);
   if (earlier === undefined) return undefined;
   checkShardFlags(flags, "a result");
   const out = chooseOutFolder(flags);
   if (flags.dryRun !== true && !isCommandResult(earlier)) checkRepeatFolder(out, earlier);
-  return restoreCode(earlier, { isAllowed: flags.allowCode === true, out, show: context.out });
+  const complete = supplyMissing(file, earlier, supply);
+  return restoreCode(complete, { isAllowed: flags.allowCode === true, out, show: context.out });
 }
 
 /**
@@ -307,8 +319,8 @@ async function loadExperiment(file: string, flags: RunFlags, earlier: EarlierRes
   return experiment;
 }
 
-function findEngine(row: Row, { result, details }: Outcome<ExperimentDetails>): string {
-  return details.runs[result.rows.indexOf(row)]?.engine ?? row.engine;
+function findEngine(row: Row, { unredacted, details }: Outcome<ExperimentDetails>): string {
+  return details.runs[unredacted.rows.indexOf(row)]?.engine ?? row.engine;
 }
 
 function print(
@@ -365,11 +377,12 @@ function listResumeArgs(file: string, flags: RunFlags, out: string): string[] {
       return value === undefined ? [] : [`--${name}`, value];
     },
   );
+  const supplied = (flags.supply ?? []).flatMap((each) => ["--supply", each]);
   const switches = [
     flags.allowCommands && "--allow-commands",
     flags.allowCode && "--allow-code",
     flags.withCode && "--with-code",
     flags.histories && "--histories",
   ].filter((flag) => flag !== undefined);
-  return ["run", file, "--out", out, ...given, ...switches];
+  return ["run", file, "--out", out, ...given, ...supplied, ...switches];
 }

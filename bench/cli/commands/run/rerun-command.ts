@@ -30,8 +30,8 @@ const RERUNNABLE_COMMANDS = ["choose", "engines", "quorum", "start", "ycsb load"
 /** Commands that accept `--setting`. */
 const COMMANDS_WITH_SETTING = ["choose", "engines"];
 
-/** Flags of `run` that grant permissions to a result; they are not passed to the rerun command. */
-const PERMISSION_FLAGS = ["allow-code", "allow-commands"];
+/** Flags of `run` that concern the result itself; they are not passed to the rerun command. */
+const RESULT_FLAGS = ["allow-code", "allow-commands", "supply"];
 
 type Flags = Readonly<Record<string, unknown>>;
 
@@ -67,7 +67,7 @@ export function createRerunCommand(
 ): NextCommand {
   const experiment: Readonly<Record<string, Flags>> = JSON.parse(text);
   const commandName = RERUNNABLE_COMMANDS.find((each) => each in experiment)!;
-  const overrides = listGivenFlags(runCommand).filter(([name]) => !PERMISSION_FLAGS.includes(name));
+  const overrides = listGivenFlags(runCommand).filter(([name]) => !RESULT_FLAGS.includes(name));
   const isOverridden = (name: string) => overrides.some(([each]) => each === name);
   const kept = Object.entries(experiment[commandName]!).filter(([name]) => {
     // A name with other characters could smuggle in a different flag.

@@ -23,6 +23,7 @@ import { WorkThread } from "../../../run/worker/work-thread.ts";
 import { parseCount, parseIndexes, parseTimeIn } from "../../../spec/numbers.ts";
 import { checkFolder } from "../../../system/folders.ts";
 import { readInput } from "../../../system/input/input-file.ts";
+import { shareResult } from "../../../system/redaction.ts";
 import { Exit, parseChoice, UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
 import { Interrupt } from "../../terminal/interrupt.ts";
@@ -389,7 +390,7 @@ function saveSimReport(
     partial,
     config: { scenario, firstSeed, seeds, minutes, ...envelope },
   });
-  return saveReport(out, { ...result, answer: buildSimAnswer(document) });
+  return saveReport(out, shareResult({ ...result, answer: buildSimAnswer(document) }));
 }
 
 /**

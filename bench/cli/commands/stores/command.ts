@@ -4,6 +4,7 @@
 import { Command } from "commander";
 import { DURABILITIES } from "../../../../engines/engine.ts";
 import type { StartedStore } from "../../../../reports/model/commands/cluster.ts";
+import { redactPasswords } from "../../../../reports/redaction/commands.ts";
 import { toSingleLine } from "../../../../reports/text/layout/plain-text.ts";
 import { YCSB_SPACE } from "../../../run/stores/store-address.ts";
 import { parseCount } from "../../../spec/numbers.ts";
@@ -20,7 +21,6 @@ import {
 import { parseStoreAddress } from "../../../stores/served/store-kinds.ts";
 import type { StoreError } from "../../../system/store-error.ts";
 import { Exit, parseChoice, UsageError } from "../../../system/usage.ts";
-import { redactPasswords } from "../../../system/without-passwords.ts";
 import type { CliContext } from "../../context.ts";
 import { Interrupt } from "../../terminal/interrupt.ts";
 import { sleepOrAbort } from "../cluster/watch-nodes.ts";

@@ -13,6 +13,7 @@ import { parseBytes } from "../../../spec/numbers.ts";
 import { checkReportFolder } from "../../../system/folders.ts";
 import { isModelFile } from "../../../system/input/model-file.ts";
 import { isPipe } from "../../../system/input/piped-traces.ts";
+import { redactDocument } from "../../../system/redaction.ts";
 import { Exit, UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
 import { Interrupt } from "../../terminal/interrupt.ts";
@@ -70,11 +71,12 @@ async function runTrace(context: CliContext, file: string, flags: TraceFlags): P
       return Exit.interrupted;
     }
     const { document, modelText } = outcome;
-    const page = out === undefined ? undefined : saveTraceReport(out, document);
+    const shared = redactDocument(document);
+    const page = out === undefined ? undefined : saveTraceReport(out, shared);
     if (modelFile !== undefined) saveFile(modelFile, modelText!);
     const closing = [...(page ? [`report: ${page}`] : []), suggestNext(context, document)];
     if (flags.json) {
-      context.out(`${JSON.stringify(document)}\n`);
+      context.out(`${JSON.stringify(shared)}\n`);
       if (page) context.warn(closing[0]!);
     } else {
       const lines = formatTraceLines(document, getOutputWidth(context));

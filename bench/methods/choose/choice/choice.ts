@@ -32,10 +32,10 @@ import {
   type SustainedRun,
 } from "../../../../reports/model/choice.ts";
 import type { Row } from "../../../../reports/model/result.ts";
+import { redactPasswords } from "../../../../reports/redaction/commands.ts";
 import { buildAnswer } from "../../../../reports/text/choice/answer.ts";
 import { labelProblems } from "../../../../reports/text/wrong-work.ts";
 import { mergeCosts } from "../../../measure/costs/costs.ts";
-import { redactPasswords } from "../../../system/without-passwords.ts";
 import type { EngineRecord, TrialSample } from "../engine-record.ts";
 import { orderEngines } from "./ordering.ts";
 import type { Requirement } from "./requirements.ts";

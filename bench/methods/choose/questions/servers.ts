@@ -2,6 +2,7 @@
 // persist across all trials, and are removed at the end.
 
 import type { Durability } from "../../../../engines/engine.ts";
+import { redactPasswords } from "../../../../reports/redaction/commands.ts";
 import { isLocalStoreName, type StartedServers } from "../../../run/stores/started-servers.ts";
 import {
   connectSingleClient,
@@ -13,7 +14,6 @@ import {
 import { clearSpace, createSpaceName } from "../../../stores/served/served-store.ts";
 import { parseStoreAddress } from "../../../stores/served/store-kinds.ts";
 import type { WarningSink } from "../../../system/usage.ts";
-import { redactPasswords } from "../../../system/without-passwords.ts";
 import type { ComparedEngine } from "./experiment.ts";
 import type { InstalledEngines } from "./installed.ts";
 

@@ -5,7 +5,7 @@ import { areCompatible, parseConditions } from "../../../../reports/external/con
 import { removeOperation } from "../../../../reports/external/db-bench.ts";
 import { removeLabels } from "../../../../reports/external/identity.ts";
 import { adoptDetails } from "../../../../reports/external/machine-details.ts";
-import { redactName } from "../../../../reports/external/secrets.ts";
+import { redactName } from "../../../../reports/redaction/tool-output.ts";
 import { FOUND_READS, isExternalConfiguration } from "../run-set.ts";
 import type { StoredMetric } from "./run-history.ts";
 

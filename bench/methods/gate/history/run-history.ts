@@ -10,6 +10,7 @@
 import path from "node:path";
 import { DatabaseSync } from "node:sqlite";
 import { isTraceSubject, TRACE_SETTING } from "../../../../reports/stored/gate-keys.ts";
+import { isSameRedacted } from "../../../system/redaction.ts";
 import { addUncertainLabels } from "../external-run-set.ts";
 import { GateError } from "../gate-error.ts";
 import { findStoredMetric, isExternalSet, isSpeedMetric, type RunSet } from "../run-set.ts";
@@ -190,7 +191,7 @@ function alignStoredTrace(
 /** Returns whether the result is new. */
 function insert(database: DatabaseSync, set: AddedSet): boolean {
   const { startedAt, commit = "", machine, configuration, file = set.title } = set;
-  if (isExternalSet(set) && isCopy(database, set)) return false;
+  if (isExternalSet(set) ? isCopy(database, set) : hasUnredacted(database, set)) return false;
   const { changes, lastInsertRowid } = database
     .prepare(
       `INSERT OR IGNORE INTO results (started_at, commit_id, machine, configuration)
@@ -230,6 +231,17 @@ function insert(database: DatabaseSync, set: AddedSet): boolean {
       database.prepare("INSERT INTO held_up VALUES (?, ?)").run(lastInsertRowid, position);
   }
   return true;
+}
+
+/** Whether an earlier release has added this result, with its secrets and full paths (I1). */
+function hasUnredacted(database: DatabaseSync, set: RunSet): boolean {
+  const { startedAt, commit = "", machine, configuration } = set;
+  return database
+    .prepare(
+      "SELECT configuration FROM results WHERE started_at = ? AND commit_id = ? AND machine = ?",
+    )
+    .all(startedAt, commit, toSortedJson(machine))
+    .some((row) => isSameRedacted(JSON.parse(row.configuration as string), configuration));
 }
 
 /**
@@ -329,7 +341,7 @@ function createDamagedError(file: string): GateError {
 }
 
 /** Serialises a record with sorted keys, so that equal records produce equal strings. */
-function toSortedJson(record: Readonly<Record<string, string>>): string {
+export function toSortedJson(record: Readonly<Record<string, string>>): string {
   const entries = Object.entries(record).sort(([a], [b]) => (a < b ? -1 : 1));
   return JSON.stringify(Object.fromEntries(entries));
 }

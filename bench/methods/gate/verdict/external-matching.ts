@@ -15,8 +15,8 @@ import { removeOperation } from "../../../../reports/external/db-bench.ts";
 import { identifyBenchmarks, removeLabels } from "../../../../reports/external/identity.ts";
 import { findSettings } from "../../../../reports/external/labels.ts";
 import { getInvocation } from "../../../../reports/external/reader.ts";
-import { redactName } from "../../../../reports/external/secrets.ts";
 import { formatFirstNames } from "../../../../reports/format.ts";
+import { redactName } from "../../../../reports/redaction/tool-output.ts";
 import { relabelRunSet } from "../external-run-set.ts";
 import { GateError } from "../gate-error.ts";
 import {

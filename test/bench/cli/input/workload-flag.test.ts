@@ -60,6 +60,12 @@ beforeEach(() => {
   fs.writeFileSync(path.join(dir, "model.json"), modelText);
 });
 
+/** The files lie outside the working directory, so a rerun must be given their paths. */
+function formatRerun(...names: string[]): string {
+  const flags = names.map((name) => `--supply ${name}=${path.join(dir, name)}`);
+  return `run @out --out @again ${flags.join(" ")}`;
+}
+
 /** Returns the measured runs of a command on the fake executor. */
 async function listRuns(line: string) {
   const executor = withOneDataSet(createFakeExecutor());
@@ -123,7 +129,7 @@ describe("choose", () => {
       workload: { name: "ycsb:orders", records: 300, valueBytes: 200 },
     };
     const first = `${CHOOSE} --workload @orders --out @out --save @saved.yaml`;
-    for (const line of [first, "choose @saved.yaml --out @saved", "run @out --out @again"]) {
+    for (const line of [first, "choose @saved.yaml --out @saved", formatRerun("orders")]) {
       expect((await listRuns(line))[0]).toMatchObject(expected);
     }
   });
@@ -131,7 +137,7 @@ describe("choose", () => {
   test("answers for each workload of a list", async () => {
     await listRuns(`${CHOOSE} --workload @a.csv,@b.csv --out @out`);
     expect(Object.keys(readResult("out").choices)).toHaveLength(2);
-    await listRuns("run @out --out @again");
+    await listRuns(formatRerun("a.csv", "b.csv"));
     const [model] = parseChooseArgs(toArgs("--workload @model.json"), dir);
     expect(model!.workload).toMatchObject({ name: "trace", draw: { records: 7 } });
     expect(model!.meanValueBytes).toBe(20);
@@ -146,7 +152,7 @@ describe("choose", () => {
     const [run] = await listRuns(`${CHOOSE} --workload @insert.mjs --data 100000 --out @out`);
     expect(run!.workload.records).toBe(100);
     expect(readResult("out").modules).toHaveLength(1);
-    expect((await fakeCli(...toArgs("run @out --out @again"))).err).toContain("--allow-code");
+    expect((await fakeCli(...toArgs(formatRerun("insert.mjs")))).err).toContain("--allow-code");
   });
 });
 
@@ -176,7 +182,7 @@ describe("quorum", () => {
   test("names each answer by its file, and records no default that a file replaces", async () => {
     const { answers } = await runQuorum("--n 1 --workload @orders,@model.json --out @out");
     expect(answers.map(({ factors }: { factors: object }) => factors)).toEqual(
-      toArgs("@orders @model.json").map((workload) => ({ workload })),
+      [".../orders", ".../model.json"].map((workload) => ({ workload })),
     );
     expect(readResult("out").experiment.quorum).not.toHaveProperty("operations");
   });

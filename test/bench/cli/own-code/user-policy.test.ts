@@ -56,7 +56,15 @@ test("the imports of a policy count as its code, and are embedded in the result"
   setSortedRuns(4);
   await fakeCli("run", file, "--out", out);
   setSortedRuns(5);
-  const changed = await cli("run", out, "--allow-code", "--out", `${out}-changed`);
+  const changed = await cli(
+    "run",
+    out,
+    "--allow-code",
+    "--supply",
+    `p.mts=${policy}`,
+    "--out",
+    `${out}-changed`,
+  );
   expect(changed).toMatchObject({ exit: 64, err: expect.stringContaining(`requires ${knobs}`) });
   const edited = await fakeCli("run", file, "--with-code", "--out", out);
   expect(edited.err).toContain("1 of them is already complete");
@@ -86,7 +94,7 @@ test("a policy that is embedded in a result runs only with --allow-code", async 
     expect(await fakeCli(...args, "--with-code", "--out", out)).toMatchObject({ exit: 0 });
     const { modules } = readResult(out);
     expect(modules).toMatchObject([
-      { path: policyFile, code: fs.readFileSync(policyFile, "utf8") },
+      { path: ".../mine.mjs", code: fs.readFileSync(policyFile, "utf8") },
     ]);
     fs.rmSync(policyFile);
     const refused = await cli("run", out, "--out", `${out}-refused`);

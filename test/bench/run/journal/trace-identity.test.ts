@@ -104,11 +104,12 @@ test("a result is repeated with the same part of its trace, and only with that t
   const [first, second, third] = ["first", "second", "third"].map((name) => path.join(dir, name));
   const args = ["--engines", "memory", "--workload", trace, "--records", "10", "--json"];
   const original = await fakeCli("engines", ...args, "--out", first!);
-  const repeat = await fakeCli("run", first!, "--json", "--out", second!);
+  const supply = ["--supply", `again.csv=${trace}`];
+  const repeat = await fakeCli("run", first!, ...supply, "--json", "--out", second!);
   const counts = [original, repeat].map(({ out }) => parseResult(out).rows[0]!.operations);
   expect(counts).toEqual([10, 10]);
   writeTrace("again.csv", "b");
-  const { exit, err } = await fakeCli("run", first!, "--out", third!);
+  const { exit, err } = await fakeCli("run", first!, ...supply, "--out", third!);
   expect({ exit, err }).toEqual({ exit: 64, err: expect.stringContaining("has changed since") });
 });
 
@@ -129,7 +130,9 @@ function writeCapture(name: string): string {
 }
 
 test("the gate and a repeat compare no results of two mappings of Redis's commands", async () => {
-  const current = await replay("engines", writeCapture("gate.log"));
+  const capture = writeCapture("gate.log");
+  const supply = ["--supply", `gate.log=${capture}`];
+  const current = await replay("engines", capture);
   const { traces, ...unhashed } = current;
   expect(traces).toMatchObject([{ mapping: 2 }]);
   const unversioned = { ...current, traces: traces!.map(({ mapping: _, ...rest }) => rest) };
@@ -140,7 +143,13 @@ test("the gate and a repeat compare no results of two mappings of Redis's comman
     expect(compare).toThrow(/Redis mapping 2.*same release/);
     const file = path.join(dir, `mapping-${i}.json`);
     fs.writeFileSync(file, JSON.stringify(old));
-    const { exit, err } = await fakeCli("run", file, "--out", path.join(dir, `mapping-${i}`));
+    const { exit, err } = await fakeCli(
+      "run",
+      file,
+      ...supply,
+      "--out",
+      path.join(dir, `mapping-${i}`),
+    );
     expect([exit, err]).toEqual([0, expect.stringContaining("replayed other Redis commands")]);
   }
 });

@@ -63,7 +63,7 @@ test("--try finds a better profile, and outputs flags, a report and a runnable f
   expect(answer).toMatchObject({
     verdict: "better",
     settings: { slow: false },
-    flags: ["--setting", `${engine}.slow=false`],
+    flags: ["--setting", ".../slow.mjs.slow=false"],
     tried: [
       { settings: {}, opsPerSec: expect.any(Number) },
       { settings: { slow: false }, why: "no waiting", gain: { ratio: expect.any(Number) } },
@@ -79,10 +79,17 @@ test("--try finds a better profile, and outputs flags, a report and a runnable f
   // `proved` lists the comparisons in which the best settings conclusively beat the defaults.
   expect(result.answer!.proved).toEqual(["proof"]);
   expect(await cli("publish", "--check", out)).toMatchObject({ exit: 0 });
-  const engines = [`${engine} slow=false`, engine];
+  const engines = [".../slow.mjs slow=false", ".../slow.mjs"];
   expect(parse(fs.readFileSync(answer.file, "utf8"))).toEqual({
     choose: { reads: "100%", data: "100kB", seconds: 1, engines },
   });
+  expect((await cli("choose", answer.file)).err).toContain(
+    "replace .../slow.mjs with the real path",
+  );
+  fs.writeFileSync(
+    answer.file,
+    fs.readFileSync(answer.file, "utf8").replaceAll(".../slow.mjs", engine),
+  );
   const again = await countedCli("choose", answer.file, "--keep", keep, "--json");
   expect(again.err).not.toContain("loading");
   expect(JSON.parse(again.out).answer.engines).toEqual([engines[0]]);
@@ -108,7 +115,7 @@ test("--try with several engines compares them tuned, and saves each one's setti
   );
   expect(fs.readFileSync(file, "utf8")).toMatch(/^# .* budget of 1.00 MiB /m);
   const saved = parse(fs.readFileSync(file, "utf8")).choose;
-  expect(saved.engines).toEqual([`mine=${engine} slow=false`, "sqlite"]);
+  expect(saved.engines).toEqual(["mine=.../slow.mjs slow=false", "sqlite"]);
   const page = fs.readFileSync(path.join(out, "report.html"), "utf8");
   expect(page).toMatch(/<caption>Tuning<\/caption>.*>quick: confirmed</s);
   expect(await cli("publish", "--check", out)).toMatchObject({ exit: 0 });

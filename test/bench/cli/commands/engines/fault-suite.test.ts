@@ -55,8 +55,8 @@ test("a planted bug is found, and the printed command reproduces it", () => {
   expect(formatFaultResult(result)).toContain("wrong or missing data without an error");
   const { what, command } = row!.example!;
   expect(command).toContain(
-    ` engines --suite faults --engines ${engineFile} --benchmarks 'changed byte' --case 14 ` +
-      "--durability os --seed 1",
+    ` engines --suite faults --engines ./${path.basename(engineFile)} ` +
+      "--benchmarks 'changed byte' --case 14 --durability os --seed 1",
   );
   const source = fs.readFileSync(engineFile, "utf8");
   fs.writeFileSync(engineFile, source.replace("verifiesReads: false", "verifiesReads: true"));

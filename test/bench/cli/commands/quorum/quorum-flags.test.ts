@@ -43,7 +43,7 @@ describe("the cluster", () => {
     const dir = newDir();
     const [lsm, mine] = ["lsm", "mine"].map((engine) => writeCostProfile(dir, { engine }, engine));
     const runs = await plan(`--engine mine,memory,lsm --costs ${lsm},${mine}`);
-    expect(runs.map(({ cluster }) => cluster!.costs)).toEqual([mine, "auto", lsm]);
+    expect(runs.map(({ cluster }) => cluster!.costs)).toEqual([".../mine", "auto", ".../lsm"]);
     expect((await plan("--costs none"))[0]!.cluster).not.toHaveProperty("costs");
   });
 });

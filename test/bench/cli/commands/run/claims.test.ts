@@ -132,7 +132,15 @@ test("`run RESULT` detects that an engine writes 30 % more than before", async (
   setWriteFactor(1);
   expect(await inProcessCli("run", file, "--out", first)).toMatchObject({ exit: 0 });
   const again = (name: string) => {
-    return inProcessCli("run", first, "--allow-code", "--out", path.join(dir, `writes-${name}`));
+    const supply = ["--supply", `${path.basename(engine)}=${engine}`];
+    return inProcessCli(
+      "run",
+      first,
+      "--allow-code",
+      ...supply,
+      "--out",
+      path.join(dir, `writes-${name}`),
+    );
   };
   const same = await again("same");
   expect(same).toMatchObject({ exit: 0, out: expect.stringMatching(/^writeAmpl.* holds/m) });
@@ -186,7 +194,9 @@ test("`run RESULT` reruns the experiment, and reports which metrics agree", asyn
 
 test("a result that contains code prints it, and runs only with --allow-code", async () => {
   const engineFile = path.join(dir, "mine.mjs");
-  const memory = pathToFileURL(path.resolve("engines/memory/memory.ts")).href;
+  // The checkout may lie in a home folder, whose path would keep the code out of the result.
+  fs.symlinkSync(path.resolve("engines"), path.join(dir, "engines"));
+  const memory = pathToFileURL(path.join(dir, "engines/memory/memory.ts")).href;
   fs.writeFileSync(engineFile, `export { memoryModule as engine } from "${memory}";\n`);
   const file = path.join(dir, "mine.yaml");
   const workload = "workload: {name: workloada, records: 50, operations: 50}";
@@ -208,7 +218,14 @@ test("a result that contains code prints it, and runs only with --allow-code", a
   const markerFile = path.join(dir, "ran");
   const code = `process.getBuiltinModule("fs").writeFileSync(${JSON.stringify(markerFile)}, "");\n`;
   fs.writeFileSync(engineFile, `${code}export { memoryModule as engine } from "${memory}";\n`);
-  const concealed = await cli("run", out, "--out", path.join(dir, "concealed"));
+  const concealed = await cli(
+    "run",
+    out,
+    "--supply",
+    `mine.mjs=${engineFile}`,
+    "--out",
+    path.join(dir, "concealed"),
+  );
   expect(concealed).toMatchObject({ exit: 64, err: expect.stringContaining("--allow-code") });
   expect(fs.existsSync(markerFile)).toBe(false);
 });

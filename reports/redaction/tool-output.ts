@@ -2,11 +2,14 @@
 //
 // A secret is known by its key, by its place in an address, or by its look. No list of keys is
 // complete, so an argument that may be a password is stored as a digest, which shows a change.
+//
+// These rules take more names for secrets than names.ts does, because no rerun needs the values.
+// Baselines and histories store their outcome, so a change of a rule would begin new series.
 
 import { createHash } from "node:crypto";
+import { HIDDEN, isSwitch, SERVICE_TOKEN } from "./names.ts";
 
-const REDACTED = "***";
-const HIDDEN_PREFIX = "hidden-";
+const DIGEST_PREFIX = "hidden-";
 /** Countless passwords share a digest of this length, so it cannot confirm a guess. */
 const DIGEST_DIGITS = 4;
 
@@ -28,11 +31,6 @@ const SHORT_OPTION =
   /(?<=\s)(-[pa] +(?!-)|-p(?=\S*[^\sa-z_.-])|-u +[^\s:]+:)(?![\d.]+(?:\s|$)|[\w.]+=\w)\S+/g;
 /** A password may contain any character, so this extends to the last `@`. */
 const URL_CREDENTIALS = /(?<=:\/\/)\S*@/g;
-const TOKEN_PREFIX = /\b(?:gh[pousr]_|github_pat_|glpat-|xox[a-z]-|sk[-_]|AKIA|eyJ)[\w-]{8}/;
-
-export function isSwitch(value: string): boolean {
-  return /^(?:true|false|on|off|yes|no|enabled|disabled)$/i.test(value);
-}
 
 /** @param key has its words separated, as in `db-pass` */
 export function isSecretKey(key: string): boolean {
@@ -43,8 +41,8 @@ export function isSecretKey(key: string): boolean {
 export function redactSecrets(given: string): string {
   const text = given
     .replace(URL_CREDENTIALS, "")
-    .replace(/\bBearer \S+/g, REDACTED)
-    .replace(SHORT_OPTION, `$1${REDACTED}`);
+    .replace(/\bBearer \S+/g, HIDDEN)
+    .replace(SHORT_OPTION, `$1${HIDDEN}`);
   let result = "";
   let end = 0;
   for (const { 0: start, index } of text.matchAll(ASSIGNMENT)) {
@@ -52,7 +50,7 @@ export function redactSecrets(given: string): string {
     const valueAt = index + start.length;
     const [value] = ASSIGNED_VALUE.exec(text.slice(valueAt)) ?? [];
     if (value === undefined || isSwitch(value)) continue;
-    result += text.slice(end, valueAt) + REDACTED;
+    result += text.slice(end, valueAt) + HIDDEN;
     end = valueAt + value.length;
   }
   return result + text.slice(end);
@@ -67,14 +65,14 @@ export function redactName(name: string): string {
     .replace(URL_CREDENTIALS, "")
     .replace(/(?<![\w.-])([\w.-]+)=([^/\s&;]+)/g, (parameter, key: string, value: string) => {
       const isSecret = PASSWORD_KEY.test(key) && !isSwitch(value) && !/^\d{1,4}$/.test(value);
-      return isSecret || TOKEN_PREFIX.test(value) ? `${key}=${REDACTED}` : parameter;
+      return isSecret || SERVICE_TOKEN.test(value) ? `${key}=${HIDDEN}` : parameter;
     });
 }
 
 /** Whether the text has a long run of random characters, as keys and identifiers do. */
 export function hasToken(text: string): boolean {
   const runs = text.match(/[A-Za-z\d]{16,}/g) ?? [];
-  return TOKEN_PREFIX.test(text) || runs.some((run) => /\d[A-Za-z]+\d/.test(run));
+  return SERVICE_TOKEN.test(text) || runs.some((run) => /\d[A-Za-z]+\d/.test(run));
 }
 
 /** Whether a value is more than numbers with units, words and the names of classes. */
@@ -87,12 +85,12 @@ export function mayBePassword(value: string): boolean {
 }
 
 export function hideValue(value: string): string {
-  if (value.startsWith(HIDDEN_PREFIX)) return value;
-  return HIDDEN_PREFIX + createHash("sha256").update(value).digest("hex").slice(0, DIGEST_DIGITS);
+  if (value.startsWith(DIGEST_PREFIX)) return value;
+  return DIGEST_PREFIX + createHash("sha256").update(value).digest("hex").slice(0, DIGEST_DIGITS);
 }
 
 /** Whether `shown` is the redacted or hidden form of `plain`, which an earlier release stored. */
 export function isConcealedForm(shown: string, plain: string): boolean {
-  if (shown.startsWith(HIDDEN_PREFIX)) return shown === hideValue(plain);
-  return shown.includes(REDACTED) && shown === redactSecrets(plain);
+  if (shown.startsWith(DIGEST_PREFIX)) return shown === hideValue(plain);
+  return shown.includes(HIDDEN) && shown === redactSecrets(plain);
 }

@@ -4,7 +4,7 @@ import {
   redactCommandOutput,
   redactPasswords,
   toRedactedJson,
-} from "../../../bench/system/without-passwords.ts";
+} from "../../../reports/redaction/commands.ts";
 
 test.each(["hunter2", "o'neil", 'a"b', "a b", "a/b", "a@b"])(
   "the password %s is removed from addresses, flags and JSON",
