@@ -43,8 +43,9 @@ export function measureCompression(workload: Workload): CompressionRatios {
   let sampleBytes = 0;
   for (let i = 0; i < records && sampleBytes < SAMPLE_BYTES; i++) {
     client.next(operation);
-    values.push(Buffer.from(operation.value));
-    sampleBytes += operation.value.length;
+    const value = Buffer.from(operation.value.subarray(0, SAMPLE_BYTES));
+    values.push(value);
+    sampleBytes += value.length;
   }
   if (sampleBytes === 0) return { sampleBytes, lz4: 1, deflate: 1 };
   const sample = Buffer.concat(values);

@@ -4,6 +4,9 @@
 import { WorkloadError } from "./errors.ts";
 import { describeUnknownName, quoteInput, suggestNames } from "./nearest.ts";
 
+/** Every unknown property is compared with all known ones, to suggest a spelling. */
+const TEXT_LENGTH_MAX = 2 ** 20;
+
 /**
  * Reads Java properties text as YCSB's client does, and merges files and overrides.
  *
@@ -43,6 +46,10 @@ export type Properties = ReadonlyMap<string, string>;
 
 /** Parses one text; a name given twice keeps its last value. */
 function parseProperties(text: string): Map<string, string> {
+  if (text.length > TEXT_LENGTH_MAX) {
+    const problem = "the file exceeds the limit of 1 MiB for properties";
+    throw new WorkloadError("WORKLOAD_VALUE", `${problem}; check that it is the right file`);
+  }
   const properties = new Map<string, string>();
   for (const line of splitLogicalLines(text.replace(/^\ufeff/, ""))) {
     let end = 0;
@@ -61,7 +68,7 @@ function splitLogicalLines(text: string): string[] {
   for (const physicalLine of text.split(/\r\n|\r|\n/)) {
     const line = physicalLine.replace(/^[ \t\f]+/, "");
     if (pending === undefined && (line === "" || line[0] === "#" || line[0] === "!")) continue;
-    const continued = /\\*$/.exec(line)![0].length % 2 === 1;
+    const continued = /(?<!\\)\\*$/.exec(line)![0].length % 2 === 1;
     pending = (pending ?? "") + (continued ? line.slice(0, -1) : line);
     if (continued) continue;
     if (pending !== "") lines.push(pending);

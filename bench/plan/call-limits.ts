@@ -124,7 +124,7 @@ function listClientLimits(
 }
 
 /** The largest size would overstate a call by far if sizes have a long tail. */
-function measureMeanSizes(workload: Workload): RecordSizes {
+export function measureMeanSizes(workload: Workload): RecordSizes {
   const known = meanSizes.get(workload);
   if (known !== undefined) return known;
   const client = workload.loadClient(0, 1);

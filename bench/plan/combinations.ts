@@ -36,6 +36,7 @@ import type {
   RunWorkload,
   SequencePosition,
 } from "./planned-run.ts";
+import { PlanSizeError } from "./run-count.ts";
 
 type Groups = PartSettings;
 type Unnamed<Entry> = Omit<Entry, "as">;
@@ -557,14 +558,15 @@ function combine<T extends Lists>(lists: T, path: Path): SettingChoice<OneOfEach
 
 /**
  * Returns the Cartesian product of two lists of choices, with the second varying fastest. Throws
- * RangeError if it would exceed CHOICES_MAX.
+ * PlanSizeError if it would exceed CHOICES_MAX.
  */
 function crossJoin<A, B>(
   left: readonly SettingChoice<A>[],
   right: readonly SettingChoice<B>[],
 ): SettingChoice<A & B>[] {
   if (left.length * right.length > CHOICES_MAX) {
-    throw new RangeError(`the experiment has more than ${CHOICES_MAX} combinations`);
+    const problem = `the experiment has more than ${CHOICES_MAX} combinations`;
+    throw new PlanSizeError(`${problem}; remove some values from the lists`);
   }
   return left.flatMap((a) =>
     right.map((b) => ({

@@ -24,6 +24,7 @@ import { deduplicateRuns, type Factors } from "./factors.ts";
 import type { RateSearch } from "./find-rate.ts";
 import type { TrialTemplate } from "./protocol.ts";
 import type { NamedRival } from "./rivals.ts";
+import { checkRunCount } from "./run-count.ts";
 import { expandSequence, listCoreWorkloadNotes } from "./sequence.ts";
 import type { Incompatibility, SettingsValidator } from "./settings-validator.ts";
 
@@ -63,7 +64,7 @@ interface Candidate extends TrialTemplate {
 }
 
 /**
- * Throws RangeError if there are too many combinations.
+ * Throws PlanSizeError if there are too many combinations or runs.
  *
  * @param parts one part, or several that share a name and whose runs are compared as one
  */
@@ -73,6 +74,7 @@ export async function listConfigurations(
   validator: SettingsValidator,
 ): Promise<{ readonly configurations: Configuration[]; readonly rejections: Rejection[] }> {
   const candidates: Candidate[] = [];
+  let runCount = 0;
   const usedPaths = new Set<string>();
   const rejected: (Rejection & { readonly causes: readonly Path[] })[] = [];
   for (const part of parts) {
@@ -97,6 +99,8 @@ export async function listConfigurations(
         rejected.push({ settings, incompatibility: problem, causes: own, ...workload });
       }
       if (usable.length === 0) continue;
+      runCount += usable.length * part.settings.repeat;
+      checkRunCount(runCount);
       for (const path of usable.flatMap(({ paths }) => paths)) usedPaths.add(JSON.stringify(path));
       const isTimed = getReplaySpeed(settings.offer) !== undefined;
       candidates.push({

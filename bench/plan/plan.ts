@@ -25,6 +25,7 @@ import type { RateSearch } from "./find-rate.ts";
 import type { PlannedRun, PlannedTrial } from "./planned-run.ts";
 import { EXPERIMENT_PROTOCOL, orderRepeat, planTrial } from "./protocol.ts";
 import { findRivals } from "./rivals.ts";
+import { checkRunCount, countRuns, PlanSizeError } from "./run-count.ts";
 import { numberRepeated } from "./sequence.ts";
 import { SettingsValidator } from "./settings-validator.ts";
 
@@ -117,7 +118,15 @@ export async function planRuns(
   protocol = EXPERIMENT_PROTOCOL,
 ): Promise<ExperimentPlan & { readonly skipped: readonly SkippedEngine[] }> {
   const validator = new SettingsValidator(dataParent);
-  const all = await Promise.all(parts.map((part) => expandPart(part, engines, validator)));
+  const all: Awaited<ReturnType<typeof expandPart>>[] = [];
+  let runCount = 0;
+  // The parts are expanded one by one, because all of them might not fit into memory.
+  for (const part of parts) {
+    const expanded = await expandPart(part, engines, validator);
+    all.push(expanded);
+    runCount += countRuns(expanded.configurations);
+    checkRunCount(runCount);
+  }
   const configurations = all.flatMap((part) => part.configurations);
   const leftOut = all.flatMap(({ rejections }) => rejections.map((each) => each.incompatibility));
   const skipped = all.flatMap((part) => part.skipped);
@@ -145,9 +154,8 @@ async function expandPart(
     if (diagnostics.length > 0) throw new ExperimentError(diagnostics);
     return { ...listed, skipped };
   } catch (error) {
-    if (!(error instanceof RangeError)) throw error;
-    const message = `${error.message}; remove some values from the lists`;
-    throw new ExperimentError([{ position: locator.findPosition([]), message }]);
+    if (!(error instanceof PlanSizeError)) throw error;
+    throw new ExperimentError([{ position: locator.findPosition([]), message: error.message }]);
   }
 }
 

@@ -7,6 +7,7 @@ import type { PlannedRun } from "../plan/planned-run.ts";
 import type { BenchContext, HostContext } from "./context.ts";
 import type { JournalPlan } from "./journal/journal.ts";
 import type { Scheduler } from "./scheduler.ts";
+import type { DiskUse } from "./stores/disk-space.ts";
 
 /** The context of a benchmark method, from its preparation to the end of the benchmark. */
 export interface Session
@@ -43,6 +44,8 @@ export type Method<Details> = (session: Session) => Promise<Benchmark<Details>>;
 export interface Benchmark<Details> {
   /** The parent of the data directories. The result records its file system. */
   readonly dataParent: string;
+  /** False if no check of the space is needed. Default: each store is removed after its trial. */
+  readonly diskUse?: DiskUse | false;
   /** The spec in the form of an experiment file, with its defaults. The result records it. */
   readonly spec: NonNullable<ResultInputs["experiment"]>;
   /** The engine configurations: at least one entry for each engine, cache size and cluster. */

@@ -74,6 +74,7 @@ export const executeTrial: ExecuteTrial = async function* (trial, observer, opti
 async function executeInThread(run: PlannedRun, observer: RunObserver): Promise<Row> {
   const thread = WorkThread.take<VirtualRun, RunNote, Row>(
     new URL("./worker/run-thread.ts", import.meta.url),
+    "the simulation did not fit into Node's heap; use fewer records, operations or clients",
   );
   const traceFile = run.workload.trace && locateTrace(run.workload.trace);
   const task = { run, keepsHistory: observer.onHistory !== undefined, traceFile };

@@ -44,15 +44,17 @@ import type {
   Provenance,
   Session,
 } from "./benchmark.ts";
+import { checkClientsFit } from "./client-memory.ts";
 import type { BenchContext, MeasuredTrial } from "./context.ts";
 import { checkRealRun } from "./dry-run.ts";
 import { createRunExecutor } from "./executor.ts";
 import { explainTrials } from "./explain-trials.ts";
 import type { JournalSession } from "./journal/journal-entry.ts";
-import { Resume } from "./journal/resume.ts";
+import { listUnplannedRuns, Resume } from "./journal/resume.ts";
 import { checkJournalVersions } from "./journal/store-versions.ts";
 import { Scheduler, type SchedulerOptions } from "./scheduler.ts";
-import { computeCapacityBytes } from "./stores/capacity.ts";
+import { computeCapacityBytes, computeDiskCapacityBytes } from "./stores/capacity.ts";
+import { checkDataFits } from "./stores/disk-space.ts";
 
 export interface Outcome<Details> {
   /** Redacted, so that it can be shared. */
@@ -135,8 +137,14 @@ async function prepare<Details>(
   const { out } = session;
   refusePlaceholders({ spec: benchmark.spec });
   if (out !== undefined) await checkRealRun(session, () => guardReportFolder(out, benchmark));
-  checkFittedCode(benchmark.plan.runs);
-  const cacheSizes = new Set(benchmark.plan.runs.map(({ cacheBytes }) => cacheBytes));
+  const { plan, dataParent, diskUse } = benchmark;
+  checkFittedCode(plan.runs);
+  await checkRealRun(session, async () => {
+    checkClientsFit(plan.runs);
+    if (diskUse === false) return;
+    await checkDataFits(listUnplannedRuns(plan.runs, out), dataParent, diskUse);
+  });
+  const cacheSizes = new Set(plan.runs.map(({ cacheBytes }) => cacheBytes));
   for (const cacheBytes of cacheSizes) warnOfTinyCache(session, cacheBytes);
   return benchmark;
 }
@@ -192,6 +200,7 @@ function createScheduler(
     probe: readGateOrder() ? undefined : createRunExecutor(session, probing),
     parallelSimulations: os.availableParallelism(),
     findCapacityBytes: () => computeCapacityBytes(dataParent),
+    findDiskCapacityBytes: () => computeDiskCapacityBytes(dataParent),
   });
 }
 

@@ -44,6 +44,8 @@ export interface Demand {
   readonly group: string;
   /** The total size of the trial's data and caches. */
   readonly bytes: number;
+  /** The size of its data, which a memory limit does not reduce. Default: 0. */
+  readonly diskBytes?: number;
 }
 
 interface DemandSettings {
@@ -59,8 +61,9 @@ interface DemandSettings {
  */
 export function estimateDemand(run: DemandSettings, scope = ""): Demand {
   const { workload, cacheBytes, memoryBytes } = run;
-  const bytes = memoryBytes ?? workload.records * workload.valueBytes + cacheBytes;
-  return { group: JSON.stringify([scope, workload]), bytes };
+  const diskBytes = workload.records * workload.valueBytes;
+  const bytes = memoryBytes ?? diskBytes + cacheBytes;
+  return { group: JSON.stringify([scope, workload]), bytes, diskBytes };
 }
 
 export interface TrialResult<T extends Trial = Trial> {
@@ -118,6 +121,8 @@ export interface SchedulerOptions extends Pick<BenchContext, "signal" | "emit" |
   readonly parallelSimulations: number;
   /** Returns the total bytes that concurrent trials may use. */
   readonly findCapacityBytes: () => number;
+  /** Returns the total `diskBytes` of concurrent trials. Default: no limit. */
+  readonly findDiskCapacityBytes?: () => number;
   /** The description of the machine, which is recorded in each row. Absent in a dry run. */
   readonly environment?: Environment | undefined;
   readonly journal?: Journal | undefined;
@@ -231,7 +236,7 @@ export class Scheduler {
   }
 
   async #runRound<T extends Trial>(round: Round<T>): Promise<void> {
-    const { parallelSimulations, findCapacityBytes } = this.#options;
+    const { parallelSimulations, findCapacityBytes, findDiskCapacityBytes } = this.#options;
     const runBatches = async (batches: Iterable<readonly T[]>): Promise<void> => {
       for (const batch of batches) {
         if (round.signal.aborted || round.failures.length > 0) return;
@@ -240,7 +245,8 @@ export class Scheduler {
     };
     const pending = round.listPending();
     const real = pending.filter((trial) => !isInVirtualTime(trial));
-    if (real.length > 0) await runBatches(formBatches(real, findCapacityBytes()));
+    if (real.length > 0)
+      await runBatches(formBatches(real, findCapacityBytes(), findDiskCapacityBytes?.()));
     // The loops share one iterator, so that each trial runs once.
     const virtual = pending.filter(isInVirtualTime).map((trial) => [trial]);
     const queue = virtual.values();
@@ -326,17 +332,24 @@ function isInVirtualTime({ runs: [first] }: Trial): boolean {
 }
 
 /** Makes batches as large as the capacity allows, each at the position of its first trial. */
-function formBatches<T extends Trial>(trials: readonly T[], capacityBytes: number): T[][] {
-  const batches: { readonly trials: T[]; readonly group: string | undefined; bytes: number }[] = [];
+function formBatches<T extends Trial>(
+  trials: readonly T[],
+  capacityBytes: number,
+  diskCapacityBytes = Number.POSITIVE_INFINITY,
+): T[][] {
+  const batches: { trials: T[]; group: string | undefined; bytes: number; diskBytes: number }[] =
+    [];
   for (const trial of trials) {
-    const { group, bytes = 0 } = trial.demand ?? {};
+    const { group, bytes = 0, diskBytes = 0 } = trial.demand ?? {};
     const batch = batches.find((each) => {
-      return group !== undefined && each.group === group && each.bytes + bytes <= capacityBytes;
+      if (group === undefined || each.group !== group) return false;
+      return each.bytes + bytes <= capacityBytes && each.diskBytes + diskBytes <= diskCapacityBytes;
     });
-    if (batch === undefined) batches.push({ trials: [trial], group, bytes });
+    if (batch === undefined) batches.push({ trials: [trial], group, bytes, diskBytes });
     else {
       batch.trials.push(trial);
       batch.bytes += bytes;
+      batch.diskBytes += diskBytes;
     }
   }
   return batches.map((batch) => batch.trials);

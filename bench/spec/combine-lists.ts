@@ -1,6 +1,10 @@
 // Expands flags with several values, such as `--value 400,1KiB`, into their Cartesian product.
 
+import { UsageError } from "../system/usage.ts";
 import { parseValues } from "./numbers.ts";
+
+/** Each combination is planned by itself, and most take a minute or more to measure. */
+const COMBINATIONS_MAX = 1000;
 
 interface Combination<Flags> {
   /** All flags, with one value each. */
@@ -10,18 +14,21 @@ interface Combination<Flags> {
 }
 
 /**
- * Returns every combination of the listed values. Throws UsageError for an empty list.
+ * Returns every combination of the listed values. Throws UsageError for an empty list, and for
+ * too many combinations.
  *
  * @param isList whether commas in the flag's text separate values
  */
 export function combineFlags<Flags extends object>(
   flags: Flags,
   isList: (name: string, text: string) => boolean,
+  countMax = COMBINATIONS_MAX,
 ): Combination<Flags>[] {
   const lists = Object.entries(flags).flatMap(([name, text]) => {
     if (typeof text !== "string" || !isList(name, text)) return [];
     return [[name, [...new Set(parseValues(`--${name}`, text))]] as const];
   });
+  checkCombinationCount(lists, countMax);
   let combinations: Readonly<Record<string, string>>[] = [{}];
   for (const [name, values] of lists) {
     combinations = combinations.flatMap((partial) =>
@@ -33,4 +40,22 @@ export function combineFlags<Flags extends object>(
     const differing = Object.entries(combination).filter(([name]) => names.has(name));
     return { flags: { ...flags, ...combination }, differing: Object.fromEntries(differing) };
   });
+}
+
+function checkCombinationCount(
+  lists: readonly (readonly [name: string, values: readonly string[]])[],
+  countMax: number,
+): void {
+  const count = lists.reduce((product, [, values]) => product * values.length, 1);
+  if (count <= countMax) return;
+  const flags = lists
+    .filter(([, values]) => values.length > 1)
+    .map(([name, values]) => {
+      const flag = name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
+      return `${values.length} of --${flag}`;
+    });
+  throw new UsageError(
+    `the lists make ${count} combinations (${flags.join(" × ")}), but at most ` +
+      `${countMax} are allowed; shorten a list, or run several commands`,
+  );
 }

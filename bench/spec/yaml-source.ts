@@ -18,6 +18,7 @@ import {
   type Scalar,
   visit,
 } from "yaml";
+import { findYamlAliasExcess, findYamlTextExcess } from "../../cluster/server/yaml-limits.ts";
 import { BYTE_UNITS, explainSeparators, isAmbiguous, TIME_UNITS } from "../system/quantity.ts";
 import { ExperimentError, type Path, type Position } from "./experiment-error.ts";
 
@@ -32,6 +33,7 @@ export class YamlSource {
    * @throws ExperimentError for invalid YAML
    */
   constructor(text: string, schema: "core" | "failsafe" = "core") {
+    refuseExcess(findYamlTextExcess(text));
     this.#lines = new LineCounter();
     const options = { lineCounter: this.#lines, prettyErrors: false, merge: true, schema };
     const document = parseDocument(text, options);
@@ -50,6 +52,7 @@ export class YamlSource {
         blank < 0 ? error.message : "found a non-ASCII space; replace it with a regular space";
       throw new ExperimentError([{ position, message: `invalid YAML: ${reason}` }]);
     }
+    refuseExcess(findYamlAliasExcess(document));
     restoreSourceText(document);
     try {
       this.data = document.toJS();
@@ -122,6 +125,11 @@ export class YamlSource {
     const { line, col } = this.#lines.linePos(offset);
     return { line: Math.max(1, line), column: Math.max(1, col) };
   }
+}
+
+function refuseExcess(message: string | undefined): void {
+  if (message !== undefined)
+    throw new ExperimentError([{ position: { line: 1, column: 1 }, message }]);
 }
 
 /** Settings whose values are always strings: `title: 2026`, `run: [sleep, 010]`. */

@@ -99,7 +99,9 @@ function splitArrayElements(text: string): EventText[] {
   let depth = 0;
   let start = 0;
   let startLine = 1;
-  for (const { 0: token, index } of text.matchAll(/"(?:[^"\\\n]|\\.)*"|[[\]{},\n]/g)) {
+  // An alternative for each character of a string would overflow the stack of the matcher.
+  const tokens = text.matchAll(/"[^"\\\n]*(?:\\.[^"\\\n]*)*"|[[\]{},\n]/g);
+  for (const { 0: token, index } of tokens) {
     if (token === "\n") line++;
     if (token === "[" || token === "{") depth++;
     if (depth === 1 && ["[", ",", "]"].includes(token)) {

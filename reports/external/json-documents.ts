@@ -7,6 +7,7 @@
 // 3. Documents of another format, such as those of a JSON logger, are skipped.
 
 import type { z } from "zod";
+import { isNestedTooDeeply, TOO_DEEP } from "../model/document.ts";
 import { createLineError, type ExternalRun, type Reader } from "./reader.ts";
 
 /** A benchmark in one document. */
@@ -93,6 +94,7 @@ function readSection(
     return refuse("the JSON that starts here is truncated or damaged");
   }
   if (!format.matches(text)) return [];
+  if (isNestedTooDeeply(value)) refuse(TOO_DEEP);
   const refuseRepeat = (name: string) => refuse(`${JSON.stringify(name)} occurs twice; rename one`);
   if (repeatedKey !== undefined) refuseRepeat(repeatedKey);
   const runs = format.readDocument(value, refuse);

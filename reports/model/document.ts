@@ -5,7 +5,7 @@
 /**
  * User-facing errors for results and reports. Dispatch on `code`, never on the message.
  *
- * - `REPORT_JSON`: the text is not JSON.
+ * - `REPORT_JSON`: the text is not JSON, or is nested too deeply.
  * - `REPORT_VERSION`: the JSON has another schema version, or is not a result.
  * - `REPORT_SCHEMA`: a field is missing or invalid; `field` names it.
  * - `REPORT_HISTOGRAM`: a histogram in the result cannot be decoded; `field` names it.
@@ -41,12 +41,25 @@ export const RESULT_SCHEMA_VERSION = 1;
 
 /** Throws ReportError with REPORT_JSON. */
 export function parseJson(text: string, source: string): unknown {
+  let value: unknown;
   try {
-    return JSON.parse(text);
+    value = JSON.parse(text);
   } catch (error) {
     const reason = toShortLine(error instanceof Error ? error.message : String(error));
     throw new ReportError("REPORT_JSON", `${source} is not JSON: ${reason}`, undefined, error);
   }
+  if (isNestedTooDeeply(value)) throw new ReportError("REPORT_JSON", `${source}: ${TOO_DEEP}`);
+  return value;
+}
+
+/** `JSON.parse` accepts any depth, but the functions that copy or compare a document recurse. */
+const DEPTH_MAX = 1000;
+export const TOO_DEEP = `the JSON is nested more than ${DEPTH_MAX} levels deep; check the file`;
+
+export function isNestedTooDeeply(value: unknown, depth = 0): boolean {
+  if (typeof value !== "object" || value === null) return false;
+  const children = Array.isArray(value) ? value : Object.values(value);
+  return depth === DEPTH_MAX || children.some((child) => isNestedTooDeeply(child, depth + 1));
 }
 
 /** Throws ReportError with REPORT_VERSION. */

@@ -552,14 +552,14 @@ export function parseResult(text: string, source = "result"): Result {
 /** Checks the version, then all fields. Throws ReportError with REPORT_VERSION or REPORT_SCHEMA. */
 export function checkDocument<T>(value: unknown, schema: z.ZodType<T>, source: string): T {
   checkVersion(value, source);
-  const checked = schema.safeParse(value);
+  // A list of all errors could be a hundred times as large as the document.
+  const options: z.core.ParseContextInternal<z.core.$ZodIssue> = { abortEarly: true };
+  const checked = schema.safeParse(value, options);
   if (!checked.success) {
     const issue = checked.error.issues[0];
     const field = formatFieldPath(issue?.path ?? []);
-    const otherIssueCount = checked.error.issues.length - 1;
-    const more = otherIssueCount > 0 ? ` (and ${otherIssueCount} more)` : "";
     const message = toShortLine(issue?.message ?? "not a valid result");
-    throw new ReportError("REPORT_SCHEMA", `${source}: ${field}: ${message}${more}`, field);
+    throw new ReportError("REPORT_SCHEMA", `${source}: ${field}: ${message}`, field);
   }
   // The schemas do not transform values, so return the original, which keeps any unknown fields.
   return value as T;

@@ -116,16 +116,14 @@ export async function prepareChoose(
     session,
     prepared.map((question) => question.run.load.cores ?? 1),
   );
-  const engines = prepared.flatMap(({ engines, workload, run: { cacheBytes } }) => {
-    return engines.filter(isLocal).map(({ engine, settings: engineSettings }) => {
-      return { engine, engineSettings, cacheBytes, workload };
-    });
-  });
+  const engines = prepared.flatMap(listLocalEngines);
   const settings = prepared.map((each) => toTrialSettings(each, session));
   const rounds = await Promise.all(settings.map(planFirstRound));
   if (session.isDryRun) await warnOfMemoryLimits(rounds.flat(), session, dataParent);
   return {
     dataParent,
+    // `checkDisk` has checked each question, with the room for compactions that long runs need.
+    diskUse: false,
     spec: CHOOSE_FIELDS.record(given, {
       targets: engines.length > 0 ? ["engine"] : [],
       derived: { ...deriveDefaults(spec), ...deriveScale(prepared) },
@@ -157,6 +155,12 @@ export async function prepareChoose(
       };
     },
   };
+}
+
+function listLocalEngines({ engines, workload, run: { cacheBytes } }: PreparedQuestion) {
+  return engines.filter(isLocal).map(({ engine, settings: engineSettings }) => {
+    return { engine, engineSettings, cacheBytes, workload };
+  });
 }
 
 /** A real run checks the limits of each question only when it measures that question. */

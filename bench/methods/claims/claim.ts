@@ -71,11 +71,18 @@ export interface Claim {
 /** An invalid claim. The message is a single line. */
 export class ClaimError extends Error {}
 
+/** The time to parse a claim can grow with the cube of its length. */
+const CLAIM_LENGTH_MAX = 1000;
+
 const EXAMPLES =
   "examples: `lsm opsPerSec > 1.5x lmdb`, `p99 < 5 ms`, `opsPerSec falls with value`";
 
 /** Throws ClaimError if the claim is malformed or refers to something that no cell has. */
 export function parseClaim(text: string, cells: readonly Cell[]): Claim {
+  if (text.length > CLAIM_LENGTH_MAX) {
+    const problem = `the claim ${quoteInput(text)} is longer than ${CLAIM_LENGTH_MAX} characters`;
+    throw new ClaimError(`${problem}; shorten it`);
+  }
   const statement = parseStatement(text);
   if (statement === undefined)
     throw new ClaimError(`invalid claim ${quoteInput(text)}; ${EXAMPLES}`);

@@ -21,6 +21,7 @@ import { checkMemoryLimits } from "../../run/memory-limits.ts";
 import { describeShortRuns } from "../../run/rows/short-runs.ts";
 import type { Scheduler } from "../../run/scheduler.ts";
 import { checkColdCacheSupport } from "../../run/stores/cold.ts";
+import { KEPT_STORES } from "../../run/stores/disk-space.ts";
 import { openKeptStores, resolveDataFolder } from "../../run/stores/kept-folder.ts";
 import { withEngineGroups } from "../../spec/engine-groups.ts";
 import {
@@ -90,6 +91,7 @@ export async function prepareEngines(
   const rivals = requested.flatMap(({ rival }) => rival?.program ?? []);
   return {
     dataParent,
+    ...(options.keep !== undefined && { diskUse: KEPT_STORES }),
     spec: recorded,
     engines: own.map((settings) => ({ ...settings, benchmarks })),
     externalStores: [...rivals, ...(served ? [served] : [])],

@@ -40,6 +40,7 @@ import { checkMemoryLimits } from "../../run/memory-limits.ts";
 import { describeShortRuns } from "../../run/rows/short-runs.ts";
 import type { Scheduler } from "../../run/scheduler.ts";
 import { checkColdCacheSupport } from "../../run/stores/cold.ts";
+import { KEPT_STORES } from "../../run/stores/disk-space.ts";
 import { openKeptStores } from "../../run/stores/kept-folder.ts";
 import { markVersion, warnIfTooFewCores } from "../../spec/engine-list.ts";
 import type { Experiment } from "../../spec/experiment-file.ts";
@@ -129,6 +130,7 @@ export async function prepareExperiment(
   return {
     ...describeBenchmark(experiment, plan, options),
     dataParent: keep ?? dataParent,
+    ...(keep !== undefined && { diskUse: KEPT_STORES }),
     plan: { runs, leftOut: plan.leftOut },
     journal: { ...journal, seeds: plan.protocol.seeds },
     async describe(scheduler) {
@@ -192,6 +194,7 @@ export async function prepareMerge(
   return {
     ...described,
     dataParent,
+    diskUse: false,
     plan: { runs: plan.runs, leftOut: plan.leftOut },
     describe: async () => ({ estimatedMs: 0, runs: 0, summary: [], details: [] }),
     async measure() {

@@ -78,7 +78,7 @@ export async function parseQuestions(
   values: QuorumValues,
   cassandra?: CassandraCluster,
 ): Promise<Question[]> {
-  checkCombinationCount(values);
+  const combinations = combineFlags(values, isList, COMBINATIONS_MAX);
   const repeats = parseCount("--repeat", values.repeat ?? "1", { min: 1, max: REPEATS_MAX });
   const traces = new TraceCache();
   const variants = parseList("--engine", values.engine).map(parseUnlabelledVariant);
@@ -87,7 +87,7 @@ export async function parseQuestions(
     values.target === "sim" ? await assignCosts(values.costs ?? "auto", engines) : undefined;
   const names = new Set(parseList("--workload", values.workload));
   const hasFiles = names.size > 1 && [...names].some((name) => findWorkloadKind(name) !== "name");
-  const parsing = combineFlags(values, isList).map(async ({ flags }) => {
+  const parsing = combinations.map(async ({ flags }) => {
     const { engine } = parseUnlabelledVariant(flags.engine);
     const values = { ...flags, ...(costs && { costs: costs.get(engine)! }) };
     const planned = await planCombination(values, traces);
@@ -133,7 +133,7 @@ export function countNodes({ cluster }: Question): number {
 
 /** Returns the settings that vary only as a consequence of others. */
 function listDerivedFactors(values: QuorumValues): string[] {
-  const lists = findLists(values).map(([name]) => name);
+  const lists = findLists(values);
   const hasClients = lists.some((name) => ["clients", "concurrency", "threads"].includes(name));
   const sizes = ["operations", "records", ...(hasClients ? [] : ["clients"])];
   const unlisted = ["nodes", ...(values.rate === undefined ? [] : sizes)];
@@ -141,25 +141,12 @@ function listDerivedFactors(values: QuorumValues): string[] {
 }
 
 /** Returns the name and the number of values of each field that has several. */
-function findLists(values: QuorumValues): (readonly [string, number])[] {
+function findLists(values: QuorumValues): string[] {
   return Object.entries(values).flatMap(([name, text]) => {
     if (typeof text !== "string" || !isList(name, text)) return [];
     const { size } = new Set(parseValues(`--${name}`, text));
-    return size > 1 ? [[name, size] as const] : [];
+    return size > 1 ? [name] : [];
   });
-}
-
-function checkCombinationCount(values: QuorumValues): void {
-  const lists = findLists(values);
-  const count = lists.reduce((product, [, size]) => product * size, 1);
-  if (count <= COMBINATIONS_MAX) return;
-  const flags = lists.map(([name, size]) => {
-    return `${size} of --${name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`;
-  });
-  throw new UsageError(
-    `the lists make ${count} combinations (${flags.join(" × ")}), but at most ` +
-      `${COMBINATIONS_MAX} are allowed; shorten a list, or run several commands`,
-  );
 }
 
 const LIST_FIELDS: ReadonlySet<string> = new Set(["n", "workload", "engine", "conflicts"]);

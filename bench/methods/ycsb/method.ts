@@ -60,6 +60,7 @@ export async function prepareYcsb(
   const totalMs = estimateFixedMs(plan);
   return {
     dataParent: spec.dir ?? process.cwd(),
+    diskUse: { reusesFolder: spec.dir !== undefined },
     spec: YCSB_FIELDS[phase].record(plan.spec, {
       targets: [first.run.target],
       replaced: recordProperties(first),

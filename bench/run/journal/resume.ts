@@ -5,6 +5,7 @@ import path from "node:path";
 import { nodeFileSystem, wallClockMs } from "../../../engines/storage/machine.ts";
 import { hasFormerClients } from "../../../reports/analysis/client-method.ts";
 import type { Result, Row } from "../../../reports/model/result.ts";
+import type { PlannedRun } from "../../plan/planned-run.ts";
 import type { SeedRule } from "../../plan/protocol.ts";
 import { listTraces } from "../../plan/user-code.ts";
 import { hashInputs } from "../../plan/user-modules.ts";
@@ -45,6 +46,18 @@ export function readJournalPlan(out: string | undefined): JournalHeader | undefi
     // `Journal.open` reports the damage.
     return undefined;
   }
+}
+
+/**
+ * Returns the runs whose stores the journal in `out` has not planned. The others may be finished,
+ * and then need no space.
+ */
+export function listUnplannedRuns(runs: readonly PlannedRun[], out: string | undefined) {
+  const identify = ({ target, engine, cluster, workload }: PlannedRun) => {
+    return JSON.stringify([target, engine, cluster, workload]);
+  };
+  const planned = new Set(readJournalPlan(out)?.runs?.map(identify));
+  return planned.size === 0 ? runs : runs.filter((run) => !planned.has(identify(run)));
 }
 
 /** Returns the size and modification time of those paths that are files. */

@@ -18,5 +18,10 @@ export function getFreeDiskBytes(dir: string): number {
 /** Returns the total bytes of data and caches that concurrent stores may use. */
 export function computeCapacityBytes(dir: string): number {
   const { usableBytes } = readJobMemory();
-  return Math.min(usableBytes * MEMORY_FRACTION, getFreeDiskBytes(dir) / DISK_SPACE_FACTOR);
+  return Math.min(usableBytes * MEMORY_FRACTION, computeDiskCapacityBytes(dir));
+}
+
+/** Returns the total bytes of data that leave room on the disk for compactions. */
+export function computeDiskCapacityBytes(dir: string): number {
+  return getFreeDiskBytes(dir) / DISK_SPACE_FACTOR;
 }

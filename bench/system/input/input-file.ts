@@ -1,13 +1,19 @@
 // Reads user-supplied text files in the common encodings.
 
-import { constants, isUtf8 } from "node:buffer";
-import fs from "node:fs";
+import { isUtf8 } from "node:buffer";
 import path from "node:path";
 import { TextDecoder } from "node:util";
 import { gunzipSync } from "node:zlib";
 import { quoteShellArg } from "../../../reports/format.ts";
 import { LineSplitter } from "../../../workloads/lines.ts";
 import { UsageError } from "../usage.ts";
+import {
+  checkHeapNeed,
+  createSizeError,
+  INPUT_BYTES_MAX,
+  readLimitedFile,
+  TooLargeError,
+} from "./input-limits.ts";
 
 const REASONS: Readonly<Record<string, string>> = {
   ENOENT: "no such file",
@@ -15,19 +21,18 @@ const REASONS: Readonly<Record<string, string>> = {
   EISDIR: "it is a directory",
   EACCES: "permission denied",
   ERR_STRING_TOO_LONG: "it exceeds the maximum string size of 512 MiB; split it into smaller files",
-  ERR_FS_FILE_TOO_LARGE: "it is larger than 2 GiB",
 };
 
 /**
  * Reads a user-supplied text file and normalises its line endings to line feeds. Throws UsageError
- * if the file cannot be read, or is neither UTF-8 nor UTF-16.
+ * if the file cannot be read, is too large, or is neither UTF-8 nor UTF-16.
  *
  * @param fallbackEncoding the encoding to assume instead of throwing, if the file format defines
  *        one
  */
 export function readInput(file: string, fallbackEncoding?: "latin1"): string {
   try {
-    return decodeText(fs.readFileSync(file), fallbackEncoding);
+    return decodeText(readLimitedFile(file), fallbackEncoding);
   } catch (error) {
     throw createReadError(file, error);
   }
@@ -36,7 +41,7 @@ export function readInput(file: string, fallbackEncoding?: "latin1"): string {
 /** Like `readInput`, for a stored result, which may be compressed with gzip. */
 export function readResultInput(file: string): string {
   try {
-    const bytes = fs.readFileSync(file);
+    const bytes = readLimitedFile(file);
     return decodeText(bytes[0] === 0x1f && bytes[1] === 0x8b ? decompressGzip(bytes) : bytes);
   } catch (error) {
     throw createReadError(file, error);
@@ -45,9 +50,10 @@ export function readResultInput(file: string): string {
 
 function decompressGzip(bytes: Buffer): Buffer {
   try {
-    // More could not become a string, so a small file cannot use up the memory.
-    return gunzipSync(bytes, { maxOutputLength: constants.MAX_STRING_LENGTH });
+    return gunzipSync(bytes, { maxOutputLength: INPUT_BYTES_MAX, chunkSize: 2 ** 20 });
   } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === "ERR_BUFFER_TOO_LARGE")
+      throw createSizeError("expands to");
     const message = `cannot be decompressed (${(error as Error).message}); copy it again`;
     throw new NotTextError(message, false);
   }
@@ -55,6 +61,7 @@ function decompressGzip(bytes: Buffer): Buffer {
 
 /** Describes an error from reading or decoding a file. */
 export function createReadError(file: string, error: unknown): UsageError {
+  if (error instanceof TooLargeError) return new UsageError(`${file} ${error.message}`);
   if (error instanceof NotTextError)
     return new UsageError(`${file} ${error.message}${formatConversionAdvice(error, file)}`);
   const { code } = error as NodeJS.ErrnoException;
@@ -190,10 +197,12 @@ const SIGNATURES: readonly (readonly [magic: RegExp, message: string])[] = [
  *  3. Other encodings are rejected, with the position of the invalid byte. They are not guessed,
  *     because a wrong code page could make two different keys equal.
  *
- * @throws NotTextError, or Node's ERR_STRING_TOO_LONG
+ * @throws NotTextError, TooLargeError, or Node's ERR_STRING_TOO_LONG
  */
 function decodeText(bytes: Buffer, fallbackEncoding?: "latin1"): string {
-  const text = toUtf8(bytes, fallbackEncoding).toString();
+  const utf8 = toUtf8(bytes, fallbackEncoding);
+  checkHeapNeed(utf8);
+  const text = utf8.toString();
   return text.includes("\r") ? text.replace(/\r\n?/g, "\n") : text;
 }
 

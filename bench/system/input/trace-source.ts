@@ -11,6 +11,7 @@ import {
   type OperationTrace,
   TRACE_OPERATIONS_MAX,
 } from "../../../workloads/traces/operation-trace.ts";
+import { measureTrace, type TraceSize } from "../../../workloads/traces/trace-size.ts";
 import { UsageError } from "../usage.ts";
 import { isModelFile, readModel } from "./model-file.ts";
 import { locateTrace } from "./piped-traces.ts";
@@ -101,6 +102,14 @@ export function planDraw(file: string, operations: number, records: number): Mod
   return { operations: Math.min(TRACE_OPERATIONS_MAX, wanted), records };
 }
 
+/** The size of each trace that was planned, because reading it again can take a minute. */
+const plannedSizes = new Map<string, TraceSize>();
+
+/** Returns undefined unless a TraceCache has opened the trace. */
+export function findTraceSize(file: string, draw: ModelDraw | undefined): TraceSize | undefined {
+  return plannedSizes.get(JSON.stringify([file, draw]));
+}
+
 /** Opens each trace, or each draw from a model, only once. */
 export class TraceCache {
   readonly #traces = new Map<string, OperationTrace>();
@@ -108,7 +117,11 @@ export class TraceCache {
   /** Throws like `openTrace`. */
   readonly open = (file: string, draw?: ModelDraw): OperationTrace => {
     const key = JSON.stringify([file, draw]);
-    if (!this.#traces.has(key)) this.#traces.set(key, openTrace(file, draw));
+    if (!this.#traces.has(key)) {
+      const trace = openTrace(file, draw);
+      plannedSizes.set(key, measureTrace(trace));
+      this.#traces.set(key, trace);
+    }
     return this.#traces.get(key)!;
   };
 }

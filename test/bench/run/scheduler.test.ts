@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import { Journal } from "../../../bench/run/journal/journal.ts";
 import {
+  estimateDemand,
   type RoundProgress,
   Scheduler,
   stopAfter,
@@ -26,6 +27,7 @@ function setUp(journal?: Journal) {
     probe: () => expect.fail("no engine should be probed"),
     parallelSimulations: 1,
     findCapacityBytes: () => 0,
+    findDiskCapacityBytes: () => 1000,
   });
   /** Creates a trial of two runs, each of which takes a second and then calls `onRun`. */
   const createTrial = (engine: string, onRun?: (benchmark: string) => unknown): Trial => ({
@@ -77,6 +79,15 @@ test("trials of one group start each run together, even if one trial is slow", a
   const trials = [createTrial("slow", yieldToEventLoop), createTrial("fast")];
   await scheduler.run({ planRound: () => trials.map((trial) => ({ ...trial, demand })) });
   expect(log).toEqual(["fast fill", "slow fill", "fast read", "slow read"]);
+});
+
+test("stores with a memory limit run one after another if the disk cannot hold both", async () => {
+  const { scheduler, log, createTrial } = setUp();
+  const workload = { records: 6, valueBytes: 100 };
+  const demand = estimateDemand({ workload, cacheBytes: 0, memoryBytes: 0 });
+  const trials = [createTrial("a"), createTrial("b")];
+  await scheduler.run({ planRound: () => trials.map((trial) => ({ ...trial, demand })) });
+  expect(log).toEqual(["a fill", "a read", "b fill", "b read"]);
 });
 
 test.each([

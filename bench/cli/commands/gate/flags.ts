@@ -14,7 +14,7 @@ import type {
   GateDocument,
   GateVerdict,
 } from "../../../../reports/model/commands/gate.ts";
-import { ReportError } from "../../../../reports/model/document.ts";
+import { isNestedTooDeeply, ReportError, TOO_DEEP } from "../../../../reports/model/document.ts";
 import { isBaseline, parseBaseline } from "../../../methods/gate/baseline-file.ts";
 import { formatBencherJson, formatBenchmarkActionJson } from "../../../methods/gate/exports.ts";
 import { toExternalRunSet } from "../../../methods/gate/external-run-set.ts";
@@ -136,6 +136,7 @@ export function readRunSet(given: string, format?: Format): RunSet {
   const clean = text.replace(/([:[,]\s*)(?:NaN|-?Infinity)(?=\s*[,\]}])/g, "$1null");
   try {
     const value = tryParseJson(clean);
+    if (isNestedTooDeeply(value)) throw new UsageError(`${file}: ${TOO_DEEP}`);
     if (isBaseline(value)) return parseBaseline(value, file);
     const isResult =
       (value as { schemaVersion?: unknown } | undefined)?.schemaVersion !== undefined;

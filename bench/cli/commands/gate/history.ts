@@ -6,6 +6,7 @@ import { Command } from "commander";
 import { saveFile } from "../../../../engines/storage/save-file.ts";
 import { renderTrendPage } from "../../../../reports/index.ts";
 import type { GateHistoryDocument } from "../../../../reports/model/commands/gate.ts";
+import { isNestedTooDeeply, TOO_DEEP } from "../../../../reports/model/document.ts";
 import {
   analyzeSeries,
   CHANGE_POINT_DEFAULTS,
@@ -286,6 +287,7 @@ function readSeries(file: string): number[] {
     const advice = /\b(NaN|Infinity)\b/.test(text) ? "; remove NaN and Infinity" : "";
     throw new UsageError(`${file} ${problem}: ${expectation}${advice}`);
   }
+  if (isNestedTooDeeply(values)) throw new UsageError(`${file}: ${TOO_DEEP}`);
   if (!Array.isArray(values))
     throw new UsageError(`${file} does not contain an array: ${expectation}`);
   const invalidIndex = values.findIndex((value) => {

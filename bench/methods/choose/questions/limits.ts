@@ -1,9 +1,10 @@
 // Handles data sets that do not fit on the disk: `choose` either scales the data and the memory
 // limit down by the same ratio, or fails before anything is loaded.
 
+import { formatBytes } from "../../../../reports/format.ts";
 import type { Scale } from "../../../../reports/model/choice.ts";
-import { DISK_SPACE_FACTOR, getFreeDiskBytes } from "../../../run/stores/capacity.ts";
-import { findExistingAncestor } from "../../../system/data-dir.ts";
+import { computeDiskCapacityBytes, DISK_SPACE_FACTOR } from "../../../run/stores/capacity.ts";
+import { checkFreeSpace } from "../../../run/stores/disk-space.ts";
 import { readJobMemory } from "../../../system/process/job-memory.ts";
 import { hasControlGroups } from "../../../system/process/memory-group.ts";
 import { formatMegabytes } from "../../../system/quantity.ts";
@@ -39,7 +40,7 @@ export interface SizedQuestion {
 
 /** Returns the largest data size for which the given number of stores fit on the disk. */
 function computeMaxDataBytes({ dataParent }: SizedQuestion, stores: number): number {
-  return getFreeDiskBytes(dataParent) / stores / DISK_SPACE_FACTOR;
+  return computeDiskCapacityBytes(dataParent) / stores;
 }
 
 /**
@@ -50,7 +51,7 @@ function computeMaxDataBytes({ dataParent }: SizedQuestion, stores: number): num
 export function checkDisk(question: SizedQuestion, stores: number, isTuning = false): void {
   const { dataBytes, bounds, dataParent, scale } = question;
   const maxDataBytes = computeMaxDataBytes(question, stores);
-  if (dataBytes <= maxDataBytes) return;
+  if (stores === 0) return;
   const subject = isTuning
     ? `${stores} stores need`
     : `${stores === 1 ? "one engine needs" : `${stores} engines need`}`;
@@ -68,12 +69,9 @@ export function checkDisk(question: SizedQuestion, stores: number, isTuning = fa
       ? ["with --memory, a scaled-down store can be measured instead"]
       : []),
   ];
-  throw new UsageError(
-    `${flag}: ${subject} ${formatMegabytes(dataBytes * stores * DISK_SPACE_FACTOR)} ` +
-      `including space for compactions, but ${findExistingAncestor(dataParent)} has ` +
-      `${formatMegabytes(getFreeDiskBytes(dataParent))} free: ` +
-      suggestions.join("; "),
-  );
+  const neededBytes = dataBytes * stores * DISK_SPACE_FACTOR;
+  const need = `${flag}: ${subject} ${formatBytes(neededBytes)} including space for compactions`;
+  checkFreeSpace(dataParent, neededBytes, need, suggestions);
 }
 
 /** The fraction of the free disk space and of the memory that a scaled-down question may use. */
