@@ -33,6 +33,8 @@ export interface Session
    * registration.
    */
   defer(release: () => void | Promise<void>): void;
+  /** Stops the benchmark as an interrupt does, and makes it fail with this error. */
+  fail(error: unknown): void;
 }
 
 /**

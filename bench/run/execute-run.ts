@@ -28,7 +28,7 @@ import { executeAgeingPhases } from "./ageing/phases.ts";
 import { createStoreState, Execution } from "./measurement/execution.ts";
 import { prepareProfiling } from "./measurement/profiled-run.ts";
 import { executeInRounds } from "./rounds/shared-cluster.ts";
-import type { RunObserver } from "./run-observer.ts";
+import { type RunObserver, stopAtExit } from "./run-observer.ts";
 import { markStoreClosed, markStoreOpen } from "./stores/store-state.ts";
 import { checkCrash } from "./verify/crash-check.ts";
 
@@ -178,10 +178,11 @@ export async function awaitSingleRow(rows: AsyncIterable<Row | undefined>): Prom
 export async function* executeOnSameDataSet(
   target: RunTarget,
   runs: readonly PlannedRun[],
-  observer: RunObserver,
+  given: RunObserver,
   kept?: KeptFolder,
   tempDir?: string,
 ): AsyncGenerator<Row, number, undefined> {
+  const observer = stopAtExit(given, target.exited);
   const storeState = createStoreState(target, runs[0]!, kept);
   try {
     await loadTraceReaders(runs.map(({ workload }) => workload));
@@ -199,11 +200,11 @@ export async function* executeOnSameDataSet(
     }
     if (tempDir !== undefined)
       await checkCrash(runs.slice(0, count), { ...storeState, target, tempDir }, observer);
+    target.exited?.throwIfAborted();
     return count;
   } catch (error) {
-    // Report an exceeded memory limit first, because it is the cause of any other error.
-    target.checkMemory?.();
-    throw error;
+    // An unplanned exit is the cause of any other error.
+    throw target.exited?.reason ?? error;
   } finally {
     await target.close();
   }

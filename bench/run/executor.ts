@@ -7,6 +7,7 @@ import type { PlannedTrial } from "../plan/planned-run.ts";
 import { planSingleRun } from "../plan/protocol.ts";
 import { GateLink, readGateOrder } from "../system/gate-link.ts";
 import type { MemoryGroup } from "../system/process/memory-group.ts";
+import { isUnplannedExit } from "../system/store-error.ts";
 import { executeRivalTrial } from "../targets/rival-target.ts";
 import type { RunTarget } from "../targets/run-target.ts";
 import type { CrashObserver } from "./checks/check.ts";
@@ -159,6 +160,10 @@ async function* holdRows(
     }
     // Without its check the trial is incomplete, and must not be recorded in the journal.
     if (signal.aborted && held.length > 0) held.push({ ...held.pop()!, partial: true });
+  } catch (error) {
+    // The exit has prevented the check, and rows without it would make the trial look complete.
+    if (isUnplannedExit(error)) held.length = 0;
+    throw error;
   } finally {
     for (const row of held) yield finish(row);
   }

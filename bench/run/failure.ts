@@ -72,6 +72,7 @@ const LAZY_MODULE_EXITS: Readonly<
   STORE_UNSUPPORTED: Exit.usage,
   STORE_PACKAGE: Exit.failed,
   STORE_PROGRAM: Exit.failed,
+  STORE_EXITED: Exit.failed,
   STORE_COMMAND: Exit.failed,
   STORE_UNREACHABLE: Exit.failed,
   STORE_PASSWORD: Exit.failed,

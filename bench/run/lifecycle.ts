@@ -85,14 +85,19 @@ export async function runBenchmark<Details>(
   const resources = new AsyncDisposableStack();
   const trials: MeasuredTrial[] = [];
   const onTrial = context.explain && ((trial: MeasuredTrial) => void trials.push(trial));
-  const session = { ...createSession(context, resources, false), onTrial };
+  const failure = new AbortController();
+  const session = { ...createSession(context, resources, false, failure), onTrial };
   let outcome: Outcome<Details>;
   try {
     outcome = await measure(await prepare(method, session), session, context, trials);
+    if (failure.signal.aborted) {
+      const failures = new Set([failure.signal.reason, ...outcome.failures]);
+      outcome = { ...outcome, failures: [...failures] };
+    }
   } catch (error) {
     // Ignore cleanup errors, which would hide the original error.
     await resources.disposeAsync().catch(() => {});
-    throw error;
+    throw failure.signal.reason ?? error;
   }
   try {
     await resources.disposeAsync();
@@ -153,12 +158,15 @@ function createSession(
   context: BenchContext,
   resources: AsyncDisposableStack,
   isDryRun: boolean,
+  failure = new AbortController(),
 ): Session {
   resources.use(holdPipedTraces());
   excludeCurrentChildren();
   const warn = (message: string) => context.emit({ type: "warning", message });
   return {
     ...context,
+    signal: AbortSignal.any([context.signal, failure.signal]),
+    fail: (error) => failure.abort(error),
     isDryRun,
     warn,
     provideEngines: async (engines) => {
@@ -246,7 +254,7 @@ async function measure<Details>(
   if (withheld !== undefined) session.warn(withheld);
   const { details, failure } = measurement;
   const failures: unknown[] = failure === undefined ? [] : [failure];
-  const isExplained = explain !== undefined && failures.length === 0 && !signal.aborted;
+  const isExplained = explain !== undefined && failures.length === 0 && !session.signal.aborted;
   const { explanations, files } = isExplained
     ? await explainTrials(measured, trials, session, {
         ...explain,

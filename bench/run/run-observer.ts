@@ -97,3 +97,9 @@ export interface StoreActivity extends RecordChanges {
   /** Time that the crash check took to open it after the trial; absent without that check. */
   readonly recoveryMs?: number;
 }
+
+/** Returns an observer whose work also stops when a process of the store exits unplanned. */
+export function stopAtExit(observer: RunObserver, exited: AbortSignal | undefined): RunObserver {
+  if (exited === undefined) return observer;
+  return { ...observer, signal: AbortSignal.any([observer.signal, exited]) };
+}

@@ -5,6 +5,7 @@
  *   points to a different kind of store.
  * - `STORE_PACKAGE`: the store's driver is not installed.
  * - `STORE_PROGRAM`: a server that ringbench starts is not installed, or exited during startup.
+ * - `STORE_EXITED`: a node or server that ringbench started exited, and no fault was planned.
  * - `STORE_COMMAND`: a command that injects or undoes a fault failed.
  * - `STORE_UNREACHABLE`: no server responds at the address.
  * - `STORE_PASSWORD`: the store rejected the user name or password.
@@ -28,6 +29,7 @@ export type StoreErrorCode =
   | "STORE_ADDRESS"
   | "STORE_PACKAGE"
   | "STORE_PROGRAM"
+  | "STORE_EXITED"
   | "STORE_COMMAND"
   | "STORE_UNREACHABLE"
   | "STORE_PASSWORD"
@@ -78,6 +80,11 @@ export class StoreError extends Error {
     this.name = "StoreError";
     this.code = code;
   }
+}
+
+/** Also recognises the error of a worker process, which arrives without its class. */
+export function isUnplannedExit(error: unknown): boolean {
+  return (error as Partial<StoreError> | undefined)?.code === "STORE_EXITED";
 }
 
 /** The members of `StoreClient` that are the same for all external stores. */

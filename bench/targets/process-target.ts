@@ -1,7 +1,6 @@
 // Run targets for clusters whose nodes are separate processes: either a cluster that is already
 // running, or nodes that are started for the run and can have faults injected.
 
-import { ClusterError } from "../../cluster/errors.ts";
 import type { Connection } from "../../cluster/transport/grpc/connect.ts";
 import { completeOptions } from "../../engines/options.ts";
 import { isDriverEngine, loadEngine } from "../../engines/registry.ts";
@@ -79,7 +78,7 @@ export async function createProcessesTarget(options: RunTargetOptions): Promise<
   const { run, watch } = options;
   const cluster = run.cluster!;
   const { binding } = await loadEngine(run.engine);
-  const { started, groups, profiling, meters } = await startNodes(options);
+  const { started, profiling, meters } = await startNodes(options);
   // Resource usage is measured only in runs without faults, because the counters of a node are lost
   // when its process exits.
   if (run.faults.length === 0)
@@ -92,6 +91,11 @@ export async function createProcessesTarget(options: RunTargetOptions): Promise<
   };
   try {
     const connected = await connectClients(options, started.addresses);
+    const { exited } = started;
+    // Requests would otherwise wait for the dead nodes until their timeouts.
+    exited.addEventListener("abort", () => {
+      for (const { client } of connected.connections) client.close();
+    });
     const load = await startClusterLoad(options, started.addresses, cluster, connected);
     const endAll = async () => {
       await load.end();
@@ -126,10 +130,7 @@ export async function createProcessesTarget(options: RunTargetOptions): Promise<
       ...(profiling && { observeNodes: () => profiling.observer.start() }),
       injectFaults: (planned) => faults.begin(planned),
       getRecovery: () => faults.recorder.recovery,
-      checkMemory: () => {
-        const reason = groups.describeOomKill();
-        if (reason !== undefined) throw new ClusterError("CLUSTER_CLOSED", reason);
-      },
+      exited,
       recover: async () => {
         await Promise.all([faults.end(), faults.recorder.end()]);
         // A paused node replies only after it has been restored.
@@ -141,7 +142,7 @@ export async function createProcessesTarget(options: RunTargetOptions): Promise<
     };
   } catch (error) {
     await started.close();
-    throw error;
+    throw started.exited.reason ?? error;
   }
 }
 

@@ -163,8 +163,11 @@ export interface RunTarget {
   recover?(): Promise<void>;
   /** Returns the cluster's reaction to the faults, after `recover`, if it was observed. */
   getRecovery?(): Recovery | undefined;
-  /** Throws if the operating system killed a store process for exceeding its memory limit. */
-  checkMemory?(): void;
+  /**
+   * Aborts when a node or server that was started for the run exits, unless a fault stopped it. Its
+   * reason is the error with which the run must fail.
+   */
+  readonly exited?: AbortSignal | undefined;
   /**
    * Starts to observe the nodes for `--explain`, after the store is loaded. Absent unless the run
    * is profiled and ringbench has started the nodes itself, in real time.

@@ -51,6 +51,7 @@ export async function createStoreTarget(parts: RunTargetOptions): Promise<RunTar
   const isPreloaded = parts.kept?.changes !== undefined;
   const servers =
     store.start === undefined ? undefined : await startLocalServers(parts, store.start);
+  const exited = servers?.watchExits();
   try {
     const getAddress = () => servers?.address ?? store.address!;
     const connectOptions = await createConnectOptions(run, getAddress());
@@ -102,17 +103,14 @@ export async function createStoreTarget(parts: RunTargetOptions): Promise<RunTar
         await current.close();
         await servers?.close();
       },
-      checkMemory: () => {
-        const reason = servers?.describeOomKill();
-        if (reason !== undefined) throw new StoreError("STORE_PROGRAM", reason);
-      },
+      exited,
       injectFaults:
         faults === undefined ? rejectAllFaults(run) : (planned) => faults.begin(planned),
       ...(faults === undefined ? {} : { recover }),
     };
   } catch (error) {
     await servers?.close();
-    throw error;
+    throw exited?.reason ?? error;
   }
 }
 

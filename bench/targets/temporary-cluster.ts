@@ -1,7 +1,9 @@
 // A temporary cluster for one measurement. Its nodes are local processes that keep their data in a
 // new directory, which is removed afterwards.
 //
-// Invariant: no node outlives `close` or this process, however this process exits.
+// Invariants:
+//  I1. No node outlives `close` or this process, however this process exits.
+//  I2. After an unplanned exit, all nodes are killed and none starts, so every wait for them ends.
 
 import type { ActivityReport } from "../../cluster/activity.ts";
 import { AdminClient } from "../../cluster/transport/grpc/admin-client.ts";
@@ -28,6 +30,7 @@ import {
   stopAll,
   wipeNodeData,
 } from "../stores/cluster/process-cluster.ts";
+import { ExitWatch } from "../system/process/exit-watch.ts";
 import type { MemoryGroups } from "../system/process/memory-group.ts";
 
 /** Local databases use lower ports, and take their old ones again after a restart. */
@@ -75,6 +78,7 @@ export class TemporaryCluster {
   /** Process ids of the started nodes, by name. */
   readonly #pids = new Map<string, number>();
   readonly #readers = new Map<string, ActivityReader>();
+  readonly #exits: ExitWatch;
   #isClosing = false;
 
   private constructor(dir: string, ports: PortBlock, deps: NodeDeps) {
@@ -85,6 +89,11 @@ export class TemporaryCluster {
     this.#links = links;
     this.#groups = groups;
     this.#observer = profiling?.observer;
+    this.#exits = new ExitWatch("node", dir, groups);
+    this.exited.addEventListener("abort", () => {
+      this.#isClosing = true;
+      for (const id of this.#pids.keys()) this.#signal(id, "SIGKILL");
+    });
     this.#processOptions = {
       exitsWithParent: true,
       groups,
@@ -95,6 +104,7 @@ export class TemporaryCluster {
           profiling ? toProfiledCommand(command, profiling.hasInlining) : toMeteredCommand(command),
       }),
       onChild: (child, id) => {
+        if (!this.#isClosing) this.#exits.add(id, child);
         profiling?.observer.addNode(id, child);
         meters?.addNode(id, child);
         this.#readers.set(id, new ActivityReader(child, timer));
@@ -134,11 +144,17 @@ export class TemporaryCluster {
     const cluster = new TemporaryCluster(dir, ports, deps);
     try {
       await cluster.restoreAll();
+      cluster.exited.throwIfAborted();
       return cluster;
     } catch (error) {
       await cluster.close();
       throw error;
     }
+  }
+
+  /** Aborts when a node exits that was not stopped here. Its reason is the error to report. */
+  get exited(): AbortSignal {
+    return this.#exits.signal;
   }
 
   get processIds(): number[] {
@@ -173,8 +189,13 @@ export class TemporaryCluster {
     return all.filter(({ id, dc }) => names.includes(id) || names.includes(dc)).map(({ id }) => id);
   }
 
-  /** Starts a node. Rejects with the errors of `startNodeProcess`. */
+  /** Starts a stopped node again. If it fails to start, that counts as an unplanned exit. */
   async startNode(id: string): Promise<void> {
+    await this.#start(id).catch((error) => this.#exits.fail(error));
+  }
+
+  /** Rejects with the errors of `startNodeProcess`. */
+  async #start(id: string): Promise<void> {
     if (this.#isClosing) return;
     this.#pids.set(id, (await startNodeProcess(this.#dir, id, this.#processOptions)).pid);
     // If `close` ran while this node was starting, it stopped only the other nodes.
@@ -185,6 +206,7 @@ export class TemporaryCluster {
    * Stops a node, gracefully with SIGTERM or immediately with SIGKILL. Resolves when it has exited.
    */
   async stopNode(id: string, signal: "SIGTERM" | "SIGKILL"): Promise<void> {
+    this.#exits.expectExit(id);
     this.#signal(id, signal);
     while (findNodePid(this.#dir, id) !== undefined) await this.#sleep(POLL_INTERVAL_MS);
     this.#pids.delete(id);
@@ -223,12 +245,8 @@ export class TemporaryCluster {
    */
   async join(): Promise<void> {
     const [first] = readNodeList(this.#dir);
-    const [node] = await addNodes(
-      this.#dir,
-      1,
-      { dc: first!.dc, racks: [] },
-      this.#processOptions!,
-    );
+    const adding = addNodes(this.#dir, 1, { dc: first!.dc, racks: [] }, this.#processOptions!);
+    const [node] = (await adding.catch((error) => this.#exits.fail(error))) ?? [];
     if (node === undefined) return;
     this.#pids.set(node.id, findNodePid(this.#dir, node.id) ?? 0);
     const { id, dc: dataCentre, rack, capacity } = node;
@@ -250,7 +268,7 @@ export class TemporaryCluster {
     const down = readNodeList(this.#dir).filter(
       ({ id }) => findNodePid(this.#dir, id) === undefined,
     );
-    await Promise.all(down.map(({ id }) => this.startNode(id)));
+    await Promise.all(down.map(({ id }) => this.#start(id)));
     const hasExited = (id: string): boolean => findNodePid(this.#dir, id) === undefined;
     const wanMs = readWanMs(this.#dir);
     await waitForClusterReady(this.#timer, readNodeList(this.#dir), hasExited, wanMs);
@@ -273,6 +291,7 @@ export class TemporaryCluster {
 
   async close(): Promise<void> {
     this.#isClosing = true;
+    this.#exits.expectAllExits();
     // Use SIGKILL: the data is about to be removed, and a graceful shutdown would wait for
     // unresponsive nodes.
     await stopAll(this.#dir, (ms) => this.#sleep(ms), "SIGKILL");

@@ -32,9 +32,12 @@ export function listDescendants(root: number): number[] {
   return found.slice(1);
 }
 
+/** Lists the descendants whose command line contains the text. */
+export function findDescendants(root: number, text: string): number[] {
+  return listDescendants(root).filter((pid) => readProc(pid, "cmdline").includes(text));
+}
+
 /** Lists the helper processes that clean up after a ringbench process that was killed. */
 export function listReapers(root: number): number[] {
-  return listDescendants(root).filter((pid) => {
-    return readProc(pid, "cmdline").includes("\0ringbench-reaper\0");
-  });
+  return findDescendants(root, "\0ringbench-reaper\0");
 }

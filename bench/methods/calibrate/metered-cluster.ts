@@ -79,9 +79,18 @@ export class MeteredCluster {
 
   private constructor(parts: Parts) {
     this.#parts = parts;
+    // Requests would otherwise wait for the dead nodes until their timeouts.
+    parts.nodes.exited.addEventListener("abort", () => parts.connection.client.close());
   }
 
-  async run(load: QuorumLoad, slowness: number, durationMs: number): Promise<MeteredLoad> {
+  /** Rejects with ClusterError, or with STORE_EXITED. */
+  run(load: QuorumLoad, slowness: number, durationMs: number): Promise<MeteredLoad> {
+    const { exited } = this.#parts.nodes;
+    // An unplanned exit spoils the load, and is the cause of any other error.
+    return this.#run(load, slowness, durationMs).finally(() => exited.throwIfAborted());
+  }
+
+  async #run(load: QuorumLoad, slowness: number, durationMs: number): Promise<MeteredLoad> {
     const { engine, clock, timer, signal, meters, connection, keyspace } = this.#parts;
     const { valueBytes, pauseMs } = load;
     const settings = planLoad(engine, load).cluster!;

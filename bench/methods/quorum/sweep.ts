@@ -13,6 +13,7 @@ import type { Demand, Scheduler } from "../../run/scheduler.ts";
 import { driveTrials, type TrialRequest } from "../../run/trial-driver.ts";
 import { sumCentreCounts } from "../../stores/cluster/measured-cluster.ts";
 import { checkDataFolder } from "../../system/folders.ts";
+import { isUnplannedExit } from "../../system/store-error.ts";
 
 export interface SweepOutcome {
   /** For each run, by its index, the rows of those repeats that produced one. */
@@ -66,7 +67,14 @@ async function measureSweeps(
   const first = sweeps[0]!.runs[0]!;
   const dataParent = options.dataParent ?? (first.target === "sim" ? "" : checkDataFolder(session));
   const execute = createExecutor(session, { dataParent, source: options.source });
-  const all = sweeps.map((sweep): TrialRequest[] => requestTrials(sweep));
+  const onFailure = (error: unknown): never => {
+    // The clusters that alternate with the damaged one would otherwise run to their end.
+    if (isUnplannedExit(error)) session.fail(error);
+    throw error;
+  };
+  const all = sweeps.map((sweep): TrialRequest[] => {
+    return requestTrials(sweep).map((request) => ({ ...request, onFailure }));
+  });
   const getRepeat = ({ planned }: TrialRequest) => planned.runs[0]!.repeat;
   const planRound = () => all.flat().sort((a, b) => getRepeat(a) - getRepeat(b));
   const schedule = { planRound, stopsAtError: true, stage: options.stage };

@@ -42,10 +42,6 @@ export async function* executeAgeingPhases(
       yield row;
       if (store.failure !== undefined) throw store.failure;
     }
-  } catch (error) {
-    // Report an exceeded memory limit first, because it is the cause of any other error.
-    target.checkMemory?.();
-    throw error;
   } finally {
     await target.close();
   }

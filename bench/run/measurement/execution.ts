@@ -190,6 +190,7 @@ export class Execution {
       markRunStarted(kept, this.#workload, this.#run.workload.dbBench?.writer !== undefined);
       this.#notes.push(...(kept.notes ?? []));
     }
+    this.#target.exited?.throwIfAborted();
     const { store: opened, openMs } = await openTimed(this.#target, this.#run.durability);
     const isFirst = activity.openMs === 0;
     activity.openMs ||= openMs;
@@ -215,7 +216,7 @@ export class Execution {
     });
     this.failure = outcome.failure;
     this.#storeState.wasWriting = isWritingMuch(countWrites(outcome), outcome.operations);
-    this.#target.checkMemory?.();
+    this.#target.exited?.throwIfAborted();
     // A run that has already failed produces a partial row with its own reason.
     if (outcome.failure === undefined) checkCompactions(store.stats());
     const pending = settle?.(store, measurement.skipsSettlingAfter, isBrief);
@@ -237,6 +238,7 @@ export class Execution {
     space.sampleData(live.estimate(this.#workload));
     const complete = { ...built, ...measurement.fields, ...checks };
     const row = space.addTo(costs?.addTo(complete) ?? complete);
+    this.#target.exited?.throwIfAborted();
     progress.end(row);
     return row;
   }
@@ -348,12 +350,29 @@ export class Execution {
     const { detectionMs } = this.#run;
     if (detectionMs === undefined) return;
     this.#injectFaults();
-    await new Promise<void>((resolve) => void this.#target.timer.after(1e6 * detectionMs, resolve));
+    await this.#wait(1e6 * detectionMs);
   }
 
   /** Waits for writes to reach the replicas that were not part of the write quorum. */
   #waitForReplication(): Promise<void> {
-    return new Promise((resolve) => this.#target.timer.after(REPLICATION_WAIT_NS, resolve));
+    return this.#wait(REPLICATION_WAIT_NS);
+  }
+
+  /** Rejects as soon as a process of the store has exited unplanned. */
+  #wait(ns: number): Promise<void> {
+    const { timer, exited } = this.#target;
+    return new Promise((resolve, reject) => {
+      exited?.throwIfAborted();
+      const onExit = () => {
+        cancel();
+        reject(exited!.reason);
+      };
+      exited?.addEventListener("abort", onExit);
+      const cancel = timer.after(ns, () => {
+        exited?.removeEventListener("abort", onExit);
+        resolve();
+      });
+    });
   }
 
   /** Loads the records without measuring. */

@@ -30,7 +30,7 @@ import { type RunTarget, toSharedWorkload } from "../../targets/run-target.ts";
 import { createStoreState, Execution, type StoreState } from "../measurement/execution.ts";
 import type { PhaseSettings } from "../measurement/measurement.ts";
 import { listUnreadNotes } from "../measurement/run-row.ts";
-import type { RunObserver } from "../run-observer.ts";
+import { type RunObserver, stopAtExit } from "../run-observer.ts";
 import { checkCrash } from "../verify/crash-check.ts";
 import { chargeCatchUp, type MeasuredSlice, waitForCatchUp } from "./catch-up.ts";
 import { poolRows } from "./pool-rows.ts";
@@ -59,22 +59,24 @@ export function identifyCluster(runs: readonly PlannedRun[]): string {
 export async function* executeInRounds(
   target: RunTarget,
   trial: TrialInRounds,
-  observer: RunObserver,
+  given: RunObserver,
   tempDir?: string,
 ): AsyncGenerator<Row, void, undefined> {
+  const observer = stopAtExit(given, target.exited);
   try {
     const storeState = createStoreState(target, trial.runs[0]!);
     const rows = await new SharedCluster(target, trial, observer, storeState).measure();
+    target.exited?.throwIfAborted();
     // The trials of a batch yield their rows together, so none may keep the others waiting.
     observer.timeShare?.[Symbol.dispose]();
     yield* rows;
     // The cluster still has the settings of the last run.
     if (tempDir !== undefined)
       await checkCrash(trial.runs.slice(-1), { ...storeState, target, tempDir }, observer);
+    target.exited?.throwIfAborted();
   } catch (error) {
-    // Report an exceeded memory limit first, because it is the cause of any other error.
-    target.checkMemory?.();
-    throw error;
+    // An unplanned exit is the cause of any other error.
+    throw target.exited?.reason ?? error;
   } finally {
     await target.close();
   }
@@ -127,8 +129,8 @@ class SharedCluster {
     await this.#measureRounds(store);
     progress.end(undefined);
     if (this.#settings.some(({ slices }) => slices.length === 0)) return [];
+    this.#target.exited?.throwIfAborted();
     await this.#observer.timeShare?.nextSlice();
-    this.#target.checkMemory?.();
     checkCompactions(store.stats());
     const unread = await first.readBack();
     const sampleCheck = await this.#storeState.check.end(this.#workload, signal.aborted);

@@ -10,7 +10,10 @@ import {
   normaliseServerCounts,
 } from "../../stores/served/start-local.ts";
 import { DataDir } from "../../system/data-dir.ts";
+import type { Session } from "../benchmark.ts";
 import type { HostContext } from "../context.ts";
+
+type ServerContext = HostContext & Pick<Session, "fail">;
 
 /**
  * Returns whether `--store` names a database to start, rather than the address of a running one.
@@ -21,17 +24,17 @@ export function isLocalStoreName(store: string): store is LocalStore {
 
 /**
  * Starts one deployment per kind of database and durability level, shared by all of a command's
- * benchmarks.
+ * benchmarks. If a server exits, the command fails.
  */
 export class StartedServers {
-  readonly #context: HostContext;
+  readonly #context: ServerContext;
   readonly #dataParent: string;
   readonly #memoryBytes: number | undefined;
   readonly #running = new Map<string, LocalServers>();
   #dataDir: DataDir | undefined;
 
   /** @param memoryBytes the memory limit of each server; undefined for no limit */
-  constructor(context: HostContext, dataParent: string, memoryBytes?: number) {
+  constructor(context: ServerContext, dataParent: string, memoryBytes?: number) {
     this.#context = context;
     this.#dataParent = dataParent;
     this.#memoryBytes = memoryBytes;
@@ -59,6 +62,9 @@ export class StartedServers {
     const dir = this.#dataDir.emptyDir(name);
     const servers = await LOCAL_KINDS[store].start(dir, options, this.#context);
     this.#running.set(name, servers);
+    const exited = servers.watchExits();
+    exited.throwIfAborted();
+    exited.addEventListener("abort", () => this.#context.fail(exited.reason));
     return servers.address;
   }
 

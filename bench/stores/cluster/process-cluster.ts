@@ -348,8 +348,9 @@ export function waitForFirstLine(
       text += chunk;
       if (text.includes("\n")) resolve(text.split("\n")[0]!);
     });
-    child.once("exit", (_, signal) => {
-      reject(new Error(`exited${signal === null ? "" : ` on ${signal}`} before it was ready`));
+    child.once("exit", (code, signal) => {
+      const ending = signal === null ? `with code ${code}` : `on ${signal}`;
+      reject(new Error(`exited ${ending} before it was ready`));
     });
     child.once("error", reject);
   });

@@ -1,3 +1,4 @@
+import { once } from "node:events";
 import { expect, onTestFinished, test } from "vitest";
 import { findPortsInUse } from "../../../bench/faults/free-ports.ts";
 import { systemTimer } from "../../../bench/measure/time/timer.ts";
@@ -17,7 +18,7 @@ async function startOneNode(): Promise<TemporaryCluster> {
   return cluster;
 }
 
-test("a killed node keeps its port while another cluster starts", async () => {
+test("a stopped node keeps its port, and only an unplanned exit is an error", async () => {
   const first = await startOneNode();
   await first.stopNode("n1", "SIGKILL");
   // The kernel closes the socket a little after the process has ceased to appear as a node.
@@ -27,4 +28,11 @@ test("a killed node keeps its port while another cluster starts", async () => {
   expect(second.addresses).not.toEqual(first.addresses);
   await first.startNode("n1");
   expect(first.runningNodes).toEqual(["n1"]);
+  expect(first.exited.aborted, "a planned stop").toBe(false);
+
+  // A node that was stopped once must be watched again after its restart.
+  process.kill(first.processIds[0]!, "SIGTERM");
+  await once(first.exited, "abort");
+  expect(first.exited.reason.code).toBe("STORE_EXITED");
+  expect(first.exited.reason.message).toMatch(/^node n1 exited with code \d+, .*its log ends with/);
 });

@@ -36,11 +36,8 @@ export interface LocalServers {
   promote(name: string): Promise<void>;
   /** Undoes all faults except `promote`. Resolves when every server has caught up. */
   recover(): Promise<void>;
-  /**
-   * Returns an explanation if the operating system has killed a server for exceeding its memory
-   * limit.
-   */
-  describeOomKill(): string | undefined;
+  /** See `ServerProcesses.watchExits`. */
+  watchExits(): AbortSignal;
   /** Stops all servers, and removes their data unless `keeps` is set. */
   close(): Promise<void>;
 }
@@ -214,8 +211,8 @@ export abstract class ServerGroup implements LocalServers {
     await this.#partitioner?.heal(name);
   }
 
-  describeOomKill(): string | undefined {
-    return this.parts.processes.describeOomKill();
+  watchExits(): AbortSignal {
+    return this.parts.processes.watchExits();
   }
 
   /** Undoes the faults of one server. */

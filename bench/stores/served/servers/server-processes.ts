@@ -13,6 +13,7 @@ import path from "node:path";
 import type { Timer } from "../../../measure/time/timer.ts";
 import { atExit } from "../../../system/process/at-exit.ts";
 import { createChildEnvironment } from "../../../system/process/child-environment.ts";
+import { ExitWatch } from "../../../system/process/exit-watch.ts";
 import { MemoryGroups } from "../../../system/process/memory-group.ts";
 import { StoreError } from "../../../system/store-error.ts";
 
@@ -61,6 +62,8 @@ export class ServerProcesses {
   readonly #pauseShells = new Map<string, ChildProcess>();
   readonly #groups: MemoryGroups;
   readonly #cancelExitHook: () => void;
+  readonly #exits: ExitWatch;
+  #isWatched = false;
   #isClosed = false;
 
   /** @param memoryBytes the memory limit of each server; undefined for no limit */
@@ -68,6 +71,7 @@ export class ServerProcesses {
     this.#dir = dir;
     this.#timer = timer;
     this.#groups = new MemoryGroups(memoryBytes);
+    this.#exits = new ExitWatch("server", dir, this.#groups);
     // I1 holds without this hook, but the servers must be killed before their directory is removed.
     this.#cancelExitHook = atExit(() => {
       for (const child of this.#children.values()) killGroup(child);
@@ -106,15 +110,20 @@ export class ServerProcesses {
     child.stdin!.write("\n");
     // It is not an error if `kill` is called while the server is starting.
     while (this.#children.get(name) === child && !(await isReady(child.pid!))) {
-      if (hasExited(child) && this.#children.get(name) === child)
-        throw this.#createStartupError(name);
+      if (hasExited(child) && this.#children.get(name) === child) {
+        const error = this.#createStartupError(name);
+        this.#exits.fail(error);
+        throw error;
+      }
       await this.sleep(POLL_INTERVAL_MS);
     }
+    if (this.#children.get(name) === child) this.#exits.add(name, child);
   }
 
   async kill(name: string): Promise<void> {
     const child = this.#children.get(name);
     this.#children.delete(name);
+    this.#exits.expectExit(name);
     this.#resumeChildren(name);
     if (child === undefined || hasExited(child)) return;
     const exited = once(child, "exit");
@@ -130,6 +139,7 @@ export class ServerProcesses {
   async stop(name: string, signal: NodeJS.Signals = "SIGTERM"): Promise<void> {
     const child = this.#children.get(name);
     if (child === undefined || hasExited(child)) return;
+    this.#exits.expectExit(name);
     const exited = once(child, "exit");
     child.kill(signal);
     this.resume(name);
@@ -171,15 +181,17 @@ export class ServerProcesses {
   }
 
   /**
-   * Returns an explanation if the operating system has killed a server for exceeding its memory
-   * limit.
+   * Makes an unplanned exit fatal, as a benchmark needs. The signal aborts with the error to report,
+   * and `sleep` then rejects with that error, so that no loop keeps waiting for the dead server.
    */
-  describeOomKill(): string | undefined {
-    return this.#groups.describeOomKill();
+  watchExits(): AbortSignal {
+    this.#isWatched = true;
+    return this.#exits.signal;
   }
 
-  sleep(ms: number): Promise<void> {
-    return new Promise((resolve) => void this.#timer.after(ms * 1e6, resolve));
+  async sleep(ms: number): Promise<void> {
+    await new Promise<void>((resolve) => void this.#timer.after(ms * 1e6, resolve));
+    if (this.#isWatched) this.#exits.signal.throwIfAborted();
   }
 
   async close(): Promise<void> {
@@ -192,7 +204,7 @@ export class ServerProcesses {
   #createStartupError(name: string): StoreError {
     const log = fs.readFileSync(path.join(this.#dir, name, "log"), "utf8");
     const reason =
-      this.describeOomKill() ?? log.trim().split("\n").slice(-LOG_TAIL_LINES).join("; ");
+      this.#groups.describeOomKill() ?? log.trim().split("\n").slice(-LOG_TAIL_LINES).join("; ");
     return new StoreError("STORE_PROGRAM", `${name} exited during startup: ${reason}`);
   }
 }

@@ -12,7 +12,7 @@ const LOG = "fs.writeSync(2, 'opening the store\\n')";
 test.each([
   [DIE, "n1 exited on SIGKILL before it was ready: it logged nothing"],
   [`${LOG}; ${DIE}`, "n1 exited on SIGKILL before it was ready: opening the store"],
-  [`${LOG}; process.exit(1)`, "n1 exited before it was ready: opening the store"],
+  [`${LOG}; process.exit(1)`, "n1 exited with code 1 before it was ready: opening the store"],
 ])("the error has the signal, and only the log of this start: %s", async (script, message) => {
   const dir = newDir();
   fs.mkdirSync(path.join(dir, "n1"), { recursive: true });

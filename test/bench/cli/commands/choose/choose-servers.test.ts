@@ -46,9 +46,9 @@ test("if one server fails to stop, the others are stopped and the data is remove
       if (durability === "os") throw new Error("the server did not stop");
       stopped.push(durability);
     };
-    return { address: "", close } as never;
+    return { address: "", close, watchExits: () => new AbortController().signal } as never;
   });
-  const started = new StartedServers(context, folder);
+  const started = new StartedServers({ ...context, fail: vi.fn() }, folder);
   for (const durability of ["os", "group"] as const)
     await started.resolveAddress("redis", durability);
   start.mockRestore();
@@ -77,7 +77,8 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
         servers: [{ store: servers.address }],
         run: { durability: "os" },
       } as const;
-      const { found } = await connectServers(context, question, new StartedServers(context, dir));
+      const started = new StartedServers({ ...context, fail: vi.fn() }, dir);
+      const { found } = await connectServers(context, question, started);
       // `SideBySide` compares stores in interleaved rounds.
       const properties = { readproportion: "50", insertproportion: "50" };
       const run = new SideBySide({
@@ -107,7 +108,7 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
 
     test("a database given by name only is started, and stops with the command", async () => {
       const folder = path.join(dir, "started");
-      const deps = { ...context, clock: systemClock, timer: systemTimer };
+      const deps = { ...context, clock: systemClock, timer: systemTimer, fail: vi.fn() };
       const started = new StartedServers(deps, folder);
       const question = { servers: [{ store: "redis" }], run: { durability: "group" } } as const;
       const [first] = (await connectServers(deps, question, started)).found;
