@@ -24,6 +24,7 @@ import { Histogram } from "../../reports/hdr/histogram.ts";
 import type { MeasuredStore, StoreModule } from "../measure/store.ts";
 import { systemTimer } from "../measure/time/timer.ts";
 import { type Credentials, connectClients } from "../stores/cluster/cluster-clients.ts";
+import { ClusterSpace } from "../stores/cluster/cluster-space.ts";
 import { createFineWallClock } from "../stores/cluster/fine-wall-clock.ts";
 import { createRemoteClusterModule } from "../stores/cluster/remote-cluster.ts";
 import { createServedModule } from "../stores/served/measured-store.ts";
@@ -44,6 +45,7 @@ import {
 setLogVerbosity(logVerbosity.NONE);
 
 const REPORT_INTERVAL_NS = 1e9;
+const KEYS_PER_MESSAGE = 1000;
 const nowMs = createFineWallClock(wallClockMs, systemClock);
 
 interface AgentOptions {
@@ -144,6 +146,7 @@ class RunnerSession {
   readonly #options: AgentOptions;
   #partRunner = new PartRunner();
   readonly #disconnected = new AbortController();
+  readonly #unreportedKeys: string[] = [];
   #runAbort = new AbortController();
   #allAreWarm = Promise.withResolvers<void>();
   #prepared: { readonly load: AgentLoad; readonly store: MeasuredStore } | undefined;
@@ -167,6 +170,7 @@ class RunnerSession {
     call.on("error", end);
     call.on("data", (request: AgentRequest) => {
       this.#serve(request).catch((error: Error) => {
+        this.#reportKeys();
         this.#reply({ kind: "failed", message: error.message });
       });
     });
@@ -215,11 +219,25 @@ class RunnerSession {
     this.#reply({ kind: "ready" });
   }
 
-  async #connectToCluster({ addresses, cluster }: ClusterDestination): Promise<StoreModule> {
+  async #connectToCluster({
+    addresses,
+    cluster,
+    space: name,
+  }: ClusterDestination): Promise<StoreModule> {
     const real = { clock: systemClock, timer: systemTimer };
     const connected = await connectClients(real, addresses, this.#selectCredentials(addresses));
     const { connections, keyspace, peers } = connected;
-    return createRemoteClusterModule(connections, keyspace, cluster, peers);
+    const onNewKey = (key: string) => {
+      this.#unreportedKeys.push(key);
+      if (this.#unreportedKeys.length === KEYS_PER_MESSAGE) this.#reportKeys();
+    };
+    const space = name === undefined ? undefined : new ClusterSpace(name, keyspace, onNewKey);
+    return createRemoteClusterModule(connections, keyspace, cluster, peers, { space });
+  }
+
+  #reportKeys(): void {
+    const keys = this.#unreportedKeys.splice(0);
+    if (keys.length > 0) this.#reply({ kind: "written", keys });
   }
 
   /** Without TLS a token could be intercepted, so it is then sent only to loopback addresses. */
@@ -253,6 +271,7 @@ class RunnerSession {
       },
     });
     await this.#release();
+    this.#reportKeys();
     this.#reply({ kind: "done", part });
   }
 

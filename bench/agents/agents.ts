@@ -76,6 +76,7 @@ export class Agents {
     options: RunOptions<MeasuredStore>,
     shared: SharedWorkload,
     destination: LoadDestination,
+    onWritten?: OnWrittenKeys,
   ): Promise<MeasuredOutcome> {
     const { signal, clients, operations, onProgress } = options;
     // A fatal error on an agent must end the run, because only its message reaches this process.
@@ -107,7 +108,7 @@ export class Agents {
             onProgress?.(aggregator.add(i, progress, latencies));
           };
           try {
-            return await each.begin(atMs, { onReport, onWarm: () => markWarm(each) });
+            return await each.begin(atMs, { onReport, onWritten, onWarm: () => markWarm(each) });
           } catch (error) {
             aggregator.markLost(i);
             throw error;
@@ -212,10 +213,14 @@ function describeConnectionError(details: string): string {
   return "cannot connect: start `ringbench agent` there, and check whether it requires --tls";
 }
 
+/** Receives the keys that an agent has written to a space that cannot be scanned. */
+export type OnWrittenKeys = (keys: readonly string[]) => void;
+
 /** Callbacks for the reports of an agent while it runs. */
 interface AgentCallbacks {
   readonly onReport: (progress: Progress, latencies: string) => void;
   readonly onWarm: () => void;
+  readonly onWritten: OnWrittenKeys | undefined;
 }
 
 type PendingResponse = PromiseWithResolvers<AgentResponse>;
@@ -328,6 +333,7 @@ class AgentConnection {
     if (response.kind === "progress")
       this.#callbacks?.onReport(response.progress, response.latencies);
     else if (response.kind === "warm") this.#callbacks?.onWarm();
+    else if (response.kind === "written") this.#callbacks?.onWritten?.(response.keys);
     else this.#pending?.resolve(response);
   }
 }

@@ -20,6 +20,8 @@ import type { GeneratorPart } from "./merge-generators.ts";
 export interface ClusterDestination {
   readonly addresses: readonly string[];
   readonly cluster: MeasuredCluster;
+  /** The namespace of the benchmark's keys; absent if it has the keyspace to itself. */
+  readonly space?: string;
 }
 
 /** An external database that already holds the records. */
@@ -57,6 +59,8 @@ export type AgentResponse =
   | { readonly kind: "warm" }
   /** Latencies since the last report, as an encoded histogram. */
   | { readonly kind: "progress"; readonly progress: Progress; readonly latencies: string }
+  /** New keys in a linearizable keyspace. The runner must remove them, but cannot scan for them. */
+  | { readonly kind: "written"; readonly keys: readonly string[] }
   | { readonly kind: "done"; readonly part: GeneratorPart }
   | { readonly kind: "failed"; readonly message: string };
 
@@ -146,6 +150,7 @@ const partSchema = z.strictObject({
 const clusterLoad = z.strictObject({
   part: partSchema,
   addresses: z.array(z.string().regex(/^([\w.-]+@)?[^\s/@]+:\d+$/)).min(1),
+  space: z.string().optional(),
   cluster: z.strictObject({
     nodes: countsByName,
     replicas: countsByName,

@@ -104,10 +104,6 @@ export interface RunOptions<S extends MeasuredStore = Engine> {
   /** Whether a read that finds nothing counts as failed, as in YCSB but not in db_bench. */
   readonly notFoundFails: boolean;
   readonly insertRetry?: InsertRetry;
-  /**
-   * Whether inserts overwrite the records of an earlier run. The default assumes an empty store.
-   */
-  readonly replaces?: boolean;
   /** Nanoseconds of sending before a closed loop yields to the event loop. */
   readonly sliceNs?: number;
   /** Whether an open loop waits only by spinning, never by a timer. */
@@ -327,10 +323,9 @@ class Phase {
       },
     });
     const parts = { workload, clients: count, clock: this.#clock, recorder: this.#recorder };
-    const { engine, insertRetry, replaces = false } = options;
+    const { engine, insertRetry } = options;
     this.#target = createStoreDriver(engine, {
       ...parts,
-      replaces,
       ...(insertRetry && { insertRetry }),
     });
   }

@@ -169,8 +169,6 @@ export interface TargetOptions {
   readonly recorder: Recorder;
   /** Present in the load phase only. */
   readonly insertRetry?: InsertRetry;
-  /** Whether inserts may overwrite the records of an earlier run. */
-  readonly replaces?: boolean;
   /** Checks the responses of a cluster or a database. */
   readonly sample?: KeySample;
   /** Returns the client to use in place of one of a cluster or a database. */

@@ -2,9 +2,8 @@
 //
 // A record is stored as a single value that contains all its fields, as in store.ts. In stores that
 // keep siblings, updates, read-modify-writes and deletes always read first and write with the
-// context of that read, since a write without a context would create a sibling. Inserts do the same
-// when they load a store that may already contain records. In other stores, a complete record is
-// written without a read.
+// context of that read, since a write without a context would create a sibling. In other stores, a
+// complete record is written without a read.
 //
 // If a read returns siblings, the bytewise greatest is used as the value, so that all readers of
 // the same siblings agree. Such reads are counted. The next write with their context resolves the
@@ -59,8 +58,6 @@ export class ClientTarget extends StoreTarget {
   readonly #clients: readonly StoreClient[];
   /** Whether writes must carry the context of a read. */
   readonly #needsContext: boolean;
-  /** Whether inserts must also carry the context of a read. */
-  readonly #insertsNeedContext: boolean;
   readonly #failures: readonly unknown[];
   readonly #userBytes: UserBytes;
   readonly #oracle: StalenessOracle | undefined;
@@ -79,7 +76,6 @@ export class ClientTarget extends StoreTarget {
     this.isElsewhere = given.isElsewhere ?? false;
     this.#clients = given.clients;
     this.#needsContext = given.clients[0]!.wantsContext;
-    this.#insertsNeedContext = this.#needsContext && parts.replaces === true;
     this.#failures = given.failures ?? [];
     this.#userBytes = given.userBytes;
     this.#oracle = given.oracle;
@@ -96,8 +92,6 @@ export class ClientTarget extends StoreTarget {
         this.#read(client, operation);
         return PENDING;
       case OperationKind.insert:
-        if (this.#insertsNeedContext)
-          return this.#readFirst(client, operation, OperationStep.readToWrite);
         return this.#write(client, operation, operation.value);
       case OperationKind.update:
         if (operation.field >= 0)

@@ -1,7 +1,7 @@
 // The sources of a store's load: this thread, several threads of this process, several processes on
 // this machine, or agents on other machines.
 
-import type { Agents } from "../agents/agents.ts";
+import type { Agents, OnWrittenKeys } from "../agents/agents.ts";
 import { Generators, type GeneratorThreads } from "../agents/generators.ts";
 import type { LoadDestination } from "../agents/protocol.ts";
 import { type MeasureShared, toNamedWorkload } from "../measure/shared-workload.ts";
@@ -38,6 +38,7 @@ interface LoadSourceOptions {
 export async function startLoadSources(
   { run: { cores, engine }, agents: remoteAgents, threads, tls, onOutput }: LoadSourceOptions,
   destination: LoadDestination | undefined,
+  onWritten?: OnWrittenKeys,
 ): Promise<LoadSources> {
   if (remoteAgents === undefined && cores === undefined) return { end: async () => {} };
   if (destination === undefined) {
@@ -53,8 +54,10 @@ export async function startLoadSources(
     remoteAgents === undefined ? await startLocalAgents(cores!, tls, onOutput) : undefined;
   const agents = remoteAgents ?? local!.agents;
   return {
-    measure: (options, shared) =>
-      agents.run(options, "core" in shared ? toNamedWorkload(shared.core) : shared, destination),
+    measure: (options, shared) => {
+      const named = "core" in shared ? toNamedWorkload(shared.core) : shared;
+      return agents.run(options, named, destination, onWritten);
+    },
     end: async () => local?.close(),
   };
 }

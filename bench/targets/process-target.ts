@@ -13,6 +13,7 @@ import type { RunFault } from "../plan/planned-run.ts";
 import { StalenessOracle } from "../staleness/oracle.ts";
 import { ClusterStoreClient } from "../stores/cluster/cluster-client.ts";
 import { type ClientConnections, connectClients } from "../stores/cluster/cluster-clients.ts";
+import { ClusterSpace } from "../stores/cluster/cluster-space.ts";
 import {
   createMeasuredKeyspace,
   getNodeSlowness,
@@ -28,6 +29,7 @@ import {
   createRemoteClusterModule,
 } from "../stores/cluster/remote-cluster.ts";
 import { loadMeasuredEngine } from "../stores/measured-engine.ts";
+import { createSpaceName } from "../stores/served/served-store.ts";
 import { MemoryGroups } from "../system/process/memory-group.ts";
 import { createCheckedCluster, describeQuorum } from "./cluster-target.ts";
 import { type LoadSources, startLoadSources } from "./load-sources.ts";
@@ -42,9 +44,11 @@ import {
 } from "./run-target.ts";
 import { ScheduledFaults } from "./scheduled-faults.ts";
 import { TemporaryCluster } from "./temporary-cluster.ts";
+import { removeTemporarySpace } from "./temporary-space.ts";
 import { createWarmupKeyspace, warmUpNodes } from "./warm-nodes.ts";
 
 const KEYSPACE = "data";
+const REMOVAL_REPORT_NS = 5e9;
 
 async function startNodes({ run, clock, timer, dataDir }: RunTargetOptions) {
   const cluster = run.cluster!;
@@ -115,7 +119,6 @@ export async function createProcessesTarget(options: RunTargetOptions): Promise<
     return {
       ...target,
       module: { ...target.module, binding, notes },
-      beginsEmpty: true,
       nodes: {
         listProcessIds: () => started.processIds,
         crashAndRestart: () => started.crashAndRestart(),
@@ -148,7 +151,8 @@ export async function createProcessesTarget(options: RunTargetOptions): Promise<
 
 /**
  * Connects to a running cluster. The experiment file defines the requests, but the replication and
- * durability settings come from the cluster itself.
+ * durability settings come from the cluster itself. The run gets a space of its own, which `close`
+ * removes.
  */
 export async function createRemoteTarget(options: RunTargetOptions): Promise<RunTarget> {
   const addresses = options.run.addresses!;
@@ -167,11 +171,29 @@ export async function createRemoteTarget(options: RunTargetOptions): Promise<Run
     wanMs,
   };
   const run = { ...options.run, engine: "cluster" };
-  const load = await startClusterLoad(options, addresses, cluster, connected);
-  const sources = { ...load, counters: await connectCounterSource(connection) };
+  const space = new ClusterSpace(createSpaceName(), connected.keyspace);
+  const load = await startClusterLoad(options, addresses, cluster, connected, space);
+  const sources = { ...load, space, counters: await connectCounterSource(connection) };
   const target = await createConnectedTarget({ ...options, run }, connected, cluster, sources);
   const module = { ...target.module, notes: [...(target.module.notes ?? []), ...notes] };
-  return { ...target, module, durability, beginsEmpty: false };
+  const clear = () => space.clear(connection.client, createRemovalReporter(options));
+  const close = async () => {
+    await removeTemporarySpace(space.name, clear, options.warn);
+    await target.close();
+  };
+  return { ...target, module, durability, temporarySpace: space.name, close };
+}
+
+/** Removing the records takes about as long as loading them, so a long removal shows progress. */
+function createRemovalReporter({ clock, warn }: RunTargetOptions): (count: number) => void {
+  let removed = 0;
+  let reportedNs = clock.now();
+  return (count) => {
+    removed += count;
+    if (clock.now() - reportedNs < REMOVAL_REPORT_NS) return;
+    reportedNs = clock.now();
+    warn(`removing the run's records from the cluster: ${removed.toLocaleString("en")} so far`);
+  };
 }
 
 /**
@@ -196,28 +218,39 @@ async function startClusterLoad(
   addresses: readonly string[],
   cluster: MeasuredCluster,
   { connections }: ClientConnections,
+  space?: ClusterSpace,
 ): Promise<LoadSources> {
   try {
-    return await startLoadSources(options, { addresses, cluster });
+    const destination = { addresses, cluster, ...(space && { space: space.name }) };
+    return await startLoadSources(options, destination, (keys) => space?.addWrittenKeys(keys));
   } catch (error) {
     for (const connection of connections) connection.close();
     throw error;
   }
 }
 
+interface ConnectedParts extends LoadSources {
+  readonly counters: CounterSource | undefined;
+  readonly space?: ClusterSpace;
+}
+
 async function createConnectedTarget(
   { run, clock, timer, watch, dataDir }: RunTargetOptions,
   { connections, keyspace, peers }: ClientConnections,
   cluster: MeasuredCluster,
-  { measure, end, counters }: LoadSources & { readonly counters: CounterSource | undefined },
+  { measure, end, counters, space }: ConnectedParts,
 ): Promise<RunTarget> {
   const centres = listClientCentres(keyspace.replicas);
   // Stale reads can be detected only if this process sends all the requests.
   const oracle =
     measure === undefined ? new StalenessOracle(clock, keepsSiblings(cluster), centres) : undefined;
   const senders = connections.filter((_, i) => run.clientCentres?.includes(centres[i]!) ?? true);
-  const module = createRemoteClusterModule(senders, keyspace, cluster, peers, { oracle, counters });
-  const client = new ClusterStoreClient(connections[0]!.client, keyspace, cluster);
+  const module = createRemoteClusterModule(senders, keyspace, cluster, peers, {
+    space,
+    oracle,
+    counters,
+  });
+  const client = new ClusterStoreClient(connections[0]!.client, keyspace, cluster, space);
   const options = completeOptions({ dir: dataDir.path, onEvent: watch.createEventListener() });
   const store = await module.open(options);
   const { fill, open } = keepStoreOpen(store);
@@ -228,6 +261,7 @@ async function createConnectedTarget(
   return {
     clock,
     timer,
+    beginsEmpty: true,
     checked: oracle && createCheckedCluster(() => client, oracle, cluster),
     ...(measure && { measure }),
     module: {

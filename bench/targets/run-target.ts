@@ -173,7 +173,7 @@ export interface RunTarget {
    * is profiled and ringbench has started the nodes itself, in real time.
    */
   observeNodes?(): Promise<NodeObserver>;
-  /** The namespace that `close` removes from a database that ringbench did not start. */
+  /** The namespace that `close` removes from a cluster or database that ringbench did not start. */
   readonly temporarySpace?: string | undefined;
   /** Durability of a running cluster, which overrides that of the run. */
   readonly durability?: Durability;

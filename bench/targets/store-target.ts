@@ -39,6 +39,7 @@ import {
   toSharedWorkload,
 } from "./run-target.ts";
 import { ServerFaults } from "./server-faults.ts";
+import { removeTemporarySpace } from "./temporary-space.ts";
 
 /**
  * Creates the target. Of the connected store, `promise` is its consistency guarantee, `keepsWrites`
@@ -98,8 +99,8 @@ export async function createStoreTarget(parts: RunTargetOptions): Promise<RunTar
       close: async () => {
         await end();
         await faults?.end();
-        const warn = (error: Error) => parts.warn(formatLeftoverWarning(connectOptions, error));
-        if (isTemporary) await current.clear().catch(warn);
+        if (isTemporary)
+          await removeTemporarySpace(connectOptions.space, () => current.clear(), parts.warn);
         await current.close();
         await servers?.close();
       },
@@ -171,29 +172,12 @@ export async function probeStores(runs: readonly PlannedRun[]): Promise<string[]
   return [...addresses];
 }
 
-/** Removes the namespace of a run whose process was killed before it could do so. */
-export async function clearAbandonedSpace(
-  store: PlannedStore,
-  space: string,
-  warn: RunTargetOptions["warn"],
-): Promise<void> {
+/** Removes a space over a new connection. Rejects with StoreError. */
+export async function clearStoreSpace(store: PlannedStore, space: string): Promise<void> {
   const address = store.address!;
   const use = { space, ...(await resolveLevels(store, address)), clients: 1, scans: false };
-  try {
-    const connected = await connect(address, use);
-    await connected.clear().finally(() => connected.close());
-  } catch (error) {
-    warn(formatLeftoverWarning(use, error as Error));
-  }
-}
-
-/**
- * Formats the warning for records that could not be removed. The store may have crashed, so this
- * does not invalidate the results.
- */
-function formatLeftoverWarning({ space }: StoreUse, { message }: Error): string {
-  const advice = `run \`ringbench stores clear --space ${space} --store ADDRESS\` to remove them`;
-  return `the records of ringbench:${space} are still in the store: ${advice} (${message})`;
+  const connected = await connect(address, use);
+  await connected.clear().finally(() => connected.close());
 }
 
 function startLocalServers({ run, clock, timer, dataDir }: RunTargetOptions, kind: LocalStore) {

@@ -121,12 +121,16 @@ export class RecordLayout {
     return length;
   }
 
-  private checkLayout(record: Uint8Array): void {
-    const fits = this.constant
+  /** Whether the record has this layout. */
+  fits(record: Uint8Array): boolean {
+    return this.constant
       ? record.length === this.recordBytesMax
       : record.length >= this.headerBytes &&
-        this.fieldStart(record, this.fieldCount) === record.length;
-    if (!fits) throw this.createMismatchError(`a record of ${record.length} bytes`);
+          this.fieldStart(record, this.fieldCount) === record.length;
+  }
+
+  private checkLayout(record: Uint8Array): void {
+    if (!this.fits(record)) throw this.createMismatchError(`a record of ${record.length} bytes`);
   }
 
   createMismatchError(actual: string): WorkloadError {

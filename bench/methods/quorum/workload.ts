@@ -54,7 +54,7 @@ async function planWithDefaults(
   defaults: Readonly<Record<string, number>>,
 ) {
   const source = withTraceSizes(parseWorkloadFlag(values.workload, values.property), traces);
-  checkSource(source, values, target);
+  checkSource(source, values);
   const { given, name, trace, properties } = source;
   const texts = Object.fromEntries(Object.entries(defaults).map(([key, n]) => [key, `${n}`]));
   const withDefaults = { ...source, sizes: { ...texts, ...source.sizes } };
@@ -112,18 +112,12 @@ function withTraceSizes(source: WorkloadSource, traces: TraceCache): WorkloadSou
   return { ...source, sizes: { records: String(table.count), operations: String(kinds.length) } };
 }
 
-function checkSource(source: WorkloadSource, values: QuorumValues, target: TargetKind): void {
-  const { given, kind, name, trace } = source;
+function checkSource(source: WorkloadSource, values: QuorumValues): void {
+  const { given, kind, name } = source;
   if (kind === "name" && !isCatalogueName(name)) {
     throw new UsageError(
       `db_bench's ${name} does not measure reads and writes together, which a choice of R and W ` +
         "needs; use --workload workloada or mixgraph",
-    );
-  }
-  if (trace !== undefined && target === "remote") {
-    throw new UsageError(
-      "a running cluster keeps the keys of earlier runs, which a trace expects to be absent; " +
-        "use --target sim or processes",
     );
   }
   if (kind === "trace" && "records" in values) {

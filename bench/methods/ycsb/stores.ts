@@ -26,6 +26,7 @@ import { loadMeasuredEngine } from "../../stores/measured-engine.ts";
 import { checkDataFolder } from "../../system/folders.ts";
 import { UsageError } from "../../system/usage.ts";
 import { createKeptTarget, type KeptStore, type RunTarget } from "../../targets/run-target.ts";
+import { checkFolderOwner, claimKeyspace, markFolder } from "./ownership.ts";
 import type { YcsbPlan, YcsbRun } from "./plan.ts";
 import type { PhaseName, YcsbSpec } from "./spec.ts";
 
@@ -91,28 +92,34 @@ export class YcsbStores {
       place === undefined ? planned.run.durability : module.supports.durability[0]!;
     checkSupport(module, phase, workload, durability);
     const run = { ...planned.run, durability, engine: spec.engine ?? module.name };
+    const dir = path.resolve(spec.dir ?? ".");
+    // The folder of an in-process cluster can only have been made by ycsb.
+    const isEngine = run.target === "engine";
+    if (isEngine) await checkFolderOwner(module, dir, planned);
     const target = createKeptTarget(store, {
       run,
       clock,
       timer,
       watch: this.watch,
       tls: spec.tls,
-      dir: path.resolve(spec.dir ?? "."),
+      dir,
       isPreloaded: hasExistingData,
       onOutput: (stream, text) => emit({ type: "output", stream, text }),
     });
     await target.open(durability);
     // A run closes its own store, but an error or an interrupt may occur before the run begins.
     defer(() => target.close());
+    if (isEngine) markFolder(module, dir);
     const beginsEmpty = startsServer && !hasExistingData;
     return { ...planned, module, target: { ...target, beginsEmpty }, run };
   }
 
   async #findStore(
-    { spec, part, workload, run }: YcsbRun,
+    planned: YcsbRun,
     address: string | undefined,
     hasExistingData: boolean,
   ): Promise<KeptStore> {
+    const { spec, part, workload, run } = planned;
     if (address !== undefined) {
       const context = { ...this.#session, warn: (line: string) => this.#warnOnce(line) };
       return connectYcsbStore(
@@ -122,7 +129,7 @@ export class YcsbStores {
         workload,
       );
     }
-    if (spec.cluster !== undefined) return this.#connectCluster(spec);
+    if (spec.cluster !== undefined) return this.#connectCluster(planned);
     return { module: await this.#loadLocal(spec, run, hasExistingData) };
   }
 
@@ -157,14 +164,17 @@ export class YcsbStores {
     return createClusterModule(engine, cluster, this.#session.timer);
   }
 
-  async #connectCluster(spec: YcsbSpec): Promise<KeptStore> {
+  async #connectCluster(planned: YcsbRun): Promise<KeptStore> {
     const { PeerEvents, connectCounterSource, createRemoteClusterModule } = await import(
       "../../stores/cluster/remote-cluster.ts"
     );
     const peers = new PeerEvents();
     const { connection, addresses } = await this.#options.connect(peers.onPeer);
     const [keyspace] = connection.keyspaces;
-    const cluster = parseRemoteCluster(spec, keyspace!, connection);
+    // The store closes the connection, but only once it is open.
+    this.#session.defer(() => connection.close());
+    const cluster = parseRemoteCluster(planned.spec, keyspace!, connection);
+    if (planned === this.#plan.runs[0]) await claimKeyspace(connection.client, keyspace!, planned);
     const counters = await connectCounterSource(connection);
     const module = createRemoteClusterModule([connection], keyspace!, cluster, peers, { counters });
     return { module, place: { addresses, cluster } };

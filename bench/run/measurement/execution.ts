@@ -396,8 +396,6 @@ export class Execution {
       clients: target === "engine" ? 1 : Math.min(LOADING_CLIENTS_MAX, clients),
       offer: { kind: "closed" },
       insertRetry: { limit: 3, delayNs: () => 1e8, keepGoing: false },
-      // An earlier run may have left records that still carry its staleness-check stamps.
-      replaces: target === "remote",
     });
   }
 

@@ -14,6 +14,7 @@ import { MemoryGroup } from "../../system/process/memory-group.ts";
 import type { RunObserver } from "../run-observer.ts";
 import type { TimeSliceScheduler } from "../slices/time-slices.ts";
 import { evictFromPageCache } from "../stores/cold.ts";
+import { removeAbandonedSpace } from "./abandoned-space.ts";
 import { StepWatchdog } from "./step-watchdog.ts";
 import { dispatchRunNote, isEngineLike, type RunNote, type TrialTask } from "./trial-messages.ts";
 import { TrialWorker } from "./trial-worker.ts";
@@ -111,9 +112,8 @@ export async function* executeInChildProcess(
     dataDir.close();
     ownGroup?.close();
     if (watchdog.temporarySpace !== undefined) {
-      const { clearAbandonedSpace } = await import("../../targets/store-target.ts");
       const warn = (line: string) => observer.progress.reportSkipped(line);
-      await clearAbandonedSpace(trial.runs[0]!.store!, watchdog.temporarySpace, warn);
+      await removeAbandonedSpace(trial.runs[0]!, watchdog.temporarySpace, { tls, warn });
     }
   }
 }

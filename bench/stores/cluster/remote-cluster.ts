@@ -14,6 +14,7 @@ import {
   type ClusterStore,
   ClusterStoreClient,
 } from "./cluster-client.ts";
+import type { ClusterSpace } from "./cluster-space.ts";
 import {
   computePromises,
   formatClusterLabel,
@@ -65,7 +66,9 @@ export async function connectCounterSource(connection: Connection): Promise<Coun
   return { read, close };
 }
 
-interface RemoteObservers {
+interface RemoteOptions {
+  /** Absent if the run has the keyspace to itself. */
+  readonly space?: ClusterSpace | undefined;
   readonly oracle?: StalenessOracle | undefined;
   /** It is closed with the store. */
   readonly counters?: CounterSource | undefined;
@@ -80,9 +83,9 @@ export function createRemoteClusterModule(
   keyspace: Keyspace,
   cluster: MeasuredCluster,
   peers: PeerEvents,
-  { oracle, counters }: RemoteObservers = {},
+  { space, oracle, counters }: RemoteOptions = {},
 ): StoreModule<ClusterStore> {
-  const supports = computeCapabilities(keyspace);
+  const supports = computeCapabilities(keyspace, space?.prefixBytes ?? 0);
   return {
     name: formatClusterLabel("cluster", cluster),
     store: { engine: "cluster" },
@@ -103,7 +106,9 @@ export function createRemoteClusterModule(
         supports,
         oracle,
         clients: () =>
-          connections.map(({ client }) => new ClusterStoreClient(client, keyspace, requests)),
+          connections.map(
+            ({ client }) => new ClusterStoreClient(client, keyspace, requests, space),
+          ),
         close: async () => {
           for (const connection of connections) connection.close();
           counters?.close?.();
@@ -117,12 +122,10 @@ export function createRemoteClusterModule(
   };
 }
 
-function computeCapabilities({
-  conflicts,
-  durability,
-  keyBytesMax,
-  valueBytesMax,
-}: Keyspace): Capabilities {
+function computeCapabilities(
+  { conflicts, durability, keyBytesMax, valueBytesMax }: Keyspace,
+  prefixBytes: number,
+): Capabilities {
   return {
     durability: [durability],
     scan: conflicts !== "linearizable",
@@ -136,7 +139,7 @@ function computeCapabilities({
     verifiesReads: true,
     persistent: true,
     minKeyBytes: 0,
-    maxKeyBytes: keyBytesMax,
+    maxKeyBytes: keyBytesMax - prefixBytes,
     maxValueBytes: valueBytesMax,
   };
 }

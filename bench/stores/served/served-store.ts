@@ -155,7 +155,7 @@ export async function claimSpace(
  * Rejects with STORE_FOREIGN if the space holds foreign data.
  */
 export async function clearSpace(
-  store: ServedStore,
+  store: Pick<ServedSpace, "owner" | "clear">,
   { space, endpoint }: Pick<ClaimSpaceOptions, "space" | "endpoint">,
 ): Promise<boolean> {
   const owner = await store.owner();

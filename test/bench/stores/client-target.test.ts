@@ -149,14 +149,14 @@ async function runOperation(target: Target, operation: Operation): Promise<Outco
   return outcome;
 }
 
-function createTarget(cluster: OpenCluster, workload: CoreWorkload, replaces = false): Target {
+function createTarget(cluster: OpenCluster, workload: CoreWorkload): Target {
   const recorder = new Recorder({
     latency: true,
     openLoop: false,
     startNs: 0,
     notFoundFails: true,
   });
-  return cluster.newTarget({ workload, clients: 1, clock: systemClock, recorder, replaces });
+  return cluster.newTarget({ workload, clients: 1, clock: systemClock, recorder });
 }
 
 const createOperation = (kind: OperationKind, value = ""): Operation => {
@@ -203,18 +203,6 @@ describe("one operation on a cluster", () => {
       expect(target.notes!()).toEqual(["2 reads returned multiple siblings, at most 3 per key"]);
       const { values } = await cluster.client.get("ycsb", KEY);
       expect(values.map(text)).toEqual(["d"]);
-    });
-  });
-
-  test("an insert in replace mode removes the existing siblings", async () => {
-    await withCluster({}, async (cluster) => {
-      for (const value of ["b", "c"]) await cluster.client.put("ycsb", KEY, bytes(value));
-      const target = createTarget(cluster, workload, true);
-      expect(await runOperation(target, createOperation(OperationKind.insert, "a"))).toBe(
-        Outcome.ok,
-      );
-      const { values } = await cluster.client.get("ycsb", KEY);
-      expect(values.map(text)).toEqual(["a"]);
     });
   });
 

@@ -8,6 +8,7 @@ import { redactPasswords } from "../../../../reports/redaction/commands.ts";
 import { toSingleLine } from "../../../../reports/text/layout/plain-text.ts";
 import { YCSB_SPACE } from "../../../run/stores/store-address.ts";
 import { parseCount } from "../../../spec/numbers.ts";
+import { NODE_ADDRESS } from "../../../stores/cluster/node-address.ts";
 import { MissingFeatureError, STORE_CASES } from "../../../stores/served/conformance.ts";
 import { clearSpace, type StoreUse } from "../../../stores/served/served-store.ts";
 import { serveCommands } from "../../../stores/served/servers/server-control.ts";
@@ -149,33 +150,50 @@ async function listenForCommands(
 interface ClearFlags {
   readonly store: string;
   readonly space: string;
+  readonly tls?: string;
 }
 
 function createClearCommand(context: CliContext): Command {
   return new Command("clear")
-    .description("remove only what ringbench wrote to a database")
+    .description("remove only what ringbench wrote to a database or a cluster")
     .requiredOption(
       "--store <address>",
-      "address of the database, as for ycsb load: redis://HOST:PORT",
+      "address of the database, as for ycsb load: redis://HOST:PORT; or HOST:PORT of a node",
     )
     .option("--space <name>", "namespace to remove: everything under ringbench:NAME", YCSB_SPACE)
+    .option("--tls <ca,cert,key>", "PEM files for a running cluster, from `certs client`")
     .action((flags: ClearFlags) => clear(context, flags));
 }
 
-async function clear(context: CliContext, { store: address, space }: ClearFlags): Promise<void> {
+async function clear(context: CliContext, flags: ClearFlags): Promise<void> {
+  const { store: address, space } = flags;
   if (!/^[a-z\d-]+$/i.test(space)) {
     throw new UsageError('--space must contain only letters, digits and "-"');
   }
+  const isCluster = address.split(",").every((each) => NODE_ADDRESS.test(each));
+  const existed = await (isCluster ? clearCluster(flags) : clearDatabase(flags));
+  const message = existed ? `removed ringbench:${space}` : `ringbench:${space} does not exist`;
+  context.out(`${redactPasswords(address)}: ${message}\n`);
+}
+
+async function clearCluster({ store, space, tls }: ClearFlags): Promise<boolean> {
+  if (space === YCSB_SPACE) {
+    throw new UsageError(
+      "on a cluster, only the records of a killed run can be removed: add its --space run-...; " +
+        "for a database, write its scheme, as in redis://HOST:PORT",
+    );
+  }
+  const { clearClusterSpace } = await import("../../../run/stores/remote-space.ts");
+  return clearClusterSpace(store.split(","), space, tls);
+}
+
+async function clearDatabase({ store: address, space, tls }: ClearFlags): Promise<boolean> {
+  if (tls !== undefined)
+    throw new UsageError("--tls is for a cluster; a database has TLS in its address");
   // `isHurt` allows connecting to a degraded store, such as one with replicas down.
   const store = await connect(address, { space, isHurt: true });
-  const displayAddress = redactPasswords(address);
-  try {
-    const existed = await clearSpace(store, { space, endpoint: displayAddress });
-    const message = existed ? `removed ringbench:${space}` : `ringbench:${space} does not exist`;
-    context.out(`${displayAddress}: ${message}\n`);
-  } finally {
-    await store.close();
-  }
+  const endpoint = redactPasswords(address);
+  return clearSpace(store, { space, endpoint }).finally(() => store.close());
 }
 
 async function connect(address: string, use: Partial<StoreUse>) {

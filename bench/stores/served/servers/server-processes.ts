@@ -181,8 +181,8 @@ export class ServerProcesses {
   }
 
   /**
-   * Makes an unplanned exit fatal, as a benchmark needs. The signal aborts with the error to report,
-   * and `sleep` then rejects with that error, so that no loop keeps waiting for the dead server.
+   * Makes an unplanned exit fatal, as a benchmark needs. The signal aborts with the error to
+   * report, and `sleep` then rejects with it, so that no loop keeps waiting for the dead server.
    */
   watchExits(): AbortSignal {
     this.#isWatched = true;

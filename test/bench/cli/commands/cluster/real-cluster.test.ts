@@ -80,6 +80,8 @@ describe("a cluster of processes", () => {
     await vi.waitFor(async () => expect(await isUp()).toBe(true), POLLING);
     const readAfterRestart = await cli("get", "a", "--cluster", address, "--consistency", "ALL");
     expect(readAfterRestart).toMatchObject({ out: "1\n" });
+    // `ycsb` refuses a keyspace with other records.
+    expect(await runOnCluster("delete", "a")).toMatchObject({ exit: 0 });
   });
 
   test("fails no request when a node dies during a run, and the report shows it", async () => {
