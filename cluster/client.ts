@@ -37,7 +37,6 @@ import { keepsSiblings } from "./keyspace.ts";
 import type { Ownership } from "./ownership/ownership.ts";
 import { type Consistency, toReadConsistency } from "./replication/consistency.ts";
 import type { NodeId } from "./runtime.ts";
-import type { RequestId } from "./versioning/dvv-set.ts";
 import {
   type AnsweredBy,
   type AnswerMessage,
@@ -60,15 +59,12 @@ export interface ScanRange {
 
 const NO_BYTES = new Uint8Array(0);
 const NO_OPTIONS: ReadOptions & WriteOptions = {};
-const CLIENT_ID_BOUND = Number.MAX_SAFE_INTEGER;
 
 export class ClusterClient {
   readonly #routes: Routes;
   readonly #requests: ClientRequests;
   readonly #clock: ClientRuntime["clock"];
   readonly #timeoutMs: number;
-  readonly #clientId: number;
-  #lastId = 0;
   /** The last `mode` option, and the same with defaults filled in; most requests repeat it. */
   #lastModeOption: Partial<ReadMode> = READ_MODE;
   #lastMode: ReadMode = READ_MODE;
@@ -79,7 +75,6 @@ export class ClusterClient {
     this.#clock = runtime.clock;
     this.#timeoutMs = limits.timeoutMs;
     this.#routes = new Routes(options);
-    this.#clientId = 1 + runtime.random.nextBelow(CLIENT_ID_BOUND);
     this.#requests = new ClientRequests(runtime, this.#routes, { ...options, ...limits });
   }
 
@@ -197,7 +192,7 @@ export class ClusterClient {
         throw new ClusterError("CLUSTER_KEYSPACE", message);
       }
       const header = this.#createHeader(keyspace, timeoutMs);
-      const id = this.#nextId();
+      const id = this.#requests.ids.begin();
       const kind = Kind.compareAndSet;
       const { aloneMs, writes } = this.#requests;
       // `openFrom` and `aloneMs` help to deduplicate retries; see `#write`.
@@ -301,7 +296,7 @@ export class ClusterClient {
       const routes = this.#validateRequest("write", keyspace, key, value, consistency, timeoutMs);
       if (context !== undefined) requireBytes("context", context);
       const header = this.#createHeader(keyspace, timeoutMs);
-      const id = this.#nextId();
+      const id = this.#requests.ids.begin();
       const { aloneMs, writes } = this.#requests;
       const change = {
         key,
@@ -351,10 +346,6 @@ export class ClusterClient {
   #createHeader(keyspace: string, timeoutMs: number) {
     const { epoch } = this.#routes;
     return { attempt: this.#requests.nextAttempt(), epoch, keyspace, timeoutMs };
-  }
-
-  #nextId(): RequestId {
-    return { client: this.#clientId, number: this.#lastId++ };
   }
 
   /**

@@ -11,7 +11,7 @@
  * - `CLUSTER_TIMEOUT`: the deadline passed before enough replicas had responded; or a retry came
  *   too late to determine whether the first attempt took effect.
  * - `CLUSTER_OVERLOADED`: the node is overloaded, and rejected the request without executing it.
- * - `CLUSTER_SIBLINGS`: a write without a context was sent to a key that has too many siblings.
+ * - `CLUSTER_SIBLINGS`: the write would give a key too many siblings, or too many bytes of them.
  * - `CLUSTER_EPOCH`: the node and the caller use different versions of the ring.
  * - `CLUSTER_CLOCK`: a write needs a replica whose clock is wrong.
  * - `CLUSTER_CONTEXT`: the context does not come from a read of this store.

@@ -26,13 +26,12 @@ export interface KeyspaceSettings {
   readonly quorum?: "strict" | "sloppy";
   /** How durable a write is before a replica acknowledges it; default `group`. */
   readonly durability?: Durability;
-  /** The number of siblings at which a write without a context is refused; default 100. */
+  /** The number of siblings at which a write that adds another is refused; default 100. */
   readonly siblingsMax?: number;
   /**
-   * The number of overwritten writes per replica and key whose request ids are kept for
-   * deduplication, at about ten bytes each; at most 1000, default 3. While its id is kept, a write
-   * that a retry repeated on another replica is recognised as a duplicate; afterwards the duplicate
-   * appears as a sibling.
+   * The number of latest writes per replica and key whose request ids are always kept, at about
+   * ten bytes each; at most 1000, default 3. The ids of older writes are kept for as long as a
+   * retry may have duplicated them, whatever this number.
    */
   readonly requestMemory?: number;
   /** The maximum lengths of a key and a value, in bytes, inclusive. An engine may lower them. */

@@ -131,6 +131,9 @@ export class MessageRouter {
         this.#parts.pacer.recordRequest(waitedMs ?? 0);
         opened.coordinator.receive(from, message, waitedMs);
         return;
+      case Kind.finishedWrites:
+        opened.coordinator.recordFinished(message);
+        return;
       case Kind.read:
         this.#countReplicaRequest(waitedMs);
         opened.replicas.read(from, message);

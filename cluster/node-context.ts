@@ -6,6 +6,7 @@ import type { Liveness } from "./membership/events.ts";
 import type { Ownership } from "./ownership/ownership.ts";
 import type { HintStore } from "./replication/hint-store.ts";
 import type { RequestTable } from "./replication/request-table.ts";
+import type { RetryLedger } from "./replication/retry-ledger.ts";
 import type { NodeId, Runtime } from "./runtime.ts";
 import { NO_DCS, withDc } from "./wire/bytes.ts";
 import type { Message } from "./wire/message.ts";
@@ -15,6 +16,7 @@ export interface NodeContextParts {
   readonly liveness: Liveness;
   readonly requests: RequestTable;
   readonly hints: HintStore;
+  readonly retries: RetryLedger;
   /** Undefined if the node does not compare its clock with those of other nodes. */
   readonly clocks: ClockWatch | undefined;
   /** If false, the node stores no new hints, uses no fallbacks, and is no fallback itself. */
@@ -32,6 +34,7 @@ export class NodeContext implements NodeContextParts {
   readonly liveness: Liveness;
   readonly requests: RequestTable;
   readonly hints: HintStore;
+  readonly retries: RetryLedger;
   readonly clocks: ClockWatch | undefined;
   readonly storesHints: boolean;
   readonly onOtherEpoch: NodeContextParts["onOtherEpoch"];
@@ -52,6 +55,7 @@ export class NodeContext implements NodeContextParts {
     this.liveness = parts.liveness;
     this.requests = parts.requests;
     this.hints = parts.hints;
+    this.retries = parts.retries;
     this.clocks = parts.clocks;
     this.storesHints = parts.storesHints;
     this.onOtherEpoch = parts.onOtherEpoch;

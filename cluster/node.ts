@@ -211,7 +211,7 @@ export class ClusterNode {
   }
 
   /** The component that handles client requests; undefined until the node is open. */
-  get coordinator(): Pick<Coordinator, "receive"> | undefined {
+  get coordinator(): Pick<Coordinator, "receive" | "recordFinished"> | undefined {
     return this.#router.opened?.coordinator;
   }
 

@@ -26,8 +26,10 @@ import { type HintCounters, type HintsEvent, ZERO_HINT_COUNTERS } from "./replic
 import { Coordinator } from "./replication/coordinator.ts";
 import { HintDelivery } from "./replication/hint-delivery.ts";
 import type { HintLimits } from "./replication/hint-store.ts";
+import { mergeAllCopies } from "./replication/merge-copies.ts";
 import { ReplicaService } from "./replication/replica-service.ts";
 import type { NodeLimits } from "./replication/request-table.ts";
+import { RetryLedger } from "./replication/retry-ledger.ts";
 import type { RollbackWatch } from "./rollback/rollback-watch.ts";
 import type { NodeId } from "./runtime.ts";
 
@@ -111,7 +113,14 @@ export class Serving {
     const hintOptions = { clock, probes, observer, limits: hintLimits };
     const hints = await hosting.openHints(path.join(dir, "hints"), hintOptions);
     for (const keyspace of keyspaces) await hosting.open(keyspace);
-    const self = new NodeContext(this.#ownership, { ...this.#parts, hints, storesHints, watch });
+    const retries = new RetryLedger({
+      ...this.#parts,
+      watch,
+      graceMs: hosting.repairs?.graceMs,
+      mergeAllCopies: (name, key) => mergeAllCopies(self, hosting.localKeyspaces.get(name)!, key),
+    });
+    const contextParts = { ...this.#parts, hints, retries, storesHints, watch };
+    const self: NodeContext = new NodeContext(this.#ownership, contextParts);
     this.#running = { self, maintenance: new Maintenance(self, hosting, this.#budget, onEvent) };
     this.#updateHintAdmission();
     return {

@@ -32,7 +32,7 @@ import { SLOTS, SlotTable } from "../replication/request-table.ts";
 import type { NodeId } from "../runtime.ts";
 import { PeerMonitor, PROBE_ATTEMPT } from "../transport/peer-monitor.ts";
 import { decodeMessage, encodeMessage } from "../wire/codec.ts";
-import { type ClientMessage, Kind } from "../wire/message.ts";
+import { type ClientMessage, Kind, type PutMessage } from "../wire/message.ts";
 import { Coordinators } from "./coordinators.ts";
 import type { ClientRuntime, ClientSendOptions } from "./options.ts";
 import {
@@ -45,6 +45,7 @@ import {
   SendQueue,
 } from "./pending.ts";
 import { ClientRingUpdater, type KeyspaceRoutes, type Routes } from "./routes.ts";
+import { WriteIds } from "./write-ids.ts";
 
 /** The first sequence number is random but below this bound, to keep encoded numbers short. */
 const START_BOUND = 2 ** 26;
@@ -69,6 +70,7 @@ export class ClientRequests {
   readonly #limits: ClientSendOptions;
   readonly #ringUpdater: ClientRingUpdater;
   readonly writes = new OpenWrites();
+  readonly ids: WriteIds;
   readonly #peers: PeerMonitor;
   readonly #coordinators: Coordinators;
   readonly #sendQueue: SendQueue;
@@ -84,6 +86,9 @@ export class ClientRequests {
     this.#runtime = runtime;
     this.#routes = routes;
     this.#limits = limits;
+    this.ids = new WriteIds(runtime.random, (message, coordinators) => {
+      for (const node of coordinators) runtime.network.send(node, encodeMessage(message));
+    });
     // Start at a random number, so that responses to an earlier client with the same name are
     // ignored (I1).
     this.#open = new SlotTable(1 + runtime.random.nextBelow(START_BOUND));
@@ -159,6 +164,7 @@ export class ClientRequests {
     for (const request of this.#open.values()) {
       if (request.isOpen) this.#fail(request, "CLUSTER_CLOSED", CLOSED_MESSAGE);
     }
+    this.ids.close();
   }
 
   /** Sends one attempt. `message` is the request's, with the number and timeout of this attempt. */
@@ -174,6 +180,7 @@ export class ClientRequests {
     request.node = node;
     request.sentMs = nowMs;
     if (WRITE_KINDS.has(message.kind)) request.openAttempts |= 1 << request.attempts;
+    if (this.#isVersionedPut(message)) this.ids.recordCoordinator(message.id, node);
     request.attempts++;
     request.attemptsInEpoch = message.epoch > request.epoch ? 1 : request.attemptsInEpoch + 1;
     request.epoch = message.epoch;
@@ -280,7 +287,9 @@ export class ClientRequests {
     if (from === request.node && request.limit?.isHalfUsed) {
       request.limit.onSuccess(request.sentMs, this.#runtime.clock.nowMs());
     }
-    this.#end(request);
+    const isDuplicated = response.kind === Kind.answer && !response.isSwapped;
+    const hasSeveralAttempts = (request.openAttempts & (request.openAttempts - 1)) !== 0;
+    this.#end(request, isDuplicated || hasSeveralAttempts);
     request.resolve(request.toResult(response, request.attempts, from) as never);
   }
 
@@ -307,11 +316,22 @@ export class ClientRequests {
     this.#wakeAt(request, nowMs + pauseMs);
   }
 
-  #end(request: PendingClientRequest): void {
+  /** Whether the message creates a version. Registers recognise retries in their own way. */
+  #isVersionedPut(message: ClientMessage): message is PutMessage {
+    if (message.kind !== Kind.put) return false;
+    return this.#routes.getKeyspaceRoutes(message.keyspace).keyspace.conflicts !== "linearizable";
+  }
+
+  /** @param mayBeDuplicated whether a write may have been applied more than once */
+  #end(request: PendingClientRequest, mayBeDuplicated: boolean): void {
+    const { message } = request;
     request.isOpen = false;
     request.release();
+    if (message.kind === Kind.put || message.kind === Kind.compareAndSet) {
+      this.ids.finish(message.id, mayBeDuplicated && this.#isVersionedPut(message));
+    }
     this.writes.remove(request);
-    this.#open.delete(request.message.attempt);
+    this.#open.delete(message.attempt);
     for (const number of request.laterAttempts) this.#open.delete(number);
     this.#size--;
   }
@@ -319,14 +339,15 @@ export class ClientRequests {
   /** Rejects a request locally, because no node has capacity for it. */
   #rejectOverloaded(request: PendingClientRequest): void {
     if (request.openAttempts === 0) {
-      this.#end(request);
+      this.#end(request, false);
       request.reject(CLIENT_OVERLOADED_ERROR);
     } else this.#fail(request, CLIENT_OVERLOADED_ERROR.code, CLIENT_OVERLOADED_ERROR.message);
   }
 
   #fail(request: PendingClientRequest, code: ClusterErrorCode, text: string): void {
     const fate = request.openAttempts === 0 ? "not-done" : "unknown";
-    this.#end(request);
+    // Even a single attempt may have been passed on to several replicas.
+    this.#end(request, fate === "unknown");
     request.reject(new ClusterError(code, text, { fate }));
   }
 

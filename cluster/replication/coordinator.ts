@@ -32,6 +32,7 @@ import {
   type AnswerMessage,
   type ClientAnswer,
   type ClientMessage,
+  type FinishedWritesMessage,
   type GetManyMessage,
   type GetMessage,
   Kind,
@@ -130,6 +131,10 @@ export class Coordinator implements ReadListener, WriteListener {
       this.#limit.leave(bytes);
       this.#responder.fail(from, message, asClusterError(error));
     }
+  }
+
+  recordFinished(message: FinishedWritesMessage): void {
+    this.#node.retries.recordFinished(message);
   }
 
   readDone(request: ReadRequest, versions: Uint8Array | undefined): void {
@@ -262,6 +267,7 @@ export class Coordinator implements ReadListener, WriteListener {
     const isAny = needed.level === "ANY";
     const { contacts, down } = this.#contacts.getWriteContacts(local.topology, vnode, isAny);
     const { id, attempt, wantsValues } = message;
+    this.#node.retries.recordOpenFrom(id.client, message.openFrom);
     new WriteRequest(this.#node, local, {
       key,
       value,
@@ -541,7 +547,7 @@ export class ClientResponder {
     const found = wantsValues
       ? extractValuesAndContext(request.local.policy, versions)
       : NO_VALUES_FOUND;
-    this.#send(from, attempt, request.answeredBy(), found);
+    this.#send(from, attempt, request.answeredBy(), found, undefined, !request.mayBeDuplicated);
   }
 
   fail(to: Requester, message: ClientMessage, error: ClusterError): void {
@@ -577,9 +583,9 @@ export class ClientResponder {
     answeredBy: AnsweredBy,
     { values, context }: FoundValues,
     error?: AnswerMessage["error"],
+    isSwapped = error === undefined,
   ): void {
     const kind = Kind.answer;
-    const isSwapped = error === undefined;
     this.send(to, { kind, attempt, error, answeredBy, values, context, isSwapped });
   }
 }

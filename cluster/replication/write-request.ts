@@ -29,11 +29,13 @@
 
 import assert from "node:assert";
 import { ClusterError, type ClusterErrorCode, type WriteFate } from "../errors.ts";
+import type { Keyspace } from "../keyspace.ts";
 import { describeWrongClock, type WrongClock } from "../membership/clock-watch.ts";
 import type { NodeContext } from "../node-context.ts";
 import type { NodeId, RequestTrace } from "../runtime.ts";
 import type { Context } from "../versioning/codec.ts";
 import type { RequestId } from "../versioning/dvv-set.ts";
+import { SIBLING_BYTES_MAX } from "../versioning/policy.ts";
 import { Kind, type Requester, Status } from "../wire/message.ts";
 import type { Contact, QuorumRequirement } from "./consistency.ts";
 import { describeTooFewReplicasUp, QuorumCount } from "./quorum-count.ts";
@@ -176,6 +178,11 @@ export class WriteRequest implements OpenRequest {
     return this.#count.answeredBy();
   }
 
+  /** Whether more than one replica may have created a version for this write. */
+  get mayBeDuplicated(): boolean {
+    return (this.#mayHaveStored & (this.#mayHaveStored - 1)) !== 0;
+  }
+
   /** Has the given contact create the version (step 2). */
   #coordinate(index: number): void {
     const { runtime, epoch } = this.#node;
@@ -194,6 +201,7 @@ export class WriteRequest implements OpenRequest {
       return;
     }
     this.#node.requests.peers.expectResponse(node);
+    this.#node.retries.informActor(node, id.client);
     this.#node.send(node, {
       kind: Kind.coordinate,
       number: this.#number,
@@ -241,8 +249,9 @@ export class WriteRequest implements OpenRequest {
     if (index !== this.#chosen) return;
     // A replica whose disk failed may have stored the write (I3).
     if (status !== Status.failed) this.#mayHaveStored &= ~(1 << index);
-    if (status === Status.siblings) this.#fail("CLUSTER_SIBLINGS", SIBLINGS_MESSAGE);
-    else {
+    if (status === Status.siblings) {
+      this.#fail("CLUSTER_SIBLINGS", describeSiblingLimit(this.local.keyspace, this.parts.context));
+    } else {
       this.#countFailure(index, status);
       this.#coordinateElsewhere(true);
     }
@@ -426,9 +435,14 @@ export class WriteRequest implements OpenRequest {
   }
 }
 
-const SIBLINGS_MESSAGE =
-  "the key has too many siblings for a write without a context; read the key, resolve the " +
-  "siblings, and write the result with the context of that read";
+function describeSiblingLimit({ siblingsMax }: Keyspace, context: Context | undefined): string {
+  const cause = context === undefined ? "has no context" : "has an outdated context";
+  return (
+    `the write ${cause}, so it would add a sibling, and a key may have at most ${siblingsMax} ` +
+    `siblings of ${SIBLING_BYTES_MAX / 2 ** 20} MiB in total; read the key, resolve the ` +
+    "siblings, and write the result with the context of that read"
+  );
+}
 
 function describeClockRefusal(refuser: NodeId, wrongClocks: readonly WrongClock[]): string {
   if (wrongClocks.length > 0) {

@@ -11,6 +11,7 @@ import { deletes } from "./scenarios/deletes.ts";
 import { everything } from "./scenarios/everything.ts";
 import { gossip1000 } from "./scenarios/gossip-1000.ts";
 import { hintsScenario } from "./scenarios/hints.ts";
+import { lateRetries } from "./scenarios/late-retries.ts";
 import { linearizable } from "./scenarios/linearizable.ts";
 import { linearizableScale } from "./scenarios/linearizable-scale.ts";
 import { lostActorState } from "./scenarios/lost-actor-state.ts";
@@ -41,6 +42,7 @@ export const SCENARIOS: readonly Scenario[] = [
   scaleOut,
   scaleIn,
   deletes,
+  lateRetries,
   diskLoss,
   corruptionScenario,
   restoreScenario,

@@ -9,7 +9,7 @@
 //   - if it has seen an event that the incoming set has not,
 //   - if an event is live in the incoming set and overwritten in the stored one,
 //   - if the request of a live event has a second event in either set,
-//   - if a merge would retain different request ids than the incoming set does.
+//   - if it retains more request ids for an actor than the incoming set, at the same counter.
 
 import { ByteReader } from "../wire/bytes.ts";
 import type { PolicyTag } from "./codec.ts";
@@ -101,7 +101,6 @@ const incoming = new FlatSet();
  *
  * @param tag the policy's tag, which is the first byte of its sets
  * @param storedAt the offset of the stored set in `storedBytes`
- * @param retainedRequests how many request ids a merge retains for each actor
  * @param ownEpoch the epoch under which this replica numbers its writes, 0 for none. If the
  *        incoming set has more events of that epoch, this replica has lost data, which the general
  *        path handles
@@ -111,7 +110,6 @@ export function isEncodedSetDominated(
   storedBytes: Uint8Array,
   storedAt: number,
   incomingBytes: Uint8Array,
-  retainedRequests: number,
   ownEpoch: number,
 ): boolean {
   if (storedBytes[storedAt] !== tag || incomingBytes[0] !== tag) return false;
@@ -122,7 +120,7 @@ export function isEncodedSetDominated(
     const isKnown = at < stored.entryCount && stored.compareActor(at, incoming, i) === 0;
     const gap = isKnown ? incoming.counters[i]! - stored.counters[at]! : incoming.counters[i]!;
     if (gap < 0 || (gap > 0 && ownEpoch !== 0 && incoming.epochs[i] === ownEpoch)) return false;
-    if (!keepsSlots(i, gap, isKnown ? at : -1, retainedRequests)) return false;
+    if (!keepsSlots(i, gap, isKnown ? at : -1)) return false;
     if (gap > 0) isNewer = true;
     if (isKnown) at++;
   }
@@ -133,24 +131,18 @@ export function isEncodedSetDominated(
  * Whether a merge leaves the slots of incoming entry `i` unchanged. `at` is the index of the same
  * actor in the stored set, or -1, and `gap` is the difference of their counters.
  */
-function keepsSlots(i: number, gap: number, at: number, retainedRequests: number): boolean {
+function keepsSlots(i: number, gap: number, at: number): boolean {
   const first = incoming.getFirstSlot(i);
   const count = incoming.slotEnds[i]! - first;
   const storedFirst = at < 0 ? 0 : stored.getFirstSlot(at);
   const storedCount = at < 0 ? 0 : stored.slotEnds[at]! - storedFirst;
-  let kept = 0;
   for (let k = 0; k < count; k++) {
     const slot = first + k;
     if (incoming.isLive[slot] === 0) continue;
-    kept = k + 1;
     const storedSlot = k < gap ? -1 : storedFirst + k - gap;
     if (k >= gap && (k - gap >= storedCount || stored.isLive[storedSlot] === 0)) return false;
     if (stored.hasRequest(incoming, slot, storedSlot)) return false;
     if (incoming.hasRequest(incoming, slot, slot)) return false;
   }
-  // A merge retains the stored set's older slots if they follow without a gap.
-  const mergedCount = gap <= count ? Math.max(count, gap + storedCount) : count;
-  return (
-    count === (mergedCount > retainedRequests ? Math.max(retainedRequests, kept) : mergedCount)
-  );
+  return gap > 0 || storedCount <= count;
 }

@@ -11,12 +11,12 @@
 // live on both sides, or live on one side and not seen by the other.
 //
 // Steps to merge two entries of the same actor:
-//  1. Take the slots of the entry with the higher counter, followed by the older slots of the
-//     other.
+//  1. Take the slots of the entry with the higher counter. If the counters are equal, take the
+//     longer list.
 //  2. Mark a slot superseded if the other side has seen its event and does not hold it live.
 //
-// Unlike in the papers, a superseded slot may be kept to retain its request id (`syncRequests`);
-// `trim` removes such slots, oldest first.
+// Unlike in the papers, a superseded slot stays, to retain its request id (`syncRequests`). Only
+// its actor removes it (retained-ids.ts).
 
 import type { NodeId } from "../runtime.ts";
 
@@ -201,8 +201,8 @@ export function countLiveVersions(set: DvvSet): number {
 }
 
 /**
- * Merges the entries of both sides. Superseded slots are kept as long as they are contiguous. A
- * slot that is cut off by a gap, and was live on its side, is added to `dropped`.
+ * Merges the entries of both sides. A slot that is live on one side, and that the other side has
+ * already removed, is added to `dropped`.
  */
 function syncEntries(
   a: readonly DvvEntry[],
@@ -252,64 +252,37 @@ function reuseIfEqual(
 }
 
 function mergeEntry(a: DvvEntry, b: DvvEntry, dropped: Version[]): DvvEntry {
-  const high = a.counter > b.counter ? a : b;
-  const low = high === a ? b : a;
+  const isFirstHigher =
+    a.counter === b.counter ? a.slots.length > b.slots.length : a.counter > b.counter;
+  const high = isFirstHigher ? a : b;
+  const low = isFirstHigher ? b : a;
   const gap = high.counter - low.counter;
-  const lowSlots = low.slots;
-  const highLength = high.slots.length;
-  // The older slots can only be appended without a gap.
-  const appendsOlderSlots = gap <= highLength && gap + lowSlots.length > highLength;
-  if (gap > highLength) {
-    for (let i = 0; i < lowSlots.length; i++) if (isLive(lowSlots[i]!)) dropped.push(lowSlots[i]!);
+  for (let i = Math.max(0, high.slots.length - gap); i < low.slots.length; i++) {
+    if (isLive(low.slots[i]!)) dropped.push(low.slots[i]!);
   }
-  const length = appendsOlderSlots ? gap + lowSlots.length : highLength;
   let slots: Version[] | undefined;
-  for (let i = gap; i < length; i++) {
-    const x = i < highLength ? high.slots[i]! : undefined;
-    const y = i - gap < lowSlots.length ? lowSlots[i - gap]! : undefined;
-    const slot = mergeSlot(x, y);
-    if (slot === x && slots === undefined) continue;
+  for (let i = gap; i < high.slots.length; i++) {
+    const slot = mergeSlot(high.slots[i]!, low.slots[i - gap]);
+    if (slot === high.slots[i] && slots === undefined) continue;
     slots ??= high.slots.slice(0, i);
     slots.push(slot);
   }
   return slots === undefined ? high : new DvvEntry(high, high.counter, slots);
 }
 
-/** Merges one slot. At least one side has it; a side without it has seen the event overwritten. */
-function mergeSlot(a: Version | undefined, b: Version | undefined): Version {
-  const held = a ?? b!;
-  if (!isLive(held)) return held;
-  if (a === undefined || b === undefined) return held.superseded();
-  return isLive(b) ? held : b;
+/** Merges one slot. If the other side lacks it, that side has seen the event overwritten. */
+function mergeSlot(slot: Version, other: Version | undefined): Version {
+  if (!isLive(slot)) return slot;
+  if (other === undefined) return slot.superseded();
+  return isLive(other) ? slot : other;
 }
 
 /**
- * Removes each entry's oldest superseded slots, until `retainedRequests` slots are left or the
- * oldest slot is live.
- */
-export function trim(entries: readonly DvvEntry[], retainedRequests: number): readonly DvvEntry[] {
-  let trimmed: DvvEntry[] | undefined;
-  for (let i = 0; i < entries.length; i++) {
-    const entry = entries[i]!;
-    let length = entry.slots.length;
-    while (length > retainedRequests && !isLive(entry.slots[length - 1]!)) length--;
-    if (length === entry.slots.length) continue;
-    trimmed ??= entries.slice();
-    trimmed[i] = new DvvEntry(entry, entry.counter, entry.slots.slice(0, length));
-  }
-  return trimmed ?? entries;
-}
-
-/**
- * Merges two sets as in the papers: commutative, associative, idempotent. Retains the request ids
- * of superseded events among each actor's last `retainedRequests` events. If `b` dominates `a`, the
+ * Merges two sets as in the papers: commutative, associative, idempotent. If `b` dominates `a`, the
  * result shares `b`'s entries array.
  */
-export function sync(a: DvvSet, b: DvvSet, retainedRequests = 0): DvvSet {
-  const entries = reuseIfEqual(
-    trim(syncEntries(a.entries, b.entries, []), retainedRequests),
-    b.entries,
-  );
+export function sync(a: DvvSet, b: DvvSet): DvvSet {
+  const entries = reuseIfEqual(syncEntries(a.entries, b.entries, []), b.entries);
   return { entries, anonymous: syncAnonymous(a, b) };
 }
 
@@ -342,15 +315,10 @@ export function event(entries: readonly DvvEntry[], actor: Actor, version: Versi
  * Turns the single anonymous value of `written` into an event of the actor, and drops the versions
  * of `stored` that the write's context covers.
  */
-export function update(
-  written: DvvSet,
-  stored: DvvSet,
-  actor: Actor,
-  retainedRequests = 0,
-): DvvSet {
-  const known = sync({ entries: written.entries, anonymous: NONE }, stored, retainedRequests);
+export function update(written: DvvSet, stored: DvvSet, actor: Actor): DvvSet {
+  const known = sync({ entries: written.entries, anonymous: NONE }, stored);
   const entries = event(known.entries, actor, written.anonymous[0]!);
-  return { entries: trim(entries, retainedRequests), anonymous: known.anonymous };
+  return { entries, anonymous: known.anonymous };
 }
 
 /** The winning value, and the entry that holds it; an anonymous value has no entry. */
@@ -383,11 +351,8 @@ export function last(lessOrEqual: LessOrEqual, set: DvvSet): Version | undefined
   return findLast(lessOrEqual, set)?.version;
 }
 
-/**
- * Reduces the set to its newest value. The request ids of the other values are retained as in
- * `sync`.
- */
-export function lww(lessOrEqual: LessOrEqual, set: DvvSet, retainedRequests = 0): DvvSet {
+/** Reduces the set to its newest value. The other values leave only their request ids. */
+export function lww(lessOrEqual: LessOrEqual, set: DvvSet): DvvSet {
   const winner = findLast(lessOrEqual, set);
   const entries: DvvEntry[] = [];
   for (const entry of set.entries) {
@@ -398,10 +363,7 @@ export function lww(lessOrEqual: LessOrEqual, set: DvvSet, retainedRequests = 0)
     entries.push(new DvvEntry(entry, entry.counter, slots));
   }
   const isAnonymous = winner !== undefined && winner.by === undefined;
-  return {
-    entries: trim(entries, retainedRequests),
-    anonymous: isAnonymous ? [winner.version] : NONE,
-  };
+  return { entries, anonymous: isAnonymous ? [winner.version] : NONE };
 }
 
 /** Replaces all values with the result of `resolve`, as an anonymous value. */
@@ -452,37 +414,20 @@ const SCAN_MAX = 24;
  * Merges both sides, without anonymous values, and treats two events of one request as one write.
  *
  * A write that has seen one event of a request has seen the request. So when an event is
- * superseded, every other event of its request is as well, even one that arrives later. To
- * recognize those, each actor's last `retainedRequests` events keep their request id when they are
- * superseded. Two live events of one request both stay, since a later write may have seen either;
- * readers get them as one sibling.
- *
- * Steps of a merge:
- *  1. Merge the sets, including superseded slots.
- *  2. Mark a live slot superseded if its request is superseded anywhere.
- *  3. Drop the superseded slots beyond each actor's last `retainedRequests` events.
- *
- * A duplicate that arrives after the original's actor has had more than `retainedRequests` later
- * events appears as a sibling, which the next write resolves. So dropping request ids loses no
- * data.
+ * superseded, every other event of its request is as well, even one that arrives later. Two live
+ * events of one request both stay, since a later write may have seen either; readers get them as
+ * one sibling.
  *
  * Returns `b` itself if `b` dominates `a`.
  */
-export function syncRequests(
-  a: readonly DvvEntry[],
-  b: readonly DvvEntry[],
-  retainedRequests: number,
-): readonly DvvEntry[] {
+export function syncRequests(a: readonly DvvEntry[], b: readonly DvvEntry[]): readonly DvvEntry[] {
   const dropped: Version[] = [];
-  return reuseIfEqual(
-    trim(supersedeDuplicates(syncEntries(a, b, dropped), dropped), retainedRequests),
-    b,
-  );
+  return reuseIfEqual(supersedeDuplicates(syncEntries(a, b, dropped), dropped), b);
 }
 
 /**
- * Performs step 2 of `syncRequests`. `dropped` holds the superseded versions that are no longer in
- * the entries.
+ * Marks a live slot superseded if its request is superseded anywhere. `dropped` holds the
+ * superseded versions that are no longer in the entries.
  */
 function supersedeDuplicates(
   entries: readonly DvvEntry[],
@@ -540,7 +485,7 @@ function collectSupersededKeys(
   return keys;
 }
 
-function formatRequestKey(request: RequestId): string {
+export function formatRequestKey(request: RequestId): string {
   return `${request.client}#${request.number}`;
 }
 

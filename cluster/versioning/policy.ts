@@ -8,8 +8,9 @@
 //      under `lww`, by one with a newer timestamp: nothing is pruned by size.
 //  R2. Only the replica that coordinates a write calls `update`, which creates the new event. All
 //      other replicas call `merge`.
-//  R3. A write without a context that would exceed `siblingsMax` is refused before it becomes an
-//      event.
+//  R3. A write that would take the siblings beyond `siblingsMax` or SIBLING_BYTES_MAX is refused
+//      before it becomes an event. A write that shrinks them is always accepted, because merges may
+//      exceed the limits, and the key must stay repairable.
 //  R4. A retried request creates no new event on a replica that already has its id. If two
 //      coordinators each created an event for it, readers see one sibling.
 
@@ -39,24 +40,20 @@ import {
   type RequestId,
   sync,
   syncRequests,
-  trim,
   update,
   Version,
   VersionState,
 } from "./dvv-set.ts";
 import { compareTimes, HybridClock, MAX_DRIFT_MS } from "./hybrid-clock.ts";
+import { dropSettledIds, type SelectUnsettled } from "./retained-ids.ts";
 import { compareClocks } from "./vector-clock.ts";
 
 export type PolicyName = "dvv" | "vector-clock" | "lww";
 
 export interface PolicyOptions {
-  /** The number of siblings at which a write without a context is refused; default 100. */
+  /** The number of siblings at which a write that adds another is refused; default 100. */
   readonly siblingsMax?: number;
-  /**
-   * How many of each actor's latest events keep their request id after being overwritten, at about
-   * ten bytes each; default 3. With a higher number, a retry is still recognized after more
-   * intervening writes. Must be the same on all nodes.
-   */
+  /** How many of an actor's latest events always keep their request id; default 3. */
   readonly requestMemory?: number;
   /** `lww`: how far a timestamp may be ahead of the wall clock, in ms; default 10,000. */
   readonly maxDriftMs?: number;
@@ -81,6 +78,7 @@ export interface PolicyWrite {
   readonly actor: Actor;
   /** The wall clock of this node, in milliseconds since 1970. */
   readonly nowWallMs: number;
+  readonly selectUnsettled?: SelectUnsettled;
 }
 
 /** The result of `update`. `siblings` is the key's current number of siblings. */
@@ -133,8 +131,12 @@ export interface ConflictPolicy {
 }
 
 const SIBLINGS_MAX = 100;
-/** The default of `requestMemory`. */
-const DEFAULT_RETAINED_REQUESTS = 3;
+/**
+ * The limit on the total size of a key's values, if it has several. A gRPC client accepts 4 MiB by
+ * default. The rest is for the context, and for writes that other replicas accept at the same time.
+ */
+export const SIBLING_BYTES_MAX = 3 * 1024 * 1024;
+const REQUEST_MEMORY = 3;
 const NONE: readonly never[] = [];
 
 /**
@@ -154,14 +156,13 @@ abstract class SiblingPolicy implements ConflictPolicy {
   protected abstract readonly tag: PolicyTag;
   readonly lostUpdates = 0;
   readonly #siblingsMax: number;
-  /** The option `requestMemory`: how many request ids are retained per actor. */
-  protected readonly retainedRequests: number;
+  readonly #requestMemory: number;
 
   constructor(options: PolicyOptions) {
     this.#siblingsMax = options.siblingsMax ?? SIBLINGS_MAX;
-    this.retainedRequests = options.requestMemory ?? DEFAULT_RETAINED_REQUESTS;
+    this.#requestMemory = options.requestMemory ?? REQUEST_MEMORY;
     assert(this.#siblingsMax >= 1, "siblingsMax is at least 1");
-    assert(this.retainedRequests >= 0, "requestMemory is at least 0");
+    assert(this.#requestMemory >= 0, "requestMemory is at least 0");
   }
 
   /**
@@ -183,37 +184,34 @@ abstract class SiblingPolicy implements ConflictPolicy {
 
   update(stored: DvvSet | undefined, write: PolicyWrite): UpdateResult {
     const set = stored ?? EMPTY_SET;
-    const siblings = this.siblingCount(set);
     const known = findRequest(set.entries, write.request);
-    if (known !== undefined) return { outcome: "duplicate", set, dot: known, siblings };
-    const context = write.context?.entries ?? NONE;
-    if (context.length === 0 && siblings >= this.#siblingsMax) {
-      return { outcome: "refused", siblings, siblingsMax: this.#siblingsMax };
+    if (known !== undefined) {
+      return { outcome: "duplicate", set, dot: known, siblings: this.siblingCount(set) };
     }
-    const remaining = this.discard(set.entries, context);
-    const entries = trim(
-      event(remaining, write.actor, createVersion(write)),
-      this.retainedRequests,
-    );
-    const { node, epoch } = write.actor;
-    const dot = { node, epoch, counter: getActorCounter(entries, write.actor) };
-    const updated = { entries, anonymous: NONE };
-    return { outcome: "written", set: updated, dot, siblings: this.siblingCount(updated) };
+    const remaining = this.discard(set.entries, write.context?.entries ?? NONE);
+    const entries = event(remaining, write.actor, createVersion(write));
+    const siblings = listSiblings({ entries, anonymous: NONE });
+    if (siblings.length > 1 && this.#growsBeyondLimits(listSiblings(set), siblings)) {
+      const siblingsMax = this.#siblingsMax;
+      return { outcome: "refused", siblings: this.siblingCount(set), siblingsMax };
+    }
+    return finishWrite(entries, write, this.#requestMemory, siblings.length);
+  }
+
+  /** Implements R3. */
+  #growsBeyondLimits(before: readonly Version[], after: readonly Version[]): boolean {
+    if (after.length > Math.max(this.#siblingsMax, before.length)) return true;
+    // One value may be larger than the limit, even beside tombstones.
+    const hasSeveralValues = after.filter(({ state }) => state === VersionState.value).length > 1;
+    return hasSeveralValues && sumBytes(after) > Math.max(SIBLING_BYTES_MAX, sumBytes(before));
   }
 
   merge(a: DvvSet, b: DvvSet): DvvSet {
-    return { entries: syncRequests(a.entries, b.entries, this.retainedRequests), anonymous: NONE };
+    return { entries: syncRequests(a.entries, b.entries), anonymous: NONE };
   }
 
   isPast(stored: Uint8Array, storedAt: number, incoming: Uint8Array, ownEpoch: number): boolean {
-    return isEncodedSetDominated(
-      this.tag,
-      stored,
-      storedAt,
-      incoming,
-      this.retainedRequests,
-      ownEpoch,
-    );
+    return isEncodedSetDominated(this.tag, stored, storedAt, incoming, ownEpoch);
   }
 
   read(set: DvvSet): SiblingsAndContext {
@@ -247,7 +245,7 @@ class DvvPolicy extends SiblingPolicy {
     stored: readonly DvvEntry[],
     context: readonly DvvEntry[],
   ): readonly DvvEntry[] {
-    return syncRequests(stored, context, this.retainedRequests);
+    return syncRequests(stored, context);
   }
 }
 
@@ -260,8 +258,7 @@ class VectorClockPolicy extends SiblingPolicy {
     context: readonly DvvEntry[],
   ): readonly DvvEntry[] {
     const order = compareClocks(context, stored);
-    if (order === "after" || order === "equal")
-      return syncRequests(stored, context, this.retainedRequests);
+    if (order === "after" || order === "equal") return syncRequests(stored, context);
     // The writer has not seen everything, so every sibling stays. Events that only the writer has
     // seen are added only for actors without a live sibling: for the other actors, advancing the
     // counter past a sibling would require distinguishing the sibling from the events in between.
@@ -271,8 +268,24 @@ class VectorClockPolicy extends SiblingPolicy {
         current === undefined || (current.counter < entry.counter && !current.slots.some(isLive))
       );
     });
-    return syncRequests(stored, known, this.retainedRequests);
+    return syncRequests(stored, known);
   }
+}
+
+function sumBytes(versions: readonly Version[]): number {
+  return versions.reduce((sum, { start, end }) => sum + end - start, 0);
+}
+
+/** Returns the result of a write whose event is the newest of its actor in `written`. */
+function finishWrite(
+  written: readonly DvvEntry[],
+  { actor, selectUnsettled }: PolicyWrite,
+  requestMemory: number,
+  siblings: number,
+): UpdateResult {
+  const entries = dropSettledIds(written, actor, requestMemory, selectUnsettled);
+  const dot = { node: actor.node, epoch: actor.epoch, counter: getActorCounter(entries, actor) };
+  return { outcome: "written", set: { entries, anonymous: NONE }, dot, siblings };
 }
 
 /** Creates the version that a write stores. */
@@ -325,17 +338,17 @@ const WALL_COUNTER_MIN = 2 ** 32;
 class LastWriteWinsPolicy implements ConflictPolicy {
   readonly name = "lww";
   readonly #clock: HybridClock;
-  readonly #retainedRequests: number;
+  readonly #requestMemory: number;
   readonly #isWallClock: boolean;
   readonly #readWallMs: PolicyOptions["readWallMs"];
   #lostUpdates = 0;
 
   constructor(options: PolicyOptions) {
     this.#clock = new HybridClock(options.maxDriftMs ?? MAX_DRIFT_MS);
-    this.#retainedRequests = options.requestMemory ?? DEFAULT_RETAINED_REQUESTS;
+    this.#requestMemory = options.requestMemory ?? REQUEST_MEMORY;
     this.#isWallClock = options.isWallClock === true;
     this.#readWallMs = options.readWallMs;
-    assert(this.#retainedRequests >= 0, "requestMemory is at least 0");
+    assert(this.#requestMemory >= 0, "requestMemory is at least 0");
   }
 
   get lostUpdates(): number {
@@ -364,10 +377,8 @@ class LastWriteWinsPolicy implements ConflictPolicy {
       "I2: a new version is newer than the stored one",
     );
     const written = newWithContext(context?.entries ?? NONE, version);
-    const updated = this.#reduce(update(written, set, actor, this.#retainedRequests));
-    const { node, epoch } = actor;
-    const dot = { node, epoch, counter: getActorCounter(updated.entries, actor) };
-    return { outcome: "written", set: updated, dot, siblings: 1 };
+    const { entries } = this.#reduce(update(written, set, actor));
+    return finishWrite(entries, write, this.#requestMemory, 1);
   }
 
   /** Creates the version of a write, with a timestamp above all that it follows (I2). */
@@ -394,7 +405,7 @@ class LastWriteWinsPolicy implements ConflictPolicy {
   }
 
   merge(a: DvvSet, b: DvvSet): DvvSet {
-    const merged = sync(a, b, this.#retainedRequests);
+    const merged = sync(a, b);
     return this.#keepLaterWrite(merged) ?? this.#reduce(merged);
   }
 
@@ -416,7 +427,7 @@ class LastWriteWinsPolicy implements ConflictPolicy {
     if (latest === newest) return undefined;
     const keep = (slot: Version) => (slot === newest || slot === latest ? slot : slot.superseded());
     const entries = set.entries.map((it) => new DvvEntry(it, it.counter, it.slots.map(keep)));
-    return { entries: trim(entries, this.#retainedRequests), anonymous: NONE };
+    return { entries, anonymous: NONE };
   }
 
   resolve(set: DvvSet, createActor: () => Actor): DvvSet {
@@ -427,7 +438,7 @@ class LastWriteWinsPolicy implements ConflictPolicy {
     const counter = Math.max(context.timeCounter + 1, trueMs);
     const again = new Version(client, number, state, bytes, start, end, context.timeMs, counter);
     const written = newWithContext(context.entries, again);
-    return update(written, set, createActor(), this.#retainedRequests);
+    return update(written, set, createActor());
   }
 
   /**
@@ -441,7 +452,7 @@ class LastWriteWinsPolicy implements ConflictPolicy {
   /** Reduces the set to its newest version, and counts the dropped versions as lost updates. */
   #reduce(set: DvvSet): DvvSet {
     if (countLiveVersions(set) <= 1) return set;
-    const reduced = lww(isNotNewer, set, this.#retainedRequests);
+    const reduced = lww(isNotNewer, set);
     const winner = findLiveVersion(reduced)!;
     for (const { slots } of set.entries) {
       for (const slot of slots) {

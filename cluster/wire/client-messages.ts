@@ -37,6 +37,7 @@ import {
   type AnswerMessage,
   type ClientMessage,
   type CompareAndSetMessage,
+  type FinishedWritesMessage,
   type GetManyMessage,
   type GetMessage,
   Kind,
@@ -161,6 +162,20 @@ export function readScan(reader: ByteReader): ScanMessage {
   if (limit === 0) reader.fail("a scan with a limit of 0");
   const consistency = readConsistency(reader);
   return { kind, attempt, epoch, keyspace, timeoutMs, from, to, limit, consistency };
+}
+
+export function writeFinishedWrites(message: FinishedWritesMessage): void {
+  beginMessage(message.kind, 8 * message.retried.length);
+  writeId({ client: message.client, number: message.below });
+  writer.number(message.retried.length);
+  for (const number of message.retried) writer.number(number);
+  writeFlag(message.isLast);
+}
+
+export function readFinishedWrites(reader: ByteReader): FinishedWritesMessage {
+  const { client, number: below } = readId(reader);
+  const retried = Array.from({ length: readCount(reader) }, () => reader.number());
+  return { kind: Kind.finishedWrites, client, below, retried, isLast: readFlag(reader) };
 }
 
 type RequestHeader = Pick<ClientMessage, "attempt" | "epoch" | "keyspace" | "timeoutMs">;

@@ -27,6 +27,7 @@ import { type ByteReader, resetMessageReader, writer } from "./bytes.ts";
 import {
   readAnswer,
   readCompareAndSet,
+  readFinishedWrites,
   readGet,
   readGetMany,
   readManyAnswer,
@@ -34,6 +35,7 @@ import {
   readScan,
   writeAnswer,
   writeCompareAndSet,
+  writeFinishedWrites,
   writeGet,
   writeGetMany,
   writeManyAnswer,
@@ -79,6 +81,9 @@ export function encodeMessage(message: Message): Uint8Array {
       break;
     case Kind.scan:
       writeScan(message);
+      break;
+    case Kind.finishedWrites:
+      writeFinishedWrites(message);
       break;
     case Kind.answer:
       writeAnswer(message);
@@ -149,6 +154,8 @@ function read(reader: ByteReader): Message {
       return readGetMany(reader);
     case Kind.scan:
       return readScan(reader);
+    case Kind.finishedWrites:
+      return readFinishedWrites(reader);
     case Kind.answer:
       return readAnswer(reader);
     case Kind.manyAnswer:

@@ -19,6 +19,7 @@ export const Kind = {
   compareAndSet: 3,
   getMany: 4,
   scan: 5,
+  finishedWrites: 6,
   answer: 16,
   manyAnswer: 17,
   read: 32,
@@ -117,6 +118,19 @@ export interface ScanMessage extends ClientRequestHeader {
   readonly consistency: Consistency;
 }
 
+/**
+ * Reports that a client's writes below a number have finished, and that none of them has become
+ * more than one version, except for `retried` (client/write-ids.ts). There is no response.
+ */
+export interface FinishedWritesMessage {
+  readonly kind: typeof Kind.finishedWrites;
+  readonly client: number;
+  readonly below: number;
+  readonly retried: readonly number[];
+  /** Whether the client has stopped using this id. */
+  readonly isLast: boolean;
+}
+
 /** The nodes that answered. */
 export interface AnsweredBy {
   readonly primaries: readonly NodeId[];
@@ -136,7 +150,10 @@ export interface AnswerMessage {
   /** All siblings for a get; the value found for a compare-and-set that did not swap. */
   readonly values: readonly Uint8Array[];
   readonly context: Uint8Array | undefined;
-  /** False only for a compare-and-set that found another value. */
+  /**
+   * False for a compare-and-set that found another value. False for a put if the coordinator asked
+   * a second replica to create the version while the first may have done so too.
+   */
   readonly isSwapped: boolean;
 }
 
@@ -301,6 +318,7 @@ export type ClientMessage =
 
 export type Message =
   | ClientMessage
+  | FinishedWritesMessage
   | ClientAnswer
   | ReadMessage
   | ReadAnswerMessage

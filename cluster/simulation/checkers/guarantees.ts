@@ -20,13 +20,6 @@ import { checkLastWriteWins, type RunGuarantees } from "./last-write-wins.ts";
 import { checkProcessErrors, checkRequestLiveness } from "./liveness.ts";
 import { checkMultiKeyReads, checkResponseMetadata } from "./responses.ts";
 
-/**
- * A replica that keeps this many request ids per key (`requestMemory`) detects every retry that
- * arrives within a few seconds. Scenarios with later retries need more (see LONG_ABSENCE in
- * ../cluster/plan.ts).
- */
-const SUFFICIENT_REQUEST_MEMORY = 64;
-
 export function checkClusterGuarantees(
   run: ClusterRun,
   { shape, faults }: ClusterPlan,
@@ -96,7 +89,7 @@ function checkOrCountStaleReads(history: readonly HistoryEvent[], isClaimed: boo
 
 /** Whether the keyspace guarantees that an overwritten value never reappears as a sibling. */
 export function preventsResurrection({ keyspace }: SimulatedCluster): boolean {
-  return keyspace.conflicts === "dvv" && keyspace.requestMemory >= SUFFICIENT_REQUEST_MEMORY;
+  return keyspace.conflicts === "dvv";
 }
 
 function checkSessionGuarantees(

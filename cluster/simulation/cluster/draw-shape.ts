@@ -107,8 +107,6 @@ function drawKeyspace(random: RandomStream, replicas: ReplicationRule): Keyspace
     quorum: random.nextBelow(3) === 0 ? "sloppy" : "strict",
     durability: pick(random, DURABILITIES),
     siblingsMax: conflicts === "dvv" ? siblingsMax : Math.min(siblingsMax, EXPLODING_SIBLINGS_MAX),
-    // The number of overwritten writes whose request ids a replica keeps, to detect retries.
-    requestMemory: pick(random, [3, 16, 64]),
   });
 }
 

@@ -154,15 +154,6 @@ export const DEFAULT_CLUSTER_SHAPE = {
   attemptTimeoutMs: 500,
 } as const;
 
-/**
- * Settings for plans in which nodes are down for up to `maxMs`. A node may return with a write that
- * its client has since retried elsewhere. The other replicas detect the duplicate only if they
- * still have the request ids of all writes that were overwritten in the meantime. `requestMemory`
- * is the number of such ids kept per key; this value is enough for the hottest keys
- * (draw-operations.ts).
- */
-export const LONG_ABSENCE = { maxMs: 60_000, requestMemory: 1000 } as const;
-
 /** Reads that query all replicas, without read repair. */
 export const NO_REPAIR_READ_MODE: ReadMode = {
   fanOut: "all",

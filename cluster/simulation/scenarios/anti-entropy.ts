@@ -74,8 +74,7 @@ function draw(random: RandomStream, virtualMs: number): ClusterPlan {
       ...DEFAULT_CLUSTER_SHAPE,
       ringNodes,
       valueBytes: 100,
-      // Replicas keep the request ids of 64 overwritten writes per key, to detect all retries.
-      keyspace: createKeyspace({ name: "data", replicas: { dc1: 3 }, requestMemory: 64 }),
+      keyspace: createKeyspace({ name: "data", replicas: { dc1: 3 } }),
       requestSettings: {
         read: level,
         write: level,

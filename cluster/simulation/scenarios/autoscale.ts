@@ -115,8 +115,7 @@ function drawShape(random: RandomStream, ringNodes: readonly RingNode[]): Simula
     ...DEFAULT_CLUSTER_SHAPE,
     ringNodes,
     partitions: PARTITIONS,
-    // Replicas keep the request ids of 64 overwritten writes per key, to detect all retries.
-    keyspace: createKeyspace({ name: "data", replicas: { dc1: n }, requestMemory: 64 }),
+    keyspace: createKeyspace({ name: "data", replicas: { dc1: n } }),
     requestSettings: {
       read: { count: n - write + 1 },
       write: { count: write },

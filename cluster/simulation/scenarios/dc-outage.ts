@@ -132,8 +132,7 @@ function createShape(ringNodes: readonly RingNode[], dcs: readonly string[]): Si
     ringNodes,
     wan,
     membership: createFastSwimProfile(computeRoundTripMaxMs(wan)),
-    // Replicas keep the request ids of 64 overwritten writes per key, to detect all retries.
-    keyspace: createKeyspace({ name: "data", replicas, requestMemory: 64 }),
+    keyspace: createKeyspace({ name: "data", replicas }),
     requestSettings: { read: level, write: level, mode: READ_MODE },
     timeoutMs: TIMEOUT_MS,
     attemptTimeoutMs: ATTEMPT_TIMEOUT_MS,

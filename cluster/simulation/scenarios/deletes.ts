@@ -27,7 +27,6 @@ import {
   type ClusterPlan,
   DEFAULT_CLUSTER_SHAPE,
   guaranteesRegularReads,
-  LONG_ABSENCE,
   type PlannedRingChange,
   placeInOneDc,
   planClusterRing,
@@ -37,7 +36,7 @@ import {
 } from "../cluster/plan.ts";
 import type { PlannedOperation } from "../scenario.ts";
 import type { SimulatedFault } from "../world/faults.ts";
-import { CRASH_FAULT_KINDS, drawFaults } from "../world/nemesis.ts";
+import { drawFaults, omitCrashes } from "../world/nemesis.ts";
 import { drawNodes } from "../world/stores.ts";
 
 const KINDS: readonly SimulatedFault["kind"][] = [
@@ -107,8 +106,6 @@ function drawShape(
     keyspace: createKeyspace({
       name: "data",
       replicas: { dc1: n },
-      // The number of request ids kept per key to detect retries.
-      requestMemory: LONG_ABSENCE.requestMemory,
       quorum: isSloppy ? "sloppy" : "strict",
       conflicts: CONFLICTS[random.nextBelow(CONFLICTS.length)]!,
     }),
@@ -200,16 +197,6 @@ function drawSituation(
   }
 }
 
-/** Returns the faults without the crashes of these nodes. */
-function omitCrashes(
-  faults: readonly SimulatedFault[],
-  nodes: readonly NodeId[],
-): readonly SimulatedFault[] {
-  return faults.filter((fault) => {
-    return !CRASH_FAULT_KINDS.has(fault.kind) || !("node" in fault) || !nodes.includes(fault.node);
-  });
-}
-
 function drawCrash(
   situation: Situation,
   random: RandomStream,
@@ -219,7 +206,7 @@ function drawCrash(
   const node = ids[random.nextBelow(ids.length)]!;
   // Clients with requests in flight to the node first wait a few seconds for a response.
   const atMs = drawStartMs(random, untilMs);
-  const forMs = Math.min(untilMs - atMs, LONG_ABSENCE.maxMs);
+  const forMs = untilMs - atMs;
   const faults = sortFaultsByTime([
     ...omitCrashes(randomFaults, [node]),
     { kind: "kill", atMs, forMs, node },

@@ -35,7 +35,6 @@ import { checkHintLedgers } from "../cluster/hint-ledger.ts";
 import {
   type ClusterPlan,
   DEFAULT_CLUSTER_SHAPE,
-  LONG_ABSENCE,
   NO_REPAIR_READ_MODE,
   planClusterRing,
   type SimulatedCluster,
@@ -64,6 +63,7 @@ const QUORUMS = [
 ] as const;
 
 const KEYS = 120;
+const ABSENCE_MAX_MS = 60_000;
 
 interface HintsPlan extends ClusterPlan {
   readonly absences: readonly Outage[];
@@ -83,11 +83,9 @@ function draw(random: RandomStream, virtualMs: number): HintsPlan {
   const baseCluster: SimulatedCluster = {
     ringNodes,
     ...DEFAULT_CLUSTER_SHAPE,
-    // `requestMemory` is the number of request ids kept per key to detect retries.
     keyspace: createKeyspace({
       name: "data",
       replicas,
-      requestMemory: LONG_ABSENCE.requestMemory,
       quorum: "sloppy",
     }),
     requestSettings: {
@@ -170,7 +168,7 @@ function drawOutages(
   const absences = [...unavailable].map((node): Outage => {
     const fromMs = Math.floor(chaosMs * (0.05 + 0.15 * random.nextDouble()));
     const forMs = Math.floor(chaosMs * (0.33 + 0.33 * random.nextDouble()));
-    return { node, fromMs, toMs: fromMs + Math.min(forMs, LONG_ABSENCE.maxMs) };
+    return { node, fromMs, toMs: fromMs + Math.min(forMs, ABSENCE_MAX_MS) };
   });
   const faults = absences.map((outage) => drawOutageFault(random, outage));
   const others = nodes.filter((node) => !unavailable.has(node));

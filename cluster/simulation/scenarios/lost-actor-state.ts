@@ -104,8 +104,7 @@ function draw(random: RandomStream, virtualMs: number): ClusterPlan {
       ringNodes: placeInOneDc(ids),
       ...DEFAULT_CLUSTER_SHAPE,
       partitions: 8,
-      // `requestMemory` is the number of request ids kept per key to detect retries.
-      keyspace: createKeyspace({ name: "data", replicas: { dc1: NODES }, requestMemory: 64 }),
+      keyspace: createKeyspace({ name: "data", replicas: { dc1: NODES } }),
       requestSettings: {
         read: count,
         write: count,

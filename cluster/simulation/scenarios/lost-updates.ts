@@ -76,8 +76,6 @@ function createClusterConfig(
       name: "data",
       replicas: { dc1: 3 },
       conflicts,
-      // The number of request ids kept per key; high enough that a retry is always detected.
-      requestMemory: 64,
     }),
     requestSettings: { read: quorum, write: quorum, mode: READ_MODE },
     attemptTimeoutMs: 600,

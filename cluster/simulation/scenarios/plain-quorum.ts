@@ -94,11 +94,9 @@ function createClusterConfig(ids: readonly string[]): SimulatedCluster {
     ringNodes: placeInOneDc(ids),
     ...DEFAULT_CLUSTER_SHAPE,
     partitions: 8,
-    // `requestMemory` is the number of request ids kept per key to detect retries.
     keyspace: createKeyspace({
       name: "data",
       replicas: { dc1: SCRIPT_NODES },
-      requestMemory: 64,
     }),
     requestSettings: {
       read: { count: 2 },

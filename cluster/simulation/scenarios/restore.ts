@@ -24,7 +24,6 @@ import { BOOTSTRAP_END_MS } from "../cluster/loss-guard.ts";
 import {
   type ClusterPlan,
   DEFAULT_CLUSTER_SHAPE,
-  LONG_ABSENCE,
   NO_REPAIR_READ_MODE,
   placeInOneDc,
   type SimulatedCluster,
@@ -104,11 +103,10 @@ function createShape(
   conflicts: (typeof CONFLICTS)[number],
 ): SimulatedCluster {
   const quorum = conflicts === "linearizable" ? {} : { count: 2 };
-  const { requestMemory } = LONG_ABSENCE;
   return {
     ringNodes: placeInOneDc(ids),
     ...DEFAULT_CLUSTER_SHAPE,
-    keyspace: createKeyspace({ name: "data", replicas: { dc1: 3 }, conflicts, requestMemory }),
+    keyspace: createKeyspace({ name: "data", replicas: { dc1: 3 }, conflicts }),
     requestSettings: { read: quorum, write: quorum, mode: NO_REPAIR_READ_MODE },
     timeoutMs: TIMEOUT_MS,
     attemptTimeoutMs: 300,

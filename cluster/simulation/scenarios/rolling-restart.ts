@@ -91,8 +91,7 @@ function createClusterConfig(ids: readonly string[]): SimulatedCluster {
     ringNodes: placeInOneDc(ids),
     ...DEFAULT_CLUSTER_SHAPE,
     membership: createFastSwimProfile(0),
-    // `requestMemory` is the number of request ids kept per key to detect retries.
-    keyspace: createKeyspace({ name: "data", replicas: { dc1: REPLICAS }, requestMemory: 64 }),
+    keyspace: createKeyspace({ name: "data", replicas: { dc1: REPLICAS } }),
     requestSettings: { read: level, write: level, mode: READ_MODE },
     timeoutMs: TIMEOUT_MS,
     attemptTimeoutMs: ATTEMPT_TIMEOUT_MS,

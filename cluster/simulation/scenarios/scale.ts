@@ -87,11 +87,9 @@ function drawScale(isScaleOut: boolean, random: RandomStream, virtualMs: number)
     ...DEFAULT_CLUSTER_SHAPE,
     ringNodes: isScaleOut ? reducedNodes : ringNodes,
     partitions: 16 + 16 * shapeRandom.nextBelow(2),
-    // `requestMemory` is the number of request ids kept per key to detect retries.
     keyspace: createKeyspace({
       name: "data",
       replicas,
-      requestMemory: 64,
       conflicts: shapeRandom.nextBelow(4) === 0 ? "lww" : "dvv",
       quorum: shapeRandom.nextBelow(5) === 0 ? "sloppy" : "strict",
     }),

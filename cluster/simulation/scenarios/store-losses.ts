@@ -105,8 +105,7 @@ function createPlanGenerator(loss: Loss) {
     const baseCluster: SimulatedCluster = {
       ringNodes: ids.map((id, i) => ({ id, capacity: 1, rack: `r${i % 3}`, dc: "dc1" })),
       ...DEFAULT_CLUSTER_SHAPE,
-      // `requestMemory` is the number of request ids kept per key to detect retries.
-      keyspace: createKeyspace({ name: "data", replicas: { dc1: n }, requestMemory: 64 }),
+      keyspace: createKeyspace({ name: "data", replicas: { dc1: n } }),
       requestSettings: {
         read: { count: n - write + 1 },
         write: { count: write },

@@ -28,7 +28,7 @@ const BITS_MAX = 100;
 const STARTUP_MS = 1000;
 
 /** The kinds of faults that kill a process. A new process starts when the fault ends. */
-export const CRASH_FAULT_KINDS: ReadonlySet<SimulatedFault["kind"]> = new Set([
+const CRASH_FAULT_KINDS: ReadonlySet<SimulatedFault["kind"]> = new Set([
   ...(["kill", "kill-in-write", "power-loss", "disk-loss", "blackout"] as const),
 ]);
 
@@ -60,6 +60,16 @@ export function drawFaults(random: RandomStream, settings: ChaosSettings): Simul
     atMs += 1 + random.nextBelow(2 * everyMs);
   }
   return faults;
+}
+
+/** Returns the faults without the crashes of these nodes. */
+export function omitCrashes(
+  faults: readonly SimulatedFault[],
+  nodes: readonly NodeId[],
+): readonly SimulatedFault[] {
+  return faults.filter((fault) => {
+    return !CRASH_FAULT_KINDS.has(fault.kind) || !("node" in fault) || !nodes.includes(fault.node);
+  });
 }
 
 /**

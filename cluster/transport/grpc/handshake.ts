@@ -150,6 +150,7 @@ export function encodeGreeting(greeting: Greeting): Metadata {
   metadata.set("ringbench-since", String(greeting.sinceMs));
   metadata.set("ringbench-stamps", "2");
   metadata.set("ringbench-offers", "1");
+  metadata.set("ringbench-finished-writes", "1");
   return metadata;
 }
 
@@ -174,6 +175,7 @@ export function readGreeting(metadata: Metadata): Greeting | string {
     ...(readField("stamps") === "" && { isEarlierRelease: true }),
     ...(readField("stamps") === "1" && { lacksGenerations: true }),
     ...(readField("offers") === "" && { lacksOffers: true }),
+    ...(readField("finished-writes") === "" && { lacksFinishedWrites: true }),
   };
 }
 
@@ -195,7 +197,11 @@ function findMismatch(own: Greeting, other: Greeting): string | undefined {
 }
 
 const READS: ReadonlySet<number | undefined> = new Set([Kind.get, Kind.getMany, Kind.scan]);
-const WRITES: ReadonlySet<number | undefined> = new Set([Kind.put, Kind.compareAndSet]);
+const WRITES: ReadonlySet<number | undefined> = new Set([
+  Kind.put,
+  Kind.compareAndSet,
+  Kind.finishedWrites,
+]);
 
 /**
  * Whether a client may send this datagram: the requests that its role allows, and a request for the

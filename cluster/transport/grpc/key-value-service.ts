@@ -16,6 +16,7 @@
 import type { Metadata, ServerDuplexStream, ServerUnaryCall, sendUnaryData } from "@grpc/grpc-js";
 import { KEY_BYTES_MAX } from "../../../engines/engine.ts";
 import { NO_LEVEL, READ_MODE, TIMEOUT_MS_MAX } from "../../client/options.ts";
+import { WriteIds } from "../../client/write-ids.ts";
 import type { RetryInfo } from "../../consensus/request.ts";
 import { ClusterError, type ClusterErrorCode, type WriteFate } from "../../errors.ts";
 import { type Keyspace, keepsSiblings } from "../../keyspace.ts";
@@ -68,7 +69,6 @@ const SCAN_TIMEOUT_ERROR = new ClusterError(
   "CLUSTER_TIMEOUT",
   "the scan timed out: request fewer keys, or use a longer deadline",
 );
-const CLIENT_ID_BOUND = Number.MAX_SAFE_INTEGER;
 /**
  * The context of a read that found nothing. Protobuf cannot distinguish empty bytes from an absent
  * field, and a delete without a context would remove values that were written after that read.
@@ -84,18 +84,19 @@ interface KeyValueParts {
 
 export class KeyValueService {
   /** Handles the requests; undefined until the node has started. */
-  coordinator: Pick<Coordinator, "receive"> | undefined;
+  coordinator: Pick<Coordinator, "receive" | "recordFinished"> | undefined;
   readonly #parts: KeyValueParts;
-  /** The client id of this service. Replicas see all of its callers as one client. */
-  readonly #client: number;
-  #nextWriteNumber = 0;
+  /** Replicas see all callers of this service as one client. */
+  readonly #ids: WriteIds;
   #openRequests = 0;
   /** The sequence numbers of the writes in flight, in ascending order. */
   readonly #openWrites = new Set<number>();
 
   constructor(parts: KeyValueParts) {
     this.#parts = parts;
-    this.#client = 1 + parts.runtime.random.nextBelow(CLIENT_ID_BOUND);
+    this.#ids = new WriteIds(parts.runtime.random, (message) => {
+      this.coordinator?.recordFinished(message);
+    });
   }
 
   /** Returns the gRPC handlers of the service's methods. */
@@ -326,16 +327,23 @@ export class KeyValueService {
   async #write(
     createMessage: (id: RequestId, retryInfo: RetryInfo) => ClientMessage,
   ): Promise<AnswerMessage> {
-    const number = this.#nextWriteNumber++;
-    this.#openWrites.add(number);
-    const [openFrom = number] = this.#openWrites;
+    const id = this.#ids.begin();
+    this.#openWrites.add(id.number);
+    const [openFrom = id.number] = this.#openWrites;
+    let mayBeDuplicated = false;
     try {
       // `openFrom` is the lowest write number in flight. `aloneMs` is how long this attempt is
       // certain to be the only one: a retry is sent only after the attempt was rejected.
-      const retryInfo = { openFrom, aloneMs: TIMEOUT_MS_MAX };
-      return await this.#request(createMessage({ client: this.#client, number }, retryInfo));
+      const message = createMessage(id, { openFrom, aloneMs: TIMEOUT_MS_MAX });
+      const answer = await this.#request<AnswerMessage>(message);
+      mayBeDuplicated = message.kind === Kind.put && !answer.isSwapped;
+      return answer;
+    } catch (error) {
+      mayBeDuplicated = !(error instanceof ClusterError) || error.fate === "unknown";
+      throw error;
     } finally {
-      this.#openWrites.delete(number);
+      this.#ids.finish(id, mayBeDuplicated);
+      this.#openWrites.delete(id.number);
     }
   }
 
@@ -364,7 +372,11 @@ export class KeyValueService {
     for (let tries = 1; ; tries++) {
       const answer = await this.#tryOnce(fields);
       const { error } = answer;
-      if (error === undefined) return answer;
+      if (error === undefined) {
+        // An earlier attempt may have created a version too, which `isSwapped` reports for a put.
+        const mayBeDuplicated = message.kind === Kind.put && fate === "unknown";
+        return mayBeDuplicated ? { ...(answer as AnswerMessage), isSwapped: false } : answer;
+      }
       if (error.fate === "unknown") fate = "unknown";
       const pauseMs = BACKOFF_MS * 2 ** (tries - 1) * (0.5 + 0.5 * random.nextDouble());
       const timeoutMs = endMs - clock.nowMs() - pauseMs;

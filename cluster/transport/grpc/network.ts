@@ -19,6 +19,7 @@
 import { ClusterError } from "../../errors.ts";
 import type { NodeId, NodeNetwork, RandomStream } from "../../runtime.ts";
 import { NODE_NAME } from "../../wire/bytes.ts";
+import { Kind } from "../../wire/message.ts";
 import type { Turns } from "../local.ts";
 import { shouldKeepBatching } from "./batching.ts";
 import type { FrameFields, NodeAddress } from "./definition.ts";
@@ -111,6 +112,10 @@ export class GrpcNetwork implements NodeNetwork {
 
   send(to: NodeId, datagram: Uint8Array): void {
     const peer = this.#peers.get(to) ?? this.#createPeer(to);
+    if (datagram[0] === Kind.finishedWrites) {
+      // This report only saves space, so it is not worth opening a stream for.
+      if (peer.link === undefined || peer.link.other.lacksFinishedWrites) return;
+    }
     if (peer.link === undefined && !peer.isDialling && !this.#dial(peer, to)) return;
     peer.push(datagram);
     this.#queuedCount++;

@@ -17,6 +17,7 @@ import { decodeMessage, encodeMessage } from "../../../cluster/wire/codec.ts";
 import {
   type AnswerMessage,
   type ClientMessage,
+  type FinishedWritesMessage,
   Kind,
   type ManyAnswerMessage,
 } from "../../../cluster/wire/message.ts";
@@ -81,6 +82,8 @@ export class FakeCluster {
   readonly client: ClusterClient;
   /** All requests that reached a node, in order. */
   readonly asked: ReceivedRequest[] = [];
+  /** The reports about finished writes that reached a node, in order. */
+  readonly reports: FinishedWritesMessage[] = [];
   /** The nodes that received a request for the ring, in order. */
   readonly ringRequests: NodeId[] = [];
   /**
@@ -174,6 +177,10 @@ export class FakeCluster {
         const text = encodeOwnership(ownership);
         const payload = encodeOwnershipMessage({ kind: "deliver", cluster, founding, text });
         network.send(from, encodeMessage({ kind: Kind.plan, keyspace: PLAN_KEYSPACE, payload }));
+        return;
+      }
+      if (received.kind === Kind.finishedWrites) {
+        this.reports.push(received);
         return;
       }
       const message = received as ClientMessage;

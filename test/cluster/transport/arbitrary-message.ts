@@ -181,6 +181,13 @@ export const messagesByKind: Readonly<Record<KindName, fc.Arbitrary<Message>>> =
       keys: rows.map(([key]) => key),
       versions: rows.map(([, set]) => set),
     })),
+  finishedWrites: fc.record({
+    kind: fc.constant(Kind.finishedWrites),
+    client: fc.integer({ min: 1, max: Number.MAX_SAFE_INTEGER }),
+    below: fc.maxSafeNat(),
+    retried: fc.array(fc.maxSafeNat()),
+    isLast: fc.boolean(),
+  }),
   // The remaining kinds wrap the messages of other protocols: `plan` those of ring changes, and
   // `entropy` those of anti-entropy.
   consensus: fc.record({ kind: fc.constant(Kind.consensus), keyspace: name, payload: bytes }),

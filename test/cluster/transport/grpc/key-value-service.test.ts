@@ -55,6 +55,7 @@ function createService(responses: readonly ClientAnswer[]) {
     receive(done, message) {
       if (typeof done !== "string") done(responses[requests.push(message) - 1]!);
     },
+    recordFinished() {},
   };
   const put = (deadline = Number.POSITIVE_INFINITY) => {
     const bytes = Buffer.from("x");
