@@ -135,6 +135,10 @@ export function createUnknownFormatError(
   return new EngineError("ENGINE_WRONG_FOLDER", message, { file, offset });
 }
 
+export function createClosedSnapshotError(): EngineError {
+  return new EngineError("ENGINE_CLOSED", "the snapshot is closed, or belongs to another engine");
+}
+
 /** Creates the error that all writes fail with after a write whose outcome is unknown. */
 export function createReadOnlyError(cause: EngineError): EngineError {
   return new EngineError(

@@ -21,7 +21,7 @@ import type {
   ScanOptions,
   Snapshot,
 } from "../engine.ts";
-import { EngineError } from "../errors.ts";
+import { createClosedSnapshotError, type EngineError } from "../errors.ts";
 import { GatheringEngine } from "../native/gathering-engine.ts";
 import {
   CHUNK_BYTES,
@@ -339,7 +339,7 @@ export class DriverEngine extends GatheringEngine implements Engine {
     if (snapshot instanceof DriverSnapshot && this.#readers[snapshot.slot] === snapshot) {
       return snapshot.handle;
     }
-    throw new EngineError("ENGINE_CLOSED", "the snapshot is closed, or belongs to another engine");
+    throw createClosedSnapshotError();
   }
 
   /**

@@ -36,7 +36,7 @@ import type {
   Snapshot,
   VerifyReport,
 } from "../engine.ts";
-import { createReadOnlyError, EngineError, ioError } from "../errors.ts";
+import { createClosedSnapshotError, createReadOnlyError, EngineError, ioError } from "../errors.ts";
 import { copyFiles, writeCheckpoint } from "../storage/checkpoint.ts";
 import type { FolderLock } from "../storage/filesystem.ts";
 import { claimFolder } from "../storage/folder.ts";
@@ -560,7 +560,7 @@ class Lsm implements Engine {
   #getSnapshotSequence(snapshot: Snapshot): number {
     const isOwnSnapshot = snapshot instanceof LsmSnapshot && snapshot.owner === this.#snapshots;
     if (isOwnSnapshot && snapshot.open) return snapshot.sequence;
-    throw new EngineError("ENGINE_CLOSED", "the snapshot is closed, or belongs to another engine");
+    throw createClosedSnapshotError();
   }
 
   #assertOpen(): void {

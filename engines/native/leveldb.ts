@@ -62,6 +62,7 @@ import {
   sharesCommits,
   toAbstractLevelBounds,
 } from "./native-engine.ts";
+import { NativeSnapshots } from "./native-snapshot.ts";
 import { appendAdapterRevision, loadPackage, readInstalledVersion } from "./package.ts";
 import { checkNumberedLogs } from "./strict-recovery.ts";
 
@@ -226,6 +227,8 @@ async function openLeveldb(
 const LAST_KEY = new Uint8Array(KEY_BYTES_MAX + 1).fill(0xff);
 
 class LeveldbEngine extends NativeEngine implements Engine {
+  // The release itself is synchronous, despite the promise.
+  readonly #snapshots = new NativeSnapshots((native: ClassicLevelSnapshot) => void native.close());
   readonly #store: ClassicLevelStore;
   readonly #commits: CommitQueue;
 
@@ -246,7 +249,7 @@ class LeveldbEngine extends NativeEngine implements Engine {
       value =
         snapshot === undefined
           ? this.#store.getSync(key)
-          : this.#store.getSync(key, { snapshot: (snapshot as LeveldbSnapshot).native });
+          : this.#store.getSync(key, { snapshot: this.#snapshots.resolve(snapshot).native });
     } catch (error) {
       throw this.toEngineError(error, "get");
     }
@@ -284,7 +287,7 @@ class LeveldbEngine extends NativeEngine implements Engine {
   scan(options: ScanOptions = {}): Cursor {
     this.checkScan(options);
     const range: ScanBounds = toScanBounds(options);
-    const snapshot = options.snapshot as LeveldbSnapshot | undefined;
+    const snapshot = options.snapshot && this.#snapshots.resolve(options.snapshot);
     const iterator = this.#store.iterator({
       ...toAbstractLevelBounds(range),
       reverse: range.reverse,
@@ -295,12 +298,12 @@ class LeveldbEngine extends NativeEngine implements Engine {
       fillCache: true,
       ...(snapshot === undefined ? {} : { snapshot: snapshot.native }),
     });
-    return new LeveldbCursor(this, iterator, range.keysOnly);
+    return new LeveldbCursor(this, iterator, range.keysOnly, snapshot?.hold());
   }
 
   snapshot(): Snapshot {
     this.assertOpen();
-    return new LeveldbSnapshot(this.#store.snapshot());
+    return this.#snapshots.wrap(this.#store.snapshot());
   }
 
   override async compact(): Promise<void> {
@@ -336,26 +339,21 @@ class LeveldbEngine extends NativeEngine implements Engine {
   }
 }
 
-class LeveldbSnapshot implements Snapshot {
-  readonly native: ClassicLevelSnapshot;
-
-  constructor(native: ClassicLevelSnapshot) {
-    this.native = native;
-  }
-
-  close(): void {
-    // The release itself is synchronous, despite the promise.
-    void this.native.close();
-  }
-}
-
 class LeveldbCursor implements Cursor {
   readonly #engine: NativeEngine;
   readonly #iterator: ClassicLevelIterator;
   readonly #keysOnly: boolean;
+  /** The package refuses to read an iterator whose snapshot is closed. */
+  readonly #snapshot: Snapshot | undefined;
   #ended = false;
 
-  constructor(engine: NativeEngine, iterator: ClassicLevelIterator, keysOnly: boolean) {
+  constructor(
+    engine: NativeEngine,
+    iterator: ClassicLevelIterator,
+    keysOnly: boolean,
+    snapshot: Snapshot | undefined,
+  ) {
+    this.#snapshot = snapshot;
     this.#engine = engine;
     this.#iterator = iterator;
     this.#keysOnly = keysOnly;
@@ -372,6 +370,7 @@ class LeveldbCursor implements Cursor {
     }
     if (rows.length === 0) {
       this.#ended = true;
+      this.#snapshot?.close();
       return undefined;
     }
     let bytes = 0;
@@ -385,6 +384,7 @@ class LeveldbCursor implements Cursor {
 
   async close(): Promise<void> {
     this.#ended = true;
+    this.#snapshot?.close();
     await this.#iterator.close();
   }
 }

@@ -50,7 +50,7 @@ import type {
   ScanOptions,
   Snapshot,
 } from "../engine.ts";
-import { EngineError } from "../errors.ts";
+import { createClosedSnapshotError, EngineError } from "../errors.ts";
 import { readSettings } from "../options.ts";
 import { type ScanBounds, toScanBounds } from "../scan.ts";
 import { attachTo } from "../threads/attached-engine.ts";
@@ -207,7 +207,7 @@ class LmdbEngine extends GatheringEngine implements Engine {
     this.checkScan(options);
     this.commitPending();
     const range = toScanBounds(options);
-    const { transaction } = (options.snapshot as LmdbSnapshot | undefined) ?? {};
+    const transaction = options.snapshot && this.#getTransaction(options.snapshot);
     const records = isEmptyRange(range)
       ? []
       : this.#store.getRange(toLmdbRange(range, transaction));
@@ -273,12 +273,18 @@ class LmdbEngine extends GatheringEngine implements Engine {
     };
   }
 
+  /** A cursor counts as a user of its transaction in the package, so it may outlive a snapshot. */
+  #getTransaction(snapshot: Snapshot): LmdbTransaction {
+    if (snapshot instanceof LmdbSnapshot && this.#open.has(snapshot)) return snapshot.transaction;
+    throw createClosedSnapshotError();
+  }
+
   protected read(key: Uint8Array, snapshot?: Snapshot): Uint8Array | undefined {
     const store = this.#store;
     const found =
       snapshot === undefined
         ? store.getBinaryFast(key)
-        : store.getBinaryFast(key, { transaction: (snapshot as LmdbSnapshot).transaction });
+        : store.getBinaryFast(key, { transaction: this.#getTransaction(snapshot) });
     if (found === undefined) return undefined;
     // The package returns a reused buffer or a view of the memory map, so copy the value right
     // away.

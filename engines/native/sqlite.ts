@@ -58,6 +58,7 @@ import {
   type NativeFolder,
   PairsChunk,
 } from "./native-engine.ts";
+import { type NativeSnapshot, NativeSnapshots } from "./native-snapshot.ts";
 import { appendAdapterRevision, loadPackage } from "./package.ts";
 import { findSqliteLogDamage } from "./sqlite-log.ts";
 import { createRecordsTable, RecordsWriter } from "./sqlite-table.ts";
@@ -244,7 +245,7 @@ class SqliteEngine extends GatheringEngine implements Engine {
   scan(options: ScanOptions = {}): Cursor {
     this.checkScan(options);
     const range = toScanBounds(options);
-    const given = options.snapshot as SqliteSnapshot | undefined;
+    const given = options.snapshot && this.#snapshots.resolve(options.snapshot);
     if (range.limit >= 0 && range.limit <= SHORT_SCAN_RECORDS && given === undefined) {
       this.commitPending();
       try {
@@ -253,18 +254,17 @@ class SqliteEngine extends GatheringEngine implements Engine {
         throw this.toEngineError(error, "scan");
       }
     }
-    const snapshot = given ?? this.snapshot();
-    const rows = snapshot.reader.rows(range);
-    return new SqliteCursor(this, rows, given === undefined ? snapshot : undefined);
+    const snapshot = given?.hold() ?? this.snapshot();
+    return new SqliteCursor(this, snapshot.native.rows(range), snapshot);
   }
 
-  snapshot(): SqliteSnapshot {
+  snapshot(): NativeSnapshot<SqliteReader> {
     this.assertOpen();
     this.commitPending();
     try {
       const reader = this.#idleReaders.pop() ?? this.#openReader();
       reader.begin();
-      return new SqliteSnapshot(reader, this.#release);
+      return this.#snapshots.wrap(reader);
     } catch (error) {
       throw this.toEngineError(error, "snapshot");
     }
@@ -315,7 +315,7 @@ class SqliteEngine extends GatheringEngine implements Engine {
   }
 
   protected read(key: Uint8Array, snapshot?: Snapshot): Uint8Array | undefined {
-    if (snapshot !== undefined) return (snapshot as SqliteSnapshot).reader.get(key);
+    if (snapshot !== undefined) return this.#snapshots.resolve(snapshot).native.get(key);
     return this.#main.get(key);
   }
 
@@ -387,7 +387,7 @@ class SqliteEngine extends GatheringEngine implements Engine {
     return reader;
   }
 
-  readonly #release = (reader: SqliteReader): void => {
+  readonly #snapshots = new NativeSnapshots((reader: SqliteReader) => {
     if (this.closed) return;
     reader.end();
     if (this.#idleReaders.length < IDLE_READERS_MAX) {
@@ -396,7 +396,7 @@ class SqliteEngine extends GatheringEngine implements Engine {
     }
     this.#readers.delete(reader);
     reader.close();
-  };
+  });
 }
 
 type SqliteRow = readonly (Uint8Array | undefined)[];
@@ -505,31 +505,14 @@ function buildScanSql(range: ScanBounds): string {
   return `SELECT ${columns} FROM records${where} ORDER BY key ${order} LIMIT +?`;
 }
 
-class SqliteSnapshot implements Snapshot {
-  readonly reader: SqliteReader;
-  readonly #release: (reader: SqliteReader) => void;
-  #closed = false;
-
-  constructor(reader: SqliteReader, release: (reader: SqliteReader) => void) {
-    this.reader = reader;
-    this.#release = release;
-  }
-
-  close(): void {
-    if (this.#closed) return;
-    this.#closed = true;
-    this.#release(this.reader);
-  }
-}
-
 class SqliteCursor implements Cursor {
   readonly #engine: NativeEngine;
   readonly #rows: SqliteRows;
   /** A snapshot that only this cursor uses. */
-  readonly #ownedSnapshot: Snapshot | undefined;
+  readonly #ownedSnapshot: Snapshot;
   #finished = false;
 
-  constructor(engine: NativeEngine, rows: SqliteRows, ownedSnapshot: Snapshot | undefined) {
+  constructor(engine: NativeEngine, rows: SqliteRows, ownedSnapshot: Snapshot) {
     this.#engine = engine;
     this.#rows = rows;
     this.#ownedSnapshot = ownedSnapshot;
@@ -566,7 +549,7 @@ class SqliteCursor implements Cursor {
     if (this.#finished) return;
     this.#finished = true;
     this.#rows.finish();
-    this.#ownedSnapshot?.close();
+    this.#ownedSnapshot.close();
   }
 }
 

@@ -21,7 +21,7 @@ import type {
   ScanOptions,
   Snapshot,
 } from "../engine.ts";
-import { EngineError } from "../errors.ts";
+import { createClosedSnapshotError, EngineError } from "../errors.ts";
 import { isUnchanged } from "../storage/index/seqlock.ts";
 import { checkLimits, LOGGED_CAPABILITIES } from "../storage/record.ts";
 import { attachTo, type OwnerLink } from "./attached-engine.ts";
@@ -154,7 +154,7 @@ export abstract class FollowingReader<Update> {
   #getSnapshotId(snapshot: Snapshot): number {
     const isOwnSnapshot = snapshot instanceof RemoteSnapshot && snapshot.owner === this.#owner;
     if (isOwnSnapshot && snapshot.isOpen) return snapshot.number;
-    throw new EngineError("ENGINE_CLOSED", "the snapshot is closed, or belongs to another engine");
+    throw createClosedSnapshotError();
   }
 
   #createClosedError(): EngineError {
