@@ -230,7 +230,8 @@ export interface Cursor {
 
 /**
  * An immutable view of the engine's state. Close it after use: an open snapshot prevents the
- * removal of obsolete files.
+ * removal of obsolete files. Closing it affects no other snapshot. A cursor on it either continues
+ * to read the same state, as in all built-in engines, or throws ENGINE_CLOSED.
  */
 export interface Snapshot {
   close(): void;

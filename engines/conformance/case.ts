@@ -5,6 +5,7 @@
 import path from "node:path";
 import type {
   Capabilities,
+  Cursor,
   Durability,
   Engine,
   EngineModule,
@@ -318,7 +319,11 @@ export async function collectRecords(
   engine: Engine,
   options: ScanOptions = {},
 ): Promise<ModelRecord[]> {
-  const cursor = engine.scan(options);
+  return drainCursor(engine.scan(options));
+}
+
+/** Copies the remaining records of a cursor, and closes it. */
+export async function drainCursor(cursor: Cursor): Promise<ModelRecord[]> {
   const records: ModelRecord[] = [];
   try {
     for (;;) {

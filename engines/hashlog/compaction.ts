@@ -40,6 +40,8 @@ export interface HashLogCompactionDeps {
   readonly segmentSizeBytes: number;
   /** The id of the EngineEvent that reports this compaction. */
   readonly eventId: number;
+  /** Called after each increment, with the bytes of writes that it admits. */
+  readonly onProgress: (bytes: number) => void;
   /** Throws when the engine is closed. */
   readonly assertOpen: () => void;
 }
@@ -81,6 +83,7 @@ async function rewrite(deps: HashLogCompactionDeps): Promise<number> {
         output = undefined;
       }
       await yieldToEventLoop();
+      deps.onProgress(copier.pickedBytes);
       deps.assertOpen();
     }
     if (output !== undefined) {
@@ -98,8 +101,7 @@ async function rewrite(deps: HashLogCompactionDeps): Promise<number> {
   }
   // The log writer must stop tracking the victims' files before they can be closed.
   for (const { file } of victims) await store.writer.forget(file);
-  for (const victim of victims) table.retire(victim);
-  if (!store.versions.hasSnapshots) table.dropRetired();
+  store.retire(victims);
   return bytes;
 }
 
@@ -137,6 +139,8 @@ class KeyOrderCopier {
   #position;
   #changesSeen: number;
   #lastId = 0;
+  /** The size of the records that the last `pick` selected. */
+  pickedBytes = 0;
 
   constructor(deps: HashLogCompactionDeps, victims: readonly Segment[]) {
     this.#deps = deps;
@@ -156,8 +160,8 @@ class KeyOrderCopier {
       if (this.#lastId !== 0) this.#position = order.seek(entries.keyView(this.#lastId), true);
     }
     this.#count = 0;
-    let bytes = 0;
-    for (let seen = 0; seen < STEP_KEYS && bytes < STEP_BYTES; seen++) {
+    this.pickedBytes = 0;
+    for (let seen = 0; seen < STEP_KEYS && this.pickedBytes < STEP_BYTES; seen++) {
       const id = order.forward(this.#position);
       if (id === 0) return this.#count > 0;
       this.#lastId = id;
@@ -167,7 +171,7 @@ class KeyOrderCopier {
       this.#picks[at + 1] = entries.a(id);
       this.#picks[at + 2] = entries.b(id);
       this.#picks[at + 3] = entries.c(id);
-      bytes += recordBytes(entries.keyLength(id), entries.c(id));
+      this.pickedBytes += recordBytes(entries.keyLength(id), entries.c(id));
     }
     return true;
   }

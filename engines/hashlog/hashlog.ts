@@ -54,6 +54,8 @@ import { formatSegmentName, HASHLOG_IDENTITY, type Segment, SegmentTable } from 
 import { HASHLOG_PROFILES, HASHLOG_SETTINGS } from "./settings.ts";
 
 const CAPABILITIES: Capabilities = { ...LOGGED_CAPABILITIES, compactsOnWrites: true };
+/** For a large store, this many segments are half the size of the live records. */
+const PACED_SEGMENTS = 8;
 
 export const hashlogModule: EngineModule = {
   name: "hashlog",
@@ -95,7 +97,6 @@ class HashLog extends LoggedEngine {
   override readonly supports = CAPABILITIES;
   protected readonly batchReader: RunReader;
   readonly #settings: HashLogSettings;
-  /** Its `listed` segments are in the manifest; `retired` ones are kept only for snapshots. */
   readonly #segments: SegmentTable;
   readonly #hints: HintFileManager;
   readonly #merger: Merger;
@@ -118,7 +119,6 @@ class HashLog extends LoggedEngine {
     const recovered = recoverSegments(options, this.versions.index);
     const table = new SegmentTable(options, recovered.segments);
     this.#segments = table;
-    this.versions.onNoSnapshots = () => table.dropRetired();
     table.onRemoved = (id) => this.#cache.tail.drop(id);
     table.onSlot = (slot, id) => {
       this.publishFile(slot, id === undefined ? undefined : { id, name: formatSegmentName(id) });
@@ -147,6 +147,9 @@ class HashLog extends LoggedEngine {
         this.#cache.keepMerged(id, start, used, buffer);
       },
       onDropped: (victims) => this.#hints.drop(victims),
+      retire: (victims) => {
+        for (const { slot, sizeBytes } of victims) this.retired.add(slot, sizeBytes);
+      },
     };
     this.#merger = new Merger(this.#store, settings, () => this.#computeStoreBytes());
     ({ sequence: this.sequence, keys: this.keyCount, info: this.#recovery } = recovered);
@@ -256,13 +259,26 @@ class HashLog extends LoggedEngine {
     return this.#reader.readValue(id, a, b, c);
   }
 
+  protected removeFile(slot: number): void {
+    this.#segments.remove(this.#segments.at(slot));
+  }
+
+  protected nextEventId(): number {
+    return this.#merger.nextEventId();
+  }
+
   /** Reclaims all dead space, and sorts records by key. */
   compact(): Promise<void> {
     this.assertOpen();
-    this.#compacting ??= this.#compact().finally(() => {
+    this.#compacting ??= this.#paceWrites(() => this.#compact()).finally(() => {
       this.#compacting = undefined;
     });
     return this.#compacting;
+  }
+
+  /** No merge advances while `work` runs, so the writers may add only a few segments meanwhile. */
+  #paceWrites(work: () => Promise<void>): Promise<void> {
+    return this.pacer.run(PACED_SEGMENTS * this.#limitBytes, work);
   }
 
   async #compact(): Promise<void> {
@@ -276,6 +292,7 @@ class HashLog extends LoggedEngine {
       reader: new RunReader(this.#segments, this.writer, this.versions, this.#cache),
       segmentSizeBytes: this.#limitBytes,
       eventId: this.#merger.nextEventId(),
+      onProgress: (bytes) => this.pacer.credit(bytes),
       assertOpen: () => this.assertOpen(),
     });
     this.maybeRebuildIndex();
@@ -290,35 +307,25 @@ class HashLog extends LoggedEngine {
   async verify(): Promise<VerifyReport> {
     this.assertOpen();
     this.writer.writeAll();
-    const pin = this.versions.snapshot();
-    try {
-      return await verifyLogFiles(
-        this.#segments.copyListed(this.writer.endOffset),
-        this.options.durability,
-      );
-    } finally {
-      pin.close();
-    }
+    const segments = this.#segments.copyListed(this.writer.endOffset);
+    const slots = segments.map(({ slot }) => slot);
+    return this.retired.hold(slots, () => verifyLogFiles(segments, this.options.durability));
   }
 
   async checkpoint(dir: string): Promise<void> {
     this.assertOpen();
-    const pin = this.versions.snapshot();
-    try {
-      this.writer.writeAll();
-      const segments = this.#segments.copyListed(this.writer.endOffset);
-      const sources = segments.map(({ id, sizeBytes, file }) => ({
-        name: formatSegmentName(id),
-        sizeBytes,
-        file,
-      }));
-      const { fileSystem } = this.options;
-      await writeCheckpoint(fileSystem, dir, HASHLOG_IDENTITY, () =>
-        copyFiles(fileSystem, dir, sources),
-      );
-    } finally {
-      pin.close();
-    }
+    this.writer.writeAll();
+    const segments = this.#segments.copyListed(this.writer.endOffset);
+    const slots = segments.map(({ slot }) => slot);
+    const sources = segments.map(({ id, sizeBytes, file }) => ({
+      name: formatSegmentName(id),
+      sizeBytes,
+      file,
+    }));
+    const { fileSystem } = this.options;
+    await this.retired.hold(slots, () =>
+      writeCheckpoint(fileSystem, dir, HASHLOG_IDENTITY, () => copyFiles(fileSystem, dir, sources)),
+    );
   }
 
   stats(): EngineStats {
@@ -326,9 +333,8 @@ class HashLog extends LoggedEngine {
     const merger = this.#merger;
     const reader = this.#reader;
     const hints = this.#hints;
-    const { liveBytes, retired, listed } = this.#segments;
-    const retiredBytes = retired.reduce((sum, segment) => sum + segment.sizeBytes, 0);
-    const diskBytes = this.#computeStoreBytes() + merger.extraBytes + retiredBytes;
+    const { liveBytes, listed } = this.#segments;
+    const diskBytes = this.#computeStoreBytes() + merger.extraBytes + this.retired.sizeBytes;
     const bytesWritten = {
       log: writer.bytesWritten,
       hint: hints.bytesWritten + hints.unpublishedBytes,
@@ -354,8 +360,8 @@ class HashLog extends LoggedEngine {
       ...(liveBytes > 0 ? { spaceAmplification: diskBytes / liveBytes } : {}),
       cacheHits: reader.cachedReads,
       cacheMisses: reader.fileReads,
-      stalls: merger.stalls,
-      stallNs: merger.stallNs,
+      stalls: merger.stalls + this.pacer.stalls,
+      stallNs: merger.stallNs + this.pacer.stallNs,
       compactionDebtBytes: merger.workBytes,
       liveBytes,
       deadBytes: diskBytes - liveBytes,
@@ -386,6 +392,7 @@ class HashLog extends LoggedEngine {
       if (this.writer.failure === undefined) this.#writeHintsOnClose();
     } finally {
       this.#hints.close();
+      this.retired.close();
       this.#segments.closeFiles();
     }
   }
@@ -418,6 +425,11 @@ class HashLog extends LoggedEngine {
       this.#bytesSinceMergeStep -= MERGE_INTERVAL_BYTES
     ) {
       if (mayMerge) this.#merger.runStep();
+      this.pacer.charge(MERGE_INTERVAL_BYTES);
+    }
+    const { blockedBy } = this.#merger;
+    if (mayMerge && blockedBy !== undefined && !this.pacer.isPacing) {
+      void this.#paceWrites(() => blockedBy);
     }
     // The index may be renumbered here, as no merge holds ids.
     if (mayMerge && !this.#merger.isBusy) ignoreIoErrors(() => this.maybeRebuildIndex());

@@ -43,6 +43,8 @@ export interface MergeContext {
   readonly onWritten: (fileId: number, start: number, used: number, buffer: RecordBuffer) => void;
   /** Called when the manifest no longer lists these segments. */
   readonly onDropped: (victims: readonly Segment[]) => void;
+  /** Removes dropped segments, each as soon as no reader needs it. */
+  readonly retire: (victims: readonly Segment[]) => void;
   /** Adds to the merge I/O counters that `stats` reports. */
   readonly count: (bytesRead: number, bytesWritten: number) => void;
 }

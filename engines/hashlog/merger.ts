@@ -112,6 +112,11 @@ export class Merger {
     return this.#job?.running;
   }
 
+  /** The sync of the log that the current merge must wait for, if any; never rejects. */
+  get blockedBy(): Promise<void> | undefined {
+    return this.#job?.isListed && !this.#job.isDone ? this.#job.running : undefined;
+  }
+
   /** Does the merge work that is due for MERGE_INTERVAL_BYTES of writes. */
   runStep(): void {
     const { table, writer, options } = this.#store;
@@ -469,9 +474,7 @@ export class MergeJob {
 
   /** Retires the victims, which only snapshots can still read (I2). */
   #retire(): void {
-    const { table, versions } = this.#store;
-    for (const victim of this.victims) table.retire(victim);
     this.#phase = "done";
-    if (!versions.hasSnapshots) table.dropRetired();
+    this.#store.retire(this.victims);
   }
 }

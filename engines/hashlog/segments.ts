@@ -90,7 +90,6 @@ export class SegmentTable {
   /** Segments by slot: listed, retired, or the output of a merge. Slot 0 is never used. */
   readonly #bySlot: (Segment | undefined)[] = [undefined];
   readonly #freeSlots: number[] = [];
-  readonly #retired: Segment[] = [];
   /** The highest id used so far. */
   #lastId = 0;
   liveBytes = 0;
@@ -133,10 +132,6 @@ export class SegmentTable {
   /** All segments that have a slot. */
   get all(): Segment[] {
     return this.#bySlot.filter((segment) => segment !== undefined);
-  }
-
-  get retired(): readonly Segment[] {
-    return this.#retired;
   }
 
   /** Returns the segment in a slot that the index points to. */
@@ -232,21 +227,13 @@ export class SegmentTable {
     this.#listed = segments;
   }
 
-  /** Keeps a segment that is no longer listed for the snapshots that read it. */
-  retire(segment: Segment): void {
-    assert(segment.liveBytes === 0, "I3: cannot retire a segment that has live records");
-    assert(!this.#listed.includes(segment), "I2: cannot retire a segment that the manifest lists");
-    this.#retired.push(segment);
-  }
-
-  /** Removes retired segments, now or at the next open. No snapshot may be open. */
-  dropRetired(): void {
-    for (const segment of this.#retired.splice(0)) {
-      segment.file.closeSync();
-      this.#release(segment);
-      this.onRemoved(segment.id);
-      ignoreIoErrors(() => this.#removeFiles(segment));
-    }
+  /** Removes a retired segment that nothing reads, now or at the next open. */
+  remove(segment: Segment): void {
+    assert(!this.#listed.includes(segment), "I2: cannot remove a segment that the manifest lists");
+    segment.file.closeSync();
+    this.#release(segment);
+    this.onRemoved(segment.id);
+    ignoreIoErrors(() => this.#removeFiles(segment));
   }
 
   #removeFiles({ id, file }: Segment): void {

@@ -5,8 +5,8 @@
 //  I1. The open log is the last file in the list, and the only file that is written to.
 //  I2. The list changes only after the manifest has been written.
 //  I3. A file keeps its number until nothing refers to it; then the number is reused.
-//  I4. A retired file is not in the manifest; only read snapshots (`Engine.snapshot`) and writes
-//      that may be rolled back refer to it.
+//  I4. A retired file is not in the manifest; only read snapshots (`Engine.snapshot`) refer to
+//      it.
 
 import assert from "node:assert";
 import path from "node:path";
@@ -199,8 +199,10 @@ const YIELD_READ_BUFFER = new Uint8Array(1);
 export class FileTable {
   readonly #options: EngineOptions;
   readonly #files: (StoreFile | undefined)[] = [undefined];
-  #retired: StoreFile[] = [];
-  #removing: Promise<void> = Promise.resolve();
+  /** Resolves when the files that were passed to `remove` are gone. Never rejects. */
+  removing: Promise<void> = Promise.resolve();
+  /** Called after each step of a removal. */
+  onRemovalStep: () => void = () => {};
   /** Called when a file is assigned a number, and with no file when the number is freed. */
   onNumberChange: (number: number, file?: StoreFile) => void = () => {};
 
@@ -228,24 +230,12 @@ export class FileTable {
     return file;
   }
 
-  /** Keeps replaced files open for the read snapshots that still use them. */
-  retire(files: readonly StoreFile[]): void {
-    this.#retired.push(...files);
-  }
-
-  /**
-   * Removes retired files in the background, or else at the next open. No read snapshot may be
-   * open.
-   */
-  dropRetired(): void {
-    const files = this.#retired;
-    if (files.length === 0) return;
-    this.#retired = [];
-    for (const { number } of files) {
-      this.#files[number] = undefined;
-      this.onNumberChange(number);
-    }
-    this.#removing = this.#removing.then(() => this.#remove(files));
+  /** Removes a retired file that nothing reads, in the background or else at the next open. */
+  remove(number: number): void {
+    const { file } = this.get(number);
+    this.#files[number] = undefined;
+    this.onNumberChange(number);
+    this.removing = this.removing.then(() => this.#removeInSteps(file));
   }
 
   /** Closes a file that nothing refers to, without removing it. */
@@ -257,7 +247,7 @@ export class FileTable {
 
   /** Waits for files that are being removed, and closes all others. */
   async close(): Promise<void> {
-    await this.#removing;
+    await this.removing;
     this.closeSync();
   }
 
@@ -266,23 +256,19 @@ export class FileTable {
     for (const stored of this.#files) stored?.file.closeSync();
   }
 
-  /** Removes files after truncating them in steps: freeing a large file at once would block. */
-  async #remove(files: readonly StoreFile[]): Promise<void> {
-    for (const { file } of files) {
-      try {
-        for (
-          let left = file.sizeSync() - TRUNCATE_STEP_BYTES;
-          left > 0;
-          left -= TRUNCATE_STEP_BYTES
-        ) {
-          file.truncateSync(left);
-          await file.read(YIELD_READ_BUFFER, 0, 1, 0);
-        }
-        file.closeSync();
-        this.#options.fileSystem.removeSync(file.path);
-      } catch {
-        file.closeSync(); // The next open removes unlisted files.
+  /** Removes a file after truncating it in steps: freeing a large file at once would block. */
+  async #removeInSteps(file: File): Promise<void> {
+    try {
+      const step = TRUNCATE_STEP_BYTES;
+      for (let left = file.sizeSync() - step; left > 0; left -= step) {
+        file.truncateSync(left);
+        await file.read(YIELD_READ_BUFFER, 0, 1, 0);
+        this.onRemovalStep();
       }
+      file.closeSync();
+      this.#options.fileSystem.removeSync(file.path);
+    } catch {
+      file.closeSync(); // The next open removes unlisted files.
     }
   }
 }

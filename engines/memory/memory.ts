@@ -12,6 +12,7 @@
 //      the record's offset in that file / 4, and the value length. This holds even if the value is
 //      in memory, so eviction writes nothing.
 //  I2. Every file that the index or a read snapshot refers to is open.
+//  I3. The index is not rebuilt while snapshot files are written, because their writer holds ids.
 
 import { checkBytes } from "../check-bytes.ts";
 import {
@@ -87,6 +88,12 @@ interface MemorySettings {
 
 /** The target of a one-byte asynchronous read that only serves to yield to the event loop. */
 const YIELD_READ_BUFFER = new Uint8Array(1);
+/** Each time this many bytes have been written, the engine checks whether to reclaim space. */
+const RECLAIM_INTERVAL_BYTES = 16 * 1024;
+/** The bytes of writes that a step of a snapshot admits even if it copies nothing. */
+const STEP_CREDIT_BYTES_MIN = 8 * 1024;
+/** A snapshot syncs the log twice. Each sync admits this fraction of the size limit of the logs. */
+const SYNC_CREDIT_FRACTION = 1 / 4;
 
 class MemoryEngine extends LoggedEngine {
   readonly name = "memory";
@@ -98,7 +105,8 @@ class MemoryEngine extends LoggedEngine {
   readonly #recovery: Record<string, number | string | boolean>;
   #snapshotting: Promise<void> | undefined;
   #snapshotFailure: string | undefined;
-  #snapshots = 0;
+  #lastEventId = 0;
+  #bytesUntilReclaim = 0;
   #snapshotBytesWritten = 0;
   /** The size of the live keys and values; `#liveRecordBytes` is the size of their records. */
   #liveBytes = 0;
@@ -112,10 +120,10 @@ class MemoryEngine extends LoggedEngine {
     const { versions } = this;
     this.#table = new FileTable(options);
     this.#table.onNumberChange = this.publishFile;
+    this.#table.onRemovalStep = () => this.pacer.credit(STEP_CREDIT_BYTES_MIN);
     const cold = new ColdReader(this.#table, this.writer);
     this.#values = new TieredValues(versions, cold, options.clock, settings.memoryBytes);
     this.batchReader = new ScanReader(versions, this.#values, () => this.keyCount);
-    versions.onNoSnapshots = () => this.#table.dropRetired();
     const found = recoverMemory(options, versions.index, this.#values.getHotValues(), this.#table);
     this.sequence = found.sequence;
     this.keyCount = found.keys;
@@ -129,6 +137,8 @@ class MemoryEngine extends LoggedEngine {
       this.#table.closeSync();
       throw error;
     }
+    // Recovery has indexed the deleted keys of the logs too.
+    this.#dropDeletedKeys();
   }
 
   override get(key: Uint8Array, snapshot?: Snapshot): Uint8Array | undefined {
@@ -170,19 +180,42 @@ class MemoryEngine extends LoggedEngine {
     this.#values.getHotValues();
   }
 
-  /** Before `length` bytes are appended, starts a new log or a snapshot file if one is due. */
+  /** Before `length` bytes are appended, starts a new log or reclaims space if that is due. */
   protected roll(length: number): void {
     const end = this.writer.endOffset;
     const { fileSizeBytes } = this.#settings;
     if (end + length + RECORD_HEADER_BYTES > fileSizeBytes && end > LOG_HEADER_BYTES) {
       this.#startLog();
     }
-    if (this.#snapshotting !== undefined || !this.#isSnapshotDue()) return;
+    this.#bytesUntilReclaim -= length;
+    if (this.#bytesUntilReclaim <= 0) this.#reclaim();
+  }
+
+  #reclaim(): void {
+    this.pacer.charge(RECLAIM_INTERVAL_BYTES - this.#bytesUntilReclaim);
+    this.#bytesUntilReclaim = RECLAIM_INTERVAL_BYTES;
+    if (this.#snapshotting !== undefined) return; // I3
+    this.#dropDeletedKeys();
+    if (this.#files.logBytes < this.#computeLogLimitBytes()) return;
     this.#writeSnapshot().catch((error: unknown) => {
       // The logs still have all records; retry when they have doubled in size.
       this.#snapshotFailure = String(error);
       this.#failedSnapshotLogBytes = this.#files.logBytes;
     });
+  }
+
+  #dropDeletedKeys(): void {
+    // The cache remembers a superseded value by its id, which a rebuild would change.
+    this.#values.getHotValues();
+    ignoreIoErrors(() => this.maybeRebuildIndex());
+  }
+
+  protected removeFile(number: number): void {
+    this.#table.remove(number);
+  }
+
+  protected nextEventId(): number {
+    return ++this.#lastEventId;
   }
 
   protected override prefetch(hashes: Uint32Array, count: number): void {
@@ -216,19 +249,14 @@ class MemoryEngine extends LoggedEngine {
     while (this.#snapshotting !== undefined) await this.#snapshotting.catch(() => {});
     this.assertOpen();
     await this.#writeSnapshot();
-    this.#values.getHotValues();
-    if (this.#snapshotting === undefined) this.maybeRebuildIndex();
   }
 
   async verify(): Promise<VerifyReport> {
     this.assertOpen();
-    const pin = this.versions.snapshot();
-    try {
-      this.writer.writeAll();
-      return await verifyLogFiles(this.#files.view(), this.durability);
-    } finally {
-      pin.close();
-    }
+    this.writer.writeAll();
+    const files = this.#files.view();
+    const numbers = files.map(({ number }) => number);
+    return this.retired.hold(numbers, () => verifyLogFiles(files, this.durability));
   }
 
   async checkpoint(dir: string): Promise<void> {
@@ -247,7 +275,7 @@ class MemoryEngine extends LoggedEngine {
   }
 
   stats(): EngineStats {
-    const { diskBytes } = this.#files;
+    const diskBytes = this.#files.diskBytes + this.retired.sizeBytes;
     const written = { log: this.writer.bytesWritten, snapshot: this.#snapshotBytesWritten };
     const { userBytesWritten, userBytesRead } = this;
     const snapshotFailure = this.#snapshotFailure;
@@ -263,6 +291,8 @@ class MemoryEngine extends LoggedEngine {
       ...(userBytesRead > 0 ? { readAmplification: values.bytesReadByUsers / userBytesRead } : {}),
       ...(this.#liveBytes > 0 ? { spaceAmplification: diskBytes / this.#liveBytes } : {}),
       ...values.stats(),
+      stalls: this.pacer.stalls,
+      stallNs: this.pacer.stallNs,
       liveBytes: this.#liveRecordBytes,
       deadBytes: diskBytes - this.#liveRecordBytes,
       files: this.#files.count,
@@ -287,6 +317,7 @@ class MemoryEngine extends LoggedEngine {
     try {
       if (this.writer.failure === undefined) ignoreIoErrors(() => this.#files.writeFinalManifest());
     } finally {
+      this.retired.close();
       await this.#table.close();
     }
   }
@@ -298,28 +329,53 @@ class MemoryEngine extends LoggedEngine {
       readValue: this.#values.view,
       fileSizeBytes: this.#settings.fileSizeBytes,
       nextId: () => this.#files.nextId(),
-      pause: () => this.#files.open.file.read(YIELD_READ_BUFFER, 0, 1, 0),
+      pause: () => this.#yieldToEventLoop(),
+      beforeSync: () => {},
       assertOpen: () => this.assertOpen(),
     };
   }
 
-  #writeSnapshot(): Promise<void> {
-    const event = { kind: "snapshot", id: ++this.#snapshots } as const;
-    this.options.onEvent({ ...event, phase: "begin" });
-    let bytes = 0;
-    const done = replaceWithSnapshot({
+  #yieldToEventLoop(): Promise<unknown> {
+    return this.#files.open.file.read(YIELD_READ_BUFFER, 0, 1, 0);
+  }
+
+  #replaceFiles(): Promise<number> {
+    const { pacer, writer } = this;
+    const syncCreditBytes = this.#computeLogLimitBytes() * SYNC_CREDIT_FRACTION;
+    return replaceWithSnapshot({
       ...this.#createSnapshotDeps(),
-      writer: this.writer,
+      pause: async (copiedBytes) => {
+        await this.#yieldToEventLoop();
+        pacer.credit(Math.max(STEP_CREDIT_BYTES_MIN, copiedBytes));
+      },
+      beforeSync: (bytes) => pacer.credit(bytes),
+      writer,
+      flush: () => {
+        pacer.credit(syncCreditBytes);
+        return writer.flush();
+      },
       startLog: () => this.#startLog(),
       sequence: () => this.sequence,
       replace: (replaced, files) => this.changeManifest(() => this.#files.replace(replaced, files)),
-      retire: (replaced) => this.#retire(replaced),
-    })
+      retire: (replaced) => {
+        for (const { number, sizeBytes } of replaced) this.retired.add(number, sizeBytes);
+        return this.#table.removing;
+      },
+    });
+  }
+
+  #writeSnapshot(): Promise<void> {
+    const event = { kind: "snapshot", id: this.nextEventId() } as const;
+    this.options.onEvent({ ...event, phase: "begin" });
+    let bytes = 0;
+    const done = this.pacer
+      .run(0, () => this.#replaceFiles())
       .then((written) => {
         bytes = written;
         this.#snapshotBytesWritten += written;
         this.#snapshotFailure = undefined;
         this.#failedSnapshotLogBytes = 0;
+        this.#dropDeletedKeys();
       })
       .finally(() => {
         this.#snapshotting = undefined;
@@ -335,15 +391,10 @@ class MemoryEngine extends LoggedEngine {
     return this.changeManifest(() => this.#files.startLog());
   }
 
-  #retire(replaced: readonly StoreFile[]): void {
-    this.#table.retire(replaced);
-    if (!this.versions.hasSnapshots) this.#table.dropRetired();
-  }
-
-  /** Whether the logs are twice the size of the live records, and have doubled since a failure. */
-  #isSnapshotDue(): boolean {
+  /** A snapshot is due when the logs are twice the live records, and doubled since a failure. */
+  #computeLogLimitBytes(): number {
     const thresholdBytes = 2 * Math.max(this.#liveRecordBytes, this.#failedSnapshotLogBytes);
-    return this.#files.logBytes >= Math.max(this.#settings.snapshotLogBytes, thresholdBytes);
+    return Math.max(this.#settings.snapshotLogBytes, thresholdBytes);
   }
 
   /** `sign` is 1 for a value that becomes live, and -1 for a value that stops being live. */

@@ -11,6 +11,9 @@
 //  5. Incrementally, the index entries of the copied keys are updated by compare-and-swap.
 //  6. The previous files are retired, and removed once no open read snapshot refers to them.
 //
+// Writers are paced meanwhile (write-pacer.ts). Each step admits as many bytes as it copies. A sync
+// admits bytes before it begins, so that the writers need not idle while the disk works.
+//
 // A crash before step 4 leaves unlisted snapshot files; a crash after it leaves unlisted previous
 // files. The next open removes either kind.
 //
@@ -48,21 +51,25 @@ export interface SnapshotFileDeps {
   readonly readValue: ValueSource;
   readonly fileSizeBytes: number;
   readonly nextId: () => number;
-  /** Yields to the event loop. */
-  readonly pause: () => Promise<unknown>;
+  /** Yields to the event loop, after a step that has copied this many bytes. */
+  readonly pause: (copiedBytes: number) => Promise<unknown>;
+  /** Called before this many bytes of a snapshot file are synced. */
+  readonly beforeSync: (bytes: number) => void;
   /** Throws if the engine was closed meanwhile. */
   readonly assertOpen: () => void;
 }
 
 interface ReplaceDeps extends SnapshotFileDeps {
   readonly writer: LogWriter;
+  /** Syncs the log. */
+  readonly flush: () => Promise<void>;
   /** Step 1: starts a new log; returns the previous files. */
   readonly startLog: () => readonly StoreFile[];
   readonly sequence: () => number;
   /** Step 4: lists the new files in place of the replaced ones; returns their numbers. */
   readonly replace: (replaced: readonly StoreFile[], files: readonly SnapshotFile[]) => number[];
-  /** Step 6: retires the previous files. */
-  readonly retire: (replaced: readonly StoreFile[]) => void;
+  /** Step 6: retires the previous files, and removes those that nothing reads. */
+  readonly retire: (replaced: readonly StoreFile[]) => Promise<void>;
 }
 
 /**
@@ -70,20 +77,19 @@ interface ReplaceDeps extends SnapshotFileDeps {
  * failure.
  */
 export async function replaceWithSnapshot(deps: ReplaceDeps): Promise<number> {
-  const { options, writer, versions, fileSizeBytes, nextId } = deps;
-  const { dir } = options;
-  await writer.flush();
+  const { options, writer, versions } = deps;
+  await deps.flush();
   deps.assertOpen();
   const replaced = deps.startLog();
   const sequence = deps.sequence();
   const isReplaced = new Uint8Array(1 + Math.max(0, ...replaced.map((file) => file.number)));
   for (const { number } of replaced) isReplaced[number] = 1;
-  const output = new SnapshotWriter({ options, dir, sequence, fileSizeBytes, nextId });
+  const output = new SnapshotWriter({ ...deps, dir: options.dir, sequence });
   const moves = new MoveList();
   let numbers: number[];
   try {
     await copyRecords(deps, output, undefined, () => writer.writeAll(), isReplaced, moves);
-    await writer.flush();
+    await deps.flush();
     deps.assertOpen();
     numbers = deps.replace(replaced, output.files);
   } catch (cause) {
@@ -97,9 +103,9 @@ export async function replaceWithSnapshot(deps: ReplaceDeps): Promise<number> {
     moves.step(versions.index.entries, numbers);
     completePendingWrites(writer)
   ) {
-    await deps.pause();
+    await deps.pause(0);
   }
-  deps.retire(replaced);
+  await deps.retire(replaced);
   return output.bytesWritten;
 }
 
@@ -110,8 +116,7 @@ export async function copySnapshot(
   snapshot: IndexSnapshot,
   sequence: number,
 ): Promise<readonly SnapshotFile[]> {
-  const { options, fileSizeBytes, nextId } = deps;
-  const output = new SnapshotWriter({ options, dir, sequence, fileSizeBytes, nextId });
+  const output = new SnapshotWriter({ ...deps, dir, sequence });
   try {
     await copyRecords(deps, output, snapshot, () => {}, undefined, undefined);
     return output.files;
@@ -131,21 +136,23 @@ async function copyRecords(
   moves: MoveList | undefined,
 ): Promise<void> {
   const { versions, readValue } = deps;
-  const { entries } = versions.index;
+  const { index } = versions;
   beforeStep();
   let examined = 0;
-  for (const id of entries.ids()) {
+  for (let id of index.entries.ids()) {
     if (++examined >= STEP_ENTRIES || output.isFull) {
       examined = 0;
-      await output.step();
-      await deps.pause();
+      await deps.pause(await output.step());
       deps.assertOpen();
       beforeStep();
     }
+    // The index can be rebuilt during a checkpoint, which renumbers the keys.
+    if (versions.index !== index) id = versions.index.find(index.entries.keyView(id));
+    if (id === 0) continue;
     versions.read(id, snapshot);
     const { a, b, c } = versions;
     if (a === 0 || (isReplaced !== undefined && isReplaced[a] !== 1)) continue;
-    const offset = output.add(entries, id, readValue(id, a, b, c));
+    const offset = output.add(versions.index.entries, id, readValue(id, a, b, c));
     moves?.add(id, a, b, output.fileIndex, offset / OFFSET_UNIT_BYTES);
   }
   await output.finish();
@@ -175,6 +182,7 @@ interface SnapshotWriterOptions {
   readonly fileSizeBytes: number;
   /** Returns the id of the next file. */
   readonly nextId: () => number;
+  readonly beforeSync: (bytes: number) => void;
 }
 
 // Writes snapshot files, which hold live records in the log format but have their own file
@@ -226,14 +234,20 @@ class SnapshotWriter {
     return offset;
   }
 
-  /** Writes the buffer, then finishes or syncs the file if enough bytes have been written. */
-  async step(): Promise<void> {
+  /**
+   * Writes the buffer, then finishes or syncs the file if enough bytes have been written. Returns
+   * the size of the buffer's records.
+   */
+  async step(): Promise<number> {
+    const bytes = this.#used;
     this.#write();
     if (this.#offset >= this.#options.fileSizeBytes) await this.#endFile();
     else if (this.#unsynced >= SYNC_BYTES) {
+      this.#options.beforeSync(this.#unsynced);
       this.#unsynced = 0;
       await this.#file?.sync();
     }
+    return bytes;
   }
 
   /** Syncs all files, but not their directory. */
@@ -279,6 +293,7 @@ class SnapshotWriter {
   async #endFile(): Promise<void> {
     const file = this.#file;
     if (file === undefined) return;
+    this.#options.beforeSync(this.#unsynced);
     try {
       await file.sync();
     } catch (cause) {

@@ -2,8 +2,14 @@
 
 import { WriteBatch } from "../../batch.ts";
 import { encodeText, makePattern } from "../bytes.ts";
-import { type ConformanceCase, collectRecords, expectRecords, expectState } from "../case.ts";
-import { expectBytes } from "../expect.ts";
+import {
+  type ConformanceCase,
+  collectRecords,
+  drainCursor,
+  expectRecords,
+  expectState,
+} from "../case.ts";
+import { expectBytes, getEngineErrorCode } from "../expect.ts";
 import { Model } from "../model.ts";
 
 export const snapshotsCases: readonly ConformanceCase[] = [
@@ -121,6 +127,53 @@ export const snapshotsCases: readonly ConformanceCase[] = [
         expectRecords(actual, model.records, () => "scan of the snapshot");
       }
       snapshot.close();
+    },
+  },
+  {
+    name: "snapshots: a cursor that outlives its snapshot causes no wrong read",
+    rule: "snapshot",
+    needs: ["persistent", "snapshot", "scan"],
+    calls: ["snapshot"],
+    async run(context) {
+      const engine = await context.open();
+      const model = new Model();
+      // The records fill several chunks, because some cursors read their first chunk at once.
+      const write = async (from: number, to: number, round: number | undefined) => {
+        for (let i = from; i < to; i++) {
+          const key = encodeText(`k${1000 + i}`);
+          if (round === undefined) {
+            await engine.delete(key);
+            model.delete(key);
+          } else {
+            const value = makePattern(i + round, 400);
+            await engine.put(key, value);
+            model.put(key, value);
+          }
+        }
+      };
+      await write(0, 600, 0);
+      const older = { snapshot: engine.snapshot(), state: model.copy() };
+      await write(0, 100, undefined);
+      for (const writesBeforeReading of [false, true]) {
+        const snapshot = engine.snapshot();
+        const expected = model.copy();
+        const cursor = engine.scan({ snapshot });
+        snapshot.close();
+        if (writesBeforeReading) await write(300, 700, 1);
+        // An engine may reuse the resources of the closed snapshot for this one.
+        const newer = writesBeforeReading ? engine.snapshot() : undefined;
+        try {
+          const label = "a cursor whose snapshot was closed";
+          expectRecords(await drainCursor(cursor), expected.records, () => label);
+        } catch (error) {
+          if (getEngineErrorCode(error) !== "ENGINE_CLOSED") throw error;
+        }
+        const actual = await collectRecords(engine, { snapshot: older.snapshot });
+        expectRecords(actual, older.state.records, () => "scan of an older snapshot");
+        newer?.close();
+      }
+      older.snapshot.close();
+      await expectState(engine, model, "after all snapshots were closed");
     },
   },
 ];

@@ -13,6 +13,14 @@ export class IdTable {
   #slots = new Uint32Array(2 * 64);
   #count = 0;
 
+  get isEmpty(): boolean {
+    return this.#count === 0;
+  }
+
+  get memoryBytes(): number {
+    return this.#slots.byteLength;
+  }
+
   /** Returns the number stored for the id, or -1. */
   get(id: number): number {
     const mask = this.#slots.length - 1;

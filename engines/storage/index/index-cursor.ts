@@ -5,7 +5,7 @@
 //  I1. The cursor sees the state of its snapshot, whatever is written, inserted or merged
 //      meanwhile.
 //  I2. If the ordered index has changed since the last step, the cursor seeks again from the last
-//      key.
+//      key. After a rebuild it does so in the new index, whose ids are different.
 //  I3. No chunk is returned after an error, because the records of that batch would be missing.
 
 import assert from "node:assert";
@@ -84,10 +84,10 @@ const NO_BYTES = new Uint8Array(0);
 
 export interface IndexCursorDeps {
   readonly versions: VersionedIndex;
-  readonly order: OrderedIndex;
+  /** Returns the current ordered index. */
+  readonly getOrder: () => OrderedIndex;
+  /** The cursor's own snapshot, which it closes when the scan ends. */
   readonly snapshot: IndexSnapshot;
-  /** Whether the cursor owns the snapshot, and must close it when the scan ends. */
-  readonly ownsSnapshot: boolean;
   readonly batchReader: BatchReader;
   /** Throws when the engine is closed. */
   readonly assertOpen: () => void;
@@ -107,7 +107,12 @@ export class IndexCursor implements Cursor {
   #batchRecords: number;
   #remaining: number;
   #position: OrderedPosition;
+  #order: OrderedIndex;
+  /** The entries that the ids of `#order` and `#lastId` refer to. */
+  #entries: EntryArena;
+  /** The last key that was visited: its id, or else a copy of it from before a rebuild. */
   #lastId = 0;
+  #lastKey: Uint8Array | undefined;
   #changesSeen: number;
   #failure: unknown;
   #done = false;
@@ -124,8 +129,10 @@ export class IndexCursor implements Cursor {
     this.#remaining = range.limit < 0 ? Number.POSITIVE_INFINITY : range.limit;
     const hasEnd = (this.#reverse ? this.#lower : this.#upper) !== undefined;
     this.#batchRecords = this.#remaining <= LEAF_MAX && !hasEnd ? LEAF_MAX : FIRST_RECORDS;
+    this.#order = deps.getOrder();
+    this.#entries = deps.versions.index.entries;
     this.#position = this.#seekToStart();
-    this.#changesSeen = deps.order.changes;
+    this.#changesSeen = this.#order.changes;
   }
 
   next(): ScanChunk | undefined {
@@ -159,7 +166,8 @@ export class IndexCursor implements Cursor {
 
   #readBatch(): void {
     this.#reseekIfChanged();
-    const { order, versions, snapshot, batchReader } = this.#deps;
+    const { versions, batchReader } = this.#deps;
+    const order = this.#order;
     const leaf = order.enterLeaf(this.#position, this.#reverse);
     if (leaf === undefined) {
       this.#remaining = 0;
@@ -173,7 +181,7 @@ export class IndexCursor implements Cursor {
         pushRecord(this.#chunk, entries, BATCH.locations[i * LOCATION_WORDS]!, NO_BYTES, 0, 0);
       }
     } else batchReader.read(BATCH, this.#chunk, leaf);
-    if (skipped >= SKIPPED_KEYS_MAX && versions.isOnlyState(snapshot)) {
+    if (skipped >= SKIPPED_KEYS_MAX && versions.hasOneState) {
       order.removeFromLeaf(this.#position.leaf, (id) => entries.a(id) === 0);
     }
   }
@@ -249,11 +257,11 @@ export class IndexCursor implements Cursor {
   close(): void {
     if (this.#done) return;
     this.#done = true;
-    if (this.#deps.ownsSnapshot) this.#deps.snapshot.close();
+    this.#deps.snapshot.close();
   }
 
   #seekToStart(): OrderedPosition {
-    const { order } = this.#deps;
+    const order = this.#order;
     if (this.#reverse) {
       return this.#upper === undefined
         ? order.end()
@@ -265,11 +273,18 @@ export class IndexCursor implements Cursor {
   }
 
   #reseekIfChanged(): void {
-    const { order, versions } = this.#deps;
-    if (order.changes === this.#changesSeen) return;
-    this.#changesSeen = order.changes;
-    if (this.#lastId === 0) this.#position = this.#seekToStart();
-    else this.#position = order.seek(versions.index.entries.keyView(this.#lastId), !this.#reverse);
+    if (this.#order.changes === this.#changesSeen) return;
+    const lastKey = this.#lastId === 0 ? this.#lastKey : this.#entries.keyView(this.#lastId);
+    const { entries } = this.#deps.versions.index;
+    if (entries !== this.#entries) {
+      this.#order = this.#deps.getOrder();
+      this.#entries = entries;
+      this.#lastId = 0;
+      this.#lastKey = lastKey?.slice();
+    }
+    this.#changesSeen = this.#order.changes;
+    this.#position =
+      lastKey === undefined ? this.#seekToStart() : this.#order.seek(lastKey, !this.#reverse);
     assert(this.#deps.snapshot.open, "I1: a cursor's snapshot must be open while it is read");
   }
 

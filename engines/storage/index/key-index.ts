@@ -253,19 +253,18 @@ export class KeyIndex {
     return id;
   }
 
-  /** Returns a new index with only the live keys, whose word `a` is not 0, and their words. */
-  rebuild(): KeyIndex {
+  /** Returns a new index with only the keys whose ids are kept, and their words. */
+  rebuild(isKept: (id: number) => boolean): KeyIndex {
     const fresh = new KeyIndex();
     const { entries } = this;
     let count = 0;
-    for (const id of entries.ids()) if (entries.a(id) !== 0) count++;
+    for (const id of entries.ids()) if (isKept(id)) count++;
     fresh.startLoad(count);
     for (const id of entries.ids()) {
-      const a = entries.a(id);
-      if (a === 0) continue;
+      if (!isKept(id)) continue;
       const page = entries.keyPage(id);
       const freshId = fresh.load(page, entries.keyStart(id), entries.keyLength(id));
-      fresh.entries.set(freshId, a, entries.b(id), entries.c(id));
+      fresh.entries.set(freshId, entries.a(id), entries.b(id), entries.c(id));
       fresh.entries.setMark(freshId, entries.isMarked(id));
     }
     fresh.finishLoad();

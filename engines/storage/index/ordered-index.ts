@@ -66,6 +66,11 @@ export class OrderedIndex {
     return sum(this.#leaves, (leaf) => leaf.ids.byteLength + (leaf.shortcuts?.byteLength ?? 0));
   }
 
+  /** Makes all cursors seek again, because another ordered index has replaced this one. */
+  invalidate(): void {
+    this.#changes++;
+  }
+
   /** Adds the id of a new key. */
   insert(id: number): void {
     this.#changes++;

@@ -4,31 +4,29 @@
 // is 0 if the key is absent. Old words are kept only as long as they may be needed:
 //
 //   undo     the words before each change since the last `commit`, newest first on `rollback`
-//   history  the words before each change while a snapshot is open, linked per key
+//   history  the words that open snapshots see, if they have changed since (history.ts)
 //
 // Invariants:
 //  I1. `version` grows by one with every change.
-//  I2. History has an entry for every change since the oldest open snapshot was taken.
+//  I2. A rebuild keeps every key that has a value, now or in an open snapshot.
 //  I3. Rolling back restores the words, in reverse order, to what they were at the last commit.
 
 import assert from "node:assert";
 import type { Snapshot } from "../../engine.ts";
-import { IdTable } from "./id-table.ts";
+import { History } from "./history.ts";
 import { KeyIndex, type PublishIndexChange } from "./key-index.ts";
 
 /** The number of 32-bit words in an undo entry: id, a, b, c. */
 const UNDO_WORDS = 4;
-/** The number of 32-bit words in a history entry: index of the id's previous entry + 1, a, b, c. */
-const HISTORY_WORDS = 4;
 
 export class IndexSnapshot implements Snapshot {
   readonly version: number;
   /** The index that this snapshot belongs to. */
   readonly owner: VersionedIndex;
-  readonly #release: () => void;
+  readonly #release: (version: number) => void;
   open = true;
 
-  constructor(owner: VersionedIndex, version: number, release: () => void) {
+  constructor(owner: VersionedIndex, version: number, release: (version: number) => void) {
     this.owner = owner;
     this.version = version;
     this.#release = release;
@@ -37,7 +35,7 @@ export class IndexSnapshot implements Snapshot {
   close(): void {
     if (!this.open) return;
     this.open = false;
-    this.#release();
+    this.#release(this.version);
   }
 }
 
@@ -60,21 +58,17 @@ export class VersionedIndex {
   #version = 0;
   #undo = new Uint32Array(UNDO_WORDS * 64);
   #undoCount = 0;
-  #snapshotCount = 0;
-  #history = new Uint32Array(0);
-  #historyVersions = new Float64Array(0);
-  #historyCount = 0;
-  #newestHistoryEntry = new IdTable();
+  readonly history = new History();
   #publish: PublishIndexChange | undefined;
-  /** Called after the last open snapshot was closed. */
-  onNoSnapshots: () => void = () => {};
+  /** Called after a snapshot with this version was closed. */
+  onRelease: (version: number) => void = () => {};
   /** The words found by the last `read`. */
   a = 0;
   b = 0;
   c = 0;
 
   get hasSnapshots(): boolean {
-    return this.#snapshotCount > 0;
+    return this.history.hasSnapshots;
   }
 
   /** Whether there are changes since the last commit, which can be rolled back. */
@@ -87,14 +81,14 @@ export class VersionedIndex {
     return snapshot.version === this.#version;
   }
 
-  /** Whether a key that this snapshot does not see is absent for good, until it is written. */
-  isOnlyState(snapshot: IndexSnapshot): boolean {
-    return this.isCurrent(snapshot) && this.#snapshotCount === 1 && !this.hasUndo;
+  /** Whether no reader and no rollback can see anything but the current state. */
+  get hasOneState(): boolean {
+    return this.history.oldestVersion >= this.#version && !this.hasUndo;
   }
 
   /** The memory of tables, entries and history in bytes. */
   get memoryBytes(): number {
-    return this.index.memoryBytes + this.index.entries.memoryBytes + this.#history.byteLength;
+    return this.index.memoryBytes + this.index.entries.memoryBytes + this.history.memoryBytes;
   }
 
   /** Changes the words of an id; the old ones can be rolled back, and read through snapshots. */
@@ -107,7 +101,7 @@ export class VersionedIndex {
     this.#undo[at + 2] = entries.b(id);
     this.#undo[at + 3] = entries.c(id);
     this.#version++;
-    if (this.#snapshotCount > 0) this.#recordHistory(id);
+    if (this.history.hasSnapshots) this.history.record(entries, id, this.#version);
     entries.set(id, a, b, c);
   }
 
@@ -119,6 +113,8 @@ export class VersionedIndex {
   /** Undoes every `set` since the last commit, the newest first. */
   rollback(visit: RollbackVisitor): void {
     const entries = this.index.entries;
+    // A snapshot must not read the location of an undone write, because the log reuses it.
+    this.history.truncate(this.#version - this.#undoCount);
     while (this.#undoCount > 0) {
       const at = --this.#undoCount * UNDO_WORDS;
       const id = this.#undo[at]!;
@@ -132,9 +128,11 @@ export class VersionedIndex {
     }
   }
 
-  snapshot(): IndexSnapshot {
-    this.#snapshotCount++;
-    return new IndexSnapshot(this, this.#version, this.#release);
+  /** Takes a snapshot of the current state, or another one of the state of the open `source`. */
+  snapshot(source?: IndexSnapshot): IndexSnapshot {
+    const version = source === undefined ? this.#version : source.version;
+    this.history.addSnapshot(version);
+    return new IndexSnapshot(this, version, this.#release);
   }
 
   /** Reads the words of the id, now or as of a snapshot, into `a`, `b` and `c`. */
@@ -145,14 +143,12 @@ export class VersionedIndex {
     this.c = entries.c(id);
     if (snapshot === undefined || snapshot.version === this.#version) return;
     assert(snapshot.open, "a snapshot must be open while it is read");
-    let entry = this.#newestHistoryEntry.get(id);
-    while (entry >= 0 && this.#historyVersions[entry]! > snapshot.version) {
-      const at = entry * HISTORY_WORDS;
-      this.a = this.#history[at + 1]!;
-      this.b = this.#history[at + 2]!;
-      this.c = this.#history[at + 3]!;
-      entry = this.#history[at]! - 1;
-    }
+    const at = this.history.find(id, snapshot.version);
+    if (at < 0) return;
+    const { words } = this.history;
+    this.a = words[at]!;
+    this.b = words[at + 1]!;
+    this.c = words[at + 2]!;
   }
 
   /** Shares the index with reader threads. It is shared again after each rebuild. */
@@ -161,54 +157,26 @@ export class VersionedIndex {
     this.index.share(publish);
   }
 
-  /** Drops absent keys. Allowed only without snapshots and uncommitted changes. */
+  /** Drops the keys that no reader sees, and renumbers the others. Requires a commit first. */
   rebuild(): void {
-    assert(
-      this.#snapshotCount === 0 && this.#undoCount === 0,
-      "I2: cannot rebuild the index with open snapshots or uncommitted changes",
-    );
-    this.index = this.index.rebuild();
-    if (this.#publish !== undefined) this.index.share(this.#publish);
+    assert(!this.hasUndo, "I3: cannot rebuild the index with uncommitted changes");
+    const { history } = this;
+    const { entries } = this.index;
+    history.prune();
+    const fresh = this.index.rebuild((id) => entries.a(id) !== 0 || history.hasValue(id)); // I2
+    history.prune((id) => fresh.find(entries.keyView(id)));
+    this.index = fresh;
+    if (this.#publish !== undefined) fresh.share(this.#publish);
   }
 
-  #recordHistory(id: number): void {
-    const entry = this.#historyCount++;
-    if (entry * HISTORY_WORDS >= this.#history.length) this.#growHistory();
-    const entries = this.index.entries;
-    const at = entry * HISTORY_WORDS;
-    this.#history[at] = this.#newestHistoryEntry.get(id) + 1;
-    this.#history[at + 1] = entries.a(id);
-    this.#history[at + 2] = entries.b(id);
-    this.#history[at + 3] = entries.c(id);
-    this.#historyVersions[entry] = this.#version;
-    this.#newestHistoryEntry.set(id, entry);
-    assert(this.#version > 0, "I1: the index version must be positive after a change");
-  }
-
-  readonly #release = (): void => {
-    if (--this.#snapshotCount > 0) return;
-    if (this.#historyCount > 0) {
-      this.#historyCount = 0;
-      this.#newestHistoryEntry = new IdTable();
-      this.#history = new Uint32Array(0);
-      this.#historyVersions = new Float64Array(0);
-    }
-    this.onNoSnapshots();
+  readonly #release = (version: number): void => {
+    this.history.removeSnapshot(version);
+    this.onRelease(version);
   };
 
   #growUndo(): void {
     const larger = new Uint32Array(this.#undo.length * 2);
     larger.set(this.#undo);
     this.#undo = larger;
-  }
-
-  #growHistory(): void {
-    const capacity = Math.max(64, this.#historyVersions.length * 2);
-    const history = new Uint32Array(capacity * HISTORY_WORDS);
-    history.set(this.#history);
-    this.#history = history;
-    const versions = new Float64Array(capacity);
-    versions.set(this.#historyVersions);
-    this.#historyVersions = versions;
   }
 }

@@ -10,6 +10,8 @@
 //   4. index      point the key's entry at the new value             -> visible
 //   5. commit     write and sync, as the durability level requires   -> acknowledged
 // If step 5 fails, step 4 is undone and the log is truncated, so a failed write leaves no trace.
+// The acknowledgement also waits if the writers have outrun the reclaiming of space
+// (write-pacer.ts).
 //
 // Read path (`get`):
 //   1. find       look up the key in the index; a miss touches no file
@@ -32,7 +34,7 @@ import type {
   Snapshot,
   VerifyReport,
 } from "../../engine.ts";
-import { EngineError } from "../../errors.ts";
+import { createClosedSnapshotError, EngineError } from "../../errors.ts";
 import { OwnedEngine, writeEach } from "../../threads/owner.ts";
 import type { FolderLock } from "../filesystem.ts";
 import { type BatchReader, IndexCursor } from "../index/index-cursor.ts";
@@ -50,8 +52,12 @@ import {
 import type { LogTailOptions } from "./log-options.ts";
 import type { FileSlotUpdate } from "./log-reader.ts";
 import { LogWriter } from "./log-writer.ts";
+import { RetiredFiles } from "./retired-files.ts";
+import { WritePacer } from "./write-pacer.ts";
 
 const EMPTY = new Uint8Array(0);
+/** The index is not rebuilt for fewer deleted keys than this. */
+const REBUILD_KEYS_MIN = 1024;
 
 export abstract class LoggedEngine implements Engine {
   abstract readonly name: string;
@@ -65,6 +71,8 @@ export abstract class LoggedEngine implements Engine {
    */
   protected readonly versions = new VersionedIndex();
   protected readonly writer: LogWriter;
+  protected readonly retired = new RetiredFiles(this.versions, (slot) => this.removeFile(slot));
+  protected readonly pacer: WritePacer;
   readonly #lock: FolderLock;
   readonly #updatesInPlace: boolean;
   readonly #hashes = new Uint32Array(PREFETCH_KEYS_MAX);
@@ -83,6 +91,7 @@ export abstract class LoggedEngine implements Engine {
     this.durability = options.durability;
     this.#lock = lock;
     this.#updatesInPlace = tail.updatesInPlace ?? false;
+    this.pacer = new WritePacer(options, () => this.nextEventId());
     this.writer = new LogWriter({
       durability: options.durability,
       writeGrouping: options.writeGrouping,
@@ -124,6 +133,9 @@ export abstract class LoggedEngine implements Engine {
   protected abstract readonly batchReader: BatchReader;
   /** Called when a delete record of the id was appended at `offset`. */
   protected indexDelete(_id: number, _offset: number): void {}
+  /** Removes the retired file in this slot, which nothing reads any more. */
+  protected abstract removeFile(slot: number): void;
+  protected abstract nextEventId(): number;
   protected abstract closeFiles(): Promise<void>;
   abstract compact(): Promise<void>;
   abstract verify(): Promise<VerifyReport>;
@@ -152,7 +164,7 @@ export abstract class LoggedEngine implements Engine {
       this.sequence++;
       this.userBytesWritten += key.length + value.length;
     } else this.#appendPut(key, id, value, 0);
-    return this.writer.commit();
+    return this.#commit();
   }
 
   delete(key: Uint8Array): MaybePromise<void> {
@@ -164,7 +176,7 @@ export abstract class LoggedEngine implements Engine {
     const { index } = this.versions;
     const id = index.find(key);
     if (id !== 0 && index.entries.a(id) !== 0) this.#appendDelete(key, id, 0);
-    return this.writer.commit();
+    return this.#commit();
   }
 
   batch(input: Batch): MaybePromise<void> {
@@ -185,7 +197,13 @@ export abstract class LoggedEngine implements Engine {
       });
     if (this.#owned === undefined) append();
     else this.#owned.atomically(append);
-    return this.writer.commit();
+    return this.#commit();
+  }
+
+  #commit(): MaybePromise<void> {
+    const committed = this.writer.commit();
+    const { resumed } = this.pacer;
+    return resumed === undefined ? committed : waitForBoth(committed, resumed);
   }
 
   getMany(keys: readonly Uint8Array[], snapshot?: Snapshot): (Uint8Array | undefined)[] {
@@ -199,9 +217,8 @@ export abstract class LoggedEngine implements Engine {
     return new IndexCursor(
       {
         versions: this.versions,
-        order: this.getOrderedIndex(),
-        snapshot: callerSnapshot ?? this.versions.snapshot(),
-        ownsSnapshot: callerSnapshot === undefined,
+        getOrder: this.#getOrder,
+        snapshot: this.versions.snapshot(callerSnapshot),
         batchReader: this.batchReader,
         assertOpen: this.#assertOpen,
         onRead: this.#countRead,
@@ -211,6 +228,8 @@ export abstract class LoggedEngine implements Engine {
   }
 
   readonly #assertOpen = (): void => this.assertOpen();
+
+  readonly #getOrder = (): OrderedIndex => this.getOrderedIndex();
 
   readonly #countRead = (bytes: number): void => {
     this.userBytesRead += bytes;
@@ -315,13 +334,16 @@ export abstract class LoggedEngine implements Engine {
     return this.versions.memoryBytes + (this.#order?.memoryBytes ?? 0);
   }
 
-  /** Drops the entries of deleted keys once they make up most of the index. */
+  /** Drops the entries of deleted keys once those that no reader sees are most of the index. */
   protected maybeRebuildIndex(): void {
-    const deleted = this.versions.index.size - this.keyCount;
-    if (deleted <= this.keyCount || deleted < 1024 || this.versions.hasSnapshots) return;
+    const neededMax = this.keyCount + this.versions.history.valueCount;
+    const unneeded = this.versions.index.size - neededMax;
+    if (unneeded <= neededMax || unneeded < REBUILD_KEYS_MIN) return;
+    if (this.writer.failure !== undefined) return;
     this.writer.writeAll();
     if (this.#owned === undefined) this.versions.rebuild();
     else this.#owned.atomically(() => this.versions.rebuild());
+    this.#order?.invalidate();
     this.#order = undefined;
   }
 
@@ -387,6 +409,11 @@ export abstract class LoggedEngine implements Engine {
     if (snapshot === undefined) return undefined;
     const isOwnSnapshot = snapshot instanceof IndexSnapshot && snapshot.owner === this.versions;
     if (isOwnSnapshot && snapshot.open) return snapshot;
-    throw new EngineError("ENGINE_CLOSED", "the snapshot is closed, or belongs to another engine");
+    throw createClosedSnapshotError();
   }
+}
+
+/** It is a function of its own, so that the closure costs nothing in writes that do not wait. */
+function waitForBoth(committed: MaybePromise<void>, resumed: Promise<void>): Promise<void> {
+  return committed === undefined ? resumed : committed.then(() => resumed);
 }

@@ -18,6 +18,7 @@ export const BUGS = [
   "cursor sees later writes",
   "cursor takes its view at the first read",
   "snapshot sees later writes",
+  "a cursor loses its closed snapshot",
   "the caller's buffers are not copied",
   "the caller's buffers are read late",
   "get returns an internal buffer",

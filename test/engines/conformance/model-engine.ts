@@ -33,6 +33,7 @@ const EMPTY = new Uint8Array(0);
 
 interface ModelSnapshot extends Snapshot {
   readonly state: Model;
+  isOpen: boolean;
 }
 
 export class ModelEngine implements Engine {
@@ -162,7 +163,12 @@ export class ModelEngine implements Engine {
     return {
       next: () => {
         this.#checkOpen();
-        if (this.#bug === "cursor sees later writes" && isLive) {
+        const hasLostSnapshot = (options.snapshot as ModelSnapshot | undefined)?.isOpen === false;
+        // The contract allows this refusal, and the built-in engines cover the other choice.
+        if (hasLostSnapshot && this.#bug !== "a cursor loses its closed snapshot") {
+          throw new EngineError("ENGINE_CLOSED", "the snapshot is closed");
+        }
+        if (hasLostSnapshot || (this.#bug === "cursor sees later writes" && isLive)) {
           records = selectRecords(this.#bug, this.#state, copiedOptions);
         }
         records ??= selectRecords(this.#bug, this.#state, copiedOptions);
@@ -181,7 +187,13 @@ export class ModelEngine implements Engine {
   snapshot(): ModelSnapshot {
     this.#checkOpen();
     const isLive = this.#bug === "snapshot sees later writes";
-    return { state: isLive ? this.#state : this.#state.copy(), close: () => {} };
+    return {
+      state: isLive ? this.#state : this.#state.copy(),
+      isOpen: true,
+      close() {
+        this.isOpen = false;
+      },
+    };
   }
 
   flush(): void {

@@ -159,6 +159,7 @@ const CAUGHT_BY: Readonly<Partial<Record<Bug, string>>> = {
   "cursor sees later writes": "cursors: a cursor sees the state at its creation",
   "cursor takes its view at the first read": "cursors: a cursor sees the state at its creation",
   "snapshot sees later writes": "snapshots: get, getMany",
+  "a cursor loses its closed snapshot": "snapshots: a cursor that outlives",
   "the caller's buffers are not copied": "basics: the caller may reuse",
   "the caller's buffers are read late": "basics: the caller may reuse",
   "get returns an internal buffer": "basics: the caller owns the buffer",

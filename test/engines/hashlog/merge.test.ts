@@ -134,9 +134,9 @@ describe("a merge", () => {
       const fileSystem = new FaultyFileSystem();
       const engine = await open(hashlogModule, dir, { settings, fileSystem });
       for (let i = 0; i < 100; i++) await engine.put(bytes(key(i)), bytes(`old${filler}`));
+      engine.snapshot();
       for (let i = 0; i < 100; i++) await engine.delete(bytes(key(i)));
       for (let i = 0; i < 60; i++) await engine.put(bytes("other"), bytes(`${i}${filler}`));
-      engine.snapshot();
       await engine.compact();
       fileSystem.simulateExit();
       expect(fs.readdirSync(dir).filter((name) => name.endsWith(".log")).length).toBeGreaterThan(2);

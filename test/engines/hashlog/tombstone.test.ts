@@ -74,6 +74,7 @@ class TestStore {
       changeManifest: (change) => change(),
       onWritten: () => {},
       onDropped: () => {},
+      retire: () => {},
       count: () => {},
     };
     // `listed` holds the segments that are in the manifest.

@@ -35,6 +35,24 @@ const CALLS: Readonly<Record<string, Call>> = {
     ),
 };
 
+it.each(LEVEL_ENGINES)(
+  "closing a snapshot on %s ends its iterators, and no other reader",
+  (engine) =>
+    withLevel(engine, {}, async (db) => {
+      await fill(db, 1000);
+      const older = db.snapshot();
+      await db.clear({ limit: 200 });
+      const snapshot = db.snapshot();
+      const iterator = db.iterator({ snapshot });
+      const reading = iterator.nextv(10);
+      await snapshot.close();
+      expect(await reading).toHaveLength(10);
+      const error = await captureLevelError(() => iterator.next());
+      expect(error.code).toBe("LEVEL_SNAPSHOT_NOT_OPEN");
+      expect(await db.keys({ snapshot: older }).all()).toHaveLength(1000);
+    }),
+);
+
 describe.each(LEVEL_ENGINES)("close() of a database on %s", (engine) => {
   describe.each(["os", "group"] as const)("at durability %s", (durability) => {
     it.each(Object.entries(CALLS))("waits for a pending %s", async (_name, call) => {

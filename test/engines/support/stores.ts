@@ -7,6 +7,7 @@ import type { Durability, Engine, EngineModule, EngineOptions } from "../../../e
 import { completeOptions } from "../../../engines/options.ts";
 import { engineNames, loadEngine } from "../../../engines/registry.ts";
 import type { FileSystem } from "../../../engines/storage/filesystem.ts";
+import { sum } from "../../../engines/sum.ts";
 import { FaultyFileSystem } from "./faulty-filesystem.ts";
 
 const ADAPTERS_AND_NULL = new Set(["null", "leveldb", "rocksdb", "lmdb", "sqlite"]);
@@ -82,6 +83,11 @@ export async function inTempDir<T>(run: (dir: string) => Promise<T>): Promise<T>
   } finally {
     fs.rmSync(dir, { recursive: true, force: true });
   }
+}
+
+/** Returns the total size of the files in a store's folder. */
+export function measureFolderBytes(dir: string): number {
+  return sum(fs.readdirSync(dir), (name) => fs.statSync(path.join(dir, name)).size);
 }
 
 const ENCODER = new TextEncoder();

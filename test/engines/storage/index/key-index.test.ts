@@ -49,7 +49,7 @@ describe("KeyIndex", () => {
       const id = index.insert(new Uint8Array([i & 255, i >> 8]));
       if (i % 3 === 0) index.entries.set(id, i + 1, 0, 0);
     }
-    const rebuilt = index.rebuild();
+    const rebuilt = index.rebuild((id) => index.entries.a(id) !== 0);
     expect(rebuilt.size).toBe(Math.ceil(5000 / 3));
     for (let i = 0; i < 5000; i++) {
       const id = rebuilt.find(new Uint8Array([i & 255, i >> 8]));

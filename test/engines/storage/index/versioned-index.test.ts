@@ -13,6 +13,19 @@ describe("VersionedIndex", () => {
   it("matches copies of a Map across random changes, commits, rollbacks and snapshots", () => {
     for (let seed = 1; seed <= 60; seed++) runRandom(seed);
   });
+
+  it("never lets a snapshot read the words of a write that was undone", () => {
+    const versions = new VersionedIndex();
+    const id = versions.index.insert(new Uint8Array([1]));
+    versions.set(id, 1, 0, 0);
+    versions.commit();
+    versions.set(id, 2, 0, 0);
+    const snapshot = versions.snapshot();
+    versions.set(id, 3, 0, 0);
+    versions.rollback(() => {});
+    versions.read(id, snapshot);
+    expect(versions.a).toBe(1);
+  });
 });
 
 function runRandom(seed: number): void {
