@@ -166,5 +166,5 @@ function estimateClusterDemand({ runs, rounds }: PlannedTrial): Demand | undefin
   const nodes = sumCentreCounts(cluster!.nodes);
   const dataBytes = sumCentreCounts(cluster!.replicas) * workload.records * workload.valueBytes;
   const bytes = memoryBytes ? nodes * memoryBytes : nodes * NODE_BYTES + dataBytes + cacheBytes;
-  return { group: JSON.stringify([repeat, workload]), bytes };
+  return { group: JSON.stringify([repeat, workload]), bytes, diskBytes: dataBytes };
 }
