@@ -130,30 +130,47 @@ export function createScanCommand(context: CliContext): Command {
   const command = new Command("scan")
     .option("--from <key>", "first key (default: the smallest key)")
     .option("--to <key>", "end key, exclusive (default: none)")
-    .option("--limit <n>", "maximum number of keys", "100");
-  return addRequestFlags(command).action((flags: RequestFlags) =>
-    withClient(context, flags, async ({ client, keyspace, options }) => {
-      let remaining = parseCount("--limit", flags.limit!, { min: 1 });
-      const { from = "", to } = flags;
-      const range = { from: encode(from), ...(to === undefined ? {} : { to: encode(to) }) };
-      for await (const page of client.scan(keyspace, range, options)) {
-        for (const { key, values } of page.entries.slice(0, remaining)) {
-          const entry: ScanEntry = { key: decode(key), values: values.map(decode) };
-          const text = `${entry.key}\t${entry.values.join("\t")}`;
-          context.out(`${flags.json ? JSON.stringify(entry) : text}\n`);
-        }
-        remaining -= page.entries.length;
-        if (remaining <= 0) return;
-      }
-    }),
+    .option("--limit <n>", "maximum number of keys (default: all)");
+  return addRequestFlags(command, "print one JSON line per key: {key, values}").action(
+    (flags: RequestFlags) => {
+      const limit =
+        flags.limit === undefined ? Infinity : parseCount("--limit", flags.limit, { min: 1 });
+      return withClient(context, flags, (target) => printScan(context, target, flags, limit));
+    },
   );
 }
 
-function addRequestFlags(command: Command): Command {
+/** Prints each page as it arrives, so that a scan of any size takes little memory. */
+async function printScan(
+  context: CliContext,
+  { client, keyspace, options }: RequestTarget,
+  { from = "", to, json }: RequestFlags,
+  limit: number,
+): Promise<void> {
+  const range = { from: encode(from), ...(to === undefined ? {} : { to: encode(to) }) };
+  let count = 0;
+  for await (const page of client.scan(keyspace, range, options)) {
+    for (const { key, values } of page.entries) {
+      const entry: ScanEntry = { key: decode(key), values: values.map(decode) };
+      if (count === limit) {
+        const next = JSON.stringify(entry.key);
+        context.warn(`stopped at --limit ${limit}; the next key is ${next}: pass it to --from`);
+        return;
+      }
+      count++;
+      context.out(`${json ? JSON.stringify(entry) : [entry.key, ...entry.values].join("\t")}\n`);
+    }
+  }
+}
+
+function addRequestFlags(
+  command: Command,
+  jsonHelp = "print JSON: {key, values, context, answeredBy}",
+): Command {
   return addTargetFlags(command)
     .option("--consistency <level>", `${LEVELS.join(", ")} (default: QUORUM)`)
     .option("--keyspace <name>", "keyspace to use (default: the first)")
-    .option("--json", "print JSON: {key, values, context, answeredBy}");
+    .option("--json", jsonHelp);
 }
 
 /** Writes with the key's current causal context, unless `--context` or `--blind` is given. */
