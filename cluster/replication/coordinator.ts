@@ -178,7 +178,7 @@ export class Coordinator implements ReadListener, WriteListener {
       }
     }
     const isCongested = !isWrite && typeof from === "string" && requests.isCongested(from);
-    if (isCongested || (!isWrite && !requests.memory.hasRoomForRead)) {
+    if (isCongested || (!isWrite && !requests.memory.admitsReads)) {
       this.#limit.countRefusal();
       return "is overloaded (too many results of reads are waiting to be sent)";
     }

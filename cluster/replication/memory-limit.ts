@@ -55,11 +55,11 @@ export class MemoryLimit {
   }
 
   /** Writes are left out, because a steady stream of large writes would keep all reads out. */
-  get hasRoomForRead(): boolean {
+  get admitsReads(): boolean {
     return this.readBytes < this.clientBytesMax;
   }
 
-  hasRoomForWrite(bytes: number, isClient: boolean): boolean {
+  admitsWrite(bytes: number, isClient: boolean): boolean {
     if (bytes === 0) return true;
     if (isClient) return bytes <= this.freeBytes || (this.#writeBytes === 0 && this.freeBytes > 0);
     const held = this.#writeBytes + Math.min(this.readBytes, this.clientBytesMax);
@@ -68,7 +68,7 @@ export class MemoryLimit {
 
   /** Returns whether the bytes of a write were reserved. If so, call `release` once with them. */
   tryReserve(bytes: number, isClient: boolean): boolean {
-    if (!this.hasRoomForWrite(bytes, isClient)) return false;
+    if (!this.admitsWrite(bytes, isClient)) return false;
     this.#writeBytes += bytes;
     return true;
   }
@@ -100,10 +100,10 @@ export class ReadAccount {
 
   /** Counts the bytes and returns true, or returns false if the caller must discard them. */
   tryHold(bytes: number): boolean {
-    const { readBytes, clientBytesMax, hasRoomForRead } = this.#limit;
+    const { readBytes, clientBytesMax, admitsReads } = this.#limit;
     // Beyond the limit, at most one account can find that all others hold less than half (I3).
     const isLargest = readBytes - this.#bytes < clientBytesMax / 2;
-    if (!hasRoomForRead && (!isLargest || this.isOversized)) return false;
+    if (!admitsReads && (!isLargest || this.isOversized)) return false;
     this.hold(bytes);
     return true;
   }

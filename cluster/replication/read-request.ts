@@ -153,8 +153,8 @@ export class ReadRequest implements OpenRequest {
 
   onTick(nowMs: number, isCrowded: boolean): void {
     const isLate = nowMs >= this.#endMs;
-    const mustMakeRoom = isCrowded || this.#node.requests.memory.isShort;
-    if (this.#phase === Phase.after && (isLate || mustMakeRoom)) this.#close();
+    const mustYield = isCrowded || this.#node.requests.memory.isShort;
+    if (this.#phase === Phase.after && (isLate || mustYield)) this.#close();
     else if (isLate) {
       this.#trace?.endWait(this.#listAwaited(), "timed-out read");
       this.#trace?.finish();

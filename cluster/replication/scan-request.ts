@@ -62,7 +62,10 @@ interface Part extends ScanPartResult {
   readonly isPrimary: boolean;
 }
 
-/** Reads one page. @throws ClusterError CLUSTER_UNAVAILABLE, _QUORUM, _EPOCH, _TIMEOUT, _OVERLOADED */
+/**
+ * Reads one page.
+ * @throws ClusterError CLUSTER_UNAVAILABLE, _QUORUM, _EPOCH, _TIMEOUT, _OVERLOADED
+ */
 export async function scanPage(
   self: NodeContext,
   local: LocalKeyspace,

@@ -44,12 +44,8 @@ import type { NodeTimers } from "../../runtime.ts";
 import { describeFailedHandshake } from "./certificate-problems.ts";
 import { CHANNEL_OPTIONS, createTlsCredentials, type Secrets } from "./dial.ts";
 import type { EndStatus } from "./frame-stream.ts";
-import {
-  limitCall,
-  type PartialMessages,
-  RECEIVE_TIMEOUT_MS,
-  TOO_SLOW,
-} from "./partial-messages.ts";
+import { findIncomingCall, type IncomingCalls } from "./incoming-calls.ts";
+import { RECEIVE_TIMEOUT_MS, TOO_SLOW } from "./partial-messages.ts";
 import { ALPN_PROTOCOLS } from "./socket-stream.ts";
 import { toGrpcStatus } from "./status.ts";
 
@@ -152,6 +148,10 @@ export class Port {
     return true;
   }
 
+  disconnect(peer: string): void {
+    this.#sockets.get(peer)?.destroy();
+  }
+
   close(): void {
     this.#server.close();
     for (const socket of this.#sockets.values()) socket.destroy();
@@ -199,11 +199,10 @@ export function formatPeerName({
 }
 
 /**
- * How many bytes of a call may be buffered until the node reads them: one message of the default
- * maximum size of gRPC clients. An overloaded node buffers this much for each session that it is
- * not reading.
+ * How many bytes of a call may be buffered until the node reads them. A busy node buffers this much
+ * for each call that it is not reading (incoming-calls.ts).
  */
-const CALL_WINDOW_BYTES = 4 * 1024 * 1024;
+const CALL_WINDOW_BYTES = 1024 * 1024;
 /**
  * A frame stream is a long-lived call that carries batches of cluster messages (link.ts). It is
  * always read, so it gets the same window at both ends.
@@ -226,10 +225,10 @@ export class Http2Sessions {
   readonly serve: (socket: Socket) => void;
   /** The HTTP/2 sessions by peer (`formatPeerName`). */
   readonly #sessions = new Map<string, ServerHttp2Session>();
-  readonly #incoming: PartialMessages;
+  readonly #incoming: IncomingCalls;
 
   /** @param callsMax the maximum number of open calls per connection */
-  constructor(server: Server, callsMax: number, incoming: PartialMessages) {
+  constructor(server: Server, callsMax: number, incoming: IncomingCalls) {
     this.#incoming = incoming;
     const { commonServerOptions, http2Servers } = server as unknown as GrpcServerInternals;
     assert(
@@ -264,7 +263,7 @@ export class Http2Sessions {
     session.setLocalWindowSize(FRAMES_WINDOW_BYTES);
     const peer = formatPeerName(session.socket);
     this.#sessions.set(peer, session);
-    session.prependListener("stream", (stream) => limitCall(stream, peer, this.#incoming));
+    session.prependListener("stream", (stream) => this.#incoming.onStream(stream, peer));
     session.on("close", () => {
       if (this.#sessions.get(peer) === session) this.#sessions.delete(peer);
     });
@@ -423,7 +422,9 @@ export const CLUSTER_KEY = "ringbench-cluster";
  */
 export function checkClusterName(cluster: string, requested: string): string | undefined {
   if (requested === "" || requested === cluster) return undefined;
-  const advice = `restart cluster ${requested}, or connect to this cluster as ${cluster}@HOST:PORT`;
+  const advice =
+    `restart cluster ${requested}, or connect to this cluster as ${cluster}@HOST:PORT ` +
+    `(in gRPC: with the metadata \`${CLUSTER_KEY}: ${cluster}\`)`;
   return `this address belongs to cluster ${cluster}, not ${requested}: ${advice}`;
 }
 
@@ -494,9 +495,14 @@ export function createAccessInterceptor({
           call.sendStatus(why);
           return;
         }
-        if (!requestStream) {
-          stopWaiting = timers.after(RECEIVE_TIMEOUT_MS, () => call.sendStatus(TOO_SLOW));
-        }
+        const startTimeout = (): void => {
+          stopWaiting = timers.after(RECEIVE_TIMEOUT_MS, () => {
+            // It is not the client's fault if the node has made its message wait.
+            if (findIncomingCall(metadata)?.hasWaited()) startTimeout();
+            else call.sendStatus(TOO_SLOW);
+          });
+        };
+        if (!requestStream) startTimeout();
         next(metadata);
       })
       .withOnReceiveHalfClose((next) => {

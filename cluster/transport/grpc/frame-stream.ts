@@ -20,7 +20,7 @@ export interface FrameStream {
   /** The bytes that were written, but have not left this process. */
   readonly unsentBytes: number;
   /** @param message PREFIX_BYTES that the stream may overwrite, followed by the frame */
-  write(message: Buffer): void;
+  write(message: Buffer, onSent?: () => void): void;
   /** Keeps further frames in this process until the microtasks that are queued now have run. */
   holdWrites?(): void;
   /** Ends this direction; frames written before still arrive. */
@@ -54,11 +54,12 @@ export class CallFrames implements FrameStream {
     this.#call = call;
   }
 
-  write(message: Buffer): void {
+  write(message: Buffer, onSent?: () => void): void {
     const { length } = message;
     this.unsentBytes += length;
     this.#call.write(message.subarray(PREFIX_BYTES), () => {
       this.unsentBytes -= length;
+      onSent?.();
     });
   }
 

@@ -18,6 +18,7 @@ import type { Dialler } from "./dial.ts";
 import type { AcceptedStream, DialListener } from "./frame-stream.ts";
 import { type Greeting, Link, type LinkEvents } from "./link.ts";
 import { describeUnreachable } from "./status.ts";
+import type { Outbox } from "./unsent-responses.ts";
 
 const CONNECT_TIMEOUT_MS = 3000;
 
@@ -27,6 +28,8 @@ const TEMPORARY_STATUSES: ReadonlySet<number> = new Set([status.UNAVAILABLE, sta
 const NOT_FOR_CLIENTS = "the client's role does not permit this message";
 
 export interface HandshakeParts extends LinkEvents {
+  /** On a node: counts the responses to the client on this connection. */
+  readonly openOutbox?: (peer: string) => Outbox;
   readonly self: Greeting;
   readonly timers: NodeTimers;
   readonly dial: Dialler;
@@ -129,11 +132,13 @@ export class Handshake {
     let isLost = false;
     const onEnd = (): void => {
       link.end();
+      link.outbox?.close();
       if (!isLost) onLost(link);
       isLost = true;
     };
     const frames = stream.greet(encodeGreeting(self), (frame) => link.receive(frame), onEnd);
     const link: Link = new Link(frames, { other, isDialledHere: false, isReadOnly }, events);
+    if (isClient) link.outbox = this.#parts.openOutbox?.(stream.getPeer());
     onOpen(link);
   }
 }

@@ -34,7 +34,10 @@ const RETRY_MAX_MS = 2000;
 type Handler = Parameters<NodeNetwork["onDatagram"]>[0];
 
 export interface GrpcNetworkParts
-  extends Pick<HandshakeParts, "self" | "timers" | "dial" | "onRefused" | "frameObserver"> {
+  extends Pick<
+    HandshakeParts,
+    "self" | "timers" | "dial" | "onRefused" | "frameObserver" | "openOutbox"
+  > {
   readonly clock: { nowMs(): number };
   /** Schedules work for the next tick of the event loop. */
   readonly turns: Pick<Turns, "nextTurn">;

@@ -9,16 +9,19 @@
 //      message keeps a smaller one out, except that those of nodes never give way to clients.
 //  I3. A message has RECEIVE_TIMEOUT_MS to arrive. That time begins again if this node has stopped
 //      reading, or if the sender is a node that has sent NODE_PROGRESS_BYTES_MIN meanwhile.
+//  I4. A large message on a client's gRPC call neither gives way nor displaces others. Such
+//      messages have a share of their own, and wait for it in order of arrival.
 
-import type { ServerHttp2Stream } from "node:http2";
 import { status } from "@grpc/grpc-js";
 import type { NodeTimers } from "../../runtime.ts";
-import { type EndStatus, MESSAGE_BYTES_MAX, PREFIX_BYTES } from "./frame-stream.ts";
+import { type EndStatus, MESSAGE_BYTES_MAX } from "./frame-stream.ts";
 
 export const RECEIVE_TIMEOUT_MS = 10_000;
 /** Replicas must get large values even over a slow link. */
 const NODE_PROGRESS_BYTES_MIN = 256 * 1024;
 const CLIENT_FRACTION = 1 / 2;
+/** Messages above this size are large (I4). */
+export const PACED_MESSAGE_BYTES = 64 * 1024;
 
 export const TOO_SLOW: EndStatus = {
   code: status.DEADLINE_EXCEEDED,
@@ -27,12 +30,20 @@ export const TOO_SLOW: EndStatus = {
     "send smaller requests, or use a faster link",
 };
 
-export const TOO_LARGE: EndStatus = {
+export const NO_MEMORY: EndStatus = {
   code: status.RESOURCE_EXHAUSTED,
   details:
-    "a message exceeds the receiver's limit on size or on memory: retry later, send smaller " +
-    "requests, or raise `requestBytesMax`",
+    "the node has no memory left for incoming messages: retry later, send fewer or smaller " +
+    "requests at once, or raise `requestBytesMax`",
 };
+
+/** Creates the refusal of a message that no retry can deliver. */
+export function describeOversized(bytes: number, bytesMax: number): EndStatus {
+  const details =
+    `the message has ${bytes} bytes, but the limit is ${bytesMax}: send fewer operations in ` +
+    "one message, or split a large value over several keys";
+  return { code: status.RESOURCE_EXHAUSTED, details };
+}
 
 /** The stream on which a message arrives. */
 export interface MessageSource {
@@ -42,11 +53,15 @@ export interface MessageSource {
   isPaused(): boolean;
   /** Ends the stream, and discards the message. */
   refuse(why: EndStatus): void;
+  /** Stops reading until `proceed` is called. A stream without these methods cannot wait. */
+  wait?(): void;
+  proceed?(): void;
 }
 
 interface Reservation {
   readonly bytes: number;
   readonly isClient: boolean;
+  readonly isPaced: boolean;
   cancelTimeout(): void;
 }
 
@@ -61,35 +76,76 @@ export class PartialMessages {
   readonly #reservations = new Map<MessageSource, Reservation>();
   #totalBytes = 0;
   #clientBytes = 0;
+  #pacedBytes = 0;
+  /** The large messages that wait, with their sizes (I4). */
+  readonly #waiting = new Map<MessageSource, number>();
 
   constructor(parts: PartialMessagesParts) {
     this.#parts = parts;
   }
 
-  /** Reserves memory for the next message of a stream, or refuses the stream. */
+  /** Whether a message is waiting for memory. */
+  get isShort(): boolean {
+    return this.#waiting.size > 0;
+  }
+
+  /** Reserves memory for the next message of a stream, makes the stream wait, or refuses it. */
   reserve(source: MessageSource, peer: string, bytes: number): void {
     const { bytesMax, isNode } = this.#parts;
     const isClient = !isNode(peer);
-    const isOversized = isClient && bytes > CLIENT_FRACTION * Math.max(bytesMax, MESSAGE_BYTES_MAX);
-    if (isOversized || !this.#freeMemory(bytes, isClient)) {
-      source.refuse(TOO_LARGE);
-      return;
+    const clientMax = CLIENT_FRACTION * Math.max(bytesMax, MESSAGE_BYTES_MAX);
+    const sizeMax = isClient ? Math.min(clientMax, MESSAGE_BYTES_MAX) : MESSAGE_BYTES_MAX;
+    const isPaced = isClient && bytes > PACED_MESSAGE_BYTES && source.wait !== undefined;
+    if (bytes > sizeMax) source.refuse(describeOversized(bytes, sizeMax));
+    else if (isPaced && (this.isShort || !this.#fitsPaced(bytes))) {
+      this.#waiting.set(source, bytes);
+      source.wait!();
+    } else if (isPaced || this.#freeMemory(bytes, isClient)) {
+      this.#add(source, { bytes, isClient, isPaced, cancelTimeout: () => {} });
+    } else source.refuse(NO_MEMORY);
+  }
+
+  /** Notes that a message has arrived. A large one stays reserved until `release`. */
+  complete(source: MessageSource): void {
+    const reservation = this.#reservations.get(source);
+    if (reservation?.isPaced) reservation.cancelTimeout();
+    else this.release(source);
+  }
+
+  /** Does nothing if the stream neither has a reservation nor waits for one. */
+  release(source: MessageSource): void {
+    const reservation = this.#reservations.get(source);
+    if (reservation === undefined && !this.#waiting.delete(source)) return;
+    if (reservation !== undefined) {
+      this.#reservations.delete(source);
+      this.#count(reservation, -reservation.bytes);
+      reservation.cancelTimeout();
     }
-    const reservation = { bytes, isClient, cancelTimeout: () => {} };
+    for (const [next, bytes] of this.#waiting) {
+      if (!this.#fitsPaced(bytes)) return;
+      this.#waiting.delete(next);
+      this.#add(next, { bytes, isClient: true, isPaced: true, cancelTimeout: () => {} });
+      next.proceed!();
+    }
+  }
+
+  #fitsPaced(bytes: number): boolean {
+    const share = CLIENT_FRACTION * this.#parts.bytesMax;
+    return this.#pacedBytes === 0 || this.#pacedBytes + bytes <= share;
+  }
+
+  #add(source: MessageSource, reservation: Reservation): void {
     this.#reservations.set(source, reservation);
-    this.#totalBytes += bytes;
-    if (isClient) this.#clientBytes += bytes;
+    this.#count(reservation, reservation.bytes);
     this.#startTimeout(source, reservation);
   }
 
-  /** Does nothing if the stream has no reservation. */
-  release(source: MessageSource): void {
-    const reservation = this.#reservations.get(source);
-    if (reservation === undefined) return;
-    this.#reservations.delete(source);
-    this.#totalBytes -= reservation.bytes;
-    if (reservation.isClient) this.#clientBytes -= reservation.bytes;
-    reservation.cancelTimeout();
+  #count({ isClient, isPaced }: Reservation, bytes: number): void {
+    if (isPaced) this.#pacedBytes += bytes;
+    else {
+      this.#totalBytes += bytes;
+      if (isClient) this.#clientBytes += bytes;
+    }
   }
 
   /** Returns whether a new message fits, if need be in place of a larger one (I2). */
@@ -101,11 +157,11 @@ export class PartialMessages {
     let largest: MessageSource | undefined;
     let largestBytes = bytes;
     for (const [source, other] of this.#reservations) {
-      if (other.bytes <= largestBytes || (isClient && !other.isClient)) continue;
+      if (other.isPaced || other.bytes <= largestBytes || (isClient && !other.isClient)) continue;
       largest = source;
       largestBytes = other.bytes;
     }
-    if (largest !== undefined) this.#end(largest, TOO_LARGE);
+    if (largest !== undefined) this.#end(largest, NO_MEMORY);
     return largest !== undefined;
   }
 
@@ -123,49 +179,4 @@ export class PartialMessages {
     this.release(source);
     source.refuse(why);
   }
-}
-
-/** The HTTP/2 error (RFC 9113, section 7) that gRPC clients see as RESOURCE_EXHAUSTED. */
-const ENHANCE_YOUR_CALM = 0xb;
-
-/**
- * Applies the limits to a new call, before gRPC reads it. gRPC exposes only complete messages, so
- * this listens to the HTTP/2 stream underneath. There the prefix of a message is a compression flag
- * and a four-byte length.
- */
-export function limitCall(stream: ServerHttp2Stream, peer: string, limits: PartialMessages): void {
-  let readBytes = 0;
-  let prefixBytes = 0;
-  let length = 0;
-  let remainingBytes = 0;
-  let isReserved = false;
-  const source: MessageSource = {
-    countReadBytes: () => readBytes,
-    isPaused: () => stream.isPaused(),
-    refuse: () => stream.close(ENHANCE_YOUR_CALM),
-  };
-  // Unlike `on`, this does not start the flow, which would lose data before gRPC listens.
-  stream.prependListener("data", (chunk: Uint8Array) => {
-    readBytes += chunk.length;
-    for (let at = 0; at < chunk.length;) {
-      if (prefixBytes < PREFIX_BYTES) {
-        length = prefixBytes++ === 0 ? 0 : length * 256 + chunk[at]!;
-        at++;
-        remainingBytes = length;
-      } else {
-        const part = Math.min(remainingBytes, chunk.length - at);
-        at += part;
-        remainingBytes -= part;
-      }
-      if (prefixBytes < PREFIX_BYTES || remainingBytes > 0) continue;
-      prefixBytes = 0;
-      if (isReserved) limits.release(source);
-      isReserved = false;
-    }
-    if (prefixBytes < PREFIX_BYTES || isReserved || stream.destroyed) return;
-    isReserved = true;
-    // gRPC itself refuses a longer message, with a status.
-    if (length <= MESSAGE_BYTES_MAX) limits.reserve(source, peer, length);
-  });
-  stream.on("close", () => limits.release(source));
 }

@@ -46,6 +46,7 @@ export class Peer {
       return;
     }
     if (!this.isCongested) this.#reservedBytes = 0;
+    this.link?.outbox?.addUnsent(datagram.length);
     this.#waiting.push(datagram);
     this.#waitingBytes += datagram.length;
   }

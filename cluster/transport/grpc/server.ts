@@ -29,6 +29,7 @@ import { PEER_SERVICE, PROTO } from "./definition.ts";
 import { CHANNEL_OPTIONS } from "./dial.ts";
 import { type AcceptedStream, acceptCall } from "./frame-stream.ts";
 import { readGreeting } from "./handshake.ts";
+import { IncomingCalls } from "./incoming-calls.ts";
 import type { GrpcNetwork } from "./network.ts";
 import { PartialMessages } from "./partial-messages.ts";
 import { acceptSocket, detectProtocol } from "./socket-stream.ts";
@@ -85,13 +86,14 @@ export class GrpcServer {
       timers: parts.timers,
       isNode: (peer) => this.#port.isNode(peer),
     });
+    const calls = new IncomingCalls(this.#incoming, parts.timers, parts.messageBytesMax);
     this.#server = new Server({
       ...CHANNEL_OPTIONS,
       "grpc.max_concurrent_streams": CALLS_MAX,
       "grpc.max_connection_idle_ms": IDLE_TIMEOUT_MS,
-      interceptors: [createAccessInterceptor({ ...parts, port: this.#port })],
+      interceptors: [calls.interceptor, createAccessInterceptor({ ...parts, port: this.#port })],
     });
-    this.#sessions = new Http2Sessions(this.#server, CALLS_MAX, this.#incoming);
+    this.#sessions = new Http2Sessions(this.#server, CALLS_MAX, calls);
     this.#health.addToServer(this.#server);
     // Each message type carries the descriptor of the whole file, which the service would decode
     // again for every type that it is given.
@@ -153,6 +155,15 @@ export class GrpcServer {
   serve(service: "KeyValue" | "Admin", handlers: UntypedServiceImplementation): void {
     const definition = PROTO[service === "Admin" ? ADMIN : KEY_VALUE] as ServiceDefinition;
     this.#server.addService(definition, handlers);
+  }
+
+  /** Whether a request is waiting for memory before it can be received. */
+  get isShortOfMemory(): boolean {
+    return this.#incoming.isShort;
+  }
+
+  disconnect(peer: string): void {
+    this.#port.disconnect(peer);
   }
 
   get isServing(): boolean {

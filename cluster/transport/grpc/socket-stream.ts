@@ -33,7 +33,7 @@ import {
   getCertifiedName,
   MESSAGE_BYTES_MAX,
 } from "./frame-stream.ts";
-import { type MessageSource, type PartialMessages, TOO_LARGE } from "./partial-messages.ts";
+import { describeOversized, type MessageSource, type PartialMessages } from "./partial-messages.ts";
 import {
   decodeSocketGreeting,
   decodeSocketStatus,
@@ -109,13 +109,13 @@ class SocketStream implements FrameStream, MessageSource {
     return this.#socket.isPaused();
   }
 
-  write(message: Buffer): void {
-    this.send(writePrefix(SocketMessage.frame, message));
+  write(message: Buffer, onSent?: () => void): void {
+    this.send(writePrefix(SocketMessage.frame, message), onSent);
   }
 
   /** A write after the end would destroy the socket, and lose what has not been sent yet. */
-  send(message: Buffer): void {
-    if (this.#socket.writable) this.#socket.write(message);
+  send(message: Buffer, onSent?: () => void): void {
+    if (this.#socket.writable) this.#socket.write(message, onSent);
   }
 
   holdWrites(): void {
@@ -137,8 +137,9 @@ class SocketStream implements FrameStream, MessageSource {
   onPrefix(type: number, length: number, isComplete: boolean): void {
     const isFrame = type === SocketMessage.frame;
     const { port } = this.#parts;
+    const bytesMax = isFrame ? MESSAGE_BYTES_MAX : CONTROL_BYTES_MAX;
     if (!this.#isExpected(type)) this.refuse(MALFORMED_STATUS);
-    else if (length > (isFrame ? MESSAGE_BYTES_MAX : CONTROL_BYTES_MAX)) this.refuse(TOO_LARGE);
+    else if (length > bytesMax) this.refuse(describeOversized(length, bytesMax));
     else if (isFrame && !isComplete && port !== undefined) {
       this.#isReserved = true;
       port.limits.reserve(this, port.peer, length);

@@ -179,25 +179,28 @@ test("the oldest connection without a call is evicted for a new one", async () =
 
 test("partially received messages share one memory budget for all clients", async () => {
   const client = openSession();
+  const statuses = new Map<http2.ClientHttp2Stream, unknown>();
   const begin = (length: number): http2.ClientHttp2Stream => {
     const stream = client.request({ ...POST, ":path": HEALTH });
     const head = Buffer.alloc(6);
     head.writeUInt32BE(length, 1);
     stream.on("error", () => {});
+    stream.on("response", (headers) => statuses.set(stream, headers["grpc-status"]));
     stream.write(head);
     return stream;
   };
-  const awaitReset = async (stream: http2.ClientHttp2Stream): Promise<void> => {
-    await waitUntil(() => stream.closed);
-    expect(stream.rstCode).toBe(http2.constants.NGHTTP2_ENHANCE_YOUR_CALM);
+  const awaitRefusal = async (stream: http2.ClientHttp2Stream): Promise<void> => {
+    await waitUntil(() => statuses.has(stream));
+    expect(statuses.get(stream)).toBe("8");
+    stream.close();
   };
   const first = begin(300);
   // One timer was set for the connection, one for the call, and one for its message.
   await waitUntil(() => timers.count === 3);
-  await awaitReset(begin(300));
+  await awaitRefusal(begin(300));
   expect((await call(client, HEALTH, EMPTY)).status).toBe("0");
   const smaller = begin(250);
-  await awaitReset(first);
+  await awaitRefusal(first);
   smaller.close();
   await waitUntil(() => smaller.closed);
   expect((await call(client, HEALTH, EMPTY)).status).toBe("0");
@@ -208,13 +211,13 @@ test("partially received messages share one memory budget for all clients", asyn
   expect(last.closed).toBe(false);
 });
 
-test("a stream is reset if one of its messages is incomplete at its time limit", async () => {
+test("a stream is ended if one of its messages is incomplete at its time limit", async () => {
   const path = "/grpc.reflection.v1.ServerReflection/ServerReflectionInfo";
   const result = call(openSession(), path, Buffer.of(0, 0, 0, 0, 9, 0), false);
   // One timer is set for the connection, and one for the message.
   await waitUntil(() => timers.count === 2);
   timers.fireAll();
-  expect(await result).toMatchObject({ status: "none" });
+  expect(await result).toMatchObject({ status: "4" });
 });
 
 test("some connections are reserved for nodes", async () => {

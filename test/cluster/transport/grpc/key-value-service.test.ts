@@ -1,11 +1,14 @@
 // Tests what the KeyValue service adds on top of the coordinator: request ids, deadlines, and
 // retries when the ring has changed or the node is overloaded.
 
+import { EventEmitter } from "node:events";
 import { Metadata, type ServerUnaryCall, type StatusObject, status } from "@grpc/grpc-js";
 import { expect, test } from "vitest";
 import type { ClusterErrorCode, WriteFate } from "../../../../cluster/errors.ts";
+import { createNodeLimits } from "../../../../cluster/replication/request-table.ts";
 import type { PutRequest } from "../../../../cluster/transport/grpc/definition.ts";
 import { KeyValueService } from "../../../../cluster/transport/grpc/key-value-service.ts";
+import { UnsentResponses } from "../../../../cluster/transport/grpc/unsent-responses.ts";
 import {
   type AnswerMessage,
   type ClientAnswer,
@@ -14,6 +17,7 @@ import {
   type PutMessage,
 } from "../../../../cluster/wire/message.ts";
 import { Random } from "../../../../workloads/random.ts";
+import { ManualTimers } from "../../server/manual-timers.ts";
 
 const SUCCESS: AnswerMessage = {
   kind: Kind.answer,
@@ -36,9 +40,12 @@ const createErrorResponse = (code: ClusterErrorCode, fate: WriteFate): AnswerMes
 function createService(responses: readonly ClientAnswer[]) {
   const requests: ClientMessage[] = [];
   let nowMs = 1000;
+  const limits = createNodeLimits({});
   const service = new KeyValueService({
     keyspaces: [{ name: "data", conflicts: "dvv" }],
-    requestsMax: 10,
+    limits,
+    responses: new UnsentResponses(limits.memory, new ManualTimers()),
+    disconnect: () => {},
     runtime: {
       clock: { nowMs: () => nowMs, wallMs: () => nowMs },
       timers: {
@@ -66,7 +73,12 @@ function createService(responses: readonly ClientAnswer[]) {
       context: Buffer.alloc(0),
       consistency: null,
     };
-    const fakeCall = { request, getDeadline: () => deadline, metadata: new Metadata() };
+    const fakeCall = Object.assign(new EventEmitter(), {
+      request,
+      metadata: new Metadata(),
+      getDeadline: () => deadline,
+      getPeer: () => "client",
+    });
     const call = fakeCall as unknown as ServerUnaryCall<PutRequest, never>;
     return new Promise<void>((resolve, reject) => {
       service.handlers().put(call, (error) => (error ? reject(error) : resolve()));
