@@ -35,6 +35,9 @@ import { Kind, type Message } from "./wire/message.ts";
 /** A read is not hedged if the delay would be longer. */
 const HEDGE_DELAY_MAX_MS = 1000;
 const INDEX_POLL_MS = 100;
+const FOUNDING_POLL_MS = 10;
+/** A majority of the founders goes on without the rest after 3 s (repair/rebuild/rebuild.ts). */
+const FOUNDING_WAIT_MS = 5000;
 
 interface HostedStoreParts {
   readonly runtime: Runtime;
@@ -259,6 +262,23 @@ export class HostedStore {
     if (!isClean) watch(this.#compareOnceIndexed(repair));
   }
 
+  /**
+   * Resolves once a store of a new cluster serves reads. The wait is limited, because the other
+   * founders may be started only afterwards. A store that has lost data is not waited for.
+   */
+  async waitForFounding(): Promise<void> {
+    const { repair, completeness } = this.#opened;
+    if (repair === undefined || completeness === undefined) return;
+    const { clock } = this.#parts.runtime;
+    let endMs = clock.nowMs() + FOUNDING_WAIT_MS;
+    while (completeness.mayBeFounder && !completeness.isComplete && !this.#isStopped) {
+      // A store that ran without anti-entropy must index its keys first, however long that takes.
+      if (!repair.index.isReady) endMs = clock.nowMs() + FOUNDING_WAIT_MS;
+      if (clock.nowMs() >= endMs) return;
+      await this.#pauses.pause(FOUNDING_POLL_MS);
+    }
+  }
+
   /** The other nodes compare replicas only if they noticed that this one was down. */
   async #compareOnceIndexed({ index, name }: KeyspaceRepair): Promise<void> {
     while (!index.isReady && !this.#isStopped) await this.#pauses.pause(INDEX_POLL_MS);
@@ -395,6 +415,20 @@ interface OpenRepairOptions
   readonly onFailure: OnFailure;
 }
 
+/** A program's `openEngine` may pass the level on to an engine that lacks `memory`, as sqlite does. */
+async function openIndexEngine(
+  openEngine: HostedStoreParts["openEngine"],
+  name: string,
+  dir: string,
+): Promise<Engine> {
+  try {
+    return await openEngine(name, "memory", dir);
+  } catch (error) {
+    if (!(error instanceof EngineError) || error.code !== "ENGINE_UNSUPPORTED") throw error;
+    return openEngine(name, "os", dir);
+  }
+}
+
 async function openRepair(
   parts: HostedStoreParts,
   { onFailure, store, dir, completeness, indexedData }: OpenRepairOptions,
@@ -415,7 +449,7 @@ async function openRepair(
       onEvent,
       epoch,
       openEngine: async (dir) => {
-        const engine = await openEngine(`${name}-index`, "memory", dir);
+        const engine = await openIndexEngine(openEngine, `${name}-index`, dir);
         // Losing the index loses no data, because the index can be rebuilt.
         return new WatchedEngine(engine, (error) => onFailure(error, false));
       },

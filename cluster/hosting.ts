@@ -50,8 +50,7 @@ interface HostingParts {
   readonly watch: (work: Promise<unknown>) => void;
   /** Returns the future replicas of a vnode. If undefined, they follow from `ownership`. */
   readonly pending: ((vnode: number) => readonly NodeId[]) | undefined;
-  /** Undefined if anti-entropy is disabled. */
-  readonly antiEntropy: AntiEntropySettings | undefined;
+  readonly antiEntropy: AntiEntropySettings | false;
   /** Shared by all background transfers of the node. */
   readonly budget: ByteBudget;
   /** Undefined if the node does not consult its peers (node-parts.ts). */
@@ -107,7 +106,7 @@ export class Hosting {
     const { runtime, antiEntropy, ownership, budget } = parts;
     this.#ownership = ownership;
     this.#settledEpoch = ownership.epoch;
-    if (antiEntropy !== undefined) this.repairs = new Repairs(runtime, antiEntropy, budget);
+    if (antiEntropy !== false) this.repairs = new Repairs(runtime, antiEntropy, budget);
   }
 
   /** The names of the versioned keyspaces whose data may be incomplete on this node. */
@@ -239,7 +238,7 @@ export class Hosting {
   /** Returns why keys cannot move to other nodes; undefined when they can. */
   getHandoverBlocker(): string | undefined {
     if (this.repairs !== undefined || this.localKeyspaces.size === 0) return undefined;
-    return "nodes cannot hand over keys without anti-entropy; set antiEntropy";
+    return "nodes cannot hand over keys without anti-entropy; remove `antiEntropy: false`";
   }
 
   async #settle({ epoch, step }: Ownership): Promise<void> {
@@ -262,6 +261,10 @@ export class Hosting {
     this.repairs?.start(isUp, this.#parts.watch);
     for (const store of this.#stores.values()) store.start(isUp);
     await Promise.all(starting);
+  }
+
+  async waitForFounding(): Promise<void> {
+    await Promise.all([...this.#stores.values()].map((store) => store.waitForFounding()));
   }
 
   async #startRegisters(store: RegisterStore): Promise<void> {

@@ -10,6 +10,7 @@ import {
   type MaybePromise,
 } from "../engines/engine.ts";
 import { EngineError } from "../engines/errors.ts";
+import { completeOptions, type OpenEngineOptions } from "../engines/options.ts";
 import {
   createKeyspace,
   KEY_LENGTH_MAX,
@@ -81,6 +82,27 @@ export async function openNodeEngine(
   // with which some engines protect an existing store (`supports.osOnceFlushed`).
   const scratch = options.scratch === true || options.durability === "memory";
   return module.open({ ...options, durability: stronger, scratch });
+}
+
+/** Opens a store like `openNodeEngine`, tuned for a node that serves requests in real time. */
+export function openServingEngine(
+  module: EngineModule,
+  nodeId: string,
+  options: OpenEngineOptions,
+): Promise<Engine> {
+  // Group the writes of one event-loop tick, and spread maintenance out to avoid long pauses.
+  const serving = { writeGrouping: "tick", spreadsWork: true } as const;
+  const firstMemtableFraction = computeFirstMemtableFraction(nodeId);
+  return openNodeEngine(module, completeOptions({ ...options, ...serving, firstMemtableFraction }));
+}
+
+/**
+ * Staggers the flushes and compactions of the nodes, so that a quorum rarely needs a busy replica.
+ * Steps of the golden ratio keep consecutively numbered nodes far apart.
+ */
+function computeFirstMemtableFraction(nodeId: string): number {
+  const hash = Buffer.from(nodeId).reduce((total, byte) => (31 * total + byte) % 2 ** 24, 0);
+  return 0.25 + 0.75 * ((hash * (Math.sqrt(5) - 1) * 0.5) % 1);
 }
 
 function flushEveryWrite(engine: Engine): Engine {

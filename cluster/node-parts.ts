@@ -1,10 +1,13 @@
 // The settings, counters and events of a node.
 
 import type { Durability, Engine } from "../engines/engine.ts";
+import { loadEngine } from "../engines/registry.ts";
 import type { Keyspace } from "./keyspace.ts";
 import type { WrongClock } from "./membership/clock-watch.ts";
 import type { Liveness, MembershipEvent } from "./membership/events.ts";
 import type { MembershipParts } from "./membership/membership.ts";
+import { NODE_DEFAULTS } from "./node-defaults.ts";
+import { checkNodeEngine, openServingEngine } from "./node-engine.ts";
 import type { AutoscaleEvent } from "./ownership/autoscale-decision.ts";
 import type { AutoscaleParts } from "./ownership/autoscaler.ts";
 import type { OwnershipStep } from "./ownership/ownership.ts";
@@ -18,7 +21,7 @@ import type { AntiEntropySettings } from "./repair/repairs.ts";
 import type { HintCounters, HintsEvent } from "./replication/backlog.ts";
 import type { HintLimits, HintObserver } from "./replication/hint-store.ts";
 import type { Ring } from "./ring/ring.ts";
-import type { NodeId } from "./runtime.ts";
+import type { NodeId, Runtime } from "./runtime.ts";
 
 export interface NodeParts {
   /** The cluster's name, 1 to 64 letters, digits and "._-"; default "ringbench". */
@@ -36,13 +39,18 @@ export interface NodeParts {
   readonly membership?: Pick<MembershipParts, "profile" | "detector">;
   /** The folder of all data of the node. */
   readonly dir: string;
+  /** The engine of all stores: a name or path, as for `openEngine` of ringbench; default "lsm". */
+  readonly engine?: string;
   /**
-   * Opens the engine of a keyspace, its index, the hints or the votes, in its own folder. If the
-   * engine lacks the durability level, a stronger one will do.
+   * Opens the engine of a keyspace, its index, the hints or the votes, in its own folder, instead of
+   * `engine`. If the engine lacks the durability level, a stronger one will do.
    */
-  readonly openEngine: (name: string, durability: Durability, dir: string) => Promise<Engine>;
-  /** Supervises a background task: if the task rejects, the node stops. */
-  readonly watch: (work: Promise<unknown>) => void;
+  readonly openEngine?: (name: string, durability: Durability, dir: string) => Promise<Engine>;
+  /**
+   * Supervises a background task. If the task rejects, the node has failed and must be stopped. By
+   * default the rejection stays unhandled, which ends the process.
+   */
+  readonly watch?: (work: Promise<unknown>) => void;
   /** The limit on open client requests, and also on open writes from other coordinators. */
   readonly requestsMax?: number;
   /** The limit on the bytes of open writes and of the results of reads; clients get half. */
@@ -54,14 +62,17 @@ export interface NodeParts {
   /** Whether the node stores hints for replicas that miss a write. Default: true. */
   readonly storesHints?: boolean;
   readonly hintObserver?: HintObserver;
-  /** Undefined disables anti-entropy, the background comparison of replicas. */
-  readonly antiEntropy?: AntiEntropySettings;
+  /**
+   * The settings of comparisons between replicas, rebuilds and the removal of tombstones. `false`
+   * disables them all, so that a node with a new disk answers as if there were no data.
+   */
+  readonly antiEntropy?: AntiEntropySettings | false;
   /** The bandwidth limit for maintenance (hints, transfers, anti-entropy); default 8 MiB/s. */
   readonly upkeepBytesPerSecond?: number;
   /**
    * Whether the ring's current and next voters exchange disk ids before the step `switch`. Without
    * that, losing one early in that step blocks every vote, including `declareGone`, until it
-   * restarts. Default: false, since released simulation scenarios must keep their messages.
+   * restarts. Default: true.
    */
   readonly greetsNextVoters?: boolean;
   /**
@@ -72,6 +83,21 @@ export interface NodeParts {
   /** Undefined if operators add and remove nodes manually. */
   readonly autoscale?: AutoscaleParts;
   readonly onEvent?: (event: NodeEvent) => void;
+}
+
+/** The parts with the defaults that several components of a node need. */
+export type CompleteNodeParts = NodeParts & Required<Pick<NodeParts, "openEngine" | "watch">>;
+
+export function completeNodeParts(runtime: Runtime, parts: NodeParts): CompleteNodeParts {
+  const { engine = NODE_DEFAULTS.engine, keyspaces, watch = () => {} } = parts;
+  const openDefault: CompleteNodeParts["openEngine"] = async (_name, durability, dir) => {
+    const module = await loadEngine(engine);
+    checkNodeEngine(module, keyspaces);
+    const { cacheBytes } = NODE_DEFAULTS;
+    const options = { dir, durability, cacheBytes, fileSystem: runtime.files };
+    return openServingEngine(module, runtime.nodeId, options);
+  };
+  return { ...parts, watch, openEngine: parts.openEngine ?? openDefault };
 }
 
 export interface NodeStats {

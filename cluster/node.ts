@@ -25,7 +25,14 @@ import { CLOCK_QUESTION, ClockWatch } from "./membership/clock-watch.ts";
 import type { Liveness } from "./membership/events.ts";
 import { Presence } from "./membership/presence.ts";
 import { MessageRouter, mayPass } from "./message-router.ts";
-import type { NodeEvent, NodeParts, NodeProblems, NodeStats } from "./node-parts.ts";
+import {
+  type CompleteNodeParts,
+  completeNodeParts,
+  type NodeEvent,
+  type NodeParts,
+  type NodeProblems,
+  type NodeStats,
+} from "./node-parts.ts";
 import { Autoscaler } from "./ownership/autoscaler.ts";
 import type { ChangePreview, ChangeRequest } from "./ownership/change-plan.ts";
 import {
@@ -64,7 +71,7 @@ export class ClusterNode {
   readonly #runtime: Runtime;
   readonly #timers: ScopedTimers;
   readonly #pacer: Pacer;
-  readonly #parts: NodeParts;
+  readonly #parts: CompleteNodeParts;
   readonly #requests: RequestTable;
   readonly #limits: NodeLimits;
   readonly #presence: Presence | undefined;
@@ -87,12 +94,12 @@ export class ClusterNode {
     this.#timers = new ScopedTimers(baseRuntime.timers);
     this.#pacer = new Pacer({ ...baseRuntime, timers: this.#timers });
     const runtime = (this.#runtime = { ...baseRuntime, timers: this.#timers, pacer: this.#pacer });
-    this.#parts = parts;
     this.#limits = limits;
+    this.#parts = completeNodeParts(baseRuntime, parts);
     // The table stops its only timer itself.
     this.#requests = new RequestTable(baseRuntime, limits.memory);
     this.#hintLimits = resolveHintLimits(parts.hints);
-    const { dir, watch, cluster = DEFAULT_CLUSTER_NAME, ring, seeds = [], keyspaces } = parts;
+    const { dir, watch, cluster = DEFAULT_CLUSTER_NAME, ring, seeds = [], keyspaces } = this.#parts;
     if (parts.liveness === undefined) this.#presence = this.#createPresence(cluster, seeds);
     this.liveness = parts.liveness ?? this.#presence!;
     this.#planning = new Planning({
@@ -114,7 +121,8 @@ export class ClusterNode {
         if (this.#autoscaler?.isDismissed === true)
           return "it has been dismissed by the autoscaler, and will stop soon";
         if (this.#serving === undefined) return "it is still starting";
-        const canVote = !parts.greetsNextVoters || this.#planning.greetNextVoters(ownership);
+        const canVote =
+          parts.greetsNextVoters === false || this.#planning.greetNextVoters(ownership);
         const voterReason = canVote ? undefined : "it has not reached all voters yet";
         return this.#serving.findBusyReason(ownership) ?? voterReason;
       },
@@ -145,10 +153,14 @@ export class ClusterNode {
    * Opens the stores and starts to serve. A new node is first admitted by the members. Throws
    * EngineError, or ClusterError: CLUSTER_REFUSED with the reason if the members refuse the node,
    * CLUSTER_TIMEOUT if no seed responds, CLUSTER_SETTINGS if the folder belongs to another node.
+   *
+   * The nodes of a new cluster serve reads only once they have agreed that there is no data to copy.
+   * Unless `waitsForFounders` is false, the call waits up to 5 s for that.
    */
-  async start(): Promise<void> {
+  async start({ waitsForFounders = true } = {}): Promise<void> {
     const rejection = this.#rejection.promise;
     await Promise.race([this.#begin(), rejection]);
+    if (waitsForFounders) await Promise.race([this.#serving!.hosting.waitForFounding(), rejection]);
     this.#parts.watch(rejection);
   }
 

@@ -10,7 +10,8 @@ import type { NodeActivity } from "./activity.ts";
 import { Hosting } from "./hosting.ts";
 import { type KeyCopy, type KeyCopyRequest, readKeyCopy } from "./inspection/key-copy.ts";
 import { NodeContext } from "./node-context.ts";
-import type { NodeEvent, NodeParts } from "./node-parts.ts";
+import { NODE_DEFAULTS } from "./node-defaults.ts";
+import type { CompleteNodeParts, NodeEvent } from "./node-parts.ts";
 import { type Ownership, staysInRing } from "./ownership/ownership.ts";
 import type { PartitionHandedOffEvent, ReapingEvent } from "./repair/events.ts";
 import { Handoff, Transfers } from "./repair/handoff.ts";
@@ -33,15 +34,13 @@ import { RetryLedger } from "./replication/retry-ledger.ts";
 import type { RollbackWatch } from "./rollback/rollback-watch.ts";
 import type { NodeId } from "./runtime.ts";
 
-const MAINTENANCE_BYTES_PER_SECOND = 8 * 1024 * 1024;
-
 type SharedContext = Pick<
   NodeContext,
   "runtime" | "liveness" | "requests" | "send" | "onOtherEpoch" | "clocks"
 >;
 
 interface ServingParts extends SharedContext {
-  readonly node: NodeParts;
+  readonly node: CompleteNodeParts;
   readonly ownership: Ownership;
   readonly limits: NodeLimits;
   readonly hintLimits: HintLimits;
@@ -77,10 +76,10 @@ export class Serving {
   constructor(parts: ServingParts) {
     this.#parts = parts;
     const { runtime, ownership, send, onEvent, rollbacks, clocks } = parts;
-    const { dir, openEngine, watch, pending, antiEntropy, upkeepBytesPerSecond } = parts.node;
+    const { dir, openEngine, watch, pending, antiEntropy = {}, upkeepBytesPerSecond } = parts.node;
     // The setting `upkeepBytesPerSecond` limits the bandwidth of background maintenance. `watch`
     // supervises a background task: if the task rejects, the node stops.
-    const bytesPerSecond = upkeepBytesPerSecond ?? MAINTENANCE_BYTES_PER_SECOND;
+    const bytesPerSecond = upkeepBytesPerSecond ?? NODE_DEFAULTS.upkeepBytesPerSecond;
     const budget = new ByteBudget(runtime, { bytesPerSecond });
     this.#budget = budget;
     const { clock } = runtime;

@@ -268,6 +268,8 @@ function createClusterWorld(
         dir: "/node",
         storesHints: cluster!.hints ?? true,
         consultsPeers: false,
+        // The model that predicts staleness assumes that only reads and hints repair a replica.
+        antiEntropy: false,
         liveness: new OracleLiveness(world, runtime),
         openEngine: async (name, durability, dir) => {
           const opened = await engine.open(

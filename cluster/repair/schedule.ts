@@ -17,6 +17,7 @@
 //      `expedite`, the other node initiates a comparison too.
 //  I2. A pair has at most one comparison running at a time.
 
+import { NODE_DEFAULTS } from "../node-defaults.ts";
 import type { NodeId, Runtime } from "../runtime.ts";
 import type { ComparisonReport } from "./events.ts";
 import type { Partition } from "./index/key-index.ts";
@@ -30,7 +31,7 @@ interface ScheduleOptions {
   readonly retryMs?: number;
   /** The maximum number of nodes with which this node compares at a time. Default: 2. */
   readonly exchangesMax?: number;
-  /** The maximum number of concurrent comparisons with one node. Default: 1. */
+  /** The maximum number of concurrent comparisons with one node. Default: 16. */
   readonly concurrentPartitions?: number | undefined;
 }
 
@@ -82,11 +83,11 @@ export class Schedule {
   /** No comparison starts before the first call of `refresh`. */
   constructor(deps: ScheduleDeps, options: ScheduleOptions = {}) {
     this.#deps = deps;
-    this.#intervalMs = options.intervalMs ?? 600_000;
+    this.#intervalMs = options.intervalMs ?? NODE_DEFAULTS.antiEntropyIntervalMs;
     this.#isAutomatic = options.isAutomatic ?? true;
     this.#retryMs = Math.min(options.retryMs ?? 10_000, this.#intervalMs);
     this.#exchangesMax = options.exchangesMax ?? 2;
-    this.#concurrentPartitions = options.concurrentPartitions ?? 1;
+    this.#concurrentPartitions = options.concurrentPartitions ?? NODE_DEFAULTS.concurrentPartitions;
   }
 
   stop(): void {

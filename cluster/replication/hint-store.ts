@@ -18,6 +18,7 @@
 import type { Engine, MaybePromise } from "../../engines/engine.ts";
 import { EngineError } from "../../engines/errors.ts";
 import { ClusterError } from "../errors.ts";
+import { NODE_DEFAULTS } from "../node-defaults.ts";
 import type { NodeClock, NodeId, NodeProbes } from "../runtime.ts";
 import {
   addHintCounters,
@@ -262,7 +263,7 @@ export interface HintLimits {
 const DEFAULTS: HintLimits = {
   countMax: 1_000_000,
   bytesMax: 1024 * 1024 * 1024,
-  windowMs: 3 * 3_600_000,
+  windowMs: NODE_DEFAULTS.hintWindowMs,
 };
 
 /** Validates the limits and fills in the defaults. @throws ClusterError CLUSTER_SETTINGS */

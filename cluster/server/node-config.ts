@@ -10,6 +10,7 @@ import { isPair, LineCounter, type Node, parseDocument, visit } from "yaml";
 import { z } from "zod";
 import { DURABILITIES } from "../../engines/engine.ts";
 import { ClusterError } from "../errors.ts";
+import { NODE_DEFAULTS } from "../node-defaults.ts";
 import { LONGEST_WRITE_MS } from "../replication/write-request.ts";
 import { WAN_MS_MAX } from "../transport/wan.ts";
 import { NODE_NAME } from "../wire/bytes.ts";
@@ -116,14 +117,14 @@ export const nodeConfigSchema = z
       ),
     engine: z
       .string()
-      .default("lsm")
+      .default(NODE_DEFAULTS.engine)
       .describe("The storage engine: a name such as lsm or rocksdb, or a custom engine."),
     engineSettings: z
       .record(z.string(), z.union([z.string(), z.number(), z.boolean()]))
       .default({})
       .describe("Engine-specific settings for the stores of keyspaces, such as {tiered: true}."),
     cacheBytes: count
-      .default(64 * 1024 * 1024)
+      .default(NODE_DEFAULTS.cacheBytes)
       .describe(
         "The memory for each store's caches and recently written data, in bytes. A node with " +
           "one keyspace has four stores: its data, its key index, the hints and the ring.",
@@ -221,7 +222,7 @@ export const nodeConfigSchema = z
           "nodes. Intended for benchmarks on one machine.",
       ),
     upkeepBytesPerSecond: count
-      .default(8 * 1024 * 1024)
+      .default(NODE_DEFAULTS.upkeepBytesPerSecond)
       .describe(
         "The bandwidth limit for background maintenance: hints, repair and transfers. Below " +
           "it, repair and transfers slow down by themselves when requests have to wait.",
@@ -233,12 +234,12 @@ export const nodeConfigSchema = z
     antiEntropySeconds: z
       .number()
       .positive()
-      .default(600)
+      .default(NODE_DEFAULTS.antiEntropyIntervalMs / 1000)
       .describe("The time between two comparisons of a partition with the same replica."),
     tombstoneGraceSeconds: z
       .number()
       .min((2 * LONGEST_WRITE_MS) / 1000, "must be at least 20, twice the longest write")
-      .default(600)
+      .default(NODE_DEFAULTS.tombstoneGraceMs / 1000)
       .describe(
         "How long the tombstone of a deleted key stays after all nodes have it, the same on all " +
           "nodes. No message may take longer, and a write's timeout may be at most half of it.",
@@ -250,7 +251,7 @@ export const nodeConfigSchema = z
     hintWindowSeconds: z
       .number()
       .positive()
-      .default(3 * 3600)
+      .default(NODE_DEFAULTS.hintWindowMs / 1000)
       .describe(
         "How long hints are stored for a node that is down. After that, anti-entropy repairs it.",
       ),

@@ -137,6 +137,8 @@ async function openCluster(
         ring,
         keyspaces: [keyspace],
         liveness: ALL_UP,
+        // No node fails here, and the key index would add its writes to those of the measured engine.
+        antiEntropy: false,
         dir: path.join(dir, id),
         openEngine: getOpener(id),
         // Collects the errors of the node's background tasks; the first one ends the run.

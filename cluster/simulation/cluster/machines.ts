@@ -133,9 +133,13 @@ export class ClusterMachines {
       requestsMax: shape.requestsMax,
       hintObserver: ledger,
       ...(pendingNode === undefined ? {} : { pending: () => [pendingNode] }),
-      ...(antiEntropy === undefined
-        ? {}
-        : { antiEntropy: { longestWriteMs: shape.timeoutMs, ...antiEntropy } }),
+      // The seeds on which the scenarios catch their planted bugs were chosen with these settings.
+      greetsNextVoters: false,
+      antiEntropy: antiEntropy !== undefined && {
+        longestWriteMs: shape.timeoutMs,
+        concurrentPartitions: 1,
+        ...antiEntropy,
+      },
       // The bandwidth for background repair and transfers.
       ...(maintenanceBytesPerSecond === undefined
         ? {}
@@ -163,7 +167,7 @@ export class ClusterMachines {
       this.#opened.add(node);
       this.#extension?.onStarted?.(nodeId);
     };
-    return { start: () => node.start().then(onOpened), stop: () => node.stop() };
+    return { start: () => node.start({ waitsForFounders: false }).then(onOpened), stop: () => node.stop() };
   }
 
   /** Returns the node if it is serving and not stopping. */

@@ -25,7 +25,6 @@ function createOptions(replicas: number): SmallClusterOptions {
     members: 5,
     antiEntropy: { intervalMs: 2000, confirmMs: 100 },
     keyspace: { replicas: { dc1: replicas } },
-    greetsNextVoters: true,
     getNodeOverrides: (node) => (node === HOLDER ? { liveness: holderLiveness } : {}),
   };
 }

@@ -134,6 +134,7 @@ test("verify_claimant: another steward continues a change when the steward dies"
     await waitUntilStable(cluster, "n2");
     stop(cluster, "n1");
     await changeRingAndWait(cluster, "n2", { gone: ["n1"] });
+    await waitUntilStable(cluster, "n3");
     const { voters, epoch } = getNode(cluster, "n3").ownership;
     expect([voters, epoch]).toEqual([["n2", "n3", "n4"], 7]);
   });

@@ -60,7 +60,7 @@ test("a change is rejected if a node cannot take over keys; the error names it",
     const joining = getNode(cluster, "n2").changeRing({ join: [cluster.ringNodes[4]!] });
     await expect(joining).rejects.toMatchObject(matchChangeError("n3 blocks all ring changes"));
     const own = getNode(cluster, "n3").changeRing({ join: [cluster.ringNodes[4]!] });
-    await expect(own).rejects.toMatchObject(matchChangeError("set antiEntropy"));
+    await expect(own).rejects.toMatchObject(matchChangeError("remove `antiEntropy: false`"));
   });
 });
 
@@ -95,7 +95,7 @@ test("a member that dies during the switch step can be declared gone", async () 
 });
 
 test.each(["n3", "n4"])("voter %s can be declared gone while the voters change", async (lost) => {
-  await runInCluster({ ...OPTIONS, greetsNextVoters: true }, async (cluster) => {
+  await runInCluster(OPTIONS, async (cluster) => {
     const node = getNode(cluster, "n2");
     await node.changeRing({ leave: ["n1"] });
     for (let i = 0; i < 500 && node.ownership.step !== "switch"; i++) await cluster.sleep(10);

@@ -16,7 +16,6 @@ const OPTIONS = {
   nodes: { dc1: 5 },
   members: 4,
   antiEntropy,
-  greetsNextVoters: true,
   getNodeOverrides: () => ({ storesHints: false }),
 };
 const KEYS = Array.from({ length: 40 }, (_, i) => `k${i}`);

@@ -65,6 +65,8 @@ export interface SmallClusterOptions extends Pick<NodeParts, ForwardedOption> {
   readonly openingMs?: number;
   /** The names of the planted bugs to enable on all nodes. */
   readonly planted?: readonly string[];
+  /** Whether the nodes have the defaults of a program, instead of as little traffic as possible. */
+  readonly usesNodeDefaults?: boolean;
   readonly traceRequest?: Runtime["traceRequest"];
 }
 
@@ -97,7 +99,6 @@ export class SmallCluster {
   constructor(options: SmallClusterOptions, engine: Awaited<ReturnType<typeof loadEngine>>) {
     this.#options = options;
     const { nodes = { dc1: 5 }, keyspace = {} } = options;
-    const { antiEntropy: _, ...withoutAntiEntropy } = options;
     const centres = Object.entries(nodes).flatMap(([dc, count]) => Array<string>(count).fill(dc));
     const ringNodes = centres.map((dc, i) => {
       const id = `n${i + 1}`;
@@ -125,10 +126,11 @@ export class SmallCluster {
         const nodeRuntime = this.#instrumentRuntime(runtime);
         const isMember = members.some(({ id }) => id === runtime.nodeId);
         const node = new ClusterNode(nodeRuntime, {
-          // Stamps would disturb the tests that count datagrams.
-          consultsPeers: false,
+          // Stamps and comparisons would disturb the tests that count datagrams.
+          ...(!options.usesNodeDefaults && { consultsPeers: false, antiEntropy: false }),
           // The node ignores the options that are meant for this class.
-          ...(runtime.nodeId === options.withoutAntiEntropy ? withoutAntiEntropy : options),
+          ...options,
+          ...(runtime.nodeId === options.withoutAntiEntropy && { antiEntropy: false }),
           keyspaces: [this.keyspace],
           dir: "/node",
           watch,
@@ -155,7 +157,8 @@ export class SmallCluster {
           ...options.getNodeOverrides?.(runtime.nodeId),
         });
         this.nodes.set(runtime.nodeId, node);
-        return node;
+        const waitsForFounders = options.usesNodeDefaults === true;
+        return { start: () => node.start({ waitsForFounders }), stop: () => node.stop() };
       },
     });
   }

@@ -1,0 +1,14 @@
+// The defaults that a node in a program shares with a node process. The node applies them, and the
+// schema of a settings file (server/node-config.ts) only shows them, so the two cannot drift apart.
+
+export const NODE_DEFAULTS = {
+  engine: "lsm",
+  /** The memory of each store. */
+  cacheBytes: 64 * 1024 * 1024,
+  upkeepBytesPerSecond: 8 * 1024 * 1024,
+  hintWindowMs: 3 * 3_600_000,
+  antiEntropyIntervalMs: 600_000,
+  /** One at a time, the 128 partitions of three nodes would take over four minutes to repair. */
+  concurrentPartitions: 16,
+  tombstoneGraceMs: 600_000,
+} as const;
