@@ -50,7 +50,9 @@ function adviseOnRestore(
   if (restored.length > unrestored.length) {
     return `stop ${id}, and run ${RESTORE_ALL} on it too, ${SELECTION}; ${EMPTY}`;
   }
-  const keep = `stop ${restored.join(", ")}, and restore again without --all, ${EMPTY}`;
+  // Each of these nodes would otherwise wait for the others to have all their data.
+  const flags = restored.length > 1 ? "with --force instead of --all" : "without --all";
+  const keep = `stop ${restored.join(", ")}, and restore again ${flags}, ${EMPTY}`;
   return `to keep the latest data, ${keep}; to undo them, run ${RESTORE_ALL} on all other nodes`;
 }
 

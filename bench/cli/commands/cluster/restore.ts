@@ -5,11 +5,14 @@ import { ClusterError } from "../../../../cluster/errors.ts";
 import type { NodeConfig } from "../../../../cluster/server/node-config.ts";
 import type { RestoredNode } from "../../../../cluster/snapshot/restore.ts";
 import { quoteShellArg } from "../../../../reports/format.ts";
+import { declareAddressFields } from "../../../spec/address-fields.ts";
 import { readConfigFile, readNodeConfig } from "../../../stores/cluster/node-settings.ts";
 import { findNodePid } from "../../../stores/cluster/process-cluster.ts";
 import { UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
 import { hasSettings, listFolderMembers } from "./folder.ts";
+import { requireCompletePeers } from "./restore-guard.ts";
+import type { TargetFlags } from "./target.ts";
 
 const HELP = `
 Examples:
@@ -18,18 +21,19 @@ Examples:
   $ ringbench cluster restore monday --config n1.yaml --all
 
 The whole cluster returns to the time of the snapshot. A single node catches up
-with the others when it starts. The present data is set aside, not deleted.`;
+with the others when it starts, so those must be up and have all their data.
+The present data is set aside, not deleted.`;
 
-interface RestoreFlags {
-  readonly dir?: string;
+interface RestoreFlags extends TargetFlags {
   readonly node?: string;
   readonly config?: string;
   readonly all?: true;
   readonly newCluster?: true;
+  readonly force?: true;
 }
 
 export function createRestoreCommand(context: CliContext): Command {
-  return new Command("restore")
+  const command = new Command("restore")
     .summary("restore a snapshot")
     .description("restore a snapshot on the whole stopped cluster, or on one stopped node")
     .argument("<name>", "name of the snapshot")
@@ -38,9 +42,10 @@ export function createRestoreCommand(context: CliContext): Command {
     .option("--config <file>", "the settings file of one node, instead of --dir")
     .option("--all", "with --config or --node: every other node is restored too, before any starts")
     .option("--new-cluster", "the nodes are a new cluster, which replaces that of the snapshot")
+    .option("--force", "restore one node even if another is down or catching up; may lose writes")
     .addHelpText("after", HELP)
     .action(async (name: string, flags: RestoreFlags) => {
-      const { dir, node, config, all, newCluster } = flags;
+      const { dir, node, config, all, newCluster, force } = flags;
       const nodes = selectNodes(context, flags);
       const args = Object.entries({ dir, node, config }).flatMap(([flag, value]) => {
         return value === undefined ? [] : `--${flag} ${quoteShellArg(value)}`;
@@ -51,6 +56,9 @@ export function createRestoreCommand(context: CliContext): Command {
         throw new UsageError("--new-cluster restores all nodes: add --all");
       }
       words.push(...(all ? ["--all"] : []), ...(newCluster ? ["--new-cluster"] : []));
+      if (!isWhole && !force) await requireCompletePeers(context, nodes[0]!, flags);
+      // Once a restore has begun, the node's data is given up, and only completing it helps.
+      if (!isWhole) words.push("--force");
       // The module is loaded late, because the other subcommands do not need it.
       const { restoreSnapshot } = await import("../../../stores/cluster/restore-snapshot.ts");
       const restored = restoreSnapshot({
@@ -65,6 +73,9 @@ export function createRestoreCommand(context: CliContext): Command {
       const lines = restored.nodes.map((each) => describeNode(name, each));
       context.out(`${[...lines, describeNextStep(context, flags)].join("\n")}\n`);
     });
+  for (const { flag, text } of declareAddressFields("those in --config"))
+    command.option(flag, text);
+  return command;
 }
 
 function selectNodes(context: CliContext, { dir, node, config }: RestoreFlags): NodeConfig[] {

@@ -8,12 +8,13 @@ import { describePart, listGaps } from "../../../../cluster/snapshot/parts.ts";
 import { createRingChangeError } from "../../../../cluster/snapshot/snapshot.ts";
 import type { AdminClient } from "../../../../cluster/transport/grpc/admin-client.ts";
 import type { StatusResponse } from "../../../../cluster/transport/grpc/admin-service.ts";
+import { splitAddress } from "../../../../cluster/transport/grpc/network.ts";
 import { wallClockMs } from "../../../../engines/storage/machine.ts";
 import { Exit } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
 import { appendSteps, listNextSteps } from "./advice.ts";
 import { type MemberSurvey, surveyMembers } from "./survey.ts";
-import { AdminTarget, addTargetFlags, type TargetFlags } from "./target.ts";
+import { AdminTarget, addTargetFlags, PROBE_TIMEOUT_MS, type TargetFlags } from "./target.ts";
 
 const HELP = `
 \`cluster restore\` restores a snapshot.
@@ -23,7 +24,7 @@ With another engine, run \`cluster down\`, and then copy the folder of the clust
 export function createSnapshotCommand(context: CliContext, done: (exit: Exit) => void): Command {
   const command = new Command("snapshot")
     .summary("take a snapshot of the stores")
-    .description("take a snapshot of every node; with one address in --cluster, of that node")
+    .description("take a snapshot of every node")
     .argument(
       "<name>",
       "name of the snapshot: a new folder in `snapshots`, next to the node's data",
@@ -34,10 +35,9 @@ export function createSnapshotCommand(context: CliContext, done: (exit: Exit) =>
       const survey = await surveyMembers(target);
       // A node of an earlier release does not check this.
       if (survey.status.step !== "stable") throw createRingChangeError();
-      const isAll = flags.dir !== undefined || target.listAddresses().length > 1;
-      checkUnusedName(name, isAll ? [...survey.replies.values()] : [survey.status]);
+      checkUnusedName(name, [...survey.replies.values()]);
       try {
-        done(await (isAll ? takeRound : takeSingle)(target, survey, name));
+        done(await takeRound(target, survey, name));
       } catch (error) {
         throw adviseOnCheckpoints(target, survey, name, error);
       }
@@ -46,7 +46,10 @@ export function createSnapshotCommand(context: CliContext, done: (exit: Exit) =>
 }
 
 /** Returns each snapshot of the cluster by its name, with the reasons why it is partial. */
-export function listSnapshotGaps({ status, replies }: MemberSurvey): Map<string, string[]> {
+export function listSnapshotGaps({
+  status,
+  replies,
+}: Pick<MemberSurvey, "status" | "replies">): Map<string, string[]> {
   const members = status.members.map(({ id }) => id);
   const statuses = members.flatMap((id) => replies.get(id) ?? []);
   const findPart = ({ snapshots, snapshotParts }: StatusResponse, name: string) => {
@@ -70,54 +73,68 @@ function checkUnusedName(name: string, statuses: readonly StatusResponse[]): voi
   throw new ClusterError("CLUSTER_SETTINGS", `${problem}: delete it, or choose another name`);
 }
 
-function describeWritten(node: string, name: string): string {
-  return `${node} wrote snapshots/${name} in its data folder`;
-}
-
-async function takeSingle(target: AdminTarget, { status }: MemberSurvey, name: string) {
-  await target.call((admin) => admin.snapshot(name));
-  target.context.out(`${describeWritten(status.node, name)}\n`);
-  if (status.members.length > 1) {
-    target.context.warn(
-      `snapshot ${name} is partial: only ${status.node} took it now. Restored with those from ` +
-        "other times, it may lack hinted writes and bring back deleted keys; for a complete " +
-        "one, name two or more nodes in --cluster",
-    );
-  }
-  return Exit.ok;
+/**
+ * Returns the address of each member. Those that the user gave take precedence, because the ones
+ * that the nodes advertise may be out of reach, as behind a tunnel.
+ */
+async function findAddresses(target: AdminTarget, { cluster, members }: StatusResponse) {
+  const addresses = new Map(members.map(({ id, address }) => [id, `${cluster}@${address}`]));
+  const others = target.listAddresses().filter((given) => {
+    return !members.some(({ address }) => address === splitAddress(given).address);
+  });
+  await Promise.allSettled(
+    others.map(async (address) => {
+      const reply = await target.callNode(address, (admin) => admin.status(PROBE_TIMEOUT_MS));
+      if (reply.cluster === cluster) addresses.set(reply.node, address);
+    }),
+  );
+  return addresses;
 }
 
 async function takeRound(target: AdminTarget, survey: MemberSurvey, name: string): Promise<Exit> {
-  const { cluster, members } = survey.status;
+  const { status } = survey;
+  const members = status.members.map(({ id }) => id);
   // A node that a restore has missed has the writes which that restore undid.
-  const unrestored = [...survey.replies.values()].flatMap((status) => status.unrestored);
+  const unrestored = [...survey.replies.values()].flatMap((reply) => reply.unrestored);
   const explainSkip = (id: string): string | undefined => {
     if (survey.down.includes(id)) return `skipped ${id}, which is down`;
     return unrestored.includes(id) ? `skipped ${id}, which was not restored` : undefined;
   };
-  const included = members.filter(({ id }) => explainSkip(id) === undefined);
-  const round = { id: Math.floor(wallClockMs()), nodes: included.map(({ id }) => id) };
-  const callAll = (run: (admin: AdminClient) => Promise<unknown>) =>
-    Promise.allSettled(
-      included.map(({ address }) => target.callNode(`${cluster}@${address}`, run)),
-    );
-  const refusal = (await callAll((admin) => admin.prepareSnapshot(name, round.id))).find(
-    isRejected,
-  );
-  if (refusal !== undefined) throw refusal.reason;
-  const results = await callAll((admin) => admin.snapshot(name, round));
-  const written = round.nodes.filter((_, i) => results[i]!.status === "fulfilled");
-  const skipped = members.flatMap(({ id }) => explainSkip(id) ?? []);
-  const lines = [...written.map((id) => describeWritten(id, name)), ...skipped];
-  const gaps = written.length > 0 ? listSnapshotGaps(await surveyMembers(target)).get(name) : [];
-  if (gaps?.length) lines.push(`snapshot ${name} is partial: ${gaps.join(", and ")}`);
+  const nodes = members.filter((id) => explainSkip(id) === undefined);
+  const round = { id: Math.floor(wallClockMs()), nodes };
+  const addresses = await findAddresses(target, status);
+  const callAll = <T>(run: (admin: AdminClient) => Promise<T>) =>
+    Promise.allSettled(nodes.map((id) => target.callNode(addresses.get(id)!, run)));
+  const prepared = await callAll((admin) => admin.prepareSnapshot(name, round.id));
+  const refusal = prepared.find(isRejected);
+  if (refusal !== undefined) throw explainUnreached(refusal.reason);
+  // The status afterwards shows whether the part is fit to be restored.
+  const results = await callAll((admin) => admin.snapshot(name, round).then(() => admin.status()));
+  const written = results.flatMap((result) => (isRejected(result) ? [] : result.value));
+  const replies = new Map(written.map((reply) => [reply.node, reply]));
+  const gaps = listSnapshotGaps({ status, replies }).get(name) ?? [];
+  // A manifest records only the rebuilds of keyspaces that are not linearizable.
+  const recovering = nodes.filter((id) => {
+    return [survey.replies.get(id), replies.get(id)].some((reply) => reply?.lackingVotes.length);
+  });
+  gaps.push(...recovering.map((id) => `${id} was recovering its votes`));
+  const skipped = members.flatMap((id) => explainSkip(id) ?? []);
+  const lines = written.map(({ node }) => `${node} wrote snapshots/${name} in its data folder`);
+  lines.push(...skipped);
+  if (gaps.length > 0) lines.push(`snapshot ${name} is partial: ${gaps.join(", and ")}`);
   if (skipped.length > 0) lines.push(...listNextSteps(target, survey));
   if (lines.length > 0) target.context.out(`${lines.join("\n")}\n`);
   const failure = results.find(isRejected);
   if (failure !== undefined) throw failure.reason;
-  // Earlier releases record no round, and are otherwise as complete as they were before.
-  const isRebuilding = round.nodes.some((id) => survey.replies.get(id)?.lacking.length);
-  return skipped.length > 0 || isRebuilding ? Exit.inconclusive : Exit.ok;
+  return skipped.length > 0 || gaps.length > 0 ? Exit.inconclusive : Exit.ok;
+}
+
+function explainUnreached(error: unknown): unknown {
+  if (!(error instanceof ClusterError) || error.code !== "CLUSTER_UNAVAILABLE") return error;
+  const step =
+    "No snapshot was taken, because it must cover every member. Repeat the command; if this " +
+    "machine reaches the members at other addresses, list them all in --cluster.";
+  return new ClusterError(error.code, appendSteps(error.message, [step]));
 }
 
 function isRejected(result: PromiseSettledResult<unknown>): result is PromiseRejectedResult {

@@ -5,6 +5,8 @@ import os from "node:os";
 import path from "node:path";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import { findNodePid } from "../../../../../bench/stores/cluster/process-cluster.ts";
+import { AdminClient } from "../../../../../cluster/transport/grpc/admin-client.ts";
+import { wallClockMs } from "../../../../../engines/storage/machine.ts";
 import { clusterDown, clusterUp, stopAllClusters } from "../../../../support/cluster.ts";
 import { cli } from "../../run-cli.ts";
 import { POLLING, paste } from "./operator.ts";
@@ -56,7 +58,19 @@ describe.each([
     expect(refused.err).toContain("n2 is running: stop it with `kill");
     await stop("n2");
     const restored = await succeed("cluster", "restore", "monday", "--node", "n2");
+    await stop("n3");
+    const early = await run("cluster", "restore", "monday", "--node", "n3");
+    expect(early).toMatchObject({ exit: 64, err: expect.stringContaining("n2 does not respond") });
+    expect(fs.readdirSync(path.join(dir, "n3", "data", "keyspaces"))).toEqual(["data"]);
     expect((await paste(restored, "start")).err).toContain("n2 has gone back in time");
+    // Without n3, the rebuild cannot end.
+    const config = ["--config", path.join(dir, "n3", "node.yaml")];
+    const { err } = await cli("cluster", "restore", "monday", ...config);
+    expect(err).toMatch(/may lose acknowledged writes, because n2 is still catching up.*--force/);
+    const partial = await run("cluster", "snapshot", "early");
+    expect(partial).toMatchObject({ exit: 2, out: expect.stringMatching(/partial: .* n2 was /) });
+    await succeed("cluster", "start", "n3");
+    await succeed("cluster", "status", "--wait");
     expect(await readAll(...level)).toEqual(LATEST);
     await succeed("put", "kept", "old", ...level);
   });
@@ -110,11 +124,14 @@ describe("an operator on several machines", () => {
   });
 
   test("is told about a missing --all", async () => {
-    await restore(NODES);
+    await clusterDown(dir);
+    const refused = await run("cluster", "restore", "monday", "--node", "n1");
+    expect(refused).toMatchObject({ exit: 64, err: expect.stringContaining("add --all") });
+    await restore(NODES, "--force");
     await pollStatus().toContain('DEGRADED, 3 of 3 nodes up, keyspace "data" has lost its votes');
-    const { address } = await restore(NODES, "--all");
+    const { nodes } = await restore(NODES, "--all");
     expect(await readAll()).toEqual(AT_SNAPSHOT);
-    const { out } = await cli("cluster", "snapshot", "tuesday", "--cluster", address);
+    const { out } = await cli("cluster", "snapshot", "tuesday", "--cluster", nodes[0]!.address);
     expect(out.match(/wrote snapshots/g)).toHaveLength(3);
   });
 
@@ -148,8 +165,8 @@ describe("an operator on several machines", () => {
   test("is warned of snapshots that were taken node by node, and may restore them", async () => {
     const { members } = JSON.parse((await succeed("cluster", "status", "--wait", "--json")).out);
     for (const { address } of members) {
-      const { exit, err } = await cli("cluster", "snapshot", "singles", "--cluster", address);
-      expect([exit, err]).toEqual([0, expect.stringContaining("may lack hinted writes")]);
+      const admin = new AdminClient(address, wallClockMs);
+      await admin.snapshot("singles").finally(() => admin.close());
     }
     await pollStatus().toContain("singles (partial: its parts may be from different times)");
     await clusterDown(dir);
