@@ -55,7 +55,10 @@ interface RunningCluster {
   readonly nodeDirs: readonly string[];
 }
 
-/** Starts a three-node cluster, loads the records, calls `use`, and stops the cluster. */
+/**
+ * Starts a three-node cluster, loads the records, calls `use`, and stops the cluster. The default
+ * durability is `os`, because syncs would hide what most parts measure.
+ */
 async function withCluster(
   upArgs: readonly string[],
   dataSet: Properties,
@@ -68,6 +71,7 @@ async function withCluster(
     "--nodes",
     "3",
     ...upArgs,
+    ...(upArgs.includes("--durability") ? [] : ["--durability", "os"]),
     "--dir",
     dir,
     "--json",

@@ -51,7 +51,8 @@ export async function clusterUp(dir: string, ...args: string[]): Promise<Process
 
 /** Like `clusterUp`, but leaves the choice of ports to the command, so a restart may fail. */
 export async function clusterUpUnreserved(dir: string, ...args: string[]): Promise<ProcessCluster> {
-  const argv = ["cluster", "up", "--engine", "memory", "--dir", dir, ...args, "--json"];
+  const engine = isCluster(dir) ? [] : ["--engine", "memory"];
+  const argv = ["cluster", "up", ...engine, "--dir", dir, ...args, "--json"];
   const ready = Promise.withResolvers<CliOutput>();
   const ended = runCliWithListener((output) => {
     if (output.out !== "") ready.resolve(output);

@@ -84,7 +84,7 @@ const ERROR_LOG_LINES = 5;
 const NAME_DIGITS = 8;
 
 /** Makes module paths absolute, since nodes may be restarted from another working directory. */
-function withAbsoluteModules(engine: string, settings: EngineOptions["settings"]) {
+export function withAbsoluteModules(engine: string, settings: EngineOptions["settings"]) {
   const absolute = Object.entries(settings).map(([name, value]): [string, typeof value] => {
     const [file] = listRocksdbFiles(engine, settings, name);
     if (file !== undefined) return [name, path.resolve(file)];

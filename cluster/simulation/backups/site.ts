@@ -127,10 +127,15 @@ export class Site {
       openEngine: (_name, durability, dir): Promise<Engine> =>
         openStore(this.#modules.get(id)!, runtime, watch, { dir, durability }),
       watch,
-      antiEntropy: { longestWriteMs: shape.timeoutMs, concurrentPartitions: 1, ...shape.antiEntropy },
+      antiEntropy: {
+        longestWriteMs: shape.timeoutMs,
+        concurrentPartitions: 1,
+        ...shape.antiEntropy,
+      },
       onEvent: (event) => this.world.nodeEvents.push({ node: id, event }),
     });
-    const start = () => node.start({ waitsForFounders: false }).then(() => void this.#serving.set(id, node));
+    const start = () =>
+      node.start({ waitsForFounders: false }).then(() => void this.#serving.set(id, node));
     return { start, stop: () => node.stop() };
   }
 }

@@ -167,7 +167,10 @@ export class ClusterMachines {
       this.#opened.add(node);
       this.#extension?.onStarted?.(nodeId);
     };
-    return { start: () => node.start({ waitsForFounders: false }).then(onOpened), stop: () => node.stop() };
+    return {
+      start: () => node.start({ waitsForFounders: false }).then(onOpened),
+      stop: () => node.stop(),
+    };
   }
 
   /** Returns the node if it is serving and not stopping. */

@@ -62,6 +62,13 @@ import type { CliContext } from "../../context.ts";
 import { Interrupt } from "../../terminal/interrupt.ts";
 import { provideNamedEngines } from "../../terminal/named-engines.ts";
 import {
+  type ClusterRequest,
+  chooseDurability,
+  KEYSPACE_NAME,
+  markDurabilityChosen,
+  updateCluster,
+} from "./existing-cluster.ts";
+import {
   adviseOnLocalNode,
   buildSeedEnv,
   formatExportLine,
@@ -78,9 +85,10 @@ Examples:
   $ ringbench cluster up --dc eu:1,us:1,ap:1 --wan 40ms --dir far
   $ ringbench cluster up --nodes 3 --autoscale 3..6 --engine memory --dir elastic
 
-A cluster in an existing folder keeps its nodes and settings (DIR/ID/node.yaml);
---port is the only flag that changes them. RINGBENCH_NODE_HINTS=off and
-RINGBENCH_NODE_ANTI_ENTROPY=off switch those off in a new cluster.`;
+An existing cluster keeps its settings (DIR/ID/node.yaml), and saves the flags
+that differ. It refuses another --nodes, --dc, --n, --engine, --conflicts or
+--delay-ms. RINGBENCH_NODE_HINTS=off and RINGBENCH_NODE_ANTI_ENTROPY=off switch
+those off in a new cluster.`;
 
 const CONFLICTS: readonly ConflictMode[] = ["dvv", "vector-clock", "lww", "linearizable"];
 const CALLS = ["stream", "unary"] as const;
@@ -94,7 +102,7 @@ interface UpFlags {
   readonly engine: string;
   readonly dir: string;
   readonly n?: string;
-  readonly durability: string;
+  readonly durability?: string;
   readonly conflicts: string;
   readonly cacheBytes: string;
   readonly nodeCacheBytes?: string;
@@ -119,7 +127,7 @@ export function createClusterUpCommand(context: CliContext, done: (exit: Exit) =
       "--n <n>",
       "N: replicas per key in each data centre (default: 3, at most the node count)",
     )
-    .option("--durability <level>", DURABILITIES.join(", "), "os")
+    .option("--durability <level>", `${DURABILITIES.join(", ")} (default: group)`)
     .option("--conflicts <policy>", CONFLICTS.join(", "), "dvv")
     .option("--cache-bytes <bytes>", "cache of each of a node's four stores", "64MiB")
     .addOption(
@@ -142,7 +150,10 @@ export function createClusterUpCommand(context: CliContext, done: (exit: Exit) =
       "once all nodes are up, print {dir, nodes: [{id, address, pid, dc, cluster}], page}",
     )
     .addHelpText("after", EXAMPLE)
-    .action(async (flags: UpFlags) => done(await runCluster(context, flags)));
+    .action(async (flags: UpFlags, command: Command) => {
+      const isGiven = (name: keyof UpFlags) => command.getOptionValueSource(name) === "cli";
+      done(await runCluster(context, flags, isGiven));
+    });
 }
 
 /**
@@ -159,7 +170,9 @@ function parseClusterLayout(flags: UpFlags): ProcessClusterLayout {
   const replicas = Object.fromEntries(
     Object.entries(nodes).map(([dc, count]) => [dc, Math.min(n, count)]),
   );
-  const durability = parseChoice("durability", flags.durability, DURABILITIES);
+  const durability = flags.durability !== undefined && {
+    durability: parseChoice("durability", flags.durability, DURABILITIES),
+  };
   const conflicts = parseChoice("value of --conflicts", flags.conflicts, CONFLICTS);
   const { engine, settings } = parseUnlabelledVariant(normaliseFlag("engine", flags.engine));
   return {
@@ -170,7 +183,7 @@ function parseClusterLayout(flags: UpFlags): ProcessClusterLayout {
     ...(flags.nodeCacheBytes !== undefined && {
       nodeCacheBytes: parseBytes("--node-cache-bytes", flags.nodeCacheBytes, { min: 0 }),
     }),
-    keyspaces: [{ name: "data", replicas, durability, conflicts }],
+    keyspaces: [{ name: KEYSPACE_NAME, replicas, ...durability, conflicts }],
     nodes,
     replicaCalls: parseChoice("value of --replica-calls", flags.replicaCalls, CALLS),
     ...parseAutoscale(flags),
@@ -184,22 +197,58 @@ function parseClusterLayout(flags: UpFlags): ProcessClusterLayout {
 function parseWan({ wan, dir }: UpFlags, nodes: ProcessClusterLayout["nodes"]) {
   if (wan === undefined) return {};
   const wanMs = parseDuration("--wan", wan, { min: 0, max: WAN_MS_MAX });
-  // An existing cluster keeps its data centres, and `warnOfIgnoredWan` applies instead.
+  // An existing cluster keeps its data centres, which existing-cluster.ts checks.
   if (Object.keys(nodes).length > 1 || isCluster(dir)) return { wanMs };
   throw new UsageError(
     "--wan sets the latency between data centres and requires several: add --dc eu:1,us:1,ap:1",
   );
 }
 
-/** A delay that is silently ignored would spoil every measurement of the cluster. */
-function warnOfIgnoredWan(context: CliContext, dir: string, { wanMs }: ProcessClusterLayout): void {
-  if (wanMs === undefined) return;
-  const keptMs = readWanMs(dir);
-  if (keptMs === wanMs) return;
-  context.warn(
-    `--wan is ignored, because the cluster in ${dir} keeps its delay of ${keptMs} ms: ` +
-      `set wanMs in the ${SETTINGS_NAME} of every node, or choose another folder`,
-  );
+/** Leaves out the defaults, which apply only to a new cluster. */
+function selectGivenSettings(
+  flags: UpFlags,
+  layout: ProcessClusterLayout,
+  isGiven: (name: keyof UpFlags) => boolean,
+): ClusterRequest {
+  const { nodes, cacheBytes, nodeCacheBytes, replicaCalls, delayMs, wanMs, autoscale } = layout;
+  const { durability } = layout.keyspaces[0]!;
+  const nodeCount = Object.values(nodes).reduce((sum, count) => sum + count, 0);
+  return {
+    ...(isGiven("nodes") && { nodeCount }),
+    ...(isGiven("dc") && { centres: nodes }),
+    ...(flags.n !== undefined && { n: parseCount("--n", flags.n, { min: 1 }) }),
+    ...(isGiven("engine") && { engine: layout }),
+    ...(isGiven("conflicts") && { conflicts: layout.keyspaces[0]!.conflicts! }),
+    ...(isGiven("delayMs") && { delayMs }),
+    ...(durability !== undefined && { durability }),
+    ...(isGiven("cacheBytes") && { cacheBytes }),
+    ...(nodeCacheBytes !== undefined && { nodeCacheBytes }),
+    ...(isGiven("replicaCalls") && { replicaCalls }),
+    ...(wanMs !== undefined && { wanMs }),
+    ...(autoscale !== undefined && { autoscale }),
+    ...(isGiven("nodeRequests") && { nodeRequests: parseNodeRequests(flags.nodeRequests) }),
+  };
+}
+
+async function createNewCluster(
+  dir: string,
+  layout: ProcessClusterLayout,
+  { nodeRequests, autoscale }: ClusterRequest,
+): Promise<void> {
+  if (fs.existsSync(path.join(dir, MARKER_NAME))) {
+    throw new UsageError(`${dir} already holds an engine's store: choose another folder`);
+  }
+  if (nodeRequests !== undefined && autoscale === undefined) {
+    throw new UsageError("--node-requests is the target of the autoscaler: add --autoscale 3..6");
+  }
+  const engine = await loadEngine(layout.engine);
+  const keyspaces = layout.keyspaces.map((keyspace) => {
+    return { ...keyspace, durability: keyspace.durability ?? chooseDurability(engine) };
+  });
+  checkNodeEngine(engine, keyspaces);
+  await checkEngineSettings(layout);
+  await createClusterFolder(dir, { ...layout, keyspaces });
+  markDurabilityChosen(dir);
 }
 
 /** A node that is restarted from another shell would silently have the switch on again. */
@@ -222,8 +271,13 @@ async function checkEngineSettings(layout: ProcessClusterLayout): Promise<void> 
   await probeEngine(engine, os.tmpdir(), { cacheBytes, settings });
 }
 
-async function runCluster(context: CliContext, flags: UpFlags): Promise<Exit> {
+async function runCluster(
+  context: CliContext,
+  flags: UpFlags,
+  isGiven: (name: keyof UpFlags) => boolean,
+): Promise<Exit> {
   const layout = parseClusterLayout(flags);
+  const request = selectGivenSettings(flags, layout, isGiven);
   warnOfTinyCache(context, layout.nodeCacheBytes ?? layout.cacheBytes);
   const { dir } = flags;
   await provideNamedEngines(context, isCluster(dir) ? listNodeEngines(dir) : [layout.engine]);
@@ -233,7 +287,7 @@ async function runCluster(context: CliContext, flags: UpFlags): Promise<Exit> {
     );
   });
   try {
-    return await serve(context, flags, layout, lock);
+    return await serve(context, flags, { layout, request }, lock);
   } finally {
     lock.release();
   }
@@ -245,20 +299,13 @@ async function runCluster(context: CliContext, flags: UpFlags): Promise<Exit> {
 async function serve(
   context: CliContext,
   flags: UpFlags,
-  layout: ProcessClusterLayout,
+  { layout, request }: { readonly layout: ProcessClusterLayout; readonly request: ClusterRequest },
   lock: FolderLock,
 ): Promise<Exit> {
   const { dir } = flags;
   const isNew = !isCluster(dir);
   let shouldClearFolder = isEmpty(dir);
-  if (isNew) {
-    if (fs.existsSync(path.join(dir, MARKER_NAME))) {
-      throw new UsageError(`${dir} already holds an engine's store: choose another folder`);
-    }
-    checkNodeEngine(await loadEngine(layout.engine), layout.keyspaces);
-    await checkEngineSettings(layout);
-  }
-  await createClusterFolder(dir, layout);
+  if (isNew) await createNewCluster(dir, layout, request);
   const running = readNodeList(dir).find(({ id }) => findNodePid(dir, id) !== undefined);
   if (running !== undefined) {
     const advice = `stop them with \`${context.program} cluster down --dir ${quoteShellArg(dir)}\``;
@@ -267,11 +314,13 @@ async function serve(
   const ids = selectNodesToStart(context, dir);
   for (const id of ids) requireOwnData(dir, id);
   if (isNew) warnOfOtherPorts(context, dir, layout);
-  else await reusePorts(context, dir, layout, ids);
+  else {
+    for (const notice of await updateCluster(dir, request)) context.warn(notice);
+    await reusePorts(context, dir, layout, ids);
+  }
   // A copy of a running cluster has the record of the original's page.
   const { port, pid } = readPageRecord(dir);
   if (port !== undefined && pid !== undefined) writePageRecord(dir, { port });
-  warnOfIgnoredWan(context, dir, layout);
   warnOfUnsavedSwitches(context, dir);
   setStopped(dir, false);
   const warn = (): void => context.warn("stopping all nodes");
@@ -360,9 +409,13 @@ function parseAutoscale({ autoscale, nodeRequests }: UpFlags) {
     min: parseCount("the minimum of --autoscale", min, range),
     max: parseCount("the maximum of --autoscale", max, range),
   };
-  const requestsPerSecond = parseRate("--node-requests", nodeRequests, { min: 1 });
+  const requestsPerSecond = parseNodeRequests(nodeRequests);
   const times = { intervalMs: 1000, smoothingMs: 5000, coolDownMs: 15_000 };
   return { autoscale: { ...limits, requestsPerSecond, ...times } };
+}
+
+function parseNodeRequests(text: string): number {
+  return parseRate("--node-requests", text, { min: 1 });
 }
 
 export function createSleepFunction({ timer }: CliContext): (ms: number) => Promise<void> {

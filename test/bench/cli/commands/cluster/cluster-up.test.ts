@@ -7,7 +7,10 @@ import net from "node:net";
 import os from "node:os";
 import path from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { findNodePid } from "../../../../../bench/stores/cluster/process-cluster.ts";
+import {
+  findNodePid,
+  readSharedSettings,
+} from "../../../../../bench/stores/cluster/process-cluster.ts";
 import { writeEngineVariant } from "../../../../support/changed-engine.ts";
 import {
   clusterDown,
@@ -134,7 +137,10 @@ test("--dc alone sets the number of nodes, and each node keeps the delay of --wa
     expect(fs.readFileSync(path.join(dirA, id, "node.yaml"), "utf8")).toMatch(/^wanMs: 5$/m);
   }
   await clusterDown(dirA);
-  expect((await clusterUp(dirA, "--wan", "9ms")).err).toContain("keeps its delay of 5 ms");
+  expect(readSharedSettings(dirA).keyspaces).toMatchObject([{ durability: "group" }]);
+  const again = await clusterUp(dirA, "--wan", "9ms", "--durability", "os");
+  expect(again.nodes, again.err).toHaveLength(2);
+  expect(readSharedSettings(dirA)).toMatchObject({ wanMs: 9, keyspaces: [{ durability: "os" }] });
 });
 
 test("cluster up rejects the folder of a store, and leaves it unchanged", async () => {
@@ -205,6 +211,7 @@ test("a folder created before clusters had unique names still starts", async () 
   fs.writeFileSync(path.join(dirA, "cluster.json"), JSON.stringify({ nodes }));
   expectResult(await clusterUp(dirA), { address: `ringbench@${address}` });
   expectResult(await cli("put", "k", "v", "--cluster", address), { exit: 0 });
+  expect(readSharedSettings(dirA).keyspaces).toMatchObject([{ durability: "group" }]);
 });
 
 test("a cluster that reuses another cluster's address rejects that cluster's clients", async () => {
