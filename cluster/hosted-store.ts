@@ -415,7 +415,7 @@ interface OpenRepairOptions
   readonly onFailure: OnFailure;
 }
 
-/** A program's `openEngine` may pass the level on to an engine that lacks `memory`, as sqlite does. */
+/** A program's `openEngine` may pass the level on to an engine without it, such as sqlite. */
 async function openIndexEngine(
   openEngine: HostedStoreParts["openEngine"],
   name: string,

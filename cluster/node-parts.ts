@@ -42,8 +42,8 @@ export interface NodeParts {
   /** The engine of all stores: a name or path, as for `openEngine` of ringbench; default "lsm". */
   readonly engine?: string;
   /**
-   * Opens the engine of a keyspace, its index, the hints or the votes, in its own folder, instead of
-   * `engine`. If the engine lacks the durability level, a stronger one will do.
+   * Opens the engine of a keyspace, its index, the hints or the votes, in its own folder, instead
+   * of `engine`. If the engine lacks the durability level, a stronger one will do.
    */
   readonly openEngine?: (name: string, durability: Durability, dir: string) => Promise<Engine>;
   /**

@@ -154,8 +154,8 @@ export class ClusterNode {
    * EngineError, or ClusterError: CLUSTER_REFUSED with the reason if the members refuse the node,
    * CLUSTER_TIMEOUT if no seed responds, CLUSTER_SETTINGS if the folder belongs to another node.
    *
-   * The nodes of a new cluster serve reads only once they have agreed that there is no data to copy.
-   * Unless `waitsForFounders` is false, the call waits up to 5 s for that.
+   * The nodes of a new cluster serve reads only once they have agreed that there is no data to
+   * copy. Unless `waitsForFounders` is false, the call waits up to 5 s for that.
    */
   async start({ waitsForFounders = true } = {}): Promise<void> {
     const rejection = this.#rejection.promise;

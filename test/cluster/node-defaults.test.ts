@@ -43,7 +43,7 @@ test("after a disk is lost, a read at QUORUM fails until it can return the write
   });
 });
 
-test("nodes that ran without anti-entropy keep their data, and then repair each other", async () => {
+test("nodes that ran without anti-entropy keep their data, and repair each other", async () => {
   let overrides: Partial<NodeParts> = { antiEntropy: false };
   await runInCluster({ ...DEFAULT_NODES, getNodeOverrides: () => overrides }, async (cluster) => {
     const client = cluster.client();

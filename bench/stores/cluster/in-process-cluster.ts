@@ -59,6 +59,8 @@ const TIMEOUT_MS = 30_000;
 
 /** Nodes are never reported as down, so clients keep waiting for an unresponsive node. */
 const ALL_UP: Liveness = { isUp: () => true, onChange: () => {} };
+/** No node fails here, and a key index would add its writes to those of the measured engine. */
+const WITHOUT_FAILURES = { liveness: ALL_UP, antiEntropy: false } as const;
 
 /** Wraps a cluster so that it can be opened like an engine. */
 export function createClusterModule(
@@ -136,9 +138,7 @@ async function openCluster(
       const node = new ClusterNode(runtime, {
         ring,
         keyspaces: [keyspace],
-        liveness: ALL_UP,
-        // No node fails here, and the key index would add its writes to those of the measured engine.
-        antiEntropy: false,
+        ...WITHOUT_FAILURES,
         dir: path.join(dir, id),
         openEngine: getOpener(id),
         // Collects the errors of the node's background tasks; the first one ends the run.

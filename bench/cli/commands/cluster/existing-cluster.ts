@@ -105,7 +105,7 @@ export async function updateCluster(dir: string, request: ClusterRequest): Promi
   return [...notices];
 }
 
-/** Includes the nodes that have left the ring, since they may join again, or be a new one's model. */
+/** Includes the nodes that have left the ring, because `cluster add` may copy their file. */
 function readNodeFiles(dir: string): NodeFile[] {
   const files = readNodeList(dir).map(({ id }) => path.join(dir, id, SETTINGS_NAME));
   return files
