@@ -38,6 +38,8 @@ const INDEX_POLL_MS = 100;
 const FOUNDING_POLL_MS = 10;
 /** A majority of the founders goes on without the rest after 3 s (repair/rebuild/rebuild.ts). */
 const FOUNDING_WAIT_MS = 5000;
+/** Once another founder has responded, only a busy machine or a slow network delays the end. */
+const FOUNDING_BEGUN_WAIT_MS = 30_000;
 
 interface HostedStoreParts {
   readonly runtime: Runtime;
@@ -270,11 +272,12 @@ export class HostedStore {
     const { repair, completeness } = this.#opened;
     if (repair === undefined || completeness === undefined) return;
     const { clock } = this.#parts.runtime;
-    let endMs = clock.nowMs() + FOUNDING_WAIT_MS;
+    let sinceMs = clock.nowMs();
     while (completeness.mayBeFounder && !completeness.isComplete && !this.#isStopped) {
       // A store that ran without anti-entropy must index its keys first, however long that takes.
-      if (!repair.index.isReady) endMs = clock.nowMs() + FOUNDING_WAIT_MS;
-      if (clock.nowMs() >= endMs) return;
+      if (!repair.index.isReady) sinceMs = clock.nowMs();
+      const hasBegun = completeness.progress.founders.size > 0;
+      if (clock.nowMs() - sinceMs >= (hasBegun ? FOUNDING_BEGUN_WAIT_MS : FOUNDING_WAIT_MS)) return;
       await this.#pauses.pause(FOUNDING_POLL_MS);
     }
   }

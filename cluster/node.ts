@@ -155,7 +155,7 @@ export class ClusterNode {
    * CLUSTER_TIMEOUT if no seed responds, CLUSTER_SETTINGS if the folder belongs to another node.
    *
    * The nodes of a new cluster serve reads only once they have agreed that there is no data to
-   * copy. Unless `waitsForFounders` is false, the call waits up to 5 s for that.
+   * copy. Unless `waitsForFounders` is false, the call waits a limited time for that.
    */
   async start({ waitsForFounders = true } = {}): Promise<void> {
     const rejection = this.#rejection.promise;
