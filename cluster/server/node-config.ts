@@ -14,6 +14,7 @@ import { NODE_DEFAULTS } from "../node-defaults.ts";
 import { LONGEST_WRITE_MS } from "../replication/write-request.ts";
 import { WAN_MS_MAX } from "../transport/wan.ts";
 import { NODE_NAME } from "../wire/bytes.ts";
+import { findYamlAliasExcess, findYamlTextExcess } from "./yaml-limits.ts";
 
 const ENV_PREFIX = "RINGBENCH_NODE_";
 
@@ -325,10 +326,14 @@ export function parseNodeConfig(
 
 /** Parses YAML. Throws the error that `createError` returns for the first problem. */
 function readYaml(text: string, createError: (problem: string) => ClusterError): unknown {
+  const textExcess = findYamlTextExcess(text);
+  if (textExcess !== undefined) throw createError(textExcess);
   const lineCounter = new LineCounter();
   const document = parseDocument(text, { lineCounter });
   const [error] = document.errors;
   if (error !== undefined) throw createError(`invalid YAML: ${error.message.split(/:?\n/)[0]}`);
+  const aliasExcess = findYamlAliasExcess(document);
+  if (aliasExcess !== undefined) throw createError(aliasExcess);
   const formatLocation = (node: Node, ancestors: readonly unknown[]) => {
     const setting = ancestors
       .flatMap((ancestor) => (isPair(ancestor) ? String(ancestor.key) : []))

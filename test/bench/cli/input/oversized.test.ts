@@ -5,6 +5,7 @@ import v8 from "node:v8";
 import { gzipSync } from "node:zlib";
 import { afterAll, afterEach, describe, expect, test, vi } from "vitest";
 import { parseHistory } from "../../../../cluster/checking/parse-history.ts";
+import { parseNodeConfig } from "../../../../cluster/server/node-config.ts";
 import { fakeCli } from "../run-cli.ts";
 
 const MIB = 2 ** 20;
@@ -92,8 +93,9 @@ describe("files", () => {
     ["more than 10000 keys", keys.join("\n")],
     ["aliases expand to more than", ["a0: &a0 {x: 1}", ...merges].join("\n")],
     ["inside its own value", "workload: &a [*a]"],
-  ])("experiments are refused with %j", async (message, text) => {
+  ])("experiments and node files are refused with %j", async (message, text) => {
     await expectRefusal("run FILE --dry-run", write("study.yaml", text), message);
+    expect(() => parseNodeConfig(text)).toThrow(message);
   });
 
   test("a long string in a history does not overflow the stack", () => {
