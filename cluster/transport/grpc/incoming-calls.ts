@@ -23,7 +23,7 @@ import { type MessageSource, NO_MEMORY, type PartialMessages } from "./partial-m
 const CHECK_INTERVAL_MS = 100;
 const PAUSED_BYTES_MIN = 64 * 1024 * 1024;
 /** How long a refused client has to see the status, before its stream is reset. */
-const RESET_DELAY_MS = 1000;
+const RESET_DELAY_MS = 10_000;
 /** The HTTP/2 error (RFC 9113, section 7) that corresponds to RESOURCE_EXHAUSTED. */
 const ENHANCE_YOUR_CALM = 0xb;
 
