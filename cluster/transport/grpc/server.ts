@@ -42,6 +42,8 @@ const ANY_MESSAGE = "ringbench.v1.GetRequest";
 const CALLS_MAX = 4096;
 /** Idle connections are closed after this time; clients connect again when they need to. */
 const IDLE_TIMEOUT_MS = 300_000;
+/** gRPC's default. A client that is busy with a large message may not answer pings for seconds. */
+const PING_TIMEOUT_MS = 20_000;
 
 // Failures are reported as errors or statuses, so grpc-js need not log them as well.
 setLogVerbosity(logVerbosity.NONE);
@@ -89,6 +91,7 @@ export class GrpcServer {
     const calls = new IncomingCalls(this.#incoming, parts.timers, parts.messageBytesMax);
     this.#server = new Server({
       ...CHANNEL_OPTIONS,
+      "grpc.keepalive_timeout_ms": PING_TIMEOUT_MS,
       "grpc.max_concurrent_streams": CALLS_MAX,
       "grpc.max_connection_idle_ms": IDLE_TIMEOUT_MS,
       interceptors: [calls.interceptor, createAccessInterceptor({ ...parts, port: this.#port })],
