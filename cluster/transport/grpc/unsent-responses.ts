@@ -5,9 +5,9 @@ import { type MemoryLimit, ReadAccount } from "../../replication/memory-limit.ts
 import type { NodeTimers } from "../../runtime.ts";
 
 const CHECK_INTERVAL_MS = 1000;
-const STALLED_CHECKS_MAX = 3;
+const STALLED_CHECKS_MAX = 10;
 /** Progress shows only after a whole message, so a large backlog gets one more check per part. */
-const BYTES_PER_CHECK = 16 * 1024 * 1024;
+const BYTES_PER_CHECK = 2 * 1024 * 1024;
 
 /** The responses to one session, batch or connection. */
 export class Outbox extends ReadAccount {
