@@ -1,6 +1,5 @@
 // Gives a sampled function its name, its file and its layer.
 
-import os from "node:os";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
 import type { Layer } from "../../reports/model/explanation.ts";
@@ -123,10 +122,8 @@ export function nameFile(url: string, { workingDir, packageDir }: Folders): stri
   if (localFile !== undefined && !isPackage(localFile)) return localFile;
   if (ownFile !== undefined && !isPackage(ownFile)) return `ringbench/${ownFile}`;
   if (isPackage(file)) return file.split("/node_modules/").at(-1) ?? file;
-  // Results are shared, so a name must not reveal the user's home folder.
-  const homeFile = findPathInside(os.homedir(), file);
-  const passesHome = homeFile && findPathInside(os.homedir(), workingDir) === undefined;
-  return passesHome ? `~/${homeFile}` : path.relative(workingDir, file);
+  // The redactor shortens this path before a result is shared.
+  return file;
 }
 
 function toPath(url: string): string | undefined {

@@ -261,7 +261,9 @@ async function measure<Details>(
         dataParent: benchmark.dataParent,
       })
     : {};
-  const result = { ...measured, ...(explanations && { explanations: redact(explanations) }) };
+  // A gate needs the full paths to match the functions of two versions, and redacts them itself.
+  const shared = readGateOrder() ? explanations : redact(explanations);
+  const result = { ...measured, ...(shared && { explanations: shared }) };
   const unredacted = { ...assembled, ...(explanations && { explanations }) };
   const isInterrupted = signal.aborted;
   const canResume = result.partial && result.rows.length > 0 && resume?.isWorthResuming === true;

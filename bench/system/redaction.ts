@@ -14,6 +14,7 @@ import {
   redactResult,
   type Surroundings,
 } from "../../reports/redaction/redactor.ts";
+import { mapTexts } from "../../reports/redaction/walk.ts";
 
 export function describeSurroundings(workingDir = process.cwd()): Surroundings {
   const real = fs.realpathSync(workingDir);
@@ -61,7 +62,9 @@ export function isSameRedacted(left: object | undefined, right: object): boolean
   const [ours, theirs] = [left ?? {}, right].map((each) => {
     const source = { experiment: JSON.parse(toRedactedJson(each)) };
     const mapPath = ({ name }: { readonly name: string }) => ELSEWHERE + name;
-    return createLocalRedactor(source, { mapSecret: () => HIDDEN, mapPath })(source);
+    const redacted = createLocalRedactor(source, { mapSecret: () => HIDDEN, mapPath })(source);
+    // Without the parsed settings, a list of secrets looks like one secret with commas.
+    return mapTexts(redacted, { text: (text) => text.replaceAll(`,${HIDDEN}`, "") });
   });
   return isDeepStrictEqual(ours, theirs);
 }

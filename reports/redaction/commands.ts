@@ -9,7 +9,7 @@ export type ReplaceSecret = (value: string, name: string) => string;
  * Matches the credentials of an address, with their "@". A password may contain any character, so
  * they extend to the last "@" before the next address.
  */
-export const CREDENTIALS = /(?<=\w:\/\/)(?<!\bfile:\/\/)(?:(?![, ][a-z][a-z\d+-]*:\/\/).)*@/gi;
+export const CREDENTIALS = /(?<=\w:\/\/)(?<!\bfile:\/\/)(?:(?![, ][^\s,@]*:\/\/).)*@/gi;
 
 /**
  * Removes the credentials from an address in a text: redis://me:secret@host becomes redis://host. A

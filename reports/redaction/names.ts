@@ -45,6 +45,8 @@ export function isSecret(name: string, value: string): boolean {
   // The shell's PWD and OLDPWD are folders.
   if (value === "" || value === "none" || isSwitch(value) || /^(?:OLD)?PWD$/.test(name))
     return false;
+  // A command may only name the variable that holds the secret.
+  if (/^\$(?:[A-Z_]+|\{\w+\})(?:\s|$)/.test(value)) return false;
   const own = toDashed(getOwnName(name));
   if (DESCRIPTION_END.test(own)) return false;
   const whole = toDashed(name.replace(/\d+$/, ""));

@@ -150,12 +150,12 @@ export class Secrets {
         if (isSecret(field.name, text)) return map(text, field.name);
         if (!/[ =:]/.test(text) && !SERVICE_TOKEN.test(text)) return text;
         if (isSourceCode(field)) return mapCodeSecrets(text, (value) => replace(value, ""));
-        const withoutLogins = text.replace(selectCredentials(field), (found) => {
-          const login = found.slice(0, -1);
-          const isKept = this.#logins.has(login) || isHidden(login);
-          return isKept ? `${replace(login, LOGIN)}@` : "";
-        });
-        return this.#mapAssignments(withoutLogins, field, replace)
+        return this.#mapAssignments(text, field, replace)
+          .replace(selectCredentials(field), (found) => {
+            const login = found.slice(0, -1);
+            const isKept = this.#logins.has(login) || isHidden(login);
+            return isKept ? `${replace(login, LOGIN)}@` : "";
+          })
           .replace(PROGRAM_FLAG, (value) => replace(value, "password"))
           .replace(TOKEN, (value) => replace(value, "token"));
       },

@@ -32,6 +32,8 @@ const MESSAGES = new Set([
 ]);
 /** `importPaths` repeats what embedded code says, and a rerun needs it unchanged. */
 const UNVISITED = new Set(["importPaths", "sha256"]);
+/** These have only numbers and histograms, and make up most of a result. */
+const SERIES = new Set(["intervals", "samples", "latencyBuckets"]);
 const HISTOGRAM = /^HIST[A-Za-z\d+/=]{16,}$/;
 const KEY: Field = { name: "", isSetting: false, isOfEngine: false };
 
@@ -69,7 +71,8 @@ function mapRecord(record: Record<string, unknown>, visitor: Visitor, parent: Fi
   let hasChanged = false;
   const entries = Object.entries(record).map(([name, value]) => {
     const isSetting = parent.isSetting || SETTING_GROUPS.has(name);
-    const isSkipped = UNVISITED.has(name) || (typeof value === "number" && !isSetting);
+    const isSkipped =
+      UNVISITED.has(name) || (!isSetting && (typeof value === "number" || SERIES.has(name)));
     const isOfEngine = parent.isOfEngine || ENGINE_GROUPS.has(name);
     const mapped = isSkipped ? value : mapValue(value, visitor, { name, isSetting, isOfEngine });
     // A key such as `./mine.ts.cache` has a path in it.

@@ -298,7 +298,10 @@ async function measure(
   if (result.code === 0 || (result.code === 1 && /^\{.*\}$/s.test(result.out.trim()))) {
     const printed = parseResult(result.out, "the result of a run");
     // A version with an earlier release of ringbench prints its secrets and full paths.
-    const measured = createRedactor(printed, describeSurroundings(dir))(printed);
+    // The paths in profiles stay, because they identify the functions of both versions.
+    const { explanations, ...rest } = printed;
+    const redacted = createRedactor(rest, describeSurroundings(dir))(rest);
+    const measured = { ...redacted, ...(explanations && { explanations }) };
     if (result.code === 0 || measured.rows.some(findWrongWork)) return measured;
   }
   const problem = `ringbench ${args.join(" ")} exited with code ${result.code} in ${dir}`;

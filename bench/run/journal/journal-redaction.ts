@@ -6,9 +6,14 @@
 // earlier releases have the plain values, and need no translation.
 
 import { scryptSync } from "node:crypto";
+import { toRedactedJson } from "../../../reports/redaction/commands.ts";
 import { HIDDEN, isHidden } from "../../../reports/redaction/names.ts";
 import { ELSEWHERE, type FoundPath } from "../../../reports/redaction/paths.ts";
-import { createRedactor, type Redact } from "../../../reports/redaction/redactor.ts";
+import {
+  createRedactor,
+  type Redact,
+  type RedactorOptions,
+} from "../../../reports/redaction/redactor.ts";
 import { mapTexts } from "../../../reports/redaction/walk.ts";
 import { computeSha256 } from "../../system/package-info.ts";
 import { describeSurroundings } from "../../system/redaction.ts";
@@ -28,15 +33,14 @@ export class JournalRedaction {
     const local = describeSurroundings();
     // The machine that merges shards must know each placeholder, even if it lacks that folder.
     const exists = (file: string) => file.endsWith("/") || local.exists(file);
-    this.#redact = createRedactor(
-      plan,
-      { ...local, exists },
-      {
-        mapSecret: (value) => this.#hideSecret(value),
-        mapPath: (found) => this.#hideFolder(found),
-      },
-    );
-    this.#redact(plan);
+    // Rows have the values as they were given, and the plan has them without credentials.
+    const source = [plan, JSON.parse(toRedactedJson(plan))];
+    const options: RedactorOptions = {
+      mapSecret: (value) => this.#hideSecret(value),
+      mapPath: (found) => this.#hideFolder(found),
+    };
+    this.#redact = createRedactor(source, { ...local, exists }, options);
+    this.#redact(source);
   }
 
   /** Redacts a line of JSON. */

@@ -101,6 +101,27 @@ test("a journal reuses the rows of the same secret, and of no other", async () =
   expect(used).toEqual(["changed", "changed", "changed"]);
 });
 
+test("an interrupted command resumes, although its journal has no secrets", async () => {
+  const engines = `${far} password=db://me:hunter2x@h,${far} password=db://me:sword.fish@h`;
+  const args = ["engines", "--engines", engines, "--benchmarks", "readrandom", "--repeat", "2"];
+  const all = [...args, "--records", "100", "--out", "stopped"];
+  let runCount = 0;
+  const onRun = () => void (++runCount === 3 && process.emit("SIGINT"));
+  expect((await cliWith(createFakeExecutor({ onRun }), ...all)).exit).toBe(130);
+  expect(listLeaks("stopped")).toEqual([]);
+  const { used, err } = await measure(...all);
+  expect(used, err).toHaveLength(2);
+  expect(new Set(readResult("stopped").rows.map(({ engine }) => engine)).size).toBe(2);
+});
+
+test("addresses that differ only in their login are two stores", async () => {
+  const store = ["redis://a:hunter2x@localhost:1", "redis://b:hunter2x@localhost:1"];
+  fs.writeFileSync("logins.json", JSON.stringify({ store, workload: "workloadc" }));
+  const { out, err } = await fakeCli("run", "logins.json", "--dry-run", "--json");
+  expect(out, err).toMatch(/"login":1.*"login":2|"login":2.*"login":1/);
+  expect(out).not.toMatch(PRIVATE);
+});
+
 test("shards have no secrets, and merge", async () => {
   for (const k of [1, 2])
     await fakeCli("run", "e.json", "--shard", `${k}/2`, "--out", `shards/${k}`);

@@ -6,6 +6,7 @@ import { findOrigin } from "../../../bench/explain/code-origin.ts";
 import { cutProfile, type ThreadProfile } from "../../../bench/explain/cpu-profile.ts";
 import { summarizeProfiles } from "../../../bench/explain/profile-summary.ts";
 import { collectBoxes } from "../../../bench/methods/gate/explain/profile-boxes.ts";
+import { redactDocument } from "../../../bench/system/redaction.ts";
 
 const folders = { workingDir: "/app", packageDir: "/app/node_modules/ringbench" };
 const OWN = "file:///app/node_modules/ringbench/dist";
@@ -153,11 +154,10 @@ it("the time of a sync belongs to its caller, not to the probe that wraps it", (
   expect(boxes.map(({ name }) => name)).toEqual(["get"]);
 });
 
-it("the name of a file outside the working directory does not reveal the home folder", () => {
+it("the shared name of a file outside the working directory hides the home folder", () => {
   const frame = createFrame(`get ${pathToFileURL(path.join(os.homedir(), "lib/engine.js"))}`);
-  const nameFrom = (workingDir: string) => findOrigin(frame, { ...folders, workingDir }).file;
-  expect(nameFrom(path.join(os.homedir(), "app"))).toBe("../lib/engine.js");
-  expect(nameFrom("/app")).toBe("~/lib/engine.js");
+  const { file } = findOrigin(frame, { ...folders, workingDir: "/app" });
+  expect(redactDocument({ file })).toEqual({ file: ".../engine.js" });
 });
 
 it("the native calls of the explainer are not charged to the store", () => {

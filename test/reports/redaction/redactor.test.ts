@@ -35,7 +35,14 @@ test("innocent data stays as it is", () => {
   const document = {
     config: { ...settings, passwordLength: 12, usePassword: true, auth: "none", prefix: "/users/" },
     factors: { "./secret.ts.compress": "lz4", keyPattern: "/users/42" },
-    command: ["ringbench", "--engines", "file.ts keySize=16 tokens=8", "--out", "results/a"],
+    command: [
+      "ringbench",
+      "--engines",
+      "file.ts keySize=16 tokens=8",
+      "--out",
+      "results/a",
+      "TOKEN=$CI_TOKEN make",
+    ],
     notes: [
       "the password is wrong; invalid token: expected a number",
       "redis://h on lsm@2, 5 ops/s",

@@ -27,6 +27,7 @@ import { parseCount, parseTimeIn } from "../../../spec/numbers.ts";
 import { listPowerLossArgs } from "../../../system/conform-advice.ts";
 import { DataDir } from "../../../system/data-dir.ts";
 import { checkDataFolder } from "../../../system/folders.ts";
+import { redactDocument } from "../../../system/redaction.ts";
 import { Exit, UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
 import { Interrupt } from "../../terminal/interrupt.ts";
@@ -126,7 +127,7 @@ async function conform(context: CliContext, specifier: string, flags: ConformFla
           })
         : undefined;
     const document = benchmark === undefined ? conformance : { ...conformance, benchmark };
-    if (flags.json === true) context.out(`${JSON.stringify(document)}\n`);
+    if (flags.json === true) context.out(`${JSON.stringify(redactDocument(document))}\n`);
     else context.out(formatConformReport(context.program, document, withBench));
     return reportOutcome(context, document, interrupt.signal.aborted);
   } finally {

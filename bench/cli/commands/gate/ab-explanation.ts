@@ -12,6 +12,7 @@ import { formatExplanationMarkdown } from "../../../methods/gate/explain/format.
 import type { SampleSet } from "../../../methods/gate/explain/suspects.ts";
 import type { GateEvaluation } from "../../../methods/gate/verdict/evaluation.ts";
 import { makeFolders } from "../../../system/data-dir.ts";
+import { redactDocument } from "../../../system/redaction.ts";
 import { FLAME_GRAPH_FILE } from "../../command-paths.ts";
 import type { ProgressDisplay } from "../../terminal/progress-display.ts";
 import { appendSummary, type OutputFlags } from "./flags.ts";
@@ -58,11 +59,13 @@ async function writeFlameGraph(sets: readonly SampleSet[]): Promise<void> {
     "../../../../reports/page/explain/differential-page.ts"
   );
   const page = await renderDifferentialPage(
-    sets.map(({ label, base, head }) => ({
-      label,
-      base: base.map(({ profile }) => profile),
-      head: head.map(({ profile }) => profile),
-    })),
+    redactDocument(
+      sets.map(({ label, base, head }) => ({
+        label,
+        base: base.map(({ profile }) => profile),
+        head: head.map(({ profile }) => profile),
+      })),
+    ),
   );
   makeFolders(path.dirname(FLAME_GRAPH_FILE));
   saveFile(FLAME_GRAPH_FILE, page);
@@ -73,5 +76,5 @@ async function writeFlameGraph(sets: readonly SampleSet[]): Promise<void> {
 export function appendExplanationSummary(explanation: GateExplanation, flags: OutputFlags): void {
   const { GITHUB_SERVER_URL: server, GITHUB_REPOSITORY: name, GITHUB_RUN_ID: run } = process.env;
   const url = server && name && run ? `${server}/${name}/actions/runs/${run}#artifacts` : undefined;
-  appendSummary(flags, formatExplanationMarkdown(explanation, url));
+  appendSummary(flags, formatExplanationMarkdown(redactDocument(explanation), url));
 }
