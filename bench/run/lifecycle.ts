@@ -147,7 +147,7 @@ async function prepare<Details>(
   await checkRealRun(session, async () => {
     checkClientsFit(plan.runs);
     if (diskUse === false) return;
-    await checkDataFits(listUnplannedRuns(plan.runs, out), dataParent, diskUse);
+    await checkDataFits(listUnplannedRuns(plan.runs, out), dataParent, session.signal, diskUse);
   });
   const cacheSizes = new Set(plan.runs.map(({ cacheBytes }) => cacheBytes));
   for (const cacheBytes of cacheSizes) warnOfTinyCache(session, cacheBytes);

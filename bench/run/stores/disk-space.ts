@@ -43,9 +43,10 @@ interface Store {
 export async function checkDataFits(
   runs: readonly PlannedRun[],
   dir: string,
+  signal: AbortSignal,
   { keepsAll = false, reusesFolder = false }: DiskUse = {},
 ): Promise<void> {
-  const stores = (await listStores(runs, dir)).toSorted((a, b) => b.bytes - a.bytes);
+  const stores = (await listStores(runs, dir, signal)).toSorted((a, b) => b.bytes - a.bytes);
   const { usableBytes } = readJobMemory();
   const simulated = stores.find(({ run }) => run.target === "sim");
   if (simulated !== undefined && simulated.bytes > usableBytes) {
@@ -96,13 +97,17 @@ function describeNeed(stores: readonly Store[]): string {
 }
 
 /** Returns the stores that the runs fill on this machine. Runs that can share a store have one. */
-async function listStores(runs: readonly PlannedRun[], dir: string): Promise<Store[]> {
-  const sizes = new LoadSizes();
+async function listStores(
+  runs: readonly PlannedRun[],
+  dir: string,
+  signal: AbortSignal,
+): Promise<Store[]> {
+  const sizes = new LoadSizes(signal);
   const stores = new Map<string, Store>();
   const { type } = fs.statfsSync(findExistingAncestor(dir));
   for (const run of runs) {
     const copies = countCopies(run);
-    const size = copies === 0 ? undefined : sizes.estimate(run);
+    const size = copies === 0 ? undefined : await sizes.estimate(run);
     if (size === undefined || !(await storesRecords(run))) continue;
     const isPlain =
       UNCOMPRESSED_ENGINES.includes(run.engine) && !COMPRESSING_FILE_SYSTEMS.includes(type);

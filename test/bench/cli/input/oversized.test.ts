@@ -171,6 +171,18 @@ describe("records", () => {
     await expectRefusal("engines --engines hashlog --trace FILE --out DIR", trace, NO_SPACE);
   });
 
+  test("the records that a workload file loads count", async () => {
+    setFreeSpace(1000);
+    const load = "load: (store, i, { value }) => store.put(`k` + i, value(50_000))";
+    const file = write(
+      "large.ts",
+      `export const workload = { ${load}, steps: { a: { run() {} } } };`,
+    );
+    const command = "engines --engines hashlog,lsm --workload FILE --records";
+    await expectRefusal(`${command} 100000 --out DIR`, file, NO_SPACE);
+    expect((await run(`${command} 15000 --dry-run`, file)).err).not.toMatch(NO_SPACE);
+  });
+
   test("a refused experiment leaves its folder free for a smaller one", async () => {
     setFreeSpace(1000);
     const out = createFolder();

@@ -7,25 +7,30 @@
 //  4. A run that continues the sequence of `keys.sequential` shows whether it numbers new keys.
 //  5. A longer run shows whether the steps empty the store.
 
-import type { WorkloadOptions } from "../../../../workloads/catalogue.ts";
-import { WorkloadError } from "../../../../workloads/errors.ts";
-import type { WorkloadClient } from "../../../../workloads/workload.ts";
-import type { KeyWrite, ScanRequest } from "../../../measure/steps/backend.ts";
-import { describeStepError } from "../../../measure/steps/step-error.ts";
-import { StepStore } from "../../../measure/steps/step-store.ts";
-import { createStoreCalls } from "../../../measure/steps/step-target.ts";
-import { newOperation } from "../../../measure/target.ts";
-import { serveTasks } from "../../../run/worker/work-thread.ts";
-import { createFileWorkload, loadWorkloadFiles } from "../../../system/input/workload-file.ts";
+import { deflateRawSync } from "node:zlib";
+import type { WorkloadOptions } from "../../../workloads/catalogue.ts";
+import { WorkloadError } from "../../../workloads/errors.ts";
+import type { WorkloadClient } from "../../../workloads/workload.ts";
+import type { KeyWrite, ScanRequest } from "../../measure/steps/backend.ts";
+import { describeStepError } from "../../measure/steps/step-error.ts";
+import { StepStore } from "../../measure/steps/step-store.ts";
+import { createStoreCalls } from "../../measure/steps/step-target.ts";
+import { newOperation } from "../../measure/target.ts";
+import { createFileWorkload, loadWorkloadFiles } from "../../system/input/workload-file.ts";
+import { serveTasks } from "./work-thread.ts";
 
 export interface ProbeTask {
   readonly file: string;
   readonly options: WorkloadOptions;
+  /** Whether to stop after step 1. The result then reports nothing about the steps. */
+  readonly isLoadOnly?: boolean;
 }
 
 export interface ProbeResult {
   /** The bytes of the keys and values that `load` writes for one record; 0 without a load. */
   readonly recordBytes: number;
+  /** The size of its values after compression. */
+  readonly compressedRecordBytes: number;
   readonly meanValueBytes: number;
   readonly isWriting: boolean;
   readonly hasState: boolean;
@@ -36,7 +41,7 @@ export interface ProbeResult {
 /** The keys are in latin1, which keeps their order. */
 type Records = Map<string, Uint8Array>;
 
-const SAMPLE = { records: 200, steps: 200 };
+const SAMPLE = { records: 200, steps: 200, compressedBytes: 256 * 1024 };
 
 /** Enough for a rare delete to reach most records. Equal puts and deletes leave half of them. */
 const AGING_STEPS = 25 * SAMPLE.records;
@@ -45,7 +50,7 @@ const DRAINED_FRACTION = 1 / 4;
 /** A step may search until it finds a record, which an empty store does not have. */
 const STEP_CALLS_MAX = 1000 * SAMPLE.steps;
 
-serveTasks<ProbeTask, number, ProbeResult>(async ({ file, options }, { notify }) => {
+serveTasks<ProbeTask, number, ProbeResult>(async ({ file, options, isLoadOnly }, { notify }) => {
   await loadWorkloadFiles([file]);
   const records = Math.min(options.records, SAMPLE.records);
   const create = () => createFileWorkload(file, { ...options, records });
@@ -55,23 +60,23 @@ serveTasks<ProbeTask, number, ProbeResult>(async ({ file, options }, { notify })
     const client = instance.runClient(0, options.clients);
     return (await execute(client, SAMPLE.steps, new Map(store), onCall, STEP_CALLS_MAX)).log;
   };
-  const beforeLoad = await runSteps(new Map());
+  const beforeLoad = isLoadOnly ? [] : await runSteps(new Map());
   const loaded: Records = new Map();
   const count = workload.loadCount(0, 1);
   const { errors, log } = await execute(workload.loadClient(0, 1), count, loaded, onCall);
   if (errors.length > 0) {
     throw new WorkloadError("WORKLOAD_STEP", `load failed: ${describeStepError(errors[0], file)}`);
   }
+  const sizes = measureSizes(loaded, records, options.valueBytes);
+  if (isLoadOnly) return { ...sizes, isDraining: false, isWriting: false, hasState: false };
   const first = await runSteps(loaded, workload);
   const second = await runSteps(loaded);
   const known = new Set([...log, ...first]);
   const continued = await runSteps(loaded, workload);
   const aged = new Map(loaded);
   await execute(workload.runClient(0, options.clients), AGING_STEPS, aged, onCall, STEP_CALLS_MAX);
-  const sum = (sizes: Iterable<{ length: number }>) => [...sizes].reduce((n, x) => n + x.length, 0);
   return {
-    recordBytes: (sum(loaded.keys()) + sum(loaded.values())) / records,
-    meanValueBytes: Math.round(sum(loaded.values()) / loaded.size) || options.valueBytes,
+    ...sizes,
     isDraining: aged.size < DRAINED_FRACTION * loaded.size,
     isWriting: first.some((call) => !call.startsWith("read")),
     hasState:
@@ -80,6 +85,18 @@ serveTasks<ProbeTask, number, ProbeResult>(async ({ file, options }, { notify })
       continued.some((call) => call.startsWith("put") && !known.has(call)),
   };
 });
+
+function measureSizes(loaded: Records, records: number, defaultValueBytes: number) {
+  const sum = (sizes: Iterable<{ length: number }>) => [...sizes].reduce((n, x) => n + x.length, 0);
+  const valueBytes = sum(loaded.values());
+  const sample = Buffer.concat([...loaded.values()], Math.min(valueBytes, SAMPLE.compressedBytes));
+  const ratio = Math.min(1, deflateRawSync(sample).length / sample.length);
+  return {
+    recordBytes: (sum(loaded.keys()) + valueBytes) / records,
+    compressedRecordBytes: (ratio * valueBytes) / records,
+    meanValueBytes: Math.round(valueBytes / loaded.size) || defaultValueBytes,
+  };
+}
 
 async function execute(
   client: WorkloadClient,
