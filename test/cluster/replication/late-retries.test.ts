@@ -45,8 +45,8 @@ function cutLinks(
 
 /**
  * Writes through a node that is no replica. The first replica stores each write, but none of its
- * messages arrive, so the coordinator has the second replica create the version again. The first
- * replica is then killed.
+ * messages arrive, and it is killed. The coordinator then has the second replica create the
+ * version again.
  */
 async function leaveOrphans(cluster: SmallCluster, count: number): Promise<NodeId> {
   const [first] = cluster.listPrimaries("k");
@@ -54,17 +54,24 @@ async function leaveOrphans(cluster: SmallCluster, count: number): Promise<NodeI
   cutLinks(cluster, first!, others, 1);
   const client = cluster.client({ at: cluster.listNonPrimaries("k")[0]! });
   const values = Array.from({ length: count }, (_, i) => `orphan${i}`);
-  await Promise.all(values.map((value) => client.put("data", KEY, bytes(value))));
+  const puts = Promise.all(values.map((value) => client.put("data", KEY, bytes(value))));
+  await cluster.sleep(100);
   expect(await cluster.readStored(first!, "k")).toEqual(values);
   cluster.kill(first!);
   cutLinks(cluster, first!, others, -1);
+  await puts;
   // This write would tell the replicas that the earlier ones were not duplicated.
   await overwrite(client, 1);
   return first!;
 }
 
-it("a deleted key stays deleted when a node returns with a write that was repeated", async () => {
-  await runInCluster(OPTIONS, async (cluster) => {
+it.each([
+  { planted: [], isRevived: false },
+  { planted: ["retries-forgotten"], isRevived: true },
+  { planted: ["retries-expire"], isRevived: true },
+])("a returning node revives a deleted key with the bugs $planted: $isRevived", async (test) => {
+  // A hint would hold an old copy of the key, which still has the ids.
+  await runInCluster({ ...OPTIONS, storesHints: false, planted: test.planted }, async (cluster) => {
     const absent = await leaveOrphans(cluster, 10);
     const client = cluster.client({ at: cluster.listPrimaries("k")[1]! });
     for (let round = 0; round < 3; round++) {
@@ -73,7 +80,7 @@ it("a deleted key stays deleted when a node returns with a write that was repeat
     }
     await client.delete("data", KEY);
     await cluster.restart(absent);
-    expect(await readValues(cluster)).toEqual([]);
+    expect((await readValues(cluster)).length > 0).toBe(test.isRevived);
   });
 });
 
