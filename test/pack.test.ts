@@ -315,7 +315,8 @@ whenNightly("nightly: the tarball", () => {
         !/^docs\/.*\.(?:md|png|svg|webp|ya?ml|sh)$|\/(?:README|FORMAT)\.md$/.test(path),
     );
     expect(rest.sort()).toEqual([
-      ...["CONTRIBUTING.md", "LICENSE", "README.md", "action.yml", "dist/package.json"],
+      ...["CHANGELOG.md", "CONTRIBUTING.md", "LICENSE", "README.md", "action.yml"],
+      "dist/package.json",
       ...EXAMPLES.map((name) => `docs/examples/${name}`),
       "package.json",
     ]);

@@ -127,11 +127,7 @@ export class Site {
       openEngine: (_name, durability, dir): Promise<Engine> =>
         openStore(this.#modules.get(id)!, runtime, watch, { dir, durability }),
       watch,
-      antiEntropy: {
-        longestWriteMs: shape.timeoutMs,
-        concurrentPartitions: 1,
-        ...shape.antiEntropy,
-      },
+      antiEntropy: { longestWriteMs: shape.timeoutMs, ...shape.antiEntropy },
       onEvent: (event) => this.world.nodeEvents.push({ node: id, event }),
     });
     const start = () =>

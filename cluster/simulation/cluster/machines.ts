@@ -133,13 +133,7 @@ export class ClusterMachines {
       requestsMax: shape.requestsMax,
       hintObserver: ledger,
       ...(pendingNode === undefined ? {} : { pending: () => [pendingNode] }),
-      // The seeds on which the scenarios catch their planted bugs were chosen with these settings.
-      greetsNextVoters: false,
-      antiEntropy: antiEntropy !== undefined && {
-        longestWriteMs: shape.timeoutMs,
-        concurrentPartitions: 1,
-        ...antiEntropy,
-      },
+      antiEntropy: antiEntropy !== undefined && { longestWriteMs: shape.timeoutMs, ...antiEntropy },
       // The bandwidth for background repair and transfers.
       ...(maintenanceBytesPerSecond === undefined
         ? {}

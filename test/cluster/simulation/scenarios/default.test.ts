@@ -4,6 +4,7 @@ import { describe, expect, test } from "vitest";
 import { guaranteesRegularReads } from "../../../../cluster/simulation/cluster/plan.ts";
 import { defaultScenario } from "../../../../cluster/simulation/scenarios/default.ts";
 import { hintsScenario } from "../../../../cluster/simulation/scenarios/hints.ts";
+import { lateRetries } from "../../../../cluster/simulation/scenarios/late-retries.ts";
 import { selectPlanSubset } from "../../../../cluster/simulation/shrink.ts";
 import {
   drawPlan,
@@ -93,7 +94,7 @@ describe("the default scenario", () => {
     expect(counts.fault).toBeGreaterThan(12);
   });
 
-  test("and the hints scenario list every probe mark in the production code", () => {
+  test("and two other scenarios list every probe mark in the production code", () => {
     const folders = ["", "replication", "versioning", "client"];
     const files = folders.flatMap((folder) => {
       const dir = path.join("cluster", folder);
@@ -109,6 +110,7 @@ describe("the default scenario", () => {
     const listed = new Set([
       ...defaultScenario.marks!,
       ...hintsScenario.marks!,
+      ...lateRetries.marks!,
       ...UNREACHED_MARKS,
     ]);
     expect([...found].sort()).toEqual([...listed].sort());
