@@ -208,6 +208,11 @@ export class Secrets {
   }
 }
 
+/** Returns the value without its secrets, for a hash that would otherwise confirm a guess. */
+export function replaceSecrets<T>(value: T, map: MapSecret = () => HIDDEN): T {
+  return new Secrets(value).hide(value, map);
+}
+
 /** In code, only a literal is a secret, and `token = next()` is not. */
 function mapCodeSecrets(code: string, replace: (value: string) => string): string {
   return code

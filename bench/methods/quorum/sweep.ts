@@ -3,12 +3,14 @@
 import { hashJsonValue } from "../../../reports/model/digest.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { toRedactedJson } from "../../../reports/redaction/commands.ts";
+import { replaceSecrets } from "../../../reports/redaction/secrets.ts";
 import type { PlannedRun, PlannedTrial } from "../../plan/planned-run.ts";
 import { deriveSeed, planSingleRun } from "../../plan/protocol.ts";
 import { planSharedTrials, sumRounds } from "../../plan/rounds.ts";
 import type { Session } from "../../run/benchmark.ts";
 import type { LoadSource } from "../../run/execute-trial.ts";
 import { createExecutor } from "../../run/executor.ts";
+import { digestSecret } from "../../run/journal/journal-redaction.ts";
 import type { Demand, Scheduler } from "../../run/scheduler.ts";
 import { driveTrials, type TrialRequest } from "../../run/trial-driver.ts";
 import { sumCentreCounts } from "../../stores/cluster/measured-cluster.ts";
@@ -149,7 +151,9 @@ export function requestTrials({ runs, scope = "", repeats = 1, isSeparate }: Swe
 
 /** The key of a trial in the journal. It covers all settings, but not the position in the sweep. */
 function identifyTrial({ runs }: PlannedTrial, scope: string): string {
-  const texts = runs.map(({ index: _, ...settings }) => toRedactedJson(settings));
+  const texts = replaceSecrets(runs, digestSecret).map(({ index: _, ...settings }) =>
+    toRedactedJson(settings),
+  );
   return `quorum ${hashJsonValue([scope, ...texts])}`;
 }
 

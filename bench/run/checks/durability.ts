@@ -17,7 +17,6 @@ import {
   hasOwnErrors,
   selectWorse,
 } from "../../../reports/analysis/engine-checks.ts";
-import { hashJsonValue } from "../../../reports/model/digest.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { listOmittedChecks, type RowCheck } from "../../../reports/model/row/checks.ts";
 import { countRowOperations } from "../../measure/result.ts";
@@ -27,7 +26,7 @@ import { promisesWrites } from "../verify/crash-check.ts";
 import { type CaseResult, listCases, runCases } from "./case-runs.ts";
 import type { Check, CheckContext, CrashObserver } from "./check.ts";
 import { checkSmallStore, closeSmallStore } from "./small-store.ts";
-import { getWriteGrouping, identifyEngine, identifyWorkload } from "./users-engine.ts";
+import { getWriteGrouping, hashEngine, identifyEngine, identifyWorkload } from "./users-engine.ts";
 
 const TIMEOUT_MS = 50_000;
 const PASSED: RowCheck = { verdict: "passed" };
@@ -78,7 +77,7 @@ export const DURABILITY_CHECK: Check<Finding> = {
   after(measured, { run, finding }) {
     if (finding === undefined) return measured;
     const { check, isSimulated } = finding.engine;
-    const row = addEngineCheck(measured, { id: hashJsonValue(identifyEngine(run)), ...check });
+    const row = addEngineCheck(measured, { id: hashEngine(run), ...check });
     const isCounted = isSimulated && run.target === "engine" && !hasOwnErrors(row);
     const missing = isCounted && findMissingSyncs(row, run);
     if (!missing) return row;

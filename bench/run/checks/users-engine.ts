@@ -1,5 +1,8 @@
 // Selects the runs that get the checks of a user's engine, and identifies what these depend on.
 
+import { hashJsonValue } from "../../../reports/model/digest.ts";
+import { HIDDEN } from "../../../reports/redaction/names.ts";
+import { replaceSecrets } from "../../../reports/redaction/secrets.ts";
 import { pickAccess } from "../../plan/access.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
 import { isExternal } from "../measurement/run-row.ts";
@@ -11,6 +14,16 @@ export function getWriteGrouping({ clients, target }: PlannedRun): "one" | "tick
 
 export function identifyEngine(run: PlannedRun): unknown[] {
   return [run.engine, run.engineSettings, run.durability, getWriteGrouping(run)];
+}
+
+const secretNumbers = new Map<string | number, number>();
+
+/** The hash is published, so it has a number for each secret instead of its value. */
+export function hashEngine(run: PlannedRun): string {
+  const numberSecret = (value: string | number) => {
+    return `${HIDDEN}${secretNumbers.getOrInsert(value, secretNumbers.size)}`;
+  };
+  return hashJsonValue(identifyEngine(replaceSecrets(run, numberSecret)));
 }
 
 /** Returns undefined unless the run measures a user's engine, alone or in nodes. */

@@ -23,6 +23,11 @@ const PLACEHOLDER = /\*\*\*[\da-f]{4}_*|\.\.\.\/[\da-f]{12}\//g;
 /** Countless passwords share a digest of 16 bits, and scrypt makes each guess slow. */
 const SECRET_DIGEST_BYTES = 2;
 
+export function digestSecret(value: string | number): string {
+  const digest = scryptSync(JSON.stringify(value), "ringbench journal", SECRET_DIGEST_BYTES);
+  return HIDDEN + digest.toString("hex");
+}
+
 export class JournalRedaction {
   readonly #redact: Redact;
   readonly #values = new Map<string, string | number>();
@@ -64,8 +69,7 @@ export class JournalRedaction {
     // A label has a numeric secret as text, which must be restored too.
     if (typeof value === "number") this.#hideSecret(String(value));
     return this.#placeholders.getOrInsertComputed(value, () => {
-      const digest = scryptSync(JSON.stringify(value), "ringbench journal", SECRET_DIGEST_BYTES);
-      let placeholder = HIDDEN + digest.toString("hex");
+      let placeholder = digestSecret(value);
       while (this.#values.has(placeholder)) placeholder += "_";
       this.#values.set(placeholder, value);
       return placeholder;

@@ -16,6 +16,7 @@ import { hashJsonValue } from "../../../reports/model/digest.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { addNotes } from "../../../reports/model/row/row-notes.ts";
 import { toRedactedJson } from "../../../reports/redaction/commands.ts";
+import { replaceSecrets } from "../../../reports/redaction/secrets.ts";
 import type { Workload, WorkloadClient } from "../../../workloads/workload.ts";
 import { checkCompactions } from "../../measure/background-failure.ts";
 import { divideOperations } from "../../measure/loops/loop.ts";
@@ -47,7 +48,7 @@ interface Setting {
 }
 
 export function identifyCluster(runs: readonly PlannedRun[]): string {
-  return hashJsonValue(toRedactedJson(runs)).slice(0, 10);
+  return hashJsonValue(toRedactedJson(replaceSecrets(runs))).slice(0, 10);
 }
 
 /**

@@ -8,7 +8,10 @@ import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import { formatBaseline } from "../../../bench/methods/gate/baseline-file.ts";
 import { addToHistory } from "../../../bench/methods/gate/history/run-history.ts";
 import { toRunSet } from "../../../bench/methods/gate/run-set.ts";
+import { hashEngine, identifyEngine } from "../../../bench/run/checks/users-engine.ts";
+import { identifyCluster } from "../../../bench/run/rounds/shared-cluster.ts";
 import { formatPublishedResult } from "../../../reports/files/published-text.ts";
+import { hashJsonValue } from "../../../reports/model/digest.ts";
 import { parseResult } from "../../../reports/model/result.ts";
 import { createFakeExecutor } from "../../support/fake-executor.ts";
 import { type CliOutput, cliWith, fakeCli } from "./run-cli.ts";
@@ -89,6 +92,18 @@ test("the folder and the output of a run have no secrets, and both configuration
   const { rows, modules } = readResult("new");
   expect(new Set(rows.map(({ engine }) => engine)).size).toBe(2);
   expect(modules!.map((module) => module.path)).toEqual([".../far.ts", ".../part.ts"]);
+});
+
+test("the hashes in a result do not confirm a guessed secret", async () => {
+  const executor = createFakeExecutor();
+  await cliWith(executor, "run", "e.json");
+  const [run] = executor.trials[0]!.runs;
+  const [guessed, other] = [1234, 5678].map((password) => {
+    return { ...run!, engineSettings: { password } };
+  });
+  expect(identifyCluster([guessed!])).toBe(identifyCluster([other!]));
+  expect(hashEngine(guessed!)).not.toBe(hashJsonValue(identifyEngine(guessed!)));
+  expect(hashEngine(guessed!)).not.toBe(hashEngine(other!));
 });
 
 test("a journal reuses the rows of the same secret, and of no other", async () => {

@@ -4,6 +4,7 @@ import os from "node:os";
 import { formatCountWithNoun } from "../../../../reports/format.ts";
 import type { QuorumRow } from "../../../../reports/model/commands/quorum.ts";
 import { hashJsonValue } from "../../../../reports/model/digest.ts";
+import { replaceSecrets } from "../../../../reports/redaction/secrets.ts";
 import { getFlagName, getSpecName, type Spec } from "../../../spec/fields.ts";
 import { isPipe } from "../../../system/input/piped-traces.ts";
 import type { Findings } from "../findings.ts";
@@ -69,7 +70,7 @@ export function planRealComparison(group: readonly Findings[], levels?: Spec) {
         `count. Run it on ${nodes + 1} cores or more.`,
   ].filter((note) => typeof note === "string");
   // Each answer needs a folder of its own.
-  const out = `results/confirm-${hashJsonValue(args).slice(0, 6)}`;
+  const out = `results/confirm-${hashJsonValue(replaceSecrets(args)).slice(0, 6)}`;
   return { args: ["quorum", "--target", "processes", ...args, "--out", out], notes };
 }
 
