@@ -26,7 +26,9 @@ export function supplyMissing<T extends Result>(
   if (missing.length > 0) {
     const flags = missing.map(({ kind, name }) => `--supply ${name}=${VALUE_NAMES[kind]}`);
     const all = missing.map((placeholder) => describe(placeholder, result));
-    throw new UsageError(`${file} does not contain ${all.join(", ")}; add ${flags.join(" ")}`);
+    const permission = result.modules?.length ? ". Running its code also needs --allow-code" : "";
+    const advice = `add ${flags.join(" ")}${permission}`;
+    throw new UsageError(`${file} does not contain ${all.join(", ")}; ${advice}`);
   }
   const filled = fillPlaceholders(result, ({ name }) => values.get(name));
   const imports = locateImports(filled);

@@ -148,7 +148,7 @@ test("shards have no secrets, and merge", async () => {
 test("a rerun asks for exactly what is missing, and uses it", async () => {
   const rerun = ["run", "new", "--allow-code", "--out", "again"];
   expect((await fakeCli(...rerun)).err).toContain(
-    "add --supply far.ts=PATH --supply password1=SECRET --supply password2=SECRET\n",
+    "add --supply far.ts=PATH --supply password1=SECRET --supply password2=SECRET. Running",
   );
   const { used, err } = await measure(...rerun, ...SUPPLIED, "--supply", `far.ts=${far}`);
   expect(new Set(used), err).toEqual(new Set(PASSWORDS));

@@ -85,10 +85,9 @@ Examples:
   $ ringbench cluster up --dc eu:1,us:1,ap:1 --wan 40ms --dir far
   $ ringbench cluster up --nodes 3 --autoscale 3..6 --engine memory --dir elastic
 
-An existing cluster keeps its settings (DIR/ID/node.yaml), and saves the flags
-that differ. It refuses another --nodes, --dc, --n, --engine, --conflicts or
---delay-ms. RINGBENCH_NODE_HINTS=off and RINGBENCH_NODE_ANTI_ENTROPY=off switch
-those off in a new cluster.`;
+An existing cluster keeps its settings (DIR/ID/node.yaml), and saves or refuses
+each flag that differs. RINGBENCH_NODE_HINTS=off and
+RINGBENCH_NODE_ANTI_ENTROPY=off switch those off in a new cluster.`;
 
 const CONFLICTS: readonly ConflictMode[] = ["dvv", "vector-clock", "lww", "linearizable"];
 const CALLS = ["stream", "unary"] as const;

@@ -74,7 +74,8 @@ export function createRerunCommand(
     return /^[\w-]+$/.test(name) && !OUTPUT_AND_DATA_FLAGS.includes(name) && !isOverridden(name);
   });
   const flags = withSettings(commandName, Object.fromEntries(kept), defaults);
-  refuseAddresses(file, findAddresses(commandName, flags));
+  refuseAddresses(file, findNodeAddresses(commandName, flags), true);
+  refuseAddresses(file, splitLists(flags.store).filter((item) => !isLocalStoreName(item)));
   refusePrograms(file, flags, runCommand.opts<Permissions>());
   const createNextCommand = (
     name: string,
@@ -180,12 +181,11 @@ function findSettingModules(setting: unknown): string[] {
   });
 }
 
-function findAddresses(commandName: string, { store, cluster, target }: Flags): string[] {
+function findNodeAddresses(commandName: string, { cluster, target }: Flags): string[] {
   // Only `quorum` accepts addresses in --target. Elsewhere it is a name, or a rate for `ycsb`.
   const nodes =
     commandName === "quorum" ? splitLists(target).filter((item) => item.includes(":")) : [];
-  const stores = splitLists(store).filter((item) => !isLocalStoreName(item));
-  return [...stores, ...splitLists(cluster), ...nodes];
+  return [...splitLists(cluster), ...nodes];
 }
 
 function splitLists(...values: readonly unknown[]): string[] {

@@ -8,7 +8,7 @@ import {
   computeVersionsHash,
   isDeletedHash,
 } from "../../../../cluster/versioning/codec.ts";
-import type { DvvSet } from "../../../../cluster/versioning/dvv-set.ts";
+import { DvvEntry, type DvvSet, isLive } from "../../../../cluster/versioning/dvv-set.ts";
 import {
   type ConflictPolicy,
   createPolicy,
@@ -70,13 +70,15 @@ describe.each(POLICIES)("%s", (name) => {
 
   test("the remembered IDs of overwritten requests do not affect the hash", () => {
     const policy = createPolicy(name);
-    // `requestMemory` is the number of request IDs that a set remembers per actor.
-    const noMemoryPolicy = createPolicy(name, { requestMemory: 0 });
     let shorter = 0;
     for (let seed = 1; seed <= 300; seed++) {
       for (const set of createRandomSets(policy, new Random(seed))) {
         const untrimmed = policy.encode(set);
-        const trimmed = noMemoryPolicy.encode(noMemoryPolicy.merge(set, set));
+        const entries = set.entries.map((entry) => {
+          const { counter, slots } = entry;
+          return new DvvEntry(entry, counter, slots.slice(0, slots.findLastIndex(isLive) + 1));
+        });
+        const trimmed = policy.encode({ ...set, entries });
         expect(computeVersionsHash(KEY, trimmed), `seed ${seed}`).toBe(
           computeVersionsHash(KEY, untrimmed),
         );
