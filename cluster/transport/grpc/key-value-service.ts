@@ -14,14 +14,11 @@
 //  I1. A failure is reported as `not-done` only if no attempt can have taken effect.
 
 import { NO_LEVEL, READ_MODE, TIMEOUT_MS_MAX } from "../../client/options.ts";
-import { WriteIds } from "../../client/write-ids.ts";
-import type { RetryInfo } from "../../consensus/request.ts";
 import { ClusterError, type ClusterErrorCode, type WriteFate } from "../../errors.ts";
 import { type Keyspace, keepsSiblings } from "../../keyspace.ts";
 import { type Consistency, toReadConsistency } from "../../replication/consistency.ts";
 import type { Coordinator } from "../../replication/coordinator.ts";
 import { encodeContext } from "../../versioning/codec.ts";
-import type { RequestId } from "../../versioning/dvv-set.ts";
 import {
   type AnsweredBy,
   type AnswerMessage,
@@ -49,6 +46,7 @@ import { KeyValueCalls, type KeyValueCallsParts } from "./key-value-calls.ts";
 import type { Operation } from "./request-scheduler.ts";
 import { fitPage, readResponseLimit } from "./response-size.ts";
 import { truncateErrorText } from "./status.ts";
+import { UNNUMBERED, WriteNumbering } from "./write-numbering.ts";
 
 const DEFAULT_PAGE_KEYS = 100;
 const WRITE_ATTEMPTS_MAX = 4;
@@ -60,6 +58,8 @@ const RETRYABLE_CODES: ReadonlySet<ClusterErrorCode> = new Set([
   "CLUSTER_EPOCH",
   "CLUSTER_OVERLOADED",
 ]);
+/** A first attempt is certain to be the only one, because a retry follows only its rejection. */
+const FIRST_ATTEMPT = { ...UNNUMBERED, aloneMs: TIMEOUT_MS_MAX };
 /**
  * The context of a read that found nothing. Protobuf cannot distinguish empty bytes from an absent
  * field, and a delete without a context would remove values that were written after that read.
@@ -73,15 +73,12 @@ interface KeyValueParts extends KeyValueCallsParts {
 export class KeyValueService {
   readonly #calls: KeyValueCalls;
   readonly #parts: KeyValueParts;
-  /** Replicas see all callers of this service as one client. */
-  readonly #ids: WriteIds;
-  /** The sequence numbers of the writes in flight, in ascending order. */
-  readonly #openWrites = new Set<number>();
+  readonly #numbering: WriteNumbering;
 
   constructor(parts: KeyValueParts) {
     this.#parts = parts;
     this.#calls = new KeyValueCalls(parts, this.#run.bind(this));
-    this.#ids = new WriteIds(parts.runtime.random, (message) => {
+    this.#numbering = new WriteNumbering(parts.runtime.random, (message) => {
       this.#calls.scheduler.coordinator?.recordFinished(message);
     });
   }
@@ -174,17 +171,16 @@ export class KeyValueService {
     operation: Operation,
   ): Promise<WriteResponse> {
     const fields = this.#createCommonFields(keyspace);
-    const { answeredBy } = await this.#write(operation, (id, retryInfo) => ({
+    const { answeredBy } = await this.#request<AnswerMessage>(operation, {
       ...fields,
+      ...FIRST_ATTEMPT,
       kind: Kind.put,
       key: toPlainBytes(key),
       value,
-      id,
-      ...retryInfo,
       wantsValues: false,
       context: context.length === 0 ? undefined : toPlainBytes(context),
       consistency: toConsistency(consistency),
-    }));
+    });
     return { answeredBy: toAnsweredByProto(answeredBy) };
   }
 
@@ -193,15 +189,14 @@ export class KeyValueService {
     operation: Operation,
   ): Promise<CompareAndSetResponse> {
     const fields = this.#createCommonFields(keyspace);
-    const { isSwapped, values, answeredBy } = await this.#write(operation, (id, retryInfo) => ({
+    const { isSwapped, values, answeredBy } = await this.#request<AnswerMessage>(operation, {
       ...fields,
+      ...FIRST_ATTEMPT,
       kind: Kind.compareAndSet,
       key: toPlainBytes(key),
-      id,
-      ...retryInfo,
       expected: expected && toPlainBytes(expected),
       value: value && toPlainBytes(value),
-    }));
+    });
     const found = isSwapped ? undefined : values[0];
     return { isSwapped, found, answeredBy: toAnsweredByProto(answeredBy) };
   }
@@ -227,31 +222,6 @@ export class KeyValueService {
     return { attempt: 0, epoch: 0, keyspace: this.#resolveKeyspace(keyspace), timeoutMs: 0 };
   }
 
-  /** Sends a write under a new id, which counts as in flight until the write ends. */
-  async #write(
-    operation: Operation,
-    createMessage: (id: RequestId, retryInfo: RetryInfo) => ClientMessage,
-  ): Promise<AnswerMessage> {
-    const id = this.#ids.begin();
-    this.#openWrites.add(id.number);
-    const [openFrom = id.number] = this.#openWrites;
-    let mayBeDuplicated = false;
-    try {
-      // `openFrom` is the lowest write number in flight. `aloneMs` is how long this attempt is
-      // certain to be the only one: a retry is sent only after the attempt was rejected.
-      const message = createMessage(id, { openFrom, aloneMs: TIMEOUT_MS_MAX });
-      const answer = await this.#request<AnswerMessage>(operation, message);
-      mayBeDuplicated = message.kind === Kind.put && !answer.isSwapped;
-      return answer;
-    } catch (error) {
-      mayBeDuplicated = !(error instanceof ClusterError) || error.fate === "unknown";
-      throw error;
-    } finally {
-      this.#ids.finish(id, mayBeDuplicated);
-      this.#openWrites.delete(id.number);
-    }
-  }
-
   /** Performs steps 2 and 3 (see the top of this file). Rejects with ClusterError. */
   async #request<Answer extends ClientAnswer>(
     operation: Operation,
@@ -261,20 +231,19 @@ export class KeyValueService {
     // The outcome of a failed write: `unknown` once any attempt may have taken effect (I1).
     let fate: WriteFate = "not-done";
     let fields = message;
+    const numbered = this.#numbering.beginRequest(message);
     for (let tries = 1; ; tries++) {
       let answer: ClientAnswer;
       try {
-        answer = await this.#calls.scheduler.send(operation, fields);
+        answer = await this.#calls.scheduler.send(operation, fields, numbered.start);
+        numbered.end(answer);
       } catch (error) {
+        numbered.end();
         if (fate === "not-done" || !(error instanceof ClusterError)) throw error;
         throw new ClusterError(error.code, error.message, { fate });
       }
       const { error } = answer;
-      if (error === undefined) {
-        // An earlier attempt may have created a version too, which `isSwapped` reports for a put.
-        const mayBeDuplicated = message.kind === Kind.put && fate === "unknown";
-        return (mayBeDuplicated ? { ...answer, isSwapped: false } : answer) as Answer;
-      }
+      if (error === undefined) return answer as Answer;
       if (error.fate === "unknown") fate = "unknown";
       const pauseMs = BACKOFF_MS * 2 ** (tries - 1) * (0.5 + 0.5 * random.nextDouble());
       const hasTime = clock.nowMs() + pauseMs < operation.deadlineMs;

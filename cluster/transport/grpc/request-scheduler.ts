@@ -75,6 +75,7 @@ export interface Operation {
 interface Job {
   readonly operation: Operation;
   readonly message: ClientMessage;
+  readonly complete: (message: ClientMessage) => ClientMessage;
   readonly resolve: (answer: ClientAnswer) => void;
   readonly reject: (error: unknown) => void;
 }
@@ -120,11 +121,18 @@ export class RequestScheduler {
     this.#flowBytesMax = Math.min(FLOW_BYTES_MAX, clientBytesMax / 16);
   }
 
-  /** Sends the message in its turn, with the time that is then left. Rejects with ClusterError. */
-  send(operation: Operation, message: ClientMessage): Promise<ClientAnswer> {
+  /**
+   * Sends the message in its turn, with the time that is then left. Rejects with ClusterError.
+   * @param complete adds the fields that must not be chosen before then
+   */
+  send(
+    operation: Operation,
+    message: ClientMessage,
+    complete: Job["complete"],
+  ): Promise<ClientAnswer> {
     this.setHeldBytes(operation, 0);
     return new Promise((resolve, reject) => {
-      const job = { operation, message, resolve, reject };
+      const job = { operation, message, complete, resolve, reject };
       const { flow } = operation;
       if (this.#waiting.size === 0 && this.#mayStart(job)) this.#start(job);
       else {
@@ -290,7 +298,7 @@ export class RequestScheduler {
       this.dispatchSoon();
     };
     try {
-      this.coordinator!.receive(onAnswer, { ...message, timeoutMs });
+      this.coordinator!.receive(onAnswer, job.complete({ ...message, timeoutMs }));
     } catch (error) {
       count(-1);
       job.reject(error);

@@ -3,7 +3,7 @@
 
 import { EventEmitter } from "node:events";
 import { Metadata, type ServerUnaryCall, type StatusObject, status } from "@grpc/grpc-js";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import type { ClusterErrorCode, WriteFate } from "../../../../cluster/errors.ts";
 import { createNodeLimits } from "../../../../cluster/replication/request-table.ts";
 import type { PutRequest } from "../../../../cluster/transport/grpc/definition.ts";
@@ -84,7 +84,7 @@ function createService(responses: readonly ClientAnswer[]) {
       service.handlers().put(call, (error) => (error ? reject(error) : resolve()));
     });
   };
-  return { requests: requests as PutMessage[], put };
+  return { requests: requests as PutMessage[], put, limits };
 }
 
 test("after a ring change, a write is retried with its id and a shorter timeout", async () => {
@@ -99,6 +99,17 @@ test("after a ring change, a write is retried with its id and a shorter timeout"
   expect(requests[1]!.timeoutMs).toBeLessThan(300);
   // `aloneMs` is the time for which the sender promises not to retry. It is 0 in a retry.
   expect(requests[1]!.aloneMs).toBe(0);
+});
+
+test("a write that waits for its turn takes no id, so it holds back no other write", async () => {
+  const { requests, put, limits } = createService([SUCCESS]);
+  // The first write finds no memory, and is refused when half of its time has passed.
+  const admitsWrite = vi.spyOn(limits.memory, "admitsWrite");
+  admitsWrite.mockReturnValueOnce(false).mockReturnValueOnce(false);
+  await expect(put(1000 + 10)).rejects.toBeDefined();
+  admitsWrite.mockRestore();
+  await put();
+  expect(requests).toMatchObject([{ id: { number: 0 }, openFrom: 0 }]);
 });
 
 test("a write keeps an unknown outcome if any attempt may have applied it", async () => {
