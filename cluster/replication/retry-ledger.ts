@@ -1,4 +1,4 @@
-// Tells a node when it may forget the request id of an overwritten version that it has created
+// Tells a node when it may forget the request id of an overwritten version
 // (versioning/retained-ids.ts). If it forgot the id too early, another version of the same request
 // would bring the value back, even after a delete. That version may be on a node that has been down
 // for days, so neither a number of ids nor a time is enough.
@@ -16,12 +16,11 @@
 
 import type { NodeId, Runtime } from "../runtime.ts";
 import { formatRequestKey, type RequestId, type Version } from "../versioning/dvv-set.ts";
+import { SPARE_IDS_MIN } from "../versioning/retained-ids.ts";
 import { copyView, toMapKey } from "../wire/bytes.ts";
 import { type FinishedWritesMessage, Kind } from "../wire/message.ts";
 
 const CLIENTS_MAX = 65_536;
-/** Fewer unsettled ids than this take too little space to be worth reading from all members. */
-const UNSETTLED_IDS_MIN = 8;
 const WATCHED_KEYS_MAX = 4096;
 /** The grace period of a node without anti-entropy, which has no such setting. */
 const GRACE_MS = 600_000;
@@ -96,7 +95,8 @@ export class RetryLedger {
       this.#watched.delete(name);
       unsettled = unsettled.filter((version) => !settled.has(formatRequestKey(version)));
     }
-    if (unsettled.length >= UNSETTLED_IDS_MIN && this.#freeWatchSlot()) {
+    const isWorthReading = unsettled.length > 0 && superseded.length >= SPARE_IDS_MIN;
+    if (isWorthReading && this.#freeWatchSlot()) {
       this.#watch(name, keyspace, copyView(key), new Set(unsettled.map(formatRequestKey)));
     }
     return unsettled;

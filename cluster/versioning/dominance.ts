@@ -9,7 +9,7 @@
 //   - if it has seen an event that the incoming set has not,
 //   - if an event is live in the incoming set and overwritten in the stored one,
 //   - if the request of a live event has a second event in either set,
-//   - if it retains more request ids for an actor than the incoming set, at the same counter.
+//   - if it retains fewer request ids for an actor than the incoming set, at the same counter.
 
 import { ByteReader } from "../wire/bytes.ts";
 import type { PolicyTag } from "./codec.ts";
@@ -144,5 +144,5 @@ function keepsSlots(i: number, gap: number, at: number): boolean {
     if (stored.hasRequest(incoming, slot, storedSlot)) return false;
     if (incoming.hasRequest(incoming, slot, slot)) return false;
   }
-  return gap > 0 || storedCount <= count;
+  return gap > 0 || count <= storedCount;
 }

@@ -12,11 +12,11 @@
 //
 // Steps to merge two entries of the same actor:
 //  1. Take the slots of the entry with the higher counter. If the counters are equal, take the
-//     longer list.
+//     shorter list.
 //  2. Mark a slot superseded if the other side has seen its event and does not hold it live.
 //
 // Unlike in the papers, a superseded slot stays, to retain its request id (`syncRequests`). Only
-// its actor removes it (retained-ids.ts).
+// a write removes it (retained-ids.ts).
 
 import type { NodeId } from "../runtime.ts";
 
@@ -253,7 +253,7 @@ function reuseIfEqual(
 
 function mergeEntry(a: DvvEntry, b: DvvEntry, dropped: Version[]): DvvEntry {
   const isFirstHigher =
-    a.counter === b.counter ? a.slots.length > b.slots.length : a.counter > b.counter;
+    a.counter === b.counter ? a.slots.length < b.slots.length : a.counter > b.counter;
   const high = isFirstHigher ? a : b;
   const low = isFirstHigher ? b : a;
   const gap = high.counter - low.counter;

@@ -56,7 +56,7 @@ async function leaveOrphans(cluster: SmallCluster, count: number): Promise<NodeI
   const values = Array.from({ length: count }, (_, i) => `orphan${i}`);
   const puts = Promise.all(values.map((value) => client.put("data", KEY, bytes(value))));
   await cluster.sleep(100);
-  expect(await cluster.readStored(first!, "k")).toEqual(values);
+  expect(await cluster.readStored(first!, "k")).toEqual(values.toSorted());
   cluster.kill(first!);
   cutLinks(cluster, first!, others, -1);
   await puts;
@@ -97,6 +97,23 @@ it("the ids of repeated writes are dropped once all members have been read", asy
     await cluster.sleep(GRACE_MS + 1000);
     await overwrite(client, 5);
     expect(await countOwnIds(cluster, second)).toBeLessThanOrEqual(3 + IDS_ALWAYS_KEPT);
+    expect(await readValues(cluster)).toEqual(["v4"]);
+  });
+});
+
+it("the ids of a node that has crashed are dropped by the other replicas", async () => {
+  await runInCluster(OPTIONS, async (cluster) => {
+    const absent = await leaveOrphans(cluster, 20);
+    const [, second, third] = cluster.listPrimaries("k");
+    cluster.kill(second!);
+    await cluster.restart(second!);
+    const client = cluster.client({ at: third! });
+    await overwrite(client, 5);
+    expect(await countOwnIds(cluster, second!)).toBeGreaterThan(20);
+    await cluster.restart(absent);
+    await cluster.sleep(GRACE_MS + 1000);
+    await overwrite(client, 5);
+    expect(await countOwnIds(cluster, second!)).toBe(IDS_ALWAYS_KEPT);
     expect(await readValues(cluster)).toEqual(["v4"]);
   });
 });
