@@ -39,6 +39,8 @@ const ADD_ONS = ["*.node", "build/{Release,Debug}/*.node", "prebuilds/*/*.node"]
 const RUNTIME_FIELDS = ["dependencies", "optionalDependencies", "peerDependencies"];
 /** Limits the search of step 4, because the importer may be in a home folder. */
 const FOLDER_DEPTH_MAX = 3;
+/** A longer series of strings is a list, not a path. */
+const JOINED_LENGTH_MAX = 200;
 
 /**
  * Returns the hashes of files and packages, in an order that does not depend on their location.
@@ -170,7 +172,18 @@ class CodeSearch {
 /** Returns the quoted strings that could be paths or package names, except in imports of types. */
 function listStrings(code: string): string[] {
   const strings = code.matchAll(/(?<!\bfrom )(["'`])([\w@#./~+-]{1,200})\1/g);
-  return Array.from(strings, (match) => match[2]!);
+  const texts: string[] = [];
+  let joined = "";
+  let end = -1;
+  for (const { 0: quoted, 2: text = "", index } of strings) {
+    // The arguments of `path.join` name one file together.
+    const isNextPart = end >= 0 && /^\s*,\s*$/.test(code.slice(end, index));
+    joined = isNextPart ? `${joined}/${text}` : text;
+    texts.push(text);
+    if (isNextPart && joined.length <= JOINED_LENGTH_MAX) texts.push(joined);
+    end = index + quoted.length;
+  }
+  return texts;
 }
 
 /** Lists files in the order of their names, without hidden files and those of other packages. */

@@ -50,6 +50,12 @@ test.each<[string, string, Files]>([
   ["a package with a computed name", `${DB}/index.js`, { "mine.js": 'let a = "db"; import(a);' }],
   ["a package behind createRequire", `${DB}/index.js`, { "mine.js": 'createRequire(a)("db");' }],
   ["a file with a computed name", "kinds/a.js", { "mine.js": 'import("./kinds/" + kind);' }],
+  ["a module in a joined path", "build/db.wasm", { "mine.js": 'join(dir, "build", "db.wasm");' }],
+  [
+    "a computed path that leads upwards",
+    "core/a.js",
+    { ...IMPORTS_LINKED, "lib/index.js": 'require(join(__dirname, "..", "core", "a"));' },
+  ],
   ["a worker", "worker.js", { "mine.js": 'new Worker(new URL("worker.js", import.meta.url));' }],
   [
     "a package that a path leads into",
