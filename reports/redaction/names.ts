@@ -17,10 +17,10 @@ const SECRET_END = new RegExp(
   "(?:pwd|secret|requirepass|masterauth|authorization|(?:api|auth|access)token)$|" +
     "(?:^|-)(?:creds|jwt|psk|bearer)$|" +
     "(?:^|-)(?:api|access|account|auth|secret|private|master|licen[cs]e|signing|\\w*crypt\\w*|" +
-    "cipher)-?key$",
+    "enc|cipher)-?key$",
 );
 /** These words have other meanings too, as in `pass=2`. */
-const AMBIGUOUS_END = /(?:^|-)(?:token|auth|pass|pin)$/;
+const AMBIGUOUS_END = /(?:^|-)(?:token|auth|pass|pin|sig)$/;
 /** A name with such an end describes a secret, or says where it is. */
 const DESCRIPTION_END = new RegExp(
   "-(?:length|len|size|bytes|bits|count|rounds|iterations|cost|ms|seconds|ttl|timeout|mode|type|" +
@@ -41,7 +41,7 @@ export function getOwnName(name: string): string {
 }
 
 export function isSecret(name: string, value: string): boolean {
-  if (!/pass|pwd|secret|cred|jwt|psk|bearer|key|token|auth|pin/i.test(name)) return false;
+  if (!/pass|pwd|secret|cred|jwt|psk|bearer|key|token|auth|pin|sig/i.test(name)) return false;
   // The shell's PWD and OLDPWD are folders.
   if (value === "" || value === "none" || isSwitch(value) || /^(?:OLD)?PWD$/.test(name))
     return false;

@@ -24,8 +24,12 @@ export type MapPath = (found: FoundPath) => string;
 
 export const ELSEWHERE = ".../";
 
-/** Matches the start of an absolute path, of one that leads upwards, and of a shared one. */
-const START = /(?<=^|[\s"'`=,;:(<[{@|>])(?:file:\/\/(?=\/)|(?=(?:~|\.{1,3})?\/[^\s/]))/g;
+/**
+ * Matches the start of an absolute path, of one that leads upwards, and of a shared one. It may
+ * follow a flag, as in `-L/opt/lib`.
+ */
+const START =
+  /(?<=^|[\s"'`=,;:(<[{@|>]|(?<![\w-])-[A-Za-z])(?:file:\/\/(?=\/)|(?=(?:~|\.{1,3})?\/[^\s/]))/g;
 const SEGMENT = /[^\s"'`,;:()<>[\]{}=|#?/\\]*/y;
 /** These are the same on every machine, so they reveal nothing, and a rerun needs them. */
 const SYSTEM = /^\/(?:proc|sys|dev(?!\/shm\/)|s?bin|usr\/s?bin)\//;

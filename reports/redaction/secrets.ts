@@ -33,6 +33,8 @@ const PROGRAM_FLAG = new RegExp(
     .join("|"),
   "g",
 );
+/** Matches the password in the addresses of Go's MySQL driver and of Oracle, which have no `://`. */
+const DSN_PASSWORD = /(?<=\w:)[^\s:]+(?=@(?:tcp|unix)\()|(?<=jdbc:oracle:\w+:[\w.-]+\/)\S+(?=@)/g;
 const TOKEN = new RegExp(`${SERVICE_TOKEN.source}[\\w.-]{10,}|(?<=\\bBearer )[\\w.~+/=-]{8,}`, "g");
 /** In a sentence, an address ends at the next space or quote. */
 const QUOTED_CREDENTIALS = /(?<=\w:\/\/)(?:[^\s"'`/@]*:(?!\d+\/)[^\s"'`]*|[^\s"'`/]+)@/g;
@@ -157,6 +159,7 @@ export class Secrets {
             return isKept ? `${replace(login, LOGIN)}@` : "";
           })
           .replace(PROGRAM_FLAG, (value) => replace(value, "password"))
+          .replace(DSN_PASSWORD, (value) => replace(value, "password"))
           .replace(TOKEN, (value) => replace(value, "token"));
       },
     };
@@ -190,8 +193,11 @@ export class Secrets {
     // A sentence may say "the password is wrong", or "invalid token: expected a number".
     const isFlag = name.startsWith("-") && !rest.startsWith("-");
     if (quote !== "" && (isFlag || separator.trim() !== "")) return [rest.split(quote, 1)[0]!];
-    if (separator !== "=" && !(isFlag && separator.trim() === "")) return [];
     const before = text.slice(0, match.index);
+    // A setting may hold a header or a line of YAML, but `auth:8080` is an address.
+    const isField = separator.trim() === ":" && field.isSetting && !isMessage(field);
+    if (isField && !before.endsWith("/")) return /^(?!\/|\d+\b)[^\s,;]+/.exec(rest) ?? [];
+    if (separator !== "=" && !(isFlag && separator.trim() === "")) return [];
     if (/[?&;]$/.test(before)) return [/^[^\s&;#]*/.exec(rest)![0]];
     if (!TYPED_FIELDS.has(field.name) || isFlag)
       return [/^\S*?(?=[,.:;)]?(?:\s|$))/.exec(rest)![0]];

@@ -83,10 +83,16 @@ export function refuseCode(code: readonly string[]): void {
  *
  * @param isCluster whether the addresses are those of nodes, which `--store` cannot replace
  */
-export function refuseAddresses(file: string, addresses: readonly string[], isCluster = false): void {
+export function refuseAddresses(
+  file: string,
+  addresses: readonly string[],
+  isCluster = false,
+): void {
   if (addresses.length === 0) return;
   const problem = `${file} measured ${redactPasswords(addresses.join(", "))}`;
-  const advice = isCluster ? "run the command in its report, with the addresses of your cluster" : "use --store with the address of your database, or rerun the original command";
+  const advice = isCluster
+    ? "run the command in its report, with the addresses of your cluster"
+    : "use --store with the address of your database, or rerun the original command";
   throw new UsageError(
     `${problem}, but ringbench does not connect to addresses stored in a result; ${advice}`,
   );

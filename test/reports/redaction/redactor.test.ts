@@ -25,7 +25,7 @@ function redact<T>(document: T, surroundings = MACHINE): T {
 
 test.each([
   ...["password", "dbPassword", "DB_PASSWD", "apiKey", "api.key", "auth_token", "token"],
-  ...["clientSecret", "encryptionKey", "password2", "./mine.ts.password"],
+  ...["clientSecret", "encryptionKey", "encKey", "password2", "./mine.ts.password"],
 ])("the setting %s is a secret", (name) => {
   expect(redact({ config: { [name]: "plain" } })).toEqual({ config: { [name]: "***" } });
 });
@@ -34,7 +34,7 @@ test("innocent data stays as it is", () => {
   const settings = { keySize: 16, tokens: 256, key: "random", pw: 2, pass: 2, author: "Ada" };
   const document = {
     config: { ...settings, passwordLength: 12, usePassword: true, auth: "none", prefix: "/users/" },
-    factors: { "./secret.ts.compress": "lz4", keyPattern: "/users/42" },
+    factors: { "./secret.ts.compress": "lz4", keyPattern: "/users/42", host: "auth:8080" },
     command: [
       "ringbench",
       "--engines",
@@ -87,6 +87,21 @@ test.each([
   ["/srv/ada and /nvme/acme are full.", ".../home and .../acme are full."],
 ])("the message %s is shared as %s", (failure, shared) => {
   expect(redact({ failure }).failure).toBe(shared);
+});
+
+test.each([
+  ["app:w0rd9x@tcp(db:3306)/shop", "app:***@tcp(db:3306)/shop"],
+  ["jdbc:oracle:thin:scott/w0rd9x@db:1521/x", "jdbc:oracle:thin:scott/***@db:1521/x"],
+  ["https://h/c?sv=2022&sig=w0rd9x", "https://h/c?sv=2022&sig=***"],
+  ["X-Api-Key: w0rd9x", "X-Api-Key: ***"],
+  ["password:w0rd9x", "password:***"],
+  ["-L/srv/ada/lib/x.a", "-L.../x.a"],
+])("the setting %s is shared as %s", (options, shared) => {
+  const write = (shown: string) => ({
+    config: { engineSettings: { options: shown } },
+    rows: [{ engine: `mine options=${shown}` }],
+  });
+  expect(redact(write(options))).toEqual(write(shared));
 });
 
 test("a working directory above the home folder does not reveal the user", () => {

@@ -75,7 +75,10 @@ export function createRerunCommand(
   });
   const flags = withSettings(commandName, Object.fromEntries(kept), defaults);
   refuseAddresses(file, findNodeAddresses(commandName, flags), true);
-  refuseAddresses(file, splitLists(flags.store).filter((item) => !isLocalStoreName(item)));
+  refuseAddresses(
+    file,
+    splitLists(flags.store).filter((item) => !isLocalStoreName(item)),
+  );
   refusePrograms(file, flags, runCommand.opts<Permissions>());
   const createNextCommand = (
     name: string,
