@@ -115,7 +115,7 @@ test("the report of a trace has the records and sizes of the trace", async () =>
   fs.writeFileSync(file, "set,a,10\nset,b,20\nget,c,10\n");
   const { rows, config } = await runPatterns("null", "--trace", file);
   expect(rows[0]).toMatchObject({ records: 1, valueBytes: 20 });
-  expect(config).toMatchObject({ records: 1, valueBytes: 20, trace: file });
+  expect(config).toMatchObject({ records: 1, valueBytes: 20, trace: ".../sizes.csv" });
 });
 
 test("a property for one workload overrides the global one, regardless of order", async () => {

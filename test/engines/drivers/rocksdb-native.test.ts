@@ -120,7 +120,8 @@ describe.skipIf(!process.env.RINGBENCH_DRIVERS)(`${ENGINE} (needs RINGBENCH_DRIV
     expect(differing).toMatch(/filter_policy.*bloomfilter:10:false.*num_levels/s);
     expect(differing).not.toContain("write_buffer_size");
 
-    const rerun = await cli("run", resultFile, "--out", path.join(dir, "rerun"));
+    const supplied = [bloom, none, library].map((it) => `--supply=${path.basename(it)}=${it}`);
+    const rerun = await cli("run", resultFile, ...supplied, "--out", path.join(dir, "rerun"));
     expect(rerun.err).toContain(`would execute ${library}; use --allow-code`);
     fs.cpSync(out, `${out}-base`, { recursive: true });
     fs.appendFileSync(none, "\nblock_size=8192");

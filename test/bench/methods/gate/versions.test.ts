@@ -220,11 +220,8 @@ describe("a pair of versions with fixed results", () => {
     expect(evaluation.metrics[0].firstRound.changePercent).toBeCloseTo(-50, 0);
     expect([exit, evaluation.verdict], err).toEqual([1, "regressed"]);
     expect(evaluation.metrics[0].changePercent).toBeCloseTo(-50, 0);
-    expect(evaluation.base).toEqual({
-      version: path.join(pair, "base"),
-      reason: "given by --base",
-    });
-    expect(evaluation.notes[0]).toBe(`base is ${pair}/base, given by --base`);
+    expect(evaluation.base).toEqual({ version: ".../base", reason: "given by --base" });
+    expect(evaluation.notes[0]).toBe("base is .../base, given by --base");
     expect(err).toContain("second round");
     const order = runs.map(({ side }) => side);
     expect(order.slice(0, 4)).toEqual(["base", "head", "head", "base"]);

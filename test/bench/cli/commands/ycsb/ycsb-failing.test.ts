@@ -68,7 +68,8 @@ test.skipIf(!canMount())("an lsm load stops cleanly on a real full disk (needs m
     const disk = mountSmallDisk(64 * 1024 * 1024);
     try {
       const args = ["--engine", "lsm", "--dir", disk.dir, "--preset", "workloada"];
-      const argv = [MAIN, "ycsb", "load", ...args, "-p", "recordcount=200000"];
+      // More records would be refused in advance. These would fit with the best compression.
+      const argv = [MAIN, "ycsb", "load", ...args, "-p", "recordcount=52000"];
       const { status, stdout, stderr } = spawnSync(process.execPath, argv, { encoding: "utf8" });
       expect({ status, stderr }).toMatchObject({ status: 70 });
       expect(stdout).toContain("[OVERALL], Partial, 1\n");
