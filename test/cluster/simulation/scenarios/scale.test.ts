@@ -9,7 +9,7 @@ import { isNightly, runScenario, upTo } from "../run-scenario.ts";
 
 // Outside the nightly run, each scenario uses one seed in which a change is abandoned.
 describe.each([
-  [scaleOut, 9],
+  [scaleOut, 6],
   [scaleIn, 6],
 ])("$name", (scenario, seed) => {
   test("loses no write, and every ring change finishes", async () => {

@@ -55,8 +55,8 @@ describe.each(["choose", "start"] as const)("%s", (command) => {
     const file = writeEngineVariant(newDir(), "file", '{ name: "declared" }');
     const opsPerSec = ({ engine }: PlannedRun) => (engine === file ? 200 : 100);
     const { out, engines, winners } = await measure(command, `${file},lsm`, { opsPerSec });
-    expect(engines).toEqual(new Set([file, "lsm"]));
-    expect(winners).toEqual(new Set([file]));
+    expect(engines).toEqual(new Set([".../file.mjs", "lsm"]));
+    expect(winners).toEqual(new Set([".../file.mjs"]));
     expect(out).toMatch(/^declared +\d.*^Recommended: declared\b/ms);
     expect(out.replace(/^next, .*/m, "")).not.toContain("file.mjs");
   });

@@ -283,7 +283,7 @@ test("the printed command confirms the answer on processes", async () => {
   // A busy machine may not keep the rate, which is an answer and not an error.
   expect([0, 1, 2], confirmed.err).toContain(confirmed.exit);
   expect(JSON.parse(confirmed.out)).toMatchObject({
-    ...{ target: "processes", workload, seed: 7, partial: false },
+    ...{ target: "processes", workload: ".../my $own 'mix'", seed: 7, partial: false },
     rows: [{ n: 1, level: "ONE" }],
   });
 }, 60_000);
