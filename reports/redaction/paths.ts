@@ -39,9 +39,6 @@ const HOME = /^\/(?:home|Users)\/[^/]+$/;
 /** The name of a folder has at most 255 bytes. */
 const NAME_LENGTH_MAX = 255;
 
-/** Keeps `run-2/out` before `run-10/out`, because a history reads its order from the numbers. */
-const compareNaturally = (a: string, b: string) => a.localeCompare(b, "en", { numeric: true });
-
 export class Paths {
   readonly #folders: Folders;
   /** The folders that may not exist here, but that the document shows to be folders. */
@@ -94,9 +91,7 @@ export class Paths {
       const absolute = this.#resolve(found);
       // The name of a home folder is that of its user.
       const isHome = absolute === this.#folders.home || HOME.test(absolute);
-      const namesakes = [...new Set(outside.get(name)?.map((each) => this.#resolve(each)))].sort(
-        compareNaturally,
-      );
+      const namesakes = [...new Set(outside.get(name)?.map((each) => this.#resolve(each)))].sort();
       const position = namesakes.length > 1 ? namesakes.indexOf(absolute) + 1 : 0;
       const number = position === 0 ? "" : `${position}/`;
       return this.#findInside(found) ?? ELSEWHERE + number + (isHome ? "home" : name);

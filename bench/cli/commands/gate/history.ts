@@ -13,6 +13,7 @@ import {
   type ChangePointSettings,
 } from "../../../measure/steadiness/change-points.ts";
 import { GateError } from "../../../methods/gate/gate-error.ts";
+import { redactOutputPath } from "../../../methods/gate/history/history-order.ts";
 import { addToHistory, readHistory } from "../../../methods/gate/history/run-history.ts";
 import {
   findTrends,
@@ -31,7 +32,6 @@ import type { MetricRequest } from "../../../methods/gate/verdict/metric-request
 import { parseCount, parseNumber } from "../../../spec/numbers.ts";
 import { checkFolder } from "../../../system/folders.ts";
 import { readInput } from "../../../system/input/input-file.ts";
-import { redactDocument } from "../../../system/redaction.ts";
 import { Exit, parseList, UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
 import { addFormatFlag, type FormatFlags, parseFormat, parseMetrics, readRunSet } from "./flags.ts";
@@ -138,7 +138,7 @@ function addResults(
     checkRuns(given, set);
     for (const run of set.leftOut) context.warn(`${given}: left out ${run.text}`);
     for (const line of [...(set.warnings ?? []), ...(set.unreadParts ?? [])]) context.warn(line);
-    return { ...set, file: redactDocument(given), ...(commit !== undefined && { commit }) };
+    return { ...set, file: redactOutputPath(given), ...(commit !== undefined && { commit }) };
   });
   const added = addToHistory(db, sets);
   const known = sets.length - added;

@@ -8,6 +8,8 @@
 //     whether its verdict depends on the choice.
 
 import path from "node:path";
+import { ELSEWHERE } from "../../../../reports/redaction/paths.ts";
+import { redactDocument } from "../../../system/redaction.ts";
 import type { StoredMetric } from "./run-history.ts";
 
 /** Files that are copied or downloaded in a row are usually closer than this. */
@@ -91,6 +93,15 @@ function sortByName(outputs: readonly StoredResult[]): StoredResult[] | undefine
 function getName([first]: StoredResult): string {
   const { dir, base } = path.parse(first!.output!.file);
   return /\d/.test(base) ? base : path.join(path.basename(dir), base);
+}
+
+/** Returns the path that a history stores. It keeps the numbers that `getName` needs. */
+export function redactOutputPath(file: string): string {
+  const shared = redactDocument(file);
+  const { dir, base } = path.parse(file);
+  const numbers = path.basename(dir).match(/\d+/g);
+  if (!shared.startsWith(ELSEWHERE) || numbers === null || /\d/.test(base)) return shared;
+  return `${ELSEWHERE}${numbers.join("-")}/${base}`;
 }
 
 /** Fills the places that the members of `order` have in `all` with them, in their order. */

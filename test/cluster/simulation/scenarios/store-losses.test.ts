@@ -34,7 +34,7 @@ describe.each(isNightly ? [diskLoss, corruptionScenario] : [corruptionScenario])
  */
 const BUGS = [
   // A rebuild ends after copying from a single replica.
-  { scenario: diskLoss, planted: "rebuilt-from-one", seed: 44 },
+  { scenario: diskLoss, planted: "rebuilt-from-one", seed: 33 },
   { scenario: diskLoss, planted: "serves-while-rebuilding", seed: 3 },
   // A replica that lost its data keeps its actor id, and reuses counter values.
   { scenario: diskLoss, planted: "no-epochs", seed: 3 },
