@@ -368,8 +368,9 @@ class MemoryEngine extends LoggedEngine {
     const event = { kind: "snapshot", id: this.nextEventId() } as const;
     this.options.onEvent({ ...event, phase: "begin" });
     let bytes = 0;
+    // The first step syncs all the logs, and a burst of writes should not have to wait for that.
     const done = this.pacer
-      .run(0, () => this.#replaceFiles())
+      .run(this.#settings.snapshotLogBytes, () => this.#replaceFiles())
       .then((written) => {
         bytes = written;
         this.#snapshotBytesWritten += written;
