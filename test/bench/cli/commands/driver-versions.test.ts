@@ -311,7 +311,10 @@ test("folders with spaces keep their names beside the alias of a cluster", async
     "target: processes",
     "cluster: { as: small }",
   );
-  expect(rows.map(({ engine }) => engine)).toEqual(["bbolt@.../my a small", "bbolt@.../my b small"]);
+  expect(rows.map(({ engine }) => engine)).toEqual([
+    "bbolt@.../my a small",
+    "bbolt@.../my b small",
+  ]);
 });
 
 test("the progress of engines tells two versions apart", async () => {
